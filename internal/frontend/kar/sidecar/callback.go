@@ -68,11 +68,11 @@ const (
 func (s *Sidecar) callBack(c callback) *remote.Completion {
 	s.callbacks.Add(1)
 	defer s.callbacks.Add(-1)
-	for began, pause := time.Now(), refusedFirst; !s.isStale(); pause = min(2*pause, refusedMax) {
+	for began, pause := time.Now(), refusedFirst; !s.isStale() && !s.outlasts.Load(); pause = min(2*pause, refusedMax) {
 		stops := s.stops.Load()
 		r, err := s.callBackWithCare(c)
 		switch {
-		case s.exited():
+		case s.exited(), err == nil && s.outlasts.Load(): // requests of the callback may have been refused
 			return nil
 		case err == nil:
 			return &remote.Completion{Result: *r}

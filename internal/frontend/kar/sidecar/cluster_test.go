@@ -74,6 +74,15 @@ func (p *process) activeHere() int {
 // wantEnd waits until the sidecar ends by itself.
 func (p *process) wantEnd(want error) {
 	p.t.Helper()
+	livetest.Eventually(p.t, "the sidecar ends, or has its application killed", func() bool {
+		select {
+		case <-p.side.Doomed():
+			p.kill()
+			return true
+		default:
+			return len(p.ended) > 0
+		}
+	})
 	select {
 	case err := <-p.ended:
 		if p.ended <- err; !errors.Is(err, want) {

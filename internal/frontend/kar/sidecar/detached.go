@@ -26,6 +26,8 @@ const (
 	lookEvery = 100 * time.Millisecond
 	// askTime bounds a request that runs no code of the user.
 	askTime = 2 * time.Second
+	// pageLasts spares an application whose health is a page a further request for each invocation.
+	pageLasts = time.Second
 )
 
 var (
@@ -165,6 +167,9 @@ func (s *Sidecar) identify() (sdk, error) {
 		return sdkNone, err
 	case err == nil && isGateway(r): // the application may not have started yet
 		return sdkNone, nil
+	case err == nil && isDocument(r): // of a proxy, or of an application that has one page for all unknown paths
+		s.paged.Store(new(time.Now()))
+		return sdkNone, nil
 	case err != nil || string(r.Body) != "Peachy Keen!":
 		kind = sdkNone
 	case slices.ContainsFunc(r.Headers, func(h msg.Header) bool { return h.Name == "Etag" || h.Value == "Express" }):
@@ -174,12 +179,20 @@ func (s *Sidecar) identify() (sdk, error) {
 	return kind, nil
 }
 
+// identifySparingly is identify that does not ask again within pageLasts of a page.
+func (s *Sidecar) identifySparingly() (sdk, error) {
+	if at := s.paged.Load(); at != nil && s.sdk.Load() == nil && time.Since(*at) < pageLasts {
+		return sdkNone, nil
+	}
+	return s.identify()
+}
+
 // unfit returns why a detached application must get no invocation, or nil.
 func (s *Sidecar) unfit() error {
 	if !s.config.Detached {
 		return nil
 	}
-	kind, err := s.identify()
+	kind, err := s.identifySparingly()
 	switch {
 	case s.probed.Load() && !s.started.Load():
 		return errOutlived

@@ -207,15 +207,7 @@ func TestAProcessIsFencedAfterItsLease(t *testing.T) {
 		t.Errorf("the other process took over after %v, want 5 s at most", took)
 	}
 	w.mend()
-	select {
-	case err := <-old.ended:
-		if err != sidecar.ErrStale {
-			t.Errorf("the old process ended with %v", err)
-		}
-		old.ended <- err
-	case <-time.After(patience):
-		t.Fatal("the old process does not end")
-	}
+	old.wantEnd(sidecar.ErrStale)
 	close(g.open)
 	want(t, front.ask("GET", "/kar/v1/actor/A/x/state", ""), 200, "application/json", `{"n":2}`)
 	if ran.Load() != 2 {

@@ -87,8 +87,22 @@ func (s *Sidecar) shutDown() {
 	if s.config.Detached {
 		s.Linger(ctx)
 	} else if !s.awaitCallbacks(ctx) {
-		s.doom.Do(func() { close(s.doomed) })
-		s.endsWithin(storeTime) // the session outlasts the application
+		s.outlastCommand(context.Background())
 	}
 	close(s.shutdown)
+}
+
+// outlastCommand comes before the end of a session. If the application is a command that may still run a callback, it
+// has that killed, and waits for its end.
+func (s *Sidecar) outlastCommand(ctx context.Context) {
+	if s.config.Detached || s.config.Exited == nil {
+		return
+	}
+	s.outlasts.Store(true)
+	for s.callbacks.Load() > 0 && !s.exited() {
+		s.doom.Do(func() { close(s.doomed) })
+		if !retry.Sleep(ctx, drainEvery) {
+			return
+		}
+	}
 }

@@ -113,6 +113,21 @@ func TestCommandWhoseMethodOutlastsItsShutdownIsKilled(t *testing.T) {
 	}
 }
 
+func TestSessionThatMustEndOutlastsItsCommand(t *testing.T) {
+	s := beginSlowCall(t)
+	s.old.side.Superseded("of another actor")
+	select {
+	case <-s.old.side.Doomed():
+	case early := <-s.answer:
+		t.Fatalf("got %v while the first attempt runs", early)
+	}
+	if len(s.old.ended) > 0 || s.old.side.InProgress() != 1 {
+		t.Error("the session has ended before its application")
+	}
+	s.old.wantEnd(sidecar.ErrStale)
+	want(t, <-s.answer, 200, actorJSON, value(2))
+}
+
 // joinUnframed starts an application without an SDK, which ends the response to each method by closing its connection.
 func joinUnframed(t *testing.T, contentType, body string) (p *process, methods *atomic.Int64) {
 	behind, methods := &process{t: t, app: &app{}}, new(atomic.Int64)

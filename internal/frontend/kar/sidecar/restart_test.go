@@ -173,6 +173,31 @@ func TestCallbackThatBreaksInTheShutdownEndsNoWaitAndIsNotBlamed(t *testing.T) {
 	want(t, <-b.answer, 200, actorJSON, value(1))
 }
 
+func TestPortThatClosesAtOnceIsNoCrashWhileAnotherConnectionStaysOpen(t *testing.T) {
+	for name, stops := range map[string]bool{"serving": false, "stopping": true} {
+		t.Run(name, func(t *testing.T) {
+			var other <-chan response
+			b := breakCall(t, server.KARConfig{}, false, func(b *broken) {
+				other = later(func() response { return b.invoke("y", "other", "[]") })
+				b.other.wait(t)
+				if err := b.port.listener.Close(); err != nil {
+					t.Fatal(err)
+				}
+				if stops {
+					b.side.Drain(t.Context())
+				}
+			})
+			b.wantWaiting(1)
+			b.port.open()
+			want(t, <-b.answer, 200, actorJSON, value(1))
+			close(b.other.open)
+			livetest.Eventually(t, "the other callback waits", func() bool { return b.side.Unanswered() == 1 })
+			b.side.Stopped()
+			want(t, <-other, 200, actorJSON, value(2))
+		})
+	}
+}
+
 func TestStartupProbeOfTheSameProcessIsNoRestart(t *testing.T) {
 	b := breakCall(t, server.KARConfig{}, true, func(b *broken) { b.probe(sidecar.StartedPath, 200) })
 	b.wantWaiting(1)
@@ -243,6 +268,57 @@ func TestProxyThatIsUpBeforeItsApplicationGetsNoCallbackAndHidesNoSDK(t *testing
 			livetest.Eventually(t, "the callback counts as unanswered", func() bool { return p.side.Unanswered() == 1 })
 		})
 	}
+}
+
+func writePage(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "text/html")
+	_, _ = io.WriteString(w, "\n<html>We will be back soon</html>")
+}
+
+func TestPageInPlaceOfTheHealthHidesNoSDK(t *testing.T) {
+	t.Parallel()
+	for name, detached := range map[string]bool{"detached": true, "command": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var up, asked atomic.Bool
+			behind := withSDK(t)
+			proxy := newPort(t, func(w http.ResponseWriter, r *http.Request) {
+				switch {
+				case !up.Load():
+					writePage(w)
+					asked.CompareAndSwap(false, strings.HasSuffix(r.URL.Path, "/health"))
+				case strings.HasSuffix(r.URL.Path, "/slow"):
+					w.WriteHeader(http.StatusBadGateway)
+				default:
+					behind.ServeHTTP(w, r)
+				}
+			})
+			p := newRig(t, server.KARConfig{}).join(behind.app, proxy.use, func(c *sidecar.Config) { c.Detached = detached })
+			livetest.Eventually(t, "the health is a page", asked.Load)
+			up.Store(true)
+			want(t, p.invoke("x", "slow", "[]", "Pragma: async"), 202, "text/plain", "OK")
+			livetest.Eventually(t, "the callback counts as unanswered", func() bool { return p.side.Unanswered() == 1 })
+		})
+	}
+}
+
+func TestPageForEveryPathIsNoAnswerOfAnActor(t *testing.T) {
+	t.Parallel()
+	proxy := newPort(t, func(w http.ResponseWriter, _ *http.Request) { writePage(w) })
+	p := newRig(t, server.KARConfig{}).join(&app{}, proxy.use)
+	want(t, p.invoke("x", "one", "[]", "Pragma: async"), 202, "text/plain", "OK")
+	livetest.Eventually(t, "the callback counts as unanswered", func() bool { return p.side.Unanswered() == 1 })
+}
+
+func TestApplicationWithoutAnSDKMayHaveOnePageForUnknownPaths(t *testing.T) {
+	t.Parallel()
+	a := &app{
+		methods: map[string]method{"one": func(*call) any { return 1 }},
+		service: func(w http.ResponseWriter, _ *http.Request) { writePage(w) },
+	}
+	p := newRig(t, server.KARConfig{}).join(a, distrust, detach)
+	want(t, p.invoke("x", "one", "[]"), 200, actorJSON, value(1))
+	want(t, p.ask(http.MethodGet, "/kar/v1/service/svc/call/any", ""), 200, "text/html", "<html>We will be back soon</html>")
 }
 
 func TestApplicationWithoutAnSDKMayAnswerAsAProxyDoes(t *testing.T) {

@@ -105,6 +105,7 @@ type process struct {
 	end    context.CancelFunc
 	ended  chan error
 	once   sync.Once
+	exit   sync.Once
 }
 
 // method is a method of an actor.
@@ -187,10 +188,13 @@ func (r *rig) join(a *app, with ...options) *process {
 	return p
 }
 
+// kill reports the end of the application, as kar run does after Doomed.
+func (p *process) kill() { p.exit.Do(func() { close(p.exited) }) }
+
 // leave ends the process as the end of its application does.
 func (p *process) leave() {
 	p.once.Do(func() {
-		close(p.exited)
+		p.kill()
 		p.web.CloseClientConnections()
 		p.end()
 		<-p.ended

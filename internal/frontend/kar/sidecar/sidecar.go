@@ -76,6 +76,7 @@ type process struct {
 	leftovers       sync.Map                  // a *staleInstance by remote.Target; at most one for each instance in the application
 	departing       sync.Map                  // the leftovers of an application that has closed its port, until the next one starts
 	sdk             atomic.Pointer[sdk]       // nil: not known yet
+	paged           atomic.Pointer[time.Time] // when the health was last an HTML page: see identify
 	known           atomic.Bool               // the application has no instance from before this process
 	spoken          atomic.Bool               // see ownListener
 	started, probed atomic.Bool               // StartedPath and AlivePath were asked for
@@ -100,8 +101,10 @@ type Sidecar struct {
 	staled    sync.Once
 	rest      rest
 	callbacks atomic.Int64 // in progress
+	pending   atomic.Int64 // those whose connection is open: see unanswered.look
 	withdrawn atomic.Bool  // the session offers nothing, because the application is away
 	lingers   atomic.Bool  // the session offers nothing, and only waits for its callbacks: see stopAttempts
+	outlasts  atomic.Bool  // the session only waits for the end of its command: see outlastCommand
 	crashed   atomic.Bool  // the session ends because the application has: see unanswered.look
 	asking    atomic.Bool  // the last request for the application's health has no answer
 	silence   atomic.Int64 // nanoseconds since then, or since a later answer to any request
@@ -211,7 +214,7 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	}
 	s.closeIdle()
 	s.guard.Flush()
-	if isClosed(s.doomed) {
+	if err == nil && isClosed(s.doomed) {
 		return errKilled
 	}
 	return err
@@ -241,8 +244,10 @@ func (s *Sidecar) runSession(ctx context.Context, broken <-chan error) error {
 	case <-s.shutdown:
 	case <-s.stale:
 		err = s.whyEnded()
+		s.outlastCommand(ctx)
 	case err = <-ended:
 	case err = <-broken:
+		s.outlastCommand(ctx)
 	}
 	cancel() // ends the session
 	select {

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -40,7 +41,9 @@ func (s *Sidecar) callBackWithCare(c callback) (*remote.Result, error) {
 	if err := s.greet(); err != nil {
 		return nil, errNotSent{err}
 	}
+	s.pending.Add(1)
 	r, err := s.callBackOnce(c)
+	s.pending.Add(-1)
 	if err == nil && c.instance != nil {
 		err = s.checkOrigin(r)
 	}
@@ -87,10 +90,17 @@ func (s *Sidecar) checkOrigin(r *remote.Result) error {
 	if !isPage && !isGateway(r) {
 		return nil
 	}
-	if kind, _ := s.identify(); kind == sdkNone {
+	kind, _ := s.identify()
+	isPageEverywhere := isDocument(r) && s.sdk.Load() == nil && s.paged.Load() != nil
+	if kind == sdkNone && !isPageEverywhere {
 		return s.checkGateway()
 	}
 	return errForeign
+}
+
+// isDocument reports whether an answer is a whole HTML page. Some web servers give that content type to any text.
+func isDocument(r *remote.Result) bool {
+	return r.Status == http.StatusOK && strings.HasPrefix(r.ContentType, "text/html") && bytes.HasPrefix(bytes.TrimLeft(r.Body, "\ufeff \t\r\n"), []byte("<"))
 }
 
 // unanswered is a callback without an answer.
@@ -144,8 +154,8 @@ func (u *unanswered) await() *remote.Completion {
 // look reports whether the application has ended. The session ends with a detached application that has crashed, so that
 // the server looks for the culprit: it blames each attempt that a session reports as lost.
 //
-// A port that closes with the connection shows a crash. A port that closes later may show only the beginning of a
-// graceful shutdown, so the application has ended when the next one starts.
+// A port that closes with the connections of all callbacks shows a crash. A port that closes later, or while one of them stays
+// open, may show only the beginning of a graceful shutdown, so the application has ended when the next one starts.
 func (u *unanswered) look() (c *remote.Completion, ended bool) {
 	s := u.s
 	var err error
@@ -153,13 +163,15 @@ func (u *unanswered) look() (c *remote.Completion, ended bool) {
 		err = s.dial(context.Background())
 	}
 	isAbsent := errors.Is(err, syscall.ECONNREFUSED)
+	isGone := isAbsent && s.pending.Load() == 0
 	isLeaving := s.client.Dismissed() || s.draining.Load() // no application follows
 	switch {
 	case s.crashed.Load():
 		return nil, true
-	case isAbsent && isLeaving, u.closed && err == nil, s.restarted.Load() > u.signs, s.stops.Load() != u.stops:
+	case isGone && isLeaving, u.closed && err == nil, s.restarted.Load() > u.signs, s.stops.Load() != u.stops:
 		return u.lost(), true
-	case isAbsent && s.unanswered.Load() == 0:
+	case isAbsent && !isGone && s.unanswered.Load() == 0: // in a crash, the other connections close within exitGrace
+	case isGone && s.unanswered.Load() == 0:
 		s.crashed.Store(true)
 		s.staled.Do(func() { close(s.stale) })
 		s.noteAbsent()
