@@ -88,6 +88,18 @@ func (e *Event) completeAs(id string) {
 	}
 }
 
+// completeForURL is Complete for a receiver outside of the data.
+func (e *Event) completeForURL() { e.completeAs(strconv.FormatUint(e.Number, 10) + e.idHash()) }
+
+// idHash returns the end of the id that URLs and brokers get for a body that is no CloudEvent. A server on a copy of the data
+// gives the same numbers to other events. An event of an earlier release keeps its id, which a receiver may have seen.
+func (e *Event) idHash() string {
+	if !e.Hashed {
+		return ""
+	}
+	return IDHash(append(strconv.AppendInt(nil, int64(e.Stored), 10), e.Body...))
+}
+
 // Check returns an error unless a topic may accept the event.
 func (e *Event) Check() error {
 	if err := e.checkHeaders(); err != nil {

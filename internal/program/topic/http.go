@@ -203,7 +203,7 @@ func (e *Event) message() (http.Header, []byte) {
 
 // post sends an event to its URL.
 func (p *Program) post(ctx context.Context, e *Event) error {
-	e.Complete()
+	e.completeForURL()
 	header, body := e.message()
 	id := msg.FingerprintOf(e.Topic, e.Subscription, eventKey(e.Number), e.Attribute("source"), e.Attribute("id"))
 	r := post.Request{URL: e.URL, ID: fmt.Sprintf("%x", id), Header: header, Body: body, Secret: e.Secrets.Secret, OldSecret: e.Secrets.OldSecret}

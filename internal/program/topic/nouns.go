@@ -55,6 +55,7 @@ type Event struct {
 	Base64       bool         // the data was published as data_base64
 	Stored       msg.Time     // the topic sets it; 0 up to release 0.3.0
 	Secrets      Secrets      // of a delivery to a URL
+	Hashed       bool         // without Attributes: its id for URLs and brokers ends with a hash; see idHash
 	Trace        string       // of its cause, as in msg.Message.Traceparent; a topic keeps it only with tracing
 
 	// Of the record from which a source has made the event, for sinks.
@@ -89,6 +90,7 @@ func (e *Event) Fields(v *codec.Visitor) {
 	v.Text(1011, &e.Secrets.OldSecret)
 	v.Text(1120, &e.Trace)
 	v.Bool(1110, &e.Base64)
+	v.Bool(1301, &e.Hashed)
 }
 
 // Secrets sign the deliveries to a URL. No answer has them. Their JSON is stored.

@@ -148,6 +148,9 @@ func New(c Config) *Program {
 	return &Program{config: c, sender: sender, handlers: NewHandlers(c.Kinds)}
 }
 
+// mayHashIDs reports whether all members would repeat a delivery with the hash in its id.
+func (p *Program) mayHashIDs() bool { return p.config.PlainIDs == nil || !p.config.PlainIDs() }
+
 // serves reports whether a subscription names a handler of the application.
 func (p *Program) serves(s *Subscription) bool {
 	_, ok := p.handlers.inputs[[2]string{s.Target.Kind, s.Handler}]

@@ -64,3 +64,32 @@ func TestBatchOfAnOlderReleaseKeepsItsIDsUntilItIsAcknowledged(t *testing.T) {
 		t.Errorf("in a rolling upgrade: got the ids %s, want %s", got, want)
 	}
 }
+
+// idsOfBody publishes a body from KAR as the first event of a topic, and returns its ids for a URL and for a broker.
+func idsOfBody(t *testing.T, config Config, now msg.Time, body string) [2]string {
+	in := &msg.Turn{Now: now, Message: &msg.Message{Target: Ref("t"), Handler: HandlerPublish, Payload: payload(&Event{Body: []byte(body)})}}
+	in.State.Exists = true
+	changes := New(config).Turn(t.Context(), in).Changes
+	var posted Event
+	if err := codec.Decode("Event", changes[0].Value, &posted); err != nil {
+		t.Fatal(err)
+	}
+	written := posted
+	posted.completeForURL()
+	return [2]string{posted.Attribute("id"), msg.HeaderOf(written.Record("i-0", "ce-").Headers, "ce-id")}
+}
+
+func TestCopyOfTheDataGivesOtherIDsToOtherBodies(t *testing.T) {
+	first := idsOfBody(t, Config{}, 1, "a")
+	if again := idsOfBody(t, Config{}, 1, "a"); again != first {
+		t.Errorf("got %q and %q for one event", first, again)
+	}
+	for _, other := range [][2]string{idsOfBody(t, Config{}, 1, "b"), idsOfBody(t, Config{}, 2, "a")} {
+		if other[0] == first[0] || other[1] == first[1] {
+			t.Errorf("got %q and %q for two events", first, other)
+		}
+	}
+	if got := idsOfBody(t, Config{PlainIDs: func() bool { return true }}, 1, "a"); got != [2]string{"0", "i-0"} {
+		t.Errorf("in a rolling upgrade: got %q, want the ids of release 0.4.0", got)
+	}
+}

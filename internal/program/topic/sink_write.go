@@ -181,7 +181,7 @@ func (e *Event) isTombstone() bool {
 // Record returns an event in the binary mode of Kafka's or NATS's binding; see Event.message for the exception. It uses
 // up the event.
 func (e *Event) Record(id, headerPrefix string) broker.Record {
-	e.completeAs(id)
+	e.completeAs(id + e.idHash())
 	r := broker.Record{ID: id, Key: []byte(e.recordKey()), Value: e.Body, Null: e.isTombstone()}
 	if len(e.Key) > 0 || e.EmptyKey || e.NullKey {
 		r.Key, r.EmptyKey = e.Key, e.EmptyKey

@@ -72,7 +72,7 @@ func (s *sinkWorld) publish(c *world.Client) {
 // written returns the records of a topic, each as its id and its value.
 func (s *sinkWorld) written(name string) (list []string) {
 	for _, r := range s.broker.Records(name) {
-		list = append(list, header(&r, "ce_id")+" "+string(r.Value))
+		list = append(list, withoutHash(header(&r, "ce_id"))+" "+string(r.Value))
 	}
 	return list
 }

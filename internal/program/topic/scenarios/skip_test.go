@@ -38,7 +38,7 @@ func (s *skipWorld) refuse(r *broker.Record) error {
 
 func (s *skipWorld) RoundTrip(r *http.Request) (*http.Response, error) {
 	status := http.StatusBadRequest
-	if id := r.Header.Get("ce-id"); s.refuse(&broker.Record{Value: []byte(id)}) == nil {
+	if id := withoutHash(r.Header.Get("ce-id")); s.refuse(&broker.Record{Value: []byte(id)}) == nil {
 		s.posted, status = s.posted+id, http.StatusOK
 	}
 	return &http.Response{StatusCode: status}, nil

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -23,6 +24,7 @@ import (
 const simulatedEvents, simulatedKept = 12, 2
 
 type simulation struct {
+	ids            []string // of the accepted posts, so a repeat with another hash counts twice
 	world          *world.World
 	requests       int
 	posts, refused int
@@ -34,11 +36,16 @@ func (s *simulation) RoundTrip(r *http.Request) (*http.Response, error) {
 	if s.posts++; s.posts%7 < 4 {
 		return &http.Response{StatusCode: http.StatusBadGateway}, nil
 	}
-	if id := r.Header.Get("ce-id"); !slices.Contains(s.accepted, id) {
-		s.accepted = append(s.accepted, id)
+	if id := r.Header.Get("ce-id"); !slices.Contains(s.ids, id) {
+		s.ids = append(s.ids, id)
+		s.accepted = append(s.accepted, withoutHash(id))
 	}
 	return &http.Response{StatusCode: http.StatusOK}, nil
 }
+
+var idHash = regexp.MustCompile(`-[0-9a-f]{16}$`)
+
+func withoutHash(id string) string { return idHash.ReplaceAllString(id, "") }
 
 func (s *simulation) call(c *world.Client, handler string, input codec.Noun) {
 	for s.requests++; ; c.Sleep(300 * time.Millisecond) {
