@@ -86,7 +86,7 @@ func (t *turn) twinProblem() string {
 	if rule := &t.own().rule; rule.isHook() || rule.IsLog() {
 		seek = ""
 	}
-	return fmt.Sprintf("paused, because it would repeat source %s: to keep the new name, delete that source, %sand run holdfast source resume %s",
+	return fmt.Sprintf("paused, because it would repeat source %s: to keep this name, delete that source, %sand run holdfast source resume %s",
 		t.own().twin, seek, t.name())
 }
 
@@ -113,11 +113,40 @@ func (p *Program) findFormerName(ctx context.Context, source, from string) (stri
 	_, isDeclared := c.Sources[source]
 	for _, name := range slices.Sorted(maps.Keys(rules)) {
 		_, isOtherDeclared := c.Sources[name]
-		if name != source && (!isDeclared || !isOtherDeclared) && c.areTwins(own, rules[name]) {
+		if name == source || isDeclared && isOtherDeclared || !c.areTwins(own, rules[name]) {
+			continue
+		}
+		switch isFormer, err := p.isFormerName(ctx, source, name); {
+		case err != nil:
+			return "", err
+		case isFormer:
 			return name, nil
 		}
 	}
 	return "", nil
+}
+
+// shownTwin returns twinUnknown while the source searches, the twin for which it has paused, or "".
+func (t *turn) shownTwin() string {
+	if t.isUnchecked() && t.Paused || !t.mayRepeat() {
+		return ""
+	}
+	return t.own().twin
+}
+
+// isFormerName reports whether a source must pause for a twin. It need not if the twin has paused for it. If both
+// search, the later name pauses, and the earlier one gets an error until then. So exactly one of them runs.
+func (p *Program) isFormerName(ctx context.Context, source, twin string) (bool, error) {
+	var shown struct {
+		Twin string `json:"twin"`
+	}
+	if err := (Operator{Door: p.config.Door}).call(ctx, twin, handlerShow, &request{}, &shown); err != nil {
+		return false, fmt.Errorf("compare the source with %s: %s", twin, err.Message)
+	}
+	if shown.Twin == twinUnknown && source < twin {
+		return false, fmt.Errorf("wait for source %s, which is new too and would repeat this one", twin)
+	}
+	return shown.Twin != source, nil
 }
 
 func (c *Config) areTwins(a, b SourceRule) bool {

@@ -133,7 +133,8 @@ func (t *turn) handleShow(*request) (any, *msg.Error) {
 	return struct {
 		Source
 		Former string `json:"former_kinds,omitempty"` // for package erasure
-	}{s, string(former)}, nil
+		Twin   string `json:"twin,omitempty"`         // for the searches of other sources; see isFormerName
+	}{s, string(former), t.shownTwin()}, nil
 }
 
 // obstacle returns why a source waits for something else than its broker, or "".
