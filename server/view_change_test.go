@@ -49,6 +49,8 @@ func TestIndexThatHasChangedWithoutItsVersionIsRebuiltInAllPartitions(t *testing
 	if !strings.Contains(log.String(), "an index has changed without a new version") {
 		t.Errorf("got the log %s, want a warning", log.String())
 	}
+	s.says("GET", "/v1/views/scores", "", 200, `"repaired":"`)
+	s.says("GET", "/ui/views/scores", "", 200, "has begun a rebuild by itself")
 }
 
 // The first process has ended when only one partition had its request. No sample sees the change.

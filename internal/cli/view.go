@@ -86,6 +86,9 @@ func printView(to io.Writer, v *views.View) {
 	if len(v.Indexes) > 0 {
 		printPairs(to, "doc", reason(v.Indexes[0].Doc))
 	}
+	if v.Repaired != "" {
+		printPairs(to, "repaired", "the server has begun a rebuild, because code "+printable(v.Repaired)+" made other rows without a new version of the index")
+	}
 	for _, ref := range v.Differs {
 		printPairs(to, "differs", ref.Kind+"/"+printable(ref.Key))
 	}

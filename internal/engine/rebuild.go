@@ -98,6 +98,8 @@ func (noWaiter) Answer(msg.Reply) {}
 type rebuilt struct {
 	ref     msg.Ref
 	changes []msg.Change
+
+	isUnstable bool // in a sample: the index has made other changes when it was called again
 }
 
 // hasRows reports whether the index has succeeded for one of the changes.
@@ -117,9 +119,7 @@ func (q request) rebuild() {
 	p.indexes.NoteCost(b, cost)
 	switch {
 	case isSample && len(found) > 0:
-		p.indexes.NoteDifference(b, views.Difference{Key: found[0].ref.Key, IsOutdated: slices.ContainsFunc(found, rebuilt.hasRows)})
-		p.reportUnheard(&msg.Message{Target: found[0].ref, Handler: "index of view " + b.View},
-			"the code makes other rows than the stored ones: raise the version of the index")
+		p.builder.noteDifference(b, found)
 		fallthrough
 	case isSample:
 		p.indexes.EndSample()
@@ -136,6 +136,37 @@ func (q request) rebuild() {
 		p.builder.commitViews(p.indexes.Progress(b))
 	}
 	p.builder.armSlice(p.indexes.EndSlice(p.now, before, p.index))
+}
+
+// noteDifference notes and reports the instances of a sample that differ. A rebuild would not end the difference of an
+// unstable index, and refuses queries.
+func (u *builder) noteDifference(b *view.Build, found []rebuilt) {
+	reason := "the code makes other rows than the stored ones: raise the version of the index"
+	isUnstable := slices.ContainsFunc(found, func(r rebuilt) bool { return r.isUnstable })
+	if isUnstable {
+		reason = "the index makes other rows at each call, so no change of it is repaired: let it depend only on its arguments"
+	}
+	u.p.indexes.NoteDifference(b, views.Difference{Key: found[0].ref.Key, IsOutdated: !isUnstable && slices.ContainsFunc(found, rebuilt.hasRows)})
+	u.p.reportUnheard(&msg.Message{Target: found[0].ref, Handler: "index of view " + b.View}, reason)
+}
+
+// repeatsMax bounds the calls that look for an unstable index. A Go map with two entries changes its order in about one of eight.
+const repeatsMax = 64
+
+// isUnstable reports whether repeated calls of an index give different changes for one source. It takes about views.SampleTime at most.
+func (u *builder) isUnstable(b *view.Build, i *instance, entry string, left int) bool {
+	call := func() view.Result { return u.p.indexer.rebuildInstance(b, u.p.indexes.IndexOf(b), i, entry, left) }
+	isSame := func(a, b msg.Change) bool { return a.Key == b.Key && string(a.Value) == string(b.Value) }
+	first := call()
+	for n, took := 0, first.Took; n < repeatsMax && took < views.SampleTime; n++ {
+		next := call()
+		took += next.Took
+		both := min(len(first.Changes), len(next.Changes)) // a call may end early, for its time
+		if !slices.EqualFunc(first.Changes[:both], next.Changes[:both], isSame) {
+			return true
+		}
+	}
+	return false
 }
 
 // slice returns the changes for the next instances of a build, and moves the build past them.
@@ -166,7 +197,9 @@ func (u *builder) slice(b *view.Build) (found []rebuilt, cost views.Cost) {
 			return isSame
 		})
 		if len(changes) > 0 {
-			found, bytes = append(found, rebuilt{i.ref, changes}), bytes+(&msg.Outcome{Changes: changes}).Size()
+			one := rebuilt{ref: i.ref, changes: changes}
+			one.isUnstable = !b.Running && one.hasRows() && !slices.ContainsFunc(found, rebuilt.hasRows) && u.isUnstable(b, i, entry, max(len(result.Changes), 1))
+			found, bytes = append(found, one), bytes+(&msg.Outcome{Changes: changes}).Size()
 		}
 		if entry = result.Next; entry != "" {
 			return false

@@ -53,10 +53,16 @@ func TestSampleIsOutdatedOnlyIfTheIndexMakesRows(t *testing.T) {
 	}
 	same := isOutdatedWith(indexForTests)
 	failing := isOutdatedWith(func(*view.Call) view.Result { return view.Result{Err: errors.New("broken")} })
+	calls := 0
+	unstable := isOutdatedWith(func(c *view.Call) view.Result {
+		calls++
+		c.State.Root.Body = fmt.Append(nil, "other", calls/8) // as the order of a small map
+		return indexForTests(c)
+	})
 	changed := isOutdatedWith(func(c *view.Call) view.Result {
 		c.State.Root.Body = []byte("other")
 		return indexForTests(c)
 	})
 	rebuilt := r.control(view.Control{Action: view.ActionRebuild, View: "v"}).Builds[0].Outdated
-	wantText(t, "same, failing, changed, rebuilt", "false false true false", same, failing, changed, rebuilt)
+	wantText(t, "same, failing, unstable, changed, rebuilt", "false false false true false", same, failing, unstable, changed, rebuilt)
 }

@@ -36,6 +36,7 @@ type View struct {
 	Indexes    []view.Index `json:"indexes"`            // of the first partition that has any
 	Builds     []Build      `json:"builds,omitempty"`   // those that run
 	Differs    []client.Ref `json:"differs,omitempty"`  // some whose rows are not those that the code makes
+	Repaired   string       `json:"repaired,omitempty"` // the version of the code for whose changed index the server has last rebuilt it
 	Feeds      []string     `json:"feeds,omitempty"`    // for which its changes are kept
 	Failed     int          `json:"failed"`             // sources that could not be indexed
 	Failures   []Failure    `json:"failures,omitempty"` // the first of them
@@ -148,6 +149,7 @@ func (w *View) add(status *view.Status) {
 		if sum.Done += b.Done; b.Running {
 			sum.Running++
 		}
+		w.Repaired = cmp.Or(w.Repaired, b.Repair)
 		if b.Differs != "" && len(w.Differs) < examplesMax {
 			w.Differs = append(w.Differs, client.Ref{Kind: kind, Key: b.Differs})
 		}
