@@ -146,8 +146,8 @@ type Config struct {
 	// Retention is the time for which the server keeps idempotency keys and the results of
 	// sent requests; default 24 hours.
 	Retention time.Duration
-	// RetentionMin is the time for which it keeps them even if they exceed FinishedBytesMax, which
-	// only limits data without rows; default 10 minutes.
+	// RetentionMin, if set, lets a server with all state in memory delete them after this time when they exceed
+	// FinishedBytesMax, or 64 MiB in a partition. By default they stay, and a shortage of memory refuses new work.
 	RetentionMin time.Duration
 	// SignalRetention is the time for which a signal waits for the start of its run. Then it
 	// becomes a dead letter. The default is 7 days.
@@ -179,9 +179,9 @@ type Config struct {
 	// FinishedBytesMax limits the memory of finished workflows and delayed messages;
 	// default 256 MiB, or a tenth of the limit of MemoryBytesMax if that is less.
 	// Above FinishedBytesMax, the server moves the oldest workflows, and messages
-	// of at least 4 KiB, to the data directory until they are needed. The same limit
-	// applies to idempotency keys and results: above it, the server deletes the oldest
-	// after RetentionMin. A server with a Host has neither limit. A node of a cluster uses
+	// of at least 4 KiB, to the data directory until they are needed. With RetentionMin, the same
+	// limit applies to idempotency keys and results: above it, the server deletes the oldest
+	// after that time. A server with a Host has neither limit. A node of a cluster uses
 	// the directory for temporary files.
 	//
 	// It only applies to data of older versions that Memory has not converted.

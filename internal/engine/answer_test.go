@@ -224,10 +224,30 @@ func TestPendingAnswerIsNotForgotten(t *testing.T) {
 
 func ptr[T any](v T) *T { return &v }
 
-// Answers younger than RetentionMin are kept. Then new requests with a key are refused;
+func TestKeysOutlastAnswerBytesMaxAndAShortageRefusesNewOnes(t *testing.T) {
+	const count = 300
+	r := answersRig(t, Limits{Retention: time.Hour, RetentionMin: time.Second, AnswerBytesMax: 1000}).withCheckpoints()
+	key := r.keysOn(0, 1)[0]
+	keyed := func(n int) msg.Request {
+		return msg.Request{Target: ref(key), Handler: "add", Identity: msg.Identity{IdempotencyKey: fmt.Sprint(n)}}
+	}
+	for n := range count {
+		want(t, r.call(keyed(n)), "")
+		r.now += msg.Time(time.Second)
+	}
+	r.setShort(true)
+	r.advance(time.Minute)
+	r.wantShort(keyed(count))
+	r.setShort(false)
+	want(t, r.call(keyed(0)), "")
+	r.wantRoot(key, fmt.Sprint(count))
+	r.sameAfterReplay()
+}
+
+// With ForgetEarly, answers younger than RetentionMin are kept. Then new requests with a key are refused;
 // requests without one, and repetitions, are not.
 func TestOldestAnswersAreForgottenAboveAnswerBytesMax(t *testing.T) {
-	r := answersRig(t, Limits{Retention: time.Hour, RetentionMin: time.Minute, AnswerBytesMax: 10_000}).withCheckpoints()
+	r := answersRig(t, Limits{ForgetEarly: true, Retention: time.Hour, RetentionMin: time.Minute, AnswerBytesMax: 10_000}).withCheckpoints()
 	key := r.keysOn(0, 1)[0]
 	keyed := func(n int) msg.Request {
 		return msg.Request{Target: ref(key), Handler: "add", Identity: msg.Identity{IdempotencyKey: fmt.Sprint(n)}}

@@ -170,7 +170,7 @@ const answerShare = 1 << 20
 
 // The node of the test may hold no answers.
 func TestAnswersShrinkToAShareWhileTheNodeHoldsTooMany(t *testing.T) {
-	r := newRig(t, 1, Limits{RetentionMin: time.Minute}, thing("say")).withCheckpoints()
+	r := newRig(t, 1, Limits{ForgetEarly: true, RetentionMin: time.Minute}, thing("say")).withCheckpoints()
 	r.program["say"] = func(*msg.Turn) *msg.Outcome { return &msg.Outcome{Output: body(strings.Repeat("x", 8<<10))} }
 	say := func(n int) {
 		want(t, r.call(msg.Request{Target: ref("a"), Handler: "say", Identity: msg.Identity{IdempotencyKey: fmt.Sprint(n)}}), "")

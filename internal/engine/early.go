@@ -2,7 +2,6 @@ package engine
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -19,9 +18,6 @@ type earlySignals struct {
 	p *Partition
 	i *instance
 }
-
-// expiryPause is the time after which a signal that has found no room among the dead letters tries again.
-const expiryPause = time.Hour
 
 // isSignal reports whether a message is a signal for the workflow of the instance.
 func (i *instance) isSignal(m *msg.Message) bool {
@@ -81,8 +77,6 @@ func (e earlySignals) fire(p *Partition) {
 		r.Dated = true
 		p.commit(r)
 	case e.expiry(a) > p.now:
-	case !p.deadLetters.HasAmpleRoom(a.message):
-		i.owned.expiry = p.timers.Arm(p.now.Add(expiryPause), e.fire)
 	default:
 		_ = items(e).endMessage(a, msg.NotFound("no run of %s has started within %v after the signal: start it, and redeliver the signal",
 			i.ref, p.config.Limits.SignalRetention)) // without a run, no signal is being processed

@@ -213,9 +213,7 @@ func (p *Partition) keepFailure(r *msg.Record, in *input, o *msg.Outcome) {
 func (p *Partition) addDeadLetter(r *msg.Record, d msg.DeadLetter) {
 	d.Time, d.Reason = p.now, msg.Shortened(d.Reason, p.shownBytes())
 	p.stats.DeadLettered++
-	for _, old := range p.deadLetters.Write(r, d) {
-		p.reportUnheard(&old.Message, "dead letter deleted to make room for newer ones: "+old.Reason)
-	}
+	r.DeadLetters = append(r.DeadLetters, d)
 	p.out.report(msg.Reply{DeadLetters: r.DeadLetters[len(r.DeadLetters)-1:]})
 }
 

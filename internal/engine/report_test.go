@@ -151,19 +151,14 @@ func TestRefusedEventWithoutCallerIsADeadLetter(t *testing.T) {
 	r.sameAfterReplay()
 }
 
-func TestForgottenDeadLetterIsReported(t *testing.T) {
+func TestPartitionWithoutRowsKeepsDeadLettersBeyondTheLimit(t *testing.T) {
 	r := newMachine(t, 1, Limits{DeadLettersMax: 3}).withCheckpoints()
 	for n := range 5 {
 		r.now += msg.Time(time.Second)
 		r.submit("a", "odd", fmt.Sprint(n))
 	}
-	letters := 0
-	for n := range r.reports {
-		letters += len(r.reports[n].DeadLetters)
-	}
-	got := r.unheard()
-	if letters != 5 || len(got) != 2 || !strings.Contains(got[0], "dead letter deleted") || len(r.letters()) != 3 {
-		t.Errorf("got %d reported dead letters and reports %q, want 5 and two about deleted ones", letters, got)
+	if got := r.unheard(); len(got) != 0 || len(r.letters()) != 5 {
+		t.Errorf("got %d dead letters and the reports %q, want 5 and none", len(r.letters()), got)
 	}
 	r.sameAfterReplay()
 }

@@ -350,13 +350,8 @@ func TestExpiryOfSignalsDeletesNoDeadLetter(t *testing.T) {
 		r.advance(time.Second)
 	}
 	r.advance(10 * time.Hour)
-	letters := r.wantBuried("no run", "a", "b")
-	r.wantWaiting("typo ping start", "typo ping start", "typo ping start")
-	for _, d := range letters {
-		want(t, r.call(msg.Request{Operation: msg.OperationDiscard, Invocation: d.ID}), "")
-	}
-	r.advance(time.Hour)
-	r.wantBuried("no run", "c", "d")
+	r.wantBuried("no run", "a", "b", "c", "d", "e")
+	r.wantWaiting()
 	r.sameAfterReplay()
 }
 

@@ -27,11 +27,8 @@ func worldOf(seed uint64) worldOptions {
 	o := worldOptions{
 		seed: seed, partitions: 1 + int(seed%4), steps: 3000, keys: 2 + int(seed%7), fan: 1 + int(seed%4), clients: 6, crashes: 10, defers: 10,
 		checkpoints: seed%8 == 5, faults: 2, pace: 20 * time.Millisecond,
-		limits: Limits{AttemptsMax: 1000, DeadLettersMax: 100_000, AcceptAfter: 30 * time.Millisecond, RetryDelay: time.Millisecond,
+		limits: Limits{AttemptsMax: 1000, DeadLettersMax: 2, AcceptAfter: 30 * time.Millisecond, RetryDelay: time.Millisecond,
 			RetryDelayMax: 20 * time.Millisecond, AckAfter: 5 * time.Millisecond},
-	}
-	if !o.checkpoints { // with rows, the limit loses no letter
-		o.limits.DeadLettersMax = 2
 	}
 	switch seed % 5 {
 	case 1: // inputs are given up, and instances are parked
@@ -43,6 +40,7 @@ func worldOf(seed uint64) worldOptions {
 	case 3: // answers expire
 		o.forgetful, o.pace, o.crashes = true, 300*time.Millisecond, 2
 		o.limits.Retention, o.limits.RetentionMin, o.limits.AnswerBytesMax = 20*time.Second, 15*time.Second, 8000
+		o.limits.ForgetEarly = true
 	case 4: // many inputs are deferred
 		o.defers, o.keys = 50, 2
 	}

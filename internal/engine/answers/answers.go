@@ -265,7 +265,7 @@ func (t *Table) Growth() int {
 
 // Prunable returns the index up to which entries may be pruned now, or 0. Crowded means
 // that the tables of the node together exceed their limit: this one then shrinks to
-// shareMin. Rows are kept for the whole retention in any case.
+// shareMin, if Limits.ForgetEarly allows that. Rows are kept for the whole retention in any case.
 func (t *Table) Prunable(now msg.Time, crowded bool) (upTo msg.Index) {
 	if t.rows != nil {
 		return t.rows.prunable(now, t.limits.Retention)
@@ -285,7 +285,7 @@ func (t *Table) Prunable(now msg.Time, crowded bool) (upTo msg.Index) {
 
 func (t *Table) isPrunable(a *Entry, now msg.Time, bytes int, crowded bool) bool {
 	age := time.Duration(now - a.Time)
-	return age > t.limits.Retention || age > t.limits.RetentionMin && (bytes > t.limits.AnswerBytesMax || crowded && bytes > shareMin)
+	return age > t.limits.Retention || t.limits.ForgetEarly && age > t.limits.RetentionMin && (bytes > t.limits.AnswerBytesMax || crowded && bytes > shareMin)
 }
 
 // RefuseWork returns an error if there is no room for the answer to another request. A
@@ -293,7 +293,7 @@ func (t *Table) isPrunable(a *Entry, now msg.Time, bytes int, crowded bool) bool
 func (t *Table) RefuseWork(id Identity, now msg.Time) *msg.Error {
 	switch {
 	case id.IsZero():
-	case t.rows == nil && t.isFull(id, now):
+	case t.rows == nil && t.limits.ForgetEarly && t.isFull(id, now):
 		return msg.Errorf(msg.CodeResourceExhausted,
 			"answers of the last %s use all of their %d bytes: try again later", t.limits.RetentionMin, t.limits.AnswerBytesMax)
 	case t.PendingLen() >= t.limits.SubmissionsMax:

@@ -114,7 +114,7 @@ func TestSessionKeepsOnlyItsNewestAnswer(t *testing.T) {
 // partition does.
 func TestPruneKeepsYoungAndPendingAnswers(t *testing.T) {
 	const young = 100
-	table := newTable(limits.Limits{RetentionMin: young, Retention: 1000 * time.Hour, AnswerBytesMax: 10_000})
+	table := newTable(limits.Limits{ForgetEarly: true, RetentionMin: young, Retention: 1000 * time.Hour, AnswerBytesMax: 10_000})
 	table.Put(msg.Answer{Invocation: msg.InvocationID{1}, Status: msg.StatusPending, Submitted: true}, 1, 1)
 	random := rand.New(rand.NewPCG(1, 0))
 	for n := msg.Index(2); n < 2000; n++ {

@@ -2,17 +2,14 @@
 //
 // Invariants:
 //
-//  1. A letter stays in the table until a record discards it.
-//  2. With rows, only an operator discards a letter. Memory has at most Limits.DeadLettersMax and
-//     Limits.DeadLetterBytesMax of them, and those that wait for a batch.
-//  3. Without rows, those limits bound all letters: a record that adds one discards the oldest of the handler
-//     that has the most. So one handler that fails often does not displace the letters of others.
-//  4. A letter counts the letters that it has displaced, with their own counts.
+//  1. A letter stays in the table until a record discards it, which only an operator asks for.
+//  2. With rows, memory has at most Limits.DeadLettersMax and Limits.DeadLetterBytesMax of the letters, and those that
+//     wait for a batch.
+//  3. Without rows, all letters are in memory like the entities, and a shortage of memory refuses new work.
 package deadletter
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/base/sorted"
@@ -101,47 +98,9 @@ func (t *Table) Fold(r *msg.Record) {
 	}
 }
 
-// Write adds a letter to a record. If a table without rows has no room for it, the record discards
-// letters of earlier records, which Write returns.
-func (t *Table) Write(r *msg.Record, d msg.DeadLetter) (discarded []*msg.DeadLetter) {
-	r.DeadLetters = append(r.DeadLetters, d)
-	if t.store != nil {
-		return nil
-	}
-	count, bytes := t.held.Len()+len(r.DeadLetters), t.Bytes
-	for n := range r.DeadLetters {
-		bytes += bytesOf(&r.DeadLetters[n])
-	}
-	if t.fits(count, bytes) {
-		return nil
-	}
-	list := slices.DeleteFunc(t.held.Values(), func(old *msg.DeadLetter) bool {
-		gone := old.ID == d.ID || slices.Contains(r.Discarded, old.ID)
-		if gone {
-			count, bytes = count-1, bytes-bytesOf(old)
-		}
-		return gone
-	})
-	displaced := 0
-	for len(list) > 0 && !t.fits(count, bytes+counterBytes) {
-		n := surplus(list, count > t.limits.DeadLettersMax)
-		r.Discarded, discarded = append(r.Discarded, list[n].ID), append(discarded, list[n])
-		count, bytes = count-1, bytes-bytesOf(list[n])
-		displaced += 1 + displacedBy(list[n])
-		list = slices.Delete(list, n, n+1)
-	}
-	if displaced > 0 {
-		r.DeadLetters[len(r.DeadLetters)-1].Message.Headers = append(slices.Clip(d.Message.Headers), msg.Header{Name: counter, Value: strconv.Itoa(displaced)})
-	}
-	return discarded
-}
-
-// counter is the header of a letter's message with the number of letters that it has displaced. No
-// request can set it: its name is no token.
-const (
-	counter      = "displaced letters"
-	counterBytes = 64 // at most
-)
+// counter is the header of a letter's message with the number of letters that release 0.4.0 or an earlier one has deleted
+// for it. No request can set it: its name is no token.
+const counter = "displaced letters"
 
 func displacedBy(d *msg.DeadLetter) int {
 	count, _ := strconv.Atoi(msg.HeaderOf(d.Message.Headers, counter)) // 0 without the header
@@ -163,37 +122,6 @@ func Reason(d *msg.DeadLetter) string {
 		return fmt.Sprintf("(older dead letters deleted for this one: %d) %s", count, d.Reason)
 	}
 	return d.Reason
-}
-
-// surplus returns the place of the oldest letter of the handler with the most letters, or the most bytes.
-func surplus(list []*msg.DeadLetter, byCount bool) int {
-	type handler struct{ kind, name string }
-	type share struct{ weight, oldest int }
-	shares, most := map[handler]*share{}, new(share)
-	for n, d := range list {
-		h := handler{d.Message.Target.Kind, d.Message.Handler}
-		s := shares[h]
-		if s == nil {
-			s = &share{oldest: n}
-			shares[h] = s
-		}
-		if d.Time < list[s.oldest].Time {
-			s.oldest = n
-		}
-		if s.weight++; !byCount {
-			s.weight += bytesOf(d)
-		}
-		if s.weight > most.weight {
-			most = s
-		}
-	}
-	return most.oldest
-}
-
-// HasAmpleRoom reports whether the table has rows, or else whether the letters take less than half of their room,
-// and one for a message would fit.
-func (t *Table) HasAmpleRoom(m *msg.Message) bool {
-	return t.store != nil || t.fits(2*t.held.Len()+1, 2*t.Bytes+m.Size())
 }
 
 func (t *Table) fits(count, bytes int) bool {

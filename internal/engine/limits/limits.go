@@ -15,12 +15,13 @@ type Limits struct {
 	RetryDelayMax      time.Duration
 	AcceptAfter        time.Duration // time after which a waiting message is stored at its receiver
 	AckAfter           time.Duration // time after which acknowledgements get a record of their own
-	Retention          time.Duration // of answers, if there is room
-	RetentionMin       time.Duration // of answers, guaranteed
-	AnswerBytesMax     int           // of remembered answers; above it, the oldest are forgotten
+	Retention          time.Duration // of answers
+	RetentionMin       time.Duration // of answers, with ForgetEarly
+	ForgetEarly        bool          // without rows, answers that exceed AnswerBytesMax are deleted after RetentionMin, and else refuse new requests
+	AnswerBytesMax     int           // of remembered answers, with ForgetEarly
 	OutboxBytesMax     int           // of messages to deliver; above it, requests from outside are refused
 	QueueMax           int           // of inputs from outside that wait at one key
-	DeadLettersMax     int           // in memory; above it they are only in rows, or without rows the oldest are discarded
+	DeadLettersMax     int           // in memory, if there are rows; above it they are only in those
 	DeadLetterBytesMax int
 	WaitersMax         int           // of requests that wait for one invocation
 	SubmissionsMax     int           // of pending invocations that are remembered

@@ -264,24 +264,13 @@ func (j *job) placeLocks(k *lock.Key, to msg.Partition) {
 	}
 }
 
-// placeDeadLetters gives each dead letter to the partition of its target. Without rows, the
-// next letter above the limits would delete older ones.
+// placeDeadLetters gives each dead letter to the partition of its target.
 func (j *job) placeDeadLetters() error {
 	for _, p := range j.old {
 		for _, d := range p.Tables().DeadLetters.Scan {
 			to := j.place(d.Message.Target)
 			j.next[to].Tables().DeadLetters.Put(*d)
 			j.spill(to)
-		}
-	}
-	if j.refills != nil {
-		return nil
-	}
-	for n, p := range j.next {
-		if t := p.Tables().DeadLetters; t.Len() > j.limits.DeadLettersMax || t.Bytes > j.limits.DeadLetterBytesMax {
-			return fmt.Errorf("partition %d would have %d dead letters with %d bytes: the limits are %d and %d; "+
-				"redeliver or discard some (holdfast dead-letters), or choose more partitions",
-				n, t.Len(), t.Bytes, j.limits.DeadLettersMax, j.limits.DeadLetterBytesMax)
 		}
 	}
 	return nil

@@ -202,17 +202,27 @@ func TestEachLogGroupGetsTheRules(t *testing.T) {
 	}
 }
 
+func TestOnePartitionTakesMoreDeadLettersThanItsLimit(t *testing.T) {
+	const count = 1001
+	r := newRig(t, 1, 4)
+	for n := range count {
+		r.request(msg.Request{Operation: msg.OperationSubmit, Target: note(fmt.Sprint(n)), Handler: "reject"})
+		r.work(1)
+	}
+	r.work(200)
+	if err := r.tryMove(1); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.partitions[0].Tables().DeadLetters.Len(); got != count {
+		t.Errorf("got %d dead letters, want %d", got, count)
+	}
+}
+
 func TestRefusalNamesTheObstacle(t *testing.T) {
 	for want, prepare := range map[string]func(r *rig){
 		"workflow flow/a? holds it": func(r *rig) {
 			r.request(msg.Request{Target: flow("a?"), Handler: msg.HandlerRun})
 			r.affinity = "customer"
-		},
-		"1001 dead letters": func(r *rig) {
-			for n := range 1001 {
-				r.request(msg.Request{Operation: msg.OperationSubmit, Target: note(fmt.Sprint(n)), Handler: "reject"})
-				r.work(1)
-			}
 		},
 		"is not recorded": func(r *rig) {
 			r.play(func() {})

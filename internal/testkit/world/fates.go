@@ -28,7 +28,6 @@ const (
 	NothingToStop  // a cancellation whose run has ended, or is about to be replaced
 	Debounced      // newer work has taken its place in a queue
 	Discarded      // an operator has asked for that
-	Displaced      // a dead letter that has made room for a newer one, which counts it
 	FateCount      // number of fates
 )
 
@@ -233,8 +232,6 @@ func (v verdict) ofLetter(d *msg.DeadLetter) Fate {
 	switch {
 	case v.Accepted != nil && v.Accepted.Target == d.Message.Target, len(v.Tasks) > 0 && d.Message.Kind == msg.MessageActivityTask:
 		return followed
-	case len(v.DeadLetters) > 0:
-		return Displaced
 	case v.seen.ordered[order{operation: msg.OperationDiscard, invocation: d.ID}]:
 		return Discarded
 	}
