@@ -107,7 +107,7 @@ func (c Config) withFrontends(p program.Program) program.Program {
 	topics.Outlet = c.connections.Outlet
 	topics.Brokers, topics.Restored = c.connections.Brokers, c.connections.Restored
 	topics.PlainIDs = c.connections.hashes.isClosed
-	more := []program.Program{topic.New(topics), connect.New(c.connections.Config), c.connections.newViewSinks()}
+	more := []program.Program{topic.New(topics).WithServices(c.connections.App.Services), connect.New(c.connections.Config), c.connections.newViewSinks()}
 	more = append(more, c.serviceSchedules(p)...)
 	if !queue.IsServed(p.Describe()) {
 		more = append(more, queue.New(nil)) // for the tickets of earlier code

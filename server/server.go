@@ -336,7 +336,7 @@ func (s *Server) webConfig(loopback, upgrades bool) (_ web.Config, upgrader *htt
 		upgrader = s.newUpgrader(handler, door)
 	}
 	return web.Config{
-		Handler:  s.withConsole(redact.WithBrief(s.withDeployments(s.guarded(handler, upgrader), door))),
+		Handler:  s.withConsole(redact.WithBrief(s.withSubscriptions(s.withDeployments(s.guarded(handler, upgrader), door), door))),
 		Refuse:   s.refuse(handler),
 		Hosts:    s.config.Hosts,
 		Links:    true,

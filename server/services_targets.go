@@ -1,6 +1,9 @@
 package server
 
 import (
+	"net/http"
+
+	"github.com/holdfast-io/holdfast/internal/frontend/services/port"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
@@ -17,6 +20,21 @@ func (s *Server) initTargets() {
 	if d, ok := s.config.connections.App.Services.(*serviceDirectory); ok {
 		d.Follower = s.config.services.port.Registry
 	}
+}
+
+// withSubscriptions is withDeployments for the paths that make sources.
+func (s *Server) withSubscriptions(others http.Handler, door publicDoor) http.Handler {
+	if s.config.services == nil {
+		return others
+	}
+	subscriptions := s.guard.Wrap(port.Subscriptions(s.config.services.portOn(door), &s.config.connections.Config))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if port.IsSubscription(r.URL.Path) {
+			subscriptions.ServeHTTP(w, r)
+			return
+		}
+		others.ServeHTTP(w, r)
+	})
 }
 
 // serviceSchedules returns the programs that the schedules of services need beside that of the application.

@@ -26,13 +26,15 @@ func (c *commands) source() *cobra.Command {
 			"The server must have the broker or the webhook: see holdfast serve --help.",
 		Example: "  holdfast source set sales --from main/sales --to topic/sales\n  holdfast source set adds --from main/adds --to entity/counter/add\n" +
 			"  holdfast source set orders --from hook/shop --to workflow/order --key data.id\n" +
+			"  holdfast source set carts --from main/orders --to service/Cart/add --limit-key header.tenant\n" +
 			"  holdfast source set seats --from events/shop/room --type Joined --key data.user --to entity/user/joined",
 	}
 	rule, flags := new(connect.SourceRule), set.Flags()
 	flags.StringVar(&rule.From, "from", "", "`BROKER/TOPIC`, hook/NAME, or events/APP/PERSISTENCE-ID for an event log of Cloudstate")
 	flags.StringVar(&rule.Type, "type", "", "take only the events of a log with this `type`, or with one of several, separated by commas (default: all)")
-	flags.StringVar(&rule.To, "to", "", "`topic/NAME`, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME or signal/WORKFLOW/SIGNAL")
+	flags.StringVar(&rule.To, "to", "", "`topic/NAME`, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME, signal/WORKFLOW/SIGNAL or service/SERVICE[/KEY]/HANDLER")
 	flags.StringVar(&rule.Key, "key", "", "key or id of the target: hex, subject or `data.FIELD` (default: the key of the record)")
+	flags.StringVar(&rule.LimitKey, "limit-key", "", "tenant of each invocation, for the limit of its service: key, header.NAME or `data.FIELD`")
 	flags.StringVar(&rule.Start, "start", "", "a new source starts at the `oldest` or the newest record (default: oldest)")
 	flags.StringVar(&rule.Tombstones, "tombstones", "", "`action` for null values: delete, skip or deliver (default: they are dead letters)")
 	flags.BoolVar(&rule.Raw, "raw", false, "give a topic only the value of each record, as KAR does")
@@ -45,7 +47,7 @@ func (c *commands) source() *cobra.Command {
 	seek.Flags().String("to", "", "`position`: oldest, newest, nearest (to the stored one), an offset, or a time")
 	seek.Flags().Uint32("partition", 0, "move only the partition with this `number` (default: all)")
 	return s.command("List the sources; set, pause or move one, or handle its dead letters",
-		"A source brings the records of a broker's topic, a webhook or an event log to a topic, entities or workflows.\n"+
+		"A source brings the records of a broker's topic, a webhook or an event log to a topic, entities, workflows or a service.\n"+
 			"Without a command, list the sources. LAG counts the records that have not taken effect.",
 		"delete it even if it has open records or dead letters, which are lost", s.setting(set, rule), s.seeking(seek), c.sourceLetters(),
 		c.removeLetters("redeliver", "redelivered", "Send dead letters again, by the current rule; one that fails again gets a new id"),
@@ -63,6 +65,9 @@ func known(n *uint64) string {
 func printSource(to io.Writer, s *connect.Source) {
 	printPairs(to, "source", s.Name, "from", printable(s.From), "to", printable(s.To), "type", printable(s.Type), "key", printable(s.Key), "tombstones", s.Tombstones, "raw", s.Raw,
 		"state", stateText(s.Paused, s.Problem), "lag", known(s.Lag), "open", s.Open, "taken", s.Taken, "dead letters", s.DeadLetters)
+	if s.LimitKey != "" {
+		printPairs(to, "limit key", printable(s.LimitKey))
+	}
 	if s.Whole {
 		printPairs(to, "whole", s.Whole)
 	}

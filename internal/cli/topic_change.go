@@ -132,8 +132,9 @@ func (c *commands) setTopic() *cobra.Command {
 func (c *commands) subscribe() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "subscribe NAME SUBSCRIPTION", Short: "Deliver the events of a topic to a handler or a URL", Args: positional(2, "NAME", "SUBSCRIPTION"),
-		Long:    "Create a subscription, which starts with the next event, or replace its receiver and keep its position.",
-		Example: "  holdfast topic subscribe sales count --kind counter --handler add\n  holdfast topic subscribe paid mail --url https://hooks.example/shop/paid --from 0",
+		Long: "Create a subscription, which starts with the next event, or replace its receiver and keep its position.",
+		Example: "  holdfast topic subscribe sales count --kind counter --handler add\n  holdfast topic subscribe paid mail --url https://hooks.example/shop/paid --from 0" +
+			"\n  holdfast topic subscribe paid receipts --to service/Mail/send",
 	}
 	to, flags := new(topic.Receiver), cmd.Flags()
 	flags.StringVar(&to.URL, "url", "", "post each event to this `URL`")
@@ -142,10 +143,11 @@ func (c *commands) subscribe() *cobra.Command {
 	flags.StringVar(&to.Kind, "kind", "", "`kind` of the entities that get the events")
 	flags.StringVar(&to.Handler, "handler", "", "`name` of their update or message")
 	flags.StringVar(&to.Key, "key", "", "`key` of the entity (default: the subject of each event)")
+	flags.StringVar(&to.To, "to", "", "handler of a service that gets the events: `service/SERVICE[/KEY]/HANDLER`")
 	flags.Uint64("from", 0, "move the position to this `number`; 0 is the oldest event")
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
-		if (to.URL == "") == (to.Kind == "") || (to.Kind == "") != (to.Handler == "") {
-			return usagef("want one receiver: --url, or --kind with --handler")
+		if min(len(to.URL), 1)+min(len(to.Kind), 1)+min(len(to.To), 1) != 1 || (to.Kind == "") != (to.Handler == "") {
+			return usagef("want one receiver: --url, or --kind with --handler, or --to")
 		}
 		switch {
 		case *keep && flags.Changed("secret-file"):

@@ -10,7 +10,12 @@ import (
 // This file answers the messages of sources: see msg.ReplyTo.Receipt. Each gets exactly one reply.
 
 // wantsReceipt reports whether an input comes from a source. The outcome of a source's own task does not.
-func (in *input) wantsReceipt() bool { return in.message.ReplyTo.Receipt() && wantsReply(in.message) }
+func (in *input) wantsReceipt() bool {
+	return wantsEarlyReply(in.message.ReplyTo) && wantsReply(in.message)
+}
+
+// wantsEarlyReply reports whether a caller is a source that does not wait for the end, as other callers do.
+func wantsEarlyReply(to msg.ReplyTo) bool { return to.Receipt() && to.Step&msg.ReceiptAtEnd == 0 }
 
 // sendReceipt writes into a record that a message of a source has taken effect.
 func (p *Partition) sendReceipt(r *msg.Record, sender msg.Ref, to *msg.ReplyTo) {
@@ -32,16 +37,15 @@ func (in *input) startsQueuedRun(r *msg.Record) bool {
 
 // sendReceipts answers the sources among the callers of a run, and removes them from its header.
 func (p *Partition) sendReceipts(r *msg.Record, w *msg.Workflow) {
-	isSource := func(to msg.ReplyTo) bool { return to.Receipt() }
-	if !slices.ContainsFunc(w.Callers, isSource) {
+	if !slices.ContainsFunc(w.Callers, wantsEarlyReply) {
 		return
 	}
 	for _, to := range w.Callers {
-		if to.Receipt() {
+		if wantsEarlyReply(to) {
 			p.sendReceipt(r, r.Instance, &to)
 		}
 	}
-	if w.Callers = slices.DeleteFunc(slices.Clone(w.Callers), isSource); len(w.Callers) == 0 {
+	if w.Callers = slices.DeleteFunc(slices.Clone(w.Callers), wantsEarlyReply); len(w.Callers) == 0 {
 		w.Callers = nil
 	}
 }

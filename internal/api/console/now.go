@@ -121,9 +121,7 @@ func headline(o answer.Overview, pausedQueues int) (clauses []clause) {
 	if blocked := blockedQueues(o); blocked > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: "blocked", Count: blocked})
 	}
-	if len(o.Connections) > 0 {
-		clauses = append(clauses, clause{Separator: ", ", Type: hasProblem, Count: len(o.Connections)})
-	}
+	clauses = append(clauses, connectionClauses(o.Connections)...)
 	if len(o.EndpointsOff) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: answer.EndpointOff, Count: len(o.EndpointsOff)})
 	}

@@ -26,6 +26,23 @@ func (s schedule) Runs() string {
 	return s.Workflow
 }
 
+// connectionClauses counts the sources and sinks of an overview, and its schedules and subscriptions.
+func connectionClauses(list []answer.Connection) (clauses []clause) {
+	targets := 0
+	for _, c := range list {
+		if c.IsTarget() {
+			targets++
+		}
+	}
+	if others := len(list) - targets; others > 0 {
+		clauses = append(clauses, clause{Separator: ", ", Type: hasProblem, Count: others})
+	}
+	if targets > 0 {
+		clauses = append(clauses, clause{Separator: ", ", Type: "no-handler", Count: targets})
+	}
+	return clauses
+}
+
 type timerList struct {
 	answer.TimerPage
 	Type string `json:"type"`

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
@@ -47,8 +48,8 @@ func topicRoutes() []route {
 			body:  requiredBody("max_age is a duration such as 30d, or 0 for no limit", closedSchema(object{"max_age": nameSchema}, "max_age")),
 			gives: changed, serve: onTopic((*topicRequest).set)},
 		{pattern: "PUT " + subscription, id: "subscribe", summary: "Deliver the events of a topic to a handler or a URL", takes: []object{from},
-			body: requiredBody("Either url, maybe with secret and old_secret to sign by Standard Webhooks (the secret keep retains both), or kind and handler; "+
-				"key defaults to the subject of each event", reference("Receiver")),
+			body: requiredBody("Either url, maybe with secret and old_secret to sign by Standard Webhooks (the secret keep retains both), or kind and handler, "+
+				"or to for the handler of a service; the key defaults to the subject of each event", reference("Receiver")),
 			gives: changed, serve: onTopic((*topicRequest).subscribe)},
 		{pattern: "DELETE " + subscription, id: "unsubscribe", summary: "Delete a subscription",
 			gives: changed, serve: onTopic((*topicRequest).unsubscribe)},
@@ -167,13 +168,17 @@ func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
 	var to topic.Receiver
 	decoder := json.NewDecoder(bytes.NewReader(input.Body))
 	decoder.DisallowUnknownFields()
-	if decoder.Decode(&to) != nil || (to.URL == "") == (to.Kind+to.Key+to.Handler == "") {
-		return nil, msg.Invalid("invalid receiver: want a JSON object with url, or with kind, handler and maybe key")
+	if decoder.Decode(&to) != nil || min(len(to.URL), 1)+min(len(to.Kind+to.Key+to.Handler), 1)+min(len(to.To), 1) != 1 {
+		return nil, msg.Invalid("invalid receiver: want a JSON object with url, or with kind, handler and maybe key, or with to")
 	}
 	if err := t.checkReceiver(&to); err != nil {
 		return nil, err
 	}
 	s := topic.Subscription{URL: to.URL, Target: msg.Ref{Kind: to.Kind, Key: to.Key}, Handler: to.Handler, Secrets: to.Secrets}
+	if to.To != "" {
+		address, _ := invoke.ParseAddress(to.To) // checkReceiver has checked it
+		s = topic.ToService(address)
+	}
 	handler := topic.HandlerSubscribe
 	if s.Secret == topic.KeepSecret {
 		handler, s.Secret = topic.HandlerKeepSecrets, ""
@@ -199,6 +204,10 @@ func (t *topicRequest) checkReceiver(to *topic.Receiver) *msg.Error {
 			return msg.Invalid("invalid url: want http://host/path or https://host/path")
 		}
 		return nil
+	}
+	if to.To != "" {
+		_, err := invoke.FindLatest(t.r.Context(), t.door.Describe().Services, to.To)
+		return err
 	}
 	if err := msg.ValidKey(to.Key); err != nil && to.Key != "" {
 		return msg.Invalid("invalid receiver: its key: %v", err)

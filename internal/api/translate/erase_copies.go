@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/connect/erasure"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // This file erases the copies that the server's own entities have of a target, and names what is left (docs/adr/0128).
@@ -27,7 +28,9 @@ func (e *Eraser) ask(ctx context.Context, r *msg.Request) msg.Reply {
 
 // eraseInSources erases the records and dead letters that sources keep for some instances.
 func (e *Eraser) eraseInSources(ctx context.Context, list []*erased) {
-	list = slices.DeleteFunc(slices.Clone(list), func(x *erased) bool { return *x.err != nil || x.removed || msg.HiddenKindOf(x.Ref.Kind) != nil })
+	list = slices.DeleteFunc(slices.Clone(list), func(x *erased) bool {
+		return *x.err != nil || x.removed || msg.HiddenKindOf(x.Ref.Kind) != nil && x.Ref.Kind != invoke.ObjectKind
+	})
 	if len(list) == 0 || !hasKind(e.Door, msg.SourceKind) {
 		return
 	}

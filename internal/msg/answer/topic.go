@@ -53,6 +53,7 @@ type Receiver struct {
 	Kind    string `json:"kind,omitempty"`
 	Key     string `json:"key,omitempty"`
 	Handler string `json:"handler,omitempty"`
+	To      string `json:"to,omitempty"` // in a request, for the others: service/SERVICE[/KEY]/HANDLER. An answer has service/SERVICE as Kind
 }
 
 // Subscription describes a subscription of a topic.

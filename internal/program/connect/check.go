@@ -20,6 +20,9 @@ func StoredRule(source msg.Fields) (rule SourceRule, err error) {
 // Undelivered yields the messages for the dead letters and the waiting records of a source. It leaves out
 // the records that the rule refuses for any program.
 func Undelivered(source msg.Fields, rule SourceRule, handlers topic.Handlers, yield func(m msg.Outgoing, at msg.Time)) (err error) {
+	if rule.target().sort == toService { // its code is in a deployment
+		return nil
+	}
 	c := converter{&Program{handlers: handlers}, &rule, rule.target(), "/v1/sources"}
 	send := func(r *broker.Record, at msg.Time) {
 		e, m, refusal := c.convert(r)

@@ -51,10 +51,13 @@ func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, er
 		return e, m, err
 	}
 	key, err := c.key(r, &e)
-	if c.relaysBinaryKey(r) {
+	switch {
+	case c.relaysBinaryKey(r):
 		key = ""
 		e.KeepKey(r)
-	} else if err != nil {
+	case err != nil && c.to.sort == toService: // its handler may need no key
+		key = ""
+	case err != nil:
 		return e, m, err
 	}
 	if !strings.ContainsFunc(key, unicode.IsControl) {
@@ -65,6 +68,10 @@ func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, er
 	}
 	if r.Time > 0 {
 		e.Default("time", r.Time.Std().Format(time.RFC3339Nano))
+	}
+	if c.to.sort == toService {
+		m, err = c.invocation(r, &e, key, err, headers)
+		return e, m, err
 	}
 	if c.to.sort != toTopic {
 		m, err = c.message(r, &e, key, headers)
@@ -84,7 +91,8 @@ func (c *converter) relaysBinaryKey(r *broker.Record) bool {
 // withJSON gives the JSON of a webhook that content type, if the rule takes its key from it. No scheme signs the
 // content type, and senders leave it at the default of their library.
 func (c *converter) withJSON(r *broker.Record) *broker.Record {
-	if !c.rule.isHook() || !strings.HasPrefix(c.rule.Key, keyData) || topic.IsJSON(msg.HeaderOf(r.Headers, "content-type")) || !json.Valid(r.Value) {
+	readsData := strings.HasPrefix(c.rule.Key, keyData) || strings.HasPrefix(c.rule.LimitKey, keyData)
+	if !c.rule.isHook() || !readsData || topic.IsJSON(msg.HeaderOf(r.Headers, "content-type")) || !json.Valid(r.Value) {
 		return r
 	}
 	r = new(*r)
@@ -126,7 +134,7 @@ func (c *converter) key(r *broker.Record, e *topic.Event) (key string, err error
 	case key != "":
 		return key, msg.ValidKey(key)
 	case c.to.sort == toEntity || c.to.sort == toSignal || c.rule.Key == keySubject:
-		return "", errors.New("the record has no key: set key to data.FIELD or subject, and redeliver it")
+		return "", errNoKey
 	}
 	return "", nil
 }
@@ -177,15 +185,21 @@ func (c *converter) message(r *broker.Record, e *topic.Event, key string, header
 	if m.Kind = msg.MessageSend; r.Null {
 		m.Payload.Body = []byte("null") // only a pointer takes it
 	}
-	for _, h := range headers {
-		if msg.ValidName(h.Name) == nil && utf8.ValidString(h.Value) {
-			m.Headers = append(m.Headers, msg.Header{Name: HeaderPrefix + strings.ToLower(h.Name), Value: h.Value})
-		}
-	}
+	m.Headers = append(m.Headers, recordHeaders(headers)...)
 	if len(m.Payload.Body) > inputBytesMax {
 		return m, fmt.Errorf("the input has %d bytes as JSON: want at most %d", len(m.Payload.Body), inputBytesMax)
 	}
 	return m, c.refuse(&m)
+}
+
+// recordHeaders returns those headers of a record that a handler gets.
+func recordHeaders(headers []msg.Header) (list []msg.Header) {
+	for _, h := range headers {
+		if msg.ValidName(h.Name) == nil && utf8.ValidString(h.Value) {
+			list = append(list, msg.Header{Name: HeaderPrefix + strings.ToLower(h.Name), Value: h.Value})
+		}
+	}
+	return list
 }
 
 // refuse checks an input as that of a request from outside. A run would fail only after its receipt.

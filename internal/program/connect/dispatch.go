@@ -29,8 +29,8 @@ func (t *turn) dispatch(records []broker.Record) {
 		return
 	}
 	size := len(records)
-	if rule.target().sort == toSignal {
-		size = 1 // a signal may wait days for its run, and would keep the bytes of its whole batch open
+	if sort := rule.target().sort; sort == toSignal || sort == toService {
+		size = 1 // a signal may wait days for its run, and an invocation may take days. It would keep the bytes of its whole batch open
 	}
 	for batch := range slices.Chunk(records, size) {
 		t.send(rule, batch)
@@ -45,6 +45,13 @@ func (t *turn) send(rule *SourceRule, records []broker.Record) {
 		open   broker.Batch
 		events topic.Batch
 	)
+	var flags msg.StepNumber
+	sort := c.to.sort
+	if c.to.sort == toService {
+		c.to.callee, c.to.unique = &t.callee, t.name()+" "+numberKey(serial)
+		flags = msg.ReceiptAtEnd
+		sort = toWorkflow // an invocation is a run, and may be open for days
+	}
 	for n := range records {
 		r := &records[n]
 		if r.Null && rule.Tombstones == tombstonesSkip {
@@ -59,7 +66,7 @@ func (t *turn) send(rule *SourceRule, records []broker.Record) {
 		case c.to.sort == toTopic:
 			events.Events = append(events.Events, e)
 		default:
-			m.Step = msg.StepNumber(serial<<indexBits | uint64(len(open.Records)))
+			m.Step = flags | msg.StepNumber(serial<<indexBits|uint64(len(open.Records)))
 			t.outcome.Sends = append(t.outcome.Sends, m)
 		}
 		open.Records = append(open.Records, *r)
@@ -70,7 +77,7 @@ func (t *turn) send(rule *SourceRule, records []broker.Record) {
 	}
 	if len(open.Records) > 0 {
 		t.keep(fieldBatches, numberKey(serial), open.Records)
-		t.put(fieldSent, numberKey(serial), codec.Append(nil, &sent{Records: uint64(len(open.Records)), To: c.to.sort, Time: t.Now, Address: rule.address()}))
+		t.put(fieldSent, numberKey(serial), codec.Append(nil, &sent{Records: uint64(len(open.Records)), To: sort, Time: t.Now, Address: rule.address()}))
 	}
 }
 
@@ -140,7 +147,11 @@ func (t *turn) handleReceipt() error {
 	if err != nil {
 		return err
 	}
-	key, failure := numberKey(number>>indexBits), t.Message.Err
+	key, failure := numberKey(number&^uint64(msg.ReceiptAtEnd)>>indexBits), t.Message.Err
+	if msg.StepNumber(number)&msg.ReceiptAtEnd != 0 && failure != nil && hasBegun(failure) {
+		t.outcome.Erases = failure.Has(msg.CodeErased) // this turn deletes the record
+		failure = nil
+	}
 	value, found := t.fields.Entry(fieldSent, key)
 	if !found {
 		if failure != nil {

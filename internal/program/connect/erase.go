@@ -41,7 +41,7 @@ func (c *converter) addressee(r *broker.Record) string {
 		return hex.EncodeToString(r.Key)
 	case len(r.Key) > 0 && c.rule.Key == "":
 		return string(r.Key)
-	case c.to.sort == toWorkflow:
+	case c.to.sort == toWorkflow, c.to.sort == toService:
 		return r.ID
 	}
 	return ""
@@ -74,7 +74,10 @@ func (t *turn) addresseeBy(a address, record *broker.Record) (kind, key string) 
 		rule.To, rule.Key = a.To, a.Key
 	}
 	c := converter{program: t.program, rule: &rule, to: rule.target()}
-	return erasure.KindOf(rule.To), c.addressee(record)
+	if key = c.addressee(record); c.to.sort == toService {
+		key = objectOf(&rule, key)
+	}
+	return erasure.KindOf(rule.To), key
 }
 
 // matcher reports whether a record is to be erased if it has an address.

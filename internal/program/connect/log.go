@@ -198,8 +198,9 @@ func (t *turn) noteBlocked(id, why string) {
 	}
 }
 
-// blocked returns why the first entity waits whose next event cannot be read, or "".
+// blocked returns why the first entity waits whose next event cannot be read, or why the source waits for invocations, or "".
 func (t *turn) blocked() (why string) {
+	why = t.invocationProblem()
 	t.fields.Entries(fieldBlocked, func(_ string, value []byte) bool { why = string(value); return false })
 	return why
 }

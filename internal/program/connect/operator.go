@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -118,6 +119,9 @@ func (o Operator) SetSource(ctx context.Context, name string, rule SourceRule) (
 	if err = o.Config.CheckSource(name, &rule); err != nil {
 		return err
 	}
+	if err = o.Config.checkCallee(ctx, &rule); err != nil {
+		return err
+	}
 	if err = o.checkRoom(ctx, mapSources, name); err != nil {
 		return err
 	}
@@ -224,7 +228,7 @@ func (o Operator) sourceAlone(ctx context.Context, name string) (s Source, err *
 	} else if b.ID == s.TopicID {
 		s.addLag(b)
 	}
-	if s.Problem == "" && problem != nil {
+	if problem = cmp.Or(problem, o.Config.missingHandler(s.To)); s.Problem == "" && problem != nil {
 		s.Problem = problem.Message
 	}
 	return s, nil

@@ -10,18 +10,20 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // SourceRule is the definition of a source. Its JSON is stored.
 type SourceRule struct {
 	From       string `json:"from"`                 // BROKER/TOPIC, hook/NAME or events/APP/PERSISTENCE-ID
-	To         string `json:"to"`                   // topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME or signal/WORKFLOW/SIGNAL
+	To         string `json:"to"`                   // topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME, signal/WORKFLOW/SIGNAL or an invoke.Address
 	Key        string `json:"key,omitempty"`        // hex, subject or data.FIELD; empty: the key of the record
 	Start      string `json:"start,omitempty"`      // oldest or newest, for a new source; empty: oldest
 	Tombstones string `json:"tombstones,omitempty"` // delete, skip or deliver; empty: they are dead letters
 	Raw        bool   `json:"raw,omitempty"`        // a topic gets only the value, as from KAR
 	Whole      bool   `json:"whole,omitempty"`      // a topic keeps the key and the other headers for its sinks
 	Type       string `json:"type,omitempty"`       // of the events of a log, with commas between several; empty: all
+	LimitKey   string `json:"limit_key,omitempty"`  // key, header.NAME or data.FIELD: the tenant of an invocation; empty: none
 }
 
 // The words of rules and seeks.
@@ -36,6 +38,7 @@ const (
 	toMachine  = "machine"
 	toWorkflow = "workflow"
 	toSignal   = "signal"
+	toService  = "service"
 
 	keyHex     = "hex"
 	keySubject = "subject"
@@ -53,9 +56,13 @@ func Reserved() []string {
 
 // target is the receiver of a source's records.
 type target struct {
-	sort    string // toTopic, toEntity, toWorkflow or toSignal
+	sort    string // toTopic, toEntity, toWorkflow, toSignal or toService
 	name    string // of the topic or the kind
 	handler string
+
+	// Of toService, while a record is sent.
+	callee *invoke.Callee
+	unique string // no other send has it
 }
 
 func (r *SourceRule) target() (t target) {
@@ -74,6 +81,9 @@ func (r *SourceRule) target() (t target) {
 func (r *SourceRule) address() address { return address{To: r.To, Key: r.Key} }
 
 func (r *SourceRule) isHook() bool { return strings.HasPrefix(r.From, fromHook+"/") }
+
+// IsOfBroker reports whether the records come from a broker.
+func (r *SourceRule) IsOfBroker() bool { return !r.isHook() && !r.IsLog() }
 
 // topicName matches the names of Kafka's topics, and of the streams and subjects of NATS without wildcards.
 var topicName = regexp.MustCompile(`^[^\x00-\x20\x7f*>/]{1,249}$`)
@@ -117,12 +127,15 @@ func (c *Config) CheckSource(name string, r *SourceRule) *msg.Error {
 	} else if r.IsLog() {
 		from = c.checkLog(r)
 	}
+	if from == nil && invoke.IsAddress(r.To) && c.App.Services == nil {
+		return msg.Invalid("%s", invoke.ErrNoServices.Message)
+	}
 	return cmp.Or(from, c.CheckRule(r))
 }
 
 // CheckRule is the part of CheckSource that depends only on the code.
 func (c *Config) CheckRule(r *SourceRule) *msg.Error {
-	return cmp.Or(c.checkTarget(r), r.checkOptions())
+	return cmp.Or(c.checkTarget(r), r.checkOptions(), r.checkLimitKey())
 }
 
 func (c *Config) checkTarget(r *SourceRule) *msg.Error {
@@ -130,9 +143,13 @@ func (c *Config) checkTarget(r *SourceRule) *msg.Error {
 	if to.sort == toTopic && msg.ValidKey(to.name) == nil {
 		return nil
 	}
+	if to.sort == toService {
+		_, err := invoke.ParseAddress(r.To)
+		return err
+	}
 	mode := map[string]msg.Mode{toEntity: msg.ModeUpdate, toWorkflow: msg.ModeWorkflow, toSignal: msg.ModeSignal}[to.sort]
 	if mode == 0 || to.handler == "" {
-		return msg.Invalid("to is %.100q: want topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME or signal/WORKFLOW/SIGNAL%s", r.To, c.suggestTarget(r.To))
+		return msg.Invalid("to is %.100q: want topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME, signal/WORKFLOW/SIGNAL or service/SERVICE/HANDLER%s", r.To, c.suggestTarget(r.To))
 	}
 	fits := func(h msg.Handler) bool {
 		return h.Mode == mode && (h.Name == to.handler || slices.Contains(h.Aliases, to.handler))

@@ -13,6 +13,8 @@ import (
 type List struct {
 	Sources []Source `json:"sources,omitzero"`
 	Sinks   []Sink   `json:"sinks,omitzero"`
+
+	subscriptions []answer.Connection // of topics, without their handlers
 }
 
 // Count is the number of dead letters that a request has redelivered or discarded.
@@ -30,8 +32,10 @@ func (o Operator) Survey(ctx context.Context) (all List, err *msg.Error) {
 	var sinks sync.WaitGroup // a broker that is away may use up the time of ctx
 	sinks.Go(func() { all.Sinks, sinksErr = o.Sinks(ctx) })
 	all.Sources, err = o.Sources(ctx)
+	var subscriptionsErr *msg.Error
+	all.subscriptions, subscriptionsErr = o.subscriptionsWithoutHandler(ctx)
 	sinks.Wait()
-	return all, cmp.Or(err, sinksErr)
+	return all, cmp.Or(err, sinksErr, subscriptionsErr)
 }
 
 // IsUsed reports whether the directory answers that the server has had a source or a sink. It runs no handler.
@@ -61,5 +65,5 @@ func (l List) Troubled() (troubled []answer.Connection) {
 	for _, s := range l.Sinks {
 		add(answer.Connection{Type: "sink", Name: s.Name, Paused: s.Paused, Problem: s.Problem})
 	}
-	return troubled
+	return append(troubled, l.subscriptions...)
 }

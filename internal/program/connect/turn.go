@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
@@ -54,6 +55,8 @@ type turn struct {
 	program *Program
 	outcome *msg.Outcome
 	fields  msg.Fields // without the changes of the turn
+
+	callee invoke.Callee // checkSending sets it
 
 	stored           *stored // nil until it is needed
 	waiting, letters int     // entries of their maps, with the changes of the turn

@@ -41,6 +41,9 @@ func (u *upgrade) isDone(check func(context.Context) error) bool {
 
 // checkSending returns the reason why records have to wait, or nil. It has no text while the first check runs.
 func (t *turn) checkSending(rule *SourceRule) *msg.Error {
+	if rule.target().sort == toService {
+		return t.findCallee(rule)
+	}
 	c := &t.program.config
 	if err := c.checkTarget(rule); err != nil || c.CheckUpgraded == nil || rule.target().sort != toSignal {
 		return err

@@ -7,7 +7,7 @@
 //  2. An entity gets each event once. A URL gets it until it has accepted it.
 //  3. A topic keeps each event that a subscription still needs. If those are too many, it refuses
 //     new ones.
-//  4. A subscription that is behind waits for exactly one Ack. Other subscriptions do not wait for it.
+//  4. A subscription that is behind waits for exactly one Ack, or for the end of an invocation. Other subscriptions do not wait for it.
 //  5. Events go only to URLs that the operator allows. No answer or dead letter has the secrets that sign them.
 //  6. An event is refused, or each receiver gets its attributes and its data with the meaning that the
 //     HTTP binding and the JSON format of CloudEvents give them. Rules for new events do not apply to

@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // Handlers has the handlers of an application, to which events can go.
 type Handlers struct {
 	affinities map[string]string    // by kind
 	inputs     map[[2]string]schema // by kind and handler
+	services   invoke.Directory     // may be nil
 }
 
 // NewHandlers returns the handlers of kinds.

@@ -124,6 +124,7 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 		t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("subscription %s was set without its secret, so its posts are no longer signed", name))
 	}
 	t.outcome.Novel = s.Secret != "" // release 0.3.0 would forget it
+	t.noteAddress(name, before.address(), s.address())
 	if t.store(name, s); !found {
 		t.subscriptions++
 	}
@@ -138,6 +139,7 @@ func (t *turn) handleUnsubscribe(by *Subscriber) error {
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "subscription %q is a sink: use holdfast sink delete %s", by.Name, by.Name[len(sinkPrefix):])
 	case found:
 		t.remove(by.key())
+		t.noteAddress(by.key(), s.address(), "")
 	case by.Actor == "":
 		t.outcome.Err = msg.NotFound("topic %q has no subscription %q", t.Message.Target.Key, by.Name)
 	}
@@ -150,6 +152,9 @@ func (t *turn) newTicket(name string) string {
 }
 
 func (t *turn) handleAck(a *Ack) error {
+	if strings.HasPrefix(a.Ticket, endPrefix) {
+		return t.noteEnd(a)
+	}
 	_, name, _ := strings.Cut(a.Ticket, " ")
 	s, found, err := t.subscription(name)
 	if s.Erasing {
@@ -247,6 +252,8 @@ func (t *turn) deliver(name string, s *Subscription, e *Event) {
 		o.Tasks = append(o.Tasks, msg.Task{Activity: Activity, Handler: HandlerAck, Retry: remote.AttemptsRetry, Input: payload(e)})
 	case s.isHidden():
 		o.Sends = append(o.Sends, msg.Outgoing{Target: s.Target, Handler: s.Handler, Payload: payload(e), Traceparent: e.Trace})
+	case s.isOfService():
+		t.deliverToService(name, s, e)
 	case s.Target.Kind != "" && !t.program.serves(s): // the engine would refuse the whole turn
 		t.fail(name, s, &Ack{Problem: fmt.Sprintf("the program has no handler %s of %s: bind it, or change the subscription", s.Handler, s.Target.Kind)})
 	case s.Target.Kind != "":
@@ -300,6 +307,9 @@ func (t *turn) handleKeyless() error {
 	}
 	s, _, err := t.subscription(input.Subscription)
 	switch key := cmp.Or(s.Target.Key, t.Message.Target.Key); {
+	case s.isOfService():
+		t.retryInService(input.Subscription, &s, &e)
+		return nil
 	case t.Message.ID.Number > 0: // a dead letter that is delivered again has no number
 		t.outcome.Err = msg.Invalid("the subject names no entity for subscription %q (redeliver sends the event to the key %q): %v",
 			input.Subscription, key, msg.ValidKey(e.Attribute("subject")))

@@ -10,13 +10,20 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
 // QueueMax bounds the calls that wait for one key. Each is an open run. Delayed and restarted runs exist
-// already, and get a place beyond it.
+// already, and get a place beyond it, as do those of sources and topics.
 const QueueMax = 10_000
 
 var errGone = msg.Errorf(msg.CodeCancelled, "the run has ended or was restarted")
+
+// boundsItself reports whether a sender is a source or a topic. They limit their open invocations, and a refusal would
+// let a later record pass.
+func boundsItself(sender msg.Ref) bool {
+	return sender.Kind == msg.SourceKind || sender.Kind == publish.Kind
+}
 
 func placeKey(number msg.StepNumber) string { return fmt.Sprintf("%016x", uint64(number)) }
 
@@ -53,7 +60,7 @@ func (t *turn) begin(start msg.Outgoing, w waiter) *msg.Error {
 		t.outcome.Sends = append(t.outcome.Sends, start)
 	case start.NotBefore != 0:
 		t.book(start, w)
-	case count >= QueueMax:
+	case count >= QueueMax && !boundsItself(t.Message.Sender):
 		return msg.Errorf(msg.CodeResourceExhausted, "%d invocations wait for object %s already: try again later", count, t.Message.Target.Key)
 	case t.hasDueBooking():
 		t.book(start, w)

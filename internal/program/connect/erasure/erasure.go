@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // keysMax bounds the keys in one request, to about 1 MB.
@@ -42,6 +43,9 @@ func KindOf(to string) string {
 	sort, rest, _ := strings.Cut(to, "/")
 	if sort == "topic" {
 		return to
+	}
+	if invoke.IsAddress(to) {
+		return invoke.ObjectKind
 	}
 	kind, _, _ := strings.Cut(rest, "/")
 	return kind

@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,6 +24,8 @@ import (
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/frames"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/broker/brokertest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -41,6 +45,9 @@ type shop struct {
 	mutex sync.Mutex
 	down  bool
 	calls []shopCall // in the order of their first attempts
+
+	untilInterrupt int // attempts
+	interrupt      func()
 }
 
 type shopCall struct {
@@ -58,6 +65,9 @@ func (s *shop) RoundTrip(r *http.Request) (*http.Response, error) {
 	case r.Method == http.MethodGet:
 		_, _ = io.WriteString(w, shopManifest)
 	default:
+		if s.untilInterrupt--; s.untilInterrupt == 0 {
+			s.interrupt()
+		}
 		body, _ := io.ReadAll(r.Body)
 		replay, _ := frames.Split(body)
 		w.Header().Set("Content-Type", r.Header.Get("Content-Type"))
@@ -112,6 +122,13 @@ func (s *shop) setDown(down bool) {
 	s.down = down
 }
 
+// interruptAfter calls a function during a later attempt.
+func (s *shop) interruptAfter(attempts int, interrupt func()) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.untilInterrupt, s.interrupt = attempts, interrupt
+}
+
 func (s *shop) seen() []shopCall {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -123,6 +140,7 @@ type site struct {
 	t       *testing.T
 	config  server.Config
 	shop    shop
+	broker  brokertest.Memory // "main"; the server also has the webhook "shop"
 	store   *memory.Store
 	server  *server.Server
 	handler http.Handler
@@ -140,6 +158,7 @@ func inSite(t *testing.T, app *holdfast.App, test func(*site)) {
 		s.config = server.Config{App: app, WithoutApp: app == nil, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
 			Services: server.Services{Listen: server.ListenOff, Transport: &s.shop}, AllowedURLs: []string{"http://shop"},
 			VerboseErrors: new(true), Logger: slog.New(slog.NewTextHandler(&s.log, nil))}
+		s.connect()
 		s.start()
 		defer func() {
 			s.stop()
@@ -148,6 +167,32 @@ func inSite(t *testing.T, app *holdfast.App, test func(*site)) {
 		s.register()
 		test(s)
 	})
+}
+
+const hookSecret = "the secret of the shop's webhook"
+
+func (s *site) connect() {
+	file := filepath.Join(s.t.TempDir(), "secret")
+	if err := os.WriteFile(file, []byte(hookSecret), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	if _, err := s.broker.CreateTopic(s.t.Context(), "orders", 2, 1); err != nil {
+		s.t.Fatal(err)
+	}
+	s.config.Hooks, s.config.Brokers = []string{"shop=github:" + file}, []string{"main=memory://127.0.0.1:1"}
+	s.config.Drivers = map[string]broker.Driver{"memory": func(broker.Config) (broker.Conn, error) { return &s.broker, nil }}
+}
+
+// added returns the inputs that a cart has stored.
+func (s *site) added(key string) string {
+	s.t.Helper()
+	var object struct {
+		State struct {
+			State struct{ All struct{ Base64 []byte } }
+		}
+	}
+	s.get("/v1/entities/service-object/Cart%2F"+key, &object)
+	return string(object.State.State.All.Base64)
 }
 
 func (s *site) start() {
@@ -180,7 +225,7 @@ func (s *site) crash() {
 }
 
 func (s *site) register() {
-	s.deployment = s.want(`POST /deployments {"uri":"http://shop","use_http_11":true}`, `^201 .*"id":"(dp_\w+)"`)
+	s.deployment = s.want(`POST /deployments {"uri":"http://shop","use_http_11":true}`, `^20[01] \{"id":"(dp_\w+)"`)
 }
 
 func (s *site) remove() { s.want("DELETE /deployments/"+s.deployment+"?force=true", "^202") }

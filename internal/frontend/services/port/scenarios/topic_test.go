@@ -1,0 +1,85 @@
+package scenarios
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+)
+
+func eventOf(subject, data string) string {
+	return `{"specversion":"1.0","id":"e` + subject + `","source":"/","type":"t","subject":"` + subject + `","data":` + data + `}`
+}
+
+// publish adds an event to the topic "paid".
+func (s *site) publish(subject, data string) {
+	s.t.Helper()
+	s.want("POST /v1/topics/paid "+eventOf(subject, data), "^20", "Content-Type: application/cloudevents+json")
+}
+
+func (s *site) subscribe(name, to string) {
+	s.t.Helper()
+	s.want("PUT /v1/topics/paid/subscriptions/"+name+` {"to":"`+to+`"}`, "^20")
+}
+
+func TestEventsThatNoHandlerTakesAreDeadLetters(t *testing.T) {
+	inSite(t, nil, func(s *site) {
+		s.subscribe("mail", "service/Mail/send")
+		s.subscribe("orders", "service/Order/run")
+		s.publish("ada", "1")
+		s.publish("ada", "2")
+		binary := []string{"Content-Type: x/y", "ce-specversion: 1.0", "ce-id: 3", "ce-source: /", "ce-type: t"}
+		s.want("POST /v1/topics/paid \x01\xfe", "^20", binary...)
+		s.want("POST /v1/topics/paid \x02\xfe", "^20", append(binary, "ce-subject: ada")...)
+		time.Sleep(time.Second)
+		s.wantCalls("Mail//send 1", "Mail//send 2", "Order/ada/run 1", "Order/3/run \x01\xfe")
+		if log := s.log.String(); !strings.Contains(log, "already") {
+			s.t.Errorf("got the log %s, want the repeated start of the workflow in it", log)
+		}
+		s.want("DELETE /v1/topics/paid/events?subject=ada", `"erased":3,"dead_letters":1`)
+		letter := s.want("GET /v1/dead-letters", `"id":"([^"]+)".*the input is not JSON`)
+		s.subscribe("mail", "service/Mail/bytes")
+		s.want("POST /v1/dead-letters/"+letter+"/redeliver", "^20")
+		time.Sleep(time.Second)
+		s.wantCalls("Mail//send 1", "Mail//send 2", "Order/ada/run 1", "Order/3/run \x01\xfe", "Mail//bytes \x01\xfe")
+	})
+}
+
+func TestEventsWaitForTheirRemovedHandler(t *testing.T) {
+	inSite(t, nil, func(s *site) {
+		s.subscribe("carts", "service/Cart/add")
+		s.subscribe("gone", "service/Mail/send")
+		s.want("DELETE /v1/topics/paid/subscriptions/gone", "^20")
+		s.remove()
+		s.publish("ada", "1")
+		time.Sleep(time.Hour)
+		s.want("GET /v1/overview", `"connections":\[\{"type":"subscription","name":"paid carts","problem":"[^}]*not registered[^}]*\}\]`)
+		s.want("GET /ui/", `The subscription paid carts.*href="/ui/topics"`)
+		s.want("GET /v1/topics/paid", `"kind":"service/Cart","handler":"add","next":0,.*not registered`)
+		s.register()
+		time.Sleep(31 * time.Second)
+		s.wantCalls("Cart/ada/add 1")
+		s.wantNoProblem()
+	})
+}
+
+func TestSubscriptionBoundsItsOpenInvocations(t *testing.T) {
+	fulltest.Slow(t, "has 1,200 invocations")
+	inSite(t, nil, func(s *site) {
+		s.subscribe("mail", "service/Mail/nap")
+		for range 2 {
+			batch := "[" + strings.Join(slices.Repeat([]string{eventOf("ada", "1")}, 600), ",") + "]"
+			s.want("POST /v1/topics/paid "+batch, "^20", "Content-Type: application/cloudevents-batch+json")
+		}
+		time.Sleep(time.Second)
+		s.crash()
+		s.subscribe("mail", "service/Mail/nap")
+		s.want("GET /v1/topics/paid", `"handler":"nap","next":1000\}`)
+		time.Sleep(napTime + time.Second)
+		s.want("GET /v1/topics/paid", `"handler":"nap","next":1200\}`)
+		time.Sleep(napTime)
+		s.wantCalls(slices.Repeat([]string{"Mail//nap 1"}, 1200)...)
+	})
+}
