@@ -27,7 +27,7 @@ func installHoldfast(t *testing.T) {
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 }
 
-// The count continues after server and service were killed. For TypeScript, npm start also checks the types.
+// The project's own tests pass, and the count continues after server and service were killed. For TypeScript, npm start also checks the types.
 func TestProjectsForServiceLibrariesFollowTheirReadme(t *testing.T) {
 	installHoldfast(t)
 	for _, template := range []Template{TypeScript, Python} {
@@ -38,6 +38,9 @@ func TestProjectsForServiceLibrariesFollowTheirReadme(t *testing.T) {
 				t.Setenv(name, strconv.Itoa(livetest.FreePort(t)))
 			}
 			t.Chdir(dir)
+			if report := shell(t, dir, commands[0]+" && "+commands[3]+" 2>&1"); !regexp.MustCompile(`pass 2|Ran 2 tests`).MatchString(report) {
+				t.Errorf("%s: want two tests that pass, got\n%s", commands[3], report)
+			}
 			call := strings.NewReplacer(":8080", ":$CLIENTS_PORT", "curl", "curl -s --noproxy '*'").Replace(commands[2])
 			for _, visit := range []string{"1", "2"} {
 				stop := startProject(t, []string{"sh", "-c", commands[0] + " && " + commands[1] + " >../output" + visit}, func() bool {
