@@ -25,6 +25,24 @@ func TestInvocationKeepsItsDeployment(t *testing.T) {
 	u.call("Object/$/run", `[["get","a"],["port"]]`, `[1,`+newer.port()+`]`)
 }
 
+// The older deployment is gone for good.
+func TestPausedInvocationFinishesOnNewerDeployment(t *testing.T) {
+	s := newStage(t, typeScript)
+	u := s.single(t, suspending...)
+	older := s.addService(t, typeScript)
+	u.register(older.address)
+	id := u.send("Plain/pausing", `[["run","$a"],["await","$"],["port"]]`)
+	u.reached("$")
+	older.kill()
+	u.resolve("$", "0")
+	u.shows(id, paused)
+	newer := s.addService(t, typeScript)
+	u.register(newer.address)
+	u.command("workflow", "resume", "invocation", id, "--deployment", "latest")
+	u.is(u.attach(id), `[1,0,`+newer.port()+`]`)
+	u.counted("$a", 1)
+}
+
 func TestRegistrationHealsCallOfUnknownService(t *testing.T) {
 	s := newStage(t, typeScript)
 	u := s.single(t)
