@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/kafka"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -20,7 +21,7 @@ const typeScript, python, java, golang = "TypeScript", "Python", "Java", "Go"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
-		server.Main(newApp())
+		server.Main(newApp(), kafka.Brokers())
 	}
 	os.Exit(m.Run())
 }
