@@ -25,7 +25,7 @@ type Activity[In, Out any] struct{ declaration *service.Activity }
 func NewActivity[In, Out any](name string, opts ...HandleOption) Activity[In, Out] {
 	c := contractOf(opts)
 	return Activity[In, Out]{&service.Activity{Contract: c, Name: name, At: position(),
-		Input: newShape(reflect.TypeFor[In](), c.Codec), Output: newShape(reflect.TypeFor[Out](), c.Codec)}}
+		Input: newShape(reflect.TypeFor[In](), c.Codec).Varying(c.Varies), Output: newShape(reflect.TypeFor[Out](), c.Codec)}}
 }
 
 // Handle binds the function, often a method of a struct that holds its dependencies.

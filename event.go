@@ -16,7 +16,7 @@ type Event[E any] struct{ declaration *service.Event }
 // event also creates entities of Strict kinds.
 func NewEvent[E any](name string, touches func(E) []Ref, opts ...HandleOption) Event[E] {
 	c := contractOf(opts)
-	d := &service.Event{Contract: c, Name: name, At: position(), Shape: newShape(reflect.TypeFor[E](), c.Codec)}
+	d := &service.Event{Contract: c, Name: name, At: position(), Shape: newShape(reflect.TypeFor[E](), c.Codec).Varying(c.Varies)}
 	if touches != nil {
 		d.Touches = func(payload msg.Payload) ([]msg.Ref, error) {
 			var e E

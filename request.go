@@ -30,7 +30,7 @@ type Caller interface {
 // newHandler declares a handler.
 func newHandler(k *service.Kind, mode msg.Mode, name, at string, in, out reflect.Type, opts []HandleOption) *service.Handler {
 	c := contractOf(opts)
-	h := &service.Handler{Contract: c, Kind: k, Name: name, At: at, Mode: mode, Input: newShape(in, c.Codec), Output: newShape(out, c.Codec)}
+	h := &service.Handler{Contract: c, Kind: k, Name: name, At: at, Mode: mode, Input: newShape(in, c.Codec).Varying(c.Varies), Output: newShape(out, c.Codec)}
 	h.Output.Reply = true
 	return h.Declare()
 }

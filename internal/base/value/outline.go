@@ -22,6 +22,11 @@ func Outline(v Value, size int) []byte {
 	if share := v.share(size - v.size); share >= markBytes {
 		return v.appendWith(nil, true, func(item *Value, b []byte) []byte { return append(b, Outline(*item, share)...) })
 	}
+	return mark(&v)
+}
+
+// mark returns the string that stands for a value of markBytes or more.
+func mark(v *Value) []byte {
 	text := v.Bytes()
 	const shown = 16
 	begin, sum := bytes.TrimPrefix(text, []byte(`"`))[:shown], sha256.Sum256(text)

@@ -24,6 +24,7 @@ type Contract struct {
 	Codec   shape.Codec // nil: JSON
 	Aliases []string    // former names
 	Drops   []string    // stored fields that may be forgotten
+	Varies  []string    // parts of the input that a replay does not compare; see value.Mask
 	Creates bool        // the update creates entities of a Strict kind
 }
 

@@ -101,6 +101,7 @@ func (v *validation) checkKind(k *boundKind) {
 	if d.Creates || len(d.Aliases) > 0 {
 		v.mistake(d.At, "kind %s: Creates and Alias are options of handlers, not of entities and workflows", d.Name)
 	}
+	v.refuseVaries(d)
 	v.checkAffinity(d)
 	v.checkOptions(k)
 	if d.Form == msg.FormMachine {
@@ -240,6 +241,7 @@ func (v *validation) checkShapes(at, name string, input, output *shape.Shape) {
 			v.mistake(at, "%s: %s %s", name, [...]string{"input", "output"}[i], problem)
 		}
 	}
+	v.checkVaries(at, name, input)
 	v.checkPlain(at, name, input.Codec)
 	if c := input.Codec; c != nil && shape.IsJSON(c.ContentType()) {
 		v.mistake(at, "%s: the codec's content type is %q, which is reserved for JSON as Holdfast writes it", name, c.ContentType())

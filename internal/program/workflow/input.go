@@ -28,6 +28,8 @@ type InputType interface {
 	Type() *value.Type
 	// JSON returns an input that has another encoding as JSON, or false if it cannot.
 	JSON(msg.Payload) ([]byte, bool)
+	// Varies returns the parts that are not compared.
+	Varies() value.Mask
 }
 
 // untyped is the InputType of a receiver that the program does not know.
@@ -35,6 +37,7 @@ type untyped struct{}
 
 func (untyped) Type() *value.Type               { return nil }
 func (untyped) JSON(msg.Payload) ([]byte, bool) { return nil, false }
+func (untyped) Varies() value.Mask              { return nil }
 
 // hasher returns the hash of a step's request with an input.
 type hasher func(input msg.Payload) msg.Fingerprint
@@ -73,12 +76,14 @@ func (r *run) keepInput(step *msg.Step, to Receiver, input msg.Payload, hash has
 	step.Hash, step.InputBytes = hash(input), uint64(len(input.Body))
 	if r.keepsWhole(input) {
 		step.Input = input
+	} else if typ := r.runtime.inputType(to); len(typ.Varies()) > 0 {
+		keepVarying(step, typ, input, hash)
 	} else if input.ContentType == "" {
-		if outline, canonical, ok := value.Summary(withoutAffinities(input.Body), r.runtime.inputType(to).Type(), msg.StepInputMax); ok {
+		if outline, canonical, ok := value.Summary(withoutAffinities(input.Body), typ.Type(), msg.StepInputMax); ok {
 			step.Input.Body, step.ValueHash = outline, hash(msg.Payload{Body: canonical})
 		}
 	} else if bytes.Contains(input.Body, []byte("Handler")) { // it may have an address, whose affinity a move can change
-		if v, ok := (&comparison{typ: r.runtime.inputType(to)}).read(input); ok {
+		if v, ok := (&comparison{typ: typ}).read(input); ok {
 			step.ValueHash = hash(msg.Payload{Body: v.Bytes()})
 		}
 	}
@@ -106,8 +111,11 @@ func (c *comparison) inputs(input msg.Payload, hash hasher) {
 	now, readable := c.read(input)
 	old, kept := c.read(step.Input)
 	whole := step.Hash == hash(step.Input) // and the rest of the request is the same
+	varies := c.typ.Varies()
 	switch {
+	case varies.CoversAll() && (whole || c.to.Activity): // the hash of an activity has no options
 	case readable && step.ValueHash == hash(msg.Payload{Body: now.Bytes()}):
+	case readable && len(varies) > 0 && step.ValueHash == hash(msg.Payload{Body: varies.Rest(now)}):
 	case !whole && c.fitsEarlierPlacement(input, hash):
 	case step.InputBytes == 0 && len(input.Body) == 0:
 		c.options()
@@ -119,6 +127,8 @@ func (c *comparison) inputs(input msg.Payload, hash hasher) {
 	case step.InputBytes <= uint64(len(step.Input.Body)):
 		c.values(old, now)
 		c.options()
+	case len(varies) > 0:
+		c.varyingOutline(old, now)
 	default:
 		if outline, _ := value.Of(value.Outline(now, msg.StepInputMax), c.typ.Type()); !c.values(old, outline) {
 			c.options()
@@ -149,9 +159,12 @@ func (c *comparison) fitsEarlierPlacement(input msg.Payload, hash hasher) bool {
 	return false
 }
 
-// values notes the differences between two inputs, and reports whether there are any.
+// values notes the differences between two inputs outside of their varying fields, and reports whether there are any.
 func (c *comparison) values(old, now value.Value) (differ bool) {
 	for d := range value.Differences(old, now) {
+		if c.typ.Varies().Covers(d.Field) {
+			continue
+		}
 		m := c.mismatch("another input", cmp.Or(d.Field, "the input"))
 		m.Field, m.Old, m.New = cmp.Or(d.Path, "the input"), d.Old, d.New
 		if drops := c.run.definition.Drops; d.New != noValue || drops == nil || !drops(c.to, d.Field) {

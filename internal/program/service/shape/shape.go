@@ -20,6 +20,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/base/plain"
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/form"
 	"github.com/holdfast-io/holdfast/internal/program/service/loss"
@@ -53,6 +54,8 @@ type Shape struct {
 	plain    *plain.Plan // the fast path for JSON, or nil
 	loss     *loss.Plan  // nil: the type has a codec, or no body
 	stored   form.Stored
+
+	varies func() (value.Mask, error) // nil: no part varies
 }
 
 // New prepares a type. A nil codec means JSON. A void type has no body. The function
