@@ -53,7 +53,15 @@ func bindWorkflow[In, Out any](h *service.Handler, at string, fn func(*WorkflowC
 		h = newHandler(nil, msg.ModeWorkflow, msg.HandlerRun, at, reflect.TypeFor[In](), reflect.TypeFor[Out](), nil)
 	}
 	w := &service.Workflow{}
-	w.Run = func(r *service.Run, input msg.Payload) (msg.Payload, *msg.Error) {
+	w.Run = workflowFunction(h, w, fn)
+	b := &WorkflowBinding[In]{binding: &service.Binding{Handler: h, At: at, Unset: fn == nil, Workflow: w}}
+	b.adapt = adapter(b.binding, func(fn func(*WorkflowContext, In) (Out, error)) func(*WorkflowContext, In) (Out, error) { return fn })
+	return b
+}
+
+// workflowFunction returns the untyped form of one edition of a workflow.
+func workflowFunction[In, Out any](h *service.Handler, w *service.Workflow, fn func(*WorkflowContext, In) (Out, error)) service.Function {
+	return func(r *service.Run, input msg.Payload) (msg.Payload, *msg.Error) {
 		var in In
 		if failure := r.Begin(h, w, input, &in); failure != nil {
 			return msg.Payload{}, failure
@@ -61,11 +69,13 @@ func bindWorkflow[In, Out any](h *service.Handler, at string, fn func(*WorkflowC
 		out, err := fn(&WorkflowContext{r}, in)
 		return r.End(&h.Output, &out, err)
 	}
-	return &WorkflowBinding[In]{&service.Binding{Handler: h, At: at, Unset: fn == nil, Workflow: w}}
 }
 
 // WorkflowBinding is the part that Handle makes. Its methods set options.
-type WorkflowBinding[In any] struct{ binding *service.Binding }
+type WorkflowBinding[In any] struct {
+	binding *service.Binding
+	adapt   func(fn any) (service.Function, error) // for Earlier
+}
 
 func (b *WorkflowBinding[In]) addTo(a *service.App) { b.binding.AddTo(a) }
 
@@ -354,7 +364,15 @@ func NewLoop[S any](name string, opts ...HandleOption) Loop[S] {
 // is its result. A turn must await everything that it has started. The next turn gets the
 // signals that it has not received.
 func (l Loop[S]) Handle(turn func(ctx *WorkflowContext, state *S) (done bool, err error)) *WorkflowBinding[S] {
-	b := bindWorkflow[S](l.declaration, position(), func(ctx *WorkflowContext, state S) (S, error) {
+	b := bindWorkflow[S](l.declaration, position(), l.pass(turn))
+	b.binding.Unset = turn == nil
+	b.adapt = adapter(b.binding, l.pass)
+	return b
+}
+
+// pass returns the function of the workflow that makes one turn of the loop.
+func (l Loop[S]) pass(turn func(*WorkflowContext, *S) (bool, error)) func(*WorkflowContext, S) (S, error) {
+	return func(ctx *WorkflowContext, state S) (S, error) {
 		done, err := turn(ctx, &state)
 		if done || err != nil {
 			return state, err
@@ -363,9 +381,7 @@ func (l Loop[S]) Handle(turn func(ctx *WorkflowContext, state *S) (done bool, er
 			ctx.fail(errors.New("a turn of the loop ended while this was outstanding: " + strings.Join(left, ", ") + "; await it"))
 		}
 		return l.Tail(ctx, ctx.ID(), state)
-	})
-	b.binding.Unset = turn == nil
-	return b
+	}
 }
 
 // Signal is a declared message to a workflow, kept until the run receives it.

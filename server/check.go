@@ -75,7 +75,11 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	if err != nil {
 		return exitCode(stderr, name, err)
 	}
-	if !lines {
+	if lines {
+		for _, edition := range c.Editions() {
+			unwritten = cmp.Or(unwritten, json.NewEncoder(stdout).Encode(edition))
+		}
+	} else {
 		_, unwritten = io.WriteString(stdout, c.Summary())
 	}
 	if unwritten != nil {

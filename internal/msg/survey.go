@@ -86,6 +86,8 @@ type Survey struct {
 	Counted      bool   // tally the runs that match all filters but Kind and Conditions
 	FromIndex    bool   // read the index of runs if it can answer, and then tally only Kind; later slices repeat Findings.FromIndex
 
+	Edition Edition // of a run
+
 	Limit      int // return only the first rows; 0 means all, in any order
 	Descending bool
 	After      Place // return only rows after it

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -22,7 +23,7 @@ import (
 
 // The parameters of lists across partitions.
 var (
-	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute"}
+	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute", "edition"}
 	stuckFilters = []string{"kind", "key", "find", "since", "until", "cause"}
 	timerFilters = []string{"type", "kind", "key", "limit", "after"}
 	pageFilters  = []string{"order", "limit", "after"}
@@ -150,6 +151,11 @@ func (h *Handler) setFilter(q *msg.Survey, name, value string) (err error) {
 		if name, _, _ := strings.Cut(value, "="); msg.ValidName(name) != nil {
 			return errors.New("want NAME or NAME=VALUE, such as carrier=acme")
 		}
+	case "edition":
+		number, err := strconv.ParseUint(value, 10, 31)
+		if q.Edition = msg.Edition(number); err != nil || number == 0 {
+			return fmt.Errorf("want a number from 1 to %d", int(msg.LastEdition))
+		}
 	case "after":
 		if q.After, ok = survey.ParseCursor(value); !ok {
 			return errors.New("want the next of the previous page, unchanged")
@@ -219,6 +225,8 @@ func filterParameter(name string) object {
 	case "attribute":
 		return described(queryParameter(name, object{"type": "string", "pattern": fmt.Sprintf("^[A-Za-z0-9_.-]{1,%d}(=|$)", msg.NameBytesMax)}),
 			"NAME for the runs that have set an attribute, or NAME=VALUE with its JSON or its text")
+	case "edition":
+		return described(queryParameter(name, object{"type": "integer", "minimum": 1, "maximum": int(msg.LastEdition)}), "The edition with which the run has begun")
 	case "is", "type", "for":
 		word := "(" + strings.Join(slices.Sorted(maps.Keys(conditionWords(name))), "|") + ")"
 		return queryParameter(name, object{"type": "string", "pattern": "^" + word + "(," + word + ")*$"})

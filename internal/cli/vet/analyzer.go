@@ -41,6 +41,7 @@ func run(pass *analysis.Pass) (any, error) {
 	for _, u := range s.units {
 		b.judge(u)
 	}
+	b.diagnostics = append(b.diagnostics, s.misfitEditions()...)
 	slices.SortStableFunc(b.diagnostics, func(a, b analysis.Diagnostic) int { return cmp.Compare(a.Pos, b.Pos) })
 	for _, d := range b.diagnostics {
 		pass.Report(d)

@@ -75,6 +75,12 @@ func (s *Scan) hasAttribute(i *Instance) bool {
 	return has
 }
 
+// hasEdition reports whether a run has the edition that the survey searches.
+func (s *Scan) hasEdition(i *Instance) bool {
+	s.load(i)
+	return msg.EditionOf(i.Journal) == s.Edition
+}
+
 // doubtEarlierRuns notes an id whose present run is not selected, if an earlier one would be. It does not select the id,
 // because the present run may be another customer's.
 func (s *Scan) doubtEarlierRuns(i *Instance) {
@@ -193,14 +199,15 @@ func (s *Scan) derive(i *Instance, attribute string) view.Result {
 func (s *Scan) doubt(i *Instance, f Filter, declared []string, derived view.Result) (d msg.Doubt, found bool) {
 	w, wanted := i.Workflow, f.text()
 	d = msg.Doubt{Ref: i.Ref, Ended: w.Status.Ended()}
-	for _, a := range w.Attributes {
+	attributes := w.OwnAttributes()
+	for _, a := range attributes {
 		// The type may have changed with the name, as from 7 to "7".
 		if text, _ := unquote(a.Value); f.hasValue && text == wanted && !slices.Contains(declared, a.Name) {
 			d.Attribute, d.HasValue = a.Name, true
 			return d, true
 		}
 	}
-	begun := len(w.Attributes) > 0 || len(w.Begin) == 0 && len(i.Journal) > 0 && w.Due == 0 && !w.Queued
+	begun := len(attributes) > 0 || len(w.Begin) == 0 && len(i.Journal) > 0 && w.Due == 0 && !w.Queued
 	plain := derived.IsPlain()
 	if plain && begun || !plain && !isBlank(derived) {
 		return d, false

@@ -54,7 +54,7 @@ func (s *Scan) WantsRuns() bool {
 
 // WantsPlacesOfRuns reports whether the header of an ended run is enough for the survey.
 func (s *Scan) WantsPlacesOfRuns() bool {
-	return s.Subject == msg.SubjectRuns && s.Depth == msg.DepthPlace && s.Find == "" && s.Attribute == "" && !s.wantsOutage()
+	return s.Subject == msg.SubjectRuns && s.Depth == msg.DepthPlace && s.Find == "" && s.Attribute == "" && s.Edition == 0 && !s.wantsOutage()
 }
 
 // Visit examines the next instance in the order of refs. It reports false if the slice ends
@@ -183,7 +183,7 @@ func (s *Scan) run(i *Instance) {
 func (s *Scan) presentRun(i *Instance) {
 	trouble := s.trouble(i)
 	r := msg.Row{Place: msg.Place{Time: i.Workflow.StartedAt, Ref: i.Ref}, Condition: s.condition(i, trouble.Condition), Cause: trouble.Cause}
-	if !s.matches(&r) {
+	if !s.matches(&r) || s.Edition != 0 && !s.hasEdition(i) {
 		return
 	}
 	if s.Find != "" && !s.findsRun(i, trouble.Err) || s.Attribute != "" && !s.hasAttribute(i) {

@@ -19,6 +19,7 @@ type Finding struct {
 	Entity     string         `json:"entity,omitempty"` // its kind
 	Feed       string         `json:"feed,omitempty"`
 	ID         string         `json:"id,omitempty"`
+	Edition    int            `json:"edition,omitempty"` // that the program lacks
 	Step       msg.StepNumber `json:"step,omitempty"`
 	Recorded   string         `json:"recorded,omitempty"`
 	Asked      string         `json:"asked,omitempty"`
@@ -61,13 +62,14 @@ type findings struct {
 	causes   []cause                     // in the order of their first findings
 	places   map[causeKey]int            // in causes
 	reported map[msg.Ref]map[string]bool // problems, of the instances of a page
+	openRuns map[editionKey]int          // of the editions that the program binds
 
 	problems, warnings int
 	losses             int // problems of values
 }
 
 func newFindings() findings {
-	return findings{forms: map[string]msg.Form{}, places: map[causeKey]int{}, reported: map[msg.Ref]map[string]bool{}}
+	return findings{forms: map[string]msg.Form{}, places: map[causeKey]int{}, reported: map[msg.Ref]map[string]bool{}, openRuns: map[editionKey]int{}}
 }
 
 func (all *findings) forgetAllBut(kept msg.Ref) {
@@ -122,7 +124,7 @@ func (all *findings) add(of msg.Ref, f Finding) {
 		all.report(f)
 	}
 	key := causeKey{cause: scan.CauseOf(msg.ConditionParked, of, "", &msg.Error{Message: f.Problem})}
-	if f.What != "" {
+	if f.What != "" || f.Edition != 0 {
 		key = causeKey{name: of.Kind + f.Problem}
 	} else if f.Step == 0 {
 		key.name = f.Field

@@ -49,7 +49,7 @@ func (c *Check) checkRun(ctx context.Context, of msg.Ref, w *msg.Workflow, field
 	fields.Entries(msg.CarriedField, func(_ string, item []byte) bool { return read(item) })
 	c.checkDeliveries(of, w, j, msg.Entry{Deliveries: w.Begin})
 	c.journals[of] = j
-	if c.losses == before { // differences would follow from the loss, and must not be accepted
+	if c.checkEdition(of, fields) && c.losses == before { // differences would follow from the loss, and must not be accepted
 		j.notes = c.execute(ctx, &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: of}, State: msg.Snapshot{Fields: fields}, Workflow: w})
 	}
 	c.checkUntyped(of, j)
@@ -60,7 +60,7 @@ func (c *Check) checkRun(ctx context.Context, of msg.Ref, w *msg.Workflow, field
 
 // checkAttributes warns of the stored attributes that the code has renamed or removed.
 func (c *Check) checkAttributes(of msg.Ref, w *msg.Workflow, kind *msg.Kind) {
-	for _, a := range w.Attributes {
+	for _, a := range w.OwnAttributes() {
 		if !slices.Contains(kind.Attributes, a.Name) {
 			c.add(of, Finding{Warning: true, Name: a.Name, Problem: "attribute " + a.Name + " has no code: until its runs have expired, also erase and search by this name"})
 		}

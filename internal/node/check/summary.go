@@ -8,7 +8,7 @@ import (
 // Problems returns the number of findings that are no warnings.
 func (c *Check) Problems() int { return c.problems }
 
-// Summary returns a line for each cause, and the totals.
+// Summary returns a line for each cause and each edition, and the totals.
 func (c *Check) Summary() string {
 	var b strings.Builder
 	for _, same := range c.causes {
@@ -25,6 +25,7 @@ func (c *Check) Summary() string {
 	if len(c.causes) == causesMax {
 		b.WriteString("further causes are left out: --json lists all\n")
 	}
+	b.WriteString(c.editionLines())
 	if c.entries > 0 {
 		b.WriteString(withNoun(c.entries, "feed entry") + ", ")
 	}

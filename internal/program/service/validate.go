@@ -213,6 +213,7 @@ func (v *validation) checkBindings(k *boundKind) {
 		}
 		if b.Workflow != nil {
 			v.checkSchedules(d, b.Workflow.Schedules)
+			v.checkEditions(d, b.Workflow)
 		}
 	}
 	for _, d := range k.declaration.declared() {

@@ -15,12 +15,14 @@ import (
 
 // Workflow is the implementation side of a workflow.
 type Workflow struct {
-	// Run calls the function. It begins with Run.Begin and returns Run.End.
-	Run        func(r *Run, input msg.Payload) (msg.Payload, *msg.Error)
+	Run        Function // of the newest edition
 	Retain     time.Duration
 	Tombstones bool
 	PanicFails bool
 	Schedules  []*RunSchedule
+
+	Newest  []Edition // one for each call of Edition; Validate allows one
+	Earlier []Edition
 
 	BuriesSignals bool // see msg.Kind
 
@@ -78,11 +80,7 @@ func (r *Run) End(output *shape.Shape, out any, err error) (p msg.Payload, failu
 // workflow returns the definition of a workflow.
 func (p *Program) workflow(k *servedKind) *workflow.Definition {
 	w, name := k.workflow(), k.declaration.Name
-	return &workflow.Definition{Name: name, PanicFails: w.PanicFails, CheckInput: p.inputCheck(name), Drops: p.stepDrops(k.declaration),
-		Run: func(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.Error) {
-			k.setDerived(x, input)
-			return w.Run(&Run{x, p}, input)
-		}}
+	return p.withEditions(k, workflow.Definition{Name: name, PanicFails: w.PanicFails, CheckInput: p.inputCheck(name), Drops: p.stepDrops(k.declaration)})
 }
 
 func (p *Program) workflowTurn(ctx context.Context, k *servedKind, t *msg.Turn) *msg.Outcome {

@@ -59,6 +59,10 @@ type Definition struct {
 
 	// Drops reports whether the input of a step has lost a field on purpose. It may be nil.
 	Drops func(to Receiver, field string) bool
+
+	// Edition is that of Run, which new runs take; 0 means the first. Earlier has the others that a journal may name.
+	Edition msg.Edition
+	Earlier map[msg.Edition]*Definition
 }
 
 // Runtime runs workflows. It is safe for concurrent use.
@@ -167,6 +171,10 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 // executeFor executes the journal of a turn, and stops the run if it does not fit. Differences do not
 // keep a run that has ended from answering queries.
 func (r *run) executeFor(t *msg.Turn) {
+	if r.failure = r.followEdition(t); r.failure != nil {
+		r.unfit = true
+		return
+	}
 	ended := isPast(t.Workflow)
 	if r.execute(t.State.Fields, ended); r.failure != nil || !ended || t.Checks() {
 		r.failure = r.mismatch(t.Workflow.Begin)

@@ -28,6 +28,7 @@ func (s *survey) Fields(v *codec.Visitor) {
 	v.Sub(18, (*rowPlace)(&s.After))
 	v.Sub(19, (*rowPlace)(&s.Before))
 	v.Text(20, &s.Attribute)
+	codec.Number(v, 380, 32, &s.Edition) // critical: a node that skipped it would select all runs
 	v.Bool(1090, &s.WithDoubts)
 	v.Bool(1200, &s.FromIndex)
 }

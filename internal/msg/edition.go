@@ -1,0 +1,99 @@
+package msg
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file has the stored forms of the edition of a run. The first edition has none. See docs/adr/0156-editions.md.
+
+// Edition numbers the functions of a workflow, from 1.
+type Edition int
+
+// The bounds of editions. The last one fits an int on each platform, and leaves room for dates.
+const (
+	FirstEdition Edition = 1
+	LastEdition  Edition = 1<<31 - 1
+)
+
+// EditionHash is the hash of the StepPatch with which a journal of a later edition begins.
+var EditionHash = FingerprintOf("edition")
+
+const editionPrefix = "edition "
+
+// String returns the name of the step that records the edition.
+func (e Edition) String() string { return editionPrefix + strconv.Itoa(int(e)) }
+
+// EditionOf returns the edition of a journal, which may be nil. It returns 0 if the run is still to take one: the
+// journal is empty, or a restart has kept none of its steps.
+func EditionOf(journal Fields) Edition {
+	if journal == nil || journal.Len(JournalField) == 0 {
+		return 0
+	}
+	var e Edition
+	journal.Items(JournalField, func(_ int, entry []byte) bool {
+		e = entryEdition(entry)
+		return e == 0
+	})
+	return e
+}
+
+// entryEdition is EditionOf for the first entry that may decide. It reads no payload.
+func entryEdition(entry []byte) Edition {
+	const stepField, cutField = 3, 5
+	for d := NewDecoder("Entry", entry); d.Next(); {
+		switch d.Field() {
+		case stepField:
+			return stepEdition(d.View())
+		case cutField: // steps come before it
+			return 0
+		}
+	}
+	return FirstEdition
+}
+
+func stepEdition(step []byte) Edition {
+	const nameField, hashField = 2, 3
+	var name []byte
+	for d := NewDecoder("Step", step); d.Next(); {
+		if d.Field() == nameField {
+			name = d.View()
+		} else if d.Field() == hashField && d.Fixed16() == EditionHash {
+			return parseEdition(strings.TrimPrefix(string(name), editionPrefix))
+		}
+	}
+	return FirstEdition
+}
+
+func parseEdition(text string) Edition {
+	number, _ := strconv.Atoi(text) // the first edition has no text
+	return max(Edition(number), FirstEdition)
+}
+
+// EditionAttribute is the attribute with a copy of the edition, for statuses and lists. No name of a user has a backslash.
+const EditionAttribute = `\edition`
+
+// Attribute returns the attribute of a run with the edition.
+func (e Edition) Attribute() Header {
+	return Header{Name: EditionAttribute, Value: strconv.Itoa(int(e))}
+}
+
+// ShownEdition returns the edition for answers. It is 0 before the first turn, also after a tail call, and if the id has
+// never had another edition than the first.
+func (w *Workflow) ShownEdition() int {
+	text := HeaderOf(w.Attributes, EditionAttribute)
+	if text == "" || len(w.Begin) > 0 && w.Begin[0].Kind == DeliveryStart {
+		return 0
+	}
+	return int(parseEdition(text))
+}
+
+// OwnAttributes returns the attributes that the code of the run has set.
+func (w *Workflow) OwnAttributes() []Header {
+	n := slices.IndexFunc(w.Attributes, func(a Header) bool { return a.Name == EditionAttribute })
+	if n < 0 {
+		return w.Attributes
+	}
+	return slices.Concat(w.Attributes[:n], w.Attributes[n+1:])
+}

@@ -1,0 +1,82 @@
+package workflow
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file keeps a run on the function with which it began: no journal is executed by another edition than the one
+// that it records. See docs/adr/0156-editions.md.
+
+// editionGuard follows the record of an edition in data that release 0.4.0 may read. That release skips an unknown
+// patch, but parks the run at this step.
+var editionGuard = stepRequest{kind: msg.StepLocal, name: [3]string{"edition guard"}, hash: msg.FingerprintOf("edition", "guard")}
+
+func (d *Definition) edition() msg.Edition { return cmp.Or(d.Edition, msg.FirstEdition) }
+
+// followEdition gives a new run in memory the definition of its journal's edition. The error says that the program lacks it.
+func (r *run) followEdition(t *msg.Turn) error {
+	newest := r.definition.edition()
+	edition := cmp.Or(msg.EditionOf(t.State.Fields), newest)
+	if edition != newest {
+		earlier := r.definition.Earlier[edition]
+		if earlier == nil {
+			return fmt.Errorf("workflow %v cannot continue: %s", r.target, MissingEdition(edition, newest))
+		}
+		r.definition = earlier
+	}
+	if edition != msg.FirstEdition || msg.HeaderOf(t.Workflow.Attributes, msg.EditionAttribute) != "" { // a tail call keeps attributes
+		r.attributes = []msg.Header{edition.Attribute()}
+	}
+	if edition != msg.FirstEdition && r.past {
+		r.inherits = inheritsLocks(withoutEdition(t))
+	}
+	return nil
+}
+
+// MissingEdition describes a run whose edition a program does not bind, with the remedies.
+func MissingEdition(edition, newest msg.Edition) string {
+	remedy := "bind its function with Earlier"
+	if edition > newest {
+		remedy = "deploy the newer code"
+	}
+	return fmt.Sprintf("it has %v, which this program lacks; %s, or restart the run from its beginning", edition, remedy)
+}
+
+// RecordEdition makes the first steps of a run of a later edition. Definition.Run must begin with it.
+func (x *Context) RecordEdition() {
+	edition := x.run.definition.edition()
+	if edition == msg.FirstEdition {
+		return
+	}
+	r := x.live()
+	r.addStep(stepRequest{kind: msg.StepPatch, name: [3]string{edition.String()}, hash: msg.EditionHash})
+	r.stopAtCut()
+	guards := !r.facts
+	if r.replaying {
+		guards = len(r.recorded) > 0 && r.recorded[0].Hash == editionGuard.hash
+	}
+	if guards {
+		r.addStep(editionGuard)
+	}
+}
+
+// withoutEdition returns a turn whose journal begins with the steps of the function.
+func withoutEdition(t *msg.Turn) *msg.Turn {
+	var journal msg.Journal
+	begun := false
+	t.State.Fields.Items(msg.JournalField, func(_ int, item []byte) bool {
+		if !begun {
+			entry, _ := msg.DecodeEntry(item) // the execution reports the error
+			entry.Steps = slices.DeleteFunc(entry.Steps, func(s msg.Step) bool { return s.Hash == msg.EditionHash || s.Hash == editionGuard.hash })
+			begun = len(entry.Steps) > 0
+			item = msg.AppendEntry(nil, &entry)
+		}
+		journal = append(journal, item)
+		return true
+	})
+	return &msg.Turn{Workflow: t.Workflow, State: msg.Snapshot{Fields: journal}}
+}
