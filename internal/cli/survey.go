@@ -21,7 +21,7 @@ import (
 
 // The filters of lists. Each flag has the name of its parameter in the HTTP interface.
 var (
-	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute"}
+	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute", "edition"}
 	stuckFilters = []string{"kind", "key", "find", "since", "until", "cause"}
 
 	filterHelp = map[string]string{
@@ -40,6 +40,7 @@ var (
 		"cause": "only those with this `cause`, which holdfast overview prints",
 		"order": "`newest` or oldest first",
 
+		"edition":   "only runs that have begun with the edition of this `number`",
 		"attribute": "only runs with this attribute: `NAME=VALUE`, or NAME for any value",
 	}
 )
