@@ -268,6 +268,11 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	printEndpointsIn(w, answer.EndpointFailing, o.EndpointsFailing)
 	printEndpointsIn(w, answer.EndpointPaused, o.EndpointsPaused)
 	printEntriesMissed(w, o.EntriesMissed)
+	printCauses(w, o)
+}
+
+// printCauses prints the troubles of an overview, and its expected failures.
+func printCauses(w io.Writer, o *answer.Overview) {
 	failures := printNoCode(w, o.Troubles)
 	if len(failures) > 0 {
 		fmt.Fprintln(w, "\nCAUSE\tTYPE\tCOUNT\tKIND\tHANDLER\tSINCE\tEXAMPLE")
