@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 )
 
-// queueCollector asks the queues that the code declares, so the code bounds the labels. Every node of
+// queueCollector asks the queues of the code and of services, which bound the labels. Every node of
 // a cluster reports the same values.
 type queueCollector struct {
 	gate                             *gate
@@ -48,7 +48,8 @@ func (c *queueCollector) Collect(to chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(c.gate.waiting, collectTime)
 	defer cancel()
 	var all sync.WaitGroup
-	for _, name := range queue.Declared(c.gate.description) {
+	names, _ := queue.Names(ctx, c.gate.door, c.gate.description) // the others are left out, like a silent queue
+	for _, name := range names {
 		all.Go(func() {
 			var a answer.Queue
 			if queue.Read(ctx, c.gate.door, name, queue.HandlerStatus, &queue.Request{}, &a) != nil { // past the gate, which would count it

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -81,6 +82,24 @@ func (c *commands) setQueue() *cobra.Command {
 			"  holdfast queues set mail --key acme --concurrency 5 --weight 3",
 	}
 	p.register(cmd)
+	limits := addLimitFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		body, err := limits()
+		if err != nil {
+			return err
+		}
+		if body == nil {
+			return errNoLimit()
+		}
+		return c.changeQueue(cmd, &p, arguments[0], http.MethodPatch, body)
+	}
+	return cmd
+}
+
+func errNoLimit() error { return usagef("no limit is given: add one, such as --concurrency 10") }
+
+// addLimitFlags adds the flags of limits to a command. The result returns the given ones in JSON, or nil for none.
+func addLimitFlags(cmd *cobra.Command) func() ([]byte, error) {
 	flags := cmd.Flags()
 	counts := map[string]*int{
 		"concurrency": flags.Int("concurrency", 0, "`number` of running attempts, or unfinished runs"),
@@ -93,7 +112,7 @@ func (c *commands) setQueue() *cobra.Command {
 		"debounce":     flags.Duration("debounce", 0, "time that a key must be quiet"),
 		"debounce-max": flags.Duration("debounce-max", 0, "longest wait for a quiet key"),
 	}
-	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+	return func() ([]byte, error) {
 		limits := map[string]any{}
 		for name, n := range counts {
 			if flags.Changed(name) {
@@ -107,16 +126,14 @@ func (c *commands) setQueue() *cobra.Command {
 		}
 		if flags.Changed("rate") {
 			if err := addRate(limits, *rate); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		if len(limits) == 0 {
-			return usagef("no limit is given: add one, such as --concurrency 10")
+			return nil, nil
 		}
-		body, _ := json.Marshal(limits) // texts and numbers have a JSON form
-		return c.changeQueue(cmd, &p, arguments[0], http.MethodPatch, body)
+		return json.Marshal(limits)
 	}
-	return cmd
 }
 
 // addRate adds the value of --rate to the other limits.
@@ -225,7 +242,9 @@ func printQueues(to io.Writer, list ...answer.Queue) {
 		if a.Paused {
 			state = "paused"
 		}
-		if a.Removed {
+		if a.Removed && msg.IsServiceQueue(a.Name) {
+			state += ", removed"
+		} else if a.Removed {
 			state += ", not in the code"
 		}
 		fmt.Fprintf(to, "%s\t%d\t%d\t%s\t%s\t%s\n", name, a.Running, a.Waiting, oldest, state, allLimitsText(&a))

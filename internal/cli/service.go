@@ -30,11 +30,11 @@ type deployment struct {
 
 func (c *commands) service() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "service", Short: "Register, list and remove services written with the Restate SDKs",
+		Use: "service", Short: "Register, list, limit and remove services written with the Restate SDKs",
 		Example: "  holdfast service register http://127.0.0.1:9080\n  holdfast service list",
-		RunE:    needsCommand("register, list or remove"),
+		RunE:    needsCommand("register, list, limit or remove"),
 	}
-	cmd.AddCommand(c.registerService(), c.listServices(), c.removeService())
+	cmd.AddCommand(c.registerService(), c.listServices(), c.limitService(), c.removeService())
 	return cmd
 }
 

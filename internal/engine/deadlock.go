@@ -17,7 +17,7 @@ import (
 // reply. When a run knows the places of all steps that it awaits, it begins a search. The
 // search goes from partition to partition and collects which party waits for which others.
 // Package deadlock evaluates it. A full queue begins searches, too: see deadlock_queue.go. So does
-// an activity whose function waits: see deadlock_attempt.go.
+// an activity whose function waits: see deadlock_attempt.go. For services see deadlock_invocation.go.
 //
 // Invariants:
 //
@@ -152,6 +152,7 @@ func (d *deadlocks) noteOutcome(b *msg.Probe) {
 	w := i.workflow()
 	wait, _ := d.waitOfRun(i, false)
 	if len(wait.For) == 0 {
+		d.continueAtInvocation(i)
 		return
 	}
 	for _, to := range w.Callers {
@@ -184,6 +185,9 @@ func (d *deadlocks) continueSearch(s *msg.Search, loaded msg.Ref) {
 			d.readQueue(next.Ref, &msg.Blockers{Line: next.Line}, s)
 			return
 		}
+		if d.readInvocation(next, s) {
+			return
+		}
 		if t := d.unlimitedTask(next); t != nil && t.running {
 			d.sendProbe(&msg.Probe{To: p.config.Partition, Runner: next, Search: s})
 			return
@@ -201,7 +205,7 @@ func (d *deadlocks) continueSearch(s *msg.Search, loaded msg.Ref) {
 func (d *deadlocks) victimProbe(found []msg.Wait, run, at msg.Party) *msg.Probe {
 	own := slices.IndexFunc(found, func(w msg.Wait) bool { return w.Party == run })
 	switch {
-	case own < 0:
+	case own < 0, run.Attempt == 0 && d.p.kinds[run.Ref.Kind].isForeign():
 	case run.Attempt > 0:
 		return &msg.Probe{To: d.p.partitionOf(run.Ref, ""), Victim: run, At: at, Holds: deadlock.Holds(found, run)}
 	case found[own].Finishes:

@@ -69,8 +69,9 @@ func (d *deadlocks) lookAtQueue(ref msg.Ref) {
 
 // queueRead is the waiter of a read of msg.QueueBlockers. Its outcome comes back to the partition.
 type queueRead struct {
-	queue  msg.Ref
-	search *msg.Search // that needs the wait of a line; nil: the read is that of a watch
+	queue   msg.Ref
+	search  *msg.Search // that needs the wait of a line or an invocation; nil: the read is that of a watch
+	entries int         // in the journal of an invocation
 }
 
 // Answer implements msg.Waiter. It only gets the error of a read that is lost.
@@ -78,7 +79,7 @@ func (*queueRead) Answer(msg.Reply) {}
 
 // readQueue requests a read of a queue, which only the program can decode.
 func (d *deadlocks) readQueue(ref msg.Ref, input *msg.Blockers, s *msg.Search) {
-	p, own := d.p, &queueRead{ref, s}
+	p, own := d.p, &queueRead{queue: ref, search: s}
 	q := request{Request: &msg.Request{Target: ref, Handler: msg.QueueBlockers, Payload: input.Payload()}, p: p, waiter: own}
 	i := p.findInstance(ref)
 	if i == nil || q.handler() == nil {
@@ -97,8 +98,12 @@ func (d *deadlocks) endQueueRead(own *queueRead, reply *msg.Reply) {
 		return
 	}
 	if s := own.search; s != nil {
-		line, _ := deadlock.NextParty(s)
-		if deadlock.AddWait(s, msg.Wait{Party: line, For: b.Parties, Sent: true}) {
+		party, _ := deadlock.NextParty(s)
+		wait := msg.Wait{Party: party, For: b.Parties, Sent: true}
+		if party.Line == "" {
+			wait = d.waitOfInvocation(party, own.entries, &b)
+		}
+		if deadlock.AddWait(s, wait) {
 			d.sendProbe(&msg.Probe{To: d.p.config.Partition, Search: s})
 		}
 		return
@@ -157,6 +162,9 @@ func (i *instance) waitOfPermit(permit msg.Party) msg.Wait {
 	if t := i.runTicket(); t != nil && t.Granted && t.Name.Run == permit.Permit && permit.Task.Run == 0 {
 		wait.For = []msg.Party{{Ref: i.ref, Run: i.workflow().Run}}
 	}
+	if w := i.workflow(); w != nil && permit.Permit == msg.PermitOfKey {
+		wait.For = []msg.Party{{Ref: i.ref, Run: w.Run}}
+	}
 	return wait
 }
 
@@ -177,7 +185,7 @@ func (d *deadlocks) askPlaces(i *instance, steps []msg.StepNumber) {
 			missing[step] = true
 		}
 	}
-	asked := deadlock.Thing{Run: i.holder(w), Step: math.MaxUint64}
+	asked := askedPlaces(i)
 	if len(missing) == 0 || d.places.IsRecent(asked, p.now, waitPatience/2+msg.Time(i.entries())*askPausePerEntry) {
 		return
 	}
@@ -208,6 +216,11 @@ func (d *deadlocks) askPlaces(i *instance, steps []msg.StepNumber) {
 	}
 }
 
+// askedPlaces returns the thing whose report has the time at which a run has last asked for places.
+func askedPlaces(i *instance) deadlock.Thing {
+	return deadlock.Thing{Run: i.holder(i.workflow()), Step: math.MaxUint64}
+}
+
 // answerAsk reports the place of a run to a step that waits for it, or passes the question on to its tail call.
 func (d *deadlocks) answerAsk(b *msg.Probe) {
 	i := d.p.findInstance(b.At.Ref)
@@ -229,7 +242,7 @@ func (d *deadlocks) answerAsk(b *msg.Probe) {
 // isOnlyAwaited reports whether a run waits in its queue for one caller alone, and has no past.
 func (i *instance) isOnlyAwaited() bool {
 	w := i.workflow()
-	return w.AwaitsPermit() && i.runTicket() != nil && len(w.Callers) == 1 && !w.Sent && w.LineageOrZero().Earlier == 0
+	return w.AwaitsPermit() && i.runTicket() != nil && len(w.Callers) == 1 && !w.Sent && w.LineageOrZero().Earlier == 0 && i.entries() == 0
 }
 
 // withdrawRun refuses such a run, as a full queue does. Otherwise it would begin after its caller has got the error.

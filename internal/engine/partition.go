@@ -192,7 +192,7 @@ var steps = [msg.CommandCount]func(*Partition, *msg.Command){
 	msg.CommandAbandon:   (*Partition).stepAbandon,
 	msg.CommandTick:      (*Partition).stepTick,
 	msg.CommandProbe:     (*Partition).stepProbe,
-	msg.CommandTask:      (*Partition).stepAwaitedTask,
+	msg.CommandTask:      stepTaskOrClaim,
 	msg.CommandHeartbeat: (*Partition).stepHeartbeat,
 	msg.CommandResend:    (*Partition).stepResend,
 	msg.CommandShortage:  (*Partition).stepShortage,

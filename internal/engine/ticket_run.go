@@ -104,7 +104,7 @@ func (q permits) answerRun(t *ticket, m *msg.Message, note *msg.Note) {
 	p.queueInbox(i)
 	refused := func(r *msg.Record) { r.Consumed = append(r.Consumed, m.ID); p.tickets.writeEnd(r, t) }
 	switch {
-	case m.Handler == msg.PermitRefuse && note.Err.Code == msg.CodeResourceExhausted:
+	case m.Handler == msg.PermitRefuse && note.Err.Code == msg.CodeResourceExhausted && !msg.IsServiceQueue(t.Queue): // an invocation was accepted
 		q.refuseRun(note.Err, refused)
 	case m.Handler == msg.PermitRefuse:
 		p.stopRun(i, stop{status: msg.WorkflowFailed, err: note.Err}, refused)
@@ -130,6 +130,7 @@ func (q permits) giveWay(t *ticket, grant *msg.Message) {
 	r := q.p.recordOf(q.i)
 	r.Consumed, r.Workflow = append(r.Consumed, grant.ID), new(*q.i.workflow())
 	r.Workflow.GaveWay = true
+	r.Workflow.Queued = !msg.IsServiceQueue(t.Queue) // the next attempt of an invocation finds its claim
 	q.p.tickets.writeRelease(r, t)
 	q.p.commit(r)
 }
@@ -190,27 +191,42 @@ func (k *ticketBook) settleRun(r *msg.Record, i *instance) {
 	switch {
 	case restarts && !invariant.Mutated(invariant.KeepPermitAtRestart), next != nil && (next.Status.Ended() || next.HandedOver()):
 		k.writeRelease(r, t)
-	case t.TellAfter > 0 && slices.ContainsFunc(r.Changes, func(c msg.Change) bool { return c.Field == msg.JournalField }):
-		r.Tickets = append(r.Tickets, t.Ticket)
-		r.Tickets[len(r.Tickets)-1].TellAfter = 0
-		k.tellQueue(r, &t.Ticket, msg.QueueBegan, k.useOf(t))
+	case t.Granted && msg.IsServiceQueue(t.Queue):
+		k.settleInvocation(r, i, t)
+	case t.TellAfter > 0 && appendsEntry(r):
+		k.writeBegan(r, t)
 	}
 }
 
-// hasNotBegun reports whether a run waits for its permit and has no steps, or is a scheduled invocation, so that a cancellation
-// ends it at once.
+func appendsEntry(r *msg.Record) bool {
+	return slices.ContainsFunc(r.Changes, func(c msg.Change) bool { return c.Field == msg.JournalField })
+}
+
+// writeBegan writes into a record that the run of a ticket has begun.
+func (k *ticketBook) writeBegan(r *msg.Record, t *ticket) {
+	r.Tickets = append(r.Tickets, t.Ticket)
+	r.Tickets[len(r.Tickets)-1].TellAfter = 0
+	k.tellQueue(r, &t.Ticket, msg.QueueBegan, k.useOf(t))
+}
+
+// hasNotBegun reports whether a run waits for its permit and has no steps, or is an invocation that is scheduled or waits
+// without commands, so that a cancellation ends it at once.
 func (i *instance) hasNotBegun() bool {
 	w := i.workflow()
-	return w.AwaitsPermit() && i.entries() == 0 || w.Scheduled() && i.kind.isForeign()
+	return w.AwaitsPermit() && i.entries() == 0 || i.kind.isForeign() && (w.Scheduled() || w.AwaitsPermit() && !hasCommands(w))
 }
 
 // cancelWaiting ends such a run by the message at a place of its queue. It resumes a paused invocation that has begun,
-// which would keep its key otherwise; its next turn gets the message.
+// which would keep its key otherwise, and withdraws its ticket: its next turn gets the message, which may be a kill.
 func (p *Partition) cancelWaiting(i *instance, place int) {
 	if !i.hasNotBegun() {
 		r := p.recordOf(i)
 		r.Workflow = new(*i.workflow())
 		r.Workflow.Paused = false
+		if t := i.runTicket(); r.Workflow.Queued && t != nil {
+			r.Workflow.Queued, r.Workflow.GaveWay = false, true
+			p.tickets.writeRelease(r, t)
+		}
 		p.commit(r)
 		return
 	}
@@ -238,7 +254,7 @@ func (f runRecord) addPermits(o *msg.Outcome) {
 	if o.Tail != nil {
 		add(o.Tail, permits) // the run releases its own
 	}
-	if t != nil {
+	if t != nil && !msg.IsServiceQueue(t.Queue) { // a handler may call its own service: only a real deadlock fails
 		permits += t.Queue + "/"
 	}
 	for n := range o.Steps {

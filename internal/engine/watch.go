@@ -32,6 +32,9 @@ func (i *instance) watchedState(bare bool) msg.Reply {
 	}
 	reply := descriptionOf(i)
 	reply.Version, reply.State = i.watchedVersion(), new(i.snapshot())
+	if permit := i.heldPermit(); permit != nil {
+		reply.Ticket = permit
+	}
 	return reply
 }
 

@@ -245,7 +245,7 @@ type Reply struct {
 	Failing     []Failing // EffectReport
 	Pending     []Pending // OperationPending: the steps that Target knows, in order
 	Unheard     *Unheard  // EffectReport
-	Ticket      *Ticket   // OperationDescribe, OperationHistory: of a run that waits for a permit
+	Ticket      *Ticket   // OperationDescribe, OperationHistory: of a run that waits for a permit; OperationWatch: also of an invocation that has one
 
 	// Read returns the real reply, and may wait for storage. The node of the partition calls it; see field.WithRows.
 	Read func() Reply `json:"-"`

@@ -92,7 +92,7 @@ type Probe struct {
 }
 
 // QueueBlockers is the read of a queue for searches. Its input is a Blockers without parties, and so is its output
-// with them.
+// with them. Services have it too: an object for the line of an invocation's id, and an invocation for its own wait.
 const QueueBlockers = "blockers"
 
 // Blockers lists the parties for which tickets wait. With a Line these are all parties for which that line waits, or
@@ -100,7 +100,8 @@ const QueueBlockers = "blockers"
 type Blockers struct {
 	Line    Line
 	Parties []Party
-	Cursor  string // without a Line: the end of the previous page; in the output, "" on the last page
+	Steps   []StepNumber // of an invocation: it also continues when one of these ends
+	Cursor  string       // without a Line: the end of the previous page; in the output, "" on the last page
 }
 
 // Payload encodes the blockers.
@@ -112,6 +113,9 @@ func (b *Blockers) Payload() Payload {
 		open = AppendStringField(AppendRefField(open, 1, &p.Ref), 2, string(p.Line))
 		open = AppendUvarintField(AppendUvarintField(open, 3, uint64(p.Permit)), 4, uint64(p.Task.Run))
 		body = CloseMessage(AppendUvarintField(open, 5, uint64(p.Task.Step)), mark)
+	}
+	for _, step := range b.Steps {
+		body = AppendUvarintField(body, 4, uint64(step))
 	}
 	return Payload{Body: body}
 }
@@ -125,6 +129,8 @@ func DecodeBlockers(body []byte) (b Blockers, err error) {
 			b.Line = Line(d.Text())
 		case 2:
 			b.Cursor = d.Text()
+		case 4:
+			b.Steps = append(b.Steps, StepNumber(d.Uvarint()))
 		default:
 			b.Parties = append(b.Parties, d.party())
 		}

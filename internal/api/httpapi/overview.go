@@ -20,7 +20,9 @@ const partTime = 10 * time.Second
 func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
 	ctx, cancel := context.WithTimeout(ctx, partTime)
 	defer cancel()
-	names := queue.Declared(h.door.Describe())
+	namesCtx, endNames := context.WithTimeout(ctx, partTime/2) // leaves time for the other parts
+	names, namesErr := queue.Names(namesCtx, h.door, h.door.Describe())
+	endNames()
 	queues, queueErrs := make([]answer.Queue, len(names)), make([]*msg.Error, len(names))
 	var connections connect.List
 	var connectionsErr *msg.Error
@@ -51,6 +53,7 @@ func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
 			o.Queues = append(o.Queues, q)
 		}
 	}
+	note("limits of services", namesErr)
 	note("pools", poolsErr)
 	note("sources and sinks", connectionsErr)
 	note("schedules", schedulesErr)

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // queuePagesMax bounds the reads of one request for keys or permits: each looks at a thousand.
@@ -55,6 +56,8 @@ func queueRoutes() []route {
 				serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.change(queue.HandlerPause) })},
 			{pattern: "POST queues/{name}/resume", id: "resumeQueue", summary: "End the pause of a queue", takes: once, gives: status,
 				serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.change(queue.HandlerResume) })},
+			{pattern: "POST queues/{name}/remove", id: "removeQueue", summary: "Remove the limit of a service or handler", takes: once, gives: status,
+				serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.changeLimit(nil) })},
 			{pattern: "POST queues/{name}/revoke", id: "revokePermit", summary: "Free a permit without stopping its holder",
 				takes: []object{permit, onceHeader}, gives: status, serve: onQueue((*queueRequest).revoke)},
 		}))
@@ -85,6 +88,9 @@ func onQueue(serve func(*queueRequest) (any, *msg.Error)) serveFunc {
 		}
 		q.input.After, q.input.Limit = page.After, cmp.Or(page.Limit, translate.ListLimitDefault)
 		body, err := serve(q)
+		if msg.IsServiceQueue(q.name) { // its errors are about services
+			return body, err
+		}
 		return body, withNearest(err, q.name, func() []string { return queue.Declared(q.door.Describe()) })
 	}
 }
@@ -115,6 +121,9 @@ func (q *queueRequest) set() (any, *msg.Error) {
 		}
 		if err != nil {
 			return nil, err
+		}
+		if msg.IsServiceQueue(q.name) {
+			return q.changeLimit(&q.input)
 		}
 	}
 	return q.change(queue.HandlerSet)
@@ -167,9 +176,15 @@ func (q *queueRequest) permits() (any, *msg.Error) {
 	return all, nil
 }
 
-// queues serves GET /v1/queues: those of the code, and those of earlier code that still have data.
+// queues serves GET /v1/queues: those of the code and of services, and those of earlier code that still have data.
 func (h *Handler) queues(ctx context.Context, _ msg.Survey) (*answer.Queues, *msg.Error) {
 	names := queue.Declared(h.door.Describe())
+	if len(h.survey.Coverage().Unavailable) > 0 && !h.survey.LeavesOut(invoke.Registry()) {
+		var err *msg.Error
+		if names, err = queue.Names(ctx, h.door, h.door.Describe()); err != nil {
+			return nil, err
+		}
+	}
 	if len(h.survey.Coverage().Unavailable) == 0 { // a list waits for all partitions
 		stored := h.door.Do(ctx, &msg.Request{Operation: msg.OperationList, Hidden: true, Target: queue.Ref(""), Limit: translate.ListLimitMax})
 		if stored.Err != nil {

@@ -32,7 +32,7 @@ func setQueue(request *msg.Request, r *client.Request) (err *msg.Error) {
 
 // CheckQueue returns an error if no queue can have a name, or a key, which may be nil.
 func CheckQueue(name string, key *string) *msg.Error {
-	if msg.ValidName(name) != nil {
+	if _, _, limits := msg.ParseServiceQueue(name); msg.ValidName(name) != nil && (!limits || msg.ValidKey(name) != nil) {
 		return queue.Unknown(name)
 	}
 	if key == nil {

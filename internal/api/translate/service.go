@@ -24,6 +24,8 @@ type shownCommand struct {
 	Service        string          `json:"service,omitempty"`
 	Key            string          `json:"key,omitempty"`
 	Handler        string          `json:"handler,omitempty"`
+	Scope          string          `json:"scope,omitempty"`
+	LimitKey       string          `json:"limit_key,omitempty"`
 	ID             string          `json:"id,omitempty"`
 	Signal         uint32          `json:"signal,omitempty"`
 	At             time.Time       `json:"at,omitzero"`
@@ -50,7 +52,7 @@ func InWords(p msg.Payload) msg.Payload {
 	switch p.ContentType {
 	case invoke.ContentInput:
 		if in, err := invoke.DecodeInput(p.Body); err == nil {
-			shown = commandOf(&frames.Command{Service: in.Service, Key: in.Key, Handler: in.Handler,
+			shown = commandOf(&frames.Command{Service: in.Service, Key: in.Key, Handler: in.Handler, Scope: in.Scope, LimitKey: in.LimitKey(),
 				IdempotencyKey: in.IdempotencyKey, Headers: in.Headers, Result: frames.Result{Value: in.Argument}})
 		}
 	case invoke.ContentBatch:
@@ -97,7 +99,7 @@ func frameOf(f *frames.Frame) shownCommand {
 func commandOf(c *frames.Command) shownCommand {
 	shown := shownCommand{
 		Name: cmp.Or(c.SignalName, c.Name), Service: c.Service, Key: c.Key, Handler: c.Handler, ID: c.ID, Signal: c.Signal,
-		Value: valueOrNil(invoke.Value(c.Value)), IdempotencyKey: c.IdempotencyKey,
+		Value: valueOrNil(invoke.Value(c.Value)), IdempotencyKey: c.IdempotencyKey, Scope: c.Scope, LimitKey: c.LimitKey,
 		Headers: each(c.Headers, func(h *msg.Header) string { return h.Name }),
 	}
 	if c.Milliseconds > 0 {

@@ -230,11 +230,12 @@ type attempt struct {
 	cursor  *fold.Cursor
 	script  *script
 	batch   invoke.Batch
-	stale   bool // of an earlier owner: its batches arrive, but not its outcome
-	patient bool // it never ends the request
-	closed  bool // it has ended the request
-	blocked bool // the script waits
-	ended   bool // the batch is the last
+	permit  *msg.Ticket // at the last watch
+	stale   bool        // of an earlier owner: its batches arrive, but not its outcome
+	patient bool        // it never ends the request
+	closed  bool        // it has ended the request
+	blocked bool        // the script waits
+	ended   bool        // the batch is the last
 	gone    bool
 
 	watches, reads, observed bool
@@ -268,6 +269,7 @@ func (a *attempt) watch() {
 		}
 		check(r.Err == nil, "watch: %v", r.Err)
 		a.watches, a.observed = false, true
+		a.permit = r.Ticket
 		switch err := a.cursor.Observe(&r); {
 		case errors.Is(err, fold.ErrPaused):
 			a.end("pause", &msg.TaskOutcome{})
@@ -284,7 +286,11 @@ func (a *attempt) watch() {
 }
 
 func (a *attempt) begin() {
-	a.script = newScript(a.w, a.cursor.Begin())
+	replay := a.cursor.Begin()
+	if !a.w.limit.admits(a, replay.Input) {
+		return
+	}
+	a.script = newScript(a.w, replay)
 	if a.reads = a.script.input.Sort != invoke.SortService && !a.w.chance(3); a.reads {
 		a.w.request(invoke.Request(msg.OperationPeek, msg.Outgoing{Target: a.script.input.Object(), Handler: invoke.ObjectState}), func(r msg.Reply) {
 			check(r.Err == nil, "read the state: %v", r.Err)

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/services/fold"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
@@ -77,6 +78,7 @@ type world struct {
 	results  []string          // entries of lists that callers have got
 	notified map[string]string // by invocation and position
 	counts   map[string]int
+	limit    *limit // may be nil
 }
 
 func (w *world) chance(n int) bool { return w.random.IntN(n) == 0 }
@@ -84,7 +86,7 @@ func (w *world) chance(n int) bool { return w.random.IntN(n) == 0 }
 // restart recovers the partitions from the durable records and a random part of the others.
 func (w *world) restart() {
 	w.durable += w.random.IntN(len(w.log) - w.durable + 1)
-	w.log, w.ready, w.held, w.program = w.log[:w.durable], nil, nil, services.NewProgram(retention, nil)
+	w.log, w.ready, w.held, w.program = w.log[:w.durable], nil, nil, program.Join(services.NewProgram(retention, nil), queue.New(nil))
 	clear(w.channels[:])
 	kinds := append(slices.Clone(w.program.Describe().Kinds), msg.Kind{Name: tallyKind, Handlers: []msg.Handler{{Name: "count", Mode: msg.ModeUpdate}}})
 	for n := range w.parts {
@@ -120,6 +122,7 @@ func (w *world) step(p msg.Partition, c msg.Command) {
 func (w *world) dispatch(p msg.Partition, out *engine.Output) {
 	for _, r := range out.Records {
 		w.log = append(w.log, msg.AppendRecord(nil, r))
+		w.limit.observe(r)
 		for _, d := range r.DeadLetters { // a batch may meet the end of its run
 			check(d.Message.Handler == invoke.RunBatch, "dead letter for %s %s: %s", d.Message.Target, d.Message.Handler, d.Reason)
 		}
@@ -296,11 +299,15 @@ func (w *world) checkLists() {
 }
 
 // runWorld runs a world to its end, and counts its events. It returns the failed check, if there is one.
-func runWorld(seed uint64, counts map[string]int) (w *world, wrong failure) {
+func runWorld(seed uint64, counts map[string]int) (*world, failure) {
+	return runWorldWith(nil, seed, counts)
+}
+
+func runWorldWith(l *limit, seed uint64, counts map[string]int) (w *world, wrong failure) {
 	defer catch(&wrong)
-	w = &world{random: rand.New(rand.NewPCG(seed, 1)), faults: true, facts: seed%4 > 0, now: epoch, notified: map[string]string{}, counts: counts}
+	w = &world{random: rand.New(rand.NewPCG(seed, 1)), faults: true, facts: seed%4 > 0, now: epoch, notified: map[string]string{}, counts: counts, limit: l}
 	w.restart()
-	w.callers = []*caller{{}, {}, {}}
+	w.callers = []*caller{{requests: l.requests()}, {}, {}}
 	for n := range 9 {
 		c := w.callers[n%3]
 		c.requests = append(c.requests, w.plan(fmt.Sprintf("%c%d", "ab"[w.random.IntN(2)], n))...)
@@ -311,6 +318,7 @@ func runWorld(seed uint64, counts map[string]int) (w *world, wrong failure) {
 	}
 	check(len(w.attempts) == 0, "%d attempts are stuck", len(w.attempts))
 	w.checkLists()
+	l.checkEnd(w)
 	w.now = w.now.Add(retention)
 	w.run(w.now.Add(time.Minute))
 	for _, tag := range w.tags {

@@ -32,7 +32,7 @@ type Command struct {
 
 	Service, Handler string // an attach to a workflow has no Handler
 	IdempotencyKey   string
-	Scope            string
+	Scope, LimitKey  string
 	Headers          []msg.Header
 	ID               string // of an invocation or an awakeable
 	Signal           uint32
@@ -63,11 +63,11 @@ var layouts = map[Type]func(*Command) layout{
 	TypeGetOutput:       attachLayout,
 	TypeCall: func(c *Command) layout {
 		return layout{1: &c.Service, 2: &c.Handler, 3: &c.Result, 4: &c.Headers, 5: &c.Key, 6: &c.IdempotencyKey, 7: &c.Scope,
-			10: &c.IDCompletion, 11: &c.Completion, 12: &c.Name}
+			8: &c.LimitKey, 10: &c.IDCompletion, 11: &c.Completion, 12: &c.Name}
 	},
 	TypeSend: func(c *Command) layout {
 		return layout{1: &c.Service, 2: &c.Handler, 3: &c.Result, 4: &c.Milliseconds, 5: &c.Headers, 6: &c.Key, 7: &c.IdempotencyKey,
-			8: &c.Scope, 10: &c.IDCompletion, 12: &c.Name}
+			8: &c.Scope, 9: &c.LimitKey, 10: &c.IDCompletion, 12: &c.Name}
 	},
 	TypeSendSignal:        signalLayout,
 	TypeSignal:            signalLayout,

@@ -44,6 +44,7 @@ type Start struct {
 	Retries           uint32 // since the journal has last grown
 	RetryMilliseconds uint64 // since then
 	Seed              uint64
+	Scope, LimitKey   string
 	IdempotencyKey    string
 }
 
@@ -58,8 +59,10 @@ func (s *Start) Frame() Frame {
 			m = m.Number(7+i, v)
 		}
 	}
-	if s.IdempotencyKey != "" {
-		m = m.Text(12, s.IdempotencyKey)
+	for i, text := range [...]string{s.Scope, s.LimitKey, s.IdempotencyKey} {
+		if text != "" {
+			m = m.Text(10+i, text)
+		}
 	}
 	return Frame{Type: TypeStart, Body: m}
 }

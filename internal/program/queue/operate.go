@@ -60,7 +60,7 @@ func (t *turn) handleStatus(r *Request) (any, *msg.Error) {
 	}
 	a := t.describe(t.settings.total(), &t.settings.TotalOverride, &t.root.usage)
 	if each := t.settings.perKey().Shown(); each != (answer.QueueLimits{}) {
-		a.PerKey = &answer.KeyLimits{QueueLimits: each, Overridden: t.settings.PerKeyOverride.names()}
+		a.PerKey = &answer.KeyLimits{QueueLimits: each, Overridden: t.overridden(&t.settings.PerKeyOverride)}
 	}
 	if age, _ := t.ages.first(""); age != "" {
 		a.Oldest, a.Why = timeAt(age).Std(), t.totalObstacle()
@@ -69,7 +69,7 @@ func (t *turn) handleStatus(r *Request) (any, *msg.Error) {
 }
 
 func (t *turn) describe(limits Limits, o *override, u *usage) answer.Queue {
-	return answer.Queue{Name: t.name(), QueueLimits: limits.Shown(), Overridden: o.names(), Running: u.Running, Waiting: u.Waiting,
+	return answer.Queue{Name: t.name(), QueueLimits: limits.Shown(), Overridden: t.overridden(o), Running: u.Running, Waiting: u.Waiting,
 		Paused: t.settings.Paused, Removed: !t.declared}
 }
 
@@ -117,7 +117,7 @@ func Busier(a, b answer.Queue) int {
 
 func (t *turn) handleKeys(r *Request) (any, *msg.Error) {
 	page := KeyPage{QueueKeys: answer.QueueKeys{Name: t.name(), QueueLimits: t.settings.perKey().Shown(),
-		Overridden: t.settings.PerKeyOverride.names(), Count: t.keys.storedLen(), Keys: []answer.Queue{}}}
+		Overridden: t.overridden(&t.settings.PerKeyOverride), Count: t.keys.storedLen(), Keys: []answer.Queue{}}}
 	page.Next = t.keys.page(r.After, func(prefix string, value []byte) bool {
 		k := key{name: nameOf(prefix)}
 		t.decode("key of a queue", value, &k)

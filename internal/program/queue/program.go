@@ -60,6 +60,8 @@ var handlers = map[string]handler{
 	handlerKeep:       {msg.ModeUpdate, (*turn).handleKeep},
 	handlerWake:       {msg.ModeUpdate, (*turn).handleWake},
 	HandlerSet:        forOperators(msg.ModeUpdate, (*turn).handleSet),
+	HandlerLimit:      forRegistry((*settings).apply, (*turn).handleSet),
+	HandlerLift:       forRegistry((*settings).lift, (*turn).handleLift),
 	HandlerPause:      forOperators(msg.ModeUpdate, (*turn).handlePause),
 	HandlerResume:     forOperators(msg.ModeUpdate, (*turn).handlePause),
 	HandlerRevoke:     forOperators(msg.ModeUpdate, (*turn).handleRevoke),
@@ -174,6 +176,7 @@ func (p Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 		} else if !in.State.Exists {
 			t.settings.Undeclared = true
 		}
+		t.declared = t.declared || t.settings.Service == limitApplies
 		if err := h.run(t); err != nil || o.Err != nil || h.mode == msg.ModeRead {
 			return errors.Join(t.end(), err)
 		}

@@ -129,7 +129,8 @@ type settings struct {
 	Options                       // of the last code that declared the queue
 	TotalOverride, PerKeyOverride override
 	Paused                        bool
-	Undeclared                    bool // no code has told its limits yet, so it grants nothing
+	Undeclared                    bool         // no code has told its limits yet, so it grants nothing
+	Service                       serviceLimit // 0 in a queue of the code
 }
 
 // Fields implements codec.Noun.
@@ -140,6 +141,7 @@ func (s *settings) Fields(v *codec.Visitor) {
 	v.Sub(4, &s.PerKeyOverride)
 	v.Bool(5, &s.Paused)
 	v.Bool(6, &s.Undeclared)
+	codec.Number(v, 1340, 8, &s.Service)
 }
 
 // isHeld reports whether the queue grants nothing, also below its limits.
@@ -190,7 +192,12 @@ func (s *state) key(name string) *key {
 	return k
 }
 
-func (s *state) limitsOf(k *key) Limits { return k.Override.over(s.settings.perKey()) }
+func (s *state) limitsOf(k *key) Limits {
+	if s.settings.Service == limitLifted {
+		return s.settings.perKey()
+	}
+	return k.Override.over(s.settings.perKey())
+}
 
 // latest is the waiting ticket of an activity or a workflow that the next one supersedes.
 type latest struct {

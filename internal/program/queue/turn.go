@@ -20,7 +20,7 @@ type turn struct {
 	*msg.Turn
 	state
 	outcome  *msg.Outcome
-	declared bool     // by this code
+	declared bool     // by this code, or as the limit of a service
 	note     msg.Note // the input from an instance
 	work     int      // what is left of workMax; 0 after settle means that it has not finished
 	chores   int      // the same for deletions that no grant waits for
@@ -115,7 +115,8 @@ func (t *turn) finish() {
 
 // isUnused reports whether the queue has nothing but the limits of the code.
 func (t *turn) isUnused() bool {
-	return t.root.usage == usage{} && t.settings == settings{Options: t.settings.Options, Undeclared: t.settings.Undeclared} && !t.keys.has("")
+	plain := settings{Options: t.settings.Options, Undeclared: t.settings.Undeclared, Service: t.settings.Service}
+	return t.root.usage == usage{} && t.settings == plain && !t.keys.has("")
 }
 
 // setReminder makes the reminder due in time. One that is too early stays, which keeps records small.
@@ -141,6 +142,9 @@ func (t *turn) nextWake() msg.Time {
 	expiry := expiryOf(&t.starts, "", total.Per)
 	if t.totalObstacle() != whyRate || !t.ready.has("") {
 		expiry = cleanupTime(expiry)
+	}
+	if t.settings.Service == limitApplies && t.root.Waiting > 0 {
+		expiry = earlier(expiry, t.Now+watchEvery)
 	}
 	return earlier(earlier(timeAt(due), timeAt(idle)), expiry)
 }

@@ -65,7 +65,7 @@ func (c *Client) Perform(ctx context.Context, d pool.Door, t *msg.TaskRun) *msg.
 	}
 	err := a.begin()
 	if err == nil {
-		o.Output, err = a.exchange()
+		o.Output, err = a.run()
 	}
 	if f, ok := errors.AsType[*failure](err); ok {
 		err = a.fail(f.report, o)

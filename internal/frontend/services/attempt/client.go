@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/lifeline"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 const (
@@ -35,6 +36,7 @@ const (
 // Config configures a Client. The server has applied the defaults.
 type Config struct {
 	Find       func(ctx context.Context, id, service, handler string) (*registry.Deployment, *registry.Handler, *msg.Error)
+	Claim      func(*invoke.Input) *msg.Claim // returns that of a limit, or nil; may be nil
 	CheckURL   func(address string) error
 	Kinds      []msg.Kind         // of the Go application, without hidden ones
 	Key        ed25519.PrivateKey // nil: requests are not signed

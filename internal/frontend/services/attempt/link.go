@@ -16,6 +16,7 @@ type link struct {
 	task              *msg.TaskRun
 	cursor            *fold.Cursor
 	watch, submission call
+	permit            *msg.Ticket // of the run at the last refresh; may be nil
 }
 
 // call is a request whose reply was not taken yet. The zero value is none.
@@ -77,6 +78,7 @@ func (l *link) refresh() error {
 	if err != nil {
 		return err
 	}
+	l.permit = reply.Ticket
 	return l.cursor.Observe(reply)
 }
 

@@ -86,6 +86,9 @@ func (x *exchange) accept(f frames.Frame) error {
 		if e.sort, err = x.sortOf(c.Service, c.Handler); err != nil {
 			return err
 		}
+		if e.sort.IsGo() && c.Scope != "" {
+			return failf("the Go kind %s has no scopes: remove the scope %s", c.Service, c.Scope)
+		}
 	case frames.TypeRun, frames.TypeEagerState, frames.TypeEagerStateKeys: // no effect, and so no haste
 		x.backlog.add(e)
 		return nil

@@ -25,11 +25,11 @@ const (
 )
 
 // Check decodes the next frame of the service, which is no Error and no AwaitingOn. It returns an error if the frame
-// breaks the protocol, has a scope, or exceeds a limit of the journal. Such a frame must not be in a batch.
+// breaks the protocol, has a bad scope, or exceeds a limit of the journal. Such a frame must not be in a batch.
 func (c *Cursor) Check(f frames.Frame) (*frames.Command, error) {
 	command, err := frames.Decode(f)
 	if err == nil {
-		err = cmp.Or(c.checkOrder(command), checkContent(command, c.input.Sort), c.checkSize(f))
+		err = cmp.Or(c.checkOrder(command), checkContent(command, c.input.Sort), c.checkTenant(command), c.checkSize(f))
 	}
 	switch {
 	case err != nil:
@@ -67,14 +67,23 @@ func (c *Cursor) checkOrder(command *frames.Command) error {
 
 func checkContent(c *frames.Command, sort invoke.Sort) error {
 	switch {
-	case c.Scope != "":
-		return fmt.Errorf("scopes are not supported: remove the scope %.64q", c.Scope)
 	case sort == invoke.SortService && c.Type >= frames.TypeGetState && c.Type <= frames.TypeCompletePromise:
 		return errors.New("a service without a key has no state and no promises")
 	case isWrite(c.Type) && !sort.Enters():
 		return errors.New("a shared handler cannot change the state")
 	case !isText(c.Headers, c.Name, c.Key, c.IdempotencyKey, c.SignalName), c.Failure != nil && !isText(c.Failure.Metadata, c.Failure.Message):
 		return errors.New("it has text that is not UTF-8") // the SDK of a receiver could never decode it
+	}
+	return nil
+}
+
+// checkTenant refuses a scope in a run that an earlier release may continue, which would compute other ids.
+func (c *Cursor) checkTenant(command *frames.Command) error {
+	if err := cmp.Or(invoke.CheckScope(command.Scope), invoke.CheckLimitKey(command.LimitKey)); err != nil {
+		return errors.New(err.Message)
+	}
+	if command.Scope != "" && c.fold.seed.IsZero() {
+		return fmt.Errorf("scopes need an invocation that began under format %d: upgrade all nodes, and restart it", msg.ReaderFacts)
 	}
 	return nil
 }

@@ -34,6 +34,8 @@ func Query(t *msg.Turn) *msg.Outcome {
 	o := &msg.Outcome{Run: t.Run}
 	switch {
 	case t.Checks(): // the SDK compares the journal with the code
+	case t.Mode == msg.ModeRead: // only the engine reads a run
+		o.Output = new(blockers(t)).Payload()
 	case t.Message.Handler != invoke.RunOutput:
 		o.Err = msg.NotFound("an invocation has no query %s", t.Message.Handler)
 	case t.Workflow.Status.Ended():

@@ -88,12 +88,12 @@ func (f *Fold) call(to callee, w wait) msg.StepNumber {
 }
 
 func (f *Fold) serviceCallee(e *effect, notBefore msg.Time) callee {
-	target := invoke.Target{Service: e.Service, Key: e.Key, Handler: e.Handler, Sort: e.sort}
+	target := invoke.Target{Service: e.Service, Key: e.Key, Handler: e.Handler, Sort: e.sort, Scope: e.Scope}
 	if e.sort == invoke.SortService {
 		target.Key = ""
 	}
 	id := invoke.IDOf(target, e.IdempotencyKey, f.runName()+" "+strconv.FormatUint(uint64(f.steps+1), 10))
-	in := invoke.Input{ID: id, Target: target, IdempotencyKey: e.IdempotencyKey, Headers: e.Headers, Argument: e.Value}
+	in := invoke.Input{ID: id, Target: target, IdempotencyKey: e.IdempotencyKey, Headers: invoke.WithLimitKey(e.Headers, e.LimitKey), Argument: e.Value}
 	out, run := invoke.Start(&in, e.Type == frames.TypeCall, notBefore), id.Ref()
 	if f.facts {
 		out = invoke.Book(&in, out, e.Type == frames.TypeCall)
@@ -169,7 +169,7 @@ func (f *Fold) refuse(command frames.Frame, err *msg.Error) {
 func (f *Fold) attach(c *frames.Command) {
 	id, ok := invoke.ParseID(c.ID)
 	if c.Service != "" {
-		target := invoke.Target{Service: c.Service, Key: c.Key, Handler: c.Handler}
+		target := invoke.Target{Service: c.Service, Key: c.Key, Handler: c.Handler, Scope: c.Scope}
 		if c.Handler == "" {
 			target.Sort = invoke.SortWorkflow
 		}

@@ -50,6 +50,7 @@ var handlers = []handler{
 	{msg.HandlerReplied, msg.ModeUpdate, (*turn).leave},
 	{invoke.ObjectAsk, msg.ModeUpdate, (*turn).ask},
 	{invoke.ObjectAttach, msg.ModeUpdate, (*turn).forward},
+	{msg.QueueBlockers, msg.ModeRead, (*turn).blockers},
 	{invoke.ObjectCall, msg.ModeUpdate, (*turn).start},
 	{invoke.ObjectCallLater, msg.ModeUpdate, (*turn).start},
 	{invoke.ObjectCancel, msg.ModeUpdate, (*turn).forward},

@@ -45,5 +45,5 @@ func (x exchange) serveClient() (err *msg.Error) {
 		}
 		return err
 	}
-	return msg.Invalid("the path is %.200q: want /SERVICE/HANDLER or /SERVICE/KEY/HANDLER, without a scope", x.r.URL.Path)
+	return msg.Invalid("the path is %.200q: want /SERVICE/HANDLER or /SERVICE/KEY/HANDLER, or those after /restate/scope/SCOPE/call", x.r.URL.Path)
 }

@@ -58,8 +58,8 @@ func (x exchange) identify(to route, t *registry.Table) (id invoke.ID, _ *msg.Er
 		switch err := x.decode(&body); {
 		case err != nil:
 			return id, err
-		case body.Scope != "":
-			return id, msg.Invalid("the target has a scope, which this server lacks: leave it out")
+		case invoke.CheckScope(body.Scope) != nil:
+			return id, invoke.CheckScope(body.Scope)
 		case body.Target == "invocation":
 			to.id = body.InvocationID
 		case body.Target == "workflow" && body.WorkflowName != "":
@@ -69,6 +69,7 @@ func (x exchange) identify(to route, t *registry.Table) (id invoke.ID, _ *msg.Er
 		default:
 			return id, msg.Invalid("the target %.100q is unknown or incomplete: want invocation, workflow or idempotentInvocation", body.Target)
 		}
+		to.Scope = body.Scope
 	}
 	if to.Service == "" {
 		return parseID(to.id)

@@ -62,6 +62,10 @@ func parseReserved(word string, rest []string, t *registry.Table) route {
 	switch count, verb := len(rest), rest[len(rest)-1]; {
 	case word == "call", word == "send":
 		return routeTo(word, rest)
+	case word == "scope" && count > 1 && rest[0] != "" && (rest[1] == "call" || rest[1] == "send"):
+		r := routeTo(rest[1], rest[2:])
+		r.Scope = rest[0]
+		return r
 	case isResult(word) && count == 1:
 		return route{verb: word, id: rest[0]}
 	case (word == "awakeables" || word == "a") && count == 2 && (verb == "resolve" || verb == "reject"),

@@ -61,7 +61,10 @@ func checkArgument(in *invoke.Input, h *registry.Handler) *msg.Error {
 }
 
 func (x exchange) input(to invoke.Target) (in *invoke.Input, err *msg.Error) {
-	if bytesMax := msg.KeyBytesMax - len(to.Service) - 1; len(to.Key) > bytesMax || !utf8.ValidString(to.Key) {
+	if err := x.checkTenant(to); err != nil {
+		return nil, err
+	}
+	if bytesMax := msg.KeyBytesMax - len(to.Object().Key) + len(to.Key); len(to.Key) > bytesMax || !utf8.ValidString(to.Key) {
 		return nil, msg.Invalid("the key is %.64q, want at most %d bytes of UTF-8", to.Key, bytesMax)
 	}
 	if len(x.r.Header["Idempotency-Key"]) > 1 {

@@ -14,10 +14,10 @@ func (f *Follower) Callee(a invoke.Address) (invoke.Callee, *msg.Error) {
 	if !f.hasRead.Load() {
 		return invoke.Callee{}, invoke.ErrNotRead
 	}
-	t := f.Table()
-	_, h := t.Find("", a.Service, a.Handler)
+	t, service := f.Table(), a.Target().Service
+	_, h := t.Find("", service, a.Handler)
 	if h == nil {
-		return invoke.Callee{}, t.Missing("", a.Service, a.Handler)
+		return invoke.Callee{}, t.Missing("", service, a.Handler)
 	}
 	return invoke.Callee{Address: a, Sort: h.Sort, NeedsInput: h.NeedsInput, TakesJSON: h.TakesJSON}, nil
 }

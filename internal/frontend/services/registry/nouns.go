@@ -16,7 +16,8 @@ import (
 
 // Table is the root of the registry, as JSON.
 type Table struct {
-	Deployments []*Deployment `json:"deployments"` // oldest first
+	Deployments []*Deployment `json:"deployments"`      // oldest first
+	Limits      []string      `json:"limits,omitempty"` // the names of their queues, sorted
 }
 
 // Deployment is an address with services.

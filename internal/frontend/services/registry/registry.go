@@ -20,7 +20,7 @@ const (
 	HandlerRemove   = "remove"
 )
 
-var ref = msg.Ref{Kind: invoke.RegistryKind, Key: "all"}
+var ref = invoke.Registry()
 
 // Change is a registration, or the removal of ID.
 type Change struct {
@@ -38,7 +38,8 @@ type Changed struct {
 // Kind describes the registry.
 func Kind() msg.Kind {
 	return msg.Kind{Name: invoke.RegistryKind, Form: msg.FormEntity, Prompt: true, StateBytesMax: TableBytesMax,
-		Handlers: []msg.Handler{{Name: HandlerRegister, Mode: msg.ModeUpdate}, {Name: HandlerRemove, Mode: msg.ModeUpdate}}}
+		Handlers: []msg.Handler{{Name: invoke.RegistryLimit, Mode: msg.ModeUpdate}, {Name: invoke.RegistryLimits, Mode: msg.ModeRead},
+			{Name: HandlerRegister, Mode: msg.ModeUpdate}, {Name: HandlerRemove, Mode: msg.ModeUpdate}}}
 }
 
 // Turn runs a handler of the registry. It never deletes the root, because followers need growing versions.
@@ -47,6 +48,9 @@ func Turn(t *msg.Turn) *msg.Outcome {
 		old, err := tableOf(&t.State)
 		if err != nil {
 			return err
+		}
+		if name := t.Message.Handler; name == invoke.RegistryLimit || name == invoke.RegistryLimits {
+			return old.serveLimits(t, o)
 		}
 		var c Change
 		if err := json.Unmarshal(t.Message.Payload.Body, &c); err != nil {
@@ -72,19 +76,19 @@ func (t *Table) With(c Change) (*Table, Changed, *msg.Error) {
 	list := slices.Clone(t.Deployments)
 	if c.Deployment == nil {
 		if at := slices.IndexFunc(list, func(d *Deployment) bool { return d.ID == c.ID }); at >= 0 {
-			return &Table{slices.Delete(list, at, at+1)}, Changed{c.ID, true}, nil
+			return &Table{slices.Delete(list, at, at+1), t.Limits}, Changed{c.ID, true}, nil
 		}
 		return nil, Changed{}, msg.NotFound("deployment %.100q is not registered: see holdfast service list", c.ID)
 	}
 	d := *c.Deployment
 	at := slices.IndexFunc(list, func(old *Deployment) bool { return old.URI == d.URI })
 	if at < 0 {
-		return &Table{append(list, &d)}, Changed{d.ID, false}, nil
+		return &Table{append(list, &d), t.Limits}, Changed{d.ID, false}, nil
 	}
 	switch old := list[at]; {
 	case c.Force:
 		d.ID = old.ID
-		return &Table{append(slices.Delete(list, at, at+1), &d)}, Changed{d.ID, true}, nil
+		return &Table{append(slices.Delete(list, at, at+1), &d), t.Limits}, Changed{d.ID, true}, nil
 	case old.hasServicesOf(&d) && maps.Equal(old.Headers, d.Headers) &&
 		old.HTTP1 == d.HTTP1 && old.Streams == d.Streams && old.Protocol == d.Protocol:
 		return t, Changed{old.ID, true}, nil

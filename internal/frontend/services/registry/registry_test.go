@@ -52,7 +52,7 @@ func TestAddressKeepsItsIDAndChangesOnlyByForce(t *testing.T) {
 }
 
 func tableAt(version msg.Index) msg.Reply {
-	return msg.Reply{Found: true, Version: version, State: &msg.Snapshot{Root: payloadOf(Table{[]*Deployment{deployment(fmt.Sprint(version), "a", "h")}})}}
+	return msg.Reply{Found: true, Version: version, State: &msg.Snapshot{Root: payloadOf(Table{Deployments: []*Deployment{deployment(fmt.Sprint(version), "a", "h")}})}}
 }
 
 func TestFollowerOutlastsErrorsAndNeverGoesBack(t *testing.T) {

@@ -17,7 +17,7 @@ const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123
 
 // Address is a handler as operators write it: service/SERVICE/HANDLER or service/SERVICE/KEY/HANDLER.
 type Address struct {
-	Service, Handler string
+	Service, Handler string // the service may have a scope: SERVICE@SCOPE
 	Key              string // may be empty
 }
 
@@ -33,7 +33,8 @@ func ParseAddress(text string) (a Address, _ *msg.Error) {
 		a.Key, a.Handler = a.Handler[:last], a.Handler[last+1:]
 	}
 	isName := func(name string) bool { return name != "" && strings.Trim(name, nameCharacters) == "" }
-	if !ok || !isName(a.Service) || !isName(a.Handler) {
+	service, scope, scoped := strings.Cut(a.Service, "@")
+	if !ok || !isName(service) || !isName(a.Handler) || scoped && msg.ValidName(scope) != nil {
 		return Address{}, msg.Invalid("the target is %.100q: want service/SERVICE/HANDLER or service/SERVICE/KEY/HANDLER", text)
 	}
 	return a, a.checkKey(a.Key)
@@ -45,6 +46,12 @@ func (a Address) String() string {
 		return AddressPrefix + a.Service + "/" + a.Handler
 	}
 	return AddressPrefix + a.Service + "/" + a.Key + "/" + a.Handler
+}
+
+// Target returns the handler with its scope, and without a sort.
+func (a Address) Target() Target {
+	service, scope, _ := strings.Cut(a.Service, "@")
+	return Target{Service: service, Scope: scope, Key: a.Key, Handler: a.Handler}
 }
 
 func (a Address) checkKey(key string) *msg.Error {
@@ -117,5 +124,7 @@ func (c *Callee) Input(key string, argument []byte) (*Input, *msg.Error) {
 	case len(argument) > 0 && c.TakesJSON && !json.Valid(argument):
 		return nil, msg.Invalid("the input is not JSON: declare another content type for %s/%s to take its bytes", c.Service, c.Handler)
 	}
-	return &Input{Target: Target{Service: c.Service, Key: key, Handler: c.Handler, Sort: c.Sort}, Argument: argument}, c.checkKey(key)
+	to := c.Target()
+	to.Key, to.Sort = key, c.Sort
+	return &Input{Target: to, Argument: argument}, c.checkKey(key)
 }

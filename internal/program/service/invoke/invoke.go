@@ -104,10 +104,13 @@ func (s Sort) Enters() bool { return s == SortExclusive || s == SortWorkflow }
 type Target struct {
 	Service, Key, Handler string
 	Sort                  Sort
+	Scope                 string // each has its own objects, workflows and idempotency keys; may be empty
 }
 
 // Object returns the object of a target. The name of a service has no slash.
-func (t Target) Object() msg.Ref { return msg.Ref{Kind: ObjectKind, Key: t.Service + "/" + t.Key} }
+func (t Target) Object() msg.Ref {
+	return msg.Ref{Kind: ObjectKind, Key: t.scopedService() + "/" + t.Key}
+}
 
 // ID identifies an invocation. Its bytes begin the id in the frame Start.
 type ID [16]byte
@@ -132,9 +135,9 @@ func ParseID(text string) (id ID, ok bool) {
 func IDOf(t Target, idempotencyKey, unique string) ID {
 	switch {
 	case t.Sort == SortWorkflow:
-		return ID(msg.FingerprintOf("workflow", t.Service, t.Key))
+		return ID(msg.FingerprintOf("workflow", t.scopedService(), t.Key))
 	case idempotencyKey != "":
-		return ID(msg.FingerprintOf("idempotent", t.Service, t.Key, t.Handler, idempotencyKey))
+		return ID(msg.FingerprintOf("idempotent", t.scopedService(), t.Key, t.Handler, idempotencyKey))
 	}
 	return ID(msg.FingerprintOf("unique", unique))
 }

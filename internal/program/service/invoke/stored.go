@@ -52,7 +52,8 @@ func (in *Input) Payload() msg.Payload {
 		b = msg.AppendHeaderField(b, 7, &in.Headers[i])
 	}
 	b = msg.AppendBytesField(b, 8, in.Argument)
-	return msg.Payload{ContentType: ContentInput, Body: msg.AppendTimeField(b, 1210, in.Due)}
+	b = msg.AppendTimeField(b, 1210, in.Due)
+	return msg.Payload{ContentType: ContentInput, Body: msg.AppendStringField(b, 1340, in.Scope)}
 }
 
 // DecodeInput is the inverse of Input.Payload. The argument points into the body.
@@ -78,6 +79,8 @@ func DecodeInput(body []byte) (*Input, error) {
 			in.Argument = d.View()
 		case 1210:
 			in.Due = d.Time()
+		case 1340:
+			in.Scope = d.Text()
 		default:
 			d.Unknown()
 		}

@@ -43,7 +43,7 @@ func TestCallsReturnResultsAndNameTheSourceOfErrors(t *testing.T) {
 	)
 	for status, requests := range map[string][]string{
 		"400": {"GET /", "GET /S", "POST /S/k/hi", "POST /O/hi", "POST /O/%ff/hi", "POST /O/" + strings.Repeat("k", 1023) + "/hi", "POST /a/b/c/d/e/f/g/h/send",
-			"POST /S/own", "POST /S/own/send", "GET /restate/invocation/S/own/k/attach", "POST /S/hi?delay=1s", "POST /S/hi/send?delaySec=1", "POST /restate/scope/s/call/S/hi",
+			"POST /S/own", "POST /S/own/send", "GET /restate/invocation/S/own/k/attach", "POST /S/hi?delay=1s", "POST /S/hi/send?delaySec=1", "POST /restate/scope/s/S/hi",
 			"GET /restate/attach/inv_1nope", "POST /restate/lookup {}", "POST /restate/output [", "POST " + awakeable(absent, 1) + "/resolve"},
 		"404": {"POST /Nope/hi", "POST /S/nope", "POST /invocation/" + absent + "/batch", "GET /restate/attach/" + absent, "GET /restate/workflow/W/none/attach",
 			"POST " + awakeable(absent, 17) + "/resolve"},

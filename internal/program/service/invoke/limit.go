@@ -1,0 +1,80 @@
+package invoke
+
+import (
+	"fmt"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file defines the tenant of an invocation, and the registry's handlers for limits. See docs/adr/0151.
+
+// The handlers of the registry for limits.
+const (
+	RegistryLimit  = "limit"  // a queue.Change; the answer of the queue
+	RegistryLimits = "limits" // read: no input; the names of the queues, in JSON
+)
+
+// Registry returns the entity with the deployments and the limits.
+func Registry() msg.Ref { return msg.Ref{Kind: RegistryKind, Key: "all"} }
+
+// HeaderLimitKey has the limit key of an invocation, as the SDKs' clients send it.
+const HeaderLimitKey = "x-restate-limit-key"
+
+// The bounds of a tenant. The SDKs allow 36 and 73 bytes.
+const (
+	ScopeBytesMax    = msg.NameBytesMax
+	LimitKeyBytesMax = 256
+)
+
+// CheckScope returns an error unless a scope is empty or valid.
+func CheckScope(scope string) *msg.Error {
+	if scope != "" && msg.ValidName(scope) != nil {
+		return msg.Invalid("the scope is %.64q: want up to %d letters, digits and ._-", scope, ScopeBytesMax)
+	}
+	return nil
+}
+
+// CheckLimitKey returns an error unless a limit key is empty or valid.
+func CheckLimitKey(key string) *msg.Error {
+	if key != "" && (len(key) > LimitKeyBytesMax || !utf8.ValidString(key) || msg.ValidKey(key) != nil) {
+		return msg.Invalid(`the limit key is %.64q: want up to %d bytes of UTF-8, and not "." or ".."`, key, LimitKeyBytesMax)
+	}
+	return nil
+}
+
+// scopedService returns the name under which a service has its ids and objects. No name of a service has an @.
+func (t Target) scopedService() string {
+	if t.Scope == "" {
+		return t.Service
+	}
+	return t.Service + "@" + t.Scope
+}
+
+// LimitKey returns the limit key of an invocation, or "". An invalid one of a record fails no work: a hash replaces it.
+func (in *Input) LimitKey() string {
+	key := msg.HeaderOf(in.Headers, HeaderLimitKey)
+	if CheckLimitKey(key) != nil {
+		return fmt.Sprintf("~%x", msg.FingerprintOf(key))
+	}
+	return key
+}
+
+// WithLimitKey returns the headers of an invocation with a limit key, which may be empty.
+func WithLimitKey(headers []msg.Header, key string) []msg.Header {
+	if key == "" {
+		return headers
+	}
+	others := slices.DeleteFunc(slices.Clone(headers), func(h msg.Header) bool { return h.Name == HeaderLimitKey })
+	return append(others, msg.Header{Name: HeaderLimitKey, Value: key})
+}
+
+// Tenant returns the key of an invocation in the queue of its limit: its scope and its limit key, with a slash if it has both.
+func (in *Input) Tenant() string {
+	key := in.LimitKey()
+	if in.Scope == "" || key == "" {
+		return in.Scope + key
+	}
+	return in.Scope + "/" + key
+}
