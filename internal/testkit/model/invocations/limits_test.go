@@ -1,0 +1,141 @@
+package invocations
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
+)
+
+// This file has the laws of limits.
+
+const (
+	lawConcurrency = "no more invocations are open than a limit allows"
+	lawRate        = "no more invocations begin than a rate allows"
+	lawPermits     = "each permit comes back"
+)
+
+// window is the period of all rates.
+const window = time.Second
+
+// setting is the limit of a service or handler from a time on.
+type setting struct {
+	queue string
+	node  *script.Node // a limit or a lift
+	at    time.Time
+	since time.Time // of the first limit after the last lift
+	again bool      // the queue has been lifted before, and may have permits from then
+}
+
+// hold is a time in which a run must have had a permit: from the beginning of an attempt to the end of one.
+type hold struct {
+	setting
+	run        *run
+	begin, end time.Time
+	fresh      bool // the queue has granted the permit at its beginning
+	over       bool // the run may have given the permit back
+}
+
+func queueOf(name string) string { return "service:" + strings.ReplaceAll(name, "/", ":") }
+
+// settingOf returns the last setting of a queue, which is zero if there is none.
+func (o *observer) settingOf(queue string) setting {
+	for _, s := range slices.Backward(o.settings) {
+		if s.queue == queue {
+			return s
+		}
+	}
+	return setting{}
+}
+
+func (s setting) applies() bool { return s.node != nil && s.node.Op == "limit" }
+
+// set notes a limit or a lift, before the server gets it.
+func (o *observer) set(n *script.Node) {
+	next := setting{queue: queueOf(n.Word("to")), node: n, at: time.Now(), since: time.Now()}
+	last := o.settingOf(next.queue)
+	if next.again = last.node != nil; last.applies() {
+		next.since, next.again = last.since, last.again
+	}
+	o.settings = append(o.settings, next)
+}
+
+func (o *observer) everSet(names ...string) bool {
+	return slices.ContainsFunc(o.settings, func(s setting) bool { return slices.ContainsFunc(names, s.node.Has) })
+}
+
+// holdPermit returns the hold of an attempt that begins, or nil if it needs no permit.
+func (o *observer) holdPermit(r *run) *hold {
+	if r.node == nil {
+		return nil
+	}
+	to := targetOf(r.node)
+	s := o.settingOf(queueOf(to.service + "/" + to.handler))
+	if !s.applies() {
+		s = o.settingOf(queueOf(to.service))
+	}
+	if !s.applies() || time.Since(s.since) < slack {
+		return nil
+	}
+	next := &hold{setting: s, run: r, begin: time.Now(), fresh: time.Since(s.at) >= slack}
+	if len(r.attempts) > 0 && (r.failures >= attemptsMax || s.again || r.last().After(s.since) && len(r.holds) == 0) {
+		next.fresh = false
+	}
+	if len(r.holds) > 0 {
+		if last := r.holds[len(r.holds)-1]; !last.over && last.queue == s.queue && last.since.Equal(s.since) {
+			return last
+		}
+	}
+	r.holds = append(r.holds, next)
+	o.holds = append(o.holds, next)
+	return next
+}
+
+// notePause notes that a run gives its permit back.
+func (r *run) notePause() {
+	for _, h := range r.holds {
+		h.over = true
+	}
+}
+
+// noteFailure notes a failed attempt, after which the server may pause the run.
+func (r *run) noteFailure() {
+	if r.failures++; r.failures >= attemptsMax {
+		r.notePause()
+	}
+}
+
+func (o *observer) checkLimits() {
+	for n, h := range o.holds {
+		if h.fresh {
+			o.checkHold(h, o.holds[:n])
+		}
+	}
+}
+
+// checkHold checks that the queue had room for a permit.
+func (o *observer) checkHold(h *hold, earlier []*hold) {
+	open, ofTenant, begun := 1, 1, 1
+	for _, other := range earlier {
+		if other.run == h.run || other.queue != h.queue {
+			continue
+		}
+		if other.end.After(h.begin) {
+			open++
+			if tenantOf(other.run.node) == tenantOf(h.run.node) {
+				ofTenant++
+			}
+		}
+		if other.fresh && other.at.Equal(h.at) && h.begin.Sub(other.begin) < window {
+			begun++
+		}
+	}
+	exceeds := func(count int, name string) bool { return h.node.Has(name) && count > h.node.Int(name) }
+	switch {
+	case exceeds(open, "total"), exceeds(ofTenant, "each"):
+		o.fail(lawConcurrency, "%v is one of %d under line %d, and of %d of its tenant", h.run, open, h.node.Line, ofTenant)
+	case exceeds(begun, "rate"):
+		o.fail(lawRate, "%v is one of %d in %v under line %d", h.run, begun, window, h.node.Line)
+	}
+}
