@@ -73,7 +73,9 @@ func (r *run) draw(kind msg.DrawKind) drawn {
 	value := r.drawNew(&one)
 	d.streams[kind].next = max(d.streams[kind].next, value.number+1)
 	one.Step, one.Seed, one.First = r.steps, value.seed, value.number
-	r.outcome.Draws = appendValue(r.outcome.Draws, one)
+	o := r.outcome
+	opening := min(r.load.opening.draws, len(o.Draws)) // the turn may be divided there
+	o.Draws = append(o.Draws[:opening], appendValue(o.Draws[opening:], one)...)
 	return value
 }
 

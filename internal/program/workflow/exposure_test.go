@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
@@ -183,4 +184,30 @@ func TestUpdateBeforeALocalStepIsMadeOnceInTheLastTurn(t *testing.T) {
 		}
 		ended(t, i, list(calls[0], s.events[1]))
 	}
+}
+
+func TestDividedTurnAfterARestartFitsItsCode(t *testing.T) {
+	s := &syncing{}
+	s.served = serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		receivers["a Select"](x)
+		get(x, activity(x, "kept"))
+		first, second := x.NewID(), x.NewID()
+		started := call(x, first)
+		s.note(x, second)
+		get(x, started)
+		get(x, x.Receive("end"))
+		return second, nil
+	})
+	e, i := s.signalled("ann")
+	e.Run()
+	cut, err := rewind.Before(2, msg.RestartForce, &i.Header, i.Journal, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	i.Header, i.Journal, i.Arrived = msg.Workflow{Run: i.Header.Run + 1, Status: msg.WorkflowRunning, Seed: i.Header.Seed}, cut.Journal, cut.Begin
+	e.Run()
+	s.runtime.Evict()
+	e.Signal(i, "end", "")
+	e.Run()
+	ended(t, i, s.events[len(s.events)-1])
 }
