@@ -155,6 +155,12 @@ const (
 	sdkOther
 )
 
+// healthPage is the last HTML page that came in response to a request for the health.
+type healthPage struct {
+	at  time.Time
+	sum msg.Fingerprint
+}
+
 // identify returns the kind of the application. It fails until the application has listened.
 func (s *Sidecar) identify() (sdk, error) {
 	if kind := s.sdk.Load(); kind != nil {
@@ -168,7 +174,7 @@ func (s *Sidecar) identify() (sdk, error) {
 	case err == nil && isGateway(r): // the application may not have started yet
 		return sdkNone, nil
 	case err == nil && isDocument(r): // of a proxy, or of an application that has one page for all unknown paths
-		s.paged.Store(new(time.Now()))
+		s.paged.Store(&healthPage{at: time.Now(), sum: msg.FingerprintOf(r.Body)})
 		return sdkNone, nil
 	case err != nil || string(r.Body) != "Peachy Keen!":
 		kind = sdkNone
@@ -181,7 +187,7 @@ func (s *Sidecar) identify() (sdk, error) {
 
 // identifySparingly is identify that does not ask again within pageLasts of a page.
 func (s *Sidecar) identifySparingly() (sdk, error) {
-	if at := s.paged.Load(); at != nil && s.sdk.Load() == nil && time.Since(*at) < pageLasts {
+	if page := s.paged.Load(); page != nil && s.sdk.Load() == nil && time.Since(page.at) < pageLasts {
 		return sdkNone, nil
 	}
 	return s.identify()

@@ -313,11 +313,15 @@ func TestPageForEveryPathIsNoAnswerOfAnActor(t *testing.T) {
 func TestApplicationWithoutAnSDKMayHaveOnePageForUnknownPaths(t *testing.T) {
 	t.Parallel()
 	a := &app{
-		methods: map[string]method{"one": func(*call) any { return 1 }},
+		methods: map[string]method{
+			"one":    func(*call) any { return 1 },
+			"render": func(*call) any { return raw{200, "text/html", "<html>1</html>"} },
+		},
 		service: func(w http.ResponseWriter, _ *http.Request) { writePage(w) },
 	}
 	p := newRig(t, server.KARConfig{}).join(a, distrust, detach)
 	want(t, p.invoke("x", "one", "[]"), 200, actorJSON, value(1))
+	want(t, p.invoke("x", "render", "[]"), 200, "text/html", "<html>1</html>")
 	want(t, p.ask(http.MethodGet, "/kar/v1/service/svc/call/any", ""), 200, "text/html", "<html>We will be back soon</html>")
 }
 

@@ -73,22 +73,22 @@ type process struct {
 	doomed    chan struct{} // see Doomed
 	doom      sync.Once
 
-	leftovers       sync.Map                  // a *staleInstance by remote.Target; at most one for each instance in the application
-	departing       sync.Map                  // the leftovers of an application that has closed its port, until the next one starts
-	sdk             atomic.Pointer[sdk]       // nil: not known yet
-	paged           atomic.Pointer[time.Time] // when the health was last an HTML page: see identify
-	known           atomic.Bool               // the application has no instance from before this process
-	spoken          atomic.Bool               // see ownListener
-	started, probed atomic.Bool               // StartedPath and AlivePath were asked for
-	fenceEnd        atomic.Pointer[time.Time] // see isFenced; nil: there is no fence
-	spoiled         atomic.Bool               // see spoil
-	draining        atomic.Bool               // see Drain
-	responds        atomic.Bool               // the last request to the application was neither refused nor broken off
-	gateway         atomic.Bool               // the last answer may have been a proxy's: see checkGateway
-	stops           atomic.Int64              // calls of Stopped
-	signs           atomic.Int64              // liveness probes and closed ports; a startup probe after one is that of a later process
-	restarted       atomic.Int64              // signs at the last startup probe
-	unanswered      atomic.Int64              // callbacks that wait for the end of the application
+	leftovers       sync.Map                   // a *staleInstance by remote.Target; at most one for each instance in the application
+	departing       sync.Map                   // the leftovers of an application that has closed its port, until the next one starts
+	sdk             atomic.Pointer[sdk]        // nil: not known yet
+	paged           atomic.Pointer[healthPage] // see identify
+	known           atomic.Bool                // the application has no instance from before this process
+	spoken          atomic.Bool                // see ownListener
+	started, probed atomic.Bool                // StartedPath and AlivePath were asked for
+	fenceEnd        atomic.Pointer[time.Time]  // see isFenced; nil: there is no fence
+	spoiled         atomic.Bool                // see spoil
+	draining        atomic.Bool                // see Drain
+	responds        atomic.Bool                // the last request to the application was neither refused nor broken off
+	gateway         atomic.Bool                // the last answer may have been a proxy's: see checkGateway
+	stops           atomic.Int64               // calls of Stopped
+	signs           atomic.Int64               // liveness probes and closed ports; a startup probe after one is that of a later process
+	restarted       atomic.Int64               // signs at the last startup probe
+	unanswered      atomic.Int64               // callbacks that wait for the end of the application
 }
 
 // Sidecar serves one application. It is safe for concurrent use.

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
@@ -45,7 +46,7 @@ func (s *Sidecar) callBackWithCare(c callback) (*remote.Result, error) {
 	r, err := s.callBackOnce(c)
 	s.pending.Add(-1)
 	if err == nil && c.instance != nil {
-		err = s.checkOrigin(r)
+		err = s.checkOrigin(c, r)
 	}
 	return r, err
 }
@@ -85,17 +86,23 @@ func isGateway(r *remote.Result) bool {
 }
 
 // checkOrigin returns an error for an answer to a callback of an actor that KAR's SDKs never give, but proxies do.
-func (s *Sidecar) checkOrigin(r *remote.Result) error {
+func (s *Sidecar) checkOrigin(c callback, r *remote.Result) error {
 	isPage := r.Status == http.StatusOK && strings.HasPrefix(r.ContentType, "text/html")
 	if !isPage && !isGateway(r) {
 		return nil
 	}
 	kind, _ := s.identify()
-	isPageEverywhere := isDocument(r) && s.sdk.Load() == nil && s.paged.Load() != nil
-	if kind == sdkNone && !isPageEverywhere {
-		return s.checkGateway()
+	isMethod := c.method == http.MethodPost // an application without an SDK need not serve activations
+	if kind != sdkNone || isMethod && s.isHealthPage(r) {
+		return errForeign
 	}
-	return errForeign
+	return s.checkGateway()
+}
+
+// isHealthPage reports whether an answer is the page that has come in place of the health, too.
+func (s *Sidecar) isHealthPage(r *remote.Result) bool {
+	page := s.paged.Load()
+	return page != nil && s.sdk.Load() == nil && page.sum == msg.FingerprintOf(r.Body)
 }
 
 // isDocument reports whether an answer is a whole HTML page. Some web servers give that content type to any text.
