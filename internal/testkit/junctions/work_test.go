@@ -24,6 +24,7 @@ type work struct {
 	backfill    bool  // the times of the plan are past
 	creates     bool  // it waits for the initialiser of the desk
 	onWorker    bool
+	limited     bool // its service has a limit
 	fromSource  bool
 }
 
@@ -145,6 +146,9 @@ func (s *site) begin() {
 	}
 	if w.code == deployment {
 		s.must("POST /deployments", `{"uri":"`+receiverURL+`"}`)
+	}
+	if w.limited {
+		s.must("PATCH "+limitPath, `{"concurrency":1}`)
 	}
 	if w.subject == endpointPath {
 		s.setEndpoint()
