@@ -51,7 +51,7 @@ func (p withServices) Describe() program.Description {
 	return d
 }
 
-// Turn implements program.Program. A reply counts as an Ack, whatever the result of its invocation.
+// Turn implements program.Program. A reply counts as an Ack, also one with an error.
 func (p withServices) Turn(ctx context.Context, in *msg.Turn) *msg.Outcome {
 	if in.Message.Handler == msg.HandlerReplied {
 		ack := *in.Message
