@@ -50,7 +50,7 @@ func (b *bench) withKafkaTopic(ctx context.Context, do func(kafkaTopic) error) (
 }
 
 // withBroker calls do with a new server that has Kafka as its broker "main".
-func (b *bench) withBroker(ctx context.Context, do func(*environment) error) (err error) {
+func (b *bench) withBroker(ctx context.Context, do func(*environment) error, options ...server.Option) (err error) {
 	directory, err := makeDirectory(b.options.Data)
 	if err != nil {
 		return err
@@ -60,6 +60,9 @@ func (b *bench) withBroker(ctx context.Context, do func(*environment) error) (er
 	e.option = func(c *server.Config) {
 		c.Brokers = []string{"main=kafka://" + b.options.Kafka}
 		kafka.Brokers()(c)
+		for _, option := range options {
+			option(c)
+		}
 	}
 	if err := e.startIn(ctx, directory, warnings(b.stderr)); err != nil {
 		return err

@@ -40,28 +40,33 @@ func runSource(ctx context.Context, b *bench, callers int) error {
 			if err != nil {
 				return err
 			}
-			send := &lineRun{workload: &workload{oneWay: true}, environment: e}
-			send.operations = newOperations(callers, func(random *rand.Rand) operation { return newSendCaller(ctx, e, random) })
-			rounds := sourceRounds
-			if b.profiles.cpu != nil {
-				rounds = 1
-			}
-			err = send.slice(ctx, min(warmUpMax, b.options.Duration/4)).failure
-			for n := 0; n < rounds && err == nil; n++ {
-				b.progress.show("source: %d of %d", n+1, rounds)
-				sent := send.slice(ctx, b.options.Duration/time.Duration(rounds))
-				if m.versus.merge(sent); sent.failure != nil {
-					return sent.failure
-				}
-				err = b.readBacklog(ctx, source, k, sent.operations, &m)
-			}
-			return err
+			return b.alternate(ctx, source, k, newOperations(callers, func(random *rand.Rand) operation { return newSendCaller(ctx, e, random) }), &m)
 		})
 	})
 	if err != nil {
 		return err
 	}
 	return b.printKafka(&kafkaResult{Workload: workloadSource, Concurrency: callers, Versus: "send"}, &m)
+}
+
+// alternate measures sends, and a source with as many records, in turns.
+func (b *bench) alternate(ctx context.Context, source connection, k kafkaTopic, sends []operation, m *kafkaRun) error {
+	send := &lineRun{workload: &workload{oneWay: true}, environment: source.environment}
+	send.operations = sends
+	rounds := sourceRounds
+	if b.profiles.cpu != nil {
+		rounds = 1
+	}
+	err := send.slice(ctx, min(warmUpMax, b.options.Duration/4)).failure
+	for n := 0; n < rounds && err == nil; n++ {
+		b.progress.show("source: %d of %d", n+1, rounds)
+		sent := send.slice(ctx, b.options.Duration/time.Duration(rounds))
+		if m.versus.merge(sent); sent.failure != nil {
+			return sent.failure
+		}
+		err = b.readBacklog(ctx, source, k, sent.operations, m)
+	}
+	return err
 }
 
 // readBacklog adds records to the topic while the source is paused. A new plain consumer reads the whole topic,
