@@ -28,9 +28,6 @@ const (
 	limitByHeader = "header."
 )
 
-// headerLimitKey selects the tenant of an invocation, as it does in a request.
-const headerLimitKey = "x-restate-limit-key"
-
 func (r *SourceRule) checkLimitKey() *msg.Error {
 	path, isPath := strings.CutPrefix(r.LimitKey, keyData)
 	header, isHeader := strings.CutPrefix(r.LimitKey, limitByHeader)
@@ -113,7 +110,7 @@ func (c *converter) invocation(r *broker.Record, e *topic.Event, key string, key
 		if err != nil {
 			return m, err
 		}
-		in.Headers = append(in.Headers, msg.Header{Name: headerLimitKey, Value: tenant})
+		in.Headers = append(in.Headers, msg.Header{Name: invoke.HeaderLimitKey, Value: tenant})
 	}
 	m = invoke.Start(in, true, 0)
 	m.Traceparent = e.Trace
