@@ -130,8 +130,8 @@ func (s *search) submitToGate(held []suspects.Run[localRun]) {
 
 // interrupt stops an attempt of an activity.
 func (s *search) interrupt(g *group, r *msg.TaskRun) {
-	if r.Recalled { // one that the gate holds back may still begin, and its run waits for it
-		g.activities.Recall(r.ID())
+	if r.Recalled {
+		s.recall(g, r)
 		return
 	}
 	if !s.view.Load().open {
@@ -146,6 +146,22 @@ func (s *search) interrupt(g *group, r *msg.TaskRun) {
 		}
 	}
 	g.activities.Interrupt(r.ID())
+}
+
+// recall ends the context of an attempt, which still has an outcome. One that the gate holds back does not begin.
+func (s *search) recall(g *group, r *msg.TaskRun) {
+	if !s.view.Load().open {
+		s.order.Lock()
+		defer s.order.Unlock()
+		s.mu.Lock()
+		waiting := s.gate.TakeBack(r.Fingerprint())
+		s.mu.Unlock()
+		if waiting != nil {
+			waiting.Value.Task.Recalled = true
+			g.activities.Submit([]*msg.TaskRun{waiting.Value.Task})
+		}
+	}
+	g.activities.Recall(r.ID())
 }
 
 // ended tells the gate that a run has ended. It is safe to call from a pool.

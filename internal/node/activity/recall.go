@@ -7,6 +7,11 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 func (p *Pool) Recall(task msg.TaskID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.recall(task)
+}
+
+// recall is Recall for a caller that holds the lock.
+func (p *Pool) recall(task msg.TaskID) {
 	switch a := p.attempts[task]; {
 	case a == nil:
 	case a.state == stateWaiting:

@@ -42,6 +42,9 @@ func (s *Scope) Submit(runs []*msg.TaskRun) {
 		}
 		p.interrupt(p.attempts[r.ID()])
 		p.queue(s, r)
+		if r.Recalled { // it was held back until now, and must not begin
+			p.recall(r.ID())
+		}
 	}
 	p.wake()
 }

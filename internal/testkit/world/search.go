@@ -56,6 +56,9 @@ func (s *search) submitTask(g *group, r *msg.TaskRun) {
 
 func (s *search) interrupt(g *group, r *msg.TaskRun) {
 	if r.Recalled {
+		if waiting := s.gate.TakeBack(r.Fingerprint()); waiting != nil {
+			g.activities.submit(waiting.Value.Task)
+		}
 		g.activities.recall(r)
 		return
 	}

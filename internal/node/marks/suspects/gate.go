@@ -249,6 +249,14 @@ func (g *Gate[R]) Withdraw(task msg.Fingerprint) *Run[R] {
 	return nil
 }
 
+// TakeBack is Withdraw for an attempt that still counts as running if it has begun.
+func (g *Gate[R]) TakeBack(task msg.Fingerprint) *Run[R] {
+	if g.tasks[task] == nil {
+		return nil
+	}
+	return g.Withdraw(task)
+}
+
 // Idle reports whether no run waits.
 func (g *Gate[R]) Idle() bool { return len(g.waiting)+len(g.late)+len(g.held) == 0 }
 
