@@ -8,6 +8,7 @@ type PendingStep struct {
 	Step      uint64       `json:"step,omitempty"`   // number in the history; 0 for a signal, which is not a step
 	Kind      string       `json:"kind"`             // activity, call, child, event, lock, promise, send, signal or timer
 	Name      string       `json:"name,omitempty"`   // of the activity, handler, event or signal
+	Label     string       `json:"label,omitempty"`  // from the code of the run, for callers that may read its history
 	Target    *Ref         `json:"target,omitempty"` // entity or run that processes the step, or key of the lock
 	Since     time.Time    `json:"since"`            // start of the step, or of waiting for the signal
 	State     string       `json:"state,omitempty"`  // running, retrying, queued, locked, event, parked, paused, deferred, answered or permit; empty if nothing delays the step

@@ -148,6 +148,12 @@ func (w *waits) add(e *msg.Entry, ended func(wait, *msg.Delivery)) {
 		if w.steps++; s.Kind == msg.StepTimer || s.Kind == msg.StepPromise || s.Kind == msg.StepLock {
 			w.byStep[w.steps] = wait{s.Kind.String(), e.Time}
 		}
+		for step := range s.Stopped(w.steps) {
+			if open, ok := w.byStep[step]; ok {
+				ended(open, &msg.Delivery{Step: step}) // a stop is no failure
+				delete(w.byStep, step)
+			}
+		}
 	}
 	signals := map[string]msg.Time{}
 	for _, name := range e.AwaitsSignals {

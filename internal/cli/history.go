@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 
 // outcomeText returns the text of an outcome.
 func outcomeText(o *answer.Outcome) string {
+	if o.Error != nil && o.StoppedBy > 0 {
+		return errorText(o.Error.Code, o.Error.Message)
+	}
 	if o.Error != nil {
 		text := errorText(o.Error.Code, o.Error.Message)
 		if strings.HasPrefix(text+": ", "failed: ") { // the code of a plain error
@@ -97,14 +101,22 @@ func outcomesByStep(entries []answer.Entry) map[uint64]*answer.Outcome {
 // stepLine returns the line of a step. It includes an outcome from the same turn; later
 // ones are in the lines of their deliveries.
 func stepLine(s *answer.Step, turn time.Time) string {
-	words := line(stepName(s.Number), s.Kind, compensationText(s.Compensation), s.Name, s.Promise, compact(s.Input))
+	words := line(stepName(s.Number), s.Kind, compensationText(s.Compensation), s.Name, labelText(s.Label), s.Promise, compact(s.Input))
 	switch {
-	case s.Outcome == nil:
+	case s.Outcome == nil || s.Kind == "cancel":
 		return words
 	case s.Outcome.Time.Equal(turn):
 		return words + " = " + cell(outcomeText(s.Outcome))
 	}
 	return words
+}
+
+// labelText returns a label in quotes, or "". It is data of the application, so its control characters are escaped.
+func labelText(label string) string {
+	if label == "" {
+		return ""
+	}
+	return strconv.Quote(label)
 }
 
 func stepName(number uint64) string {

@@ -37,7 +37,7 @@ func subject(s *client.PendingStep) string {
 	if s.Name != "" && s.Kind != "timer" && s.Kind != "lock" {
 		words = append(words, s.Name)
 	}
-	return cell(strings.Join(words, " "))
+	return line(strings.Join(words, " "), labelText(s.Label))
 }
 
 // stateOf returns the state of a step in words.

@@ -97,7 +97,7 @@ type stepRow struct {
 func stepRows(page *answer.StepPage[client.PendingStep]) (rows []stepRow) {
 	for n := range page.Steps {
 		s := &page.Steps[n]
-		name, state := line(targetText(s.Target), s.Name), ""
+		name, state := line(targetText(s.Target), s.Name, labelText(s.Label)), ""
 		if s.Outcome != nil {
 			state = payloadText(page.Name, s.Outcome.Result, outcomeText(s.Outcome)) + originText(s.Outcome.By)
 		} else if s.Pending != nil {

@@ -105,7 +105,7 @@ func (o *Outgoing) size() int {
 }
 
 func (s *Step) size() int {
-	return 2*changeBytes + len(s.Name) + len(s.Input.Body) + len(s.Output.Body) + s.Err.Size() + s.Retries.size()
+	return 2*changeBytes + len(s.Name) + len(s.Label) + len(s.Input.Body) + len(s.Output.Body) + s.Err.Size() + s.Retries.size()
 }
 
 func (r *Retries) size() int {

@@ -245,7 +245,7 @@ const (
 	StepChild                        // another workflow
 	StepPromise                      // a promise
 	StepPatch                        // a change of the code; Output is the version that the run uses
-	StepCancel                       // ends the wait for the earlier step in Name
+	StepCancel                       // stops a scope, with the earlier steps in Name; see Step.Stopped
 	StepEvent                        // an event
 	StepLock                         // locks
 	StepFinish                       // a wait until sent messages were processed
@@ -274,6 +274,7 @@ type Step struct {
 	Err     *Error      // StepLocal
 	Retries *Retries    // StepLocal, if its first attempt has failed; without times, and only shown
 	Undo    Undo        // the compensation that has started it; no part of Hash
+	Label   string      // from the run's code; only shown
 
 	Input      Payload     // if it has more than StepInputMax bytes, an outline of JSON, and nothing of other types
 	ValueHash  Fingerprint // with an outline: Hash, with the canonical text in place of the input
@@ -436,6 +437,7 @@ type Task struct {
 	Handler     string // of the entity that receives the outcome; empty if a workflow does, or none
 	Claim       *Claim // each attempt needs a permit; nil means none does
 	Nonce       uint64 // takes the place of Run in the token; 0 in tasks from before ReaderFacts
+	StoppedAt   Time   // of the stop of its scope, after which no attempt begins; 0 means none
 }
 
 // NonceOf returns the nonce of a task for a random number. It is never 0, and differs for each run.

@@ -224,6 +224,8 @@ func (d *Decoder) step() (v Step) {
 			v.InputBytes = s.Uvarint()
 		case 1002:
 			v.ValueHash = s.Fixed16()
+		case 1400:
+			v.Label = s.Text()
 		default:
 			s.Unknown()
 		}
@@ -275,6 +277,8 @@ func (d *Decoder) Task() (t Task) {
 			t.Claim = s.claim()
 		case 20:
 			t.Nonce = s.Uvarint()
+		case 1401:
+			t.StoppedAt = s.Time()
 		default:
 			s.Unknown()
 		}

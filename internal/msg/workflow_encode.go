@@ -105,7 +105,7 @@ func appendRetriesField(b []byte, field FieldNumber, r *Retries) []byte {
 }
 
 func appendStepField(b []byte, field FieldNumber, s *Step) []byte {
-	b, mark := OpenMessage(b, field, len(s.Output.Body)+len(s.Input.Body))
+	b, mark := OpenMessage(b, field, len(s.Output.Body)+len(s.Input.Body)+len(s.Label))
 	b = AppendUvarintField(b, 1, uint64(s.Kind))
 	b = AppendStringField(b, 2, s.Name)
 	b = AppendFixed16Field(b, 3, s.Hash)
@@ -120,6 +120,7 @@ func appendStepField(b []byte, field FieldNumber, s *Step) []byte {
 	b = AppendPayloadField(b, 1000, &s.Input)
 	b = AppendUvarintField(b, 1001, s.InputBytes)
 	b = AppendFixed16Field(b, 1002, s.ValueHash)
+	b = AppendStringField(b, 1400, s.Label)
 	return CloseMessage(b, mark)
 }
 
@@ -146,7 +147,8 @@ func AppendTask(b []byte, t *Task) []byte {
 	b = AppendStringField(b, 17, t.Handler)
 	b = AppendPackedField(b, 18, t.FailedAt)
 	b = appendClaimField(b, 19, t.Claim)
-	return AppendUvarintField(b, 20, t.Nonce)
+	b = AppendUvarintField(b, 20, t.Nonce)
+	return AppendTimeField(b, 1401, t.StoppedAt)
 }
 
 // AppendTaskField appends a task as a sub-message.

@@ -160,6 +160,8 @@ func rowOf(s step, axis *timeline.Axis, expected bool) *row {
 		r.Took = "sent"
 	case s.Outcome == nil:
 		r.Class, r.To, r.Took = "wait", timeline.End, "no result"
+	case s.Outcome.StoppedBy > 0:
+		r.Condition, r.To, r.Took = answer.IsCancelled, axis.At(s.Outcome.Time), "cancelled"
 	case expected:
 		r.Condition, r.To, r.Took = isExpected, axis.At(s.Outcome.Time), "failed"
 	case s.Outcome.Error != nil:

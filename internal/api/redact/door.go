@@ -47,6 +47,9 @@ func (d *Door) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 	} else {
 		reply = d.inner.Do(ctx, r)
 	}
+	if asked.operation == msg.OperationDescribe && caller != nil && !caller.HasWhole(asked.target.Kind) {
+		reply.State = withoutLabels(reply.State) // they belong to the history, as inputs do
+	}
 	if d.conceals(caller) {
 		d.concealer.reply(asked, &reply)
 	}

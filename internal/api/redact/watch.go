@@ -43,6 +43,9 @@ func onlyStatus(page []byte) ([]byte, *msg.Error) {
 	err := json.Unmarshal(page, &status)
 	if err == nil {
 		status.Steps = slices.DeleteFunc(status.Steps, func(s watchedStep) bool { return s.Pending == nil })
+		for _, s := range status.Steps {
+			s.Pending.Label = ""
+		}
 		page, err = answer.Encode(&status)
 	}
 	if err != nil {

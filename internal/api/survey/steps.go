@@ -16,6 +16,7 @@ type step struct {
 	msg.Step
 	began, ended msg.Time // ended is 0 without an outcome
 	retries      uint32   // of an activity that has an outcome
+	stopped      bool     // the stop of its scope has ended it
 }
 
 // journal is the decoded journal of a run.
@@ -62,9 +63,25 @@ func (j *journal) add(e *msg.Entry) {
 			added.retries = s.Retries.Count
 		}
 		j.steps = append(j.steps, added)
+		if s.Kind == msg.StepCancel {
+			j.stop(e.Time)
+		}
 	}
 	j.signals = e.AwaitsSignals
 	j.unawaited = e.Unawaited
+}
+
+// stop ends the steps that the last one names.
+func (j *journal) stop(at msg.Time) {
+	number := msg.StepNumber(len(j.steps))
+	last := &j.steps[number-1]
+	last.Output = msg.Payload{} // it is no result
+	for earlier := range last.Stopped(number) {
+		if s := &j.steps[earlier-1]; s.ended == 0 && s.Kind.EndsWithScope() {
+			s.ended, s.stopped = at, true
+			s.Err = msg.StoppedBy(number)
+		}
+	}
 }
 
 // waitsOf returns the first things for which a run waits: work, then people, then time.
@@ -77,7 +94,10 @@ func waitsOf(row *msg.Row, held holdups) (waits []answer.Wait) {
 	if row.Workflow.AwaitsPermit() && !row.Workflow.Scheduled() {
 		waits = append(waits, answer.Wait{Kind: msg.ObstaclePermit.String(), Queued: held[msg.TaskName{}].queued})
 	}
-	for n := range min(len(row.Tasks), waitsMax-len(waits)) {
+	for n := 0; n < len(row.Tasks) && len(waits) < waitsMax; n++ {
+		if row.Tasks[n].StoppedAt != 0 {
+			continue
+		}
 		h := held[row.Tasks[n].Name()]
 		waits = append(waits, answer.Wait{Kind: msg.StepActivity.String(), Name: row.Tasks[n].Activity, Queued: h.queued, Pool: h.pool})
 	}

@@ -67,11 +67,11 @@ func (r *Reader) Tables() []Table {
 		{Name: "workflows", Doc: "The latest run of each workflow and id, until its retention ends",
 			Columns: "name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes# progress" + holdupColumns + " attributes", Identity: 2, Rows: r.workflowRows},
 		{Name: "steps", Doc: "The steps of these runs",
-			Columns: "workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error" + holdupColumns, Identity: 3, Rows: r.stepRows},
+			Columns: "workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error" + holdupColumns + " label", Identity: 3, Rows: r.stepRows},
 		{Name: "activities", Doc: "The activities of workflows and entities that have no outcome yet",
 			Columns: "kind key run# step# name status attempts# started_at next_try deadline error_code error" + holdupColumns, Identity: 4, Rows: r.activityRows},
 		{Name: "entities", Doc: "The entities, with their state as JSON", Columns: "kind key version# bytes# touched_at waiting# parked state", Identity: 2, Rows: r.entityRows},
-		{Name: "promises", Doc: "The promises that are neither resolved nor rejected", Columns: "workflow id step# promise created_at", Identity: 3, Rows: r.promiseRows},
+		{Name: "promises", Doc: "The promises that are neither resolved nor rejected", Columns: "workflow id step# promise created_at label", Identity: 3, Rows: r.promiseRows},
 		{Name: "locks", Doc: "The locks, with a row for each holder", Columns: "kind key workflow id run# shared# since waiting#", Identity: 5, Rows: r.lockRows},
 		{Name: "dead_letters", Doc: "The messages that are not retried", Columns: "kind key id handler sender input reason cause time", Identity: 3, Rows: r.deadLetterRows},
 		{Name: "timers", Doc: "The reminders, timers of workflows and delayed messages", Columns: "kind key type name handler due", Identity: 4, Rows: r.timerRows},
@@ -159,7 +159,7 @@ func (r *Reader) stepRows(ctx context.Context, s Selection, y Yield) *msg.Error 
 	return r.walkJournals(ctx, s, 0, func(row *msg.Row, steps []step) (err *msg.Error) {
 		tasks, held := map[msg.StepNumber]*msg.Task{}, r.selectedHoldups(ctx, s, row)
 		for n := range row.Tasks {
-			if t := &row.Tasks[n]; t.Run == row.Workflow.Run {
+			if t := &row.Tasks[n]; t.Run == row.Workflow.Run && t.StoppedAt == 0 {
 				tasks[t.Step] = t
 			}
 		}
@@ -174,15 +174,26 @@ func (r *Reader) stepRows(ctx context.Context, s Selection, y Yield) *msg.Error 
 				attempts = int64(x.retries)
 			}
 			name := msg.TaskName{Run: row.Workflow.Run, Step: msg.StepNumber(n + 1)}
-			err = y.row(held[name].after(row.Ref.Kind, row.Ref.Key, int64(n+1), x.Kind.String(), Text(x.Name), x.status(row.Workflow),
-				instant(x.began), instant(x.ended), milliseconds(x.began, x.ended), attempts, r.payload(x.Output), code, message)...)
+			values := held[name].after(row.Ref.Kind, row.Ref.Key, int64(n+1), x.Kind.String(), Text(x.Name), x.status(row.Workflow),
+				instant(x.began), instant(x.ended), milliseconds(x.began, x.ended), attempts, r.payload(x.Output), code, message)
+			err = y.row(append(values, x.label())...)
 		}
 		return err
 	})
 }
 
+// label returns the value of the column label.
+func (s *step) label() any {
+	if s.Label == "" {
+		return nil
+	}
+	return Text(s.Label)
+}
+
 func (s *step) status(w *msg.Workflow) string {
 	switch {
+	case s.stopped:
+		return "cancelled"
 	case s.Err != nil:
 		return "failed"
 	case s.ended > 0:
@@ -200,7 +211,7 @@ func (r *Reader) promiseRows(ctx context.Context, s Selection, y Yield) *msg.Err
 		for _, number := range row.Workflow.Promises {
 			if id := row.Workflow.Promise(row.Ref, number); err == nil && int(number) <= len(steps) {
 				id = id.WithTag(steps[number-1].Output.Body)
-				err = y.row(row.Ref.Kind, row.Ref.Key, int64(number), id.String(), instant(steps[number-1].began))
+				err = y.row(row.Ref.Kind, row.Ref.Key, int64(number), id.String(), instant(steps[number-1].began), steps[number-1].label())
 			}
 		}
 		return err

@@ -160,11 +160,12 @@ func historyOf(target msg.Ref, reply *msg.Reply, details Details) (client.Reply,
 	if history.Queued = details.Queued; details.Journal {
 		history.Journal = stored
 	}
-	outcomes := outcomesOf(journal)
+	steps := recordedSteps(journal)
 	id := reply.Workflow.Promise(target, 0)
 	stepOf := func(s *msg.Step) answer.Step {
 		id.Step++
-		step := answer.Step{Number: uint64(id.Step), Kind: s.Kind.String(), Name: s.Name, Outcome: outcomes[id.Step], Compensation: compensationOf(s)}
+		step := answer.Step{Number: uint64(id.Step), Kind: s.Kind.String(), Name: s.Name, Label: s.Label, Compensation: compensationOf(s)}
+		step.Outcome = steps[id.Step-1].shownOutcome()
 		step.Input, step.InputBytes = inputOf(s)
 		if s.Kind == msg.StepPromise {
 			step.Promise = id.WithTag(s.Output.Body).String()
@@ -197,30 +198,6 @@ func storedEntries(s *msg.Snapshot) (entries [][]byte, bytes int) {
 		return true
 	})
 	return entries, bytes
-}
-
-// outcomesOf returns the outcomes of the steps of a run. Of two outcomes of a step the
-// first counts.
-func outcomesOf(journal []msg.Entry) map[msg.StepNumber]*answer.Outcome {
-	outcomes := map[msg.StepNumber]*answer.Outcome{}
-	number := msg.StepNumber(0)
-	for e := range journal {
-		entry := &journal[e]
-		for i := range entry.Deliveries {
-			d := &entry.Deliveries[i]
-			if d.Kind == msg.DeliveryOutcome && outcomes[d.Step] == nil {
-				outcomes[d.Step] = outcomeOf(entry.Time, d.Payload, d.Err)
-				outcomes[d.Step].By = originOf(d.By)
-			}
-		}
-		for i := range entry.Steps {
-			number++
-			if s := &entry.Steps[i]; s.Kind == msg.StepLocal || s.Kind == msg.StepPatch {
-				outcomes[number] = outcomeOf(entry.Time, s.Output, s.Err)
-			}
-		}
-	}
-	return outcomes
 }
 
 func outcomeOf(at msg.Time, result msg.Payload, err *msg.Error) *answer.Outcome {

@@ -118,6 +118,9 @@ type recordedStep struct {
 	number         uint64
 	started, ended msg.Time
 	outcome        *msg.Delivery // may be nil
+
+	stoppedBy     uint64 // the step that has ended it, with its scope; 0 means none
+	succeededLate bool   // it has got a result since
 }
 
 func recordedSteps(journal []msg.Entry) []recordedStep {
@@ -125,8 +128,8 @@ func recordedSteps(journal []msg.Entry) []recordedStep {
 	for e := range journal {
 		entry := &journal[e]
 		for i := range entry.Deliveries {
-			if d := &entry.Deliveries[i]; d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(all) && all[d.Step-1].outcome == nil {
-				all[d.Step-1].outcome, all[d.Step-1].ended = d, entry.Time
+			if d := &entry.Deliveries[i]; d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(all) {
+				all[d.Step-1].deliver(d, entry.Time)
 			}
 		}
 		for i := range entry.Steps {
@@ -134,7 +137,11 @@ func recordedSteps(journal []msg.Entry) []recordedStep {
 			if s.Kind == msg.StepLocal || s.Kind == msg.StepPatch {
 				s.outcome, s.ended = &msg.Delivery{Payload: s.Output, Err: s.Err, Retries: s.Retries}, entry.Time
 			}
+			if s.Kind == msg.StepCancel {
+				s.outcome, s.ended = &msg.Delivery{}, entry.Time
+			}
 			all = append(all, s)
+			applyStop(all)
 		}
 	}
 	return all
@@ -142,6 +149,7 @@ func recordedSteps(journal []msg.Entry) []recordedStep {
 
 func (s *recordedStep) detail() stepDetail {
 	shown := stepDetail{Number: s.number, Kind: s.Kind.String(), Name: s.Name, StartedAt: s.started.Std(), Compensation: compensationOf(s.Step)}
+	shown.Label = s.Label
 	shown.Input, shown.InputBytes = inputOf(s.Step)
 	if to, handler := s.Addressee(); to.Kind != "" && (s.Kind == msg.StepCall || s.Kind == msg.StepSend || s.Kind == msg.StepChild) {
 		shown.Target, shown.Name = &answer.Target{Kind: to.Kind, Key: to.Key}, handler
@@ -150,8 +158,7 @@ func (s *recordedStep) detail() stepDetail {
 		}
 	}
 	if s.outcome != nil {
-		shown.Outcome = outcomeOf(s.ended, s.outcome.Payload, s.outcome.Err)
-		shown.Outcome.By = originOf(s.outcome.By)
+		shown.Outcome = s.shownOutcome()
 		addRetries(&shown, s.outcome.Retries)
 	}
 	return shown

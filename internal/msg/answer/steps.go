@@ -39,7 +39,8 @@ type Target struct {
 type StepDetail[Pending any] struct {
 	Number      uint64          `json:"number"`
 	Kind        string          `json:"kind"`
-	Name        string          `json:"name,omitempty"` // of the activity, handler or event; the time of a timer
+	Name        string          `json:"name,omitempty"`  // of the activity, handler or event; the time of a timer
+	Label       string          `json:"label,omitempty"` // of WithLabel
 	Target      *Target         `json:"target,omitempty"`
 	StartedAt   time.Time       `json:"started_at"`
 	Outcome     *Outcome        `json:"outcome,omitempty"`

@@ -128,6 +128,7 @@ type Step struct {
 	Number       uint64          `json:"number"`
 	Kind         string          `json:"kind"`
 	Name         string          `json:"name,omitempty"`
+	Label        string          `json:"label,omitempty"`
 	Promise      string          `json:"promise,omitempty"`
 	Input        json.RawMessage `json:"input,omitempty"` // see StepDetail
 	InputBytes   uint64          `json:"input_bytes,omitempty"`
@@ -141,4 +142,6 @@ type Outcome struct {
 	Result json.RawMessage `json:"result,omitempty"`
 	Error  *Error          `json:"error,omitempty"`
 	By     *Origin         `json:"by,omitempty"` // of a promise, or of an activity that an operator has ended
+
+	StoppedBy uint64 `json:"stopped_by,omitempty"` // the step that has stopped its scope; Error is then a cancellation
 }

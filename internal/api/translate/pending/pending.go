@@ -91,7 +91,7 @@ func signalsOf(kinds []msg.Kind) map[signal]bool {
 	return signals
 }
 
-// openSteps returns the steps whose outcome is not delivered yet, in order.
+// openSteps returns the steps whose outcome is not delivered yet, and that no stop has ended, in order.
 func openSteps(journal []msg.Entry, signals map[signal]bool) (open []step) {
 	delivered := map[msg.StepNumber]bool{}
 	for e := range journal {
@@ -101,19 +101,23 @@ func openSteps(journal []msg.Entry, signals map[signal]bool) (open []step) {
 			}
 		}
 	}
-	number := msg.StepNumber(0)
+	number, stopped := msg.StepNumber(0), map[msg.StepNumber]bool{}
 	for e := range journal {
 		for n := range journal[e].Steps {
 			number++
-			if s := &journal[e].Steps[n]; !delivered[number] && hasOutcome(s, signals) {
+			s := &journal[e].Steps[n]
+			if !delivered[number] && hasOutcome(s, signals) {
 				open = append(open, step{s, number, journal[e].Time})
+			}
+			for earlier := range s.Stopped(number) {
+				stopped[earlier] = true
 			}
 		}
 		if journal[e].Cut != 0 { // the earlier run gets their acknowledgements
 			open = slices.DeleteFunc(open, func(s step) bool { return s.Kind == msg.StepSend })
 		}
 	}
-	return open
+	return slices.DeleteFunc(open, func(s step) bool { return stopped[s.number] && s.Kind.EndsWithScope() })
 }
 
 // hasOutcome reports whether the run gets an outcome of the step later. Sends to
@@ -147,7 +151,7 @@ func (q *query) describe(open []step, tasks map[msg.StepNumber]msg.Pending) (lis
 		if x := tasks[s.number]; x.Obstacle == msg.ObstacleTold && x.Task == nil {
 			continue
 		}
-		shown := client.PendingStep{Step: uint64(s.number), Kind: s.Kind.String(), Name: s.Name, Since: s.since.Std()}
+		shown := client.PendingStep{Step: uint64(s.number), Kind: s.Kind.String(), Name: s.Name, Label: s.Label, Since: s.since.Std()}
 		switch s.Kind {
 		case msg.StepActivity, msg.StepTimer:
 			x, known := tasks[s.number]
