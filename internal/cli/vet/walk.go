@@ -195,6 +195,8 @@ func (w *walker) visitCall(c *ast.CallExpr) {
 		switch {
 		case sorts(object):
 			w.markSorted(c.Args)
+		case is(object, root, "When"):
+			w.visitCondition(c)
 		case is(object, root, "Query.Answer"):
 			w.give(turn, c.Args)
 		case is(object, root, "Activity.InQueue"), is(object, root, "Workflow.InQueue"):
