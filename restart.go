@@ -22,6 +22,7 @@ type RestartOptions struct {
 
 	// Force allows a restart that keeps a step which a compensation may have undone, or that
 	// repeats a compensation. With FailedStep, it allows only that successful steps run again.
+	// It also lets any restart keep an activity whose scope was stopped.
 	Force bool
 
 	// DropSignals leaves out the signals that the run had not received when it started the step From.

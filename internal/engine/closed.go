@@ -1,13 +1,18 @@
 package engine
 
 import (
+	"cmp"
+	"math"
+	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/timers"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // This file ends the activities of a run that has stopped its work (docs/adr/0119). Each gets an outcome
 // as soon as no function runs for it. The run bounds its wait, and then ends the others itself.
+// It also ends the activities and promises of a stopped scope (docs/adr/0158). The engine bounds the wait for those.
 
 // inheritedPause is the time between two looks at a closed activity that an earlier owner may still run.
 // Its run ends it before.
@@ -16,14 +21,14 @@ const inheritedPause = time.Minute
 // isClosed reports whether the activity may begin no further attempt.
 func (a activity) isClosed() bool {
 	w := a.i.workflow()
-	return w != nil && a.Step <= w.Closed && endsWithRun(&a.Task)
+	return w != nil && (a.Step <= w.Closed || a.StoppedAt != 0) && endsWithRun(&a.Task)
 }
 
-// closeActivities ends the closed activities of a run that wait for an attempt. With recall, it ends the
+// closeActivities ends the closed ones among some activities that wait for an attempt. With recall, it ends the
 // contexts of those that run.
-func (f runRecord) closeActivities(recall bool) {
+func (f runRecord) closeActivities(tasks []*task, recall bool) {
 	p, i := f.p, f.i
-	for t := range i.owned.tasks.All() {
+	for _, t := range tasks {
 		switch a := (activity{t, i, p}); {
 		case !a.isClosed() || !t.isPending():
 		case !t.running:
@@ -32,14 +37,27 @@ func (f runRecord) closeActivities(recall bool) {
 		case recall:
 			t.recalled = true
 			p.out.interrupt(&msg.TaskRun{Target: i.ref, Task: t.Task, Recalled: true})
+			if t.StoppedAt != 0 {
+				p.timers.Disarm(t.timer)
+				a.scheduleAt(max(t.givenUpAt(), atOnce))
+			}
 		}
 	}
 }
 
-// endClosed ends a closed activity in place of its next attempt.
+// endClosed ends a closed activity in place of its next attempt, or gives up the running attempt of a stopped one.
 func (a activity) endClosed() {
-	if a.mayRunElsewhere() {
+	if a.running {
+		err := msg.Errorf(msg.CodeCancelled, "activity %s was stopped, and attempt %d has not returned in time", a.Activity, a.Attempt)
+		a.endIn(a.p.recordOf(a.i), err.WithImpact(msg.ImpactPossible))
+		return
+	}
+	if a.mayRunElsewhere() && a.StoppedAt == 0 {
 		a.scheduleAt(a.p.now.Add(inheritedPause))
+		return
+	}
+	if a.mayRunElsewhere() && a.p.now < a.givenUpAt() {
+		a.scheduleAt(a.givenUpAt())
 		return
 	}
 	err := msg.Errorf(msg.CodeCancelled, "activity %s was stopped with its run, before attempt %d", a.Activity, a.Attempt)
@@ -59,4 +77,78 @@ func (a activity) closedError(o *msg.TaskOutcome) *msg.Error {
 	}
 	stopped := msg.Errorf(msg.CodeCancelled, "activity %s was stopped with its run, after attempt %d: %v", a.Activity, a.Attempt, err)
 	return stopped.Wrapping(err).WithImpact(err.Impact)
+}
+
+// givenUpAt returns the end of the wait for the attempt of a stopped activity.
+func (t *task) givenUpAt() msg.Time { return t.StoppedAt.Add(msg.StoppedAttemptTime) }
+
+// noteReturn notes that the attempt does not run any more, so that a stopped one is not given up.
+func (t *task) noteReturn(set *timers.Set[*Partition]) {
+	t.running = false
+	if t.StoppedAt != 0 {
+		set.Disarm(t.timer)
+		t.timer = nil
+	}
+}
+
+// stops is the record of a turn, for the steps in it that stop scopes.
+type stops struct {
+	*msg.Record
+	i   *instance
+	w   *msg.Workflow
+	now msg.Time
+}
+
+// write writes the effects of a turn's stops into its record, after the new tasks and promises. It returns
+// the tasks from earlier turns that need closeActivities.
+func (f stops) write(o *msg.Outcome) (earlier []*task) {
+	for n := range o.Steps {
+		if s := &o.Steps[n]; s.Kind == msg.StepCancel {
+			earlier = append(earlier, f.writeStop(s, o.Promises)...)
+		}
+	}
+	for _, t := range earlier {
+		next := t.Task
+		next.StoppedAt = f.now
+		next.Due = min(t.Due, f.now)
+		f.Tasks = append(f.Tasks, next)
+	}
+	return earlier
+}
+
+// writeStop is write for one step, but does not write the tasks that it returns. The new tasks and promises
+// of a turn are in the order of their steps.
+func (f stops) writeStop(s *msg.Step, newPromises []msg.StepNumber) (earlier []*task) {
+	awaited := string(s.Output.Body) == msg.StopAwaitsAttempts
+	for step := range s.Stopped(math.MaxUint64) {
+		t := f.i.task(msg.TaskName{Run: f.w.Run, Step: step})
+		place, isNewTask := slices.BinarySearchFunc(f.Tasks, step, func(t msg.Task, step msg.StepNumber) int { return cmp.Compare(t.Step, step) })
+		switch {
+		case isNewTask && awaited:
+			f.Tasks[place].StoppedAt = f.now
+		case isNewTask:
+			f.Tasks = slices.Delete(f.Tasks, place, place+1)
+		case t != nil && awaited:
+			earlier = append(earlier, t)
+		case t != nil:
+			f.TasksEnded = append(f.TasksEnded, t.Name())
+		default:
+			_, isNew := slices.BinarySearch(newPromises, step)
+			f.removePromise(step, isNew)
+		}
+	}
+	return earlier
+}
+
+// removePromise closes the promise of a step, if it has one. IsNew is true if the record opens it.
+func (f stops) removePromise(step msg.StepNumber, isNew bool) {
+	switch header := cmp.Or(f.Workflow, f.w); {
+	case isNew:
+		f.Changes = append(f.Changes, msg.Change{Kind: msg.ChangeRemove, Field: msg.PromisesField, Key: promiseKey(step)})
+	case slices.Contains(header.Promises, step): // an earlier version has opened it
+		f.Workflow = new(*header)
+		f.Workflow.Promises = slices.DeleteFunc(slices.Clone(header.Promises), func(open msg.StepNumber) bool { return open == step })
+	default:
+		f.i.closePromise(f.Record, step)
+	}
 }

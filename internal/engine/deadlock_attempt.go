@@ -98,6 +98,7 @@ func (d *deadlocks) openWork(i *instance) (attempts []msg.Party, steps []msg.Ste
 func (d *deadlocks) awaitableSteps(journal [][]byte) (steps []msg.StepNumber, known bool) {
 	var entry msg.Entry
 	number, delivered := msg.StepNumber(0), map[msg.StepNumber]bool{}
+	promises := map[msg.StepNumber]bool{}
 	for _, item := range journal {
 		if entry.Decode(item) != nil {
 			return nil, false
@@ -109,8 +110,15 @@ func (d *deadlocks) awaitableSteps(journal [][]byte) (steps []msg.StepNumber, kn
 		}
 		for n := range entry.Steps {
 			number++
-			if d.isAwaitable(&entry.Steps[n]) {
+			s := &entry.Steps[n]
+			if d.isAwaitable(s) {
 				steps = append(steps, number)
+			}
+			if s.Kind == msg.StepPromise {
+				promises[number] = true
+			}
+			for step := range s.Stopped(number) {
+				delivered[step] = delivered[step] || promises[step]
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -48,6 +49,21 @@ func (i *instance) hasTagOf(id msg.PromiseID) bool {
 	}
 	step := i.stepNumbered(id.Step)
 	return step != nil && step.Kind == msg.StepPromise && own.WithTag(step.Output.Body).Tag == id.Tag
+}
+
+// openPromises writes the new promises of a turn into its record.
+func openPromises(r *msg.Record, o *msg.Outcome) {
+	for _, step := range o.Promises {
+		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangePut, Field: msg.PromisesField, Key: promiseKey(step), Value: o.PromiseTags[step]})
+	}
+}
+
+// closedPromiseError returns the error of an answer to a promise that is not open. It reads the journal.
+func (i *instance) closedPromiseError(step msg.StepNumber) *msg.Error {
+	if rewind.IsStopped(step, i.journal()) {
+		return msg.Errorf(msg.CodeConflict, "the promise is closed: %s has stopped its scope, and takes no answer", i.ref)
+	}
+	return msg.Errorf(msg.CodeConflict, "the promise is already completed").With(msg.CodeAlreadyExists)
 }
 
 // closePromise writes into a record that a promise is completed, and reports whether the

@@ -174,7 +174,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 	if !ok {
 		return
 	}
-	a.running = false
+	a.noteReturn(&p.timers)
 	a.spendTicket()
 	if p.attempts.Len() > 0 {
 		p.forgetAttempts(a.fingerprint()) // the attempt has returned

@@ -100,6 +100,9 @@ func (q permits) inherit(t *ticket) {
 	if t.task != nil {
 		t.task.inherited = !invariant.Mutated(invariant.RepeatUnderPermit)
 		activity{t.task, i, p}.perform(i.index)
+		if t.task.StoppedAt != 0 {
+			runRecord{p: p, i: i}.closeActivities([]*task{t.task}, true)
+		}
 		return
 	}
 	ended := msg.Task{Run: t.Task.Run, Step: t.Task.Step, Activity: t.Activity, Attempt: t.Attempt}
@@ -134,7 +137,7 @@ func (q permits) noteUse(o *msg.TaskOutcome) {
 	}
 	p.tickets.releaseAt(i, t, max(t.hold, atOnce))
 	if x != nil && x.running && i.task(t.Task) == x { // the attempt is gone without an outcome
-		x.running = false
+		x.noteReturn(&p.timers)
 		x.lost = x.lost || use.Began
 		activity{x, i, p}.scheduleAt(atOnce)
 	}

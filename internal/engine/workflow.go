@@ -446,9 +446,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: bytes.Clone(p.scratch)})
 	g.consumeCarried(r)
-	for _, step := range o.Promises {
-		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangePut, Field: msg.PromisesField, Key: promiseKey(step), Value: o.PromiseTags[step]})
-	}
+	openPromises(r, o)
 	p.limitEnd(i, o)
 	w, changed := g.nextHeader(o)
 	f := runRecord{r, p, i, w}
@@ -469,6 +467,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	p.addTasks(r, w.Run, f.withoutRefused(o.Tasks))
 	var end *ending
 	var hastened *task
+	var stopped []*task
 	if o.Ended {
 		g.dropUnread(f, o)
 		end = f.finishRun(o)
@@ -476,6 +475,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		for _, step := range o.Stop {
 			r.TasksEnded = append(r.TasksEnded, msg.TaskName{Run: w.Run, Step: step})
 		}
+		stopped = stops{r, i, w, p.now}.write(o)
 		r.Remind, r.Forget = append(r.Remind, o.Remind...), append(r.Forget, o.Forget...)
 		if i.kind.isForeign() && g.cancels() {
 			hastened = i.hastenAttempt(r, p.now)
@@ -486,8 +486,9 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		p.timers.Disarm(hastened.timer)
 		activity{hastened, i, p}.scheduleAt(atOnce)
 	}
+	f.closeActivities(stopped, true)
 	if o.Closed > 0 || o.Recall {
-		f.closeActivities(o.Recall)
+		f.closeActivities(slices.Collect(i.owned.tasks.All()), o.Recall)
 	}
 	i.owned.previous = g.run.id
 	for n := range signals {

@@ -311,7 +311,7 @@ func (q request) resolvePromise() {
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%s has not continued since its restart: try again later", q.Target)})
 		return
 	case !i.closePromise(record, q.Promise.Step):
-		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "the promise is already completed").With(msg.CodeAlreadyExists)})
+		q.reply(i.index, msg.Reply{Err: i.closedPromiseError(q.Promise.Step)})
 		return
 	}
 	record.Accepted = &msg.Message{

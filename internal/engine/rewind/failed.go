@@ -53,15 +53,10 @@ func (l *Ledger) FromFailed(options msg.RestartOptions) msg.StepNumber {
 		return 0
 	}
 	isSafe := func(step msg.StepNumber) bool { return step <= l.Max() && l.stepHazard(step, options) == "" }
-	for _, number := range l.undoing {
-		if l.hasFailedRun(number) {
-			if isSafe(number) {
-				return number
-			}
-			break
-		}
+	if number := l.failedUndo(); number > 0 && isSafe(number) {
+		return number
 	}
-	step := cmp.Or(l.Failed(), l.end())
+	step := cmp.Or(l.Failed(), l.beforeStops(l.end()))
 	for n := step - 1; n > 0; n-- { // a kept failure of a parallel step would end the new run, too
 		if s := &l.steps[n-1]; s.err != nil && s.kind.HasEffect() && s.kind != msg.StepSend && s.endedAfter >= step {
 			step = n

@@ -13,6 +13,7 @@ type Ledger struct {
 	steps     []ledgerStep
 	undoing   []msg.StepNumber // the steps of compensations that have an effect
 	cancelled []msg.StepNumber // children that have failed after the run was asked to stop
+	stopped   []msg.StepNumber // the activities and children of stopped scopes
 	cancelAt  msg.StepNumber   // number of steps before that request
 	stopping  bool             // there was such a request
 	closeAt   msg.StepNumber   // the first step of a compensation; 0 means none
@@ -50,6 +51,8 @@ type ledgerStep struct {
 	err        *msg.Error
 	retries    *msg.Retries
 	endedAfter msg.StepNumber // number of steps before its outcome was delivered
+	stoppedBy  msg.StepNumber // the step that has stopped its scope; 0 means none
+	answered   bool           // it is a stopped activity, and has got an outcome since
 }
 
 // Read returns the ledger of a run. Waiting has the deliveries that are not in the journal yet.
@@ -106,6 +109,9 @@ func (l *Ledger) add(s *msg.Step) {
 		l.stopAt = number
 		l.noteStop(number - 1)
 	}
+	if s.Kind == msg.StepCancel {
+		l.addStop(s)
+	}
 	if !s.Kind.HasEffect() {
 		return
 	}
@@ -120,6 +126,10 @@ func (l *Ledger) deliver(deliveries []msg.Delivery) {
 		switch d := &deliveries[n]; {
 		case d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(l.steps):
 			s := &l.steps[d.Step-1]
+			if s.isStoppedActivity() {
+				s.noteLateOutcome(d)
+				continue
+			}
 			s.ended, s.err, s.retries, s.endedAfter = true, d.Err, d.Retries, msg.StepNumber(len(l.steps))
 			s.byOperator = d.By != nil
 			if s.err != nil && s.kind == msg.StepChild && l.stopping && d.Step <= l.cancelAt {
@@ -154,7 +164,9 @@ func (l *Ledger) Max() msg.StepNumber {
 }
 
 // Safe returns the last step up to which no restart needs force.
-func (l *Ledger) Safe() msg.StepNumber { return earliest(l.lastIntact(), l.voids().seen) }
+func (l *Ledger) Safe() msg.StepNumber {
+	return earliest(earliest(l.lastIntact(), l.voids().seen), l.firstStopped())
+}
 
 // lastIntact returns the last step up to which every restart keeps no step that may have been undone.
 func (l *Ledger) lastIntact() msg.StepNumber {
@@ -170,7 +182,7 @@ func (l *Ledger) lastIntact() msg.StepNumber {
 
 // Hazard returns the reason why a restart from a step needs force, or "".
 func (l *Ledger) Hazard(step msg.StepNumber, options msg.RestartOptions) string {
-	return cmp.Or(l.stepHazard(step, options), l.idHazard(step, options))
+	return cmp.Or(l.stepHazard(step, options), l.idHazard(step, options), l.stopHazard(step))
 }
 
 // stepHazard is the part of Hazard that concerns undone steps and compensations.

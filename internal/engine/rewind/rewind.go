@@ -13,6 +13,7 @@
 //  5. Without force, a restart from msg.FailedStep keeps each step of the run's function that has succeeded or has no result,
 //     and repeats no tail call.
 //  6. Only a forced restart from a step's number lets the run's function go on with an id that a compensation may have voided.
+//  7. Without force, no restart keeps a stopped activity that may have taken effect, or a stopped step without its stop.
 //
 // See docs/adr/0036-restart-from-a-step.md.
 package rewind
@@ -50,12 +51,12 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	if err != nil {
 		return Cut{}, err
 	}
-	ledger := Read(w, journal, waiting)
+	ledger, forced := Read(w, journal, waiting), options.Has(msg.RestartForce)
 	if step == msg.FailedStep {
 		if step, err = ledger.resolve(w, options); err != nil {
 			return Cut{}, err
 		}
-		options &^= msg.RestartForce // it has allowed repeats, and nothing else
+		options &^= msg.RestartForce // it has allowed repeats and stopped steps, and nothing else
 	}
 	c := cutter{step: step, drops: options.Has(msg.RestartDropSignals)}
 	for n, entry := range journal {
@@ -80,6 +81,10 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	if err := ledger.refuseVoided(step, options); err != nil {
 		return Cut{}, err
 	}
+	if err := ledger.refuseStopped(step, forced); err != nil {
+		return Cut{}, err
+	}
+	c.Begin = append(c.Begin, ledger.missingOutcomes(step)...)
 	restart.Drops = c.dropsAfter(ledger.earlier.Drops)
 	restart.Draws = ledger.offers(step, journal)
 	if err := ledger.renewIDs(step, w.Run, journal, c.Journal); err != nil {

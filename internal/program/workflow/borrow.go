@@ -51,7 +51,7 @@ func (x *Context) borrow(takes, needs []msg.LockKey) *msg.Error {
 
 // noteUse notes a step of the run.
 func (b *borrowing) noteUse(kind msg.StepKind) {
-	if kind != msg.StepTimer && kind != msg.StepPromise && kind != msg.StepLock {
+	if kind != msg.StepTimer && kind != msg.StepPromise && kind != msg.StepLock && kind != msg.StepCancel {
 		b.unused = false
 	}
 }

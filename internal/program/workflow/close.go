@@ -36,7 +36,7 @@ type child struct {
 func (x *Context) Child(o msg.Outgoing, policy ParentClose) *Future {
 	r := x.live()
 	if x.isCancelled(r) {
-		return r.refuse(msg.StepChild, o.Target.String(), policy != CloseCancel)
+		return x.refuse(msg.StepChild, o.Target.String(), policy != CloseCancel)
 	}
 	o.Kept = policy != CloseCancel
 	f := x.message(msg.StepChild, o)
@@ -114,8 +114,8 @@ func (x *Context) Tailed() bool { return x.live().tail != nil }
 func (x *Context) Outstanding() (list []string) {
 	r := x.live()
 	for _, step := range sorted(r.open) {
-		switch f := r.open[step]; f.kind {
-		case msg.StepTimer, msg.StepSend:
+		switch f := r.open[step]; {
+		case f.kind == msg.StepTimer, f.kind == msg.StepSend, f.stopped:
 		default:
 			list = append(list, fmt.Sprintf("step %d (%s)", step, words[f.kind]))
 		}

@@ -14,7 +14,8 @@ import (
 // methods; they panic elsewhere.
 type Context struct {
 	run      *run
-	shielded bool // from cancellation
+	shielded bool   // from the cancellation of the run
+	scope    *scope // may be nil
 	values   *keyValue
 }
 
@@ -34,7 +35,10 @@ func (x *Context) usable() *run {
 			"in another goroutine, or in the answer to a query; start strands of a workflow with Go")
 	case r.dead:
 		runtime.Goexit() // deferred code of a discarded run
-	case r.inside != "":
+	case r.inside == "":
+	case r.inside == insideCondition:
+		r.fail(errUseInCondition)
+	default:
 		panic("holdfast: the context of workflow " + r.target.String() + " was used inside of step " + r.inside +
 			", whose code runs once; use the context of the step")
 	}
@@ -79,9 +83,9 @@ func (m *mistake) Error() string {
 
 func (m *mistake) Unwrap() error { return m.err }
 
-// isCancelled reports whether the run may make no more requests because it was
-// cancelled.
-func (x *Context) isCancelled(r *run) bool { return r.cancelled && !x.shielded }
+// isCancelled reports whether the context may make no more requests, because the run was
+// cancelled or its scope has stopped.
+func (x *Context) isCancelled(r *run) bool { return r.cancelled && !x.shielded || x.scope.err() != nil }
 
 // startStep adds a step whose outcome comes later.
 func (x *Context) startStep(r *run, w stepRequest) (msg.StepNumber, *Future) {
@@ -93,6 +97,10 @@ func (x *Context) startStep(r *run, w stepRequest) (msg.StepNumber, *Future) {
 func (x *Context) openStep(kind msg.StepKind, step msg.StepNumber) *Future {
 	f := &Future{kind: kind, step: step, shielded: x.shielded, place: x.run.current.place}
 	x.run.open[step] = f
+	x.labelStep()
+	if x.scope != nil {
+		x.run.addToScope(x.scope, f)
+	}
 	if isAwaitedEffect(kind) && !x.run.lastReads {
 		f.batch = x.run.batch
 		x.run.effects++
@@ -141,7 +149,7 @@ func (x *Context) Call(o msg.Outgoing) *Future {
 func (x *Context) message(kind msg.StepKind, o msg.Outgoing) *Future {
 	r := x.live()
 	if x.isCancelled(r) {
-		return r.refuse(kind, o.Handler, true)
+		return x.refuse(kind, o.Handler, true)
 	}
 	o.Step = r.addMessage(kind, &o)
 	r.emit(func(to *msg.Outcome) { to.Sends = append(to.Sends, o) })
@@ -162,6 +170,7 @@ func (x *Context) Send(o msg.Outgoing) {
 		o.Step, x.openStep(msg.StepSend, step).shielded = step, true
 		r.sent++
 	}
+	x.labelStep()
 	r.emit(func(to *msg.Outcome) { to.Sends = append(to.Sends, o) })
 }
 
@@ -182,7 +191,7 @@ func (x *Context) Timer(due msg.Time) *Future {
 	r := x.live()
 	switch {
 	case x.isCancelled(r):
-		return r.refuse(msg.StepTimer, "", false)
+		return x.refuse(msg.StepTimer, "", false)
 	case due <= r.now:
 		return Completed(msg.Payload{}, nil)
 	}
@@ -202,7 +211,7 @@ func (x *Context) Timer(due msg.Time) *Future {
 func (x *Context) Promise(refuse func(value msg.Payload, exact bool) *msg.Error) (*Future, string) {
 	r := x.live()
 	if x.isCancelled(r) {
-		return r.refuse(msg.StepPromise, "", false), ""
+		return x.refuse(msg.StepPromise, "", false), ""
 	}
 	step, recorded := r.addStep(stepRequest{kind: msg.StepPromise, hash: msg.FingerprintOf("promise")})
 	f, tag := x.openStep(msg.StepPromise, step), r.tagPromise(recorded)
@@ -218,7 +227,7 @@ func (x *Context) Promise(refuse func(value msg.Payload, exact bool) *msg.Error)
 func (x *Context) Activity(name string, input msg.Payload, o *Options) *Future {
 	r := x.live()
 	if x.isCancelled(r) {
-		return r.refuse(msg.StepActivity, name, false)
+		return x.refuse(msg.StepActivity, name, false)
 	}
 	x.check(name, o)
 	step, recorded := r.addActivity(msg.StepActivity, name, input) // may wait for an acceptance, so before the deadline is set
@@ -254,6 +263,7 @@ func (x *Context) check(name string, o *Options) {
 func (x *Context) SendActivity(name string, input msg.Payload, newTask func(now msg.Time) (msg.Task, error)) {
 	r := x.live()
 	step, recorded := r.addActivity(msg.StepSend, name, input)
+	x.labelStep()
 	task, err := newTask(r.now)
 	if err != nil {
 		r.fail(err)
@@ -276,7 +286,7 @@ func (r *run) addActivity(kind msg.StepKind, name string, input msg.Payload) (ms
 func (x *Context) Local(name string, input msg.Payload, options *Options, code Code) (msg.Payload, *msg.Error) {
 	r := x.live()
 	if x.isCancelled(r) {
-		return msg.Payload{}, errCancelled()
+		return msg.Payload{}, x.stopError()
 	}
 	x.check(name, options)
 	r.recordInputs()
@@ -284,6 +294,7 @@ func (x *Context) Local(name string, input msg.Payload, options *Options, code C
 	if r.replaying {
 		return step.Output, r.stepError(number, step.Err)
 	}
+	x.labelStep()
 	r.awaitSeed()
 	r.inside = name
 	place := len(r.outcome.Steps) - 1
@@ -303,7 +314,9 @@ func (x *Context) Local(name string, input msg.Payload, options *Options, code C
 func (x *Context) Patch(name string) bool { return x.live().patch(name) }
 
 // Receive returns a future of the next signal with a name.
-func (x *Context) Receive(name string) *Future { return &Future{signal: x.live().signal(name)} }
+func (x *Context) Receive(name string) *Future {
+	return &Future{signal: x.live().signal(name), scope: x.scope}
+}
 
 // Answer sets the function that answers a query.
 func (x *Context) Answer(query string, fn func(msg.Payload) (msg.Payload, *msg.Error)) {
@@ -317,7 +330,7 @@ func (x *Context) Answer(query string, fn func(msg.Payload) (msg.Payload, *msg.E
 // Go runs a function as another coroutine. It starts when this one waits.
 func (x *Context) Go(fn func(*Context) *msg.Error) *Future {
 	f := &Future{}
-	own := &Context{run: x.live(), shielded: x.shielded, values: x.values}
+	own := &Context{run: x.live(), shielded: x.shielded, scope: x.scope, values: x.values}
 	c := own.run.spawn(func() { f.complete(msg.Payload{}, fn(own)) })
 	c.undo, c.halts = own.run.current.undo, own.run.current.halts
 	c.result, f.place = f, own.run.current.place

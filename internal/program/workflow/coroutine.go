@@ -130,7 +130,7 @@ func (c *coroutine) wake() {
 func (r *run) proceed() {
 	first := r.place
 	r.place, r.suspended = 0, false
-	for ; r.ready > 0; first = 0 {
+	for ; r.ready > 0 || r.checkConditions(); first = 0 {
 		for i := first; i < len(r.coroutines); i++ {
 			c := r.coroutines[i]
 			if !c.ready {
@@ -146,6 +146,9 @@ func (r *run) proceed() {
 				return
 			}
 		}
+	}
+	if r.failure != nil || r.ended { // in a condition
+		return
 	}
 	r.forgetDone()
 	if !r.cut && !r.waitsForSomething() && r.difference(causeAhead) == nil {

@@ -37,6 +37,7 @@
 //     or the run is parked.
 //  12. After its function has failed or was cancelled, a run begins no attempt for it. Compensations and cleanups
 //     wait for the steps that are under way, within a bound.
+//  13. The stop of a scope ends only the steps and waits within it: see scope.go.
 //
 // The package stores and sends nothing: an outcome is data.
 package workflow

@@ -21,10 +21,14 @@ type droppedStart struct {
 	text   string
 }
 
-// refuse returns the future of a step that a cancelled run may not start. Lasting is true if the step
+// refuse returns the future of a step that a cancelled run or a stopped scope may not start. Lasting is true if the step
 // would have gone on after the function, as all steps do under locks.
-func (r *run) refuse(kind msg.StepKind, name string, lasting bool) *Future {
-	f := Failed(errCancelled())
+func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
+	r, f := x.run, Failed(x.stopError())
+	if f.err == x.scope.err() { // the code has asked for the stop, so its function may succeed
+		f.stopped = true
+		return f
+	}
 	f.refused = true
 	if lasting || r.held != nil && kind.HasEffect() {
 		f.unseen = true

@@ -8,23 +8,26 @@ import (
 
 // Future is the result of a step, a coroutine or a signal.
 type Future struct {
-	kind     msg.StepKind // 0: of a coroutine, or a signal
-	shielded bool         // from cancellation
-	done     bool
-	gone     bool // cancelled: there will be no result
-	heard    bool // it is in the checksum of its run
-	refused  bool // by a cancellation: the step has not started
-	unseen   bool // with refused: it would have outlived the function, and no code has waited for it
-	step     msg.StepNumber
-	payload  msg.Payload
-	err      *msg.Error
-	by       *msg.Origin    // of a signal or a promise; may be nil
-	batch    msg.StepNumber // of a step with an effect; see undoing
-	place    uint64         // of the coroutine that has started it, just afterwards; see position
-	due      msg.Time       // of a timer
-	signal   *signal        // poll takes a signal from it
-	waiters  []*coroutine
-	waiter   [1]*coroutine // room for the usual one
+	kind      msg.StepKind // 0: of a coroutine, or a signal
+	shielded  bool         // from cancellation
+	done      bool
+	gone      bool // cancelled: there will be no result
+	heard     bool // it is in the checksum of its run
+	refused   bool // by a cancellation: the step has not started
+	unseen    bool // with refused: it would have outlived the function, and no code has waited for it
+	stopped   bool // the stop of its scope has ended or refused it
+	step      msg.StepNumber
+	payload   msg.Payload
+	err       *msg.Error
+	by        *msg.Origin    // of a signal or a promise; may be nil
+	batch     msg.StepNumber // of a step with an effect; see undoing
+	place     uint64         // of the coroutine that has started it, just afterwards; see position
+	due       msg.Time       // of a timer
+	signal    *signal        // poll takes a signal from it
+	scope     *scope         // whose stop ends it, or cancels its child; may be nil
+	condition *condition     // of When; may be nil
+	waiters   []*coroutine
+	waiter    [1]*coroutine // room for the usual one
 }
 
 // Outcome returns the result of a future that is ready.
@@ -54,11 +57,19 @@ func (f *Future) complete(payload msg.Payload, err *msg.Error) {
 // poll reports whether the result is there. The future of a signal takes the oldest one
 // now: a future that is not awaited takes none.
 func (f *Future) poll() bool {
-	if !f.done && f.signal != nil && len(f.signal.queue) > 0 {
-		q := f.signal.dequeue()
-		f.done, f.payload, f.by = true, q.payload, q.by
+	switch {
+	case f.done || f.kind != 0:
+	case f.scope.err() != nil:
+		f.pollInScope()
+	case f.signal != nil && len(f.signal.queue) > 0:
+		f.takeSignal()
 	}
 	return f.done
+}
+
+func (f *Future) takeSignal() {
+	q := f.signal.dequeue()
+	f.done, f.payload, f.by = true, q.payload, q.by
 }
 
 // external reports whether an event from outside can make the future ready.
@@ -122,12 +133,15 @@ func (r *run) signal(name string) *signal {
 	return s
 }
 
-// wait blocks the coroutine until ready returns true, or until the workflow is
-// cancelled. A result that is there is returned at once, also to a cancelled workflow.
+// wait blocks the coroutine until ready returns true, until the workflow is cancelled,
+// or until the scope stops. A result that is there is returned at once, also to a cancelled workflow.
 func (x *Context) wait(on []*Future, ready func() bool) *msg.Error {
 	r := x.live()
 	if r.dropped != nil {
 		noteSeen(on)
+	}
+	if r.scoped {
+		on = x.withStops(on)
 	}
 	if over, err := x.waitOver(on, ready); over {
 		return err
@@ -161,7 +175,6 @@ func (x *Context) block(on []*Future, ready func() bool) *msg.Error {
 
 // waitOver reports whether a wait is over, and its error.
 func (x *Context) waitOver(on []*Future, ready func() bool) (bool, *msg.Error) {
-	cancelled := x.run.cancelled && !x.shielded
 	if x.run.cancelled && x.shielded {
 		for _, f := range on {
 			if f.gone && !f.done {
@@ -174,8 +187,8 @@ func (x *Context) waitOver(on []*Future, ready func() bool) (bool, *msg.Error) {
 		x.run.current.noteAwaited(on)
 		x.run.hear(on)
 		return true, nil
-	case cancelled:
-		return true, errCancelled()
+	case x.isCancelled(x.run):
+		return true, x.stopError()
 	}
 	return false, nil
 }
@@ -191,7 +204,11 @@ func (x *Context) Await(f *Future) *msg.Error {
 // that is.
 func (x *Context) Select(of []*Future) (chosen int, err *msg.Error) {
 	err = x.wait(of, func() bool {
-		chosen = slices.IndexFunc(of, (*Future).poll)
+		if x.scope.err() != nil {
+			chosen = selectInStopped(of)
+		} else {
+			chosen = slices.IndexFunc(of, (*Future).poll)
+		}
 		return chosen >= 0
 	})
 	if err == nil && of[chosen].refused && x.run.selectsCancellation() {

@@ -9,7 +9,7 @@ import (
 func (x *Context) Invoke(in *invoke.Input, start msg.Outgoing, policy ParentClose) *Future {
 	r := x.live()
 	if x.isCancelled(r) {
-		return r.refuse(msg.StepChild, in.Service+" "+in.Handler, policy != CloseCancel)
+		return x.refuse(msg.StepChild, in.Service+" "+in.Handler, policy != CloseCancel)
 	}
 	c := &child{target: in.ID.Ref(), policy: policy}
 	if start.Target != c.target || in.Sort == invoke.SortExclusive && r.facts {

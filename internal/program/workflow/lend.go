@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -89,7 +90,7 @@ func (x *Context) postpone(q *request, obstacles []*Future) *Future {
 		for _, f := range obstacles {
 			_ = patient.Await(f) // the result does not matter
 		}
-		f := r.startLate(q, x.shielded)
+		f := x.startLate(q)
 		_ = patient.Await(f) // shielded from cancellation
 		ended.kind, ended.batch = f.kind, f.batch
 		ended.complete(f.Outcome())
@@ -105,18 +106,21 @@ func (r *run) spawnForChild(result *Future, body func()) {
 	c.postponed = true
 }
 
-// startLate starts a postponed child. If the function has failed or was cancelled meanwhile, a child with CloseCancel
-// does not begin. Any other is treated as if it had begun at once.
-func (r *run) startLate(q *request, shielded bool) *Future {
-	cancelled := r.cancelled && !shielded
+// startLate starts a postponed child. If the function has failed or the context was cancelled meanwhile, a child with
+// CloseCancel does not begin. Any other is treated as if it had begun at once.
+func (x *Context) startLate(q *request) *Future {
+	r := x.run
+	cancelled := x.isCancelled(r)
 	if q.policy == CloseCancel && (cancelled || r.current.halts) {
-		return Failed(errCancelled())
+		return Failed(cmp.Or(x.stopError(), errCancelled()))
 	}
 	r.current.halts = false
-	f := (&Context{run: r, shielded: true}).Child(q.start, q.policy)
-	f.shielded = shielded
+	f := (&Context{run: r, shielded: true, values: x.values}).Child(q.start, q.policy)
+	f.shielded = x.shielded
 	if cancelled {
 		r.cancelChild(f.step)
+	} else if x.scope != nil {
+		r.addToScope(x.scope, f)
 	}
 	return f
 }

@@ -314,5 +314,8 @@ func (x *Context) awaitUnfinished() {
 			f.shielded = true
 			_ = x.Await(f) // the result does not matter
 		}
+		if attempt := r.open[step]; attempt != nil && attempt.stopped { // a scope has stopped meanwhile
+			_ = x.Await(attempt) // likewise
+		}
 	}
 }

@@ -110,7 +110,9 @@ type run struct {
 	dropped    []droppedStart
 	lastFailed msg.StepNumber
 
-	selectMarked bool // see selectMark
+	selectMarked bool   // see selectMark
+	scoped       bool   // the code has made a scope
+	conditions   uint64 // the number that it has made
 
 	tail      *msg.Outgoing
 	cancelled bool
@@ -402,6 +404,9 @@ func (r *run) completeStep(step msg.StepNumber, payload msg.Payload, err *msg.Er
 	}
 	delete(r.open, step)
 	f.complete(payload, r.stepError(step, err))
+	if f.scope != nil && f.scope.timer == f {
+		r.timeOut(f.scope)
+	}
 	if f.batch > 0 {
 		r.effects--
 	}

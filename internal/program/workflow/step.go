@@ -63,7 +63,7 @@ func (r *run) addStep(w stepRequest) (msg.StepNumber, *msg.Step) {
 
 // nextStep returns a new step or, while the journal is executed, the next recorded one.
 func (r *run) nextStep(w stepRequest) (msg.StepNumber, *msg.Step) {
-	if r.current.halts && w.kind != msg.StepPatch {
+	if r.current.halts && w.kind != msg.StepPatch && w.kind != msg.StepCancel {
 		r.halt()
 	}
 	for r.replaying {

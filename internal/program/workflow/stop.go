@@ -74,6 +74,9 @@ func (r *run) unfinishedSteps() []msg.StepNumber {
 // closeSteps ends the retries of activities, cancels children, and returns the steps that the run waits for.
 func (r *run) closeSteps() []msg.StepNumber {
 	for step, f := range r.stopped { // the cancellation has ended only the waits for them
+		if f.done { // a context of WithoutCancel has got the cancellation as its result
+			f = &Future{kind: f.kind, step: step, batch: f.batch}
+		}
 		f.gone, r.open[step] = false, f
 	}
 	r.stopped = nil
@@ -125,7 +128,10 @@ func (r *run) awaitFutures(futures []*Future, limit time.Duration) {
 	x := &Context{run: r, shielded: true}
 	timer := x.Timer(x.Now().Add(limit))
 	for _, f := range futures {
-		_, _ = x.Select([]*Future{f, timer}) // shielded, so it has no error
+		_, _ = x.Select([]*Future{f, timer})                        // shielded, so it has no error
+		if attempt := r.open[f.step]; f.stopped && attempt != nil { // a scope has stopped meanwhile
+			_, _ = x.Select([]*Future{attempt, timer})
+		}
 	}
 	if !timer.done {
 		delete(r.open, timer.step)

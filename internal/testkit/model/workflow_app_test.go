@@ -186,6 +186,9 @@ type execution struct {
 	number  int
 	stage   int       // the line of the latest statement
 	started []started // and not awaited yet
+	guarded bool      // a strand is in a guard
+
+	stops map[*script.Node]func() // of the innermost scope around each statement
 }
 
 type started struct {
@@ -197,7 +200,7 @@ type flowContext = *holdfast.WorkflowContext
 
 func (a *workflowApp) run(ctx flowContext, in task) (result int, err error) {
 	n := a.lines[in.Line]
-	x := &execution{workflowApp: a, number: int(a.executions.Add(1))}
+	x := &execution{workflowApp: a, number: int(a.executions.Add(1)), stops: map[*script.Node]func(){}}
 	flowOf(n).stage.Answer(ctx, func(holdfast.Void) (int, error) { return x.stage, nil })
 	x.note(ctx, history.Entered, n, "", nil)
 	err = x.block(ctx, n)
@@ -223,7 +226,7 @@ func (x *execution) note(ctx flowContext, kind history.Kind, n *script.Node, val
 func (x *execution) block(ctx flowContext, n *script.Node) (failure error) {
 	for _, s := range n.Body {
 		x.stage = s.Line
-		err := x.statement(ctx, s)
+		err := x.statement(x.labelled(ctx, s), s)
 		if err != nil {
 			failure = errors.Join(failure, err)
 		}
@@ -244,6 +247,9 @@ func (x *execution) statement(ctx flowContext, s *script.Node) error {
 		}
 		return errGivenUp
 	case "handover":
+		return nil
+	case "poll":
+		x.poll(ctx, s)
 		return nil
 	case "await":
 		if len(x.started) == 0 {
@@ -378,6 +384,8 @@ func (x *execution) step(ctx flowContext, s *script.Node) (int, error) {
 		promise := holdfast.NewPromise[task](ctx)
 		x.promises.Store(ctx.ID(), promise.Ref())
 		return withTimeout(ctx, s, &promise.Future)
+	case "scope", "shield", "guard", "stop":
+		return 0, x.scoped(ctx, s)
 	case "finish":
 		return 0, ctx.Finish()
 	}

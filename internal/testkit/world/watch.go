@@ -306,6 +306,9 @@ func (o *watch) task(r *msg.TaskRun) {
 	for _, e := range o.logOf(r.Partition).open {
 		for i := range e.record.Tasks {
 			asked := &e.record.Tasks[i]
+			if asked.StoppedAt != r.Task.StoppedAt { // the record stops the task, and an earlier one has asked for it
+				continue
+			}
 			if e.record.Instance == r.Target && asked.Name() == r.Task.Name() && asked.Attempt == r.Task.Attempt {
 				o.world.fail(ByDurability, "attempt %d of activity %s of %s begins, but its record is not durable", asked.Attempt, asked.Activity, r.Target)
 			}

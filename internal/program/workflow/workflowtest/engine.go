@@ -15,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -286,10 +287,29 @@ func (e *Engine) apply(i *Instance, o *msg.Outcome) {
 			e.CompleteStep(i, t.Step, "", msg.Errorf(msg.CodeCancelled, "activity %s was stopped", t.Activity))
 		}
 	}
+	e.applyStops(i, o)
 	i.timers = append(i.timers, o.Remind...)
 	i.timers = slices.DeleteFunc(i.timers, func(r msg.Reminder) bool { return slices.Contains(o.Forget, r.Name) })
 	if o.Ended {
 		e.endRun(i, o)
+	}
+}
+
+// applyStops ends the activities of the scopes that a turn has stopped.
+func (e *Engine) applyStops(i *Instance, o *msg.Outcome) {
+	for _, s := range o.Steps {
+		for step := range s.Stopped(math.MaxUint64) {
+			place := slices.IndexFunc(i.Tasks, func(t msg.Task) bool { return t.Step == step })
+			if place < 0 {
+				continue
+			}
+			i.Stopped = append(i.Stopped, step)
+			if string(s.Output.Body) == msg.StopAwaitsAttempts {
+				e.CompleteStep(i, step, "", msg.Errorf(msg.CodeCancelled, "the activity was stopped"))
+			} else {
+				i.Tasks = slices.Delete(i.Tasks, place, place+1)
+			}
+		}
 	}
 }
 

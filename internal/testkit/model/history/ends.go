@@ -92,7 +92,7 @@ func (j *judge) cancellationsEndWaits() string {
 		if !asked || ended.Error != "" || j.places[ended.Node].atEnd || j.isLeftOver(ended) || !j.isUndisturbed(ended.run, at, ended.At) {
 			continue
 		}
-		if due := j.latest(Began, ended.Node, ended).Now + ended.Node.Time("for"); due > at+slack {
+		if due := j.latest(Began, ended.Node, ended).Now + ended.Node.Time("for"); due > at+slack && !j.isShielded(ended.Node) {
 			return fmt.Sprintf("the run was asked to stop at %v: %v", at, ended)
 		}
 	}

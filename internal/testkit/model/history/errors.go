@@ -11,7 +11,7 @@ import (
 
 func (j *judge) errorsHaveReasons() string {
 	for _, ended := range j.of(Ended) {
-		if ended.Error != "" && ended.Error != cancelled && !j.mayFail(ended.Node, ended) {
+		if ended.Error != "" && ended.Error != cancelled && !j.mayFail(ended.Node, ended) && !j.mayComeFromScope(ended) {
 			return ended.String()
 		}
 	}
@@ -22,8 +22,8 @@ func (j *judge) errorsHaveReasons() string {
 func (j *judge) mayFail(n *script.Node, outcome *Record) bool {
 	r, code := outcome.run, outcome.Error
 	switch n.Op {
-	case "go", "all", "any", "select", "patch":
-		return slices.ContainsFunc(n.Body, func(part *script.Node) bool { return j.mayFail(part, outcome) }) || n.Op == "go" && n.Contains("await")
+	case "go", "all", "any", "select", "patch", "scope", "shield", "guard":
+		return slices.ContainsFunc(n.Body, func(part *script.Node) bool { return j.mayFail(part, outcome) }) || n.Contains("await")
 	case "child", "join":
 		return j.mayFailAsRun(j.named(n.Word("run")+n.Word("to")), outcome)
 	case "receive", "promise": // a child takes its keys again
@@ -92,6 +92,8 @@ func (j *judge) mayBeCancelled(r *run, before int) bool {
 		return true
 	case r.Op == "start" || r.Op == "spawn" || r.Has("abandon"):
 		return false
+	case r.isChild() && j.mayBeStopped(r.Node, before):
+		return true
 	case j.mayBeCancelled(r.parent, before) || j.commanded(r.parent, before, "terminate", "retry"):
 		return true
 	}
@@ -113,10 +115,11 @@ func (j *judge) mayPassCancellation(n *script.Node, before int) bool {
 
 func (j *judge) cancellationsHaveCauses() string {
 	for _, ended := range j.of(Ended) {
-		if ended.Error != cancelled || j.mayPassCancellation(ended.Node, ended.index) {
+		if ended.Error != cancelled || j.mayPassCancellation(ended.Node, ended.index) || j.mayComeFromScope(ended) {
 			continue
 		}
-		if j.places[ended.Node].atEnd || !j.isLeftOver(ended) && !j.mayBeCancelled(ended.run, ended.index) {
+		reached := j.mayBeCancelled(ended.run, ended.index) && (!j.isShielded(ended.Node) || ended.Node.Has("async"))
+		if j.places[ended.Node].atEnd || !j.isLeftOver(ended) && !reached {
 			return ended.String()
 		}
 	}

@@ -12,13 +12,14 @@ import (
 // Kind is the sort of a record.
 type Kind string
 
-// The kinds of records. Workflow code makes the first five, in each of its executions.
+// The kinds of records. Workflow code makes the first six, in each of its executions.
 const (
 	Entered   Kind = "entered"   // the function of a run, of a compensation or of a cleanup has begun
 	Began     Kind = "began"     // a statement is about to ask for its step
 	Ended     Kind = "ended"     // a statement has its outcome
 	Drew      Kind = "drew"      // a statement has got a value from the context
 	Returned  Kind = "returned"  // the function of a run has returned
+	Stopped   Kind = "stopped"   // the code is about to stop a scope
 	Attempted Kind = "attempted" // an attempt of an activity has begun; Value is its id
 	Effect    Kind = "effect"    // Value is the key of a ledger, or the id of an attempt
 	Undone    Kind = "undone"    // an effect on a ledger that has not committed
@@ -137,6 +138,11 @@ var laws = []struct {
 	{"no step follows its compensation", (*judge).noStepFollowsCompensation},
 	{"a cancellation has a cause", (*judge).cancellationsHaveCauses},
 	{"a cancellation ends waits", (*judge).cancellationsEndWaits},
+	{"no attempt follows the stop of its scope", (*judge).stoppedActivitiesRest},
+	{"a stopped scope starts nothing", (*judge).stoppedScopesStartNothing},
+	{"a stop ends waits", (*judge).stopsEndWaits},
+	{"a stop closes promises", (*judge).stoppedPromisesClose},
+	{"a condition holds when its strand runs", (*judge).guardsExclude},
 	{"a paused or terminated run does nothing", (*judge).stoppedRunsRest},
 	{"a parent waits for its child", (*judge).parentsWait},
 	{"timers are never early", (*judge).timersAreNotEarly},

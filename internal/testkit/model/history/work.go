@@ -132,7 +132,7 @@ func (j *judge) mayEndUnseen(began *Record) bool {
 		return true
 	case r.mayBeLocked() || r.Status.Status == cancelled || r.Status.Status == "terminated":
 		return true
-	case j.mayBeRefusedBeforeFailure(began):
+	case j.mayBeRefusedBeforeFailure(began), j.mayBeStopped(n, began.index):
 		return true
 	}
 	return j.first(func(e *Record) bool {
@@ -164,7 +164,7 @@ func (j *judge) mayHideDeadlock(outcome, call *Record) bool {
 
 // isSequential reports whether a run does one step after the other, and has no locks and no children.
 func isSequential(r *run) bool {
-	return !r.mayBeLocked() && !r.Contains("undo", "cleanup", "go", "all", "any", "select", "join", "handover") &&
+	return !r.mayBeLocked() && !r.Contains("undo", "cleanup", "go", "all", "any", "select", "join", "handover", "scope") &&
 		!slices.ContainsFunc(r.All()[1:], func(n *script.Node) bool { return n.Has("async") || n.Has("run") })
 }
 

@@ -41,6 +41,10 @@ type scope struct {
 	strand bool
 	held   []string // by the run or its parent
 	locked bool     // the run or an ancestor has locks
+
+	blocks    int  // the number of scopes, shields and guards around it
+	stoppable bool // one of them is a scope
+	guarded   bool // one of them is a guard
 }
 
 func (g *workflowGenerator) root() *Node {
@@ -136,6 +140,7 @@ func (g *workflowGenerator) statement(s scope) *Node {
 	if !s.strand {
 		lists = append(lists, mainOnly)
 	}
+	lists = append(lists, scopeChoices(s))
 	if len(s.held) > 0 && s.depth == 0 && g.on("child") {
 		lists = append(lists, families)
 	}
@@ -143,6 +148,7 @@ func (g *workflowGenerator) statement(s scope) *Node {
 	if n == nil {
 		return nil
 	}
+	g.maybe(n, 10, "label")
 	if slices.Contains([]string{"call", "activity", "child", "go"}, n.Op) && g.maybe(n, 30, "async") {
 		return n
 	}
@@ -178,6 +184,8 @@ func (g *workflowGenerator) complete(n *Node, s scope) *Node {
 		g.change(n)
 	case "cousins", "handshake", "meeting":
 		return g.family(n.Op, s)
+	case "scope", "shield", "guard":
+		return g.block(n, s)
 	default:
 		g.nest(n, s)
 	}
@@ -247,5 +255,6 @@ func (g *workflowGenerator) nest(n *Node, s scope) {
 		n.Body = g.several(0, 2, func() *Node { return g.complete(g.pick(startable, plain), inner) })
 	case "undo", "cleanup":
 		n.Body = g.several(1, 2, func() *Node { return g.complete(g.pick(startable, plain), inner) })
+		g.timedUndo(n)
 	}
 }

@@ -1,0 +1,241 @@
+package workflow
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file has scopes: the parts of a run that its code or a timeout can stop. See docs/adr/0158.
+//
+// Invariants:
+//
+//  1. No attempt of a stopped activity begins after the record of the stop.
+//  2. A future that is complete keeps its result.
+//  3. A stop that ends a step, or cancels a child, is a step that names them. Any other stop records nothing.
+//  4. A stopped activity stays open until its attempt has returned, so that compensations and locks wait for it.
+
+// scope is a part of a run. A context without one belongs to the run as a whole.
+type scope struct {
+	outer *scope           // may be nil
+	inner []*scope         // some may have stopped
+	steps []msg.StepNumber // activities, timers, promises and children; some may have ended
+	timer *Future          // of the timeout; may be nil
+
+	stopped Future // done after the stop, with its error
+	signals uint64 // the number of signals that came before the timeout; 0 without one
+}
+
+// err returns the error of a scope that has stopped, or nil. The scope may be nil.
+func (s *scope) err() *msg.Error {
+	if s == nil {
+		return nil
+	}
+	return s.stopped.err
+}
+
+// WithCancel returns a context with a new scope, and the function that stops it.
+func (x *Context) WithCancel() (*Context, func()) {
+	x.usable().scoped = true
+	s := &scope{outer: x.scope}
+	if err := s.outer.err(); err != nil {
+		s.stopped.complete(msg.Payload{}, err)
+	} else if s.outer != nil {
+		s.outer.addInner(s)
+	}
+	with := *x
+	with.scope = s
+	return &with, func() {
+		if r := x.live(); s.err() == nil {
+			r.stopScope(s, msg.Errorf(msg.CodeCancelled, "the workflow has stopped the scope"))
+		}
+	}
+}
+
+// WithTimeout is WithCancel with a timer that stops the scope.
+func (x *Context) WithTimeout(d time.Duration) (*Context, func()) {
+	with, stop := x.WithCancel()
+	switch s, timer := with.scope, with.Timer(x.Now().Add(max(d, 0))); {
+	case !timer.done:
+		s.timer = timer
+	case timer.err == nil:
+		s.stopped.complete(msg.Payload{}, errTimeout())
+	}
+	return with, stop
+}
+
+// WithoutCancel returns a context that neither a scope nor the cancellation of the run stops.
+func (x *Context) WithoutCancel() *Context {
+	return &Context{run: x.usable(), shielded: true, values: x.values}
+}
+
+func errTimeout() *msg.Error {
+	return msg.Errorf(msg.CodeDeadlineExceeded, "the timeout of a scope in the workflow has passed")
+}
+
+// stopError returns the reason why the context may start no step, or nil.
+func (x *Context) stopError() *msg.Error {
+	if x.run.cancelled && !x.shielded {
+		return errCancelled()
+	}
+	return x.scope.err()
+}
+
+// addInner adds a scope. Before the list grows, it removes those that have stopped.
+func (s *scope) addInner(inner *scope) {
+	if len(s.inner) == cap(s.inner) {
+		s.inner = slices.DeleteFunc(s.inner, func(old *scope) bool { return old.stopped.done })
+		s.inner = slices.Grow(s.inner, len(s.inner))
+	}
+	s.inner = append(s.inner, inner)
+}
+
+// addToScope adds the future of a new step to a scope, if a stop concerns it.
+func (r *run) addToScope(s *scope, f *Future) {
+	if !f.kind.EndsWithScope() && f.kind != msg.StepChild {
+		return
+	}
+	if len(s.steps) == cap(s.steps) {
+		s.steps = slices.DeleteFunc(s.steps, func(step msg.StepNumber) bool { return !r.isStoppable(step) })
+		s.steps = slices.Grow(s.steps, len(s.steps))
+	}
+	f.scope = s
+	s.steps = append(s.steps, f.step)
+}
+
+// isStoppable reports whether a stop would end a step of its scope, or cancel its child.
+func (r *run) isStoppable(step msg.StepNumber) bool {
+	if c := r.children[step]; c != nil {
+		return c.policy != CloseAbandon && !c.cancelSent
+	}
+	f := r.open[step]
+	return f != nil && f.kind.EndsWithScope()
+}
+
+// timeOut stops the scope whose timer has fired. The stop may be a step, so it needs a coroutine. The coroutine comes
+// first, so that no code starts another step in the scope. Outcomes that arrive in the same turn still count.
+func (r *run) timeOut(s *scope) {
+	signals := r.signalled
+	c := r.spawn(func() {
+		r.stopAtCut()
+		if s.err() == nil {
+			s.signals = signals
+			r.stopScope(s, errTimeout().OfStep(s.timer.step))
+		}
+	})
+	copy(r.coroutines[1:], r.coroutines)
+	r.coroutines[0] = c
+}
+
+// stopScope ends the waits and steps of a scope, and of those within it.
+func (r *run) stopScope(s *scope, err *msg.Error) {
+	steps := slices.DeleteFunc(s.stop(err, nil), func(step msg.StepNumber) bool { return !r.isStoppable(step) })
+	if len(steps) == 0 {
+		return
+	}
+	slices.Sort(steps)
+	name := msg.StopName(steps, err.Code == msg.CodeDeadlineExceeded)
+	_, recorded := r.addStep(stepRequest{kind: msg.StepCancel, name: [3]string{name}, hash: msg.FingerprintOf("stop scope", name)})
+	isActivity := func(step msg.StepNumber) bool { return r.open[step] != nil && r.open[step].kind == msg.StepActivity }
+	if !r.replaying && r.facts && slices.ContainsFunc(steps, isActivity) {
+		recorded.Output.Body = []byte(msg.StopAwaitsAttempts)
+	}
+	for _, step := range steps {
+		r.cancelChild(step)
+		if f := r.open[step]; f != nil && f.kind.EndsWithScope() {
+			r.stopStep(f, err, len(recorded.Output.Body) > 0)
+		}
+	}
+}
+
+// stop marks a scope and those within it as stopped, and appends their steps to a list.
+func (s *scope) stop(err *msg.Error, steps []msg.StepNumber) []msg.StepNumber {
+	s.stopped.complete(msg.Payload{}, err)
+	steps = append(steps, s.steps...)
+	for _, inner := range s.inner {
+		if !inner.stopped.done {
+			inner.signals = s.signals
+			steps = inner.stop(err, steps)
+		}
+	}
+	s.steps, s.inner = nil, nil
+	return steps
+}
+
+// stopStep ends an activity, a timer or a promise. The engine reads the other two kinds from the step of the stop.
+// Awaited is true if an activity still gets an outcome.
+func (r *run) stopStep(f *Future, err *msg.Error, awaited bool) {
+	delete(r.open, f.step)
+	switch f.kind {
+	case msg.StepTimer:
+		r.forgetTimer(f.step)
+	case msg.StepActivity:
+		r.effects--
+		if failure := r.stepError(f.step, err); len(err.Steps) == 0 { // after a timeout, a restart must begin at the timer
+			err = failure
+		}
+		if awaited {
+			r.open[f.step] = &Future{kind: f.kind, step: f.step, shielded: true, stopped: true}
+		}
+	}
+	f.stopped, f.heard = true, true
+	f.complete(msg.Payload{}, err)
+}
+
+// forgetTimer deletes a timer. A record forgets before it reminds, so one of this turn is taken out of the outcome.
+func (r *run) forgetTimer(step msg.StepNumber) {
+	r.emit(func(o *msg.Outcome) {
+		name := timerName(step)
+		if n := slices.IndexFunc(o.Remind, func(m msg.Reminder) bool { return m.Name == name }); n >= 0 {
+			o.Remind = slices.Delete(o.Remind, n, n+1)
+		} else {
+			o.Forget = append(o.Forget, name)
+		}
+	})
+}
+
+// withStops returns the futures of a wait together with those of the stops that could end it: the scopes of
+// the context and of the futures, and their timers.
+func (x *Context) withStops(on []*Future) []*Future {
+	all := x.scope.appendStops(slices.Clip(on))
+	last := x.scope
+	for _, f := range on {
+		if f.scope != nil && f.scope != last && !f.done {
+			last = f.scope
+			all = last.appendStops(all)
+		}
+	}
+	return all
+}
+
+// appendStops appends the futures that can stop a scope. The scope may be nil.
+func (s *scope) appendStops(list []*Future) []*Future {
+	if s == nil {
+		return list
+	}
+	list = append(list, &s.stopped)
+	for ; s != nil && !s.stopped.done; s = s.outer {
+		if s.timer != nil && !s.timer.gone {
+			list = append(list, s.timer)
+		}
+	}
+	return list
+}
+
+// pollInScope is poll for the future of a signal or condition whose scope has stopped. It takes only
+// a signal that came before a timeout, and leaves the others to other code.
+func (f *Future) pollInScope() {
+	if f.signal != nil && len(f.signal.queue) > 0 && f.signal.queue[0].order < f.scope.signals {
+		f.takeSignal()
+		return
+	}
+	f.stopped, f.heard = true, true
+	f.complete(msg.Payload{}, f.scope.err())
+}
+
+// selectInStopped is Select for a context whose scope has stopped. It passes over the futures that
+// the stop has ended: a stopped timer must not look as if it had fired.
+func selectInStopped(of []*Future) int {
+	return slices.IndexFunc(of, func(f *Future) bool { return f.poll() && !f.stopped })
+}
