@@ -17,7 +17,7 @@ import (
 // reply. When a run knows the places of all steps that it awaits, it begins a search. The
 // search goes from partition to partition and collects which party waits for which others.
 // Package deadlock evaluates it. A full queue begins searches, too: see deadlock_queue.go. So does
-// an activity whose function waits: see deadlock_attempt.go. For services see deadlock_invocation.go.
+// an activity whose function waits: see deadlock_attempt.go.
 //
 // Invariants:
 //

@@ -15,7 +15,7 @@ import (
 // LimitsMax bounds the limits: metrics and the overview read each of their queues.
 const LimitsMax = 1000
 
-// ClaimOf returns the claim of an invocation, or nil if it has no limit. That of a handler replaces that of its service.
+// ClaimOf returns the claim of an invocation, or nil if it has no limit. A handler's limit replaces that of its service.
 func (t *Table) ClaimOf(in *invoke.Input) *msg.Claim {
 	if len(t.Limits) == 0 {
 		return nil
