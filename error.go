@@ -43,7 +43,7 @@ var (
 	ErrDeadline          = systemError(msg.CodeDeadlineExceeded)  // the request had not begun by its Deadline
 	ErrResourceExhausted = systemError(msg.CodeResourceExhausted) // a limit is reached; retryable
 	ErrUnavailable       = systemError(msg.CodeUnavailable)       // no server can reply now; retryable
-	ErrSuperseded        = systemError(msg.CodeSuperseded)        // newer work has taken its place in a queue with Debounce
+	ErrSuperseded        = systemError(msg.CodeSuperseded)        // newer work has taken its place in a queue with Debounce, or in a stream
 	ErrWouldDeadlock     = systemError(msg.CodeWouldDeadlock)     // the request would wait for itself
 	ErrErased            = systemError(msg.CodeErased)            // the entity or run was erased; the request does not run again
 )

@@ -49,8 +49,10 @@ type FeedOptions struct {
 }
 
 // Options returns the part that makes an app serve the feed.
-func (f Feed[T]) Options(o FeedOptions) Part {
-	return part{&service.Feed{Name: f.name, At: position(), Value: f.value, Keep: o.Keep, For: o.For, GiveUpAfter: o.GiveUpAfter, Drops: f.dropped()}}
+func (f Feed[T]) Options(o FeedOptions) Part { return part{f.bound(o, position())} }
+
+func (f Feed[T]) bound(o FeedOptions, at string) *service.Feed {
+	return &service.Feed{Name: f.name, At: at, Value: f.value, Keep: o.Keep, For: o.For, GiveUpAfter: o.GiveUpAfter, Drops: f.dropped()}
 }
 
 // Append adds an entry when the current turn commits, and not at all if it does not. In a workflow it is a step.

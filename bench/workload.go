@@ -28,6 +28,8 @@ func (w *workload) callers(numbers []int) []int {
 		return []int{256}
 	case w.name == workloadViewPage, w.name == workloadIdle:
 		return []int{1}
+	case w.name == workloadStream:
+		return []int{streamsDefault}
 	case w.special != nil:
 		return []int{64}
 	case w.operations > 1:
@@ -99,6 +101,7 @@ func workloads() []*workload {
 		{name: "feed", special: runFeed},
 		{name: "feed-post", special: runDeliveries},
 		{name: "feed-idle", special: runIdleListeners},
+		{name: workloadStream, special: runStreams},
 		{name: workloadListeners, special: runListeners, hidden: true},
 		{name: workloadQueued, special: runQueued},
 		{name: "backlog", special: runBacklog},

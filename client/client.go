@@ -67,7 +67,7 @@ const (
 )
 
 // Changes reports whether the operation may change something. A repeat of such a request
-// needs the same idempotency key.
+// needs the same idempotency key. [WriteStream] does not count, because it has numbers of its own.
 func (o Operation) Changes() bool {
 	switch o {
 	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject,

@@ -11,6 +11,7 @@ import (
 // when Invoke returns.
 const (
 	AppendFeed     Operation = "append_feed"     // appends Body; returns {"id"}
+	WriteStream    Operation = "write_stream"    // adds Body, {"part","writer","attempt","number","values","end"}, to a stream; no body. A repeat has no effect
 	ReadFeed       Operation = "read_feed"       // returns {"entries":[{"id","value"}],"after","next","reset"} for After and Limit; with Wait, it waits a while for an entry
 	DeleteFeed     Operation = "delete_feed"     // deletes the entries and the endpoints; no body
 	ListEndpoints  Operation = "list_endpoints"  // returns {"endpoints":[{"name","url","state",…}]}
@@ -22,6 +23,7 @@ const (
 // feedRoutes has the method of each operation, and its path below the key.
 var feedRoutes = map[Operation][2]string{
 	AppendFeed:     {http.MethodPost},
+	WriteStream:    {http.MethodPost, "/parts"},
 	ReadFeed:       {http.MethodGet},
 	DeleteFeed:     {http.MethodDelete},
 	ListEndpoints:  {http.MethodGet, "/endpoints"},
@@ -33,7 +35,7 @@ var feedRoutes = map[Operation][2]string{
 func (to *call) feed(r Request, method, below string) error {
 	name := cmp.Or(r.Handler, "default")
 	err := cmp.Or(checkSegment("feed", r.Kind), CheckKey(r.Key), checkSegment("feed's endpoint", name), to.setBody(r))
-	to.method, to.changes = method, method != http.MethodGet
+	to.method, to.changes = method, r.Operation.Changes()
 	to.path = "/v1/feeds/" + url.PathEscape(r.Kind) + "/" + url.PathEscape(r.Key) + strings.Replace(below, "*", url.PathEscape(name), 1)
 	if r.Operation == ReadFeed {
 		query := waitParameters(r)

@@ -53,6 +53,9 @@ func benchCommand() *cobra.Command {
 			"feed-post measures deliveries to one endpoint for each caller, in turn with a bare\n" +
 			"HTTP client; the latency of a backlog is that of all its entries. feed-idle measures\n" +
 			"the memory and CPU of --keys idle streams; --duration 40s includes their keep-alives.\n\n" +
+			"The workload stream runs --concurrency activities that each write 50 tokens a second to a\n" +
+			"stream with a reader, in turn with the same tokens as entries of a feed. It also measures\n" +
+			"the memory of a writer whose server does not answer.\n\n" +
 			"The workload idle-cloudstate measures the first call after an idle stop of a user\n" +
 			"function in Go, in turn with that function's own start, up to its first response.",
 		Args: func(cmd *cobra.Command, arguments []string) error {

@@ -34,6 +34,9 @@ func feedRoutes() []route {
 		{pattern: "POST " + key, id: "appendFeed", summary: "Append a value",
 			need: access.Need{Role: access.Call, Handler: "append"}, takes: once, body: requiredBody("", object{}),
 			gives: feedResult[appended](), serve: onFeed(feed.HandlerAppend, (*feedRequest).append)},
+		{pattern: "POST " + key + "/parts", id: "writeStream", summary: "Begin, continue or end a part of a stream",
+			need: access.Need{Role: access.Call, Handler: "append"}, body: requiredBody("", schemaOf(reflect.TypeFor[feed.Write]())),
+			gives: changed, serve: onFeed(feed.HandlerWrite, (*feedRequest).append)},
 		{pattern: "GET " + key, id: "readFeed", summary: "Read the entries after an id; with ?watch as server-sent events, which Last-Event-ID resumes",
 			need: access.Need{Role: access.Call, Handler: "read"}, takes: []object{afterParameter, limitParameter, waitParameter},
 			gives: feedResult[entryPage](), serve: onFeed(feed.HandlerRead, (*feedRequest).read), watch: streamFeed},
@@ -138,7 +141,7 @@ func (f *feedRequest) plain() (any, *msg.Error) { return f.invoke(nil) }
 func (f *feedRequest) append() (any, *msg.Error) {
 	body, unread := f.readBody()
 	value, malformed := translate.Input(f.r.Header.Get(headerContentType), body)
-	checked := &msg.Request{Target: msg.Ref{Kind: f.asked.Kind}, Handler: feed.HandlerAppend, Payload: value, Exact: f.asked.Exact}
+	checked := &msg.Request{Target: msg.Ref{Kind: f.asked.Kind}, Handler: f.asked.Handler, Payload: value, Exact: f.asked.Exact}
 	if err := cmp.Or(unread, malformed, f.door.Describe().Refuse(checked)); err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ var feedHandlers = map[client.Operation]string{
 	client.AppendFeed: feed.HandlerAppend, client.ReadFeed: feed.HandlerRead, client.DeleteFeed: feed.HandlerDelete,
 	client.ListEndpoints: feed.HandlerShow, client.SetEndpoint: feed.HandlerEndpointSet,
 	client.ReplayEndpoint: feed.HandlerEndpointReplay, client.RemoveEndpoint: feed.HandlerEndpointRemove,
+	client.WriteStream: feed.HandlerWrite,
 }
 
 func hasKind(d Door, name string) bool {
@@ -32,7 +33,7 @@ func (c *conn) setFeed(request *msg.Request, r client.Request) *msg.Error {
 		return msg.NotFound("unknown feed %.100q: add the result of its Options to the app", r.Kind)
 	}
 	switch operation {
-	case client.AppendFeed:
+	case client.AppendFeed, client.WriteStream:
 		return c.door.Describe().Refuse(request)
 	case client.ReadFeed:
 		request.Payload.Body, _ = json.Marshal(feed.Query{After: r.After, Limit: max(r.Limit, 0)}) // it has a JSON form
@@ -54,7 +55,13 @@ func (c *conn) invokeFeed(ctx context.Context, r client.Request) (client.Reply, 
 	if err := c.setFeed(request, r); err != nil {
 		return client.Reply{}, clientError(err, false)
 	}
-	reply, unknown := c.send(ctx, request)
+	var reply msg.Reply
+	var unknown bool
+	if r.Operation == client.WriteStream { // the key recognises a repeat, so it needs no session
+		reply = c.ask(ctx, request)
+	} else {
+		reply, unknown = c.send(ctx, request)
+	}
 	var page feed.Page
 	if r.Operation == client.ReadFeed && r.Wait && json.Unmarshal(reply.Payload.Body, &page) == nil && len(page.Entries) == 0 && !page.Reset {
 		watch := &msg.Request{Operation: msg.OperationWatch, Target: request.Target, Version: page.Version, Hidden: true, Wait: true, Bare: true}

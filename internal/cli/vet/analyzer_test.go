@@ -24,6 +24,7 @@ func TestFindingsAreThoseOfTheComments(t *testing.T) {
 		"example.com/library",  // ordinary code has no findings, but facts
 		"example.com/loops",    // the order of a map is reported only if it has an effect
 		"example.com/queues",   // a ticket must not wait, and only clients change queues and schedules
+		"example.com/streams",  // only activities write to streams
 		"example.com/threads",  // what ends the process or outlives a workflow is found
 		"example.com/waits",    // what waits is found in everything that takes the context
 	)

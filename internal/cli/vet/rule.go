@@ -82,6 +82,11 @@ var (
 		name: "client", effect: client.effect,
 		use: "call it in an activity, with holdfast.ClientFrom", turn: askOther, travels: true,
 	}
+	// activityOnly is for the writers of streams.
+	activityOnly = &rule{
+		name: "client", effect: "works only in an activity",
+		use: "write to the stream in an activity without Local", turn: "send to an activity that writes to the stream", travels: true,
+	}
 	once = &rule{
 		name: "once", effect: "may wait for another workflow, and runs in one execution only",
 		use: "do it before the app is served, or in holdfast.Step",
@@ -113,7 +118,7 @@ var (
 // reported.
 var ranked = []*rule{
 	exit, thread, sleep, network, wait, channel, timerReceive, selection, poll, goroutine, timer, deadline, clock,
-	random, outside, clientOnly, client, once, lock, variable, order, output,
+	random, outside, activityOnly, clientOnly, client, once, lock, variable, order, output,
 }
 
 // rank returns the index of a rule in the list. Facts use it as the rule's name.

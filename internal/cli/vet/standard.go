@@ -47,7 +47,8 @@ var functions = map[string][]entry{
 
 	root: {{client, "ClientFrom Dial NewClient Client.*"},
 		{clientOnly, "Queue.Status Queue.SetLimits Queue.ResetLimits Workflow.PutSchedule Workflow.DeleteSchedule Workflow.Backfill Workflow.DropTimes Progress.Get Progress.Watch"},
-		{clientOnly, "View.Find View.Page View.Count"}},
+		{clientOnly, "View.Find View.Page View.Count"},
+		{clientOnly, "Stream.Follow Stream.Delete Stream.Erase"}, {activityOnly, "Stream.Open StreamWriter.*"}},
 	root + "/client": {{client, "HTTP"}},
 }
 

@@ -14,4 +14,6 @@
 //     the endpoint is resumed.
 //  6. Secrets and whole URLs are only in the row of their endpoint, and values only in that of their entry.
 //  7. An endpoint that has all entries has no task, and sets no reminder.
+//  8. In a stream, the entries between two beginnings of a part are the writes of one writer, once and in order.
+//  9. A writer adds nothing after the next beginning of its part, for as long as the key keeps the row of the part.
 package feed

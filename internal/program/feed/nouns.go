@@ -47,6 +47,7 @@ type root struct {
 	Bytes   uint64        // of the kept values
 	Expiry  msg.Time      // of the reminder that trims; 0: there is none
 	For     time.Duration // of the feed, when that reminder was set
+	Parts   uint64        // the rows of parts, in a stream
 }
 
 // Fields implements codec.Noun.
@@ -58,6 +59,7 @@ func (r *root) Fields(v *codec.Visitor) {
 	codec.Number(v, 5, 64, &r.Bytes)
 	v.Time(6, &r.Expiry)
 	codec.Number(v, 7, 64, &r.For)
+	codec.Number(v, 1440, 64, &r.Parts)
 }
 
 // row is a kept entry.

@@ -19,6 +19,7 @@ const KindPrefix = msg.FeedKindPrefix
 // The handlers, with their input and output in JSON.
 const (
 	HandlerAppend = msg.FeedAppendHandler // a checked value: {"id":…}
+	HandlerWrite  = "write"               // a Write with checked values, in a stream: nothing
 	HandlerRead   = "read"                // Query: Page
 	HandlerDelete = "delete"
 	HandlerShow   = "show" // answer.FeedKey, as from the program.View of the kind
@@ -45,6 +46,7 @@ type handler struct {
 
 var handlers = map[string]handler{
 	HandlerAppend:  {msg.ModeUpdate, false, (*turn).handleAppend},
+	HandlerWrite:   {msg.ModeUpdate, false, (*turn).handleWrite},
 	HandlerRead:    {msg.ModeRead, false, decoding((*turn).handleRead)},
 	HandlerShow:    {msg.ModeRead, false, (*turn).handleShow},
 	HandlerDelete:  {msg.ModeUpdate, true, (*turn).handleDelete},
@@ -81,6 +83,8 @@ type Feed struct {
 	For  time.Duration // the largest age of an entry; positive
 
 	GiveUpAfter time.Duration // an endpoint that has failed so long is switched off; 0: three days
+
+	Stream bool // activities write its entries
 }
 
 // Program runs feeds.
@@ -112,11 +116,18 @@ func (p *Program) Describe() program.Description {
 		{Name: activityPost, Remote: true, Concurrency: attemptsMax}, {Name: activityPostSlow, Remote: true, Concurrency: slowAttemptsMax},
 	}}
 	for _, kind := range slices.Sorted(maps.Keys(p.feeds)) {
-		d.Kinds = append(d.Kinds, msg.Kind{Name: kind, Prompt: true, Handlers: described})
+		served := described
+		if !p.IsStream(kind) {
+			served = slices.DeleteFunc(slices.Clone(described), func(h msg.Handler) bool { return h.Name == HandlerWrite })
+		}
+		d.Kinds = append(d.Kinds, msg.Kind{Name: kind, Prompt: true, Handlers: served})
 		d.Views = append(d.Views, program.View{Kind: kind, Show: p.show, Explain: explain})
 	}
 	return d
 }
+
+// IsStream reports whether a kind is that of a declared stream.
+func (p *Program) IsStream(kind string) bool { return p.feeds[kind] != nil && p.feeds[kind].Stream }
 
 // Turn implements program.Program.
 func (p *Program) Turn(ctx context.Context, in *msg.Turn) *msg.Outcome {

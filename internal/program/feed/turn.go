@@ -77,13 +77,18 @@ func (t *turn) entry(number uint64) (*row, error) {
 }
 
 func (t *turn) handleAppend() error {
+	t.add(t.Message.Payload.Body)
+	t.outcome.Output.Body = []byte(`{"id":"` + t.root.Last.String() + `"}`)
+	return t.finish()
+}
+
+// add appends the one entry of a turn.
+func (t *turn) add(value []byte) {
 	t.count(Appended, 1)
 	r := &t.root
-	t.added = &row{Tag: program.NewID(t.ctx)[:tagDigits], Stored: t.Now, Value: t.Message.Payload.Body}
+	t.added = &row{Tag: program.NewID(t.ctx)[:tagDigits], Stored: t.Now, Value: value}
 	r.Last, r.Bytes = Position{r.Last.Number + 1, t.added.Tag}, r.Bytes+uint64(len(t.added.Value))
 	t.change(msg.ChangePut, fieldEntries, entryKey(r.Last.Number), codec.Append(nil, t.added))
-	t.outcome.Output.Body = []byte(`{"id":"` + r.Last.String() + `"}`)
-	return t.finish()
 }
 
 func (t *turn) handleDelete() error {
@@ -105,6 +110,9 @@ func (t *turn) handleTrim() error {
 // finish trims, begins attempts, and writes the state into the outcome.
 func (t *turn) finish() error {
 	err := t.trim()
+	if t.Message.Handler == handlerTrim {
+		err = cmp.Or(err, t.forgetEndedParts())
+	}
 	for _, e := range t.endpoints {
 		err = cmp.Or(err, t.advance(e))
 	}

@@ -36,6 +36,7 @@ type Feed struct {
 	Keep             int
 	For, GiveUpAfter time.Duration
 	Drops            []string
+	Stream           bool // Value is the type of a piece
 }
 
 // AddTo implements Part.
@@ -46,7 +47,7 @@ func (v *validation) checkFeeds() {
 	for _, f := range v.app.feeds {
 		switch err := msg.ValidName(f.Name); {
 		case err != nil:
-			v.mistake(f.At, "feed %q: %s; declare it with NewFeed", f.Name, messageOf(err))
+			v.mistake(f.At, "feed %q: %s; declare it with NewFeed or NewStream", f.Name, messageOf(err))
 			continue
 		case first[f.Name] != "":
 			v.mistake(f.At, "feed %s is bound twice, first at %s", f.Name, first[f.Name])
@@ -67,7 +68,11 @@ func (v *validation) checkFeeds() {
 func (p *Program) addFeeds(a *App) {
 	var list []feed.Feed
 	for _, f := range a.feeds {
-		list = append(list, feed.Feed{Name: f.Name, Keep: uint64(cmp.Or(f.Keep, feedKeepDefault)), For: cmp.Or(f.For, feedForDefault), GiveUpAfter: f.GiveUpAfter})
+		keep := cmp.Or(f.Keep, feedKeepDefault)
+		if f.Stream {
+			keep = cmp.Or(f.Keep, streamKeepDefault)
+		}
+		list = append(list, feed.Feed{Name: f.Name, Keep: uint64(keep), For: cmp.Or(f.For, feedForDefault), GiveUpAfter: f.GiveUpAfter, Stream: f.Stream})
 		p.inputs[[2]string{feed.KindPrefix + f.Name, feed.HandlerAppend}] = shape.NewInput("feed "+f.Name, f.Value)
 	}
 	p.feeds = feed.New(list)
@@ -95,12 +100,16 @@ func checkEntry(value []byte) *msg.Error {
 	return nil
 }
 
-// refuseEntry is refuse for an append. The handler stores any bytes, so the check is never skipped.
+// refuseEntry is refuse for an append or a write. The handlers store any values, so the check is never skipped.
 func (p *Program) refuseEntry(r *msg.Request) *msg.Error {
+	if err := p.refuseByForm(r.Target.Kind, r.Handler); err != nil {
+		return err
+	}
 	if len(r.Payload.Body) == 0 || !shape.IsJSON(r.Payload.ContentType) {
 		return msg.Invalid("the entry has no value in JSON: send one as application/json")
 	}
-	return cmp.Or(checkEntry(r.Payload.Body), p.feedInput(r.Target.Kind).Refuse(r.Payload, r.Exact || p.exact))
+	exact := (r.Exact || p.exact) && r.Handler == feed.HandlerAppend // a write has more members than its piece
+	return cmp.Or(checkEntry(r.Payload.Body), p.feedInput(r.Target.Kind).Refuse(r.Payload, exact))
 }
 
 // appending is outgoing for an append.
@@ -115,7 +124,7 @@ func unboundFeed(t *msg.Turn, kind string) *msg.Outcome {
 	return &msg.Outcome{Run: t.Run, Fault: "feed " + kind[len(feed.KindPrefix):] + " is not bound: add the result of its Options to the app"}
 }
 
-// checkAppends returns the outcome, or a failure if it appends to a feed that is not bound.
+// checkAppends returns the outcome, or a failure if it appends to a feed that is not bound, or to a stream.
 func (p *Program) checkAppends(t *msg.Turn, o *msg.Outcome) *msg.Outcome {
 	for n := range o.Sends {
 		// The test of one handler has an app without name and feeds.
@@ -125,6 +134,9 @@ func (p *Program) checkAppends(t *msg.Turn, o *msg.Outcome) *msg.Outcome {
 				failed.Fault, failed.Err = "", msg.Invalid("%s", failed.Fault)
 			}
 			return failed
+		}
+		if kind := o.Sends[n].Target.Kind; isFeed(kind) && p.feeds.IsStream(kind) {
+			return appendedToStream(t, p.refuseByForm(kind, feed.HandlerAppend))
 		}
 	}
 	return o

@@ -11,7 +11,7 @@ import (
 
 // refuse is program.Description.Refuse.
 func (p *Program) refuse(r *msg.Request) *msg.Error {
-	if r.Handler == feed.HandlerAppend && isFeed(r.Target.Kind) && p.feedInput(r.Target.Kind) != nil {
+	if isFeed(r.Target.Kind) && (r.Handler == feed.HandlerAppend || r.Handler == feed.HandlerWrite) && p.feedInput(r.Target.Kind) != nil {
 		return p.refuseEntry(r)
 	}
 	exact := r.Exact || p.exact

@@ -67,6 +67,9 @@ func (p *Program) addSlots(a *App) {
 		name := msg.InputSlot(msg.FeedKindPrefix+f.Name, msg.FeedAppendHandler)
 		add(name, f.Value, f.Drops)
 		p.slots[name].dropper = "Feed.Drops"
+		if f.Stream {
+			p.slots[name].dropper = "Stream.Drops"
+		}
 	}
 	for _, b := range a.events {
 		add(msg.InputSlot("", b.Event.Name), &b.Event.Shape, b.Event.Drops)

@@ -209,6 +209,10 @@ func (b *build) bindActivity() {
 		options = append(options, holdfast.Pool(pool))
 	}
 	b.act = holdfast.NewActivity[void, void](b.name(act))
+	if b.work.code == words {
+		b.bind(b.act.Handle(holdfast.Plain(b.bindStream()), options...))
+		return
+	}
 	b.bind(b.act.Handle(holdfast.Plain(func(ctx context.Context) error {
 		err := sleepUntil(ctx, due)
 		if err == nil {

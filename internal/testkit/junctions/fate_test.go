@@ -99,7 +99,7 @@ func (s *site) observe() (seen sight) {
 }
 
 func (s *site) effects() int {
-	count := int(s.performed.Load()) + s.appended()
+	count := int(s.performed.Load()) + s.appended() + s.streamed()
 	if len(get[answer.KeyPage](s, "/v1/entities/ledger").Entities) > 0 {
 		count += get[struct{ State int }](s, "/v1/entities/ledger/x").State
 	}

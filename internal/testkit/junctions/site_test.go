@@ -154,7 +154,7 @@ func (s *site) startWorker(life, cut context.Context) func() error {
 	toServer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*s.handler.Load()).ServeHTTP(w, r) })
 	runner := live.NewRunner(live.RunnerConfig{
 		Session: session.ClientConfig{Server: "localhost:7070", Local: until(cut, toServer), Logger: s.logger()},
-		Program: code, WithClient: func(client.Conn) program.Program { return code },
+		Program: code, WithClient: func(conn client.Conn) program.Program { return withClient{code, conn} },
 		Name: time.Now().Format("worker-150405"), Pool: pool, Slots: 2, DrainMax: shutdownTimeout,
 	})
 	return func() error {

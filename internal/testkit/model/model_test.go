@@ -56,7 +56,7 @@ func TestGeneratedCasesKeepThePromisesOfTheGuide(t *testing.T) {
 	} else if *first == 0 {
 		seed = uint64(rand.Uint32())
 	}
-	for _, family := range []string{script.Entities, script.Workflows} {
+	for _, family := range []string{script.Entities, script.Workflows, script.Streams} {
 		t.Run(family, func(t *testing.T) {
 			t.Parallel()
 			search(t, family, seed, count)
@@ -189,6 +189,9 @@ func (r result) report(root *script.Node) string {
 
 // check runs a case and judges it.
 func check(t *testing.T, root *script.Node) (r result) {
+	if root.Op == script.Streams {
+		return checkStreams(t, root)
+	}
 	if root.Op == script.Entities {
 		trace := inBubble(t, root, runEntities)
 		if r.Failure = exact.Judge(root, trace); r.Failure != nil {

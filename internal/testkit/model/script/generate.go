@@ -19,6 +19,9 @@ func Generate(family string, seed uint64, excluded []string) *Node {
 	for _, feature := range excluded {
 		g.switches[feature] = false
 	}
+	if family == Streams {
+		return (&streamGenerator{generator: g}).root()
+	}
 	if family == Entities {
 		return (&entityGenerator{generator: g}).root()
 	}

@@ -1,0 +1,51 @@
+package service
+
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// This file has the additions that make a feed a stream.
+
+const (
+	// streamKeepDefault is about eight minutes of one writer.
+	streamKeepDefault = 10_000
+
+	// StreamValueBytesMax bounds the JSON of a value.
+	StreamValueBytesMax = feed.WriteBytesMax
+)
+
+// StreamWriter is the writer of a part, for package holdfast.
+type StreamWriter = feed.Writer
+
+// OpenStream begins the part of an attempt. Send gets each write; conn is the connection that it uses.
+func OpenStream(ctx context.Context, a *workflow.Attempt, conn client.Conn, send func(write []byte) error) *StreamWriter {
+	simulation, _ := conn.(feed.Simulation)
+	return feed.OpenWriter(ctx, feed.WriterConfig{
+		Part: a.ID(), Writer: program.NewID(ctx), Attempt: uint64(a.Number), Send: send, Simulation: simulation,
+	})
+}
+
+// refuseByForm returns an error for an append to a stream, and for a write to another feed.
+func (p *Program) refuseByForm(kind, handler string) *msg.Error {
+	switch name, stream := kind[len(feed.KindPrefix):], p.feeds.IsStream(kind); {
+	case stream && handler == feed.HandlerAppend:
+		return msg.Invalid("feed %s is a stream: write to it in an activity, with Stream.Open", name)
+	case !stream && handler == feed.HandlerWrite:
+		return msg.Invalid("feed %s is no stream: declare it with NewStream, or append to it", name)
+	}
+	return nil
+}
+
+// appendedToStream fails a turn that appends to a stream. A run is parked until its code is corrected.
+func appendedToStream(t *msg.Turn, err *msg.Error) *msg.Outcome {
+	if t.Mode == msg.ModeWorkflow {
+		return &msg.Outcome{Run: t.Run, Fault: err.Message}
+	}
+	return &msg.Outcome{Run: t.Run, Err: err}
+}
