@@ -39,6 +39,7 @@ type Options struct {
 	Nodes       int           // of the cluster, all in this process; 0: 1
 	Groups      int           // log groups of the cluster; 0: the default of servers
 	Kafka       string        // HOST:PORT of a broker, for the workloads of sources and sinks
+	Outbox      string        // URL of a PostgreSQL database, for the workload outbox
 	CPUProfile  string        // file for a CPU profile of the work
 	KARApp      string        // command of an application for kar-actor, kar-service and kar-tell; empty: one in Go
 	Allocations string        // file for a profile of the allocations
@@ -79,7 +80,8 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.BoolVar(&o.Files, "files", false, fmt.Sprintf("for move, takeover and wal-*: compare files in the database with files in a bucket that takes %v; it starts SeaweedFS, whose program weed must be in PATH", bucketDelay))
 	set.BoolVar(&o.FilesUnverified, "files-unverified", false, "with --files, for wal-*: compare with a bucket whose uploads are not read back, in place of the database")
 	set.Func("files-cache-bytes", "with --files: `size` of each node's copies of files (default that of serve)", spelling.SetSize(&o.FilesCacheBytes))
-	set.StringVar(&o.Kafka, "kafka", "", "`HOST:PORT` of a Kafka broker without TLS or authentication, for source, source-memory, sink and sink-once, which use temporary topics")
+	set.StringVar(&o.Kafka, "kafka", "", "`HOST:PORT` of a Kafka broker without TLS or authentication, for source, source-memory, outbox, sink and sink-once, which use temporary topics")
+	set.StringVar(&o.Outbox, "outbox", "", "`URL` of a PostgreSQL database without a pooler, for the workload outbox, which compares a source on a temporary schema with one on --kafka")
 	set.StringVar(&o.KARApp, "kar-app", "", "`command` of an application for the workloads of KAR, instead of one in Go; it gets KAR_RUNTIME_PORT and KAR_APP_PORT")
 	set.StringVar(&o.Against, "against", "", "`binary` of another version of holdfast: run both in turn, and print ratios")
 	set.IntVar(&o.Pairs, "pairs", 0, fmt.Sprintf("`number` of measurements of each version, with --against (default %d)", pairsDefault))
@@ -134,6 +136,7 @@ func (o *Options) Validate() error {
 		mistake(!o.FilesUnverified || w.wal, "the workload %s measures no uploads: remove --files-unverified", w.name)
 		mistake(!o.Files || w.files, "the workload %s has no comparison with a bucket: remove --files", w.name)
 		mistake(o.Kafka != "" || !w.kafka, "the workload %s needs --kafka", w.name)
+		mistake(o.Outbox != "" || w.name != workloadOutbox, "the workload %s needs --outbox", w.name)
 		mistake(o.Cluster != "" || !w.cluster, "the workload %s needs --cluster", w.name)
 		mistake(o.Replicas == 0 || w.special == nil, "the workload %s does not measure replicas: remove --replicas", w.name)
 		mistake(o.Cluster == "" || w.cluster || w.special == nil, "the workload %s measures a data directory: remove --cluster", w.name)

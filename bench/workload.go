@@ -108,6 +108,7 @@ func workloads() []*workload {
 		{name: "saturated", special: runSaturated},
 		{name: workloadSource, special: runSource, kafka: true},
 		{name: "source-memory", special: runSourceMemory, kafka: true},
+		{name: workloadOutbox, special: runOutbox, kafka: true},
 		{name: "sink", special: runSink("sink", false), kafka: true},
 		{name: "sink-once", special: runSink("sink-once", true), kafka: true},
 		{name: "kar-actor", special: runKAR("kar-actor", karActor, false)},

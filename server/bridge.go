@@ -27,6 +27,8 @@ func (c *connections) checkBridge(option, name string, administers bool) error {
 	case name == "":
 	case msg.ValidName(name) != nil: // it may be a URL with a password
 		return fmt.Errorf("%s is no name: want the NAME of a --broker NAME=URL", option)
+	case c.Databases[name] != nil:
+		return fmt.Errorf("%s: broker %s is a database: name a Kafka or a NATS", option, name)
 	case conn == nil:
 		return fmt.Errorf("%s: the server has no broker %s: add --broker %s=URL", option, name, name)
 	case administers && !conn.Traits().Administers:

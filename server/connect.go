@@ -51,7 +51,7 @@ func (c *Config) registerConnect(set *flag.FlagSet) {
 	addTo := func(list *[]string) func(string) error {
 		return func(text string) error { *list = append(*list, text); return nil }
 	}
-	set.Func("broker", "`NAME=URL` of a broker for sources and sinks, such as main=kafka://127.0.0.1:9092, or of a PostgreSQL for sinks of views; may be repeated", addTo(&c.Brokers))
+	set.Func("broker", "`NAME=URL` of a broker for sources and sinks, such as main=kafka://127.0.0.1:9092, or of a PostgreSQL for an outbox and sinks of views; may be repeated", addTo(&c.Brokers))
 	set.Func("hook", "`NAME=SCHEME:FILE` of a signed webhook; SCHEME is standard, github or stripe, and FILE has its secrets or is env:VARIABLE; may be repeated", addTo(&c.Hooks))
 	set.StringVar(&c.Connect, "connect", "", "`file` with brokers, webhooks, sources and sinks in JSON")
 }
@@ -92,7 +92,7 @@ func (c Config) openConnections() (*connections, error) {
 			return errors.New("rules use this word: choose another name")
 		}
 		if isDatabase(address) {
-			return all.addDatabase(name, address)
+			return all.addDatabase(name, address, c.Drivers["postgres"])
 		}
 		conn, err := c.openBroker(address)
 		if err == nil {

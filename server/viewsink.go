@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/table"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
 
@@ -17,10 +18,19 @@ func isDatabase(address string) bool {
 	return scheme == "postgres" || scheme == "postgresql"
 }
 
-func (c *connections) addDatabase(name, address string) error {
+// addDatabase adds a database for sinks. With the driver of outboxes, it is also a broker for sources.
+func (c *connections) addDatabase(name, address string, outbox broker.Driver) error {
 	database, err := table.Open(address, passwordIn)
+	if err != nil {
+		return err
+	}
+	c.Databases[name] = database
+	if outbox == nil {
+		return nil
+	}
+	conn, err := outbox(broker.Config{URL: address, PasswordIn: passwordIn})
 	if err == nil {
-		c.Databases[name] = database
+		c.Brokers[name] = conn
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	backups "github.com/holdfast-io/holdfast/internal/store/backup/s3"
 	"github.com/holdfast-io/holdfast/kafka"
 	"github.com/holdfast-io/holdfast/nats"
+	"github.com/holdfast-io/holdfast/outbox"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/s3"
 	"github.com/holdfast-io/holdfast/server"
@@ -21,7 +22,7 @@ import (
 )
 
 // options are the parts of its servers that are large to compile.
-var options = []server.Option{query.SQL(), tracing.OpenTelemetry(), kafka.Brokers(), nats.Brokers(), s3.Files()}
+var options = []server.Option{query.SQL(), tracing.OpenTelemetry(), kafka.Brokers(), nats.Brokers(), outbox.Brokers(), s3.Files()}
 
 func main() {
 	if arguments, ok := karcli.Arguments(os.Args); ok {

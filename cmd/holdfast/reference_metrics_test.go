@@ -76,7 +76,8 @@ func checkMentions(t *testing.T, all map[string]metric) {
 			t.Fatal(err)
 		}
 		for _, found := range mention.FindAllStringSubmatch(string(text), -1) {
-			if all[found[1]].Help == "" && filepath.Base(page) != "metrics.md" {
+			isTable := found[1] == "holdfast_outbox" || found[1] == "holdfast_outbox_topics"
+			if all[found[1]].Help == "" && !isTable && filepath.Base(page) != "metrics.md" {
 				t.Errorf("%s mentions %s, which is no metric", page, found[1])
 			}
 		}

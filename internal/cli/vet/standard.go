@@ -49,6 +49,7 @@ var functions = map[string][]entry{
 		{clientOnly, "Queue.Status Queue.SetLimits Queue.ResetLimits Workflow.PutSchedule Workflow.DeleteSchedule Workflow.Backfill Workflow.DropTimes Progress.Get Progress.Watch"},
 		{clientOnly, "View.Find View.Page View.Count"},
 		{clientOnly, "Stream.Follow Stream.Delete Stream.Erase"}, {activityOnly, "Stream.Open StreamWriter.*"}},
+	root + "/outbox": {{network, "Outbox.Add"}},
 	root + "/client": {{client, "HTTP"}},
 }
 

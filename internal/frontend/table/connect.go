@@ -24,11 +24,26 @@ const connectTimeout = 5 * time.Second
 // database says how to connect.
 type database struct {
 	address  string
+	name     string                 // the default of application_name
 	password func() (string, error) // nil: PostgreSQL's own variables and files have it, if one is needed
 }
 
 // Open returns the database of a URL of libpq, which may also have the parameter password-file. It does not connect.
 func Open(address string, passwordIn func(file string) func() (string, error)) (viewsink.Database, error) {
+	d, err := parse(address, "holdfast sink", passwordIn)
+	if err != nil {
+		return nil, err
+	}
+	return func(name string, c viewsink.Claim) viewsink.Table { return newTable(d, name, c) }, nil
+}
+
+// Configurer is Open for another client of the database. Its result returns the configuration of one connection.
+func Configurer(address, name string, passwordIn func(file string) func() (string, error)) (func() (*pgx.ConnConfig, error), error) {
+	d, err := parse(address, name, passwordIn)
+	return d.config, err
+}
+
+func parse(address, name string, passwordIn func(file string) func() (string, error)) (*database, error) {
 	u, err := url.Parse(strings.TrimSpace(address))
 	if err != nil || u.Fragment != "" || strings.Contains(u.Path+u.RawQuery, "@") { // a password may have become another part
 		return nil, errors.New("the URL is invalid: want postgres://USER@HOST:PORT/DATABASE?password-file=FILE")
@@ -37,7 +52,7 @@ func Open(address string, passwordIn func(file string) func() (string, error)) (
 	if _, has := u.User.Password(); has || err != nil || values.Has("password") {
 		return nil, errors.New("the URL has a password or an invalid parameter: put the password into a file, and add ?password-file=FILE")
 	}
-	d := new(database)
+	d := &database{name: name}
 	if file := values.Get("password-file"); file != "" {
 		d.password = passwordIn(file)
 	}
@@ -45,7 +60,7 @@ func Open(address string, passwordIn func(file string) func() (string, error)) (
 	u.RawQuery = values.Encode()
 	d.address = u.String()
 	_, err = d.config()
-	return func(name string, c viewsink.Claim) viewsink.Table { return newTable(d, name, c) }, err
+	return d, err
 }
 
 // config reads the files for one connection, so a new secret needs no restart.
@@ -64,7 +79,7 @@ func (d *database) config() (*pgx.ConnConfig, error) {
 	c.BuildFrontend = boundedFrontend
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, connectTimeout)
 	c.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // names no statement, which a pooler would lose
-	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], "holdfast sink")
+	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], d.name)
 	c.RuntimeParams["client_encoding"] = "UTF8"
 	return c, err
 }

@@ -1,4 +1,4 @@
-// Package broker defines the interface between sources and sinks, and the clients of Kafka and NATS.
+// Package broker defines the interface between sources and sinks, and the clients of Kafka, NATS and outboxes.
 // Package brokertest checks an implementation, and has one in memory.
 //
 // Invariants:
@@ -34,6 +34,10 @@ type Config struct {
 	// Password reads the secret of User or, without one, a token. It is called for each login, so a
 	// new secret needs no restart. Nil: there is no login.
 	Password func() (string, error)
+	// URL and PasswordIn take the place of the fields above for a database. PasswordIn returns Password for a file.
+	URL        string
+	PasswordIn func(file string) func() (string, error)
+
 	// CheckEvery is the time after which a reader looks at its topic again; 0 means CheckEveryDefault.
 	CheckEvery time.Duration
 }
@@ -75,6 +79,7 @@ type Conn interface {
 type Traits struct {
 	Transactions bool   // OpenWriter takes exactlyOnce
 	Fences       bool   // it takes exactlyOnce, too, but only to fence: see Writer
+	ReadOnly     bool   // it has no writers
 	Administers  bool   // it creates and deletes topics
 	Tombstones   bool   // it has records with a null value, which compaction takes for deletions
 	Keys         bool   // its records have keys of their own, and no subjects

@@ -100,7 +100,7 @@ type Config struct {
 	Limits   Limits
 
 	EventLogs bool                         // the server has those of Cloudstate
-	Databases map[string]viewsink.Database // by name, which no broker has
+	Databases map[string]viewsink.Database // by name; a broker with that name is its outbox
 
 	CheckUpgraded func(context.Context) error // see node.Config; nil on a single server
 }

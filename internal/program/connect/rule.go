@@ -94,7 +94,9 @@ func (c *Config) checkPlace(field, place string) *msg.Error {
 	switch {
 	case !found || !topicName.MatchString(topic):
 		return msg.Invalid("%s is %.100q: want BROKER/TOPIC, such as main/sales", field, place)
-	case c.Databases[name] != nil:
+	case c.Databases[name] != nil && field == "from" && c.Brokers[name] == nil:
+		return msg.Invalid("from is %.100q, but this program reads no outbox: pass outbox.Brokers() to server.Main", place)
+	case c.Databases[name] != nil && field != "from":
 		return msg.Invalid("%s is %.100q: a database takes only sinks from view/NAME", field, place)
 	case c.Brokers[name] == nil:
 		return msg.Invalid("the server has no broker %.64q: start it with --broker %.64s=URL%s", name, name, others(name, slices.Sorted(maps.Keys(c.Brokers))))

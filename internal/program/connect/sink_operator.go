@@ -29,7 +29,7 @@ func (o Operator) SetSink(ctx context.Context, name string, rule SinkRule) *msg.
 	if err := o.checkEndsOfView(asking, name, &rule); err != nil {
 		return err
 	}
-	if broker, to, _ := strings.Cut(rule.To, "/"); o.Config.Brokers[broker] != nil {
+	if broker, to, _ := strings.Cut(rule.To, "/"); o.Config.Brokers[broker] != nil && o.Config.Databases[broker] == nil {
 		if err := o.Config.Brokers[broker].CheckWritable(asking, to); err != nil {
 			return brokerError(broker, err)
 		}

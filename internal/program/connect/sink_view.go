@@ -40,7 +40,8 @@ func (c *Config) checkViewSink(r *SinkRule) *msg.Error {
 	case name == toTopic && msg.ValidKey(rest) == nil:
 		return nil
 	case c.Brokers[name] == nil:
-		names := slices.Concat(slices.Sorted(maps.Keys(c.Databases)), slices.Sorted(maps.Keys(c.Brokers)))
+		names := slices.Concat(slices.Collect(maps.Keys(c.Databases)), slices.Collect(maps.Keys(c.Brokers)))
+		names = slices.Compact(slices.Sorted(slices.Values(names))) // a database with an outbox is in both
 		return msg.Invalid("to is %.100q: want DATABASE/TABLE, BROKER/TOPIC or topic/NAME; start the server with --broker NAME=URL%s", r.To, others(name, names))
 	}
 	return c.checkPlace("to", r.To)

@@ -28,7 +28,7 @@ var budget = []struct {
 	{"golang.org/x/sys", []string{"host/embedded", "internal/node/executor", "internal/node", "internal/cli", "bench"}},
 	{"golang.org/x/text", []string{"internal/program/topic"}},                             // the charsets of events
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/cli/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
-	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/frontend/table", "internal/testkit/crashtest/database"}},
+	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/frontend/table", "internal/frontend/outbox", "outbox", "internal/testkit/crashtest/database"}},
 	{"google.golang.org/protobuf", []string{"internal/frontend/cloudstate", "replica/raft"}},
 	{"modernc.org/sqlite", []string{"query"}},
 	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite

@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/broker/brokertest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -47,6 +48,7 @@ type site struct {
 	performed      atomic.Int32                 // effects of the activity, or of the endpoint
 	refusing       atomic.Bool                  // for the endpoint
 	log            livetest.Buffer
+	outbox         *brokertest.Memory // nil unless the work needs it
 }
 
 // process is a server or a worker.
@@ -139,7 +141,8 @@ func (s *site) startServer(life, cut context.Context) func() error {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	made, err := server.New(server.Config{App: s.app(), Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
+	brokers, drivers := s.brokers()
+	made, err := server.New(server.Config{App: s.app(), Host: data, Brokers: brokers, Drivers: drivers, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
 		Services: s.services(), AllowedURLs: []string{receiverURL}, ShutdownTimeout: shutdownTimeout, Logger: s.logger()})
 	if err != nil {
 		s.t.Fatal(err)

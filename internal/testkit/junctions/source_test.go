@@ -30,6 +30,10 @@ func (b *build) bindWebhook() {
 
 // deliver sets the source, and gives it one record.
 func (s *site) deliver() {
+	if s.work.isOfOutbox() {
+		s.commitRow()
+		return
+	}
 	const body = `{"id":"x"}`
 	s.must("PUT "+sourcePath, `{"from":"hook/shop","to":"signal/job/paid","key":"data.id"}`)
 	mac := hmac.New(sha256.New, []byte(secret))

@@ -30,6 +30,8 @@ type Rig struct {
 	// Subject returns the subject by which Append and writers reach a topic; it is the Key of the records.
 	// It is nil if writers name the topic, and keys are kept.
 	Subject func(topic string) string
+	// OnlyText says that keys and values have to be UTF-8 without NUL.
+	OnlyText bool
 }
 
 // patience ends a check that hangs.
@@ -55,7 +57,8 @@ func Run(t *testing.T, rig Rig) {
 		{"PositionOutOfRangeIsLost", true, trial.trimmed},
 		{"PositionInARecreatedTopicIsLost", true, trial.recreated},
 		{"NewPartitionBeginsAtItsOldestRecord", rig.AddPartition != nil, trial.grows},
-		{"WriterKeepsTheOrderOfEachKey", true, trial.writes},
+		{"WriterKeepsTheOrderOfEachKey", !traits.ReadOnly, trial.writes},
+		{"ReadOnlyBrokerRefusesWriters", traits.ReadOnly, trial.refusesWriters},
 		{"WriterFencesTheEarlierOneAndGetsItsMark", traits.Transactions, trial.fences},
 		{"CreateAndDeleteReportWhetherTheTopicExisted", traits.Administers, trial.administers},
 	} {
@@ -170,6 +173,9 @@ func (x trial) samples() []broker.Record {
 	if x.Subject == nil {
 		records[2].Key, records[3].Key, records[3].Value, records[3].Null = []byte("\xfe"), []byte("gone"), nil, true
 	}
+	if x.OnlyText {
+		records[2].Key, records[2].Value = []byte("ü"), []byte(`\x00 'ü'`)
+	}
 	return records
 }
 
@@ -256,7 +262,10 @@ func (x trial) since() {
 }
 
 func (x trial) missing() {
-	x.is(x.Conn.CheckWritable(x.ctx, x.address(x.topic)), nil)
+	writable := !x.Conn.Traits().ReadOnly
+	if writable {
+		x.is(x.Conn.CheckWritable(x.ctx, x.address(x.topic)), nil)
+	}
 	x.add("a")
 	from := x.oldest(0)
 	running := x.open(from)
@@ -265,6 +274,14 @@ func (x trial) missing() {
 	_, err := running.Read(x.ctx, 10, 1000)
 	x.is(err, broker.ErrNoTopic)
 	x.is(x.refusal(from), broker.ErrNoTopic)
+	if writable {
+		x.missingForWriters()
+	}
+	_, err = x.Conn.Bounds(x.ctx, x.topic, time.Time{}) // and nothing has created it
+	x.is(err, broker.ErrNoTopic)
+}
+
+func (x trial) missingForWriters() {
 	x.is(x.Conn.CheckWritable(x.ctx, x.address(x.topic)), broker.ErrNoTopic)
 	w, _, err := x.Conn.OpenWriter(x.ctx, x.topic, x.address(x.topic), false)
 	if err == nil {
@@ -272,8 +289,11 @@ func (x trial) missing() {
 		err = w.Write(x.ctx, recordsOf("b"), broker.Mark{})
 	}
 	x.is(err, broker.ErrNoTopic)
-	_, err = x.Conn.Bounds(x.ctx, x.topic, time.Time{}) // and nothing has created it
-	x.is(err, broker.ErrNoTopic)
+}
+
+func (x trial) refusesWriters() {
+	_, _, err := x.Conn.OpenWriter(x.ctx, x.topic, x.topic, false)
+	x.equal("both are errors", err != nil && x.Conn.CheckWritable(x.ctx, x.topic) != nil, true)
 }
 
 func (x trial) trimmed() {

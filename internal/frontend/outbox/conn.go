@@ -1,0 +1,186 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/holdfast-io/holdfast/internal/frontend/table"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+const (
+	connectionsMax = 4                // for all sources of a database; each uses one only during a transaction
+	answerWithin   = 20 * time.Second // bounds one transaction
+	numberedMax    = 5000             // rows of one transaction, which then takes about 0.1 s
+
+	undefinedTable = "42P01"
+)
+
+// begin starts each transaction, and overrides defaults of the database. A statement must see the rows that were
+// numbered before it got the lock, and an offset that a reader has seen must survive a crash. The statistics of a
+// queue are always stale, so the planner has to use the indexes.
+var begin = []string{
+	`BEGIN ISOLATION LEVEL READ COMMITTED`,
+	`SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
+	`SELECT set_config(name, 'off', true)
+	FROM unnest(ARRAY['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'enable_hashjoin', 'enable_mergejoin', 'jit']) AS name`,
+}
+
+// addTopic continues after the rows that have offsets, in case only the topic's row was deleted.
+const addTopic = `INSERT INTO holdfast_outbox_topics (topic, next_position)
+	SELECT $1, coalesce((SELECT max(position) + 1 FROM holdfast_outbox WHERE topic = $1), 0)
+	WHERE NOT EXISTS (SELECT FROM holdfast_outbox_topics WHERE topic = $1)
+	ON CONFLICT DO NOTHING`
+
+const lockTopic = `SELECT FROM holdfast_outbox_topics WHERE topic = $1 FOR UPDATE`
+
+// numberRows returns the number of rows. A mark has 52 random bits, and is never 0.
+const numberRows = `WITH waiting AS (
+		SELECT id, row_number() OVER (ORDER BY position, id) - 1 AS rank
+		FROM (SELECT position, id FROM holdfast_outbox WHERE topic = $1 AND position IS NULL ORDER BY position, id LIMIT $2) AS oldest
+	), numbered AS (
+		UPDATE holdfast_outbox AS o
+		SET position = waiting.rank + (SELECT next_position FROM holdfast_outbox_topics WHERE topic = $1),
+			mark = 1 + floor(random() * 2 ^ 52)
+		FROM waiting WHERE o.id = waiting.id RETURNING o.position
+	), moved AS (
+		UPDATE holdfast_outbox_topics SET next_position = (SELECT max(position) + 1 FROM numbered)
+		WHERE topic = $1 AND EXISTS (SELECT FROM numbered)
+	)
+	SELECT count(*) FROM numbered`
+
+const selectBounds = `SELECT id, next_position, EXISTS (SELECT FROM holdfast_outbox WHERE topic = $1 AND position IS NULL),
+		coalesce((SELECT position FROM holdfast_outbox WHERE topic = $1 AND position >= 0 AND created_at >= $2
+			ORDER BY position LIMIT 1), next_position)
+	FROM holdfast_outbox_topics WHERE topic = $1`
+
+var errOnlySources = errors.New("an outbox can only be read: write to a table with a sink from view/NAME")
+
+// conn is the outbox of a database.
+type conn struct {
+	pool       *pgxpool.Pool
+	sweepEvery time.Duration
+}
+
+var _ broker.Driver = Open
+
+// Open is the broker.Driver. It needs Config.URL and Config.PasswordIn.
+func Open(c broker.Config) (broker.Conn, error) {
+	configure, err := table.Configurer(c.URL, "holdfast outbox", c.PasswordIn)
+	if err != nil {
+		return nil, err
+	}
+	config, err := pgxpool.ParseConfig("")
+	if err != nil {
+		return nil, fmt.Errorf("read the variables of PostgreSQL: %w", err)
+	}
+	config.MaxConns = connectionsMax
+	config.PingTimeout = answerWithin / 4
+	config.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error {
+		fresh, err := configure()
+		if err != nil {
+			return err
+		}
+		*next = *fresh
+		next.DefaultQueryExecMode = pgx.QueryExecModeExec // a batch is then one round trip
+		return nil
+	}
+	pool, err := pgxpool.NewWithConfig(context.Background(), config)
+	if err != nil {
+		return nil, err
+	}
+	opened := &conn{pool: pool, sweepEvery: c.CheckEvery}
+	if c.CheckEvery == 0 {
+		opened.sweepEvery = sweepEveryDefault
+	}
+	return opened, nil
+}
+
+// transact runs the statements that a function queues as one transaction.
+func (c *conn) transact(ctx context.Context, queue func(*pgx.Batch)) error {
+	batch := new(pgx.Batch)
+	for _, statement := range begin {
+		batch.Queue(statement)
+	}
+	queue(batch)
+	batch.Queue("COMMIT")
+	bounded, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+	err := c.pool.SendBatch(bounded, batch).Close() // the pool drops a connection whose transaction has failed
+	switch failure, refused := errors.AsType[*pgconn.PgError](err); {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case bounded.Err() != nil:
+		return fmt.Errorf("PostgreSQL has not answered within %v", answerWithin)
+	case refused && failure.Code == undefinedTable:
+		return fmt.Errorf("%w: %s; create the tables with outbox.Schema", broker.ErrNoTopic, failure.Message)
+	}
+	return err
+}
+
+// number gives offsets to committed rows, and reports whether it may have left some.
+func (c *conn) number(ctx context.Context, topic string) (more bool, err error) {
+	var count int
+	err = c.transact(ctx, func(b *pgx.Batch) {
+		b.Queue(lockTopic, topic)
+		b.Queue(numberRows, topic, numberedMax).QueryRow(func(row pgx.Row) error { return row.Scan(&count) })
+	})
+	return count == numberedMax, err
+}
+
+// Traits implements broker.Conn.
+func (*conn) Traits() broker.Traits {
+	return broker.Traits{ReadOnly: true, Tombstones: true, Keys: true, HeaderPrefix: "ce_"}
+}
+
+// Bounds implements broker.Conn. It numbers the rows that wait, so that End means the same rows later.
+func (c *conn) Bounds(ctx context.Context, topic string, since time.Time) (broker.Bounds, error) {
+	b, waiting, err := c.numberedBounds(ctx, topic, since)
+	if err != nil || !waiting {
+		return b, err
+	}
+	for waiting {
+		if waiting, err = c.number(ctx, topic); err != nil {
+			return broker.Bounds{}, err
+		}
+	}
+	b, _, err = c.numberedBounds(ctx, topic, since)
+	return b, err
+}
+
+// numberedBounds returns the bounds of the rows with offsets, and reports whether others wait.
+func (c *conn) numberedBounds(ctx context.Context, topic string, since time.Time) (b broker.Bounds, waiting bool, err error) {
+	b = broker.Bounds{First: make([]uint64, 1), End: make([]uint64, 1)}
+	err = c.transact(ctx, func(batch *pgx.Batch) {
+		batch.Queue(addTopic, topic)
+		batch.Queue(selectBounds, topic, since).QueryRow(func(row pgx.Row) error { return row.Scan(&b.ID, &b.End[0], &waiting, &b.First[0]) })
+	})
+	return b, waiting, err
+}
+
+// OpenWriter implements broker.Conn.
+func (*conn) OpenWriter(context.Context, string, string, bool) (broker.Writer, broker.Mark, error) {
+	return nil, broker.Mark{}, errOnlySources
+}
+
+// CheckWritable implements broker.Conn.
+func (*conn) CheckWritable(context.Context, string) error { return errOnlySources }
+
+// CreateTopic implements broker.Conn.
+func (*conn) CreateTopic(context.Context, string, int, int) (bool, error) {
+	return false, errOnlySources
+}
+
+// DeleteTopic implements broker.Conn.
+func (*conn) DeleteTopic(context.Context, string) (bool, error) { return false, errOnlySources }
+
+// Close implements broker.Conn.
+func (c *conn) Close() { c.pool.Close() }
