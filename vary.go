@@ -1,9 +1,6 @@
 package holdfast
 
-import (
-	"github.com/holdfast-io/holdfast/internal/base/value"
-	"github.com/holdfast-io/holdfast/internal/program/service"
-)
+import "github.com/holdfast-io/holdfast/internal/program/service"
 
 // Varies names fields of an input that new code may fill differently while runs are open, such as a
 // prompt. A replay does not compare them with the journal: recorded results stand, a pending activity
@@ -15,7 +12,7 @@ import (
 // field that the type lacks.
 func Varies(fields ...string) HandleOption {
 	if len(fields) == 0 {
-		fields = []string{value.Whole}
+		fields = []string{service.WholeInput}
 	}
 	return handleOption(func(to *service.Contract) { to.Varies = append(to.Varies, fields...) })
 }

@@ -71,8 +71,8 @@ func parseEdition(text string) Edition {
 	return max(Edition(number), FirstEdition)
 }
 
-// EditionAttribute is the attribute with a copy of the edition, for statuses and lists. No name of a user has a backslash.
-const EditionAttribute = `\edition`
+// EditionAttribute is the attribute with a copy of the edition, for statuses and lists. It is no valid name, so no user has it.
+const EditionAttribute = "@edition"
 
 // Attribute returns the attribute of a run with the edition.
 func (e Edition) Attribute() Header {

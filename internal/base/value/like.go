@@ -2,18 +2,20 @@ package value
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 )
 
-// markEnd matches the end of a string that stands for a part in an outline.
-var markEnd = regexp.MustCompile(`… \(\d+ bytes, [0-9a-f]{8}\)"$`)
+// isMark reports whether a value has the form of the strings that stand for parts in an outline.
+func (v *Value) isMark() bool {
+	sum := len(v.text) - len(`01234567)"`)
+	return sum > 0 && bytes.HasSuffix(v.text, []byte(`)"`)) && bytes.HasSuffix(v.text[:sum], []byte(" bytes, ")) && bytes.Contains(v.text, []byte("… ("))
+}
 
 // OutlineLike returns JSON in which strings stand for the same parts of a value as in an earlier outline. Unlike
 // in Outline, a part keeps its form when others grow, so the two differ only where the values do. Both must be from Of.
 func OutlineLike(v, earlier Value) []byte {
 	switch {
-	case earlier.lead() == '"' && markEnd.Match(earlier.text) && !bytes.Equal(v.text, earlier.text) && v.size >= markBytes:
+	case earlier.isMark() && !bytes.Equal(v.text, earlier.text) && v.size >= markBytes:
 		return mark(&v)
 	case v.isScalar() || v.lead() != earlier.lead():
 		return v.show(nil)

@@ -1,11 +1,15 @@
 package service
 
 import (
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
 // This file has the option Varies, which a declaration keeps in the shape of its input.
+
+// WholeInput stands for all fields in Contract.Varies.
+const WholeInput = value.Whole
 
 // checkVaries finds a varying field that an input lacks.
 func (v *validation) checkVaries(at, name string, input *shape.Shape) {
