@@ -39,8 +39,8 @@ var (
 	ErrFailed            = systemError(msg.CodeFailed)            // the handler returned an error without a code
 	ErrPanic             = systemError(msg.CodePanic)             // the handler panicked
 	ErrQuarantined       = systemError(msg.CodeQuarantined)       // the input has ended its process too often
-	ErrCancelled         = systemError(msg.CodeCancelled)         // the request or run was cancelled
-	ErrDeadline          = systemError(msg.CodeDeadlineExceeded)  // the request had not begun by its Deadline
+	ErrCancelled         = systemError(msg.CodeCancelled)         // the request or run was cancelled, or a scope was stopped
+	ErrDeadline          = systemError(msg.CodeDeadlineExceeded)  // the request had not begun by its Deadline, or a scope has timed out
 	ErrResourceExhausted = systemError(msg.CodeResourceExhausted) // a limit is reached; retryable
 	ErrUnavailable       = systemError(msg.CodeUnavailable)       // no server can reply now; retryable
 	ErrSuperseded        = systemError(msg.CodeSuperseded)        // newer work has taken its place in a queue with Debounce, or in a stream
