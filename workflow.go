@@ -288,6 +288,7 @@ type WorkflowStatus struct {
 	PendingTotal int                  // the number of all such steps
 
 	StartsAt time.Time // of a scheduled run
+	Edition  int       // 0 before the first turn, and may be 0 for edition 1
 	TailCall Ref       // the target, if the function has returned with a Tail to another id
 
 	Attributes map[string]json.RawMessage // that the run has set, by name
@@ -309,6 +310,7 @@ func (w Workflow[In, Out]) Status(c *ClientContext, id string) (s WorkflowStatus
 func statusOfRun(run *answer.Workflow, pending []client.PendingStep, total int) WorkflowStatus {
 	s := WorkflowStatus{ID: run.ID, Name: run.Name, Status: run.Status, StartedAt: run.StartedAt, EndedAt: run.EndedAt,
 		StartsAt: run.StartsAt, Paused: run.Paused, Pending: pending, PendingTotal: total, Attributes: run.Attributes}
+	s.Edition = run.Edition
 	if to := run.TailCall; to != nil {
 		s.TailCall = Ref{Kind: to.Kind, Key: to.Key}
 	}

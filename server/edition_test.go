@@ -68,6 +68,9 @@ workflow talk, edition 1: no open runs; it can be deleted once all servers have 
 	s = startServer(t, Config{DataDir: dir, App: talks(3, 2)}).waitReady()
 	s.expect("POST", "/v1/workflows/talk/a/signals/end", "", 202, "")
 	awaitAnswer(t, s, "/v1/workflows/talk/a", `"by edition 2"`)
+	if _, status := s.ask("GET", "/v1/workflows/talk/a", ""); !strings.Contains(status, `"edition":2,`) || strings.Contains(status, "attributes") {
+		t.Errorf("got the status %s, want edition 2 and no attributes", status)
+	}
 	awaitAnswer(t, s, "/v1/workflows?edition=3", `"id":"queued"`)
 	awaitAnswer(t, s, "/v1/workflows?edition=2&is=active", `"total":1`)
 	awaitAnswer(t, s, "/v1/workflows?edition=1", `"total":0`)

@@ -88,6 +88,7 @@ var schemaNotes = map[string]object{
 	"Workflow.status": described(object{"enum": []string{"scheduled", "running", "completed", "failed", "cancelled", "terminated"}},
 		"A run is scheduled until the time of its delayed start"),
 	"Workflow.tombstone":    described(object{}, "Its retention is over: result, error and history are deleted"),
+	"Workflow.edition":      described(object{}, "Absent before the first turn, and may be absent for edition 1"),
 	"Workflow.run_count":    described(object{}, "The count of runs of this id up to this one; 1 for the first"),
 	"Workflow.attributes":   described(object{"type": "object"}, "The values that the run has set, by name; absent in lists"),
 	"Progress.version":      described(object{}, "Changes with the status or the progress, and has no order"),

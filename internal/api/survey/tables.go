@@ -131,11 +131,12 @@ func (r *Reader) workflowRows(ctx context.Context, s Selection, y Yield) *msg.Er
 
 // attributesOf returns the attributes of a run as a JSON object, or nil.
 func attributesOf(w *msg.Workflow) any {
-	if len(w.Attributes) == 0 {
+	own := w.OwnAttributes()
+	if len(own) == 0 {
 		return nil
 	}
 	var text []byte
-	for _, a := range w.Attributes {
+	for _, a := range own {
 		text = append(append(answer.AppendString(append(text, ','), a.Name), ':'), a.Value...)
 	}
 	return "{" + string(text[1:]) + "}"

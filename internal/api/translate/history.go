@@ -96,11 +96,12 @@ func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 
 // attributesOf returns the attributes of a run by their names, or nil.
 func attributesOf(w *msg.Workflow) map[string]json.RawMessage {
-	if len(w.Attributes) == 0 {
+	own := w.OwnAttributes()
+	if len(own) == 0 {
 		return nil
 	}
-	values := make(map[string]json.RawMessage, len(w.Attributes))
-	for _, a := range w.Attributes {
+	values := make(map[string]json.RawMessage, len(own))
+	for _, a := range own {
 		values[a.Name] = valueOf(msg.Payload{Body: []byte(a.Value)})
 	}
 	return values
@@ -110,7 +111,7 @@ func attributesOf(w *msg.Workflow) map[string]json.RawMessage {
 func summarise(target msg.Ref, w *msg.Workflow) answer.Workflow {
 	run := answer.Workflow{
 		ID: target.Key, Name: target.Kind, Status: w.ShownStatus(), Run: uint64(w.Run), RunCount: uint64(w.LineageOrZero().Earlier) + 1,
-		CodeVersion: w.CodeVersion,
+		CodeVersion: w.CodeVersion, Edition: w.ShownEdition(),
 	}
 	if w.Scheduled() {
 		run.StartsAt = w.Due.Std()

@@ -70,6 +70,9 @@ func (w *Workflow) appendTo(b []byte) []byte {
 	if w.CodeVersion != "" {
 		b = AppendString(append(b, `,"code_version":`...), w.CodeVersion)
 	}
+	if w.Edition != 0 {
+		b = strconv.AppendInt(append(b, `,"edition":`...), int64(w.Edition), 10)
+	}
 	b = appendTime(b, `,"started_at":"`, w.StartedAt)
 	b = appendTime(b, `,"starts_at":"`, w.StartsAt)
 	b = appendTime(b, `,"ended_at":"`, w.EndedAt)

@@ -15,6 +15,7 @@ type Workflow struct {
 	Run          uint64          `json:"run,omitempty"`
 	RunCount     uint64          `json:"run_count,omitempty"` // of the runs of the id up to this one; 1 for the first
 	CodeVersion  string          `json:"code_version,omitempty"`
+	Edition      int             `json:"edition,omitempty"`   // may be absent for the first
 	StartedAt    time.Time       `json:"started_at,omitzero"` // zero before a delayed start
 	StartsAt     time.Time       `json:"starts_at,omitzero"`  // of a scheduled run
 	EndedAt      time.Time       `json:"ended_at,omitzero"`
