@@ -55,7 +55,7 @@ func (r *run) hasUpdates() bool {
 }
 
 // postponeOutcome ends the turn as if it had been full at the code's first use of the context, and gives all later
-// requests to the next turn. That one may end the run, and the failure of an update becomes a dead letter only if
+// requests to the next turn, which may end the run: the failure of an update becomes a dead letter only if
 // the update belongs to the run's last turn.
 func (r *run) postponeOutcome() {
 	first, opening := r.outcome, r.load.opening
