@@ -60,6 +60,9 @@ func openPromises(r *msg.Record, o *msg.Outcome) {
 
 // closedPromiseError returns the error of an answer to a promise that is not open. It reads the journal.
 func (i *instance) closedPromiseError(step msg.StepNumber) *msg.Error {
+	if !i.workflow().Seed.IsZero() && i.stepNumbered(step) == nil { // a local step has handed out the id within its turn
+		return msg.Errorf(msg.CodeUnavailable, "%s has not recorded the promise yet: try again later", i.ref)
+	}
 	if rewind.IsStopped(step, i.journal()) {
 		return msg.Errorf(msg.CodeConflict, "the promise is closed: %s has stopped its scope, and takes no answer", i.ref)
 	}
