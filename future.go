@@ -23,6 +23,8 @@ type Future[T any] struct {
 	err    error
 
 	earlier string // of a promise that was made with another type: the fields of that type
+
+	convert func(*WorkflowContext) (T, error) // replaces the decoding of the outcome; may be nil
 }
 
 func (f *Future[T]) awaitable() *workflow.Future { return f.inner }
@@ -37,6 +39,9 @@ func (f *Future[T]) Await(ctx Performer) (v T, err error) {
 
 func (f *Future[T]) outcome(ctx *WorkflowContext) (v T, err error) {
 	payload, failure := f.inner.Outcome()
+	if f.convert != nil {
+		return f.convert(ctx)
+	}
 	if f.output == nil && (f.err != nil || failure == nil) { // otherwise the run has stopped the strand
 		return f.value, f.err
 	}

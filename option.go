@@ -19,6 +19,7 @@ type SendOption interface{ forSend(*client.Request) }
 type Option interface {
 	CallOption
 	SendOption
+	RequestOption
 }
 
 type option func(*client.Request)

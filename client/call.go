@@ -266,6 +266,9 @@ func (to *call) decode(status int, text string, reply Reply) (Reply, *Error) {
 	if status < 200 || status > 299 {
 		return Reply{}, decodeError(status, text, reply.Body)
 	}
+	if to.isPending(status) {
+		return Reply{}, nil // a reply always has a content type
+	}
 	if reply.ContentType == contentTypeJSON {
 		reply.Body = bytes.TrimSuffix(reply.Body, []byte("\n")) // which the server adds
 	}

@@ -121,6 +121,9 @@ func (c *httpConn) Invoke(ctx context.Context, r Request) (Reply, error) {
 	if r.Wait && (r.Operation == Start || r.Operation == Describe) {
 		return c.awaitRun(ctx, r)
 	}
+	if r.Operation == Ask || r.Operation == AskAgain {
+		return c.ask(ctx, r)
+	}
 	return c.invokeOnce(ctx, &r)
 }
 

@@ -18,6 +18,8 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	Start:     (*call).start,
 	Signal:    (*call).signal,
 	Query:     (*call).query,
+	Ask:       (*call).ask,
+	AskAgain:  (*call).ask,
 	Describe:  (*call).describe,
 	NextOfRun: (*call).nextOfRun,
 	History:   (*call).history,

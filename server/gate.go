@@ -115,7 +115,7 @@ func (g *gate) doInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 	if operation == msg.OperationFind && failed == nil && g.found != nil {
 		g.found(body)
 	}
-	if operation == msg.OperationResult && reply.Status != msg.StatusUnknown {
+	if operation.HasAnswer() && reply.Status != msg.StatusUnknown {
 		failed = nil // it is the error of the invocation, not of this request
 	}
 	if !watches { // it ends with a timeout unless something changes

@@ -35,7 +35,7 @@ func (f runRecord) carry(deliveries []msg.Delivery) []msg.Delivery {
 // entry, unless signals are carried from it.
 func (f runRecord) clearJournal() {
 	if !slices.ContainsFunc(f.Changes, func(c msg.Change) bool { return c.Kind == msg.ChangeCarry }) {
-		f.Changes = slices.DeleteFunc(f.Changes, func(c msg.Change) bool { return c.Field != msg.CarriedField })
+		f.Changes = slices.DeleteFunc(f.Changes, func(c msg.Change) bool { return c.Field != msg.CarriedField && c.Field != msg.RequestsField })
 	}
 	f.Changes = append(f.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
 }

@@ -34,6 +34,7 @@ func (i *instance) retireRun(r *msg.Record, sender msg.Ref, headers []msg.Header
 	if w == nil {
 		return msg.Lineage{}
 	}
+	i.dropRequests(r)
 	if !w.Tombstone {
 		kept := i.earlierRuns()
 		forgetRuns(r, kept[:max(len(kept)+1-msg.EarlierRunsMax, 0)])

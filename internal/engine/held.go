@@ -62,7 +62,7 @@ func (h *holding) isNewWork(c *msg.Command) bool {
 		called := request{Request: c.Request, p: h.p}.handler()
 		return called != nil && called.Mode != msg.ModeRead && called.Mode != msg.ModeQuery
 	}
-	return c.Request.Operation == msg.OperationSubmit || c.Request.Operation == msg.OperationRaise
+	return c.Request.Operation == msg.OperationSubmit || c.Request.Operation == msg.OperationAsk || c.Request.Operation == msg.OperationRaise
 }
 
 func (h *holding) executeOrHold(c *msg.Command) {

@@ -59,6 +59,8 @@ var operations = [...]func(request){
 	msg.OperationCompact:     request.refuseCompaction,
 	msg.OperationErase:       request.erase,
 	msg.OperationInventory:   request.listInventory,
+	msg.OperationAsk:         request.ask,
+	msg.OperationAnswer:      request.findAnswer,
 }
 
 // stepRequest calls the method of the requested operation.

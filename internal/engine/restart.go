@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -61,6 +60,7 @@ func (q request) restart() {
 	} else {
 		runRecord{record, p, i, &known}.seizeKeys()
 	}
+	abandoned := runRecord{record, p, i, &known}.abandonRequests(stop{})
 	lineage := q.lineage(record, i, cut.From)
 	for _, entry := range cut.Journal {
 		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: entry})
@@ -82,9 +82,7 @@ func (q request) restart() {
 	dropped := q.dropSignals(record, i)
 	q.rememberReply(record, id, body)
 	p.commit(record)
-	for n := range dropped {
-		p.replyWaiting(dropped[n].Invocation, record.Index, answers.ReplyOf(&dropped[n]))
-	}
+	replyAnswered(p, slices.Concat(abandoned, dropped), record.Index)
 	q.reply(record.Index, msg.Reply{Found: true})
 	p.startNext(i)
 }
@@ -118,7 +116,11 @@ func (q request) dropSignals(r *msg.Record, i *instance) []msg.Answer {
 		in := q.p.queues.remove(i, n)
 		q.p.consumeInput(r, in, &msg.Outcome{})
 		in.confirmSignal(q.p, r)
-		q.p.answers.Complete(r, answerOf(in.message.Invocation, msg.Payload{}, nil))
+		var err *msg.Error
+		if in.message.IsRequest() {
+			err = stop{}.errorOfRequests(i.ref)
+		}
+		q.p.answers.Complete(r, answerOf(in.message.Invocation, msg.Payload{}, err))
 	}
 	return r.Answers[first:]
 }
@@ -132,7 +134,7 @@ func (q request) beginning(i *instance) (cut rewind.Cut, err *msg.Error) {
 	case i.kind.isForeign() && len(q.Steps)+len(q.Payload.Body) > 0:
 		return cut, msg.Invalid("%s restarts only from its beginning: give no step and no input", q.Target)
 	case len(q.Steps) > 0:
-		cut, err = rewind.Before(q.Steps[0], q.Restart, i.workflow(), i.journal(), i.undelivered())
+		cut, err = rewind.Before(q.Steps[0], q.Restart, i.workflow(), i.journalForRestart(), i.undelivered())
 		if err == nil {
 			cut.Begin[len(cut.Begin)-1].By = q.origin()
 		}

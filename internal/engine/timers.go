@@ -192,6 +192,7 @@ func (p *Partition) forgetWorkflow(i *instance) {
 	if w := i.workflow(); i.kind != nil && i.kind.Tombstones {
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
 		i.dropCarried(r)
+		i.dropRequests(r)
 		r.Workflow = &msg.Workflow{Run: w.Run, Status: w.Status, Input: w.Input, CodeVersion: w.CodeVersion,
 			StartedAt: w.StartedAt, EndedAt: w.EndedAt, Tombstone: true}
 		r.Workflow.SetLineage(msg.Lineage{Earlier: w.LineageOrZero().Earlier})

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
-	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -187,7 +186,7 @@ func (g *group) free() {
 // handed over, and reports whether there was one. Signals wait for a workflow that has not begun.
 func (p *Partition) processWithoutRun(i *instance, w *msg.Workflow) bool {
 	for l := i.live; l.passed < l.queue.Len(); l.passed++ {
-		if in := *l.queue.At(l.passed); w == nil && in.mode() != msg.ModeSignal || w != nil && (w.Status.Ended() || !i.awaitsEnd(l.passed, w)) {
+		if in := *l.queue.At(l.passed); w == nil && (in.mode() != msg.ModeSignal || in.message.IsRequest()) || w != nil && (w.Status.Ended() || !i.awaitsEnd(l.passed, w)) {
 			p.processWithoutTurn(p.queues.removeBehind(i, l.passed))
 			return true
 		}
@@ -202,6 +201,8 @@ func (p *Partition) processWithoutTurn(in *input) {
 	switch mode := in.mode(); {
 	case w.IsErased():
 		p.eraseInput(in)
+	case m.IsRequest() && !in.target.runsFunction():
+		in.refuseRequest(p)
 	case in.isDetach():
 		in.detachCaller(p, w)
 	case m.Deadline > 0 && p.now > m.Deadline && (mode == msg.ModeWorkflow || mode == msg.ModeQuery):
@@ -429,7 +430,7 @@ func (g *group) handleFault(reason string, park bool) {
 func (g *group) completeTurn(o *msg.Outcome) {
 	p, i, r := g.p, g.i, g.p.recordOf(g.i)
 	for _, in := range g.inputs {
-		if p.consumeInput(r, in, o); in.mode() == msg.ModeSignal && p.isPending(in) {
+		if p.consumeInput(r, in, o); in.mode() == msg.ModeSignal && p.isPending(in) && !in.message.IsRequest() {
 			p.answers.Complete(r, answerOf(in.message.Invocation, msg.Payload{}, nil))
 		}
 		in.confirmSignal(p, r)
@@ -450,6 +451,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	p.limitEnd(i, o)
 	w, changed := g.nextHeader(o)
 	f := runRecord{r, p, i, w}
+	signals = g.settleRequests(f, o, signals)
 	f.addPermits(o)
 	for n := range o.Sends {
 		f.sendStep(&o.Sends[n], g.traceparent(), o.Ended)
@@ -491,9 +493,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		f.closeActivities(slices.Collect(i.owned.tasks.All()), o.Recall)
 	}
 	i.owned.previous = g.run.id
-	for n := range signals {
-		p.replyWaiting(signals[n].Invocation, r.Index, answers.ReplyOf(&signals[n]))
-	}
+	replyAnswered(p, signals, r.Index)
 	p.replyEnd(i, end, r.Index)
 }
 

@@ -366,12 +366,14 @@ func (p *Partition) stopRun(i *instance, s stop, note func(*msg.Record)) msg.Ind
 	if f.mayUseBorrowedKeys() {
 		f.revoke(s.err)
 	}
+	abandoned := f.abandonRequests(s)
 	end := f.endRun(s.status, msg.Payload{}, s.err)
 	f.Workflow = &w
 	if note != nil {
 		note(f.Record)
 	}
 	p.commit(f.Record)
+	replyAnswered(p, abandoned, f.Index)
 	p.replyEnd(i, end, f.Index)
 	return f.Index
 }

@@ -39,7 +39,8 @@ const (
 	CodeResourceExhausted = "resource_exhausted"
 	CodeDeadlineExceeded  = "deadline_exceeded"
 	CodeUnavailable       = "unavailable"
-	CodeUnhandled         = "unhandled" // a machine has no reaction to the message
+	CodeUnhandled         = "unhandled"  // a machine has no reaction to the message, or a run has ended without receiving a request
+	CodeUnanswered        = "unanswered" // a run has not replied to a request, which may have had its effect
 	CodeWouldDeadlock     = "would_deadlock"
 	CodeSuperseded        = "superseded" // newer work has taken its place in a queue with a debounce
 	CodeErased            = "erased"     // an operator has erased the target of the request
@@ -78,6 +79,7 @@ var traits = [...]trait{
 	{CodeWouldDeadlock, ClassConflict, 409, false, false},
 	{CodeSuperseded, ClassConflict, 409, false, false},
 	{CodeErased, ClassConflict, 409, false, false},
+	{CodeUnanswered, ClassConflict, 409, false, false},
 	{CodeCancelled, ClassConflict, 409, false, true},
 	{CodeDenied, ClassDenied, 403, false, false},
 	{CodeUnauthenticated, ClassDenied, 401, false, false},
@@ -189,7 +191,8 @@ func (e *Error) Unknown() bool {
 
 // HTTPStatus returns the status of an HTTP answer with the error.
 func (e *Error) HTTPStatus() int {
-	if t, ok := traitOf(e.Code); ok {
+	ofRequest := e.Code == CodeUnhandled && e.Class == ClassConflict // a machine's error has another class
+	if t, ok := traitOf(e.Code); ok && !ofRequest {
 		return t.status
 	}
 	for i := range traits {

@@ -34,15 +34,18 @@ type Origin struct {
 	Caller string // name of the client that has logged in
 	Sender Ref    // the entity or workflow that has sent it
 	Reason string
+
+	Request InvocationID // of a request to a run: the invocation that its reply completes; zero otherwise
 }
 
 // OriginOf returns the origin of a message with a sender and headers, or nil if nothing is known.
 func OriginOf(sender Ref, headers []Header) *Origin {
 	caller, reason := CallerOf(headers), HeaderOf(headers, HeaderReason)
-	if caller == "" && reason == "" && sender.Kind == "" {
+	request := requestIn(headers)
+	if caller == "" && reason == "" && sender.Kind == "" && request.IsZero() {
 		return nil
 	}
-	return &Origin{Caller: caller, Sender: sender, Reason: reason}
+	return &Origin{Caller: caller, Sender: sender, Reason: reason, Request: request}
 }
 
 // Size returns about how many bytes an origin needs. It may be nil.

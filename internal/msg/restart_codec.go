@@ -10,6 +10,7 @@ func appendOriginField(b []byte, field FieldNumber, o *Origin) []byte {
 	b = AppendStringField(b, 1, o.Caller)
 	b = AppendRefField(b, 2, &o.Sender)
 	b = AppendStringField(b, 3, o.Reason)
+	b = AppendFixed16Field(b, 1420, o.Request)
 	return CloseMessage(b, mark)
 }
 
@@ -23,6 +24,8 @@ func (d *Decoder) origin() *Origin {
 			o.Sender = s.Ref()
 		case 3:
 			o.Reason = s.Text()
+		case 1420:
+			o.Request = s.Fixed16()
 		default:
 			s.Unknown()
 		}

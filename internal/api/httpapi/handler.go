@@ -144,6 +144,7 @@ const (
 	RouteHook
 	RouteView
 	RouteFeed
+	RouteRequest
 	RouteCount // number of routes
 )
 
@@ -151,7 +152,7 @@ var routeNames = [RouteCount]string{
 	"other", "call", "peek", "submit", "inspect", "exists", "delete", "list",
 	"reminders", "invocation", "start", "describe", "history", "runs", "signal", "query",
 	"control", "promise", "event", "topic", "survey", "watch", "operator", "health", "metrics", "openapi",
-	"hook", "view", "feed",
+	"hook", "view", "feed", "request",
 }
 
 func (r Route) String() string { return routeNames[r] }

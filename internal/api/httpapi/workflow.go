@@ -17,7 +17,7 @@ var runAccepted = empty(http.StatusAccepted, "The request is durable")
 // workflowRoutes returns the routes that each workflow has.
 func workflowRoutes() []route {
 	status := queryParameter("status", object{"enum": []string{"scheduled", "running", "parked", "completed", "failed", "cancelled", "terminated"}})
-	return slices.Concat(workflowHandlerRoutes(), stepRoutes(), []route{
+	return slices.Concat(workflowHandlerRoutes(), askRoutes(), stepRoutes(), []route{
 		{pattern: "GET workflows/{kind}", id: "_runs", summary: "List runs, in an unspecified order", label: RouteRuns,
 			need: needCall, takes: []object{limitParameter, cursorParameter, status},
 			gives: returns("A page of runs; next is empty after the last", "Workflows"), serve: listing(client.ListRuns)},
@@ -75,7 +75,7 @@ func workflowHandlerRoutes() []route {
 // inMode selects the handlers of a mode. Only the port of services starts and signals a foreign workflow.
 func inMode(mode msg.Mode) func(*route, *msg.Kind, *msg.Handler) bool {
 	return func(_ *route, kind *msg.Kind, handler *msg.Handler) bool {
-		return handler.Mode == mode && !kind.Foreign
+		return handler.Mode == mode && !handler.Replies && !kind.Foreign
 	}
 }
 

@@ -108,7 +108,11 @@ func (r *Reader) Kinds(ctx context.Context) (*answer.Kinds, *msg.Error) {
 }
 
 func handlerOf(h *msg.Handler) answer.Handler {
+	mode := modeNames[h.Mode]
+	if h.Replies {
+		mode = "request"
+	}
 	return answer.Handler{
-		Name: h.Name, Mode: modeNames[h.Mode], ReadOnly: h.Mode == msg.ModeRead || h.Mode == msg.ModeQuery, Doc: h.Doc, Input: h.Input, Output: h.Output,
+		Name: h.Name, Mode: mode, ReadOnly: h.Mode == msg.ModeRead || h.Mode == msg.ModeQuery, Doc: h.Doc, Input: h.Input, Output: h.Output,
 	}
 }

@@ -94,6 +94,9 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	if r.Operation != client.Call && feedHandlers[r.Operation] != "" {
 		return c.invokeFeed(ctx, r)
 	}
+	if r.Operation == client.Ask || r.Operation == client.AskAgain {
+		return c.invokeAsk(ctx, r)
+	}
 	if r.Operation == client.Erase {
 		return c.invokeErase(ctx, &Parsed{Request: r})
 	}
@@ -209,10 +212,10 @@ func resultOf(failed *msg.Error) retry.Result {
 	return retry.Result{Retryable: failed.Retryable(), Unknown: failed.Unknown()}
 }
 
-// failure returns the error of a request. The error in the reply to OperationResult may be
-// that of the invocation instead.
+// failure returns the error of a request. The error in the reply to some operations may be
+// that of an invocation instead.
 func failure(operation msg.Operation, reply *msg.Reply) *msg.Error {
-	if operation == msg.OperationResult && reply.Status != msg.StatusUnknown {
+	if operation.HasAnswer() && reply.Status != msg.StatusUnknown {
 		return nil
 	}
 	return reply.Err

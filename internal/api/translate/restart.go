@@ -95,7 +95,7 @@ func SetReason(r *msg.Request, reason string) {
 }
 
 func originOf(o *msg.Origin) *answer.Origin {
-	if o == nil {
+	if o == nil || o.Caller == "" && o.Reason == "" && o.Sender.Kind == "" { // it only names a request
 		return nil
 	}
 	return &answer.Origin{Caller: o.Caller, Sender: senderOf(o.Sender), Reason: o.Reason}

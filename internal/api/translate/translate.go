@@ -60,6 +60,8 @@ var operations = map[client.Operation]operation{
 	client.Start:     {msg.OperationSubmit, msg.ModeWorkflow},
 	client.Signal:    {msg.OperationSubmit, msg.ModeSignal},
 	client.Query:     {msg.OperationCall, msg.ModeQuery},
+	client.Ask:       {msg.OperationAsk, msg.ModeSignal},
+	client.AskAgain:  {msg.OperationAnswer, msg.ModeSignal},
 	client.Describe:  {msg.OperationDescribe, msg.ModeWorkflow},
 	client.NextOfRun: {msg.OperationWatch, msg.ModeWorkflow},
 	client.History:   {msg.OperationHistory, msg.ModeWorkflow},

@@ -117,6 +117,7 @@ const (
 	TrimUnpublished            // recovery: the log is trimmed after a publication that has failed
 	RemoveNamedFile            // memory, embedded: a file is deleted while the manifest names it
 	EndOnlyWithCode            // ingress: operators reach only the kinds that the program has
+	EndBeforeReply             // engine: a run ends before the replies of its last turn are stored
 	MutantCount                // number of mutants
 )
 
@@ -232,6 +233,7 @@ var mutantNames = [MutantCount]string{
 	TrimUnpublished:     "trim after a failed publication",
 	RemoveNamedFile:     "delete a file of the manifest",
 	EndOnlyWithCode:     "end work only with its code",
+	EndBeforeReply:      "end a run before its replies are stored",
 }
 
 // String returns a short description of the bug.

@@ -76,6 +76,9 @@ func (j *job) noteAwaited() {
 				j.notes.setAwaited(caller.Invocation, x.Ref())
 			}
 		}
+		for _, id := range x.Requests() {
+			j.notes.setAwaited(id, x.Ref())
+		}
 		for _, m := range j.inboxOf(at, x) {
 			note(m.Message)
 		}

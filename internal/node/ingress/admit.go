@@ -200,6 +200,11 @@ const delayMax = 100 * 365 * 24 * time.Hour
 func (i *Ingress) admitHandler(kind *served, h *msg.Handler, r *msg.Request) *msg.Error {
 	writes := r.Operation.NeedsRoom()
 	if r.Operation.RunsHandler() {
+		if r.Mode == msg.ModeSignal {
+			if err := confusedRequest(&kind.kind, h, r); err != nil {
+				return err
+			}
+		}
 		if h == nil || r.Mode != 0 && h.Mode != r.Mode {
 			return kind.unknownHandler(r)
 		}
@@ -233,7 +238,7 @@ func (i *Ingress) checkBody(r *msg.Request) *msg.Error {
 
 // checkInput returns an error if the program cannot decode the input.
 func (i *Ingress) checkInput(r *msg.Request) *msg.Error {
-	if i.config.Description.Refuse == nil {
+	if i.config.Description.Refuse == nil || r.Operation == msg.OperationAnswer { // it names a handler, but has no input
 		return nil
 	}
 	return i.config.Description.Refuse(r)
@@ -256,7 +261,7 @@ func (s *served) unknownHandler(r *msg.Request) *msg.Error {
 func (s *served) names(mode msg.Mode, unknown string) string {
 	var names []string
 	for n := range s.kind.Handlers {
-		if h := &s.kind.Handlers[n]; mode == 0 || h.Mode == mode {
+		if h := &s.kind.Handlers[n]; mode == 0 || h.Mode == mode && !h.Replies {
 			names = append(names, h.Name)
 		}
 	}

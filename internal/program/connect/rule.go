@@ -154,7 +154,7 @@ func (c *Config) checkTarget(r *SourceRule) *msg.Error {
 		return msg.Invalid("to is %.100q: want topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME, signal/WORKFLOW/SIGNAL or service/SERVICE/HANDLER%s", r.To, c.suggestTarget(r.To))
 	}
 	fits := func(h msg.Handler) bool {
-		return h.Mode == mode && (h.Name == to.handler || slices.Contains(h.Aliases, to.handler))
+		return h.Mode == mode && !h.Replies && (h.Name == to.handler || slices.Contains(h.Aliases, to.handler))
 	}
 	for n := range c.App.Kinds {
 		if k := &c.App.Kinds[n]; k.Name == to.name && !k.Hidden() && slices.ContainsFunc(k.Handlers, fits) {
@@ -174,7 +174,7 @@ func (c *Config) suggestTarget(to string) string {
 	for _, k := range c.App.Kinds {
 		for _, h := range k.Handlers {
 			switch {
-			case k.Hidden():
+			case k.Hidden(), h.Replies:
 			case h.Mode == msg.ModeWorkflow:
 				known = append(known, toWorkflow+"/"+k.Name)
 			case h.Mode == msg.ModeSignal:

@@ -119,6 +119,8 @@ type Handler struct {
 	Mode   msg.Mode
 	Input  shape.Shape
 	Output shape.Shape
+
+	Replies bool // see msg.Handler
 }
 
 // Declare adds the handler to its kind.
@@ -151,6 +153,9 @@ func (k *Kind) isAny() bool { return k.Name == "" }
 func (h *Handler) word() string {
 	if h.Kind.Form == msg.FormMachine {
 		return "message"
+	}
+	if h.Replies {
+		return "request"
 	}
 	return [...]string{msg.ModeUpdate: "update", msg.ModeRead: "read", msg.ModeWorkflow: "workflow",
 		msg.ModeSignal: "signal", msg.ModeQuery: "query", msg.ModeEvent: "event"}[h.Mode]

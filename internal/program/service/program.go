@@ -190,7 +190,7 @@ func (k *boundKind) describe() msg.Kind {
 	}
 	for _, h := range handlers {
 		kind.Handlers = append(kind.Handlers, msg.Handler{
-			Name: h.Name, Aliases: h.Aliases, Mode: h.Mode, Creates: h.Creates, Doc: h.Doc,
+			Name: h.Name, Aliases: h.Aliases, Mode: h.Mode, Replies: h.Replies, Creates: h.Creates, Doc: h.Doc,
 			Input: h.Input.Schema(), Output: h.Output.Schema(),
 		})
 	}

@@ -110,6 +110,7 @@ func (v *validation) checkKind(k *boundKind) {
 		v.checkBindings(k)
 	}
 	v.checkNames(k)
+	v.checkRequests(k)
 	v.checkProgress(d)
 	v.checkAttributes(d)
 }

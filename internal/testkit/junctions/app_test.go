@@ -177,6 +177,10 @@ func (b *build) bindDesk() {
 const replacement = "replacement"
 
 func (b *build) bindJob() {
+	if b.work.code == quote {
+		b.bindRequest()
+		return
+	}
 	b.job = holdfast.NewWorkflow[string, void](b.name(job))
 	if b.removed != paid {
 		b.paid = holdfast.NewSignal[void](b.job, b.name(paid), b.alias(paid))
@@ -278,7 +282,7 @@ func (b *build) bindQueue() {
 			return none, ctx.Until(until)
 		}))
 	switch {
-	case b.work.queue == nowhere && !b.refusing:
+	case b.work.queue == nowhere && !b.refusing, b.work.code == quote:
 	case b.work.code == act:
 		b.bind(fill.InQueue(queue, nil))
 		b.bind(b.act.InQueue(queue, nil), act)

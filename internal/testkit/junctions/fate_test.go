@@ -91,6 +91,7 @@ func (s *site) observe() (seen sight) {
 	s.observeSource(&seen)
 	s.observeItems(&seen)
 	s.observeRuns(&seen) // last, because the end of a run lets the work behind it begin
+	s.observeRequest(&seen)
 	queue := get[answer.Queue](s, "/v1/queues/q")
 	if len(seen.endings) == 0 && queue.Running+queue.Waiting > 0 {
 		s.t.Errorf("no work waits, but the queue has %d permits and %d tickets", queue.Running, queue.Waiting)

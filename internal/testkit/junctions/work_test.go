@@ -23,6 +23,7 @@ type work struct {
 	lock, queue place // at the lock of the desk, and in the queue
 	backfill    bool  // the times of the plan are past
 	creates     bool  // it waits for the initialiser of the desk
+	receives    bool  // the run receives the request at once
 	onWorker    bool
 	limited     bool // its service has a limit
 	fromSource  bool
@@ -160,6 +161,9 @@ func (s *site) begin() {
 		s.must("POST /v1/entities/desk/x/do", `"begin"`)
 	default:
 		s.must("POST "+bossRun, `""`)
+	}
+	if w.code == quote {
+		s.ask()
 	}
 	if w.fromSource {
 		s.deliver()

@@ -89,6 +89,8 @@ func (v verdict) ofSignal(m *msg.Message) Fate {
 		return Discarded
 	case v.isTurn():
 		return TookEffect
+	case m.IsRequest() && v.errorFor(m) != nil:
+		return Reported
 	case slices.ContainsFunc(v.Outbox, func(o *msg.Message) bool { return o.Kind == msg.MessageSignal }):
 		return followed
 	}

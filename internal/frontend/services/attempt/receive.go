@@ -125,7 +125,7 @@ func goSort(k *msg.Kind, handler string) (invoke.Sort, error) {
 			return invoke.SortGoCall, nil
 		case h.Mode == msg.ModeWorkflow && k.Form == msg.FormWorkflow:
 			return invoke.SortGoWorkflow, nil
-		case h.Mode == msg.ModeSignal:
+		case h.Mode == msg.ModeSignal && !h.Replies:
 			return invoke.SortGoSignal, nil
 		}
 	}

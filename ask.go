@@ -1,0 +1,148 @@
+package holdfast
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// The errors of a request to which the run has not replied.
+var (
+	// ErrUnhandled means that the run has ended, and its code has never received the request.
+	ErrUnhandled = NewError(msg.CodeUnhandled, Conflict)
+
+	// ErrUnanswered means that the request may have had its effect, or may still have it: the function has
+	// returned without a reply, or the run was terminated, replaced or restarted.
+	ErrUnanswered = systemError(msg.CodeUnanswered)
+)
+
+// Request is a declared message to a workflow whose sender waits for a reply; see docs/guide/how-to/requests.md.
+// Temporal calls it an update.
+type Request[In, Out any] struct{ declaration *service.Handler }
+
+// NewRequest declares a request of a workflow. It needs no binding. A workflow with locks can have none.
+func NewRequest[In, Out any](w Runnable, name string, opts ...HandleOption) Request[In, Out] {
+	h := newHandler(w.runnable(), msg.ModeSignal, name, position(), reflect.TypeFor[In](), reflect.TypeFor[Out](), opts)
+	h.Replies = true
+	return Request[In, Out]{h}
+}
+
+// Receive returns a future of the next request. The future takes a request when it is awaited or
+// selected, not before; each request goes to one future.
+func (r Request[In, Out]) Receive(ctx *WorkflowContext) *Future[*Asked[In, Out]] {
+	input := Signal[In](r).Receive(ctx)
+	asked := &Asked[In, Out]{declaration: r.declaration, taken: input.inner}
+	decoded := false
+	return &Future[*Asked[In, Out]]{inner: input.inner, convert: func(ctx *WorkflowContext) (_ *Asked[In, Out], err error) {
+		if !decoded {
+			if asked.In, err = input.outcome(ctx); err != nil {
+				return nil, err
+			}
+			decoded = true
+		}
+		return asked, nil
+	}}
+}
+
+// Asked is a request that a run has received. It is valid until the function of the run returns.
+type Asked[In, Out any] struct {
+	In In
+
+	declaration *service.Handler
+	taken       *workflow.Future
+	replied     bool
+}
+
+// Reply answers the request with out, or with err if that is not nil. It is a step that does not wait:
+// the caller gets the reply when the turn is durable. It also works in a cancelled run, and in
+// compensations and clean-up. A second reply parks the run.
+func (a *Asked[In, Out]) Reply(ctx *WorkflowContext, out Out, err error) {
+	d := a.declaration
+	switch {
+	case d == nil:
+		ctx.fail(errors.New("Reply was called for a request that no future has returned: get it from Receive"))
+	case a.replied:
+		ctx.fail(fmt.Errorf("Reply was called twice for one request %s: reply once", d.Name))
+	}
+	a.replied = true
+	if err != nil {
+		ctx.run.Reply(d.Name, a.taken, msg.Payload{}, outcomeOf(err))
+		return
+	}
+	output, err := d.Output.Encode(&out)
+	if err != nil {
+		ctx.run.Reply(d.Name, a.taken, msg.Payload{}, msg.Errorf(msg.CodeFailed, "encode the reply of %v, a %v: %v", d, d.Output.Value, err))
+		return
+	}
+	ctx.run.Reply(d.Name, a.taken, output, nil)
+}
+
+// RequestOption is an option of [Request.Call]: [IdempotencyKey] or [Workflow.OrStart].
+type RequestOption interface{ forRequest(*asking) }
+
+// asking is a request, with the start that precedes it.
+type asking struct {
+	request client.Request
+	start   *orStart // may be nil
+}
+
+func (o option) forRequest(a *asking) { o(&a.request) }
+
+type orStart struct {
+	request client.Request
+	err     error
+}
+
+func (o *orStart) forRequest(a *asking) { a.start = o }
+
+// OrStart lets [Request.Call] start the run first, unless it exists. Like Submit, it attaches to a run with the same
+// input, and is [ErrConflict] for another one. The start and the request are two steps; a retry completes them.
+func (w Workflow[In, Out]) OrStart(in In) RequestOption {
+	r, err := w.request("", &in)
+	return &orStart{r, err}
+}
+
+// Call sends the request to a run, and waits for its reply. The end of the context ends only the wait. All calls
+// with one [IdempotencyKey] are one request and get one answer, as long as the server keeps keys.
+//
+// Errors: that of the reply; [ErrNotFound] if there is no such run; [ErrUnhandled]; [ErrUnanswered].
+// A workflow cannot call it, because no search for deadlocks would see the wait.
+func (r Request[In, Out]) Call(c *ClientContext, id string, in In, opts ...RequestOption) (out Out, err error) {
+	var a asking
+	if a.request, err = r.declaration.Request(id, &in); err != nil {
+		return out, refusal(c, err)
+	}
+	a.request.Operation = client.Ask
+	for _, o := range opts {
+		o.forRequest(&a)
+	}
+	if a.start != nil {
+		if err := a.start.submit(c, &a.request); err != nil {
+			return out, err
+		}
+	}
+	reply, err := c.invoke(a.request)
+	if err == nil {
+		err = r.declaration.DecodeReply(reply.Body, &out)
+	}
+	return out, err
+}
+
+// submit starts the run of a request.
+func (o *orStart) submit(c *ClientContext, asked *client.Request) error {
+	start := o.request
+	if start.Kind != asked.Kind {
+		return ErrInvalidArgument.Withf("OrStart is of workflow %s, but request %s is of %s: use the same workflow", start.Kind, asked.Handler, asked.Kind)
+	}
+	if err := client.CheckKey(asked.Key); err != nil { // a start would make up an id
+		return ErrInvalidArgument.Withf("invalid id of a workflow: %v", err)
+	}
+	start.Key = asked.Key
+	_, err := submit(c, start, o.err, nil)
+	return err
+}

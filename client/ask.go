@@ -1,0 +1,63 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+)
+
+// Operations on the request Handler of the run Key of the workflow Kind. Both wait for the reply of the run until
+// the context is done, which ends only the wait. They return its output or its error, and ignore Deadline.
+const (
+	Ask      Operation = "ask"       // sends Body, once for each IdempotencyKey; without one, it makes a new key
+	AskAgain Operation = "ask_again" // finds the request with IdempotencyKey; not_found if there is none
+)
+
+// ask sends a request, and then asks again until the run has replied: a server answers earlier if that takes long.
+func (c *httpConn) ask(ctx context.Context, r Request) (Reply, error) {
+	if r.IdempotencyKey == "" && r.Operation == Ask {
+		r.IdempotencyKey = RunID(r.Kind, "")
+	}
+	r.Deadline = time.Time{}
+	reply, err := c.invokeOnce(ctx, &r)
+	for err == nil && reply.ContentType == "" { // see decode
+		retry.Sleep(ctx, retry.PauseFirst) // for a server that answers at once
+		if isSegment(r.IdempotencyKey) {
+			r.Operation = AskAgain
+		}
+		reply, err = c.invokeOnce(ctx, &r)
+	}
+	return reply, err
+}
+
+// isSegment reports whether a key can be a segment of a path.
+func isSegment(key string) bool { return checkSegment("key", key) == nil }
+
+func (to *call) ask(r Request) error {
+	if err := cmp.Or(to.workflow(r), checkSegment("request", r.Handler)); err != nil {
+		return err
+	}
+	to.path += "/requests/" + url.PathEscape(r.Handler)
+	wait := waitParameters(Request{Wait: true})
+	if r.Operation == Ask {
+		to.setQuery(wait)
+		to.changes = true
+		return to.setBody(r)
+	}
+	if !isSegment(r.IdempotencyKey) {
+		return errors.New("the idempotency key of the request is empty, . or ..: send the request again instead")
+	}
+	to.method, to.path = http.MethodGet, to.path+"/"+url.PathEscape(r.IdempotencyKey)
+	to.setQuery(wait)
+	return nil
+}
+
+// isPending reports whether a status says that a run has not replied yet.
+func (to *call) isPending(status int) bool {
+	return status == http.StatusAccepted && (to.operation == Ask || to.operation == AskAgain)
+}

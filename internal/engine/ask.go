@@ -1,0 +1,307 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file accepts the requests of callers to runs, and answers them (docs/adr/0160). A request is a
+// submitted signal whose answer stays pending until the run replies.
+//
+// Invariants:
+//
+//  1. A pending request is in the inbox of its run, or in msg.RequestsField.
+//  2. The record that ends the function of a run has the replies of its last turn, and answers all requests of
+//     that field. Only a tail call to the same id keeps those that the code has not received.
+//  3. An answer is written once. It is msg.CodeUnhandled only if no recorded turn has received the request.
+//  4. No later run receives such a request. After the end of the function, the field names those in the journal,
+//     and a restart leaves them out.
+
+// ask accepts a request, unless its key is known, and replies with its answer.
+func (q request) ask() {
+	p, h := q.p, q.handler()
+	if h == nil || !h.Replies {
+		q.refuse(notServedError(q.Handler, q.Target.Kind))
+		return
+	}
+	id, body := q.identity(h), q.body()
+	if known := p.answers.Find(id); known != nil {
+		if !known.IsErased() && !answers.HasBody(q.Request, body, &known.Answer) {
+			q.refuse(answers.OtherBody())
+			return
+		}
+		q.replyAnswer(known)
+		return
+	}
+	p.takeDelayedStart(p.findInstance(q.Target))
+	i := p.findInstance(q.Target)
+	if err := q.refusalOfAsk(i); err != nil {
+		q.reply(p.replyIndex(i), msg.Reply{Err: err})
+		return
+	}
+	if q.refuseIfShort() || !q.admit(id) || !q.admitSubmission() {
+		return
+	}
+	answer := msg.Answer{Invocation: q.Invocation, Status: msg.StatusPending, Submitted: true, Body: body,
+		Verbatim: answers.VerbatimOf(q.Request, body), Target: q.Target}
+	record := p.record(msg.RecordAccept)
+	if i.runsFunction() || i.hasDueStart(p.now) {
+		m := messageOf(q.Request, h, msg.MessageSend)
+		m.Headers = withHeader(m.Headers, msg.HeaderRequest, q.Invocation.String())
+		record.Accepted = &m
+	} else { // recorded, because a late copy of the request must not reach a restarted run
+		answer.Status, answer.Err = msg.StatusFailed, msg.UnhandledError(q.Target)
+	}
+	record.Answers = append(record.Answers, answers.Identified(answer, id))
+	p.commit(record)
+	q.replyAnswer(p.answers.Find(id))
+	if record.Accepted != nil {
+		p.queueAccepted(record)
+	}
+}
+
+// refusalOfAsk returns the error of a new request that leaves no trace, or nil. The instance may be nil.
+func (q request) refusalOfAsk(i *instance) *msg.Error {
+	switch {
+	case q.Identity.IdempotencyKey == "":
+		return msg.Invalid("request %s of %s has no idempotency key", q.Handler, q.Target)
+	case !q.p.config.Facts.allowed(): // an older release would take it for a signal
+		return msg.Errorf(msg.CodeUnavailable, "requests need data of %s: upgrade all nodes, or convert the data", msg.ReaderName(msg.ReaderFacts))
+	case i == nil || i.workflow() == nil && !i.hasDueStart(q.p.now):
+		return notBegunError(q.Target)
+	case i.workflow().IsErased():
+		return i.workflow().Err
+	case i.runsFunction() && i.hasRequests() && i.fieldNamed(msg.RequestsField).Len() >= msg.OpenRequestsMax:
+		return msg.Errorf(msg.CodeResourceExhausted, "%d requests wait for a reply of %s already: try again later", msg.OpenRequestsMax, q.Target)
+	}
+	return nil
+}
+
+// runsFunction reports whether an instance has a run whose function has not ended.
+func (i *instance) runsFunction() bool {
+	w := i.workflow()
+	return w != nil && !w.Status.Ended() && !w.HandedOver()
+}
+
+func (i *instance) hasRequests() bool { return i.fieldNamed(msg.RequestsField) != nil }
+
+// hasDueStart reports whether the inbox has a start that would precede a new input.
+func (i *instance) hasDueStart(now msg.Time) bool {
+	if i.owned == nil {
+		return false
+	}
+	for a := range i.owned.inbox.All() {
+		if i.isStart(a.message) && a.message.NotBefore <= now {
+			return true
+		}
+	}
+	return false
+}
+
+// findAnswer replies with the answer to an earlier request. It needs no code of the workflow.
+func (q request) findAnswer() {
+	id := answers.IdentityOf(q.Request, q.Handler)
+	if h := q.handler(); h != nil {
+		id = q.identity(h)
+	}
+	known := q.p.answers.Find(id)
+	if known == nil {
+		q.reply(q.p.index, msg.Reply{Err: msg.NotFound("%s has no request %s with this key: it was never accepted, or its answer has expired", q.Target, q.Handler)})
+		return
+	}
+	q.replyAnswer(known)
+}
+
+// replyAnswer replies with an answer, or lets the caller wait for it.
+func (q request) replyAnswer(known *answers.Entry) {
+	if known.Pending() && q.Wait {
+		q.waitFor(known.Invocation)
+		return
+	}
+	q.reply(known.Index, answers.ReplyOf(&known.Answer))
+}
+
+// refuseRequest answers a request that has reached the end of the queue of an id without a running function.
+func (in *input) refuseRequest(p *Partition) {
+	o := &msg.Outcome{Err: msg.UnhandledError(in.target.ref)}
+	if w := in.target.workflow(); w != nil && w.Status == msg.WorkflowTerminated { // an abandoned turn may have run local steps for it
+		o.Err = msg.UnansweredError(in.target.ref, "was terminated")
+	}
+	r := p.recordOf(in.target)
+	p.consumeInput(r, in, o)
+	p.commitAndReply(r, in, o)
+}
+
+// storedRequests returns the keys of msg.RequestsField.
+func (i *instance) storedRequests() (ids []msg.InvocationID) {
+	if f := i.fieldNamed(msg.RequestsField); f != nil {
+		f.Entries.Scan(func(key string, _ []byte) bool {
+			ids = append(ids, msg.InvocationID([]byte(key)))
+			return true
+		})
+	}
+	return ids
+}
+
+// Requests returns the requests that the run has got and has not answered, or has refused at its end.
+func (x Instance) Requests() []msg.InvocationID { return x.i.storedRequests() }
+
+// abandonRequests writes an error for the open requests of a run that is stopped or restarted, and returns their answers.
+func (f runRecord) abandonRequests(s stop) []msg.Answer {
+	if !f.i.hasRequests() || !f.i.runsFunction() {
+		return nil
+	}
+	first := len(f.Answers)
+	refusal := s.errorOfRequests(f.i.ref)
+	for _, id := range f.i.storedRequests() {
+		f.p.answers.Complete(f.Record, answerOf(id, msg.Payload{}, refusal))
+	}
+	f.i.dropRequests(f.Record)
+	return f.Answers[first:]
+}
+
+// dropRequests writes into a record that msg.RequestsField is empty.
+func (i *instance) dropRequests(r *msg.Record) {
+	if i.hasRequests() {
+		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.RequestsField})
+	}
+}
+
+// journalForRestart returns the journal without the requests whose callers were told that the code has never received them.
+func (i *instance) journalForRestart() [][]byte {
+	if !i.hasRequests() || i.runsFunction() {
+		return i.journal()
+	}
+	isRefused := func(d msg.Delivery) bool { return i.storesRequest(d.By.RequestID()) }
+	journal := slices.Clone(i.journal())
+	for n, item := range journal {
+		if entry, err := msg.DecodeEntry(item); err == nil && slices.ContainsFunc(entry.Deliveries, isRefused) { // the restart reports the error
+			entry.Deliveries = slices.DeleteFunc(entry.Deliveries, isRefused)
+			journal[n] = msg.AppendEntry(nil, &entry)
+		}
+	}
+	return journal
+}
+
+// storesRequest reports whether msg.RequestsField has a request.
+func (i *instance) storesRequest(id msg.InvocationID) bool {
+	if !i.hasRequests() {
+		return false
+	}
+	_, found := i.fieldNamed(msg.RequestsField).Entries.Get(string(id[:]))
+	return found
+}
+
+// errorOfRequests returns the answer to the open requests of a run that is ended from outside. A restart has no error.
+func (s stop) errorOfRequests(run msg.Ref) *msg.Error {
+	switch {
+	case s.err == nil:
+		return msg.UnansweredError(run, "was restarted")
+	case s.err.Code == msg.CodeErased:
+		return s.err
+	case s.replaced:
+		return msg.UnansweredError(run, "was replaced")
+	}
+	return msg.UnansweredError(run, "was terminated")
+}
+
+// replyAnswered replies to the callers that wait for the answers in a record.
+func replyAnswered(p *Partition, list []msg.Answer, index msg.Index) {
+	for n := range list {
+		p.replyWaiting(list[n].Invocation, index, answers.ReplyOf(&list[n]))
+	}
+}
+
+// settlement writes the effects of one turn on the requests of its run.
+type settlement struct {
+	runRecord
+	answered map[msg.InvocationID]bool // by this record
+}
+
+// settleRequests writes the replies of a turn, and the errors for the requests that its end leaves. It
+// returns a list of answers with those appended.
+func (g *group) settleRequests(f runRecord, o *msg.Outcome, list []msg.Answer) []msg.Answer {
+	var arrived []msg.InvocationID
+	for _, in := range g.inputs {
+		if in.message.IsRequest() {
+			arrived = append(arrived, in.message.Invocation)
+		}
+	}
+	if len(arrived)+len(o.Replies) == 0 && (!o.Ended || len(o.Begin) == 0 && !g.i.hasRequests()) {
+		return list
+	}
+	first := len(f.Answers)
+	s := settlement{f, map[msg.InvocationID]bool{}}
+	for _, reply := range o.Replies {
+		if o.Ended && invariant.Mutated(invariant.EndBeforeReply) {
+			reply.Err = msg.UnhandledError(g.i.ref)
+		}
+		s.answer(reply.To.Invocation, reply.Payload, reply.Err)
+	}
+	if o.Ended {
+		s.end(g, o, slices.Concat(g.i.storedRequests(), arrived))
+	}
+	for _, id := range arrived {
+		if !s.answered[id] && f.p.answers.IsPending(id) { // a redelivered dead letter has its answer
+			s.change(msg.ChangePut, id)
+		}
+	}
+	return append(slices.Clip(list), f.Answers[first:]...)
+}
+
+// answer completes a request, unless it has an answer.
+func (s settlement) answer(id msg.InvocationID, output msg.Payload, err *msg.Error) {
+	if s.answered[id] {
+		return
+	}
+	s.answered[id] = true
+	s.p.answers.Complete(s.Record, answerOf(id, output, err))
+	if s.i.storesRequest(id) {
+		s.change(msg.ChangeRemove, id)
+	}
+}
+
+func (s settlement) change(kind msg.ChangeKind, id msg.InvocationID) {
+	s.Changes = append(s.Changes, msg.Change{Kind: kind, Field: msg.RequestsField, Key: string(id[:])})
+}
+
+// end refuses the open requests of a function that has returned, except those that the next run of the id gets.
+func (s settlement) end(g *group, o *msg.Outcome, open []msg.InvocationID) {
+	unreceived := map[msg.InvocationID]bool{}
+	for n := range o.Begin {
+		unreceived[o.Begin[n].By.RequestID()] = true
+	}
+	continues := s.passesOn(o) && o.Tail.Target == s.i.ref
+	if continues {
+		g.noteCarried(unreceived)
+	} else {
+		o.Begin = slices.DeleteFunc(o.Begin, func(d msg.Delivery) bool { return !d.By.RequestID().IsZero() })
+	}
+	for _, id := range open {
+		switch {
+		case s.answered[id]:
+		case !unreceived[id]:
+			s.answer(id, msg.Payload{}, msg.UnansweredError(s.i.ref, "has returned"))
+		case !continues:
+			s.answer(id, msg.Payload{}, msg.UnhandledError(s.i.ref))
+			s.change(msg.ChangePut, id)
+		}
+	}
+}
+
+// noteCarried adds the carried requests that no turn of this run has got.
+func (g *group) noteCarried(requests map[msg.InvocationID]bool) {
+	if !g.i.carries() {
+		return
+	}
+	g.i.fieldNamed(msg.CarriedField).Entries.Scan(func(key string, value []byte) bool {
+		if _, delivered := slices.BinarySearch(g.carried, key); !delivered {
+			entry, _ := msg.DecodeEntry(value) // written by carrySignals
+			requests[entry.Deliveries[0].By.RequestID()] = true
+		}
+		return true
+	})
+}

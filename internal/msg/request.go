@@ -1,0 +1,50 @@
+package msg
+
+// This file defines the nouns of requests: signals whose senders get a reply from the run (docs/adr/0160).
+
+// HeaderRequest marks the message of a request, and has its invocation id. Only the server sets it; see HeaderCaller.
+const HeaderRequest = ":request"
+
+// RequestsField is the name of the map with the requests that a run has got and has not answered. After the end of
+// its function, it has those that the code has never received. A key is the invocation id in bytes, and the value is empty.
+const RequestsField = `\requests`
+
+// OpenRequestsMax bounds the entries of RequestsField at which a run refuses further requests. Its end
+// answers all of them in one record, with about 200 bytes each.
+const OpenRequestsMax = 1000
+
+// IsRequest reports whether a message is a request. Its answer stays pending until the run replies.
+func (m *Message) IsRequest() bool { return HeaderOf(m.Headers, HeaderRequest) != "" }
+
+// requestIn returns the invocation in HeaderRequest, or zero.
+func requestIn(headers []Header) (id InvocationID) {
+	if text := HeaderOf(headers, HeaderRequest); text != "" {
+		id, _ = ParseInvocationID(text) // the engine has written it
+	}
+	return id
+}
+
+// RequestID returns the invocation of a request. It is zero for any other delivery, also without an origin.
+func (o *Origin) RequestID() InvocationID {
+	if o == nil {
+		return InvocationID{}
+	}
+	return o.Request
+}
+
+// HasAnswer reports whether the error of a reply with a Status is that of an invocation, and not that of the operation.
+func (o Operation) HasAnswer() bool {
+	return o == OperationResult || o == OperationAsk || o == OperationAnswer
+}
+
+// UnhandledError returns the answer to a request that the code of a run has never received.
+func UnhandledError(run Ref) *Error {
+	err := Errorf(CodeUnhandled, "%s has ended without receiving the request", run)
+	err.Class = ClassConflict
+	return err
+}
+
+// UnansweredError returns the answer to a request that may have had its effect. Why continues the name of the run.
+func UnansweredError(run Ref, why string) *Error {
+	return Errorf(CodeUnanswered, "%s %s without a reply: the request may have had its effect", run, why)
+}
