@@ -28,7 +28,7 @@ const (
 
 // Options has the options of the command bench.
 type Options struct {
-	Workload    string        // list of names; "all" has all except order-mixed, sleep, entities, large, finished, schedules, and those of views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters
+	Workload    string        // list of names; "all" has all except order-mixed, sleep, entities, large, finished, schedules, request, and those of views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters
 	Concurrency string        // list of numbers of callers; empty: the default of the workload
 	Keys        int           // number of entities; 0: the default of the workload
 	Duration    time.Duration // of each line, without warm-up and comparisons
@@ -63,8 +63,8 @@ type Options struct {
 
 // Register defines the flags, except for that of JSON, which all commands of holdfast have.
 func (o *Options) Register(set *flag.FlagSet) {
-	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except order-mixed, sleep, entities, large, finished, schedules, and those of views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters")
-	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, feed-post, backlog and saturated 64; for cloudstate, feed and queued1 1,64; for order-mixed, large, finished, view, wal-* and the sends beside source 256; for view-page 1; for stream 300)", fanOutMany))
+	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except order-mixed, sleep, entities, large, finished, schedules, request, and those of views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters")
+	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, feed-post, backlog and saturated 64; for cloudstate, feed, request and queued1 1,64; for order-mixed, large, finished, view, wal-* and the sends beside source 256; for view-page 1; for stream 300)", fanOutMany))
 	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities, large and schedules %d, for order-* %d, but for order-large %d and for order-mixed %d); for sleep the number of workflows (default %d); for finished and view-page that of runs (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity",
 		keysDefault, keysDefaultMany, ordersDefault, ordersDefaultLarge, keysDefaultMixed, sleepers, keysDefaultMany, ticketsPerKey, deepKeys, backlogPerKey, backlogPerKey*backlogFactor))
 	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement")

@@ -22,7 +22,7 @@ func (w *workload) callers(numbers []int) []int {
 		return []int{0}
 	case len(numbers) > 0:
 		return numbers
-	case w.name == workloadCloudstate, w.name == workloadQueued, w.name == "feed":
+	case w.name == workloadCloudstate, w.name == workloadQueued, w.name == workloadRequest, w.name == "feed":
 		return []int{1, 64}
 	case w.name == workloadSource, w.name == workloadLarge, w.name == workloadFinished, w.name == workloadView, w.name == workloadMixed, w.wal:
 		return []int{256}
@@ -98,6 +98,7 @@ func workloads() []*workload {
 		{name: "schedules", special: runSchedules},
 		{name: workloadView, special: runView},
 		{name: workloadViewPage, special: runViewPage},
+		{name: workloadRequest, special: runRequests},
 		{name: "feed", special: runFeed},
 		{name: "feed-post", special: runDeliveries},
 		{name: "feed-idle", special: runIdleListeners},

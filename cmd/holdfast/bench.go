@@ -49,6 +49,7 @@ func benchCommand() *cobra.Command {
 			"it is rebuilt for ten times as many, in turn with updates without a view.\n" +
 			"view-page reads the newest 20 open orders of random customers among --keys runs,\n" +
 			"in turn with the same among a hundredth of them.\n\n" +
+			"The workload request measures requests to --keys runs, in turn with updates.\n\n" +
 			"The workload feed measures appends, alone and up to a listener, in turn with updates.\n" +
 			"feed-post measures deliveries to one endpoint for each caller, in turn with a bare\n" +
 			"HTTP client; the latency of a backlog is that of all its entries. feed-idle measures\n" +

@@ -34,7 +34,7 @@ func (c *commands) workflow() *cobra.Command {
 		Args: cobra.ArbitraryArgs, // RunE has the better error message
 	}
 	cmd.AddCommand(
-		c.workflowStart(), c.workflowList(), c.workflowDescribe(), c.workflowHistory(), c.workflowSignal(), c.workflowQuery(), c.workflowCheck(), c.workflowAccept(),
+		c.workflowStart(), c.workflowList(), c.workflowDescribe(), c.workflowHistory(), c.workflowSignal(), c.workflowAsk(), c.workflowQuery(), c.workflowCheck(), c.workflowAccept(),
 		c.control(client.Cancel, "cancelled", "Ask a run to stop", "The run can clean up first. Use terminate to end it at once."),
 		c.control(client.Terminate, "terminated", "End a run at once", "The run cannot clean up. Use cancel to ask it to stop."),
 		c.control(client.Pause, "paused", "Pause a run until it is resumed", "Messages to the run wait. Activities that it has started continue, with their retries."),
@@ -42,7 +42,7 @@ func (c *commands) workflow() *cobra.Command {
 		c.workflowRestart(), c.workflowRuns(), c.workflowSteps(), c.watch(client.NextOfRun, "a run with its last steps", "NAME", "ID"),
 		c.changeStep("retry", "Begin the next attempt of a pending activity now"),
 		c.changeStep("fail", "End a pending activity with its last error; a sent one becomes a dead letter"))
-	cmd.RunE = needsCommand("start, list, describe, history, signal, query, cancel, terminate, pause, resume, restart, runs, steps, watch, retry, fail, check or accept")
+	cmd.RunE = needsCommand("start, list, describe, history, signal, request, query, cancel, terminate, pause, resume, restart, runs, steps, watch, retry, fail, check or accept")
 	return cmd
 }
 

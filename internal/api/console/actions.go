@@ -34,6 +34,7 @@ var actions = checkingForms(map[string]planner{
 	"erase-runs":   eraseRuns,
 	"start":        startRun,
 	"signal":       signal,
+	"request":      sendRequest,
 	"resolve":      resolve,
 	"reject":       reject,
 	"retry-step":   onStep("retry", plan{Command: "Try %s now", done: "Started an attempt of %s", Effect: "The next attempt begins without its pause."}),
@@ -177,6 +178,14 @@ func signal(v *visit, form url.Values) (*plan, error) {
 	input, err := v.inputOf(form, t.kind, "signal")
 	p := plan{Command: "Send %s", done: "Sent %s", Effect: final, Input: input}
 	return p.about(name+" to "+t.String(), post(v1("workflows", t.kind, t.key, "signals", name), input)), err
+}
+
+func sendRequest(v *visit, form url.Values) (*plan, error) {
+	t, name := targetOf(form), form.Get("handler")
+	input, err := v.inputOf(form, t.kind, "request")
+	p := plan{Command: "Call %s", done: "Called %s", Input: input, result: true,
+		Effect: "The console waits up to 5 seconds for the reply; a later one appears among the steps. " + final}
+	return p.about(name+" of "+t.String(), post(v1("workflows", t.kind, t.key, "requests", name)+"?wait=5s", input)), err
 }
 
 func resolve(_ *visit, form url.Values) (*plan, error) {

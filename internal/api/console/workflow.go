@@ -74,7 +74,7 @@ func (v *visit) workflow(p *page, path []string) (err error) {
 	}
 	modes := []string{"query"}
 	if r.Active() {
-		modes = append(modes, "signal")
+		modes = append(modes, "signal", "request")
 	}
 	r.Handlers = v.handlerForms(p, r.Kinds.named(name), func(query string) string { return v1("workflows", name, id, "queries", query) }, modes...)
 	return nil

@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/client"
+)
+
+func (c *commands) workflowAsk() *cobra.Command {
+	var flags requestFlags
+	var start string
+	cmd := &cobra.Command{
+		Use:   "request NAME ID REQUEST [JSON]",
+		Short: "Send a request to a run and print its reply",
+		Long: "Send a request to a run, wait for its reply, and print it. The end of --timeout ends only the\n" +
+			"wait: run the command again with the same --idempotency-key to get the reply.",
+		Example: "  holdfast workflow request cart 7 add '{\"sku\":\"tea\"}'\n" +
+			"  holdfast workflow request cart 7 add '{\"sku\":\"tea\"}' --start '{\"customer\":\"ada\"}'",
+		Args: positional(3, "NAME", "ID", "REQUEST", "JSON"),
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			r, err := c.workflowRequest(&flags, client.Ask, arguments[:2], arguments[2], arguments[3:])
+			if err != nil {
+				return err
+			}
+			if cmd.Flags().Changed("start") {
+				if err := c.startFor(cmd, &r, start); err != nil {
+					return err
+				}
+			}
+			return c.askRun(cmd, r)
+		},
+	}
+	cmd.Flags().StringVar(&flags.key, "idempotency-key", "", "process requests with this `key` and the same input once")
+	cmd.Flags().StringVar(&start, "start", "", "first start the run with this `JSON` input, unless it exists; null for a workflow without one")
+	return cmd
+}
+
+// startFor starts the run of a request.
+func (c *commands) startFor(cmd *cobra.Command, asked *client.Request, input string) error {
+	if err := client.CheckKey(asked.Key); err != nil { // a start would make up an id
+		return usagef("invalid ID: %v", err)
+	}
+	body, err := c.input([]string{input})
+	if err != nil {
+		return err
+	}
+	_, err = c.invoke(cmd.Context(), client.Request{Operation: client.Start, Kind: asked.Kind, Key: asked.Key, Body: body})
+	return err
+}
+
+// askRun sends a request. If the wait ends first, it names the key with which the reply can be read.
+func (c *commands) askRun(cmd *cobra.Command, r client.Request) error {
+	if r.IdempotencyKey == "" {
+		r.IdempotencyKey = client.RunID(r.Kind, "")
+	}
+	ctx, cancel := c.bounded(cmd.Context())
+	defer cancel()
+	reply, err := c.invoke(ctx, r)
+	if err != nil && ctx.Err() != nil {
+		return &advisedError{error: fmt.Errorf("%s/%s has not replied yet, and may still process the request: "+
+			"run the command again with --idempotency-key %s", r.Kind, r.Key, r.IdempotencyKey)}
+	}
+	if err != nil {
+		return err
+	}
+	return c.printBody(reply)
+}
