@@ -110,6 +110,7 @@ var validRests = map[string][]string{
 	"queues set":           {"a --concurrency=5"},
 	"schedules backfill":   {"a b --from=5h --yes"},
 	"schedules put":        {"a b --every=5h"},
+	"service limit":        {"a --concurrency=5"},
 	"sink seek":            {"a --to=x"},
 	"sink set":             {"a --from=x --to=y"},
 	"source discard":       {"a 1"},
