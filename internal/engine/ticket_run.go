@@ -368,7 +368,7 @@ func (i *instance) heldPermit() *msg.Ticket {
 
 // stepTaskOrClaim processes the outcome of an attempt, which may be a claim.
 func stepTaskOrClaim(p *Partition, c *msg.Command) {
-	claim := msg.ClaimIn(c.Task.Output)
+	claim, bounded := msg.ClaimIn(c.Task.Output)
 	if claim == nil || !p.kinds[c.Task.Target.Kind].isForeign() {
 		p.stepAwaitedTask(c)
 		return
@@ -376,12 +376,12 @@ func stepTaskOrClaim(p *Partition, c *msg.Command) {
 	if a, ok := p.runningTask(c.Task); ok { // it has run on this node, so its outcome has no waiter
 		a.running = false
 		p.forgetAttempts(a.fingerprint())
-		a.askForInvocation(claim)
+		a.askForInvocation(claim, bounded)
 	}
 }
 
 // askForInvocation ends a task whose attempt has returned a claim, and writes the ticket of its run.
-func (a activity) askForInvocation(claim *msg.Claim) {
+func (a activity) askForInvocation(claim *msg.Claim, bounded bool) {
 	p, i := a.p, a.i
 	p.queueInbox(i)
 	p.stopTurn(i) // its outcome would be taken for a claim
@@ -395,7 +395,7 @@ func (a activity) askForInvocation(claim *msg.Claim) {
 	if held != nil { // of the limit that applied before
 		p.tickets.writeRelease(r, held)
 	}
-	note := msg.Note{Since: w.StartedAt, Again: hasCommands(&w) || held != nil || w.GaveWay || w.LineageOrZero().Earlier > 0}
+	note := msg.Note{Since: w.StartedAt, Bounded: bounded, Again: hasCommands(&w) || held != nil || w.GaveWay || w.LineageOrZero().Earlier > 0}
 	p.tickets.writeTicket(r, i, msg.Ticket{Claim: *claim, Unconfirmed: !note.Again}, note)
 	w.Queued = true
 	r.Workflow = &w

@@ -28,22 +28,30 @@ func ParseServiceQueue(name string) (service, handler string, ok bool) {
 // IsServiceQueue reports whether a queue limits a service or handler.
 func IsServiceQueue(name string) bool { return strings.HasPrefix(name, serviceQueuePrefix) }
 
-// contentClaim is the content type of Claim.Output. No record has it.
-const contentClaim = "application/x-holdfast-claim"
+// The content types of Claim.Output. No record has them.
+const (
+	contentClaim        = "application/x-holdfast-claim"
+	contentBoundedClaim = "application/x-holdfast-bounded-claim"
+)
 
 // Output returns the output of an attempt that has not called its service, because its invocation needs a permit
-// first. The reply to a watch of an invocation has the Ticket of the permit that it holds.
-func (c *Claim) Output() Payload {
-	return Payload{ContentType: contentClaim, Body: []byte(c.Queue + "/" + c.Key)}
+// first. The reply to a watch of an invocation has the Ticket of the permit that it holds. See Note.Bounded.
+func (c *Claim) Output(bounded bool) Payload {
+	output := Payload{ContentType: contentClaim, Body: []byte(c.Queue + "/" + c.Key)}
+	if bounded {
+		output.ContentType = contentBoundedClaim
+	}
+	return output
 }
 
 // ClaimIn is the inverse of Claim.Output. It returns nil for any other output.
-func ClaimIn(output Payload) *Claim {
-	if output.ContentType != contentClaim {
-		return nil
+func ClaimIn(output Payload) (_ *Claim, bounded bool) {
+	bounded = output.ContentType == contentBoundedClaim
+	if !bounded && output.ContentType != contentClaim {
+		return nil, false
 	}
 	queue, key, _ := strings.Cut(string(output.Body), "/")
-	return &Claim{Queue: queue, Key: key}
+	return &Claim{Queue: queue, Key: key}, bounded
 }
 
 // PermitOfKey is the Permit of the party that stands for the key of a service's object. Its Ref is the invocation

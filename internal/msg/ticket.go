@@ -94,6 +94,7 @@ type Note struct {
 	Affinity string // of the kind of the sender, for Outgoing.Affinity
 	Since    Time   // age of the ticket: when the work first asked
 	Again    bool   // the queue has accepted the work before, and neither refuses nor debounces it
+	Bounded  bool   // the sender of the work bounds it, so no backlog refuses it; a debounce applies
 	Confirm  bool   // the queue sends PermitAccept unless it grants or refuses at once
 
 	// QueueBegan and QueueRelease. An unknown start is reported as one of now.

@@ -96,7 +96,8 @@ func AppendNote(b []byte, n *Note) []byte {
 	b = AppendVarintField(b, 10, int64(n.Ago))
 	b = AppendVarintField(b, 11, int64(n.TellAfter))
 	b = AppendErrorField(b, 12, n.Err)
-	return AppendVarintField(b, 1000, int64(n.Weight))
+	b = AppendVarintField(b, 1000, int64(n.Weight))
+	return AppendBoolField(b, 1330, n.Bounded)
 }
 
 // Payload returns the note as the payload of a message.
@@ -135,6 +136,8 @@ func DecodeNote(b []byte) (n Note, err error) {
 			n.Err = d.ErrorValue()
 		case 1000:
 			n.Weight = int(d.Varint())
+		case 1330:
+			n.Bounded = d.Bool()
 		default:
 			d.Unknown()
 		}

@@ -99,10 +99,14 @@ func (c *converter) invocation(r *broker.Record, e *topic.Event, key string, key
 	if r.Null && callee.TakesJSON {
 		argument = []byte("null")
 	}
+	if len(argument) > inputBytesMax {
+		return m, fmt.Errorf("the input has %d bytes as JSON: want at most %d", len(argument), inputBytesMax)
+	}
 	in, refused := callee.Input(cmp.Or(key, r.ID), argument)
 	if refused != nil {
 		return m, refused
 	}
+	in.Bounded = true
 	in.ID = invoke.IDOf(in.Target, "", c.to.unique+" "+r.ID)
 	in.Headers = slices.Concat(e.Headers(), recordHeaders(others), c.kafkaHeaders(r))
 	if c.rule.LimitKey != "" {

@@ -183,7 +183,7 @@ func (m *model) askFor(key string) {
 	m.pass(0)
 	m.endDebounces()
 	t := &modelTicket{id: m.nextID(), Note: msg.Note{Key: key, Priority: pick[int64](m, 0, 0, 0, 1, -70), Activity: pick(m, "", "x"),
-		Since: m.now - pick[msg.Time](m, 0, 0, 1e9), Again: m.random.IntN(5) == 0, Confirm: m.random.IntN(2) == 0}}
+		Since: m.now - pick[msg.Time](m, 0, 0, 1e9), Again: m.random.IntN(5) == 0, Bounded: m.random.IntN(5) == 0, Confirm: m.random.IntN(2) == 0}}
 	l, total, older := m.limits(key), m.limits("total"), (*modelTicket)(nil)
 	if t.held = l.Debounce > 0 && !t.Again; t.held {
 		t.first = m.now
@@ -194,7 +194,7 @@ func (m *model) askFor(key string) {
 	}
 	crowded := l.Backlog > 0 && of(key, m.waiting) >= l.Backlog || total.Backlog > 0 && len(m.waiting) >= total.Backlog
 	refused := func(surely bool) bool {
-		return crowded && !t.Again && older == nil && (t.held || !m.hasRoom(key, !surely) || !m.hasRoom("total", !surely))
+		return crowded && !t.Again && !t.Bounded && older == nil && (t.held || !m.hasRoom(key, !surely) || !m.hasRoom("total", !surely))
 	}
 	if refused(false) {
 		t.pending = msg.CodeResourceExhausted

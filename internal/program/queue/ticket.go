@@ -27,7 +27,7 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 		return
 	}
 	older := slices.IndexFunc(k.Latest, func(l latest) bool { return debounced && l.Work == work })
-	if fresh && older < 0 {
+	if fresh && older < 0 && !n.Bounded {
 		if err := t.refusal(k, &limits); err != nil {
 			t.send(id, n.Affinity, msg.PermitRefuse, msg.Note{Err: err})
 			return

@@ -30,6 +30,9 @@ var (
 	unescapeKey = strings.NewReplacer("%25", "%", "%2F", "/")
 )
 
+// errOldFormat refuses and holds these schedules while release 0.4.0 may run them: it would drop their scopes and invocations.
+var errOldFormat = msg.Errorf(msg.CodeConflict, "a schedule of a service needs format %d of the data: upgrade all nodes first", msg.ReaderFacts)
+
 // Key returns the key of a schedule of a workflow or an address. Those of one handler are neighbours.
 func Key(workflow, id string) string {
 	if a, err := invoke.ParseAddress(workflow); err == nil {
@@ -72,6 +75,9 @@ func FindCallee(d invoke.Directory, address string, input msg.Payload) (invoke.C
 func ServiceTurn(of *msg.Turn, d invoke.Directory) *msg.Outcome {
 	t := &turn{callee: new(invoke.Callee)}
 	t.refuse = func(address string, input msg.Payload) (err *msg.Error) {
+		if !of.Facts {
+			return errOldFormat
+		}
 		*t.callee, err = FindCallee(d, address, input)
 		return err
 	}
@@ -82,6 +88,7 @@ func ServiceTurn(of *msg.Turn, d invoke.Directory) *msg.Outcome {
 func (t *turn) invocation(id string, due msg.Time) (msg.Outgoing, *call) {
 	in, _ := t.callee.Input(id, t.input().Body) // isHeld has checked the input, and CheckID the id
 	in.IdempotencyKey = id
+	in.Bounded = t.Overlap != ""
 	in.ID = invoke.IDOf(in.Target, id, "")
 	in.Headers = []msg.Header{{Name: headerDue, Value: due.Std().Format(time.RFC3339Nano)}, {Name: headerSchedule, Value: t.id}}
 	queued := in.Sort == invoke.SortExclusive

@@ -191,7 +191,7 @@ func (t *turn) put() *msg.Error {
 	if err != nil {
 		return err
 	}
-	if err := t.refuse(t.workflow, input); err != nil && t.callee == nil { // the request has seen newer deployments than this node may have
+	if err := t.refuse(t.workflow, input); err != nil && (t.callee == nil || err == errOldFormat) { // the request has seen newer deployments than this node may have
 		return err
 	}
 	if !t.Stored { // one that the code has dropped may be left, with a next time that the state does not have

@@ -110,6 +110,7 @@ func (t *turn) invocationOf(c *invoke.Callee, name string, e *Event) (*invoke.In
 	if err != nil {
 		return nil, err
 	}
+	in.Bounded = true
 	in.Headers = e.Headers()
 	in.ID = invoke.IDOf(in.Target, "", t.Message.Target.Key+" "+t.newTicket(name)+" "+strconv.FormatUint(e.Number, 10))
 	return in, nil

@@ -17,7 +17,7 @@ func (a *attempt) missingPermit() *msg.Claim {
 // run calls the service, unless the invocation has to wait for a permit first.
 func (a *attempt) run() (msg.Payload, error) {
 	if claim := a.missingPermit(); claim != nil {
-		return claim.Output(), nil
+		return claim.Output(a.replay.Input.Bounded), nil
 	}
 	return a.exchange()
 }

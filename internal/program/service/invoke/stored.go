@@ -38,6 +38,7 @@ type Input struct {
 	Headers        []msg.Header // for the handler, in any order
 	Argument       []byte
 	Due            msg.Time // only of a start from Book
+	Bounded        bool     // its sender bounds its open invocations, and would lose this one if a backlog refused it
 }
 
 // Payload encodes the input. An erasure in the engine reads its sort, idempotency key and argument.
@@ -53,6 +54,7 @@ func (in *Input) Payload() msg.Payload {
 	}
 	b = msg.AppendBytesField(b, 8, in.Argument)
 	b = msg.AppendTimeField(b, 1210, in.Due)
+	b = msg.AppendBoolField(b, 1330, in.Bounded)
 	return msg.Payload{ContentType: ContentInput, Body: msg.AppendStringField(b, 1340, in.Scope)}
 }
 
@@ -79,6 +81,8 @@ func DecodeInput(body []byte) (*Input, error) {
 			in.Argument = d.View()
 		case 1210:
 			in.Due = d.Time()
+		case 1330:
+			in.Bounded = d.Bool()
 		case 1340:
 			in.Scope = d.Text()
 		default:

@@ -112,18 +112,21 @@ type rig struct {
 
 func newRig(t *testing.T) rig { return newRigWith(t, server.Services{}) }
 
-func newRigWith(t *testing.T, services server.Services) rig {
+func newRigWith(t *testing.T, services server.Services, changes ...func(*server.Config)) rig {
 	t.Parallel()
 	services.Listen = "127.0.0.1:0"
 	service := livetest.NewUnstartedServer(t, http.HandlerFunc(serveScript))
 	service.Start()
 	t.Cleanup(service.Close)
 	r := rig{t: t, dir: t.TempDir(), service: service.URL}.as("root", access.Grant{Role: access.Operate})
-	var err error
-	r.server, err = server.New(server.Config{WithoutApp: true, DataDir: filepath.Join(r.dir, "data"), Listen: "127.0.0.1:0",
+	config := server.Config{WithoutApp: true, DataDir: filepath.Join(r.dir, "data"), Listen: "127.0.0.1:0",
 		Services: services, Access: server.Access{Tokens: filepath.Join(r.dir, "tokens")},
-		AllowedURLs: []string{service.URL}, VerboseErrors: new(false), BodyBytesMax: 4096, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
+		AllowedURLs: []string{service.URL}, VerboseErrors: new(false), BodyBytesMax: 4096, Logger: slog.New(slog.DiscardHandler)}
+	for _, change := range changes {
+		change(&config)
+	}
+	var err error
+	if r.server, err = server.New(config); err != nil {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 1)
