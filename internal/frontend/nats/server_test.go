@@ -21,9 +21,9 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
-// serve starts a server. Its result repeats a request, which is a method, a path below /v1/ and maybe a body, until the
-// answer has a text, and returns that answer.
-func (x *trial) serve() func(request, want string) string {
+// serve starts a server. Its result repeats a request, which is a method, a path and maybe a body, until the answer
+// has a text, and returns that answer. A path without a leading slash is below /v1/.
+func (x *trial) serve(changes ...func(*server.Config)) func(request, want string) string {
 	boxes := holdfast.NewEntity[int]("box")
 	app := holdfast.NewApp("shop",
 		holdfast.NewUpdate[int, holdfast.Void](boxes, "put").Handle(holdfast.NoResult(func(ctx *holdfast.UpdateContext[int], n int) error {
@@ -31,8 +31,12 @@ func (x *trial) serve() func(request, want string) string {
 			return nil
 		})),
 		holdfast.Index(boxes, holdfast.NewView[int, int]("all"), 1, func(key string, n int, rows *holdfast.Rows[int, int]) { rows.Add(key, 0, n) }))
-	s, err := server.New(server.Config{App: app, DataDir: x.t.TempDir(), Partitions: 2, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
-		Brokers: []string{"main=nats://" + x.address + "?fence=true"}, Drivers: map[string]broker.Driver{"nats": Open}})
+	config := server.Config{App: app, DataDir: x.t.TempDir(), Partitions: 2, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
+		Brokers: []string{"main=nats://" + x.address + "?fence=true"}, Drivers: map[string]broker.Driver{"nats": Open}}
+	for _, change := range changes {
+		change(&config)
+	}
+	s, err := server.New(config)
 	check(x.t, err)
 	ended := make(chan error, 1)
 	go func() { ended <- s.Run(x.t.Context()) }()
@@ -45,8 +49,11 @@ func (x *trial) serve() func(request, want string) string {
 	return func(request, want string) (got string) {
 		x.t.Helper()
 		parts := append(strings.SplitN(request, " ", 3), "")
+		if !strings.HasPrefix(parts[1], "/") {
+			parts[1] = "/v1/" + parts[1]
+		}
 		if !livetest.Wait(func() bool {
-			q, err := http.NewRequestWithContext(x.ctx, parts[0], "http://"+s.Addr()+"/v1/"+parts[1], strings.NewReader(parts[2]))
+			q, err := http.NewRequestWithContext(x.ctx, parts[0], "http://"+s.Addr()+parts[1], strings.NewReader(parts[2]))
 			check(x.t, err)
 			response, err := http.DefaultClient.Do(q)
 			check(x.t, err)
