@@ -14,8 +14,8 @@ import (
 //
 //	Chat.Handle(chat).Edition(3).Earlier(2, chatV2).Earlier(1, chatV1)
 //
-// A tail call, the next pass of a loop and a restart from the beginning take the newest edition. A restart
-// from a step keeps the edition. A run whose edition is not bound is parked until it is.
+// A tail call, the next pass of a loop and a restart from the beginning or from step 1 take the newest edition.
+// A restart from a later step keeps the edition. A run whose edition is not bound is parked until it is.
 func (b *WorkflowBinding[In]) Edition(number int) *WorkflowBinding[In] {
 	w := b.binding.Workflow
 	w.Newest = append(w.Newest, service.Edition{Number: number, At: position()})

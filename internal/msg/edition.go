@@ -28,29 +28,30 @@ func (e Edition) String() string { return editionPrefix + strconv.Itoa(int(e)) }
 // EditionOf returns the edition of a journal, which may be nil. It returns 0 if the run is still to take one: the
 // journal is empty, or a restart has kept none of its steps.
 func EditionOf(journal Fields) Edition {
-	if journal == nil || journal.Len(JournalField) == 0 {
+	if journal == nil {
 		return 0
 	}
 	var e Edition
 	journal.Items(JournalField, func(_ int, entry []byte) bool {
-		e = entryEdition(entry)
-		return e == 0
+		var hasStep bool
+		e, hasStep = entryEdition(entry)
+		return !hasStep
 	})
 	return e
 }
 
-// entryEdition is EditionOf for the first entry that may decide. It reads no payload.
-func entryEdition(entry []byte) Edition {
+// entryEdition is EditionOf for a journal with one entry. It reads no payload.
+func entryEdition(entry []byte) (e Edition, hasStep bool) {
 	const stepField, cutField = 3, 5
 	for d := NewDecoder("Entry", entry); d.Next(); {
 		switch d.Field() {
 		case stepField:
-			return stepEdition(d.View())
+			return stepEdition(d.View()), true
 		case cutField: // steps come before it
-			return 0
+			return 0, false
 		}
 	}
-	return FirstEdition
+	return FirstEdition, false
 }
 
 func stepEdition(step []byte) Edition {

@@ -62,6 +62,15 @@ func (x *Context) RecordEdition() {
 	if guards {
 		r.addStep(editionGuard)
 	}
+	if !r.replaying { // the function begins here, so a divided turn has the edition in its first entry
+		r.load.opening = openingOf(r.outcome)
+	}
+}
+
+// precedesEdition reports whether an entry comes before the record of the run's edition. Another edition may have
+// made it, before a restart from step 1, so the function does not begin there.
+func (r *run) precedesEdition(e *msg.Entry) bool {
+	return r.steps == 0 && len(e.Steps) == 0 && r.definition.edition() != msg.FirstEdition
 }
 
 // withoutEdition returns a turn whose journal begins with the steps of the function.

@@ -301,7 +301,7 @@ func (r *run) execute(fields msg.Fields, ended bool) {
 
 // replay runs the workflow through one entry.
 func (r *run) replay(e *msg.Entry) {
-	r.recorded, r.cut = e.Steps, e.Cut != 0
+	r.recorded, r.cut = e.Steps, e.Cut != 0 || r.precedesEdition(e)
 	r.beginEntry(e.Time, e.Unfinished && !r.cut)
 	r.beginDraws(e.Draws)
 	r.deliver(e.Deliveries)
