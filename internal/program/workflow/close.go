@@ -157,6 +157,9 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	for len(r.cleanups) > 0 {
 		err = joined(err, msg.LaterCleanup, r.runLast(&r.cleanups))
 	}
+	if err != nil && len(r.undos) > 0 { // the compensations of a parent may follow
+		r.awaitStoppedAttempts()
+	}
 	r.awaitChildren(&Context{run: r, shielded: true})
 	r.awaitLateChildren()
 	if err == nil { // a journal of an earlier version has the steps above without the check

@@ -90,6 +90,7 @@ var errOtherEnd = errors.New("it was restarted at a compensation, but does not e
 
 // runLast removes and runs the last compensation of a list, unless an earlier run has done so.
 func (r *run) runLast(list *[]compensation) *msg.Error {
+	r.awaitStoppedAttempts()
 	r.stopAtCut()
 	r.checkSkipped()
 	last, c := (*list)[len(*list)-1], r.current

@@ -15,6 +15,7 @@ import (
 //  2. A future that is complete keeps its result.
 //  3. A stop that ends a step, or cancels a child, is a step that names them. Any other stop records nothing.
 //  4. A stopped activity stays open until its attempt has returned, so that compensations and locks wait for it.
+//  5. The cancellation of the run ends no timeout: a shielded wait for a promise, signal or condition relies on it.
 
 // scope is a part of a run. A context without one belongs to the run as a whole.
 type scope struct {
@@ -56,7 +57,10 @@ func (x *Context) WithCancel() (*Context, func()) {
 // WithTimeout is WithCancel with a timer that stops the scope.
 func (x *Context) WithTimeout(d time.Duration) (*Context, func()) {
 	with, stop := x.WithCancel()
-	switch s, timer := with.scope, with.Timer(x.Now().Add(max(d, 0))); {
+	s, shielded := with.scope, *with
+	shielded.shielded = true
+	timer := shielded.Timer(x.Now().Add(max(d, 0)))
+	switch {
 	case !timer.done:
 		s.timer = timer
 	case timer.err == nil:
@@ -183,6 +187,19 @@ func (r *run) stopStep(f *Future, err *msg.Error, awaited bool) {
 	f.complete(msg.Payload{}, err)
 }
 
+// awaitStoppedAttempts waits until the attempts that scopes have stopped so far have returned, or the engine has given them up.
+func (r *run) awaitStoppedAttempts() {
+	if !r.scoped {
+		return
+	}
+	x := &Context{run: r, shielded: true}
+	for _, f := range r.futuresOf(sorted(r.open)) {
+		if f.stopped {
+			_ = x.Await(f) // shielded, so it has no error
+		}
+	}
+}
+
 // forgetTimer deletes a timer. A record forgets before it reminds, so one of this turn is taken out of the outcome.
 func (r *run) forgetTimer(step msg.StepNumber) {
 	r.emit(func(o *msg.Outcome) {
@@ -216,7 +233,7 @@ func (s *scope) appendStops(list []*Future) []*Future {
 	}
 	list = append(list, &s.stopped)
 	for ; s != nil && !s.stopped.done; s = s.outer {
-		if s.timer != nil && !s.timer.gone {
+		if s.timer != nil {
 			list = append(list, s.timer)
 		}
 	}

@@ -1,0 +1,112 @@
+package scenarios
+
+import (
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// Goal: scopes keep their promises while a run compensates or is cancelled. Method: that of scope_test.go.
+
+// detach gives up an attempt after 5 seconds, which returns after 20.
+func detach(ctx *holdfast.WorkflowContext) error {
+	scope, stop := ctx.WithTimeout(5 * time.Second)
+	defer stop()
+	_, _ = scopedToil.Call(scope, toil{Name: "detach", Takes: 20 * time.Second, Deaf: true}) // the timeout is expected
+	return nil
+}
+
+func remove(ctx *holdfast.WorkflowContext) error {
+	_, err := scopedToil.Call(ctx, toil{Name: "remove"})
+	return err
+}
+
+func TestEachCompensationWaitsForTheAttemptsThatWereStoppedBeforeIt(t *testing.T) {
+	inner := holdfast.NewWorkflow[holdfast.Void, string]("inner")
+	deny := func() (string, error) {
+		return "", &holdfast.Error{Code: "denied"}
+	}
+	child := inner.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+		ctx.OnFailure(detach)
+		return deny()
+	})
+	for name, c := range map[string]struct {
+		fn     scopedFunction
+		result string
+	}{
+		"by a compensation": {func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+			ctx.OnFailure(remove)
+			ctx.OnFailure(detach)
+			return deny()
+		}, "denied"},
+		"by the compensation of a child": {func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+			ctx.OnFailure(remove)
+			return inner.Call(ctx, "y", holdfast.None)
+		}, "denied"},
+		"by a function that succeeds": {func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+			ctx.Cleanup(remove)
+			return "done", detach(ctx)
+		}, "done"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onScopeSite(t, func(s *scopeSite) {
+				s.run(c.fn, child)
+				s.wantResult(c.result)
+				s.wantNotes("detach begins at 0s; detach ends at 20s; remove begins at 20s")
+			})
+		})
+	}
+}
+
+func TestTimeoutEndsAShieldedWaitAfterACancellation(t *testing.T) {
+	for name, start := range map[string]func(*holdfast.WorkflowContext) func(*holdfast.WorkflowContext) string{
+		"promise": func(scope *holdfast.WorkflowContext) func(*holdfast.WorkflowContext) string {
+			promise := holdfast.NewPromise[string](scope)
+			return func(ctx *holdfast.WorkflowContext) string { return textOrCode(promise.Await(ctx)) }
+		},
+		"signal": func(scope *holdfast.WorkflowContext) func(*holdfast.WorkflowContext) string {
+			word := scopedWord.Receive(scope)
+			return func(ctx *holdfast.WorkflowContext) string { return textOrCode(word.Await(ctx)) }
+		},
+		"condition": func(scope *holdfast.WorkflowContext) func(*holdfast.WorkflowContext) string {
+			never := holdfast.When(scope, func() bool { return false })
+			return func(ctx *holdfast.WorkflowContext) string {
+				_, err := never.Await(ctx)
+				return textOrCode("", err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onScopeSite(t, func(s *scopeSite) {
+				s.run(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+					scope, stop := ctx.WithTimeout(time.Minute)
+					defer stop()
+					return start(scope)(ctx.WithoutCancel()), nil
+				})
+				s.until(2)
+				s.must(scopedFlow.Cancel(s.client, "x"))
+				s.wantResult("deadline_exceeded")
+				s.note("the run ends")
+				s.wantNotes("the run ends at 1m0s")
+			})
+		})
+	}
+}
+
+func TestTimeoutThatBeginsAfterACancellationEndsAShieldedWait(t *testing.T) {
+	onScopeSite(t, func(s *scopeSite) {
+		s.run(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+			slept := textOrCode("", ctx.Sleep(time.Hour))
+			scope, stop := ctx.WithTimeout(time.Minute)
+			defer stop()
+			first := textOrCode(scopedWord.Receive(scope).Await(ctx.WithoutCancel()))
+			second := textOrCode(scopedWord.Receive(scope).Await(ctx.WithoutCancel()))
+			return slept + " " + first + " " + second, nil
+		})
+		s.until(2)
+		s.must(scopedFlow.Cancel(s.client, "x"))
+		s.wordAt(30)
+		s.wantResult("cancelled 30 deadline_exceeded")
+	})
+}
