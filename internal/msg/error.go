@@ -192,7 +192,8 @@ func (e *Error) Unknown() bool {
 // HTTPStatus returns the status of an HTTP answer with the error.
 func (e *Error) HTTPStatus() int {
 	ofRequest := e.Code == CodeUnhandled && e.Class == ClassConflict // a machine's error has another class
-	if t, ok := traitOf(e.Code); ok && !ofRequest {
+	byClass := ofRequest || e.Code == CodeUnanswered                 // programs for earlier releases may declare that code
+	if t, ok := traitOf(e.Code); ok && !byClass {
 		return t.status
 	}
 	for i := range traits {

@@ -51,3 +51,11 @@ func TestErrorOfTheSystemHasTheClassOfItsCode(t *testing.T) {
 		t.Error("an application's error is not final")
 	}
 }
+
+func TestProgramKeepsTheStatusOfItsOwnErrorUnanswered(t *testing.T) {
+	for class, want := range map[Class]int{ClassNotFound: 404, ClassConflict: 409} {
+		if got := (&Error{Code: CodeUnanswered, Class: class}).HTTPStatus(); got != want {
+			t.Errorf("got %d, want %d", got, want)
+		}
+	}
+}
