@@ -111,6 +111,19 @@ func TestSourceStartsEachSortOfHandler(t *testing.T) {
 	})
 }
 
+func TestRecordForAWorkflowWithADelayedStartIsADeadLetter(t *testing.T) {
+	inSite(t, nil, func(s *site) {
+		s.want("PUT "+schedulePath("service/Mail/later")+` {"after":"1s"}`, "^200")
+		time.Sleep(2 * time.Second)
+		s.broker.Append("orders", record("ada", "1"))
+		s.setSource("orders", "service/Order/run", "")
+		s.wantSource("orders", 0, 0, 1)
+		s.want("GET /v1/sources/orders/letters", "already")
+		time.Sleep(napTime)
+		s.wantCalls("Mail//later ", "Order/ada/run 0")
+	})
+}
+
 func TestSourceGivesBytesOnlyToHandlersThatTakeThem(t *testing.T) {
 	inSite(t, nil, func(s *site) {
 		text := msg.Header{Name: "content-type", Value: "text/plain"}

@@ -34,13 +34,14 @@ import (
 
 const shopManifest = `{"protocolMode":"REQUEST_RESPONSE","minProtocolVersion":7,"maxProtocolVersion":7,"services":[
 	{"name":"Mail","ty":"SERVICE","handlers":[{"name":"send","input":{"required":true,"contentType":"application/json"}},
-		{"name":"bytes","input":{"contentType":"*/*"}},{"name":"nap"},{"name":"fail"}]},
+		{"name":"bytes","input":{"contentType":"*/*"}},{"name":"nap"},{"name":"fail"},{"name":"later"}]},
 	{"name":"Cart","ty":"VIRTUAL_OBJECT","handlers":[{"name":"add","input":{"contentType":"application/json"}},{"name":"nap"},{"name":"peek","ty":"SHARED"}]},
 	{"name":"Order","ty":"WORKFLOW","handlers":[{"name":"run"}]}]}`
 
 const napTime = 150 * time.Second
 
 // shop is a deployment. Add appends its input and a space to the state, nap sleeps for napTime, and fail fails.
+// Later starts Order/ada/run after napTime.
 type shop struct {
 	mutex sync.Mutex
 	down  bool
@@ -92,6 +93,9 @@ func (s *shop) answer(r *http.Request, replay []frames.Frame) (list []frames.Fra
 		output = m.Bytes(15, m.Number(1, http.StatusTeapot).Text(2, "no tea for ada"))
 	case handler == "add" && !has(frames.TypeSetState):
 		list = append(list, frames.Frame{Type: frames.TypeSetState, Body: m.Text(1, "all").Bytes(3, m.Text(1, textAt(replay[0].Body, 4, 2)+argument+" "))})
+	case handler == "later" && !has(frames.TypeSend):
+		due := uint64(time.Now().Add(napTime).UnixMilli())
+		list = append(list, frames.Frame{Type: frames.TypeSend, Body: m.Text(1, "Order").Text(2, "run").Text(3, "0").Number(4, due).Text(6, "ada").Number(10, 1)})
 	case has(frames.TypeSignal):
 		output = m.Bytes(15, m.Number(1, http.StatusConflict).Text(2, "cancelled"))
 	case handler == "nap" && !has(frames.TypeSleep):
