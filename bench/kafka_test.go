@@ -24,7 +24,7 @@ func TestSourcesAndSinksAreMeasuredBesideThePlainClient(t *testing.T) {
 	defer fake.Close()
 	address, directory := fake.ListenAddrs()[0], diskDirectory(t)
 	var stdout, stderr bytes.Buffer
-	err = command(t.Context(), []string{"--workload", "source,sink,sink-once,source-memory", "--kafka", address, "--data", directory,
+	err = command(t.Context(), []string{"--workload", "source,sink,sink-once,source-memory,source-service", "--kafka", address, "--data", directory,
 		"--keys", "3", "--concurrency", "2", "--duration", "10ms", "--json"}, &stdout, &stderr)
 	if err != nil || stderr.Len() > 0 {
 		t.Fatalf("got error %v and %q, want none", err, &stderr)
@@ -39,6 +39,10 @@ func TestSourcesAndSinksAreMeasuredBesideThePlainClient(t *testing.T) {
 	var r memoryResult
 	if err := lines.Decode(&r); err != nil || r.Large.Backlog != 10*r.Small.Backlog || r.Large.Read == 0 || min(r.Ratio, r.Large.PausedMB, r.Large.PlainMB) <= 0 {
 		t.Errorf("got %+v and error %v, want the memory with two backlogs", r, err)
+	}
+	var fed kafkaResult
+	if err := lines.Decode(&fed); err != nil || fed.Workload != workloadSourceService || min(fed.OpsPerSecond, fed.VersusOps) <= 0 {
+		t.Errorf("got %+v and error %v, want two rates of %s", fed, err, workloadSourceService)
 	}
 
 	client, err := kgo.NewClient(kgo.SeedBrokers(address))

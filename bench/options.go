@@ -80,7 +80,7 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.BoolVar(&o.Files, "files", false, fmt.Sprintf("for move, takeover and wal-*: compare files in the database with files in a bucket that takes %v; it starts SeaweedFS, whose program weed must be in PATH", bucketDelay))
 	set.BoolVar(&o.FilesUnverified, "files-unverified", false, "with --files, for wal-*: compare with a bucket whose uploads are not read back, in place of the database")
 	set.Func("files-cache-bytes", "with --files: `size` of each node's copies of files (default that of serve)", spelling.SetSize(&o.FilesCacheBytes))
-	set.StringVar(&o.Kafka, "kafka", "", "`HOST:PORT` of a Kafka broker without TLS or authentication, for source, source-memory, outbox, sink and sink-once, which use temporary topics")
+	set.StringVar(&o.Kafka, "kafka", "", "`HOST:PORT` of a Kafka broker without TLS or authentication, for source, source-service, source-memory, outbox, sink and sink-once, which use temporary topics")
 	set.StringVar(&o.Outbox, "outbox", "", "`URL` of a PostgreSQL database without a pooler, for the workload outbox, which compares a source on a temporary schema with one on --kafka")
 	set.StringVar(&o.KARApp, "kar-app", "", "`command` of an application for the workloads of KAR, instead of one in Go; it gets KAR_RUNTIME_PORT and KAR_APP_PORT")
 	set.StringVar(&o.Against, "against", "", "`binary` of another version of holdfast: run both in turn, and print ratios")

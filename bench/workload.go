@@ -18,7 +18,7 @@ type operation func() error
 // callers returns the numbers of callers. Each has a line in the output.
 func (w *workload) callers(numbers []int) []int {
 	switch {
-	case w.kafka && w.name != workloadSource: // it has no callers
+	case w.kafka && w.name != workloadSource && w.name != workloadSourceService: // it has no callers
 		return []int{0}
 	case len(numbers) > 0:
 		return numbers
@@ -108,6 +108,7 @@ func workloads() []*workload {
 		{name: "backlog", special: runBacklog},
 		{name: "saturated", special: runSaturated},
 		{name: workloadSource, special: runSource, kafka: true},
+		{name: workloadSourceService, special: runSourceService, kafka: true},
 		{name: "source-memory", special: runSourceMemory, kafka: true},
 		{name: workloadOutbox, special: runOutbox, kafka: true},
 		{name: "sink", special: runSink("sink", false), kafka: true},
