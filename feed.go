@@ -171,11 +171,19 @@ type Endpoint struct {
 	Secret    string // as in Standard Webhooks: "whsec_" and base64; empty keeps the secrets, and "none" ends signing
 	OldSecret string // also signs, during a rotation
 	After     string // the id after which it begins; empty: a new one begins at the end, another keeps its position
+
+	// Receipt is "required" if a 2xx counts only with the post's webhook-id in the header Webhook-Receipt, which
+	// no proxy's page has. With "none", any 2xx counts. Empty keeps the setting, and a new endpoint has "none".
+	Receipt string
 }
 
 // SetEndpoint adds an endpoint to a key, or changes one and switches it on.
 func (f Feed[T]) SetEndpoint(c *ClientContext, key string, e Endpoint) error {
-	return f.steer(c, client.SetEndpoint, key, e.Name, map[string]string{"url": e.URL, "secret": e.Secret, "old_secret": e.OldSecret, "after": e.After})
+	body := map[string]string{"url": e.URL, "secret": e.Secret, "old_secret": e.OldSecret, "after": e.After}
+	if e.Receipt != "" { // servers of release 0.4.0 refuse the member
+		body["receipt"] = e.Receipt
+	}
+	return f.steer(c, client.SetEndpoint, key, e.Name, body)
 }
 
 // EndpointStatus describes an endpoint, without its secrets.
@@ -190,6 +198,7 @@ type EndpointStatus struct {
 	Problem      string    `json:"problem,omitempty"` // of the last attempt
 	FailingSince time.Time `json:"failing_since,omitzero"`
 	NextAttempt  time.Time `json:"next_attempt,omitzero"`
+	Receipt      string    `json:"receipt,omitempty"` // "required" or empty
 }
 
 // Endpoints returns the endpoints of a key.

@@ -15,7 +15,7 @@ const (
 	ReadFeed       Operation = "read_feed"       // returns {"entries":[{"id","value"}],"after","next","reset"} for After and Limit; with Wait, it waits a while for an entry
 	DeleteFeed     Operation = "delete_feed"     // deletes the entries and the endpoints; no body
 	ListEndpoints  Operation = "list_endpoints"  // returns {"endpoints":[{"name","url","state",…}]}
-	SetEndpoint    Operation = "set_endpoint"    // stores Body, {"url","secret","old_secret","after"}
+	SetEndpoint    Operation = "set_endpoint"    // stores Body, {"url","secret","old_secret","receipt","after"}
 	ReplayEndpoint Operation = "replay_endpoint" // moves the endpoint to the position in Body, {"after"}
 	RemoveEndpoint Operation = "remove_endpoint" // no body
 )

@@ -73,6 +73,7 @@ func (h *faultedHooks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.bodies[r.URL.Path] = append(h.bodies[r.URL.Path], string(body))
 	h.noteID(r, string(body))
 	h.mu.Unlock()
+	w.Header().Set(post.HeaderReceipt, r.Header.Get("Webhook-Id"))
 	_, _ = io.WriteString(w, "thank you")
 }
 
@@ -190,6 +191,18 @@ func goAwayOverHTTP2(t *testing.T) {
 	}
 }
 
+func retryAfterForeignPage(t *testing.T) {
+	h := newFaultedHooks(t, true)
+	h.server.expect("PUT", "/v1/feeds/customer/k/endpoints/a", `{"url":"`+h.urls["a"]+`/feed/a","receipt":"required"}`, http.StatusOK, "")
+	h.server.expect("PUT", "/v1/topics/t/subscriptions/a", `{"url":"`+h.urls["a"]+`/topic/a","receipt":"required"}`, http.StatusNoContent, "")
+	pages := h.inject(faulttest.Rule{Fault: faulttest.ForeignPage})
+	h.send(2, 3)
+	h.server.answerWith("feeds/customer/k/endpoints", "lacks the header Webhook-Receipt")
+	h.server.answerWith("topics/t", "lacks the header Webhook-Receipt")
+	endInjections(pages)
+	h.await("a", "1 2 3")
+}
+
 func replayAfterForeignPage(t *testing.T) {
 	h := newFaultedHooks(t, true)
 	h.inject(faulttest.Rule{Fault: faulttest.ForeignPage, Times: 1})
@@ -234,7 +247,10 @@ func TestReceiverThatHalfFails(t *testing.T) {
 			goAwayOverHTTP2(t)
 			survivePost(t, faulttest.GoAway, faulttest.GoAwayCut)
 		},
-		faulttest.WhenForeignPage: replayAfterForeignPage,
+		faulttest.WhenForeignPage: func(t *testing.T) {
+			t.Run("receipt", retryAfterForeignPage)
+			t.Run("default", replayAfterForeignPage)
+		},
 		faulttest.WhenOneClient: func(t *testing.T) {
 			h := newFaultedHooks(t, true)
 			cut := h.proxy.Inject(faulttest.Rule{Fault: faulttest.CutBefore, Client: "a"})

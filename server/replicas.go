@@ -88,6 +88,7 @@ func (b *replicaBackend) open(ctx context.Context) (running, *storage, error) {
 	n.leading.Go(func() { keepAskingFormats(ctx, r) })
 	b.node.Store(n)
 	s.gate.older.check = r.CheckUpgraded
+	s.gate.older.checkReader.Store(new(r.CheckReader))
 	s.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_replica_leader", Help: "ID of the replica that leads; 0 if this one knows none.",
 	}, func() float64 {

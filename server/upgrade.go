@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -18,6 +19,8 @@ const olderLasts = time.Second
 // olderMembers names the members whose release is the cause of a refusal. It is safe for concurrent use.
 type olderMembers struct {
 	check func(context.Context) error // see node.Config.CheckUpgraded; nil on a single server, and set before the gate opens
+
+	checkReader atomic.Pointer[func(context.Context, int) error] // whether all members know a format; nil on a single server
 
 	mu      sync.Mutex
 	older   error
@@ -39,4 +42,19 @@ func (o *olderMembers) explain(ctx context.Context, refusal *msg.Error) *msg.Err
 		return rollout.Refusal(o.older)
 	}
 	return refusal
+}
+
+// refuseFacts is program.Description.Older.
+func (o *olderMembers) refuseFacts(ctx context.Context) *msg.Error {
+	check := o.checkReader.Load()
+	if check == nil {
+		return nil
+	}
+	switch err := (*check)(ctx, msg.ReaderFacts); {
+	case errors.Is(err, host.ErrOlderNode):
+		return rollout.Refusal(err)
+	case err != nil:
+		return msg.Errorf(msg.CodeUnavailable, "ask the members for their releases: %v", err)
+	}
+	return nil
 }

@@ -52,6 +52,14 @@ func (r *Replica) CheckUpgraded(ctx context.Context) error {
 	return r.checkMembers(ctx, msg.ReaderAnnounced, false)
 }
 
+// CheckReader returns host.ErrOlderNode while a member may not know a format. It works on every replica.
+func (r *Replica) CheckReader(ctx context.Context, reader int) error {
+	if data, _ := r.copy.current(); host.ReaderOf(data) >= reader { // so nobody waits for a member that is down
+		return nil
+	}
+	return r.checkMembers(ctx, reader, false)
+}
+
 // checkMembers returns host.ErrOlderNode unless all members know a reader. For new data, it leaves out those that have never answered.
 func (r *Replica) checkMembers(ctx context.Context, reader int, isNew bool) error {
 	members, answers := r.askExcept(ctx, func(id replica.ID) bool {

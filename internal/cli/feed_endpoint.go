@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
@@ -133,7 +134,7 @@ func printEndpoint(to io.Writer, e *answer.Endpoint) { printEndpoints(to, *e) }
 func printEndpoints(to io.Writer, list ...answer.Endpoint) {
 	fmt.Fprintln(to, "ENDPOINT\tSIGNED\tHOST\tSTATE\tAFTER\tLAG\tMISSED\tNEXT ATTEMPT\tPROBLEM")
 	for _, e := range list {
-		fmt.Fprintf(to, "%s\t%t\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n", e.Name, e.Signed, printable(e.URL), e.State, e.After, e.Lag, e.Missed, cmp.Or(clock(e.NextAttempt), "-"), cmp.Or(reason(e.Problem), "-"))
+		fmt.Fprintf(to, "%s\t%t\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n", e.Name, e.Signed, printable(withReceipt(e.URL, e.Receipt)), e.State, e.After, e.Lag, e.Missed, cmp.Or(clock(e.NextAttempt), "-"), cmp.Or(reason(e.Problem), "-"))
 	}
 }
 
@@ -162,18 +163,25 @@ func printEntriesMissed(to io.Writer, entries map[string]int) {
 }
 
 func (c *commands) setEndpoint() *cobra.Command {
-	var address, after string
+	var address, after, receipt string
 	var generate bool
 	cmd := endpointCommand("set", "Add an endpoint, or replace its URL or secrets and switch it on", func(cmd *cobra.Command, path string) error {
 		if address == "" {
 			return usagef("--url is missing: give the URL that gets the entries")
+		}
+		if err := checkReceiptFlag(cmd, receipt); err != nil {
+			return err
 		}
 		s, err := c.endpointSecrets(cmd, generate)
 		if err != nil {
 			return err
 		}
 		r := httpRequest{method: http.MethodPut, path: path, repeatable: after == ""}
-		r.body, _ = json.Marshal(map[string]string{"url": address, "after": after, "secret": s.Secret, "old_secret": s.OldSecret}) // texts have a JSON form
+		members := map[string]string{"url": address, "after": after, "secret": s.Secret, "old_secret": s.OldSecret}
+		if receipt != "" { // servers of release 0.4.0 refuse the member
+			members["receipt"] = receipt
+		}
+		r.body, _ = json.Marshal(members) // texts have a JSON form
 		if !generate {
 			_, err = printTable(c, cmd, r, printEndpoint)
 			return err
@@ -196,7 +204,26 @@ func (c *commands) setEndpoint() *cobra.Command {
 	flags.String("secret-env", "", "like --secret-file, from the environment variable with this `name`")
 	flags.BoolVar(&generate, "generate-secret", false, "sign with a new secret, and print only that; a given secret becomes the old one")
 	flags.Bool("unsigned", false, "do not sign the posts")
+	flags.StringVar(&receipt, "receipt", "", receiptHelp)
 	return cmd
+}
+
+const receiptHelp = "`required`: a 2xx counts only with the webhook-id in its header Webhook-Receipt; none: any 2xx (default: as before, or none)"
+
+// checkReceiptFlag also refuses an empty value, which an unset variable of a shell gives.
+func checkReceiptFlag(cmd *cobra.Command, receipt string) error {
+	if cmd.Flags().Changed("receipt") && receipt != post.ReceiptRequired && receipt != post.ReceiptNone {
+		return usagef("--receipt is %.32q: want %s or %s", receipt, post.ReceiptRequired, post.ReceiptNone)
+	}
+	return nil
+}
+
+// withReceipt returns the host of a receiver with its setting for receipts.
+func withReceipt(host, receipt string) string {
+	if receipt == "" {
+		return host
+	}
+	return host + " (receipt " + receipt + ")"
 }
 
 // endpointSecrets wants a choice for a new endpoint, so that none is unsigned by mistake. Others keep their secrets.

@@ -58,7 +58,7 @@ func (c *commands) showTopic(cmd *cobra.Command, arguments []string) error {
 			fmt.Fprintln(to, "\nSUBSCRIPTION\tRECEIVER\tNEXT\tLAG\tPROBLEM")
 		}
 		for _, s := range t.Subscriptions {
-			receiver := cmp.Or(s.URL, "-")
+			receiver := cmp.Or(withReceipt(s.URL, s.Receipt), "-")
 			if s.Kind != "" {
 				receiver = strings.Join([]string{s.Kind, cmp.Or(s.Key, "*"), s.Handler}, "/")
 			}

@@ -140,6 +140,7 @@ func (c *commands) subscribe() *cobra.Command {
 	flags.StringVar(&to.URL, "url", "", "post each event to this `URL`")
 	secretFile := flags.String("secret-file", "", "sign the posts with the secret in this `file`; a second line has the old one during a rotation")
 	keep := flags.Bool("keep-secret", false, "keep the secrets of an existing subscription; without this flag or --secret-file, the signing ends")
+	flags.StringVar(&to.Receipt, "receipt", "", receiptHelp)
 	flags.StringVar(&to.Kind, "kind", "", "`kind` of the entities that get the events")
 	flags.StringVar(&to.Handler, "handler", "", "`name` of their update or message")
 	flags.StringVar(&to.Key, "key", "", "`key` of the entity (default: the subject of each event)")
@@ -148,6 +149,9 @@ func (c *commands) subscribe() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
 		if min(len(to.URL), 1)+min(len(to.Kind), 1)+min(len(to.To), 1) != 1 || (to.Kind == "") != (to.Handler == "") {
 			return usagef("want one receiver: --url, or --kind with --handler, or --to")
+		}
+		if err := checkReceiptFlag(cmd, to.Receipt); err != nil {
+			return err
 		}
 		switch {
 		case *keep && flags.Changed("secret-file"):

@@ -126,6 +126,10 @@ type Description struct {
 	// Services has the handlers of services in other languages. Nil: the server runs none.
 	Services invoke.Directory
 
+	// Older returns the refusal that names the members of a deployment which may have release 0.4.0, or nil if there
+	// are none. A server sets it in the description of its Door. Nil: there is only this process.
+	Older func(context.Context) *msg.Error
+
 	// Startup lists requests for every start. They run one after the other, before
 	// others are admitted, and may address hidden kinds.
 	Startup []msg.Request

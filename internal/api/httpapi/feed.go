@@ -70,7 +70,7 @@ func endpointBody(handler string) object {
 }
 
 var (
-	endpointMembers = map[string][]string{feed.HandlerEndpointSet: {"url", "secret", "old_secret", "after"}, feed.HandlerEndpointReplay: {"after"}}
+	endpointMembers = map[string][]string{feed.HandlerEndpointSet: {"url", "secret", "old_secret", "receipt", "after"}, feed.HandlerEndpointReplay: {"after"}}
 	endpointStates  = []string{answer.EndpointActive, answer.EndpointFailing, answer.EndpointPaused, answer.EndpointOff, answer.EndpointRestored, answer.EndpointMissed}
 )
 
@@ -167,6 +167,9 @@ func (f *feedRequest) steer() (any, *msg.Error) {
 	}
 	if !valid {
 		return nil, msg.Invalid("invalid body: want a JSON object of strings, with no members but %v", known)
+	}
+	if err := translate.AdmitReceipt(f.r.Context(), f.door, members["receipt"]); err != nil {
+		return nil, err
 	}
 	members["name"] = f.path.text(3)
 	body, _ = json.Marshal(members) // texts have a JSON form

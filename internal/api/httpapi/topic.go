@@ -48,7 +48,7 @@ func topicRoutes() []route {
 			body:  requiredBody("max_age is a duration such as 30d, or 0 for no limit", closedSchema(object{"max_age": nameSchema}, "max_age")),
 			gives: changed, serve: onTopic((*topicRequest).set)},
 		{pattern: "PUT " + subscription, id: "subscribe", summary: "Deliver the events of a topic to a handler or a URL", takes: []object{from},
-			body: requiredBody("Either url, maybe with secret and old_secret to sign by Standard Webhooks (the secret keep retains both), or kind and handler, "+
+			body: requiredBody("Either url, maybe with secret and old_secret to sign by Standard Webhooks (the secret keep retains both) and with receipt (required or none), or kind and handler, "+
 				"or to for the handler of a service; the key defaults to the subject of each event", reference("Receiver")),
 			gives: changed, serve: onTopic((*topicRequest).subscribe)},
 		{pattern: "DELETE " + subscription, id: "unsubscribe", summary: "Delete a subscription",
@@ -174,7 +174,7 @@ func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
 	if err := t.checkReceiver(&to); err != nil {
 		return nil, err
 	}
-	s := topic.Subscription{URL: to.URL, Target: msg.Ref{Kind: to.Kind, Key: to.Key}, Handler: to.Handler, Secrets: to.Secrets}
+	s := topic.Subscription{URL: to.URL, Target: msg.Ref{Kind: to.Kind, Key: to.Key}, Handler: to.Handler, Receipt: to.Receipt, Secrets: to.Secrets}
 	if to.To != "" {
 		address, _ := invoke.ParseAddress(to.To) // checkReceiver has checked it
 		s = topic.ToService(address)
@@ -193,6 +193,12 @@ func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
 }
 
 func (t *topicRequest) checkReceiver(to *topic.Receiver) *msg.Error {
+	if to.URL == "" && to.Receipt != "" {
+		return msg.Invalid("invalid receiver: only a url gives a receipt")
+	}
+	if err := translate.AdmitReceipt(t.r.Context(), t.door, to.Receipt); err != nil {
+		return err
+	}
 	if to.URL == "" && to.Secret != "" {
 		return msg.Invalid("invalid receiver: only a url takes a secret")
 	}

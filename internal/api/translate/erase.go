@@ -95,7 +95,7 @@ func (c *conn) invokeEraseRuns(ctx context.Context, r client.Request) (client.Re
 	if err == nil {
 		err = cmp.Or(e.Erase(ctx, runs)...)
 	}
-	result := &answer.Bulk{Matched: len(runs), Done: len(runs), Failures: []answer.BulkFailure{}, NotBegun: sum.Waiting, Left: LeftInDoubt(sum)}
+	result := &answer.Bulk{Matched: len(runs), Done: len(runs), Failures: []answer.BulkFailure{}, NotBegun: sum.Waiting, Left: LeftInDoubt(ctx, e.Door, sum)}
 	if err == nil {
 		err = e.Report(ctx, q, result)
 	}

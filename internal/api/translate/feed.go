@@ -22,7 +22,7 @@ func hasKind(d Door, name string) bool {
 }
 
 // setFeed is Translate for an operation on a feed.
-func (c *conn) setFeed(request *msg.Request, r client.Request) *msg.Error {
+func (c *conn) setFeed(ctx context.Context, request *msg.Request, r client.Request) *msg.Error {
 	operation := r.Operation
 	r.Operation, r.OneWay = client.Call, false
 	if err := Translate(request, &r, c.retry.Now); err != nil {
@@ -40,7 +40,10 @@ func (c *conn) setFeed(request *msg.Request, r client.Request) *msg.Error {
 	case client.SetEndpoint, client.ReplayEndpoint, client.RemoveEndpoint:
 		var e feed.EndpointRequest
 		if len(r.Body) > 0 && json.Unmarshal(r.Body, &e) != nil {
-			return msg.Invalid("invalid endpoint: want a JSON object with some of url, secret, old_secret and after")
+			return msg.Invalid("invalid endpoint: want a JSON object with some of url, secret, old_secret, receipt and after")
+		}
+		if err := AdmitReceipt(ctx, c.door, e.Receipt); err != nil {
+			return err
 		}
 		e.Name = r.Handler
 		request.Payload.Body, _ = json.Marshal(e) // texts have a JSON form
@@ -52,7 +55,7 @@ func (c *conn) setFeed(request *msg.Request, r client.Request) *msg.Error {
 func (c *conn) invokeFeed(ctx context.Context, r client.Request) (client.Reply, error) {
 	r.Body = cloneBody(r.Body) // the caller may write to it while the request is processed
 	request := &msg.Request{Traceparent: traceOf(ctx)}
-	if err := c.setFeed(request, r); err != nil {
+	if err := c.setFeed(ctx, request, r); err != nil {
 		return client.Reply{}, clientError(err, false)
 	}
 	var reply msg.Reply

@@ -28,6 +28,7 @@ type Endpoint struct {
 	Name         string    `json:"name"`
 	URL          string    `json:"url"` // only the scheme and the host
 	Signed       bool      `json:"signed"`
+	Receipt      string    `json:"receipt,omitempty"` // "required" if a 2xx counts only with a receipt
 	State        string    `json:"state"`
 	After        string    `json:"after"`                  // its position
 	Lag          uint64    `json:"lag"`                    // kept entries after the position

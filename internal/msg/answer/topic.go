@@ -53,7 +53,8 @@ type Receiver struct {
 	Kind    string `json:"kind,omitempty"`
 	Key     string `json:"key,omitempty"`
 	Handler string `json:"handler,omitempty"`
-	To      string `json:"to,omitempty"` // in a request, for the others: service/SERVICE[/KEY]/HANDLER. An answer has service/SERVICE as Kind
+	To      string `json:"to,omitempty"`      // in a request, for the others: service/SERVICE[/KEY]/HANDLER. An answer has service/SERVICE as Kind
+	Receipt string `json:"receipt,omitempty"` // of a URL: "required" or "none"; a request without it keeps the setting
 }
 
 // Subscription describes a subscription of a topic.

@@ -24,6 +24,7 @@ type endpoint struct {
 	stored []byte // before the turn
 
 	URL, Secret, OldSecret string
+	Receipt                string // post.ReceiptRequired or empty
 
 	Done         uint64   // number of the last entry that needs no delivery
 	Halted       string   // the state of an endpoint that gets no attempts
@@ -72,6 +73,7 @@ func (e *endpoint) Fields(v *codec.Visitor) {
 	v.Bool(18, &e.Asked)
 	v.Time(19, &e.Issued)
 	codec.Number(v, 1170, 64, &e.Acknowledged)
+	v.Text(1310, &e.Receipt)
 }
 
 func (t *turn) endpoint(name string) *endpoint {
@@ -115,13 +117,14 @@ func steering(steer func(*turn, *EndpointRequest, *endpoint) error) handler {
 
 func (t *turn) set(r *EndpointRequest, e *endpoint) error {
 	e.URL, e.Slow = r.URL, e.Slow && e.URL == r.URL
+	e.Receipt = post.NextReceipt(e.Receipt, r.Receipt)
 	switch {
 	case r.Secret == NoSecret:
 		e.Secret, e.OldSecret = "", r.OldSecret
 	case r.Secret != "" || r.OldSecret != "":
 		e.Secret, e.OldSecret = r.Secret, r.OldSecret
 	}
-	switch err := cmp.Or(msg.ValidName(e.name), t.program.config.Sender.CheckURL(e.URL), post.CheckSecrets(e.Secret, e.OldSecret)); {
+	switch err := cmp.Or(msg.ValidName(e.name), t.program.config.Sender.CheckURL(e.URL), post.CheckSecrets(e.Secret, e.OldSecret), post.CheckReceipt(r.Receipt)); {
 	case len(e.URL)+len(e.Secret)+len(e.OldSecret) > endpointBytesMax:
 		t.outcome.Err = msg.Invalid("the url and the secrets are too long: want at most %d bytes", endpointBytesMax)
 	case err != nil:

@@ -112,5 +112,6 @@ type EndpointRequest struct {
 	URL       string `json:"url,omitempty"`
 	Secret    string `json:"secret,omitempty"`
 	OldSecret string `json:"old_secret,omitempty"`
-	After     string `json:"after,omitempty"` // an id, End, or "0" for all kept entries, which is the default of a replay
+	Receipt   string `json:"receipt,omitempty"` // see post.CheckReceipt
+	After     string `json:"after,omitempty"`   // an id, End, or "0" for all kept entries, which is the default of a replay
 }

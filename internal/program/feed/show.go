@@ -40,6 +40,7 @@ func (t *turn) handleShow() (err error) {
 func (t *turn) showEndpoint(e *endpoint) (answer.Endpoint, error) {
 	a := answer.Endpoint{Name: e.name, Signed: e.Secret != "", State: e.state(), Missed: e.Missed, Failures: e.Failures, Problem: e.Problem, FailingSince: dateOf(e.Began)}
 	a.NewlyMissed = e.Missed - e.Acknowledged
+	a.Receipt = e.Receipt
 	a.URL = post.Redacted(e.URL)
 	if a.State == answer.EndpointFailing {
 		a.NextAttempt = dateOf(e.Due)

@@ -46,7 +46,7 @@ func (t *turn) tracesAfter(number uint64, count int) ([]string, error) {
 
 // post sends one entry of a batch, in the trace of that entry.
 func (p *Program) post(ctx context.Context, b *batch, index uint64, id string) error {
-	r := post.Request{URL: b.to.URL, ID: id, Body: b.entries[index].Value, Secret: b.to.Secret, OldSecret: b.to.OldSecret}
+	r := post.Request{URL: b.to.URL, ID: id, Body: b.entries[index].Value, Secret: b.to.Secret, OldSecret: b.to.OldSecret, Receipt: b.to.Receipt}
 	if b.traces == nil {
 		return p.config.Sender.Post(ctx, r)
 	}

@@ -7,4 +7,5 @@
 //  2. No redirect is followed. The time of a request, its response and the idle connections are bounded.
 //  3. The package puts no secret into an error, nor the password, path or query of a URL.
 //  4. Each secret of a request gives it one signature by Standard Webhooks.
+//  5. A request that requires a receipt succeeds only if the answer returns its id.
 package post

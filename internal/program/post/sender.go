@@ -89,6 +89,7 @@ type Request struct {
 	Body   []byte
 
 	Secret, OldSecret string // each signs, unless it is empty
+	Receipt           string // with ReceiptRequired, a 2xx counts only with the ID in HeaderReceipt
 }
 
 // Post sends a request. An answer other than 2xx is a *StatusError.
@@ -133,5 +134,5 @@ func (s *Sender) Post(ctx context.Context, r Request) error {
 	if response.StatusCode/100 != 2 {
 		return newStatusError(response)
 	}
-	return nil
+	return r.checkAnswer(response.Header)
 }

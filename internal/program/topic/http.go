@@ -206,6 +206,6 @@ func (p *Program) post(ctx context.Context, e *Event) error {
 	e.completeForURL()
 	header, body := e.message()
 	id := msg.FingerprintOf(e.Topic, e.Subscription, eventKey(e.Number), e.Attribute("source"), e.Attribute("id"))
-	r := post.Request{URL: e.URL, ID: fmt.Sprintf("%x", id), Header: header, Body: body, Secret: e.Secrets.Secret, OldSecret: e.Secrets.OldSecret}
+	r := post.Request{URL: e.URL, ID: fmt.Sprintf("%x", id), Header: header, Body: body, Secret: e.Secrets.Secret, OldSecret: e.Secrets.OldSecret, Receipt: e.Receipt}
 	return spans.Post(ctx, p.sender, e.Subscription, e.Trace, r)
 }

@@ -56,6 +56,7 @@ type Event struct {
 	Stored       msg.Time     // the topic sets it; 0 up to release 0.3.0
 	Secrets      Secrets      // of a delivery to a URL
 	Hashed       bool         // without Attributes: its id for URLs and brokers ends with a hash; see idHash
+	Receipt      string       // of a delivery to a URL: post.ReceiptRequired or empty
 	Trace        string       // of its cause, as in msg.Message.Traceparent; a topic keeps it only with tracing
 
 	// Of the record from which a source has made the event, for sinks.
@@ -91,6 +92,7 @@ func (e *Event) Fields(v *codec.Visitor) {
 	v.Text(1120, &e.Trace)
 	v.Bool(1110, &e.Base64)
 	v.Bool(1301, &e.Hashed)
+	v.Text(1310, &e.Receipt)
 }
 
 // Secrets sign the deliveries to a URL. No answer has them. Their JSON is stored.
@@ -124,6 +126,7 @@ type Subscription struct {
 	Target  msg.Ref
 	Handler string // of Target
 	Sink    *Sink  // not nil: a broker gets the events, in batches
+	Receipt string // of a URL: see post.CheckReceipt; a stored one is never post.ReceiptNone
 	Secrets
 	Position
 }
@@ -155,6 +158,7 @@ func (s *Subscription) Fields(v *codec.Visitor) {
 	v.Bool(1001, &s.Erasing)
 	v.Text(1002, &s.Secret)
 	v.Text(1003, &s.OldSecret)
+	v.Text(1310, &s.Receipt)
 }
 
 // Subscriber names a subscription, to set or remove it. One that exists keeps its position.

@@ -73,7 +73,7 @@ func TestFieldsOfRefusalsAndRecordsKeepTheirEncodingAndCanBeSkipped(t *testing.T
 			t.Errorf("%T: %v", n, err)
 		}
 	}
-	fmt.Fprintf(&got, "%s\n", jsonOf(again{keyless{"s", []byte("{}"), &skipped{"r", []byte("e"), true}}, "t", "u", "b/t", true, "i", Secrets{}}))
+	fmt.Fprintf(&got, "%s\n", jsonOf(again{keyless{"s", []byte("{}"), &skipped{"r", []byte("e"), true}}, "t", "u", "", "b/t", true, "i", Secrets{}}))
 	if want, err := os.ReadFile("testdata/refusals.golden"); got.String() != string(want) {
 		t.Errorf("got\n%swant (error %v)\n%s", &got, err, want)
 	}

@@ -29,6 +29,7 @@ type again struct {
 	Letter      keyless `json:"letter"`
 	Ticket      string  `json:"ticket"`
 	URL         string  `json:"url,omitempty"`
+	Receipt     string  `json:"receipt,omitempty"`
 	To          string  `json:"to,omitempty"` // of a sink, as are the next ones
 	Raw         bool    `json:"raw,omitempty"`
 	Incarnation string  `json:"incarnation,omitempty"`
@@ -120,7 +121,7 @@ func (t *turn) handleSkipped(letter *keyless) error {
 	case s.URL == "" && (s.Sink == nil || s.Sink.Paused):
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "%s; not redelivered, because subscription %q is paused or deleted: let it run, or discard the event", k.Reason, letter.Subscription)
 	default:
-		a := again{Letter: *letter, Ticket: t.newTicket(""), URL: s.URL, Secrets: s.Secrets}
+		a := again{Letter: *letter, Ticket: t.newTicket(""), URL: s.URL, Receipt: s.Receipt, Secrets: s.Secrets}
 		if s.Sink != nil {
 			a.To, a.Raw, a.Incarnation = s.Sink.To, s.Sink.Raw, s.Sink.Incarnation
 		}
@@ -157,6 +158,7 @@ func (p *Program) deliverAgain(ctx context.Context, a *again) error {
 	}
 	if a.URL != "" {
 		e.URL, e.Subscription, e.Secrets = a.URL, a.Letter.Subscription, a.Secrets
+		e.Receipt = a.Receipt
 		return p.post(ctx, &e)
 	}
 	sink := strings.TrimPrefix(a.Letter.Subscription, sinkPrefix)

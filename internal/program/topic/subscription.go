@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 const (
@@ -93,6 +94,9 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 		}
 	}
 	before, found, err := t.subscription(name)
+	if s.URL != "" {
+		s.Receipt = post.NextReceipt(before.Receipt, s.Receipt)
+	}
 	keeps := t.Message.Handler == HandlerKeepSecrets
 	if keeps {
 		s.Secrets = before.Secrets
@@ -247,6 +251,7 @@ func (t *turn) deliver(name string, s *Subscription, e *Event) {
 		s.Ticket = t.newTicket(name)
 	}
 	e.Subscription, e.Ticket, e.URL, e.Secrets = name, s.Ticket, s.URL, s.Secrets
+	e.Receipt = s.Receipt
 	switch o := t.outcome; {
 	case s.URL != "":
 		o.Tasks = append(o.Tasks, msg.Task{Activity: Activity, Handler: HandlerAck, Retry: remote.AttemptsRetry, Input: payload(e)})

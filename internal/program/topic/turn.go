@@ -204,7 +204,7 @@ func (t *turn) handleDescribe() error {
 			shown.Next = s.Next
 		}
 		if !s.isHidden() {
-			shown.Receiver = answer.Receiver{URL: post.Redacted(s.URL), Kind: s.Target.Kind, Key: s.Target.Key, Handler: s.Handler}
+			shown.Receiver = answer.Receiver{URL: post.Redacted(s.URL), Kind: s.Target.Kind, Key: s.Target.Key, Handler: s.Handler, Receipt: s.Receipt}
 		}
 		a.Subscriptions = append(a.Subscriptions, shown)
 		return nil
