@@ -38,7 +38,7 @@ func (q request) ask() {
 	}
 	p.takeDelayedStart(p.findInstance(q.Target))
 	i := p.findInstance(q.Target)
-	if err := q.refusalOfAsk(i); err != nil {
+	if err := refusalOfAsk(q.Request, i, p.config.Facts.allowed(), p.now); err != nil {
 		q.reply(p.replyIndex(i), msg.Reply{Err: err})
 		return
 	}
@@ -64,13 +64,13 @@ func (q request) ask() {
 }
 
 // refusalOfAsk returns the error of a new request that leaves no trace, or nil. The instance may be nil.
-func (q request) refusalOfAsk(i *instance) *msg.Error {
+func refusalOfAsk(q *msg.Request, i *instance, hasFacts bool, now msg.Time) *msg.Error {
 	switch {
 	case q.Identity.IdempotencyKey == "":
 		return msg.Invalid("request %s of %s has no idempotency key", q.Handler, q.Target)
-	case !q.p.config.Facts.allowed(): // an older release would take it for a signal
+	case !hasFacts: // an older release would take it for a signal
 		return msg.Errorf(msg.CodeUnavailable, "requests need data of %s: upgrade all nodes, or convert the data", msg.ReaderName(msg.ReaderFacts))
-	case i == nil || i.workflow() == nil && !i.hasDueStart(q.p.now):
+	case i == nil || i.workflow() == nil && !i.hasDueStart(now):
 		return notBegunError(q.Target)
 	case i.workflow().IsErased():
 		return i.workflow().Err
@@ -170,7 +170,7 @@ func (i *instance) dropRequests(r *msg.Record) {
 	}
 }
 
-// journalForRestart returns the journal without the requests whose callers were told that the code has never received them.
+// journalForRestart returns the journal without the requests that the end of the function has refused as unhandled.
 func (i *instance) journalForRestart() [][]byte {
 	if !i.hasRequests() || i.runsFunction() {
 		return i.journal()
@@ -217,7 +217,9 @@ func replyAnswered(p *Partition, list []msg.Answer, index msg.Index) {
 
 // settlement writes the effects of one turn on the requests of its run.
 type settlement struct {
-	runRecord
+	*msg.Record
+	i        *instance
+	table    *answers.Table
 	answered map[msg.InvocationID]bool // by this record
 }
 
@@ -234,7 +236,7 @@ func (g *group) settleRequests(f runRecord, o *msg.Outcome, list []msg.Answer) [
 		return list
 	}
 	first := len(f.Answers)
-	s := settlement{f, map[msg.InvocationID]bool{}}
+	s := settlement{f.Record, g.i, f.p.answers, map[msg.InvocationID]bool{}}
 	for _, reply := range o.Replies {
 		if o.Ended && invariant.Mutated(invariant.EndBeforeReply) {
 			reply.Err = msg.UnhandledError(g.i.ref)
@@ -242,7 +244,8 @@ func (g *group) settleRequests(f runRecord, o *msg.Outcome, list []msg.Answer) [
 		s.answer(reply.To.Invocation, reply.Payload, reply.Err)
 	}
 	if o.Ended {
-		s.end(g, o, slices.Concat(g.i.storedRequests(), arrived))
+		continues := f.passesOn(o) && o.Tail.Target == g.i.ref
+		s.end(o, slices.Concat(g.i.storedRequests(), arrived), continues, g.carried)
 	}
 	for _, id := range arrived {
 		if !s.answered[id] && f.p.answers.IsPending(id) { // a redelivered dead letter has its answer
@@ -258,7 +261,7 @@ func (s settlement) answer(id msg.InvocationID, output msg.Payload, err *msg.Err
 		return
 	}
 	s.answered[id] = true
-	s.p.answers.Complete(s.Record, answerOf(id, output, err))
+	s.table.Complete(s.Record, answerOf(id, output, err))
 	if s.i.storesRequest(id) {
 		s.change(msg.ChangeRemove, id)
 	}
@@ -268,15 +271,15 @@ func (s settlement) change(kind msg.ChangeKind, id msg.InvocationID) {
 	s.Changes = append(s.Changes, msg.Change{Kind: kind, Field: msg.RequestsField, Key: string(id[:])})
 }
 
-// end refuses the open requests of a function that has returned, except those that the next run of the id gets.
-func (s settlement) end(g *group, o *msg.Outcome, open []msg.InvocationID) {
+// end refuses the open requests of a function that has returned, except those that the next run gets if the id continues.
+// Delivered has the keys of the carried signals that the turn has got.
+func (s settlement) end(o *msg.Outcome, open []msg.InvocationID, continues bool, delivered []string) {
 	unreceived := map[msg.InvocationID]bool{}
 	for n := range o.Begin {
 		unreceived[o.Begin[n].By.RequestID()] = true
 	}
-	continues := s.passesOn(o) && o.Tail.Target == s.i.ref
 	if continues {
-		g.noteCarried(unreceived)
+		s.i.noteCarried(unreceived, delivered)
 	} else {
 		o.Begin = slices.DeleteFunc(o.Begin, func(d msg.Delivery) bool { return !d.By.RequestID().IsZero() })
 	}
@@ -293,12 +296,12 @@ func (s settlement) end(g *group, o *msg.Outcome, open []msg.InvocationID) {
 }
 
 // noteCarried adds the carried requests that no turn of this run has got.
-func (g *group) noteCarried(requests map[msg.InvocationID]bool) {
-	if !g.i.carries() {
+func (i *instance) noteCarried(requests map[msg.InvocationID]bool, delivered []string) {
+	if !i.carries() {
 		return
 	}
-	g.i.fieldNamed(msg.CarriedField).Entries.Scan(func(key string, value []byte) bool {
-		if _, delivered := slices.BinarySearch(g.carried, key); !delivered {
+	i.fieldNamed(msg.CarriedField).Entries.Scan(func(key string, value []byte) bool {
+		if _, found := slices.BinarySearch(delivered, key); !found {
 			entry, _ := msg.DecodeEntry(value) // written by carrySignals
 			requests[entry.Deliveries[0].By.RequestID()] = true
 		}
