@@ -16,14 +16,21 @@ import (
 func foreignRig(t *testing.T) *rig {
 	kind := flow
 	kind.Foreign, kind.Retention = true, 2*time.Hour
-	r := newRig(t, 4, Limits{WaitersMax: 2}, thing("add", "get", "do", msg.HandlerReplied), kind)
+	object := thing("get", "do", msg.HandlerReplied)
+	object.Name = objectKind
+	r := newRig(t, 4, Limits{WaitersMax: 2}, thing("add", "get", "do", msg.HandlerReplied), object, kind)
 	r.program["add"], r.program[msg.HandlerReplied], r.program[msg.HandlerRun] = add, add, interpret
 	return r
 }
 
-// attachObject lets the thing "object" attach to run w. Its count grows now, and again with the reply.
-func (r *rig) attachObject() {
-	r.apply("object", msg.Outcome{Sends: []msg.Outgoing{{Target: flowRef("w"), Handler: msg.HandlerRun, Step: 1}}})
+// attachFrom lets an entity attach to run w. Its count grows now, and again with the reply.
+func (r *rig) attachFrom(entity msg.Ref) {
+	r.program["do"] = func(t *msg.Turn) *msg.Outcome {
+		o := add(t)
+		o.Sends = []msg.Outgoing{{Target: flowRef("w"), Handler: msg.HandlerRun, Step: 1}}
+		return o
+	}
+	r.call(msg.Request{Target: entity, Handler: "do", Hidden: true})
 }
 
 func TestStartsJoinAnInvocationWithAnyInputAndTime(t *testing.T) {
@@ -56,15 +63,26 @@ func TestAttachBeginsNoInvocation(t *testing.T) {
 func TestObjectWaitsForARunningInvocationOnly(t *testing.T) {
 	r := foreignRig(t)
 	want(t, r.call(delayedStart(time.Hour, "x", msg.ConflictAttach)), "")
-	r.attachObject()
-	r.wantRoot("object", "2")
+	r.program["get"] = get
+	object := msg.Ref{Kind: objectKind, Key: "o"}
+	wantCount := func(count string) {
+		t.Helper()
+		if got := r.call(msg.Request{Target: object, Handler: "get", Hidden: true}); string(got.Payload.Body) != count {
+			t.Errorf("got the count %q and error %v, want %s", got.Payload.Body, got.Err, count)
+		}
+	}
+	r.attachFrom(object)
+	wantCount("2")
+	r.attachFrom(ref("other"))
+	r.wantRoot("other", "1")
 	r.advance(time.Hour)
 	for range 3 { // more than WaitersMax
-		r.attachObject()
+		r.attachFrom(object)
 	}
-	r.wantRoot("object", "5")
+	wantCount("5")
 	want(t, r.signal("w", "go"), "")
-	r.wantRoot("object", "8")
+	wantCount("8")
+	r.wantRoot("other", "2")
 }
 
 func TestMessageCancelsAScheduledInvocationAtOnce(t *testing.T) {
