@@ -73,8 +73,18 @@ func startServer(t testing.TB, c Config, prepare ...func(*Server)) *runningServe
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	r := &runningServer{Server: s, t: t, stop: stop, ended: make(chan error, 1)}
-	go func() { r.ended <- s.Run(ctx) }()
-	t.Cleanup(stop)
+	returned := make(chan struct{})
+	go func() {
+		r.ended <- s.Run(ctx)
+		close(returned)
+	}()
+	t.Cleanup(func() { // the server must not write while its directory is removed
+		stop()
+		select {
+		case <-returned:
+		case <-time.After(20 * time.Second): // a later cleanup may free what it waits for
+		}
+	})
 	return r
 }
 
