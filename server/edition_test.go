@@ -81,3 +81,21 @@ workflow talk, edition 1: no open runs; it can be deleted once all servers have 
 	awaitAnswer(t, s, "/v1/workflows?edition=2", `"total":0`)
 	wantCheck(t, talks(3), 0, "workflow talk, edition 3: 1 open run; new runs take it\n0 states", "--server", s.Addr())
 }
+
+func TestRestartedRunShowsItsEditionBeforeItsNextTurn(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Config{DataDir: t.TempDir(), App: talks(2)}).waitReady()
+	s.expect("POST", "/v1/workflows/talk/a", `"hello"`, 202, "")
+	s.expect("POST", "/v1/workflows/talk/a/signals/end", "", 202, "")
+	awaitAnswer(t, s, "/v1/workflows/talk/a", `"by edition 2"`)
+	for n, id := range []string{"b", "c"} { // they take both permits
+		s.expect("POST", "/v1/workflows/talk/"+id, `"hello"`, 202, "")
+		awaitAnswer(t, s, "/v1/workflows?edition=2&is=active", fmt.Sprintf(`"total":%d`, n+1))
+	}
+	if code, answer := s.ask("POST", "/v1/workflows/talk/a/restart?from=2", ""); code >= 300 {
+		t.Fatalf("got %d %s", code, answer)
+	}
+	if _, status := s.ask("GET", "/v1/workflows/talk/a", ""); !strings.Contains(status, `"edition":2,`) || !strings.Contains(status, "queued") {
+		t.Errorf("got the status %s, want a queued run of edition 2", status)
+	}
+}

@@ -219,6 +219,9 @@ func (c *commands) printRun(r *history) error {
 	if r.CodeVersion != "" {
 		row("code", cell(r.CodeVersion))
 	}
+	if r.Edition != 0 {
+		row("edition", fmt.Sprint(r.Edition))
+	}
 	if r.Progress != nil {
 		row("progress", compact(r.Progress))
 	}

@@ -74,6 +74,9 @@ func (q request) restart() {
 	if len(cut.Journal) == 0 { // a journal has draws in all its entries, or in none
 		record.Workflow.Seed = p.config.Facts.seed(i, p.index+1)
 	}
+	if edition := msg.EditionOf(msg.Journal(cut.Journal)); edition > msg.FirstEdition { // the next turn may be far away
+		record.Workflow.Attributes = []msg.Header{edition.Attribute()}
+	}
 	record.Workflow.Starter = known.Starter
 	record.Workflow.SetLineage(lineage)
 	if len(q.Payload.Body) == 0 {
