@@ -16,8 +16,8 @@ import (
 // override a flag of these by repeating it. All other commands refuse that, so a new one is safe by default.
 var harmlessVerbs = []string{
 	"add", "append", "bench", "call", "check", "count", "describe", "dump", "events", "find", "follow", "history", "letters", "list",
-	"mcp", "new", "publish", "query", "register", "reject", "resolve", "result", "run", "send", "serve", "show", "signal", "sql", "start",
-	"steps", "verify",
+	"mcp", "new", "publish", "query", "register", "reject", "request", "resolve", "result", "run", "send", "serve", "show", "signal", "sql",
+	"start", "steps", "verify",
 }
 
 // harmlessCommands are those whose last word does not tell.
