@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Goal: a partner that answers a promise before the run has recorded it is told to try again, not that it is done.
+// Goal: a partner that answers a promise before the run has recorded it gets an error that allows a retry.
 
 func TestAnswerToAPromiseThatIsNotRecordedYetCanBeRepeated(t *testing.T) {
 	w := holdfast.NewWorkflow[void, string]("w")
