@@ -63,6 +63,9 @@ func (p *Partition) receiveReply(m *msg.Message) {
 	r := p.record(msg.RecordStep)
 	r.Consumed = append(r.Consumed, m.ID)
 	answer := answerOf(m.ReplyTo.Invocation, m.Payload, m.Err)
+	if to := (addresses{p}).onward(m.ReplyTo); !p.isHere(&to) {
+		p.sendReply(r, m.Sender, &to, &answer, m.Traceparent)
+	}
 	p.answers.Complete(r, answer)
 	p.commit(r)
 	p.out.answer(p.answers.TakeWaiters(answer.Invocation), r.Index, &answer)

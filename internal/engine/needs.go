@@ -149,7 +149,7 @@ func (n *needs) outcome(entry *run, o *msg.Outcome) {
 		return
 	}
 	for r := range o.Replies {
-		n.caller(&o.Replies[r].To)
+		n.caller(new(addresses{n.p}.present(o.Replies[r].To)))
 	}
 	if entry.group == nil {
 		n.input(entry.input)

@@ -319,12 +319,16 @@ func (x replier) send(r *msg.Record, sender msg.Ref, to *msg.ReplyTo, a *msg.Ans
 func (p *Partition) writeLateReplies(r *msg.Record, sender msg.Ref, replies []msg.LateReply) {
 	for n := range replies {
 		to, a := &replies[n].To, lateAnswer(&replies[n])
-		to.Origin = to.Origin.Within(p.config.Partitions) // the program may have stored it when there were more
-		switch {
-		case to.IsZero():
-		case p.isHere(to):
+		if to.IsZero() {
+			continue
+		}
+		*to = addresses{p}.present(*to)
+		if p.isHere(to) {
+			*to = addresses{p}.onward(*to)
+		}
+		if p.isHere(to) {
 			p.answers.Complete(r, a)
-		default:
+		} else {
 			p.sendReply(r, sender, to, &a, "")
 		}
 	}

@@ -197,13 +197,19 @@ func (s *Spaces) compare(a, b msg.Ref) int {
 
 // Remember notes a recorded kind, so that its instances keep their place if the program lacks it.
 func (s *Spaces) Remember(rule msg.KindRule) {
-	if rule.Affinity == "" || s.kinds[rule.Kind] != nil {
+	if s.kinds[rule.Kind] != nil {
 		return
 	}
 	if s.retired == nil {
 		s.retired = map[string]string{}
 	}
 	s.retired[rule.Kind] = rule.Affinity
+}
+
+// Knows reports whether the program or the data has a kind, so that Place needs no affinity for it.
+func (s *Spaces) Knows(kind string) bool {
+	_, retired := s.retired[kind]
+	return retired || s.kinds[kind] != nil
 }
 
 // Affinity returns the affinity of a kind, which may be retired.

@@ -128,8 +128,8 @@ func (j *job) homeOf(a *remembered) msg.Partition {
 	if a.isPending() {
 		probable, awaited := j.notes.awaited(a.Invocation)
 		switch {
-		case !awaited: // a program has the address in its state, where it cannot be changed
-			return a.at.Within(len(j.next))
+		case !awaited: // a program has the address in its state, where it cannot be changed; the reply goes on to this partition
+			return a.Invocation.Partition().Within(len(j.next))
 		case target == msg.Ref{}:
 			return j.place(probable)
 		}

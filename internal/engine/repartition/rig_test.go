@@ -237,6 +237,8 @@ func workflowTurn(t *msg.Turn) *msg.Outcome {
 	switch {
 	case key == lender, key == borrower:
 		return familyTurn(t)
+	case strings.HasPrefix(key, asker):
+		return askerTurn(t)
 	case strings.HasPrefix(key, ">"):
 		return &msg.Outcome{Ended: true, Tail: &msg.Outgoing{Target: flow(key[1:]), Handler: msg.HandlerRun}}
 	case d.Kind == msg.DeliveryCancel:
