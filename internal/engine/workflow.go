@@ -115,7 +115,7 @@ func (p *Partition) startTurn(i *instance) bool {
 		in := *i.live.queue.At(n)
 		delivered := in.mode() != msg.ModeWorkflow && in.mode() != msg.ModeQuery && !in.isStale(w)
 		switch {
-		case delivered && in.message.Kind == msg.MessageCancel && (i.hasNotBegun() || w.Paused && i.kind.isForeign()):
+		case delivered && in.message.Kind == msg.MessageCancel && (i.hasNotBegun() || (w.Paused || w.Queued) && i.kind.isForeign()):
 			g.free()
 			p.cancelWaiting(i, n)
 			return true
@@ -213,7 +213,7 @@ func (p *Partition) processWithoutTurn(in *input) {
 		p.completeInput(in, &msg.Outcome{Err: notBegunError(m.Target)})
 	case mode == msg.ModeQuery && w.Due > 0:
 		p.completeInput(in, &msg.Outcome{Err: msg.NotBegun(m.Target, w.ShownStatus())})
-	case mode == msg.ModeQuery && w.Queued:
+	case mode == msg.ModeQuery && w.Queued && !in.target.kind.isForeign():
 		p.completeInput(in, &msg.Outcome{Err: msg.NotFound("%s has not got a permit of its queue", m.Target)})
 	case mode == msg.ModeQuery:
 		p.runHandler(in)
