@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -18,7 +19,11 @@ func printInvocations(w io.Writer, open *answer.Invocations) {
 		if c.Error != nil {
 			failure = c.Error.Message
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", cell(c.Service), cell(c.Handler), c.Condition, c.Count, clock(c.Oldest), cell(c.Key), cell(failure))
+		key := c.Key
+		if c.Scope != "" {
+			key = strings.TrimSpace(key + " (scope " + c.Scope + ")")
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", cell(c.Service), cell(c.Handler), c.Condition, c.Count, clock(c.Oldest), cell(key), cell(failure))
 	}
 	if open.Uncounted > 0 {
 		fmt.Fprintf(w, "and %d newer invocations: see holdfast workflows --is active --attribute service=NAME\n", open.Uncounted)

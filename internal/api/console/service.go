@@ -4,23 +4,22 @@ import (
 	"encoding/json"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // This file has the parts of pages and actions for the invocations of services.
 
-// Invoked returns the service, the key and the handler of an invocation that has begun. It is empty for other runs.
+// Invoked returns the service, the scope, the key and the handler of an invocation that has begun. It is empty for other runs.
 func (r *run) Invoked() string {
-	var parts []string
-	for _, name := range []string{"service", "key", "handler"} {
-		var text string
-		if r.Kinds.IsForeign(r.Name) && json.Unmarshal(r.Attributes[name], &text) == nil {
-			parts = append(parts, text)
-		}
+	if !r.Kinds.IsForeign(r.Name) {
+		return ""
 	}
-	return strings.Join(parts, "/")
+	return invoke.TargetIn(func(attribute string) (text string) {
+		_ = json.Unmarshal(r.Attributes[attribute], &text) // it may be absent
+		return text
+	}).Path()
 }
 
 // HasPausedInvocation reports whether the page lists one.

@@ -100,7 +100,8 @@ func handlerCounts(rows []msg.Row) (counts []answer.HandlerCount) {
 			counts[at].Count++
 			continue
 		}
-		count := answer.HandlerCount{Service: to.Service, Handler: to.Handler, Condition: condition, Count: 1, Oldest: timeOf(row.Time), ID: row.Ref.Key, Key: to.Key}
+		count := answer.HandlerCount{Service: to.Service, Handler: to.Handler, Condition: condition, Count: 1, Oldest: timeOf(row.Time), ID: row.Ref.Key,
+			Key: to.Key, Scope: to.Scope}
 		failure, _ := failureOf(row)
 		if failure = cmp.Or(failure, translate.CauseOfPause(row)); failure != nil {
 			count.Error = new(errorOf(failure))

@@ -9,25 +9,16 @@ import (
 
 // This file describes invocations in lists of runs, where all services have one kind.
 
-// HandlerOf returns the path by which clients call the handler of an invocation. It is empty for other runs.
-func HandlerOf(row *msg.Row) string {
-	to := InvokedBy(row)
-	switch {
-	case to.Service == "" || to.Handler == "":
-		return ""
-	case to.Key == "":
-		return to.Service + "/" + to.Handler
-	}
-	return to.Service + "/" + to.Key + "/" + to.Handler
-}
+// HandlerOf returns the path of the handler of an invocation, with its scope. It is empty for other runs.
+func HandlerOf(row *msg.Row) string { return InvokedBy(row).Path() }
 
-// InvokedBy returns the service, the key and the handler of an invocation. They are empty for other runs.
+// InvokedBy returns the service, the scope, the key and the handler of an invocation. They are empty for other runs.
 func InvokedBy(row *msg.Row) invoke.Target {
 	if !isInvocation(row) {
 		return invoke.Target{}
 	}
 	w := row.Workflow
-	to := invoke.Target{Service: textOf(w, invoke.AttributeService), Key: textOf(w, invoke.AttributeKey), Handler: textOf(w, invoke.AttributeHandler)}
+	to := invoke.TargetIn(func(attribute string) string { return textOf(w, attribute) })
 	if to.Service == "" && row.Input.ContentType == invoke.ContentInput { // it has not begun
 		in, _ := invoke.DecodeInput(row.Input.Body) // a list may have only the beginning, which has the target
 		to = in.Target

@@ -17,5 +17,6 @@ type HandlerCount struct {
 	Oldest    time.Time `json:"oldest,omitzero"` // the earliest start
 	ID        string    `json:"id"`              // of the oldest
 	Key       string    `json:"key,omitempty"`   // of its object or workflow
+	Scope     string    `json:"scope,omitempty"` // of the oldest
 	Error     *Error    `json:"error,omitempty"` // its last one
 }

@@ -12,7 +12,7 @@ import (
 // This file describes invocations to the engine and to operators.
 
 var attributeNames = []string{invoke.AttributeDeployment, invoke.AttributeError, invoke.AttributeHandler, invoke.AttributeKey,
-	invoke.AttributeRetention, invoke.AttributeService}
+	invoke.AttributeRetention, invoke.AttributeScope, invoke.AttributeScopedKey, invoke.AttributeService}
 
 // Kind describes the workflow.
 func Kind(retention time.Duration) msg.Kind {
@@ -49,7 +49,7 @@ func Query(t *msg.Turn) *msg.Outcome {
 const (
 	labelBytesMax = 256 // of the name of a step, and of the error in an attribute: a few lines
 
-	// The bounds of values in JSON. The key, the retention and four others fit into msg.AttributeBytesMax.
+	// The bounds of values in JSON. The key with its scope, the retention and four others fit into msg.AttributeBytesMax.
 	keyAttributeBytesMax = 2*msg.KeyBytesMax + 2
 	attributeBytesMax    = 480
 )
@@ -63,10 +63,11 @@ func (f *Fold) shownAttributes() []msg.Header {
 	if f.retention > 0 {
 		retention = f.retention.String()
 	}
-	for i, text := range [...]string{f.deployment, f.failure, f.target.Handler, f.target.Key, retention, f.target.Service} {
+	key, scopedKey := f.target.KeyAttributes()
+	for i, text := range [...]string{f.deployment, f.failure, f.target.Handler, key, retention, f.target.Scope, scopedKey, f.target.Service} {
 		bytesMax := attributeBytesMax
-		if attributeNames[i] == invoke.AttributeKey {
-			bytesMax = keyAttributeBytesMax
+		if attributeNames[i] == invoke.AttributeKey || attributeNames[i] == invoke.AttributeScopedKey {
+			bytesMax = keyAttributeBytesMax - len(f.target.Scope)
 		}
 		if text != "" {
 			f.attributes = append(f.attributes, msg.Header{Name: attributeNames[i], Value: quote(text, bytesMax)})

@@ -59,8 +59,10 @@ const (
 	AttributeDeployment = "deployment"
 	AttributeError      = "error" // for which an attempt has last paused the run
 	AttributeHandler    = "handler"
-	AttributeKey        = "key"
+	AttributeKey        = "key"       // only without a scope, so that it selects no other tenant's runs
 	AttributeRetention  = "retention" // a duration, if the handler has asked for one; the engine reads it
+	AttributeScope      = "scope"
+	AttributeScopedKey  = "scoped_key" // SCOPE/KEY
 	AttributeService    = "service"
 )
 

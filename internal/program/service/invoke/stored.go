@@ -48,14 +48,14 @@ func (in *Input) Payload() msg.Payload {
 	b = msg.AppendStringField(b, 3, in.Key)
 	b = msg.AppendStringField(b, 4, in.Handler)
 	b = msg.AppendUvarintField(b, 5, uint64(in.Sort))
+	b = msg.AppendStringField(b, 1340, in.Scope) // with the target, because lists read only the beginning
 	b = msg.AppendStringField(b, 6, in.IdempotencyKey)
 	for i := range in.Headers {
 		b = msg.AppendHeaderField(b, 7, &in.Headers[i])
 	}
 	b = msg.AppendBytesField(b, 8, in.Argument)
 	b = msg.AppendTimeField(b, 1210, in.Due)
-	b = msg.AppendBoolField(b, 1330, in.Bounded)
-	return msg.Payload{ContentType: ContentInput, Body: msg.AppendStringField(b, 1340, in.Scope)}
+	return msg.Payload{ContentType: ContentInput, Body: msg.AppendBoolField(b, 1330, in.Bounded)}
 }
 
 // DecodeInput is the inverse of Input.Payload. The argument points into the body.
