@@ -195,8 +195,9 @@ func (in *input) deadLetter(reason string) msg.DeadLetter {
 // keepFailure writes a dead letter into the record of an input that has ended with an error, unless a
 // caller gets the error. An input that has taken effect is only reported: a redelivery would repeat it.
 func (p *Partition) keepFailure(r *msg.Record, in *input, o *msg.Outcome) {
+	mayBeUnread := in.message.Unawaited && in.mode() == msg.ModeUpdate
 	switch {
-	case in.isAwaited():
+	case in.isAwaited() && !mayBeUnread:
 	case o.Keep || in.repeats:
 		p.reportUnheard(in.message, o.Err.Error())
 	case in.wantsReceipt():

@@ -199,7 +199,7 @@ func messageTo(sender msg.Ref, out *msg.Outgoing, kind msg.MessageKind, to msg.R
 	return &msg.Message{
 		Kind: kind, Sender: sender, Target: out.Target, Handler: out.Handler, Payload: out.Payload,
 		Headers: out.Headers, Traceparent: cmp.Or(out.Traceparent, traceparent), Deadline: out.Deadline,
-		NotBefore: out.NotBefore, ReplyTo: to, Identity: out.Identity, OnConflict: out.OnConflict,
+		NotBefore: out.NotBefore, ReplyTo: to, Identity: out.Identity, OnConflict: out.OnConflict, Unawaited: out.Unawaited,
 	}
 }
 
@@ -283,6 +283,7 @@ func (p *Partition) sendTail(r *msg.Record, in *input, tail *msg.Outgoing) {
 	}
 	m := messageTo(in.target.ref, tail, msg.MessageTailCall, to, in.message.Traceparent)
 	m.Chain, m.Cancelling = in.message.Chain, in.message.Cancelling
+	m.Unawaited = in.message.Unawaited
 	m.Sent = !in.isAwaited() || to.Workflow() && !to.Entity() && p.kinds[tail.Target.Kind].isWorkflow() // a run may end before it reads a refusal, which leaves no other trace
 	holderRecord{r, p}.passLocks(m, in.message)
 	p.channels.Send(r, m, p.partitionOf(tail.Target, tail.Affinity))

@@ -163,6 +163,8 @@ func (d *Decoder) Message() *Message {
 			m.Cancelling = s.Bool()
 		case 23:
 			m.Hops = s.Uint32()
+		case 1410:
+			m.Unawaited = s.Bool()
 		default:
 			s.Unknown()
 		}

@@ -112,7 +112,8 @@ func AppendMessage(b []byte, m *Message) []byte {
 	b = AppendUvarintField(b, 20, uint64(m.Detour))
 	b = AppendBoolField(b, 21, m.Sent)
 	b = AppendBoolField(b, 22, m.Cancelling)
-	return AppendUvarintField(b, 23, uint64(m.Hops))
+	b = AppendUvarintField(b, 23, uint64(m.Hops))
+	return AppendBoolField(b, 1410, m.Unawaited)
 }
 
 // AppendMessageField appends a message as a sub-message.

@@ -402,6 +402,7 @@ type Message struct {
 	Detour      uint32    // of events: if not 0, the event holds nothing, and starts again when Keys[Detour-1] is free
 	Sent        bool      // of events and tail calls: the sender does not wait; ReplyTo only records the result
 	Cancelling  bool      // MessageTailCall: the run that has made it was asked to stop
+	Unawaited   bool      // of calls and their tail calls: the code that has started it has returned, so an error may stay unread
 	Hops        uint32    // MessageSignal: number of runs that have passed it on after their tail calls
 }
 
@@ -752,6 +753,7 @@ type Outgoing struct {
 	Hold       bool // processed under the locks of the run, or those of its parent
 	Kept       bool // it starts a child that is not cancelled when the run ends
 	Reads      bool // it is a call that changes nothing
+	Unawaited  bool // see Message
 	// The deadline in the hash of the step: its nanoseconds since 1970, modulo 2^64. Journals
 	// have this number also for a deadline outside the range of Time.
 	HashedDeadline uint64

@@ -135,6 +135,7 @@ func (x *Context) Outstanding() (list []string) {
 // conclude runs on the coroutine of the workflow's function after that has returned:
 // compensations if it has failed, clean-up, and the wait for children.
 func (r *run) conclude(output msg.Payload, err *msg.Error) {
+	r.markUnawaited()
 	if r.stopAtCut(); r.closing {
 		return // a panic elsewhere has ended the workflow
 	}
@@ -157,9 +158,6 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	for len(r.cleanups) > 0 {
 		err = joined(err, msg.LaterCleanup, r.runLast(&r.cleanups))
 	}
-	if err != nil && len(r.undos) > 0 { // the compensations of a parent may follow
-		r.awaitStoppedAttempts()
-	}
 	r.awaitChildren(&Context{run: r, shielded: true})
 	r.awaitLateChildren()
 	if err == nil { // a journal of an earlier version has the steps above without the check
@@ -169,9 +167,22 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 		}
 	}
 	r.awaitHeld()
+	r.awaitAttemptsForOthers(err == nil && r.tail != nil)
 	r.stopAtCut()
 	r.stopBeforeEnd()
 	r.finish(output, err)
+}
+
+// markUnawaited marks the calls of the turn for which no code waits, when the function or a compensation has returned.
+// The run may go on for other reasons, but their failures must still become dead letters.
+func (r *run) markUnawaited() {
+	r.emit(func(o *msg.Outcome) {
+		for n := range o.Sends {
+			if f := r.open[o.Sends[n].Step]; f != nil && f.kind == msg.StepCall && len(f.waiters) == 0 {
+				o.Sends[n].Unawaited = !o.Sends[n].Reads
+			}
+		}
+	})
 }
 
 // compensate runs the compensations in reverse order. It adds their errors to err.

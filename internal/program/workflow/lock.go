@@ -311,11 +311,30 @@ func (x *Context) awaitUnfinished() {
 	r := x.run
 	for _, step := range r.unfinishedSteps() {
 		if f := r.open[step]; f != nil {
-			f.shielded = true
-			_ = x.Await(f) // the result does not matter
+			x.awaitOrStop(f)
 		}
 		if attempt := r.open[step]; attempt != nil && attempt.stopped { // a scope has stopped meanwhile
 			_ = x.Await(attempt) // likewise
 		}
 	}
+}
+
+// cancelledWaitMark is the place in a journal where a cancellation has stopped the work for which the run kept its locks.
+var cancelledWaitMark = stepRequest{kind: msg.StepPatch, name: [3]string{"stop awaited work"}, hash: msg.FingerprintOf("cancelled wait")}
+
+// awaitOrStop waits for a step of a run whose code has returned. A cancellation during the wait stops all unfinished
+// work: an activity that is retried for ever must not keep the locks.
+func (x *Context) awaitOrStop(f *Future) {
+	r := x.run
+	f.shielded = true
+	wasCancelled := r.cancelled
+	_ = x.wait([]*Future{f}, func() bool { return f.done || r.cancelled != wasCancelled }) // shielded, so it has no error
+	if r.cancelled != wasCancelled {
+		r.stopAtCut()
+		if r.takesMark(&cancelledWaitMark, r.facts && r.hasWork()) {
+			r.cancelChild(f.step)
+			r.endWork()
+		}
+	}
+	_ = x.Await(f) // the result does not matter
 }

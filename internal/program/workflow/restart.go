@@ -103,6 +103,7 @@ func (r *run) runLast(list *[]compensation) *msg.Error {
 	first := r.steps + 1
 	failure := r.compensationError(last.fn(), first)
 	c.undo = msg.Undo{}
+	r.markUnawaited()
 	return failure
 }
 

@@ -399,7 +399,7 @@ func (r *run) completeStep(step msg.StepNumber, payload msg.Payload, err *msg.Er
 	}
 	delete(r.stopped, step)
 	f := r.open[step]
-	if f == nil {
+	if f == nil || f.scope != nil && f.isPastDeadline() { // the timeout stops that timer
 		return
 	}
 	delete(r.open, step)

@@ -187,17 +187,45 @@ func (r *run) stopStep(f *Future, err *msg.Error, awaited bool) {
 	f.complete(msg.Payload{}, err)
 }
 
-// awaitStoppedAttempts waits until the attempts that scopes have stopped so far have returned, or the engine has given them up.
-func (r *run) awaitStoppedAttempts() {
+// stoppedAttempts returns the futures of the attempts that scopes have stopped, and that may still run.
+func (r *run) stoppedAttempts() []*Future {
 	if !r.scoped {
+		return nil
+	}
+	return slices.DeleteFunc(r.futuresOf(sorted(r.open)), func(f *Future) bool { return !f.stopped })
+}
+
+// awaitStoppedAttempts waits until those attempts have returned, or the engine has given them up.
+func (r *run) awaitStoppedAttempts() {
+	for _, f := range r.stoppedAttempts() {
+		_ = (&Context{run: r, shielded: true}).Await(f) // shielded, so it has no error
+	}
+}
+
+// attemptsMark is the place in a journal where the run has put off its end for stopped attempts.
+var attemptsMark = stepRequest{kind: msg.StepPatch, name: [3]string{"await stopped attempts"}, hash: msg.FingerprintOf("stopped attempts")}
+
+// awaitAttemptsForOthers waits for stopped attempts before the end of the run, if another run may compensate
+// afterwards: a parent, or the target of a tail call. A client gets the result at once.
+func (r *run) awaitAttemptsForOthers(tails bool) {
+	if len(r.stoppedAttempts()) == 0 {
 		return
 	}
-	x := &Context{run: r, shielded: true}
-	for _, f := range r.futuresOf(sorted(r.open)) {
-		if f.stopped {
-			_ = x.Await(f) // shielded, so it has no error
+	r.stopAtCut()
+	if r.takesMark(&attemptsMark, tails || r.hasWaitingRun()) {
+		r.haltStrands()
+		r.awaitStoppedAttempts()
+	}
+}
+
+// isPastDeadline reports whether a timer is due after the timeout of its scope. Both may fire together after an outage.
+func (f *Future) isPastDeadline() bool {
+	for s := f.scope; s != nil && f.kind == msg.StepTimer; s = s.outer {
+		if s.timer != nil && s.timer.due < f.due {
+			return true
 		}
 	}
+	return false
 }
 
 // forgetTimer deletes a timer. A record forgets before it reminds, so one of this turn is taken out of the outcome.

@@ -34,9 +34,13 @@ func (r *run) takesMark(mark *stepRequest, wanted bool) bool {
 // stopWork keeps the function's work from beginning anything new, and waits for the part that is under way.
 func (r *run) stopWork(failed bool) {
 	r.stopAtCut()
-	if !r.takesMark(&stopMark, r.facts && r.mayBeUndone(failed) && r.hasWork()) {
-		return
+	if r.takesMark(&stopMark, r.facts && r.mayBeUndone(failed) && r.hasWork()) {
+		r.endWork()
 	}
+}
+
+// endWork is the part of stopWork that follows its mark.
+func (r *run) endWork() {
 	for _, c := range r.coroutines { // also after a cancellation, which refuses no Send
 		c.halts = c != r.current
 	}
@@ -51,10 +55,15 @@ func (r *run) stopWork(failed bool) {
 	r.giveUp(steps)
 }
 
-// mayBeUndone reports whether code follows that relies on the end of the work: in this run, or in one that waits for it.
+// mayBeUndone reports whether code follows that relies on the end of the work: in this run, in one that waits
+// for it, or in the next holder of its locks.
 func (r *run) mayBeUndone(failed bool) bool {
-	isRun := func(to msg.ReplyTo) bool { return to.Workflow() && !to.Entity() }
-	return len(r.cleanups) > 0 || failed && (len(r.compensations) > 0 || slices.ContainsFunc(r.callers, isRun))
+	return len(r.cleanups) > 0 || r.held != nil || failed && (len(r.compensations) > 0 || r.hasWaitingRun())
+}
+
+// hasWaitingRun reports whether a workflow waits for the run. Only a turn can tell, not an execution of the journal.
+func (r *run) hasWaitingRun() bool {
+	return slices.ContainsFunc(r.callers, func(to msg.ReplyTo) bool { return to.Workflow() && !to.Entity() })
 }
 
 // hasWork reports whether a step or a strand of the function may still have an effect.

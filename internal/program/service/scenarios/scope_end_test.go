@@ -31,6 +31,13 @@ func TestEachCompensationWaitsForTheAttemptsThatWereStoppedBeforeIt(t *testing.T
 		ctx.OnFailure(detach)
 		return deny()
 	})
+	succeeding := holdfast.NewWorkflow[holdfast.Void, string]("succeeding")
+	fallback := succeeding.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) { return "done", detach(ctx) })
+	failing := holdfast.NewWorkflow[holdfast.Void, string]("failing")
+	target := failing.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+		ctx.OnFailure(remove)
+		return deny()
+	})
 	for name, c := range map[string]struct {
 		fn     scopedFunction
 		result string
@@ -44,6 +51,19 @@ func TestEachCompensationWaitsForTheAttemptsThatWereStoppedBeforeIt(t *testing.T
 			ctx.OnFailure(remove)
 			return inner.Call(ctx, "y", holdfast.None)
 		}, "denied"},
+		"by a child that succeeds": {func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+			ctx.OnFailure(remove)
+			if _, err := succeeding.Call(ctx, "y", holdfast.None); err != nil {
+				return "", err
+			}
+			return deny()
+		}, "denied"},
+		"before a tail call": {func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+			if err := detach(ctx); err != nil {
+				return "", err
+			}
+			return failing.Tail(ctx, "y", holdfast.None)
+		}, "denied"},
 		"by a function that succeeds": {func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
 			ctx.Cleanup(remove)
 			return "done", detach(ctx)
@@ -51,10 +71,43 @@ func TestEachCompensationWaitsForTheAttemptsThatWereStoppedBeforeIt(t *testing.T
 	} {
 		t.Run(name, func(t *testing.T) {
 			onScopeSite(t, func(s *scopeSite) {
-				s.run(c.fn, child)
+				s.run(c.fn, child, fallback, target)
 				s.wantResult(c.result)
 				s.wantNotes("detach begins at 0s; detach ends at 20s; remove begins at 20s")
 			})
+		})
+	}
+}
+
+func TestClientGetsAResultWithoutTheWaitForAStoppedAttempt(t *testing.T) {
+	onScopeSite(t, func(s *scopeSite) {
+		s.run(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) { return "done", detach(ctx) })
+		s.wantResult("done")
+		s.note("the run ends")
+		s.wantNotes("detach begins at 0s; the run ends at 5s")
+	})
+}
+
+func TestEarlierOfATimerAndATimeoutWinsAfterAnOutage(t *testing.T) {
+	for sleep, want := range map[time.Duration]string{5 * time.Second: "slept", 20 * time.Second: "deadline_exceeded"} {
+		onScopeSite(t, func(s *scopeSite) {
+			fn := func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+				scope, stop := ctx.WithTimeout(10 * time.Second)
+				defer stop()
+				inner, _ := scope.WithCancel()
+				result := textOrCode("slept", inner.Sleep(sleep))
+				_, err := scopedWord.Receive(ctx).Await(ctx)
+				return result, err
+			}
+			s.run(fn)
+			s.until(1)
+			s.stop()
+			s.until(30)
+			s.serve(scopedFlow.Handle(fn))
+			s.until(31)
+			s.serve(scopedFlow.Handle(fn))
+			s.wordAt(32)
+			s.wantResult(want)
 		})
 	}
 }

@@ -1,0 +1,137 @@
+package scenarios
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// Goal: the waits of a run whose function has returned can be ended, and hide no failure. Method: that of scope_test.go.
+
+var (
+	counters      = holdfast.NewEntity[int]("counter")
+	counterRefuse = holdfast.NewUpdate[holdfast.Void, string](counters, "refuse")
+	counterPassOn = holdfast.NewUpdate[holdfast.Void, string](counters, "pass")
+	idler         = holdfast.NewWorkflow[time.Duration, string]("idler")
+)
+
+// endingParts returns the program of a function, whose run may lock the counter "c".
+func endingParts(fn scopedFunction, locks bool) []holdfast.Part {
+	binding := scopedFlow.Handle(fn)
+	if locks {
+		binding.Locks(func(holdfast.Void) []holdfast.Ref { return []holdfast.Ref{counters.Ref("c")} })
+	}
+	return []holdfast.Part{
+		binding,
+		counterRefuse.Handle(func(*holdfast.UpdateContext[int], holdfast.Void) (string, error) { return "", holdfast.ErrDenied }),
+		counterPassOn.Handle(func(ctx *holdfast.UpdateContext[int], _ holdfast.Void) (string, error) {
+			return counterRefuse.Tail(ctx, "other", holdfast.None)
+		}),
+		idler.Handle(func(ctx *holdfast.WorkflowContext, d time.Duration) (string, error) { return "", ctx.Sleep(d) }),
+	}
+}
+
+func TestErrorOrCancellationEndsTheWorkForWhichARunKeepsItsLocks(t *testing.T) {
+	const retried = "a begins at 0s; a begins at 2s; "
+	for name, c := range map[string]struct {
+		start func(*holdfast.WorkflowContext)
+		notes string
+	}{
+		"an activity that is retried": {func(ctx *holdfast.WorkflowContext) {
+			scopedToil.Start(ctx, toil{Name: "a", Flaky: true})
+		}, retried + "the run ends at 3s"},
+		"an attempt behind another activity": {func(ctx *holdfast.WorkflowContext) {
+			scopedToil.Start(ctx, toil{Name: "a", Flaky: true})
+			_ = ctx.Sleep(time.Second) // the run is cancelled later
+			scopedToil.Start(ctx, toil{Name: "b", Takes: 7 * time.Second, Deaf: true})
+		}, "a begins at 0s; b begins at 1s; a begins at 2s; b ends at 8s; the run ends at 8s"},
+		"a strand": {func(ctx *holdfast.WorkflowContext) {
+			holdfast.Go(ctx, func(ctx *holdfast.WorkflowContext) (string, error) {
+				return scopedToil.Call(ctx, toil{Name: "a", Flaky: true})
+			})
+			_ = ctx.Sleep(time.Second) // likewise
+		}, retried + "the run ends at 3s"},
+		"a child": {func(ctx *holdfast.WorkflowContext) { idler.Start(ctx, "y", 100*time.Hour) }, "the run ends at 3s"},
+	} {
+		for _, want := range []string{"done", "denied"} {
+			t.Run(name+"/"+want, func(t *testing.T) {
+				onScopeSite(t, func(s *scopeSite) {
+					s.serve(endingParts(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+						failure := ctx.Timer(3 * time.Second)
+						if c.start(ctx); want == "done" {
+							return want, nil
+						}
+						_, _ = failure.Await(ctx) // this run is not cancelled
+						return "", holdfast.ErrDenied
+					}, true)...)
+					s.submit()
+					if s.until(3); want == "done" {
+						s.must(scopedFlow.Cancel(s.client, "x"))
+					}
+					s.wantResult(want)
+					s.note("the run ends")
+					s.wantNotes(c.notes)
+				})
+			})
+		}
+	}
+}
+
+func TestFailureOfAnUnawaitedUpdateIsADeadLetterAlthoughTheRunGoesOn(t *testing.T) {
+	type flow = *holdfast.WorkflowContext
+	refuse := func(ctx flow) error {
+		counterRefuse.Start(ctx, "c", holdfast.None)
+		return nil
+	}
+	pause := func(ctx flow) error { return ctx.Sleep(time.Second) }
+	for name, c := range map[string]struct {
+		fn      func(flow) error
+		locks   bool
+		letters int
+	}{
+		"for its locks": {refuse, true, 1},
+		"for a tail call": {func(ctx flow) error {
+			counterPassOn.Start(ctx, "c", holdfast.None)
+			return nil
+		}, true, 1},
+		"for a cleanup": {func(ctx flow) error {
+			ctx.Cleanup(pause)
+			return refuse(ctx)
+		}, false, 1},
+		"for a compensation": {func(ctx flow) error {
+			ctx.OnFailure(pause)
+			counterRefuse.Start(ctx, "c", holdfast.None)
+			return holdfast.ErrConflict
+		}, false, 1},
+		"for a further cleanup": {func(ctx flow) error {
+			ctx.Cleanup(pause)
+			ctx.Cleanup(refuse)
+			return nil
+		}, false, 1},
+		"for a child": {func(ctx flow) error {
+			idler.Start(ctx, "y", time.Second, holdfast.OnParentClose(holdfast.WaitForChild))
+			return refuse(ctx)
+		}, false, 1},
+		"but not if a cleanup makes the call and reads its error": {func(ctx flow) error {
+			ctx.Cleanup(func(ctx flow) error {
+				_, err := counterRefuse.Call(ctx, "c", holdfast.None)
+				return err
+			})
+			return nil
+		}, true, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onScopeSite(t, func(s *scopeSite) {
+				s.serve(endingParts(func(ctx flow, _ holdfast.Void) (string, error) { return "", c.fn(ctx) }, c.locks)...)
+				s.submit()
+				s.until(60)
+				status, body := s.request("GET /v1/dead-letters", "")
+				if got := strings.Count(body, `"handler":"refuse"`); status != 200 || got != c.letters {
+					s.t.Errorf("got %d %s, want %d dead letters; the steps are %s", status, body, c.letters, s.steps())
+				}
+			})
+		})
+	}
+}
