@@ -82,8 +82,9 @@ func (a *Asked[In, Out]) Reply(ctx *WorkflowContext, out Out, err error) {
 	ctx.run.Reply(d.Name, a.taken, output, nil)
 }
 
-// RequestOption is an option of [Request.Call]: [IdempotencyKey] or [Workflow.OrStart].
-type RequestOption interface{ forRequest(*asking) }
+// RequestOption is an option of [Request.Call]: [IdempotencyKey] or [Workflow.OrStart]. A [Deadline], and a
+// value that is no option of a call, are [ErrInvalidArgument].
+type RequestOption any // a method would have to be one of Option, which programs can implement
 
 // asking is a request, with the start that precedes it.
 type asking struct {
@@ -91,14 +92,28 @@ type asking struct {
 	start   *orStart // may be nil
 }
 
-func (o option) forRequest(a *asking) { o(&a.request) }
+// apply adds options to the request.
+func (a *asking) apply(opts []RequestOption) error {
+	for _, o := range opts {
+		switch o := o.(type) {
+		case *orStart:
+			a.start = o
+		case CallOption:
+			o.forCall(&a.request)
+		default:
+			return ErrInvalidArgument.Withf("a %T is no option of request %s: pass IdempotencyKey or OrStart", o, a.request.Handler)
+		}
+	}
+	if !a.request.Deadline.IsZero() {
+		return ErrInvalidArgument.Withf("request %s takes no Deadline: limit the wait with the context", a.request.Handler)
+	}
+	return nil
+}
 
 type orStart struct {
 	request client.Request
 	err     error
 }
-
-func (o *orStart) forRequest(a *asking) { a.start = o }
 
 // OrStart lets [Request.Call] start the run first, unless it exists. Like Submit, it attaches to a run with the same
 // input, and is [ErrConflict] for another one. The start and the request are two steps; a retry completes them.
@@ -118,8 +133,8 @@ func (r Request[In, Out]) Call(c *ClientContext, id string, in In, opts ...Reque
 		return out, refusal(c, err)
 	}
 	a.request.Operation = client.Ask
-	for _, o := range opts {
-		o.forRequest(&a)
+	if err := a.apply(opts); err != nil {
+		return out, err
 	}
 	if a.start != nil {
 		if err := a.start.submit(c, &a.request); err != nil {

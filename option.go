@@ -19,7 +19,6 @@ type SendOption interface{ forSend(*client.Request) }
 type Option interface {
 	CallOption
 	SendOption
-	RequestOption
 }
 
 type option func(*client.Request)
