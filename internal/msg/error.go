@@ -191,8 +191,7 @@ func (e *Error) Unknown() bool {
 
 // HTTPStatus returns the status of an HTTP answer with the error.
 func (e *Error) HTTPStatus() int {
-	ofRequest := e.Code == CodeUnhandled && e.Class == ClassConflict // a machine's error has another class
-	byClass := ofRequest || e.Code == CodeUnanswered                 // programs for earlier releases may declare that code
+	byClass := e.Code == CodeUnanswered // programs for earlier releases may declare that code
 	if t, ok := traitOf(e.Code); ok && !byClass {
 		return t.status
 	}

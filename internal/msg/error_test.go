@@ -59,3 +59,11 @@ func TestProgramKeepsTheStatusOfItsOwnErrorUnanswered(t *testing.T) {
 		}
 	}
 }
+
+func TestProgramKeepsTheStatusOfItsOwnErrorUnhandled(t *testing.T) {
+	for _, class := range []Class{ClassFailed, ClassNotFound, ClassConflict} {
+		if got := (&Error{Code: CodeUnhandled, Class: class}).HTTPStatus(); got != 500 {
+			t.Errorf("class %d: got %d, want 500", class, got)
+		}
+	}
+}

@@ -126,6 +126,10 @@ func (c *call) startFor(p *translate.Parsed) *msg.Error {
 // awaitReply writes the reply of the run, or the key with which the caller asks again.
 func (c *call) awaitReply(p *translate.Parsed) (any, *msg.Error) {
 	result, err := translate.Ask(c.r.Context(), c.door, p, c.now)
+	if err != nil && err.Code == msg.CodeUnhandled && err.Class == msg.ClassConflict { // on all other routes the code has the status 500
+		text, _ := answer.Encode(translate.Failure(err)) // Failure checks the detail, so it has a JSON form
+		return written(writeJSON(c.w, http.StatusConflict, text)), nil
+	}
 	if err != nil {
 		return nil, err
 	}
