@@ -9,17 +9,22 @@ import (
 // This file keeps an id of NewID from the code of a local step until a crash can no longer change it. The id depends
 // on all signals and promises that the run has received, and a turn that a crash repeats may get more of them.
 // Other steps need no such care, because they follow the record of their turn. See docs/adr/0144.
+//
+// A request is kept from local steps in the same way, until a crash or a restart can no longer undo its receipt.
+// Otherwise its caller could get msg.CodeUnhandled after an effect. See docs/adr/0160.
 
-// exposure is the state of the ids that a repeated turn could draw differently.
+// exposure is the state of the ids that a repeated turn could draw differently, and of the requests that it could leave.
 type exposure struct {
-	pending  bool // the inputs of such an id may not be durable
+	pending  bool // the inputs of such an id or receipt may not be durable
 	fresh    bool // they are those of the present entry, which has no record yet
 	recorded bool // the present entry continues another one, which has its inputs
 	durable  bool // that entry is durable
+	steered  bool // the result of a local step of the present entry may have led to a receipt
 }
 
 func (e *exposure) beginEntry(continues bool) {
 	e.fresh, e.recorded, e.durable = false, continues, continues && e.durable
+	e.steered = false
 }
 
 // noteID notes an id of NewID. A single strand that has awaited each input alone gets the same id with any further inputs.
@@ -30,7 +35,22 @@ func (r *run) noteID() {
 	}
 }
 
-// recordInputs ends the turn before a local step, if an id depends on its inputs.
+// noteRequest notes that the code has received a request.
+func (r *run) noteRequest() {
+	e := &r.drawing().exposure
+	if !r.replaying && !e.steered && slices.ContainsFunc(r.outcome.Steps, runsCode) { // its result is an input, too
+		e.steered = true
+		e.recorded, e.durable = false, false
+	}
+	if !e.durable {
+		e.pending, e.fresh = true, !e.recorded
+	}
+}
+
+// runsCode reports whether a step may have another result in a repeated turn.
+func runsCode(s msg.Step) bool { return s.Kind == msg.StepLocal && s.Hash != replyHash }
+
+// recordInputs ends the turn before a local step, if an id or the receipt of a request depends on its inputs.
 //
 // Code that is executed again stops right after the last step of an unfinished entry, so the values that follow
 // that step belong to the next entry. If a crash loses that one, the recorded inputs give the same values again.
@@ -38,7 +58,8 @@ func (r *run) recordInputs() {
 	if r.replaying || r.draws == nil || !r.draws.exposure.fresh {
 		return
 	}
-	if r.held == nil && r.hasUpdates() { // under locks a run awaits all its calls
+	// Under locks a run awaits all its calls. A result that has led to a receipt must be in this record.
+	if r.held == nil && r.hasUpdates() && !r.draws.exposure.steered {
 		r.postponeOutcome()
 		return
 	}

@@ -134,6 +134,9 @@ func (r *run) hear(on []*Future) {
 			continue
 		}
 		f.heard = true
+		if !f.by.RequestID().IsZero() {
+			r.noteRequest()
+		}
 		one := input{sum: crc32.ChecksumIEEE(f.payload.Body) + 1}
 		if len(on) == 1 {
 			one.waiter = r.current
