@@ -42,13 +42,17 @@ func (f runRecord) clearJournal() {
 
 // carrySignals applies a msg.ChangeCarry. A run receives the signals of one name in their order, so
 // the unreceived ones are the last. Keys of later records sort first: a run has got its signals from the
-// front of the map.
+// front of the map. A tail call to another id has refused its requests, and has not counted them.
 func (f folding) carrySignals(c *msg.Change) {
 	left, journal := c.Offset, f.i.journal()
+	leavesID := f.r.Workflow != nil && f.r.Workflow.HandedOver()
+	passes := func(d *msg.Delivery) bool {
+		return d.Kind == msg.DeliverySignal && d.Name == c.Key && (!leavesID || d.By.RequestID().IsZero())
+	}
 	for n := len(journal) - 1; n >= 0 && left > 0; n-- {
 		entry, _ := msg.DecodeEntry(journal[n]) // the run has executed it
 		for place := len(entry.Deliveries) - 1; place >= 0 && left > 0; place-- {
-			if d := entry.Deliveries[place : place+1]; d[0].Kind == msg.DeliverySignal && d[0].Name == c.Key {
+			if d := entry.Deliveries[place : place+1]; passes(&d[0]) {
 				key := fmt.Sprintf("%016x%08x%08x", ^uint64(f.r.Index), n, place)
 				f.i.mapField(c.Field).Put(key, msg.AppendEntry(nil, &msg.Entry{Deliveries: d}))
 				left--

@@ -1,0 +1,92 @@
+package scenarios
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// These tests cover what requests must leave alone in other programs, and the truth of the answer unhandled.
+
+func TestOptionOfCallsAndSendsIsAnOption(t *testing.T) {
+	type both struct {
+		holdfast.CallOption
+		holdfast.SendOption
+	}
+	key := holdfast.IdempotencyKey("a")
+	options := []holdfast.Option{both{key, key}}
+	withClerk(t, "take reply", func(d *deployment) {
+		for range 2 {
+			if got, err := petition.Call(d.client(), "c", "a", options[0]); got != "A" || err != nil {
+				d.t.Errorf("got %q and %v, want the reply", got, err)
+			}
+		}
+	})
+}
+
+func TestRequestRefusesOptionsThatItWouldDrop(t *testing.T) {
+	withClerk(t, "take reply", func(d *deployment) {
+		for _, option := range []holdfast.RequestOption{holdfast.Deadline(time.Now().Add(time.Hour)), holdfast.After(time.Hour), "key", nil} {
+			if _, err := petition.Call(d.client(), "c", "a", option); !errors.Is(err, holdfast.ErrInvalidArgument) {
+				d.t.Errorf("%T: got %v, want invalid_argument", option, err)
+			}
+		}
+		d.petition("b").want("B", nil)
+	})
+}
+
+func TestOwnErrorUnhandledKeepsItsStatus(t *testing.T) {
+	flow := holdfast.NewWorkflow[void, void]("flow")
+	deployed(t, func(d *deployment) {
+		d.deploy(holdfast.NewApp("app", flow.Handle(func(*holdfast.WorkflowContext, void) (void, error) {
+			return void{}, holdfast.NewError("unhandled", holdfast.Conflict)
+		})))
+		d.want("POST workflows/flow/f?wait=1s", http.StatusInternalServerError, `"unhandled"`)
+	})
+}
+
+func TestRequestWhoseLocalStepHasBegunIsUnansweredAfterARestart(t *testing.T) {
+	deployed(t, func(d *deployment) {
+		begun, release := make(chan struct{}), make(chan struct{})
+		defer close(release)
+		d.deploy(holdfast.NewApp("office", clerks.Handle(func(ctx *holdfast.WorkflowContext, _ string) (void, error) {
+			closed := wakeUp.Receive(ctx)
+			if chosen, err := holdfast.Select(ctx, closed, petition.Receive(ctx)); err != nil || chosen == closed {
+				return void{}, err
+			}
+			return holdfast.Step(ctx, "effect", func(context.Context) (void, error) {
+				close(begun)
+				<-release
+				return void{}, nil
+			})
+		})))
+		d.does(`POST workflows/clerk/c ""`)
+		a := d.petition("a")
+		<-begun
+		d.does("POST workflows/clerk/c/signals/wake", "POST workflows/clerk/c/restart")
+		a.want("", holdfast.ErrUnanswered)
+	})
+}
+
+func TestLargeTailCallToAnotherIDPassesTheSignalAndNotTheRequestOfOneName(t *testing.T) {
+	earlier := holdfast.NewWorkflow[string, void]("clerk")
+	holdfast.NewSignal[string](earlier, "petition")
+	deployed(t, func(d *deployment) {
+		d.deploy(holdfast.NewApp("office", earlier.Handle(serveClerk)))
+		d.does(`POST workflows/clerk/c "wake away take reply"`)
+		d.does(`POST workflows/clerk/c/signals/petition "signal` + strings.Repeat("x", 3<<20) + `"`)
+		d.deploy(clerkApp())
+		refused := d.petition("request")
+		d.does("POST workflows/clerk/c/signals/wake")
+		refused.want("", holdfast.ErrUnhandled)
+		d.pass(time.Second)
+		if _, steps := d.ask("GET workflows/clerk/next/steps"); !strings.Contains(steps, "reply to petition") || strings.Contains(steps, "REQUEST") {
+			d.t.Errorf("got %.500s, want the next run to receive the signal", steps)
+		}
+	})
+}
