@@ -17,6 +17,7 @@ import (
 //  2. The record that ends the function of a run has the replies of its last turn, and answers all requests of
 //     that field. Only a tail call to the same id keeps those that the code has not received.
 //  3. An answer is written once. It is msg.CodeUnhandled only if no recorded turn has received the request.
+//     The program runs no local step before the receipt is durable.
 //  4. No later run receives such a request. After the end of the function, the field names those in the journal,
 //     and a restart leaves them out.
 
@@ -74,10 +75,30 @@ func refusalOfAsk(q *msg.Request, i *instance, hasFacts bool, now msg.Time) *msg
 		return notBegunError(q.Target)
 	case i.workflow().IsErased():
 		return i.workflow().Err
-	case i.runsFunction() && i.hasRequests() && i.fieldNamed(msg.RequestsField).Len() >= msg.OpenRequestsMax:
+	case i.isFullOfRequests():
 		return msg.Errorf(msg.CodeResourceExhausted, "%d requests wait for a reply of %s already: try again later", msg.OpenRequestsMax, q.Target)
 	}
 	return nil
+}
+
+// isFullOfRequests reports whether msg.OpenRequestsMax requests are pending, with those in the inbox.
+func (i *instance) isFullOfRequests() bool {
+	room := msg.OpenRequestsMax
+	if i.runsFunction() && i.hasRequests() {
+		room -= i.fieldNamed(msg.RequestsField).Len()
+	}
+	if i.owned.inbox.Len() < room {
+		return false
+	}
+	for a := range i.owned.inbox.All() {
+		if room <= 0 {
+			break
+		}
+		if a.message.IsRequest() {
+			room--
+		}
+	}
+	return room <= 0
 }
 
 // runsFunction reports whether an instance has a run whose function has not ended.
@@ -278,10 +299,12 @@ func (s settlement) end(o *msg.Outcome, open []msg.InvocationID, continues bool,
 	for n := range o.Begin {
 		unreceived[o.Begin[n].By.RequestID()] = true
 	}
-	if continues {
-		s.i.noteCarried(unreceived, delivered)
-	} else {
+	mayBeCarried := func(id msg.InvocationID) bool { return !s.answered[id] && !unreceived[id] }
+	switch {
+	case !continues:
 		o.Begin = slices.DeleteFunc(o.Begin, func(d msg.Delivery) bool { return !d.By.RequestID().IsZero() })
+	case slices.ContainsFunc(open, mayBeCarried): // the search decodes the whole backlog
+		s.i.noteCarried(unreceived, delivered)
 	}
 	for _, id := range open {
 		switch {

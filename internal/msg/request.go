@@ -9,8 +9,8 @@ const HeaderRequest = ":request"
 // its function, it has those that the code has never received. A key is the invocation id in bytes, and the value is empty.
 const RequestsField = `\requests`
 
-// OpenRequestsMax bounds the entries of RequestsField at which a run refuses further requests. Its end
-// answers all of them in one record, with about 200 bytes each.
+// OpenRequestsMax bounds the pending requests of a run, in its inbox and in RequestsField. Its end
+// may answer all of them in one record, with about 200 bytes each.
 const OpenRequestsMax = 1000
 
 // IsRequest reports whether a message is a request. Its answer stays pending until the run replies.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // These tests cover what requests must leave alone in other programs, and the truth of the answer unhandled.
@@ -42,11 +43,14 @@ func TestRequestRefusesOptionsThatItWouldDrop(t *testing.T) {
 
 func TestOwnErrorUnhandledKeepsItsStatus(t *testing.T) {
 	flow := holdfast.NewWorkflow[void, void]("flow")
+	look := holdfast.NewQuery[void, void](flow, "look")
 	deployed(t, func(d *deployment) {
-		d.deploy(holdfast.NewApp("app", flow.Handle(func(*holdfast.WorkflowContext, void) (void, error) {
-			return void{}, holdfast.NewError("unhandled", holdfast.Conflict)
+		d.deploy(holdfast.NewApp("app", flow.Handle(func(ctx *holdfast.WorkflowContext, _ void) (void, error) {
+			look.Answer(ctx, func(void) (void, error) { return void{}, holdfast.NewError("unhandled", holdfast.Conflict) })
+			return void{}, ctx.Sleep(time.Hour)
 		})))
-		d.want("POST workflows/flow/f?wait=1s", http.StatusInternalServerError, `"unhandled"`)
+		d.does("POST workflows/flow/f")
+		d.want("POST workflows/flow/f/queries/look", http.StatusInternalServerError, `"unhandled"`)
 	})
 }
 
@@ -88,5 +92,20 @@ func TestLargeTailCallToAnotherIDPassesTheSignalAndNotTheRequestOfOneName(t *tes
 		if _, steps := d.ask("GET workflows/clerk/next/steps"); !strings.Contains(steps, "reply to petition") || strings.Contains(steps, "REQUEST") {
 			d.t.Errorf("got %.500s, want the next run to receive the signal", steps)
 		}
+	})
+}
+
+func TestRequestsInTheQueueCountAsOpen(t *testing.T) {
+	withClerk(t, "take wake reply wake", func(d *deployment) {
+		first := d.petition("a")
+		d.does("POST workflows/clerk/c/pause", "POST workflows/clerk/c/signals/wake")
+		for range msg.OpenRequestsMax - 1 {
+			d.want("POST "+petitionPath+`?wait=0 "b"`, http.StatusAccepted)
+		}
+		d.want("POST "+petitionPath+`?wait=0 "c"`, http.StatusTooManyRequests, "1000 requests wait")
+		d.does("POST workflows/clerk/c/resume")
+		first.want("A", nil)
+		d.want("POST "+petitionPath+`?wait=0 "c"`, http.StatusAccepted)
+		d.want("POST "+petitionPath+`?wait=0 "d"`, http.StatusTooManyRequests)
 	})
 }
