@@ -150,7 +150,7 @@ func TestOpenRequestsAreAnsweredAfterAMoveToOtherPartitions(t *testing.T) {
 	url, first, last := database.ForTest(t).URL(), t.TempDir(), filepath.Join(t.TempDir(), "new")
 	program, keys := jarApp{App: tabApp()}, map[string]string{}
 	s := startServer(t, Config{DataDir: first, Partitions: 8, App: program.App}).waitReady()
-	for _, id := range strings.Fields("a b c d e f") {
+	for id := range strings.FieldsSeq("a b c d e f") {
 		var pending struct{ Key string }
 		_, text := s.ask("POST", "/v1/workflows/tab/"+id+"/requests/add?start=true&wait=0", `{"input":500}`)
 		if err := json.Unmarshal([]byte(text), &pending); err != nil {

@@ -119,14 +119,14 @@ func (p *part) begin(w *Write) {
 func (t *turn) handleWrite() error {
 	w := new(Write)
 	if t.outcome.Err = w.decode(t.Message.Payload.Body); t.outcome.Err != nil {
-		return nil
+		return nil //nolint:nilerr // the outcome has the refusal
 	}
 	p, err := t.part(w.Part)
 	if err != nil || w.Writer == p.Writer && w.Number < p.Next { // a repeat has no effect
 		return err
 	}
 	if t.outcome.Err = p.refuse(w); t.outcome.Err != nil {
-		return nil
+		return nil //nolint:nilerr // the outcome has the refusal
 	}
 	if p.Writer == "" {
 		if err := t.makeRoomForPart(); err != nil {

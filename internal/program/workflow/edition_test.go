@@ -3,6 +3,7 @@ package workflow_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
@@ -78,23 +79,23 @@ func TestRestartFromStepOneTakesTheNewestEditionAlsoAfterWaits(t *testing.T) {
 		t.Run(fmt.Sprint(waits, " waits"), func(t *testing.T) {
 			n := &numbered{newest: 1}
 			n.served = serve(t, func(x *workflow.Context, edition string) (string, *msg.Error) {
-				heard := ""
+				var heard strings.Builder
 				for range waits {
-					heard += get(x, x.Receive("go"))
+					heard.WriteString(get(x, x.Receive("go")))
 				}
 				get(x, activity(x, edition))
 				get(x, x.Receive("end"))
-				return edition + heard, nil
+				return edition + heard.String(), nil
 			})
 			e := n.engine()
 			e.Program, e.Before = n, n.runtime.Evict
 			i := e.Start("w", "1", "")
-			heard := ""
+			var heard strings.Builder
 			for word := range waits {
 				e.Run()
 				wantEdition(t, i, 1)
 				e.Signal(i, "go", fmt.Sprint(" word ", word))
-				heard += fmt.Sprint(" word ", word)
+				fmt.Fprint(&heard, " word ", word)
 			}
 			e.Run()
 			for _, newest := range []msg.Edition{1, 2, 1, 3} {
@@ -112,7 +113,7 @@ func TestRestartFromStepOneTakesTheNewestEditionAlsoAfterWaits(t *testing.T) {
 			n.newest = 4
 			e.Signal(i, "end", "")
 			e.Run()
-			ended(t, i, "edition 3"+heard)
+			ended(t, i, "edition 3"+heard.String())
 		})
 	}
 }

@@ -35,7 +35,7 @@ func BenchmarkTurnWithAnOrder(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	form := shape.New(reflect.TypeOf(o), nil, false, func(reflect.Type) (reflect.Type, bool, bool) { return nil, false, false })
+	form := shape.New(reflect.TypeFor[basket](), nil, false, func(reflect.Type) (reflect.Type, bool, bool) { return nil, false, false })
 	typ := shape.NewInput("upper", &form)
 	s := serve(b, func(x *workflow.Context, _ string) (string, *msg.Error) {
 		x.SendActivity("upper", msg.Payload{Body: body}, func(msg.Time) (msg.Task, error) { return msg.Task{Activity: "upper"}, nil })

@@ -54,7 +54,7 @@ func (t *Table) serveLimits(turn *msg.Turn, o *msg.Outcome) error {
 		o.Err = t.checkNewLimit(&c, turn.Facts)
 	}
 	if o.Err != nil {
-		return nil
+		return nil //nolint:nilerr // the outcome has the refusal
 	}
 	o.Tail, o.Exempt = &tail, true
 	if len(next.Limits) != len(t.Limits) {

@@ -117,7 +117,7 @@ func TestBadRequestsAreRefusedAndLeaveNothing(t *testing.T) {
 		d.want(`POST workflows/clerk/c/requests/petitoin "a"`, http.StatusNotFound, "did you mean petition")
 		d.want("POST workflows/clerk/c/requests/wake", http.StatusNotFound, `no request \"wake\"`)
 		d.want(`POST workflows/clerk/c/signals/petition "a"`, http.StatusNotFound, "is a request")
-		for body, status := range map[string]int{`"a"`: 400, `{"strat":""}`: 400, `{"start":"","input":7}`: 400, `{"start":7,"input":"a"}`: 400} {
+		for body, status := range map[string]int{`"a"`: 400, `{"begin":""}`: 400, `{"start":"","input":7}`: 400, `{"start":7,"input":"a"}`: 400} {
 			d.want("POST workflows/clerk/none/requests/petition?start=true "+body, status)
 		}
 		d.want(`POST workflows/clerk/none/requests/other?start=true {"start":"","input":"a"}`, http.StatusNotFound)

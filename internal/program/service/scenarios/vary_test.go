@@ -143,9 +143,9 @@ func TestFieldsVaryInAnotherCodec(t *testing.T) {
 }
 
 func TestMisplacedVariesIsRefused(t *testing.T) {
-	err := holdfast.NewApp("app", prompter{options: declaredWith(holdfast.Varies("Sytem"))}.parts()...).Validate()
+	err := holdfast.NewApp("app", prompter{options: declaredWith(holdfast.Varies("Systems"))}.parts()...).Validate()
 	for _, name := range []string{"activity model", "update desk/take", "workflow helper", "signal helper/hint", "event asked"} {
-		want := name + `: the option Varies does not fit scenarios.prompt: it has no field "Sytem"; the names in JSON are System, Question, Turns`
+		want := name + `: the option Varies does not fit scenarios.prompt: it has no field "Systems"; the names in JSON are System, Question, Turns`
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
