@@ -6,5 +6,5 @@ module.exports = [
   js.configs.recommended,
   { languageOptions: { sourceType: 'commonjs', globals: { ...globals.node, ...globals.browser } } },
   // The package.json beside these declares modules.
-  { files: ['examples/chat/testdata/*.js', 'internal/testkit/consoletest/testdata/browser/*.js'], languageOptions: { sourceType: 'module' } },
+  { files: ['examples/{agent,chat}/testdata/*.js', 'internal/testkit/consoletest/testdata/browser/*.js'], languageOptions: { sourceType: 'module' } },
 ]

@@ -1,0 +1,204 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// openAI is a client of the chat completions of an OpenAI-compatible API.
+type openAI struct{ url, name, key string }
+
+// errModel is final: another attempt would not help.
+var errModel = holdfast.NewError("model_failed", holdfast.Failed)
+
+const (
+	callsMax      = 16      // in one reply
+	errorBytesMax = 4 << 10 // of the body of an error
+	tokenRunesMax = 4 << 10 // keeps a value of the stream below 32 KiB of JSON
+)
+
+const tools = `[
+  {"type": "function", "function": {"name": "look-up", "description": "Returns the status of an order.", "parameters": ` + parameters + `}},
+  {"type": "function", "function": {"name": "refund", "description": "Refunds an order if a person approves.", "parameters": ` + parameters + `}}
+]`
+
+const parameters = `{"type": "object", "properties": {"order": {"type": "string", "description": "only its digits"}}, "required": ["order"]}`
+
+type apiMessage struct {
+	Role    string    `json:"role"`
+	Content string    `json:"content"`
+	Calls   []apiCall `json:"tool_calls,omitempty"`
+	CallID  string    `json:"tool_call_id,omitempty"`
+}
+
+type apiCall struct {
+	Index    int         `json:"index,omitempty"`
+	ID       string      `json:"id"`
+	Type     string      `json:"type"`
+	Function apiFunction `json:"function"`
+}
+
+type apiFunction struct {
+	Name      string `json:"name"`
+	Arguments string `json:"arguments"`
+}
+
+type apiChunk struct {
+	Error   any `json:"error"`
+	Choices []struct {
+		Delta  apiMessage `json:"delta"`
+		Finish string     `json:"finish_reason"`
+	} `json:"choices"`
+}
+
+// complete is a model.
+func (o openAI) complete(ctx context.Context, system string, messages []Message, write func(string) error) (Reply, error) {
+	body, err := json.Marshal(map[string]any{"model": o.name, "stream": true, "tools": json.RawMessage(tools), "messages": apiMessages(system, messages)})
+	if err != nil {
+		return Reply{}, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(o.url, "/")+"/chat/completions", bytes.NewReader(body))
+	if err != nil {
+		return Reply{}, err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if o.key != "" {
+		request.Header.Set("Authorization", "Bearer "+o.key)
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return Reply{}, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return Reply{}, o.refusal(response)
+	}
+	return o.readReply(response.Body, write)
+}
+
+// refusal returns the error of a response, which is final unless its status is temporary.
+func (o openAI) refusal(response *http.Response) error {
+	body, _ := io.ReadAll(io.LimitReader(response.Body, errorBytesMax)) // the status alone is enough
+	text := o.withoutKey(fmt.Sprintf("the model has answered %s: %q", response.Status, body))
+	if code := response.StatusCode; code < 500 && code != http.StatusRequestTimeout && code != http.StatusTooManyRequests {
+		return errModel.Withf("%s", text)
+	}
+	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After")) // 0 keeps the usual pause
+	return holdfast.RetryAfter(errors.New(text), time.Duration(seconds)*time.Second)
+}
+
+// withoutKey keeps the key out of the history, if an error repeats it.
+func (o openAI) withoutKey(text string) string {
+	if o.key == "" {
+		return text
+	}
+	return strings.ReplaceAll(text, o.key, "KEY")
+}
+
+// apiMessages converts messages. Each result of a tool follows its own call, so a stop leaves no call without a result.
+func apiMessages(system string, messages []Message) []apiMessage {
+	list := []apiMessage{{Role: "system", Content: system}}
+	for i, m := range messages {
+		switch m.From {
+		case "user":
+			list = append(list, apiMessage{Role: "user", Content: m.Text})
+		case "model":
+			list = append(list, apiMessage{Role: "assistant", Content: m.Text})
+		case "tool":
+			if list[len(list)-1].Role != "assistant" {
+				list = append(list, apiMessage{Role: "assistant"})
+			}
+			id := fmt.Sprintf("call%05d", i)
+			arguments, _ := json.Marshal(map[string]string{"order": m.Order}) // strings always have a JSON form
+			list[len(list)-1].Calls = []apiCall{{ID: id, Type: "function", Function: apiFunction{m.Tool, string(arguments)}}}
+			list = append(list, apiMessage{Role: "tool", Content: m.Text, CallID: id})
+		}
+	}
+	return list
+}
+
+// readReply reads server-sent events. A reply that has no end is an error, so that it is retried.
+func (o openAI) readReply(body io.Reader, write func(string) error) (Reply, error) {
+	var d draft
+	lines := bufio.NewScanner(body)
+	lines.Buffer(nil, 8*textBytesMax)
+	for lines.Scan() {
+		data, isData := strings.CutPrefix(lines.Text(), "data:")
+		if !isData {
+			continue
+		}
+		if strings.TrimSpace(data) == "[DONE]" {
+			return d.reply(), nil
+		}
+		var chunk apiChunk
+		if err := json.Unmarshal([]byte(data), &chunk); err != nil {
+			return Reply{}, fmt.Errorf("read the model's reply: %w", err)
+		}
+		if chunk.Error != nil {
+			return Reply{}, errors.New(o.withoutKey(fmt.Sprintf("the model has failed: %.4000s", fmt.Sprint(chunk.Error))))
+		}
+		for _, choice := range chunk.Choices {
+			if err := d.add(choice.Delta, write); err != nil {
+				return Reply{}, err
+			}
+			if choice.Finish != "" {
+				return d.reply(), nil
+			}
+		}
+	}
+	return Reply{}, fmt.Errorf("read the model's reply: %w", cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
+}
+
+// draft is the part of a reply that has arrived.
+type draft struct {
+	text  strings.Builder
+	calls [callsMax]apiFunction
+	size  int // in bytes
+}
+
+func (d *draft) add(delta apiMessage, write func(string) error) error {
+	for _, call := range delta.Calls {
+		if call.Index < 0 || call.Index >= callsMax {
+			return errModel.Withf("the reply has more than %d calls of tools", callsMax)
+		}
+		d.calls[call.Index].Name += call.Function.Name
+		d.calls[call.Index].Arguments += call.Function.Arguments
+		d.size += len(call.Function.Name) + len(call.Function.Arguments)
+	}
+	d.size += len(delta.Content)
+	if d.size > textBytesMax {
+		return errModel.Withf("the reply has more than %d bytes", textBytesMax)
+	}
+	d.text.WriteString(delta.Content)
+	for token := range slices.Chunk([]rune(delta.Content), tokenRunesMax) {
+		if err := write(string(token)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *draft) reply() Reply {
+	reply := Reply{Text: d.text.String()}
+	for _, call := range d.calls {
+		if call.Name != "" {
+			var arguments struct{ Order json.RawMessage }          // a string or a number
+			_ = json.Unmarshal([]byte(call.Arguments), &arguments) // act tells the model that the order is missing
+			reply.Calls = append(reply.Calls, Call{Tool: call.Name, Order: strings.Trim(string(arguments.Order), `"`)})
+		}
+	}
+	return reply
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+)
+
+// complete asks a mock that sends a status and a body. It returns the streamed text, too.
+func complete(t *testing.T, code int, body string) (reply Reply, streamed string, err error) {
+	mock := livetest.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/chat/completions" || r.Header.Get("Authorization") != "Bearer secret" {
+			t.Errorf("got a request for %s with the headers %v", r.URL, r.Header)
+		}
+		io.Copy(io.Discard, r.Body)
+		w.WriteHeader(code)
+		fmt.Fprint(w, body)
+	}))
+	mock.Start()
+	defer mock.Close()
+	reply, err = openAI{url: mock.URL + "/v1/", name: "mock", key: "secret"}.complete(t.Context(), "", nil, func(token string) error {
+		streamed += token
+		return nil
+	})
+	return reply, streamed, err
+}
+
+func TestReplyIsJoinedFromItsChunks(t *testing.T) {
+	got, streamed, err := complete(t, http.StatusOK, `: a comment
+
+data: {"choices":[{"delta":{"role":"assistant","content":"One "}}]}
+
+data:{"choices":[{"delta":{"content":"moment.","tool_calls":[{"index":0,"function":{"name":"look-up","arguments":"{\"ord"}}]}}]}
+
+data: {"choices":[{"delta":{"content":null,"tool_calls":[{"index":1,"function":{"name":"refund","arguments":"{\"order\":8}"}}]}}]}
+
+data: {"choices":[{"delta":{"tool_calls":[{"index":0,"function":{"arguments":"er\":\"07\"}"}}]},"finish_reason":"tool_calls"}]}
+
+`)
+	want := Reply{Text: "One moment.", Calls: []Call{{"look-up", "07"}, {"refund", "8"}}}
+	if err != nil || !reflect.DeepEqual(got, want) || streamed != want.Text {
+		t.Fatalf("got %v, %v and the stream %q; want %v", got, err, streamed, want)
+	}
+}
+
+func TestOnlyLastingErrorsAreFinalAndNoneHasTheKey(t *testing.T) {
+	for _, c := range []struct {
+		code  int
+		body  string
+		final bool
+	}{
+		{http.StatusUnauthorized, "the key secret is wrong", true},
+		{http.StatusTooManyRequests, "", false},
+		{http.StatusBadGateway, "", false},
+		{http.StatusOK, `data: {"choices":[{"delta":{"content":"Half"}}]}`, false},
+		{http.StatusOK, `data: {"error":{"message":"secret is overloaded"}}`, false},
+		{http.StatusOK, `data: {"choices":[{"delta":{"tool_calls":[{"index":16}]}}]}`, true},
+	} {
+		_, _, err := complete(t, c.code, c.body)
+		if err == nil || errors.Is(err, errModel) != c.final || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%d %s: got %v, want an error without the key, final: %v", c.code, c.body, err, c.final)
+		}
+	}
+}
+
+func TestFlagsOfTheModelAreTakenFromAnyPlace(t *testing.T) {
+	set := flag.NewFlagSet("", flag.ContinueOnError)
+	set.String("model", "", "")
+	set.String("model-url", "", "")
+	own, others := splitFlags(set, strings.Fields("agent serve --model m --data model -model-url=u --only-http"))
+	if !slices.Equal(own, strings.Fields("--model m -model-url=u")) || !slices.Equal(others, strings.Fields("agent serve --data model --only-http")) {
+		t.Fatalf("got %q and %q", own, others)
+	}
+}
