@@ -146,7 +146,8 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	if err == nil {
 		err = r.checkResult(output)
 	}
-	if err != nil || r.cancelled {
+	wasCancelled := r.cancelled
+	if err != nil || wasCancelled {
 		r.cancelUnawaited(CloseCancel)
 		r.stopWork(err != nil)
 	}
@@ -166,7 +167,7 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 			r.awaitChildren(&Context{run: r, shielded: true})
 		}
 	}
-	r.awaitHeld()
+	r.awaitHeld(wasCancelled)
 	r.awaitAttemptsForOthers(err == nil && r.tail != nil)
 	r.stopAtCut()
 	r.stopBeforeEnd()

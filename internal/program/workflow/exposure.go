@@ -58,8 +58,7 @@ func (r *run) recordInputs() {
 	if r.replaying || r.draws == nil || !r.draws.exposure.fresh {
 		return
 	}
-	// Under locks a run awaits all its calls. A result that has led to a receipt must be in this record.
-	if r.held == nil && r.hasUpdates() && !r.draws.exposure.steered {
+	if r.hasUpdates() && !r.draws.exposure.steered { // a result that has led to a receipt must be in this record
 		r.postponeOutcome()
 		return
 	}

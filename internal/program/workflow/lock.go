@@ -277,21 +277,24 @@ func errUnderLocks(what string) *msg.Error {
 }
 
 // awaitHeld waits for all steps that were requested under locks, so that they end before
-// this run or its parent releases the locks.
-func (r *run) awaitHeld() {
+// this run or its parent releases the locks. WasCancelled is r.cancelled at the return of the function.
+func (r *run) awaitHeld(wasCancelled bool) {
 	if r.held == nil {
 		return
 	}
 	x := &Context{run: r, shielded: true}
+	r.stopIfCancelledSince(wasCancelled, 0)
 	x.awaitUnfinished()
 	r.stopAtCut()
 	if !r.facts && !r.replaying && !r.held.marked {
 		return // an earlier release ends the run here, and would park one that goes on
 	}
 	r.held.closed = true
+	wasCancelled = r.cancelled
 	for _, f := range slices.Concat(r.held.brief, r.held.calls, r.held.long) {
 		_ = x.Await(f) // the result does not matter
 	}
+	r.stopIfCancelledSince(wasCancelled, 0)
 	if len(r.unfinishedSteps()) == 0 {
 		return
 	}
@@ -329,12 +332,19 @@ func (x *Context) awaitOrStop(f *Future) {
 	f.shielded = true
 	wasCancelled := r.cancelled
 	_ = x.wait([]*Future{f}, func() bool { return f.done || r.cancelled != wasCancelled }) // shielded, so it has no error
-	if r.cancelled != wasCancelled {
-		r.stopAtCut()
-		if r.takesMark(&cancelledWaitMark, r.facts && r.hasWork()) {
-			r.cancelChild(f.step)
-			r.endWork()
-		}
-	}
+	r.stopIfCancelledSince(wasCancelled, f.step)
 	_ = x.Await(f) // the result does not matter
+}
+
+// stopIfCancelledSince stops all unfinished work if the run is cancelled, and was not earlier. Awaited is the step for
+// which the run waits, or 0.
+func (r *run) stopIfCancelledSince(wasCancelled bool, awaited msg.StepNumber) {
+	if r.cancelled == wasCancelled {
+		return
+	}
+	r.stopAtCut()
+	if r.takesMark(&cancelledWaitMark, r.facts && r.hasWork()) {
+		r.cancelChild(awaited)
+		r.endWork()
+	}
 }

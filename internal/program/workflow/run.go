@@ -369,6 +369,9 @@ func (r *run) deliverOne(d *msg.Delivery) {
 // a turn that is full.
 func (r *run) stopAtCut() {
 	for r.isFull() {
+		if r.draws != nil {
+			r.draws.exposure.durable = false // the results of this entry may lead to a receipt
+		}
 		r.suspend()
 	}
 	for r.cut && len(r.recorded) == 0 {

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -79,6 +80,31 @@ func TestErrorOrCancellationEndsTheWorkForWhichARunKeepsItsLocks(t *testing.T) {
 	}
 }
 
+func TestCancellationDuringACleanupEndsTheWorkUnderLocks(t *testing.T) {
+	for notes, start := range map[string]func(*holdfast.WorkflowContext){
+		"a begins at 0s; a ends at 7s; the run ends at 33s": func(ctx *holdfast.WorkflowContext) { // a stopped attempt reports no end
+			scopedToil.Start(ctx, toil{Name: "a", Takes: 7 * time.Second, Deaf: true})
+		},
+		"a begins at 0s; a begins at 2s; the run ends at 3s": func(ctx *holdfast.WorkflowContext) {
+			scopedToil.Start(ctx.WithoutCancel(), toil{Name: "a", Flaky: true})
+		},
+	} {
+		onScopeSite(t, func(s *scopeSite) {
+			s.serve(endingParts(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+				ctx.Cleanup(func(ctx *holdfast.WorkflowContext) error { return ctx.Sleep(3 * time.Second) })
+				start(ctx)
+				return "done", nil
+			}, true)...)
+			s.submit()
+			s.until(1)
+			s.must(scopedFlow.Cancel(s.client, "x"))
+			s.wantResult("done")
+			s.note("the run ends")
+			s.wantNotes(notes)
+		})
+	}
+}
+
 func TestFailureOfAnUnawaitedUpdateIsADeadLetterAlthoughTheRunGoesOn(t *testing.T) {
 	type flow = *holdfast.WorkflowContext
 	refuse := func(ctx flow) error {
@@ -95,6 +121,13 @@ func TestFailureOfAnUnawaitedUpdateIsADeadLetterAlthoughTheRunGoesOn(t *testing.
 		"for a tail call": {func(ctx flow) error {
 			counterPassOn.Start(ctx, "c", holdfast.None)
 			return nil
+		}, true, 1},
+		"for its locks, after a divided turn": {func(ctx flow) error {
+			holdfast.Go(ctx, func(flow) (string, error) { return "", nil })
+			counterRefuse.Start(ctx, "c", holdfast.None)
+			id := ctx.NewID()
+			_, err := holdfast.Step(ctx, "note", func(context.Context) (string, error) { return id, nil })
+			return err
 		}, true, 1},
 		"for a cleanup": {func(ctx flow) error {
 			ctx.Cleanup(pause)
