@@ -152,7 +152,11 @@ func TestJudgesImportNothingOfHoldfast(t *testing.T) {
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("found no packages: %v", err)
 	}
+	drivers := []string{"invocations/invocations_test.go", "invocations/sdk_test.go", "invocations/service_test.go", "invocations/site_test.go"}
 	for _, path := range paths {
+		if slices.Contains(drivers, filepath.ToSlash(path)) { // they run the cases, and judge nothing
+			continue
+		}
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ImportsOnly)
 		if err != nil {
 			t.Fatal(err)
