@@ -210,6 +210,12 @@ func (p *Partition) keepFailure(r *msg.Record, in *input, o *msg.Outcome) {
 	}
 }
 
+// failsOnlyToItsRun reports whether an input is an update of a workflow whose error leaves no trace but the reply.
+func (in *input) failsOnlyToItsRun() bool {
+	to := &in.message.ReplyTo
+	return to.Workflow() && !to.Entity() && in.mode() == msg.ModeUpdate && in.isAwaited() && !in.message.Unawaited
+}
+
 // addDeadLetter adds a dead letter to a record and reports it to operators.
 func (p *Partition) addDeadLetter(r *msg.Record, d msg.DeadLetter) {
 	d.Time, d.Reason = p.now, msg.Shortened(d.Reason, p.shownBytes())

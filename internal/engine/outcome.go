@@ -221,7 +221,9 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	case in.wantsReceipt() && (o.Keep || in.repeats):
 		p.sendReceipt(r, in.target.ref, &in.message.ReplyTo)
 	case wantsReply(in.message):
-		replier{p, in.impactOf(o)}.send(r, in.target.ref, &in.message.ReplyTo, &answer, in.message.Traceparent)
+		m := replyMessage(in.target.ref, &in.message.ReplyTo, &answer, in.message.Traceparent, in.impactOf(o))
+		m.Unawaited = o.Err != nil && in.failsOnlyToItsRun()
+		p.channels.Send(r, m, in.message.ReplyTo.Origin)
 	case p.isPending(in):
 		p.answers.Complete(r, answer)
 	}
@@ -300,8 +302,13 @@ func (p *Partition) isHere(to *msg.ReplyTo) bool {
 	return !to.Workflow() && to.Origin == p.config.Partition
 }
 
-// send writes the reply to a caller, as a message, into a record. Only a step gets the impact of an error.
+// send writes the reply to a caller, as a message, into a record.
 func (x replier) send(r *msg.Record, sender msg.Ref, to *msg.ReplyTo, a *msg.Answer, traceparent string) {
+	x.p.channels.Send(r, replyMessage(sender, to, a, traceparent, x.impact), to.Origin)
+}
+
+// replyMessage returns the message with a reply. Only a step gets the impact of an error.
+func replyMessage(sender msg.Ref, to *msg.ReplyTo, a *msg.Answer, traceparent string, impact msg.Impact) *msg.Message {
 	m := &msg.Message{
 		Kind: msg.MessageReply, Sender: sender, Target: to.Target, Payload: a.Payload, Err: a.Err, ReplyTo: *to,
 		Traceparent: traceparent,
@@ -310,9 +317,9 @@ func (x replier) send(r *msg.Record, sender msg.Ref, to *msg.ReplyTo, a *msg.Ans
 		m.Kind, m.Handler, m.ReplyTo = msg.MessageSend, msg.HandlerReplied, msg.ReplyTo{}
 		m.Payload = msg.Payload{Body: strconv.AppendUint(nil, uint64(to.Step), 10)}
 	} else if to.Workflow() {
-		m.Err = a.Err.WithImpact(x.impact)
+		m.Err = a.Err.WithImpact(impact)
 	}
-	x.p.channels.Send(r, m, to.Origin)
+	return m
 }
 
 // writeLateReplies writes the replies to earlier inputs into a record. Replies to callers

@@ -20,7 +20,11 @@ func (f runRecord) passesOn(o *msg.Outcome) bool {
 }
 
 // dropUnread takes the signals that no run will receive out of the outcome of a last turn, and reports them.
+// It also reports the errors that the run has not read.
 func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
+	for _, reason := range o.Unheard {
+		g.p.reportUnheard(&msg.Message{Target: g.i.ref, Handler: msg.HandlerRun}, reason)
+	}
 	if (len(o.Begin) > 0 || g.i.carries()) && !f.passesOn(o) {
 		g.reportUnread(f, o.Begin)
 		o.Begin = nil

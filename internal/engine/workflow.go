@@ -229,6 +229,9 @@ func (p *Partition) processWithoutTurn(in *input) {
 	case m.Kind == msg.MessageCancel && (w == nil || w.Tombstone):
 		err := msg.NotFound("the cancellation from %s finds no run: if one has ended with Tail and has expired, cancel the run that follows it", m.Sender)
 		p.buryInput(in, err, err.Message)
+	case m.Kind == msg.MessageReply && m.Unawaited && m.Err != nil:
+		p.reportUnheard(&msg.Message{Target: m.Target, Handler: msg.HandlerRun}, msg.UnreadFailure(m.ReplyTo.Step, m.Err))
+		p.dropInput(in)
 	default:
 		p.dropInput(in)
 	}

@@ -2,6 +2,7 @@ package msg
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 )
 
@@ -96,6 +97,11 @@ func (s *Step) IsRead() bool { return s.Kind == StepCall && string(s.Output.Body
 
 // StopHash is the hash of the StepPatch at which a run stops the work of its function. See docs/adr/0119.
 var StopHash = FingerprintOf("stop")
+
+// UnreadFailure returns the Unheard.Reason of an update whose error its run has not read.
+func UnreadFailure(step StepNumber, err *Error) string {
+	return fmt.Sprintf("the run has ended without reading the error of its update in step %d: %v", step, err)
+}
 
 // UnreadPrefix begins the Unheard.Reason of signals that an ended run has not received.
 const UnreadPrefix = "unread signals: "

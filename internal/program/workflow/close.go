@@ -135,7 +135,7 @@ func (x *Context) Outstanding() (list []string) {
 // conclude runs on the coroutine of the workflow's function after that has returned:
 // compensations if it has failed, clean-up, and the wait for children.
 func (r *run) conclude(output msg.Payload, err *msg.Error) {
-	r.markUnawaited()
+	r.markUnawaited(err != nil && len(r.compensations) > 0)
 	if r.stopAtCut(); r.closing {
 		return // a panic elsewhere has ended the workflow
 	}
@@ -172,18 +172,6 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	r.stopAtCut()
 	r.stopBeforeEnd()
 	r.finish(output, err)
-}
-
-// markUnawaited marks the calls of the turn for which no code waits, when the function or a compensation has returned.
-// The run may go on for other reasons, but their failures must still become dead letters.
-func (r *run) markUnawaited() {
-	r.emit(func(o *msg.Outcome) {
-		for n := range o.Sends {
-			if f := r.open[o.Sends[n].Step]; f != nil && f.kind == msg.StepCall && len(f.waiters) == 0 {
-				o.Sends[n].Unawaited = !o.Sends[n].Reads
-			}
-		}
-	})
 }
 
 // compensate runs the compensations in reverse order. It adds their errors to err.
@@ -247,7 +235,7 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 		}
 	}
 	r.emit(func(o *msg.Outcome) {
-		o.Ended = true
+		o.Ended, o.Unheard = true, r.unreadFailures()
 		if len(r.signals) > 0 {
 			o.Begin = r.unreceived()
 		}

@@ -15,6 +15,7 @@ type Future struct {
 	heard     bool // it is in the checksum of its run
 	refused   bool // by a cancellation: the step has not started
 	unseen    bool // with refused: it would have outlived the function, and no code has waited for it
+	reported  bool // the code has read its outcome, or its failure becomes a dead letter
 	stopped   bool // the stop of its scope has ended or refused it
 	step      msg.StepNumber
 	payload   msg.Payload
@@ -31,7 +32,10 @@ type Future struct {
 }
 
 // Outcome returns the result of a future that is ready.
-func (f *Future) Outcome() (msg.Payload, *msg.Error) { return f.payload, f.err }
+func (f *Future) Outcome() (msg.Payload, *msg.Error) {
+	f.reported = f.reported || f.done
+	return f.payload, f.err
+}
 
 // Origin returns the sender of a signal, or the client that has completed a promise. It may be nil.
 func (f *Future) Origin() *msg.Origin { return f.by }

@@ -103,7 +103,7 @@ func (r *run) runLast(list *[]compensation) *msg.Error {
 	first := r.steps + 1
 	failure := r.compensationError(last.fn(), first)
 	c.undo = msg.Undo{}
-	r.markUnawaited()
+	r.markUnawaited(len(*list) > 0)
 	return failure
 }
 

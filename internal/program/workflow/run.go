@@ -109,6 +109,7 @@ type run struct {
 	stopped    map[msg.StepNumber]*Future // activities that the cancellation has ended
 	dropped    []droppedStart
 	lastFailed msg.StepNumber
+	failures   []*Future // of updates; see unread.go
 
 	selectMarked bool   // see selectMark
 	scoped       bool   // the code has made a scope
@@ -412,6 +413,7 @@ func (r *run) completeStep(step msg.StepNumber, payload msg.Payload, err *msg.Er
 	}
 	if f.batch > 0 {
 		r.effects--
+		r.noteFailure(f)
 	}
 	if f.kind != msg.StepSend {
 		return

@@ -2,6 +2,8 @@ package scenarios
 
 import (
 	"context"
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ var (
 	counters      = holdfast.NewEntity[int]("counter")
 	counterRefuse = holdfast.NewUpdate[holdfast.Void, string](counters, "refuse")
 	counterPassOn = holdfast.NewUpdate[holdfast.Void, string](counters, "pass")
+	counterDawdle = holdfast.NewUpdate[holdfast.Void, string](counters, "dawdle")
 	idler         = holdfast.NewWorkflow[time.Duration, string]("idler")
 )
 
@@ -29,6 +32,10 @@ func endingParts(fn scopedFunction, locks bool) []holdfast.Part {
 		counterRefuse.Handle(func(*holdfast.UpdateContext[int], holdfast.Void) (string, error) { return "", holdfast.ErrDenied }),
 		counterPassOn.Handle(func(ctx *holdfast.UpdateContext[int], _ holdfast.Void) (string, error) {
 			return counterRefuse.Tail(ctx, "other", holdfast.None)
+		}),
+		counterDawdle.Handle(func(*holdfast.UpdateContext[int], holdfast.Void) (string, error) {
+			time.Sleep(2 * time.Second)
+			return "", holdfast.ErrDenied
 		}),
 		idler.Handle(func(ctx *holdfast.WorkflowContext, d time.Duration) (string, error) { return "", ctx.Sleep(d) }),
 	}
@@ -105,8 +112,9 @@ func TestCancellationDuringACleanupEndsTheWorkUnderLocks(t *testing.T) {
 	}
 }
 
-func TestFailureOfAnUnawaitedUpdateIsADeadLetterAlthoughTheRunGoesOn(t *testing.T) {
+func TestFailureOfAnUnawaitedUpdateIsADeadLetterOrIsCounted(t *testing.T) {
 	type flow = *holdfast.WorkflowContext
+	const letter, counted, neither = "1 letters, 0 counted", "0 letters, 1 counted", "0 letters, 0 counted"
 	refuse := func(ctx flow) error {
 		counterRefuse.Start(ctx, "c", holdfast.None)
 		return nil
@@ -115,54 +123,75 @@ func TestFailureOfAnUnawaitedUpdateIsADeadLetterAlthoughTheRunGoesOn(t *testing.
 	for name, c := range map[string]struct {
 		fn      func(flow) error
 		locks   bool
-		letters int
+		outcome string
 	}{
-		"for its locks": {refuse, true, 1},
+		"for its locks": {refuse, true, letter},
 		"for a tail call": {func(ctx flow) error {
 			counterPassOn.Start(ctx, "c", holdfast.None)
 			return nil
-		}, true, 1},
+		}, true, letter},
 		"for its locks, after a divided turn": {func(ctx flow) error {
 			holdfast.Go(ctx, func(flow) (string, error) { return "", nil })
 			counterRefuse.Start(ctx, "c", holdfast.None)
 			id := ctx.NewID()
 			_, err := holdfast.Step(ctx, "note", func(context.Context) (string, error) { return id, nil })
 			return err
-		}, true, 1},
+		}, true, letter},
 		"for a cleanup": {func(ctx flow) error {
 			ctx.Cleanup(pause)
 			return refuse(ctx)
-		}, false, 1},
+		}, false, counted},
 		"for a compensation": {func(ctx flow) error {
 			ctx.OnFailure(pause)
 			counterRefuse.Start(ctx, "c", holdfast.None)
 			return holdfast.ErrConflict
-		}, false, 1},
+		}, false, counted},
 		"for a further cleanup": {func(ctx flow) error {
 			ctx.Cleanup(pause)
 			ctx.Cleanup(refuse)
 			return nil
-		}, false, 1},
+		}, false, counted},
 		"for a child": {func(ctx flow) error {
 			idler.Start(ctx, "y", time.Second, holdfast.OnParentClose(holdfast.WaitForChild))
 			return refuse(ctx)
-		}, false, 1},
+		}, false, letter},
+		"before a wait": {func(ctx flow) error {
+			counterRefuse.Start(ctx, "c", holdfast.None)
+			return pause(ctx)
+		}, false, counted},
+		"before a wait that ends first": {func(ctx flow) error {
+			counterDawdle.Start(ctx, "c", holdfast.None)
+			return pause(ctx)
+		}, false, counted},
+		"but not if a compensation reads its error": {func(ctx flow) error {
+			started := counterRefuse.Start(ctx, "c", holdfast.None)
+			ctx.OnFailure(func(ctx flow) error {
+				_, err := started.Await(ctx)
+				return err
+			})
+			return holdfast.ErrConflict
+		}, false, neither},
 		"but not if a cleanup makes the call and reads its error": {func(ctx flow) error {
 			ctx.Cleanup(func(ctx flow) error {
 				_, err := counterRefuse.Call(ctx, "c", holdfast.None)
 				return err
 			})
 			return nil
-		}, true, 0},
+		}, true, neither},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onScopeSite(t, func(s *scopeSite) {
 				s.serve(endingParts(func(ctx flow, _ holdfast.Void) (string, error) { return "", c.fn(ctx) }, c.locks)...)
 				s.submit()
 				s.until(60)
-				status, body := s.request("GET /v1/dead-letters", "")
-				if got := strings.Count(body, `"handler":"refuse"`); status != 200 || got != c.letters {
-					s.t.Errorf("got %d %s, want %d dead letters; the steps are %s", status, body, c.letters, s.steps())
+				_, letters := s.request("GET /v1/dead-letters", "")
+				_, metrics := s.request("GET /metrics", "")
+				count := regexp.MustCompile(`(?m)^holdfast_unheard_failures_total\S* (\d+)$`).FindStringSubmatch(metrics)
+				if count == nil {
+					s.t.Fatalf("got the metrics %s, want the unheard failures", metrics)
+				}
+				if got := fmt.Sprintf("%d letters, %s counted", strings.Count(letters, `"handler":`), count[1]); got != c.outcome {
+					s.t.Errorf("got %s, want %s; the steps are %s", got, c.outcome, s.steps())
 				}
 			})
 		})
