@@ -119,10 +119,10 @@ func (p *Partition) consumeInput(r *msg.Record, in *input, o *msg.Outcome) {
 }
 
 // consumeReminder deletes a reminder that has fired, or sets its next time, unless the
-// handler has set or cleared it.
+// handler has set or cleared it. A later reminder with the same name stays, such as the timer of the next run.
 func (in *input) consumeReminder(r *msg.Record, o *msg.Outcome) {
 	entry := in.target.reminder(in.message.Reminder)
-	if entry == nil || isKept(o) && (o.Delete || changesReminder(o, entry.Name)) {
+	if entry == nil || !in.isReminderSet() || isKept(o) && (o.Delete || changesReminder(o, entry.Name)) {
 		return
 	}
 	next := entry.Reminder
