@@ -61,7 +61,10 @@ type workload struct {
 }
 
 // workloads returns all workloads, in the order of "all".
-func workloads() []*workload {
+func workloads() []*workload { return append(coreWorkloads(), frontendWorkloads()...) }
+
+// coreWorkloads returns the workloads that need no broker and no front end.
+func coreWorkloads() []*workload {
 	return []*workload{
 		{name: "update", newCaller: newUpdateCaller},
 		{name: "hot", newCaller: newUpdateCaller, oneKey: true},
@@ -107,6 +110,12 @@ func workloads() []*workload {
 		{name: workloadQueued, special: runQueued},
 		{name: "backlog", special: runBacklog},
 		{name: "saturated", special: runSaturated},
+	}
+}
+
+// frontendWorkloads returns the workloads of brokers and front ends, and the processes that workloads start.
+func frontendWorkloads() []*workload {
+	return []*workload{
 		{name: workloadSource, special: runSource, kafka: true},
 		{name: workloadSourceService, special: runSourceService, kafka: true},
 		{name: "source-memory", special: runSourceMemory, kafka: true},

@@ -58,7 +58,7 @@ func fakeReply(messages []Message) Reply {
 	order := orderNumber.FindString(last.Text)
 	switch {
 	case last.From == "tool" && last.Text == "lost":
-		return Reply{Text: "That parcel is lost, so I will ask for a refund.", Calls: []Call{{"refund", last.Order}}}
+		return Reply{Text: "The parcel is lost, so I will ask for a refund.", Calls: []Call{{"refund", last.Order}}}
 	case last.From == "tool":
 		return Reply{Text: "Order " + last.Order + ": " + last.Text + "."}
 	case order != "":

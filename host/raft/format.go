@@ -54,7 +54,7 @@ func (r *Replica) CheckUpgraded(ctx context.Context) error {
 
 // CheckReader returns host.ErrOlderNode while a member may not know a format. It works on every replica.
 func (r *Replica) CheckReader(ctx context.Context, reader int) error {
-	if data, _ := r.copy.current(); host.ReaderOf(data) >= reader { // so nobody waits for a member that is down
+	if data, _ := r.copy.current(); host.ReaderOf(data) >= reader { // so no request waits for a member that is down
 		return nil
 	}
 	return r.checkMembers(ctx, reader, false)

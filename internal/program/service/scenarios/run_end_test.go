@@ -112,7 +112,14 @@ func TestCancellationDuringACleanupEndsTheWorkUnderLocks(t *testing.T) {
 	}
 }
 
-func TestFailureOfAnUnawaitedUpdateIsADeadLetterOrIsCounted(t *testing.T) {
+// unawaitedCase is a function whose update fails, and the traces that this leaves.
+type unawaitedCase struct {
+	fn      func(*holdfast.WorkflowContext) error
+	locks   bool
+	outcome string
+}
+
+func unawaitedCases() map[string]unawaitedCase {
 	type flow = *holdfast.WorkflowContext
 	const letter, counted, neither = "1 letters, 0 counted", "0 letters, 1 counted", "0 letters, 0 counted"
 	refuse := func(ctx flow) error {
@@ -120,11 +127,7 @@ func TestFailureOfAnUnawaitedUpdateIsADeadLetterOrIsCounted(t *testing.T) {
 		return nil
 	}
 	pause := func(ctx flow) error { return ctx.Sleep(time.Second) }
-	for name, c := range map[string]struct {
-		fn      func(flow) error
-		locks   bool
-		outcome string
-	}{
+	return map[string]unawaitedCase{
 		"for its locks": {refuse, true, letter},
 		"for a tail call": {func(ctx flow) error {
 			counterPassOn.Start(ctx, "c", holdfast.None)
@@ -178,10 +181,14 @@ func TestFailureOfAnUnawaitedUpdateIsADeadLetterOrIsCounted(t *testing.T) {
 			})
 			return nil
 		}, true, neither},
-	} {
+	}
+}
+
+func TestFailureOfAnUnawaitedUpdateIsADeadLetterOrIsCounted(t *testing.T) {
+	for name, c := range unawaitedCases() {
 		t.Run(name, func(t *testing.T) {
 			onScopeSite(t, func(s *scopeSite) {
-				s.serve(endingParts(func(ctx flow, _ holdfast.Void) (string, error) { return "", c.fn(ctx) }, c.locks)...)
+				s.serve(endingParts(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) { return "", c.fn(ctx) }, c.locks)...)
 				s.submit()
 				s.until(60)
 				_, letters := s.request("GET /v1/dead-letters", "")
