@@ -266,10 +266,10 @@ func (j *judge) afterTurn(position int, w *world) (worlds []*world) {
 }
 
 // latestTurn returns the last turn of an event at a target up to a position, or nil, and the migrations since then.
-func (j *judge) latestTurn(position int, target string, event *script.Node) (turn *Entry, migrations []*script.Node) {
+func (j *judge) latestTurn(position int, target string, event *script.Node, onlySure bool) (turn *Entry, migrations []*script.Node) {
 	for i := position; i >= 0; i-- {
 		switch e := &j.trace[i]; {
-		case e.Kind == Turn && e.Node == event && e.Target == target:
+		case e.Kind == Turn && e.Node == event && e.Target == target && (i == position || !onlySure || !e.Unsure):
 			return e, migrations
 		case e.Kind == Deploy && Migrates(e.Node):
 			migrations = slices.Insert(migrations, 0, e.Node)

@@ -161,12 +161,21 @@ func (w *world) deferring(index int, t *turn, now time.Duration) *world {
 
 // apply returns the worlds in which an event is decided by the turn at a position of the trace. This turn
 // refuses the event, or it is the last of its turns.
+// A crash may have lost the turns of a later event from the same statement, so those before it may count instead.
 func (j *judge) apply(w *world, index, position int) []*world {
+	if worlds := j.applyTurns(w, index, position, false); len(worlds) > 0 {
+		return worlds
+	}
+	return j.applyTurns(w, index, position, true)
+}
+
+// applyTurns is apply with the latest turns of the event, or with the latest ones that no crash may have lost.
+func (j *judge) applyTurns(w *world, index, position int, onlySure bool) []*world {
 	in, last := &w.pending[index], &j.trace[position]
 	next := w.without(index, last.At)
 	others := slices.DeleteFunc(slices.Clone(in.to), func(target string) bool { return target == last.Target })
 	for _, target := range slices.Concat([]string{last.Target}, others) {
-		seen, migrations := j.latestTurn(position, target, in.node)
+		seen, migrations := j.latestTurn(position, target, in.node, onlySure)
 		if seen == nil || j.isMissing(w, in, target) || !w.mayRun(index, target, last.At) {
 			return nil
 		}

@@ -90,6 +90,9 @@ func (j *judge) patchesAreTaken() string {
 	return ""
 }
 
+// withoutEffect has the statements that only wait, or only enclose others.
+var withoutEffect = []string{"go", "scope", "shield", "guard", "sleep", "receive", "promise"}
+
 // restartKeepsValues compares the values from before the earliest step at which a restart may begin.
 func (j *judge) restartKeepsValues() string {
 	for _, again := range j.of(Drew, "id", "rand", "patch") {
@@ -107,8 +110,8 @@ func (j *judge) restartKeepsValues() string {
 			continue
 		}
 		steps := j.all(func(r *Record) bool { return r.Kind == Began && r.run == before.run && r.life == before.life })
-		if !slices.ContainsFunc(steps, func(step *Record) bool { return step.Node.Op != "go" && !j.hasSucceeded(step) }) {
-			continue // a strand is no step, so the restart may begin anywhere
+		if !slices.ContainsFunc(steps, func(step *Record) bool { return !slices.Contains(withoutEffect, step.Node.Op) && !j.hasSucceeded(step) }) {
+			continue // only a failed effect keeps the values before it
 		}
 		failed := slices.IndexFunc(steps, func(step *Record) bool { return !j.hasSucceeded(step) })
 		if failed >= 0 && before.index < steps[failed].index {
