@@ -91,7 +91,12 @@ func (j *judge) patchesAreTaken() string {
 }
 
 // withoutEffect has the statements that only wait, or only enclose others.
-var withoutEffect = []string{"go", "scope", "shield", "guard", "sleep", "receive", "promise"}
+var withoutEffect = []string{"go", "scope", "shield", "guard", "all", "any", "select", "sleep", "receive", "promise"}
+
+// isFailedEffect reports whether a statement has made a step with an effect that has not succeeded. A stopped scope makes none.
+func (j *judge) isFailedEffect(began *Record) bool {
+	return !slices.Contains(withoutEffect, began.Node.Op) && !j.hasSucceeded(began) && !j.mayBeStopped(began.Node, began.index)
+}
 
 // restartKeepsValues compares the values from before the earliest step at which a restart may begin.
 func (j *judge) restartKeepsValues() string {
@@ -110,8 +115,8 @@ func (j *judge) restartKeepsValues() string {
 			continue
 		}
 		steps := j.all(func(r *Record) bool { return r.Kind == Began && r.run == before.run && r.life == before.life })
-		if !slices.ContainsFunc(steps, func(step *Record) bool { return !slices.Contains(withoutEffect, step.Node.Op) && !j.hasSucceeded(step) }) {
-			continue // only a failed effect keeps the values before it
+		if !slices.ContainsFunc(steps, j.isFailedEffect) { // only that keeps the values before it
+			continue
 		}
 		failed := slices.IndexFunc(steps, func(step *Record) bool { return !j.hasSucceeded(step) })
 		if failed >= 0 && before.index < steps[failed].index {
