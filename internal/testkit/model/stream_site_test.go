@@ -43,6 +43,7 @@ type streamSite struct {
 	seen       pieces.Seen
 	executions map[int]int // by the line of the start
 	servers    int         // that have ended
+	ending     bool        // the present one has crashed or is stopping
 }
 
 func checkStreams(t *testing.T, root *script.Node) (r result) {
@@ -108,11 +109,15 @@ func (s *streamSite) act(n *script.Node) {
 }
 
 func (s *streamSite) replaceServer(n *script.Node) {
-	s.locked(func() { s.servers++ })
+	s.locked(func() { s.ending = true })
 	if n.Op == "crash" {
 		s.store.Crash()
 	}
 	s.stop()
+	s.locked(func() {
+		s.servers++
+		s.ending = false
+	})
 	s.pass(n.Time("down"))
 	s.start(s.app())
 	for reader := range s.seen.Readers {
@@ -216,7 +221,7 @@ func (k *speaker) note(err error, change func(w *pieces.Writer)) {
 		w := &k.seen.Writers[k.number]
 		if err != nil && w.Failure == "" && !w.Closed {
 			w.Failure = codeOf(err)
-			w.Stopped = k.ctx.Err() != nil || k.servers > k.server
+			w.Stopped = k.ctx.Err() != nil || k.ending || k.servers > k.server
 		}
 		change(w)
 	})
