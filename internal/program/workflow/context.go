@@ -320,7 +320,7 @@ func (x *Context) Receive(name string) *Future {
 
 // Answer sets the function that answers a query.
 func (x *Context) Answer(query string, fn func(msg.Payload) (msg.Payload, *msg.Error)) {
-	r := x.live()
+	r := x.usable() // a first turn that is divided here must answer queries, too
 	if r.queries == nil {
 		r.queries = map[string]func(msg.Payload) (msg.Payload, *msg.Error){}
 	}

@@ -211,3 +211,22 @@ func TestDividedTurnAfterARestartFitsItsCode(t *testing.T) {
 	e.Run()
 	ended(t, i, s.events[len(s.events)-1])
 }
+
+func TestDividedFirstTurnAnswersQueries(t *testing.T) {
+	s := &syncing{}
+	s.served = serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		x.Answer("state", func(msg.Payload) (msg.Payload, *msg.Error) { return text("begun"), nil })
+		x.Go(func(*workflow.Context) *msg.Error { return nil })
+		started := call(x, "in")
+		s.note(x, x.NewID())
+		return get(x, started), nil
+	})
+	e := s.engine()
+	i := e.Start("w", "1", "")
+	if e.Deliver(i, 1); !i.Header.Unfinished {
+		t.Fatalf("got %v, want a divided turn", i)
+	}
+	if o := e.Query(i, "state", ""); o.Err != nil || string(o.Output.Body) != "begun" {
+		t.Errorf("got %q and %v, want the answer", o.Output.Body, o.Err)
+	}
+}
