@@ -64,8 +64,7 @@ func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, std
 	case "cluster":
 		return runTransfer(ctx, app, name, rest, stdout, stderr, options...)
 	case "help":
-		usage(stdout, app, name, options)
-		return 0
+		return runServe(ctx, app, name, []string{"--help"}, stdout, stderr, options...)
 	default:
 		fmt.Fprintf(stderr, "%s: %.100q is not a command; %s help lists commands and flags%s\n", name, command, name,
 			spelling.Suggest(command, []string{"serve", "work", "version", "workflow", "cluster", "help"}))
@@ -107,7 +106,7 @@ func printHelp(to io.Writer, set *flag.FlagSet, usage string, arguments []string
 	return true
 }
 
-func usage(to io.Writer, app *holdfast.App, name string, options []Option) {
+func usage(to io.Writer, app *holdfast.App, name string, set *flag.FlagSet) {
 	fmt.Fprintf(to, "%s serves the application %s over HTTP until SIGINT or SIGTERM.\n\n"+
 		"Usage:\n  %s [serve] [flags]\n  %s "+workUsage+"\n  %s "+checkUsage+"\n  %s "+transferUsage+"\n  %s version\n  %s help\n\n"+
 		"work runs the activities of a pool for a server; work --help lists its flags.\n"+
@@ -115,35 +114,38 @@ func usage(to io.Writer, app *holdfast.App, name string, options []Option) {
 		"cluster import and export move the data, and place it by the affinities of this program.\n\n"+
 		"Exit codes: 0 success, 1 failure, 2 invalid command line or application.\n\nFlags:\n",
 		name, app.Name(), name, name, name, name, name, name)
-	_, set := serveFlags(name, options)
 	set.SetOutput(to)
 	set.PrintDefaults()
 }
 
 // serveFlags returns the flags of the command serve. Only a program with a site has --site.
-func serveFlags(name string, options []Option) (*CommandLine, *flag.FlagSet) {
+func serveFlags(name string, options []Option) (*CommandLine, *flag.FlagSet, error) {
 	line, set := new(CommandLine), flag.NewFlagSet(name, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	line.Register(set)
 	c := &line.Config
-	for _, option := range options {
-		option(c)
-	}
+	c.applyOptions(options)
 	if c.Site != nil {
 		set.StringVar(&c.SiteListen, "site", c.SiteListen, "`address` of the application's own pages, or off; port 0 selects a free port")
 	}
-	return line, set
+	return line, set, c.addOwnFlags(set)
 }
 
 func runServe(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {
-	line, set := serveFlags(name, options)
-	err := set.Parse(arguments)
+	line, set, err := serveFlags(name, options)
+	if err != nil {
+		return exitCode(stderr, name, err)
+	}
+	err = set.Parse(arguments)
 	if err == nil && set.NArg() > 0 {
 		err = fmt.Errorf("%q is not a flag", set.Arg(0))
 	}
 	if errors.Is(err, flag.ErrHelp) {
-		usage(stdout, app, name, options)
+		usage(stdout, app, name, set)
 		return 0
+	}
+	if err == nil {
+		err = line.Config.checkOwnFlags()
 	}
 	if err != nil {
 		fmt.Fprintf(stderr, "%s: %s; %s help lists the flags\n", name, excerpt.Of(err.Error()), name)

@@ -229,6 +229,7 @@ type Config struct {
 	Logger *slog.Logger
 
 	warnings    []string      // about the command line, for the overview
+	flags       []ownFlags    // the option Flags adds to it
 	connections *connections  // New sets it
 	feeds       feedMetrics   // likewise
 	services    *serviceParts // likewise; nil without Services

@@ -213,6 +213,11 @@ func runWork(ctx context.Context, app *holdfast.App, name string, arguments []st
 	c.Server = cmp.Or(os.Getenv("HOLDFAST_SERVER"), c.Server)
 	credentials.Register(set)
 	log.registerLog(set)
+	var own Config
+	own.applyOptions(options)
+	if err := own.addOwnFlags(set); err != nil {
+		return exitCode(stderr, name, err)
+	}
 	err := set.Parse(arguments)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -222,6 +227,8 @@ func runWork(ctx context.Context, app *holdfast.App, name string, arguments []st
 		err = fmt.Errorf("%q is not a flag", set.Arg(0))
 	case err == nil && c.Slots == 0:
 		err = fmt.Errorf("--slots is 0: it must be from 1 to %d", live.SlotsMax)
+	case err == nil:
+		err = own.checkOwnFlags()
 	}
 	var l login.Login
 	if err == nil {

@@ -25,12 +25,13 @@ func TestMain(m *testing.M) {
 	case "original":
 		main()
 	default:
-		a := agent{prompt: "A new prompt.", model: modelOfFlags(), refund: logRefund}
+		chosen, flags := modelOfFlags()
+		a := agent{prompt: "A new prompt.", model: chosen, refund: logRefund}
 		app := a.app(conversations.Handle(a.converse))
 		if deployment == "edition" {
 			app = secondEdition(a)
 		}
-		server.Main(app, server.Site("off", routes))
+		server.Main(app, server.Site("off", routes), flags)
 	}
 }
 

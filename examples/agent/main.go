@@ -66,6 +66,7 @@ func logRefund(_ context.Context, idempotencyKey, order string) error {
 }
 
 func main() {
-	a := agent{prompt: systemPrompt, model: modelOfFlags(), refund: logRefund}
-	server.Main(a.app(conversations.Handle(a.converse)), server.Site("127.0.0.1:8080", routes))
+	chosen, flags := modelOfFlags()
+	a := agent{prompt: systemPrompt, model: chosen, refund: logRefund}
+	server.Main(a.app(conversations.Handle(a.converse)), server.Site("127.0.0.1:8080", routes), flags)
 }

@@ -2,12 +2,10 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -71,12 +69,16 @@ func TestOnlyLastingErrorsAreFinalAndNoneHasTheKey(t *testing.T) {
 	}
 }
 
-func TestFlagsOfTheModelAreTakenFromAnyPlace(t *testing.T) {
-	set := flag.NewFlagSet("", flag.ContinueOnError)
-	set.String("model", "", "")
-	set.String("model-url", "", "")
-	own, others := splitFlags(set, strings.Fields("agent serve --model m --data model -model-url=u --only-http"))
-	if !slices.Equal(own, strings.Fields("--model m -model-url=u")) || !slices.Equal(others, strings.Fields("agent serve --data model --only-http")) {
-		t.Fatalf("got %q and %q", own, others)
+func TestRealModelNeedsAURLAndAName(t *testing.T) {
+	for api, valid := range map[openAI]bool{
+		{}:                                      true,
+		{url: "http://localhost/v1", name: "m"}: true,
+		{url: "http://localhost/v1"}:            false,
+		{url: "localhost", name: "m"}:           false,
+		{name: "m"}:                             false,
+	} {
+		if err := checkFlags(api); (err == nil) != valid {
+			t.Errorf("%+v: got %v, want valid: %t", api, err, valid)
+		}
 	}
 }
