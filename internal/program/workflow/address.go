@@ -7,82 +7,14 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file finds the addresses in the JSON of an input. An address names the affinity of its kind, which a
-// move may change, so that member does not count when a step is compared with its journal.
-
-// address is the place of a holdfast.Address in a text of encoding/json.
-type address struct {
-	kind       []byte // with its quotes
-	start, end int    // of its affinity, with the comma and the name of the member; equal if it has none
-}
-
-const affinityMember = `,"Affinity":`
-
-// addressesIn returns the addresses of a text, in order. A string cannot contain one, because its quotes are escaped.
-func addressesIn(text []byte) (list []address) {
-	const first = `"Kind":"`
-	for at := 0; ; {
-		next := bytes.Index(text[at:], []byte(first))
-		if next < 0 {
-			return list
-		}
-		kind := at + next + len(first) - 1
-		at = afterString(text, kind)
-		key := afterMember(text, at, `,"Key":`)
-		handler := afterMember(text, key, `,"Handler":`)
-		if at < key && key < handler {
-			list = append(list, address{text[kind:at], handler, afterMember(text, handler, affinityMember)})
-		}
-	}
-}
-
-// afterMember returns the end of a member with a string as its value, or at if that does not begin there.
-func afterMember(text []byte, at int, name string) int {
-	if !bytes.HasPrefix(text[at:], []byte(name+`"`)) {
-		return at
-	}
-	return afterString(text, at+len(name))
-}
-
-// afterString returns the end of the string whose first quote is at an offset.
-func afterString(text []byte, at int) int {
-	for at++; at < len(text); at++ {
-		switch text[at] {
-		case '\\':
-			at++
-		case '"':
-			return at + 1
-		}
-	}
-	return len(text)
-}
-
-// withAffinity returns a text in which the addresses of a kind have another affinity. Both have their quotes.
-// A nil kind means all, and a nil affinity none.
-func withAffinity(text, kind, affinity []byte) []byte {
-	var changed []byte
-	done := 0
-	for _, a := range addressesIn(text) {
-		if kind != nil && !bytes.Equal(kind, a.kind) {
-			continue
-		}
-		changed = append(changed, text[done:a.start]...)
-		if affinity != nil {
-			changed = append(append(changed, affinityMember...), affinity...)
-		}
-		done = a.end
-	}
-	if done == 0 {
-		return text
-	}
-	return append(changed, text[done:]...)
-}
+// This file gives an input the affinities that its addresses may have named when a step recorded it.
 
 // withoutAffinities returns a text whose addresses name no affinity.
-func withoutAffinities(text []byte) []byte { return withAffinity(text, nil, nil) }
+func withoutAffinities(text []byte) []byte { return value.WithAffinity(text, nil, nil) }
 
 type movesKey struct{}
 
@@ -99,7 +31,7 @@ func formerTexts(ctx context.Context, text []byte) (texts [][]byte) {
 	moves, _ := ctx.Value(movesKey{}).([]msg.Move)
 	for _, move := range slices.Backward(moves) {
 		for _, former := range move {
-			text = withAffinity(text, quoted(former.Kind), quoted(former.Affinity))
+			text = value.WithAffinity(text, quoted(former.Kind), quoted(former.Affinity))
 		}
 		texts = append(texts, text)
 	}
@@ -122,17 +54,17 @@ const placementsMax = 8
 // hashes and an outline. The text itself and its formerTexts come first. Earlier releases recorded no moves, so guesses
 // follow, which give one kind or all of them no affinity, or one that either text names.
 func earlierPlacements(ctx context.Context, text, outline []byte) iter.Seq[[]byte] {
-	addresses := addressesIn(text)
-	if len(addresses) == 0 {
+	named := value.AddressKinds(text)
+	if len(named) == 0 {
 		return func(func([]byte) bool) {}
 	}
 	kinds, affinities := [][]byte{nil}, [][]byte{nil}
-	for _, a := range addresses {
-		kinds = withName(kinds, a.kind)
+	for _, kind := range named {
+		kinds = withName(kinds, kind)
 	}
 	for _, source := range [][]byte{outline, text} {
-		for _, rest := range bytes.Split(source, []byte(affinityMember[1:]))[1:] {
-			affinities = withName(affinities, rest[:afterString(rest, 0)])
+		for _, affinity := range value.Affinities(source) {
+			affinities = withName(affinities, affinity)
 		}
 	}
 	return func(yield func([]byte) bool) {
@@ -143,7 +75,7 @@ func earlierPlacements(ctx context.Context, text, outline []byte) iter.Seq[[]byt
 		}
 		for _, kind := range kinds {
 			for _, affinity := range affinities {
-				if !yield(withAffinity(text, kind, affinity)) {
+				if !yield(value.WithAffinity(text, kind, affinity)) {
 					return
 				}
 			}
