@@ -88,9 +88,13 @@ func likenessOf(same bool) likeness {
 	return inputOther
 }
 
+// compareOutline compares an input with the outline of a start. Only earlier releases have left the affinities of addresses in it.
 func compareOutline(child *msg.ErasureChild, body []byte, t *value.Type) likeness {
-	v, ok := value.Of(body, t)
-	return likenessOf(ok && outlineFingerprint(v) == child.Outline)
+	fits := func(text []byte) bool {
+		v, ok := value.Of(text, t)
+		return ok && outlineFingerprint(v) == child.Outline
+	}
+	return likenessOf(fits(body) || fits(value.WithAffinity(body, nil, nil)))
 }
 
 func outlineFingerprint(v value.Value) msg.Fingerprint {
@@ -100,7 +104,6 @@ func outlineFingerprint(v value.Value) msg.Fingerprint {
 // The parts of the stored form of invoke.Input that an erasure reads.
 const (
 	invocationContentType    = "application/x-holdfast-input"
-	invocationID             = 1
 	invocationSort           = 5
 	invocationIdempotencyKey = 6
 	invocationArgument       = 8
@@ -121,20 +124,17 @@ func compareArgument(child *msg.ErasureChild, input msg.Payload, kept bool) like
 }
 
 // readInvocation returns the argument of an invocation, and whether other callers can make its id. They may, if the input is unreadable.
+// It leaves other fields unread, so those may have any number and type.
 func readInvocation(input msg.Payload) (argument msg.Payload, shared bool) {
 	d := msg.NewDecoder("Input", input.Body)
 	for d.Next() {
 		switch d.Field() {
-		case invocationID:
-			d.Fixed16()
 		case invocationSort:
 			shared = d.Uvarint() == invocationSortWorkflow || shared
 		case invocationIdempotencyKey:
 			shared = len(d.View()) > 0 || shared
 		case invocationArgument:
 			argument.Body = d.View()
-		default:
-			d.View()
 		}
 	}
 	return argument, shared || d.Err() != nil
