@@ -112,8 +112,11 @@ func (t *turn) supersede(k *key, id string) {
 	var w ticket
 	t.read(&t.tickets, id, &w)
 	t.withdraw(k, id, &w)
-	t.send(id, w.Affinity, msg.PermitRefuse,
-		msg.Note{Err: msg.Errorf(msg.CodeSuperseded, "newer work with the key %.100q has taken its place in queue %s", k.name, t.name())})
+	err := msg.Errorf(msg.CodeSuperseded, "newer work with the key %.100q has taken its place in queue %s", k.name, t.name())
+	if msg.IsServiceQueue(t.name()) { // the SDKs show a status and a message, but no code
+		err = msg.Errorf(msg.CodeSuperseded, "superseded by a newer invocation of the tenant %.100q in queue %s", k.name, t.name())
+	}
+	t.send(id, w.Affinity, msg.PermitRefuse, msg.Note{Err: err})
 }
 
 // withdraw ends the wait of a ticket. The caller refreshes its key.
