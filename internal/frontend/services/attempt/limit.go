@@ -3,20 +3,24 @@ package attempt
 import "github.com/holdfast-io/holdfast/internal/msg"
 
 // missingPermit returns the claim of a limit whose permit the invocation lacks, or nil. The attempt has begun.
-func (a *attempt) missingPermit() *msg.Claim {
+func (a *attempt) missingPermit() (*msg.Claim, *msg.Error) {
 	if a.client.config.Claim == nil {
-		return nil
+		return nil, nil
 	}
-	claim := a.client.config.Claim(a.replay.Input)
-	if claim != nil && a.permit != nil && a.permit.Granted && a.permit.Queue == claim.Queue {
-		return nil
+	held := ""
+	if a.permit != nil && a.permit.Granted {
+		held = a.permit.Queue
 	}
-	return claim
+	return a.client.config.Claim(a.ctx, a.replay.Input, held)
 }
 
 // run calls the service, unless the invocation has to wait for a permit first.
 func (a *attempt) run() (msg.Payload, error) {
-	if claim := a.missingPermit(); claim != nil {
+	claim, err := a.missingPermit()
+	if err != nil {
+		return msg.Payload{}, err
+	}
+	if claim != nil {
 		return claim.Output(a.replay.Input.Bounded), nil
 	}
 	return a.exchange()

@@ -62,6 +62,9 @@ func (f *Follower) read(ctx context.Context, wait bool) (*Table, *msg.Error) {
 	if reply.Err != nil {
 		return nil, reply.Err
 	}
+	if f.hasRead.Load() && reply.Version <= f.known.Load().version {
+		return f.Table(), nil
+	}
 	table, err := tableOf(reply.State)
 	if err != nil {
 		return nil, msg.Errorf(msg.CodeFailed, "decode the deployments: %v", err)

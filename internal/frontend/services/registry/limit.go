@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 
@@ -28,8 +29,30 @@ func (t *Table) ClaimOf(in *invoke.Input) *msg.Claim {
 	return nil
 }
 
-// ClaimOf is Table.ClaimOf. It does not wait, so its caller has found the handler before.
-func (f *Follower) ClaimOf(in *invoke.Input) *msg.Claim { return f.Table().ClaimOf(in) }
+// MissingClaim returns the claim of a limit whose permit an invocation lacks, or nil. The invocation has a permit of
+// the queue held, which may be empty. Its caller has found the handler before.
+//
+// The queue of a removed limit grants all its tickets, maybe before the table has arrived. So a permit that replaces
+// the one of a limited service counts only after a Refresh.
+func (f *Follower) MissingClaim(ctx context.Context, in *invoke.Input, held string) (_ *msg.Claim, err *msg.Error) {
+	t := f.Table()
+	if held != "" && t.hasOtherLimit(in.Service, held) {
+		if t, err = f.Refresh(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if claim := t.ClaimOf(in); claim != nil && claim.Queue != held {
+		return claim, nil
+	}
+	return nil, nil
+}
+
+// hasOtherLimit reports whether a whole service has a limit, whose queue is not the held one.
+func (t *Table) hasOtherLimit(service, held string) bool {
+	name := msg.ServiceQueue(service, "")
+	_, found := slices.BinarySearch(t.Limits, name)
+	return found && name != held
+}
 
 // serveLimits runs invoke.RegistryLimit or invoke.RegistryLimits.
 func (t *Table) serveLimits(turn *msg.Turn, o *msg.Outcome) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 type door func(context.Context, *msg.Request) msg.Reply
@@ -142,5 +143,25 @@ func TestDeploymentOfAnEarlierReleaseIsRegisteredAgainWithoutAChange(t *testing.
 	handler.KillBy = ""
 	if _, _, err := (&Table{Deployments: []*Deployment{&old}}).With(Change{Deployment: &d}); err != nil {
 		t.Errorf("with a contract that lacks KillBy: %v", err)
+	}
+}
+
+// Goal: the backlog of a removed limit does not pass the limit of its service on a node that has an old table.
+func TestPermitOfAHandlerCountsOnlyWhileItsLimitExists(t *testing.T) {
+	whole, handler := msg.ServiceQueue("S", ""), msg.ServiceQueue("S", "h")
+	version, limits := msg.Index(1), []string{whole, handler}
+	f := NewFollower(door(func(context.Context, *msg.Request) msg.Reply {
+		return msg.Reply{Found: true, Version: version, State: &msg.Snapshot{Root: payloadOf(Table{Limits: limits})}}
+	}))
+	if _, err := f.Refresh(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	in := &invoke.Input{Target: invoke.Target{Service: "S", Handler: "h"}}
+	if claim, err := f.MissingClaim(t.Context(), in, handler); claim != nil || err != nil {
+		t.Errorf("with both limits: got %+v, %v, want no claim", claim, err)
+	}
+	version, limits = 2, []string{whole}
+	if claim, err := f.MissingClaim(t.Context(), in, handler); err != nil || claim == nil || claim.Queue != whole {
+		t.Errorf("after the removal: got %+v, %v, want a claim in %s", claim, err, whole)
 	}
 }
