@@ -134,7 +134,7 @@ func (v visit) keepEvent(o *msg.Outcome) {
 func (v visit) changesOf(o *msg.Outcome) *msg.Prepared {
 	p := v.p
 	var r msg.Record
-	v.target.writeChanges(&r, o)
+	v.target.writeChanges(&r, o, 1) // a node of an earlier release may apply them, and would not chain patches
 	changes := &msg.Prepared{Event: v.message.Invocation, Changes: r.Changes, Remind: r.Remind, Forget: r.Forget, Tasks: o.Tasks}
 	for n := range o.Sends {
 		m := messageTo(v.target.ref, &o.Sends[n], kindOf(&o.Sends[n]), msg.ReplyTo{}, v.message.Traceparent)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/change"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -143,7 +142,7 @@ func changesReminder(o *msg.Outcome, name string) bool {
 // writeOutcome writes the changes, messages, activities and late replies of a handler into
 // a record.
 func (p *Partition) writeOutcome(r *msg.Record, in *input, o *msg.Outcome) {
-	in.target.writeChanges(r, o)
+	in.target.writeChanges(r, o, change.PatchesMax)
 	r.Erases = o.Erases
 	for n := range o.Sends {
 		out := &o.Sends[n]
@@ -169,14 +168,14 @@ func kindOf(out *msg.Outgoing) msg.MessageKind {
 }
 
 // writeChanges writes the changes of a handler into a record.
-func (i *instance) writeChanges(r *msg.Record, o *msg.Outcome) {
+func (i *instance) writeChanges(r *msg.Record, o *msg.Outcome, patchesMax int) {
 	switch {
 	case o.Delete && (i.exists || i.owned != nil && i.owned.reminders.Len() > 0):
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
 	case o.Delete:
 	default:
 		if o.Root != nil {
-			i.writeRoot(r, o.Root, o.Version)
+			i.writeRoot(r, o.Root, o.Version, patchesMax)
 		}
 		if len(o.Changes)+len(o.Remind)+len(o.Forget) > 0 {
 			r.Changes = append(r.Changes, o.Changes...)
@@ -187,10 +186,10 @@ func (i *instance) writeChanges(r *msg.Record, o *msg.Outcome) {
 }
 
 // writeRoot writes the root after a turn into a record, if it has changed.
-func (i *instance) writeRoot(r *msg.Record, root *msg.Payload, version uint32) {
+func (i *instance) writeRoot(r *msg.Record, root *msg.Payload, version uint32, patchesMax int) {
 	before := change.Before{Exists: i.exists, Old: &i.root, Version: i.stateVersion, Index: i.rootIndex}
 	if !before.Same(root, version) {
-		before.Root(fifo.Extend(&r.Changes), root, version)
+		before.Root(&r.Changes, root, version, patchesMax)
 	}
 }
 

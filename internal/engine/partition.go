@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/sorted"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/attempts"
+	"github.com/holdfast-io/holdfast/internal/engine/change"
 	"github.com/holdfast-io/holdfast/internal/engine/channel"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
@@ -250,6 +251,7 @@ func (p *Partition) commit(r *msg.Record) {
 	r.Pruned = max(r.Pruned, p.prunable())
 	p.channels.WriteAcks(r)
 	r.Index = p.index + 1
+	change.Chain(r)
 	if indexes := p.indexes.OfKind(r.Instance.Kind); indexes != nil {
 		p.foldIndexed(r, indexes)
 	} else {

@@ -450,3 +450,19 @@ func TestTimeDoesNotRunBackwards(t *testing.T) {
 		}
 	}
 }
+
+func TestDistantChangesOfARootAreRecordedAsPatches(t *testing.T) {
+	r := newRig(t, 1, Limits{}, thing("set"))
+	filler := strings.Repeat("x", 1000)
+	r.program["set"] = func(turn *msg.Turn) *msg.Outcome {
+		text := string(turn.Message.Payload.Body)
+		return &msg.Outcome{Root: &msg.Payload{Body: []byte(text + filler + text)}, Version: 1}
+	}
+	for n, text := range []string{"one", "three", "two"} {
+		want(t, r.call(msg.Request{Target: ref("a"), Handler: "set", Payload: body(text)}), "")
+		if size := len(r.log[len(r.log)-1].bytes); n > 0 && size > 200 {
+			t.Errorf("change %d: got a record of %d bytes, want one with two small patches", n, size)
+		}
+	}
+	r.sameAfterReplay()
+}

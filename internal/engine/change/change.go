@@ -1,9 +1,9 @@
 // Package change makes and checks the changes that a turn records: a new root, whole or as
-// a patch, and the entries of maps and lists.
+// patches, and the entries of maps and lists.
 //
 // Invariants:
 //
-//  1. Applying the change that Root sets to the old root gives the new root.
+//  1. Applying the changes that Root appends to the old root gives the new root.
 //  2. Check accepts only changes that can be folded one after another.
 //  3. Growth is the difference between the sizes of the fields after and before the changes.
 package change
@@ -12,6 +12,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -19,6 +20,9 @@ import (
 // patchOverhead is the size of a patch without the bytes that it inserts: base, offset and
 // length need about 16 bytes.
 const patchOverhead = 16
+
+// PatchesMax bounds the patches of one turn. Applying each of them copies the root.
+const PatchesMax = 4
 
 // Before describes the root of an entity before a turn.
 type Before struct {
@@ -33,19 +37,40 @@ func (b *Before) Same(root *msg.Payload, version uint32) bool {
 	return b.Exists && b.Version == version && b.Old.ContentType == root.ContentType && bytes.Equal(b.Old.Body, root.Body)
 }
 
-// Root sets c to the change that makes root the new root: a patch of the region that differs
-// if that is under half of the root, and the whole root otherwise.
-func (b *Before) Root(c *msg.Change, root *msg.Payload, version uint32) {
-	if room := len(root.Body)/2 - patchOverhead; room > 0 && b.Exists && b.Old.ContentType == root.ContentType {
-		if r := difference(b.Old.Body, root.Body); len(r.insert) < room {
-			*c = msg.Change{
-				Kind: msg.ChangePatch, Value: r.insert, StateVersion: version, Base: b.Index, Offset: r.offset, Remove: r.remove,
-			}
-			return
-		}
+// Root appends the changes that make root the new root: patches of the regions that differ if they have under half
+// of its bytes, and the whole root otherwise. A record with more than one patch needs Chain.
+func (b *Before) Root(to *[]msg.Change, root *msg.Payload, version uint32, patchesMax int) {
+	if len(root.Body)/2 > patchOverhead && b.Exists && b.Old.ContentType == root.ContentType && b.patch(to, root.Body, version, patchesMax) {
+		return
 	}
+	c := fifo.Extend(to)
 	*c = msg.Change{}
 	c.Kind, c.Value, c.ContentType, c.StateVersion = msg.ChangeRoot, root.Body, root.ContentType, version
+}
+
+// patch appends patches if they are small enough. The last region comes first, so that no patch moves a later one.
+func (b *Before) patch(to *[]msg.Change, body []byte, version uint32, patchesMax int) (ok bool) {
+	var room [PatchesMax]region
+	regions, size := differences(room[:patchesMax], b.Old.Body, body), 0
+	for _, r := range regions {
+		size += len(r.insert) + patchOverhead
+	}
+	if size >= len(body)/2 {
+		return false
+	}
+	for _, r := range slices.Backward(regions) {
+		*to = append(*to, msg.Change{Kind: msg.ChangePatch, Value: r.insert, StateVersion: version, Base: b.Index, Offset: r.offset, Remove: r.remove})
+	}
+	return true
+}
+
+// Chain gives each patch that follows another one its base, which is the record itself. The record has its index.
+func Chain(r *msg.Record) {
+	for n := 1; n < len(r.Changes); n++ {
+		if r.Changes[n].Kind == msg.ChangePatch && r.Changes[n-1].Kind == msg.ChangePatch {
+			r.Changes[n].Base = r.Index
+		}
+	}
 }
 
 // form is the form of a field after some of the changes.

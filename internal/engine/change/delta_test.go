@@ -2,7 +2,9 @@ package change
 
 import (
 	"bytes"
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -53,8 +55,9 @@ func TestPatchGivesTheNextRootInUnderHalfOfItsBytes(t *testing.T) {
 			end := min(len(old), at+random.IntN(10))
 			next = bytes.Join([][]byte{old[:at], []byte("xyz")[:random.IntN(4)], old[end:]}, nil)
 		}
-		var c msg.Change
-		before.Root(&c, &msg.Payload{Body: next}, 3)
+		var changes []msg.Change
+		before.Root(&changes, &msg.Payload{Body: next}, 3, 1)
+		c := changes[0]
 		if c.Kind == msg.ChangeRoot {
 			if !bytes.Equal(c.Value, next) {
 				t.Fatalf("got root %q, want %q", c.Value, next)
@@ -71,5 +74,69 @@ func TestPatchGivesTheNextRootInUnderHalfOfItsBytes(t *testing.T) {
 	}
 	if patches < 1000 {
 		t.Fatalf("got %d patches in 20,000 changes, want at least 1,000", patches)
+	}
+}
+
+// folded returns the root after the changes that make next of old, and the changes.
+func folded(t *testing.T, old, next []byte) ([]byte, []msg.Change) {
+	t.Helper()
+	r, before := msg.Record{Index: 9}, Before{Exists: true, Old: &msg.Payload{Body: old}, Index: 7}
+	before.Root(&r.Changes, &msg.Payload{Body: next}, 3, PatchesMax)
+	Chain(&r)
+	root, base := old, before.Index
+	for _, c := range r.Changes {
+		if c.Kind == msg.ChangeRoot {
+			return c.Value, r.Changes
+		}
+		patched, err := Patch(root, &c)
+		if err != nil || c.Base != base {
+			t.Fatalf("patch %+v of the root of record %d: %v", c, base, err)
+		}
+		root, base = patched, r.Index
+	}
+	return root, r.Changes
+}
+
+func TestChainedPatchesGiveTheNextRoot(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 3))
+	counts := map[int]int{}
+	for range 5000 {
+		old := bytes.Repeat(randomText(random, 1500), 1+random.IntN(3))
+		next := slices.Clone(old)
+		for range random.IntN(7) {
+			at := random.IntN(len(next) + 1)
+			size := []int{3, 10, 400}[random.IntN(3)]
+			next = slices.Replace(next, at, min(len(next), at+random.IntN(size)), randomText(random, size)...)
+		}
+		got, changes := folded(t, old, next)
+		if !bytes.Equal(got, next) {
+			t.Fatalf("%q with %+v: got %q, want %q", old, changes, got, next)
+		}
+		counts[len(changes)]++
+	}
+	if len(counts) != PatchesMax || counts[PatchesMax] < 100 {
+		t.Errorf("got these numbers of changes: %v, want each up to %d", counts, PatchesMax)
+	}
+}
+
+func TestDistantFieldsCostOnlyTheirBytes(t *testing.T) {
+	text := func(revision, quantity int, at string) []byte {
+		b := fmt.Appendf(nil, `{"revision":%d,"lines":[`, revision)
+		quantities := map[int]int{20: quantity} // the middle of the text
+		for n := range 41 {
+			b = fmt.Appendf(b, `{"sku":"SKU-%05d","quantity":%d,"currency":"GBP"},`, n*7907, quantities[n])
+		}
+		return fmt.Appendf(b, `{}],"updated":%q}`, at)
+	}
+	old := text(9, 1, "10:00:00.25")
+	for _, next := range [][]byte{text(8, 1, "10:00:00.26"), text(10, 1, "10:00:01"), text(10, 250, "10:00:00.125")} {
+		got, changes := folded(t, old, next)
+		size := 0
+		for _, c := range changes {
+			size += len(c.Value)
+		}
+		if !bytes.Equal(got, next) || size > 16 {
+			t.Errorf("got %d bytes in %d changes, want at most 16, for %s", size, len(changes), next)
+		}
 	}
 }
