@@ -329,6 +329,7 @@ func (c *tally) checkType(t *testing.T, seed uint64, extra []byte) {
 		}
 		c.checkDecode(t, kind, nil, text)
 		c.checkDecode(t, kind, second, text)
+		checkReread(t, kind, text)
 		for range 4 {
 			c.checkDecode(t, kind, nil, vary(random, text, second))
 		}
@@ -421,6 +422,7 @@ func BenchmarkOrder(b *testing.B) {
 	}
 	measure("decode", func() { plan.Decode(text, new(order)) })
 	measure("decode/json", func() { _ = json.Unmarshal(text, new(order)) })
+	measure("reread", func() { plan.Reread(text, new(order)) })
 	measure("encode", func() { plan.Encode(&o) })
 	measure("encode/json", func() { _, _ = json.Marshal(&o) })
 	measure("valid", func() { Valid(text) })

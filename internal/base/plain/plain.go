@@ -5,11 +5,12 @@
 // Invariants:
 //
 //  1. If Encode accepts a value, it writes what json.Marshal writes, byte for byte.
-//  2. If Decode accepts a text, json.Unmarshal accepts it with the same result.
+//  2. If Decode or Reread accepts a text, json.Unmarshal accepts it with the same result.
 //  3. Both refuse everything else, and the caller uses encoding/json. Decode then leaves the value
 //     as it was. Only of a flat struct it may have written some fields, which json.Unmarshal
 //     writes again unless it refuses the text, too.
-//  4. No result shares memory with an argument, or with another call.
+//  4. No result shares memory with an argument, or with another call. Only strings of Reread may
+//     be those of another call.
 //
 // The package handles bools, numbers, strings, times, structs, pointers, slices, and maps with
 // string keys. It passes each other part of a value to encoding/json. It has no options, reports no
@@ -35,6 +36,7 @@ type Plan struct {
 	pointer   reflect.Type // to the type; only in a result of PlanOf
 	flat      bool
 	delegates bool    // it, or a part of it, has formOther
+	refers    bool    // it, or a part of it, is a pointer, slice or map
 	element   *Plan   // of a pointer, slice or map
 	fields    []field // of a struct
 }
@@ -178,7 +180,7 @@ func (m *maker) containerPlan(f form, t reflect.Type) *Plan {
 	if element == other || f == formMap && element.delegates {
 		return other
 	}
-	return &Plan{form: f, element: element, delegates: element.delegates}
+	return &Plan{form: f, element: element, refers: true, delegates: element.delegates}
 }
 
 func (m *maker) structPlan(t reflect.Type) *Plan {
@@ -189,6 +191,7 @@ func (m *maker) structPlan(t reflect.Type) *Plan {
 	for _, f := range p.fields {
 		p.flat = p.flat && f.plan.isScalar()
 		p.delegates = p.delegates || f.plan.delegates
+		p.refers = p.refers || f.plan.refers
 	}
 	return p
 }

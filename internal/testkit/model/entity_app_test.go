@@ -148,6 +148,7 @@ func (a *entityApp[S, In, P]) app() *holdfast.App {
 		k := a.kinds[name]
 		parts = append(parts, k.Options(a.options(name)), k.update.Handle(a.update), k.create.Handle(a.update),
 			k.read.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[S]) (string, error) {
+				defer spoil(&ctx.State)
 				return P(&ctx.State).view().data().String(), nil
 			})))
 		if name == "box" || !a.deaf {

@@ -39,6 +39,15 @@ type renamedState struct {
 
 func (s *renamedState) view() view { return viewOf(&s.Count, &s.Items, &s.Paid, &s.Notes) }
 
+// spoil changes the state of a read, which no other turn may see, even if the server keeps decoded states.
+func spoil(state any) {
+	if s, ok := state.(*plainState); ok {
+		clear(s.Items)
+		clear(s.Paid)
+		clear(s.Notes)
+	}
+}
+
 // viewable is a pointer to a state.
 type viewable[S any] interface {
 	*S
