@@ -75,7 +75,7 @@ func runStreams(ctx context.Context, b *bench, streams int) (err error) {
 	if err := s.startIn(ctx, directory, warnings(b.stderr)); err != nil {
 		return err
 	}
-	r, err := s.compare(ctx, streams, max(int(b.options.Duration/tokenEvery/2), 1))
+	r, err := s.compare(ctx, b.profiles, streams, max(int(b.options.Duration/tokenEvery/2), 1))
 	if err = errors.Join(err, s.close()); err != nil {
 		return err
 	}
@@ -87,8 +87,11 @@ func runStreams(ctx context.Context, b *bench, streams int) (err error) {
 }
 
 // compare runs tokens, entries, entries and tokens, so that a drift of the machine affects both alike.
-func (s *streamBench) compare(ctx context.Context, streams, tokens int) (streamResult, error) {
+func (s *streamBench) compare(ctx context.Context, p *profiles, streams, tokens int) (streamResult, error) {
 	if _, err := answering.Call(s.typed.With(ctx), "stalled", answerPlan{Stalled: true}); err != nil {
+		return streamResult{}, err
+	}
+	if err := p.startCPU(); err != nil {
 		return streamResult{}, err
 	}
 	cpu, elapsed := map[bool]time.Duration{}, map[bool]time.Duration{}

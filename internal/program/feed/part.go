@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"reflect"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
@@ -32,10 +34,21 @@ type Write struct {
 	End     bool            `json:"end,omitempty"`
 }
 
+var writePlan = plain.PlanOf(reflect.TypeFor[Write]())
+
+func (w *Write) encode() ([]byte, error) {
+	if body, ok := writePlan.Encode(w); ok {
+		return body, nil
+	}
+	return json.Marshal(w)
+}
+
 // decode reads a write, and returns an error for one that no Writer makes.
 func (w *Write) decode(body []byte) *msg.Error {
-	if err := json.Unmarshal(body, w); err != nil {
-		return msg.Invalid("malformed write: %v", err)
+	if !writePlan.Decode(body, w) {
+		if err := json.Unmarshal(body, w); err != nil {
+			return msg.Invalid("malformed write: %v", err)
+		}
 	}
 	for _, name := range []string{w.Part, w.Writer} {
 		if len(name) > nameBytesMax || msg.ValidName(name) != nil {

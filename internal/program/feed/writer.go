@@ -2,7 +2,6 @@ package feed
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
@@ -148,7 +147,7 @@ func (w *Writer) send(write Write) {
 		w.sending = false
 		w.fail(err)
 	}()
-	body, failure := json.Marshal(write)
+	body, failure := write.encode()
 	if failure == nil {
 		failure = w.config.Send(body)
 	}
