@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -16,6 +17,7 @@ type holding struct {
 	outside  map[msg.Ref]bool // keys at which a message outside of the lock may wait for it
 	closed   bool             // the run only waits for the end of its requests
 	marked   bool             // the journal has a postponed start or a message under the lock
+	stopped  msg.StepNumber   // the number of steps when the run last stopped its work
 	lending
 	borrowing
 }
@@ -290,6 +292,7 @@ func (r *run) awaitHeld(wasCancelled bool) {
 		return // an earlier release ends the run here, and would park one that goes on
 	}
 	r.held.closed = true
+	r.stopLeftovers() // a strand may have started a child during the wait
 	wasCancelled = r.cancelled
 	for _, f := range slices.Concat(r.held.brief, r.held.calls, r.held.long) {
 		_ = x.Await(f) // the result does not matter
@@ -312,6 +315,7 @@ var lateStepMark = stepRequest{kind: msg.StepPatch, name: [3]string{"await late 
 // awaitUnfinished waits for the steps with an effect that are open now.
 func (x *Context) awaitUnfinished() {
 	r := x.run
+	r.stopLeftovers()
 	for _, step := range r.unfinishedSteps() {
 		if f := r.open[step]; f != nil {
 			x.awaitOrStop(f)
@@ -345,6 +349,31 @@ func (r *run) stopIfCancelledSince(wasCancelled bool, awaited msg.StepNumber) {
 	r.stopAtCut()
 	if r.takesMark(&cancelledWaitMark, r.facts && r.hasWork()) {
 		r.cancelChild(awaited)
+		r.endWork()
+	}
+}
+
+// leftoverTime is the time that a cancelled run allows the work that its compensations and cleanups have not awaited.
+// It is the usual timeout of a request. Journals have a timer of this length, so another length needs another mark.
+const leftoverTime = 30 * time.Second
+
+// leftoverMark is the place in a journal where a cancelled run has begun to wait for that work.
+var leftoverMark = stepRequest{kind: msg.StepPatch, name: [3]string{"limit leftover work"}, hash: msg.FingerprintOf("leftover work")}
+
+// stopLeftovers stops the work that a cancelled run has started since its last stop, unless that ends in time.
+// No further cancellation would stop it.
+func (r *run) stopLeftovers() {
+	if !r.cancelled {
+		return
+	}
+	steps := slices.DeleteFunc(r.unfinishedSteps(), func(step msg.StepNumber) bool { return step <= r.held.stopped || r.open[step].stopped })
+	if len(steps) == 0 {
+		return
+	}
+	r.stopAtCut()
+	if r.takesMark(&leftoverMark, r.facts) {
+		r.awaitFutures(append(r.futuresOf(steps), r.postponedRequests()...), leftoverTime)
+		r.stopAtCut()
 		r.endWork()
 	}
 }

@@ -44,6 +44,9 @@ func (r *run) endWork() {
 	for _, c := range r.coroutines { // also after a cancellation, which refuses no Send
 		c.halts = c != r.current
 	}
+	if r.held != nil {
+		r.held.stopped = r.steps
+	}
 	steps := r.closeSteps()
 	if !r.cancelled {
 		r.awaitFutures(r.futuresOf(r.openActivities(steps)), finishTime)

@@ -112,6 +112,58 @@ func TestCancellationDuringACleanupEndsTheWorkUnderLocks(t *testing.T) {
 	}
 }
 
+func TestCancelledRunLimitsTheWorkThatItsCompensationsLeaveUnderLocks(t *testing.T) {
+	type flow = *holdfast.WorkflowContext
+	retried := func(ctx flow) {
+		scopedToil.Start(ctx, toil{Name: "a", Flaky: true}, holdfast.Retry{First: 20 * time.Second, Factor: 1})
+	}
+	const stopped = "a begins at 1s; a begins at 21s; the run ends at 31s"
+	for name, c := range map[string]struct {
+		start func(flow)
+		notes string
+	}{
+		"an activity that is retried": {retried, stopped},
+		"an activity that ends in time": {func(ctx flow) {
+			scopedToil.Start(ctx, toil{Name: "a", Takes: 20 * time.Second})
+		}, "a begins at 1s; a ends at 21s; the run ends at 21s"},
+		"a long attempt": {func(ctx flow) {
+			scopedToil.Start(ctx, toil{Name: "a", Takes: 100 * time.Hour})
+		}, "a begins at 1s; a is interrupted at 31s; the run ends at 31s"},
+		"a child": {func(ctx flow) { idler.Start(ctx, "y", 100*time.Hour) }, "the run ends at 31s"},
+		"a strand that begins during the wait for a message": {func(ctx flow) {
+			counterRefuse.Send(ctx, "c", holdfast.None)
+			holdfast.Go(ctx, func(ctx flow) (string, error) {
+				retried(ctx)
+				return "", nil
+			})
+		}, stopped},
+	} {
+		for kind, register := range map[string]func(flow, func(flow) error){"compensation": flow.OnFailure, "cleanup": flow.Cleanup} {
+			t.Run(name+"/"+kind, func(t *testing.T) {
+				onScopeSite(t, func(s *scopeSite) {
+					parts := endingParts(func(ctx flow, _ holdfast.Void) (string, error) {
+						register(ctx, func(ctx flow) error {
+							c.start(ctx)
+							return nil
+						})
+						return scopedWord.Receive(ctx).Await(ctx)
+					}, true)
+					s.serve(parts...)
+					s.submit()
+					s.until(1)
+					s.must(scopedFlow.Cancel(s.client, "x"))
+					if s.until(5); name == "a child" { // the new server executes the journal
+						s.serve(parts...)
+					}
+					s.wantResult("cancelled")
+					s.note("the run ends")
+					s.wantNotes(c.notes)
+				})
+			})
+		}
+	}
+}
+
 // unawaitedCase is a function whose update fails, and the traces that this leaves.
 type unawaitedCase struct {
 	fn      func(*holdfast.WorkflowContext) error
