@@ -10,20 +10,21 @@ import (
 
 // Ledger knows which steps of a run may have been undone, and judges restarts by that.
 type Ledger struct {
-	steps     []ledgerStep
-	undoing   []msg.StepNumber // the steps of compensations that have an effect
-	cancelled []msg.StepNumber // children that have failed after the run was asked to stop
-	stopped   []msg.StepNumber // the activities and children of stopped scopes
-	cancelAt  msg.StepNumber   // number of steps before that request
-	stopping  bool             // there was such a request
-	closeAt   msg.StepNumber   // the first step of a compensation; 0 means none
-	stopAt    msg.StepNumber   // the step with which the run has stopped the work of its function; 0 means none
-	earlier   msg.Restart      // of the last restart
-	marked    bool
-	borrows   bool    // the run is open, and holds or awaits keys that its parent lends
-	concluded bool    // all compensations have returned
-	failure   string  // code and message of the error of a failed run
-	tail      msg.Ref // the target of the run's tail call; may be zero
+	steps      []ledgerStep
+	undoing    []msg.StepNumber // the steps of compensations that have an effect
+	cancelled  []msg.StepNumber // children that have failed after the run was asked to stop
+	stopped    []msg.StepNumber // the activities and children of stopped scopes
+	cancelAt   msg.StepNumber   // number of steps before that request
+	stopping   bool             // there was such a request
+	startsAnew bool             // a restart from step 1 drops a request to stop that came before that step
+	closeAt    msg.StepNumber   // the first step of a compensation; 0 means none
+	stopAt     msg.StepNumber   // the step with which the run has stopped the work of its function; 0 means none
+	earlier    msg.Restart      // of the last restart
+	marked     bool
+	borrows    bool    // the run is open, and holds or awaits keys that its parent lends
+	concluded  bool    // all compensations have returned
+	failure    string  // code and message of the error of a failed run
+	tail       msg.Ref // the target of the run's tail call; may be zero
 
 	message string           // of the error of a failed run
 	causes  []msg.StepNumber // see msg.Error.Steps
@@ -71,6 +72,7 @@ func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger 
 		}
 	}
 	l.deliver(waiting)
+	l.startsAnew = l.startsAnew && !slices.ContainsFunc(l.steps, func(s ledgerStep) bool { return s.needsRepair() })
 	from := l.earlier.Undone
 	for _, number := range l.undoing {
 		from = earliest(from, l.steps[number-1].undo.From)
@@ -84,6 +86,11 @@ func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger 
 		}
 	}
 	return l
+}
+
+// needsRepair reports whether a step belongs to a compensation, and has not succeeded.
+func (s *ledgerStep) needsRepair() bool {
+	return s.undo.From > 0 && s.kind.HasEffect() && !s.hasSucceeded()
 }
 
 // earliest returns the lower of two steps. Zero means none.
@@ -136,6 +143,7 @@ func (l *Ledger) deliver(deliveries []msg.Delivery) {
 				l.cancelled = append(l.cancelled, d.Step)
 			}
 		case d.Kind == msg.DeliveryCancel:
+			l.startsAnew = l.startsAnew || len(l.steps) == 0
 			l.noteStop(msg.StepNumber(len(l.steps)))
 		case d.Kind == msg.DeliveryRestart && d.Restart != nil:
 			if l.earlier = *d.Restart; len(d.Restart.Skipped) > 0 {
@@ -208,6 +216,9 @@ func (l *Ledger) stepHazard(step msg.StepNumber, options msg.RestartOptions) str
 // isClosing reports whether the function of the run returns again after a restart from a step, so
 // that only compensations follow.
 func (l *Ledger) isClosing(step msg.StepNumber, options msg.RestartOptions) bool {
+	if step == 1 && l.startsAnew {
+		return false
+	}
 	return l.closeAt > 0 && (step > l.closeAt || step == l.closeAt && !options.Has(msg.RestartDropSignals))
 }
 

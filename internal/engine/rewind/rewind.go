@@ -53,6 +53,7 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	}
 	ledger, forced := Read(w, journal, waiting), options.Has(msg.RestartForce)
 	if step == msg.FailedStep {
+		ledger.startsAnew = false // the code has failed after the cancellation, and continues there
 		if step, err = ledger.resolve(w, options); err != nil {
 			return Cut{}, err
 		}
@@ -60,11 +61,15 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	}
 	c := cutter{step: step, drops: options.Has(msg.RestartDropSignals)}
 	for n, entry := range journal {
+		cancelled := step == 1 && ledger.startsAnew && slices.ContainsFunc(entry.Deliveries, isCancellation)
+		if cancelled {
+			entry.Deliveries = slices.DeleteFunc(slices.Clone(entry.Deliveries), isCancellation)
+		}
 		c.deliver(entry.Deliveries, c.steps >= step)
 		before := c.steps
 		c.steps += msg.StepNumber(len(entry.Steps))
-		// The last entry, or one that is cut, may end just before the step.
-		if c.Journal == nil && (c.steps >= step || c.steps+1 == step && (entry.Cut != 0 || n == len(journal)-1)) {
+		// The last entry, one that is cut, or one that has lost its cancellation, may end just before the step.
+		if c.Journal == nil && (c.steps >= step || c.steps+1 == step && (entry.Cut != 0 || cancelled || n == len(journal)-1)) {
 			entry.Steps, entry.Cut, entry.AwaitsSignals, entry.AwaitsSteps = entry.Steps[:step-1-before], msg.RunOf(stored[n:], w.Run), nil, nil
 			entry.Draws = drawsBefore(step, slices.Clone(entry.Draws))
 			c.Journal = append(slices.Clip(stored[:n]), msg.AppendEntry(nil, &entry))
@@ -94,6 +99,8 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	c.From, c.Repeats = step, ledger.Repeats(step, options)
 	return c.Cut, nil
 }
+
+func isCancellation(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel }
 
 type cutter struct {
 	Cut
