@@ -324,6 +324,9 @@ func (r *run) replay(e *msg.Entry) {
 // deliver delivers a group of events and runs the workflow.
 func (r *run) deliver(group []msg.Delivery) {
 	for i := range group {
+		if r.scoped && r.isOldTimeout(group[i:]) {
+			continue
+		}
 		r.deliverOne(&group[i])
 		if i+1 < len(group) && r.replaying && r.failure == nil && invariant.Mutated(invariant.SplitGroups) {
 			r.proceed()
@@ -386,6 +389,7 @@ func (r *run) restart() {
 	for _, step := range sorted(r.open) {
 		switch f := r.open[step]; f.kind {
 		case msg.StepTimer:
+			f.renewTimeout(r.now)
 			r.emit(func(o *msg.Outcome) { o.Remind = append(o.Remind, msg.Reminder{Name: timerName(step), Due: f.due}) })
 		case msg.StepPromise:
 			r.openPromise(step)
@@ -408,7 +412,7 @@ func (r *run) completeStep(step msg.StepNumber, payload msg.Payload, err *msg.Er
 	}
 	delete(r.open, step)
 	f.complete(payload, r.stepError(step, err))
-	if f.scope != nil && f.scope.timer == f {
+	if f.isTimeout() {
 		r.timeOut(f.scope)
 	}
 	if f.batch > 0 {

@@ -19,10 +19,11 @@ import (
 
 // scope is a part of a run. A context without one belongs to the run as a whole.
 type scope struct {
-	outer *scope           // may be nil
-	inner []*scope         // some may have stopped
-	steps []msg.StepNumber // activities, timers, promises and children; some may have ended
-	timer *Future          // of the timeout; may be nil
+	outer  *scope           // may be nil
+	inner  []*scope         // some may have stopped
+	steps  []msg.StepNumber // activities, timers, promises and children; some may have ended
+	timer  *Future          // of the timeout; may be nil
+	length time.Duration    // of the timeout
 
 	stopped Future // done after the stop, with its error
 	signals uint64 // the number of signals that came before the timeout; 0 without one
@@ -59,10 +60,11 @@ func (x *Context) WithTimeout(d time.Duration) (*Context, func()) {
 	with, stop := x.WithCancel()
 	s, shielded := with.scope, *with
 	shielded.shielded = true
-	timer := shielded.Timer(x.Now().Add(max(d, 0)))
+	now := x.Now()
+	timer := shielded.Timer(now.Add(max(d, 0)))
 	switch {
 	case !timer.done:
-		s.timer = timer
+		s.timer, s.length = timer, time.Duration(timer.due-now)
 	case timer.err == nil:
 		s.stopped.complete(msg.Payload{}, errTimeout())
 	}
@@ -226,6 +228,23 @@ func (f *Future) isPastDeadline() bool {
 		}
 	}
 	return false
+}
+
+// isTimeout reports whether a future, which may be nil, is the timer that stops its scope.
+func (f *Future) isTimeout() bool { return f != nil && f.scope != nil && f.scope.timer == f }
+
+// renewTimeout begins a timeout anew that has passed before a restart. The restarted step would have no time otherwise.
+func (f *Future) renewTimeout(now msg.Time) {
+	if f.isTimeout() && f.due <= now {
+		f.due = now.Add(f.scope.length)
+	}
+}
+
+// isOldTimeout reports whether the first of some deliveries is a timeout that has passed in the run before a restart,
+// after the kept steps.
+func (r *run) isOldTimeout(rest []msg.Delivery) bool {
+	return rest[0].Kind == msg.DeliveryOutcome && r.open[rest[0].Step].isTimeout() &&
+		slices.ContainsFunc(rest, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryRestart })
 }
 
 // forgetTimer deletes a timer. A record forgets before it reminds, so one of this turn is taken out of the outcome.

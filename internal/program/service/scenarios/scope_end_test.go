@@ -163,3 +163,46 @@ func TestTimeoutThatBeginsAfterACancellationEndsAShieldedWait(t *testing.T) {
 		s.wantResult("cancelled 30 deadline_exceeded")
 	})
 }
+
+func TestRestartInsideAScopeRenewsATimeoutThatHasPassed(t *testing.T) {
+	for name, c := range map[string]struct {
+		at    float64
+		stops bool
+		notes string
+	}{
+		"before the deadline":       {50, true, "b begins at 50s; b ends at 55s; the run ends at 1m0s"},
+		"after the deadline":        {100, true, "b begins at 1m40s; b ends at 1m45s; the run ends at 2m40s"},
+		"after its timer has fired": {100, false, "b begins at 1m40s; b ends at 1m45s; the run ends at 2m40s"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onScopeSite(t, func(s *scopeSite) {
+				version := func(b toil) scopedFunction {
+					return func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+						scope, stop := ctx.WithTimeout(time.Minute)
+						if c.stops {
+							defer stop()
+						} else {
+							ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error { return ctx.Sleep(70 * time.Second) })
+						}
+						_, _ = scopedToil.Call(scope, toil{Name: "a"}) // it succeeds
+						if _, err := scopedToil.Call(scope, b); err != nil {
+							return "", err
+						}
+						return textOrCode(scopedWord.Receive(scope).Await(scope)), nil
+					}
+				}
+				s.run(version(toil{Name: "b", Fails: true}))
+				s.wantResult("denied")
+				mended := scopedFlow.Handle(version(toil{Name: "b", Takes: 5 * time.Second}))
+				s.serve(mended)
+				s.until(c.at)
+				s.must(scopedFlow.RestartFrom(s.client, "x", holdfast.FailedStep))
+				s.until(c.at + 7)
+				s.serve(mended)
+				s.wantResult("deadline_exceeded")
+				s.note("the run ends")
+				s.wantNotes("a begins at 0s; b begins at 0s; " + c.notes)
+			})
+		})
+	}
+}
