@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/timers"
@@ -22,6 +23,19 @@ const inheritedPause = time.Minute
 func (a activity) isClosed() bool {
 	w := a.i.workflow()
 	return w != nil && (a.Step <= w.Closed || a.StoppedAt != 0) && endsWithRun(&a.Task)
+}
+
+// overduePause is the time between two looks at an activity that waits for the stop of its scope. The stop ends the
+// pause, so only an activity that new code has moved out of the scope waits that long.
+const overduePause = time.Minute
+
+// awaitsStop reports whether the deadline of the activity's scope has passed, and the run has not had the turn for that.
+func (a activity) awaitsStop() bool {
+	if a.ScopeTimer == 0 {
+		return false
+	}
+	timer := a.i.reminder(strconv.FormatUint(uint64(a.ScopeTimer), 10))
+	return timer != nil && timer.Due <= a.p.now
 }
 
 // closeActivities ends the closed ones among some activities that wait for an attempt. With recall, it ends the

@@ -94,7 +94,7 @@ func (a activity) schedule(index msg.Index) {
 
 // isReady reports whether an attempt is due, and may run.
 func (a activity) isReady() bool {
-	return a.Due <= a.p.now && !a.isLate() && !a.isDeadly() && !a.isClosed()
+	return a.Due <= a.p.now && !a.isLate() && !a.isDeadly() && !a.isClosed() && !a.awaitsStop()
 }
 
 // isLate reports whether the time for all attempts has passed.
@@ -119,6 +119,8 @@ func (a activity) scheduleAt(due msg.Time) {
 		case a.i.task(a.Name()) != a.task: // its run has ended: see leftover
 		case a.isClosed():
 			a.endClosed()
+		case a.awaitsStop():
+			a.scheduleAt(p.now.Add(overduePause))
 		case a.isLate():
 			a.endTask(msg.Payload{}, msg.Errorf(msg.CodeDeadlineExceeded,
 				"activity %s had no time left for attempt %d", a.Activity, a.Attempt).Wrapping(a.Err).WithImpact(msg.ImpactNone))

@@ -80,6 +80,11 @@ func (q permits) answerAttempt(t *ticket, m *msg.Message, note *msg.Note) {
 	case t.task == nil || i.task(t.Task) != t.task || a.isLate() || a.isClosed():
 		p.tickets.writeRelease(r, t) // in this record, or a crash would leave a ticket that waits for a second answer
 		p.commit(r)
+	case a.awaitsStop():
+		p.tickets.writeRelease(r, t)
+		p.commit(r)
+		p.timers.Disarm(a.timer)
+		a.scheduleAt(p.now.Add(overduePause))
 	case m.Handler == msg.PermitRefuse:
 		p.tickets.writeEnd(r, t)
 		a.endIn(r, a.withImpact(note.Err.WithImpact(msg.ImpactNone)))

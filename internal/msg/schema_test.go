@@ -220,6 +220,7 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Step.value_hash":      true,
 	"holdfast.log.v1.Step.label":           true,
 	"holdfast.log.v1.Task.stopped_at":      true, // only written in a format that no reader without it opens
+	"holdfast.log.v1.Task.scope_timer":     true, // without it an attempt may begin between a deadline and the stop
 	"holdfast.log.v1.Workflow.progress":    true,
 	"holdfast.log.v1.Workflow.attributes":  true,
 	"holdfast.log.v1.Workflow.starter":     true, // without it, the callers and the input decide

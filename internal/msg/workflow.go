@@ -431,13 +431,14 @@ type Task struct {
 	Due         Time   // earliest start of the attempt
 	Asked       Time   // time of the task's creation
 	Detail      Payload
-	Err         *Error // of the last attempt; may be nil
-	FailedAt    []Time // of the last attempts; only shown
-	Silent      bool   // the outcome has no receiver
-	Handler     string // of the entity that receives the outcome; empty if a workflow does, or none
-	Claim       *Claim // each attempt needs a permit; nil means none does
-	Nonce       uint64 // takes the place of Run in the token; 0 in tasks from before ReaderFacts
-	StoppedAt   Time   // of the stop of its scope, after which no attempt begins; 0 means none
+	Err         *Error     // of the last attempt; may be nil
+	FailedAt    []Time     // of the last attempts; only shown
+	Silent      bool       // the outcome has no receiver
+	Handler     string     // of the entity that receives the outcome; empty if a workflow does, or none
+	Claim       *Claim     // each attempt needs a permit; nil means none does
+	Nonce       uint64     // takes the place of Run in the token; 0 in tasks from before ReaderFacts
+	StoppedAt   Time       // of the stop of its scope, after which no attempt begins; 0 means none
+	ScopeTimer  StepNumber // the timer that stops its scope; no attempt begins while that is overdue; 0 means none
 }
 
 // NonceOf returns the nonce of a task for a random number. It is never 0, and differs for each run.

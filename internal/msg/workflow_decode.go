@@ -279,6 +279,8 @@ func (d *Decoder) Task() (t Task) {
 			t.Nonce = s.Uvarint()
 		case 1401:
 			t.StoppedAt = s.Time()
+		case 1470:
+			t.ScopeTimer = StepNumber(s.Uvarint())
 		default:
 			s.Unknown()
 		}

@@ -148,7 +148,8 @@ func AppendTask(b []byte, t *Task) []byte {
 	b = AppendPackedField(b, 18, t.FailedAt)
 	b = appendClaimField(b, 19, t.Claim)
 	b = AppendUvarintField(b, 20, t.Nonce)
-	return AppendTimeField(b, 1401, t.StoppedAt)
+	b = AppendTimeField(b, 1401, t.StoppedAt)
+	return AppendUvarintField(b, 1470, uint64(t.ScopeTimer))
 }
 
 // AppendTaskField appends a task as a sub-message.

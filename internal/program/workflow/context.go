@@ -233,6 +233,7 @@ func (x *Context) Activity(name string, input msg.Payload, o *Options) *Future {
 	step, recorded := r.addActivity(msg.StepActivity, name, input) // may wait for an acceptance, so before the deadline is set
 	task := o.Task(name, input, r.now)
 	task.Step, task.Nonce = step, r.taskNonce(recorded)
+	task.ScopeTimer = x.scope.firstTimeout()
 	r.emitTask(&task)
 	return x.openStep(msg.StepActivity, task.Step)
 }

@@ -11,7 +11,7 @@ import (
 //
 // Invariants:
 //
-//  1. No attempt of a stopped activity begins after the record of the stop.
+//  1. No attempt of a stopped activity begins after the record of the stop, or after the deadline of its scope.
 //  2. A future that is complete keeps its result.
 //  3. A stop that ends a step, or cancels a child, is a step that names them. Any other stop records nothing.
 //  4. A stopped activity stays open until its attempt has returned, so that compensations and locks wait for it.
@@ -218,6 +218,17 @@ func (r *run) awaitAttemptsForOthers(tails bool) {
 		r.haltStrands()
 		r.awaitStoppedAttempts()
 	}
+}
+
+// firstTimeout returns the step of the timer that stops a scope first, or 0. The scope may be nil.
+func (s *scope) firstTimeout() (step msg.StepNumber) {
+	var due msg.Time
+	for ; s != nil; s = s.outer {
+		if s.timer != nil && (step == 0 || s.timer.due < due) {
+			step, due = s.timer.step, s.timer.due
+		}
+	}
+	return step
 }
 
 // isPastDeadline reports whether a timer is due after the timeout of its scope. Both may fire together after an outage.

@@ -206,3 +206,60 @@ func TestRestartInsideAScopeRenewsATimeoutThatHasPassed(t *testing.T) {
 		})
 	}
 }
+
+func TestNoAttemptBeginsAfterTheDeadlineOfItsScope(t *testing.T) {
+	for name, c := range map[string]struct {
+		work   toil
+		paused bool
+		notes  string
+	}{
+		"an attempt that a crash has ended": {toil{Name: "a", Takes: time.Hour, Deaf: true}, false, "a begins at 0s"},
+		"a retry after a crash":             {toil{Name: "a", Flaky: true}, false, "a begins at 0s"},
+		"a retry in a paused run":           {toil{Name: "a", Flaky: true}, true, "a begins at 0s; a begins at 2s; a begins at 4s"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onScopeSite(t, func(s *scopeSite) {
+				fn := func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+					outer, stop := ctx.WithTimeout(5 * time.Second)
+					defer stop()
+					inner, _ := outer.WithTimeout(time.Hour)
+					return scopedToil.Call(inner, c.work)
+				}
+				s.run(fn)
+				s.until(1)
+				s.must(scopedFlow.Pause(s.client, "x")) // or the stop would race with the attempt
+				if !c.paused {
+					s.store.Crash()
+					s.stop()
+					s.until(20)
+					s.serve(scopedFlow.Handle(fn))
+				}
+				s.until(200)
+				s.must(scopedFlow.Resume(s.client, "x"))
+				s.wantResult("deadline_exceeded")
+				s.wantNotes(c.notes)
+			})
+		})
+	}
+}
+
+func TestPermitBeginsNoAttemptAfterTheDeadlineOfItsScope(t *testing.T) {
+	onScopeSite(t, func(s *scopeSite) {
+		single := holdfast.NewQueue("single")
+		queued := holdfast.NewActivity[toil, string]("queued")
+		s.run(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+			queued.Start(ctx, toil{Name: "a", Takes: 10 * time.Second})
+			scope, stop := ctx.WithTimeout(5 * time.Second)
+			defer stop()
+			late := textOrCode(queued.Call(scope, toil{Name: "b"}))
+			_, err := queued.Call(ctx, toil{Name: "c"})
+			return late, err
+		}, single.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}), queued.InQueue(single, nil), queued.Handle(s.toil))
+		s.until(1)
+		s.must(scopedFlow.Pause(s.client, "x"))
+		s.until(200)
+		s.must(scopedFlow.Resume(s.client, "x"))
+		s.wantResult("deadline_exceeded")
+		s.wantNotes("a begins at 0s; a ends at 10s; c begins at 3m20s")
+	})
+}

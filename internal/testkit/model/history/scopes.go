@@ -85,6 +85,12 @@ func (j *judge) stoppedActivitiesRest() string {
 		if stop := j.stopOf(attempt); stop != nil && attempt.At > stop.At+slack && !j.mayPark(attempt.run) {
 			return fmt.Sprintf("%v\n%v", stop, attempt)
 		}
+		if attempt.life > 0 || j.mayPark(attempt.run) {
+			continue
+		}
+		if at, has := j.timeoutOf(attempt); has && attempt.At > at+slack {
+			return fmt.Sprintf("its scope had a timeout at %v: %v", at, attempt)
+		}
 	}
 	return ""
 }
