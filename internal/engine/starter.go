@@ -81,6 +81,12 @@ func isCancelledWait(m *msg.Message, to msg.ReplyTo) bool {
 	return bytes.Equal(m.Payload.Body, address[:])
 }
 
+// stillWaits reports whether a cancellation leaves the wait of a workflow that has only joined the run. One that follows
+// a tail call never does, because no second one would be passed on to end the wait.
+func stillWaits(m *msg.Message) bool {
+	return len(m.Payload.Body) == 0 && msg.HeaderOf(m.Headers, msg.HeaderStillWaits) != ""
+}
+
 // releaseJoiner ends the waits of the workflow that has sent a cancellation. The run continues.
 func (s starters) releaseJoiner(in *input, w *msg.Workflow) {
 	p, i, m := s.p, in.target, in.message

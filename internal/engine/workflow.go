@@ -224,7 +224,7 @@ func (p *Partition) processWithoutTurn(in *input) {
 		p.giveUpInput(in, msg.CodeConflict, "the workflow has ended")
 	case m.Kind == msg.MessageCall || m.Kind == msg.MessageSend || m.Kind == msg.MessageTailCall || m.Kind == msg.MessageSignal:
 		p.giveUpInput(in, msg.CodeNotFound, "the workflow has no such handler")
-	case m.Kind == msg.MessageCancel && w != nil && !w.Status.Ended() && isFromJoiner(m, w):
+	case m.Kind == msg.MessageCancel && w != nil && !w.Status.Ended() && isFromJoiner(m, w) && !stillWaits(m):
 		starters{p}.releaseJoiner(in, w)
 	case m.Kind == msg.MessageCancel && (w == nil || w.Tombstone):
 		err := msg.NotFound("the cancellation from %s finds no run: if one has ended with Tail and has expired, cancel the run that follows it", m.Sender)

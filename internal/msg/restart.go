@@ -14,6 +14,7 @@ const (
 	HeaderRenewal    = ":renewal"    // of the start of a child: Workflow.Renewal of its parent
 	HeaderUndone     = ":undone"     // of the start of a child: a Time before which its work may have been undone
 	HeaderSuperseded = ":superseded" // of the cancellation of a child: another run replaces its parent
+	HeaderStillWaits = ":waits"      // of the cancellation of a child: a parent that has only joined the run still gets its result
 )
 
 // ReasonBytesMax bounds the stored part of a reason. A few sentences fit.

@@ -30,6 +30,7 @@ type child struct {
 	cancel     *msg.Outgoing // replaces the usual cancellation, which could overtake the start
 	policy     ParentClose
 	cancelSent bool // a cancellation was sent
+	stopped    bool // its scope has asked it to stop; the run still waits for one that it has only joined
 }
 
 // Child starts another workflow.
@@ -159,6 +160,8 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	for len(r.cleanups) > 0 {
 		err = joined(err, msg.LaterCleanup, r.runLast(&r.cleanups))
 	}
+	r.concluded = true
+	r.leaveStoppedChildren()
 	r.awaitChildren(&Context{run: r, shielded: true})
 	r.awaitLateChildren()
 	if err == nil { // a journal of an earlier version has the steps above without the check

@@ -117,9 +117,12 @@ func (x *Context) startLate(q *request) *Future {
 	r.current.halts = false
 	f := (&Context{run: r, shielded: true, values: x.values}).Child(q.start, q.policy)
 	f.shielded = x.shielded
-	if cancelled {
+	switch {
+	case r.cancelled && !x.shielded:
 		r.cancelChild(f.step)
-	} else if x.scope != nil {
+	case cancelled:
+		r.stopChild(f.step)
+	case x.scope != nil:
 		r.addToScope(x.scope, f)
 	}
 	return f

@@ -118,6 +118,7 @@ type run struct {
 	tail      *msg.Outgoing
 	cancelled bool
 	closing   bool // the function has returned
+	concluded bool // so have its compensations and cleanups
 	ended     bool
 	dead      bool  // discarded
 	failure   error // parks the run

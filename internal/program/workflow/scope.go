@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // This file has scopes: the parts of a run that its code or a timeout can stop. See docs/adr/0158.
@@ -113,7 +114,7 @@ func (r *run) addToScope(s *scope, f *Future) {
 // isStoppable reports whether a stop would end a step of its scope, or cancel its child.
 func (r *run) isStoppable(step msg.StepNumber) bool {
 	if c := r.children[step]; c != nil {
-		return c.policy != CloseAbandon && !c.cancelSent
+		return c.policy != CloseAbandon && !c.cancelSent && !c.stopped
 	}
 	f := r.open[step]
 	return f != nil && f.kind.EndsWithScope()
@@ -148,9 +149,37 @@ func (r *run) stopScope(s *scope, err *msg.Error) {
 		recorded.Output.Body = []byte(msg.StopAwaitsAttempts)
 	}
 	for _, step := range steps {
-		r.cancelChild(step)
+		r.stopChild(step)
 		if f := r.open[step]; f != nil && f.kind.EndsWithScope() {
 			r.stopStep(f, err, len(recorded.Output.Body) > 0)
+		}
+	}
+}
+
+// stopChild asks the child of a step to stop, if the step has one. A run that the step has only joined continues, and
+// the step gets its outcome. An invocation gets only the final request, because a second one would end its compensations.
+func (r *run) stopChild(step msg.StepNumber) {
+	c := r.children[step]
+	if c == nil || c.policy == CloseAbandon || c.target.Kind == invoke.Kind || r.concluded {
+		r.cancelChild(step)
+		return
+	}
+	c.stopped = true
+	r.emit(func(o *msg.Outcome) {
+		headers := []msg.Header{{Name: msg.HeaderStillWaits, Value: "true"}}
+		o.Sends = append(o.Sends, msg.Outgoing{Target: c.target, Affinity: c.affinity, Kind: msg.MessageCancel, Headers: headers})
+	})
+}
+
+// leaveStoppedChildren ends the waits for the runs that stopped scopes have only joined, so that these do not delay
+// the end of the run. The run cannot tell them from its own children, which ignore the second request.
+func (r *run) leaveStoppedChildren() {
+	if !r.scoped {
+		return
+	}
+	for _, step := range sorted(r.children) {
+		if r.children[step].stopped {
+			r.cancelChild(step)
 		}
 	}
 }

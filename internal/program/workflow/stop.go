@@ -92,6 +92,7 @@ func (r *run) closeSteps() []msg.StepNumber {
 		f.gone, r.open[step] = false, f
 	}
 	r.stopped = nil
+	r.leaveStoppedChildren()
 	r.emit(func(o *msg.Outcome) { o.Stop = nil })
 	steps := r.unfinishedSteps()
 	for _, step := range steps {

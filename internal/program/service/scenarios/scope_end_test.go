@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -262,4 +263,51 @@ func TestPermitBeginsNoAttemptAfterTheDeadlineOfItsScope(t *testing.T) {
 		s.wantResult("deadline_exceeded")
 		s.wantNotes("a begins at 0s; a ends at 10s; c begins at 3m20s")
 	})
+}
+
+func TestStoppedScopeKeepsTheOutcomeOfAJoinedRunButDoesNotWaitForIt(t *testing.T) {
+	type flow = *holdfast.WorkflowContext
+	for name, c := range map[string]struct {
+		then          func(ctx flow, joined *holdfast.Future[string]) (string, error)
+		result, notes string
+	}{
+		"the code awaits it": {func(ctx flow, joined *holdfast.Future[string]) (string, error) {
+			_, err := joined.Await(ctx)
+			return textOrCode("rested", err), nil
+		}, "rested", "the run ends at 1m40s"},
+		"the function returns": {func(flow, *holdfast.Future[string]) (string, error) { return "done", nil }, "done", "the run ends at 5s"},
+		"the function fails": {func(ctx flow, _ *holdfast.Future[string]) (string, error) {
+			ctx.OnFailure(remove)
+			return "", holdfast.ErrDenied
+		}, "denied", "remove begins at 5s; the run ends at 5s"},
+		"the run is cancelled": {func(ctx flow, joined *holdfast.Future[string]) (string, error) {
+			return joined.Await(ctx.WithoutCancel())
+		}, "cancelled", "the run ends at 10s"},
+	} {
+		for _, locks := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/locks ", locks), func(t *testing.T) {
+				onScopeSite(t, func(s *scopeSite) {
+					s.serve(endingParts(func(ctx flow, _ holdfast.Void) (string, error) {
+						scope, stop := ctx.WithTimeout(5 * time.Second)
+						defer stop()
+						joined := idler.Start(scope, "y", 100*time.Second, holdfast.OnParentClose(holdfast.WaitForChild))
+						_, _ = joined.Await(scope) // the timeout is expected
+						return c.then(ctx, joined)
+					}, locks)...)
+					_, err := idler.Submit(s.client, "y", 100*time.Second)
+					s.must(err)
+					s.submit()
+					if c.result == "cancelled" {
+						s.until(10)
+						s.must(scopedFlow.Cancel(s.client, "x"))
+					}
+					s.wantResult(c.result)
+					s.note("the run ends")
+					s.wantNotes(c.notes)
+					_, err = idler.Result(s.client, "y")
+					s.must(err)
+				})
+			})
+		}
+	}
 }
