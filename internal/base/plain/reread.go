@@ -38,9 +38,12 @@ var (
 	slots = sync.OnceValue(func() *[slotCount]slot { return new([slotCount]slot) })
 )
 
+// CanReread reports whether Reread may keep values of the type. Such a plan does not delegate.
+func (p *Plan) CanReread() bool { return p != nil && !p.flat && !p.delegates }
+
 // Reread is Decode for a text that is likely to come again. From the second time on it keeps the value, and then copies it.
 func (p *Plan) Reread(body []byte, pointer any) (ok bool) {
-	if p == nil || p.flat || p.delegates || len(body) < rereadBytesMin || reflect.TypeOf(pointer) != p.pointer {
+	if !p.CanReread() || len(body) < rereadBytesMin || reflect.TypeOf(pointer) != p.pointer {
 		return p.Decode(body, pointer)
 	}
 	v, hash := reflect.ValueOf(pointer).Elem(), maphash.Bytes(seed, body)

@@ -86,7 +86,7 @@ func (c *stateCodec) load(t *Turn, state any) error {
 func (c *stateCodec) loadRoot(t *Turn, state any) (converted bool, err error) {
 	stored := &t.turn.State
 	if t.afterUpdate || c.isDecodable(stored) && !c.mayHaveRenames(stored.FieldLog()) {
-		if t.readOnly() && c.Codec == nil && c.plain != nil && c.plain.Reread(stored.Root.Body, c.view(state)) {
+		if t.readOnly() && c.Codec == nil && c.plain.CanReread() && c.plain.Reread(stored.Root.Body, c.view(state)) {
 			return false, nil
 		}
 		t.partial, err = c.decode(stored.Root.Body, state)

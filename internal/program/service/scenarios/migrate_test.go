@@ -303,6 +303,23 @@ func TestInspectAndWatchMigrateOrFail(t *testing.T) {
 	})
 }
 
+func TestInspectionShowsAnUnknownMemberBesideEntriesThatMayBeMigrated(t *testing.T) {
+	type older struct{ Size int }
+	type newer struct{ Size, Weight int }
+	type shelf[Box any] struct {
+		Boxes map[int]Box
+		Items holdfast.Map[string, int]
+	}
+	deployed(t, func(d *deployment) {
+		d.deploy(shelfApp(holdfast.EntityOptions[shelf[newer]]{Version: 1, MigrateEntry: keepEntry}))
+		d.does(patchShelf + `{"Boxes":{"1":{"Size":2,"Weight":3}},"Items":{"a":5}}`)
+		d.deploy(shelfApp(holdfast.EntityOptions[shelf[older]]{Version: 1, MigrateEntry: keepEntry}))
+		d.wantShown("shelf/k", `{"Boxes":{"1":{"Size":2,"Weight":3}},"Items":{"a":5}}`)
+	})
+}
+
+func keepEntry(_ int, _ string, entry []byte) (any, error) { return json.RawMessage(entry), nil }
+
 func TestARollbackDoesNotAskForMigrate(t *testing.T) {
 	deployed(t, func(d *deployment) {
 		d.deploy(shelfApp(copies[inMap](2)))
