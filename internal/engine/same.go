@@ -68,7 +68,7 @@ func (i *instance) wasStartedWith(input msg.Payload) bool {
 func (i *instance) inputDifference(input msg.Payload) string {
 	present, ok := i.startInput()
 	if !ok {
-		return "it has one that has expired, the request has " + shortened(input)
+		return "it no longer keeps the input that it started with, the request has " + shortened(input)
 	}
 	return describeDifference(present, input, i.startType())
 }
