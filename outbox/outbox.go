@@ -15,7 +15,7 @@
 //  1. A committed row takes effect once or is a dead letter, after an outage of any length. A row that is rolled
 //     back has no effect.
 //  2. In a topic, a row follows each row that was committed before it was inserted.
-//  3. An open transaction delays no other row.
+//  3. An open transaction delays no other row, even if it has locked rows of the outbox.
 //  4. A row is deleted only after the source has been durably past it for seven days.
 package outbox
 

@@ -169,7 +169,7 @@ const (
 func TestChangedTableStopsItsSourceUntilASeek(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ change, problem, seek string }{
-		"restored":              {restore + addThree, "restored", "1"},
+		"restored":              {restore + addThree, "--to nearest", "nearest"},
 		"emptied":               {"TRUNCATE holdfast_outbox;" + addThree, "emptied", "oldest"},
 		"rows created again":    {"DROP TABLE holdfast_outbox;" + outbox.Schema + addThree, "created again", "oldest"},
 		"tables created again":  {"DROP TABLE holdfast_outbox, holdfast_outbox_topics;" + outbox.Schema + addThree, "created again", "oldest"},

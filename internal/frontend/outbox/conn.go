@@ -17,9 +17,10 @@ import (
 const (
 	connectionsMax = 4                // for all sources of a database; each uses one only during a transaction
 	answerWithin   = 20 * time.Second // bounds one transaction
-	numberedMax    = 5000             // rows of one transaction, which then takes about 0.1 s
 
+	// Codes of PostgreSQL's errors.
 	undefinedTable = "42P01"
+	noUniqueIndex  = "42P10"
 )
 
 // begin starts each transaction, and overrides defaults of the database. A statement must see the rows that were
@@ -32,35 +33,24 @@ var begin = []string{
 	FROM unnest(ARRAY['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'enable_hashjoin', 'enable_mergejoin', 'jit']) AS name`,
 }
 
-// addTopic continues after the rows that have offsets, in case only the topic's row was deleted.
+// addTopic continues after the rows that have offsets, in case only the topic's row was deleted. It fails while the
+// table lacks its primary key: a restore adds that last, and a second row for the topic would make it fail.
 const addTopic = `INSERT INTO holdfast_outbox_topics (topic, next_position)
 	SELECT $1, coalesce((SELECT max(position) + 1 FROM holdfast_outbox WHERE topic = $1), 0)
 	WHERE NOT EXISTS (SELECT FROM holdfast_outbox_topics WHERE topic = $1)
-	ON CONFLICT DO NOTHING`
+	ON CONFLICT (topic) DO NOTHING`
 
 const lockTopic = `SELECT FROM holdfast_outbox_topics WHERE topic = $1 FOR UPDATE`
 
-// numberRows returns the number of rows. A mark has 52 random bits, and is never 0.
-const numberRows = `WITH waiting AS (
-		SELECT id, row_number() OVER (ORDER BY position, id) - 1 AS rank
-		FROM (SELECT position, id FROM holdfast_outbox WHERE topic = $1 AND position IS NULL ORDER BY position, id LIMIT $2) AS oldest
-	), numbered AS (
-		UPDATE holdfast_outbox AS o
-		SET position = waiting.rank + (SELECT next_position FROM holdfast_outbox_topics WHERE topic = $1),
-			mark = 1 + floor(random() * 2 ^ 52)
-		FROM waiting WHERE o.id = waiting.id RETURNING o.position
-	), moved AS (
-		UPDATE holdfast_outbox_topics SET next_position = (SELECT max(position) + 1 FROM numbered)
-		WHERE topic = $1 AND EXISTS (SELECT FROM numbered)
-	)
-	SELECT count(*) FROM numbered`
-
-const selectBounds = `SELECT id, next_position, EXISTS (SELECT FROM holdfast_outbox WHERE topic = $1 AND position IS NULL),
+const selectBounds = `SELECT id, next_position, checked_position, EXISTS (SELECT ` + waitingRows + `),
 		coalesce((SELECT position FROM holdfast_outbox WHERE topic = $1 AND position >= 0 AND created_at >= $2
 			ORDER BY position LIMIT 1), next_position)
 	FROM holdfast_outbox_topics WHERE topic = $1`
 
-var errOnlySources = errors.New("an outbox can only be read: write to a table with a sink from view/NAME")
+var (
+	errOnlySources = errors.New("an outbox can only be read: write to a table with a sink from view/NAME")
+	errIncomplete  = errors.New("a table of the outbox has no primary key: wait for the end of its restore, or add the key of outbox.Schema")
+)
 
 // conn is the outbox of a database.
 type conn struct {
@@ -122,18 +112,10 @@ func (c *conn) transact(ctx context.Context, queue func(*pgx.Batch)) error {
 		return fmt.Errorf("PostgreSQL has not answered within %v", answerWithin)
 	case refused && failure.Code == undefinedTable:
 		return fmt.Errorf("%w: %s; create the tables with outbox.Schema", broker.ErrNoTopic, failure.Message)
+	case refused && failure.Code == noUniqueIndex:
+		return errIncomplete
 	}
 	return err
-}
-
-// number gives offsets to committed rows, and reports whether it may have left some.
-func (c *conn) number(ctx context.Context, topic string) (more bool, err error) {
-	var count int
-	err = c.transact(ctx, func(b *pgx.Batch) {
-		b.Queue(lockTopic, topic)
-		b.Queue(numberRows, topic, numberedMax).QueryRow(func(row pgx.Row) error { return row.Scan(&count) })
-	})
-	return count == numberedMax, err
 }
 
 // Traits implements broker.Conn.
@@ -158,10 +140,12 @@ func (c *conn) Bounds(ctx context.Context, topic string, since time.Time) (broke
 
 // numberedBounds returns the bounds of the rows with offsets, and reports whether others wait.
 func (c *conn) numberedBounds(ctx context.Context, topic string, since time.Time) (b broker.Bounds, waiting bool, err error) {
-	b = broker.Bounds{First: make([]uint64, 1), End: make([]uint64, 1)}
+	b = broker.Bounds{First: make([]uint64, 1), End: make([]uint64, 1), Checked: make([]uint64, 1)}
 	err = c.transact(ctx, func(batch *pgx.Batch) {
 		batch.Queue(addTopic, topic)
-		batch.Queue(selectBounds, topic, since).QueryRow(func(row pgx.Row) error { return row.Scan(&b.ID, &b.End[0], &waiting, &b.First[0]) })
+		batch.Queue(selectBounds, topic, since).QueryRow(func(row pgx.Row) error {
+			return row.Scan(&b.ID, &b.End[0], &b.Checked[0], &waiting, &b.First[0])
+		})
 	})
 	return b, waiting, err
 }

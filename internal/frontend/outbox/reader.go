@@ -24,12 +24,17 @@ const (
 
 const claimTopic = `UPDATE holdfast_outbox_topics SET source = $2 WHERE topic = $1 AND source IS NULL`
 
-// selectState has the mark of the row before a position, also if the retention has deleted that row.
-const selectState = `SELECT id, coalesce(source, ''), next_position,
-		EXISTS (SELECT FROM holdfast_outbox WHERE topic = $1 AND position IS NULL),
-		coalesce((SELECT mark FROM holdfast_outbox WHERE topic = $1 AND position = $2::bigint - 1),
-			CASE WHEN deleted_position = $2::bigint - 1 THEN deleted_mark END, 0)
+// markBefore is the mark of the row before a position, also if the retention has deleted that row, or 0.
+const markBefore = `coalesce((SELECT mark FROM holdfast_outbox WHERE topic = $1 AND position = $2::bigint - 1),
+	CASE WHEN deleted_position = $2::bigint - 1 THEN deleted_mark END, 0)`
+
+const selectState = `SELECT id, coalesce(source, ''), next_position, checked_position, coalesce(deleted_position + 1, 0),
+		EXISTS (SELECT ` + waitingRows + `), ` + markBefore + `
 	FROM holdfast_outbox_topics WHERE topic = $1`
+
+// selectComplete is false during the restore of a dump, which adds the keys after the rows.
+const selectComplete = `SELECT count(*) = 2 FROM pg_index
+	WHERE indisprimary AND indrelid IN ('holdfast_outbox'::regclass, 'holdfast_outbox_topics'::regclass)`
 
 // selectRows leaves out the rows that begin after a number of bytes. PostgreSQL knows a length without the value.
 const selectRows = `SELECT position, mark, created_at, key, value, headers FROM (
@@ -58,16 +63,16 @@ func (c *conn) OpenReader(ctx context.Context, source, topic string, from broker
 	if len(from.Stamps) > 0 {
 		r.mark = from.Stamps[0]
 	}
-	return r, c.transact(ctx, func(b *pgx.Batch) {
-		b.Queue(addTopic, topic)
-		b.Queue(claimTopic, topic, source)
-	})
+	return r, c.transact(ctx, func(b *pgx.Batch) { b.Queue(claimTopic, topic, source) })
 }
 
 // state describes a topic at the position of its reader.
 type state struct {
 	id, source string // empty if the topic has no row
 	end        uint64
+	checked    uint64 // see noteChecked
+	kept       uint64 // the retention has deleted the offsets before it
+	complete   bool   // both tables have their primary keys
 	waiting    bool   // some rows have no offset
 	mark       uint64 // of the row before the position; 0: there is none
 }
@@ -82,8 +87,21 @@ type row struct {
 func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Batch, error) {
 	for pause := pollPauseMin; ; {
 		s, rows, err := r.poll(ctx, recordsMax, bytesMax)
+		if err == nil && r.mayCatchUp(&s) {
+			if err := r.advance(ctx, true); err != nil {
+				return broker.Batch{}, err
+			}
+			continue
+		}
 		if err == nil {
 			err = r.check(&s, rows)
+		}
+		if err == nil && s.mark != r.mark { // a seek has left no mark, and a restore may come before the next row
+			r.mark = s.mark
+			return r.take(nil, bytesMax), nil
+		}
+		if err == nil && s.checked < s.end {
+			err = r.advance(ctx, false)
 		}
 		if err == nil {
 			err = r.sweep(ctx)
@@ -94,7 +112,7 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 		case len(rows) > 0:
 			return r.take(rows, bytesMax), nil
 		case s.waiting:
-			if _, err := r.number(ctx, r.topic); err != nil {
+			if err := r.advance(ctx, true); err != nil {
 				return broker.Batch{}, err
 			}
 		case !retry.Sleep(ctx, pause):
@@ -105,13 +123,20 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 	}
 }
 
+// mayCatchUp reports whether a restored table may have the rows that were read, but not yet their offsets. The marks
+// will then tell.
+func (r *reader) mayCatchUp(s *state) bool {
+	return s.complete && s.id == r.id && s.waiting && s.end < r.next && r.mark != 0
+}
+
 // poll reads the state first, so the rows have all that it counts.
 func (r *reader) poll(ctx context.Context, recordsMax, bytesMax int) (s state, rows []row, err error) {
 	err = r.transact(ctx, func(b *pgx.Batch) {
 		b.Queue(selectState, r.topic, r.next).Query(func(found pgx.Rows) error {
-			_, err := pgx.ForEachRow(found, []any{&s.id, &s.source, &s.end, &s.waiting, &s.mark}, func() error { return nil })
+			_, err := pgx.ForEachRow(found, []any{&s.id, &s.source, &s.end, &s.checked, &s.kept, &s.waiting, &s.mark}, func() error { return nil })
 			return err
 		})
+		b.Queue(selectComplete).QueryRow(func(found pgx.Row) error { return found.Scan(&s.complete) })
 		b.Queue(selectRows, r.topic, r.next, recordsMax, bytesMax).Query(func(found pgx.Rows) (err error) {
 			rows, err = pgx.CollectRows(found, scanRow)
 			return err
@@ -132,12 +157,15 @@ func scanRow(found pgx.CollectableRow) (r row, err error) {
 	return r, err
 }
 
-// headersOf returns the members of a JSON object, after the default content type. The last one counts.
+// headersOf returns the members of a JSON object, with the defaults. Without a content type of its own, a value is
+// plain JSON: ce_specversion keeps a source from taking it for a whole CloudEvent.
 func headersOf(object []byte) ([]msg.Header, error) {
-	headers := []msg.Header{{Name: "content-type", Value: "application/json"}}
+	contentType := msg.Header{Name: "content-type", Value: "application/json"}
+	version := msg.Header{Name: "ce_specversion", Value: "1.0"}
 	if object == nil {
-		return headers, nil
+		return []msg.Header{contentType, version}, nil
 	}
+	var headers []msg.Header
 	var members map[string]json.RawMessage
 	err := json.Unmarshal(object, &members)
 	for _, name := range slices.Sorted(maps.Keys(members)) {
@@ -147,26 +175,41 @@ func headersOf(object []byte) ([]msg.Header, error) {
 		}
 		headers = append(headers, h)
 	}
+	if !slices.ContainsFunc(headers, func(h msg.Header) bool { return strings.EqualFold(h.Name, contentType.Name) }) {
+		headers = append(headers, contentType)
+		if members[version.Name] == nil {
+			headers = append(headers, version)
+		}
+	}
 	return headers, err
 }
 
 // check returns an error unless the rows continue what the reader has read.
 func (r *reader) check(s *state, rows []row) error {
 	switch {
+	case !s.complete:
+		return errIncomplete
 	case s.id != r.id:
-		return fmt.Errorf("%w: the table holdfast_outbox_topics was created again, or is in another database", broker.ErrPositionLost)
+		return lost("oldest", "the table holdfast_outbox_topics was created again, or is in another database")
 	case s.source != r.source:
 		return fmt.Errorf("the topic belongs to the source %q: keep one source; to hand it over, run "+
 			"UPDATE holdfast_outbox_topics SET source = NULL WHERE topic = '%s'", s.source, strings.ReplaceAll(r.topic, "'", "''"))
-	case r.next > s.end:
-		return fmt.Errorf("%w: the outbox ends at offset %d, before %d: the database was restored", broker.ErrPositionLost, s.end, r.next)
+	case r.next < s.kept:
+		return lost("nearest", "the retention has deleted the offsets %d to %d: was the server restored from an older backup? "+
+			"Only a backup of the database has those rows", r.next, s.kept-1)
+	case r.next > s.end, r.mark != 0 && s.mark != r.mark && s.checked < r.next:
+		return lost("nearest", "the database was restored to a state before offset %d, and its rows from offset %d on may be unread", r.next, s.checked)
 	case r.mark != 0 && s.mark != r.mark:
-		return fmt.Errorf("%w: offset %d does not have the row that was read: the table was restored, emptied or created again",
-			broker.ErrPositionLost, r.next-1)
+		return lost("oldest", "offset %d does not have the row that was read: the table was restored, emptied or created again", r.next-1)
 	case r.next < s.end && len(rows) == 0, len(rows) > 0 && rows[0].Offset != r.next:
 		return fmt.Errorf("%w: the row at offset %d was deleted before it was read", broker.ErrPositionLost, r.next)
 	}
 	return nil
+}
+
+// lost returns the error for a lost position, with the seek that is safe.
+func lost(to, format string, arguments ...any) error {
+	return fmt.Errorf("%w: %s; a seek --to %s skips no row of the table", broker.ErrPositionLost, fmt.Sprintf(format, arguments...), to)
 }
 
 // take returns the rows up to a gap or a number of bytes, and moves the position.

@@ -89,7 +89,7 @@ type Traits struct {
 // Reader reads a topic, for one goroutine at a time. After an error it is only closed.
 type Reader interface {
 	// Read waits until the position moves: by records, by offsets without a record, or by a new
-	// partition. The batch has at most a number of records, whose Size is at most bytesMax in all; a
+	// partition or stamp. The batch has at most a number of records, whose Size is at most bytesMax in all; a
 	// larger record comes alone. A reader holds a few MiB beside it, however long the topic is.
 	//
 	// A call confirms that the earlier batches are durable. The reader may then copy the position to the
@@ -139,6 +139,9 @@ type Bounds struct {
 	End   []uint64 // behind the last committed record
 
 	Replaces bool // First also passes records that newer ones have replaced
+	// Checked is set by a broker that can be restored to an earlier state. The offsets from it on may then have other
+	// records than those that were read.
+	Checked []uint64 `json:",omitempty"`
 }
 
 // Position is the place of a reader. It is stored.

@@ -105,10 +105,17 @@ func (t *turn) handleSeek(r *request) (any, *msg.Error) {
 		if t.Lost {
 			nearest = min(nearest, end)
 		}
+		restored := t.Lost && p < len(b.Checked) && b.Checked[p] < next[p]
+		if restored {
+			nearest = max(b.Checked[p], b.First[p])
+		}
 		if r.Partition == nil || int(*r.Partition) == p {
 			next[p] = map[string]uint64{Oldest: b.First[p], Newest: end, Nearest: nearest, "": r.Offset}[r.To]
-			if p < len(stamps) && (r.To != Nearest || nearest == b.First[p]) { // otherwise nearest would hide a truncation
+			if p < len(stamps) && (r.To != Nearest || nearest == b.First[p] || restored) { // otherwise nearest would hide a truncation
 				stamps[p] = 0
+			}
+			if restored && b.ID == at.ID && next[p] > b.Checked[p] && r.To != Nearest {
+				t.report("the seek skips the offsets %d to %d, which may be unread since the restore: to read them, seek to the first", b.Checked[p], next[p]-1)
 			}
 		}
 	}

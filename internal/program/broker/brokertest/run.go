@@ -202,7 +202,7 @@ func (x trial) reads() {
 	x.equal("there is an ID", empty.ID != "", true)
 	x.Append(x.t, x.topic, sent...)
 	end := []uint64{empty.First[0] + uint64(len(sent))}
-	x.equal("bounds", x.bounds(time.Time{}), broker.Bounds{ID: empty.ID, First: empty.First, End: end})
+	x.equal("bounds", x.bounds(time.Time{}), broker.Bounds{ID: empty.ID, First: empty.First, End: end, Checked: empty.Checked})
 	for _, skipped := range []int{0, 2, 1} { // the broker remembers no position
 		from := x.oldest(uint64(skipped))
 		b := x.take(x.open(from), len(sent)-skipped)

@@ -1,0 +1,83 @@
+package outbox
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// This file gives offsets to rows. A row that a user's transaction has locked can neither be written nor be left for
+// later, which would change the order. So a copy of its committed version takes the offset, until a sweep merges the two.
+
+const numberedMax = 5000 // rows of one transaction
+
+// waitingRows has the clauses for the rows that need an offset. The search for a copy names no topic, so that only the
+// small index of the copies fits it.
+const waitingRows = `FROM holdfast_outbox AS w WHERE topic = $1 AND position IS NULL
+	AND NOT EXISTS (SELECT FROM holdfast_outbox WHERE copy_of = w.id)`
+
+// numberRows returns the number of rows. A mark is the sum of the hashes of all rows up to its own, in 62 bits. The
+// time is part of a hash, because a restored table uses ids again.
+const numberRows = `WITH waiting AS MATERIALIZED (
+		SELECT id, (SELECT next_position FROM holdfast_outbox_topics WHERE topic = $1) + row_number() OVER earlier - 1 AS position,
+			(((SELECT last_mark FROM holdfast_outbox_topics WHERE topic = $1) + sum(hash) OVER earlier) % (1::bigint << 62))::bigint AS mark,
+			(SELECT topic = $1 FROM holdfast_outbox WHERE id = oldest.id FOR NO KEY UPDATE SKIP LOCKED) IS TRUE AS free
+		FROM (
+			SELECT position, id, hashint8extended(id, (date_part('epoch', created_at) * 1e6)::bigint) & ((1::bigint << 62) - 1) AS hash
+			` + waitingRows + ` ORDER BY position, id LIMIT $2
+		) AS oldest
+		WINDOW earlier AS (ORDER BY position, id ROWS UNBOUNDED PRECEDING)
+	), numbered AS (
+		UPDATE holdfast_outbox AS o SET position = waiting.position, mark = waiting.mark FROM waiting WHERE free AND o.id = waiting.id
+	), copied AS (
+		INSERT INTO holdfast_outbox (topic, key, value, headers, created_at, position, mark, copy_of)
+		SELECT topic, key, value, headers, created_at, waiting.position, waiting.mark, o.id
+		FROM waiting JOIN holdfast_outbox AS o ON o.id = waiting.id WHERE NOT free
+	), moved AS (
+		UPDATE holdfast_outbox_topics SET next_position = last.position + 1, last_mark = last.mark
+		FROM (SELECT position, mark FROM waiting WHERE position = (SELECT max(position) FROM waiting)) AS last WHERE topic = $1
+	)
+	SELECT count(*) FROM waiting`
+
+// mergeCopies gives each original that is free again the offset of its copy, and deletes the copy. A copy whose original
+// is gone becomes an ordinary row.
+const mergeCopies = `WITH copies AS MATERIALIZED (
+		SELECT id, copy_of, position, mark, passed_at,
+			(SELECT topic = $1 FROM holdfast_outbox WHERE id = c.copy_of FOR NO KEY UPDATE SKIP LOCKED) IS TRUE AS free,
+			(SELECT topic = $1 FROM holdfast_outbox WHERE id = c.copy_of) IS NOT TRUE AS gone
+		FROM (
+			SELECT * FROM holdfast_outbox WHERE copy_of IS NOT NULL AND topic = $1 ORDER BY copy_of LIMIT $2 FOR UPDATE SKIP LOCKED
+		) AS c
+	), merged AS (
+		UPDATE holdfast_outbox AS o SET position = copies.position, mark = copies.mark, passed_at = copies.passed_at
+		FROM copies WHERE free AND o.id = copies.copy_of
+	), deleted AS (
+		DELETE FROM holdfast_outbox AS o USING copies WHERE free AND o.id = copies.id
+	)
+	UPDATE holdfast_outbox AS o SET copy_of = NULL FROM copies WHERE gone AND NOT free AND o.id = copies.id`
+
+// noteChecked does nothing unless the table still has the rows that a reader has read. So after a restore,
+// checked_position stays before the offsets that are given for the second time.
+const noteChecked = `UPDATE holdfast_outbox_topics SET checked_position = next_position
+	WHERE topic = $1 AND id = $3 AND checked_position < next_position AND next_position >= $2 AND ` + markBefore + ` = $4`
+
+// number gives offsets to committed rows, and reports whether it may have left some.
+func (c *conn) number(ctx context.Context, topic string) (more bool, err error) {
+	var count int
+	err = c.transact(ctx, func(b *pgx.Batch) {
+		b.Queue(lockTopic, topic)
+		b.Queue(numberRows, topic, numberedMax).QueryRow(func(row pgx.Row) error { return row.Scan(&count) })
+	})
+	return count == numberedMax, err
+}
+
+// advance gives offsets to committed rows if asked to, and notes that all offsets continue the position.
+func (r *reader) advance(ctx context.Context, number bool) error {
+	return r.transact(ctx, func(b *pgx.Batch) {
+		b.Queue(lockTopic, r.topic)
+		if number {
+			b.Queue(numberRows, r.topic, numberedMax)
+		}
+		b.Queue(noteChecked, r.topic, r.next, r.id, r.mark)
+	})
+}

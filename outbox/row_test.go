@@ -1,0 +1,90 @@
+package outbox_test
+
+import (
+	"encoding/json"
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/outbox"
+)
+
+// lock returns the commit of a transaction that has run a statement.
+func (r *rig) lock(statement string) (commit func() error) {
+	r.Helper()
+	tx := r.begin()
+	_, err := tx.ExecContext(r.Context(), statement)
+	must(r.T, err)
+	return tx.Commit
+}
+
+func TestLockedUnreadRowsKeepTheirPlaceAndDelayNone(t *testing.T) {
+	directAndPooled(t, enrol, func(r *rig) {
+		r.add("a", "changed", "deleted", "shared", "b")
+		commit := r.lock(`UPDATE holdfast_outbox SET value = NULL WHERE id = 2; DELETE FROM holdfast_outbox WHERE id = 3;
+			SELECT FROM holdfast_outbox WHERE id = 4 FOR SHARE`)
+		r.start()
+		r.add("c")
+		r.wantEnrolled("a", "changed", "deleted", "shared", "b", "c")
+		r.sweep("SELECT passed_position FROM holdfast_outbox_topics", 6)
+		must(r.T, commit())
+		r.sweep("SELECT count(copy_of) FROM holdfast_outbox", 0)
+		if rows, values := r.count("SELECT count(*) FROM holdfast_outbox"), r.count("SELECT count(value) FROM holdfast_outbox"); rows != 6 || values != 5 {
+			r.Errorf("got %d rows with %d values, want 6 with 5: the update stays, and its copy is gone", rows, values)
+		}
+		r.add("d")
+		r.wantEnrolled("a", "changed", "deleted", "shared", "b", "c", "d")
+	})
+}
+
+func TestSweepWaitsForNoLockAndLeavesNoGap(t *testing.T) {
+	r := newRig(t, enrol, false)
+	r.add("a", "b", "c")
+	r.start()
+	r.wantEnrolled("a", "b", "c")
+	r.sweep("SELECT count(passed_at) FROM holdfast_outbox", 1)
+	r.add("d")
+	r.wantEnrolled("a", "b", "c", "d")
+	r.stop()
+	r.execute(expire)
+	commit := r.lock("UPDATE holdfast_outbox SET value = NULL WHERE position IN (1, 3)")
+	r.add("e")
+	r.start()
+	r.wantEnrolled("a", "b", "c", "d", "e")
+	if got := r.count("SELECT sum(position) FROM holdfast_outbox"); got != 1+2+3+4 || r.count("SELECT min(position) FROM holdfast_outbox") != 1 {
+		t.Errorf("got offsets with the sum %d, want 1 to 4", got)
+	}
+	must(t, commit())
+	r.sweep("SELECT min(position) FROM holdfast_outbox", 3)
+}
+
+func TestErasureOfTheReferenceBlanksOnlyPassedRows(t *testing.T) {
+	r := newRig(t, enrol, false)
+	page, err := os.ReadFile("../docs/guide/reference/outbox.md")
+	must(t, err)
+	erase := regexp.MustCompile(`UPDATE holdfast_outbox AS [^;]*`).Find(page)
+	r.add("a")
+	r.start()
+	r.wantEnrolled("a")
+	r.sweep("SELECT passed_position FROM holdfast_outbox_topics", 1)
+	r.do("POST sources/signups/pause", "")
+	r.add("numbered")
+	r.await("sources/signups", `"lag":1`)
+	r.add("waiting")
+	r.execute(regexp.MustCompile(`'ada'`).ReplaceAllString(string(erase), "'all'"))
+	if got := r.count("SELECT count(*) FROM holdfast_outbox WHERE key = '' AND value IS NULL"); got != 1 {
+		t.Errorf("got %d blank rows, want 1", got)
+	}
+	r.do("POST sources/signups/resume", "")
+	r.wantEnrolled("a", "numbered", "waiting")
+}
+
+func TestValueIsACloudEventOnlyIfItsRowSaysSo(t *testing.T) {
+	r := newRig(t, enrol, false)
+	const event = `{"specversion":"1.0","id":"1","source":"s","type":"t","data":{"Name":"inner"},"Name":"outer"}`
+	must(t, outbox.New[json.RawMessage]("signups").Add(t.Context(), r.db, "all", []byte(event)))
+	r.execute(`INSERT INTO holdfast_outbox (topic, key, value, headers) VALUES ('signups', 'all', '` + event + `', '{"tenant":"a"}'),
+		('signups', 'all', '` + event + `', '{"Content-Type":"application/cloudevents+json"}')`)
+	r.start()
+	r.wantEnrolled("outer", "outer", "inner")
+}
