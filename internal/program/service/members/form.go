@@ -47,7 +47,21 @@ type Stored func(t reflect.Type) (element reflect.Type, list, ok bool)
 func Of(t reflect.Type, stored Stored) *Form {
 	m := maker{stored: stored, made: map[reflect.Type]*Form{}, opaque: map[reflect.Type]bool{}}
 	m.findOpaque(t)
-	return m.form(t)
+	return m.form(t).detached()
+}
+
+// detached returns a copy of a form, which may be nil. All uses of a type share its form, so only a copy may change.
+func (f *Form) detached() *Form {
+	if f == nil {
+		return nil
+	}
+	return &Form{kind: f.kind, fields: slices.Clone(f.fields), element: f.element}
+}
+
+// detach replaces a part of a form by a copy, and returns that.
+func detach(part **Form) *Form {
+	*part = (*part).detached()
+	return *part
 }
 
 // maker makes the forms of a type and the types in it.
@@ -263,12 +277,12 @@ func (f *Form) Names() (names []string) {
 }
 
 // Drop marks a member for removal that the type does not have any more. The path has
-// names separated by dots; it passes through lists and maps.
+// names separated by dots; it passes through lists and maps. Other uses of the same Go type keep the member.
 func (f *Form) Drop(path string) error {
 	at, names := f, strings.Split(path, ".")
 	for i, name := range names {
 		for at != nil && at.kind != object {
-			at = at.element
+			at = detach(&at.element)
 		}
 		if at == nil {
 			return fmt.Errorf("%s has no fields that are known here", cmp.Or(strings.Join(names[:i], "."), "the type"))
@@ -283,9 +297,9 @@ func (f *Form) Drop(path string) error {
 		case place < 0:
 			return fmt.Errorf("the type has no field %s; drop that as a whole", strings.Join(names[:i+1], "."))
 		case at.fields[place].entries != nil:
-			at = at.fields[place].entries
+			at = detach(&at.fields[place].entries)
 		default:
-			at = at.fields[place].form
+			at = detach(&at.fields[place].form)
 		}
 	}
 	return nil

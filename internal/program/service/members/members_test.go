@@ -341,3 +341,29 @@ func BenchmarkKnows(b *testing.B) {
 		}
 	})
 }
+
+func TestMemberIsDroppedOnlyAtItsPath(t *testing.T) {
+	type item struct{ ID int }
+	type tree struct {
+		List []item
+		Map  map[string]item
+		One  *item
+		Next *tree
+	}
+	form := formOf[tree]()
+	for _, path := range []string{"List.X", "Old"} {
+		if err := form.Drop(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const (
+		stored = `{"Old":1,"List":[{"ID":1,"X":2}],"Map":{"a":{"ID":1,"X":3}},"One":{"ID":1,"X":4},"Next":{"Old":5,"List":[{"ID":1,"X":6}]}}`
+		known  = `{"List":[{"ID":1}],"Map":{"a":{"ID":1}},"One":{"ID":1},"Next":{"List":[{"ID":1}]}}`
+	)
+	var kept []string
+	form.Unknown(form.Carry([]byte(stored), []byte(known)), func(path string, _ []string) { kept = append(kept, path) })
+	slices.Sort(kept)
+	if want := []string{"Map.X", "Next.List.X", "Next.Old", "One.X"}; !slices.Equal(kept, want) {
+		t.Errorf("got %q, want %q", kept, want)
+	}
+}
