@@ -130,7 +130,7 @@ func (c *conn) Bounds(ctx context.Context, topic string, since time.Time) (broke
 		return b, err
 	}
 	for waiting {
-		if waiting, err = c.number(ctx, topic); err != nil {
+		if waiting, err = c.number(ctx, topic, func(*pgx.Batch) {}); err != nil {
 			return broker.Bounds{}, err
 		}
 	}

@@ -3,7 +3,7 @@
 // Invariants:
 //
 //  1. A row gets its offset after its commit, under the lock of its topic. So offsets have no gaps, and an open
-//     transaction delays no other row. No statement waits for the lock of a row of holdfast_outbox.
+//     transaction delays no other row. No statement waits long for the lock of a row of holdfast_outbox.
 //  2. Of two rows that one statement numbers, the one that was inserted first has the lower offset.
 //  3. A reader continues only if the row before its position still has the mark that it had when it was read. A mark
 //     stands for all rows up to its own.

@@ -2,8 +2,10 @@ package outbox
 
 import (
 	"context"
+	"errors"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // This file gives offsets to rows. A row that a user's transaction has locked can neither be written nor be left for
@@ -11,17 +13,24 @@ import (
 
 const numberedMax = 5000 // rows of one transaction
 
+// failAtALock ends a statement that meets a locked row, with the code lockNotAvailable.
+const (
+	failAtALock      = `SELECT set_config('lock_timeout', '10ms', true)`
+	lockNotAvailable = "55P03"
+)
+
 // waitingRows has the clauses for the rows that need an offset. The search for a copy names no topic, so that only the
-// small index of the copies fits it.
+// small index of the copies fits it, and is left out while there are none.
 const waitingRows = `FROM holdfast_outbox AS w WHERE topic = $1 AND position IS NULL
-	AND NOT EXISTS (SELECT FROM holdfast_outbox WHERE copy_of = w.id)`
+	AND ((SELECT copy_of FROM holdfast_outbox WHERE copy_of IS NOT NULL ORDER BY copy_of LIMIT 1) IS NULL
+		OR (SELECT id FROM holdfast_outbox WHERE copy_of = w.id LIMIT 1) IS NULL)`
 
 // numberRows returns the number of rows. A mark is the sum of the hashes of all rows up to its own, in 62 bits. The
-// time is part of a hash, because a restored table uses ids again.
+// time is part of a hash, because a restored table uses ids again. Only with $3 does it look for locked rows.
 const numberRows = `WITH waiting AS MATERIALIZED (
 		SELECT id, (SELECT next_position FROM holdfast_outbox_topics WHERE topic = $1) + row_number() OVER earlier - 1 AS position,
 			(((SELECT last_mark FROM holdfast_outbox_topics WHERE topic = $1) + sum(hash) OVER earlier) % (1::bigint << 62))::bigint AS mark,
-			(SELECT topic = $1 FROM holdfast_outbox WHERE id = oldest.id FOR NO KEY UPDATE SKIP LOCKED) IS TRUE AS free
+			NOT $3::boolean OR (SELECT topic = $1 FROM holdfast_outbox WHERE id = oldest.id FOR NO KEY UPDATE SKIP LOCKED) IS TRUE AS free
 		FROM (
 			SELECT position, id, hashint8extended(id, (date_part('epoch', created_at) * 1e6)::bigint) & ((1::bigint << 62) - 1) AS hash
 			` + waitingRows + ` ORDER BY position, id LIMIT $2
@@ -61,23 +70,25 @@ const mergeCopies = `WITH copies AS MATERIALIZED (
 const noteChecked = `UPDATE holdfast_outbox_topics SET checked_position = next_position
 	WHERE topic = $1 AND id = $3 AND checked_position < next_position AND next_position >= $2 AND ` + markBefore + ` = $4`
 
-// number gives offsets to committed rows, and reports whether it may have left some.
-func (c *conn) number(ctx context.Context, topic string) (more bool, err error) {
+// number gives offsets to committed rows, and reports whether it may have left some. The statements of a function
+// follow in its transaction. Locked rows are rare and costly to look for, so the first attempt expects none.
+func (c *conn) number(ctx context.Context, topic string, then func(*pgx.Batch)) (more bool, err error) {
 	var count int
-	err = c.transact(ctx, func(b *pgx.Batch) {
-		b.Queue(lockTopic, topic)
-		b.Queue(numberRows, topic, numberedMax).QueryRow(func(row pgx.Row) error { return row.Scan(&count) })
-	})
+	for _, expectLocks := range []bool{false, true} {
+		err = c.transact(ctx, func(b *pgx.Batch) {
+			b.Queue(lockTopic, topic)
+			if !expectLocks {
+				b.Queue(failAtALock)
+			}
+			b.Queue(numberRows, topic, numberedMax, expectLocks).QueryRow(func(row pgx.Row) error { return row.Scan(&count) })
+			then(b)
+		})
+		if failure, ok := errors.AsType[*pgconn.PgError](err); !ok || failure.Code != lockNotAvailable {
+			break
+		}
+	}
 	return count == numberedMax, err
 }
 
-// advance gives offsets to committed rows if asked to, and notes that all offsets continue the position.
-func (r *reader) advance(ctx context.Context, number bool) error {
-	return r.transact(ctx, func(b *pgx.Batch) {
-		b.Queue(lockTopic, r.topic)
-		if number {
-			b.Queue(numberRows, r.topic, numberedMax)
-		}
-		b.Queue(noteChecked, r.topic, r.next, r.id, r.mark)
-	})
-}
+// confirm queues the note that all offsets continue the position.
+func (r *reader) confirm(b *pgx.Batch) { b.Queue(noteChecked, r.topic, r.next, r.id, r.mark) }

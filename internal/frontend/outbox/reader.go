@@ -88,7 +88,7 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 	for pause := pollPauseMin; ; {
 		s, rows, err := r.poll(ctx, recordsMax, bytesMax)
 		if err == nil && r.mayCatchUp(&s) {
-			if err := r.advance(ctx, true); err != nil {
+			if _, err := r.number(ctx, r.topic, r.confirm); err != nil {
 				return broker.Batch{}, err
 			}
 			continue
@@ -101,7 +101,7 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 			return r.take(nil, bytesMax), nil
 		}
 		if err == nil && s.checked < s.end {
-			err = r.advance(ctx, false)
+			err = r.transact(ctx, r.confirm)
 		}
 		if err == nil {
 			err = r.sweep(ctx)
@@ -112,7 +112,7 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 		case len(rows) > 0:
 			return r.take(rows, bytesMax), nil
 		case s.waiting:
-			if err := r.advance(ctx, true); err != nil {
+			if _, err := r.number(ctx, r.topic, r.confirm); err != nil {
 				return broker.Batch{}, err
 			}
 		case !retry.Sleep(ctx, pause):
