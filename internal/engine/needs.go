@@ -57,6 +57,9 @@ func (n *needs) request(q request) {
 	if q.Operation == msg.OperationTerminate || q.Operation == msg.OperationCancel || q.OnConflict == msg.ConflictReplace {
 		n.stopped(q.Target)
 	}
+	if q.Operation == msg.OperationRestart { // the callers wait for the new run
+		n.openRequests(n.fetchedRun(q.Target))
+	}
 	if q.Operation == msg.OperationResolve {
 		n.identity(q.Request, q.promiseName(), nil)
 	} else {
@@ -159,7 +162,7 @@ func (n *needs) outcome(entry *run, o *msg.Outcome) {
 		n.input(in)
 	}
 	if o.Ended {
-		n.callers(i.workflow())
+		n.ending(i)
 	}
 }
 
@@ -174,17 +177,36 @@ func (n *needs) entries(i *instance, changes []msg.Change) {
 	}
 }
 
-// callers loads the answers that the end of a run completes.
-func (n *needs) callers(w *msg.Workflow) {
+// ending loads the answers that the end of a run completes: those of its callers, and of its open requests.
+func (n *needs) ending(i *instance) {
+	w := i.workflow()
 	for c := range w.Callers {
 		n.caller(&w.Callers[c])
 	}
+	n.openRequests(i)
 }
 
-// stopped loads the answers of a run that a command may end without a turn. Their keys are in the row of the run.
-func (n *needs) stopped(ref msg.Ref) {
-	if n.p.answers.IsWhole() {
+// openRequests loads the answers of the requests that a run has got. The instance may be nil.
+func (n *needs) openRequests(i *instance) {
+	if i == nil || !i.runsFunction() {
 		return
+	}
+	for _, id := range i.storedRequests() {
+		n.answer(answers.InvocationKey(id))
+	}
+}
+
+// stopped loads the answers of a run that a command may end without a turn. Their keys are in the rows of the run.
+func (n *needs) stopped(ref msg.Ref) {
+	if i := n.fetchedRun(ref); i != nil && i.workflow() != nil {
+		n.ending(i)
+	}
+}
+
+// fetchedRun returns the instance whose answers a command may need. It is nil until its row is loaded, and if no answer needs a load.
+func (n *needs) fetchedRun(ref msg.Ref) *instance {
+	if n.p.answers.IsWhole() {
+		return nil
 	}
 	i := n.p.instances.get(ref)
 	if i == nil {
@@ -192,9 +214,7 @@ func (n *needs) stopped(ref msg.Ref) {
 			i = n.p.cache.install(value)
 		}
 	}
-	if i != nil && i.workflow() != nil {
-		n.callers(i.workflow())
-	}
+	return i
 }
 
 func (n *needs) input(in *input) {
