@@ -342,6 +342,8 @@ func partyOfCall(ctx context.Context, r *client.Request) msg.Party {
 	target := msg.Ref{Kind: r.Kind, Key: r.Key}
 	switch _, limited := ctx.Deadline(); {
 	case limited || !r.Deadline.IsZero():
+	case r.Operation == client.Ask || r.Operation == client.AskAgain:
+		return msg.Party{Ref: target, Call: msg.CallOfRequest(r.Handler, r.IdempotencyKey)}
 	case r.Wait && (r.Operation == client.Start || r.Operation == client.Describe):
 		if r.Key == "" {
 			target.Key = client.RunID(r.Kind, r.IdempotencyKey)

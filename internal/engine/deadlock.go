@@ -226,7 +226,7 @@ func (d *deadlocks) waitOf(party msg.Party, withAttempts bool) msg.Wait {
 	case party.Attempt > 0:
 		return d.waitOfAttempt(party)
 	case party.Call != "":
-		return i.waitOfCall(party)
+		return d.waitOfCall(i, party)
 	case party.Run == 0:
 		if in := i.queuedInput(party.Input); in != nil {
 			return d.waitOfInput(in)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
@@ -55,10 +56,10 @@ func (d *deadlocks) waitOfAttempt(party msg.Party) msg.Wait {
 }
 
 // waitOfCall returns the run or the input for which a request of an activity waits.
-func (i *instance) waitOfCall(call msg.Party) msg.Wait {
+func (d *deadlocks) waitOfCall(i *instance, call msg.Party) msg.Wait {
 	wait := msg.Wait{Party: call}
 	if i.isWorkflow() {
-		if w := i.workflow(); w != nil && call.Call == msg.CallOfRun && w.Deadline == 0 {
+		if w := i.workflow(); w != nil && w.Deadline == 0 && (call.Call == msg.CallOfRun || d.awaitsReply(i, call)) {
 			wait.For = []msg.Party{{Ref: i.ref, Run: w.Run}}
 		}
 		return wait
@@ -69,6 +70,17 @@ func (i *instance) waitOfCall(call msg.Party) msg.Wait {
 		}
 	}
 	return wait
+}
+
+// awaitsReply reports whether a call is a request that the run has not answered. The call may be older than a reply on its way.
+func (d *deadlocks) awaitsReply(i *instance, call msg.Party) bool {
+	name, key, isRequest := strings.Cut(call.Call, "/")
+	if !isRequest || !i.runsFunction() {
+		return false
+	}
+	q := request{Request: &msg.Request{Target: i.ref, Handler: name, Identity: msg.Identity{IdempotencyKey: key}}, p: d.p}
+	known := d.p.answers.Find(q.identity(q.handler()))
+	return known != nil && known.Pending()
 }
 
 // openWork returns the attempts of a run and its other unfinished steps. The journal does not say which of them the

@@ -17,11 +17,14 @@ type Party struct {
 
 	Attempt uint32   // its number
 	Task    TaskName // of the attempt; for the permit of an attempt, the name of the ticket
-	Call    string   // CallOfRun, or the idempotency key of a call of an entity
+	Call    string   // CallOfRun, CallOfRequest, or the idempotency key of a call of an entity
 }
 
 // CallOfRun is the Call of a request that waits for the end of a run.
 const CallOfRun = "run"
+
+// CallOfRequest returns the Call of a request that waits for the reply of a run. No name of a handler has a slash.
+func CallOfRequest(handler, idempotencyKey string) string { return handler + "/" + idempotencyKey }
 
 // TaskID returns the task of an attempt.
 func (p *Party) TaskID() TaskID { return TaskID{p.Ref, p.Task} }

@@ -21,6 +21,7 @@ var (
 	errand  = holdfast.NewWorkflow[string, string]("errand")
 	guarded = holdfast.NewWorkflow[string, string]("guarded") // an errand under the lock of the front door
 	courier = holdfast.NewActivity[string, string]("courier")
+	inquiry = holdfast.NewRequest[holdfast.Void, holdfast.Void](errand, "inquiry")
 	peek    = holdfast.NewRead[holdfast.Void, int](doors, "peek")
 )
 
@@ -37,6 +38,8 @@ func (s *couriers) carry(ctx context.Context, order string) (_ string, err error
 		_, err = errand.Call(c, "", rest)
 	case "await":
 		_, err = errand.Result(c, rest)
+	case "ask":
+		_, err = inquiry.Call(c, rest, holdfast.None)
 	case "knock":
 		_, err = knock.Call(c, "front", holdfast.None)
 	case "peek":
@@ -57,6 +60,11 @@ func runErrand(ctx *holdfast.WorkflowContext, order string) (said string, err er
 	case "sleep":
 		courier.Start(ctx, rest)
 		said, err = "done", ctx.Sleep(5*time.Minute)
+	case "reply": // while its activity waits
+		carried := courier.Start(ctx, rest)
+		if err = replyLate(ctx); err == nil {
+			said, err = carried.Await(ctx)
+		}
 	case "finish":
 		holdfast.Go(ctx, func(ctx *holdfast.WorkflowContext) (string, error) { return courier.Call(ctx, rest) })
 		errand.Send(ctx, "", "rest")
@@ -68,6 +76,16 @@ func runErrand(ctx *holdfast.WorkflowContext, order string) (said string, err er
 		return "refused", nil
 	}
 	return said, err
+}
+
+func replyLate(ctx *holdfast.WorkflowContext) error {
+	asked, err := inquiry.Receive(ctx).Await(ctx)
+	if err != nil {
+		return err
+	}
+	err = ctx.Sleep(5 * time.Minute)
+	asked.Reply(ctx, holdfast.None, nil)
+	return err
 }
 
 func (s *couriers) program(parts holdfast.Parts) program.Program {
@@ -107,6 +125,9 @@ func TestOnlyCyclesThroughActivitiesAreBroken(t *testing.T) {
 		{"the lock of its run, on a worker", pooled, guarded, "knock", "refused", true},
 		{"the end of a run that sleeps", plain, errand, "sleep await 0", "done", false},
 		{"the end of its run", plain, errand, "await 0", "refused", true},
+		{"a reply of its run", plain, errand, "ask 0", "refused", true},
+		{"a reply of its parent, on a worker", pooled, errand, "child ask 0", "refused", true},
+		{"a reply that will come", plain, errand, "reply ask 0", "done", false},
 		{"the end of its parent", plain, errand, "child await 0", "refused", true},
 		{"the permit of its run", holdfast.Parts{plain, q.Options(one), errand.InQueue(q, nil)}, errand, "call nothing", "refused", true},
 	} {
