@@ -16,8 +16,8 @@ import (
 //  1. A pending request is in the inbox of its run, or in msg.RequestsField.
 //  2. The record that ends the function of a run has the replies of its last turn, and answers all requests of
 //     that field. Only a tail call to the same id keeps those that the code has not received.
-//  3. An answer is written once. It is msg.CodeUnhandled only if no recorded turn has received the request.
-//     The program runs no local step before the receipt is durable.
+//  3. An answer is written once. It is msg.CodeUnhandled only if no recorded turn has received the request, whatever
+//     code executes the journal now: the field notes each receipt. The program runs no local step before that is durable.
 //  4. No later run receives such a request. After the end of the function, the field names those in the journal,
 //     and a restart leaves them out.
 
@@ -216,6 +216,15 @@ func (i *instance) storesRequest(id msg.InvocationID) bool {
 	return found
 }
 
+// storesReceipt reports whether msg.RequestsField says that the code has received a request.
+func (i *instance) storesReceipt(id msg.InvocationID) bool {
+	if !i.hasRequests() {
+		return false
+	}
+	value, _ := i.fieldNamed(msg.RequestsField).Entries.Get(string(id[:]))
+	return len(value) > 0
+}
+
 // errorOfRequests returns the answer to the open requests of a run that is ended from outside. A restart has no error.
 func (s stop) errorOfRequests(run msg.Ref) *msg.Error {
 	switch {
@@ -242,6 +251,7 @@ type settlement struct {
 	i        *instance
 	table    *answers.Table
 	answered map[msg.InvocationID]bool // by this record
+	received []msg.InvocationID        // by this turn
 }
 
 // settleRequests writes the replies of a turn, and the errors for the requests that its end leaves. It
@@ -253,11 +263,11 @@ func (g *group) settleRequests(f runRecord, o *msg.Outcome, list []msg.Answer) [
 			arrived = append(arrived, in.message.Invocation)
 		}
 	}
-	if len(arrived)+len(o.Replies) == 0 && (!o.Ended || len(o.Begin) == 0 && !g.i.hasRequests()) {
+	if len(arrived)+len(o.Replies)+len(o.Received) == 0 && (!o.Ended || len(o.Begin) == 0 && !g.i.hasRequests()) {
 		return list
 	}
 	first := len(f.Answers)
-	s := settlement{f.Record, g.i, f.p.answers, map[msg.InvocationID]bool{}}
+	s := settlement{f.Record, g.i, f.p.answers, map[msg.InvocationID]bool{}, o.Received}
 	for _, reply := range o.Replies {
 		if o.Ended && invariant.Mutated(invariant.EndBeforeReply) {
 			reply.Err = msg.UnhandledError(g.i.ref)
@@ -270,10 +280,29 @@ func (g *group) settleRequests(f runRecord, o *msg.Outcome, list []msg.Answer) [
 	}
 	for _, id := range arrived {
 		if !s.answered[id] && f.p.answers.IsPending(id) { // a redelivered dead letter has its answer
-			s.change(msg.ChangePut, id)
+			s.keep(id)
+		}
+	}
+	for _, id := range o.Received {
+		if !s.answered[id] && g.i.storesRequest(id) {
+			s.keep(id)
 		}
 	}
 	return append(slices.Clip(list), f.Answers[first:]...)
+}
+
+// isReceived reports whether this turn or an earlier one has received a request.
+func (s settlement) isReceived(id msg.InvocationID) bool {
+	return slices.Contains(s.received, id) || s.i.storesReceipt(id)
+}
+
+// keep writes a request into msg.RequestsField.
+func (s settlement) keep(id msg.InvocationID) {
+	change := msg.Change{Kind: msg.ChangePut, Field: msg.RequestsField, Key: string(id[:])}
+	if s.isReceived(id) {
+		change.Value = []byte(msg.RequestReceived)
+	}
+	s.Changes = append(s.Changes, change)
 }
 
 // answer completes a request, unless it has an answer.
@@ -284,17 +313,14 @@ func (s settlement) answer(id msg.InvocationID, output msg.Payload, err *msg.Err
 	s.answered[id] = true
 	s.table.Complete(s.Record, answerOf(id, output, err))
 	if s.i.storesRequest(id) {
-		s.change(msg.ChangeRemove, id)
+		s.Changes = append(s.Changes, msg.Change{Kind: msg.ChangeRemove, Field: msg.RequestsField, Key: string(id[:])})
 	}
-}
-
-func (s settlement) change(kind msg.ChangeKind, id msg.InvocationID) {
-	s.Changes = append(s.Changes, msg.Change{Kind: kind, Field: msg.RequestsField, Key: string(id[:])})
 }
 
 // end refuses the open requests of a function that has returned, except those that the next run gets if the id continues.
 // Delivered has the keys of the carried signals that the turn has got.
 func (s settlement) end(o *msg.Outcome, open []msg.InvocationID, continues bool, delivered []string) {
+	o.Begin = slices.DeleteFunc(o.Begin, func(d msg.Delivery) bool { return s.isReceived(d.By.RequestID()) }) // by earlier code
 	unreceived := map[msg.InvocationID]bool{}
 	for n := range o.Begin {
 		unreceived[o.Begin[n].By.RequestID()] = true
@@ -313,7 +339,7 @@ func (s settlement) end(o *msg.Outcome, open []msg.InvocationID, continues bool,
 			s.answer(id, msg.Payload{}, msg.UnansweredError(s.i.ref, "has returned"))
 		case !continues:
 			s.answer(id, msg.Payload{}, msg.UnhandledError(s.i.ref))
-			s.change(msg.ChangePut, id)
+			s.keep(id)
 		}
 	}
 }

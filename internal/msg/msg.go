@@ -820,6 +820,7 @@ type Outcome struct {
 	Claim         *Claim       // the only result of the turn of a run that is Queued; nil if the code has no queue for it
 
 	PromiseTags map[StepNumber][]byte // of those Promises that have a RestoredTag
+	Received    []InvocationID        // requests that the code has received, unless RequestsField says so already
 }
 
 // LateReply is the reply to an input whose turn has set Outcome.Later.

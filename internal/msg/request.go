@@ -6,8 +6,12 @@ package msg
 const HeaderRequest = ":request"
 
 // RequestsField is the name of the map with the requests that a run has got and has not answered. After the end of
-// its function, it has those that the code has never received. A key is the invocation id in bytes, and the value is empty.
+// its function, it has those that the code has never received. A key is the invocation id in bytes, and the value is
+// empty or RequestReceived.
 const RequestsField = `\requests`
+
+// RequestReceived is the value in RequestsField of a request that the code has received. It outlasts that code.
+const RequestReceived = "r"
 
 // OpenRequestsMax bounds the pending requests of a run, in its inbox and in RequestsField. Its end
 // may answer all of them in one record, with about 200 bytes each.

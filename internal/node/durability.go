@@ -32,20 +32,23 @@ func newDurability(g *group) *durability {
 }
 
 // AwaitRun implements program.Durability. It asks for the run's description, whose reply waits for all of its records.
-func (d *durability) AwaitRun(ctx context.Context, workflow msg.Ref, run msg.Index) {
+func (d *durability) AwaitRun(ctx context.Context, workflow msg.Ref, run msg.Index) error {
 	p := msg.PartitionOf(workflow, d.affinities[workflow.Kind], d.partitions)
 	if run > 0 && d.advance(p, 0) >= run {
-		return
+		return nil
 	}
 	described := make(describedRun, 1)
 	request := &msg.Request{Operation: msg.OperationDescribe, Target: workflow}
 	d.group.driver.Command(p, msg.Command{Kind: msg.CommandRequest, Request: request, Waiter: described})
 	select {
 	case failure := <-described:
-		if failure == nil {
-			d.advance(p, run)
+		if failure != nil {
+			return failure
 		}
+		d.advance(p, run)
+		return nil
 	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 

@@ -8,9 +8,9 @@ import (
 
 // Durability lets a turn wait for the log. A turn may run before the record that begins its run is durable.
 type Durability interface {
-	// AwaitRun returns when that record is durable, when the log has failed, or when ctx has ended.
+	// AwaitRun returns nil when that record is durable, and an error when the log has failed or ctx has ended.
 	// Run 0 stands for all records that the workflow has now.
-	AwaitRun(ctx context.Context, workflow msg.Ref, run msg.Index)
+	AwaitRun(ctx context.Context, workflow msg.Ref, run msg.Index) error
 }
 
 type durabilityKey struct{}
@@ -21,11 +21,12 @@ func WithDurability(ctx context.Context, d Durability) context.Context {
 }
 
 // AwaitRun calls the Durability of a context, if it has one.
-func AwaitRun(ctx context.Context, workflow msg.Ref, run msg.Index) {
+func AwaitRun(ctx context.Context, workflow msg.Ref, run msg.Index) error {
 	if d, ok := ctx.Value(durabilityKey{}).(Durability); ok {
-		d.AwaitRun(ctx, workflow, run)
+		return d.AwaitRun(ctx, workflow, run)
 	}
+	return nil
 }
 
 // AwaitJournal is AwaitRun for all earlier turns of a workflow.
-func AwaitJournal(ctx context.Context, workflow msg.Ref) { AwaitRun(ctx, workflow, 0) }
+func AwaitJournal(ctx context.Context, workflow msg.Ref) error { return AwaitRun(ctx, workflow, 0) }

@@ -80,7 +80,27 @@ func (r *Run) End(output *shape.Shape, out any, err error) (p msg.Payload, failu
 // workflow returns the definition of a workflow.
 func (p *Program) workflow(k *servedKind) *workflow.Definition {
 	w, name := k.workflow(), k.declaration.Name
-	return p.withEditions(k, workflow.Definition{Name: name, PanicFails: w.PanicFails, CheckInput: p.inputCheck(name), Drops: p.stepDrops(k.declaration)})
+	return p.withEditions(k, workflow.Definition{
+		Name: name, PanicFails: w.PanicFails, CheckInput: p.inputCheck(name), Drops: p.stepDrops(k.declaration),
+		Requests: requestNames(k.declaration),
+	})
+}
+
+// requestNames returns the present name of each request of a workflow under all of its names, or nil.
+func requestNames(k *Kind) map[string]string {
+	names := map[string]string{}
+	for _, h := range k.declared() {
+		if !h.Replies {
+			continue
+		}
+		for _, name := range append([]string{h.Name}, h.Aliases...) {
+			names[name] = h.Name
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return names
 }
 
 func (p *Program) workflowTurn(ctx context.Context, k *servedKind, t *msg.Turn) *msg.Outcome {

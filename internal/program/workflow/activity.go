@@ -116,7 +116,7 @@ func (a *Attempt) ID() string { return a.TaskRun("").Token() }
 
 // LastingID is ID for user code. In a local step it waits until a crash cannot change the id; see awaitSeed.
 func (a *Attempt) LastingID(ctx context.Context) string {
-	program.AwaitRun(ctx, a.target, a.task.Run)
+	_ = program.AwaitRun(ctx, a.target, a.task.Run) // the code runs already, and cannot be stopped
 	return a.ID()
 }
 

@@ -11,7 +11,8 @@ import (
 // Other steps need no such care, because they follow the record of their turn. See docs/adr/0144.
 //
 // A request is kept from local steps in the same way, until a crash or a restart can no longer undo its receipt.
-// Otherwise its caller could get msg.CodeUnhandled after an effect. See docs/adr/0160.
+// Otherwise its caller could get msg.CodeUnhandled after an effect. The record notes the receipt itself, because
+// new code may execute the same inputs without it. See docs/adr/0160.
 
 // exposure is the state of the ids that a repeated turn could draw differently, and of the requests that it could leave.
 type exposure struct {
@@ -20,10 +21,14 @@ type exposure struct {
 	recorded bool // the present entry continues another one, which has its inputs
 	durable  bool // that entry is durable
 	steered  bool // the result of a local step of the present entry may have led to a receipt
+
+	receipts []msg.InvocationID // for the record of the present or next turn
+	stored   msg.Fields         // of the present turn; nil without a journal, or if the workflow has no requests
 }
 
 func (e *exposure) beginEntry(continues bool) {
-	e.fresh, e.recorded, e.durable = false, continues, continues && e.durable
+	e.recorded, e.durable = continues, continues && e.durable
+	e.fresh = len(e.receipts) > 0
 	e.steered = false
 }
 
@@ -31,20 +36,50 @@ func (e *exposure) beginEntry(continues bool) {
 func (r *run) noteID() {
 	e := &r.draws.exposure
 	if !e.durable && (r.branched || r.draws.selects || r.hasUncountedInput()) {
-		e.pending, e.fresh = true, !e.recorded
+		e.pending = true
+		e.fresh = e.fresh || !e.recorded
 	}
 }
 
 // noteRequest notes that the code has received a request.
-func (r *run) noteRequest() {
+func (r *run) noteRequest(id msg.InvocationID) {
 	e := &r.drawing().exposure
 	if !r.replaying && !e.steered && slices.ContainsFunc(r.outcome.Steps, runsCode) { // its result is an input, too
 		e.steered = true
 		e.recorded, e.durable = false, false
 	}
-	if !e.durable {
-		e.pending, e.fresh = true, !e.recorded
+	lacksReceipt := e.lacksReceipt(id)
+	if lacksReceipt || !r.replaying {
+		e.receipts = append(e.receipts, id)
 	}
+	if lacksReceipt || !e.durable {
+		e.pending = true
+		e.fresh = e.fresh || lacksReceipt || !e.recorded
+	}
+}
+
+// lacksReceipt reports whether a request of an earlier turn is open, and no record has its receipt.
+func (e *exposure) lacksReceipt(id msg.InvocationID) bool {
+	if e.stored == nil {
+		return false
+	}
+	value, isOpen := e.stored.Entry(msg.RequestsField, string(id[:]))
+	return isOpen && len(value) == 0
+}
+
+// showRequests lets the run read the requests in the fields of a turn. Nil ends that.
+func (r *run) showRequests(fields msg.Fields) {
+	if r.definition.Requests != nil {
+		r.drawing().exposure.stored = fields
+	}
+}
+
+// takeReceipts returns the receipts for the record of a turn.
+func (r *run) takeReceipts() (receipts []msg.InvocationID) {
+	if r.draws != nil {
+		receipts, r.draws.exposure.receipts = r.draws.exposure.receipts, nil
+	}
+	return receipts
 }
 
 // runsCode reports whether a step may have another result in a repeated turn.

@@ -32,17 +32,21 @@ var receivers = map[string]func(x *workflow.Context){
 // syncing is a program that notes the waits for its journal.
 type syncing struct {
 	*served
-	events []string
+	events  []string
+	failure error        // of each wait
+	last    *msg.Outcome // of the last turn
 }
 
 func (s *syncing) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
-	return s.served.Turn(program.WithDurability(ctx, s), t)
+	s.last = s.served.Turn(program.WithDurability(ctx, s), t)
+	return s.last
 }
 
-func (s *syncing) AwaitRun(_ context.Context, _ msg.Ref, run msg.Index) {
+func (s *syncing) AwaitRun(_ context.Context, _ msg.Ref, run msg.Index) error {
 	if run == 0 {
 		s.events = append(s.events, "sync")
 	}
+	return s.failure
 }
 
 // note runs a local step that notes an event.

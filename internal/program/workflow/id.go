@@ -3,6 +3,8 @@ package workflow
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
+	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
 	"slices"
@@ -135,7 +137,7 @@ func (r *run) hear(on []*Future) {
 		}
 		f.heard = true
 		if !f.by.RequestID().IsZero() {
-			r.noteRequest()
+			r.noteRequest(f.by.RequestID())
 		}
 		one := input{sum: crc32.ChecksumIEEE(f.payload.Body) + 1}
 		if len(on) == 1 {
@@ -196,13 +198,23 @@ func (r *run) hasUncountedInput() bool {
 func (r *run) awaitSeed() {
 	d := r.draws
 	if d != nil && d.exposure.pending {
-		program.AwaitJournal(r.context, r.target)
+		r.needDurable(program.AwaitJournal(r.context, r.target))
 		d.exposure.pending, d.exposure.durable = false, d.exposure.recorded
 		return
 	}
 	hasDrawn := d != nil && d.streams[msg.DrawID].next+d.streams[msg.DrawNumber].next > 0
 	if hasDrawn || len(r.promises) > 0 && !r.seed.IsZero() {
-		program.AwaitRun(r.context, r.target, r.number)
+		r.needDurable(program.AwaitRun(r.context, r.target, r.number))
+	}
+}
+
+// errNotDurable ends a turn, which the engine repeats without parking the run.
+var errNotDurable = errors.New("the local step has not begun, because the turns before it are not durable")
+
+// needDurable ends the turn if a wait for the log has failed.
+func (r *run) needDurable(err error) {
+	if err != nil {
+		r.fail(fmt.Errorf("%w: %w", errNotDurable, err))
 	}
 }
 

@@ -2,6 +2,7 @@ package workflow_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 
@@ -86,6 +87,26 @@ func TestLocalStepThatHasLedToARequestIsNotRepeated(t *testing.T) {
 			ended(t, i, "received")
 		}
 	}
+}
+
+func TestLocalStepDoesNotRunAfterAFailureOfTheLog(t *testing.T) {
+	s := &syncing{failure: errors.New("the disk is gone")}
+	s.served = serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		get(x, x.Receive("add"))
+		s.note(x, "effect")
+		return "received", nil
+	})
+	e, i := s.asked()
+	e.Lose = func() bool { return len(s.events) > 0 }
+	for len(s.events) == 0 && e.Do() {
+	}
+	if got := list(s.events...); got != "[sync]" || s.last.Fault == "" || s.last.Park || !s.last.Passing {
+		t.Fatalf("got %s and the outcome %+v, want no effect and a fault that parks nothing", got, s.last)
+	}
+	e.Lose = nil
+	s.failure = nil
+	e.Run()
+	ended(t, i, "received")
 }
 
 func TestRequestWithoutALocalStepTakesOneTurn(t *testing.T) {

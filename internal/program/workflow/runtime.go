@@ -60,6 +60,9 @@ type Definition struct {
 	// Drops reports whether the input of a step has lost a field on purpose. It may be nil.
 	Drops func(to Receiver, field string) bool
 
+	// Requests has the present name of each request under all of its names. It is nil if the workflow has none.
+	Requests map[string]string
+
 	// Edition is that of Run, which new runs take; 0 means the first. Earlier has the others that a journal may name.
 	Edition msg.Edition
 	Earlier map[msg.Edition]*Definition
@@ -139,6 +142,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 		}
 	}()
 	run.context, run.bytesMax, run.resultBytesMax = ctx, t.BytesMax, t.ResultBytesMax
+	run.showRequests(t.State.Fields)
 	if !resumed {
 		run.context = withMoves(ctx, t.FieldLog)
 		run.executeFor(t)
@@ -154,11 +158,13 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	default:
 		outcome = run.newOutcome(t)
 		run.turn(t, outcome)
+		outcome.Received = run.takeReceipts()
 	}
 	if outcome != nil && outcome.Tail != nil && !t.Facts {
 		outcome.Tail.Hold = false // an earlier release could not continue a tail call under locks
 	}
 	run.context, run.outcome = context.Background(), nil
+	run.showRequests(nil)
 	if run.failure != nil {
 		return r.parkRun(ctx, run, t)
 	}
@@ -241,8 +247,11 @@ func (r *Runtime) warnOfReplays(ctx context.Context, run *run, now msg.Time) {
 	}
 }
 
-// parkRun returns the outcome that parks a run.
+// parkRun returns the outcome that parks a run, unless the log is at fault.
 func (r *Runtime) parkRun(ctx context.Context, run *run, t *msg.Turn) *msg.Outcome {
+	if errors.Is(run.failure, errNotDurable) {
+		return &msg.Outcome{Run: t.Run, Fault: run.failure.Error(), Passing: true}
+	}
 	attributes := []any{"kind", run.target.Kind, "key", run.target.Key, "error", run.failure.Error()}
 	if run.stack != "" {
 		attributes = append(attributes, "stack", run.stack)
