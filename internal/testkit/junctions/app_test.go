@@ -181,6 +181,10 @@ func (b *build) bindJob() {
 		b.bindRequest()
 		return
 	}
+	if b.work.code == edition {
+		b.bindEditions()
+		return
+	}
 	b.job = holdfast.NewWorkflow[string, void](b.name(job))
 	if b.removed != paid {
 		b.paid = holdfast.NewSignal[void](b.job, b.name(paid), b.alias(paid))

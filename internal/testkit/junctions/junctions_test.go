@@ -17,7 +17,7 @@ var _ = fulltest.Spacious()
 // its work, inflicts its event, and compares all that an operator then sees with the cell. The full run repeats
 // each cell with kills of the server.
 func TestEachJunctionHasItsFate(t *testing.T) {
-	for _, r := range slices.Concat(table, streamRows, outboxRows) {
+	for _, r := range slices.Concat(table, streamRows, outboxRows, editionRows) {
 		cells := reflect.ValueOf(r)
 		for n := 1; n < cells.NumField(); n++ {
 			c := cell{&r.work, cells.Field(n).Interface().(column), fate(cells.Field(n).String())}

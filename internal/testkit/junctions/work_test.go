@@ -165,6 +165,9 @@ func (s *site) begin() {
 	if w.code == quote {
 		s.ask()
 	}
+	if w.code == edition {
+		s.upgrade()
+	}
 	if w.fromSource {
 		s.deliver()
 	}
