@@ -82,66 +82,45 @@ func (a *Asked[In, Out]) Reply(ctx *WorkflowContext, out Out, err error) {
 	ctx.run.Reply(d.Name, a.taken, output, nil)
 }
 
-// RequestOption is an option of [Request.Call]: [IdempotencyKey] or [Workflow.OrStart]. A [Deadline], and a
-// value that is no option of a call, are [ErrInvalidArgument].
-type RequestOption any // a method would have to be one of Option, which programs can implement
-
-// asking is a request, with the start that precedes it.
-type asking struct {
-	request client.Request
-	start   *orStart // may be nil
-}
-
-// apply adds options to the request.
-func (a *asking) apply(opts []RequestOption) error {
-	for _, o := range opts {
-		switch o := o.(type) {
-		case *orStart:
-			a.start = o
-		case CallOption:
-			o.forCall(&a.request)
-		default:
-			return ErrInvalidArgument.Withf("a %T is no option of request %s: pass IdempotencyKey or OrStart", o, a.request.Handler)
-		}
-	}
-	if !a.request.Deadline.IsZero() {
-		return ErrInvalidArgument.Withf("request %s takes no Deadline: limit the wait with the context", a.request.Handler)
-	}
-	return nil
-}
-
-type orStart struct {
+// RunStart is the start of a run that precedes a request; see [Workflow.OrStart].
+type RunStart struct {
 	request client.Request
 	err     error
 }
 
-// OrStart lets [Request.Call] start the run first, unless it exists. Like Submit, it attaches to a run with the same
-// input, and is [ErrConflict] for another one. The start and the request are two steps; a retry completes them.
-func (w Workflow[In, Out]) OrStart(in In) RequestOption {
+// OrStart returns the start with which [Request.CallWith] begins the run, unless it exists. Like Submit, it attaches to a run
+// with the same input, and is [ErrConflict] for another one.
+func (w Workflow[In, Out]) OrStart(in In) *RunStart {
 	r, err := w.request("", &in)
-	return &orStart{r, err}
+	return &RunStart{r, err}
 }
 
 // Call sends the request to a run, and waits for its reply. The end of the context ends only the wait. All calls
 // with one [IdempotencyKey] are one request and get one answer, as long as the server keeps keys.
 //
-// Errors: that of the reply; [ErrNotFound] if there is no such run; [ErrUnhandled]; [ErrUnanswered].
-// A workflow cannot call it, because no search for deadlocks would see the wait.
-func (r Request[In, Out]) Call(c *ClientContext, id string, in In, opts ...RequestOption) (out Out, err error) {
-	var a asking
-	if a.request, err = r.declaration.Request(id, &in); err != nil {
+// Errors: that of the reply; [ErrNotFound] if there is no such run; [ErrUnhandled]; [ErrUnanswered];
+// [ErrInvalidArgument] for a [Deadline]. A workflow cannot call it, but an activity can, with [ClientFrom].
+func (r Request[In, Out]) Call(c *ClientContext, id string, in In, opts ...CallOption) (Out, error) {
+	return r.CallWith(c, id, in, nil, opts...)
+}
+
+// CallWith is [Request.Call] after a start, which may be nil. The start and the request are two steps; a retry completes them.
+func (r Request[In, Out]) CallWith(c *ClientContext, id string, in In, start *RunStart, opts ...CallOption) (out Out, err error) {
+	asked, err := r.declaration.Request(id, &in)
+	if err != nil {
 		return out, refusal(c, err)
 	}
-	a.request.Operation = client.Ask
-	if err := a.apply(opts); err != nil {
-		return out, err
+	asked.Operation = client.Ask
+	asked = withOptions(asked, opts)
+	if !asked.Deadline.IsZero() {
+		return out, ErrInvalidArgument.Withf("request %s takes no Deadline: limit the wait with the context", asked.Handler)
 	}
-	if a.start != nil {
-		if err := a.start.submit(c, &a.request); err != nil {
+	if start != nil {
+		if err := start.submit(c, &asked); err != nil {
 			return out, err
 		}
 	}
-	reply, err := c.invoke(a.request)
+	reply, err := c.invoke(asked)
 	if err == nil {
 		err = r.declaration.DecodeReply(reply.Body, &out)
 	}
@@ -149,15 +128,15 @@ func (r Request[In, Out]) Call(c *ClientContext, id string, in In, opts ...Reque
 }
 
 // submit starts the run of a request.
-func (o *orStart) submit(c *ClientContext, asked *client.Request) error {
-	start := o.request
+func (s *RunStart) submit(c *ClientContext, asked *client.Request) error {
+	start := s.request
 	if start.Kind != asked.Kind {
-		return ErrInvalidArgument.Withf("OrStart is of workflow %s, but request %s is of %s: use the same workflow", start.Kind, asked.Handler, asked.Kind)
+		return ErrInvalidArgument.Withf("OrStart is of workflow %q, but request %s is of %s: use the same workflow", start.Kind, asked.Handler, asked.Kind)
 	}
 	if err := client.CheckKey(asked.Key); err != nil { // a start would make up an id
 		return ErrInvalidArgument.Withf("invalid id of a workflow: %v", err)
 	}
 	start.Key = asked.Key
-	_, err := submit(c, start, o.err, nil)
+	_, err := submit(c, start, s.err, nil)
 	return err
 }

@@ -54,7 +54,7 @@ func runRequests(ctx context.Context, b *bench, callers int) (err error) {
 func (b *bench) compareRequests(ctx context.Context, e *environment, callers int) error {
 	c, keys := e.typed.With(ctx), len(e.keys)
 	start := func(i int) error {
-		_, err := addToRun.Call(c, strconv.Itoa(i), 1, summing.OrStart(0))
+		_, err := addToRun.CallWith(c, strconv.Itoa(i), 1, summing.OrStart(0))
 		return err
 	}
 	if err := cmp.Or(new(workload).fill(ctx, e), fill(ctx, keys, start)); err != nil {

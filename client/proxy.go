@@ -60,11 +60,15 @@ func saysAbsent(body []byte) bool {
 // serverError returns the error in the answer of a server, or nil if the body has none.
 func serverError(status int, body []byte) *Error {
 	var failure answer.Failure
-	if json.Unmarshal(body, &failure) == nil && failure.Error.Code != "" {
-		e := &failure.Error
-		return errorOf(&msg.Error{Code: e.Code, Class: msg.ClassOfStatus(status), Message: e.Message, Detail: e.DetailBytes(), Also: e.Also})
+	if json.Unmarshal(body, &failure) != nil || failure.Error.Code == "" {
+		return nil
 	}
-	return nil
+	e := &failure.Error
+	found := errorOf(&msg.Error{Code: e.Code, Class: msg.ClassOfStatus(status), Message: e.Message, Detail: e.DetailBytes(), Also: e.Also})
+	if failure.Final {
+		found.Retryable, found.Unknown = false, false
+	}
+	return found
 }
 
 // proxyError returns the error for an answer that is not a server's.

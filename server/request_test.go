@@ -70,7 +70,7 @@ func TestRequestNeedsItsNameAndAStartNeedsRun(t *testing.T) {
 			}
 		}
 	}
-	if sum, err := addToTab.Call(s.dialAs(site.ClientTLS(), tokens["both"]), "c", 5, tabs.OrStart(holdfast.None)); sum != 5 || err != nil {
+	if sum, err := addToTab.CallWith(s.dialAs(site.ClientTLS(), tokens["both"]), "c", 5, tabs.OrStart(holdfast.None)); sum != 5 || err != nil {
 		t.Errorf("got %d and %v, want the reply", sum, err)
 	}
 }
@@ -94,7 +94,7 @@ func TestRemoteCallerAsksAgainUntilTheRunReplies(t *testing.T) {
 	defer impatient.Close()
 	conn, ended := dial(t, impatient.URL, client.OnlyHTTP()), make(chan string)
 	go func() {
-		ended <- fmt.Sprint(addToTab.Call(conn.With(t.Context()), "a", 500, tabs.OrStart(holdfast.None), holdfast.IdempotencyKey("a/b?")))
+		ended <- fmt.Sprint(addToTab.CallWith(conn.With(t.Context()), "a", 500, tabs.OrStart(holdfast.None), holdfast.IdempotencyKey("a/b?")))
 	}()
 	livetest.Eventually(t, "the client asks again", askedAgain.Load)
 	s.does("POST workflows/tab/a/signals/approve")
@@ -137,7 +137,7 @@ func TestEachNodeOfAClusterReturnsTheReply(t *testing.T) {
 	defer endAll(t, nodes...)
 	for _, id := range []string{"a", "b", "c", "d"} {
 		for n := range 4 {
-			if sum, err := addToTab.Call(nodes[n%2].Client().With(t.Context()), id, 1, tabs.OrStart(holdfast.None)); sum != n+1 || err != nil {
+			if sum, err := addToTab.CallWith(nodes[n%2].Client().With(t.Context()), id, 1, tabs.OrStart(holdfast.None)); sum != n+1 || err != nil {
 				t.Fatalf("request %d to %s: got %d and %v", n+1, id, sum, err)
 			}
 		}

@@ -54,7 +54,7 @@ func TestConversationRefundsOnlyTheApprovedOrderDespiteCrashesAndDeployments(t *
 		clear(refunds)
 		w.Do(func(c *holdfast.ClientContext) {
 			c = w.UntilAnswered(c)
-			if _, err := say.Call(c, "ann", " ", conversations.OrStart(holdfast.None)); !errors.Is(err, holdfast.ErrInvalidArgument) {
+			if _, err := say.CallWith(c, "ann", " ", conversations.OrStart(holdfast.None)); !errors.Is(err, holdfast.ErrInvalidArgument) {
 				w.Fatalf("got %v for a blank question, want invalid_argument", err)
 			}
 			for order, want := range []string{"Order 0: not approved.", "Stopped.", "Order 2: refunded."} {

@@ -126,9 +126,8 @@ func (c *call) startFor(p *translate.Parsed) *msg.Error {
 // awaitReply writes the reply of the run, or the key with which the caller asks again.
 func (c *call) awaitReply(p *translate.Parsed) (any, *msg.Error) {
 	result, err := translate.Ask(c.r.Context(), c.door, p, c.now)
-	if err != nil && err.Code == msg.CodeUnhandled && err.Class == msg.ClassConflict { // on all other routes the code has the status 500
-		text, _ := answer.Encode(translate.Failure(err)) // Failure checks the detail, so it has a JSON form
-		return written(writeJSON(c.w, http.StatusConflict, text)), nil
+	if err != nil && result.Ended && access.PassOf(c.w).Ended() == nil {
+		return written(writeFinal(c.w, err)), nil
 	}
 	if err != nil {
 		return nil, err
@@ -140,4 +139,16 @@ func (c *call) awaitReply(p *translate.Parsed) (any, *msg.Error) {
 	c.w.Header().Set("Location", location+"/"+url.PathEscape(p.IdempotencyKey))
 	text, _ := answer.Encode(&answer.PendingRequest{Key: p.IdempotencyKey, Status: msg.StatusPending.String()}) // texts have a JSON form
 	return written(writeJSON(c.w, http.StatusAccepted, text)), nil
+}
+
+// writeFinal writes an error that is the stored answer of a request. It has no Retry-After, whatever its status.
+func writeFinal(w http.ResponseWriter, e *msg.Error) int {
+	status := e.HTTPStatus()
+	if e.Code == msg.CodeUnhandled && e.Class == msg.ClassConflict { // on all other routes the code has the status 500
+		status = http.StatusConflict
+	}
+	failure := translate.Failure(e)
+	failure.Final = true
+	text, _ := answer.Encode(failure) // Failure checks the detail, so it has a JSON form
+	return writeJSON(w, status, text)
 }

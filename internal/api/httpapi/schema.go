@@ -84,6 +84,7 @@ var schemaNotes = map[string]object{
 	"Error.class": described(object{}, "Of a failed invocation: 0 failed, 1 invalid argument, 2 not found, 3 conflict, "+
 		"4 denied, 5 exhausted, 6 unavailable"),
 	"Error.also":        described(object{}, "Codes of the errors that this one wraps or is joined with"),
+	"Failure.final":     described(object{}, "The error is the stored answer of a request to a run: a retry with its key gets it again"),
 	"Invocation.status": {"enum": []string{"pending", "completed", "failed"}},
 	"Workflow.status": described(object{"enum": []string{"scheduled", "running", "completed", "failed", "cancelled", "terminated"}},
 		"A run is scheduled until the time of its delayed start"),

@@ -13,7 +13,7 @@ import (
 // This file sends requests to runs, and waits for their replies.
 
 // Ask is Exchange for client.Ask and client.AskAgain. It waits up to WaitMax and the deadline, neither of which
-// ends the request. Ended is false if the run has not replied by then.
+// ends the request. Ended reports whether the request has its answer, which may be the error.
 func Ask(ctx context.Context, d Door, p *Parsed, now func() time.Time) (Result, *msg.Error) {
 	request, err := p.translate(now)
 	if err != nil {
@@ -34,7 +34,7 @@ func Ask(ctx context.Context, d Door, p *Parsed, now func() time.Time) (Result, 
 		reply = send(ctx, request)
 	}
 	if reply.Err != nil || reply.Status == msg.StatusPending {
-		return Result{}, reply.Err
+		return Result{Ended: reply.Status == msg.StatusFailed}, reply.Err
 	}
 	output := outputOf(&reply)
 	return Result{Body: output.Body, ContentType: output.ContentType, Ended: true}, nil

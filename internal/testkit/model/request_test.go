@@ -326,11 +326,11 @@ func (s *requestSite) call(n *script.Node, first bool) {
 func queryOf(n *script.Node) query { return query{Key: n.Word("key"), Other: n.Has("other")} }
 
 func askInProcess(c *holdfast.ClientContext, n *script.Node, start *task) (string, error) {
-	options := []holdfast.RequestOption{holdfast.IdempotencyKey(n.Word("key"))}
+	var first *holdfast.RunStart
 	if start != nil {
-		options = append(options, counterFlow.OrStart(*start))
+		first = counterFlow.OrStart(*start)
 	}
-	return inquiry.Call(c, n.Word("to"), queryOf(n), options...)
+	return inquiry.CallWith(c, n.Word("to"), queryOf(n), first, holdfast.IdempotencyKey(n.Word("key")))
 }
 
 // askOverHTTP follows the answers 202 until the run has replied.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -30,14 +31,48 @@ func TestOptionOfCallsAndSendsIsAnOption(t *testing.T) {
 	})
 }
 
-func TestRequestRefusesOptionsThatItWouldDrop(t *testing.T) {
+func TestRequestRefusesADeadline(t *testing.T) {
 	withClerk(t, "take reply", func(d *deployment) {
-		for _, option := range []holdfast.RequestOption{holdfast.Deadline(time.Now().Add(time.Hour)), holdfast.After(time.Hour), "key", nil} {
-			if _, err := petition.Call(d.client(), "c", "a", option); !errors.Is(err, holdfast.ErrInvalidArgument) {
-				d.t.Errorf("%T: got %v, want invalid_argument", option, err)
-			}
+		if _, err := petition.Call(d.client(), "c", "a", holdfast.Deadline(time.Now().Add(time.Hour))); !errors.Is(err, holdfast.ErrInvalidArgument) {
+			d.t.Errorf("got %v, want invalid_argument", err)
 		}
 		d.petition("b").want("B", nil)
+	})
+}
+
+func TestWrongOptionOfARequestDoesNotCompile(t *testing.T) {
+	option := reflect.TypeOf(petition.Call).In(3).Elem()
+	for _, wrong := range []any{"key", holdfast.After(time.Hour), clerks.OrStart("")} {
+		if reflect.TypeOf(wrong).AssignableTo(option) {
+			t.Errorf("a %T is an option of Call", wrong)
+		}
+	}
+}
+
+func TestClientsReturnAReplyThatLooksTemporary(t *testing.T) {
+	serveOnBoth(t, clerkApp(), func(t *testing.T, c *holdfast.ClientContext) {
+		if _, err := clerks.Submit(c, "c", "take closed take busy wake"); err != nil {
+			t.Fatal(err)
+		}
+		bounded := *c
+		ctx, cancel := context.WithTimeout(c, time.Minute) // a client that retries does so until then
+		defer cancel()
+		bounded.Context = ctx
+		for _, want := range []error{holdfast.ErrUnavailable, holdfast.ErrResourceExhausted} {
+			if _, err := petition.Call(&bounded, "c", "a"); !errors.Is(err, want) || ctx.Err() != nil {
+				t.Errorf("got %v, want %v without a retry", err, want)
+			}
+		}
+	})
+}
+
+func TestOnlyAStoredAnswerIsFinalOverHTTP(t *testing.T) {
+	withClerk(t, "take closed", func(d *deployment) {
+		d.want("POST "+petitionPath+` "a"`, http.StatusServiceUnavailable, `"final":true`)
+		d.want("POST "+petitionPath+` "b"`, http.StatusConflict, `"unhandled"`, `"final":true`)
+		if _, text := d.ask(`POST workflows/clerk/none/requests/petition "a"`); strings.Contains(text, "final") {
+			t.Errorf("got %s, want an error that a later request may not get", text)
+		}
 	})
 }
 

@@ -36,6 +36,10 @@ func serveClerk(ctx *holdfast.WorkflowContext, words string) (_ void, err error)
 			asked.Reply(ctx, strings.ToUpper(asked.In), nil)
 		case "deny":
 			asked.Reply(ctx, "", holdfast.ErrDenied.Withf("not %s", asked.In))
+		case "busy":
+			asked.Reply(ctx, "", holdfast.ErrResourceExhausted)
+		case "closed":
+			asked.Reply(ctx, "", holdfast.ErrUnavailable)
 		case "flood":
 			asked.Reply(ctx, strings.Repeat("x", 9<<20), nil)
 		case "wake":
@@ -125,7 +129,7 @@ func TestBadRequestsAreRefusedAndLeaveNothing(t *testing.T) {
 		d.want("GET workflows/clerk/none", http.StatusNotFound)
 		d.want("GET waiting", http.StatusOK, `"waiting":[]`)
 		d.want(`POST workflows/clerk/none/requests/petition?start=true {"start":"take reply","input":"a"}`, http.StatusOK, `"A"`)
-		if _, err := petition.Call(d.client(), "c", "a", tills.OrStart(till{})); !errors.Is(err, holdfast.ErrInvalidArgument) {
+		if _, err := petition.CallWith(d.client(), "c", "a", tills.OrStart(till{})); !errors.Is(err, holdfast.ErrInvalidArgument) {
 			t.Errorf("got %v for the start of another workflow, want invalid_argument", err)
 		}
 	})
@@ -255,20 +259,21 @@ func TestRequestsWorkOnEachConnection(t *testing.T) {
 		const id = "a/b %2F ü"
 		key, start := holdfast.IdempotencyKey("a/b?c"), clerks.OrStart("take reply take deny take")
 		for range 2 {
-			if got, err := petition.Call(c, id, "a", key, start); got != "A" || err != nil {
+			if got, err := petition.CallWith(c, id, "a", start, key); got != "A" || err != nil {
 				t.Errorf("got %q and %v, want the reply", got, err)
 			}
 		}
 		for _, want := range []struct {
 			id      string
-			options []holdfast.RequestOption
+			start   *holdfast.RunStart
+			options []holdfast.CallOption
 			err     *holdfast.Error
 		}{
-			{id, []holdfast.RequestOption{key}, holdfast.ErrUnprocessable}, {"none", nil, holdfast.ErrNotFound},
-			{"", []holdfast.RequestOption{start}, holdfast.ErrInvalidArgument},
-			{id, nil, holdfast.ErrDenied}, {id, nil, holdfast.ErrUnanswered}, {id, nil, holdfast.ErrUnhandled},
+			{id, nil, []holdfast.CallOption{key}, holdfast.ErrUnprocessable}, {"none", nil, nil, holdfast.ErrNotFound},
+			{"", start, nil, holdfast.ErrInvalidArgument}, {id, new(holdfast.RunStart), nil, holdfast.ErrInvalidArgument},
+			{id, nil, nil, holdfast.ErrDenied}, {id, nil, nil, holdfast.ErrUnanswered}, {id, nil, nil, holdfast.ErrUnhandled},
 		} {
-			_, err := petition.Call(c, want.id, "b", want.options...)
+			_, err := petition.CallWith(c, want.id, "b", want.start, want.options...)
 			if got, ok := errors.AsType[*holdfast.Error](err); !ok || got.Code != want.err.Code || got.Class != want.err.Class {
 				t.Errorf("got %v, want %v with the class %d", err, want.err, want.err.Class)
 			}

@@ -77,7 +77,7 @@ const (
 
 func (s *sales) ring(w *holdfasttest.World, c *holdfast.ClientContext, start till, n int) {
 	w.Sleep(c, time.Duration(w.Rand().IntN(2000))*time.Millisecond)
-	got, err := ringUp.Call(w.UntilAnswered(c), "t", n, holdfast.IdempotencyKey(fmt.Sprint(n)), tills.OrStart(start))
+	got, err := ringUp.CallWith(w.UntilAnswered(c), "t", n, tills.OrStart(start), holdfast.IdempotencyKey(fmt.Sprint(n)))
 	answer := sold
 	switch failure, _ := errors.AsType[*holdfast.Error](err); {
 	case errors.Is(err, holdfast.ErrConflict): // the start, after the run was replaced
