@@ -256,17 +256,11 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 // unreceived returns the signals that the run has not received, in the order of their
 // arrival.
 func (r *run) unreceived() (list []msg.Delivery) {
-	type arrived struct {
-		name string
-		queued
+	var all []queued
+	for _, s := range r.signals {
+		all = append(all, s.queue...)
 	}
-	var all []arrived
-	for name, s := range r.signals {
-		for _, q := range s.queue {
-			all = append(all, arrived{name, q})
-		}
-	}
-	slices.SortFunc(all, func(a, b arrived) int { return cmp.Compare(a.order, b.order) })
+	slices.SortFunc(all, func(a, b queued) int { return cmp.Compare(a.order, b.order) })
 	for _, a := range all {
 		list = append(list, msg.Delivery{Kind: msg.DeliverySignal, Name: a.name, Payload: a.payload, By: a.by})
 	}

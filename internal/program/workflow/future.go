@@ -103,6 +103,7 @@ func (f *Future) removeWaiter(c *coroutine) {
 // queued is a signal that has arrived and was not received.
 type queued struct {
 	order   uint64
+	name    string // in the journal, which may have the former name of a request
 	payload msg.Payload
 	by      *msg.Origin
 }

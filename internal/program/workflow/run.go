@@ -356,7 +356,7 @@ func (r *run) deliverOne(d *msg.Delivery) {
 		}
 		r.completeStep(d.Step, d.Payload, d.Err)
 	case msg.DeliverySignal:
-		r.signal(d.Name).enqueue(queued{r.signalled, d.Payload, d.By})
+		r.signal(cmp.Or(r.definition.Requests[d.Name], d.Name)).enqueue(queued{r.signalled, d.Name, d.Payload, d.By})
 		r.signalled++
 	case msg.DeliveryCancel:
 		r.cancel()

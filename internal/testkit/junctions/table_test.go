@@ -451,7 +451,7 @@ var table = []row{{
 	Replaced(jobTerminated + told("unanswered")),
 	Parked(jobParked + later + then(replied)),
 	Removed(done + replied),
-	Renamed(told("unhandled")),
+	Renamed(done + replied),
 	Homeless(jobParked + later + then(replied)),
 	SenderGone(done + replied), Stopped(done + replied), Killed(done + replied),
 }, {
@@ -464,7 +464,7 @@ var table = []row{{
 	Replaced(jobTerminated + told("unanswered")),
 	Parked(jobParked + later + then(replied)),
 	Removed(done + replied),
-	Renamed(jobParked + later + then(replied)),
+	Renamed(done + replied),
 	Homeless(jobParked + later + then(replied)),
 	SenderGone(done + replied), Stopped(done + replied), Killed(done + replied),
 }, {

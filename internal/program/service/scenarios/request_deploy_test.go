@@ -3,6 +3,8 @@ package scenarios
 import (
 	"context"
 	"net/http"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -119,4 +121,36 @@ func TestRequestIsUnansweredIfACrashLosesItsEffectAndItsCode(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRenamedRequestKeepsItsPlaceAlsoAcrossALargeTailCall(t *testing.T) {
+	renamed := holdfast.NewWorkflow[string, void]("clerk")
+	plea := holdfast.NewRequest[string, string](renamed, "plea", holdfast.Alias("petition"))
+	holdfast.NewSignal[void](renamed, "wake")
+	app := holdfast.NewApp("office", renamed.Handle(func(ctx *holdfast.WorkflowContext, words string) (void, error) {
+		for count := 0; ; count++ {
+			asked, err := plea.Receive(ctx).Await(ctx)
+			if err != nil {
+				return void{}, err
+			}
+			asked.Reply(ctx, strconv.Itoa(count), nil)
+			if words != "" {
+				if _, err := wakeUp.Receive(ctx).Await(ctx); err != nil {
+					return void{}, err
+				}
+				return renamed.Tail(ctx, ctx.ID(), "")
+			}
+		}
+	}))
+	withClerk(t, "take reply wake", func(d *deployment) {
+		large := "large" + strings.Repeat("x", 3<<20)
+		d.petition("a").want("A", nil)
+		d.petition(large)
+		d.deploy(app)
+		last := d.petition("c")
+		d.does("POST workflows/clerk/c/signals/wake")
+		d.petition(large).want("0", nil)
+		last.want("1", nil)
+		d.petition("a").want("A", nil)
+	})
 }
