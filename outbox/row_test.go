@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/outbox"
 )
 
@@ -35,6 +36,27 @@ func TestLockedUnreadRowsKeepTheirPlaceAndDelayNone(t *testing.T) {
 		r.add("d")
 		r.wantEnrolled("a", "changed", "deleted", "shared", "b", "c", "d")
 	})
+}
+
+// Method: a trigger holds the statement that gives offsets at its first row, until two later rows have left the topic.
+func TestRowsThatLeaveWhileTheyGetOffsetsLeaveNoGap(t *testing.T) {
+	r := newRig(t, enrol, false)
+	r.add("a", "moved", "deleted", "b")
+	r.execute(`CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			WHILE EXISTS (SELECT FROM holdfast_outbox WHERE id = 3) LOOP PERFORM pg_sleep(0.01); END LOOP;
+			RETURN NEW;
+		END $$;
+		CREATE TRIGGER hold BEFORE UPDATE ON holdfast_outbox FOR EACH ROW WHEN (OLD.id = 1) EXECUTE FUNCTION hold()`)
+	r.start()
+	const sleepers = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'"
+	if !livetest.Wait(func() bool { return r.count(sleepers) == 1 }) {
+		t.Fatal("the trigger holds no statement")
+	}
+	r.execute("UPDATE holdfast_outbox SET topic = 'other' WHERE id = 2; DELETE FROM holdfast_outbox WHERE id = 3")
+	r.wantEnrolled("a", "b")
+	if got := r.count("SELECT count(position) FROM holdfast_outbox WHERE topic = 'other'"); got != 0 {
+		t.Error("the moved row has an offset of its old topic")
+	}
 }
 
 func TestSweepWaitsForNoLockAndLeavesNoGap(t *testing.T) {

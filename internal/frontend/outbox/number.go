@@ -19,6 +19,8 @@ const (
 	lockNotAvailable = "55P03"
 )
 
+const divisionByZero = "22012"
+
 // waitingRows has the clauses for the rows that need an offset. The search for a copy names no topic, so that only the
 // small index of the copies fits it, and is left out while there are none.
 const waitingRows = `FROM holdfast_outbox AS w WHERE topic = $1 AND position IS NULL
@@ -27,6 +29,7 @@ const waitingRows = `FROM holdfast_outbox AS w WHERE topic = $1 AND position IS 
 
 // numberRows returns the number of rows. A mark is the sum of the hashes of all rows up to its own, in 62 bits. The
 // time is part of a hash, because a restored table uses ids again. Only with $3 does it look for locked rows.
+// Without it, a row may leave the topic meanwhile. The statement then fails with divisionByZero, and leaves no gap.
 const numberRows = `WITH waiting AS MATERIALIZED (
 		SELECT id, (SELECT next_position FROM holdfast_outbox_topics WHERE topic = $1) + row_number() OVER earlier - 1 AS position,
 			(((SELECT last_mark FROM holdfast_outbox_topics WHERE topic = $1) + sum(hash) OVER earlier) % (1::bigint << 62))::bigint AS mark,
@@ -37,16 +40,17 @@ const numberRows = `WITH waiting AS MATERIALIZED (
 		) AS oldest
 		WINDOW earlier AS (ORDER BY position, id ROWS UNBOUNDED PRECEDING)
 	), numbered AS (
-		UPDATE holdfast_outbox AS o SET position = waiting.position, mark = waiting.mark FROM waiting WHERE free AND o.id = waiting.id
+		UPDATE holdfast_outbox AS o SET position = waiting.position, mark = waiting.mark FROM waiting
+		WHERE free AND o.id = waiting.id AND o.topic = $1 RETURNING o.id
 	), copied AS (
 		INSERT INTO holdfast_outbox (topic, key, value, headers, created_at, position, mark, copy_of)
 		SELECT topic, key, value, headers, created_at, waiting.position, waiting.mark, o.id
-		FROM waiting JOIN holdfast_outbox AS o ON o.id = waiting.id WHERE NOT free
+		FROM waiting JOIN holdfast_outbox AS o ON o.id = waiting.id WHERE NOT free RETURNING id
 	), moved AS (
 		UPDATE holdfast_outbox_topics SET next_position = last.position + 1, last_mark = last.mark
 		FROM (SELECT position, mark FROM waiting WHERE position = (SELECT max(position) FROM waiting)) AS last WHERE topic = $1
 	)
-	SELECT count(*) FROM waiting`
+	SELECT count(*) / (count(*) = (SELECT count(*) FROM numbered) + (SELECT count(*) FROM copied))::int FROM waiting`
 
 // mergeCopies gives each original that is free again the offset of its copy, and deletes the copy. A copy whose original
 // is gone becomes an ordinary row.
@@ -83,7 +87,7 @@ func (c *conn) number(ctx context.Context, topic string, then func(*pgx.Batch)) 
 			b.Queue(numberRows, topic, numberedMax, expectLocks).QueryRow(func(row pgx.Row) error { return row.Scan(&count) })
 			then(b)
 		})
-		if failure, ok := errors.AsType[*pgconn.PgError](err); !ok || failure.Code != lockNotAvailable {
+		if failure, ok := errors.AsType[*pgconn.PgError](err); !ok || failure.Code != lockNotAvailable && failure.Code != divisionByZero {
 			break
 		}
 	}
