@@ -85,6 +85,7 @@ type Extra struct {
 }
 
 // Extras returns the first member at each path that is not zero and has no field. The text is valid JSON.
+// Within a struct that contains itself, all deeper levels have the paths of the second, which is the last one of Paths.
 func (f *Form) Extras(text []byte) []Extra {
 	s := extraSearch{size: cap(text), seen: map[string]bool{}}
 	s.value(f, text, "")
@@ -95,6 +96,27 @@ type extraSearch struct {
 	size  int // the capacity of the text, from which that of a part differs by its offset
 	seen  map[string]bool
 	found []Extra
+	outer []level // the structs around the present value
+}
+
+// level is a struct in a text, with the path that leads to it.
+type level struct {
+	form   *Form
+	prefix string
+}
+
+// enter searches the members of a struct. At its third level, the search goes back to the path of the second.
+func (x *extraSearch) enter(f *Form, all []member, prefix string) {
+	outer := x.outer
+	isSame := func(l level) bool { return l.form == f }
+	afterFirst := slices.IndexFunc(outer, isSame) + 1
+	if second := slices.IndexFunc(outer[afterFirst:], isSame); second >= 0 {
+		x.outer = slices.Clip(outer[:afterFirst+second+1])
+	} else {
+		x.outer = append(outer, level{f, prefix})
+	}
+	x.members(f, all, x.outer[len(x.outer)-1].prefix)
+	x.outer = outer
 }
 
 func (x *extraSearch) value(f *Form, text []byte, prefix string) {
@@ -110,7 +132,7 @@ func (x *extraSearch) value(f *Form, text []byte, prefix string) {
 			x.value(f.element, m.value, prefix)
 		}
 	case f.kind == object && s.next('{'):
-		x.members(f, s.objectMembers(), prefix)
+		x.enter(f, s.objectMembers(), prefix)
 	}
 }
 

@@ -2,6 +2,7 @@ package members
 
 import (
 	"encoding/json"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -365,5 +366,33 @@ func TestMemberIsDroppedOnlyAtItsPath(t *testing.T) {
 	slices.Sort(kept)
 	if want := []string{"Map.X", "Next.List.X", "Next.Old", "One.X"}; !slices.Equal(kept, want) {
 		t.Errorf("got %q, want %q", kept, want)
+	}
+}
+
+// Goal: a renamed field is noticed at any depth, for which its path must be one that the earlier type has recorded.
+func TestDeepMemberOfARecursiveTypeHasARecordedPath(t *testing.T) {
+	type before struct {
+		Note        string
+		Left, Right *before
+		Named       map[string]struct{ Next *before }
+	}
+	type after struct {
+		Memo        string
+		Left, Right *after
+		Named       map[string]struct{ Next *after }
+	}
+	none := func(reflect.Type) (reflect.Type, bool, bool) { return nil, false, false }
+	old, next := Open(reflect.TypeFor[before](), none), Open(reflect.TypeFor[after](), none)
+	wrappers := []string{`{"Left":%s}`, `{"Right":%s}`, `{"Named":{"a":{"Next":%s}}}`}
+	random := rand.New(rand.NewPCG(3, 4))
+	for range 200 {
+		text := `{"Note":"kept"}`
+		for range random.IntN(7) {
+			text = fmt.Sprintf(wrappers[random.IntN(len(wrappers))], text)
+		}
+		found := next.Extras([]byte(text))
+		if len(found) != 1 || !slices.Contains(old.Paths(), found[0].Path) || !slices.Contains(next.Paths(), found[0].Absent[0]) {
+			t.Fatalf("%s: got %+v, want one member with paths of the two types", text, found)
+		}
 	}
 }
