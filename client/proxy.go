@@ -61,7 +61,7 @@ func saysAbsent(body []byte) bool {
 func serverError(status int, body []byte) *Error {
 	var failure answer.Failure
 	if json.Unmarshal(body, &failure) != nil || failure.Error.Code == "" {
-		return nil
+		return nil //nolint:nilerr // a body that is no JSON has no error of a server
 	}
 	e := &failure.Error
 	found := errorOf(&msg.Error{Code: e.Code, Class: msg.ClassOfStatus(status), Message: e.Message, Detail: e.DetailBytes(), Also: e.Also})

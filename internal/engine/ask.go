@@ -16,8 +16,8 @@ import (
 //  1. A pending request is in the inbox of its run, or in msg.RequestsField.
 //  2. The record that ends the function of a run has the replies of its last turn, and answers all requests of
 //     that field. Only a tail call to the same id keeps those that the code has not received.
-//  3. An answer is written once. It is msg.CodeUnhandled only if no recorded turn has received the request, whatever
-//     code executes the journal now: the field notes each receipt. The program runs no local step before that is durable.
+//  3. An answer is written once. It is msg.CodeUnhandled only if no recorded turn has received the request, with any
+//     version of the code: the field notes each receipt. The program runs no local step before that is durable.
 //  4. No later run receives such a request. After the end of the function, the field names those in the journal,
 //     and a restart leaves them out.
 

@@ -141,7 +141,7 @@ func (c *call) awaitReply(p *translate.Parsed) (any, *msg.Error) {
 	return written(writeJSON(c.w, http.StatusAccepted, text)), nil
 }
 
-// writeFinal writes an error that is the stored answer of a request. It has no Retry-After, whatever its status.
+// writeFinal writes an error that is the stored answer of a request. It has no Retry-After with any status.
 func writeFinal(w http.ResponseWriter, e *msg.Error) int {
 	status := e.HTTPStatus()
 	if e.Code == msg.CodeUnhandled && e.Class == msg.ClassConflict { // on all other routes the code has the status 500

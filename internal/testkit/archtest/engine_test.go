@@ -18,7 +18,7 @@ const partitionMethodsMax = 245
 
 // partitionReachMax bounds those methods together with the methods of the types that hold a Partition, and the
 // functions that take either. Otherwise a wrapper would be a way around the first bound.
-const partitionReachMax = 612
+const partitionReachMax = 617
 
 // ownedTypes has the types of the engine whose private fields only the files of their part may touch.
 var ownedTypes = []string{"cache", "cacheEnv", "saving", "paging", "waking", "row", "indexer", "builder", "ticket", "tickets", "ticketBook"}

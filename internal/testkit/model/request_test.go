@@ -326,11 +326,11 @@ func (s *requestSite) call(n *script.Node, first bool) {
 func queryOf(n *script.Node) query { return query{Key: n.Word("key"), Other: n.Has("other")} }
 
 func askInProcess(c *holdfast.ClientContext, n *script.Node, start *task) (string, error) {
-	var first *holdfast.RunStart
-	if start != nil {
-		first = counterFlow.OrStart(*start)
+	key := holdfast.IdempotencyKey(n.Word("key"))
+	if start == nil {
+		return inquiry.Call(c, n.Word("to"), queryOf(n), key)
 	}
-	return inquiry.CallWith(c, n.Word("to"), queryOf(n), first, holdfast.IdempotencyKey(n.Word("key")))
+	return inquiry.CallWith(c, n.Word("to"), queryOf(n), counterFlow.OrStart(*start), key)
 }
 
 // askOverHTTP follows the answers 202 until the run has replied.

@@ -14,7 +14,7 @@ type parcel struct {
 	Reply holdfast.Address[int]
 }
 
-// Goal: an erasure finds each child of a Go workflow, whatever its input has, and however it was started.
+// Goal: an erasure finds each child of a Go workflow, with any input and any sort of start.
 func TestErasureTakesEachChildOfAGoWorkflow(t *testing.T) {
 	add := holdfast.NewObjectHandler[parcel, holdfast.Void]("Cart", "add")
 	packs := holdfast.NewWorkflow[parcel, holdfast.Void]("pack")
