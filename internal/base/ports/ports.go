@@ -51,7 +51,8 @@ func reserve(number int) (Port, error) {
 }
 
 // probe binds a TCP socket and closes it. It keeps forks out, because a child would hold
-// the socket until its exec.
+// the socket until its exec. Go's own check for pidfds on Linux forks without that lock, so the
+// bound socket also gets SO_REUSEADDR, with which a copy of it blocks no listener.
 func probe(number int) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
@@ -60,7 +61,10 @@ func probe(number int) error {
 		return err
 	}
 	defer syscall.Close(socket)
-	return syscall.Bind(socket, &syscall.SockaddrInet4{Addr: loopback, Port: number})
+	if err := syscall.Bind(socket, &syscall.SockaddrInet4{Addr: loopback, Port: number}); err != nil {
+		return err
+	}
+	return syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
 }
 
 // Number returns the number of the port.
