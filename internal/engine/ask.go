@@ -320,7 +320,7 @@ func (s settlement) answer(id msg.InvocationID, output msg.Payload, err *msg.Err
 // end refuses the open requests of a function that has returned, except those that the next run gets if the id continues.
 // Delivered has the keys of the carried signals that the turn has got.
 func (s settlement) end(o *msg.Outcome, open []msg.InvocationID, continues bool, delivered []string) {
-	o.Begin = slices.DeleteFunc(o.Begin, func(d msg.Delivery) bool { return s.isReceived(d.By.RequestID()) }) // by earlier code
+	o.Begin = s.withoutReceived(o.Begin)
 	unreceived := map[msg.InvocationID]bool{}
 	for n := range o.Begin {
 		unreceived[o.Begin[n].By.RequestID()] = true
@@ -342,6 +342,22 @@ func (s settlement) end(o *msg.Outcome, open []msg.InvocationID, continues bool,
 			s.keep(id)
 		}
 	}
+}
+
+// withoutReceived removes the requests that earlier code has received. That code has also received the signals of
+// their names that precede them. So the last deliveries of each name remain, as carrySignals expects.
+func (s settlement) withoutReceived(deliveries []msg.Delivery) []msg.Delivery {
+	receivedNames := map[string]bool{}
+	first := len(deliveries)
+	for _, d := range slices.Backward(deliveries) {
+		if receivedNames[d.Name] || s.isReceived(d.By.RequestID()) {
+			receivedNames[d.Name] = true
+			continue
+		}
+		first--
+		deliveries[first] = d
+	}
+	return deliveries[first:]
 }
 
 // noteCarried adds the carried requests that no turn of this run has got.

@@ -14,24 +14,26 @@ import (
 // Goal: a deployment changes neither the receipt of a request nor its place. Method: the code of a run is replaced
 // while the run has requests.
 
-// shift is a version of the clerk. It waits for the signal, and may take a request before that.
+// shift is a version of the clerk. It waits for the signal, and may take requests before that.
 type shift struct {
-	takes  bool
+	takes  int    // requests
 	drafts bool   // before the request, a large local step fills a turn
 	effect func() // a local step after the signal; may be nil
 	again  bool   // it ends with a tail call, whose run replies
 }
 
 func (s shift) app() *holdfast.App {
-	return holdfast.NewApp("office", clerks.Handle(func(ctx *holdfast.WorkflowContext, words string) (void, error) {
-		if words != "" {
-			return serveClerk(ctx, words)
-		}
-		if err := s.work(ctx); err != nil || !s.again {
-			return void{}, err
-		}
-		return clerks.Tail(ctx, ctx.ID(), "take reply")
-	}))
+	return holdfast.NewApp("office", clerks.Handle(s.run))
+}
+
+func (s shift) run(ctx *holdfast.WorkflowContext, words string) (void, error) {
+	if words != "" {
+		return serveClerk(ctx, words)
+	}
+	if err := s.work(ctx); err != nil || !s.again {
+		return void{}, err
+	}
+	return clerks.Tail(ctx, ctx.ID(), "take reply")
 }
 
 func (s shift) work(ctx *holdfast.WorkflowContext) error {
@@ -43,7 +45,7 @@ func (s shift) work(ctx *holdfast.WorkflowContext) error {
 			return err
 		}
 	}
-	if s.takes {
+	for range s.takes {
 		if _, err := petition.Receive(ctx).Await(ctx); err != nil {
 			return err
 		}
@@ -74,7 +76,7 @@ func (d *deployment) hasAsked(code shift) {
 func TestRequestThatEarlierCodeHasReceivedIsNeverUnhandled(t *testing.T) {
 	for _, again := range []bool{false, true} {
 		deployed(t, func(d *deployment) {
-			d.hasAsked(shift{takes: true})
+			d.hasAsked(shift{takes: 1})
 			d.pass(time.Minute)
 			d.deploy(shift{again: again}.app())
 			d.does("POST workflows/clerk/c/signals/wake")
@@ -88,11 +90,31 @@ func TestRequestThatEarlierCodeHasReceivedIsNeverUnhandled(t *testing.T) {
 	}
 }
 
+func TestTailCallPassesNothingThatPrecedesAReceivedRequestOfItsName(t *testing.T) {
+	for _, bytes := range []int{1, 3 << 20} {
+		deployed(t, func(d *deployment) {
+			earlier := holdfast.NewWorkflow[string, void]("clerk")
+			holdfast.NewSignal[string](earlier, "petition")
+			d.deploy(holdfast.NewApp("office", earlier.Handle(shift{}.run)))
+			d.does(`POST workflows/clerk/c ""`)
+			d.does(`POST workflows/clerk/c/signals/petition "signal` + strings.Repeat("x", bytes) + `"`)
+			d.deploy(shift{takes: 2}.app())
+			d.petition("a")
+			d.petition("b")
+			d.pass(time.Minute)
+			d.deploy(shift{again: true}.app())
+			d.does("POST workflows/clerk/c/signals/wake")
+			d.petition("a").want("", holdfast.ErrUnanswered)
+			d.petition("b").want("B", nil)
+		})
+	}
+}
+
 func TestRequestIsUnansweredIfACrashLosesItsEffectAndItsCode(t *testing.T) {
 	for name, c := range map[string]struct{ first, second shift }{
-		"received in a turn":         {shift{takes: true}, shift{takes: true}},
-		"received only by a replay":  {shift{}, shift{takes: true}},
-		"received after a full turn": {shift{drafts: true}, shift{drafts: true, takes: true}},
+		"received in a turn":         {shift{takes: 1}, shift{takes: 1}},
+		"received only by a replay":  {shift{}, shift{takes: 1}},
+		"received after a full turn": {shift{drafts: true}, shift{drafts: true, takes: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			deployed(t, func(d *deployment) {
