@@ -217,7 +217,7 @@ type Attempt struct {
 }
 
 // AttemptFrom returns the attempt that runs in ctx, or the zero Attempt. In a [Step] or [Local] activity it may
-// wait once for the log, so that a crash cannot change the ID.
+// wait once for the log, so that a crash cannot change the ID. If the log fails meanwhile, ctx is cancelled.
 func AttemptFrom(ctx context.Context) Attempt {
 	a := workflow.AttemptOf(ctx)
 	if a == nil {

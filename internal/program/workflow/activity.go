@@ -105,6 +105,7 @@ type Attempt struct {
 	target msg.Ref
 	task   msg.TaskName
 	nonce  uint64
+	cancel context.CancelFunc // of a local step; otherwise nil
 }
 
 // HasNonce reports whether the task began with msg.ReaderFacts, so that no attempt has run in an older release.
@@ -115,8 +116,11 @@ func (a *Attempt) HasNonce() bool { return a.nonce != 0 }
 func (a *Attempt) ID() string { return a.TaskRun("").Token() }
 
 // LastingID is ID for user code. In a local step it waits until a crash cannot change the id; see awaitSeed.
+// If the log fails meanwhile, it cancels the step, because a repeat of the run may get another id.
 func (a *Attempt) LastingID(ctx context.Context) string {
-	_ = program.AwaitRun(ctx, a.target, a.task.Run) // the code runs already, and cannot be stopped
+	if a.cancel != nil && program.AwaitRun(ctx, a.target, a.task.Run) != nil && ctx.Err() == nil {
+		a.cancel()
+	}
 	return a.ID()
 }
 

@@ -122,6 +122,25 @@ func TestLocalStepSeesAnIDOnlyWhenItsInputsAreDurable(t *testing.T) {
 	}
 }
 
+func TestLocalStepIsCancelledIfItsIDCannotBecomeDurable(t *testing.T) {
+	for failure, want := range map[error]error{nil: nil, msg.Errorf(msg.CodeUnavailable, "the log has failed"): context.Canceled} {
+		var got []error
+		s := &syncing{failure: failure}
+		s.served = serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+			_, err := x.Local("charge", text("in"), &workflow.Options{}, func(ctx context.Context, _ msg.Payload) workflow.Verdict {
+				workflow.AttemptOf(ctx).LastingID(ctx)
+				got = append(got, ctx.Err())
+				return workflow.Verdict{}
+			})
+			return "", err
+		})
+		s.signalled("ann")
+		if !slices.Equal(got, []error{want}) {
+			t.Errorf("after the failure %v: got the context errors %v, want %v", failure, got, want)
+		}
+	}
+}
+
 func TestLocalStepWaitsForTheIDOfAnEarlierTurn(t *testing.T) {
 	s := &syncing{}
 	s.served = serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {

@@ -33,6 +33,7 @@ func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, inpu
 	end := time.Now().Add(o.localLimit())
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
+	attempt.cancel = cancel
 	policy := o.retry()
 	if o.Retry == nil {
 		policy.Attempts = 1
