@@ -11,6 +11,7 @@ import (
 type trip struct {
 	request msg.Request
 	attempt *msg.Request // the copy that the Door gets; nil if the Door may still have the last one
+	lent    bool         // the Door has the copy, and has not returned
 	reply   msg.Reply
 }
 
@@ -22,6 +23,9 @@ func newTrip() *trip { return freeTrips.Get().(*trip) }
 
 // free ends the use of a trip. The bodies and lists of its request and reply stay valid.
 func (t *trip) free() {
+	if t.lent { // the simulator ends a client by a panic, while its request may be on the way
+		return
+	}
 	t.request = msg.Request{}
 	t.reply = msg.Reply{}
 	freeTrips.Put(t)
@@ -41,12 +45,13 @@ func (t *trip) beginAttempt() *msg.Request {
 	if t.attempt == nil {
 		t.attempt = new(msg.Request)
 	}
-	*t.attempt = t.request
+	*t.attempt, t.lent = t.request, true
 	return t.attempt
 }
 
 // endAttempt ends the use of the copy, when the trip has its reply.
 func (t *trip) endAttempt() {
+	t.lent = false
 	switch {
 	case t.reply.Err != nil:
 		t.attempt = nil // it may still be in a queue

@@ -17,3 +17,16 @@ func TestMemoryOfARequestIsFreeOnlyAfterASuccess(t *testing.T) {
 		}
 	}
 }
+
+// The simulator ends a client by a panic, while its request may be on the way.
+func TestMemoryOfARequestIsNotUsedAgainAfterAPanic(t *testing.T) {
+	stopping := &partitions{answer: func(msg.Partition, msg.Command) (msg.Reply, bool) { panic("stopped") }}
+	func() {
+		defer func() { _ = recover() }()
+		_, _ = translate.NewConn(openIngress(stopping)).Invoke(t.Context(), depositing)
+	}()
+	_, _ = translate.NewConn(openIngress(now(msg.Reply{}))).Invoke(t.Context(), depositing)
+	if held := stopping.told[0].Request; held.Target != alice {
+		t.Errorf("got %+v, want the request unchanged", held)
+	}
+}
