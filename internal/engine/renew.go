@@ -55,7 +55,7 @@ func undoneAt(start *msg.Message) msg.Time {
 // Each run is redone once. One that the parent has only joined, or that was restarted since, is left alone.
 func redoes(start *msg.Message, w *msg.Workflow) bool {
 	l, undone := w.LineageOrZero(), workUndoneAt(start, w)
-	return undone > l.Redoes && (l.Earlier == 0 || w.StartedAt <= undone)
+	return undone > l.Redoes && (l.Earlier == 0 || rewind.BeganBefore(w, undone))
 }
 
 // workUndoneAt returns the time before which the work of a run may have been undone, as far as a start tells, or 0.

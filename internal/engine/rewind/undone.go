@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -18,6 +19,9 @@ const childBytes = 8
 
 // passedMax bounds the undone children that a start passes on, to a header of 4 KiB.
 const passedMax = 256
+
+// clockErrorMax is far above the difference between the clocks of two nodes, and above the usual correction of a clock.
+const clockErrorMax = time.Minute
 
 func bytesOf(child msg.Starter) string {
 	return string(binary.BigEndian.AppendUint64(nil, uint64(child)))
@@ -39,9 +43,19 @@ func ParseReplaced(text string) msg.Lineage {
 	return msg.Lineage{Undone: string(undone), UndoneAt: msg.Time(at)}
 }
 
+// BeganBefore reports whether a run has begun before the compensation of an ancestor. That may follow the start of a
+// child at once, and has the time of another clock. The restart of an operator needs no such allowance.
+func BeganBefore(w *msg.Workflow, compensation msg.Time) bool {
+	lineage := w.LineageOrZero()
+	if lineage.Earlier > 0 && !lineage.Replaced {
+		return w.StartedAt <= compensation
+	}
+	return w.StartedAt <= compensation.Add(clockErrorMax)
+}
+
 // HasUndoneStarter reports whether an undone child of a lineage has started a run, before it was undone.
 func HasUndoneStarter(l *msg.Lineage, w *msg.Workflow) bool {
-	return w.StartedAt <= l.UndoneAt && strings.Contains(l.Undone, bytesOf(w.Starter))
+	return BeganBefore(w, l.UndoneAt) && strings.Contains(l.Undone, bytesOf(w.Starter))
 }
 
 // NoteRedone adds the completed children of a run to the lineage of the run that does its work again.
