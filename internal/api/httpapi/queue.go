@@ -29,6 +29,7 @@ type queueRequest struct {
 func queueRoutes() []route {
 	status, once := returns("The limits that apply, and the counts", "Queue"), []object{onceHeader}
 	permit := required(described(queryParameter("permit", nameSchema), "The id in the list of permits"))
+	limit := described(pathParameter("name", object{"type": "string", "pattern": "^service:"}), "service:NAME or service:NAME:HANDLER")
 	limits := func(path, id, of string, set func(*queueRequest) (any, *msg.Error)) []route {
 		return []route{
 			{pattern: "PATCH " + path, id: "set" + id, summary: "Override limits of " + of,
@@ -56,8 +57,8 @@ func queueRoutes() []route {
 				serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.change(queue.HandlerPause) })},
 			{pattern: "POST queues/{name}/resume", id: "resumeQueue", summary: "End the pause of a queue", takes: once, gives: status,
 				serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.change(queue.HandlerResume) })},
-			{pattern: "POST queues/{name}/remove", id: "removeQueue", summary: "Remove the limit of a service or handler", takes: once, gives: status,
-				serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.changeLimit(nil) })},
+			{pattern: "POST queues/{name}/remove", id: "removeQueue", summary: "Remove the limit of a service or handler",
+				takes: []object{limit, onceHeader}, gives: status, serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.changeLimit(nil) })},
 			{pattern: "POST queues/{name}/revoke", id: "revokePermit", summary: "Free a permit without stopping its holder",
 				takes: []object{permit, onceHeader}, gives: status, serve: onQueue((*queueRequest).revoke)},
 		}))

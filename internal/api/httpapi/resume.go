@@ -8,7 +8,7 @@ import (
 
 // This file resumes invocations of services on another deployment.
 
-var deploymentParameter = described(queryParameter("deployment", object{"type": "string"}),
+var deploymentParameter = described(queryParameter("deployment", object{"type": "string", "minLength": 1}),
 	"Move a paused invocation of a service to the deployment with this id, or to latest")
 
 var errNoDeployments = msg.Invalid("this server has no deployments: start it with --services, or resume without one")
