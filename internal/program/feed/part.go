@@ -23,8 +23,8 @@ const (
 	nameBytesMax = 64   // of a part and a writer; those of an activity have 32
 )
 
-// Write is the input of HandlerWrite. It becomes one entry. The first write of a writer begins the part, and each
-// other one has either Values or End.
+// Write is the input of HandlerWrite. It becomes one entry, which for a beginning may come later. The first write of
+// a writer begins the part, and each other one has either Values or End.
 type Write struct {
 	Part    string          `json:"part"`
 	Writer  string          `json:"writer"`  // random, because an attempt can run again after a crash
@@ -99,6 +99,11 @@ func (p *part) Fields(v *codec.Visitor) {
 	v.Texts(6, &p.Replaced)
 }
 
+// withholdsBeginning reports whether readers still have the ended part of an earlier writer of the attempt. That may be
+// the recorded execution, and the first write of the present writer a late request from before a crash. Only a
+// second write shows that its execution is alive.
+func (p *part) withholdsBeginning() bool { return p.Ended && p.Next == 1 }
+
 // refuse returns the error of a write that is no repeat, or nil if it is the next one of the part.
 func (p *part) refuse(w *Write) *msg.Error {
 	replaced := w.Writer != p.Writer
@@ -110,7 +115,7 @@ func (p *part) refuse(w *Write) *msg.Error {
 		return msg.Errorf(msg.CodeSuperseded, "part %s is gone: its key was deleted, or has many newer parts", w.Part)
 	case replaced:
 		return msg.Errorf(msg.CodeSuperseded, "part %s has a newer writer, of attempt %d", w.Part, p.Attempt)
-	case w.Number > 0 && p.Ended:
+	case w.Number > 0 && p.Ended && !p.withholdsBeginning():
 		return msg.Invalid("part %s has ended: begin it again with another writer", w.Part)
 	case w.Number > p.Next:
 		return msg.Errorf(msg.CodeSuperseded, "part %s lacks write %d: the data was restored; begin the part again", w.Part, p.Next)
@@ -122,6 +127,7 @@ func (p *part) refuse(w *Write) *msg.Error {
 func (p *part) begin(w *Write) {
 	if p.Writer == "" || w.Attempt > p.Attempt {
 		p.Replaced = nil
+		p.Ended = false
 	} else {
 		p.Replaced = append(p.Replaced[max(len(p.Replaced)+1-replacedMax, 0):], p.Writer)
 	}
@@ -148,11 +154,15 @@ func (t *turn) handleWrite() error {
 	}
 	if w.Number == 0 {
 		p.begin(w)
+	} else if p.withholdsBeginning() {
+		t.add((&Write{Part: w.Part}).piece())
 	}
-	t.add(w.piece())
 	p.Next = w.Number + 1
-	p.Entry = t.root.Last.Number
-	p.Ended = w.End
+	if !p.withholdsBeginning() {
+		t.add(w.piece())
+		p.Entry = t.root.Last.Number
+		p.Ended = w.End
+	}
 	t.change(msg.ChangePut, fieldParts, w.Part, codec.Append(nil, p))
 	return t.finish()
 }

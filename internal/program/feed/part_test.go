@@ -29,6 +29,15 @@ func (s *stepper) write(w Write) string {
 	return "stored"
 }
 
+// pieces returns the kept entries, one after the other.
+func (s *stepper) pieces() string {
+	var all strings.Builder
+	for _, e := range outputOf[Page](s.do(HandlerRead, "{}")).Entries {
+		all.Write(e.Value)
+	}
+	return all.String()
+}
+
 func TestPartTakesOnlyTheNextWriteOfItsNewestWriter(t *testing.T) {
 	s, values := newStreamStepper(t, Feed{}), []byte("[1]")
 	for _, c := range []struct {
@@ -58,12 +67,23 @@ func TestPartTakesOnlyTheNextWriteOfItsNewestWriter(t *testing.T) {
 	} {
 		s.want(c.name, s.write(c.write), c.want)
 	}
-	var got []string
-	for _, e := range outputOf[Page](s.do(HandlerRead, "{}")).Entries {
-		got = append(got, string(e.Value))
-	}
 	const begin = `{"part":"p","begin":true}`
-	s.want("pieces", strings.Join(got, ""), begin+`{"part":"p","values":[1]}`+begin+`{"part":"p","end":true}`+begin)
+	s.want("pieces", s.pieces(), begin+`{"part":"p","values":[1]}`+begin+`{"part":"p","end":true}`+begin)
+}
+
+func TestEndedPartBeginsAgainOnlyForAWriterThatIsAlive(t *testing.T) {
+	const begin, values, end = `{"part":"p","begin":true}`, `{"part":"p","values":[1]}`, `{"part":"p","end":true}`
+	for keep, want := range map[uint64]string{1: values, 10: begin + end + begin + values} {
+		s := newStreamStepper(t, Feed{Keep: keep})
+		s.write(Write{Writer: "recorded", Attempt: 1})
+		s.write(Write{Writer: "recorded", Attempt: 1, Number: 1, End: true})
+		s.write(Write{Writer: "dead", Attempt: 1})
+		s.write(Write{Writer: "alive", Attempt: 1})
+		s.want("the last piece after two beginnings", strings.HasSuffix(s.pieces(), end), true)
+		s.want("a late write", s.write(Write{Writer: "dead", Attempt: 1, Number: 1, End: true}), msg.CodeSuperseded)
+		s.write(Write{Writer: "alive", Attempt: 1, Number: 1, Values: []byte("[1]")})
+		s.want("pieces", s.pieces(), want)
+	}
 }
 
 func TestKeyKeepsABoundedNumberOfPartsAndWriters(t *testing.T) {

@@ -35,6 +35,7 @@ type turn struct {
 	root    root
 	fields  msg.Fields // without the changes of the turn; nil if the key has no rows
 	added   *row       // the entry at root.Last, if this turn has appended it
+	before  *row       // the entry before that, if this turn has appended both
 
 	program   *Program
 	endpoints []*endpoint // finish stores those that have changed
@@ -68,6 +69,9 @@ func (t *turn) entry(number uint64) (*row, error) {
 	if t.added != nil && number == t.root.Last.Number {
 		return t.added, nil
 	}
+	if t.before != nil && number == t.root.Last.Number-1 {
+		return t.before, nil
+	}
 	encoded, found := t.fields.Entry(fieldEntries, entryKey(number))
 	if !found {
 		return nil, fmt.Errorf("entry %d is missing", number)
@@ -82,10 +86,11 @@ func (t *turn) handleAppend() error {
 	return t.finish()
 }
 
-// add appends the one entry of a turn.
+// add appends an entry. A turn has two at most.
 func (t *turn) add(value []byte) {
 	t.count(Appended, 1)
 	r := &t.root
+	t.before = t.added
 	t.added = &row{Tag: program.NewID(t.ctx)[:tagDigits], Stored: t.Now, Value: value}
 	r.Last, r.Bytes = Position{r.Last.Number + 1, t.added.Tag}, r.Bytes+uint64(len(t.added.Value))
 	t.change(msg.ChangePut, fieldEntries, entryKey(r.Last.Number), codec.Append(nil, t.added))
