@@ -84,7 +84,7 @@ type part struct {
 	Writer   string
 	Attempt  uint64
 	Next     uint64 // the Write.Number that follows
-	Entry    uint64 // the number of its newest entry
+	Entry    uint64 // the number of the newest entry at its last write
 	Ended    bool
 	Replaced []string // the earlier writers of Attempt, oldest first
 }
@@ -160,9 +160,9 @@ func (t *turn) handleWrite() error {
 	p.Next = w.Number + 1
 	if !p.withholdsBeginning() {
 		t.add(w.piece())
-		p.Entry = t.root.Last.Number
 		p.Ended = w.End
 	}
+	p.Entry = t.root.Last.Number
 	t.change(msg.ChangePut, fieldParts, w.Part, codec.Append(nil, p))
 	return t.finish()
 }
@@ -219,7 +219,7 @@ func (t *turn) forgetEndedParts() error {
 	all, err := t.parts()
 	t.root.Parts = 0
 	for _, p := range all {
-		if p.Ended && p.Entry <= t.root.Trimmed.Number {
+		if p.Ended && !p.withholdsBeginning() && p.Entry <= t.root.Trimmed.Number {
 			t.change(msg.ChangeRemove, fieldParts, p.name, nil)
 		} else {
 			t.root.Parts++

@@ -112,3 +112,13 @@ func TestEndedPartExpiresWithItsEntriesAndAnOpenOneContinues(t *testing.T) {
 	s.pass(time.Hour)
 	s.want("rows", len(s.rows[fieldParts])+len(s.rows[fieldEntries]), 0)
 }
+
+func TestWriterWithAWithheldBeginningOutlivesTheEndedPart(t *testing.T) {
+	s := newStreamStepper(t, Feed{For: time.Minute})
+	s.write(Write{Writer: "crashed"})
+	s.write(Write{Writer: "crashed", Number: 1, End: true})
+	s.write(Write{Writer: "quiet"})
+	s.pass(time.Hour)
+	s.want("its end", s.write(Write{Writer: "quiet", Number: 1, End: true}), "stored")
+	s.want("pieces", s.pieces(), `{"part":"p","begin":true}{"part":"p","end":true}`)
+}

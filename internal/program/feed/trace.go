@@ -11,18 +11,23 @@ import (
 
 // This file passes the traces of entries on to endpoints. A key without endpoints stores none.
 
-// keepTrace adds the trace of the turn to the entry that it has appended.
+// keepTrace adds the trace of the turn to the entries that it has appended.
 func (t *turn) keepTrace() {
-	if t.added == nil || t.added.Trace != "" {
+	t.addTrace(t.before, t.root.Last.Number-1)
+	t.addTrace(t.added, t.root.Last.Number)
+}
+
+func (t *turn) addTrace(added *row, number uint64) {
+	if added == nil || added.Trace != "" {
 		return
 	}
-	if t.added.Trace = spans.Cause(t.Message); t.added.Trace == "" {
+	if added.Trace = spans.Cause(t.Message); added.Trace == "" {
 		return
 	}
-	key := entryKey(t.root.Last.Number)
+	key := entryKey(number)
 	for n := range t.outcome.Changes {
 		if c := &t.outcome.Changes[n]; c.Field == fieldEntries && c.Key == key {
-			c.Value = codec.Append(nil, t.added)
+			c.Value = codec.Append(nil, added)
 			return
 		}
 	}
