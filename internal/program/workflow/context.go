@@ -301,7 +301,8 @@ func (x *Context) Local(name string, input msg.Payload, options *Options, code C
 	place := len(r.outcome.Steps) - 1
 	defer func() { r.inside = "" }()
 	attempt := Attempt{target: r.target, task: msg.TaskName{Run: r.number, Step: number}, nonce: r.localNonce()}
-	last, retries := r.runtime.inline(r.context, name, attempt, input, options, code)
+	last, retries, err := r.runtime.inline(r.context, name, attempt, input, options, code)
+	r.needDurable(err)
 	last.Output, last.Err = r.limited(name, last, retries)
 	last.Err = last.Err.AfterAttempts(retries != nil && retries.Err.HidesEffect())
 	made := &r.outcome.Steps[place]

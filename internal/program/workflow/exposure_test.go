@@ -2,6 +2,7 @@ package workflow_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -132,11 +133,15 @@ func TestLocalStepIsCancelledIfItsIDCannotBecomeDurable(t *testing.T) {
 				got = append(got, ctx.Err())
 				return workflow.Verdict{}
 			})
+			s.note(x, "next step")
 			return "", err
 		})
 		s.signalled("ann")
-		if !slices.Equal(got, []error{want}) {
+		if len(got) == 0 || !errors.Is(got[0], want) {
 			t.Errorf("after the failure %v: got the context errors %v, want %v", failure, got, want)
+		}
+		if fails := failure != nil; s.last.Passing != fails || slices.Contains(s.events, "next step") == fails {
+			t.Errorf("after the failure %v: got %v and the fault %q, want either the next step or a passing fault", failure, s.events, s.last.Fault)
 		}
 	}
 }

@@ -209,7 +209,7 @@ func (r *run) awaitSeed() {
 }
 
 // errNotDurable ends a turn, which the engine repeats without parking the run.
-var errNotDurable = errors.New("the local step has not begun, because the turns before it are not durable")
+var errNotDurable = errors.New("a local step cannot run, because the turns before it are not durable")
 
 // needDurable ends the turn if a wait for the log has failed.
 func (r *run) needDurable(err error) {

@@ -3,6 +3,7 @@ package workflow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -28,10 +29,10 @@ func (o *Options) localLimit() time.Duration {
 
 // inline runs code within a turn. It retries after a retryable error as the policy says, if the
 // next attempt can begin within the limit. Without a policy it runs the code once. It returns the
-// last attempt, and the earlier ones if there are any.
-func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (last Verdict, retries *msg.Retries) {
+// last attempt, and the earlier ones if there are any. It returns an error if LastingID has cancelled the code.
+func (r *Runtime) inline(turn context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (last Verdict, retries *msg.Retries, err error) {
 	end := time.Now().Add(o.localLimit())
-	ctx, cancel := context.WithDeadline(ctx, end)
+	ctx, cancel := context.WithDeadline(turn, end)
 	defer cancel()
 	attempt.cancel = cancel
 	policy := o.retry()
@@ -46,11 +47,14 @@ func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, inpu
 		} else {
 			v = r.localAttempt(ctx, name, attempt, input, code)
 		}
+		if errors.Is(ctx.Err(), context.Canceled) && turn.Err() == nil {
+			return v, retries, ctx.Err()
+		}
 		if v.Err == nil || !v.Retryable || n == policy.Attempts || policy.Excludes(v.Err) {
-			return v, retries
+			return v, retries, nil
 		}
 		if pause := cmp.Or(v.Pause, policy.Pause(n)); pause >= time.Until(end) || !retry.Sleep(ctx, pause) {
-			return v, retries
+			return v, retries, nil
 		}
 		retries = &msg.Retries{Count: n, Err: v.Err.AfterAttempts(retries != nil && retries.Err.HidesEffect())}
 	}
