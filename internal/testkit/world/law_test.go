@@ -76,10 +76,10 @@ func TestWorldsHaveEveryFault(t *testing.T) {
 }
 
 // missing lists the faults and events that have not happened yet. Rewinds lose
-// acknowledged requests, and have a test of their own.
+// acknowledged requests, and have a test of their own. Overdue is not among fault.All; holdfasttest checks it.
 func (s *tally) missing() (list []string) {
 	for kind, n := range s.faults {
-		if n == 0 && fault.Kind(kind) != fault.Rewind && (invariant.Enabled || fault.Kind(kind) != fault.Buggify) {
+		if n == 0 && fault.Kind(kind) != fault.Rewind && fault.Kind(kind) != fault.Overdue && (invariant.Enabled || fault.Kind(kind) != fault.Buggify) {
 			list = append(list, fault.Kind(kind).String())
 		}
 	}
