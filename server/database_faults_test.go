@@ -189,9 +189,10 @@ func databaseFailsOneNode(t *testing.T) {
 	silence := r.proxy.Inject(faulttest.Rule{Fault: faulttest.Silent, Client: "b"})
 	r.raiseAll(r.nodes[0])
 	livetest.Eventually(t, "only the other node is ready", func() bool { return r.nodes[0].gate.Ready() == nil && r.nodes[1].gate.Ready() != nil })
-	if nodes := r.nodes[0].clusterStatus().Nodes; len(nodes) != 1 || nodes[0].Groups != 2 {
-		t.Errorf("got the nodes %+v, want one with both log groups", nodes)
-	}
+	livetest.Eventually(t, "the status shows one node with both log groups", func() bool {
+		nodes := r.nodes[0].clusterStatus().Nodes
+		return len(nodes) == 1 && nodes[0].Groups == 2
+	})
 	silence.End()
 	r.finish()
 }

@@ -62,7 +62,7 @@ func checkSignalsAwaitTheUpgrade(nodes []*runningServer) {
 	}
 	s.deliver("debt", "old", 0, 204)
 	s.awaitPayments("the signal waits", func(s connect.Source) bool {
-		return refusals.Load() > 1 && strings.Contains(s.Problem, "finish the upgrade")
+		return refusals.Load() > 1 && strings.Contains(s.Problem, host.ErrOlderNode.Error())
 	})
 	upgraded.Store(true)
 	s.wantPaid("debt", 1)
