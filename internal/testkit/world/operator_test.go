@@ -226,6 +226,9 @@ func (o operator) finish() {
 		}
 		o.Sleep(3 * time.Second) // a message is listed once it has waited for a second
 	}
+	if len(o.world.Unended()) > 0 {
+		o.Sleep(30 * time.Second) // an attempt that a fault delays keeps its permit until it returns
+	}
 	if left := o.world.Unended(); len(left) > 0 {
 		o.world.Fail("an operator cannot list or cannot end: %s", strings.Join(left, "; "))
 	}
