@@ -344,7 +344,7 @@ func (s settlement) end(o *msg.Outcome, open []msg.InvocationID, continues bool,
 	}
 }
 
-// withoutReceived removes the requests that earlier code has received. That code has also received the signals of
+// withoutReceived removes the requests that earlier code has received. The same code has also received the signals of
 // their names that precede them. So the last deliveries of each name remain, as carrySignals expects.
 func (s settlement) withoutReceived(deliveries []msg.Delivery) []msg.Delivery {
 	receivedNames := map[string]bool{}

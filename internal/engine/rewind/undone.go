@@ -43,7 +43,7 @@ func ParseReplaced(text string) msg.Lineage {
 	return msg.Lineage{Undone: string(undone), UndoneAt: msg.Time(at)}
 }
 
-// BeganBefore reports whether a run has begun before the compensation of an ancestor. That may follow the start of a
+// BeganBefore reports whether a run has begun before the compensation of an ancestor. A compensation may follow the start of a
 // child at once, and has the time of another clock. The restart of an operator needs no such allowance.
 func BeganBefore(w *msg.Workflow, compensation msg.Time) bool {
 	lineage := w.LineageOrZero()

@@ -99,7 +99,7 @@ func (p *part) Fields(v *codec.Visitor) {
 	v.Texts(6, &p.Replaced)
 }
 
-// withholdsBeginning reports whether readers still have the ended part of an earlier writer of the attempt. That may be
+// withholdsBeginning reports whether readers still have the ended part of an earlier writer of the attempt. The earlier one may be
 // the recorded execution, and the first write of the present writer a late request from before a crash. Only a
 // second write shows that its execution is alive.
 func (p *part) withholdsBeginning() bool { return p.Ended && p.Next == 1 }
