@@ -99,10 +99,10 @@ func (p *part) Fields(v *codec.Visitor) {
 	v.Texts(6, &p.Replaced)
 }
 
-// withholdsBeginning reports whether readers still have the ended part of an earlier writer of the attempt. The earlier one may be
-// the recorded execution, and the first write of the present writer a late request from before a crash. Only a
+// withholdsBeginning reports whether readers still have the values of an earlier writer of the attempt. The earlier one
+// may be the recorded execution, and the first write of the present writer a late request from before a crash. Only a
 // second write shows that its execution is alive.
-func (p *part) withholdsBeginning() bool { return p.Ended && p.Next == 1 }
+func (p *part) withholdsBeginning() bool { return p.Next == 1 && len(p.Replaced) > 0 }
 
 // refuse returns the error of a write that is no repeat, or nil if it is the next one of the part.
 func (p *part) refuse(w *Write) *msg.Error {
@@ -115,7 +115,7 @@ func (p *part) refuse(w *Write) *msg.Error {
 		return msg.Errorf(msg.CodeSuperseded, "part %s is gone: its key was deleted, or has many newer parts", w.Part)
 	case replaced:
 		return msg.Errorf(msg.CodeSuperseded, "part %s has a newer writer, of attempt %d", w.Part, p.Attempt)
-	case w.Number > 0 && p.Ended && !p.withholdsBeginning():
+	case w.Number > 0 && p.Ended:
 		return msg.Invalid("part %s has ended: begin it again with another writer", w.Part)
 	case w.Number > p.Next:
 		return msg.Errorf(msg.CodeSuperseded, "part %s lacks write %d: the data was restored; begin the part again", w.Part, p.Next)
@@ -127,7 +127,6 @@ func (p *part) refuse(w *Write) *msg.Error {
 func (p *part) begin(w *Write) {
 	if p.Writer == "" || w.Attempt > p.Attempt {
 		p.Replaced = nil
-		p.Ended = false
 	} else {
 		p.Replaced = append(p.Replaced[max(len(p.Replaced)+1-replacedMax, 0):], p.Writer)
 	}
@@ -160,9 +159,9 @@ func (t *turn) handleWrite() error {
 	p.Next = w.Number + 1
 	if !p.withholdsBeginning() {
 		t.add(w.piece())
-		p.Ended = w.End
 	}
 	p.Entry = t.root.Last.Number
+	p.Ended = w.End
 	t.change(msg.ChangePut, fieldParts, w.Part, codec.Append(nil, p))
 	return t.finish()
 }
@@ -219,7 +218,7 @@ func (t *turn) forgetEndedParts() error {
 	all, err := t.parts()
 	t.root.Parts = 0
 	for _, p := range all {
-		if p.Ended && !p.withholdsBeginning() && p.Entry <= t.root.Trimmed.Number {
+		if p.Ended && p.Entry <= t.root.Trimmed.Number {
 			t.change(msg.ChangeRemove, fieldParts, p.name, nil)
 		} else {
 			t.root.Parts++

@@ -86,6 +86,14 @@ func TestEndedPartBeginsAgainOnlyForAWriterThatIsAlive(t *testing.T) {
 	}
 }
 
+func TestLateBeginningLeavesAPartWithoutAnEndAsItIs(t *testing.T) {
+	s := newStreamStepper(t, Feed{})
+	s.write(Write{Writer: "recorded", Attempt: 1})
+	s.write(Write{Writer: "recorded", Attempt: 1, Number: 1, Values: []byte("[1]")})
+	s.write(Write{Writer: "dead", Attempt: 1})
+	s.want("pieces", s.pieces(), `{"part":"p","begin":true}{"part":"p","values":[1]}`)
+}
+
 func TestKeyKeepsABoundedNumberOfPartsAndWriters(t *testing.T) {
 	s := newStreamStepper(t, Feed{Keep: 2})
 	s.write(Write{Part: "quiet", Writer: "a"})
