@@ -48,7 +48,6 @@ RULES = [
     "the topic has no event|largest age",
     "want the cursor of the previous page|the cursor is invalid|the survey names none",  # of the inventory
     r"^\?attribute=\.\.?[=:]",  # no names, as in URLs
-    r"^the attribute \S+ has no value|so it names no customer",  # lists take an empty value, and actions do not
     "is no cursor of a view|the cursor is of|^invalid bound|^the (bound|group) .* has \\d+ bytes",  # searches in views
     "invalid name of a (source|sink)|the server has no (broker|webhook)|^(from|to|key) is .*: want",  # rules and seeks
     "invalid name of a view|^(group|order|a value|app) is .*: want|set (app|order) too|a name of its own|^the rule has",  # rules of views

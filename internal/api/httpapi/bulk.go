@@ -37,10 +37,21 @@ type bulkList struct {
 func (l bulkList) route(action string, operation msg.Operation, options ...object) route {
 	filters := filterParameters(l.filters)
 	required(filters[slices.Index(l.filters, "until")])
+	if n := slices.Index(l.filters, "attribute"); n >= 0 {
+		filters[n]["schema"].(object)["not"] = object{"type": "string", "pattern": emptyAttributePattern(operation)}
+	}
 	return route{pattern: "POST bulk/" + l.name + "/" + action + "?" + l.limit, id: "bulk." + l.name + "." + action,
 		summary: "Apply " + action + " to all rows of /v1/" + l.name + " that match", label: RouteOperator,
 		need: needOperate, takes: slices.Concat([]object{dryRunParameter}, filters, options), gives: returns("The counts and failures", "Bulk"),
 		serve: func(c call) (any, *msg.Error) { return c.actOnAll(l.subject, operation) }}
+}
+
+// emptyAttributePattern matches the filters that translate.CheckSelection refuses.
+func emptyAttributePattern(operation msg.Operation) string {
+	if operation == msg.OperationErase {
+		return `^[^=]*=(""|null)?$`
+	}
+	return `^[^=]*=$`
 }
 
 func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg.Error) {

@@ -11,7 +11,7 @@ import (
 var deploymentParameter = described(queryParameter("deployment", object{"type": "string", "minLength": 1}),
 	"Move a paused invocation of a service to the deployment with this id, or to latest")
 
-var errNoDeployments = msg.Invalid("this server has no deployments: start it with --services, or resume without one")
+var errNoDeployments = msg.NotFound("this server has no deployments: start it with --services, or resume without one")
 
 func resumeRoute() route {
 	x := control(client.Resume, "Resume a paused or parked run")
