@@ -226,7 +226,8 @@ func (o operator) finish() {
 		}
 		o.Sleep(3 * time.Second) // a message is listed once it has waited for a second
 	}
-	if len(o.world.Unended()) > 0 {
+	isNoTicket := func(work string) bool { return !strings.HasPrefix(work, "the ticket of ") }
+	if left := o.world.Unended(); len(left) > 0 && !slices.ContainsFunc(left, isNoTicket) {
 		o.Sleep(30 * time.Second) // an attempt that a fault delays keeps its permit until it returns
 	}
 	if left := o.world.Unended(); len(left) > 0 {
