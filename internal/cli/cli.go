@@ -226,6 +226,9 @@ func (c *commands) bounded(ctx context.Context) (context.Context, context.Cancel
 	if c.deadline.IsZero() {
 		c.deadline = time.Now().Add(c.timeout)
 	}
+	if deadline, _ := ctx.Deadline(); deadline.Equal(c.deadline) { // a second timer could fire before the caller's
+		return ctx, func() {}
+	}
 	return context.WithDeadline(ctx, c.deadline)
 }
 
