@@ -21,6 +21,14 @@ schemathesis.openapi.format("past-time", st.sampled_from(["0s", "1h", "2020-01-3
 schemathesis.openapi.format("sql", st.sampled_from(["SELECT * FROM workflows", "SELECT * FROM entities"]))
 schemathesis.openapi.format("key", st.text(min_size=1, max_size=200).filter(lambda key: key not in (".", "..")))
 
+
+@schemathesis.hook
+def before_call(ctx, case, kwargs):
+    """Shortens a valid wait, which the server keeps to the end if a run or a promise stays open."""
+    if case.query and re.fullmatch(r"[1-9]\d{0,6}(ms|s|m)?", str(case.query.get("wait"))):
+        case.query["wait"] = "200ms"
+
+
 # Rules between parameters, and values that only a server can judge. A request that
 # breaks one of them gets 400 though each of its parameters obeys its schema.
 RULES = [
