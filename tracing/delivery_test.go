@@ -121,10 +121,11 @@ func (d *depot) app() *holdfast.App {
 		return pay.Call(holdfast.ClientFrom(ctx), strconv.Itoa(n), n)
 	}
 	return holdfast.NewApp("depot", errand.Handle(runErrand), trips.Handle(runTrip), pay.Handle(nothing), note.Handle(nothing),
-		fragile.Handle(func(*holdfast.UpdateContext[int], int) (int, error) {
+		fragile.Handle(func(ctx *holdfast.UpdateContext[int], n int) (int, error) {
 			if d.broken.Load() {
 				return 0, errors.New("broken")
 			}
+			pay.Send(ctx, ctx.Key(), n) // the failed turn has a span too, so only this send shows the redelivery
 			return 0, nil
 		}),
 		holdfast.On(tills, audit, func(*holdfast.EventContext[int], int) error { return nil }),
@@ -326,7 +327,7 @@ func (d *depot) cases() []deliveryCase {
 		{"a source through a topic to a URL", d.byRecord("relayed"), "deliver news", outbound, 3},
 		{"a webhook", d.byWebhook, "run nested", inTrace, 3},
 		{"a service", byTrip("service"), "activity invocation-attempt", outbound, 3},
-		{"a redelivered message", d.byDeadLetter("fail", ""), "clerk fragile", keyed, 1},
+		{"a redelivered message", d.byDeadLetter("fail", ""), "till pay", keyed, 1},
 		{"a redelivered event", d.byDeadLetter("risky", "/v1/topics/risky/subscriptions/mail/skip"), "deliver risky", outbound, 1},
 	}
 }
