@@ -23,7 +23,10 @@ const (
 	nameBytesMax = 64   // of a part and a writer; those of an activity have 32
 )
 
-// Write is the input of HandlerWrite. It becomes one entry, which for a beginning may come later. The first write of
+// noValues as the Values of a write adds no entry.
+const noValues = "[]"
+
+// Write is the input of HandlerWrite. It becomes at most one entry, which for a beginning may come later. The first write of
 // a writer begins the part, and each other one has either Values or End.
 type Write struct {
 	Part    string          `json:"part"`
@@ -157,7 +160,7 @@ func (t *turn) handleWrite() error {
 		t.add((&Write{Part: w.Part}).piece())
 	}
 	p.Next = w.Number + 1
-	if !p.withholdsBeginning() {
+	if !p.withholdsBeginning() && string(w.Values) != noValues {
 		t.add(w.piece())
 	}
 	p.Entry = t.root.Last.Number

@@ -94,6 +94,16 @@ func TestLateBeginningLeavesAPartWithoutAnEndAsItIs(t *testing.T) {
 	s.want("pieces", s.pieces(), `{"part":"p","begin":true}{"part":"p","values":[1]}`)
 }
 
+func TestWriteWithoutValuesAddsOnlyAWithheldBeginning(t *testing.T) {
+	const begin = `{"part":"p","begin":true}`
+	s := newStreamStepper(t, Feed{})
+	for n, writer := range []string{"crashed", "silent"} {
+		s.write(Write{Writer: writer})
+		s.want("the second write", s.write(Write{Writer: writer, Number: 1, Values: []byte(noValues)}), "stored")
+		s.want("pieces", s.pieces(), strings.Repeat(begin, n+1))
+	}
+}
+
 func TestKeyKeepsABoundedNumberOfPartsAndWriters(t *testing.T) {
 	s := newStreamStepper(t, Feed{Keep: 2})
 	s.write(Write{Part: "quiet", Writer: "a"})

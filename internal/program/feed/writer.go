@@ -63,6 +63,9 @@ func OpenWriter(ctx context.Context, c WriterConfig) *Writer {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	w.send(Write{})
+	if w.err == nil {
+		w.send(Write{Values: []byte(noValues)}) // see part.withholdsBeginning
+	}
 	return w
 }
 

@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// openTestWriter returns a writer that gives each write after the first to a function.
+// openTestWriter returns a writer that gives each write after those of its opening to a function.
 func openTestWriter(ctx context.Context, send func(Write) error) *Writer {
 	return OpenWriter(ctx, WriterConfig{Part: "p", Writer: "w", Send: func(body []byte) error {
 		var w Write
-		if err := json.Unmarshal(body, &w); err != nil || w.Number == 0 {
+		if err := json.Unmarshal(body, &w); err != nil || w.Number <= 1 {
 			return err
 		}
 		return send(w)
@@ -45,7 +45,7 @@ func TestWriterGathersTheValuesOfFiftyMilliseconds(t *testing.T) {
 		for line := range sent {
 			got = append(got, line)
 		}
-		if want := []string{"50ms 1 [0,1,2] false", "110ms 2 [3,4,5] false", "140ms 3 [6] false", "140ms 4  true"}; !slices.Equal(got, want) {
+		if want := []string{"50ms 2 [0,1,2] false", "110ms 3 [3,4,5] false", "140ms 4 [6] false", "140ms 5  true"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

@@ -139,11 +139,23 @@ func (s *Seen) judgeReader(root *script.Node, r *Reader) *script.Failure {
 	for _, n := range s.Recorded {
 		w := s.Writers[n]
 		last := state.parts[w.Part]
-		if w.Key == r.Key && w.Closed && (last == nil || !last.ended || len(last.values) != w.Written || w.Written > 0 && last.values[0].Writer != n) {
+		if w.Key == r.Key && w.Failure == "" && !s.isOutputOf(n, last) {
 			return broken("a reader ends with the recorded execution", "it has %+v, and the result is of writer %d", last, n)
 		}
 	}
 	return nil
+}
+
+// isOutputOf reports whether a part has only values of a writer, and all of them if the writer has closed it.
+func (s *Seen) isOutputOf(number int, part *shown) bool {
+	w := s.Writers[number]
+	switch {
+	case part == nil, len(part.values) > 0 && part.values[0].Writer != number:
+		return false
+	case w.Closed:
+		return part.ended && len(part.values) == w.Written
+	}
+	return !part.ended
 }
 
 func (r *replay) take(p Piece) *script.Failure {
