@@ -189,11 +189,11 @@ func (p answerPlan) pace(ctx context.Context, write func() error) error {
 	return err
 }
 
-// silent is a connection whose server answers only the first request.
-type silent struct{ answered atomic.Bool }
+// silent is a connection whose server answers only the two requests of Open.
+type silent struct{ requests atomic.Int64 }
 
 func (s *silent) Invoke(ctx context.Context, _ client.Request) (client.Reply, error) {
-	if s.answered.Swap(true) {
+	if s.requests.Add(1) > 2 {
 		<-ctx.Done()
 	}
 	return client.Reply{}, ctx.Err()

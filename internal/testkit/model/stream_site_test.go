@@ -213,7 +213,11 @@ func (k *speaker) open() {
 		k.seen.Writers = append(k.seen.Writers, pieces.Writer{Part: attempt.ID, Key: k.key, Attempt: attempt.Number})
 	})
 	k.out = words.Open(k.ctx, k.key)
+	k.note(nil, func(w *pieces.Writer) { w.Interrupted = k.isStopped() })
 }
+
+// isStopped reports whether the context or the server of the execution has ended. The caller holds the lock.
+func (k *speaker) isStopped() bool { return k.ctx.Err() != nil || k.ending || k.servers > k.server }
 
 // note changes the record of the writer, and adds its first error.
 func (k *speaker) note(err error, change func(w *pieces.Writer)) {
@@ -221,7 +225,7 @@ func (k *speaker) note(err error, change func(w *pieces.Writer)) {
 		w := &k.seen.Writers[k.number]
 		if err != nil && w.Failure == "" && !w.Closed {
 			w.Failure = codeOf(err)
-			w.Stopped = k.ctx.Err() != nil || k.ending || k.servers > k.server
+			w.Stopped = k.isStopped()
 		}
 		change(w)
 	})

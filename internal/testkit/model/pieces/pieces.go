@@ -35,6 +35,8 @@ type Writer struct {
 	Failure   string // the code of its first error, apart from those of writes after Close
 	Oversize  bool   // it has written a value that is too large
 	Stopped   bool   // its context or its server had ended at the failure
+
+	Interrupted bool // one of them had ended when Open returned, so Open may have failed without a Failure
 }
 
 // Piece is a piece that a reader got.
@@ -139,7 +141,7 @@ func (s *Seen) judgeReader(root *script.Node, r *Reader) *script.Failure {
 	for _, n := range s.Recorded {
 		w := s.Writers[n]
 		last := state.parts[w.Part]
-		if w.Key == r.Key && w.Failure == "" && !s.isOutputOf(n, last) {
+		if w.Key == r.Key && (w.Closed || w.Failure == "" && !w.Interrupted) && !s.isOutputOf(n, last) {
 			return broken("a reader ends with the recorded execution", "it has %+v, and the result is of writer %d", last, n)
 		}
 	}
