@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/store/flat"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -82,7 +81,7 @@ func takeDuringConversion(t *testing.T, old bool) {
 	withRows := func(opening func()) node.Rows {
 		return node.Rows{Budget: node.NewBudget(1<<30, false), Open: func(f host.Files, m host.Manifest, e msg.Epoch) (rows.Store, error) {
 			opening()
-			return flat.Open(f, m, e)
+			return openLocked(f, m, e)
 		}}
 	}
 	gate := make(chan struct{})

@@ -19,7 +19,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
-	"github.com/holdfast-io/holdfast/internal/store/flat"
 )
 
 // Goal: a turn that cannot read its fields leaves no trace, and runs again. Method: a restart makes a topic and a
@@ -31,12 +30,7 @@ type ailing struct {
 	before func() error
 }
 
-// snapshotting lets the partitions of a start take snapshots of a flat store, which is made for one goroutine.
-var snapshotting sync.Mutex
-
 func (a ailing) Snapshot() rows.Reader {
-	snapshotting.Lock()
-	defer snapshotting.Unlock()
 	return ailingSnapshot{a.Store.Snapshot(), a.before}
 }
 
@@ -119,7 +113,7 @@ func checkAilingStore(t *testing.T, hangs bool) {
 	}
 	r.config.AbandonAfter = time.Second
 	r.config.Rows = node.Rows{Budget: node.NewBudget(1<<30, false), Open: func(f host.Files, m host.Manifest, e msg.Epoch) (rows.Store, error) {
-		s, err := flat.Open(f, m, e)
+		s, err := openLocked(f, m, e)
 		return ailing{s, before}, err
 	}}
 	start := func() {

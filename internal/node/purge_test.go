@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	survey "github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node"
-	"github.com/holdfast-io/holdfast/internal/store/flat"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -42,8 +41,8 @@ func TestPurgeRewritesOnceMoreAfterALateAcknowledgement(t *testing.T) {
 	m := r.join(func(c *node.ClusterConfig) {
 		c.Limits.AcceptAfter = time.Hour
 		c.Rows = node.Rows{Convert: true, Budget: node.NewBudget(1<<30, false), Open: func(f host.Files, m host.Manifest, e msg.Epoch) (rows.Store, error) {
-			store, err := flat.Open(f, m, e)
-			return countedStore{&hinderedStore{inner: store, close: func() {}}, purges}, err
+			store, err := openLocked(f, m, e)
+			return countedStore{store, purges}, err
 		}}
 	})
 	var keys [clusterGroups]string

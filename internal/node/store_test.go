@@ -29,6 +29,12 @@ type hinderedStore struct {
 	close         func()
 }
 
+// openLocked is flat.Open for a node, whose goroutines share the store.
+func openLocked(files host.Files, m host.Manifest, epoch msg.Epoch) (rows.Store, error) {
+	inner, err := flat.Open(files, m, epoch)
+	return &hinderedStore{inner: inner, close: func() {}}, err
+}
+
 // locked runs a hindrance, if it is set, and then a function.
 func (s *hinderedStore) locked(hindrance *func() error, do func() error) error {
 	s.mu.Lock()
