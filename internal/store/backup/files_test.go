@@ -367,12 +367,13 @@ func TestFollowerWithFilesIsWholeWhereverItStops(t *testing.T) {
 	caughtUp, stop = p.follow(t, to)
 	caughtUp()
 	livetest.Eventually(t, "the follower trims its log in the background", func() bool { return !exists(segment, "") })
+	newest := filepath.Base(slices.Max(filesIn(p.dir))) // a cancelled run may have trimmed the log for an older manifest
+	livetest.Eventually(t, "the follower has only the 3 files of the last manifest", func() bool {
+		own := filesIn(to.Name)
+		return len(own) == 3 && filepath.Base(slices.Max(own)) == newest
+	})
 	stop()
-	own := filesIn(to.Name)
-	if len(own) != 3 {
-		t.Errorf("the follower has %q, want 3 files", own)
-	}
-	for _, name := range own { // so a copy can replace a damaged file
+	for _, name := range filesIn(to.Name) { // so a copy can replace a damaged file
 		if !bytes.Equal(must(os.ReadFile(name)), must(os.ReadFile(filepath.Join(p.dir, "checkpoints", filepath.Base(name))))) {
 			t.Errorf("%s differs from the file of the server", name)
 		}
