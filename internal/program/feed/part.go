@@ -23,9 +23,6 @@ const (
 	nameBytesMax = 64   // of a part and a writer; those of an activity have 32
 )
 
-// noValues as the Values of a write adds no entry.
-const noValues = "[]"
-
 // Write is the input of HandlerWrite. It becomes at most one entry, which for a beginning may come later. The first write of
 // a writer begins the part, and each other one has either Values or End.
 type Write struct {
@@ -68,6 +65,11 @@ func (w *Write) decode(body []byte) *msg.Error {
 		return msg.Invalid("the values of write %d are no JSON array", w.Number)
 	}
 	return nil
+}
+
+// isEmpty reports whether the values of a decoded write are an empty array, which adds no entry.
+func (w *Write) isEmpty() bool {
+	return len(w.Values) > 0 && bytes.HasPrefix(bytes.TrimSpace(w.Values[1:]), []byte("]"))
 }
 
 // piece returns the value of the entry.
@@ -160,7 +162,7 @@ func (t *turn) handleWrite() error {
 		t.add((&Write{Part: w.Part}).piece())
 	}
 	p.Next = w.Number + 1
-	if !p.withholdsBeginning() && string(w.Values) != noValues {
+	if !p.withholdsBeginning() && !w.isEmpty() {
 		t.add(w.piece())
 	}
 	p.Entry = t.root.Last.Number

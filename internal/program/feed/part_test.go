@@ -99,9 +99,12 @@ func TestWriteWithoutValuesAddsOnlyAWithheldBeginning(t *testing.T) {
 	s := newStreamStepper(t, Feed{})
 	for n, writer := range []string{"crashed", "silent"} {
 		s.write(Write{Writer: writer})
-		s.want("the second write", s.write(Write{Writer: writer, Number: 1, Values: []byte(noValues)}), "stored")
+		s.want("the second write", s.write(Write{Writer: writer, Number: 1, Values: []byte("[]")}), "stored")
 		s.want("pieces", s.pieces(), strings.Repeat(begin, n+1))
 	}
+	s.do(HandlerWrite, `{"part":"p","writer":"silent","number":2,"values": [ ] }`)
+	s.do(HandlerWrite, `{"part":"p","writer":"silent","number":3,"values":[[]]}`)
+	s.want("pieces", s.pieces(), begin+begin+`{"part":"p","values":[[]]}`)
 }
 
 func TestKeyKeepsABoundedNumberOfPartsAndWriters(t *testing.T) {

@@ -64,7 +64,7 @@ func OpenWriter(ctx context.Context, c WriterConfig) *Writer {
 	defer w.mutex.Unlock()
 	w.send(Write{})
 	if w.err == nil {
-		w.send(Write{Values: []byte(noValues)}) // see part.withholdsBeginning
+		w.send(Write{Values: []byte("[]")}) // see part.withholdsBeginning
 	}
 	return w
 }

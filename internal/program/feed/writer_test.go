@@ -24,6 +24,23 @@ func openTestWriter(ctx context.Context, send func(Write) error) *Writer {
 	}})
 }
 
+func TestNoWriteFollowsAFailedOpening(t *testing.T) {
+	refused := errors.New("refused")
+	for _, failing := range []int{1, 2} {
+		writes := 0
+		w := OpenWriter(t.Context(), WriterConfig{Part: "p", Writer: "w", Send: func([]byte) error {
+			if writes++; writes == failing {
+				return refused
+			}
+			return nil
+		}})
+		added, closed := w.Add([]byte("1")), w.Close()
+		if !errors.Is(added, refused) || !errors.Is(closed, refused) || writes != failing {
+			t.Errorf("got %v and %v after %d writes, want the refusal twice after %d", added, closed, writes, failing)
+		}
+	}
+}
+
 func TestWriterGathersTheValuesOfFiftyMilliseconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began, sent := time.Now(), make(chan string, 10)
