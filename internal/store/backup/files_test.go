@@ -373,7 +373,11 @@ func TestFollowerWithFilesIsWholeWhereverItStops(t *testing.T) {
 		return len(own) == 3 && filepath.Base(slices.Max(own)) == newest
 	})
 	stop()
-	for _, name := range filesIn(to.Name) { // so a copy can replace a damaged file
+	own := filesIn(to.Name)
+	if len(own) != 3 {
+		t.Errorf("the follower has %q, want 3 files", own)
+	}
+	for _, name := range own { // so a copy can replace a damaged file
 		if !bytes.Equal(must(os.ReadFile(name)), must(os.ReadFile(filepath.Join(p.dir, "checkpoints", filepath.Base(name))))) {
 			t.Errorf("%s differs from the file of the server", name)
 		}
