@@ -380,6 +380,21 @@ func (d *depot) runCases(t *testing.T, spans *collector, remote *holdfast.Client
 	}
 }
 
+// checkRedelivery wants the failed turn of the handler fragile and its redelivery in the trace of their cause.
+func checkRedelivery(t *testing.T, spans *collector) {
+	t.Helper()
+	turns := slices.DeleteFunc(spans.all(), func(s received) bool { return s.name != "clerk fragile" })
+	if len(turns) != 2 {
+		t.Errorf("got the turns %+v, want a failed one and its redelivery", turns)
+	}
+	for _, s := range turns {
+		n, err := strconv.Atoi(s.key)
+		if err != nil || s.trace != cause(n).trace() || s.state != cause(n).state() {
+			t.Errorf("got %+v, want it in the trace of its key", s)
+		}
+	}
+}
+
 func newDepot(t *testing.T) *depot {
 	t.Setenv("DEPOT_SECRET", hookSecret)
 	d := &depot{t: t}
@@ -413,6 +428,7 @@ func TestEveryDeliveryBelongsToTheTraceOfItsCause(t *testing.T) {
 		return <-ended
 	}, d.configure)
 
+	checkRedelivery(t, spans)
 	all := map[string]received{}
 	for _, s := range spans.all() {
 		if twin, found := all[s.id]; found {
