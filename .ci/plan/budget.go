@@ -17,7 +17,7 @@ const (
 	packageSeconds = 4       // allowed for compiling and linking the tests of a package
 )
 
-// job is a step, or one package of a step.
+// job is a step, one package of a step, or one part of a long package.
 type job struct {
 	step    string
 	dir     string // of the package
@@ -30,7 +30,8 @@ type job struct {
 func estimate(jobs []job) int {
 	front, back := 0, 0
 	longest := map[string]int{}
-	halves := 0 // of seconds: two packages run at a time
+	parts := map[string]int{} // they run one after the other, like one package
+	halves := 0               // of seconds: two packages run at a time
 	for _, j := range jobs {
 		switch {
 		case j.back:
@@ -39,7 +40,10 @@ func estimate(jobs []job) int {
 			front += j.seconds
 		default:
 			halves += j.seconds + packageSeconds
-			longest[j.step] = max(longest[j.step], j.seconds)
+			if j.dir != whole(j.dir) {
+				parts[j.step] += j.seconds
+			}
+			longest[j.step] = max(longest[j.step], j.seconds, parts[j.step])
 		}
 	}
 	for _, seconds := range longest {

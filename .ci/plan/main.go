@@ -81,7 +81,7 @@ func (in input) jobs() ([]job, error) {
 		}
 		packages := in.packagesOf(step)
 		for _, dir := range packages {
-			list = append(list, job{step: step, dir: dir, seconds: costs[[2]string{step, dir}], edited: edited[dir]})
+			list = append(list, job{step: step, dir: dir, seconds: costs[[2]string{step, dir}], edited: edited[whole(dir)]})
 		}
 		if len(packages) > 0 {
 			continue
@@ -102,6 +102,12 @@ func (in input) packagesOf(step string) (dirs []string) {
 		}
 	}
 	return dirs
+}
+
+// whole returns the package of a part such as ./server:1, and a whole package as it is.
+func whole(dir string) string {
+	name, _, _ := strings.Cut(dir, ":")
+	return name
 }
 
 // weight returns the changed lines of a row of edits. A binary file has one, and a document none.
@@ -133,7 +139,7 @@ func (in input) editedPackages() map[string]int {
 			lines[dir] += weight(edit)
 		}
 		for ; dir != "."; dir = path.Dir(dir) {
-			if slices.ContainsFunc(in.packages, func(row []string) bool { return row[1] == "./"+dir }) {
+			if slices.ContainsFunc(in.packages, func(row []string) bool { return whole(row[1]) == "./"+dir }) {
 				lines["./"+dir] += weight(edit)
 				break
 			}

@@ -101,7 +101,8 @@ func TestSharesHaveEachStepAndEachPackageOnce(t *testing.T) {
 	check(t, err)
 	for dir := range strings.FieldsSeq(output(t, "go", "list", "-tags", "invariants", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}", "./...")) {
 		if !regexp.MustCompile(`/testkit/(arch|compile|doc)test$`).MatchString(dir) { // the core has these
-			want[[2]string{"full", "." + strings.TrimPrefix(dir, root)}] = 1
+			name := "." + strings.TrimPrefix(dir, root)
+			want[[2]string{"full", name}] = 1 - want[[2]string{"full", name + ":1"}] // whole, or in parts
 		}
 	}
 	for _, j := range slices.Concat(divide(all)...) {

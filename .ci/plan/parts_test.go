@@ -1,0 +1,98 @@
+package main
+
+// Goal: dividing a package loses no test and no failure. Method: the real step full runs on a small
+// module whose tests note their names.
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const notingTest = `package noting
+
+import (
+	"os"
+	"testing"
+)
+
+func note(t *testing.T) {
+	if err := os.Mkdir("../ran/"+t.Name(), 0o700); err != nil || t.Name() == os.Getenv("FAILING") {
+		t.Fatal(err)
+	}
+}
+`
+
+// withParts changes to a module with a whole package and one in three parts, and returns their tests.
+func withParts(t *testing.T) (names []string) {
+	steps := output(t, "cat", "../steps")
+	small(t)
+	files := map[string]string{
+		".ci/table": "full share front - -\n", ".ci/steps": steps + "parts=([./b]=3)\n",
+		"a/a_test.go": notingTest, "b/b_test.go": notingTest,
+	}
+	names = []string{"TestA", "TestB", "TestB1", "TestB10", "TestB2"}
+	for _, name := range names {
+		file := "b/b_test.go"
+		if name == "TestA" {
+			file = "a/a_test.go"
+		}
+		files[file] += fmt.Sprintf("func %s(t *testing.T) { note(t) }\n", name)
+	}
+	for name, text := range files {
+		check(t, os.WriteFile(name, []byte(text), 0o600))
+	}
+	check(t, os.Mkdir("ran", 0o700))
+	return names
+}
+
+func TestPartsRunEachTestOnceAndLoseNoFailure(t *testing.T) {
+	for _, c := range []struct{ failing, totals string }{
+		{"", "5 passed, 0 failed"}, {"TestA", "4 passed, 1 failed"}, {"TestB1", "4 passed, 1 failed"},
+	} {
+		t.Run("failing="+c.failing, func(t *testing.T) {
+			names := withParts(t)
+			t.Setenv("FAILING", c.failing)
+			out, err := exec.CommandContext(t.Context(), ".ci/run", "full").CombinedOutput()
+			if (err != nil) != (c.failing != "") || !strings.HasSuffix(string(out), "\n"+c.totals+", 0 skipped\n") {
+				t.Errorf("got %v and\n%s\nwant %s", err, out, c.totals)
+			}
+			if got := strings.Fields(output(t, "ls", "ran")); !slices.Equal(slices.Sorted(slices.Values(got)), names) {
+				t.Errorf("got the tests %v, want %v", got, names)
+			}
+		})
+	}
+}
+
+func TestPartRunsAloneAndHasItsOwnCost(t *testing.T) {
+	withParts(t)
+	output(t, ".ci/run", "full", "./b:2")
+	if ran, _ := filepath.Glob("ran/*"); !slices.Equal(ran, []string{"ran/TestB1"}) {
+		t.Errorf("got the tests %v, want TestB1", ran)
+	}
+	output(t, ".ci/run", "record")
+	if costs := output(t, "cat", ".ci/costs"); !strings.Contains(costs, "\nfull ./b:2 ") {
+		t.Errorf("got the costs %q, want one for ./b:2", costs)
+	}
+}
+
+func TestEditOfAPackageAsksForAllItsParts(t *testing.T) {
+	in := input{
+		table:    [][]string{{"full", "share", "front", "-", "-"}},
+		costs:    [][]string{{"full", "./b:1", "100"}, {"full", "./b:2", "200"}},
+		packages: [][]string{{"full", "./b:1"}, {"full", "./b:2"}},
+		edits:    [][]string{{"7", "b/testdata/x"}},
+	}
+	jobs, err := in.jobs()
+	check(t, err)
+	if len(jobs) != 2 || jobs[0].edited != 7 || jobs[1].edited != 7 {
+		t.Errorf("got %v, want two jobs with 7 edited lines", jobs)
+	}
+	if got, want := estimate(jobs), 300+packageSeconds+variantSeconds; got != want {
+		t.Errorf("got %d s for both parts, want %d: they run one after the other", got, want)
+	}
+}
