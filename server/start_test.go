@@ -38,6 +38,9 @@ func TestMain(m *testing.M) {
 	if server := os.Getenv(workerVariable); server != "" {
 		os.Exit(workAsChild(server))
 	}
+	if server := os.Getenv(sleeperVariable); server != "" {
+		os.Exit(sleepAsChild(server))
+	}
 	if dir := os.Getenv(childVariable); dir != "" {
 		os.Exit(serveAsChild(dir))
 	}

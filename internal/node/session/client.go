@@ -73,7 +73,7 @@ func (Idle) Evict(remote.Eviction) {}
 type Follower interface {
 	// Reached reports a new owner of a log group, or a new connection to it.
 	Reached(k remote.Claim, groups int, to *Conn, w *remote.Welcome)
-	// Lost ends the last Reached of a log group. The last frame of that owner arrived at a time.
+	// Lost ends the last Reached of a log group. The last frame of that owner arrived at a time, or later.
 	Lost(group uint16, heard time.Time)
 	// Frame handles a frame that the client does not handle itself. It may be of a former owner.
 	Frame(from *Conn, t FrameType, body []byte) error
@@ -135,6 +135,7 @@ type lane struct {
 	id      uint32
 	number  uint64
 	request *remote.Request // waits for its answer; nil: none
+	wanted  context.Context // after its end the request is not repeated
 	order   uint64          // of the request among all
 	route   *route          // on which the request was sent last; nil: none
 	answer  chan *remote.Answer
@@ -285,7 +286,7 @@ func (c *Client) handleAnswer(from *Conn, a *remote.Answer) {
 }
 
 // assignLane puts a request on a free lane.
-func (c *Client) assignLane(r *remote.Request) (*lane, *route, error) {
+func (c *Client) assignLane(wanted context.Context, r *remote.Request) (*lane, *route, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stopped != nil {
@@ -301,6 +302,7 @@ func (c *Client) assignLane(r *remote.Request) (*lane, *route, error) {
 	l.number++
 	r.Lane, r.Number = l.id, l.number
 	c.requests++
+	l.wanted = wanted
 	l.request, l.order, l.route = r, c.requests, c.routeOf(r)
 	return l, l.route, nil
 }
@@ -314,7 +316,11 @@ type Pending struct {
 // StartRequest makes a request. The requests of one goroutine with the same token reach the
 // server in order.
 func (c *Client) StartRequest(r *remote.Request) (*Pending, error) {
-	l, to, err := c.assignLane(r)
+	return c.start(context.Background(), r)
+}
+
+func (c *Client) start(wanted context.Context, r *remote.Request) (*Pending, error) {
+	l, to, err := c.assignLane(wanted, r)
 	if err != nil {
 		return nil, err
 	}
@@ -356,6 +362,22 @@ func (c *Client) DoRequest(ctx context.Context, r *remote.Request) (*remote.Answ
 	return p.Wait(ctx)
 }
 
+// DoWhileWanted is DoRequest for a request that is neither sent nor repeated after ctx has ended.
+func (c *Client) DoWhileWanted(ctx context.Context, r *remote.Request) (*remote.Answer, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	p, err := c.start(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	a, err := p.Wait(ctx)
+	if a == nil && err == nil { // repeat has dropped it, and an earlier copy may have taken effect
+		return nil, ctx.Err()
+	}
+	return a, err
+}
+
 // DoForGroups makes a request of the owner of each log group, and returns all answers. The client
 // must have been connected.
 func (c *Client) DoForGroups(ctx context.Context, r remote.Request) (answers []*remote.Answer, err error) {
@@ -383,7 +405,7 @@ func (c *Client) stopReason() error {
 func (c *Client) freeLane(l *lane) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	l.request = nil
+	l.request, l.wanted = nil, nil
 	c.free = append(c.free, l)
 }
 

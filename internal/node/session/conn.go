@@ -111,7 +111,7 @@ type Conn struct {
 	ping    remote.Ping // that this side sends; guarded by mu
 
 	unready atomic.Pointer[string] // of the last ping; nil: there was none
-	heard   atomic.Int64           // time from began until the last frame
+	heard   hearing
 	began   time.Time
 	owed    int64 // bytes that were read and for which no credit was sent; of the reader
 	done    chan struct{}
@@ -409,7 +409,7 @@ func (c *Conn) Done() <-chan struct{} { return c.done }
 // receive reads one frame. The body is valid until the next call.
 func (c *Conn) receive(body []byte) (t FrameType, _ []byte, err error) {
 	now := time.Now()
-	c.heard.Store(int64(now.Sub(c.began)))
+	c.heard.note(now.Sub(c.began), c.lease)
 	_ = c.conn.SetReadDeadline(now.Add(c.lease))
 	var head [5]byte
 	if _, err := io.ReadFull(c.in, head[:]); err != nil {

@@ -105,7 +105,7 @@ func (c *Client) follow() {
 
 func tellFollower(f Follower, claimed, lost []claim) {
 	for _, k := range lost {
-		f.Lost(k.Group, k.conn.began.Add(time.Duration(k.conn.heard.Load())))
+		f.Lost(k.Group, k.conn.began.Add(k.conn.heard.last()))
 	}
 	for _, k := range claimed {
 		f.Reached(k.Claim, int(k.view.Groups), k.conn, k.welcome)
@@ -204,7 +204,12 @@ func (c *Client) repeat() {
 		if l.request == nil {
 			continue
 		}
-		if to := c.routeOf(l.request); to != nil && to != l.route {
+		switch to := c.routeOf(l.request); {
+		case to == nil, to == l.route:
+		case l.wanted.Err() != nil:
+			l.request = nil
+			l.answer <- nil // see DoWhileWanted
+		default:
 			l.route = to
 			again[to.conn] = append(again[to.conn], *l)
 		}

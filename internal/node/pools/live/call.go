@@ -92,7 +92,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if len(i.Body) > bodyBytesMax {
 		return response(remote.Failed(http.StatusRequestEntityTooLarge, "the body has %d bytes, and a worker sends at most %d", len(i.Body), bodyBytesMax)), nil
 	}
-	a, err := t.client.DoRequest(r.Context(), &remote.Request{Kind: remote.RequestInvoke, Invocation: i})
+	a, err := t.client.DoWhileWanted(r.Context(), &remote.Request{Kind: remote.RequestInvoke, Invocation: i})
 	if err != nil {
 		return nil, err
 	}

@@ -160,7 +160,8 @@ func (r *Runner) done(j *pools.Job, o *msg.TaskOutcome) {
 
 // Reached implements session.Follower.
 func (r *Runner) Reached(k remote.Claim, groups int, to *session.Conn, w *remote.Welcome) {
-	r.note(func() {
+	r.step(func() {
+		r.worker.Tick() // the new owner must not renew a lease that has expired
 		if r.owners == nil {
 			r.owners = make([]*session.Conn, groups)
 		}
@@ -171,9 +172,10 @@ func (r *Runner) Reached(k remote.Claim, groups int, to *session.Conn, w *remote
 
 // Lost implements session.Follower.
 func (r *Runner) Lost(group uint16, heard time.Time) {
-	r.note(func() {
+	r.step(func() {
 		r.owners[group] = nil
 		r.worker.Lost(group, r.clock.at(heard))
+		r.worker.Tick() // after a freeze, the contexts end before a request finds another node
 	})
 }
 
