@@ -70,13 +70,13 @@ func TestPartsRunEachTestOnceAndLoseNoFailure(t *testing.T) {
 
 func TestPartRunsAloneAndHasItsOwnCost(t *testing.T) {
 	withParts(t)
-	output(t, ".ci/run", "full", "./b:2")
-	if ran, _ := filepath.Glob("ran/*"); !slices.Equal(ran, []string{"ran/TestB1"}) {
-		t.Errorf("got the tests %v, want TestB1", ran)
+	output(t, ".ci/run", "full", "./b:3")
+	if ran, _ := filepath.Glob("ran/*"); !slices.Equal(ran, []string{"ran/TestB"}) {
+		t.Errorf("got the tests %v, want TestB", ran)
 	}
 	output(t, ".ci/run", "record")
-	if costs := output(t, "cat", ".ci/costs"); !strings.Contains(costs, "\nfull ./b:2 ") {
-		t.Errorf("got the costs %q, want one for ./b:2", costs)
+	if costs := output(t, "cat", ".ci/costs"); !strings.Contains(costs, "\nfull ./b:3 ") {
+		t.Errorf("got the costs %q, want one for ./b:3", costs)
 	}
 }
 
