@@ -362,7 +362,7 @@ func (c *Client) DoRequest(ctx context.Context, r *remote.Request) (*remote.Answ
 	return p.Wait(ctx)
 }
 
-// DoWhileWanted is DoRequest for a request that is neither sent nor repeated after ctx has ended.
+// DoWhileWanted is DoRequest for a request that is neither started nor repeated after ctx has ended.
 func (c *Client) DoWhileWanted(ctx context.Context, r *remote.Request) (*remote.Answer, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -406,6 +406,10 @@ func (c *Client) freeLane(l *lane) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	l.request, l.wanted = nil, nil
+	select {
+	case <-l.answer: // repeat has dropped a request that was too large
+	default:
+	}
 	c.free = append(c.free, l)
 }
 

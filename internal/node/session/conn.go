@@ -406,11 +406,19 @@ func (c *Conn) End() { c.Fail(errEnded) }
 // Done returns a channel that is closed when the connection has ended.
 func (c *Conn) Done() <-chan struct{} { return c.done }
 
-// receive reads one frame. The body is valid until the next call.
-func (c *Conn) receive(body []byte) (t FrameType, _ []byte, err error) {
+// renew notes that bytes have arrived, and allows a lease for the next ones.
+func (c *Conn) renew() {
 	now := time.Now()
 	c.heard.note(now.Sub(c.began), c.lease)
 	_ = c.conn.SetReadDeadline(now.Add(c.lease))
+}
+
+// lastHeard returns the time of the last sign of life.
+func (c *Conn) lastHeard() time.Time { return c.began.Add(c.heard.last()) }
+
+// receive reads one frame. The body is valid until the next call.
+func (c *Conn) receive(body []byte) (t FrameType, _ []byte, err error) {
+	c.renew()
 	var head [5]byte
 	if _, err := io.ReadFull(c.in, head[:]); err != nil {
 		return 0, body, err
@@ -441,7 +449,7 @@ func (c *Conn) readGrowing(b []byte, size int) ([]byte, error) {
 		case err != nil:
 			return b, err
 		default:
-			_ = c.conn.SetReadDeadline(time.Now().Add(c.lease))
+			c.renew()
 		}
 	}
 	return b, nil

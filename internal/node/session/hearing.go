@@ -11,11 +11,11 @@ import (
 // given it up. So after a gap, frames count only once the connection has lasted for another lease.
 type hearing struct {
 	certain     atomic.Int64
-	read        time.Duration // of the last frame; of the reader, as the next one
+	read        time.Duration // of the last bytes; of the reader, as the next one
 	doubtsUntil time.Duration
 }
 
-// note records that the reader has read a frame.
+// note records that the reader has read a frame, or a piece of one.
 func (h *hearing) note(now, lease time.Duration) {
 	if now-h.read > lease {
 		h.doubtsUntil = now + lease

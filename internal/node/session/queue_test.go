@@ -57,6 +57,9 @@ func TestLargeFrameCrossesASlowLink(t *testing.T) {
 		if err := to.Receive(func(_ FrameType, body []byte) error { got = len(body); return errEnded }); got != size {
 			t.Errorf("got %d bytes and %v, want %d", got, err, size)
 		}
+		if silence := time.Since(to.lastHeard()); silence > time.Second {
+			t.Errorf("got a silence of %v, want each piece to be a sign of life", silence)
+		}
 	})
 }
 

@@ -105,7 +105,7 @@ func (c *Client) follow() {
 
 func tellFollower(f Follower, claimed, lost []claim) {
 	for _, k := range lost {
-		f.Lost(k.Group, k.conn.began.Add(k.conn.heard.last()))
+		f.Lost(k.Group, k.conn.lastHeard())
 	}
 	for _, k := range claimed {
 		f.Reached(k.Claim, int(k.view.Groups), k.conn, k.welcome)
@@ -145,6 +145,10 @@ func (c *Client) takeClaims() (claimed, lost []claim) {
 	}
 	highest := make([]claim, len(c.owners))
 	for l := range c.connectedLinks {
+		if l.hasExpired() {
+			l.route.conn.Fail(errExpired)
+			continue
+		}
 		for _, k := range l.view.Claims {
 			if k.Epoch >= max(highest[k.Group].Epoch, c.owners[k.Group].epoch) {
 				highest[k.Group] = claim{k, l.route.conn, l.view, l.welcome}
@@ -165,6 +169,15 @@ func (c *Client) takeClaims() (claimed, lost []claim) {
 		}
 	}
 	return claimed, lost
+}
+
+var errExpired = errors.New("the node has given no sign of life for the lease of a worker")
+
+// hasExpired reports whether a connected link is left from before a freeze of a worker. Its log groups must
+// be lost before a request goes to another node.
+func (l *link) hasExpired() bool {
+	lease := l.welcome.WorkerLease
+	return lease > 0 && time.Since(l.route.conn.lastHeard()) > lease
 }
 
 // hasReachedAll reports whether the client has a connection, and has tried all nodes. Before
