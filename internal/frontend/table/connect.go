@@ -57,7 +57,7 @@ func parse(address, name string, passwordIn func(file string) func() (string, er
 		d.password = passwordIn(file)
 	}
 	values.Del("password-file")
-	u.RawQuery = values.Encode()
+	u.RawQuery = strings.ReplaceAll(values.Encode(), "+", "%20") // for libpq and pgx, a plus is no space
 	d.address = u.String()
 	_, err = d.config()
 	return d, err
