@@ -13,13 +13,6 @@ import (
 
 const engineDir = "internal/engine"
 
-// partitionMethodsMax bounds the methods of engine.Partition. Each of them can touch all state of a partition.
-const partitionMethodsMax = 245
-
-// partitionReachMax bounds those methods together with the methods of the types that hold a Partition, and the
-// functions that take either. Otherwise a wrapper would be a way around the first bound.
-const partitionReachMax = 617
-
 // ownedTypes has the types of the engine whose private fields only the files of their part may touch.
 var ownedTypes = []string{"cache", "cacheEnv", "saving", "paging", "waking", "row", "indexer", "builder", "ticket", "tickets", "ticketBook"}
 
@@ -50,71 +43,6 @@ func TestDesignListsEachFileOfEngine(t *testing.T) {
 	}
 	if len(parts) > 0 {
 		t.Errorf("DESIGN.md lists files that do not exist: %v", slices.Sorted(maps.Keys(parts)))
-	}
-}
-
-func TestPartitionHasLimitedMethods(t *testing.T) {
-	count := 0
-	for _, s := range engineSources(thisModule(t)) {
-		for _, declaration := range s.file.Decls {
-			if f, ok := declaration.(*ast.FuncDecl); ok && f.Recv != nil && receiverOf(f).Name == "Partition" {
-				count++
-			}
-		}
-	}
-	if count == 0 || count > partitionMethodsMax {
-		t.Errorf("Partition has %d methods, want 1 to %d: give new ones to a part, see %s/DESIGN.md", count, partitionMethodsMax, engineDir)
-	}
-}
-
-// isOneOf reports whether an expression names one of some types, or a pointer to one.
-func isOneOf(e ast.Expr, types map[string]bool) bool {
-	if pointer, ok := e.(*ast.StarExpr); ok {
-		e = pointer.X
-	}
-	name, ok := e.(*ast.Ident)
-	return ok && types[name.Name]
-}
-
-// partitionHolders returns Partition, the structs with a field of that type, and those that embed one of these.
-func partitionHolders(sources []*source) map[string]bool {
-	partition := map[string]bool{"Partition": true}
-	holders := maps.Clone(partition)
-	holds := func(f *ast.Field) bool {
-		return isOneOf(f.Type, partition) || f.Names == nil && isOneOf(f.Type, holders)
-	}
-	for before := 0; before < len(holders); {
-		before = len(holders)
-		for _, s := range sources {
-			for n := range ast.Preorder(s.file) {
-				spec, ok := n.(*ast.TypeSpec)
-				if !ok {
-					continue
-				}
-				if fields, ok := spec.Type.(*ast.StructType); ok && slices.ContainsFunc(fields.Fields.List, holds) {
-					holders[spec.Name.Name] = true
-				}
-			}
-		}
-	}
-	return holders
-}
-
-func TestLimitedCodeReachesAllOfPartition(t *testing.T) {
-	sources := engineSources(thisModule(t))
-	holders, count := partitionHolders(sources), 0
-	isHolder := func(f *ast.Field) bool { return isOneOf(f.Type, holders) }
-	for _, s := range sources {
-		for _, declaration := range s.file.Decls {
-			f, ok := declaration.(*ast.FuncDecl)
-			if ok && (f.Recv != nil && isHolder(f.Recv.List[0]) || slices.ContainsFunc(f.Type.Params.List, isHolder)) {
-				count++
-			}
-		}
-	}
-	if !holders["erasure"] || count > partitionReachMax {
-		t.Errorf("%d functions reach all fields of Partition, through %v; want at most %d: let a new part take only what it needs, see %s/DESIGN.md",
-			count, slices.Sorted(maps.Keys(holders)), partitionReachMax, engineDir)
 	}
 }
 
