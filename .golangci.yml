@@ -1,5 +1,7 @@
 # Checks code that was added since the release 2a95a3a: golangci-lint run ./...
 version: "2"
+run:
+  build-tags: [integration]
 linters:
   default: none
   enable: [govet, staticcheck, unused, errcheck, ineffassign, errorlint, unparam, unconvert, modernize, usetesting, misspell, nilerr]

@@ -19,11 +19,12 @@ const (
 
 // job is a step, one package of a step, or one part of a long package.
 type job struct {
-	step    string
-	dir     string // of the package
-	back    bool   // it runs in the back lane, and seconds is its processor time
-	seconds int
-	edited  int // changed lines that ask for it
+	step     string
+	dir      string // of the package
+	back     bool   // it runs in the back lane, and seconds is its processor time
+	seconds  int
+	edited   int // changed lines that ask for it
+	lastTurn int // Unix time; 0 if it has never run on this machine, and -1 if it has failed
 }
 
 // estimate returns the seconds that some jobs take together.
@@ -41,7 +42,7 @@ func estimate(jobs []job) int {
 		default:
 			halves += j.seconds + packageSeconds
 			if j.dir != whole(j.dir) {
-				parts[j.step] += j.seconds
+				parts[j.step] += j.seconds + packageSeconds
 			}
 			longest[j.step] = max(longest[j.step], j.seconds, parts[j.step])
 		}
@@ -71,8 +72,28 @@ func remaining(elapsed int, cold bool) int {
 	return runSeconds - elapsed
 }
 
+func byLastTurn(a, b job) int { return cmp.Compare(a.lastTurn, b.lastTurn) }
+
+// longestWaiting returns the share with the job whose last turn is longest ago, and among equals the first
+// from a turn on. A job that does not fit into the seconds would win every time without running, so it counts
+// as the most recent one.
+func longestWaiting(shares [][]job, turn, seconds int) (chosen int) {
+	oldest := slices.MaxFunc(slices.Concat(shares...), byLastTurn).lastTurn
+	chosen = turn % len(shares)
+	for offset := range shares {
+		index := (turn + offset) % len(shares)
+		for _, j := range shares[index] {
+			if j.lastTurn < oldest && estimate([]job{j}) <= seconds-editSecondsMin {
+				chosen = index
+				oldest = j.lastTurn
+			}
+		}
+	}
+	return chosen
+}
+
 // fill returns the jobs of a share, and then the edited jobs, as far as they fit into some seconds.
-// The edits with the most changed lines come first.
+// The jobs that have waited longest come first in the share, and those with the most changed lines in the edits.
 func fill(share, all []job, seconds int) (chosen []job) {
 	add := func(jobs []job, limit int) {
 		for _, j := range jobs {
@@ -81,6 +102,7 @@ func fill(share, all []job, seconds int) (chosen []job) {
 			}
 		}
 	}
+	share = slices.SortedStableFunc(slices.Values(share), byLastTurn)
 	edited := slices.DeleteFunc(slices.Clone(all), func(j job) bool { return j.edited == 0 })
 	slices.SortStableFunc(edited, func(a, b job) int { return cmp.Compare(b.edited, a.edited) })
 	add(share, seconds-editSecondsMin)

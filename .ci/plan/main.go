@@ -6,6 +6,7 @@
 //
 //  1. Each step outside the core, and each package of such a step, belongs to exactly one share.
 //  2. The shares depend on the table, the costs and the packages, and not on edits or on the machine.
+//  3. Of the jobs that fit into a run, one that has waited longest runs.
 package main
 
 import (
@@ -22,12 +23,14 @@ import (
 func main() {
 	packages := flag.String("packages", "", "`file` with lines \"step package\"")
 	edits := flag.String("edits", "", "`file` with lines \"changed-lines path\"")
-	turn := flag.Uint("turn", 0, "selects the share, modulo their number")
+	history := flag.String("history", "", "`file` with lines \"step package time-of-last-turn\"")
+	turn := flag.Uint("turn", 0, "selects among shares that have waited equally long, modulo the number of shares")
 	elapsed := flag.Int("elapsed", coreSeconds, "`seconds` that the core has taken")
 	cold := flag.Bool("cold", false, "the run began with an empty build cache")
 	flag.Parse()
 	var in input
-	err := errors.Join(read(".ci/table", 5, &in.table), read(".ci/costs", 3, &in.costs), read(*packages, 2, &in.packages), read(*edits, 2, &in.edits))
+	err := errors.Join(read(".ci/table", 5, &in.table), read(".ci/costs", 3, &in.costs), read(*packages, 2, &in.packages), read(*edits, 2, &in.edits),
+		read(*history, 3, &in.history))
 	if err == nil {
 		err = printPlan(in, int(*turn), remaining(*elapsed, *cold))
 	}
@@ -37,8 +40,8 @@ func main() {
 	}
 }
 
-// input has the rows of the four files.
-type input struct{ table, costs, packages, edits [][]string }
+// input has the rows of the five files.
+type input struct{ table, costs, packages, edits, history [][]string }
 
 // read sets rows to the fields of the lines of a file, without comments.
 func read(name string, columns int, rows *[][]string) error {
@@ -59,15 +62,33 @@ func read(name string, columns int, rows *[][]string) error {
 	return nil
 }
 
+// numbers returns the last number that some rows have for each step and package. The header of .ci/costs
+// explains the two signs.
+func numbers(rows [][]string) (map[[2]string]int, error) {
+	values := map[[2]string]int{}
+	for _, row := range rows {
+		if row[2] == "?" {
+			values[[2]string(row)] = shareSeconds
+			continue
+		}
+		value, err := strconv.Atoi(strings.TrimPrefix(row[2], "~"))
+		if err != nil {
+			return nil, fmt.Errorf("read the line of %s %s: %w", row[0], row[1], err)
+		}
+		values[[2]string(row)] = value
+	}
+	return values, nil
+}
+
 // jobs returns the work outside the core, in the order of the table.
 func (in input) jobs() ([]job, error) {
-	costs := map[[2]string]int{}
-	for _, row := range in.costs {
-		seconds, err := strconv.Atoi(row[2])
-		if err != nil {
-			return nil, fmt.Errorf("read the cost of %s %s: %w", row[0], row[1], err)
-		}
-		costs[[2]string{row[0], row[1]}] = seconds
+	costs, err := numbers(in.costs)
+	if err != nil {
+		return nil, err
+	}
+	turns, err := numbers(in.history)
+	if err != nil {
+		return nil, err
 	}
 	edited := in.editedPackages()
 	var list []job
@@ -81,16 +102,18 @@ func (in input) jobs() ([]job, error) {
 		}
 		packages := in.packagesOf(step)
 		for _, dir := range packages {
-			list = append(list, job{step: step, dir: dir, seconds: costs[[2]string{step, dir}], edited: edited[whole(dir)]})
+			key := [2]string{step, dir}
+			list = append(list, job{step: step, dir: dir, seconds: costs[key], lastTurn: turns[key], edited: edited[whole(dir)]})
 		}
 		if len(packages) > 0 {
 			continue
 		}
-		seconds, known := costs[[2]string{step, "-"}]
+		key := [2]string{step, "-"}
+		seconds, known := costs[key]
 		if !known {
 			return nil, fmt.Errorf("step %s has no cost: run it, and then .ci/run record", step)
 		}
-		list = append(list, job{step: step, back: lane == "back", seconds: seconds, edited: in.editedBelow(strings.Split(row[4], ","))})
+		list = append(list, job{step: step, back: lane == "back", seconds: seconds, lastTurn: turns[key], edited: in.editedBelow(strings.Split(row[4], ","))})
 	}
 	return list, nil
 }
@@ -104,7 +127,7 @@ func (in input) packagesOf(step string) (dirs []string) {
 	return dirs
 }
 
-// whole returns the package of a part such as ./server:1, and a whole package as it is.
+// whole returns the package of a part such as ./server:rest, and a whole package as it is.
 func whole(dir string) string {
 	name, _, _ := strings.Cut(dir, ":")
 	return name
@@ -154,7 +177,7 @@ func printPlan(in input, turn, seconds int) error {
 		return err
 	}
 	shares := divide(all)
-	turn %= len(shares)
+	turn = longestWaiting(shares, turn, seconds)
 	chosen := fill(shares[turn], all, seconds)
 	fmt.Printf("share %d of 0 to %d takes about %d s; the jobs chosen from it and from the edits take %d s\n", turn, len(shares)-1, estimate(shares[turn]), estimate(chosen))
 	isChosen := func(j job) bool { return slices.Contains(chosen, j) }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -32,7 +33,8 @@ func withParts(t *testing.T) (names []string) {
 	steps := output(t, "cat", "../steps")
 	small(t)
 	files := map[string]string{
-		".ci/table": "full share front - -\n", ".ci/steps": steps + "parts=([./b]=3)\n",
+		".ci/table": "full share front - -\n", ".ci/steps": steps,
+		".ci/costs":   "# costs\nfull ./b:TestB ~99\nfull ./b:TestB1 ~99\nfull ./b:TestGone 99\nfull ./b:rest ?\n",
 		"a/a_test.go": notingTest, "b/b_test.go": notingTest,
 	}
 	names = []string{"TestA", "TestB", "TestB1", "TestB10", "TestB2"}
@@ -43,16 +45,14 @@ func withParts(t *testing.T) (names []string) {
 		}
 		files[file] += fmt.Sprintf("func %s(t *testing.T) { note(t) }\n", name)
 	}
-	for name, text := range files {
-		check(t, os.WriteFile(name, []byte(text), 0o600))
-	}
+	write(t, files)
 	check(t, os.Mkdir("ran", 0o700))
 	return names
 }
 
 func TestPartsRunEachTestOnceAndLoseNoFailure(t *testing.T) {
 	for _, c := range []struct{ failing, totals string }{
-		{"", "5 passed, 0 failed"}, {"TestA", "4 passed, 1 failed"}, {"TestB1", "4 passed, 1 failed"},
+		{"", "5 passed, 0 failed"}, {"TestA", "4 passed, 1 failed"}, {"TestB1", "4 passed, 1 failed"}, {"TestB2", "4 passed, 1 failed"},
 	} {
 		t.Run("failing="+c.failing, func(t *testing.T) {
 			names := withParts(t)
@@ -70,21 +70,34 @@ func TestPartsRunEachTestOnceAndLoseNoFailure(t *testing.T) {
 
 func TestPartRunsAloneAndHasItsOwnCost(t *testing.T) {
 	withParts(t)
-	output(t, ".ci/run", "full", "./b:3")
+	output(t, ".ci/run", "full", "./b:TestB")
 	if ran, _ := filepath.Glob("ran/*"); !slices.Equal(ran, []string{"ran/TestB"}) {
 		t.Errorf("got the tests %v, want TestB", ran)
 	}
 	output(t, ".ci/run", "record")
-	if costs := output(t, "cat", ".ci/costs"); !strings.Contains(costs, "\nfull ./b:3 ") {
-		t.Errorf("got the costs %q, want one for ./b:3", costs)
+	want := regexp.MustCompile(`^# costs\nfull ./b:TestB \d+\nfull ./b:TestB1 ~99\nfull ./b:rest \?\n$`)
+	if costs := output(t, "cat", ".ci/costs"); !want.MatchString(costs) {
+		t.Errorf("got the costs %q, want %s", costs, want)
+	}
+}
+
+func TestRecordMakesPartsOfTheLongTestsOfTheRest(t *testing.T) {
+	withParts(t)
+	report := output(t, "cat", ".ci/report/main.go")
+	write(t, map[string]string{".ci/report/main.go": regexp.MustCompile(`longTest = \d+`).ReplaceAllString(report, "longTest = 0")})
+	output(t, ".ci/run", "full", "./a", "./b")
+	output(t, ".ci/run", "record")
+	want := "run full ./a ./b:TestB ./b:TestB1 ./b:TestB10 ./b:TestB2 ./b:rest\n"
+	if got := output(t, ".ci/run", "plan", "full"); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 func TestEditOfAPackageAsksForAllItsParts(t *testing.T) {
 	in := input{
 		table:    [][]string{{"full", "share", "front", "-", "-"}},
-		costs:    [][]string{{"full", "./b:1", "100"}, {"full", "./b:2", "200"}},
-		packages: [][]string{{"full", "./b:1"}, {"full", "./b:2"}},
+		costs:    [][]string{{"full", "./b:TestB", "100"}, {"full", "./b:rest", "200"}},
+		packages: [][]string{{"full", "./b:TestB"}, {"full", "./b:rest"}},
 		edits:    [][]string{{"7", "b/testdata/x"}},
 	}
 	jobs, err := in.jobs()
@@ -92,7 +105,7 @@ func TestEditOfAPackageAsksForAllItsParts(t *testing.T) {
 	if len(jobs) != 2 || jobs[0].edited != 7 || jobs[1].edited != 7 {
 		t.Errorf("got %v, want two jobs with 7 edited lines", jobs)
 	}
-	if got, want := estimate(jobs), 300+packageSeconds+variantSeconds; got != want {
+	if got, want := estimate(jobs), 300+2*packageSeconds+variantSeconds; got != want {
 		t.Errorf("got %d s for both parts, want %d: they run one after the other", got, want)
 	}
 }

@@ -99,10 +99,10 @@ func TestSharesHaveEachStepAndEachPackageOnce(t *testing.T) {
 	}
 	root, err := os.Getwd()
 	check(t, err)
-	for dir := range strings.FieldsSeq(output(t, "go", "list", "-tags", "invariants", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}", "./...")) {
+	for dir := range strings.FieldsSeq(output(t, "go", "list", "-tags", "integration,invariants", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}", "./...")) {
 		if !regexp.MustCompile(`/testkit/(arch|compile|doc)test$`).MatchString(dir) { // the core has these
 			name := "." + strings.TrimPrefix(dir, root)
-			want[[2]string{"full", name}] = 1 - want[[2]string{"full", name + ":1"}] // whole, or in parts
+			want[[2]string{"full", name}] = 1 - want[[2]string{"full", name + ":rest"}] // whole, or in parts
 		}
 	}
 	for _, j := range slices.Concat(divide(all)...) {

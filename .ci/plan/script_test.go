@@ -18,6 +18,7 @@ parts share front - -
 `
 
 const smallSteps = `baseline=none
+newest=none
 step_early() { false; echo 'after a failed command'; }
 step_beside() { false | true; }
 step_needy() { echo 'without its tool'; }
@@ -26,22 +27,28 @@ packages_parts() { echo ./a; echo ./b; }
 step_parts() { echo "parts has $*"; printf 'pass small%s 3.2s\n' "${@#.}" >"$work/report"; }
 `
 
+func write(t *testing.T, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		check(t, os.MkdirAll(filepath.Dir(name), 0o700))
+		check(t, os.WriteFile(name, []byte(text), 0o600))
+	}
+}
+
 // small changes to a new module that has the script and the small steps.
 func small(t *testing.T) {
 	root := t.TempDir()
 	check(t, os.CopyFS(filepath.Join(root, ".ci", "plan"), os.DirFS(".")))
-	output(t, "cp", "-R", "../run", "../tools", "../report", "../kafka", filepath.Join(root, ".ci"))
+	output(t, "cp", "-R", "../run", "../parts", "../tagged", "../tools", "../report", "../kafka", filepath.Join(root, ".ci"))
 	t.Setenv("GOCACHE", strings.TrimSpace(output(t, "go", "env", "GOCACHE")))
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Setenv("CI_SEED", "7")
 	t.Setenv("CI_BASE", "")
+	t.Setenv("CI_SHARE", "")
 	t.Chdir(root)
-	for name, text := range map[string]string{
+	write(t, map[string]string{
 		"go.mod": "module small\n\ngo 1.26\n", ".ci/table": smallTable, ".ci/steps": smallSteps, ".ci/costs": "# costs\nparts ./b 9\nparts ./gone 1\n", "a/x": "", "b/x": "",
-	} {
-		check(t, os.MkdirAll(filepath.Dir(name), 0o700))
-		check(t, os.WriteFile(name, []byte(text), 0o600))
-	}
+	})
 	output(t, "git", "init", "--quiet")
 	output(t, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "--quiet", "--allow-empty", "--message=begin")
 }

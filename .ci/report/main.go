@@ -1,22 +1,28 @@
-// Report reads the output of go test -json, prints one line for each package
+// Report reads the output of go test -json, prints one line for each package and long test,
 // and everything about what failed, lists skipped tests with their reasons, and
 // appends "passed failed skipped" to the file that is its argument.
 //
 // It fails if a test failed, if a package did, or if a test was skipped without
-// a reason.
+// a reason. With -each, it also fails if a package ran no test.
 package main
 
 import (
 	"bufio"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"os"
 	"strings"
+	"time"
 )
+
+// longTest is the time from which a test is worth a job of its own, which links its package once more.
+const longTest = 15 * time.Second
 
 // event is a line of go test -json; see go doc test2json.
 type event struct {
+	Time        time.Time
 	Action      string
 	Package     string
 	ImportPath  string
@@ -32,6 +38,8 @@ type name struct{ pkg, test string }
 // report is what is known about a run.
 type report struct {
 	out      io.Writer
+	each     bool // each package has to run a test
+	began    map[name]time.Time
 	output   map[name]*strings.Builder
 	parents  map[name]bool // tests that have subtests: those count instead
 	blamed   map[name]bool // tests of which a subtest failed
@@ -42,13 +50,15 @@ type report struct {
 }
 
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: go test -json … | report FILE")
+	each := flag.Bool("each", false, "fail if a package runs no test")
+	flag.Parse()
+	if flag.NArg() != 1 {
+		fmt.Fprintln(os.Stderr, "usage: go test -json … | report [-each] FILE")
 		os.Exit(2)
 	}
-	totals, ok, err := run(os.Stdin, os.Stdout)
+	totals, ok, err := run(os.Stdin, os.Stdout, *each)
 	if err == nil {
-		err = appendLine(os.Args[1], totals)
+		err = appendLine(flag.Arg(0), totals)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -71,9 +81,10 @@ func appendLine(file, line string) error {
 }
 
 // run reads events and prints the report. It reports whether all tests passed.
-func run(in io.Reader, out io.Writer) (totals string, ok bool, err error) {
+func run(in io.Reader, out io.Writer, each bool) (totals string, ok bool, err error) {
 	r := &report{
-		out: out, output: map[name]*strings.Builder{}, parents: map[name]bool{},
+		out: out, each: each, began: map[name]time.Time{},
+		output: map[name]*strings.Builder{}, parents: map[name]bool{},
 		blamed: map[name]bool{}, ended: map[name]string{}, failures: map[string]bool{},
 	}
 	lines := bufio.NewScanner(in)
@@ -98,6 +109,8 @@ func (r *report) countEvent(e event) {
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(r.out, e.Output)
+	case "run", "cont": // a parallel test does its work after the second
+		r.began[n] = e.Time
 	case "output":
 		if r.output[n] == nil {
 			r.output[n] = new(strings.Builder)
@@ -109,6 +122,15 @@ func (r *report) countEvent(e event) {
 			return
 		}
 		r.endTest(n, e.Action)
+		r.printIfLong(n, e)
+	}
+}
+
+// printIfLong prints the time of a long test that has passed. Elapsed would leave out parallel subtests.
+func (r *report) printIfLong(n name, end event) {
+	took := end.Time.Sub(r.began[n])
+	if end.Action == "pass" && !strings.Contains(n.test, "/") && took >= longTest {
+		fmt.Fprintf(r.out, "long %s:%s %.1fs\n", n.pkg, n.test, took.Seconds())
 	}
 }
 
@@ -134,6 +156,11 @@ func (r *report) text(n name) string {
 }
 
 func (r *report) endPackage(e event) {
+	// Only the warning tells of a pattern that matches a test but none of its subtests.
+	ranNothing := e.Action == "skip" || strings.Contains(r.text(name{pkg: e.Package}), "no tests to run")
+	if r.each && ranNothing {
+		e.Action = "fail"
+	}
 	fmt.Fprintf(r.out, "%-4s %s %.1fs\n", e.Action, e.Package, e.Elapsed)
 	if e.Action != "fail" {
 		return

@@ -58,12 +58,16 @@ func TestReport(t *testing.T) {
 {"Action":"pass","Package":"q"}
 {"Action":"output","Package":"p","Output":"?   p [no test files]\n"}
 {"Action":"skip","Package":"p"}`, "1 0 0", true, "1 passed, 0 failed, 0 skipped"},
+		{"a long test is timed from the end of its pause", `
+{"Time":"2026-01-01T00:00:00Z","Action":"run","Package":"p","Test":"TestA"}
+{"Time":"2026-01-01T00:01:00Z","Action":"cont","Package":"p","Test":"TestA"}
+{"Time":"2026-01-01T00:01:40Z","Action":"pass","Package":"p","Test":"TestA"}`, "1 0 0", true, "long p:TestA 40.0s"},
 		{"no test at all", ``, "0 1 0", false, "no test has run"},
 		{"what the go command itself says", "go: no such flag\n", "0 1 0", false, "go: no such flag"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var out strings.Builder
-			totals, ok, err := run(strings.NewReader(strings.TrimPrefix(c.in, "\n")), &out)
+			totals, ok, err := run(strings.NewReader(strings.TrimPrefix(c.in, "\n")), &out, false)
 			if err != nil || totals != c.totals || ok != c.ok {
 				t.Errorf("got %q %v %v, want %q %v", totals, ok, err, c.totals, c.ok)
 			}

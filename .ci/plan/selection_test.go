@@ -1,0 +1,57 @@
+package main
+
+// Goal: neither a build tag nor a pattern hides a test from the gate. Method: the real steps run on a
+// small module whose tests note their names.
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// withTags changes to a module in which the package a is plain, b is mixed and c is tagged as a whole.
+func withTags(t *testing.T) {
+	const tag = "//go:build integration\n\n"
+	steps := output(t, "cat", "../steps")
+	small(t)
+	write(t, map[string]string{
+		".ci/table":        "readme-tests core front - -\nintegration core front - -\nsome core front - -\nfull share front - -\n",
+		".ci/steps":        steps + "step_some() { untagged tests $ARGUMENTS; }\n",
+		"a/a_test.go":      notingTest + `func TestA(t *testing.T) { note(t); t.Run("case", func(*testing.T) {}) }`,
+		"b/b_test.go":      notingTest + "func TestB(t *testing.T) { note(t) }\nfunc TestC(*testing.T) {}\n",
+		"b/tagged_test.go": tag + "package noting\nimport \"testing\"\nfunc TestB1(t *testing.T) { note(t) }\n",
+		"c/c_test.go":      tag + notingTest + "func TestC(t *testing.T) { note(t) }\n",
+		"d/d.go":           "package d\n",
+	})
+	check(t, os.Mkdir("ran", 0o700))
+}
+
+func TestStepsDivideTestsByTheirTag(t *testing.T) {
+	for step, want := range map[string]string{
+		"readme-tests": "TestA\nTestB\n", "integration": "TestB1\nTestC\n", "full": "TestA\nTestB\nTestB1\nTestC\n",
+	} {
+		t.Run(step, func(t *testing.T) {
+			withTags(t)
+			output(t, ".ci/run", step)
+			if got := output(t, "ls", "ran"); got != want {
+				t.Errorf("got the tests %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestPatternThatMatchesNothingInAPackageFails(t *testing.T) {
+	for arguments, want := range map[string]string{
+		"-run TestA ./a ./b": "\nfail small/b ", "-run TestA ./a ./d": "\nfail small/d ", "-run TestA/other ./a": "\nfail small/a ",
+	} {
+		t.Run(arguments, func(t *testing.T) {
+			withTags(t)
+			t.Setenv("ARGUMENTS", arguments)
+			out, err := exec.CommandContext(t.Context(), ".ci/run", "some").CombinedOutput()
+			if err == nil || !strings.Contains(string(out), want) {
+				t.Errorf("got %v and\n%s\nwant a failure with %q", err, out, want)
+			}
+		})
+	}
+}
