@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -56,8 +57,14 @@ func malformed(body []byte) *msg.Error {
 	if errors.As(err, &syntax) {
 		offset = syntax.Offset
 	}
-	if c, size := utf8.DecodeRune(body[max(offset-1, 0):]); size > 1 { // package json names only its first byte
-		return msg.Invalid("the body is not valid JSON at offset %d: unexpected %#U; quotes and spaces must be ASCII", offset, c)
+	// Go 1.26 stops after the first byte of a character, and Go 1.27 after its last one.
+	start := max(offset-1, 0)
+	for start > 0 && !utf8.RuneStart(body[start]) {
+		start--
+	}
+	isCut := errors.Is(json.NewDecoder(bytes.NewReader(body)).Decode(&raw), io.ErrUnexpectedEOF)
+	if c, size := utf8.DecodeRune(body[start:]); size > 1 && !isCut {
+		return msg.Invalid("the body is not valid JSON at offset %d: unexpected %#U; quotes and spaces must be ASCII", start+1, c)
 	}
 	return msg.Invalid("the body is not valid JSON at offset %d: %v", offset, err)
 }

@@ -26,6 +26,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 )
 
 // Plan describes the JSON form of a type. It is safe for concurrent use. A nil Plan refuses everything.
@@ -273,7 +275,8 @@ func IsScalar(t reflect.Type) bool {
 func hasMethods(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
 	return p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[json.Unmarshaler]()) ||
-		p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+		p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) ||
+		gojson.HasNewMarshaler(p) || gojson.HasNewUnmarshaler(p)
 }
 
 // find returns the index of a field, or -1.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 )
 
@@ -20,6 +21,7 @@ const valueBytesMax = 60
 // Explain describes why a JSON text does not fit a type, for callers in any language:
 // the field, its value, and the expected type. The error is that of json.Unmarshal.
 func Explain(err error, body []byte, t reflect.Type, stored Stored) string {
+	err = gojson.Reword(err, body, t)
 	var misfit *json.UnmarshalTypeError
 	if !errors.As(err, &misfit) {
 		return culprit(body, t) + err.Error()

@@ -59,9 +59,12 @@ func (e *Error) orNil() error {
 	return e
 }
 
-// replacement is what encoding/json writes for a byte that is not UTF-8. It does not escape
-// the character U+FFFD itself.
-var replacement = []byte(`\ufffd`)
+// replacement is what encoding/json writes for a byte that is not UTF-8. Go 1.26 escapes U+FFFD there and
+// Go 1.27 does not, so the encoder is asked. A text that has it only gets a closer look: U+FFFD is a valid character.
+var replacement = func() []byte {
+	quoted, _ := json.Marshal("\xff") // a string always has a JSON form
+	return bytes.Trim(quoted, `"`)
+}()
 
 // Check returns an *Error if the value at pointer does not come back from its text.
 func (p *Plan) Check(pointer any, text []byte) error { return p.check(pointer, text, stored) }
@@ -71,7 +74,7 @@ func (p *Plan) Check(pointer any, text []byte) error { return p.check(pointer, t
 func (p *Plan) CheckReply(pointer any, text []byte) error { return p.check(pointer, text, reply) }
 
 func (p *Plan) check(pointer any, text []byte, m mode) error {
-	thorough := bytes.IndexByte(text, '\\') >= 0 && bytes.Contains(text, replacement)
+	thorough := bytes.IndexByte(text, replacement[0]) >= 0 && bytes.Contains(text, replacement)
 	if p.risks == 0 && !thorough {
 		return nil
 	}
@@ -219,7 +222,7 @@ func (w walker) dynamic(v reflect.Value) *Error {
 // entries returns the error of the least key that has one.
 func (w walker) entries(p *Plan, v reflect.Value) (first *Error) {
 	key := p.of.Key()
-	if w.mode == stored && v.Len() > 0 && hasTextMethod(key) {
+	if w.mode == stored && v.Len() > 0 && mayChange(key) {
 		if e := checkKeys(v); e != nil {
 			return e
 		}

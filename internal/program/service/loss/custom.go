@@ -2,11 +2,12 @@ package loss
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"strconv"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 )
 
 // custom checks a value whose type has methods for JSON or text.
@@ -102,7 +103,7 @@ func marshal(v reflect.Value) (text []byte, err error) {
 	if v.CanAddr() {
 		v = v.Addr()
 	}
-	return json.Marshal(v.Interface())
+	return gojson.Marshal(v.Interface())
 }
 
 // roundTrip returns the value that comes back from the text of v. It is addressable.
@@ -113,7 +114,7 @@ func roundTrip(v reflect.Value) (back reflect.Value, err error) {
 		return back, err
 	}
 	pointer := reflect.New(v.Type())
-	return pointer.Elem(), json.Unmarshal(text, pointer.Interface())
+	return pointer.Elem(), gojson.Unmarshal(text, pointer.Interface())
 }
 
 func catch(err *error) {

@@ -49,43 +49,40 @@ func TestALossNamesItsField(t *testing.T) {
 		want    string
 		inReply bool // the text lacks data
 	}{
-		"a field beside an embedded time":    {struct{ Approved Stamp }{Stamp{By: "ann"}}, "field Approved.By would not come back as it is: the marshaler of an embedded", true},
-		"a nil embedded marshaler":           {struct{ *big.Int }{big.NewInt(1)}, "cannot read its own JSON (panic", false},
-		"a marshaler alone":                  {struct{ Status OneWay }{}, "field Status would not come back as it is: loss.OneWay cannot read its own JSON", false},
-		"a marshaler with another unit":      {[]Cents{0, 1200}, "field [1] ", false},
-		"a marshaler that masks":             {Masked("secret"), "add an unmarshaler", false},
-		"an unmarshaler that changes":        {Upper("a"), "reads another value", false},
-		"an unmarshaler that refuses":        {Positive(-1), "negative", false},
-		"an unmarshaler of a copy":           {Deaf(1), "reads another value", true},
-		"a default for an omitted zero":      {Defaulted{}, "field Retries ", false},
-		"a field that a marshaler forgets":   {Forgetful{1, 2}, "field Added ", true},
-		"a pointer's marshaler in a map":     {map[string]big.Int{"a": *big.NewInt(1)}, `field ["a"]`, true},
-		"keys that are written alone":        {map[Upper]int{"a": 1}, "its keys of type loss.Upper", false},
-		"fields with one name":               {Both{Right: Right{ID: 1}}, "field Right.ID ", true},
-		"a shadowed field":                   {Outer{Left: &Left{ID: 1}}, "field Left.ID ", true},
-		"an embedded unexported pointer":     {Veiled{&hidden{1}}, "field hidden ", false},
-		"an embedded pointer without text":   {OnSparse{&Sparse{}}, "field Sparse ", false},
-		"unexported data":                    {[]Private{{secret: "s"}}, "field [0].secret ", true},
-		"a large integer":                    {object{"id": int64(616581622363398142)}, `field ["id"] would not come back as it is: in an interface, 616581622363398142`, false},
-		"a large integer in a typed list":    {object{"ids": []uint64{1, 1<<53 + 1}}, `field ["ids"][1] `, false},
-		"a long number":                      {[]any{json.Number("0.12345678901234567890123")}, "too few digits", false},
-		"a struct in an interface":           {oneof{Left{}}, "field Kind ", false},
-		"a time in an interface":             {oneof{time.Time{}}, "without its type", false},
-		"bytes in an interface":              {oneof{[]byte{1}}, "base64", false},
-		"an error in an interface":           {struct{ Err error }{io.EOF}, "field Err", true},
-		"text that is not UTF-8":             {struct{ Name string }{"a\xff"}, "field Name would not come back as it is: it is not UTF-8", true},
-		"a key that is not UTF-8":            {map[string]int{"\xff": 1}, `field ["\xff"] `, true},
-		"the least key of several":           {object{"c": "\xff", "a": "\xff", "b": "\xff"}, `field ["a"] `, true},
-		"a pointer to nil":                   {struct{ Tags *[]string }{new([]string)}, "field Tags ", false},
-		"an offset with seconds":             {time.Time{}.In(time.FixedZone("LMT", 3208)), "has seconds", true},
-		"unknown fields of protobuf":         {unknown, "field unknownFields ", true},
-		"more levels than the decoder reads": {chain(10_001), "levels deep", true},
+		"a field beside an embedded time":  {struct{ Approved Stamp }{Stamp{By: "ann"}}, "field Approved.By would not come back as it is: the marshaler of an embedded", true},
+		"a nil embedded marshaler":         {struct{ *big.Int }{big.NewInt(1)}, "cannot read its own JSON (panic", false},
+		"a marshaler alone":                {struct{ Status OneWay }{}, "field Status would not come back as it is: loss.OneWay cannot read its own JSON", false},
+		"a marshaler with another unit":    {[]Cents{0, 1200}, "field [1] ", false},
+		"a marshaler that masks":           {Masked("secret"), "add an unmarshaler", false},
+		"an unmarshaler that changes":      {Upper("a"), "reads another value", false},
+		"an unmarshaler that refuses":      {Positive(-1), "negative", false},
+		"an unmarshaler of a copy":         {Deaf(1), "reads another value", true},
+		"a default for an omitted zero":    {Defaulted{}, "field Retries ", false},
+		"a field that a marshaler forgets": {Forgetful{1, 2}, "field Added ", true},
+		"a pointer's marshaler in a map":   {map[string]big.Int{"a": *big.NewInt(1)}, `field ["a"]`, true},
+		"keys that are written alone":      {map[Upper]int{"a": 1}, "its keys of type loss.Upper", false},
+		"fields with one name":             {Both{Right: Right{ID: 1}}, "field Right.ID ", true},
+		"a shadowed field":                 {Outer{Left: &Left{ID: 1}}, "field Left.ID ", true},
+		"an embedded unexported pointer":   {Veiled{&hidden{1}}, "field hidden ", false},
+		"an embedded pointer without text": {OnSparse{&Sparse{}}, "field Sparse ", false},
+		"unexported data":                  {[]Private{{secret: "s"}}, "field [0].secret ", true},
+		"a large integer":                  {object{"id": int64(616581622363398142)}, `field ["id"] would not come back as it is: in an interface, 616581622363398142`, false},
+		"a large integer in a typed list":  {object{"ids": []uint64{1, 1<<53 + 1}}, `field ["ids"][1] `, false},
+		"a long number":                    {[]any{json.Number("0.12345678901234567890123")}, "too few digits", false},
+		"a struct in an interface":         {oneof{Left{}}, "field Kind ", false},
+		"a time in an interface":           {oneof{time.Time{}}, "without its type", false},
+		"bytes in an interface":            {oneof{[]byte{1}}, "base64", false},
+		"an error in an interface":         {struct{ Err error }{io.EOF}, "field Err", true},
+		"text that is not UTF-8":           {struct{ Name string }{"a\xff"}, "field Name would not come back as it is: it is not UTF-8", true},
+		"a key that is not UTF-8":          {map[string]int{"\xff": 1}, `field ["\xff"] `, true},
+		"the least key of several":         {object{"c": "\xff", "a": "\xff", "b": "\xff"}, `field ["a"] `, true},
+		"a pointer to nil":                 {struct{ Tags *[]string }{new([]string)}, "field Tags ", false},
+		"an offset with seconds":           {time.Time{}.In(time.FixedZone("LMT", 3208)), "has seconds", true},
+		"unknown fields of protobuf":       {unknown, "field unknownFields ", true},
+		"one level more than the bound":    {chain(depthMax + 1), "levels deep", true},
 		"omitzero with a method": {struct {
 			Price Money `json:",omitzero"`
 		}{Money{Currency: "EUR"}}, "field Price ", false},
-		"the option string with methods": {struct {
-			N Deaf `json:",string"`
-		}{}, `the option "string"`, false},
 	} {
 		asStored, asReply := checked(t, c.value)
 		if !Is(asStored) || !strings.Contains(asStored.Error(), c.want) {
@@ -94,6 +91,27 @@ func TestALossNamesItsField(t *testing.T) {
 		if Is(asReply) != c.inReply {
 			t.Errorf("%s: as a reply got %v, want a loss: %v", name, asReply, c.inReply)
 		}
+	}
+}
+
+// Go 1.26 cannot read such a field, and Go 1.27 can.
+func TestTheOptionStringWithMethodsIsALossIfItCannotBeRead(t *testing.T) {
+	var value struct {
+		N Deaf `json:",string"`
+	}
+	text, _ := json.Marshal(&value)
+	unreadable := json.Unmarshal(text, &value) != nil
+	asStored, asReply := checked(t, value)
+	if Is(asStored) != unreadable || unreadable && !strings.Contains(asStored.Error(), `the option "string"`) || asReply != nil {
+		t.Errorf("got %v, and as a reply %v; want a loss only when stored: %v", asStored, asReply, unreadable)
+	}
+}
+
+// Go 1.26 writes such a value, and Go 1.27 refuses it itself.
+func TestMoreLevelsThanTheDecoderReadsAreRefused(t *testing.T) {
+	value := chain(10_001)
+	if text, err := json.Marshal(&value); err == nil && !Is(Of(reflect.TypeFor[Tree]()).Check(&value, text)) {
+		t.Error("got no error, want a refusal")
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 )
 
 // risk is a set of reasons to look at the values of a type.
@@ -104,7 +106,7 @@ func (m *maker) addParts(p *Plan) {
 		p.risks |= riskValue | riskDepth | riskGeneric
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 		p.element = m.plan(t.Elem())
-		if t.Kind() == reflect.Pointer && p.element.mayBeNull() || t.Kind() == reflect.Map && hasTextMethod(t.Key()) {
+		if t.Kind() == reflect.Pointer && p.element.mayBeNull() || t.Kind() == reflect.Map && mayChange(t.Key()) {
 			p.risks |= riskValue
 		}
 	case reflect.Struct:
@@ -152,14 +154,20 @@ var (
 	timeType        = reflect.TypeFor[time.Time]()
 )
 
-func writes(t reflect.Type) bool { return t.Implements(jsonMarshaler) || t.Implements(textMarshaler) }
-
-func reads(t reflect.Type) bool {
-	return t.Implements(jsonUnmarshaler) || t.Implements(textUnmarshaler)
+func writes(t reflect.Type) bool {
+	return t.Implements(jsonMarshaler) || t.Implements(textMarshaler) || gojson.HasNewMarshaler(t)
 }
 
-func hasTextMethod(key reflect.Type) bool {
-	return key.Implements(textMarshaler) || reflect.PointerTo(key).Implements(textUnmarshaler)
+func reads(t reflect.Type) bool {
+	return t.Implements(jsonUnmarshaler) || t.Implements(textUnmarshaler) || gojson.HasNewUnmarshaler(t)
+}
+
+// mayChange reports whether the keys of a map may be read as other keys. Go 1.27 also writes keys in interfaces and pointers.
+func mayChange(key reflect.Type) bool {
+	if key.Kind() == reflect.Interface || key.Kind() == reflect.Pointer {
+		return true
+	}
+	return key.Implements(textMarshaler) || gojson.HasNewMarshaler(key) || reflect.PointerTo(key).Implements(textUnmarshaler)
 }
 
 func styleOf(t reflect.Type) style {

@@ -3,6 +3,10 @@ package loss
 import (
 	"fmt"
 	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 )
 
 // Warnings returns the fields of the type whose values Check may refuse because of how they
@@ -58,11 +62,25 @@ func (s *survey) visitFields(p *Plan, path string, addressable bool) {
 	for i := range p.fields {
 		switch f := &p.fields[i]; {
 		case f.role == written:
+			s.visitTag(f, path+"."+f.Name)
 			s.visit(f.plan, path+"."+f.Name, addressable)
 		case f.role == flattened && (f.IsExported() || s.reply):
 		case isProtobuf(p.of) && (f.Name == "unknownFields" || f.Name == "extensionFields"): // every message has them, and few use them
 		default:
 			s.warn(path+"."+f.Name, "%s", f.dropped())
 		}
+	}
+}
+
+// visitTag warns of a tag with which Go 1.26 and Go 1.27 write different JSON.
+func (s *survey) visitTag(f *field, path string) {
+	declared := f.StructField
+	declared.Name = f.Name[strings.LastIndexByte(f.Name, '.')+1:]
+	if here, other := gojson.Names(declared); here != other {
+		s.warn(path, "this release of Go names it %q in JSON, and another one %q; use only letters, digits and _ in the name of its tag", here, other)
+	}
+	options := strings.Split(f.Tag.Get("json"), ",")[1:]
+	if i := slices.IndexFunc(options, func(o string) bool { return o == "embed" || strings.HasPrefix(o, "format:") }); i >= 0 {
+		s.warn(path, "Go 1.26 ignores the option %q of its tag, and Go 1.27 does not; remove the option", options[i])
 	}
 }

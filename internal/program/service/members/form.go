@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 )
 
 // Form describes the members that values of a type have in JSON. It is safe for
@@ -80,7 +82,8 @@ var customs = []reflect.Type{
 
 // isCustom reports whether a type has its own methods for encoding or decoding.
 func isCustom(t reflect.Type) bool {
-	return slices.ContainsFunc(customs, reflect.PointerTo(t).Implements)
+	p := reflect.PointerTo(t)
+	return slices.ContainsFunc(customs, p.Implements) || gojson.HasNewMarshaler(p) || gojson.HasNewUnmarshaler(p)
 }
 
 // findOpaque reports whether a type contains no struct with members.

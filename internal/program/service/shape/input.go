@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/form"
@@ -19,7 +20,7 @@ func (s *Shape) String() string {
 	if s.Void {
 		return "nothing (an empty body or null)"
 	}
-	return s.Value.String()
+	return gojson.TypeName(s.Value)
 }
 
 // Misfit returns the error of an input that Decode has refused. The name is that of

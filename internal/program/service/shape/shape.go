@@ -19,6 +19,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -50,6 +51,7 @@ type Shape struct {
 	Optional bool        // an empty reply leaves the zero value, and a void type ignores each reply
 	Flat     bool        // the body is empty or valid JSON of one level; no code of the user sees it, and no value shares it
 	lossless bool        // an integer or a bool: each value comes back from its JSON
+	twoNames bool        // the name of a field depends on the release of Go
 	nullable bool        // null is a valid value of the type
 	plain    *plain.Plan // the fast path for JSON, or nil
 	loss     *loss.Plan  // nil: the type has a codec, or no body
@@ -65,6 +67,7 @@ func New(t reflect.Type, codec Codec, void bool, stored form.Stored) Shape {
 	if codec == nil && !void {
 		s.loss = loss.Of(t)
 	}
+	s.twoNames = gojson.HasTwoNames(t)
 	s.Flat = codec == nil && (void || s.plain.IsFlat() || plain.IsScalar(t))
 	s.lossless = s.Flat && plain.IsScalar(t) && t.Kind() != reflect.String
 	return s
@@ -136,6 +139,9 @@ func (s *Shape) Decode(p msg.Payload, pointer any) error {
 	if !s.nullable && !s.Void && string(p.Body) == "null" {
 		return errNull
 	}
+	if s.twoNames {
+		p.Body = gojson.Rename(p.Body, s.Value)
+	}
 	return Decode(s.plain, p.Body, pointer)
 }
 
@@ -174,7 +180,7 @@ func Encode(short *plain.Plan, pointer any) ([]byte, error) {
 	if body, ok := missingPlan(short, pointer).Encode(pointer); ok {
 		return body, nil
 	}
-	return json.Marshal(pointer)
+	return gojson.Marshal(pointer)
 }
 
 // missingPlan returns the plan of the value at pointer, unless the caller has tried it.
@@ -232,7 +238,7 @@ func Decode(short *plain.Plan, body []byte, pointer any) error {
 	if missingPlan(short, pointer).Decode(body, pointer) {
 		return nil
 	}
-	return json.Unmarshal(body, pointer)
+	return gojson.Unmarshal(body, pointer)
 }
 
 // smallInteger parses an integer of at most nine digits, which fits every int. For

@@ -1,0 +1,11 @@
+// Package gojson hides the differences between the encoding/json of Go 1.26 and that of Go 1.27,
+// which has a new implementation. A build with either release must continue the runs of the other.
+//
+// Invariants:
+//
+//  1. An error about a value that does not fit its type has the words of Go 1.26. A workflow computes
+//     such an error again during replay, and may have passed its text to a step.
+//  2. A field that the two releases name differently is read under both names.
+//  3. The package asks encoding/json how it behaves, and never looks at the version of Go:
+//     GOEXPERIMENT can give each release the other implementation.
+package gojson
