@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
@@ -71,10 +72,12 @@ func withHoards(c *server.Config) {
 		}))
 }
 
-// allocated returns the bytes that the process allocates for a page, the least of some visits.
-func (s *site) allocated(path string) uint64 {
+// allocated returns the bytes that the process allocates for a page, the least of some visits. Other work can
+// only add to a visit: the first one parses templates, and the store flushes and compacts for as long as the
+// machine needs. So the visits go on until one is within the bound, or all that work must have ended.
+func (s *site) allocated(path string, bound uint64) uint64 {
 	least := ^uint64(0)
-	for range 2 { // the first visit parses templates, and may load the instance
+	for deadline := time.Now().Add(time.Minute); least > bound && time.Now().Before(deadline); {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		v := s.open(path)
@@ -112,9 +115,9 @@ func TestPagesNeedMemoryOnlyForWhatTheyShow(t *testing.T) {
 		"/ui/entities/attic", "/ui/entities/attic/full", "/ui/stuck", s.open("/ui/stuck").addressOf("href", "Show all"), "/ui/waiting",
 		"/ui/feeds/bulky", "/ui/feeds/bulky/full", "/ui/queues", "/ui/queues/line",
 	} {
-		bytes := s.allocated(path)
+		bytes := s.allocated(path, 12*mebibyte)
 		if t.Logf("%s: %d KiB", path, bytes>>10); bytes > 12*mebibyte {
-			t.Errorf("%s: got %d MiB allocated, want at most 12", path, bytes/mebibyte)
+			t.Fatalf("%s: got %d MiB allocated, want at most 12", path, bytes/mebibyte)
 		}
 	}
 }
