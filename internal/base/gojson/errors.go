@@ -44,9 +44,13 @@ func Marshal(pointer any) ([]byte, error) {
 	return nil, &reworded{strings.Replace(failed.Error(), failed.Type.String(), TypeName(failed.Type), 1), failed}
 }
 
-// Unmarshal is json.Unmarshal, with the errors of Go 1.26.
+// Unmarshal is json.Unmarshal, with the errors of Go 1.26 and the field names of both releases.
 func Unmarshal(text []byte, pointer any) error {
-	return Reword(json.Unmarshal(text, pointer), text, reflect.TypeOf(pointer))
+	t := reflect.TypeOf(pointer)
+	if t != nil {
+		text = rename(text, t)
+	}
+	return Reword(json.Unmarshal(text, pointer), text, t)
 }
 
 // Reword returns the error of json.Unmarshal for a text and a type as Go 1.26 returns it.

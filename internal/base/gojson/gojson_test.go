@@ -92,7 +92,7 @@ func TestAFieldIsReadUnderTheNamesOfBothReleases(t *testing.T) {
 		here, _ := Names(f)
 		for _, name := range []string{"F", newName} {
 			pointer := reflect.New(whole).Interface()
-			err := Unmarshal(Rename([]byte(`{"F":[{"`+name+`":7,"x":1}],"none":[]}`), whole), pointer)
+			err := Unmarshal([]byte(`{"F":[{"`+name+`":7,"x":1}],"none":[]}`), pointer)
 			got, _ := Marshal(pointer)
 			if want := `{"F":[{"` + here + `":7}],"none":[]}`; err != nil || string(got) != want {
 				t.Errorf("tag %s, member %s: got %s and %v, want %s", tag, name, got, err, want)

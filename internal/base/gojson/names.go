@@ -63,9 +63,9 @@ func HasTwoNames(t reflect.Type) bool {
 	return has
 }
 
-// Rename returns the text of a value with the names that this release of Go gives to its fields.
+// rename returns the text of a value with the names that this release of Go gives to its fields.
 // The limit of encoding/json on nesting bounds the recursion.
-func Rename(text []byte, t reflect.Type) []byte {
+func rename(text []byte, t reflect.Type) []byte {
 	if !HasTwoNames(t) || !json.Valid(text) {
 		return text
 	}
@@ -81,7 +81,7 @@ func Rename(text []byte, t reflect.Type) []byte {
 			p.name = p.field.member
 		}
 		if p.into != nil {
-			p.text = Rename(p.text, p.into)
+			p.text = rename(p.text, p.into)
 		}
 		if isObject {
 			name, _ := json.Marshal(p.name) // a string always has a JSON form

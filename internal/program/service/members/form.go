@@ -32,6 +32,7 @@ const (
 // field is a known member.
 type field struct {
 	name    string
+	aliases []string // its names with each release of Go, if they differ
 	source  reflect.StructField
 	lead    string // name and colon, as encoding/json writes them
 	form    *Form
@@ -214,6 +215,9 @@ func (m *maker) candidate(f reflect.StructField) (c candidate, ok bool) {
 		name = f.Name
 	}
 	c.name, c.source, c.lead, c.dropped = name, f, lead(name), isVolatile(f)
+	if here, other := gojson.Names(f); here != other {
+		c.aliases = []string{here, other}
+	}
 	element, isList, stored := m.stored(f.Type)
 	switch {
 	case stored:
@@ -251,6 +255,11 @@ func (f *Form) find(name []byte, expected int) int {
 	}
 	for i := range f.fields {
 		if strings.EqualFold(f.fields[i].name, string(name)) && !f.fields[i].dropped {
+			return i
+		}
+	}
+	for i := range f.fields {
+		if slices.Contains(f.fields[i].aliases, string(name)) {
 			return i
 		}
 	}

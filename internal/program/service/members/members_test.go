@@ -396,3 +396,14 @@ func TestDeepMemberOfARecursiveTypeHasARecordedPath(t *testing.T) {
 		}
 	}
 }
+
+// If the name from the other release of Go were carried as unknown, its old value would replace the new one.
+func TestAMemberIsKnownByItsNameWithEachReleaseOfGo(t *testing.T) {
+	f := Of(reflect.StructOf([]reflect.StructField{{Name: "Heat", Type: reflect.TypeFor[int](), Tag: `json:"°C"`}}), none)
+	for stored, fresh := range map[string]string{`{"Heat":1,"X":3}`: `{"°C":2}`, `{"°C":1,"X":3}`: `{"Heat":2}`} {
+		got := string(f.Carry([]byte(stored), []byte(fresh)))
+		if !f.Knows([]byte(fresh)) || strings.Contains(got, ":1") || !strings.HasSuffix(got, `:2,"X":3}`) {
+			t.Errorf("%s and then %s: got %s, want the new value and X", stored, fresh, got)
+		}
+	}
+}

@@ -51,7 +51,6 @@ type Shape struct {
 	Optional bool        // an empty reply leaves the zero value, and a void type ignores each reply
 	Flat     bool        // the body is empty or valid JSON of one level; no code of the user sees it, and no value shares it
 	lossless bool        // an integer or a bool: each value comes back from its JSON
-	twoNames bool        // the name of a field depends on the release of Go
 	nullable bool        // null is a valid value of the type
 	plain    *plain.Plan // the fast path for JSON, or nil
 	loss     *loss.Plan  // nil: the type has a codec, or no body
@@ -67,7 +66,6 @@ func New(t reflect.Type, codec Codec, void bool, stored form.Stored) Shape {
 	if codec == nil && !void {
 		s.loss = loss.Of(t)
 	}
-	s.twoNames = gojson.HasTwoNames(t)
 	s.Flat = codec == nil && (void || s.plain.IsFlat() || plain.IsScalar(t))
 	s.lossless = s.Flat && plain.IsScalar(t) && t.Kind() != reflect.String
 	return s
@@ -138,9 +136,6 @@ func (s *Shape) Decode(p msg.Payload, pointer any) error {
 	}
 	if !s.nullable && !s.Void && string(p.Body) == "null" {
 		return errNull
-	}
-	if s.twoNames {
-		p.Body = gojson.Rename(p.Body, s.Value)
 	}
 	return Decode(s.plain, p.Body, pointer)
 }
