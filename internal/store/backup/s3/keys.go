@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -35,7 +37,7 @@ func newKeyChain(getenv func(string) string, transport http.RoundTripper) *keyCh
 	role.Container.CredentialsRelativeURI = getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
 	role.Container.CredentialsFullURI = getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")
 	c := &keyChain{role: role}
-	c.file.Filename = getenv("AWS_SHARED_CREDENTIALS_FILE")
+	c.file.Filename = cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), defaultKeyFile())
 	switch {
 	case role.EKSIdentity.TokenFile != "":
 		c.roleSource = "STS, for the token in AWS_WEB_IDENTITY_TOKEN_FILE"
@@ -49,6 +51,15 @@ func newKeyChain(getenv func(string) string, transport http.RoundTripper) *keyCh
 		c.roleSource = "the EC2 metadata service at " + cmp.Or(role.Endpoint, credentials.DefaultIAMRoleEndpoint)
 	}
 	return c
+}
+
+// defaultKeyFile never returns "". The library would then read ~/.aws/config too, whose profile would replace the machine's role.
+func defaultKeyFile() string {
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return os.DevNull
+	}
+	return filepath.Join(home, ".aws", "credentials")
 }
 
 // Retrieve implements credentials.Provider.
@@ -70,7 +81,7 @@ func (c *keyChain) RetrieveWithCredContext(*credentials.CredContext) (credential
 }
 
 func (c *keyChain) fetch() (credentials.Value, error) {
-	if keys, err := c.file.Retrieve(); err == nil && keys.AccessKeyID != "" {
+	if keys, err := c.file.RetrieveWithCredContext(nil); err == nil && keys.AccessKeyID != "" {
 		c.current = &c.file
 		return keys, nil
 	}

@@ -64,6 +64,8 @@ func checkOrigin(request *http.Request, response *http.Response) error {
 	switch asked := request.Header.Get("Range"); {
 	case response.StatusCode == http.StatusNotFound:
 		genuine = bytes.Contains(peek(response), []byte("<Code>"))
+	case response.StatusCode == http.StatusAccepted: // S3 answers these requests only when they are done
+		genuine = false
 	case response.StatusCode >= http.StatusMultipleChoices:
 	case strings.HasPrefix(response.Header.Get("Content-Type"), "text/html") && len(peek(response)) > 0: // some servers give an empty body that type
 		genuine = false

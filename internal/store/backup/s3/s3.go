@@ -23,6 +23,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
@@ -80,6 +81,9 @@ func open(location string, getenv func(string) string) (*store, error) {
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", location, err)
+	}
+	if s3utils.IsAmazonExpressRegionalEndpoint(*endpoint) { // the library would choose a name that the network may not reach
+		s.client.SetS3EnableDualstack(strings.Contains(endpoint.Host, "dualstack"))
 	}
 	return s, nil
 }
