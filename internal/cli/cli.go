@@ -54,6 +54,7 @@ func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
 		root.AddCommand(local(command))
 	}
 	prepareFlags(root)
+	prepareUsage(root)
 	root.SetFlagErrorFunc(explainFlag)
 	c.line = append([]string{}, protectNumbers(root, respell(root, p.Arguments))...) // for nil, cobra would read os.Args
 	root.SetArgs(c.line)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"regexp"
@@ -65,8 +66,8 @@ func explainFlag(cmd *cobra.Command, err error) error {
 	case strings.HasPrefix(err.Error(), "unknown shorthand flag"):
 		return fmt.Errorf("%w; if it is an argument: write the flags first, and then -- and the arguments", err)
 	}
-	if start, _, ok := strings.Cut(err.Error(), "strconv.ParseBool"); ok { // cobra adds --help after prepareFlags
-		return usagef("%swant true or false", start)
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && invalid.GetFlag().Value.Type() == "bool" { // cobra adds --help after prepareFlags
+		return usagef("%swant true or false", strings.TrimSuffix(err.Error(), invalid.Unwrap().Error()))
 	}
 	return err
 }
@@ -74,22 +75,32 @@ func explainFlag(cmd *cobra.Command, err error) error {
 // prepareFlags gives the parsers of package spelling to the flags of a command, and of the commands
 // below it. A string whose usage has the placeholder `time` is a time.
 func prepareFlags(cmd *cobra.Command) {
-	wrap := func(f *pflag.Flag) {
-		if v := spelling.Wrap(&flag.Flag{Name: f.Name, Usage: f.Usage, Value: f.Value}, f.Value.Type()); v != nil {
-			f.Value = v
-			if f.DefValue == "0s" || f.DefValue == "[]" {
-				f.DefValue = "" // the help omits it
-			}
-		} else if f.Value.Type() == "string" && strings.Contains(f.Usage, "`time`") {
-			f.Value = timeText{f.Value}
-		}
-	}
 	addStatus(cmd)
-	cmd.Flags().VisitAll(wrap)
-	cmd.PersistentFlags().VisitAll(wrap)
+	cmd.Flags().VisitAll(wrapFlag)
+	cmd.PersistentFlags().VisitAll(wrapFlag)
 	for _, below := range cmd.Commands() {
 		prepareFlags(below)
 	}
+}
+
+func wrapFlag(f *pflag.Flag) {
+	if v := spelling.Wrap(&flag.Flag{Name: f.Name, Usage: f.Usage, Value: f.Value}, f.Value.Type()); v != nil {
+		f.Value = v
+		if f.DefValue == "0s" || f.DefValue == "[]" {
+			f.DefValue = "" // the help omits it
+		}
+	} else if f.Value.Type() == "string" && strings.Contains(f.Usage, "`time`") {
+		f.Value = timeText{f.Value}
+	}
+}
+
+// prepareUsage makes the help show the flags that cobra adds like all others. pflag would write --help[=true|false].
+func prepareUsage(root *cobra.Command) {
+	show := root.UsageFunc()
+	root.SetUsageFunc(func(cmd *cobra.Command) error {
+		cmd.Flags().VisitAll(wrapFlag)
+		return show(cmd)
+	})
 }
 
 // timeText is a flag with a valid time. It stays a text, because "now" is that of the server's clock.
