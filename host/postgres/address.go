@@ -132,16 +132,6 @@ func (p parameters) refuseStraySecrets() error {
 	return nil
 }
 
-// pairs returns the parameters as pgx reads them. The result has the secrets.
-func (p parameters) pairs() string {
-	escape := strings.NewReplacer(`\`, `\\`, `'`, `\'`)
-	var pairs []string
-	for _, name := range slices.Sorted(maps.Keys(p)) {
-		pairs = append(pairs, fmt.Sprintf("%s='%s'", name, escape.Replace(p[name])))
-	}
-	return strings.Join(pairs, " ")
-}
-
 // take removes a parameter and returns its value.
 func (p parameters) take(name string) string {
 	defer delete(p, name)

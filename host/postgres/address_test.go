@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
@@ -57,6 +58,7 @@ func TestParametersOfLibpqConnect(t *testing.T) {
 			"&sslcompression=0&sslcertmode=allow&gssdelegation=0&replication=0&requiressl=0&client_encoding=auto&connect_timeout=9" +
 			"&target_session_attrs=primary&channel_binding=prefer&sslsni=1&options=-c%20work_mem%3D7MB": "shop 7MB",
 		plain + "&application_name=bank&fallback_application_name=shop&work_mem=8MB":            "bank 8MB",
+		plain + "&application_name=a+b%2B&options=-c+work_mem%3D9MB":                            "a b+ 9MB",
 		plain + "&host=localhost&hostaddr=127.0.0.1":                                            "holdfast 4MB",
 		"postgres://holdfast@" + url.PathEscape(directory) + ":" + port + "/postgres?" + schema: "holdfast 4MB",
 		"host=127.0.0.1 port=" + port + " user=holdfast dbname=postgres " + schema:              "holdfast 4MB",
@@ -89,7 +91,7 @@ func TestWrongAddressIsRefusedByNameAndWithoutItsSecrets(t *testing.T) {
 		"connections=4": "at least 5", "hostaddr=db": "hostaddr=db: want an IP address", "keepalives_idle=-1": "keepalives_idle=-1",
 		"ssl_min_protocol_version=1.2": "want TLSv1.2", "target_session_attrs=standby": "target_session_attrs=standby",
 		"gssencmode=require": "gssencmode=require is not supported", "oauth_client_secret=secret": "oauth_client_secret is not supported",
-		"scram_client_key=secret": "scram_client_key is not", "sslcrl=list": "sslcrl is not", "require_auth=md5": "require_auth is not",
+		"scram_client_key=secret": "scram_client_key is not", "sslcrl=list": "sslcrl is not", "require_auth=md6": "invalid require_auth",
 		"service=none&servicefile=/nowhere": "service file", "statement_cache_capacity=x": "statement_cache_capacity",
 	} {
 		wrong["postgres://u:secret@db/prod?password=secret&sslpassword=secret&"+parameter] = want
@@ -113,7 +115,7 @@ func TestEachEscapedPasswordArrivesAndNoOtherOneIsShown(t *testing.T) {
 		password := string(chosen) + "secret"
 		for _, address := range []string{
 			"postgres://" + url.UserPassword("u", password).String() + "@db/prod", "postgres://db/prod?password=" + url.QueryEscape(password),
-			parameters{"host": "db", "password": password}.pairs(),
+			pgclient.Pairs(parameters{"host": "db", "password": password}),
 		} {
 			target, err := parse(address)
 			must(t, err)

@@ -19,9 +19,9 @@ import (
 var unsupported = map[string][]string{
 	"gssdelegation": {"0"}, "gssencmode": {"disable", "prefer"}, "gsslib": nil,
 	"oauth_client_id": nil, "oauth_client_secret": nil, "oauth_issuer": nil, "oauth_scope": nil,
-	"replication": {"0", "false", "no", "off"}, "require_auth": nil, "requirepeer": nil, "requiressl": {"0"},
+	"replication": {"0", "false", "no", "off"}, "requirepeer": nil, "requiressl": {"0"},
 	"scram_client_key": nil, "scram_server_key": nil,
-	"sslcertmode": {"allow"}, "sslcompression": {"0"}, "sslcrl": nil, "sslcrldir": nil, "sslkeylogfile": nil,
+	"sslcompression": {"0"}, "sslcrl": nil, "sslcrldir": nil, "sslkeylogfile": nil,
 }
 
 // applyClientParameters applies, refuses or drops all parameters that are not for the server.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 )
 
 // pingTimeout is the wait for a connection that was idle. If all pooledMax have gone silent, the statement still has time
@@ -15,9 +17,9 @@ const pingTimeout = 500 * time.Millisecond
 
 // openPool opens the connections for all but beats, Acquire and Append.
 func (c *Cluster) openPool(ctx context.Context, size int) error {
-	pool, err := pgxpool.ParseConfig(c.history.primary.Load().parameters.pairs())
+	pool, err := pgclient.PoolConfig(c.history.primary.Load().parameters)
 	if err != nil {
-		return withoutAddress(err)
+		return err
 	}
 	pool.MaxConns = int32(size)
 	pool.PingTimeout = pingTimeout

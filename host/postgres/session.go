@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 )
 
 // session is a connection with the settings that notices when the database does not keep its promise.
@@ -145,6 +146,7 @@ func (s *session) hangUp() {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
+	pgclient.DropIfBroken(s.Conn)
 	_ = s.Close(ctx) // the connection may be broken
 }
 

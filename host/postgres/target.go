@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"os"
@@ -16,7 +15,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 )
 
 // target is the database that an address names.
@@ -59,9 +59,9 @@ func newTarget(address string) (*target, error) {
 	if role := p["target_session_attrs"]; role == "standby" || role == "read-only" {
 		return nil, fmt.Errorf("target_session_attrs=%s: nodes write, so remove it", role)
 	}
-	config, err := pgx.ParseConfig(p.pairs())
+	config, err := pgclient.Config(p)
 	if err != nil {
-		return nil, withoutAddress(err)
+		return nil, err
 	}
 	rest := parameters(config.RuntimeParams) // pgx does not know these
 	if rest["schema"] == "" && (rest["search_path"] != "" || strings.Contains(p["options"], "search_path")) {
@@ -90,18 +90,8 @@ func newTarget(address string) (*target, error) {
 
 // unreadVariables are those of libpq that choose or protect a connection, and that pgx ignores.
 var unreadVariables = []string{
-	"PGHOSTADDR", "PGCHANNELBINDING", "PGREQUIREAUTH", "PGREQUIREPEER", "PGREQUIRESSL", "PGSSLCERTMODE", "PGSSLCRL", "PGSSLCRLDIR",
+	"PGHOSTADDR", "PGREQUIREPEER", "PGREQUIRESSL", "PGSSLCRL", "PGSSLCRLDIR",
 	"PGSSLMINPROTOCOLVERSION", "PGSSLMAXPROTOCOLVERSION",
-}
-
-// withoutAddress removes the address from an error of pgx, which hides only some of its secrets.
-func withoutAddress(err error) error {
-	e, ok := errors.AsType[*pgconn.ParseConfigError](err)
-	if !ok {
-		return err
-	}
-	e.ConnString = ""
-	return errors.New(strings.TrimPrefix(e.Error(), "cannot parse ``: "))
 }
 
 // completePorts gives the default port to each host of a list that has none.
@@ -170,13 +160,13 @@ const connectTimeout = 2 * time.Second
 func (e *endpoint) config() (*pgx.ConnConfig, error) {
 	p := maps.Clone(e.parameters)
 	p["host"], p["port"] = e.host, e.port
-	config, err := pgx.ParseConfig(p.pairs())
+	config, err := pgclient.Config(p)
 	if err == nil && config.Database == "" { // the password file names the database
 		p["dbname"] = config.User
-		config, err = pgx.ParseConfig(p.pairs())
+		config, err = pgclient.Config(p)
 	}
 	if err != nil {
-		return nil, withoutAddress(err)
+		return nil, err
 	}
 	if e.ip != "" {
 		config.LookupFunc = func(context.Context, string) ([]string, error) { return []string{e.ip}, nil }
@@ -186,18 +176,7 @@ func (e *endpoint) config() (*pgx.ConnConfig, error) {
 	}
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	config.ValidateConnect = greet
-	config.BuildFrontend = boundedFrontend
 	return config, applyClientParameters(config)
-}
-
-// messageBytesMax is the limit of PostgreSQL itself. The first bytes of an HTTP answer spell a greater length, for
-// which pgx would reserve the memory at each attempt.
-const messageBytesMax = 1 << 30
-
-func boundedFrontend(r io.Reader, w io.Writer) *pgproto3.Frontend {
-	f := pgproto3.NewFrontend(r, w)
-	f.SetMaxBodyLen(messageBytesMax)
-	return f
 }
 
 // isLocal reports whether the server is on this machine.

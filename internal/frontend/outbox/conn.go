@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 	"github.com/holdfast-io/holdfast/internal/frontend/table"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
@@ -66,7 +67,7 @@ func Open(c broker.Config) (broker.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	config, err := pgxpool.ParseConfig("")
+	config, err := pgclient.PoolConfig(nil)
 	if err != nil {
 		return nil, fmt.Errorf("read the variables of PostgreSQL: %w", err)
 	}

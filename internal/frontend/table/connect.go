@@ -3,18 +3,15 @@ package table
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"net"
-	"net/url"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
 
@@ -23,9 +20,9 @@ const connectTimeout = 5 * time.Second
 
 // database says how to connect.
 type database struct {
-	address  string
-	name     string                 // the default of application_name
-	password func() (string, error) // nil: PostgreSQL's own variables and files have it, if one is needed
+	parameters map[string]string
+	name       string                 // the default of application_name
+	password   func() (string, error) // nil: PostgreSQL's own variables and files have it, if one is needed
 }
 
 // Open returns the database of a URL of libpq, which may also have the parameter password-file. It does not connect.
@@ -44,54 +41,34 @@ func Configurer(address, name string, passwordIn func(file string) func() (strin
 }
 
 func parse(address, name string, passwordIn func(file string) func() (string, error)) (*database, error) {
-	u, err := url.Parse(strings.TrimSpace(address))
-	if err != nil || u.Fragment != "" || strings.Contains(u.Path+u.RawQuery, "@") { // a password may have become another part
-		return nil, errors.New("the URL is invalid: want postgres://USER@HOST:PORT/DATABASE?password-file=FILE")
+	parameters, err := readURL(address)
+	if err != nil {
+		return nil, err
 	}
-	values, err := url.ParseQuery(strings.ReplaceAll(u.RawQuery, "+", "%2B"))
-	if _, has := u.User.Password(); has || err != nil || values.Has("password") {
-		return nil, errors.New("the URL has a password or an invalid parameter: put the password into a file, and add ?password-file=FILE")
-	}
-	d := &database{name: name}
-	if file := values.Get("password-file"); file != "" {
+	d := &database{parameters: parameters, name: name}
+	if file := parameters["password-file"]; file != "" {
 		d.password = passwordIn(file)
 	}
-	values.Del("password-file")
-	u.RawQuery = strings.ReplaceAll(values.Encode(), "+", "%20") // for libpq and pgx, a plus is no space
-	d.address = u.String()
+	delete(parameters, "password-file")
 	_, err = d.config()
 	return d, err
 }
 
 // config reads the files for one connection, so a new secret needs no restart.
 func (d *database) config() (*pgx.ConnConfig, error) {
-	c, err := pgx.ParseConfig(d.address)
-	if e, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
-		e.ConnString = ""
-		return nil, errors.New(strings.TrimPrefix(e.Error(), "cannot parse ``: "))
-	} else if err != nil {
+	c, err := pgclient.Config(d.parameters)
+	if err != nil {
 		return nil, err
 	}
 	if d.password != nil {
 		c.Password, err = d.password()
 	}
 	requireTLS(&c.Config)
-	c.BuildFrontend = boundedFrontend
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, connectTimeout)
 	c.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // names no statement, which a pooler would lose
 	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], d.name)
 	c.RuntimeParams["client_encoding"] = "UTF8"
 	return c, err
-}
-
-// messageBytesMax is the limit of PostgreSQL itself. The first bytes of an HTTP answer spell a greater length, for
-// which pgx would reserve the memory at each attempt.
-const messageBytesMax = 1 << 30
-
-func boundedFrontend(r io.Reader, w io.Writer) *pgproto3.Frontend {
-	f := pgproto3.NewFrontend(r, w)
-	f.SetMaxBodyLen(messageBytesMax)
-	return f
 }
 
 // requireTLS lets the modes prefer and allow reach other machines only with TLS.

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
@@ -85,6 +86,7 @@ func (t *table) Close() {
 	if t.conn != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
+		pgclient.DropIfBroken(t.conn)
 		_ = t.conn.Close(ctx) // no transaction is open
 		t.conn = nil
 	}

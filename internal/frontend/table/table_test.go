@@ -32,7 +32,11 @@ func TestURLWithAPasswordIsRefusedAndNotRepeated(t *testing.T) {
 func TestOtherMachinesNeedTLSUnlessItIsDisabled(t *testing.T) {
 	for address, want := range map[string]bool{"db.invalid/d?sslmode=prefer": false, "db.invalid/d?sslmode=allow": false,
 		"db.invalid/d?sslmode=disable": true, "127.0.0.1/d?sslmode=prefer": true} {
-		c, err := (&database{address: "postgres://u@" + address}).config() // it does not connect
+		d, err := parse("postgres://u@"+address, "test", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := d.config() // it does not connect
 		if err != nil {
 			t.Fatal(err)
 		}

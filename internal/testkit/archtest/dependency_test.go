@@ -28,7 +28,8 @@ var budget = []struct {
 	{"golang.org/x/sys", []string{"host/embedded", "internal/node/executor", "internal/node", "internal/cli", "bench"}},
 	{"golang.org/x/text", []string{"internal/program/topic"}},                             // the charsets of events
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/cli/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
-	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/frontend/table", "internal/frontend/outbox", "outbox", "internal/testkit/crashtest/database"}},
+	{"github.com/jackc/pgservicefile", []string{"internal/base/pgclient"}},                // pgx needs it too
+	{"github.com/jackc/pgx/v5", []string{"internal/base/pgclient", "host/postgres", "internal/frontend/table", "internal/frontend/outbox", "outbox", "internal/testkit/crashtest/database"}},
 	{"google.golang.org/protobuf", []string{"internal/frontend/cloudstate", "replica/raft"}},
 	{"modernc.org/sqlite", []string{"query"}},
 	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite
@@ -67,7 +68,7 @@ var underneath = append([]string{
 	"github.com/philhofer/fwd", "github.com/tinylib/msgp", "golang.org/x/crypto", // under minio-go
 	"github.com/pierrec/lz4/v4",                           // under franz-go
 	"github.com/nats-io/nkeys", "github.com/nats-io/nuid", // under nats.go
-	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", // under pgx
+	"github.com/jackc/pgpassfile", "github.com/jackc/puddle/v2", // under pgx
 	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc",
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp", "go.opentelemetry.io/otel/sdk",

@@ -36,7 +36,7 @@ func NewSchema(ctx context.Context, address, prefix string) (*Schema, error) {
 	query.Del("schema")
 	query.Del("connections")
 	query.Set("target_session_attrs", "read-write")
-	u.RawQuery = query.Encode()
+	u.RawQuery = strings.ReplaceAll(query.Encode(), "+", "%20") // for pgx, a plus is no space
 	if s.config, err = pgx.ParseConfig(u.String()); err != nil {
 		return nil, errAddress // that of pgx repeats the address
 	}

@@ -1,0 +1,103 @@
+package pgclient
+
+import (
+	"maps"
+	"os"
+	"os/user"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"github.com/jackc/pgservicefile"
+)
+
+// withDefaults returns the parameters with those added whose defaults differ between versions of pgx. As in libpq, the
+// address overrides the service, and the service overrides the environment.
+func withDefaults(parameters map[string]string, home string) map[string]string {
+	all := map[string]string{"sslcertmode": "allow"} // pgx refuses an empty PGSSLCERTMODE
+	maps.Copy(all, filesIn(home))
+	for _, name := range defaulted {
+		if value := os.Getenv("PG" + strings.ToUpper(name)); value != "" {
+			all[name] = value
+		}
+	}
+	maps.Copy(all, parameters) // they may name the service and its file
+	if all["service"] != "" && all["servicefile"] == "" {
+		return parameters // only pgx can find the service, and defaults must not override it
+	}
+	service := readService(all["servicefile"], all["service"])
+	for _, name := range defaulted {
+		if value, ok := service[name]; ok {
+			all[name] = value
+		}
+	}
+	maps.Copy(all, parameters)
+	if all["port"] != "" {
+		all["port"] = portForEach(all["host"], all["port"])
+	}
+	return all
+}
+
+// defaulted lists the parameters that withDefaults reads or sets.
+var defaulted = []string{"host", "port", "service", "servicefile", "passfile", "sslcert", "sslkey", "sslrootcert", "sslcertmode"}
+
+// accountHome returns the directory of the default files, or "" to leave them to pgx. pgx looks in HOME, which a system
+// service may lack; it would then connect without its password, or without checking the server's certificate.
+func accountHome() string {
+	account, err := user.Current()
+	if err != nil || runtime.GOOS == "windows" { // which has the files in APPDATA
+		return ""
+	}
+	return account.HomeDir
+}
+
+// filesIn returns the default files of a home directory. An empty value keeps pgx from looking elsewhere.
+func filesIn(home string) map[string]string {
+	if home == "" {
+		return nil
+	}
+	files := map[string]string{
+		"passfile":    filepath.Join(home, ".pgpass"),
+		"servicefile": filepath.Join(home, ".pg_service.conf"),
+		"sslrootcert": ifExists(filepath.Join(home, ".postgresql", "root.crt")),
+		"sslcert":     ifExists(filepath.Join(home, ".postgresql", "postgresql.crt")),
+		"sslkey":      ifExists(filepath.Join(home, ".postgresql", "postgresql.key")),
+	}
+	if files["sslcert"] == "" || files["sslkey"] == "" {
+		files["sslcert"], files["sslkey"] = "", ""
+	}
+	return files
+}
+
+func ifExists(path string) string {
+	if _, err := os.Stat(path); err != nil {
+		return ""
+	}
+	return path
+}
+
+// readService returns the parameters of a service, or nil. pgx reads the file again, and reports its errors.
+func readService(path, name string) map[string]string {
+	if name == "" {
+		return nil
+	}
+	file, err := pgservicefile.ReadServicefile(path)
+	if err != nil {
+		return nil
+	}
+	service, err := file.GetService(name)
+	if err != nil {
+		return nil
+	}
+	return service.Settings
+}
+
+// portForEach returns a list with one port for each host, as pgx demands. Hosts beyond the given ports get the first.
+func portForEach(hosts, ports string) string {
+	list := strings.Split(ports, ",")
+	count := strings.Count(hosts, ",") + 1
+	for len(list) < count {
+		list = append(list, list[0])
+	}
+	return strings.Join(list[:count], ",")
+}
