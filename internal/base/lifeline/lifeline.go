@@ -1,13 +1,14 @@
-// Package lifeline closes an HTTP/2 connection that has gone silent while its server lives.
+// Package lifeline finds an HTTP/2 connection that has gone silent while its address works.
 //
-// A missed ping is no proof of a dead connection: a server whose event loop runs a long computation answers none, and
-// closing its connection would start that computation again and again. So a new connection decides (docs/adr/0132).
+// Silence is no proof of a dead connection. A process whose event loop runs a long computation answers no ping, while another
+// process may answer at the same address. Closing its connection would start that computation again and again (docs/adr/0132).
 //
 // Invariants:
 //
-//  1. A connection is closed only if it has received nothing since a ping, and a later connection to its address was answered
+//  1. A connection is suspect only if it has received nothing since a ping, and a later connection to its address was answered
 //     or refused.
-//  2. A watch ends with its connection.
+//  2. A suspect connection is closed only if the requests before that ping have timed out, or if its packets get no acknowledgement.
+//  3. A watch ends with its connection.
 package lifeline
 
 import (
@@ -28,7 +29,7 @@ var ErrSilent = errors.New("the connection has gone silent, and a new one works"
 // answer, too.
 const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"
 
-// Config describes a watch. A dead connection is closed after three to four periods.
+// Config describes a watch. A silent connection is suspect after two to three periods.
 type Config struct {
 	Period time.Duration
 	// Address is the one that was dialled.
@@ -36,6 +37,10 @@ type Config struct {
 	// Ping makes the server send something, and may wait for that until its context ends. It returns false if the connection is
 	// unused, and needs no test. Nil means that the client itself pings after a silence of Period.
 	Ping func(context.Context) bool
+	// Retire is called in each period in which the connection is suspect. New requests should then use another one. It may be nil.
+	Retire func()
+	// RequestTimeout is the time for which a request may block its process. With 0, the requests have their own limits.
+	RequestTimeout time.Duration
 }
 
 type conn struct {
@@ -46,9 +51,9 @@ type conn struct {
 	dead   atomic.Bool
 }
 
-// Watch returns a connection that is watched until it is closed.
-func Watch(socket net.Conn, config Config) net.Conn {
-	ctx, cancel := context.WithCancel(context.Background())
+// Watch returns a connection that is watched until it is closed. The end of the context closes it.
+func Watch(ctx context.Context, socket net.Conn, config Config) net.Conn {
+	ctx, cancel := context.WithCancel(ctx)
 	c := &conn{Conn: socket, config: config, cancel: cancel}
 	go c.watch(ctx)
 	return c
@@ -71,13 +76,38 @@ func (c *conn) Close() error {
 }
 
 func (c *conn) watch(ctx context.Context) {
+	defer c.Close()
 	for ctx.Err() == nil {
 		c.heard.Store(false)
-		if c.staysSilent(ctx, nil) && c.staysSilent(ctx, c.config.Ping) && c.isAnotherAnswered(ctx) && c.staysSilent(ctx, nil) {
+		if c.staysSilent(ctx, nil) && c.followSilence(ctx) {
 			c.dead.Store(true)
-			_ = c.Close() // its user may have closed it
+			return
 		}
 	}
+}
+
+// followSilence tests the connection for as long as it is silent, and reports whether it is dead.
+func (c *conn) followSilence(ctx context.Context) bool {
+	pinged := time.Now()
+	for c.staysSilent(ctx, c.config.Ping) {
+		if !c.isAnotherAnswered(ctx) || c.heard.Load() {
+			continue
+		}
+		if c.config.Retire != nil {
+			c.config.Retire()
+		}
+		// A process or a network that has just come back may serve the new connection first, so the old one gets another period.
+		if c.isHopeless(pinged) && c.staysSilent(ctx, nil) && c.isHopeless(pinged) {
+			return true
+		}
+	}
+	return false
+}
+
+// isHopeless reports whether no request that is still within its time can explain the silence since a ping.
+func (c *conn) isHopeless(pinged time.Time) bool {
+	overdue := c.config.RequestTimeout > 0 && time.Since(pinged) >= c.config.RequestTimeout
+	return overdue || isUnacknowledged(c.Conn, c.config.Period)
 }
 
 // staysSilent waits for a period, and reports whether nothing was read. The ping may be nil.

@@ -28,9 +28,9 @@ func (r *rig) joinFaulted(timeout time.Duration) faulted {
 }
 
 // breakDuringCommand applies a fault while a handler runs. The handler continues when the command has returned.
-func breakDuringCommand(fault faulttest.Fault, timeout time.Duration) func(*testing.T) {
+func breakDuringCommand(fault faulttest.Fault) func(*testing.T) {
 	return func(t *testing.T) {
-		p := newRig(t).joinFaulted(timeout)
+		p := newRig(t).joinFaulted(0)
 		p.want("a", sourced("x", "emit a"))
 		returned, done := context.WithCancel(t.Context())
 		once(p.f, func(*wire.EventSourcedStreamOut) {
@@ -50,16 +50,16 @@ func nextStream(fault faulttest.Fault, pause time.Duration) faulttest.Rule {
 
 func TestUserFunctionThatHalfFails(t *testing.T) {
 	faulttest.RunRow(t, "cloudstate", faulttest.Scenarios{
-		faulttest.WhenClosed: breakDuringCommand(faulttest.CutAfter, 0),
+		faulttest.WhenClosed: breakDuringCommand(faulttest.CutAfter),
 		faulttest.WhenSilent: func(t *testing.T) {
 			fulltest.Slow(t, "waits for a silent connection")
-			t.Run("with a command", breakDuringCommand(faulttest.Silent, 12*time.Second))
+			t.Run("with a command", whenSilentDuringCommand)
 			t.Run("without commands", whenSilentAndIdle)
 		},
 		faulttest.WhenTrickling: func(t *testing.T) {
 			whenOneStreamStalls(t, nextStream(faulttest.Trickle, time.Hour))
 		},
-		faulttest.WhenGoingAway: breakDuringCommand(faulttest.GoAway, 0),
+		faulttest.WhenGoingAway: breakDuringCommand(faulttest.GoAway),
 		faulttest.WhenForeignPage: func(t *testing.T) {
 			p := newRig(t).joinFaulted(0)
 			page := p.faults.Inject(nextStream(faulttest.ForeignPage, 0))
@@ -71,6 +71,14 @@ func TestUserFunctionThatHalfFails(t *testing.T) {
 		faulttest.WhenOneClient: whenOneProxyIsCutOff,
 		faulttest.WhenOneObject: func(t *testing.T) { whenOneStreamStalls(t, nextStream(faulttest.Hang, 0)) },
 	})
+}
+
+func whenSilentDuringCommand(t *testing.T) {
+	p := newRig(t).joinFaulted(12 * time.Second)
+	p.want("a", sourced("x", "emit a"))
+	once(p.f, func(*wire.EventSourcedStreamOut) { p.faults.Break(faulttest.Silent, "") })
+	p.wantError(codes.DeadlineExceeded, "", sourced("x", "emit b"))
+	p.want("ac", sourced("x", "emit c"))
 }
 
 func whenSilentAndIdle(t *testing.T) {

@@ -13,16 +13,17 @@ import (
 // This file gives up a connection to the user function that has gone silent.
 
 const (
-	// periodsInTimeout lets the four periods of a watch end before the command that waits.
+	// periodsInTimeout lets the four periods in which a watch finds a lost machine end before the command that waits.
 	periodsInTimeout = 6
 	periodMin        = 500 * time.Millisecond // a busy machine delays answers by less
 	periodMax        = 10 * time.Second
 )
 
-// watched returns a connection that closes when it has gone silent.
+// watched returns a connection that closes when it has been silent for longer than a command may take.
 func (p *Proxy) watched(socket net.Conn) net.Conn {
 	period := min(max(p.config.CommandTimeout/periodsInTimeout, periodMin), periodMax)
-	return lifeline.Watch(socket, lifeline.Config{Period: period, Address: p.config.UserFunction, Ping: p.ping})
+	config := lifeline.Config{Period: period, Address: p.config.UserFunction, Ping: p.ping, RequestTimeout: p.config.CommandTimeout}
+	return lifeline.Watch(context.Background(), socket, config)
 }
 
 // ping makes a health check if something waits for the user function. Servers of gRPC end a connection for frequent pings of HTTP/2.

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/lifeline"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -22,6 +21,7 @@ import (
 
 const (
 	// streamsMax bounds the open attempts of one node at one deployment, so that a silent one cannot take all connections.
+	// Those on a retired route do not count: they would stop the deployment until their abort timeout.
 	streamsMax = 1024
 	// headerBytesMax bounds the headers of a service's answer. Those of the SDKs have about 200 bytes.
 	headerBytesMax = 64 << 10
@@ -29,7 +29,6 @@ const (
 	connectTimeout = 10 * time.Second // three lost packets
 	idleHTTP1      = 4 * time.Second  // of a connection; Node and Hypercorn close theirs after 5 seconds, unannounced
 	idleHTTP2      = 90 * time.Second // as in net/http
-	lifePeriod     = 10 * time.Second // a silent connection ends after four
 	signatureSkew  = time.Minute      // between our clock and the service's; the SDKs allow none
 )
 
@@ -48,11 +47,12 @@ type Config struct {
 
 // Client has the connections of a server to its deployments. It is safe for concurrent use.
 type Client struct {
-	config       Config
-	http1, http2 *http.Transport
-	tokenHeader  string   // the first part of each signature
-	slots        sync.Map // *slots by the URI of a deployment that has had an attempt
-	streams      sync.Map // the keys are the open *stream
+	config      Config
+	http1       *http.Transport
+	http2       *routes
+	tokenHeader string   // the first part of each signature
+	slots       sync.Map // *slots by the URI of a deployment that has had an attempt
+	streams     sync.Map // the keys are the open *stream
 }
 
 // slots bounds the streams of a deployment.
@@ -63,8 +63,7 @@ type slots struct {
 
 // New returns a Client. It opens nothing yet.
 func New(c Config) *Client {
-	client := &Client{config: c, http1: newTransport(true, idleHTTP1), http2: newTransport(false, idleHTTP2)}
-	client.watchConnections(lifePeriod)
+	client := &Client{config: c, http1: newTransport(true, idleHTTP1), http2: &routes{period: lifePeriod, byURI: map[string]*route{}}}
 	if c.Key != nil {
 		client.tokenHeader = base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"typ":"JWT","alg":"EdDSA","kid":%q}`, KeyID(c.Key)))
 	}
@@ -80,21 +79,15 @@ func newTransport(http1 bool, idleTimeout time.Duration) *http.Transport {
 		IdleConnTimeout: idleTimeout, MaxIdleConnsPerHost: streamsMax, MaxResponseHeaderBytes: headerBytesMax, DisableCompression: true}
 }
 
-// watchConnections makes the client give up the HTTP/2 connections that have gone silent. Only package lifeline decides that.
-func (c *Client) watchConnections(period time.Duration) {
-	c.http2.HTTP2 = &http.HTTP2Config{SendPingTimeout: period, PingTimeout: forever}
-	c.http2.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		socket, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		return lifeline.Watch(socket, lifeline.Config{Period: period, Address: address}), nil
-	}
-}
-
 // Send checks the address, signs, and sends a request with the deployment's headers: GET without a body, else POST.
 // It reads only URI, Headers and HTTP1 of the deployment, and follows no redirect.
 func (c *Client) Send(ctx context.Context, d *registry.Deployment, path string, h http.Header, body io.Reader) (*http.Response, error) {
+	via := c.http2.enter(d.URI)
+	defer c.http2.leave(via)
+	return c.send(ctx, via, d, path, h, body)
+}
+
+func (c *Client) send(ctx context.Context, via *route, d *registry.Deployment, path string, h http.Header, body io.Reader) (*http.Response, error) {
 	if err := c.config.CheckURL(d.URI + path); err != nil {
 		return nil, err
 	}
@@ -126,7 +119,7 @@ func (c *Client) Send(ctx context.Context, d *registry.Deployment, path string, 
 	if d.HTTP1 {
 		return c.http1.RoundTrip(r)
 	}
-	return c.http2.RoundTrip(r)
+	return via.transport.RoundTrip(r)
 }
 
 // sign returns a JWT for a path, which is ASCII.
@@ -152,7 +145,7 @@ func (c *Client) Close() {
 		<-s.done
 	}
 	c.http1.CloseIdleConnections()
-	c.http2.CloseIdleConnections()
+	c.http2.retireAll()
 }
 
 // KeyID returns the name of a key that users give to their SDK. It is empty without a key.

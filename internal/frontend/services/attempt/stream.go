@@ -100,19 +100,25 @@ type stream struct {
 	err      error // set before done is closed; nil if the last arrival has ended the attempt
 }
 
-// open starts a stream. It frees the caller's slot at its end.
+// open starts a stream. It frees the caller's slot at its end, or when its route is retired.
 func (c *Client) open(d *registry.Deployment, path string, h http.Header, r *request) *stream {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &stream{request: r, arrivals: make(chan arrival), cancel: cancel, done: make(chan struct{})}
 	c.streams.Store(s, nil)
+	via := c.http2.enter(d.URI)
+	freeSlot := func() { <-c.slotsOf(d).held }
+	unregister := context.AfterFunc(via.current, freeSlot)
 	go func() {
-		response, err := c.Send(ctx, d, path, h, r)
+		response, err := c.send(ctx, via, d, path, h, r)
 		if s.err = err; err == nil {
 			s.err = s.read(ctx, response, h.Get("Content-Type"))
 			defer response.Body.Close()
 		}
 		s.cut()
-		<-c.slotsOf(d).held
+		if unregister() {
+			freeSlot()
+		}
+		c.http2.leave(via)
 		c.streams.Delete(s)
 		close(s.done)
 	}()

@@ -31,9 +31,9 @@ const (
 )
 
 // breakInStep applies a fault while a handler is in a step, and then starts another invocation.
-func breakInStep(fault faulttest.Fault, attempts int64) func(*testing.T) {
+func breakInStep(fault faulttest.Fault, attempts int64, flags ...string) func(*testing.T) {
 	return func(t *testing.T) {
-		u := newFaulted(t)
+		u := newFaulted(t, flags...)
 		release := u.hold("$")
 		id := u.send("Object/$/run", counting)
 		u.reached("$")
@@ -64,7 +64,7 @@ func delayOneObject(fault faulttest.Fault, flags ...string) func(*testing.T) {
 func TestServiceThatHalfFails(t *testing.T) {
 	faulttest.RunRow(t, "services", faulttest.Scenarios{
 		faulttest.WhenClosed:      breakInStep(faulttest.CutAfter, 2),
-		faulttest.WhenSilent:      breakInStep(faulttest.Silent, 2),
+		faulttest.WhenSilent:      breakInStep(faulttest.Silent, 2, "--services-inactivity", "40s", "--services-abort", "5s"),
 		faulttest.WhenTrickling:   delayOneObject(faulttest.Trickle),
 		faulttest.WhenGoingAway:   breakInStep(faulttest.GoAway, 1),
 		faulttest.WhenForeignPage: delayOneObject(faulttest.ForeignPage),

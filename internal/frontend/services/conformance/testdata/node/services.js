@@ -8,10 +8,11 @@ Promise.withResolvers ??= () => {
 }
 
 const assert = require('node:assert/strict')
+const cluster = require('node:cluster')
 const restate = require('@restatedev/restate-sdk')
 const clients = require('@restatedev/restate-sdk-clients')
 
-const { PORT, PROBE, PREFIX = '', LAZY, IDENTITY, HTTP1 } = process.env
+const { PORT, PROBE, PREFIX = '', LAZY, IDENTITY, HTTP1, PROCESSES } = process.env
 const json = restate.serde.json
 
 async function probe(name, note = '') {
@@ -19,6 +20,11 @@ async function probe(name, note = '') {
   const count = await answer.json()
   if (!answer.ok) throw new Error('the probe is broken')
   return count
+}
+
+// blockProcess stops the event loop as a computation does, but needs no processor.
+function blockProcess(milliseconds) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds)
 }
 
 // A target is service/handler or service/key/handler.
@@ -42,6 +48,7 @@ async function perform(ctx, script) {
     fail: (errorCode, message) => Promise.reject(new restate.TerminalError(message, { errorCode })),
     probe,
     visit: name => ctx.run(name, () => probe(name, ctx.request().id)),
+    block: (name, milliseconds) => ctx.run(name, () => probe(name).then(() => blockProcess(milliseconds))),
     sleep: milliseconds => ctx.sleep(milliseconds),
     send: async (target, input, delay) => (sent = await ctx.genericSend(request(target, input, { delay })).invocationId),
     cancel: () => ctx.cancel(sent),
@@ -114,4 +121,5 @@ async function useClient(url) {
 }
 
 if (process.argv[2]) useClient(process.argv[2])
+else if (PROCESSES && cluster.isPrimary) for (let n = 0; n < Number(PROCESSES); n++) cluster.fork()
 else serve()
