@@ -62,6 +62,9 @@ const (
 	refusedMax   = 500 * time.Millisecond
 )
 
+// waitQuietMax is the time after which the log says why a callback waits. Most applications start sooner.
+const waitQuietMax = 10 * time.Second
+
 // callBack makes a request to the application. It repeats a request that could not be
 // sent, until the application or the session has ended or the request is obsolete: then it returns nil.
 // A request that has waited for absenceMax is a lost attempt. For one that was sent and not answered, see unanswered.
@@ -70,14 +73,20 @@ func (s *Sidecar) callBack(c callback) *remote.Completion {
 	defer s.callbacks.Add(-1)
 	for began, pause := time.Now(), refusedFirst; !s.isStale() && !s.outlasts.Load(); pause = min(2*pause, refusedMax) {
 		stops := s.stops.Load()
+		sent := time.Now()
 		r, err := s.callBackWithCare(c)
 		switch {
 		case s.exited(), err == nil && s.outlasts.Load(): // requests of the callback may have been refused
 			return nil
 		case err == nil:
+			s.awaited.Store(false)
 			return &remote.Completion{Result: *r}
 		case !notSent(err):
-			return (&unanswered{callback: c, s: s, cause: err, stops: stops}).await()
+			return (&unanswered{callback: c, s: s, cause: withAdvice(err, time.Since(sent)), stops: stops}).await()
+		case errors.Is(err, errUnread):
+			began = time.Now() // the application was busy, and not away
+		case time.Since(began) >= waitQuietMax && !s.awaited.Swap(true):
+			s.errorf("callbacks wait for the application at %s: %v", s.config.Application, err)
 		}
 		if s.endsWithin(pause) || c.obsolete != nil && c.obsolete() {
 			return nil
@@ -170,9 +179,9 @@ func (s *Sidecar) checkTypes(ctx context.Context) {
 	for _, t := range s.config.Types {
 		for ctx.Err() == nil && !s.exited() {
 			hasAnswered := s.sdk.Load() != nil
-			r, err := s.callBackOnce(callback{method: http.MethodHead, path: implPath + url.PathEscape(t)})
+			r, err := s.callBackOnce(callback{method: http.MethodHead, path: implPath + url.PathEscape(t), all: true})
 			if err == nil {
-				_, _ = s.identify() // before another server can answer in its place; a failure is repeated
+				s.identifyEarly(r)
 			}
 			if err == nil && (hasAnswered || !isGateway(r)) {
 				if r.Status != http.StatusOK {

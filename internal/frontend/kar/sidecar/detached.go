@@ -5,13 +5,10 @@ import (
 	"errors"
 	"maps"
 	"net"
-	"net/http"
-	"slices"
 	"syscall"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 )
@@ -26,8 +23,6 @@ const (
 	lookEvery = 100 * time.Millisecond
 	// askTime bounds a request that runs no code of the user.
 	askTime = 2 * time.Second
-	// pageLasts spares an application whose health is a page a further request for each invocation.
-	pageLasts = time.Second
 )
 
 var (
@@ -113,6 +108,7 @@ func (s *Sidecar) dial(ctx context.Context) error {
 // still run, so the stale ones stay fenced.
 func (s *Sidecar) noteAbsent() {
 	s.known.Store(true)
+	s.greeted.Store(false)
 	for t, i := range s.leftovers.Range {
 		s.departing.Store(t, i)
 		s.leftovers.CompareAndDelete(t, i)
@@ -144,53 +140,6 @@ func (s *Sidecar) isDeparting(ctx context.Context, t remote.Target) bool {
 	s.forgetDeparted(ctx)
 	_, found := s.departing.Load(t)
 	return found
-}
-
-// sdk is a kind of application.
-type sdk int
-
-const (
-	sdkNone sdk = iota
-	sdkNode     // kar-sdk, which connects once, when it is loaded
-	sdkOther
-)
-
-// healthPage is the last HTML page that came in response to a request for the health.
-type healthPage struct {
-	at  time.Time
-	sum msg.Fingerprint
-}
-
-// identify returns the kind of the application. It fails until the application has listened.
-func (s *Sidecar) identify() (sdk, error) {
-	if kind := s.sdk.Load(); kind != nil {
-		return *kind, nil
-	}
-	r, err := s.callBackOnce(callback{method: http.MethodGet, path: healthPath, all: true, within: askTime})
-	kind := sdkOther
-	switch {
-	case notSent(err), err != nil && !s.config.Detached, err != nil && !isTimeout(err) && !s.config.TrustClosed:
-		return sdkNone, err
-	case err == nil && isGateway(r): // the application may not have started yet
-		return sdkNone, nil
-	case err == nil && isDocument(r): // of a proxy, or of an application that has one page for all unknown paths
-		s.paged.Store(&healthPage{at: time.Now(), sum: msg.FingerprintOf(r.Body)})
-		return sdkNone, nil
-	case err != nil || string(r.Body) != "Peachy Keen!":
-		kind = sdkNone
-	case slices.ContainsFunc(r.Headers, func(h msg.Header) bool { return h.Name == "Etag" || h.Value == "Express" }):
-		kind = sdkNode
-	}
-	s.sdk.Store(&kind)
-	return kind, nil
-}
-
-// identifySparingly is identify that does not ask again within pageLasts of a page.
-func (s *Sidecar) identifySparingly() (sdk, error) {
-	if page := s.paged.Load(); page != nil && s.sdk.Load() == nil && time.Since(page.at) < pageLasts {
-		return sdkNone, nil
-	}
-	return s.identify()
 }
 
 // unfit returns why a detached application must get no invocation, or nil.

@@ -22,6 +22,7 @@
 //  8. An instance from before the session, or whose activation has thrown, gets no method, and its deactivation does not change its actor.
 //  9. With probes, no change is acknowledged and dropped, and an application from before the sidecar changes and sends nothing.
 //  10. An attempt whose callback got no answer stays in progress until the application has ended, unless Config.TrustClosed is set.
+//  11. An application needs no route for its health to get invocations.
 //
 // Package kar decides what an invocation does to its actor, and package
 // internal/frontend/remote/pool which process attempts it.

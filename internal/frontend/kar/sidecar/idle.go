@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
@@ -75,12 +76,50 @@ func (s *Sidecar) Stopping(ctx context.Context) {
 }
 
 // Drain deactivates all actors, until ctx ends, and later each actor after each method. So an application that
-// stores state in deactivations can end at any moment. Without a server, it deactivates none now.
+// stores state in deactivations can end at any moment.
 func (s *Sidecar) Drain(ctx context.Context) {
 	s.draining.Store(true)
-	if now := s.current.Load(); now.client.Ready() == nil {
-		now.deactivateAll(ctx)
+	s.current.Load().storeIdle(ctx)
+}
+
+// storeIdle deactivates the actors that run no method as soon as a server can store their state, unless ctx or the session
+// ends before. The connection is often missing for a moment, because each change of the offers replaces it.
+func (s *Sidecar) storeIdle(ctx context.Context) {
+	for s.client.Ready() != nil {
+		if idle, _ := s.countActive(); idle == 0 || s.isStale() || s.exited() || !retry.Sleep(ctx, drainEvery) {
+			return
+		}
 	}
+	s.deactivateAll(ctx)
+}
+
+// countActive counts the instances that run no method, and those that do.
+func (s *Sidecar) countActive() (idle, busy int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range s.actors {
+		switch {
+		case !a.active:
+		case a.methods.Load() == 0:
+			idle++
+		default:
+			busy++
+		}
+	}
+	return idle, busy
+}
+
+// logActive logs an error if the sidecar is about to leave instances behind.
+func (s *Sidecar) logActive() {
+	idle, busy := s.countActive()
+	if idle+busy == 0 {
+		return
+	}
+	facts := []any{"idle", idle, "busy", busy}
+	if err := s.client.Ready(); err != nil {
+		facts = append(facts, "error", err)
+	}
+	s.config.Logger.Error("the sidecar ends with active actors: state that only their deactivation stores is lost", facts...)
 }
 
 // deactivateAll deactivates the actors that run no method, until ctx ends.
@@ -109,6 +148,9 @@ func (s *Sidecar) deactivateAll(ctx context.Context) {
 }
 
 func (s *Sidecar) deactivateIdle(ctx context.Context, a *actor) {
+	if a.methods.Load() > 0 { // its activation may hold the lock for long, while other actors wait
+		return
+	}
 	a.activation.Lock()
 	defer a.activation.Unlock()
 	if ctx.Err() == nil && s.isActive(a) && a.methods.Load() == 0 {

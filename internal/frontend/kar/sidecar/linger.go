@@ -34,12 +34,17 @@ func (s *Sidecar) stopAttempts(mayLinger bool) (lingers bool) {
 	return lingers
 }
 
-// Linger waits until the callbacks of a detached application have ended, or ctx ends. Call it after Dismiss.
+// Linger waits until the callbacks of a detached application have ended, or ctx ends. It is the last step of a stop, after
+// Dismiss and Drain, and logs what the sidecar leaves behind.
 func (s *Sidecar) Linger(ctx context.Context) {
 	if s = s.current.Load(); !s.awaitCallbacks(ctx) {
 		s.config.Logger.Error("the sidecar ends while callbacks may still run: their changes are dropped, and their retries can overlap with them; "+
 			"stop the application too, or raise -stop_timeout", "callbacks", s.callbacks.Load())
 	}
+	if s.draining.Load() && s.lingers.Load() && ctx.Err() == nil {
+		s.storeIdle(ctx) // a method that ends with a tail call to its own actor leaves it active
+	}
+	s.logActive()
 }
 
 // awaitCallbacks reports false if ctx has ended while a session that lingers still had callbacks.

@@ -34,7 +34,8 @@ func (s *Sidecar) Ready() error {
 	return s.unfit()
 }
 
-// askHealth asks the application for its health. Not all have the path, so any answer but 503 will do.
+// askHealth asks the application for its health. Not all have the path, so any answer but 503 will do, and without an SDK
+// any other sign of the application.
 func (s *Sidecar) askHealth(ctx context.Context) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.base+healthPath, nil)
 	if err != nil {
@@ -43,6 +44,9 @@ func (s *Sidecar) askHealth(ctx context.Context) error {
 	status, _, _, err := s.exchange(request, nil)
 	if status == http.StatusServiceUnavailable {
 		return fmt.Errorf("it answers 503 to GET %s", healthPath)
+	}
+	if isBrokenOff(err) && s.knownSDK() == sdkNone {
+		return s.reach()
 	}
 	return err
 }

@@ -84,6 +84,9 @@ type process struct {
 	spoiled         atomic.Bool                // see spoil
 	draining        atomic.Bool                // see Drain
 	responds        atomic.Bool                // the last request to the application was neither refused nor broken off
+	greeted         atomic.Bool                // the application has answered a question of reach since its port opened
+	held            atomic.Bool                // the last result of holdsConnection
+	awaited         atomic.Bool                // the log says that callbacks wait, and none was answered since
 	gateway         atomic.Bool                // the last answer may have been a proxy's: see checkGateway
 	stops           atomic.Int64               // calls of Stopped
 	signs           atomic.Int64               // liveness probes and closed ports; a startup probe after one is that of a later process

@@ -3,10 +3,7 @@ package sidecar
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net"
-	"net/http"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
@@ -28,8 +25,11 @@ const (
 func (s *Sidecar) watchHealth(ctx context.Context) {
 	for retry.Sleep(ctx, healthEvery) {
 		s.asking.Store(true)
-		_, err := s.callBackOnce(callback{method: http.MethodGet, path: healthPath, within: healthTime})
-		if failure, ok := errors.AsType[net.Error](err); !ok || !failure.Timeout() {
+		r, err := s.callBackOnce(healthQuestion(healthTime))
+		if err == nil && s.knownSDK() == sdkNone && sdkOf(r) != sdkNone { // the requests of identify may have failed by chance
+			s.sdk.Store(new(sdkOf(r)))
+		}
+		if !isTimeout(err) {
 			s.asking.Store(false)
 			s.forgetLost()
 		}

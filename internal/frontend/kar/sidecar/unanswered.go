@@ -4,9 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"net"
+	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 	"syscall"
 	"time"
@@ -25,13 +24,14 @@ const (
 	storeTime = 5 * time.Second
 	// witnessEvery is how often the sidecar asks whether the instance of an unanswered callback is gone.
 	witnessEvery = time.Second
+	// headersTimeout is the default of that setting in Node, and the least time after which Node gives up a request.
+	headersTimeout = time.Minute
 )
 
 var (
 	errUnanswered = errors.New("a callback got no answer and may still run: restart the application")
 	errKilled     = errors.New("a callback got no answer, so the application was killed: start it again")
 	errForeign    = errors.New("the answer is a page of another server")
-	errGateway    = errors.New("a proxy answers in place of the application")
 )
 
 // Doomed returns a channel that is closed when the caller must kill the application, and then close Config.Exited.
@@ -45,39 +45,13 @@ func (s *Sidecar) callBackWithCare(c callback) (*remote.Result, error) {
 	s.pending.Add(1)
 	r, err := s.callBackOnce(c)
 	s.pending.Add(-1)
+	if errors.Is(err, errPartlyRead) && c.instance != nil && s.knownSDK() != sdkNone { // an SDK starts no method without its arguments
+		return nil, errNotSent{errUnread}
+	}
 	if err == nil && c.instance != nil {
 		err = s.checkOrigin(c, r)
 	}
 	return r, err
-}
-
-// greet makes a harmless request, unless the last one was answered. A forwarded port is open before its application is.
-func (s *Sidecar) greet() error {
-	if !s.responds.Load() && !s.config.TrustClosed {
-		_, err := s.callBackOnce(callback{method: http.MethodGet, path: healthPath, within: askTime})
-		if err != nil && !isTimeout(err) { // after a timeout, the application is busy, or ignores the path
-			return err
-		}
-	}
-	return s.checkGateway()
-}
-
-// checkGateway returns an error while only a proxy has answered for an application with actors. Such an application
-// must confirm its types, even if it has no path for its health.
-func (s *Sidecar) checkGateway() error {
-	if !s.gateway.Load() || s.sdk.Load() != nil || len(s.config.Types) == 0 {
-		return nil
-	}
-	r, err := s.callBackOnce(callback{method: http.MethodHead, path: implPath + url.PathEscape(s.config.Types[0]), within: askTime})
-	if err == nil && isGateway(r) {
-		return errGateway
-	}
-	return nil
-}
-
-func isTimeout(err error) bool {
-	failure, ok := errors.AsType[net.Error](err)
-	return ok && failure.Timeout()
 }
 
 // isGateway reports whether an answer has a status that proxies give in place of their application.
@@ -87,8 +61,7 @@ func isGateway(r *remote.Result) bool {
 
 // checkOrigin returns an error for an answer to a callback of an actor that KAR's SDKs never give, but proxies do.
 func (s *Sidecar) checkOrigin(c callback, r *remote.Result) error {
-	isPage := r.Status == http.StatusOK && strings.HasPrefix(r.ContentType, "text/html")
-	if !isPage && !isGateway(r) {
+	if !isHTML(r) && !isGateway(r) {
 		return nil
 	}
 	kind, _ := s.identify()
@@ -105,9 +78,24 @@ func (s *Sidecar) isHealthPage(r *remote.Result) bool {
 	return page != nil && s.sdk.Load() == nil && page.sum == msg.FingerprintOf(r.Body)
 }
 
+func isHTML(r *remote.Result) bool {
+	return r.Status == http.StatusOK && strings.HasPrefix(r.ContentType, "text/html")
+}
+
 // isDocument reports whether an answer is a whole HTML page. Some web servers give that content type to any text.
 func isDocument(r *remote.Result) bool {
-	return r.Status == http.StatusOK && strings.HasPrefix(r.ContentType, "text/html") && bytes.HasPrefix(bytes.TrimLeft(r.Body, "\ufeff \t\r\n"), []byte("<"))
+	return isHTML(r) && bytes.HasPrefix(bytes.TrimLeft(r.Body, "\ufeff \t\r\n"), []byte("<"))
+}
+
+// nodeAdvice names the settings with which Node gives up no request.
+const nodeAdvice = "in Node, set headersTimeout and requestTimeout of the server to 0"
+
+// withAdvice adds a likely remedy to the failure of a callback that has lasted for a time.
+func withAdvice(failure error, lasted time.Duration) error {
+	if lasted < headersTimeout && !errors.Is(failure, errPartlyRead) {
+		return failure
+	}
+	return fmt.Errorf("%w (%s)", failure, nodeAdvice)
 }
 
 // unanswered is a callback without an answer.
@@ -223,9 +211,8 @@ func (u *unanswered) demandEnd() {
 		s.spoiled.Store(true)
 		ctx, cancel := context.WithTimeout(context.Background(), storeTime)
 		defer cancel()
-		if s.client.Ready() == nil {
-			s.deactivateAll(ctx)
-		}
+		s.storeIdle(ctx)
+		s.logActive()
 		close(s.doomed)
 	})
 }

@@ -30,11 +30,12 @@ type wires struct {
 
 // wire is one connection.
 type wire struct {
-	conn net.Conn
-	in   *bufio.Reader
-	out  *bufio.Writer
-	used time.Time
-	kept string // the header Keep-Alive of the last answer
+	conn   net.Conn
+	in     *bufio.Reader
+	out    *bufio.Writer
+	used   time.Time
+	kept   string // the header Keep-Alive of the last answer
+	writes int    // that the current request has taken
 }
 
 const (
@@ -56,7 +57,9 @@ func (w *wires) get() (c *wire, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return &wire{conn: conn, in: bufio.NewReader(conn), out: bufio.NewWriter(conn)}, nil
+	c = &wire{conn: conn, in: bufio.NewReader(conn)}
+	c.out = bufio.NewWriter(c)
+	return c, nil
 }
 
 func (w *wires) pop() (c *wire) {
@@ -104,6 +107,11 @@ type errNotSent struct{ error }
 
 func (e errNotSent) Unwrap() error { return e.error }
 
+var (
+	errUnread     = errors.New("the web server has timed out before it read the request")
+	errPartlyRead = errors.New("the web server has timed out before it read all of the request")
+)
+
 // do makes a request. It calls begins, if that is not nil, between connecting and
 // sending.
 func (w *wires) do(r *http.Request, begins func()) (status int, header http.Header, body []byte, err error) {
@@ -143,8 +151,30 @@ func (c *wire) hasExpired(err error) bool {
 	return isReset && time.Since(c.used).Seconds() >= float64(seconds) && login.IsLoopback(c.conn.RemoteAddr().String())
 }
 
+// isReadTimeout reports whether a response is the web server's own notice that it has not received the request (RFC 9110,
+// section 15.5.9). Node sends it on a connection that it accepted before a long pause. The 408 of a handler has headers.
+func isReadTimeout(response *http.Response) bool {
+	return response.StatusCode == http.StatusRequestTimeout && response.ProtoAtLeast(1, 1) && response.Close &&
+		len(response.Header) == 0 && len(response.TransferEncoding) == 0
+}
+
+// timedOut returns the error for that notice. A handler may have started with the first part of a request that came in several.
+func (c *wire) timedOut(r *http.Request) error {
+	if r.ContentLength == 0 || c.writes == 1 {
+		return errNotSent{errUnread}
+	}
+	return errPartlyRead
+}
+
+// Write implements io.Writer.
+func (c *wire) Write(p []byte) (int, error) {
+	c.writes++
+	return c.conn.Write(p)
+}
+
 // send writes a request, and waits for the first byte of the answer.
 func (c *wire) send(r *http.Request) error {
+	c.writes = 0
 	if err := r.Write(c.out); err != nil {
 		return err
 	}
@@ -161,7 +191,7 @@ func (c *wire) send(r *http.Request) error {
 func (c *wire) do(r *http.Request) (status int, header http.Header, body []byte, keep bool, err error) {
 	if err := c.send(r); err != nil {
 		if c.hasExpired(err) {
-			err = errNotSent{err}
+			err = errNotSent{errUnread}
 		}
 		return 0, nil, nil, false, err
 	}
@@ -176,6 +206,9 @@ func (c *wire) do(r *http.Request) (status int, header http.Header, body []byte,
 		return 0, nil, nil, false, err
 	}
 	defer response.Body.Close()
+	if isReadTimeout(response) {
+		return 0, nil, nil, false, c.timedOut(r)
+	}
 	c.kept = response.Header.Get("Keep-Alive")
 	body, err = io.ReadAll(response.Body)
 	if err == nil && isCutShort(response, body) {

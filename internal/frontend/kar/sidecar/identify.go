@@ -1,0 +1,111 @@
+package sidecar
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+)
+
+// This file finds out from an application's health which SDK it has.
+
+// pageLasts spares an application whose health is a page a further request for each invocation.
+const pageLasts = time.Second
+
+// sdk is a kind of application.
+type sdk int
+
+const (
+	sdkNone sdk = iota
+	sdkNode     // kar-sdk, which connects once, when it is loaded
+	sdkOther
+)
+
+// healthPage is the last HTML page that came in response to a request for the health.
+type healthPage struct {
+	at  time.Time
+	sum msg.Fingerprint
+}
+
+// sdkOf returns the SDK that gives an answer for its health.
+func sdkOf(health *remote.Result) sdk {
+	switch {
+	case string(health.Body) != "Peachy Keen!":
+		return sdkNone
+	case slices.ContainsFunc(health.Headers, func(h msg.Header) bool { return h.Name == "Etag" || h.Value == "Express" }):
+		return sdkNode
+	}
+	return sdkOther
+}
+
+// knownSDK returns the SDK that the application has shown so far. It makes no request.
+func (p *process) knownSDK() sdk {
+	if kind := p.sdk.Load(); kind != nil {
+		return *kind
+	}
+	return sdkNone
+}
+
+// identify returns the kind of the application. It fails while the application is absent or busy.
+func (s *Sidecar) identify() (sdk, error) {
+	if kind := s.sdk.Load(); kind != nil {
+		return *kind, nil
+	}
+	r, err := s.callBackOnce(healthQuestion(askTime))
+	if err != nil {
+		if !s.config.Detached || notSent(err) { // a command gets its invocations without this answer
+			return sdkNone, err
+		}
+		if err := s.checkPresent(err); err != nil {
+			return sdkNone, err
+		}
+		r, err = s.callBackOnce(healthQuestion(askTime)) // it may have started, or ended a long method, just now
+	}
+	switch {
+	case notSent(err):
+		return sdkNone, err
+	case err != nil:
+		s.sdk.CompareAndSwap(nil, new(sdkNone))
+	case isGateway(r): // the application may not have started yet
+	case isDocument(r): // of a proxy, or of an application that has one page for all unknown paths
+		s.paged.Store(&healthPage{at: time.Now(), sum: msg.FingerprintOf(r.Body)})
+	default:
+		s.sdk.Store(new(sdkOf(r)))
+	}
+	return s.knownSDK(), nil
+}
+
+// checkPresent returns an error unless an application is there that could have answered the failed request for its health.
+func (s *Sidecar) checkPresent(failure error) error {
+	if !isTimeout(failure) {
+		return s.greet()
+	}
+	if len(s.config.Types) == 0 { // a service may ignore every question
+		return nil
+	}
+	if _, err := s.callBackOnce(s.serverQuestion()); !isTimeout(err) {
+		return nil
+	}
+	return s.reach()
+}
+
+// identifySparingly is identify that does not ask again within pageLasts of a page.
+func (s *Sidecar) identifySparingly() (sdk, error) {
+	if page := s.paged.Load(); page != nil && s.sdk.Load() == nil && time.Since(page.at) < pageLasts {
+		return sdkNone, nil
+	}
+	return s.identify()
+}
+
+// identifyEarly identifies the application before another server can answer in its place. It spares a command that shows no
+// sign of an SDK, a framework or a proxy when it confirms a type: in a bare server of Node, a handler that throws ends the process.
+func (s *Sidecar) identifyEarly(confirmation *remote.Result) {
+	if s.config.Detached || s.spoken.Load() || namesItsServer(confirmation) || isHTML(confirmation) {
+		_, _ = s.identify() // a failure is repeated
+	}
+}
+
+func namesItsServer(r *remote.Result) bool {
+	return slices.ContainsFunc(r.Headers, func(h msg.Header) bool { return h.Name == "Server" || h.Name == "X-Powered-By" || h.Name == "Via" })
+}
