@@ -36,9 +36,9 @@ func NewRequest[In, Out any](w Runnable, name string, opts ...HandleOption) Requ
 // selected, not before; each request goes to one future.
 func (r Request[In, Out]) Receive(ctx *WorkflowContext) *Future[*Asked[In, Out]] {
 	input := Signal[In](r).Receive(ctx)
-	asked := &Asked[In, Out]{declaration: r.declaration, taken: input.inner}
+	asked := &Asked[In, Out]{request: takenRequest{declaration: r.declaration, taken: input.step.inner}}
 	decoded := false
-	return &Future[*Asked[In, Out]]{inner: input.inner, convert: func(ctx *WorkflowContext) (_ *Asked[In, Out], err error) {
+	return &Future[*Asked[In, Out]]{step: futureStep{inner: input.step.inner}, convert: func(ctx *WorkflowContext) (_ *Asked[In, Out], err error) {
 		if !decoded {
 			if asked.In, err = input.outcome(ctx); err != nil {
 				return nil, err
@@ -53,6 +53,11 @@ func (r Request[In, Out]) Receive(ctx *WorkflowContext) *Future[*Asked[In, Out]]
 type Asked[In, Out any] struct {
 	In In
 
+	request takenRequest
+}
+
+// takenRequest is the part of an Asked that does not depend on its types.
+type takenRequest struct {
 	declaration *service.Handler
 	taken       *workflow.Future
 	replied     bool
@@ -62,24 +67,28 @@ type Asked[In, Out any] struct {
 // the caller gets the reply when the turn is durable. It also works in a cancelled run, and in
 // compensations and clean-up. A second reply parks the run.
 func (a *Asked[In, Out]) Reply(ctx *WorkflowContext, out Out, err error) {
-	d := a.declaration
+	a.request.reply(ctx, &out, err)
+}
+
+func (r *takenRequest) reply(ctx *WorkflowContext, out any, err error) {
+	d := r.declaration
 	switch {
 	case d == nil:
 		ctx.fail(errors.New("Reply was called for a request that no future has returned: get it from Receive"))
-	case a.replied:
+	case r.replied:
 		ctx.fail(fmt.Errorf("Reply was called twice for one request %s: reply once", d.Name))
 	}
-	a.replied = true
+	r.replied = true
 	if err != nil {
-		ctx.run.Reply(d.Name, a.taken, msg.Payload{}, outcomeOf(err))
+		ctx.run.Reply(d.Name, r.taken, msg.Payload{}, outcomeOf(err))
 		return
 	}
-	output, err := d.Output.Encode(&out)
+	output, err := d.Output.Encode(out)
 	if err != nil {
-		ctx.run.Reply(d.Name, a.taken, msg.Payload{}, msg.Errorf(msg.CodeFailed, "encode the reply of %v, a %v: %v", d, d.Output.Value, err))
+		ctx.run.Reply(d.Name, r.taken, msg.Payload{}, msg.Errorf(msg.CodeFailed, "encode the reply of %v, a %v: %v", d, d.Output.Value, err))
 		return
 	}
-	ctx.run.Reply(d.Name, a.taken, output, nil)
+	ctx.run.Reply(d.Name, r.taken, output, nil)
 }
 
 // RunStart is the start of a run that precedes a request; see [Workflow.OrStart].
@@ -91,7 +100,11 @@ type RunStart struct {
 // OrStart returns the start with which [Request.CallWith] begins the run, unless it exists. Like Submit, it attaches to a run
 // with the same input, and is [ErrConflict] for another one.
 func (w Workflow[In, Out]) OrStart(in In) *RunStart {
-	r, err := w.request("", &in)
+	return newRunStart(w.declaration, &in)
+}
+
+func newRunStart(h *service.Handler, input any) *RunStart {
+	r, err := startRequest(h, "", input)
 	return &RunStart{r, err}
 }
 
@@ -106,25 +119,30 @@ func (r Request[In, Out]) Call(c *ClientContext, id string, in In, opts ...CallO
 
 // CallWith is [Request.Call] after a start, which may be nil. The start and the request are two steps; a retry completes them.
 func (r Request[In, Out]) CallWith(c *ClientContext, id string, in In, start *RunStart, opts ...CallOption) (out Out, err error) {
-	asked, err := r.declaration.Request(id, &in)
+	err = ask(c, r.declaration, id, &in, &out, start, opts)
+	return out, err
+}
+
+func ask(c *ClientContext, h *service.Handler, id string, input, output any, start *RunStart, opts []CallOption) error {
+	asked, err := h.Request(id, input)
 	if err != nil {
-		return out, refusal(c, err)
+		return refusal(c, err)
 	}
 	asked.Operation = client.Ask
 	asked = withOptions(asked, opts)
 	if !asked.Deadline.IsZero() {
-		return out, ErrInvalidArgument.Withf("request %s takes no Deadline: limit the wait with the context", asked.Handler)
+		return ErrInvalidArgument.Withf("request %s takes no Deadline: limit the wait with the context", asked.Handler)
 	}
 	if start != nil {
 		if err := start.submit(c, &asked); err != nil {
-			return out, err
+			return err
 		}
 	}
 	reply, err := c.invoke(asked)
 	if err == nil {
-		err = r.declaration.DecodeReply(reply.Body, &out)
+		err = h.DecodeReply(reply.Body, output)
 	}
-	return out, err
+	return err
 }
 
 // submit starts the run of a request.

@@ -75,9 +75,12 @@ type Invocation[Out any] struct {
 	answer   []byte       `holdfast:"volatile"` // the reply to Submit, or nil
 }
 
+// invocation has the fields of every Invocation, and the code that does not depend on the type of the result.
+type invocation Invocation[Void]
+
 // status waits until the invocation has ended or the server stops waiting, and returns
 // its status.
-func (r Invocation[Out]) status(c *ClientContext) (a answer.Invocation, err error) {
+func (r invocation) status(c *ClientContext) (a answer.Invocation, err error) {
 	body := r.answer
 	if r.workflow == "" || body == nil {
 		request := client.Request{Operation: client.Result, InvocationID: r.ID, Wait: true}
@@ -117,20 +120,24 @@ func completedResult(status []byte) (result json.RawMessage, ok bool) {
 // Await waits for the result until the context ends. [ErrNotFound] if the server does
 // not know the invocation, or not any more.
 func (r Invocation[Out]) Await(c *ClientContext) (out Out, err error) {
+	err = invocation(r).await(c, &out)
+	return out, err
+}
+
+func (r invocation) await(c *ClientContext, out any) error {
 	for {
 		status, err := r.status(c)
 		if err != nil {
-			return out, err
+			return err
 		}
 		r.answer = nil
 		switch {
 		case status.Error != nil:
-			return out, failureOf(status.Error)
+			return failureOf(status.Error)
 		case status.Status == msg.StatusCompleted.String():
-			err = r.decode(status.Result, &out)
-			return out, err
+			return r.decode(status.Result, out)
 		case c.Err() != nil:
-			return out, fmt.Errorf("wait for invocation %s: %w", r.ID, context.Cause(c))
+			return fmt.Errorf("wait for invocation %s: %w", r.ID, context.Cause(c))
 		}
 	}
 }
@@ -144,11 +151,10 @@ func failureOf(e *answer.Error) *Error {
 	return failure
 }
 
-func (r Invocation[Out]) decode(result json.RawMessage, out *Out) error {
+func (r invocation) decode(result json.RawMessage, out any) error {
 	form := r.output
 	if form == nil {
-		form = new(shape.Shape)
-		*form = shapeOf[Out]()
+		form = new(shapeAt(out))
 	}
 	if form.Void {
 		return nil

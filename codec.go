@@ -67,6 +67,9 @@ func newShape(t reflect.Type, codec shape.Codec) shape.Shape {
 
 func shapeOf[T any]() shape.Shape { return newShape(reflect.TypeFor[T](), nil) }
 
+// shapeAt is shapeOf for the type that pointer points to.
+func shapeAt(pointer any) shape.Shape { return newShape(reflect.TypeOf(pointer).Elem(), nil) }
+
 var voidShape = shapeOf[Void]()
 
 // encodeEntry encodes an entry of a Map or List.

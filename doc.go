@@ -28,3 +28,7 @@
 //  8. An option has its effect wherever it compiles. Otherwise the request is refused, or the
 //     log says once that the option has no effect.
 package holdfast
+
+// Users compile the generic code of this package again for each of their types. Generic methods therefore leave their
+// work to functions without type parameters, and go:noinline keeps the compiler from copying those back, or from
+// repeating a closure in each wrapper of a method. See docs/program-size.md.

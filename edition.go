@@ -17,9 +17,13 @@ import (
 // A tail call, the next pass of a loop and a restart from the beginning or from step 1 take the newest edition.
 // A restart from a later step keeps the edition. A run whose edition is not bound is parked until it is.
 func (b *WorkflowBinding[In]) Edition(number int) *WorkflowBinding[In] {
-	w := b.binding.Workflow
-	w.Newest = append(w.Newest, service.Edition{Number: number, At: position()})
+	addEdition(b.binding.Workflow, number, position())
 	return b
+}
+
+//go:noinline
+func addEdition(w *service.Workflow, number int, at string) {
+	w.Newest = append(w.Newest, service.Edition{Number: number, At: at})
 }
 
 // Earlier binds the function of an earlier edition, for the runs that have begun with it. All editions share the
@@ -36,16 +40,27 @@ func (b *WorkflowBinding[In]) Earlier(number int, fn any) *WorkflowBinding[In] {
 }
 
 // adapter returns WorkflowBinding.adapt for a Handle that takes an F, and makes the workflow's function of it.
+//
+//go:noinline
 func adapter[F, In, Out any](b *service.Binding, whole func(F) func(*WorkflowContext, In) (Out, error)) func(any) (service.Function, error) {
 	return func(fn any) (service.Function, error) {
-		got, want := reflect.ValueOf(fn), reflect.TypeFor[F]()
-		switch {
-		case fn != nil && !got.Type().AssignableTo(want):
-			return nil, fmt.Errorf("the function is a %T; want a %v, as for Handle", fn, want)
-		case fn == nil || got.IsNil():
-			return nil, errors.New("the function is nil")
+		var typed F
+		if err := assignFunction(&typed, fn); err != nil {
+			return nil, err
 		}
-		typed, _ := got.Convert(want).Interface().(F) // Convert returns an F
 		return workflowFunction(b.Handler, b.Workflow, whole(typed)), nil
 	}
+}
+
+// assignFunction stores fn at pointer, unless it is nil or has another type.
+func assignFunction(pointer, fn any) error {
+	got, target := reflect.ValueOf(fn), reflect.ValueOf(pointer).Elem()
+	switch {
+	case fn != nil && !got.Type().AssignableTo(target.Type()):
+		return fmt.Errorf("the function is a %T; want a %v, as for Handle", fn, target.Type())
+	case fn == nil || got.IsNil():
+		return errors.New("the function is nil")
+	}
+	target.Set(got)
+	return nil
 }

@@ -48,18 +48,19 @@ type objects[K ~string] struct{ declaration *service.Kind }
 
 // NewEntity declares a kind with string keys and an affinity of its own.
 func NewEntity[S any](kind string, opts ...HandleOption) Entity[string, S] {
-	return Entity[string, S]{objects[string]{newKind[S](kind, position(), opts)}}
+	return Entity[string, S]{objects[string]{newKind(kind, position(), reflect.TypeFor[S](), opts)}}
 }
 
 // NewEntityIn declares a kind in an affinity, whose type of keys it has.
 func NewEntityIn[S any, K ~string](in Affinity[K], kind string, opts ...HandleOption) Entity[K, S] {
-	k := newKind[S](kind, position(), opts)
+	k := newKind(kind, position(), reflect.TypeFor[S](), opts)
 	k.PlaceIn(in.declaration)
 	return Entity[K, S]{objects[K]{k}}
 }
 
-func newKind[S any](name, at string, opts []HandleOption) *service.Kind {
-	return service.NewKind(contractOf(opts), name, at, reflect.TypeFor[S](), fieldOf)
+//go:noinline
+func newKind(name, at string, state reflect.Type, opts []HandleOption) *service.Kind {
+	return service.NewKind(contractOf(opts), name, at, state, fieldOf)
 }
 
 // Ref names one entity.
@@ -68,9 +69,8 @@ func (e objects[K]) Ref(key K) Ref { return Ref{Kind: e.declaration.Name, Key: s
 // Key returns the typed key of a turn.
 func (e objects[K]) Key(ctx interface{ Key() string }) K { return K(ctx.Key()) }
 
-// invoke makes a request about an entity and decodes the JSON of its reply.
-func (e objects[K]) invoke(c Caller, op client.Operation, key K, into any) error {
-	d := e.declaration
+// askEntity makes a request about an entity and decodes the JSON of its reply.
+func askEntity[K ~string](c Caller, d *service.Kind, op client.Operation, key K, into any) error {
 	body, err := c.canWait(client.Request{Operation: op, Kind: d.Name, Affinity: d.AffinityName(), Key: string(key)})
 	if err != nil || into == nil {
 		return err
@@ -83,13 +83,15 @@ func (e objects[K]) invoke(c Caller, op client.Operation, key K, into any) error
 
 // Exists reports whether the entity exists. It creates none.
 func (e objects[K]) Exists(c Caller, key K) (exists bool, err error) {
-	err = e.invoke(c, client.Exists, key, &exists)
+	err = askEntity(c, e.declaration, client.Exists, key, &exists)
 	return exists, err
 }
 
 // Delete removes the entity, if it exists, with its state and reminders. Later requests
 // create a new one.
-func (e objects[K]) Delete(c Caller, key K) error { return e.invoke(c, client.Delete, key, nil) }
+func (e objects[K]) Delete(c Caller, key K) error {
+	return askEntity(c, e.declaration, client.Delete, key, nil)
+}
 
 // Reminder is a reminder that is set.
 type Reminder struct {
@@ -103,7 +105,7 @@ type Reminder struct {
 // Reminders returns the reminders of the entity.
 func (e objects[K]) Reminders(c Caller, key K) ([]Reminder, error) {
 	var set answer.Reminders
-	if err := e.invoke(c, client.Reminders, key, &set); err != nil {
+	if err := askEntity(c, e.declaration, client.Reminders, key, &set); err != nil {
 		return nil, err
 	}
 	var list []Reminder
@@ -123,6 +125,8 @@ func (e objects[K]) Reminders(c Caller, key K) ([]Reminder, error) {
 
 // List yields the keys after the given one; the zero key is before all. It may miss keys
 // that are created or deleted meanwhile. An error ends it.
+//
+//go:noinline
 func (e objects[K]) List(c *ClientContext, after K) iter.Seq2[K, error] {
 	return func(yield func(K, error) bool) {
 		d, cursor := e.declaration, string(after)
@@ -154,7 +158,7 @@ func (e objects[K]) List(c *ClientContext, after K) iter.Seq2[K, error] {
 // and tests. The server migrates the state as it does for a read, and the call fails if
 // that fails. Volatile fields are zero. [ErrNotFound] if the entity does not exist.
 func (e Entity[K, S]) Inspect(c *ClientContext, key K) (s S, version uint64, err error) {
-	stored, version, err := e.inspect(c, key)
+	stored, version, err := inspect(c, e.declaration, key)
 	if err != nil {
 		return s, 0, err
 	}
@@ -164,9 +168,9 @@ func (e Entity[K, S]) Inspect(c *ClientContext, key K) (s S, version uint64, err
 	return s, version, err
 }
 
-func (e objects[K]) inspect(c *ClientContext, key K) (stored json.RawMessage, version uint64, err error) {
+func inspect[K ~string](c *ClientContext, d *service.Kind, key K) (stored json.RawMessage, version uint64, err error) {
 	var entity answer.Entity
-	if err = e.invoke(c, client.Inspect, key, &entity); err == nil {
+	if err = askEntity(c, d, client.Inspect, key, &entity); err == nil {
 		err = unreadableError(&entity)
 	}
 	return entity.State, entity.Version, err
@@ -226,10 +230,12 @@ type EntityOptions[S any] struct {
 }
 
 // Options returns the part that sets the options of the kind.
-func (e Entity[K, S]) Options(o EntityOptions[S]) Part { return o.part(e.declaration, position()) }
+func (e Entity[K, S]) Options(o EntityOptions[S]) Part {
+	return optionsPart(o, e.declaration, position())
+}
 
-// part returns the options without their type.
-func (o EntityOptions[S]) part(k *service.Kind, at string) Part {
+// optionsPart returns the options without their type.
+func optionsPart[S any](o EntityOptions[S], k *service.Kind, at string) Part {
 	u := &service.Options{
 		Kind: k, At: at, Strict: o.Strict, IdleTTL: o.IdleTTL, StateBytesMax: o.StateBytesMax,
 		Version: o.Version, MigrateEntry: o.MigrateEntry,

@@ -8,12 +8,15 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // Erase removes the entity with its reminders, waiting messages, activities, recorded answers, dead
 // letters and rows of views. Waiting callers and repeats of earlier requests get [ErrErased]; a new
 // request creates a new entity. It needs the role operate. After an error, call it again.
-func (e objects[K]) Erase(c *ClientContext, key K) error { return e.invoke(c, client.Erase, key, nil) }
+func (e objects[K]) Erase(c *ClientContext, key K) error {
+	return askEntity(c, e.declaration, client.Erase, key, nil)
+}
 
 // EraseOption is an option of [Workflow.Erase] and [Attribute.Erase].
 type EraseOption struct {
@@ -67,7 +70,11 @@ func WithChildren() EraseOption { return EraseOption{children: true} }
 // do starts and signals for the retention of the workflow. It needs the role operate. After an error,
 // call it again.
 func (w Workflow[In, Out]) Erase(c *ClientContext, id string, opts ...EraseOption) error {
-	reply, err := c.invoke(client.Request{Operation: client.Erase, Kind: w.declaration.Kind.Name, Key: id, Children: slices.Contains(opts, WithChildren())})
+	return eraseRun(c, w.declaration, id, opts)
+}
+
+func eraseRun(c *ClientContext, h *service.Handler, id string, opts []EraseOption) error {
+	reply, err := c.invoke(client.Request{Operation: client.Erase, Kind: h.Kind.Name, Key: id, Children: slices.Contains(opts, WithChildren())})
 	if err != nil {
 		return err
 	}
@@ -84,8 +91,11 @@ type Erased struct {
 // workflow. It cannot judge a run that has not begun, unless the attribute is from [NewDerivedAttribute]: check
 // [Erased.NotBegun], or use [ReportLeftovers]. An empty text or nil is [ErrInvalidArgument]. After an error, call it again.
 func (a Attribute[T]) Erase(c *ClientContext, v T, opts ...EraseOption) (Erased, error) {
-	d := a.declaration
-	value, err := d.Value.Encode(&v)
+	return eraseByAttribute(c, a.declaration, &v, opts)
+}
+
+func eraseByAttribute(c *ClientContext, d *service.Attribute, v any, opts []EraseOption) (Erased, error) {
+	value, err := d.Value.Encode(v)
 	if err != nil {
 		return Erased{}, ErrInvalidArgument.Withf("encode attribute %s: %v", d.Name, err)
 	}

@@ -32,7 +32,11 @@ func NewEvent[E any](name string, touches func(E) []Ref, opts ...HandleOption) E
 // Raise applies the event and waits until all handlers have run. The error of one
 // handler undoes the event for all, and is returned.
 func (v Event[E]) Raise(c Caller, e E, opts ...CallOption) error {
-	r, err := v.declaration.Request(&e)
+	return raiseEvent(c, v.declaration, &e, opts)
+}
+
+func raiseEvent(c Caller, d *service.Event, event any, opts []CallOption) error {
+	r, err := d.Request(event)
 	if err := refusal(c, err); err != nil {
 		return err
 	}
@@ -44,14 +48,22 @@ func (v Event[E]) Raise(c Caller, e E, opts ...CallOption) error {
 // refuses it, or it cannot be applied in time, the event has no effect and becomes a
 // dead letter. Later messages and events may overtake it.
 func (v Event[E]) Send(s Sender, e E, opts ...SendOption) {
-	r, err := v.declaration.Request(&e)
+	sendEvent(s, v.declaration, &e, opts)
+}
+
+func sendEvent(s Sender, d *service.Event, event any, opts []SendOption) {
+	r, err := d.Request(event)
 	send(s, r, err, opts)
 }
 
 // Submit raises the event from outside, and does not wait. The event is durable when
 // Submit returns without an error; it then ends as one of Send. A delay is refused.
 func (v Event[E]) Submit(c *ClientContext, e E, opts ...SendOption) error {
-	r, err := v.declaration.Request(&e)
+	return submitEvent(c, v.declaration, &e, opts)
+}
+
+func submitEvent(c *ClientContext, d *service.Event, event any, opts []SendOption) error {
+	r, err := d.Request(event)
 	r.OneWay = true
 	_, err = submit(c, r, err, opts)
 	return err

@@ -21,17 +21,20 @@ type Feed[T any] struct {
 	drops *[]string // a pointer keeps the type comparable
 }
 
+// feed has the fields of every Feed, and the code that does not depend on the type of its values.
+type feed Feed[Void]
+
 // NewFeed declares a feed. [Feed.Options] binds it.
 func NewFeed[T any](name string) Feed[T] { return Feed[T]{name: name, value: new(shapeOf[T]())} }
 
 // Drops returns the feed with fields that its kept entries may have, and that T gives up. Like the option [Drops],
 // it tells "workflow check" that their loss is intended.
 func (f Feed[T]) Drops(fields ...string) Feed[T] {
-	f.drops = new(slices.Concat(f.dropped(), fields))
+	f.drops = new(slices.Concat(feed(f).dropped(), fields))
 	return f
 }
 
-func (f Feed[T]) dropped() []string {
+func (f feed) dropped() []string {
 	if f.drops == nil {
 		return nil
 	}
@@ -49,9 +52,9 @@ type FeedOptions struct {
 }
 
 // Options returns the part that makes an app serve the feed.
-func (f Feed[T]) Options(o FeedOptions) Part { return part{f.bound(o, position())} }
+func (f Feed[T]) Options(o FeedOptions) Part { return part{feed(f).bound(o, position())} }
 
-func (f Feed[T]) bound(o FeedOptions, at string) *service.Feed {
+func (f feed) bound(o FeedOptions, at string) *service.Feed {
 	return &service.Feed{Name: f.name, At: at, Value: f.value, Keep: o.Keep, For: o.For, GiveUpAfter: o.GiveUpAfter, Drops: f.dropped()}
 }
 
@@ -59,13 +62,21 @@ func (f Feed[T]) bound(o FeedOptions, at string) *service.Feed {
 // The entries of one sender keep their order. An invalid key, a value over 64 KiB, or a feed that the app does not
 // bind fails the turn. A run is parked until its feed is bound.
 func (f Feed[T]) Append(s Sender, key string, value T) {
-	r, err := f.appending(key, &value)
+	feed(f).append(s, key, &value)
+}
+
+func (f feed) append(s Sender, key string, value any) {
+	r, err := f.appending(key, value)
 	send(s, r, err, nil)
 }
 
 // Submit adds an entry from outside, and returns its id when it is durable.
 func (f Feed[T]) Submit(c *ClientContext, key string, value T, opts ...CallOption) (id string, err error) {
-	r, err := f.appending(key, &value)
+	return feed(f).submit(c, key, &value, opts)
+}
+
+func (f feed) submit(c *ClientContext, key string, value any, opts []CallOption) (id string, err error) {
+	r, err := f.appending(key, value)
 	if err != nil {
 		return "", refusal(c, err)
 	}
@@ -73,7 +84,7 @@ func (f Feed[T]) Submit(c *ClientContext, key string, value T, opts ...CallOptio
 	return entry.ID, err
 }
 
-func (f Feed[T]) appending(key string, value *T) (client.Request, error) {
+func (f feed) appending(key string, value any) (client.Request, error) {
 	if f.value == nil {
 		return client.Request{}, ErrInvalidArgument.Withf("the feed is not declared: make it with NewFeed")
 	}
@@ -111,6 +122,8 @@ const followPause = time.Second
 //
 // An error with an ID stands for one entry that is no T, such as one of another version of the program: the loop
 // may continue. An error without an ID is the last: the context is done, or a server has refused the request.
+//
+//go:noinline
 func (f Feed[T]) Follow(c *ClientContext, key, after string) iter.Seq2[FeedEntry[T], error] {
 	return func(yield func(FeedEntry[T], error) bool) {
 		// The first request does not wait: a repeat with "now" would miss entries.
@@ -156,7 +169,11 @@ func (f Feed[T]) Delete(c *ClientContext, key string) error {
 // Erase is Delete that also removes the key's waiting appends, deliveries, recorded answers and dead letters.
 // After an error, call it again.
 func (f Feed[T]) Erase(c *ClientContext, key string) error {
-	if _, err := f.Endpoints(c, key); errors.Is(err, ErrNotFound) {
+	return feed(f).erase(c, key)
+}
+
+func (f feed) erase(c *ClientContext, key string) error {
+	if _, err := f.endpoints(c, key); errors.Is(err, ErrNotFound) {
 		return err // without the feed, the name below may be that of a kind
 	}
 	_, err := c.invoke(client.Request{Operation: client.Erase, Kind: "feed-" + f.name, Key: key})
@@ -179,6 +196,10 @@ type Endpoint struct {
 
 // SetEndpoint adds an endpoint to a key, or changes one and switches it on.
 func (f Feed[T]) SetEndpoint(c *ClientContext, key string, e Endpoint) error {
+	return feed(f).setEndpoint(c, key, e)
+}
+
+func (f feed) setEndpoint(c *ClientContext, key string, e Endpoint) error {
 	body := map[string]string{"url": e.URL, "secret": e.Secret, "old_secret": e.OldSecret, "after": e.After}
 	if e.Receipt != "" { // servers of release 0.4.0 refuse the member
 		body["receipt"] = e.Receipt
@@ -203,21 +224,25 @@ type EndpointStatus struct {
 
 // Endpoints returns the endpoints of a key.
 func (f Feed[T]) Endpoints(c *ClientContext, key string) ([]EndpointStatus, error) {
+	return feed(f).endpoints(c, key)
+}
+
+func (f feed) endpoints(c *ClientContext, key string) ([]EndpointStatus, error) {
 	shown, err := askFeed[struct{ Endpoints []EndpointStatus }](c, client.Request{Operation: client.ListEndpoints, Kind: f.name, Key: key})
 	return shown.Endpoints, err
 }
 
 // ReplayEndpoint delivers the entries after an id again, or with "" all kept entries.
 func (f Feed[T]) ReplayEndpoint(c *ClientContext, key, name, after string) error {
-	return f.steer(c, client.ReplayEndpoint, key, name, map[string]string{"after": after})
+	return feed(f).steer(c, client.ReplayEndpoint, key, name, map[string]string{"after": after})
 }
 
 // RemoveEndpoint removes an endpoint with its secrets.
 func (f Feed[T]) RemoveEndpoint(c *ClientContext, key, name string) error {
-	return f.steer(c, client.RemoveEndpoint, key, name, nil)
+	return feed(f).steer(c, client.RemoveEndpoint, key, name, nil)
 }
 
-func (f Feed[T]) steer(c *ClientContext, operation client.Operation, key, name string, body map[string]string) error {
+func (f feed) steer(c *ClientContext, operation client.Operation, key, name string, body map[string]string) error {
 	r := client.Request{Operation: operation, Kind: f.name, Key: key, Handler: name}
 	if body != nil {
 		r.Body, _ = json.Marshal(body) // texts have a JSON form

@@ -32,40 +32,52 @@ func (u Update[K, S, In, Out]) Call(c Caller, key K, in In, opts ...CallOption) 
 
 // Start makes a call in a workflow and returns at once.
 func (u Update[K, S, In, Out]) Start(ctx *WorkflowContext, key K, in In, opts ...CallOption) *Future[Out] {
-	return start[Out](ctx, u.declaration, client.Call, string(key), &in, opts)
+	return &Future[Out]{step: start(ctx, u.declaration, client.Call, string(key), &in, opts)}
 }
 
 // Send sends a message when the current turn commits, and not at all if it does not.
 // The update then runs exactly once. A message that cannot be sent fails the turn.
 func (u Update[K, S, In, Out]) Send(s Sender, key K, in In, opts ...SendOption) {
-	r, err := u.declaration.Request(string(key), &in)
+	sendTo(s, u.declaration, string(key), &in, opts)
+}
+
+func sendTo(s Sender, h *service.Handler, key string, input any, opts []SendOption) {
+	r, err := h.Request(key, input)
 	send(s, r, err, opts)
 }
 
 // Submit sends a request from outside and does not wait for its result. The request
 // is durable when Submit returns without an error, and then runs exactly once.
 func (u Update[K, S, In, Out]) Submit(c *ClientContext, key K, in In, opts ...SendOption) (Invocation[Out], error) {
-	reply, err := submitTo(c, u.declaration, string(key), &in, opts)
-	return Invocation[Out]{ID: reply.InvocationID, output: &u.declaration.Output}, err
+	id, err := submitTo(c, u.declaration, string(key), &in, opts)
+	return Invocation[Out]{ID: id, output: &u.declaration.Output}, err
 }
 
 // Tail ends the current handler and lets this update reply to its caller. The handler
 // must return the result as it is: return u.Tail(ctx, key, in).
 func (u Update[K, S, In, Out]) Tail(s Sender, key K, in In) (out Out, err error) {
-	r, err := u.declaration.Request(string(key), &in)
-	return out, tail(s, r, err)
+	return out, tailTo(s, u.declaration, string(key), &in)
+}
+
+func tailTo(s Sender, h *service.Handler, key string, input any) error {
+	r, err := h.Request(key, input)
+	return tail(s, r, err)
 }
 
 // Remind sets a durable timer that sends the message to the entity itself. It replaces
 // a reminder of the same name.
 func (u Update[K, S, In, Out]) Remind(ctx *UpdateContext[S], name string, when Schedule, in In) {
-	r, err := u.declaration.Request("", &in)
-	ctx.inner.Remind(u.declaration, name, untyped(when), r, err)
+	remind(ctx.inner, u.declaration, name, when, &in)
+}
+
+func remind(t *service.Turn, h *service.Handler, name string, when Schedule, input any) {
+	r, err := h.Request("", input)
+	t.Remind(h, name, untyped(when), r, err)
 }
 
 // To returns an address of the update.
 func (u Update[K, S, In, Out]) To(key K) Address[In] {
-	return addressOf[In](u.declaration, string(key))
+	return Address[In](addressOf(u.declaration, string(key)))
 }
 
 // Read is a declared handler that may not change anything.
@@ -90,7 +102,7 @@ func (r Read[K, S, In, Out]) Call(c Caller, key K, in In, opts ...CallOption) (o
 
 // Start makes a call in a workflow and returns at once.
 func (r Read[K, S, In, Out]) Start(ctx *WorkflowContext, key K, in In, opts ...CallOption) *Future[Out] {
-	return start[Out](ctx, r.declaration, client.Call, string(key), &in, opts)
+	return &Future[Out]{step: start(ctx, r.declaration, client.Call, string(key), &in, opts)}
 }
 
 // Peek runs the read on the last committed state. It waits for no lock or
@@ -106,14 +118,22 @@ type Address[In any] struct {
 	Affinity           string `json:",omitempty"` // of the kind, if it declares one
 }
 
-func addressOf[In any](h *service.Handler, key string) Address[In] {
-	return Address[In]{Kind: h.Kind.Name, Key: key, Handler: h.Name, Affinity: h.Kind.AffinityName()}
+// address has the fields of every Address.
+type address Address[Void]
+
+//go:noinline
+func addressOf(h *service.Handler, key string) address {
+	return address{Kind: h.Kind.Name, Key: key, Handler: h.Name, Affinity: h.Kind.AffinityName()}
 }
 
 // Send sends a message to the address, as [Update.Send] does.
 func (a Address[In]) Send(s Sender, in In, opts ...SendOption) {
-	shape := shapeOf[In]()
-	payload, err := shape.Encode(&in)
+	address(a).send(s, &in, opts)
+}
+
+func (a address) send(s Sender, input any, opts []SendOption) {
+	shape := shapeAt(input)
+	payload, err := shape.Encode(input)
 	r := client.Request{Kind: a.Kind, Affinity: a.Affinity, Key: a.Key, Handler: a.Handler, Body: payload.Body}
 	send(s, r, err, opts)
 }

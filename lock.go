@@ -36,6 +36,7 @@ func (b *WorkflowBinding[In]) Requires(keys func(In) []Ref) *WorkflowBinding[In]
 	return b
 }
 
+//go:noinline
 func (b *WorkflowBinding[In]) untypedKeys(keys func(In) []Ref) service.Keys {
 	if keys == nil {
 		return nil

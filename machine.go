@@ -17,25 +17,27 @@ type Machine[K ~string, S any] struct{ objects[K] }
 
 // NewMachine declares a kind of machine with string keys.
 func NewMachine[S any](kind string, opts ...HandleOption) Machine[string, S] {
-	return Machine[string, S]{objects[string]{newMachine[S](kind, position(), opts)}}
+	return Machine[string, S]{objects[string]{newMachine(kind, position(), reflect.TypeFor[S](), opts)}}
 }
 
 // NewMachineIn declares a kind of machine in an affinity; see [NewEntityIn].
 func NewMachineIn[S any, K ~string](in Affinity[K], kind string, opts ...HandleOption) Machine[K, S] {
-	k := newMachine[S](kind, position(), opts)
+	k := newMachine(kind, position(), reflect.TypeFor[S](), opts)
 	k.PlaceIn(in.declaration)
 	return Machine[K, S]{objects[K]{k}}
 }
 
-func newMachine[S any](name, at string, opts []HandleOption) *service.Kind {
-	k := newKind[S](name, at, opts)
+func newMachine(name, at string, state reflect.Type, opts []HandleOption) *service.Kind {
+	k := newKind(name, at, state, opts)
 	k.Form = msg.FormMachine
 	return k
 }
 
 // Options returns the part that gives a machine its options. Initial makes the data of
 // a new machine. Strict and OnCreate are for entities.
-func (m Machine[K, S]) Options(o EntityOptions[S]) Part { return o.part(m.declaration, position()) }
+func (m Machine[K, S]) Options(o EntityOptions[S]) Part {
+	return optionsPart(o, m.declaration, position())
+}
 
 // MachineState is the stored form of a machine.
 type MachineState[S any] struct {
@@ -46,7 +48,7 @@ type MachineState[S any] struct {
 // Inspect returns the committed state and the index of its last change, for operators
 // and tests. The data is migrated as in [Entity.Inspect]. [ErrNotFound] if the machine does not exist.
 func (m Machine[K, S]) Inspect(c *ClientContext, key K) (s MachineState[S], version uint64, err error) {
-	stored, version, err := m.inspect(c, key)
+	stored, version, err := inspect(c, m.declaration, key)
 	if err != nil {
 		return s, 0, err
 	}
@@ -156,8 +158,7 @@ type machineCall[S any] struct {
 
 // Send sends the message when the current turn commits, as [Update.Send] does.
 func (g Message[K, S, In]) Send(s Sender, key K, in In, opts ...SendOption) {
-	r, err := g.declaration.Request(string(key), &in)
-	send(s, r, err, opts)
+	sendTo(s, g.declaration, string(key), &in, opts)
 }
 
 // Submit sends the message from outside. It is durable when Submit returns without an
@@ -177,12 +178,13 @@ func (g Message[K, S, In]) Raise(m *MachineContext[S], in In) {
 // Remind sets a durable timer that sends the message to the machine itself. It replaces
 // a reminder of the same name.
 func (g Message[K, S, In]) Remind(m *MachineContext[S], name string, when Schedule, in In) {
-	r, err := g.declaration.Request("", &in)
-	m.inner.Remind(g.declaration, name, untyped(when), r, err)
+	remind(m.inner, g.declaration, name, when, &in)
 }
 
 // To returns an address of the message.
-func (g Message[K, S, In]) To(key K) Address[In] { return addressOf[In](g.declaration, string(key)) }
+func (g Message[K, S, In]) To(key K) Address[In] {
+	return Address[In](addressOf(g.declaration, string(key)))
+}
 
 // MachineContext is the context of a reaction. Only the goroutine of the reaction may
 // use it, until the reaction returns. A transition happens after that; a reaction may

@@ -56,6 +56,8 @@ func (p Progress[T]) Get(c *ClientContext, id string) (RunProgress[T], error) {
 
 // Watch yields the progress of a run, and then again after each change of its value or status, like
 // [Entity.Watch]. It waits for a run that does not exist yet. The loop ends after the end of the run.
+//
+//go:noinline
 func (p Progress[T]) Watch(c *ClientContext, id string) iter.Seq2[RunProgress[T], error] {
 	request := client.Request{Operation: client.NextProgress, Kind: p.declaration.Kind.Name, Key: id}
 	return func(yield func(RunProgress[T], error) bool) {

@@ -76,6 +76,7 @@ func (w Workflow[In, Out]) InQueue(q Queue, ticket func(in In) Ticket) Part {
 	return part{in}
 }
 
+//go:noinline
 func untypedTicket[In any](of *shape.Shape, ticket func(In) Ticket) func(msg.Payload) (string, int) {
 	return func(input msg.Payload) (key string, priority int) {
 		var in In

@@ -121,10 +121,11 @@ func withSendOptions(r client.Request, opts []SendOption) client.Request {
 }
 
 // submitTo submits an input to a handler.
-func submitTo(c *ClientContext, h *service.Handler, key string, input any, opts []SendOption) (client.Reply, error) {
+func submitTo(c *ClientContext, h *service.Handler, key string, input any, opts []SendOption) (invocationID string, err error) {
 	r, err := h.Request(key, input)
 	r.Operation, r.OneWay = client.Submit, true
-	return submit(c, r, err, opts)
+	reply, err := submit(c, r, err, opts)
+	return reply.InvocationID, err
 }
 
 // send sends a request from a turn. An invalid one fails the turn.

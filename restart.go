@@ -7,6 +7,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
 // FailedStep is the step of a restart that stands for the step at which the run has failed. A run that has
@@ -38,7 +40,11 @@ type RestartOptions struct {
 // effect and no result, or may have been undone by [WorkflowContext.OnFailure] or Cleanup. Its text
 // names a step from which the restart is safe.
 func (w Workflow[In, Out]) RestartWith(c *ClientContext, id string, o RestartOptions) error {
-	_, err := c.invoke(client.Request{Operation: client.Restart, Kind: w.declaration.Kind.Name, Key: id,
+	return restartWith(c, w.declaration, id, o)
+}
+
+func restartWith(c *ClientContext, h *service.Handler, id string, o RestartOptions) error {
+	_, err := c.invoke(client.Request{Operation: client.Restart, Kind: h.Kind.Name, Key: id,
 		Step: o.From, Force: o.Force, DropSignals: o.DropSignals, RestartChildren: o.RestartChildren})
 	return err
 }
@@ -54,7 +60,12 @@ type Origin struct {
 // Origin returns the source of a signal or of a promise's completion, once the future is ready. It is
 // zero for other futures.
 func (f *Future[T]) Origin() Origin {
-	o := f.inner.Origin()
+	return originOfStep(f.step.inner)
+}
+
+//go:noinline
+func originOfStep(inner *workflow.Future) Origin {
+	o := inner.Origin()
 	if o == nil {
 		return Origin{}
 	}
@@ -109,13 +120,17 @@ type KeptRun struct {
 // Runs lists the runs of an id, oldest first: up to ten that a restart or [Replace] has ended, each
 // for its retention, and the present one. [ErrNotFound] if there is none.
 func (w Workflow[In, Out]) Runs(c *ClientContext, id string) ([]KeptRun, error) {
-	reply, err := c.invoke(client.Request{Operation: client.KeptRuns, Kind: w.declaration.Kind.Name, Key: id})
+	return keptRuns(c, w.declaration, id)
+}
+
+func keptRuns(c *ClientContext, h *service.Handler, id string) ([]KeptRun, error) {
+	reply, err := c.invoke(client.Request{Operation: client.KeptRuns, Kind: h.Kind.Name, Key: id})
 	if err != nil {
 		return nil, err
 	}
 	var kept answer.KeptRuns
 	if err := json.Unmarshal(reply.Body, &kept); err != nil {
-		return nil, fmt.Errorf("decode the runs of workflow %s/%s: %w", w.declaration.Kind.Name, id, err)
+		return nil, fmt.Errorf("decode the runs of workflow %s/%s: %w", h.Kind.Name, id, err)
 	}
 	runs := make([]KeptRun, len(kept.Runs))
 	for n := range kept.Runs {

@@ -90,7 +90,11 @@ const (
 //
 // Errors: [ErrInvalidArgument] for an invalid s; [ErrConflict] if the code declares the id.
 func (w Workflow[In, Out]) PutSchedule(c *ClientContext, id string, s Schedule, in In) error {
-	r, err := w.request(id, &in)
+	return putSchedule(c, w.declaration, id, s, &in)
+}
+
+func putSchedule(c *ClientContext, h *service.Handler, id string, s Schedule, input any) error {
+	r, err := startRequest(h, id, input)
 	if err != nil {
 		return refusal(c, err)
 	}
@@ -106,7 +110,7 @@ func (w Workflow[In, Out]) PutSchedule(c *ClientContext, id string, s Schedule, 
 //
 // Errors: [ErrNotFound] if there is none; [ErrConflict] if it is a schedule of the code.
 func (w Workflow[In, Out]) DeleteSchedule(c *ClientContext, id string) error {
-	return w.control(c, client.DeleteSchedule, id)
+	return control(c, w.declaration, client.DeleteSchedule, id)
 }
 
 // Backfill starts a run for each past time of a repeating schedule from one time until another, both
@@ -116,11 +120,15 @@ func (w Workflow[In, Out]) DeleteSchedule(c *ClientContext, id string) error {
 //
 // Errors: [ErrNotFound] if there is no such schedule; [ErrInvalidArgument] for more than 100,000 times.
 func (w Workflow[In, Out]) Backfill(c *ClientContext, id string, from, until time.Time) (int, error) {
+	return backfill(c, w.declaration, id, from, until)
+}
+
+func backfill(c *ClientContext, h *service.Handler, id string, from, until time.Time) (int, error) {
 	body, err := json.Marshal(answer.Period{From: from.UTC(), Until: until.UTC()})
 	if err != nil {
 		return 0, ErrInvalidArgument.Withf("the period of the backfill: %v", err)
 	}
-	reply, err := c.invoke(client.Request{Operation: client.Backfill, Kind: w.declaration.Kind.Name, Key: id, Body: body})
+	reply, err := c.invoke(client.Request{Operation: client.Backfill, Kind: h.Kind.Name, Key: id, Body: body})
 	if err != nil {
 		return 0, err
 	}
@@ -136,5 +144,5 @@ func (w Workflow[In, Out]) Backfill(c *ClientContext, id string, from, until tim
 //
 // Errors: [ErrNotFound] if there is no such schedule.
 func (w Workflow[In, Out]) DropTimes(c *ClientContext, id string) error {
-	return w.control(c, client.DropTimes, id)
+	return control(c, w.declaration, client.DropTimes, id)
 }

@@ -44,6 +44,9 @@ type KeyedService[In, Out any] struct {
 	input, output *shape.Shape
 }
 
+// keyedService has the fields of every KeyedService, and the code that does not depend on the types of its values.
+type keyedService KeyedService[Void, Void]
+
 // NewObjectHandler declares an exclusive handler of a virtual object. The invocations of a key run
 // one at a time, and those of one sender in their order.
 func NewObjectHandler[In, Out any](service, handler string) KeyedService[In, Out] {
@@ -74,20 +77,28 @@ func (h KeyedService[In, Out]) Call(ctx *WorkflowContext, key string, in In, opt
 
 // Start is Call without the wait.
 func (h KeyedService[In, Out]) Start(ctx *WorkflowContext, key string, in In, opts ...CallOption) *Future[Out] {
-	r, err := h.request(ctx, key, &in)
+	return &Future[Out]{step: keyedService(h).start(ctx, key, &in, opts)}
+}
+
+func (h keyedService) start(ctx *WorkflowContext, key string, input any, opts []CallOption) futureStep {
+	r, err := h.request(ctx, key, input)
 	if err != nil {
-		return failed[Out](err)
+		return failed(err)
 	}
 	inner, err := ctx.run.CallService(service.Invocation{Request: withOptions(r, opts), Sort: h.target.Sort})
 	if err != nil {
-		return failed[Out](received(err))
+		return failed(received(err))
 	}
-	return &Future[Out]{inner: inner, output: h.output}
+	return futureStep{inner: inner, output: h.output}
 }
 
 // Send invokes the handler when the current turn commits, and does not wait.
 func (h KeyedService[In, Out]) Send(s Sender, key string, in In, opts ...SendOption) {
-	r, err := h.request(s, key, &in)
+	keyedService(h).send(s, key, &in, opts)
+}
+
+func (h keyedService) send(s Sender, key string, input any, opts []SendOption) {
+	r, err := h.request(s, key, input)
 	if err == nil {
 		err = s.sendService(service.Invocation{Request: withSendOptions(r, opts), Sort: h.target.Sort})
 	}
@@ -96,7 +107,7 @@ func (h KeyedService[In, Out]) Send(s Sender, key string, in In, opts ...SendOpt
 	}
 }
 
-func (h KeyedService[In, Out]) request(s Sender, key string, in *In) (client.Request, error) {
+func (h keyedService) request(s Sender, key string, in any) (client.Request, error) {
 	payload, err := h.input.Encode(in)
 	if err != nil {
 		err = refusal(s, fmt.Errorf("encode the input of %s %s, a %v: %w", h.target.Service, h.target.Handler, h.input.Value, err))

@@ -44,7 +44,7 @@ func (s Stream[T]) Drops(fields ...string) Stream[T] {
 
 // Options returns the part that makes an app serve the stream. Keep counts pieces, and its default is 10,000.
 func (s Stream[T]) Options(o FeedOptions) Part {
-	bound := s.feed.bound(o, position())
+	bound := feed(s.feed).bound(o, position())
 	bound.Stream = true
 	return part{bound}
 }
@@ -135,6 +135,8 @@ type StreamPiece[T any] struct {
 
 // Follow yields the pieces of a key after an id, as [Feed.Follow] yields entries. The pieces of several parts may
 // alternate. A reader that has not seen the beginning of a part lacks its first values.
+//
+//go:noinline
 func (s Stream[T]) Follow(c *ClientContext, key, after string) iter.Seq2[StreamPiece[T], error] {
 	return func(yield func(StreamPiece[T], error) bool) {
 		for entry, err := range s.feed.Follow(c, key, after) {

@@ -17,6 +17,9 @@ type Topic[T any] struct {
 	data            *shape.Shape
 }
 
+// topic has the fields of every Topic, and the code that does not depend on the type of its values.
+type topic Topic[Void]
+
 // NewTopic declares a topic. The name is also the type of its events.
 func NewTopic[T any](name string) Topic[T] { return Topic[T]{name, name, new(shapeOf[T]())} }
 
@@ -36,14 +39,22 @@ func (p Topic[T]) Name() string { return p.name }
 // or data over 1 MiB, fails the turn. If the topic is full, the event becomes a dead letter, and later events
 // may pass it.
 func (p Topic[T]) Publish(s Sender, key string, value T) {
-	r, err := p.request(key, &value)
+	topic(p).publish(s, key, &value)
+}
+
+func (p topic) publish(s Sender, key string, value any) {
+	r, err := p.request(key, value)
 	send(s, r, err, nil)
 }
 
 // Submit adds an event from outside. The event is durable when Submit returns without an error.
 // [ErrConflict] if the topic is full. It takes no [Header].
 func (p Topic[T]) Submit(c *ClientContext, key string, value T, opts ...CallOption) error {
-	r, err := p.request(key, &value)
+	return topic(p).submit(c, key, &value, opts)
+}
+
+func (p topic) submit(c *ClientContext, key string, value any, opts []CallOption) error {
+	r, err := p.request(key, value)
 	if err != nil {
 		return refusal(c, err)
 	}
@@ -59,6 +70,10 @@ func (p Topic[T]) Submit(c *ClientContext, key string, value T, opts ...CallOpti
 // that are behind pass over them, and their dead letters are discarded. Later events with the key are not affected.
 // It needs the role operate. After an error, call it again.
 func (p Topic[T]) Erase(c *ClientContext, key string, opts ...CallOption) (int, error) {
+	return topic(p).erase(c, key, opts)
+}
+
+func (p topic) erase(c *ClientContext, key string, opts []CallOption) (int, error) {
 	reply, err := c.invoke(withOptions(client.Request{Operation: client.EraseEvents, Kind: p.name, Key: key}, opts))
 	if err != nil {
 		return 0, err
@@ -77,7 +92,7 @@ func (p Topic[T]) SetMaxAge(c *ClientContext, age time.Duration) error {
 	return err
 }
 
-func (p Topic[T]) request(key string, value *T) (client.Request, error) {
+func (p topic) request(key string, value any) (client.Request, error) {
 	if p.data == nil {
 		return client.Request{}, ErrInvalidArgument.Withf("the topic is not declared: make it with NewTopic")
 	}

@@ -68,6 +68,8 @@ type Page[O Ordered, V any] struct {
 //
 // Errors: [ErrNotFound] if the server has no such view; [ErrInvalidArgument] for a bad group, bound or
 // cursor; [ErrUnavailable] (retryable) during a rebuild, or while a partition is missing.
+//
+//go:noinline
 func (v View[O, V]) Find(c *ClientContext, group string, span Span[O]) iter.Seq2[Row[O, V], error] {
 	return func(yield func(Row[O, V], error) bool) {
 		next, found := span, 0

@@ -91,7 +91,7 @@ func (c *WorkflowContext) Timer(d time.Duration) *Future[Void] {
 }
 
 func (c *WorkflowContext) timer(after time.Duration, at time.Time) *Future[Void] {
-	return &Future[Void]{inner: c.run.Timer(after, at), output: &voidShape}
+	return &Future[Void]{step: futureStep{inner: c.run.Timer(after, at), output: &voidShape}}
 }
 
 // Finish waits until all messages that the workflow has sent are handled, and all
