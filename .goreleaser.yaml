@@ -2,6 +2,11 @@
 version: 2
 project_name: holdfast
 
+before:
+  hooks:
+    # The platforms and programs are those of the builds below. The file cannot be in dist/, which has to be empty.
+    - go run ./deploy/licences -o LICENSES.txt -platforms 'linux_amd64 linux_arm64 darwin_amd64 darwin_arm64' ./cmd/holdfast
+
 builds:
   - main: ./cmd/holdfast
     env: [CGO_ENABLED=0, GOWORK=off]
@@ -13,7 +18,7 @@ builds:
 
 archives:
   - name_template: "holdfast_{{ .Os }}_{{ .Arch }}"
-    files: [LICENSE, README.md, CHANGELOG.md, SECURITY.md]
+    files: [LICENSE, LICENSES.txt, README.md, CHANGELOG.md, SECURITY.md]
 
 checksum:
   name_template: checksums.txt
@@ -33,6 +38,7 @@ nfpms:
       - {src: deploy/debian/holdfast.service, dst: /usr/lib/systemd/system/holdfast.service}
       - {src: deploy/debian/default, dst: /etc/default/holdfast, type: "config|noreplace"}
       - {src: LICENSE, dst: /usr/share/doc/holdfast/copyright}
+      - {src: LICENSES.txt, dst: /usr/share/doc/holdfast/LICENSES.txt}
     scripts:
       postinstall: deploy/debian/postinst
       preremove: deploy/debian/prerm
@@ -40,11 +46,13 @@ nfpms:
 dockers:
   - goarch: amd64
     dockerfile: deploy/Dockerfile
+    extra_files: [LICENSES.txt]
     use: buildx
     build_flag_templates: [--platform=linux/amd64]
     image_templates: ["ghcr.io/holdfast-io/holdfast:{{ .Version }}-amd64"]
   - goarch: arm64
     dockerfile: deploy/Dockerfile
+    extra_files: [LICENSES.txt]
     use: buildx
     build_flag_templates: [--platform=linux/arm64]
     image_templates: ["ghcr.io/holdfast-io/holdfast:{{ .Version }}-arm64"]
@@ -61,6 +69,7 @@ brews:
     description: Durable entities and workflows
     homepage: https://github.com/holdfast-io/holdfast
     license: Apache-2.0
+    extra_install: doc.install "LICENSES.txt"
     test: system bin/"holdfast", "version"
 
 release:

@@ -7,9 +7,11 @@ PLATFORMS ?= linux_amd64 linux_arm64 darwin_amd64 darwin_arm64
 .PHONY: release
 release:
 	rm -rf dist
+	mkdir dist
+	go run ./deploy/licences -o dist/LICENSES.txt -platforms '$(PLATFORMS)' ./cmd/holdfast
 	set -e; for platform in $(PLATFORMS); do \
 		CGO_ENABLED=0 GOWORK=off GOOS=$${platform%_*} GOARCH=$${platform#*_} go build -trimpath -buildvcs=auto -o dist/$$platform/holdfast \
 			-ldflags '-s -w -X github.com/holdfast-io/holdfast/server.release=$(VERSION)' ./cmd/holdfast; \
-		tar -czf dist/holdfast_$$platform.tar.gz LICENSE README.md CHANGELOG.md SECURITY.md -C dist/$$platform holdfast; \
+		tar -czf dist/holdfast_$$platform.tar.gz LICENSE README.md CHANGELOG.md SECURITY.md -C dist LICENSES.txt -C $$platform holdfast; \
 	done
 	cd dist && $$(command -v sha256sum || echo shasum -a 256) *.tar.gz >checksums.txt

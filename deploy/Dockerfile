@@ -1,4 +1,4 @@
-# The context has a static binary named holdfast: the command, or your own program.
+# The context has a static binary named holdfast: the command, or your own program. It may also have LICENSES.txt.
 FROM --platform=$BUILDPLATFORM alpine:3.22 AS files
 RUN mkdir /empty
 
@@ -6,7 +6,7 @@ FROM scratch
 COPY --from=files /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=files --chown=65532:65532 /empty /data
 COPY --from=files --chown=65532:65532 /empty /tmp
-COPY holdfast /holdfast
+COPY holdfast LICENSES.txt* /
 USER 65532:65532
 WORKDIR /data
 VOLUME /data

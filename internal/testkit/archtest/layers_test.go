@@ -23,7 +23,7 @@ var layers = []string{
 	"internal/testkit",
 	"holdfasttest",
 	"internal/cli",
-	"bench", "examples", ".ci", "cmd",
+	"bench", "examples", ".ci", "deploy", "cmd",
 }
 
 // testOnly has the packages that consist of tests. No package imports them, and their other
