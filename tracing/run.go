@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/services"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
-	"github.com/holdfast-io/holdfast/internal/program/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
 
 // turnOfRun runs a turn of a workflow below the span of its run. The first turn reports that span,
@@ -33,7 +33,7 @@ func (p *traced) turnOfRun(ctx context.Context, t *msg.Turn) *msg.Outcome {
 			p.report(ctx, "wait permit", w.StartedAt, nil, subject)
 		}
 	}
-	o := p.turn(workflow.WithObserver(ctx, p.localAttempts(subject)), "turn "+target.Kind, from, t)
+	o := p.turn(attempt.WithObserver(ctx, p.localAttempts(subject)), "turn "+target.Kind, from, t)
 	if o.Fault != "" || !root.IsRecording() {
 		return o
 	}
@@ -72,7 +72,7 @@ func (p *traced) turnThatEnqueues(ctx context.Context, t *msg.Turn) *msg.Outcome
 }
 
 // localAttempts makes a span for each attempt of a local step, below that of its turn.
-func (p *traced) localAttempts(subject trace.SpanStartOption) workflow.Observer {
+func (p *traced) localAttempts(subject trace.SpanStartOption) attempt.Observer {
 	return func(ctx context.Context, name string, step msg.StepNumber, attempt uint32) (context.Context, func(*msg.Error)) {
 		ctx, span := p.tracer.Start(ctx, "activity "+name, subject, numbered(attempt), atStep(step))
 		return Continue(ctx), func(failure *msg.Error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
 
 // Local runs a step within the turn; see workflow.Context.Local.
@@ -20,7 +21,7 @@ func (r *Run) Local(name string, input msg.Payload, o *workflow.Options, code wo
 }
 
 func (r *Run) inline(name string, input msg.Payload, o *workflow.Options, code workflow.Code) (msg.Payload, *msg.Error) {
-	if o.Timeout == 0 && o.Within > workflow.LocalWithinMax {
+	if o.Timeout == 0 && o.Within > attempt.LocalWithinMax {
 		reportIgnored(r.Std(), "Within", name, "a Step or Local activity ends after 30s: use an activity without Local for longer work")
 	}
 	return r.Context.Local(name, input, o, code)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
 
 // Config configures a runtime, and bounds its memory.
@@ -303,9 +304,9 @@ func (r *run) answerQuery(m *msg.Message, into *msg.Outcome) {
 		if p := recover(); p != nil {
 			stack := string(debug.Stack())
 			r.logger().Error("query panicked", "kind", r.target.Kind, "key", r.target.Key, "query", m.Handler,
-				"panic", panicText(p), "stack", stack)
+				"panic", attempt.PanicText(p), "stack", stack)
 			into.Panicked = true
-			into.Err = msg.Errorf(msg.CodePanic, "panic in query %s of workflow %v: %s", m.Handler, r.target, panicText(p))
+			into.Err = msg.Errorf(msg.CodePanic, "panic in query %s of workflow %v: %s", m.Handler, r.target, attempt.PanicText(p))
 		}
 	}()
 	into.Output, into.Err = fn(m.Payload)

@@ -1,4 +1,4 @@
-package workflow
+package attempt
 
 import (
 	"cmp"
@@ -27,10 +27,15 @@ func (o *Options) localLimit() time.Duration {
 	return cmp.Or(o.Timeout, localTimeout)
 }
 
-// inline runs code within a turn. It retries after a retryable error as the policy says, if the
+// Local returns the attempt of a local step, for Inline.
+func Local(target msg.Ref, task msg.TaskName, nonce uint64) Attempt {
+	return Attempt{target: target, task: task, nonce: nonce}
+}
+
+// Inline runs code within a turn. It retries after a retryable error as the policy says, if the
 // next attempt can begin within the limit. Without a policy it runs the code once. It returns the
 // last attempt, and the earlier ones if there are any. It returns an error if LastingID has cancelled the code.
-func (r *Runtime) inline(turn context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (last Verdict, retries *msg.Retries, err error) {
+func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (last Verdict, retries *msg.Retries, err error) {
 	end := time.Now().Add(o.localLimit())
 	ctx, cancel := context.WithDeadline(turn, end)
 	defer cancel()
@@ -62,7 +67,7 @@ func (r *Runtime) inline(turn context.Context, name string, attempt Attempt, inp
 
 // beatingAttempt is localAttempt with heartbeats. The context of the attempt ends after a silence,
 // unless that is 0. It returns the last detail of this or an earlier attempt.
-func (r *Runtime) beatingAttempt(ctx context.Context, name string, attempt Attempt, input msg.Payload, silence time.Duration, code Code) (Verdict, msg.Payload) {
+func (r Runner) beatingAttempt(ctx context.Context, name string, attempt Attempt, input msg.Payload, silence time.Duration, code Code) (Verdict, msg.Payload) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var timer *time.Timer
@@ -80,4 +85,25 @@ func (r *Runtime) beatingAttempt(ctx context.Context, name string, attempt Attem
 	v := r.localAttempt(ctx, name, attempt, input, code)
 	last, _ := detail.Load().(msg.Payload)
 	return v, last
+}
+
+// Observer is called before each attempt of a local step. It returns the context of the attempt,
+// and a function that gets its error, or nil.
+type Observer func(ctx context.Context, name string, step msg.StepNumber, attempt uint32) (context.Context, func(*msg.Error))
+
+type observerKey struct{}
+
+// WithObserver returns a context with an observer, for a turn.
+func WithObserver(ctx context.Context, o Observer) context.Context {
+	return context.WithValue(ctx, observerKey{}, o)
+}
+
+// localAttempt runs code once within a turn, and reports it to the observer of the turn.
+func (r Runner) localAttempt(ctx context.Context, name string, attempt Attempt, input msg.Payload, code Code) (v Verdict) {
+	if observe, ok := ctx.Value(observerKey{}).(Observer); ok {
+		var end func(*msg.Error)
+		ctx, end = observe(ctx, name, attempt.task.Step, uint32(attempt.Number))
+		defer func() { end(v.Err) }()
+	}
+	return r.attempt(&attemptContext{Context: ctx, attempt: attempt}, name, attempt.target, input, code)
 }

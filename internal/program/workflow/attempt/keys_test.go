@@ -1,4 +1,4 @@
-package workflow_test
+package attempt_test
 
 import (
 	"context"
@@ -10,26 +10,26 @@ import (
 	"unicode"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/program/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
 
 // request makes a whole request to a target, and returns the end of its key.
-func request(keys *workflow.Keys, target int) string {
+func request(keys *attempt.Keys, target int) string {
 	keys.Logger = func(context.Context) *slog.Logger { return slog.New(slog.DiscardHandler) }
-	suffix, end := keys.Begin(context.Background(), workflow.Scope{"kind", fmt.Sprint(target), "add"}, 1, nil)
+	suffix, end := keys.Begin(context.Background(), attempt.Scope{"kind", fmt.Sprint(target), "add"}, 1, nil)
 	end()
 	return suffix
 }
 
 func TestResumedAttemptRepeatsOnlyTheKeysAfterTheHeartbeat(t *testing.T) {
 	for _, targets := range []int{1, 3, 10_000} {
-		round := func(keys *workflow.Keys) (suffixes []string) {
+		round := func(keys *attempt.Keys) (suffixes []string) {
 			for target := range targets {
 				suffixes = append(suffixes, request(keys, target))
 			}
 			return suffixes
 		}
-		var first, second workflow.Keys
+		var first, second attempt.Keys
 		first.Resume(msg.Payload{})
 		round(&first)
 		first.Save(text("0"))
@@ -59,7 +59,7 @@ func runAttempts(t *testing.T, script string) (effects int, log string) {
 	detail, progress := text("0"), 0
 	bodies := map[string]rune{}
 	for calls := range strings.FieldsSeq(script) {
-		keys := workflow.Keys{Activity: "t/import", Logger: func(context.Context) *slog.Logger { return logger }}
+		keys := attempt.Keys{Activity: "t/import", Logger: func(context.Context) *slog.Logger { return logger }}
 		var position uint64
 		for _, call := range calls {
 			switch call {
@@ -74,7 +74,7 @@ func runAttempts(t *testing.T, script string) (effects int, log string) {
 				position = 0
 			default:
 				position++
-				suffix, end := keys.Begin(t.Context(), workflow.Scope{"kind", fmt.Sprint(unicode.IsUpper(call)), "add"}, position, []byte(string(call)))
+				suffix, end := keys.Begin(t.Context(), attempt.Scope{"kind", fmt.Sprint(unicode.IsUpper(call)), "add"}, position, []byte(string(call)))
 				end()
 				if body, used := bodies[suffix]; used && body != call {
 					t.Errorf("%s: %c has the key of %c", script, call, body)
@@ -146,13 +146,15 @@ func TestResumedAttemptTellsRepeatsFromNewRequests(t *testing.T) {
 }
 
 func TestHeartbeatDoesNotCountARequestInFlight(t *testing.T) {
-	var first, second workflow.Keys
+	var first, second attempt.Keys
 	request(&first, 0)
 	first.Save(text("0"))
 	request(&first, 0)
-	want, _ := first.Begin(t.Context(), workflow.Scope{"kind", "0", "add"}, 1, nil)
+	want, _ := first.Begin(t.Context(), attempt.Scope{"kind", "0", "add"}, 1, nil)
 	second.Resume(first.Save(text("1")))
 	if got := request(&second, 0); got != want {
 		t.Errorf("got the key %s, want %s again", got, want)
 	}
 }
+
+func text(s string) msg.Payload { return msg.Payload{Body: []byte(s)} }

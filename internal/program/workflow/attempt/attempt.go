@@ -1,0 +1,156 @@
+package attempt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// Attempt is an attempt of an activity or of a local step.
+type Attempt struct {
+	Number    int
+	Detail    msg.Payload // the last heartbeat of earlier attempts
+	Heartbeat func(msg.Payload)
+
+	target msg.Ref
+	task   msg.TaskName
+	nonce  uint64
+	cancel context.CancelFunc // of a local step; otherwise nil
+}
+
+// HasNonce reports whether the task began with msg.ReaderFacts, so that no attempt has run in an older release.
+func (a *Attempt) HasNonce() bool { return a.nonce != 0 }
+
+// ID returns an id that is the same for all attempts. It is not a field because most
+// code does not need it.
+func (a *Attempt) ID() string { return a.TaskRun("").Token() }
+
+// LastingID is ID for user code. In a local step it waits until a crash cannot change the id.
+// If the log fails meanwhile, it cancels the step, because a repeat of the run may get another id.
+func (a *Attempt) LastingID(ctx context.Context) string {
+	if a.cancel != nil && program.AwaitRun(ctx, a.target, a.task.Run) != nil && ctx.Err() == nil {
+		a.cancel()
+	}
+	return a.ID()
+}
+
+// TaskRun returns the attempt as one of an activity with a name.
+func (a *Attempt) TaskRun(name string) *msg.TaskRun {
+	return &msg.TaskRun{Target: a.target, Task: msg.Task{Run: a.task.Run, Step: a.task.Step, Activity: name, Attempt: uint32(a.Number), Nonce: a.nonce}}
+}
+
+type attemptKey struct{}
+
+// attemptContext is the context of an attempt.
+type attemptContext struct {
+	context.Context
+	attempt Attempt
+	keys    Keys
+
+	named     sync.Once
+	execution string // see ExecutionOf
+}
+
+type executionKey struct{}
+
+func (c *attemptContext) Value(key any) any {
+	if key == (attemptKey{}) {
+		return &c.attempt
+	}
+	if key == (keysKey{}) {
+		return &c.keys
+	}
+	if key == (executionKey{}) {
+		c.named.Do(func() { c.execution = program.NewID(c.Context) })
+		return c.execution
+	}
+	return c.Context.Value(key)
+}
+
+// Of returns the attempt that runs in ctx, or nil.
+func Of(ctx context.Context) *Attempt {
+	a, _ := ctx.Value(attemptKey{}).(*Attempt)
+	return a
+}
+
+// ExecutionOf returns a random id of the call of the function that runs in ctx, or "". The repeat of an attempt has another one.
+func ExecutionOf(ctx context.Context) string {
+	id, _ := ctx.Value(executionKey{}).(string)
+	return id
+}
+
+// Verdict is the result of an attempt.
+type Verdict struct {
+	Output    msg.Payload
+	Err       *msg.Error
+	Retryable bool
+	Pause     time.Duration // before the next attempt; 0: the policy decides
+}
+
+// Code is the function of an activity, without types.
+type Code func(ctx context.Context, input msg.Payload) Verdict
+
+// Runner runs attempts. It is safe for concurrent use.
+type Runner struct {
+	Logger func(context.Context) *slog.Logger
+}
+
+// Perform runs an attempt of an activity. A panic is a retryable error.
+func (r Runner) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartbeat func(msg.Payload)) *msg.TaskOutcome {
+	ctx = &attemptContext{Context: ctx, attempt: Attempt{
+		Number: int(t.Task.Attempt), Detail: t.Task.Detail, Heartbeat: heartbeat, target: t.Target, task: t.Task.Name(),
+		nonce: t.Task.Nonce,
+	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger}}
+	if t.Task.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, t.Task.Timeout)
+		defer cancel()
+	}
+	v := r.attempt(ctx, t.Task.Activity, t.Target, t.Task.Input, code)
+	return &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt,
+		Output: v.Output, Err: v.Err, Retryable: v.Retryable, Pause: v.Pause}
+}
+
+// attempt runs code once.
+func (r Runner) attempt(ctx context.Context, name string, target msg.Ref, input msg.Payload, code Code) (v Verdict) {
+	defer func() {
+		if p := recover(); p != nil {
+			r.Logger(ctx).ErrorContext(ctx, "activity panicked", "activity", name, "kind", target.Kind, "key", target.Key,
+				"panic", PanicText(p), "stack", string(debug.Stack()))
+			v = Verdict{Err: msg.Errorf(msg.CodePanic, "panic in activity %s: %s", name, PanicText(p)), Retryable: true}
+		}
+	}()
+	v = code(ctx, input)
+	if v.Err != nil && v.Retryable && (errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(context.Cause(ctx), context.DeadlineExceeded)) {
+		v.Err = msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: %v", name, v.Err).Wrapping(v.Err)
+	}
+	return v
+}
+
+// Beat sends a heartbeat. An error means that the attempt should stop.
+func (a *Attempt) Beat(ctx context.Context, detail msg.Payload) error {
+	if a.Heartbeat != nil {
+		a.Heartbeat(KeysOf(ctx).Save(detail))
+	}
+	if err := context.Cause(ctx); err != nil {
+		return fmt.Errorf("the result of the attempt is not needed any more: %w", err)
+	}
+	return nil
+}
+
+// PanicText returns the text of a panic's value, which may panic when it is printed.
+func PanicText(p any) (text string) {
+	defer func() {
+		if recover() != nil {
+			text = fmt.Sprintf("a value of type %T that cannot be printed", p)
+		}
+	}()
+	return fmt.Sprint(p)
+}

@@ -1,0 +1,11 @@
+// Package attempt runs the code of activities and local steps: their options, their contexts, their heartbeats,
+// and the idempotency keys of their requests.
+//
+// Invariants:
+//
+//  1. All attempts of one task have the same id.
+//  2. A panic of the code is a retryable error of its attempt.
+//  3. The attempts of a local step share one deadline. The engine retries other activities.
+//
+// The package knows neither runs nor journals.
+package attempt
