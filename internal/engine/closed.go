@@ -133,7 +133,7 @@ func (f stops) write(o *msg.Outcome) (earlier []*task) {
 // writeStop is write for one step, but does not write the tasks that it returns. The new tasks and promises
 // of a turn are in the order of their steps.
 func (f stops) writeStop(s *msg.Step, newPromises []msg.StepNumber) (earlier []*task) {
-	awaited := string(s.Output.Body) == msg.StopAwaitsAttempts
+	awaited := s.AwaitsAttempts()
 	for step := range s.Stopped(math.MaxUint64) {
 		t := f.i.task(msg.TaskName{Run: f.w.Run, Step: step})
 		place, isNewTask := slices.BinarySearchFunc(f.Tasks, step, func(t msg.Task, step msg.StepNumber) int { return cmp.Compare(t.Step, step) })

@@ -48,7 +48,7 @@ func (i *instance) hasTagOf(id msg.PromiseID) bool {
 		return true
 	}
 	step := i.stepNumbered(id.Step)
-	return step != nil && step.Kind == msg.StepPromise && own.WithTag(step.Output.Body).Tag == id.Tag
+	return step != nil && step.Kind == msg.StepPromise && own.WithTag(step.PromiseTag()).Tag == id.Tag
 }
 
 // openPromises writes the new promises of a turn into its record.

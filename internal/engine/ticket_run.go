@@ -258,7 +258,7 @@ func (f runRecord) addPermits(o *msg.Outcome) {
 		permits += t.Queue + "/"
 	}
 	for n := range o.Steps {
-		if s := &o.Steps[n]; s.Kind == msg.StepChild && string(s.Output.Body) == childAbandoned {
+		if s := &o.Steps[n]; s.IsAbandoned() {
 			abandoned[s.Name] = true
 		}
 	}

@@ -397,10 +397,6 @@ func (p *Partition) stopTurn(i *instance) {
 	i.live.retryAt = 0
 }
 
-// childAbandoned is the output of a step that starts a child if the child continues when
-// its parent ends.
-const childAbandoned = "abandon"
-
 // cancelChildren asks the children of a workflow to stop whose end the workflow awaits, or the
 // run to which it has handed over. It reads the whole journal, which is slow but rare.
 // Superseded is true if another run of the id follows.
@@ -428,7 +424,7 @@ func (f runRecord) cancelChildren(superseded bool) {
 		}
 		for n := range entry.Steps {
 			child := msg.Ref{}
-			if s := &entry.Steps[n]; s.Kind == msg.StepChild && string(s.Output.Body) != childAbandoned {
+			if s := &entry.Steps[n]; s.Kind == msg.StepChild && !s.IsAbandoned() {
 				child = msg.ParseRef(s.Name)
 			} else if s.Kind == msg.StepCall && f.i.kind.isForeign() {
 				if to, handler := s.Addressee(); to.Kind == f.i.ref.Kind && handler == msg.HandlerRun {

@@ -89,15 +89,6 @@ func (e *Error) AfterAttempts(uncertain bool) *Error {
 	return e.WithImpact(ImpactNone)
 }
 
-// ReadOutput is the output of a StepCall that changes nothing. Only runs with a seed record it.
-const ReadOutput = "read"
-
-// IsRead reports whether the step is known to be a call that changes nothing.
-func (s *Step) IsRead() bool { return s.Kind == StepCall && string(s.Output.Body) == ReadOutput }
-
-// StopHash is the hash of the StepPatch at which a run stops the work of its function. See docs/adr/0119.
-var StopHash = FingerprintOf("stop")
-
 // UnreadFailure returns the Unheard.Reason of an update whose error its run has not read.
 func UnreadFailure(step StepNumber, err *Error) string {
 	return fmt.Sprintf("the run has ended without reading the error of its update in step %d: %v", step, err)

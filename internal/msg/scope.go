@@ -9,10 +9,6 @@ import (
 
 // This file defines the step with which a run stops a scope. See docs/adr/0158.
 
-// StopAwaitsAttempts is the output of a StepCancel whose activities still get an outcome, when no function runs
-// for them. Without it they end at once, as they must while an earlier release may own the run.
-const StopAwaitsAttempts = "awaited"
-
 // StoppedAttemptTime bounds the wait for the attempt of a stopped activity. It is the usual timeout of a request
 // that ignores its context.
 const StoppedAttemptTime = 30 * time.Second

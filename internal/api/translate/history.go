@@ -169,7 +169,7 @@ func historyOf(target msg.Ref, reply *msg.Reply, details Details) (client.Reply,
 		step.Outcome = steps[id.Step-1].shownOutcome()
 		step.Input, step.InputBytes = inputOf(s)
 		if s.Kind == msg.StepPromise {
-			step.Promise = id.WithTag(s.Output.Body).String()
+			step.Promise = id.WithTag(s.PromiseTag()).String()
 		}
 		return step
 	}

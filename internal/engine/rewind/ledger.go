@@ -36,9 +36,6 @@ type Ledger struct {
 	voiding *voiding // see voids; nil until it is needed
 }
 
-// underLock is the output of a step whose message is sent under the lock of its target.
-const underLock = "locked"
-
 type ledgerStep struct {
 	kind       msg.StepKind
 	undo       msg.Undo
@@ -106,13 +103,13 @@ func (l *Ledger) add(s *msg.Step) {
 	opaque := s.InputBytes > msg.StepInputMax || s.Kind == msg.StepLocal && s.InputBytes == 0
 	l.steps = append(l.steps, ledgerStep{
 		kind: s.Kind, undo: s.Undo, ended: ended, name: s.Name, err: s.Err, retries: s.Retries,
-		input: s.Input.Body, opaque: opaque, reads: s.IsRead(), underLock: s.Kind == msg.StepSend && string(s.Output.Body) == underLock,
+		input: s.Input.Body, opaque: opaque, reads: s.IsRead(), underLock: s.IsUnderLock(),
 	})
 	number := msg.StepNumber(len(l.steps))
 	if s.Undo.From > 0 {
 		l.closeAt = earliest(l.closeAt, number)
 	}
-	if s.Kind == msg.StepPatch && s.Hash == msg.StopHash {
+	if s.IsMark(&msg.MarkStop) {
 		l.stopAt = number
 		l.noteStop(number - 1)
 	}

@@ -9,12 +9,6 @@ import (
 // This file keeps the steps that a cancellation has refused from passing for done. A function need not await
 // a start, nor the future that Select has chosen, so it might never learn of the cancellation.
 
-// droppedMark is the place in a journal where a dropped start has replaced the result of the function.
-var droppedMark = stepRequest{kind: msg.StepPatch, name: [3]string{"cancelled start"}, hash: msg.FingerprintOf("dropped")}
-
-// selectMark is the place in a journal where Select has first reported a refused step as the cancellation.
-var selectMark = stepRequest{kind: msg.StepPatch, name: [3]string{"cancelled select"}, hash: msg.FingerprintOf("select")}
-
 // droppedStart is a step that a cancellation has refused.
 type droppedStart struct {
 	future *Future
@@ -40,7 +34,7 @@ func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
 // selectsCancellation reports whether Select returns the cancellation in place of a refused step.
 func (r *run) selectsCancellation() bool {
 	if !r.selectMarked {
-		r.selectMarked = r.takesMark(&selectMark, r.facts)
+		r.selectMarked = r.takesMark(&msg.MarkSelect, r.facts)
 	}
 	return r.selectMarked
 }
@@ -55,7 +49,7 @@ func noteSeen(futures []*Future) {
 // checkDropped returns the error of a run whose function has succeeded without awaiting a refused start.
 func (r *run) checkDropped() *msg.Error {
 	first := slices.IndexFunc(r.dropped, func(d droppedStart) bool { return d.future.unseen })
-	if first < 0 || !r.takesMark(&droppedMark, r.facts) {
+	if first < 0 || !r.takesMark(&msg.MarkDropped, r.facts) {
 		return nil
 	}
 	return msg.Errorf(msg.CodeCancelled, "the workflow was cancelled before it could start %s", r.dropped[first].text)

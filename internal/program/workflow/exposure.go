@@ -83,7 +83,7 @@ func (r *run) takeReceipts() (receipts []msg.InvocationID) {
 }
 
 // runsCode reports whether a step may have another result in a repeated turn.
-func runsCode(s msg.Step) bool { return s.Kind == msg.StepLocal && s.Hash != replyHash }
+func runsCode(s msg.Step) bool { return s.Kind == msg.StepLocal && s.Hash != msg.ReplyHash }
 
 // recordInputs ends the turn before a local step, if an id or the receipt of a request depends on its inputs.
 //

@@ -3,7 +3,6 @@ package workflow
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -18,16 +17,6 @@ import (
 //  2. It also waits for earlier calls, within a bound: a call may lead to a workflow that needs the child.
 //  3. A patch in the journal stands for each postponed start. Without it the start is a step at once, as in the
 //     journals of earlier releases.
-
-// The bound of the wait for calls. It has several timers, so that an outage uses up only one. Journals have
-// these timers, so other values need another mark.
-const (
-	callTimers    = 3
-	callTimerTime = time.Second // far more than a call takes that has no obstacle
-)
-
-// postponement is the patch that stands for a postponed start.
-var postponement = stepRequest{kind: msg.StepPatch, name: [3]string{"wait for earlier requests"}, hash: msg.FingerprintOf("postponement")}
 
 // lending has the futures of a run's work under locks. Some may be ready.
 type lending struct {
@@ -51,7 +40,7 @@ func (x *Context) inOrder(q *request) *Future {
 	h := r.held
 	h.brief = slices.DeleteFunc(h.brief, isDone)
 	h.calls = slices.DeleteFunc(h.calls, isDone)
-	if !q.isolated || len(h.brief)+len(h.calls) == 0 || x.isCancelled(r) || !r.takesMark(&postponement, r.facts) {
+	if !q.isolated || len(h.brief)+len(h.calls) == 0 || x.isCancelled(r) || !r.takesMark(&msg.MarkPostponement, r.facts) {
 		return h.noteChild(x.Child(q.start, q.policy))
 	}
 	h.marked = true
@@ -72,10 +61,10 @@ func (l *lending) noteChild(f *Future) *Future {
 func (r *run) allowTime(calls []*Future) *Future {
 	over := &Future{}
 	r.spawnForChild(over, func() {
-		for range callTimers {
+		for range msg.PostponeTimers {
 			r.current.halts = false // the child may outlive a function that has failed
 			calls = slices.DeleteFunc(calls, isDone)
-			r.awaitFutures(calls, callTimerTime)
+			r.awaitFutures(calls, msg.PostponeTime)
 		}
 		over.complete(msg.Payload{}, nil)
 	})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -21,10 +20,6 @@ type holding struct {
 	lending
 	borrowing
 }
-
-// underLock is the output of a step whose message is sent under the lock of its target. Earlier releases
-// sent all messages outside of the lock, so a run must not wait for those.
-const underLock = "locked"
 
 // TakeLocks waits until the run holds the locks of the keys in takes. A run that works
 // under the locks of its parent borrows them: its parent has checked that it holds all the
@@ -227,7 +222,7 @@ func (x *Context) SendLocked(o msg.Outgoing) {
 		r.held.outside[key] = true
 		return
 	}
-	r.emit(func(to *msg.Outcome) { to.Steps[len(to.Steps)-1].Output.Body = []byte(underLock) })
+	r.emit(func(to *msg.Outcome) { to.Steps[len(to.Steps)-1].SetUnderLock() })
 	r.held.marked = true
 	r.held.noteRequest(r.open[r.steps])
 }
@@ -236,7 +231,7 @@ func (x *Context) SendLocked(o msg.Outgoing) {
 // continue the run. After a message outside of the lock the run goes on like that, so that its messages keep their order.
 func (r *run) sendsUnderLock(key msg.Ref) bool {
 	if recorded := r.nextRecorded(); recorded != nil {
-		return string(recorded.Output.Body) == underLock
+		return recorded.IsUnderLock()
 	}
 	return r.facts && !r.held.outside[key]
 }
@@ -302,15 +297,11 @@ func (r *run) awaitHeld(wasCancelled bool) {
 		return
 	}
 	r.stopAtCut()
-	if r.takesMark(&lateStepMark, r.facts) {
+	if r.takesMark(&msg.MarkLateSteps, r.facts) {
 		r.haltStrands()
 		x.awaitUnfinished()
 	}
 }
-
-// lateStepMark is the place in a journal where the run has stopped its strands, to wait for the activities and
-// children that these have started during its last wait.
-var lateStepMark = stepRequest{kind: msg.StepPatch, name: [3]string{"await late steps"}, hash: msg.FingerprintOf("late steps")}
 
 // awaitUnfinished waits for the steps with an effect that are open now.
 func (x *Context) awaitUnfinished() {
@@ -325,9 +316,6 @@ func (x *Context) awaitUnfinished() {
 		}
 	}
 }
-
-// cancelledWaitMark is the place in a journal where a cancellation has stopped the work for which the run kept its locks.
-var cancelledWaitMark = stepRequest{kind: msg.StepPatch, name: [3]string{"stop awaited work"}, hash: msg.FingerprintOf("cancelled wait")}
 
 // awaitOrStop waits for a step of a run whose code has returned. A cancellation during the wait stops all unfinished
 // work: an activity that is retried for ever must not keep the locks.
@@ -347,18 +335,11 @@ func (r *run) stopIfCancelledSince(wasCancelled bool, awaited msg.StepNumber) {
 		return
 	}
 	r.stopAtCut()
-	if r.takesMark(&cancelledWaitMark, r.facts && r.hasWork()) {
+	if r.takesMark(&msg.MarkCancelledWait, r.facts && r.hasWork()) {
 		r.cancelChild(awaited)
 		r.endWork()
 	}
 }
-
-// leftoverTime is the time that a cancelled run allows the work that its compensations and cleanups have not awaited.
-// It is the usual timeout of a request. Journals have a timer of this length, so another length needs another mark.
-const leftoverTime = 30 * time.Second
-
-// leftoverMark is the place in a journal where a cancelled run has begun to wait for that work.
-var leftoverMark = stepRequest{kind: msg.StepPatch, name: [3]string{"limit leftover work"}, hash: msg.FingerprintOf("leftover work")}
 
 // stopLeftovers stops the work that a cancelled run has started since its last stop, unless that ends in time.
 // No further cancellation would stop it.
@@ -371,8 +352,8 @@ func (r *run) stopLeftovers() {
 		return
 	}
 	r.stopAtCut()
-	if r.takesMark(&leftoverMark, r.facts) {
-		r.awaitFutures(append(r.futuresOf(steps), r.postponedRequests()...), leftoverTime)
+	if r.takesMark(&msg.MarkLeftover, r.facts) {
+		r.awaitFutures(append(r.futuresOf(steps), r.postponedRequests()...), msg.LeftoverTime)
 		r.stopAtCut()
 		r.endWork()
 	}

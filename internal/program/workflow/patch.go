@@ -86,3 +86,20 @@ func (r *run) noteSkipped(name string) {
 	case wayNew, waySkipped:
 	}
 }
+
+// takesMark reports whether the run takes a way that earlier releases did not have, and records that.
+// During replay, the journal decides in place of wanted.
+func (r *run) takesMark(mark *msg.JournalMark, wanted bool) bool {
+	w := stepRequest{kind: msg.StepPatch, name: [3]string{mark.Name}, hash: mark.Hash}
+	if r.replaying {
+		wanted = r.recordedPatch(&w)
+	}
+	if wanted {
+		r.addStep(w)
+	}
+	return wanted
+}
+
+// RefuseValue reports whether the run refuses a value that would lose data. It does, and
+// records that, unless its journal has gone on with the value.
+func (x *Context) RefuseValue() bool { return x.live().takesMark(&msg.MarkRefusal, true) }

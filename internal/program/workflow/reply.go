@@ -4,16 +4,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// replyHash is the hash of each step of Reply.
-var replyHash = msg.FingerprintOf("reply")
-
 // Reply answers the request that a future has taken. It is a local step, whose recorded result is the reply, so
 // the answer is stored with the turn. A replay does not compare the value. A cancellation does not prevent it.
 //
 // A signal that was sent under the same name has no caller, and only leaves the step.
 func (x *Context) Reply(name string, to *Future, output msg.Payload, err *msg.Error) {
 	r := x.live()
-	r.addStep(stepRequest{kind: msg.StepLocal, name: [3]string{"reply to " + name}, hash: replyHash})
+	r.addStep(stepRequest{kind: msg.StepLocal, name: [3]string{"reply to " + name}, hash: msg.ReplyHash})
 	if r.replaying {
 		return
 	}

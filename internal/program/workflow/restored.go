@@ -42,16 +42,16 @@ func (r *run) warnOfRepeat() {
 // tagPromise returns the stored tag of the promise in the last step, or nil. It gives a new step its tag.
 func (r *run) tagPromise(step *msg.Step) []byte {
 	if !r.replaying && r.runtime.restored != 0 && !r.seed.IsZero() {
-		step.Output.Body = msg.RestoredTag(r.seed, r.runtime.restored)
+		step.SetPromiseTag(msg.RestoredTag(r.seed, r.runtime.restored))
 	}
-	if len(step.Output.Body) == 0 {
+	if len(step.PromiseTag()) == 0 {
 		return nil
 	}
 	if r.tags == nil {
 		r.tags = map[msg.StepNumber][]byte{}
 	}
-	r.tags[r.steps] = step.Output.Body
-	return step.Output.Body
+	r.tags[r.steps] = step.PromiseTag()
+	return step.PromiseTag()
 }
 
 // openPromise lets the engine accept an answer for a step.

@@ -81,7 +81,7 @@ func (r *run) nextStep(w stepRequest) (msg.StepNumber, *msg.Step) {
 	o.Steps = append(o.Steps, msg.Step{Kind: w.kind, Name: w.text(), Hash: w.hash})
 	step := &o.Steps[len(o.Steps)-1]
 	if w.reads && !r.seed.IsZero() {
-		step.Output.Body = []byte(msg.ReadOutput)
+		step.SetRead()
 	}
 	r.noteStep(w.kind, step)
 	return r.steps, step

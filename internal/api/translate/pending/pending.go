@@ -164,7 +164,7 @@ func (q *query) describe(open []step, tasks map[msg.StepNumber]msg.Pending) (lis
 				shown.Calls = &client.Ref{Kind: x.At.Kind, Key: x.At.Key}
 			}
 		case msg.StepPromise:
-			shown.Promise = q.header.Promise(q.run.Workflow, s.number).WithTag(s.Output.Body).String()
+			shown.Promise = q.header.Promise(q.run.Workflow, s.number).WithTag(s.PromiseTag()).String()
 		case msg.StepCall, msg.StepSend, msg.StepChild:
 			q.addMessage(&shown, s)
 		case msg.StepLock:
