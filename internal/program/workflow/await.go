@@ -19,7 +19,7 @@ func (r *run) awaitedSteps() (steps []msg.StepNumber, finishes bool) {
 			switch {
 			case f.done || f.kind == 0 && f.signal == nil: // another coroutine completes it
 			case f.kind == msg.StepFinish:
-				steps, finishes = append(steps, r.unfinished()...), true
+				steps, finishes = append(steps, r.work.firstUnhandled()...), true
 			case f.kind == msg.StepCall || f.kind == msg.StepChild || f.kind == msg.StepEvent || f.kind == msg.StepLock:
 				steps = append(steps, f.step)
 			default:
@@ -32,32 +32,4 @@ func (r *run) awaitedSteps() (steps []msg.StepNumber, finishes bool) {
 	}
 	slices.Sort(steps)
 	return slices.Compact(steps), finishes
-}
-
-// unawaitedOpenMax bounds the open steps that each turn examines. A run with more reports none as unawaited.
-const unawaitedOpenMax = 256
-
-// unawaited returns the open timers and promises for which no coroutine waits, such as those that have lost a Select.
-func (r *run) unawaited() (steps []msg.StepNumber) {
-	if len(r.open) > unawaitedOpenMax {
-		return nil
-	}
-	for step, f := range r.open {
-		if (f.kind == msg.StepTimer || f.kind == msg.StepPromise) && len(f.waiters) == 0 {
-			steps = append(steps, step)
-		}
-	}
-	slices.Sort(steps)
-	return steps
-}
-
-// unfinished returns the first sent message that is not handled yet. Finish waits for all of them, so it
-// cannot end before this one.
-func (r *run) unfinished() []msg.StepNumber {
-	for ; r.sent > 0; r.firstSent++ {
-		if f := r.open[r.firstSent]; f != nil && f.kind == msg.StepSend {
-			return []msg.StepNumber{r.firstSent}
-		}
-	}
-	return nil
 }

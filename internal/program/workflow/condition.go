@@ -48,7 +48,7 @@ func (x *Context) Ready(f *Future) bool {
 	if f.done {
 		r.current.choose(f)
 	}
-	return f.done || f.gone
+	return f.done || f.state == stepCancelled
 }
 
 // evaluate completes the future of a condition if that holds.

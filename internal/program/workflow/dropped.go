@@ -20,10 +20,10 @@ type droppedStart struct {
 func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
 	r, f := x.run, Failed(x.stopError())
 	if f.err == x.scope.err() { // the code has asked for the stop, so its function may succeed
-		f.stopped = true
+		f.state = stepStopped
 		return f
 	}
-	f.refused = true
+	f.state = stepRefused
 	if lasting || r.held != nil && kind.HasEffect() {
 		f.unseen = true
 		r.dropped = append(r.dropped, droppedStart{f, stepText(kind, name)})

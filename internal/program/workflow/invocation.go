@@ -23,10 +23,9 @@ func (x *Context) Invoke(in *invoke.Input, start msg.Outgoing, policy ParentClos
 
 // SendInvocation is Send for an invocation of a service.
 func (x *Context) SendInvocation(in *invoke.Input, start msg.Outgoing) {
-	r := x.live()
+	x.live()
 	start.Kind = msg.MessageSend
-	x.addInvocation(msg.StepSend, in, start).shielded = true
-	r.sent++
+	x.addInvocation(msg.StepSend, in, start)
 }
 
 // addInvocation adds a step and sends its message. The step names the run, also if the message goes to

@@ -112,7 +112,7 @@ func (x *Context) startLate(q *request) *Future {
 	case cancelled:
 		r.stopChild(f.step)
 	case x.scope != nil:
-		r.addToScope(x.scope, f)
+		r.work.addToScope(x.scope, f)
 	}
 	return f
 }

@@ -16,7 +16,7 @@ type holding struct {
 	outside  map[msg.Ref]bool // keys at which a message outside of the lock may wait for it
 	closed   bool             // the run only waits for the end of its requests
 	marked   bool             // the journal has a postponed start or a message under the lock
-	stopped  msg.StepNumber   // the number of steps when the run last stopped its work
+	lastStop msg.StepNumber   // the number of steps when the run last stopped its work
 	lending
 	borrowing
 }
@@ -224,7 +224,7 @@ func (x *Context) SendLocked(o msg.Outgoing) {
 	}
 	r.emit(func(to *msg.Outcome) { to.Steps[len(to.Steps)-1].SetUnderLock() })
 	r.held.marked = true
-	r.held.noteRequest(r.open[r.steps])
+	r.held.noteRequest(r.work.open[r.steps])
 }
 
 // sendsUnderLock reports whether the next message to a key carries the lock. It does not while an earlier release may
@@ -293,7 +293,7 @@ func (r *run) awaitHeld(wasCancelled bool) {
 		_ = x.Await(f) // the result does not matter
 	}
 	r.stopIfCancelledSince(wasCancelled, 0)
-	if len(r.unfinishedSteps()) == 0 {
+	if len(r.work.unfinishedSteps()) == 0 {
 		return
 	}
 	r.stopAtCut()
@@ -307,11 +307,11 @@ func (r *run) awaitHeld(wasCancelled bool) {
 func (x *Context) awaitUnfinished() {
 	r := x.run
 	r.stopLeftovers()
-	for _, step := range r.unfinishedSteps() {
-		if f := r.open[step]; f != nil {
+	for _, step := range r.work.unfinishedSteps() {
+		if f := r.work.open[step]; f != nil {
 			x.awaitOrStop(f)
 		}
-		if attempt := r.open[step]; attempt != nil && attempt.stopped { // a scope has stopped meanwhile
+		if attempt := r.work.open[step]; attempt != nil && attempt.state == stepDraining { // a scope has stopped meanwhile
 			_ = x.Await(attempt) // likewise
 		}
 	}
@@ -347,13 +347,15 @@ func (r *run) stopLeftovers() {
 	if !r.cancelled {
 		return
 	}
-	steps := slices.DeleteFunc(r.unfinishedSteps(), func(step msg.StepNumber) bool { return step <= r.held.stopped || r.open[step].stopped })
+	steps := slices.DeleteFunc(r.work.unfinishedSteps(), func(step msg.StepNumber) bool {
+		return step <= r.held.lastStop || r.work.open[step].state == stepDraining
+	})
 	if len(steps) == 0 {
 		return
 	}
 	r.stopAtCut()
 	if r.takesMark(&msg.MarkLeftover, r.facts) {
-		r.awaitFutures(append(r.futuresOf(steps), r.postponedRequests()...), msg.LeftoverTime)
+		r.awaitFutures(append(r.work.futuresOf(steps), r.postponedRequests()...), msg.LeftoverTime)
 		r.stopAtCut()
 		r.endWork()
 	}

@@ -10,15 +10,12 @@ import (
 // This file marks the steps of compensations, so that a restart can tell what was undone, and follows
 // the instructions of a restart. See docs/adr/0036-restart-from-a-step.md.
 
-// undoing is the part of a run that concerns compensations and restarts. A batch is a series of
-// steps with an effect that were open together; its first step names it.
+// undoing is the part of a run that concerns compensations and restarts.
 type undoing struct {
-	batch    msg.StepNumber // of the last step with an effect; 0 means none
-	effects  int            // number of open steps with an effect, without sent messages
-	undos    []msg.Undo     // all that were registered
-	skipped  []msg.Undo     // those that have succeeded in an earlier run
-	drops    []msg.Drop     // that are not applied yet
-	unmarked bool           // an earlier version has recorded a step of a compensation
+	undos    []msg.Undo // all that were registered
+	skipped  []msg.Undo // those that have succeeded in an earlier run
+	drops    []msg.Drop // that are not applied yet
+	unmarked bool       // an earlier version has recorded a step of a compensation
 
 	lastReads bool // the last step is a read, which belongs to no batch
 }
@@ -37,7 +34,7 @@ func (r *run) newUndo(cleanup bool) msg.Undo {
 	if c.undo.From > 0 { // part of the compensation that registers it
 		return c.undo
 	}
-	undo := msg.Undo{From: max(r.batch, 1), Number: uint32(len(r.undos) + 1), Cleanup: cleanup}
+	undo := msg.Undo{From: max(r.work.batch, 1), Number: uint32(len(r.undos) + 1), Cleanup: cleanup}
 	if c.batch > 0 {
 		undo.From = c.batch
 	}
@@ -52,10 +49,7 @@ func (r *run) noteStep(kind msg.StepKind, step *msg.Step) {
 	r.lastReads = step.IsRead()
 	r.lastFields = step.Input.ContentType
 	if kind.HasEffect() && !r.lastReads {
-		if r.effects == 0 {
-			r.batch = r.steps
-		}
-		c.batch = r.batch
+		c.batch = r.work.joinBatch(r.steps)
 	}
 	switch {
 	case r.replaying:
@@ -69,9 +63,6 @@ func (r *run) noteStep(kind msg.StepKind, step *msg.Step) {
 		r.dropSignals()
 	}
 }
-
-// isAwaitedEffect reports whether a step of a kind has an effect, and a result to wait for.
-func isAwaitedEffect(kind msg.StepKind) bool { return kind.HasEffect() && kind != msg.StepSend }
 
 // noteAwaited notes the results that the coroutine has waited for.
 func (c *coroutine) noteAwaited(on []*Future) {

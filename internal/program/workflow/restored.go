@@ -23,7 +23,7 @@ func (r *run) noteRestored(d *msg.Delivery) {
 	case msg.DeliveryStart:
 		r.fromBackup = !since
 	case msg.DeliveryOutcome:
-		f := r.open[d.Step]
+		f := r.work.open[d.Step]
 		r.hasResult = r.hasResult || since && len(d.Payload.Body) > 0 && f != nil && f.kind != msg.StepPromise
 	}
 }
