@@ -12,7 +12,7 @@ import (
 func (x *Context) SetAttribute(workflow string, a msg.Header, err error) {
 	r := x.usable()
 	next, carried := withAttribute(r.attributes, a), r.storedAttributes
-	if r.replaying { // the header has later values
+	if r.cursor.Replaying() { // the header has later values
 		carried = nil
 	}
 	switch bytes := attributeBytes(next, carried); {
@@ -25,7 +25,7 @@ func (x *Context) SetAttribute(workflow string, a msg.Header, err error) {
 	default:
 		r.attributes = next
 	}
-	if err != nil && !r.replaying {
+	if err != nil && !r.cursor.Replaying() {
 		r.fail(err)
 	}
 }

@@ -34,7 +34,7 @@ func isBorrowing(step *msg.Step) bool {
 func (x *Context) borrow(takes, needs []msg.LockKey) *msg.Error {
 	r := x.live()
 	var keys []msg.LockKey
-	if !r.seed.IsZero() || isBorrowing(r.nextRecorded()) {
+	if !r.seed.IsZero() || isBorrowing(r.cursor.Peek()) {
 		keys = slices.Clone(takes)
 		for _, k := range needs {
 			keys = append(keys, msg.LockKey{Ref: k.Ref, Shared: true, Updates: true})
@@ -66,7 +66,7 @@ func (r *run) givesWay(on []*Future) bool {
 // withoutKeys gives the borrowed keys back, waits, and locks them again. It does so after a cancellation, too,
 // because compensations and messages need them. After a deadlock the run has lost them.
 func (r *run) withoutKeys(wait func() *msg.Error) *msg.Error {
-	r.emit(func(o *msg.Outcome) { o.Lock = &msg.LockKeys{Release: true} })
+	r.writer.Lock(msg.LockKeys{Release: true})
 	cancelled := wait()
 	if err := (&Context{run: r, shielded: true}).lock(r.held.borrowed, borrowedSuffix); err != nil {
 		clear(r.held.shared)

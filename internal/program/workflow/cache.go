@@ -61,7 +61,7 @@ func (c *cache) size() (runs, bytes int) {
 
 // shelfOf returns the shelf of a run that put has measured.
 func (c *cache) shelfOf(r *run) *shelf {
-	if r.kept >= longBytes && r.entries >= longEntries {
+	if r.kept >= longBytes && r.cursor.Entries() >= longEntries {
 		return &c.long
 	}
 	return &c.short

@@ -4,7 +4,8 @@ import "testing"
 
 func TestTakenRunHasOneOwnerAndLeavesNoName(t *testing.T) {
 	r := New(Config{})
-	c, abandoned, next := &r.hot, &run{entries: 1}, &run{entries: 2}
+	c, abandoned, next := &r.hot, new(run), new(run)
+	next.cursor.EndEntry()
 	c.put(abandoned)
 	if c.takeRun(next.target) != abandoned || c.takeRun(next.target) != nil || len(c.drain()) > 0 {
 		t.Fatal("the run was not handed out exactly once")

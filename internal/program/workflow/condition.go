@@ -68,7 +68,7 @@ func (r *run) evaluate(f *Future) {
 // checkConditions wakes the strands of the first awaited condition that holds, and reports whether there is more to run.
 // A strand that has stopped at a cut does not wait, and may be about to change the variables.
 func (r *run) checkConditions() bool {
-	if r.conditions == 0 || r.cut && len(r.recorded) == 0 {
+	if r.conditions == 0 || r.cursor.AtCut() {
 		return false
 	}
 	awaited := r.awaitedConditions()

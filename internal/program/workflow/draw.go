@@ -59,33 +59,22 @@ func (r *run) draw(kind msg.DrawKind) drawn {
 	if kind != msg.DrawKey {
 		one.Place, one.Offset, one.Undos = r.current.place, r.current.count(kind), uint32(len(r.undos))
 	}
-	for r.replaying {
-		end := r.segmentEnd()
+	for r.cursor.Replaying() {
+		end := r.cursor.SegmentEnd()
 		if value, ok := d.take(kind, end); ok {
 			return value
 		}
-		if isLast := end > r.steps+msg.StepNumber(len(r.recorded)); !isLast || !r.cut && !r.continues {
+		if r.cursor.Peek() != nil || !r.cursor.EndsEarly() {
 			return r.drawExtra(kind, end)
 		}
-		r.skipPatches(nil) // the code has left them out, and the value belongs to the next entry
+		r.cursor.SkipPatches(nil) // the code has left them out, and the value belongs to the next entry
 		r.stopAtCut()
 	}
 	value := r.drawNew(&one)
 	d.streams[kind].next = max(d.streams[kind].next, value.number+1)
-	one.Step, one.Seed, one.First = r.steps, value.seed, value.number
-	o := r.outcome
-	opening := min(r.load.opening.draws, len(o.Draws)) // the turn may be divided there
-	o.Draws = append(o.Draws[:opening], appendValue(o.Draws[opening:], one)...)
+	one.Step, one.Seed, one.First = r.cursor.Steps(), value.seed, value.number
+	r.writer.AddValue(one)
 	return value
-}
-
-// segmentEnd returns the number of the next recorded step that is no patch, or the number after the entry's steps.
-func (r *run) segmentEnd() msg.StepNumber {
-	patches := 0
-	for patches < len(r.recorded) && r.recorded[patches].Kind == msg.StepPatch {
-		patches++
-	}
-	return r.steps + msg.StepNumber(patches) + 1
 }
 
 // take returns the next recorded value before a step.
@@ -105,7 +94,7 @@ func (d *drawing) take(kind msg.DrawKind, end msg.StepNumber) (drawn, bool) {
 func (r *run) drawExtra(kind msg.DrawKind, end msg.StepNumber) drawn {
 	s := &r.draws.streams[kind]
 	s.extra++
-	return drawn{r.derive("extra", uint64(kind), uint64(r.entries), uint64(end)), s.extra}
+	return drawn{r.derive("extra", uint64(kind), uint64(r.cursor.Entries()), uint64(end)), s.extra}
 }
 
 // drawNew returns a value for the present turn: the one that an earlier run had at the same place, or a new one.
@@ -139,22 +128,6 @@ func (r *run) offer(restart *msg.Restart) {
 	}
 }
 
-// appendValue adds a value to the draws of a turn.
-func appendValue(draws []msg.Draw, one msg.Draw) []msg.Draw {
-	for i := len(draws) - 1; i >= 0 && draws[i].Step == one.Step; i-- {
-		last := &draws[i]
-		if last.Kind != one.Kind {
-			continue
-		}
-		if last.Seed != one.Seed || last.First+last.Count != one.First || last.Place != one.Place || last.Undos != one.Undos {
-			break
-		}
-		last.Count++
-		return draws
-	}
-	return append(draws, one)
-}
-
 // beginDraws takes the draws of an entry before its execution, and changes the list.
 func (r *run) beginDraws(draws []msg.Draw) {
 	if len(draws) == 0 {
@@ -172,7 +145,7 @@ func (r *run) beginDraws(draws []msg.Draw) {
 		}
 		s.noted = draw.Count
 		if s.added > 0 && s.added != s.noted {
-			r.shift(draw.Kind, r.steps+1, s.noted, s.added)
+			r.shift(draw.Kind, r.cursor.Steps()+1, s.noted, s.added)
 		}
 	}
 	d.recorded = slices.DeleteFunc(draws, func(draw msg.Draw) bool { return draw.Seed.IsZero() })
@@ -203,7 +176,7 @@ func (r *run) noteAdded() {
 	for kind := range r.draws.streams {
 		if s := &r.draws.streams[kind]; s.added > 0 && s.added != s.noted {
 			s.noted = s.added
-			r.outcome.Draws = append(r.outcome.Draws, msg.Draw{Kind: msg.DrawKind(kind), Step: r.steps, Count: s.added})
+			r.writer.AddDraws(msg.Draw{Kind: msg.DrawKind(kind), Step: r.cursor.Steps(), Count: s.added})
 		}
 	}
 }

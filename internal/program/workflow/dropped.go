@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
 // This file keeps the steps that a cancellation has refused from passing for done. A function need not await
@@ -26,7 +27,7 @@ func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
 	f.state = stepRefused
 	if lasting || r.held != nil && kind.HasEffect() {
 		f.unseen = true
-		r.dropped = append(r.dropped, droppedStart{f, stepText(kind, name)})
+		r.dropped = append(r.dropped, droppedStart{f, journal.StepText(kind, name)})
 	}
 	return f
 }
@@ -34,7 +35,7 @@ func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
 // selectsCancellation reports whether Select returns the cancellation in place of a refused step.
 func (r *run) selectsCancellation() bool {
 	if !r.selectMarked {
-		r.selectMarked = r.takesMark(&msg.MarkSelect, r.facts)
+		r.selectMarked = r.takesMark(&msg.MarkSelect, r.writer.Facts())
 	}
 	return r.selectMarked
 }
@@ -49,7 +50,7 @@ func noteSeen(futures []*Future) {
 // checkDropped returns the error of a run whose function has succeeded without awaiting a refused start.
 func (r *run) checkDropped() *msg.Error {
 	first := slices.IndexFunc(r.dropped, func(d droppedStart) bool { return d.future.unseen })
-	if first < 0 || !r.takesMark(&msg.MarkDropped, r.facts) {
+	if first < 0 || !r.takesMark(&msg.MarkDropped, r.writer.Facts()) {
 		return nil
 	}
 	return msg.Errorf(msg.CodeCancelled, "the workflow was cancelled before it could start %s", r.dropped[first].text)

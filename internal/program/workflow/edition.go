@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
 // This file keeps a run on the function with which it began: no journal is executed by another edition than the one
@@ -13,7 +14,7 @@ import (
 
 // editionGuard follows the record of an edition in data that release 0.4.0 may read. Its runtime skips an unknown
 // patch, but parks the run at this step.
-var editionGuard = stepRequest{kind: msg.StepLocal, name: [3]string{"edition guard"}, hash: msg.FingerprintOf("edition", "guard")}
+var editionGuard = journal.Request{Kind: msg.StepLocal, Name: [3]string{"edition guard"}, Hash: msg.FingerprintOf("edition", "guard")}
 
 func (d *Definition) edition() msg.Edition { return cmp.Or(d.Edition, msg.FirstEdition) }
 
@@ -53,24 +54,24 @@ func (x *Context) RecordEdition() {
 		return
 	}
 	r := x.live()
-	r.addStep(stepRequest{kind: msg.StepPatch, name: [3]string{edition.String()}, hash: msg.EditionHash})
+	r.addStep(journal.Request{Kind: msg.StepPatch, Name: [3]string{edition.String()}, Hash: msg.EditionHash})
 	r.stopAtCut()
-	guards := !r.facts
-	if r.replaying {
-		guards = len(r.recorded) > 0 && r.recorded[0].Hash == editionGuard.hash
+	guards := !r.writer.Facts()
+	if r.cursor.Replaying() {
+		guards = len(r.cursor.Recorded()) > 0 && r.cursor.Recorded()[0].Hash == editionGuard.Hash
 	}
 	if guards {
 		r.addStep(editionGuard)
 	}
-	if !r.replaying { // the function begins here, so a divided turn has the edition in its first entry
-		r.load.opening = openingOf(r.outcome)
+	if !r.cursor.Replaying() { // the function begins here, so a divided turn has the edition in its first entry
+		r.writer.NoteOpening()
 	}
 }
 
 // precedesEdition reports whether an entry comes before the record of the run's edition. Another edition may have
 // made it, before a restart from step 1, so the function does not begin there.
 func (r *run) precedesEdition(e *msg.Entry) bool {
-	return r.steps == 0 && len(e.Steps) == 0 && r.definition.edition() != msg.FirstEdition
+	return r.cursor.Steps() == 0 && len(e.Steps) == 0 && r.definition.edition() != msg.FirstEdition
 }
 
 // withoutEdition returns a turn whose journal begins with the steps of the function.
@@ -80,7 +81,7 @@ func withoutEdition(t *msg.Turn) *msg.Turn {
 	t.State.Fields.Items(msg.JournalField, func(_ int, item []byte) bool {
 		if !begun {
 			entry, _ := msg.DecodeEntry(item) // the execution reports the error
-			entry.Steps = slices.DeleteFunc(entry.Steps, func(s msg.Step) bool { return s.Hash == msg.EditionHash || s.Hash == editionGuard.hash })
+			entry.Steps = slices.DeleteFunc(entry.Steps, func(s msg.Step) bool { return s.Hash == msg.EditionHash || s.Hash == editionGuard.Hash })
 			begun = len(entry.Steps) > 0
 			item = msg.AppendEntry(nil, &entry)
 		}

@@ -44,12 +44,12 @@ func (r *run) noteID() {
 // noteRequest notes that the code has received a request.
 func (r *run) noteRequest(id msg.InvocationID) {
 	e := &r.drawing().exposure
-	if !r.replaying && !e.steered && slices.ContainsFunc(r.outcome.Steps, runsCode) { // its result is an input, too
+	if !r.cursor.Replaying() && !e.steered && slices.ContainsFunc(r.writer.Outcome().Steps, runsCode) { // its result is an input, too
 		e.steered = true
 		e.recorded, e.durable = false, false
 	}
 	lacksReceipt := e.lacksReceipt(id)
-	if lacksReceipt || !r.replaying {
+	if lacksReceipt || !r.cursor.Replaying() {
 		e.receipts = append(e.receipts, id)
 	}
 	if lacksReceipt || !e.durable {
@@ -90,66 +90,23 @@ func runsCode(s msg.Step) bool { return s.Kind == msg.StepLocal && s.Hash != msg
 // Code that is executed again stops right after the last step of an unfinished entry, so the values that follow
 // that step belong to the next entry. If a crash loses that one, the recorded inputs give the same values again.
 func (r *run) recordInputs() {
-	if r.replaying || r.draws == nil || !r.draws.exposure.fresh {
+	if r.cursor.Replaying() || r.draws == nil || !r.draws.exposure.fresh {
 		return
 	}
-	if r.hasUpdates() && !r.draws.exposure.steered { // a result that has led to a receipt must be in this record
-		r.postponeOutcome()
+	if r.writer.HasUpdates() && !r.draws.exposure.steered { // a result that has led to a receipt must be in this record
+		// The next turn may end the run, and the failure of an update becomes a dead letter only in a run's last turn.
+		rest := r.writer.Postpone()
+		r.suspend()
+		r.writer.Resume(&rest)
 		return
 	}
-	isLate := func(d msg.Draw) bool { return d.Step == r.steps && !d.Seed.IsZero() }
-	late := slices.DeleteFunc(slices.Clone(r.outcome.Draws), func(d msg.Draw) bool { return !isLate(d) })
-	r.outcome.Draws = slices.DeleteFunc(r.outcome.Draws, isLate)
+	late := r.writer.TakeValuesAfter(r.cursor.Steps())
 	r.suspend()
-	r.outcome.Draws = append(r.outcome.Draws, late...)
-}
-
-// hasUpdates reports whether the turn has a call that may change its target.
-func (r *run) hasUpdates() bool {
-	return slices.ContainsFunc(r.outcome.Steps, func(s msg.Step) bool { return s.Kind == msg.StepCall && !s.IsRead() })
-}
-
-// postponeOutcome ends the turn as if it had been full at the code's first use of the context, and gives all later
-// requests to the next turn, which may end the run: the failure of an update becomes a dead letter only if
-// the update belongs to the run's last turn.
-func (r *run) postponeOutcome() {
-	first, opening := r.outcome, r.load.opening
-	rest := *first
-	*first = msg.Outcome{Run: rest.Run, PromiseTags: rest.PromiseTags}
-	first.Steps, rest.Steps = divide(rest.Steps, opening.steps)
-	first.Draws, rest.Draws = divide(rest.Draws, opening.draws)
-	first.Sends, rest.Sends = divide(rest.Sends, opening.sends)
-	first.Tasks, rest.Tasks = divide(rest.Tasks, opening.tasks)
-	first.Stop, rest.Stop = divide(rest.Stop, opening.stops)
-	first.Remind, rest.Remind = divide(rest.Remind, opening.reminders)
-	first.Forget, rest.Forget = divide(rest.Forget, opening.forgotten)
-	first.Promises, rest.Promises = divide(rest.Promises, opening.promises)
-	r.suspend()
-	rest.Run = r.outcome.Run
-	*r.outcome = rest
-}
-
-// divide returns the first items of a list, and a copy of the others.
-func divide[T any](list []T, n int) (first, rest []T) {
-	n = min(n, len(list))
-	return list[:n], slices.Clone(list[n:])
-}
-
-// opening has the lengths of an outcome's lists at the code's first use of the context in a turn. The items before
-// that follow from the turn's inputs, so an execution of the journal does not request them again.
-type opening struct {
-	noted                                 bool
-	steps, draws, sends, tasks            int
-	stops, reminders, forgotten, promises int
-}
-
-func openingOf(o *msg.Outcome) opening {
-	return opening{
-		noted: true, steps: len(o.Steps), draws: len(o.Draws), sends: len(o.Sends), tasks: len(o.Tasks),
-		stops: len(o.Stop), reminders: len(o.Remind), forgotten: len(o.Forget), promises: len(o.Promises),
-	}
+	r.writer.AddDraws(late...)
 }
 
 // isPastJournal reports whether the run waits in recordInputs. A query must not see it there, but where an execution
 // of its journal stops.
-func (r *run) isPastJournal() bool { return r.continues && r.draws != nil && r.draws.exposure.fresh }
+func (r *run) isPastJournal() bool {
+	return r.cursor.Continues() && r.draws != nil && r.draws.exposure.fresh
+}

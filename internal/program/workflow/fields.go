@@ -11,11 +11,11 @@ const fieldsPrefix = "fields "
 // the recorded fields if they differ. It returns "" for a run that has ended, which only answers queries.
 func (x *Context) NoteFields(fields string) (earlier string) {
 	r := x.usable() // the step has to stay in the present turn
-	if !r.replaying {
-		r.outcome.Steps[len(r.outcome.Steps)-1].Input.ContentType = fieldsPrefix + fields
+	if !r.cursor.Replaying() {
+		r.writer.LastStep().Input.ContentType = fieldsPrefix + fields
 		return ""
 	}
-	recorded, ok := strings.CutPrefix(r.lastFields, fieldsPrefix)
+	recorded, ok := strings.CutPrefix(r.cursor.LastFields(), fieldsPrefix)
 	if !ok || recorded == fields || r.past {
 		return ""
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
 // This file records the inputs of steps, and compares them with those of later code. Equal bytes
@@ -43,14 +44,14 @@ func (untyped) Varies() value.Mask              { return nil }
 type hasher func(input msg.Payload) msg.Fingerprint
 
 // addStepWith is addStep for a request with an input.
-func (r *run) addStepWith(w stepRequest, to Receiver, input msg.Payload, hash hasher) (msg.StepNumber, *msg.Step) {
-	number, step := r.nextStep(w)
+func (r *run) addStepWith(w journal.Request, to Receiver, input msg.Payload, hash hasher) (msg.StepNumber, *msg.Step) {
+	number, step := r.nextStep(&w)
 	switch {
-	case !r.replaying:
+	case !r.cursor.Replaying():
 		r.keepInput(step, to, input, hash)
 	case step.Hash == hash(input):
-	case step.Kind != w.kind || step.Name != w.text() || invariant.Mutated(invariant.CompareBytes):
-		r.failMismatch(stepText(step.Kind, step.Name), w)
+	case step.Kind != w.Kind || step.Name != w.Text() || invariant.Mutated(invariant.CompareBytes):
+		r.failMismatch(journal.StepText(step.Kind, step.Name), w)
 	default:
 		(&comparison{run: r, step: step, to: to, typ: r.runtime.inputType(to)}).inputs(input, hash)
 	}
@@ -68,7 +69,7 @@ const (
 // would take a larger one for an outline.
 func (r *run) keepsWhole(input msg.Payload) bool {
 	size := len(input.Body)
-	return size <= msg.StepInputMax || size <= wholeInputMax && r.steps <= wholeStepsMax && r.facts && input.ContentType == ""
+	return size <= msg.StepInputMax || size <= wholeInputMax && r.cursor.Steps() <= wholeStepsMax && r.writer.Facts() && input.ContentType == ""
 }
 
 // keepInput sets the input and the hash of a new step.
@@ -167,7 +168,7 @@ func (c *comparison) values(old, now value.Value) (differ bool) {
 		}
 		m := c.mismatch("another input", cmp.Or(d.Field, "the input"))
 		m.Field, m.Old, m.New = cmp.Or(d.Path, "the input"), d.Old, d.New
-		if drops := c.run.definition.Drops; d.New != noValue || drops == nil || !drops(c.to, d.Field) {
+		if drops := c.run.definition.Drops; d.New != journal.NoValue || drops == nil || !drops(c.to, d.Field) {
 			c.run.differ(m)
 		}
 		differ = true
@@ -178,7 +179,7 @@ func (c *comparison) values(old, now value.Value) (differ bool) {
 // hashes compares an input with a step that has only a hash.
 func (c *comparison) hashes(input msg.Payload, now value.Value, hash hasher) {
 	r, m := c.run, c.mismatch("another input", "the input")
-	if r.difference(m.Cause) != nil {
+	if r.cursor.Differences.Has(m.Cause) {
 		return
 	}
 	fits := func(body []byte) bool {
@@ -202,17 +203,17 @@ func (c *comparison) options() {
 }
 
 func (c *comparison) mismatch(with, what string) *Mismatch {
-	text, receiver := stepText(c.step.Kind, c.step.Name), strings.TrimSpace(c.to.Kind+" "+c.to.Name)
-	return &Mismatch{Step: c.run.steps, Recorded: text + " with " + with, Asked: text, Cause: what + " of " + stepText(c.step.Kind, receiver)}
+	text, receiver := journal.StepText(c.step.Kind, c.step.Name), strings.TrimSpace(c.to.Kind+" "+c.to.Name)
+	return &Mismatch{Step: c.run.cursor.Steps(), Recorded: text + " with " + with, Asked: text, Cause: what + " of " + journal.StepText(c.step.Kind, receiver)}
 }
 
 // recordedTime returns the time of a recorded timer for which the code now names another.
-func (r *run) recordedTime(step *msg.Step, w stepRequest) msg.Time {
+func (r *run) recordedTime(step *msg.Step, w journal.Request) msg.Time {
 	due, err := time.Parse(time.RFC3339Nano, step.Name)
 	if err != nil {
-		return w.due
+		return w.Due
 	}
-	r.differ(&Mismatch{Step: r.steps, Recorded: "a timer with another time", Asked: "a timer",
-		Field: "its time", Old: step.Name, New: w.text(), Cause: "the time of a timer"})
+	r.differ(&Mismatch{Step: r.cursor.Steps(), Recorded: "a timer with another time", Asked: "a timer",
+		Field: "its time", Old: step.Name, New: w.Text(), Cause: "the time of a timer"})
 	return msg.TimeOf(due)
 }

@@ -28,7 +28,7 @@ func boundedLabel(label string) string {
 
 // labelStep gives the step that was just added the label of the context.
 func (x *Context) labelStep() {
-	if o := x.run.outcome; x.values != nil && o != nil {
-		o.Steps[len(o.Steps)-1].Label, _ = x.Value(labelKey{}).(string)
+	if x.values != nil && !x.run.cursor.Replaying() {
+		x.run.writer.LastStep().Label, _ = x.Value(labelKey{}).(string)
 	}
 }

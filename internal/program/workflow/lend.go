@@ -40,7 +40,7 @@ func (x *Context) inOrder(q *request) *Future {
 	h := r.held
 	h.brief = slices.DeleteFunc(h.brief, isDone)
 	h.calls = slices.DeleteFunc(h.calls, isDone)
-	if !q.isolated || len(h.brief)+len(h.calls) == 0 || x.isCancelled(r) || !r.takesMark(&msg.MarkPostponement, r.facts) {
+	if !q.isolated || len(h.brief)+len(h.calls) == 0 || x.isCancelled(r) || !r.takesMark(&msg.MarkPostponement, r.writer.Facts()) {
 		return h.noteChild(x.Child(q.start, q.policy))
 	}
 	h.marked = true

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
 // holding has the locks that the run may use, and its requests under them.
@@ -47,7 +48,7 @@ func (x *Context) lock(keys []msg.LockKey, suffix string) *msg.Error {
 	if x.isCancelled(r) {
 		return errCancelled()
 	}
-	h := hashing(nil).number(uint64(msg.StepLock))
+	h := journal.Hashing(nil).Number(uint64(msg.StepLock))
 	for _, k := range keys {
 		shared := uint64(0)
 		if k.Shared {
@@ -56,14 +57,14 @@ func (x *Context) lock(keys []msg.LockKey, suffix string) *msg.Error {
 		if k.Updates {
 			shared = 2
 		}
-		h = h.text(k.Ref.Kind).text(k.Ref.Key).number(shared)
+		h = h.Text(k.Ref.Kind).Text(k.Ref.Key).Number(shared)
 	}
-	w := stepRequest{kind: msg.StepLock, name: [3]string{fmt.Sprintf("%d keys%s", len(keys), suffix)}, hash: h.sum()}
-	if recorded := r.nextRecorded(); r.past && recorded != nil && recorded.Kind == msg.StepLock {
-		w.hash = recorded.Hash // a move may have changed the affinities of the keys since
+	w := journal.Request{Kind: msg.StepLock, Name: [3]string{fmt.Sprintf("%d keys%s", len(keys), suffix)}, Hash: h.Sum()}
+	if recorded := r.cursor.Peek(); r.past && recorded != nil && recorded.Kind == msg.StepLock {
+		w.Hash = recorded.Hash // a move may have changed the affinities of the keys since
 	}
 	step, f := x.startStep(r, w)
-	r.emit(func(o *msg.Outcome) { o.Lock = &msg.LockKeys{Step: step, Keys: keys} })
+	r.writer.Lock(msg.LockKeys{Step: step, Keys: keys})
 	if err := x.Await(f); err != nil {
 		return err
 	}
@@ -79,16 +80,6 @@ func (x *Context) setHeldKeys(keys []msg.LockKey) {
 		shared, twice := r.held.shared[k.Ref]
 		r.held.shared[k.Ref] = k.Shared && (shared || !twice)
 	}
-}
-
-// nextRecorded returns the next step of the executed entry that is no patch, or nil.
-func (r *run) nextRecorded() *msg.Step {
-	for n := 0; r.replaying && n < len(r.recorded); n++ {
-		if r.recorded[n].Kind != msg.StepPatch {
-			return &r.recorded[n]
-		}
-	}
-	return nil
 }
 
 // inheritsLocks reports whether a run works under the locks of its parent. The header of a run that
@@ -119,7 +110,7 @@ func (x *Context) Recall(kind msg.StepKind, name string, keys ...msg.LockKey) {
 	if !r.past || r.held == nil {
 		return
 	}
-	if step := r.nextRecorded(); step != nil && step.Kind == kind && strings.HasPrefix(step.Name, name) {
+	if step := r.cursor.Peek(); step != nil && step.Kind == kind && strings.HasPrefix(step.Name, name) {
 		for _, k := range keys {
 			if _, known := r.held.shared[k.Ref]; !known {
 				r.held.shared[k.Ref] = false
@@ -222,18 +213,20 @@ func (x *Context) SendLocked(o msg.Outgoing) {
 		r.held.outside[key] = true
 		return
 	}
-	r.emit(func(to *msg.Outcome) { to.Steps[len(to.Steps)-1].SetUnderLock() })
+	if !r.cursor.Replaying() {
+		r.writer.LastStep().SetUnderLock()
+	}
 	r.held.marked = true
-	r.held.noteRequest(r.work.open[r.steps])
+	r.held.noteRequest(r.work.open[r.cursor.Steps()])
 }
 
 // sendsUnderLock reports whether the next message to a key carries the lock. It does not while an earlier release may
 // continue the run. After a message outside of the lock the run goes on like that, so that its messages keep their order.
 func (r *run) sendsUnderLock(key msg.Ref) bool {
-	if recorded := r.nextRecorded(); recorded != nil {
+	if recorded := r.cursor.Peek(); recorded != nil {
 		return recorded.IsUnderLock()
 	}
-	return r.facts && !r.held.outside[key]
+	return r.writer.Facts() && !r.held.outside[key]
 }
 
 // ChildLocked is Child for a workflow that works under the locks of the run. An isolated one has keys in Locks or Shares.
@@ -283,7 +276,7 @@ func (r *run) awaitHeld(wasCancelled bool) {
 	r.stopIfCancelledSince(wasCancelled, 0)
 	x.awaitUnfinished()
 	r.stopAtCut()
-	if !r.facts && !r.replaying && !r.held.marked {
+	if !r.writer.Facts() && !r.cursor.Replaying() && !r.held.marked {
 		return // an earlier release ends the run here, and would park one that goes on
 	}
 	r.held.closed = true
@@ -297,7 +290,7 @@ func (r *run) awaitHeld(wasCancelled bool) {
 		return
 	}
 	r.stopAtCut()
-	if r.takesMark(&msg.MarkLateSteps, r.facts) {
+	if r.takesMark(&msg.MarkLateSteps, r.writer.Facts()) {
 		r.haltStrands()
 		x.awaitUnfinished()
 	}
@@ -335,7 +328,7 @@ func (r *run) stopIfCancelledSince(wasCancelled bool, awaited msg.StepNumber) {
 		return
 	}
 	r.stopAtCut()
-	if r.takesMark(&msg.MarkCancelledWait, r.facts && r.hasWork()) {
+	if r.takesMark(&msg.MarkCancelledWait, r.writer.Facts() && r.hasWork()) {
 		r.cancelChild(awaited)
 		r.endWork()
 	}
@@ -354,7 +347,7 @@ func (r *run) stopLeftovers() {
 		return
 	}
 	r.stopAtCut()
-	if r.takesMark(&msg.MarkLeftover, r.facts) {
+	if r.takesMark(&msg.MarkLeftover, r.writer.Facts()) {
 		r.awaitFutures(append(r.work.futuresOf(steps), r.postponedRequests()...), msg.LeftoverTime)
 		r.stopAtCut()
 		r.endWork()

@@ -75,9 +75,9 @@ func (r *run) passStep(kind msg.StepKind) {
 	if c.values == nil || !kind.HasEffect() {
 		return
 	}
-	if r.branched && !r.replaying {
+	if r.branched && !r.cursor.Replaying() {
 		for _, place := range c.values.unused {
-			r.outcome.Draws = append(r.outcome.Draws, msg.Draw{Step: r.steps - 1, Place: place})
+			r.writer.AddDraws(msg.Draw{Step: r.cursor.Steps() - 1, Place: place})
 		}
 	}
 	c.values.unused = c.values.unused[:0]

@@ -22,7 +22,7 @@ func (x *Context) SetProgress(workflow string, value msg.Payload, err error) {
 	default:
 		r.progress = &value
 	}
-	if err != nil && !r.replaying {
+	if err != nil && !r.cursor.Replaying() {
 		r.fail(err)
 	}
 }

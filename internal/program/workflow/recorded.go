@@ -11,5 +11,5 @@ import (
 // turn has sent a message to a target.
 func (x *Context) Recorded(target msg.Ref) bool {
 	r := x.live()
-	return r.replaying && slices.ContainsFunc(r.recorded, func(s msg.Step) bool { return strings.HasPrefix(s.Name, target.String()) })
+	return r.cursor.Replaying() && slices.ContainsFunc(r.cursor.Recorded(), func(s msg.Step) bool { return strings.HasPrefix(s.Name, target.String()) })
 }

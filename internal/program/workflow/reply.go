@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
 // Reply answers the request that a future has taken. It is a local step, whose recorded result is the reply, so
@@ -10,16 +11,14 @@ import (
 // A signal that was sent under the same name has no caller, and only leaves the step.
 func (x *Context) Reply(name string, to *Future, output msg.Payload, err *msg.Error) {
 	r := x.live()
-	r.addStep(stepRequest{kind: msg.StepLocal, name: [3]string{"reply to " + name}, hash: msg.ReplyHash})
-	if r.replaying {
+	_, step := r.addStep(journal.Request{Kind: msg.StepLocal, Name: [3]string{"reply to " + name}, Hash: msg.ReplyHash})
+	if r.cursor.Replaying() {
 		return
 	}
-	if r.bytesMax != 0 {
-		output, err = msg.Limited("request", name, output, err, r.bytesMax)
-	}
-	step := &r.outcome.Steps[len(r.outcome.Steps)-1]
+	output, err = r.writer.Limited("request", name, output, err, nil)
 	step.Output, step.Err = output, err
 	if id := to.Origin().RequestID(); !id.IsZero() {
-		r.outcome.Replies = append(r.outcome.Replies, msg.LateReply{To: msg.ReplyTo{Origin: id.Partition(), Invocation: id}, Payload: output, Err: err})
+		o := r.writer.Outcome()
+		o.Replies = append(o.Replies, msg.LateReply{To: msg.ReplyTo{Origin: id.Partition(), Invocation: id}, Payload: output, Err: err})
 	}
 }

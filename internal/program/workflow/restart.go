@@ -17,7 +17,6 @@ type undoing struct {
 	drops    []msg.Drop // that are not applied yet
 	unmarked bool       // an earlier version has recorded a step of a compensation
 
-	lastReads bool // the last step is a read, which belongs to no batch
 }
 
 // compensation is a function of OnFailure or Cleanup.
@@ -46,13 +45,11 @@ func (r *run) newUndo(cleanup bool) msg.Undo {
 func (r *run) noteStep(kind msg.StepKind, step *msg.Step) {
 	r.passStep(kind)
 	c := r.current
-	r.lastReads = step.IsRead()
-	r.lastFields = step.Input.ContentType
-	if kind.HasEffect() && !r.lastReads {
-		c.batch = r.work.joinBatch(r.steps)
+	if kind.HasEffect() && !r.cursor.LastReads() {
+		c.batch = r.work.joinBatch(r.cursor.Steps())
 	}
 	switch {
-	case r.replaying:
+	case r.cursor.Replaying():
 		r.unmarked = r.unmarked || c.undo.From > 0 && step.Undo.From == 0
 	case len(r.skipped) > 0 && !r.closing:
 		r.fail(errOtherEnd)
@@ -91,7 +88,7 @@ func (r *run) runLast(list *[]compensation) *msg.Error {
 	}
 	c.undo = last.undo
 	c.position = position{place: placeAfter(uint64(last.undo.Number), byUndo)}
-	first := r.steps + 1
+	first := r.cursor.Steps() + 1
 	failure := r.compensationError(last.fn(), first)
 	c.undo = msg.Undo{}
 	r.markUnawaited(len(*list) > 0)
@@ -102,7 +99,7 @@ func (r *run) runLast(list *[]compensation) *msg.Error {
 // another number, that one would run again.
 func (r *run) checkSkipped() {
 	for _, undo := range r.skipped {
-		if n := int(undo.Number); !r.replaying && (n > len(r.undos) || r.undos[n-1] != undo) {
+		if n := int(undo.Number); !r.cursor.Replaying() && (n > len(r.undos) || r.undos[n-1] != undo) {
 			r.fail(errOtherEnd)
 		}
 	}
@@ -110,7 +107,7 @@ func (r *run) checkSkipped() {
 
 // checkSuccess parks a run that succeeds although an earlier run has compensated its steps.
 func (r *run) checkSuccess() {
-	if !r.replaying && slices.ContainsFunc(r.skipped, func(u msg.Undo) bool { return !u.Cleanup }) {
+	if !r.cursor.Replaying() && slices.ContainsFunc(r.skipped, func(u msg.Undo) bool { return !u.Cleanup }) {
 		r.fail(errOtherEnd)
 	}
 }
@@ -126,7 +123,7 @@ func (r *run) follow(restart *msg.Restart) {
 // dropSignals applies the drops whose step the run has started.
 func (r *run) dropSignals() {
 	r.drops = slices.DeleteFunc(r.drops, func(drop msg.Drop) bool {
-		if drop.Step > r.steps {
+		if drop.Step > r.cursor.Steps() {
 			return false
 		}
 		for _, s := range r.signals {

@@ -31,17 +31,17 @@ func (r *run) noteRestored(d *msg.Delivery) {
 // warnOfRepeat warns if a new id does not depend on all that the run has received since the restore. Other work
 // may then get the id of lost work, and nothing tells whether the work differs.
 func (r *run) warnOfRepeat() {
-	if r.replaying || r.warned || !r.hasResult {
+	if r.cursor.Replaying() || r.warned || !r.hasResult {
 		return
 	}
 	r.warned = true
 	r.logger().Warn("a run from the backup makes an id that lost work may have had: check its partner for a skipped request",
-		"kind", r.target.Kind, "key", r.target.Key, "step", r.steps+1)
+		"kind", r.target.Kind, "key", r.target.Key, "step", r.cursor.Steps()+1)
 }
 
 // tagPromise returns the stored tag of the promise in the last step, or nil. It gives a new step its tag.
 func (r *run) tagPromise(step *msg.Step) []byte {
-	if !r.replaying && r.runtime.restored != 0 && !r.seed.IsZero() {
+	if !r.cursor.Replaying() && r.runtime.restored != 0 && !r.seed.IsZero() {
 		step.SetPromiseTag(msg.RestoredTag(r.seed, r.runtime.restored))
 	}
 	if len(step.PromiseTag()) == 0 {
@@ -50,20 +50,6 @@ func (r *run) tagPromise(step *msg.Step) []byte {
 	if r.tags == nil {
 		r.tags = map[msg.StepNumber][]byte{}
 	}
-	r.tags[r.steps] = step.PromiseTag()
+	r.tags[r.cursor.Steps()] = step.PromiseTag()
 	return step.PromiseTag()
-}
-
-// openPromise lets the engine accept an answer for a step.
-func (r *run) openPromise(step msg.StepNumber) {
-	r.emit(func(o *msg.Outcome) {
-		o.Promises = append(o.Promises, step)
-		if r.tags[step] == nil {
-			return
-		}
-		if o.PromiseTags == nil {
-			o.PromiseTags = map[msg.StepNumber][]byte{}
-		}
-		o.PromiseTags[step] = r.tags[step]
-	})
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"log/slog"
 	"runtime/debug"
-	"slices"
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -142,7 +141,8 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 			r.stacks.trim(hot)
 		}
 	}()
-	run.context, run.bytesMax, run.resultBytesMax = ctx, t.BytesMax, t.ResultBytesMax
+	run.context = ctx
+	run.writer.SetLimits(t)
 	run.showRequests(t.State.Fields)
 	if !resumed {
 		run.context = withMoves(ctx, t.FieldLog)
@@ -157,14 +157,15 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 		outcome = &msg.Outcome{Run: t.Run}
 		run.answerQuery(t.Message, outcome)
 	default:
-		outcome = run.newOutcome(t)
+		outcome = run.writer.Begin(t, run.last != 0 && run.last == t.Previous)
 		run.turn(t, outcome)
 		outcome.Received = run.takeReceipts()
 	}
 	if outcome != nil && outcome.Tail != nil && !t.Facts {
 		outcome.Tail.Hold = false // an earlier release could not continue a tail call under locks
 	}
-	run.context, run.outcome = context.Background(), nil
+	run.context = context.Background()
+	run.writer.End()
 	run.showRequests(nil)
 	if run.failure != nil {
 		return r.parkRun(ctx, run, t)
@@ -198,8 +199,8 @@ func (r *run) checkInput(t *msg.Turn) error {
 	if begin := t.Workflow.Begin; len(begin) > 0 && begin[0].Kind == msg.DeliveryStart {
 		input = begin[0].Payload
 	}
-	if n := slices.IndexFunc(r.differences, func(m *Mismatch) bool { return m.New == noValue }); n >= 0 && r.failure != nil {
-		missing = r.differences[n].Field
+	if r.failure != nil {
+		missing = r.cursor.Differences.MissingField()
 	}
 	return r.definition.CheckInput(t, input, missing, r.failure == nil && t.State.Fields != nil && t.State.Fields.Len(msg.JournalField) > 0)
 }
@@ -264,7 +265,7 @@ func (r *Runtime) parkRun(ctx context.Context, run *run, t *msg.Turn) *msg.Outco
 	var m *Mismatch
 	if t.Checks() && errors.As(run.failure, &m) {
 		o.Output.Body, _ = json.Marshal(m) // strings and numbers always have a JSON form
-		o.Accept = m.acceptance()
+		o.Accept = m.Acceptance()
 	}
 	return o
 }
@@ -337,7 +338,7 @@ type quiet struct {
 }
 
 func (q quiet) Enabled(ctx context.Context, level slog.Level) bool {
-	return !q.run.replaying && q.Handler.Enabled(ctx, level)
+	return !q.run.cursor.Replaying() && q.Handler.Enabled(ctx, level)
 }
 
 func (q quiet) WithAttrs(attributes []slog.Attr) slog.Handler {

@@ -8,15 +8,14 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 // markUnawaited marks the calls of the turn for which no code waits, when the last function of the run has returned.
 // The run may go on for its locks or children, but their failures must still become dead letters.
 func (r *run) markUnawaited(compensationFollows bool) {
-	if compensationFollows || len(r.cleanups) > 0 {
+	o := r.writer.Outcome()
+	if o == nil || compensationFollows || len(r.cleanups) > 0 {
 		return
 	}
-	r.emit(func(o *msg.Outcome) {
-		for n := range o.Sends {
-			if f := r.work.open[o.Sends[n].Step]; f != nil && f.kind == msg.StepCall && len(f.waiters) == 0 {
-				o.Sends[n].Unawaited = !o.Sends[n].Reads
-				f.reported = true
-			}
+	for n := range o.Sends {
+		if f := r.work.open[o.Sends[n].Step]; f != nil && f.kind == msg.StepCall && len(f.waiters) == 0 {
+			o.Sends[n].Unawaited = !o.Sends[n].Reads
+			f.reported = true
 		}
-	})
+	}
 }
