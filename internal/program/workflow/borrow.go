@@ -34,7 +34,7 @@ func isBorrowing(step *msg.Step) bool {
 func (x *Context) borrow(takes, needs []msg.LockKey) *msg.Error {
 	r := x.live()
 	var keys []msg.LockKey
-	if !r.seed.IsZero() || isBorrowing(r.cursor.Peek()) {
+	if r.ids.HasSeed() || isBorrowing(r.cursor.Peek()) {
 		keys = slices.Clone(takes)
 		for _, k := range needs {
 			keys = append(keys, msg.LockKey{Ref: k.Ref, Shared: true, Updates: true})

@@ -91,7 +91,7 @@ func (x *Context) postpone(q *request, obstacles []*Future) *Future {
 func (r *run) spawnForChild(result *Future, body func()) {
 	c := r.spawn(body)
 	c.undo = r.current.undo
-	c.result, result.place = result, r.current.place
+	c.result, result.place = result, r.current.position.Place()
 	c.postponed = true
 }
 

@@ -71,8 +71,9 @@ func (r *run) stopBeforeEnd() {
 
 // mismatch returns the error of a run after its replay, or nil if it fits after the next deliveries.
 func (r *run) mismatch(next []msg.Delivery) error {
-	if r.draws != nil && r.draws.shifted != nil {
-		return r.draws.shifted
+	if shifted := r.ids.Shifted(); shifted != nil {
+		shifted.Workflow = r.target
+		return shifted
 	}
 	return r.cursor.Differences.Verdict(r.target, r.failure, next)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/ids"
 )
 
 // This file marks the steps of compensations, so that a restart can tell what was undone, and follows
@@ -43,8 +44,12 @@ func (r *run) newUndo(cleanup bool) msg.Undo {
 
 // noteStep marks a new step, or checks the mark of a recorded one.
 func (r *run) noteStep(kind msg.StepKind, step *msg.Step) {
-	r.passStep(kind)
 	c := r.current
+	for _, place := range r.ids.PassStep(&c.position, kind) {
+		if !r.cursor.Replaying() {
+			r.writer.AddDraws(msg.Draw{Step: r.cursor.Steps() - 1, Place: place})
+		}
+	}
 	if kind.HasEffect() && !r.cursor.LastReads() {
 		c.batch = r.work.joinBatch(r.cursor.Steps())
 	}
@@ -87,7 +92,7 @@ func (r *run) runLast(list *[]compensation) *msg.Error {
 		return nil
 	}
 	c.undo = last.undo
-	c.position = position{place: placeAfter(uint64(last.undo.Number), byUndo)}
+	c.position = ids.OfUndo(last.undo)
 	first := r.cursor.Steps() + 1
 	failure := r.compensationError(last.fn(), first)
 	c.undo = msg.Undo{}

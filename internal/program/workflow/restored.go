@@ -41,8 +41,8 @@ func (r *run) warnOfRepeat() {
 
 // tagPromise returns the stored tag of the promise in the last step, or nil. It gives a new step its tag.
 func (r *run) tagPromise(step *msg.Step) []byte {
-	if !r.cursor.Replaying() && r.runtime.restored != 0 && !r.seed.IsZero() {
-		step.SetPromiseTag(msg.RestoredTag(r.seed, r.runtime.restored))
+	if !r.cursor.Replaying() && r.runtime.restored != 0 && r.ids.HasSeed() {
+		step.SetPromiseTag(msg.RestoredTag(r.ids.Seed(), r.runtime.restored))
 	}
 	if len(step.PromiseTag()) == 0 {
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/ids"
 )
 
 // Config configures a runtime, and bounds its memory.
@@ -159,7 +160,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	default:
 		outcome = run.writer.Begin(t, run.last != 0 && run.last == t.Previous)
 		run.turn(t, outcome)
-		outcome.Received = run.takeReceipts()
+		outcome.Received = run.ids.TakeReceipts()
 	}
 	if outcome != nil && outcome.Tail != nil && !t.Facts {
 		outcome.Tail.Hold = false // an earlier release could not continue a tail call under locks
@@ -219,7 +220,7 @@ func (r *Runtime) takeRun(ctx context.Context, d *Definition, t *msg.Turn) (foun
 	}
 	r.counts.executed.Add(1)
 	run := newRun(r, d, t.Message.Target, t.Workflow.Run, r.config.Logger(ctx))
-	run.seed = t.Workflow.Seed
+	run.ids = ids.NewSource(t.Workflow.Seed, t.Workflow.Run)
 	run.inherits, run.past = inheritsLocks(t), isPast(t.Workflow)
 	return run, false
 }

@@ -32,7 +32,7 @@ func (r *run) nextStep(w *journal.Request) (msg.StepNumber, *msg.Step) {
 	step := r.recordedStep(w)
 	if step == nil {
 		step = r.writer.AddStep(w)
-		if w.Reads && !r.seed.IsZero() {
+		if w.Reads && r.ids.HasSeed() {
 			step.SetRead()
 		}
 	}
@@ -61,8 +61,8 @@ func (r *run) countStep(step *msg.Step) {
 	if r.held != nil {
 		r.held.noteUse(step.Kind)
 	}
-	if r.draws != nil && r.cursor.Replaying() {
-		r.endSegment(r.cursor.Steps())
+	if r.cursor.Replaying() {
+		r.ids.EndSegment(r.cursor.Steps())
 	}
 }
 
