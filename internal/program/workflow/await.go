@@ -14,7 +14,7 @@ const awaitsMax = 64
 // it waits for sent work. It returns none if a timer, an activity or a program outside can also make
 // the run continue.
 func (r *run) awaitedSteps() (steps []msg.StepNumber, finishes bool) {
-	for _, c := range r.coroutines {
+	for _, c := range r.strands.coroutines {
 		for _, f := range c.waits {
 			switch {
 			case f.done || f.kind == 0 && f.signal == nil: // another coroutine completes it

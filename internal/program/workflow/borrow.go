@@ -59,8 +59,8 @@ func (b *borrowing) noteUse(kind msg.StepKind) {
 // givesWay reports whether the run gives its keys back for a wait. It keeps them for another strand.
 func (r *run) givesWay(on []*Future) bool {
 	isInput := func(f *Future) bool { return f.signal != nil || f.kind == msg.StepPromise }
-	isOther := func(c *coroutine) bool { return c != r.current && !c.done }
-	return r.held != nil && r.held.unused && slices.ContainsFunc(on, isInput) && !slices.ContainsFunc(r.coroutines, isOther)
+	isOther := func(c *coroutine) bool { return c != r.strands.current && !c.done }
+	return r.held != nil && r.held.unused && slices.ContainsFunc(on, isInput) && !slices.ContainsFunc(r.strands.coroutines, isOther)
 }
 
 // withoutKeys gives the borrowed keys back, waits, and locks them again. It does so after a cancellation, too,

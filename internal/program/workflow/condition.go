@@ -1,9 +1,7 @@
 package workflow
 
 import (
-	"cmp"
 	"errors"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -46,7 +44,7 @@ func (x *Context) Ready(f *Future) bool {
 	}
 	r.hear([]*Future{f, {}}) // as in a Select, the code goes on without the input
 	if f.done {
-		r.current.choose(f)
+		r.strands.current.choose(f)
 	}
 	return f.done || f.state == stepCancelled
 }
@@ -65,39 +63,25 @@ func (r *run) evaluate(f *Future) {
 	}
 }
 
-// checkConditions wakes the strands of the first awaited condition that holds, and reports whether there is more to run.
+// checkConditions wakes the strands of the first awaited condition that holds.
 // A strand that has stopped at a cut does not wait, and may be about to change the variables.
-func (r *run) checkConditions() bool {
+func (r *run) checkConditions() {
 	if r.conditions == 0 || r.cursor.AtCut() {
-		return false
+		return
 	}
-	awaited := r.awaitedConditions()
+	awaited := r.strands.awaitedConditions()
 	if len(awaited) == 0 {
-		return false
+		return
 	}
-	c := r.spawn(func() { // a coroutine contains the panics of user code
+	c := r.strands.runNow(func() { // a coroutine contains the panics of user code
 		for _, f := range awaited {
 			if r.evaluate(f); f.done {
 				return
 			}
 		}
 	})
-	c.ready = false
-	r.ready--
-	c.resume()
-	r.forgetDone()
-	return r.ready > 0 && r.failure == nil && !r.ended
-}
-
-// awaitedConditions returns the futures of the conditions for which strands wait, in order.
-func (r *run) awaitedConditions() (awaited []*Future) {
-	for _, c := range r.coroutines {
-		for _, f := range c.waits {
-			if f.condition != nil && !f.done {
-				awaited = append(awaited, f)
-			}
-		}
+	if c.held {
+		r.broken(c)
 	}
-	slices.SortFunc(awaited, func(a, b *Future) int { return cmp.Compare(a.condition.number, b.condition.number) })
-	return slices.Compact(awaited)
+	r.strands.forgetDone()
 }

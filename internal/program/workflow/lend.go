@@ -62,7 +62,7 @@ func (r *run) allowTime(calls []*Future) *Future {
 	over := &Future{}
 	r.spawnForChild(over, func() {
 		for range msg.PostponeTimers {
-			r.current.halts = false // the child may outlive a function that has failed
+			r.strands.current.halts = false // the child may outlive a function that has failed
 			calls = slices.DeleteFunc(calls, isDone)
 			r.awaitFutures(calls, msg.PostponeTime)
 		}
@@ -89,9 +89,9 @@ func (x *Context) postpone(q *request, obstacles []*Future) *Future {
 
 // spawnForChild adds a coroutine that works for a postponed start, and completes result.
 func (r *run) spawnForChild(result *Future, body func()) {
-	c := r.spawn(body)
-	c.undo = r.current.undo
-	c.result, result.place = result, r.current.position.Place()
+	c := r.branch(r.strands.current, body)
+	c.undo = r.strands.current.undo
+	c.result, result.place = result, r.strands.current.position.Place()
 	c.postponed = true
 }
 
@@ -100,10 +100,10 @@ func (r *run) spawnForChild(result *Future, body func()) {
 func (x *Context) startLate(q *request) *Future {
 	r := x.run
 	cancelled := x.isCancelled(r)
-	if q.policy == CloseCancel && (cancelled || r.current.halts) {
+	if q.policy == CloseCancel && (cancelled || r.strands.current.halts) {
 		return Failed(cmp.Or(x.stopError(), errCancelled()))
 	}
-	r.current.halts = false
+	r.strands.current.halts = false
 	f := (&Context{run: r, shielded: true, values: x.values}).Child(q.start, q.policy)
 	f.shielded = x.shielded
 	switch {

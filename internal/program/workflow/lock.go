@@ -160,11 +160,11 @@ func space(o *msg.Outgoing) msg.Ref {
 
 // admitRequest does not return if the current strand may make no further request.
 func (r *run) admitRequest() {
-	if r.current.halts {
+	if r.strands.current.halts {
 		r.halt()
 	}
 	for r.held.closed { // another strand makes it, which ends with the run
-		r.current.block()
+		r.strands.current.block()
 	}
 }
 
@@ -291,7 +291,7 @@ func (r *run) awaitHeld(wasCancelled bool) {
 	}
 	r.stopAtCut()
 	if r.takesMark(&msg.MarkLateSteps, r.writer.Facts()) {
-		r.haltStrands()
+		r.strands.haltOthers()
 		x.awaitUnfinished()
 	}
 }
@@ -348,7 +348,7 @@ func (r *run) stopLeftovers() {
 	}
 	r.stopAtCut()
 	if r.takesMark(&msg.MarkLeftover, r.writer.Facts()) {
-		r.awaitFutures(append(r.work.futuresOf(steps), r.postponedRequests()...), msg.LeftoverTime)
+		r.awaitFutures(append(r.work.futuresOf(steps), r.strands.postponedRequests()...), msg.LeftoverTime)
 		r.stopAtCut()
 		r.endWork()
 	}

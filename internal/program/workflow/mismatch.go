@@ -20,7 +20,7 @@ type Mismatch = journal.Mismatch
 func (r *run) failMismatch(recorded string, w journal.Request) {
 	r.failure = &Mismatch{Workflow: r.target, Step: r.cursor.Steps(), Recorded: recorded, Asked: journal.StepText(w.Kind, w.Text()), Line: userLine()}
 	for {
-		r.current.block()
+		r.strands.current.block()
 	}
 }
 
@@ -29,7 +29,7 @@ func (r *run) failMismatch(recorded string, w journal.Request) {
 func (r *run) missing(step *msg.Step) error {
 	m := &Mismatch{Workflow: r.target, Step: r.cursor.Steps() + 1, Recorded: journal.StepText(step.Kind, step.Name), Asked: journal.TheEnd}
 	if !r.ended {
-		m.Asked, m.Line = journal.AWait, strings.Join(r.waiting(), " and ")
+		m.Asked, m.Line = journal.AWait, strings.Join(r.strands.waiting(), " and ")
 	}
 	return m
 }
@@ -54,7 +54,7 @@ func (r *run) stopAhead(m *Mismatch) {
 	}
 	m.Cause = journal.CauseAhead
 	for r.differ(m); r.cursor.Differences.Has(journal.CauseAhead); {
-		r.current.block()
+		r.strands.current.block()
 	}
 	r.stopAtCut()
 }

@@ -15,7 +15,6 @@ import (
 type undoing struct {
 	undos    []msg.Undo // all that were registered
 	skipped  []msg.Undo // those that have succeeded in an earlier run
-	drops    []msg.Drop // that are not applied yet
 	unmarked bool       // an earlier version has recorded a step of a compensation
 
 }
@@ -30,7 +29,7 @@ type compensation struct {
 // after the step that it undoes, so it may undo the last batch of the run, or the last one that the
 // coroutine has started or awaited, and all later steps.
 func (r *run) newUndo(cleanup bool) msg.Undo {
-	c := r.current
+	c := r.strands.current
 	if c.undo.From > 0 { // part of the compensation that registers it
 		return c.undo
 	}
@@ -44,7 +43,7 @@ func (r *run) newUndo(cleanup bool) msg.Undo {
 
 // noteStep marks a new step, or checks the mark of a recorded one.
 func (r *run) noteStep(kind msg.StepKind, step *msg.Step) {
-	c := r.current
+	c := r.strands.current
 	for _, place := range r.ids.PassStep(&c.position, kind) {
 		if !r.cursor.Replaying() {
 			r.writer.AddDraws(msg.Draw{Step: r.cursor.Steps() - 1, Place: place})
@@ -61,21 +60,8 @@ func (r *run) noteStep(kind msg.StepKind, step *msg.Step) {
 	default:
 		step.Undo = c.undo
 	}
-	if len(r.drops) > 0 {
-		r.dropSignals()
-	}
-}
-
-// noteAwaited notes the results that the coroutine has waited for.
-func (c *coroutine) noteAwaited(on []*Future) {
-	var first msg.StepNumber
-	for _, f := range on {
-		if f.done && f.batch > 0 && (first == 0 || f.batch < first) {
-			first = f.batch
-		}
-	}
-	if first > 0 {
-		c.batch = first
+	if len(r.inbox.drops) > 0 {
+		r.inbox.dropSignals(r.cursor.Steps())
 	}
 }
 
@@ -86,7 +72,7 @@ func (r *run) runLast(list *[]compensation) *msg.Error {
 	r.awaitStoppedAttempts()
 	r.stopAtCut()
 	r.checkSkipped()
-	last, c := (*list)[len(*list)-1], r.current
+	last, c := (*list)[len(*list)-1], r.strands.current
 	*list = (*list)[:len(*list)-1]
 	if slices.Contains(r.skipped, last.undo) {
 		return nil
@@ -120,20 +106,8 @@ func (r *run) checkSuccess() {
 // follow takes the instructions of a restart. They replace those of an earlier one.
 func (r *run) follow(restart *msg.Restart) {
 	if restart != nil {
-		r.skipped, r.drops = restart.Skipped, slices.Clone(restart.Drops)
-		r.dropSignals()
+		r.skipped = restart.Skipped
+		r.inbox.planDrops(restart.Drops)
+		r.inbox.dropSignals(r.cursor.Steps())
 	}
-}
-
-// dropSignals applies the drops whose step the run has started.
-func (r *run) dropSignals() {
-	r.drops = slices.DeleteFunc(r.drops, func(drop msg.Drop) bool {
-		if drop.Step > r.cursor.Steps() {
-			return false
-		}
-		for _, s := range r.signals {
-			s.queue = slices.DeleteFunc(s.queue, func(q queued) bool { return q.order < drop.Signals })
-		}
-		return true
-	})
 }

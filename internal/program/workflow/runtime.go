@@ -274,20 +274,17 @@ func (r *Runtime) parkRun(ctx context.Context, run *run, t *msg.Turn) *msg.Outco
 // unwind ends the coroutines of a run to free their memory. Deferred user code runs, and
 // its requests are ignored.
 func (r *Runtime) unwind(run *run) {
-	if run.dead {
+	if !run.strands.discard() {
 		return
 	}
-	run.dead = true
 	r.hot.forget(run)
-	if !run.started() {
+	if !run.strands.started() {
 		return
 	}
 	r.counts.unwinding.Add(1)
 	r.config.Unwind(func() {
 		defer r.counts.unwinding.Add(-1)
-		for _, c := range run.coroutines {
-			c.unwind()
-		}
+		run.strands.unwind()
 	})
 }
 

@@ -1,6 +1,9 @@
 package workflow
 
 import (
+	"context"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -12,7 +15,7 @@ func TestRunsShareAStackUntilNoRunIsInMemory(t *testing.T) {
 		if x.Target().Key == "waits" {
 			return msg.Payload{}, x.Await(x.Receive("end"))
 		}
-		used[x.run.current.stack] = true
+		used[x.run.strands.current.stack] = true
 		return msg.Payload{}, nil
 	}}
 	turn := func(key string, journal msg.Journal, delivery msg.Delivery) bool {
@@ -31,11 +34,12 @@ func TestRunsShareAStackUntilNoRunIsInMemory(t *testing.T) {
 }
 
 func TestCoroutineThatWakesItselfAndReturnsRunsOnce(t *testing.T) {
-	r, count := &run{runtime: New(Config{})}, 0
-	defer r.runtime.Evict()
-	r.spawn(func() {
+	runtime := New(Config{})
+	defer runtime.Evict()
+	r, count := &run{strands: scheduler{stacks: &runtime.stacks}}, 0
+	r.strands.spawn(func() {
 		if count++; count == 1 {
-			r.current.wake()
+			r.strands.current.wake()
 		}
 	})
 	if r.proceed(); count != 1 {
@@ -58,5 +62,21 @@ func TestServerKeepsIdleStacksUntilEvict(t *testing.T) {
 	r.Evict()
 	if left, late := len(r.stacks.idle), idleAfterRun(); left != 0 || late != 0 {
 		t.Errorf("got %d idle stacks after Evict and %d after a late turn, want none", left, late)
+	}
+}
+
+func TestPanicOfACoroutineThatHasWokenItselfIsHandledOnce(t *testing.T) {
+	var log strings.Builder
+	r := New(Config{Logger: func(context.Context) *slog.Logger { return slog.New(slog.NewTextHandler(&log, nil)) }})
+	d := &Definition{PanicFails: true, Run: func(x *Context, _ msg.Payload) (msg.Payload, *msg.Error) {
+		x.Cleanup(func(x *Context) *msg.Error { return x.Await(x.Receive("never")) })
+		x.run.strands.current.wake()
+		panic("broken")
+	}}
+	defer r.Evict()
+	o := r.Turn(t.Context(), d, &msg.Turn{Run: 1, Mode: msg.ModeWorkflow, Message: &msg.Message{},
+		Workflow: &msg.Workflow{Run: 1}, Deliveries: []msg.Delivery{{Kind: msg.DeliveryStart}}})
+	if count := strings.Count(log.String(), "workflow panicked"); count != 1 || o.Ended {
+		t.Errorf("got %d reports and ended %v, want one report and a wait in the cleanup", count, o.Ended)
 	}
 }

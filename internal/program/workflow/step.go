@@ -26,7 +26,7 @@ func (r *run) addStep(w journal.Request) (msg.StepNumber, *msg.Step) {
 
 // nextStep returns a new step or, while the journal is executed, the next recorded one.
 func (r *run) nextStep(w *journal.Request) (msg.StepNumber, *msg.Step) {
-	if r.current.halts && w.Kind != msg.StepPatch && w.Kind != msg.StepCancel {
+	if r.strands.current.halts && w.Kind != msg.StepPatch && w.Kind != msg.StepCancel {
 		r.halt()
 	}
 	step := r.recordedStep(w)

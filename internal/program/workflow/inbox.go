@@ -1,0 +1,100 @@
+package workflow
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// inbox has the signals that have arrived, and that the code has not received. The zero value is empty.
+type inbox struct {
+	signals map[string]*signal
+	arrived uint64     // the number of all signals so far
+	drops   []msg.Drop // of a restart, which are not applied yet
+}
+
+// queued is a signal that has arrived and was not received.
+type queued struct {
+	order   uint64
+	name    string // in the journal, which may have the former name of a request
+	payload msg.Payload
+	by      *msg.Origin
+}
+
+// signal has the signals of one name.
+type signal struct {
+	queue   []queued
+	waiters []*coroutine
+}
+
+func (s *signal) dequeue() queued {
+	q := s.queue[0]
+	s.queue[0] = queued{}
+	s.queue = s.queue[1:]
+	return q
+}
+
+func (in *inbox) signal(name string) *signal {
+	if in.signals == nil {
+		in.signals = map[string]*signal{}
+	}
+	s := in.signals[name]
+	if s == nil {
+		s = new(signal)
+		in.signals[name] = s
+	}
+	return s
+}
+
+// add queues a signal under its present name, and wakes the coroutines that wait for it.
+func (in *inbox) add(name string, d *msg.Delivery) {
+	s := in.signal(name)
+	s.queue = append(s.queue, queued{in.arrived, d.Name, d.Payload, d.By})
+	in.arrived++
+	wakeAll(s.waiters)
+}
+
+// planDrops takes the drops of a restart, which replace those of an earlier one.
+func (in *inbox) planDrops(drops []msg.Drop) { in.drops = slices.Clone(drops) }
+
+// dropSignals applies the drops whose step the run has started.
+func (in *inbox) dropSignals(lastStep msg.StepNumber) {
+	in.drops = slices.DeleteFunc(in.drops, func(drop msg.Drop) bool {
+		if drop.Step > lastStep {
+			return false
+		}
+		for _, s := range in.signals {
+			s.queue = slices.DeleteFunc(s.queue, func(q queued) bool { return q.order < drop.Signals })
+		}
+		return true
+	})
+}
+
+// awaitedSignals returns the names of the signals that the run waits for, in order.
+func (in *inbox) awaitedSignals() (names []string) {
+	if len(in.signals) == 0 {
+		return nil
+	}
+	for name, s := range in.signals {
+		if len(s.waiters) > 0 {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// unreceived returns the signals that the run has not received, in the order of their
+// arrival.
+func (in *inbox) unreceived() (list []msg.Delivery) {
+	var all []queued
+	for _, s := range in.signals {
+		all = append(all, s.queue...)
+	}
+	slices.SortFunc(all, func(a, b queued) int { return cmp.Compare(a.order, b.order) })
+	for _, a := range all {
+		list = append(list, msg.Delivery{Kind: msg.DeliverySignal, Name: a.name, Payload: a.payload, By: a.by})
+	}
+	return list
+}

@@ -1,0 +1,83 @@
+package workflow
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
+)
+
+// This file runs the coroutines of a run, and handles those that break or get stuck.
+
+// proceed runs the coroutines until all of them wait, the turn is full, or the run is over.
+func (r *run) proceed() {
+	r.strands.begin()
+	for {
+		c := r.strands.runNext()
+		if c == nil {
+			r.checkConditions()
+		} else if c.held && !c.done { // one that woke itself before its panic is resumed once more, and is done then
+			r.broken(c)
+		}
+		if r.failure != nil || r.ended || r.strands.suspended {
+			return
+		}
+		if c == nil && r.strands.ready == 0 {
+			break
+		}
+	}
+	r.strands.forgetDone()
+	if !r.cursor.IsCut() && !r.strands.waitsForSomething() && !r.cursor.Differences.Has(journal.CauseAhead) {
+		r.failure = r.stuck()
+	}
+}
+
+// branch adds a coroutine that another one starts.
+func (r *run) branch(parent *coroutine, body func()) *coroutine {
+	c := r.strands.spawn(body)
+	c.position = r.ids.Branch(&parent.position)
+	return c
+}
+
+// halt ends the current strand in place of its next step. It does not return.
+func (r *run) halt() {
+	c := r.strands.current
+	if c.result != nil {
+		c.result.complete(msg.Payload{}, msg.Errorf(msg.CodeCancelled, "the strand was stopped: the function of the workflow has failed or was cancelled"))
+	}
+	for {
+		c.block()
+	}
+}
+
+// stuck returns the error of a run that no event can make continue, with the source
+// lines where it waits.
+func (r *run) stuck() error {
+	places := ""
+	for _, at := range r.strands.waiting() {
+		places += "; it waits at " + at
+	}
+	return fmt.Errorf("workflow %v is stuck: it waits, but has no pending step and receives no signal%s", r.target, places)
+}
+
+// broken ends or parks the run after a coroutine has panicked or ended its goroutine.
+func (r *run) broken(c *coroutine) {
+	if c.crash == nil {
+		r.failure = fmt.Errorf("workflow %v called runtime.Goexit, as t.FailNow does; return an error instead", r.target)
+		return
+	}
+	text, stack := c.crash.text, c.crash.stack
+	if !r.definition.PanicFails {
+		r.failure, r.stack = fmt.Errorf("panic in workflow %v: %s", r.target, text), stack
+		return
+	}
+	if !r.cursor.Replaying() {
+		r.logger().Error("workflow panicked", "kind", r.target.Kind, "key", r.target.Key, "panic", text, "stack", stack)
+	}
+	err := msg.Errorf(msg.CodePanic, "panic in workflow %v: %s", r.target, text)
+	if r.closing {
+		r.finish(msg.Payload{}, err)
+		return
+	}
+	r.branch(c, func() { r.conclude(msg.Payload{}, err) })
+}

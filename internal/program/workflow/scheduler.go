@@ -1,0 +1,190 @@
+package workflow
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/program/workflow/ids"
+)
+
+// scheduler has the coroutines of a run, and decides which one runs next: they take turns in the order of their
+// creation. That order is stored format, because it numbers the steps.
+type scheduler struct {
+	stacks     *stacks
+	coroutines []*coroutine
+	current    *coroutine // the one that runs, or nil
+	ready      int        // the number of coroutines with a reason to resume
+	place      int        // the index at which runNext goes on
+	suspended  bool       // the coroutine at place has ended the turn
+	dead       bool       // the run was discarded
+}
+
+// spawn adds a coroutine. It starts when those before it wait.
+func (s *scheduler) spawn(body func()) *coroutine {
+	c := s.add(body)
+	c.wake()
+	return c
+}
+
+// spawnFirst adds a coroutine that precedes all others.
+func (s *scheduler) spawnFirst(body func()) {
+	c := s.spawn(body)
+	copy(s.coroutines[1:], s.coroutines)
+	s.coroutines[0] = c
+}
+
+// runNow runs a new coroutine at once, while no other one runs.
+func (s *scheduler) runNow(body func()) *coroutine {
+	c := s.add(body)
+	c.resume()
+	return c
+}
+
+func (s *scheduler) add(body func()) *coroutine {
+	c := &coroutine{scheduler: s, body: body, position: ids.Root(len(s.coroutines))}
+	s.coroutines = append(s.coroutines, c)
+	return c
+}
+
+// begin lets an entry begin with the first coroutine, or with the one that has ended the last entry.
+func (s *scheduler) begin() {
+	if !s.suspended {
+		s.place = 0
+	}
+	s.suspended = false
+}
+
+// runNext runs the next ready coroutine until it waits, and returns it. It returns nil if all of them wait.
+func (s *scheduler) runNext() *coroutine {
+	if s.ready == 0 {
+		s.place = 0
+		return nil
+	}
+	for ; ; s.place++ {
+		if s.place >= len(s.coroutines) {
+			s.place = 0
+		}
+		if s.coroutines[s.place].ready {
+			break
+		}
+	}
+	c := s.coroutines[s.place]
+	c.ready = false
+	s.ready--
+	c.resume()
+	if !s.suspended {
+		s.place++
+	}
+	return c
+}
+
+// suspend blocks the current coroutine until the next entry, in which it runs first.
+func (s *scheduler) suspend() {
+	s.suspended = true
+	s.current.wake()
+	s.current.block()
+}
+
+// wakeAll lets each coroutine check the reason for its wait again.
+func (s *scheduler) wakeAll() { wakeAll(s.coroutines) }
+
+// discard makes each coroutine exit when it is resumed. It reports whether this is the first call.
+func (s *scheduler) discard() bool {
+	first := !s.dead
+	s.dead = true
+	return first
+}
+
+// unwind ends all coroutines after discard. It returns when their deferred user code has returned.
+func (s *scheduler) unwind() {
+	for _, c := range s.coroutines {
+		c.unwind()
+	}
+}
+
+// others returns the number of coroutines, apart from the current one, that can still run.
+func (s *scheduler) others() (count int) {
+	for _, c := range s.coroutines {
+		if c != s.current && !c.done && !c.held {
+			count++
+		}
+	}
+	return count
+}
+
+// haltOthers lets no other coroutine start a further step.
+func (s *scheduler) haltOthers() {
+	for _, c := range s.coroutines {
+		c.halts = c != s.current
+	}
+}
+
+// forgetDone drops coroutines that have ended.
+func (s *scheduler) forgetDone() {
+	kept := s.coroutines[:0]
+	for _, c := range s.coroutines {
+		if !c.done {
+			kept = append(kept, c)
+		}
+	}
+	clear(s.coroutines[len(kept):])
+	s.coroutines = kept
+}
+
+func (s *scheduler) started() bool {
+	for _, c := range s.coroutines {
+		if c.stack != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// waitsForSomething reports whether an event from outside can make the run continue. A
+// run that has not started waits for its start.
+func (s *scheduler) waitsForSomething() bool {
+	for _, c := range s.coroutines {
+		for _, f := range c.waits {
+			if f.external() {
+				return true
+			}
+		}
+	}
+	return len(s.coroutines) == 0
+}
+
+// waiting returns the source lines where the coroutines wait.
+func (s *scheduler) waiting() (places []string) {
+	for _, c := range s.coroutines {
+		if c.held || c.stack == nil {
+			continue
+		}
+		c.inspect = true
+		c.resume()
+		places = append(places, c.where)
+	}
+	return places
+}
+
+// postponedRequests returns the futures of the requests that have waited for a key, and have not ended.
+func (s *scheduler) postponedRequests() (futures []*Future) {
+	for _, c := range s.coroutines {
+		if c.postponed && !c.done {
+			futures = append(futures, c.result)
+		}
+	}
+	return futures
+}
+
+// awaitedConditions returns the futures of the conditions for which strands wait, in order.
+func (s *scheduler) awaitedConditions() (awaited []*Future) {
+	for _, c := range s.coroutines {
+		for _, f := range c.waits {
+			if f.condition != nil && !f.done {
+				awaited = append(awaited, f)
+			}
+		}
+	}
+	slices.SortFunc(awaited, func(a, b *Future) int { return cmp.Compare(a.condition.number, b.condition.number) })
+	return slices.Compact(awaited)
+}
