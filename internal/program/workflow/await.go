@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"slices"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -32,4 +33,28 @@ func (r *run) awaitedSteps() (steps []msg.StepNumber, finishes bool) {
 	}
 	slices.Sort(steps)
 	return slices.Compact(steps), finishes
+}
+
+// outlast waits for a future whose result does not matter. Neither a cancellation nor a scope ends the wait.
+func (r *run) outlast(f *Future) {
+	_ = (&Context{run: r, shielded: true}).Await(f) // shielded, so it has no error
+}
+
+// awaitFutures waits until some futures are ready, or a time has passed.
+func (r *run) awaitFutures(futures []*Future, limit time.Duration) {
+	if len(futures) == 0 {
+		return
+	}
+	x := &Context{run: r, shielded: true}
+	timer := x.Timer(x.Now().Add(limit))
+	for _, f := range futures {
+		_, _ = x.Select([]*Future{f, timer})                                       // shielded, so it has no error
+		if attempt := r.work.open[f.step]; f.state.isStopped() && attempt != nil { // a scope has stopped meanwhile
+			_, _ = x.Select([]*Future{attempt, timer})
+		}
+	}
+	if !timer.done {
+		r.work.remove(timer)
+		r.writer.ForgetTimer(timer.step)
+	}
 }

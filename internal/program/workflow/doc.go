@@ -39,5 +39,6 @@
 //     wait for the steps that are under way, within a bound.
 //  13. The stop of a scope ends only the steps and waits within it: see scope.go.
 //
-// The package stores and sends nothing: an outcome is data.
+// The package stores and sends nothing: an outcome is data. DESIGN.md describes the parts of a run,
+// the states of a step, the end of a run, and the stored format.
 package workflow

@@ -1,20 +1,12 @@
 package workflow
 
 import (
-	"slices"
-
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
 // This file keeps the steps that a cancellation has refused from passing for done. A function need not await
 // a start, nor the future that Select has chosen, so it might never learn of the cancellation.
-
-// droppedStart is a step that a cancellation has refused.
-type droppedStart struct {
-	future *Future
-	text   string
-}
 
 // refuse returns the future of a step that a cancelled run or a stopped scope may not start. Lasting is true if the step
 // would have gone on after the function, as all steps do under locks.
@@ -26,8 +18,7 @@ func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
 	}
 	f.state = stepRefused
 	if lasting || r.held != nil && kind.HasEffect() {
-		f.unseen = true
-		r.dropped = append(r.dropped, droppedStart{f, journal.StepText(kind, name)})
+		r.end.drop(f, journal.StepText(kind, name))
 	}
 	return f
 }
@@ -45,13 +36,4 @@ func noteSeen(futures []*Future) {
 	for _, f := range futures {
 		f.unseen = false
 	}
-}
-
-// checkDropped returns the error of a run whose function has succeeded without awaiting a refused start.
-func (r *run) checkDropped() *msg.Error {
-	first := slices.IndexFunc(r.dropped, func(d droppedStart) bool { return d.future.unseen })
-	if first < 0 || !r.takesMark(&msg.MarkDropped, r.writer.Facts()) {
-		return nil
-	}
-	return msg.Errorf(msg.CodeCancelled, "the workflow was cancelled before it could start %s", r.dropped[first].text)
 }

@@ -74,13 +74,12 @@ func (r *run) allowTime(calls []*Future) *Future {
 // postpone starts a coroutine that starts a child when the obstacles are gone.
 func (x *Context) postpone(q *request, obstacles []*Future) *Future {
 	r, ended := x.run, &Future{}
-	patient := &Context{run: r, shielded: true}
 	r.spawnForChild(ended, func() {
 		for _, f := range obstacles {
-			_ = patient.Await(f) // the result does not matter
+			r.outlast(f)
 		}
 		f := x.startLate(q)
-		_ = patient.Await(f) // shielded from cancellation
+		r.outlast(f)
 		ended.kind, ended.batch = f.kind, f.batch
 		ended.complete(f.Outcome())
 	})

@@ -3,7 +3,6 @@ package workflow
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -264,92 +263,4 @@ func (x *Context) Raise(o msg.Outgoing, keys []msg.LockKey) *Future {
 // errUnderLocks returns the error of a request that could wait for the run itself.
 func errUnderLocks(what string) *msg.Error {
 	return msg.Errorf(msg.CodeWouldDeadlock, "%s could wait for a key that this run has locked", what)
-}
-
-// awaitHeld waits for all steps that were requested under locks, so that they end before
-// this run or its parent releases the locks. WasCancelled is r.cancelled at the return of the function.
-func (r *run) awaitHeld(wasCancelled bool) {
-	if r.held == nil {
-		return
-	}
-	x := &Context{run: r, shielded: true}
-	r.stopIfCancelledSince(wasCancelled, 0)
-	x.awaitUnfinished()
-	r.stopAtCut()
-	if !r.writer.Facts() && !r.cursor.Replaying() && !r.held.marked {
-		return // an earlier release ends the run here, and would park one that goes on
-	}
-	r.held.closed = true
-	r.stopLeftovers() // a strand may have started a child during the wait
-	wasCancelled = r.cancelled
-	for _, f := range slices.Concat(r.held.brief, r.held.calls, r.held.long) {
-		_ = x.Await(f) // the result does not matter
-	}
-	r.stopIfCancelledSince(wasCancelled, 0)
-	if len(r.work.unfinishedSteps()) == 0 {
-		return
-	}
-	r.stopAtCut()
-	if r.takesMark(&msg.MarkLateSteps, r.writer.Facts()) {
-		r.strands.haltOthers()
-		x.awaitUnfinished()
-	}
-}
-
-// awaitUnfinished waits for the steps with an effect that are open now.
-func (x *Context) awaitUnfinished() {
-	r := x.run
-	r.stopLeftovers()
-	for _, step := range r.work.unfinishedSteps() {
-		if f := r.work.open[step]; f != nil {
-			x.awaitOrStop(f)
-		}
-		if attempt := r.work.open[step]; attempt != nil && attempt.state == stepDraining { // a scope has stopped meanwhile
-			_ = x.Await(attempt) // likewise
-		}
-	}
-}
-
-// awaitOrStop waits for a step of a run whose code has returned. A cancellation during the wait stops all unfinished
-// work: an activity that is retried for ever must not keep the locks.
-func (x *Context) awaitOrStop(f *Future) {
-	r := x.run
-	f.shielded = true
-	wasCancelled := r.cancelled
-	_ = x.wait([]*Future{f}, func() bool { return f.done || r.cancelled != wasCancelled }) // shielded, so it has no error
-	r.stopIfCancelledSince(wasCancelled, f.step)
-	_ = x.Await(f) // the result does not matter
-}
-
-// stopIfCancelledSince stops all unfinished work if the run is cancelled, and was not earlier. Awaited is the step for
-// which the run waits, or 0.
-func (r *run) stopIfCancelledSince(wasCancelled bool, awaited msg.StepNumber) {
-	if r.cancelled == wasCancelled {
-		return
-	}
-	r.stopAtCut()
-	if r.takesMark(&msg.MarkCancelledWait, r.writer.Facts() && r.hasWork()) {
-		r.cancelChild(awaited)
-		r.endWork()
-	}
-}
-
-// stopLeftovers stops the work that a cancelled run has started since its last stop, unless that ends in time.
-// No further cancellation would stop it.
-func (r *run) stopLeftovers() {
-	if !r.cancelled {
-		return
-	}
-	steps := slices.DeleteFunc(r.work.unfinishedSteps(), func(step msg.StepNumber) bool {
-		return step <= r.held.lastStop || r.work.open[step].state == stepDraining
-	})
-	if len(steps) == 0 {
-		return
-	}
-	r.stopAtCut()
-	if r.takesMark(&msg.MarkLeftover, r.writer.Facts()) {
-		r.awaitFutures(append(r.work.futuresOf(steps), r.strands.postponedRequests()...), msg.LeftoverTime)
-		r.stopAtCut()
-		r.endWork()
-	}
 }

@@ -3,7 +3,6 @@ package workflow
 import (
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
@@ -28,7 +27,7 @@ func (r *run) failMismatch(recorded string, w journal.Request) {
 // another step.
 func (r *run) missing(step *msg.Step) error {
 	m := &Mismatch{Workflow: r.target, Step: r.cursor.Steps() + 1, Recorded: journal.StepText(step.Kind, step.Name), Asked: journal.TheEnd}
-	if !r.ended {
+	if r.end.phase != phaseEnded {
 		m.Asked, m.Line = journal.AWait, strings.Join(r.strands.waiting(), " and ")
 	}
 	return m
@@ -57,16 +56,6 @@ func (r *run) stopAhead(m *Mismatch) {
 		r.strands.current.block()
 	}
 	r.stopAtCut()
-}
-
-// stopBeforeEnd lets the run wait if it would end before its journal does.
-func (r *run) stopBeforeEnd() {
-	for r.cursor.Replaying() && !r.cursor.IsFinal() && !invariant.Mutated(invariant.MissEarlyEnd) {
-		if r.cursor.SkipPatches(nil); len(r.cursor.Recorded()) > 0 {
-			return
-		}
-		r.stopAhead(r.endedEarly())
-	}
 }
 
 // mismatch returns the error of a run after its replay, or nil if it fits after the next deliveries.

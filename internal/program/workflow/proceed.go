@@ -19,7 +19,7 @@ func (r *run) proceed() {
 		} else if c.held && !c.done { // one that woke itself before its panic is resumed once more, and is done then
 			r.broken(c)
 		}
-		if r.failure != nil || r.ended || r.strands.suspended {
+		if r.failure != nil || r.end.phase == phaseEnded || r.strands.suspended {
 			return
 		}
 		if c == nil && r.strands.ready == 0 {
@@ -75,7 +75,7 @@ func (r *run) broken(c *coroutine) {
 		r.logger().Error("workflow panicked", "kind", r.target.Kind, "key", r.target.Key, "panic", text, "stack", stack)
 	}
 	err := msg.Errorf(msg.CodePanic, "panic in workflow %v: %s", r.target, text)
-	if r.closing {
+	if r.end.phase != phaseRunning {
 		r.finish(msg.Payload{}, err)
 		return
 	}

@@ -21,20 +21,20 @@ func (r *run) noteRestored(d *msg.Delivery) {
 	since := r.now >= r.runtime.restored
 	switch d.Kind {
 	case msg.DeliveryStart:
-		r.fromBackup = !since
+		r.restore.fromBackup = !since
 	case msg.DeliveryOutcome:
 		f := r.work.open[d.Step]
-		r.hasResult = r.hasResult || since && len(d.Payload.Body) > 0 && f != nil && f.kind != msg.StepPromise
+		r.restore.hasResult = r.restore.hasResult || since && len(d.Payload.Body) > 0 && f != nil && f.kind != msg.StepPromise
 	}
 }
 
 // warnOfRepeat warns if a new id does not depend on all that the run has received since the restore. Other work
 // may then get the id of lost work, and nothing tells whether the work differs.
 func (r *run) warnOfRepeat() {
-	if r.cursor.Replaying() || r.warned || !r.hasResult {
+	if r.cursor.Replaying() || r.restore.warned || !r.restore.hasResult {
 		return
 	}
-	r.warned = true
+	r.restore.warned = true
 	r.logger().Warn("a run from the backup makes an id that lost work may have had: check its partner for a skipped request",
 		"kind", r.target.Kind, "key", r.target.Key, "step", r.cursor.Steps()+1)
 }
@@ -47,9 +47,9 @@ func (r *run) tagPromise(step *msg.Step) []byte {
 	if len(step.PromiseTag()) == 0 {
 		return nil
 	}
-	if r.tags == nil {
-		r.tags = map[msg.StepNumber][]byte{}
+	if r.restore.tags == nil {
+		r.restore.tags = map[msg.StepNumber][]byte{}
 	}
-	r.tags[r.cursor.Steps()] = step.PromiseTag()
+	r.restore.tags[r.cursor.Steps()] = step.PromiseTag()
 	return step.PromiseTag()
 }

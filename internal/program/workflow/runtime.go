@@ -171,7 +171,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	if run.failure != nil {
 		return r.parkRun(ctx, run, t)
 	}
-	if !run.ended && !t.Checks() && (t.Mode == msg.ModeQuery || run.resumesSoon()) {
+	if run.end.phase != phaseEnded && !t.Checks() && (t.Mode == msg.ModeQuery || run.resumesSoon()) {
 		kept = r.keepRun(ctx, run)
 	}
 	return outcome

@@ -66,6 +66,31 @@ func (r *run) countStep(step *msg.Step) {
 	}
 }
 
+// noteStep moves the current coroutine past a step. A new step gets the coroutine's compensation, so that a restart
+// can tell what was undone.
+func (r *run) noteStep(kind msg.StepKind, step *msg.Step) {
+	c := r.strands.current
+	for _, place := range r.ids.PassStep(&c.position, kind) {
+		if !r.cursor.Replaying() {
+			r.writer.AddDraws(msg.Draw{Step: r.cursor.Steps() - 1, Place: place})
+		}
+	}
+	if kind.HasEffect() && !r.cursor.LastReads() {
+		c.batch = r.work.joinBatch(r.cursor.Steps())
+	}
+	switch {
+	case r.cursor.Replaying():
+		r.unmarked = r.unmarked || c.undo.From > 0 && step.Undo.From == 0
+	case len(r.end.skipped) > 0 && r.end.phase == phaseRunning:
+		r.fail(errOtherEnd)
+	default:
+		step.Undo = c.undo
+	}
+	if len(r.inbox.drops) > 0 {
+		r.inbox.dropSignals(r.cursor.Steps())
+	}
+}
+
 // notUserCode has prefixes of functions that are not user code.
 var notUserCode = []string{
 	"github.com/holdfast-io/holdfast.", "github.com/holdfast-io/holdfast/internal/program/service.",

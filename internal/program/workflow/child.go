@@ -1,0 +1,75 @@
+package workflow
+
+import (
+	"cmp"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+)
+
+// This file starts children, and asks them to stop.
+
+// ParentClose decides about a child when its parent ends.
+type ParentClose uint8
+
+// The policies for children.
+const (
+	CloseCancel  ParentClose = iota // cancel the child
+	CloseAbandon                    // let the child run
+	CloseWait                       // end the parent after the child
+)
+
+// Child starts another workflow.
+func (x *Context) Child(o msg.Outgoing, policy ParentClose) *Future {
+	r := x.live()
+	if x.isCancelled(r) {
+		return x.refuse(msg.StepChild, o.Target.String(), policy != CloseCancel)
+	}
+	o.Kept = policy != CloseCancel
+	f := x.message(msg.StepChild, o)
+	r.addChild(&child{target: o.Target, affinity: o.Affinity, policy: policy})
+	return f
+}
+
+// addChild notes the child of the step that was just added.
+func (r *run) addChild(c *child) {
+	if c.policy == CloseAbandon && !r.cursor.Replaying() {
+		r.writer.LastStep().SetAbandoned()
+	}
+	r.work.addChild(r.cursor.Steps(), c)
+}
+
+// cancelChild cancels a child, unless it outlives its parent.
+func (r *run) cancelChild(step msg.StepNumber) {
+	c := r.work.children[step]
+	if c == nil || c.policy == CloseAbandon || c.cancelSent {
+		return
+	}
+	c.cancelSent = true
+	r.writer.Send(cmp.Or(c.cancel, &msg.Outgoing{Target: c.target, Affinity: c.affinity, Kind: msg.MessageCancel}))
+}
+
+// cancelUnawaited cancels the children with CloseCancel or another policy, if a deadlock has ended the wait for them.
+func (r *run) cancelUnawaited(also ParentClose) {
+	for _, step := range sorted(r.work.children) {
+		if c := r.work.children[step]; r.work.open[step] == nil && (c.policy == CloseCancel || c.policy == also) {
+			r.cancelChild(step)
+		}
+	}
+}
+
+// stopChild asks the child of a step to stop, if the step has one. A run that the step has only joined continues, and
+// the step gets its outcome. An invocation gets only the final request, because a second one would end its compensations.
+func (r *run) stopChild(step msg.StepNumber) {
+	c := r.work.children[step]
+	if c == nil || c.policy == CloseAbandon || c.target.Kind == invoke.Kind || r.end.phase >= phaseAwaiting {
+		r.cancelChild(step)
+		return
+	}
+	c.askedToStop = true
+	if r.cursor.Replaying() {
+		return
+	}
+	headers := []msg.Header{{Name: msg.HeaderStillWaits, Value: "true"}}
+	r.writer.Send(&msg.Outgoing{Target: c.target, Affinity: c.affinity, Kind: msg.MessageCancel, Headers: headers})
+}

@@ -1,0 +1,139 @@
+package workflow
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file collects all that the end of a run needs to know. The end itself is in conclude.go.
+
+// phase says how far the end of a run has come. It only grows, but a panic may skip a phase.
+type phase uint8
+
+const (
+	phaseRunning  phase = iota
+	phaseUndoing        // the function has returned: the run stops its work, compensates and cleans up
+	phaseAwaiting       // the compensations and cleanups have returned: the run waits for its remaining work
+	phaseEnded
+)
+
+// ending has the functions that run at the end of a run, and the facts that decide its result.
+type ending struct {
+	phase         phase
+	compensations undoStack
+	cleanups      undoStack
+	undos         []msg.Undo    // all that were registered
+	skipped       []msg.Undo    // those that have succeeded in an earlier run
+	tail          *msg.Outgoing // may be nil
+	dropped       []droppedStart
+	lastFailed    msg.StepNumber
+}
+
+// compensation is a function of OnFailure or Cleanup.
+type compensation struct {
+	undo   msg.Undo
+	fn     func(*Context) *msg.Error
+	values *keyValue // of the context that has registered it
+}
+
+// undoStack has the functions that have not run yet. The last one runs first.
+type undoStack []compensation
+
+func (s *undoStack) pop() compensation {
+	last := (*s)[len(*s)-1]
+	*s = (*s)[:len(*s)-1]
+	return last
+}
+
+// register adds a function that may undo the steps from a batch on. One that another compensation
+// registers is part of that one, and comes with its undo.
+func (e *ending) register(c compensation, batch msg.StepNumber, cleanup bool) {
+	if c.undo.From == 0 {
+		c.undo = msg.Undo{From: max(batch, 1), Number: uint32(len(e.undos) + 1), Cleanup: cleanup}
+		e.undos = append(e.undos, c.undo)
+	}
+	if cleanup {
+		e.cleanups = append(e.cleanups, c)
+	} else {
+		e.compensations = append(e.compensations, c)
+	}
+}
+
+var errOtherEnd = errors.New("it was restarted at a compensation, but does not end with the same compensations: restart it from an earlier step")
+
+// lacksSkipped reports whether the code has not registered a function that it has to skip. With
+// another number, that one would run again.
+func (e *ending) lacksSkipped() bool {
+	return slices.ContainsFunc(e.skipped, func(undo msg.Undo) bool {
+		return int(undo.Number) > len(e.undos) || e.undos[undo.Number-1] != undo
+	})
+}
+
+// wasCompensated reports whether an earlier run has compensated steps of this one, which must not succeed then.
+func (e *ending) wasCompensated() bool {
+	return slices.ContainsFunc(e.skipped, func(undo msg.Undo) bool { return !undo.Cleanup })
+}
+
+// droppedStart is a step that a cancellation has refused.
+type droppedStart struct {
+	future *Future
+	text   string
+}
+
+// drop notes a refused step that would have outlived the function.
+func (e *ending) drop(f *Future, text string) {
+	f.unseen = true
+	e.dropped = append(e.dropped, droppedStart{f, text})
+}
+
+// droppedError returns the error of a function that has not awaited such a step, or nil.
+func (e *ending) droppedError() *msg.Error {
+	for _, d := range e.dropped {
+		if d.future.unseen {
+			return msg.Errorf(msg.CodeCancelled, "the workflow was cancelled before it could start %s", d.text)
+		}
+	}
+	return nil
+}
+
+// stepError returns the error of a step as the code gets it. The error may be nil.
+func (e *ending) stepError(step msg.StepNumber, err *msg.Error) *msg.Error {
+	if err == nil {
+		return nil
+	}
+	e.lastFailed = max(e.lastFailed, step)
+	return err.OfStep(step)
+}
+
+// compensationError returns the error, or nil, of a compensation whose steps begin at first. If the error
+// names none of them, the last failed one stands for it: a restart must not pass over a failed compensation.
+func (e *ending) compensationError(err *msg.Error, first msg.StepNumber) *msg.Error {
+	if err == nil || e.lastFailed < first || slices.ContainsFunc(err.Steps, func(step msg.StepNumber) bool { return step >= first }) {
+		return err
+	}
+	return err.OfStep(e.lastFailed)
+}
+
+// joined returns err with the text and the codes of a later error. Either may be nil.
+func joined(err *msg.Error, source msg.LaterWork, later *msg.Error) *msg.Error {
+	if err == nil || later == nil {
+		return cmp.Or(err, later)
+	}
+	both := err.With(later.Code).With(later.Also...)
+	both.Quote(source.Opening(), later, math.MaxInt)
+	both.Steps = joinedCauses(err, later)
+	return both
+}
+
+// causesOfRunMax bounds the steps that the error of a run names. A restart begins at the first ones.
+const causesOfRunMax = 32
+
+// joinedCauses returns the steps of two errors.
+func joinedCauses(err, later *msg.Error) []msg.StepNumber {
+	steps := slices.Concat(err.Steps, later.Steps)
+	return steps[:min(len(steps), causesOfRunMax)]
+}
