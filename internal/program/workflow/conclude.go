@@ -271,8 +271,8 @@ func (r *run) awaitHeld(wasCancelled bool) {
 	r.stopIfCancelledSince(wasCancelled, 0)
 	r.awaitUnfinished()
 	r.stopAtCut()
-	if !r.writer.Facts() && !r.cursor.Replaying() && !r.held.marked {
-		return // an earlier release ends the run here, and would park one that goes on
+	if r.endsAfterFirstWait() {
+		return
 	}
 	r.held.closed = true
 	r.stopLeftovers() // a strand may have started a child during the wait
@@ -289,6 +289,19 @@ func (r *run) awaitHeld(wasCancelled bool) {
 		r.strands.haltOthers()
 		r.awaitUnfinished()
 	}
+}
+
+// endsAfterFirstWait reports whether a run under locks ends as an earlier release does, which would park one that goes on.
+// No mark records that, so a replay tells it from the end of the journal. A further wait would let strands make steps
+// that the run has never made. A run with a seed began in data that no such release can read.
+func (r *run) endsAfterFirstWait() bool {
+	switch {
+	case r.held.marked:
+		return false
+	case r.cursor.Replaying():
+		return !r.ids.HasSeed() && r.cursor.IsFinal() && len(r.cursor.Recorded()) == 0
+	}
+	return !r.writer.Facts()
 }
 
 // awaitUnfinished waits for the steps with an effect that are open now.
