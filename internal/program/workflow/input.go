@@ -44,8 +44,8 @@ func (untyped) Varies() value.Mask              { return nil }
 type hasher func(input msg.Payload) msg.Fingerprint
 
 // addStepWith is addStep for a request with an input.
-func (r *run) addStepWith(w journal.Request, to Receiver, input msg.Payload, hash hasher) (msg.StepNumber, *msg.Step) {
-	number, step := r.nextStep(&w)
+func (r *run) addStepWith(w *journal.Request, to Receiver, input msg.Payload, hash hasher) (msg.StepNumber, *msg.Step) {
+	number, step := r.nextStep(w)
 	switch {
 	case !r.cursor.Replaying():
 		r.keepInput(step, to, input, hash)

@@ -40,7 +40,7 @@ func (x *Context) addInvocation(kind msg.StepKind, in *invoke.Input, start msg.O
 	rest := *in
 	rest.Argument = nil
 	h := journal.Hashing(nil).Number(uint64(kind)).Payload(new(rest.Payload())).Number(uint64(start.NotBefore))
-	start.Step, _ = x.run.addStepWith(w, Receiver{Kind: in.Service, Name: in.Handler}, msg.Payload{Body: in.Argument},
+	start.Step, _ = x.run.addStepWith(&w, Receiver{Kind: in.Service, Name: in.Handler}, msg.Payload{Body: in.Argument},
 		func(argument msg.Payload) msg.Fingerprint { return h.Payload(&argument).Sum() })
 	if x.run.writer.Facts() {
 		start = invoke.Book(in, start, kind == msg.StepChild)

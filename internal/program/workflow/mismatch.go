@@ -16,7 +16,7 @@ import (
 type Mismatch = journal.Mismatch
 
 // failMismatch stops the run at a request that differs from its journal.
-func (r *run) failMismatch(recorded string, w journal.Request) {
+func (r *run) failMismatch(recorded string, w *journal.Request) {
 	r.failure = &Mismatch{Workflow: r.target, Step: r.cursor.Steps(), Recorded: recorded, Asked: journal.StepText(w.Kind, w.Text()), Line: userLine()}
 	for {
 		r.strands.current.block()

@@ -19,7 +19,7 @@ func (r *run) addStep(w journal.Request) (msg.StepNumber, *msg.Step) {
 		if recorded == journal.StepText(w.Kind, w.Text()) {
 			recorded += " with another input"
 		}
-		r.failMismatch(recorded, w)
+		r.failMismatch(recorded, &w)
 	}
 	return number, step
 }

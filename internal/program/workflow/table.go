@@ -29,6 +29,7 @@ type stepTable struct {
 	cancelled  map[msg.StepNumber]*Future // activities in stepCancelled, whose attempts may still run
 	children   map[msg.StepNumber]*child  // that have not ended; after a deadlock, a child outlasts its step
 	hasDrained bool                       // some step has been in stepDraining; most runs need not search for one
+	hasWaits   bool                       // likewise, some step has been a timer or a promise
 
 	sent      int            // the number of open steps that are sent messages
 	firstSent msg.StepNumber // none of those is before it
@@ -68,6 +69,8 @@ func (t *stepTable) joinBatch(step msg.StepNumber) msg.StepNumber {
 func (t *stepTable) add(f *Future, reads bool) {
 	t.open[f.step] = f
 	switch {
+	case f.kind == msg.StepTimer || f.kind == msg.StepPromise:
+		t.hasWaits = true
 	case f.kind == msg.StepSend:
 		f.shielded = true
 		t.sent++
@@ -188,7 +191,7 @@ const unawaitedOpenMax = 256
 
 // unawaited returns the open timers and promises for which no coroutine waits, such as those that have lost a Select.
 func (t *stepTable) unawaited() (steps []msg.StepNumber) {
-	if len(t.open) > unawaitedOpenMax {
+	if !t.hasWaits || len(t.open) > unawaitedOpenMax {
 		return nil
 	}
 	for step, f := range t.open {
@@ -282,6 +285,9 @@ func (t *stepTable) unreadFailures() (reasons []string) {
 func isReported(f *Future) bool { return f.reported }
 
 func sorted[V any](of map[msg.StepNumber]V) []msg.StepNumber {
+	if len(of) == 0 {
+		return nil
+	}
 	steps := make([]msg.StepNumber, 0, len(of))
 	for step := range of {
 		steps = append(steps, step)

@@ -117,7 +117,7 @@ func (c *Cursor) AtCut() bool { return c.cut && len(c.recorded) == 0 }
 func (c *Cursor) Continues() bool { return c.continues }
 
 // AtDivision reports whether a replay has reached the place at which its turn was full.
-func (c *Cursor) AtDivision() bool { return c.continues && len(c.recorded) == 0 }
+func (c *Cursor) AtDivision() bool { return c.continues && c.replaying && len(c.recorded) == 0 }
 
 // EndsEarly reports whether the current entry ends after its last step, and not where all strands wait.
 func (c *Cursor) EndsEarly() bool { return c.cut || c.continues }
