@@ -8,7 +8,7 @@ import (
 )
 
 // scheduler has the coroutines of a run, and decides which one runs next: they take turns in the order of their
-// creation. That order is stored format, because it numbers the steps.
+// creation. This order is stored format, because it numbers the steps.
 type scheduler struct {
 	stacks     *stacks
 	coroutines []*coroutine

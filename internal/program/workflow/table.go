@@ -9,7 +9,7 @@ import (
 
 // This file keeps the books of a run's steps. DESIGN.md has a table of their states.
 
-// stepState says whether a cancellation or a scope has interfered with a step. Future.done says whether it has a result.
+// stepState reports whether a cancellation or a scope has interfered with a step. Future.done reports whether it has a result.
 type stepState uint8
 
 const (
