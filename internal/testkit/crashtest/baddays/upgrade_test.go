@@ -21,7 +21,13 @@ import (
 var releases = []struct {
 	name, commit string
 	readsOurs    bool // it can load the records of this tree
-}{{"0.2.0", "2a95a3a", false}, {"0.3.0", "8d2f1f78", true}, {"0.4.0", "6d94381b", true}}
+	knowsFormat  bool // it knows the format to which this tree raises the data
+}{
+	{name: "0.2.0", commit: "2a95a3a"},
+	{name: "0.3.0", commit: "8d2f1f78", readsOurs: true},
+	{name: "0.4.0", commit: "6d94381b", readsOurs: true},
+	{name: "0.5.0", commit: "3e7209de", readsOurs: true, knowsFormat: true},
+}
 
 const root = "../../../.."
 
@@ -59,7 +65,7 @@ func TestUpgradeSurvivesKillsOfEitherRelease(t *testing.T) {
 	ours := buildBank(t, root)
 	for _, release := range releases {
 		t.Run(release.name, func(t *testing.T) {
-			u := upgrade{old: buildBank(t, checkOut(t, release.commit)), ours: ours, readsOurs: release.readsOurs}
+			u := upgrade{old: buildBank(t, checkOut(t, release.commit)), ours: ours, readsOurs: release.readsOurs, knowsFormat: release.knowsFormat}
 			t.Run("cluster", u.testCluster)
 			t.Run("replicas", u.testReplicas)
 			if release.name == "0.3.0" { // it stores feeds, but does not serve them
@@ -73,8 +79,9 @@ func TestUpgradeSurvivesKillsOfEitherRelease(t *testing.T) {
 
 // upgrade has the programs before and after.
 type upgrade struct {
-	old, ours string
-	readsOurs bool
+	old, ours   string
+	readsOurs   bool
+	knowsFormat bool
 }
 
 // books counts the rounds of transfers. In each, all payers pay 1 to their payees.
@@ -165,6 +172,16 @@ func (u upgrade) testCluster(t *testing.T) {
 	ours.await("GET", "overview", "", `"format":6`)
 	b.pay(ours)
 	b.check(ours)
+	if !u.knowsFormat {
+		u.wantRefusedFormat(t, url)
+		return
+	}
+	b.pay(ours)
+	ours.Kill()
+	b.check(join(u.old))
+}
+
+func (u upgrade) wantRefusedFormat(t *testing.T, url string) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	output, err := exec.CommandContext(ctx, u.old, "serve", "--cluster", url, "--listen", "127.0.0.1:0").CombinedOutput()
