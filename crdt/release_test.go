@@ -114,6 +114,26 @@ func releasedORMap[T any, P Value[T]](inner released[T, P], removal int) release
 		func(m *ORMap[T, P]) string { return inner.showAll(m.Keys(), m.Get) }}
 }
 
+// releasedRetiring removes and updates a key so often beside concurrent updates that old generations become a sum or a horizon.
+func releasedRetiring[T any, P Value[T]](inner released[T, P]) released[ORMap[T, P], *ORMap[T, P]] {
+	const step, rounds = 6, 12
+	plain := releasedORMap(inner, -1)
+	return released[ORMap[T, P], *ORMap[T, P]]{
+		func(m *ORMap[T, P], r Replica, n int) *ORMap[T, P] {
+			if n != step {
+				return plain.change(m, r, n)
+			}
+			for range rounds {
+				concurrent := plain.change(Clone(m), "d", step)
+				m.Remove("k0")
+				plain.change(m, r, step)
+				m.Merge(concurrent)
+			}
+			return Clone(m)
+		},
+		plain.show}
+}
+
 var releasedTypes = map[string]interface {
 	play() []goldenValue
 	check(t *testing.T, values []goldenValue)
@@ -129,6 +149,10 @@ var releasedTypes = map[string]interface {
 	"ORMap-GMap-GCounter":    releasedORMap(releasedGMap(releasedGCounter), 6),
 	"ORMap-ORMap-PNCounter":  releasedORMap(releasedORMap(releasedPNCounter, 7), 6),
 	"ORMap-ORMap-ORMap-GSet": releasedORMap(releasedORMap(releasedORMap(releasedGSet, 11), 7), 6),
+
+	"ORMap-Vote":              releasedORMap(releasedVote, 6),
+	"ORMap-PNCounter-retired": releasedRetiring(releasedPNCounter),
+	"ORMap-ORSet-retired":     releasedRetiring(releasedORSet),
 }
 
 // play returns the values of the history. After each fifth step, all replicas merge everything.
