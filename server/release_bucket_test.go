@@ -77,20 +77,20 @@ func openBucket(t *testing.T, c Config, golden []byte) []Config {
 			t.Fatal(err)
 		}
 	}
-	wantTablesOfABucket(t, c.Cluster)
 	return []Config{c}
 }
 
 // wantTablesOfABucket checks restored tables before a node has opened them.
-func wantTablesOfABucket(t *testing.T, cluster string) {
+func wantTablesOfABucket(t *testing.T, cluster string, dataFormat int) {
+	want := max(5, dataFormat) // a bucket needs format 5
 	conn, err := pgx.Connect(t.Context(), cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
 	var format int
-	if err := conn.QueryRow(t.Context(), "SELECT format FROM holdfast.cluster").Scan(&format); err != nil || format != 5 {
-		t.Fatalf("got tables of format %d and %v, want 5", format, err)
+	if err := conn.QueryRow(t.Context(), "SELECT format FROM holdfast.cluster").Scan(&format); err != nil || format != want {
+		t.Fatalf("got tables of format %d and %v, want %d", format, err, want)
 	}
 }
 

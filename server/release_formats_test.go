@@ -71,10 +71,12 @@ var releaseFiles = []string{
 	"directory-format2", "replicas-format2", "postgres-format2", "archive-format2", "export-format2",
 	"directory-format3", "replicas-format3", "postgres-format3", "archive-format3", "export-format3", "follower-format3",
 	"directory-format3" + encryptedSuffix, "postgres" + encryptedSuffix, "bucket-format3",
+	"directory-format6", "replicas-format6", "postgres-format6", "archive-format6", "export-format6", "follower-format6",
+	"directory-format6" + encryptedSuffix, "bucket-format6",
 }
 
 // newFormatFiles are the files that the next release is the first to write. They then belong to releaseFiles.
-var newFormatFiles = []string{"directory-format6", "replicas-format6", "postgres-format6", "bucket-format6"}
+var newFormatFiles []string
 
 // depotKeys name the two parts of the data. A restart lies between them. New data has format 3 or 6, so a release
 // writes the older formats by adding the parts laterKeys to the data of release 0.2.0.
@@ -152,6 +154,9 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration,
 		c = p.configure(t, c, pierVersion)
 	}
 	configs := stored.open(t, c, readGolden(t, file))
+	if configs[0].Files.Address != "" {
+		wantTablesOfABucket(t, configs[0].Cluster, format)
+	}
 	if converts {
 		convertAll(t, configs)
 		wantRows(t, configs)
@@ -180,6 +185,9 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration,
 		if p != nil && slices.Contains(wharfKeys, key) {
 			stevedore{d, p}.finishPier()
 		}
+		if p != nil && p.hasSlipway {
+			stevedore{d, p}.finishSlipway()
+		}
 	}
 	if !converts {
 		wantFormat(t, servers, raisedFormat(format))
@@ -203,7 +211,7 @@ func wantFormat(t *testing.T, servers []*runningServer, format int) {
 	})
 }
 
-func readGolden(t *testing.T, file string) []byte {
+func readGolden(t testing.TB, file string) []byte {
 	t.Helper()
 	golden, err := os.ReadFile(file)
 	if err != nil {
@@ -225,23 +233,30 @@ func writeFormats(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			stored, format := parseName(name)
-			w := writing{format: format, keys: depotKeys}
-			if continuesOldData(format) {
-				w.old, w.keys = readGolden(t, "testdata/releases/2a95a3a/"+stored.old+".txt"), laterKeys
-			}
-			c := depotConfig(t, name)
-			c.KeepFormat = format != 0 && format < msg.ReaderFacts
-			w.pier = newPier(c.App, w.keys)
-			golden := stored.write(t, w.pier.configure(t, c, pierVersion), w)
-			seen, err := json.MarshalIndent(w.pier.seen, "", "\t")
-			if err == nil && !t.Failed() {
-				err = errors.Join(os.WriteFile(seenFile(file), append(seen, '\n'), 0o644), os.WriteFile(file, golden, 0o644))
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			stored, _ := parseName(name)
+			writeData(t, file, stored.write)
 		})
+	}
+}
+
+// writeData writes a file with the data that its name asks for, and the file with the values that its runs have seen.
+func writeData(t *testing.T, file string, write func(*testing.T, Config, writing) []byte) {
+	name := strings.TrimSuffix(filepath.Base(file), ".txt")
+	stored, format := parseName(name)
+	w := writing{format: format, keys: depotKeys}
+	if continuesOldData(format) {
+		w.old, w.keys = readGolden(t, "testdata/releases/2a95a3a/"+stored.old+".txt"), laterKeys
+	}
+	c := depotConfig(t, name)
+	c.KeepFormat = format != 0 && format < msg.ReaderFacts
+	w.pier = newPier(c.App, file, w.keys)
+	golden := write(t, w.pier.configure(t, c, pierVersion), w)
+	seen, err := json.MarshalIndent(w.pier.seen, "", "\t")
+	if err == nil && !t.Failed() {
+		err = errors.Join(os.WriteFile(seenFile(file), append(seen, '\n'), 0o644), os.WriteFile(file, golden, 0o644))
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -286,27 +301,38 @@ func fillDepot(t *testing.T, configs []Config, w writing, take func(*runningServ
 	t.Helper()
 	w.pier.fillOlder(t, configs, w.keys)
 	began := time.Now()
-	for n, key := range w.keys {
-		servers := startAll(t, configs)
-		d := depot{servers[0], key, soon}
-		d.fill()
-		d.fillTopic()
-		if w.format != 0 {
-			d.fillWharf(w.format)
+	fillPart(t, configs, w, w.keys[0], func(stevedore) {})
+	fillPart(t, configs, w, w.keys[1], func(v stevedore) {
+		golden = take(v.runningServer)
+		if w.pier.hasSlipway {
+			v.wantEndingsOpen()
 		}
-		stevedore{d, w.pier}.fillPier()
-		wantFormat(t, servers, w.format)
-		time.Sleep(3 * time.Second) // until the servers write no more
-		if n == len(w.keys)-1 {
-			golden = take(servers[0])
-		}
-		close(w.pier.holds[key])
-		endAll(t, servers...)
-	}
+	})
 	if time.Since(began) > soon-10*time.Second {
 		t.Fatal("the writing was so slow that timers may have fired: repeat it")
 	}
 	return golden
+}
+
+// fillPart starts the servers, writes one part of the data, and calls whenIdle before it stops them.
+func fillPart(t *testing.T, configs []Config, w writing, key string, whenIdle func(stevedore)) {
+	t.Helper()
+	servers := startAll(t, configs)
+	v := stevedore{depot{servers[0], key, soon}, w.pier}
+	v.fill()
+	v.fillTopic()
+	if w.format != 0 {
+		v.fillWharf(w.format)
+	}
+	v.fillPier()
+	wantFormat(t, servers, w.format)
+	if w.pier.hasSlipway {
+		v.fillSlipway()
+	}
+	time.Sleep(3 * time.Second) // until the servers write no more
+	whenIdle(v)
+	close(w.pier.holds[key])
+	endAll(t, servers...)
 }
 
 // pack returns a directory as text.

@@ -7,11 +7,14 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/frontend/outbox"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -25,11 +28,17 @@ func hasPier(release string) bool {
 	return !slices.Contains([]string{"0.1.0", "0.2.0", "24ee1d43", "format-2", "format-3", "0.3.0"}, release)
 }
 
+// hasSlipway reports whether a file has the slipway.
+func hasSlipway(file string) bool {
+	_, format := parseName(filepath.Base(file))
+	return format >= msg.ReaderFacts
+}
+
 // seenFile returns the name of the file with the values that belong to golden data.
 func seenFile(file string) string { return strings.TrimSuffix(file, ".txt") + ".json" }
 
-func newPier(depot *holdfast.App, keys []string) *pier {
-	p := &pier{depot: depot, holds: map[string]chan struct{}{}, seen: map[string]logbook{}}
+func newPier(depot *holdfast.App, file string, keys []string) *pier {
+	p := &pier{depot: depot, hasSlipway: hasSlipway(file), holds: map[string]chan struct{}{}, seen: map[string]logbook{}}
 	for _, key := range keys {
 		p.holds[key] = make(chan struct{})
 	}
@@ -38,7 +47,7 @@ func newPier(depot *holdfast.App, keys []string) *pier {
 
 func openPier(t *testing.T, depot *holdfast.App, file string) *pier {
 	t.Helper()
-	p := &pier{depot: depot}
+	p := &pier{depot: depot, hasSlipway: hasSlipway(file)}
 	if err := json.Unmarshal(readGolden(t, seenFile(file)), &p.seen); err != nil {
 		t.Fatal(err)
 	}
@@ -50,6 +59,9 @@ func (p *pier) configure(t *testing.T, c Config, version int) Config {
 	c.AllowedURLs = []string{p.endpoint, winchAddress}
 	c.App = p.app(version)
 	c.Services = Services{Listen: "127.0.0.1:0", Retention: ages, Transport: winch{p}}
+	if p.hasSlipway {
+		c.Drivers["postgres"] = outbox.Open
+	}
 	return c
 }
 
@@ -70,6 +82,12 @@ func (p *pier) fillOlder(t *testing.T, configs []Config, keys []string) {
 		v.await("entities/rack/KEY-old-way", `["old"]`)
 		v.awaitNotes("old-way")
 		v.await("workflows/voyage/KEY-old-way/history", `"kind":"signal"`)
+		if p.hasSlipway {
+			v.startRepaint("1")
+		}
+	}
+	if p.hasSlipway { // otherwise the first part would have only runs from before the raise
+		wantFormat(t, servers, msg.ReaderFacts)
 	}
 	endAll(t, servers...)
 }

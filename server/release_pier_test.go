@@ -32,6 +32,9 @@ type pier struct {
 	endpoint string // the URL of the feed's receiver
 	posts    livetest.Buffer
 
+	hasSlipway bool
+	caulked    livetest.Buffer // a line for each attempt of caulk since the data was opened
+
 	mutex sync.Mutex
 	seen  map[string]logbook
 }
@@ -94,7 +97,11 @@ var cargo = strings.Repeat("timber, ", 320)
 
 // app returns the depot with a version of the pier. The data has been served by the versions 0 and 1.
 func (p *pier) app(version int) *holdfast.App {
-	return holdfast.NewApp("depot", p.depot,
+	base := p.depot
+	if p.hasSlipway {
+		base = holdfast.NewApp("depot", base, p.slipwayApp(version))
+	}
+	return holdfast.NewApp("depot", base,
 		voyage.Handle(func(ctx *holdfast.WorkflowContext, in itinerary) (logbook, error) {
 			return (&sailing{p, in, version, logbook{}}).run(ctx)
 		}).Retain(ages).Locks(keyOfLegs("held", "holder", "heir", "waiter")).Shares(keyOfLegs("shared", "sharer")),

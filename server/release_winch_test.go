@@ -18,7 +18,7 @@ import (
 )
 
 // The winch is the service of the pier: a virtual object whose handler hoists a load. It sets a state, calls a rack, sleeps
-// if the load is slow, and returns the id and the seed of its invocation. Never change what it stores or asks for.
+// if the load is slow or stuck, and returns the id and the seed of its invocation. Never change what it stores or asks for.
 
 var hoist = holdfast.NewObjectHandler[string, string]("Winch", "hoist")
 
@@ -35,7 +35,11 @@ func (w winch) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer := httptest.NewRecorder()
 	if r.Method == http.MethodGet {
 		answer.Header().Set("Content-Type", "application/vnd.restate.endpointmanifest.v4+json")
-		answer.Body.WriteString(winchManifest)
+		manifest := winchManifest
+		if strings.Contains(r.URL.Path, cranePath) {
+			manifest = strings.Replace(manifest, "Winch", "Crane", 1)
+		}
+		answer.Body.WriteString(manifest)
 		return answer.Result(), nil
 	}
 	defer r.Body.Close()
@@ -75,6 +79,8 @@ func (w winch) hoist(load string, replay []frames.Frame) []frames.Frame {
 		return []frames.Frame{suspend}
 	case strings.HasSuffix(load, "-slow") && !has(frames.TypeSleep):
 		return []frames.Frame{{Type: frames.TypeSleep, Body: m.Number(1, uint64(time.Now().Add(soon).UnixMilli())).Number(11, 3)}, suspend}
+	case strings.HasSuffix(load, "-stuck") && !has(frames.TypeSleep):
+		return []frames.Frame{{Type: frames.TypeSleep, Body: m.Number(1, uint64(time.Now().Add(ages).UnixMilli())).Number(11, 3)}, suspend}
 	case has(frames.TypeSleep) && !has(frames.TypeSleep.Completion()):
 		return []frames.Frame{suspend}
 	}
@@ -103,12 +109,17 @@ func wireFields(message []byte) map[protowire.Number][][]byte {
 	return fields
 }
 
-// hoist posts a load to the clients' port, with its name as the idempotency key, and returns the answer.
-func (v stevedore) hoist(path, load string) (answer string) {
+func (v stevedore) hoist(path, load string) string {
+	v.t.Helper()
+	return v.postLoad("Winch/"+path, load)
+}
+
+// postLoad posts a load to the clients' port, with its name as the idempotency key, and returns the answer.
+func (v stevedore) postLoad(path, load string) (answer string) {
 	v.t.Helper()
 	load = v.key + "-" + load
 	livetest.Eventually(v.t, "an answer for "+load, func() bool {
-		request, err := http.NewRequestWithContext(v.t.Context(), http.MethodPost, "http://"+v.ServicesAddr()+"/Winch/"+v.text(path), strings.NewReader(`"`+load+`"`))
+		request, err := http.NewRequestWithContext(v.t.Context(), http.MethodPost, "http://"+v.ServicesAddr()+"/"+v.text(path), strings.NewReader(`"`+load+`"`))
 		if err != nil {
 			v.t.Fatal(err)
 		}
@@ -128,13 +139,18 @@ func (v stevedore) hoist(path, load string) (answer string) {
 	return answer
 }
 
+func (v stevedore) registerDeployment(address string) {
+	v.t.Helper()
+	livetest.Eventually(v.t, "the registration", func() bool {
+		status, _ := v.ask("POST", "/deployments", `{"uri":"`+address+`","use_http_11":true}`)
+		return status < 300 || status == http.StatusConflict
+	})
+}
+
 // fillWinch leaves an ended invocation, a sleeping one that a run has called, one in the queue of its key, and a delayed one.
 func (v stevedore) fillWinch() {
 	v.t.Helper()
-	livetest.Eventually(v.t, "the registration", func() bool {
-		status, _ := v.ask("POST", "/deployments", `{"uri":"`+winchAddress+`","use_http_11":true}`)
-		return status < 300 || status == http.StatusConflict
-	})
+	v.registerDeployment(winchAddress)
 	v.hoist("KEY/hoist", "ended")
 	v.start("service", "")
 	v.wantRack("hoisted", "KEY-ended", "KEY-service-slow")
