@@ -79,7 +79,7 @@ func (l *List[V]) UnmarshalJSON(body []byte) error {
 	items := make([][]byte, len(raw))
 	for i, value := range raw {
 		var v V
-		if err := json.Unmarshal(value, &v); err != nil {
+		if err := shape.Decode(nil, value, &v); err != nil {
 			return fmt.Errorf("item %d: %w", i, err)
 		}
 		items[i] = value

@@ -117,7 +117,7 @@ func (m *Map[K, V]) UnmarshalJSON(body []byte) error {
 	changed := make(map[string][]byte, len(raw))
 	for key, value := range raw {
 		var v V
-		if err := json.Unmarshal(value, &v); err != nil {
+		if err := shape.Decode(nil, value, &v); err != nil {
 			return fmt.Errorf("entry %q: %w", key, err)
 		}
 		changed[key] = value
