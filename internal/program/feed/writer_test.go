@@ -45,7 +45,7 @@ func TestWriterGathersTheValuesOfFiftyMilliseconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began, sent := time.Now(), make(chan string, 10)
 		w := openTestWriter(t.Context(), func(w Write) error {
-			sent <- fmt.Sprintf("%v %d %s %v", time.Since(began), w.Number, w.Values, w.End)
+			sent <- fmt.Sprintf("%v %d %s %v", time.Since(began), w.Number, []byte(w.Values), w.End)
 			return nil
 		})
 		for n := range 7 {
