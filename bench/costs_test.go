@@ -1,3 +1,5 @@
+//go:build integration
+
 package bench
 
 import (
@@ -25,7 +27,7 @@ const costsFile = "testdata/costs.txt"
 var rewriteCosts = flag.Bool("rewrite", false, "write the ceilings in "+costsFile)
 
 const costsHead = `# Ceilings for one operation, which TestCostsStayAtTheirCeilings holds. To set them, also for a new line:
-#   go test ./bench -run CostsStay -rewrite
+#   go test -tags integration ./bench -run CostsStay -rewrite
 # workload callers allocations    records      syncs  log bytes
 `
 
@@ -75,7 +77,7 @@ func (l *costLine) complaint(column int, figure float64) string {
 	case figure > ceiling:
 		return fmt.Sprintf("%s, want at most %.3f: remove the cost, or accept it with -rewrite", facts, ceiling)
 	case l.ceilingFor(l.ceilingFor(figure)) < ceiling*clearGain*headroom:
-		return fmt.Sprintf("%s, far below %.3f: keep the gain with go test ./bench -run CostsStay -rewrite", facts, ceiling)
+		return fmt.Sprintf("%s, far below %.3f: keep the gain with go test -tags integration ./bench -run CostsStay -rewrite", facts, ceiling)
 	}
 	return ""
 }

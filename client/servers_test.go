@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -41,22 +40,6 @@ func TestConnectionLeavesANodeThatRefuses(t *testing.T) {
 	}
 	if first.Load() != 1 || second.Load() != 3 {
 		t.Errorf("got %d requests at the stopping node and %d at the other, want 1 and 3", first.Load(), second.Load())
-	}
-}
-
-func TestConnectionLeavesANodeThatIsSilent(t *testing.T) {
-	fulltest.Drill(t)
-	var first, second atomic.Int32
-	hung := make(chan struct{})
-	silent := node(t, &first, func(http.ResponseWriter, *http.Request) { <-hung })
-	defer close(hung)
-	conn := HTTP(silent + "," + node(t, &second, answers))
-	began := time.Now()
-	if _, err := conn.Invoke(t.Context(), Request{Kind: "a", Key: "k", Handler: "h"}); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(began); took < silentAfter || second.Load() != 1 {
-		t.Errorf("got the answer after %v, with %d requests at the other node", took, second.Load())
 	}
 }
 

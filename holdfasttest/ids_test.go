@@ -1,3 +1,5 @@
+//go:build integration
+
 package holdfasttest_test
 
 // These tests check the ids and idempotency keys that outlive a restart or a retry, in worlds with faults.

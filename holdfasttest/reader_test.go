@@ -1,3 +1,5 @@
+//go:build integration
+
 package holdfasttest_test
 
 // Goal: checks see the state that a reader could see, and mistakes are reported at once.
@@ -11,7 +13,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -109,16 +110,6 @@ func TestAlwaysSeesNoPartOfALockedRun(t *testing.T) {
 		_, err := carry.Call(c, "", g)
 		return err
 	})
-}
-
-// wants checks that a text contains parts.
-func wants(t *testing.T, text string, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if !strings.Contains(text, part) {
-			t.Errorf("%q is not in:\n%s", part, text)
-		}
-	}
 }
 
 func TestCodeThatBlocksIsNamedWithItsLine(t *testing.T) {

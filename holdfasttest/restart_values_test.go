@@ -1,3 +1,5 @@
+//go:build integration
+
 package holdfasttest_test
 
 // These tests check what a step gets and does when a restart repeats it beside other strands, or after a compensation.

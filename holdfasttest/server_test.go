@@ -1,3 +1,5 @@
+//go:build integration
+
 package holdfasttest_test
 
 // Goal: a test sees what a server would do, and what an operator would see. Method: small apps with one flaw each.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package holdfasttest_test
 
 // These tests restart sagas in worlds with faults. A notebook has each effect and each compensation in

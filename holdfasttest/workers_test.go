@@ -1,3 +1,5 @@
+//go:build integration
+
 package holdfasttest_test
 
 import (

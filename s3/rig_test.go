@@ -1,3 +1,5 @@
+//go:build integration
+
 package s3_test
 
 import (
@@ -16,7 +18,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -25,40 +26,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/s3"
-	"github.com/holdfast-io/holdfast/server"
 )
 
 // Goal: whole servers work with their files in a bucket. Method: processes of a program with s3.Files, a real
 // database, and SeaweedFS behind a proxy.
-
-const (
-	programVariable = "HOLDFAST_TEST_PROGRAM" // makes the process the program
-	patience        = 3 * time.Minute
-	groups          = 4 // with one partition each
-)
-
-// note is the state of an entity.
-type note struct {
-	Writes int
-	Text   string
-}
-
-func notesApp() *holdfast.App {
-	write := holdfast.NewUpdate[string, int](holdfast.NewEntity[note]("note"), "write")
-	return holdfast.NewApp("notes", write.Handle(func(ctx *holdfast.UpdateContext[note], text string) (int, error) {
-		ctx.State = note{ctx.State.Writes + 1, text}
-		return ctx.State.Writes, nil
-	}))
-}
-
-func TestMain(m *testing.M) {
-	if os.Getenv(programVariable) != "" {
-		time.AfterFunc(5*patience, func() { os.Exit(1) }) // in case the test is killed
-		server.Main(notesApp(), s3.Files())
-	}
-	os.Exit(m.Run())
-}
 
 func TestServersWithABucket(t *testing.T) {
 	fulltest.Slow(t, "starts SeaweedFS")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package server
 
 // These tests run the alerts and the dashboard of deploy/monitoring in Prometheus's own promtool.

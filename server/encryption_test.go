@@ -1,3 +1,5 @@
+//go:build integration
+
 package server
 
 // Goal: only nodes and replicas that can decrypt the data serve it. Method: real servers in this

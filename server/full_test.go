@@ -1,11 +1,11 @@
+//go:build integration
+
 package server
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -13,33 +13,6 @@ import (
 
 // Goal: a server with a full disk or a failed one behaves as in the guide for operators.
 // Method: a real node on a host in memory, whose log the test can fill or break.
-
-// brittleHost is a host whose disk can be full or broken.
-type brittleHost struct {
-	host.Host
-	full, broken atomic.Bool
-}
-
-func (h *brittleHost) Log() host.Log { return brittleLog{h.Host.Log(), h} }
-
-type brittleLog struct {
-	host.Log
-	disk *brittleHost
-}
-
-func (l brittleLog) Room() error {
-	if l.disk.full.Load() {
-		return fmt.Errorf("%w: 0 bytes are free", host.ErrFull)
-	}
-	return l.Log.Room()
-}
-
-func (l brittleLog) Append(f *host.Frame) error {
-	if l.disk.broken.Load() {
-		return fmt.Errorf("%w: input/output error", host.ErrPoisoned)
-	}
-	return l.Log.Append(f)
-}
 
 // TestFullDiskRefusesUpdatesAndServesReads also checks that updates work again when the disk
 // has space.
@@ -89,5 +62,3 @@ func TestRunReturnsTheErrorOfABrokenDisk(t *testing.T) {
 		t.Errorf("got %v, want ErrPoisoned with advice", err)
 	}
 }
-
-var _ host.Log = brittleLog{}

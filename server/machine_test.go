@@ -1,45 +1,13 @@
+//go:build integration
+
 package server
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast"
-
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
-
-// passage is the data of a gate.
-type passage struct{ Passed []string }
-
-var (
-	gates  = holdfast.NewMachine[passage]("gate")
-	closed = gates.State("closed")
-	opened = gates.State("opened")
-	pass   = holdfast.NewMessage[string](gates, "pass")
-	open   = holdfast.NewMessage[holdfast.Void](gates, "open")
-	ring   = holdfast.NewMessage[holdfast.Void](gates, "ring")
-	end    = holdfast.NewMessage[holdfast.Void](gates, "end")
-)
-
-// gateParts returns a machine that defers messages until it is open.
-func gateParts() holdfast.Part {
-	return gates.Handle(
-		closed.When(pass.Defer(), open.Do(func(m *holdfast.MachineContext[passage], _ holdfast.Void) error {
-			m.Goto(opened)
-			return nil
-		})),
-		opened.When(
-			pass.Do(func(m *holdfast.MachineContext[passage], name string) error {
-				m.Data.Passed = append(m.Data.Passed, name)
-				return nil
-			}),
-			ring.Ignore(),
-			end.Do(func(m *holdfast.MachineContext[passage], _ holdfast.Void) error {
-				m.Halt()
-				return nil
-			})))
-}
 
 // again kills the process and starts another one with the same data.
 func (m *mortal) again(dir string) *mortal {

@@ -1,90 +1,17 @@
+//go:build integration
+
 package server
 
 import (
-	"context"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
-
-// deadly is the exit code of a process that a handler has ended.
-const deadly = 7
-
-var (
-	mortals = holdfast.NewEntity[tally]("mortal")
-	die     = holdfast.NewUpdate[int64, int64](mortals, "die")
-
-	heirs   = holdfast.NewEntity[heir]("heir")
-	inherit = holdfast.NewUpdate[int64, int64](heirs, "inherit")
-	fall    = holdfast.NewActivity[string, int64]("fall")
-
-	doom = holdfast.NewUpdate[holdfast.Void, holdfast.Void](mortals, "doom")
-	jump = holdfast.NewActivity[holdfast.Void, holdfast.Void]("jump")
-)
-
-// heir is an entity whose initialiser ends the process at its first run.
-type heir struct {
-	ID    string
-	Worth int64
-}
-
-func create(ctx *holdfast.InitContext) (h heir, err error) {
-	h.ID = ctx.NewID()
-	h.Worth, err = fall.Call(ctx, os.Getenv(childVariable)+".fallen")
-	return h, err
-}
-
-// fallOnce is an activity that ends the process unless a file exists.
-func fallOnce(_ context.Context, mark string) (int64, error) {
-	if _, err := os.Stat(mark); err == nil {
-		return 40, nil
-	}
-	if err := os.WriteFile(mark, nil, 0o600); err != nil {
-		return 0, err
-	}
-	exitWhenAllowed()
-	return 0, nil
-}
-
-// exitWhenAllowed ends the process after the test has called [mortal.dies]. Until then the
-// test needs the process for its requests.
-func exitWhenAllowed() {
-	for ; ; time.Sleep(time.Millisecond) {
-		if _, err := os.Stat(os.Getenv(childVariable) + mayExit); err == nil {
-			os.Exit(deadly)
-		}
-	}
-}
-
-// mayExit is the suffix of the file, beside the data directory, that allows an exit.
-const mayExit = ".may-exit"
-
-// mortalApp has a handler that ends the process for inputs above one.
-func mortalApp() *holdfast.App {
-	return holdfast.NewApp("mortal", tallyApp(), gateParts(), die.Handle(func(ctx *holdfast.UpdateContext[tally], n int64) (int64, error) {
-		if n > 1 {
-			exitWhenAllowed()
-		}
-		ctx.State.N += n
-		return ctx.State.N, nil
-	}), doom.Handle(func(ctx *holdfast.UpdateContext[tally], _ holdfast.Void) (holdfast.Void, error) {
-		jump.Send(ctx, holdfast.None, holdfast.After(100*time.Millisecond))
-		return holdfast.None, nil
-	}), jump.Handle(func(context.Context, holdfast.Void) (holdfast.Void, error) {
-		exitWhenAllowed()
-		return holdfast.None, nil
-	}), fall.Handle(fallOnce), heirs.Options(holdfast.EntityOptions[heir]{OnCreate: create}),
-		inherit.Handle(func(ctx *holdfast.UpdateContext[heir], n int64) (int64, error) {
-			ctx.State.Worth += n
-			return ctx.State.Worth, nil
-		}))
-}
 
 // mortal is a server in another process.
 type mortal struct {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package server
 
 import (
@@ -16,14 +18,6 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
-)
-
-var (
-	voyages  = holdfast.NewWorkflow[string, string]("voyage")
-	landfall = holdfast.NewSignal[string](voyages, "land")
-	harbour  = holdfast.NewProgress[string](voyages)
-	cruises  = holdfast.NewWorkflow[string, string]("cruise")
-	_        = holdfast.NewQuery[string, string](cruises, "progress")
 )
 
 func voyageApp() *holdfast.App {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package server
 
 import (
@@ -13,8 +15,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
@@ -25,22 +25,12 @@ import (
 
 // Goal: an operator sees what the rows of a server do, and gets a clear error for each mistake. Method: real servers.
 
-// withoutFiles is the wrapper of a user, whose server takes checkpoints.
-type withoutFiles struct{ host.Host }
-
 func (r *runningServer) overview() (o answer.Overview) {
 	r.t.Helper()
 	if status, text := r.ask("GET", "/v1/overview", ""); status != 200 || json.Unmarshal([]byte(text), &o) != nil {
 		r.t.Fatalf("overview: got %d %s", status, text)
 	}
 	return o
-}
-
-func (r *runningServer) mustEnd() {
-	r.t.Helper()
-	if err := r.end(); err != nil {
-		r.t.Fatalf("Run: %v", err)
-	}
 }
 
 func TestMemoryMustFitTheProcessAndTheHost(t *testing.T) {
@@ -59,20 +49,6 @@ func TestMemoryMustFitTheProcessAndTheHost(t *testing.T) {
 	if _, err := New(Config{App: tallyApp(), Host: withoutFiles{openMemory(t)}, Memory: mebibyte}); err == nil || !strings.Contains(err.Error(), "has no files") {
 		t.Errorf("got %v, want that the host has no files", err)
 	}
-}
-
-// olderData returns a directory with checkpoints, in which the tally a is 40.
-func olderData(t *testing.T, partitions int) (dir string) {
-	t.Helper()
-	dir = t.TempDir()
-	h, err := embedded.Open(embedded.Config{Dir: dir, Identity: host.Identity{Partitions: partitions}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := startServer(t, Config{Host: withoutFiles{h}}).waitReady()
-	s.expect("POST", "/v1/entities/tally/a/add", "40", 200, "40")
-	s.mustEnd()
-	return dir
 }
 
 func TestNodeWithoutTablesOfFilesRefusesMemory(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package server
 
 import (
@@ -11,15 +13,6 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
-)
-
-var (
-	debts        = holdfast.NewWorkflow[holdfast.Void, int64]("debt")
-	debtPaid     = holdfast.NewSignal[sale](debts, "paid")
-	awaitPayment = debts.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (int64, error) {
-		s, err := debtPaid.Receive(ctx).Await(ctx)
-		return s.Cents, err
-	})
 )
 
 func paymentsTo(target holdfast.SourceTarget, key string) holdfast.Part {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package server
 
 import (
@@ -27,31 +29,6 @@ import (
 
 // Goal: every kind of server answers searches in views alike, and refuses what it cannot answer. Method: real servers,
 // whose tallies GROUP:NAME have one row, ordered by their number.
-
-var (
-	scoreView = holdfast.NewView[int64, int]("scores") // the value is the version of the index
-	nameView  = holdfast.NewView[string, holdfast.Void]("names")
-)
-
-// scoreParts has two indexes. The one of scores calls visit, which may be nil.
-func scoreParts(version int, visit func(key string)) holdfast.Parts {
-	return holdfast.Parts{
-		holdfast.Index(tallies, scoreView, version, func(key string, s tally, rows *holdfast.Rows[int64, int]) {
-			if visit != nil {
-				visit(key)
-			}
-			group, _, _ := strings.Cut(key, ":")
-			rows.Add(group, s.N, version)
-		}),
-		holdfast.Index(tallies, nameView, 1, func(key string, _ tally, rows *holdfast.Rows[string, holdfast.Void]) {
-			rows.Add("all", key, holdfast.None)
-		}),
-	}
-}
-
-func scoreApp(version int, visit func(string)) *holdfast.App {
-	return holdfast.NewApp("tally", tallyApp(), scoreParts(version, visit))
-}
 
 func (r *runningServer) score(key string, n int64) {
 	if _, err := add.Call(r.Client().With(r.t.Context()), key, n); err != nil {
@@ -288,23 +265,6 @@ func checkRefusals(t *testing.T, db *database.Server) {
 		t.Fatal(err)
 	}
 	wantRefusal(t, c, "files")
-}
-
-// rebuildVariable makes a child process rebuild the view scores, slowly from the key slowFrom on.
-const (
-	rebuildVariable = "HOLDFAST_TEST_REBUILD"
-	slowFrom        = "g:100"
-)
-
-func childApp() *holdfast.App {
-	if os.Getenv(rebuildVariable) == "" {
-		return mortalApp()
-	}
-	return scoreApp(2, func(key string) {
-		if key >= slowFrom {
-			time.Sleep(10 * time.Millisecond)
-		}
-	})
 }
 
 func TestRebuildContinuesAfterAKill(t *testing.T) {

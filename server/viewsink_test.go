@@ -1,13 +1,13 @@
+//go:build integration
+
 package server
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +15,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
@@ -26,40 +25,6 @@ import (
 
 // Goal: the sink of a view leaves no stale or missing row without a problem. Method: real servers and a real PostgreSQL
 // are killed, restored, repartitioned and given other code. The sink "out" copies the view "seats".
-
-type bench struct{ Seats int }
-
-var (
-	benches   = holdfast.NewEntity[bench]("bench")
-	setSeats  = holdfast.NewUpdate[int, holdfast.Void](benches, "set")
-	seatsView = holdfast.NewView[int, int]("seats")
-)
-
-// benchApp has a row for each seat. Its value is the version plus the number of seats. Version 0 has no view.
-func benchApp(version int) *holdfast.App {
-	parts := []holdfast.Part{setSeats.Handle(holdfast.NoResult(func(ctx *holdfast.UpdateContext[bench], seats int) error {
-		if ctx.State.Seats = seats; seats == 0 {
-			ctx.Delete()
-		}
-		return nil
-	}))}
-	if version > 0 {
-		parts = append(parts, holdfast.Index(benches, seatsView, version, func(key string, b bench, rows *holdfast.Rows[int, int]) {
-			for n := range b.Seats {
-				rows.Add(key, n, version+b.Seats)
-			}
-		}))
-	}
-	return holdfast.NewApp("park", parts...)
-}
-
-// sinkDatabaseVariable is the environment variable with the database of a child process that serves benchApp.
-const sinkDatabaseVariable = "HOLDFAST_TEST_SINK_DATABASE"
-
-func serveBenches(dir, url string) (code int) {
-	line := CommandLine{LogFormat: "json", Config: Config{DataDir: dir, Listen: "127.0.0.1:0", Partitions: 2, Brokers: []string{"db=" + url}}}
-	return exitCode(os.Stderr, "park", line.Serve(context.Background(), benchApp(1), os.Stderr))
-}
 
 type benchRig struct {
 	sinkRig

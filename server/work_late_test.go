@@ -1,3 +1,5 @@
+//go:build integration
+
 package server
 
 import (
@@ -22,38 +24,8 @@ import (
 // Goal: an execution that a worker has lost changes nothing afterwards. Method: it ignores its context, and
 // makes its first request only when it has been replaced.
 
-// sleeperVariable is the environment variable with the server of a child process that calls sleepAsChild.
-const sleeperVariable = "HOLDFAST_TEST_SLEEPER"
-
-var verses = holdfast.NewStream[string]("verses")
-
-// recitals returns an application whose activity has one attempt, and streams the name of its process. It calls
-// wait before Open, and done with the error of Close.
-func recitals(process string, wait func(context.Context), done func(context.Context, error)) *holdfast.App {
-	return holdfast.NewApp("recitals", verses.Options(holdfast.FeedOptions{}),
-		printJob.Handle(func(ctx *holdfast.WorkflowContext, key string) (string, error) { return printPage.Call(ctx, key) }),
-		printPage.Handle(func(ctx context.Context, key string) (string, error) {
-			wait(ctx)
-			out := verses.Open(ctx, key)
-			_ = out.Write(process) // Close returns each error
-			err := out.Close()
-			done(ctx, err)
-			return process, err
-		}, holdfast.Pool("printers"), holdfast.Retry{Attempts: 1}))
-}
-
 func promptRecitals(process string) *holdfast.App {
 	return recitals(process, func(context.Context) {}, func(context.Context, error) {})
-}
-
-// sleepAsChild is the command work with an activity that opens its stream after a line of input.
-func sleepAsChild(server string) (code int) {
-	wait := func(context.Context) {
-		fmt.Println("sleeping")
-		_, _ = fmt.Scanln()
-	}
-	app := recitals("sleeper", wait, func(ctx context.Context, err error) { fmt.Println("closed:", err, "context:", ctx.Err()) })
-	return run(context.Background(), app, []string{"recitals", "work", "--pool", "printers", "--server", server}, os.Stdout, os.Stderr)
 }
 
 // shownVerses returns the values that a reader of a key has after the last beginning, and a full stop for the end.

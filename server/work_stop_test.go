@@ -1,3 +1,5 @@
+//go:build integration
+
 package server
 
 import (
@@ -22,28 +24,7 @@ import (
 // Goal: a planned stop uses up no attempt, and no repeat runs beside its predecessor. Method: an activity with
 // one attempt in a queue with one permit. The lease is an hour, so nothing here waits for it.
 
-// workerVariable is the environment variable with the server of a child process that is a worker.
-const workerVariable = "HOLDFAST_TEST_WORKER"
-
-// uploads returns an application whose activity calls a function, and returns the name of its process.
-func uploads(process string, upload func(context.Context) error) *holdfast.App {
-	line := holdfast.NewQueue("line")
-	return holdfast.NewApp("uploads", line.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}), printPage.InQueue(line, nil),
-		printPage.Handle(func(ctx context.Context, _ string) (string, error) {
-			return fmt.Sprint(process, ", attempt ", holdfast.AttemptFrom(ctx).Number), upload(ctx)
-		}, holdfast.Pool("printers"), holdfast.Retry{Attempts: 1}),
-		printJob.Handle(func(ctx *holdfast.WorkflowContext, text string) (string, error) { return printPage.Call(ctx, text) }),
-		add.Handle(func(*holdfast.UpdateContext[tally], int64) (int64, error) { return 0, nil }),
-		get.Handle(holdfast.NoInput(func(*holdfast.ReadContext[tally]) (int64, error) { return 0, nil })))
-}
-
 func uploadAtOnce(context.Context) error { return nil }
-
-// workAsChild is the command work with a function that never returns.
-func workAsChild(server string) (code int) {
-	app := uploads("child", func(context.Context) error { fmt.Println("uploading"); select {} })
-	return run(context.Background(), app, []string{"uploads", "work", "--pool", "printers", "--server", server, "--shutdown-timeout", "1ms"}, os.Stdout, os.Stderr)
-}
 
 func serveApp(t *testing.T, c Config, app *holdfast.App) *runningServer {
 	c.App, c.WorkerLease = app, time.Hour

@@ -1,3 +1,5 @@
+//go:build integration
+
 package main
 
 // This test follows a user of KAR or Cloudstate: it installs the chart, labels namespaces, and applies

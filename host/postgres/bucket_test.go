@@ -1,3 +1,5 @@
+//go:build integration
+
 package postgres
 
 // Goal: files stay whole in a bucket that is slow, away or wrong, and no database deletes what another one needs.
@@ -28,17 +30,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
-
-const keep = time.Hour
-
-// bucketRig is a cluster with a prefix of its own.
-type bucketRig struct {
-	*testing.T
-	url, address string
-	proxy        *buckettest.Proxy
-	store        host.Bucket
-	clock        *clock
-}
 
 func TestBucket(t *testing.T) {
 	fulltest.Slow(t, "starts SeaweedFS")
@@ -74,56 +65,12 @@ func TestBucket(t *testing.T) {
 	}
 }
 
-// config has a new cache. Its clock is not set, so the node may join at any time.
-func (r bucketRig) config(c *Config) {
-	c.Files = BucketConfig{Bucket: r.store, Address: r.address, Keep: keep, Cache: r.TempDir()}
-	c.lookEvery, c.sweepEvery, c.bucketTimeout = -1, time.Hour, time.Minute
-}
-
-// node returns the owner of the log group, after its first look at the bucket.
-func (r bucketRig) node(url string, changes ...func(*Config)) *writer {
-	r.Helper()
-	ahead := r.clock.ahead.Swap(0) // a node with a wrong clock is refused
-	defer r.clock.ahead.Store(ahead)
-	w := own(r.T, url, append([]func(*Config){withRows, r.clock.set, r.config}, changes...)...)
-	w.cluster.bucket.joined = time.Now().Add(time.Duration(ahead))
-	must(r, w.cluster.bucket.look(r.Context()))
-	return w
-}
-
 func (r bucketRig) want(w *writer, state string, inDatabase, inBucket int) {
 	r.Helper()
 	_ = w.cluster.bucket.look(r.Context()) // the status has its error
 	must(r, w.cluster.bucket.count(r.Context()))
 	if f := w.cluster.Files(); f.State != state || f.InDatabase != inDatabase || f.InBucket != inBucket {
 		r.Fatalf("got %+v, want %s with %d files in the database and %d in the bucket", f, state, inDatabase, inBucket)
-	}
-}
-
-// uncached reads files from the bucket.
-func (r bucketRig) uncached(w *writer, list ...host.File) (err error) {
-	cache := w.cluster.bucket.cache
-	for _, file := range list {
-		cache.Remove(cache.Keys()...)
-		err = errors.Join(err, w.read(file))
-	}
-	return err
-}
-
-// objects returns the names of the files in the bucket.
-func (r bucketRig) objects() []string {
-	r.Helper()
-	names, err := r.store.Names(r.Context(), "")
-	must(r, err)
-	return slices.DeleteFunc(names, func(name string) bool {
-		return strings.HasSuffix(name, "-claim") || strings.HasSuffix(name, "-probe") || strings.Contains(name, "-node-")
-	})
-}
-
-func (r bucketRig) wantObjects(count int) {
-	r.Helper()
-	if got := r.objects(); len(got) != count {
-		r.Fatalf("got the objects %v, want %d", got, count)
 	}
 }
 

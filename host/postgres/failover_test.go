@@ -1,8 +1,9 @@
+//go:build integration
+
 package postgres
 
 import (
 	"errors"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -24,37 +25,6 @@ func TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame(t *testing.T) {
 	}
 	next := own(t, both)
 	check(t, next.log, w, next)
-}
-
-// appendWithoutStandby returns the writer, the address of both servers, and the result of the
-// append that the standby lacks.
-func appendWithoutStandby(t *testing.T) (*writer, string, error) {
-	primary := database.ForTest(t)
-	standby := newStandby(t, primary)
-	must(t, primary.WaitForStandby(t.Context()))
-	both := urlOf(address(t, primary), address(t, standby))
-	w := join(t, both)
-	livetest.Eventually(t, "the standby is synchronous", func() bool {
-		return w.number(t, `SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'`) == 1
-	})
-	w.run(t, `CHECKPOINT`) // the process that makes commits wait has read the setting then
-	must(t, errors.Join(w.acquire(), w.append(1)))
-	standby.Kill()
-	appended := start(func() error { return w.append(2) })
-	cancelWait := func() {
-		livetest.Eventually(t, "the append waits for the standby", func() bool {
-			return len(appended) > 0 || w.number(t, `SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`) > 0
-		})
-	}
-	cancelWait()
-	cancelWait()
-	primary.Kill()
-	must(t, primary.Start(t.Context()))
-	w.cluster.pool.Reset()
-	cancelWait()
-	primary.Kill()
-	must(t, errors.Join(standby.Start(t.Context()), standby.Promote()))
-	return w, both, <-appended
 }
 
 // TestFailoverEndsEveryNode has a node whose own frames are all at the standby. It may still have
@@ -144,24 +114,4 @@ func TestSilentServersDoNotHideThePrimary(t *testing.T) {
 		servers = append(servers, l.Addr().String())
 	}
 	beat(t, join(t, urlOf(append(servers, address(t, server))...)+"?"+query).cluster)
-}
-
-func newStandby(t *testing.T, primary *database.Server) *database.Server {
-	t.Helper()
-	standby, err := primary.NewStandby(t.Context())
-	must(t, err)
-	t.Cleanup(func() { standby.Remove() })
-	return standby
-}
-
-func urlOf(servers ...string) string {
-	return "postgres://holdfast@" + strings.Join(servers, ",") + "/postgres"
-}
-
-// address returns host and port of a server.
-func address(t *testing.T, s *database.Server) string {
-	t.Helper()
-	u, err := url.Parse(s.URL())
-	must(t, err)
-	return u.Host
 }

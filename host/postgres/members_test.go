@@ -15,19 +15,6 @@ func beat(t *testing.T, c *Cluster) host.Directory {
 	return d
 }
 
-// TestBeatConnectsAgainBeforeItHasTheLock breaks a session that does not have its lock yet.
-func TestBeatConnectsAgainBeforeItHasTheLock(t *testing.T) {
-	p, address := newProxy(t, newURL(t))
-	c := join(t, address).cluster
-	beat(t, c)
-	c.locked = false
-	p.cut()
-	if _, err := c.Beat(t.Context()); err == nil {
-		t.Error("beat on a broken connection: got no error")
-	}
-	beat(t, c)
-}
-
 func TestNodeWithoutSessionIsNotConnected(t *testing.T) {
 	database := newURLInEachRun(t)
 	p, address := newProxy(t, database)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package postgres
 
 // Goal: PgBouncer in session mode needs no configuration, and its other modes are refused before

@@ -1,3 +1,5 @@
+//go:build integration
+
 package postgres
 
 // Goal: nothing that Append confirmed is lost, and no frame is stored twice, when connections
@@ -5,168 +7,14 @@ package postgres
 // in the payloads of frames while a test disturbs them; then the log is read.
 
 import (
-	"context"
-	"encoding/binary"
 	"errors"
-	"log/slog"
 	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
-
-// writer appends frames with a number as their payload, and remembers which were confirmed.
-type writer struct {
-	cluster   *Cluster
-	log       host.Log
-	epoch     msg.Epoch
-	last      host.Frame
-	padding   int // bytes after the number
-	confirmed map[msg.FrameNumber]uint64
-}
-
-// join returns a writer that is a node of its own.
-func join(tb testing.TB, address string, changes ...func(*Config)) *writer {
-	tb.Helper()
-	config := Config{URL: address, Partitions: 1, Groups: 1, Logger: quiet}
-	for _, change := range changes {
-		change(&config)
-	}
-	c, err := Open(tb.Context(), config)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() { c.Close() })
-	w := &writer{cluster: c, confirmed: map[msg.FrameNumber]uint64{}}
-	if err := w.open(); err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() { w.group().Close() })
-	return w
-}
-
-var quiet = slog.New(slog.DiscardHandler)
-
-// own returns a writer that has acquired the group and appended a frame.
-func own(tb testing.TB, address string, changes ...func(*Config)) *writer {
-	tb.Helper()
-	w := join(tb, address, changes...)
-	must(tb, w.acquire())
-	must(tb, w.append(0))
-	return w
-}
-
-func must(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
-}
-
-func (w *writer) group() *group { return w.log.(*group) }
-
-// number returns the result of a query.
-func (w *writer) number(tb testing.TB, sql string) (n int) {
-	tb.Helper()
-	must(tb, w.cluster.pool.QueryRow(tb.Context(), sql).Scan(&n))
-	return n
-}
-
-// run runs statements without a time limit.
-func (w *writer) run(tb testing.TB, sql string) {
-	tb.Helper()
-	_, err := w.cluster.pool.Exec(tb.Context(), sql)
-	must(tb, err)
-}
-
-// start runs a function in a goroutine.
-func start(work func() error) <-chan error {
-	done := make(chan error, 1)
-	go func() { done <- work() }()
-	return done
-}
-
-// openGroup opens the first log group as it is now.
-func openGroup(c *Cluster) (host.Host, error) {
-	var epoch int64
-	if err := c.pool.QueryRow(context.Background(), `SELECT epoch FROM log_group WHERE id = 0`).Scan(&epoch); err != nil {
-		return nil, err
-	}
-	return c.Host(context.Background(), 0, msg.Epoch(epoch))
-}
-
-// open opens the group as it is now.
-func (w *writer) open() error {
-	h, err := openGroup(w.cluster)
-	if err != nil {
-		return err
-	}
-	if w.log != nil {
-		w.log.(*group).Close()
-	}
-	w.log = h.Log()
-	return nil
-}
-
-func (w *writer) acquire() error {
-	epoch, last, err := w.log.Acquire(context.Background())
-	if err == nil {
-		w.epoch, w.last = epoch, last
-	}
-	return err
-}
-
-// next returns the next frame.
-func (w *writer) next(value uint64) host.Frame {
-	f := host.Frame{Group: w.group().number, Epoch: w.epoch, Number: w.last.Number + 1, First: w.last.First + msg.Position(w.last.Count), Count: 1,
-		Payload: append(binary.BigEndian.AppendUint64(nil, value), make([]byte, w.padding)...)}
-	if w.last.Number > 0 {
-		f.Previous = w.last.Hash()
-	}
-	return f
-}
-
-func (w *writer) append(value uint64) error {
-	f := w.next(value)
-	if err := w.log.Append(&f); err != nil {
-		return err
-	}
-	w.last, w.confirmed[f.Number] = f, value
-	return nil
-}
-
-// check reads the log and compares it with what writers know.
-func check(tb testing.TB, log host.Log, writers ...*writer) {
-	tb.Helper()
-	stored := map[msg.FrameNumber]uint64{}
-	var before *host.Frame
-	for f, err := range log.Frames(1) {
-		if err != nil {
-			tb.Fatal(err)
-		}
-		if before != nil && f.Previous != before.Hash() {
-			tb.Fatalf("frame %d does not follow frame %d", f.Number, before.Number)
-		}
-		before = &f
-		stored[f.Number] = binary.BigEndian.Uint64(f.Payload)
-	}
-	count := 0
-	for _, w := range writers {
-		for number, want := range w.confirmed {
-			count++
-			if got, ok := stored[number]; !ok || got != want {
-				tb.Errorf("frame %d: got %d, stored %v, want %d", number, got, ok, want)
-			}
-		}
-	}
-	if count == 0 {
-		tb.Error("no append was confirmed")
-	}
-	tb.Logf("%d frames, %d confirmed", len(stored), count)
-}
 
 func TestAppendFindsOutWhetherAFrameWasStoredAfterALostAnswer(t *testing.T) {
 	database := newURL(t)

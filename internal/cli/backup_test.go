@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
-	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -113,38 +111,4 @@ func TestEncryptedServerIsBackedUpAndRestoredWithoutKeys(t *testing.T) {
 	wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", restored, "--at", at)
 	address, _ = serveTally(t, server.Config{DataDir: restored, EncryptionKeys: keys})
 	wantBackupOutput(t, address, 0, "103", "call", "tally", classified, "add", "3")
-}
-
-func TestEachReplicaServesTheSameBackup(t *testing.T) {
-	fulltest.Drill(t)
-	t.Parallel()
-	var listeners []net.Listener
-	var peers, addresses []string
-	for range 3 {
-		l := livetest.Listen(t)
-		listeners, peers = append(listeners, l), append(peers, l.Addr().String())
-	}
-	var stops []func()
-	for i, l := range listeners {
-		address, stop := serveTally(t, server.Config{
-			DataDir: t.TempDir(), Replicas: strings.Join(peers, ","), Advertise: peers[i],
-			ListenForReplicas: func(context.Context, string, string) (net.Listener, error) { return l, nil },
-		})
-		addresses, stops = append(addresses, address), append(stops, stop)
-	}
-	to, restored := t.TempDir(), t.TempDir()
-	addAndBackUp := func(address string) {
-		wantBackupOutput(t, address, 0, "", "call", "tally", "a", "add", "100", "--timeout", "2m")
-		wantBackupOutput(t, address, 0, "verified", "backup", "--to", to, "--timeout", "2m")
-	}
-	for _, address := range addresses {
-		addAndBackUp(address)
-	}
-	var status struct{ Leader int }
-	_ = json.Unmarshal([]byte(wantBackupOutput(t, addresses[0], 0, "leader", "replicas", "--json")), &status)
-	stops[max(status.Leader, 1)-1]()
-	addAndBackUp(strings.Join(addresses, ","))
-	wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", restored)
-	address, _ := serveTally(t, server.Config{DataDir: restored})
-	wantBackupOutput(t, address, 0, "401", "call", "tally", "a", "add", "1")
 }

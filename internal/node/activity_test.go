@@ -1,3 +1,5 @@
+//go:build integration
+
 package node_test
 
 // Goal: an activity starts only after its request is durable, is retried according to its

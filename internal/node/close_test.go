@@ -1,3 +1,5 @@
+//go:build integration
+
 package node_test
 
 // Goal: Close returns in time and reports unfinished work; all callers get a reply, and no

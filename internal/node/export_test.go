@@ -1,3 +1,5 @@
+//go:build integration
+
 package node
 
 // BlockLoops makes a loop of each log group stand still at its next report, as it does in a step that waits for a read.

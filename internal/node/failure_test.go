@@ -1,3 +1,5 @@
+//go:build integration
+
 package node_test
 
 // Goal: when the host fails, all callers get an error that says what is known, the node

@@ -1,3 +1,5 @@
+//go:build integration
+
 package node_test
 
 // Goal: a handler that misbehaves delays only its own entity, and only for a limited time.

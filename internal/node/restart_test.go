@@ -1,3 +1,5 @@
+//go:build integration
+
 package node_test
 
 // Goal: after any stop or crash, all acknowledged work is kept and nothing was done twice.

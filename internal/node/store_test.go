@@ -1,3 +1,5 @@
+//go:build integration
+
 package node_test
 
 // Goal: a node withstands a store that is slow or fails. Method: a store whose calls the test holds, in virtual time.

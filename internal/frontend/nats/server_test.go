@@ -1,3 +1,5 @@
+//go:build integration
+
 package nats
 
 // The tests of this file run a whole server with a real nats-server.

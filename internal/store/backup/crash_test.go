@@ -56,13 +56,6 @@ func TestKillsLoseNothingThatWasCopied(t *testing.T) {
 	killUnderLoad(t, fulltest.Count(3, 18), false)
 }
 
-// The targets begin with checkpoints, and the server converts its data.
-func TestKillsLoseNoRowsThatWereCopied(t *testing.T) {
-	fulltest.Drill(t)
-	t.Parallel()
-	killUnderLoad(t, fulltest.Count(3, 6), true)
-}
-
 func killUnderLoad(t *testing.T, rounds int, rows bool) {
 	listener := must(net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}))
 	address, port := listener.Addr().String(), must(listener.File())

@@ -15,7 +15,7 @@ const repeatedPackagesMax = 10
 
 func TestFewPackagesAreCompiledAgainForTests(t *testing.T) {
 	var repeated []string
-	for line := range strings.Lines(goForImage(t, "list", "-test", "-deps", "-f", "{{.ImportPath}}", "./...")) {
+	for line := range strings.Lines(goForImage(t, "list", "-tags=integration", "-test", "-deps", "-f", "{{.ImportPath}}", "./...")) {
 		name, binary, isVariant := strings.Cut(strings.TrimSpace(line), " [")
 		tested := strings.TrimSuffix(binary, ".test]")
 		if isVariant && name != tested && name != tested+"_test" {
@@ -30,7 +30,7 @@ func TestFewPackagesAreCompiledAgainForTests(t *testing.T) {
 }
 
 func TestCheckoutCompilesNoCSourceOfAnotherModule(t *testing.T) {
-	command := exec.CommandContext(t.Context(), "go", "list", "-deps", "-test", "-f", "{{if and .CFiles (not .Standard)}}{{.ImportPath}}{{end}}", "./...")
+	command := exec.CommandContext(t.Context(), "go", "list", "-tags=integration", "-deps", "-test", "-f", "{{if and .CFiles (not .Standard)}}{{.ImportPath}}{{end}}", "./...")
 	command.Dir = moduleRoot(t)
 	command.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=1", "GOWORK=auto"})
 	command.Stderr = os.Stderr

@@ -1,3 +1,5 @@
+//go:build integration
+
 package doctest
 
 import (
@@ -182,6 +184,7 @@ func TestAMistakeInACommandIsFound(t *testing.T) {
 	for _, text := range []string{
 		"frobnicate", "HOLDFAST_FROBNICATE=1 go test", "HOLDFAST_UPDATE=1 frobnicate", "go frobnicate", "go run ./examples/missing", "go run ./internal/msg", "go test ./missing/...",
 		"go run -C bench/missing .", "go vet -vettool=./frobnicate ./...", "go test ./internal/msg -run Frobnicate",
+		"go test ./internal/testkit/world -run TestSeeds",
 		"go get " + modulePath, "go mod edit -replace elsewhere=../holdfast",
 		"go run ./examples/counter serve --dada x", "holdfast frobnicate", "holdfast call --frobnicate", ".ci/walk",
 		"curl http://elsewhere.example.com/", "npm ci --prefix elsewhere", "npm install something",
@@ -302,6 +305,7 @@ func isFlagOfModel(word string) bool {
 func (s *shell) checkPackages(words []string) error {
 	var dirs []string
 	var pattern string
+	var integration bool
 	for i := 0; i < len(words); i++ {
 		switch {
 		case words[i] == "-race", words[i] == "-v", words[i] == "-append", strings.HasPrefix(words[i], "-seeds="), strings.HasPrefix(words[i], "-kill-for="):
@@ -310,8 +314,9 @@ func (s *shell) checkPackages(words []string) error {
 		case words[i] == "-run" && i+1 < len(words):
 			i++
 			pattern = words[i]
-		case words[i] == "-tags" && i+1 < len(words) && words[i+1] == "invariants":
+		case words[i] == "-tags" && i+1 < len(words) && slices.Contains([]string{"invariants", "integration", "integration,invariants"}, words[i+1]):
 			i++
+			integration = strings.Contains(words[i], "integration")
 		case strings.HasPrefix(words[i], "-vettool=./"):
 			if _, err := os.Stat(filepath.Join(s.root, "cmd", strings.TrimPrefix(words[i], "-vettool=./"))); err != nil {
 				return err
@@ -329,21 +334,24 @@ func (s *shell) checkPackages(words []string) error {
 	if pattern == "" || len(dirs) == 0 { // without a directory, the tests are those of the reader
 		return nil
 	}
-	return s.checkTests(dirs, pattern)
+	return s.checkTests(dirs, pattern, integration)
 }
 
 var testName = regexp.MustCompile(`(?m)^func ((?:Test|Example|Fuzz)\w*)\(`)
 
 // checkTests returns an error unless a pattern of -run matches a test: go test passes without one.
-func (s *shell) checkTests(dirs []string, pattern string) error {
+func (s *shell) checkTests(dirs []string, pattern string, integration bool) error {
 	top, _, _ := strings.Cut(pattern, "/")
 	wanted, err := regexp.Compile(top)
 	if err != nil {
 		return err
 	}
 	for _, dir := range dirs {
-		for _, name := range testName.FindAllStringSubmatch(contents(s.t, dir+"/*_test.go"), -1) {
-			if wanted.MatchString(name[1]) {
+		files, _ := filepath.Glob(filepath.Join(s.root, dir, "*_test.go"))
+		for _, file := range files {
+			text := contents(s.t, dir+"/"+filepath.Base(file))
+			isBuilt := integration || !strings.HasPrefix(text, "//go:build integration")
+			if isBuilt && slices.ContainsFunc(testName.FindAllStringSubmatch(text, -1), func(name []string) bool { return wanted.MatchString(name[1]) }) {
 				return nil
 			}
 		}

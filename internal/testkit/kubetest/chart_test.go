@@ -1,3 +1,5 @@
+//go:build integration
+
 package kubetest_test
 
 // The tests install the chart on a real API server, each release in a namespace of its own that admits only

@@ -1,3 +1,5 @@
+//go:build integration
+
 package world
 
 // Goal: the checks of both laws find each violation, and accept its nearest lawful history. Method: hand-written records.

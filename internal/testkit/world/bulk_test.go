@@ -1,3 +1,5 @@
+//go:build integration
+
 package world_test
 
 import (
@@ -229,7 +231,7 @@ func awaitHaul(w *world.World, c *world.Client, id string, h haul, tooLarge bool
 func TestRunsWithLargeValuesFinish(t *testing.T) {
 	for seed := *firstFlag; seed < *firstFlag+uint64(max(*seedsFlag, fulltest.Count(1, 40))); seed++ {
 		if result := runBulk(seed, false); result.Violation != "" {
-			t.Fatalf("%s\nrepeat with: go test ./internal/testkit/world -run %s -first=%d", result.Violation, t.Name(), seed)
+			t.Fatalf("%s\nrepeat with: go test -tags integration ./internal/testkit/world -run %s -first=%d", result.Violation, t.Name(), seed)
 		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package world_test
 
 // Goal: test the simulator itself. Method: worlds that run twice, worlds without an end,

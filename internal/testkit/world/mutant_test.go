@@ -1,4 +1,4 @@
-//go:build invariants
+//go:build integration && invariants
 
 package world_test
 
@@ -176,7 +176,7 @@ func TestFailurePrintsACommandThatRepeatsIt(t *testing.T) {
 	invariant.Plant(invariant.ReleaseEarly)
 	result := run(sorts(1))
 	text := explain(1, result)
-	command := regexp.MustCompile(`repeat with: go test ./internal/testkit/world -run 'TestSeeds\$' -seed=1 -only=(\S+) -operations=(\d+) -events`).FindStringSubmatch(text)
+	command := regexp.MustCompile(`repeat with: go test -tags integration ./internal/testkit/world -run 'TestSeeds\$' -seed=1 -only=(\S+) -operations=(\d+) -events`).FindStringSubmatch(text)
 	if command == nil || !strings.Contains(text, "shrunk from") || !strings.Contains(text, "VIOLATION") {
 		t.Fatalf("got %s", text)
 	}

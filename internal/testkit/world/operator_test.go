@@ -1,3 +1,5 @@
+//go:build integration
+
 package world_test
 
 import (
@@ -296,7 +298,7 @@ func TestBothLawsHoldWhereFeaturesMeet(t *testing.T) {
 	for seed := *firstFlag; seed < *firstFlag+uint64(count); seed++ {
 		result := runMedley(medleyOf(seed))
 		if result.Violation != "" {
-			t.Errorf("seed %d: %s\nrepeat with: go test ./internal/testkit/world -run BothLawsHoldWhere -first=%d -seeds=1 -nodes=%d -events", seed, result.Violation, seed, *nodesFlag)
+			t.Errorf("seed %d: %s\nrepeat with: go test -tags integration ./internal/testkit/world -run BothLawsHoldWhere -first=%d -seeds=1 -nodes=%d -events", seed, result.Violation, seed, *nodesFlag)
 		}
 		for fate, n := range result.Fates {
 			fates[fate] += n

@@ -1,3 +1,5 @@
+//go:build integration
+
 package world_test
 
 import (
@@ -127,7 +129,7 @@ func startVoyage(w *world.World, c *world.Client, door *holdfast.ClientContext, 
 func TestQueuesKeepTheirLimits(t *testing.T) {
 	for seed := *firstFlag; seed < *firstFlag+uint64(max(*seedsFlag, fulltest.Count(3, 30))); seed++ {
 		if result := harbour(seed); result.Violation != "" {
-			t.Fatalf("seed %d: %s\nrepeat with: go test ./internal/testkit/world -run QueuesKeep -first=%d", seed, result.Violation, seed)
+			t.Fatalf("seed %d: %s\nrepeat with: go test -tags integration ./internal/testkit/world -run QueuesKeep -first=%d", seed, result.Violation, seed)
 		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package world_test
 
 import (
@@ -41,7 +43,7 @@ func TestBriefWorldsWithRows(t *testing.T) {
 		r := run(shortened(c))
 		if sum.add(&r); r.Violation != "" {
 			line, _, _ := strings.Cut(r.Violation, "\n")
-			t.Errorf("seed %d: %.300s\nrepeat with: go test ./internal/testkit/world -run 'TestSeeds$' -brief -seed=%d -nodes=%d", seed, line, seed, c.Nodes)
+			t.Errorf("seed %d: %.300s\nrepeat with: go test -tags integration ./internal/testkit/world -run 'TestSeeds$' -brief -seed=%d -nodes=%d", seed, line, seed, c.Nodes)
 		}
 	}
 	if t.Log(&sum); count >= 40 {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package world_test
 
 import (
@@ -136,7 +138,7 @@ func TestBriefWorldsWithViews(t *testing.T) {
 	for seed := *firstFlag; seed < *firstFlag+uint64(cmp.Or(*seedsFlag, fulltest.Count(2, 6))); seed++ {
 		r, checked := briefViews(seed)
 		if rows, queries = rows+r.ViewRows, queries+checked; r.Violation != "" {
-			t.Errorf("seed %d: %.700s\nrepeat with: go test ./internal/testkit/world -run 'TestSeeds$' -brief -views -seed=%d -nodes=%d", seed, r.Violation, seed, *nodesFlag)
+			t.Errorf("seed %d: %.700s\nrepeat with: go test -tags integration ./internal/testkit/world -run 'TestSeeds$' -brief -views -seed=%d -nodes=%d", seed, r.Violation, seed, *nodesFlag)
 		}
 	}
 	t.Logf("%d rows and %d queries are compared", rows, queries)

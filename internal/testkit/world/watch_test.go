@@ -1,3 +1,5 @@
+//go:build integration
+
 package world
 
 // Goal: each check of the log finds its violation. Method: hand-written records with one

@@ -1,4 +1,4 @@
-//go:build invariants
+//go:build integration && invariants
 
 package world_test
 

@@ -1,3 +1,5 @@
+//go:build integration
+
 package world_test
 
 import (
@@ -140,7 +142,7 @@ func explain(seed uint64, result world.Result) string {
 	c.Trace = &trace
 	violation := runSeed(c, clients, operations).Violation
 	only := cmp.Or(fault.Format(small.Faults), "-")
-	return fmt.Sprintf("%s\nshrunk from %d to %d faults and from %d to %d operations: %s\n%s\nrepeat with: go test ./internal/testkit/world -run 'TestSeeds$' -seed=%d -only=%s -operations=%d -events -nodes=%d -rows=%v -brief=%v -views=%v",
+	return fmt.Sprintf("%s\nshrunk from %d to %d faults and from %d to %d operations: %s\n%s\nrepeat with: go test -tags integration ./internal/testkit/world -run 'TestSeeds$' -seed=%d -only=%s -operations=%d -events -nodes=%d -rows=%v -brief=%v -views=%v",
 		result.Violation, len(whole.Faults), len(small.Faults), whole.Operations, small.Operations, violation, tail(trace.String(), 40), seed, only, small.Operations, c.Nodes, *rowsFlag, *briefFlag, *viewsFlag)
 }
 

@@ -9,7 +9,7 @@
 // By default the test starts `holdfast cloudstate run` and package model. To test another
 // proxy, start it with 127.0.0.1:8090 (-interceptor) as its user function, and run:
 //
-//	go test ./internal/frontend/cloudstate/tck -proxy=127.0.0.1:9000 -service=127.0.0.1:8080
+//	go test -tags integration ./internal/frontend/cloudstate/tck -proxy=127.0.0.1:9000 -service=127.0.0.1:8080
 //
 // Either flag may be left out. The kit must see the discovery, so a proxy that discovers
 // only once needs a restart before each run.

@@ -102,15 +102,6 @@ func isOpen(g *gate) bool {
 	}
 }
 
-// closePort begins a graceful shutdown, and returns when the sidecar has seen that.
-func (b *broken) closePort() {
-	signs := b.side.Signs()
-	if err := b.port.listener.Close(); err != nil {
-		b.t.Fatal(err)
-	}
-	livetest.Eventually(b.t, "the port is found closed", func() bool { return b.side.Signs() > signs || b.side.Unanswered() == 0 })
-}
-
 func (b *broken) probe(path string, status int) {
 	b.t.Helper()
 	if got := b.ask(http.MethodGet, path, ""); got.status != status {
@@ -125,52 +116,6 @@ func (b *broken) wantWaiting(callbacks int64) {
 	if got := b.side.Unanswered(); got != callbacks || b.attempts.Load() != 1 || strings.Contains(b.rig.log.String(), "the session has ended") {
 		b.t.Fatalf("got %d waiting callbacks and %d attempts, want %d and 1, in the first session", got, b.attempts.Load(), callbacks)
 	}
-}
-
-func TestRetryWaitsForTheStartupProbeAfterAGracefulShutdown(t *testing.T) {
-	b := breakCall(t, server.KARConfig{}, true, func(*broken) {})
-	b.probe(sidecar.AlivePath, 503)
-	b.closePort()
-	b.wantWaiting(1)
-	b.probe(sidecar.StartedPath, 200)
-	livetest.Eventually(t, "the wait ends before the new application listens", func() bool { return b.side.Unanswered() == 0 })
-	b.port.open()
-	want(t, <-b.answer, 200, actorJSON, value(1))
-}
-
-func TestWithoutProbesRetryWaitsUntilThePortOpensAgain(t *testing.T) {
-	b := breakCall(t, server.KARConfig{}, false, func(*broken) {})
-	b.closePort()
-	b.wantWaiting(1)
-	b.port.open()
-	want(t, <-b.answer, 200, actorJSON, value(1))
-	if got := b.app.noted(); got != "+x, +x" {
-		t.Errorf("got %q, want a new activation", got)
-	}
-}
-
-func TestCallbackThatBreaksInTheShutdownEndsNoWaitAndIsNotBlamed(t *testing.T) {
-	var other <-chan response
-	b := breakCall(t, server.KARConfig{AttemptsMax: 1}, true, func(b *broken) {
-		other = later(func() response { return b.invoke("y", "other", "[]") })
-		b.other.wait(t)
-	})
-	b.probe(sidecar.AlivePath, 503)
-	b.closePort()
-	close(b.other.open)
-	livetest.Eventually(t, "both callbacks wait, or none", func() bool { return b.side.Unanswered() != 1 })
-	b.wantWaiting(2)
-	b.probe(sidecar.StartedPath, 200)
-	b.port.open()
-	want(t, <-other, 200, actorJSON, value(2))
-	c, err := sidecar.Call(t.Context(), sidecar.CallerConfig{App: "app", Server: b.rig.address, Wait: patience, Logger: discard})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	livetest.Eventually(t, "the first call is in quarantine", func() bool { return quarantined(t, c) != "" })
-	decide(t, c, quarantined(t, c), true)
-	want(t, <-b.answer, 200, actorJSON, value(1))
 }
 
 func TestPortThatClosesAtOnceIsNoCrashWhileAnotherConnectionStaysOpen(t *testing.T) {
@@ -196,18 +141,6 @@ func TestPortThatClosesAtOnceIsNoCrashWhileAnotherConnectionStaysOpen(t *testing
 			want(t, <-other, 200, actorJSON, value(2))
 		})
 	}
-}
-
-func TestStartupProbeOfTheSameProcessIsNoRestart(t *testing.T) {
-	b := breakCall(t, server.KARConfig{}, true, func(b *broken) { b.probe(sidecar.StartedPath, 200) })
-	b.wantWaiting(1)
-	b.probe(sidecar.StartedPath, 200)
-	b.wantWaiting(1)
-	b.probe("/readyz", 503)
-	b.probe(sidecar.AlivePath, 503)
-	b.probe(sidecar.StartedPath, 200) // the port has stayed open, as behind a forwarder
-	want(t, <-b.answer, 200, actorJSON, value(1))
-	b.probe(sidecar.AlivePath, 200)
 }
 
 // withSDK answers for the health of an application as KAR's SDKs do.

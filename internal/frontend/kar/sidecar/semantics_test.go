@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -253,18 +252,6 @@ func TestCallsTimeOutWithoutAComponent(t *testing.T) {
 	want(t, p.invoke("x", "a", "[]", "Pragma: async"), 202, "text/plain", "OK")
 }
 
-func TestIdleActorsAreDeactivated(t *testing.T) {
-	fulltest.Drill(t)
-	r := newRig(t, server.KARConfig{})
-	p := r.join(&app{methods: map[string]method{"a": func(*call) any { return nil }}}, func(c *sidecar.Config) { c.CollectInterval = time.Second })
-	p.invoke("x", "a", "[]")
-	livetest.Eventually(t, "the actor is deactivated", func() bool { return strings.Contains(p.app.noted(), "-x") })
-	p.invoke("x", "a", "[]")
-	if got := p.app.noted(); !strings.HasPrefix(got, "+x, -x, +x") {
-		t.Errorf("the application got %s", got)
-	}
-}
-
 func TestDeletingAnActorDeletesItsStateRemindersAndSubscriptions(t *testing.T) {
 	r := newRig(t, server.KARConfig{})
 	var told atomic.Int64
@@ -288,28 +275,6 @@ func TestDeletingAnActorDeletesItsStateRemindersAndSubscriptions(t *testing.T) {
 	if told.Load() > 0 {
 		t.Error("a deleted actor got a message")
 	}
-}
-
-func TestBodiesHaveALimit(t *testing.T) {
-	fulltest.Slow(t, "moves tens of megabytes")
-	t.Parallel()
-	r := newRig(t, server.KARConfig{})
-	p := r.join(&app{methods: map[string]method{"a": func(c *call) any { return strings.Repeat("x", 9<<20) }, "b": func(c *call) any { return len(c.body) }}})
-	if got := p.invoke("x", "b", strings.Repeat(" ", 9<<20)+"[]"); got.status != 413 {
-		t.Errorf("got %d %.80s, want 413", got.status, got.body)
-	}
-	if got := p.invoke("x", "a", "[]"); got.status != 413 {
-		t.Errorf("got %d %.80s, want 413", got.status, got.body)
-	}
-	want(t, p.invoke("x", "b", strings.Repeat(" ", 1<<20)+"[]"), 200, actorJSON, value(1<<20+2))
-	large := `"` + strings.Repeat("x", 6<<20) + `"`
-	for n := range 3 {
-		want(t, p.ask("PUT", fmt.Sprint("/kar/v1/actor/A/x/state/k", n), large), 201, "", "")
-	}
-	if got := p.ask("GET", "/kar/v1/actor/A/x/state", ""); got.status != 413 || !strings.Contains(got.body, "ask for parts") {
-		t.Errorf("got %d %.80s, want 413", got.status, got.body)
-	}
-	want(t, p.ask("GET", "/kar/v1/actor/A/x/state/k2", ""), 200, "application/json", large)
 }
 
 // The call waits in the queue of its actor when its caller leaves.

@@ -16,7 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/frames"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
-	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -104,13 +103,6 @@ func TestSilentServiceIsAborted(t *testing.T) {
 				r.wantPause("sent nothing for 201ms")
 			})
 		}
-	}
-}
-
-func TestEndlessCommandsStopAtTheLimitsOfTheJournal(t *testing.T) {
-	fulltest.Slow(t, "it fills two journals")
-	for _, bytes := range []int{0, 600 << 10} {
-		newRig(t, registry.Handler{AttemptsMax: 2}, floods(frame(frames.TypeCustom, make([]byte, bytes)))).wantPause("journal")
 	}
 }
 

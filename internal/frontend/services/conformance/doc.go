@@ -1,6 +1,6 @@
 // Package conformance tests the front end from outside, with the published Restate SDKs. It consists of tests.
 //
-//	go test ./internal/frontend/services/conformance -sdks
+//	go test -tags integration ./internal/frontend/services/conformance -sdks
 //
 // With -sdks, the tests download the SDKs. They need Node 20, Python 3.11, and Java 17 with Maven. The services
 // in Go are a module of their own, so that ours does not require the SDK.

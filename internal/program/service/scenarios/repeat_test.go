@@ -1,3 +1,5 @@
+//go:build integration
+
 package scenarios
 
 // Goal: a repeated request is the same request through every door, and a run keeps what was asked

@@ -3,8 +3,6 @@ package database
 import (
 	"errors"
 	"testing"
-
-	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func TestWrongAddressIsNotRepeated(t *testing.T) {
@@ -12,22 +10,5 @@ func TestWrongAddressIsNotRepeated(t *testing.T) {
 		if _, err := NewSchema(t.Context(), address, "test"); !errors.Is(err, errAddress) {
 			t.Errorf("%s: got %v, want %v", address, err, errAddress)
 		}
-	}
-}
-
-func TestSchemaIsUsedBehindPgBouncer(t *testing.T) {
-	fulltest.Slow(t, "starts PostgreSQL")
-	s, err := NewSchema(t.Context(), ForTest(t).PoolerForTest(t)+"?connections=5", "test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn, err := s.Connect(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close(t.Context())
-	var got string
-	if err := conn.QueryRow(t.Context(), `SELECT current_schema()`).Scan(&got); got != s.name {
-		t.Errorf("got schema %q and %v, want %s", got, err, s.name)
 	}
 }

@@ -1,0 +1,29 @@
+package kafka_test
+
+import (
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/kafka"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+func TestOnlyAServerWithTheOptionTakesTheScheme(t *testing.T) {
+	config := server.Config{
+		App:     holdfast.NewApp("shop"),
+		DataDir: t.TempDir(),
+		Brokers: []string{"main=kafka://" + livetest.FreeAddress(t)},
+		Logger:  slog.New(slog.DiscardHandler),
+	}
+	if _, err := server.New(config); !errors.Is(err, server.ErrInvalid) || !strings.Contains(err.Error(), "pass kafka.Brokers()") {
+		t.Errorf("without the option: got %v, want a refusal that names it", err)
+	}
+	kafka.Brokers()(&config)
+	if _, err := server.New(config); err != nil {
+		t.Errorf("with the option: got %v, want no error", err)
+	}
+}
