@@ -4,8 +4,10 @@
 // Invariants:
 //
 //  1. An error about a value that does not fit its type has the words of Go 1.26. A workflow computes
-//     such an error again during replay, and may have passed its text to a step.
-//  2. A field that the two releases name differently is read under both names.
+//     such an error again during replay, and may have passed its text to a step. Only the path inside
+//     a type that decodes itself may differ.
+//  2. A field that the two releases name differently is read under both names. A struct that they
+//     place differently is refused in the other place.
 //  3. The package asks encoding/json how it behaves, and never looks at the version of Go:
 //     GOEXPERIMENT can give each release the other implementation.
 package gojson

@@ -47,8 +47,9 @@ func Marshal(pointer any) ([]byte, error) {
 // Unmarshal is json.Unmarshal, with the errors of Go 1.26 and the field names of both releases.
 func Unmarshal(text []byte, pointer any) error {
 	t := reflect.TypeOf(pointer)
-	if t != nil {
-		text = rename(text, t)
+	text, err := rename(text, t, func(f *field) string { return f.member })
+	if err != nil {
+		return err
 	}
 	return Reword(json.Unmarshal(text, pointer), text, t)
 }
@@ -59,14 +60,22 @@ func Reword(err error, text []byte, t reflect.Type) error {
 	if !ok || !hasNewWords() {
 		return err
 	}
+	// Go 1.27 returns the first error. Go 1.26 goes on after a misfit, and prefers the error of a method.
+	if refusal := firstRefusal(text, t, depthMax); refusal != nil {
+		return refusal
+	}
 	old := &json.UnmarshalTypeError{Value: misfit.Value, Type: misfit.Type, Offset: misfit.Offset}
-	value := locate(old, text, t)
+	value, isQuoted := locate(old, text, t)
 	if corrupt, ok := errors.AsType[base64.CorruptInputError](err); ok {
 		return corrupt
 	}
 	switch {
 	case old.Type == reflect.TypeFor[time.Time]():
 		return errors.New("Time.UnmarshalJSON: input is not a JSON string")
+	case isQuoted && value[0] != '"':
+		return fmt.Errorf("json: invalid use of ,string struct tag, trying to unmarshal unquoted value into %v", old.Type)
+	case isQuoted && !strings.ContainsRune("-0123456789", rune(value[1])):
+		return fmt.Errorf("json: invalid use of ,string struct tag, trying to unmarshal %s into %v", value, old.Type)
 	case old.Type == reflect.TypeFor[json.Number]() && strings.HasPrefix(old.Value, "string"):
 		return fmt.Errorf("json: invalid number literal, trying to unmarshal %q into Number", value)
 	}
@@ -77,9 +86,28 @@ func Reword(err error, text []byte, t reflect.Type) error {
 	return &reworded{fmt.Sprintf("json: cannot unmarshal %s into Go %s of type %s", old.Value, place, TypeName(old.Type)), old}
 }
 
-// locate finds the value of a misfit in a text, and returns it. It gives the misfit the place that Go 1.26 names:
-// the innermost struct, and a path of fields as they are declared, without indexes and keys.
-func locate(misfit *json.UnmarshalTypeError, text []byte, t reflect.Type) (value []byte) {
+// firstRefusal returns the first error with which a type's own method refuses its part of a text, or nil.
+func firstRefusal(text []byte, t reflect.Type, levels int) error {
+	if decodesItself(pointee(t)) {
+		err := json.Unmarshal(text, reflect.New(t).Interface())
+		if _, isMisfit := errors.AsType[*json.UnmarshalTypeError](err); !isMisfit {
+			return err
+		}
+	}
+	for _, p := range partsOf(text, pointee(t)) {
+		if p.into == nil || levels == 0 {
+			continue
+		}
+		if err := firstRefusal(p.text, p.into, levels-1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// locate returns the value of a misfit in a text, and whether its field has the option "string". It gives the misfit
+// the place that Go 1.26 names: the innermost struct, and a path of fields as they are declared, without indexes and keys.
+func locate(misfit *json.UnmarshalTypeError, text []byte, t reflect.Type) (value []byte, isQuoted bool) {
 	var path []string
 	for range depthMax {
 		parts := partsOf(text, pointee(t))
@@ -87,7 +115,9 @@ func locate(misfit *json.UnmarshalTypeError, text []byte, t reflect.Type) (value
 		if i < 0 {
 			break
 		}
-		if f := parts[i].field; f != nil {
+		f := parts[i].field
+		isQuoted = f != nil && hasOption(f.StructField, "string")
+		if f != nil {
 			misfit.Struct = pointee(t).Name()
 			path = append(append(path, f.through...), f.member)
 		}
@@ -97,7 +127,7 @@ func locate(misfit *json.UnmarshalTypeError, text []byte, t reflect.Type) (value
 		path = append(path, methodPath(misfit, text, t)...)
 	}
 	misfit.Field = strings.Join(path, ".")
-	return text
+	return text, isQuoted
 }
 
 // methodPath returns the rest of a path inside a type that decodes itself. The types that its method uses are

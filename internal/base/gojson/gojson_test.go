@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"reflect"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -53,6 +54,10 @@ func TestMisfitsHaveTheSameWordsWithEachGo(t *testing.T) {
 		`{"Extra":1}`:                   cannot + "number into Go struct field order.Extra of type map[string]json.RawMessage",
 		`{"Quoted":"300"}`:              cannot + "number 300 into Go struct field order.Quoted of type int8",
 		`{"Wrapped":[{"count":[]}]}`:    cannot + "array into Go struct field order.Wrapped.count of type int",
+		`{"Quoted":5}`:                  "json: invalid use of ,string struct tag, trying to unmarshal unquoted value into int8",
+		`{"Quoted":"x"}`:                `json: invalid use of ,string struct tag, trying to unmarshal "x" into int8`,
+		`{"Quoted":""}`:                 `json: invalid use of ,string struct tag, trying to unmarshal "" into int8`,
+		`{"ID":"x","Host":"x"}`:         `ParseAddr("x"): unable to parse IP`,
 		`{"Due":5}`:                     "Time.UnmarshalJSON: input is not a JSON string",
 		`{"Blob":"?"}`:                  "illegal base64 data at input byte 0",
 		`{"Total":"x"}`:                 `json: invalid number literal, trying to unmarshal "\"x\"" into Number`,
@@ -98,8 +103,32 @@ func TestAFieldIsReadUnderTheNamesOfBothReleases(t *testing.T) {
 				t.Errorf("tag %s, member %s: got %s and %v, want %s", tag, name, got, err, want)
 			}
 		}
-		if got, want := HasTwoNames(whole), newName != "F"; got != want {
+		if got, want := DependsOnRelease(whole), newName != "F"; got != want {
 			t.Errorf("tag %s: got two names %v, want %v", tag, got, want)
 		}
+	}
+}
+
+func TestTheTextForTheOtherReleaseDiffersOnlyInNames(t *testing.T) {
+	f := reflect.StructField{Name: "F", Type: reflect.TypeFor[map[string]float64](), Tag: `json:"°C"`}
+	here, other := Names(f)
+	const text = `[ {"x":{"F":1}, "NAME" : {"F":1e999,"°C":1.0}},null,{"NAME":null}]`
+	got := ForOtherRelease([]byte(strings.ReplaceAll(text, "NAME", here)), reflect.SliceOf(reflect.StructOf([]reflect.StructField{f})))
+	if want := strings.ReplaceAll(text, "NAME", other); string(got) != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestAnEmbeddedStructIsReadOrRefusedButNeverZero(t *testing.T) {
+	outer := reflect.StructOf([]reflect.StructField{{Name: "Line", Type: reflect.TypeFor[line](), Tag: `json:",embed"`}})
+	var read []any
+	for _, text := range []string{`{"Line":{"count":5}}`, `{"count":5}`} {
+		pointer := reflect.New(outer)
+		if Unmarshal([]byte(text), pointer.Interface()) == nil {
+			read = append(read, pointer.Elem().Field(0).Interface())
+		}
+	}
+	if len(read) != 1 || read[0] != (line{5}) {
+		t.Errorf("got %v, want the value from one form, and a refusal of the other", read)
 	}
 }

@@ -34,3 +34,12 @@ func HasNewUnmarshaler(t reflect.Type) bool {
 func isChanged(t reflect.Type) bool {
 	return callsNewMethods() && pointee(t) != reflect.TypeFor[json.Number]()
 }
+
+// HasNewKeys reports whether a map has keys that Go 1.27 may write and Go 1.26 never does.
+func HasNewKeys(t reflect.Type) bool {
+	switch key := t.Key(); key.Kind() {
+	case reflect.Float32, reflect.Float64, reflect.Interface, reflect.Pointer:
+		return !key.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+	}
+	return false
+}

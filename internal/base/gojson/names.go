@@ -10,8 +10,8 @@ import (
 	"unicode"
 )
 
-// takesAnyName reports whether encoding/json uses the name of a tag such as `json:"°C"`.
-var takesAnyName = sync.OnceValue(func() bool {
+// hasNewTags reports whether encoding/json reads tags as Go 1.27 does, which uses a name such as that of `json:"°C"`.
+var hasNewTags = sync.OnceValue(func() bool {
 	probe := reflect.StructOf([]reflect.StructField{{Name: "F", Type: reflect.TypeFor[int](), Tag: `json:"°"`}})
 	text, _ := json.Marshal(reflect.New(probe).Interface()) // a number always has a JSON form
 	return string(text) != `{"F":0}`
@@ -28,7 +28,7 @@ func Names(f reflect.StructField) (here, other string) {
 	if strings.ContainsAny(tagged, "\\'\"`") {
 		tagged = cmp.Or(leadingIdentifier(tagged), f.Name)
 	}
-	if takesAnyName() {
+	if hasNewTags() {
 		return tagged, f.Name
 	}
 	return f.Name, tagged
@@ -48,51 +48,19 @@ func leadingIdentifier(name string) string {
 	return name
 }
 
-// twoNamed has the result of HasTwoNames for each type of the program that was asked for.
-var twoNamed sync.Map
+// dependent has the result of DependsOnRelease for each type of the program that was asked for.
+var dependent sync.Map
 
-// HasTwoNames reports whether the name of a field anywhere in a type depends on the release of Go.
-func HasTwoNames(t reflect.Type) bool {
-	if has, ok := twoNamed.Load(t); ok {
+// DependsOnRelease reports whether the name or the place of a field anywhere in a type depends on the release of Go.
+func DependsOnRelease(t reflect.Type) bool {
+	if has, ok := dependent.Load(t); ok {
 		return has.(bool)
 	}
 	has := slices.ContainsFunc(typesIn(t), func(t reflect.Type) bool {
-		return slices.ContainsFunc(fieldsOf(t, nil), func(f field) bool { return f.member != f.other })
+		return slices.ContainsFunc(fieldsOf(t, nil), func(f field) bool { return f.member != f.other || f.embeds })
 	})
-	twoNamed.Store(t, has)
+	dependent.Store(t, has)
 	return has
-}
-
-// rename returns the text of a value with the names that this release of Go gives to its fields.
-// The limit of encoding/json on nesting bounds the recursion.
-func rename(text []byte, t reflect.Type) []byte {
-	if !HasTwoNames(t) || !json.Valid(text) {
-		return text
-	}
-	t = pointee(t)
-	parts := partsOf(text, t)
-	if len(parts) == 0 {
-		return text
-	}
-	isObject := t.Kind() == reflect.Struct || t.Kind() == reflect.Map
-	var texts []string
-	for _, p := range parts {
-		if p.field != nil {
-			p.name = p.field.member
-		}
-		if p.into != nil {
-			p.text = rename(p.text, p.into)
-		}
-		if isObject {
-			name, _ := json.Marshal(p.name) // a string always has a JSON form
-			p.text = slices.Concat(name, []byte(":"), p.text)
-		}
-		texts = append(texts, string(p.text))
-	}
-	if isObject {
-		return []byte("{" + strings.Join(texts, ",") + "}")
-	}
-	return []byte("[" + strings.Join(texts, ",") + "]")
 }
 
 // TypeName is the method String of a type. Go 1.27 makes json.RawMessage an alias, which would show its target.

@@ -24,15 +24,13 @@ type part struct {
 func partsOf(text []byte, t reflect.Type) (parts []part) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	opening, _ := decoder.Token() // nil after an error
-	isObject := opening == json.Delim('{') && (t.Kind() == reflect.Struct || t.Kind() == reflect.Map)
-	isArray := opening == json.Delim('[') && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array)
-	if !isObject && !isArray || decodesItself(t) {
+	if !hasParts(t, opening) {
 		return nil
 	}
 	fields := fieldsOf(t, nil)
 	for decoder.More() {
 		var p part
-		if isObject {
+		if opening == json.Delim('{') {
 			name, _ := decoder.Token() // Decode repeats its error
 			p.name, _ = name.(string)
 		}
@@ -49,6 +47,13 @@ func partsOf(text []byte, t reflect.Type) (parts []part) {
 	return parts
 }
 
+// hasParts reports whether encoding/json itself decodes the parts of a text with a first token into a type.
+func hasParts(t reflect.Type, opening json.Token) bool {
+	isObject := opening == json.Delim('{') && (t.Kind() == reflect.Struct || t.Kind() == reflect.Map)
+	isArray := opening == json.Delim('[') && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array)
+	return (isObject || isArray) && !decodesItself(t)
+}
+
 func decodesItself(t reflect.Type) bool {
 	pointer := reflect.PointerTo(t)
 	return pointer.Implements(reflect.TypeFor[json.Unmarshaler]()) || pointer.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) ||
@@ -61,6 +66,11 @@ type field struct {
 	through []string // the embedded structs that it is promoted from
 	member  string   // its name in JSON
 	other   string   // its name with the other release of Go
+	embeds  bool     // it has the option "embed"
+}
+
+func hasOption(f reflect.StructField, option string) bool {
+	return slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], option)
 }
 
 // fieldsOf returns the fields of a struct that JSON has, the least nested ones first.
@@ -79,7 +89,7 @@ func fieldsOf(t reflect.Type, within []reflect.Type) (fields []field) {
 			}
 		case f.IsExported() || f.Anonymous:
 			member, other := Names(f)
-			fields = append(fields, field{StructField: f, member: member, other: other})
+			fields = append(fields, field{StructField: f, member: member, other: other, embeds: name == "" && hasOption(f, "embed")})
 		}
 	}
 	slices.SortStableFunc(fields, func(a, b field) int { return len(a.through) - len(b.through) })

@@ -98,7 +98,7 @@ func PlanOf(t reflect.Type) *Plan {
 	}
 	m := maker{made: map[reflect.Type]*Plan{}}
 	p := m.plan(t)
-	if p.form == formOther || p.isScalar() || m.refused || gojson.HasTwoNames(t) {
+	if p.form == formOther || p.isScalar() || m.refused || gojson.DependsOnRelease(t) {
 		p = nil
 	} else {
 		p.pointer = reflect.PointerTo(t)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"reflect"
 
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/entries"
 	"github.com/holdfast-io/holdfast/internal/program/service/members"
@@ -73,7 +74,7 @@ func (c *stateCodec) resultsOf(version int, root []byte, name string) (results m
 func addResults(results map[trialResult]bool, field string, collection []byte, element reflect.Type) {
 	add := func(key string, text []byte) {
 		pointer := reflect.New(element).Interface()
-		if json.Unmarshal(text, pointer) != nil {
+		if gojson.Unmarshal(text, pointer) != nil {
 			return
 		}
 		if written, err := json.Marshal(pointer); err == nil {

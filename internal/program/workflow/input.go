@@ -31,6 +31,8 @@ type InputType interface {
 	JSON(msg.Payload) ([]byte, bool)
 	// Varies returns the parts that are not compared.
 	Varies() value.Mask
+	// ForOtherGo returns the JSON of an input as a build with the other release of Go writes it.
+	ForOtherGo(body []byte) []byte
 }
 
 // untyped is the InputType of a receiver that the program does not know.
@@ -39,6 +41,7 @@ type untyped struct{}
 func (untyped) Type() *value.Type               { return nil }
 func (untyped) JSON(msg.Payload) ([]byte, bool) { return nil, false }
 func (untyped) Varies() value.Mask              { return nil }
+func (untyped) ForOtherGo(body []byte) []byte   { return body }
 
 // hasher returns the hash of a step's request with an input.
 type hasher func(input msg.Payload) msg.Fingerprint
@@ -117,6 +120,7 @@ func (c *comparison) inputs(input msg.Payload, hash hasher) {
 	case varies.CoversAll() && (whole || c.to.Activity): // the hash of an activity has no options
 	case readable && step.ValueHash == hash(msg.Payload{Body: now.Bytes()}):
 	case readable && len(varies) > 0 && step.ValueHash == hash(msg.Payload{Body: varies.Rest(now)}):
+	case input.ContentType == "" && step.Hash == hash(msg.Payload{Body: c.typ.ForOtherGo(input.Body)}):
 	case !whole && c.fitsEarlierPlacement(input, hash):
 	case step.InputBytes == 0 && len(input.Body) == 0:
 		c.options()

@@ -24,6 +24,10 @@ const pathBytesMax = 300
 type Error struct {
 	Path   string // as in .Lines[2].Note; "": the whole value
 	Reason string // with what to do
+
+	// unsupported is a type that Go 1.26 does not even write. Its refusal stays the error of encoding/json with each
+	// release, because a workflow records a step for a loss and none for that error.
+	unsupported reflect.Type
 }
 
 // Error implements error.
@@ -55,6 +59,9 @@ func (e *Error) below(step string) *Error {
 func (e *Error) orNil() error {
 	if e == nil {
 		return nil
+	}
+	if e.unsupported != nil {
+		return &json.UnsupportedTypeError{Type: e.unsupported}
 	}
 	return e
 }

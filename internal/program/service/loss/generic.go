@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 )
 
 const (
@@ -22,6 +24,8 @@ func untyped(p *Plan, v reflect.Value) *Error {
 	switch kind := v.Kind(); {
 	case p.style != ordinary && p.style != readOnly:
 		back = "without its type"
+	case kind == reflect.Map && gojson.HasNewKeys(p.of):
+		return &Error{unsupported: p.of}
 	case kind == reflect.Struct, kind == reflect.Map && p.of.Key().Kind() != reflect.String:
 		back = "as a map[string]any"
 	case kind == reflect.Slice && p.of.Elem().Kind() == reflect.Uint8 && v.Len() > 0:
@@ -35,7 +39,7 @@ func untyped(p *Plan, v reflect.Value) *Error {
 	default:
 		return nil
 	}
-	return lost("in an interface, a %v comes back %s; declare the field with its type, or as json.RawMessage", p.of, back)
+	return lost("in an interface, a %v comes back %s; declare the field with its type, or as json.RawMessage", gojson.TypeName(p.of), back)
 }
 
 func rounded(number string) *Error {

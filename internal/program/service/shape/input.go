@@ -46,6 +46,9 @@ func NewInput(name string, s *Shape) *Input {
 		sync.OnceValue(func() *value.Type { return members.ValueType(s.Value, members.Stored(s.stored)) })}
 }
 
+// ForOtherGo returns the JSON of an input as a build with the other release of Go writes it.
+func (in *Input) ForOtherGo(body []byte) []byte { return gojson.ForOtherRelease(body, in.shape.Value) }
+
 // Type returns the type by which inputs are compared.
 func (in *Input) Type() *value.Type {
 	if in.shape.Void {

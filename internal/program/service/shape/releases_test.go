@@ -58,3 +58,10 @@ func TestATagThatDependsOnTheReleaseIsReadAndWarnedOf(t *testing.T) {
 		t.Errorf("got the warnings %v, want one for each tag", w)
 	}
 }
+
+func TestAMapWithoutAFormIsNoLossWithAnyRelease(t *testing.T) {
+	var value any = map[float64]int{1.5: 1}
+	if _, err := shapeFor(reflect.TypeFor[any]()).Encode(&value); err == nil || err.Error() != "json: unsupported type: map[float64]int" {
+		t.Errorf("got %v, want the error of Go 1.26", err)
+	}
+}
