@@ -3,11 +3,14 @@ package access
 import (
 	"bytes"
 	"context"
+	"crypto/rsa"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"math/big"
 	"net/http"
 	"strconv"
 	"strings"
@@ -178,12 +181,34 @@ func parseKeys(document []byte) (keys []jose.JSONWebKey, err error) {
 		return nil, fmt.Errorf("the answer is no set of keys: %.100q", document)
 	}
 	for _, text := range set.Keys {
-		var key jose.JSONWebKey
-		if key.UnmarshalJSON(text) == nil && key.IsPublic() && key.Use != "enc" {
+		if key, err := parseKey(text); err == nil && key.IsPublic() && key.Use != "enc" {
 			keys = append(keys, key)
 		}
 	}
 	return keys, nil
+}
+
+// parseKey also reads public RSA keys above 4,096 bits. The library's limit is a global variable, which belongs to the program.
+func parseKey(text []byte) (key jose.JSONWebKey, err error) {
+	if err = key.UnmarshalJSON(text); !errors.Is(err, jose.ErrUnsupportedKeyType) {
+		return key, err
+	}
+	var large struct{ Kty, Kid, Use, N, E, D string }
+	if json.Unmarshal(text, &large) != nil || large.Kty != "RSA" || large.D != "" {
+		return key, err
+	}
+	modulus, errModulus := parseNumber(large.N)
+	exponent, errExponent := parseNumber(large.E)
+	if errModulus != nil || errExponent != nil || exponent.BitLen() > 31 { // the limit of crypto/rsa
+		return key, err
+	}
+	return jose.JSONWebKey{Key: &rsa.PublicKey{N: modulus, E: int(exponent.Int64())}, KeyID: large.Kid, Use: large.Use}, nil
+}
+
+// parseNumber reads a Base64urlUInt: RFC 7518, section 2.
+func parseNumber(text string) (*big.Int, error) {
+	digits, err := base64.RawURLEncoding.DecodeString(text)
+	return new(big.Int).SetBytes(digits), err
 }
 
 // lifetime returns the time for which an answer is fresh: RFC 9111, section 4.2.

@@ -2,8 +2,10 @@ package access
 
 import (
 	"crypto/ed25519"
+	"crypto/rsa"
 	"encoding/json"
 	"log/slog"
+	"math/big"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -107,4 +109,14 @@ func TestExpiredKeysServeWhileTheProviderHangs(t *testing.T) {
 			t.Error("the withdrawn key is valid after the provider has returned")
 		}
 	})
+}
+
+func TestLargeRSAKeysAreRead(t *testing.T) {
+	for _, bits := range []int{4096, 8192, 16384} {
+		public := &rsa.PublicKey{N: new(big.Int).SetBit(big.NewInt(1), bits-1, 1), E: 65537}
+		document, _ := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: public, KeyID: "a"}, {Key: public, Use: "enc"}}})
+		if keys, err := parseKeys(document); len(keys) != 1 || keys[0].KeyID != "a" || !public.Equal(keys[0].Key) {
+			t.Errorf("%d bits: got %d keys and error %v, want the signing key", bits, len(keys), err)
+		}
+	}
 }
