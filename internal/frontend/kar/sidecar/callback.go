@@ -65,12 +65,16 @@ const (
 // waitQuietMax is the time after which the log says why a callback waits. Most applications start sooner.
 const waitQuietMax = 10 * time.Second
 
+// unreadMax is the number of unread requests after which an attempt is lost. Each takes a long pause of the application.
+const unreadMax = 3
+
 // callBack makes a request to the application. It repeats a request that could not be
 // sent, until the application or the session has ended or the request is obsolete: then it returns nil.
 // A request that has waited for absenceMax is a lost attempt. For one that was sent and not answered, see unanswered.
 func (s *Sidecar) callBack(c callback) *remote.Completion {
 	s.callbacks.Add(1)
 	defer s.callbacks.Add(-1)
+	unread := 0
 	for began, pause := time.Now(), refusedFirst; !s.isStale() && !s.outlasts.Load(); pause = min(2*pause, refusedMax) {
 		stops := s.stops.Load()
 		sent := time.Now()
@@ -84,6 +88,10 @@ func (s *Sidecar) callBack(c callback) *remote.Completion {
 		case !notSent(err):
 			return (&unanswered{callback: c, s: s, cause: withAdvice(err, time.Since(sent)), stops: stops}).await()
 		case errors.Is(err, errUnread):
+			s.errorf("a callback is repeated: %v", withAdvice(err, time.Since(sent)))
+			if unread++; unread == unreadMax {
+				return &remote.Completion{Lost: err.Error()}
+			}
 			began = time.Now() // the application was busy, and not away
 		case time.Since(began) >= waitQuietMax && !s.awaited.Swap(true):
 			s.errorf("callbacks wait for the application at %s: %v", s.config.Application, err)

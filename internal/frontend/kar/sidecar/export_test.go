@@ -35,3 +35,6 @@ func (s *Sidecar) Signs() int64 { return s.signs.Load() }
 
 // AwaitLooks lets those callbacks look at the application several times. A look that changes nothing leaves no trace to wait for.
 func (s *Sidecar) AwaitLooks() { s.endsWithin(10 * lookEvery) }
+
+// AssumePauses treats each response as if it came after a long pause. Call it before the first callback.
+func (s *Sidecar) AssumePauses() { s.wires.pauseMin = 0 }

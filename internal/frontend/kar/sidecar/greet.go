@@ -14,8 +14,8 @@ import (
 // The application needs no route for that beyond those of KAR's protocol (docs/adr/0131).
 
 const (
-	// unknownVerb is the HTTP method of no route. The web servers of Node and Python reject it without calling a handler.
-	unknownVerb = "HOLDFAST"
+	// forwardTime is ample for a forwarder on this machine to close a connection that it cannot pass on.
+	forwardTime = 500 * time.Millisecond
 	// holdAgainTime replaces askTime for an application that has held a connection before. Each failed request for its health
 	// makes a callback wait this long.
 	holdAgainTime = 50 * time.Millisecond
@@ -25,12 +25,24 @@ var errGateway = errors.New("a proxy answers in place of the application")
 
 // greet returns nil if a callback would reach the application. It asks nothing if the last request was answered.
 func (s *Sidecar) greet() error {
-	if !s.responds.Load() && !s.config.TrustClosed {
+	if !s.responds.Load() && !s.config.TrustClosed && !s.awaitsRequest() {
 		if err := s.reach(); err != nil && !isTimeout(err) { // after a timeout, the application is busy, or ignores the request
 			return err
 		}
 	}
 	return s.checkGateway()
+}
+
+// awaitsRequest reports whether a command without actors or an SDK keeps a new connection open. That spares it a question:
+// any request can reach a handler of a service, and one that throws ends a program in Node.
+func (s *Sidecar) awaitsRequest() bool {
+	switch {
+	case s.config.Detached, len(s.config.Types) > 0, s.knownSDK() != sdkNone:
+		return false
+	case s.config.H2C:
+		return s.holdsConnection()
+	}
+	return s.wires.staysOpen(forwardTime)
 }
 
 // reach returns nil at the first sign of the application.
@@ -54,23 +66,14 @@ func (s *Sidecar) reach() (err error) {
 // which ends a program in Node.
 func (s *Sidecar) questions() []callback {
 	if len(s.config.Types) == 0 {
-		return []callback{s.serverQuestion(), healthQuestion(askTime)}
+		return []callback{healthQuestion(askTime)}
 	}
-	return []callback{s.typeQuestion(), s.serverQuestion(), healthQuestion(askTime)}
+	return []callback{s.typeQuestion(), healthQuestion(askTime)}
 }
 
 // typeQuestion asks for the first actor type, as KAR's own sidecar does.
 func (s *Sidecar) typeQuestion() callback {
 	return callback{method: http.MethodHead, path: implPath + url.PathEscape(s.config.Types[0]), within: askTime}
-}
-
-// serverQuestion is a request that proxies pass on, and that most web servers answer by themselves.
-func (s *Sidecar) serverQuestion() callback {
-	verb := unknownVerb
-	if s.config.H2C { // the HTTP/2 server of kar-sdk can represent only the methods that Node knows
-		verb = http.MethodOptions
-	}
-	return callback{method: verb, path: healthPath, within: askTime}
 }
 
 func healthQuestion(within time.Duration) callback {

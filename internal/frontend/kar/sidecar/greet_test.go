@@ -57,14 +57,19 @@ func TestActorsNeedNoHealthRoute(t *testing.T) {
 	wantServed(t, []string{"A"}, callOfMethod, hasUnknownPath)
 }
 
-func TestServiceNeedsNoHealthRoute(t *testing.T) {
-	wantServed(t, nil, callOfService, asksHealth)
+func TestServiceGetsNoQuestionThatCouldWrite(t *testing.T) {
+	wantServed(t, nil, callOfService, func(r *http.Request) bool {
+		if hasUnknownPath(r) && !asksHealth(r) {
+			t.Errorf("got %s %s, want only the call and the health", r.Method, r.URL)
+		}
+		return false
+	})
 }
 
 func TestCommandWithABareServerIsNotAskedForItsHealth(t *testing.T) {
 	t.Parallel()
 	a := throwing(func(r *http.Request) bool {
-		if asksHealth(r) {
+		if hasUnknownPath(r) {
 			t.Error("got a request for the health, which may end a program in Node")
 		}
 		return false

@@ -84,10 +84,10 @@ func (s *Sidecar) checkPresent(failure error) error {
 	if len(s.config.Types) == 0 { // a service may ignore every question
 		return nil
 	}
-	if _, err := s.callBackOnce(s.serverQuestion()); !isTimeout(err) {
-		return nil
+	if err := s.reach(); !isTimeout(err) || s.greeted.Load() {
+		return err
 	}
-	return s.reach()
+	return nil // it may ignore every question too; if it is only busy, watchHealth finds its SDK later
 }
 
 // identifySparingly is identify that does not ask again within pageLasts of a page.

@@ -39,7 +39,7 @@ func (s *Sidecar) stopAttempts(mayLinger bool) (lingers bool) {
 func (s *Sidecar) Linger(ctx context.Context) {
 	if s = s.current.Load(); !s.awaitCallbacks(ctx) {
 		s.config.Logger.Error("the sidecar ends while callbacks may still run: their changes are dropped, and their retries can overlap with them; "+
-			"stop the application too, or raise -stop_timeout", "callbacks", s.callbacks.Load())
+			"stop the application too, or raise -stop_timeout; if they call actors that no other process hosts, set -drain", "callbacks", s.callbacks.Load())
 	}
 	if s.draining.Load() && s.lingers.Load() && ctx.Err() == nil {
 		s.storeIdle(ctx) // a method that ends with a tail call to its own actor leaves it active

@@ -143,7 +143,9 @@ func New(c Config) (*Sidecar, error) {
 	if err := s.secure(); err != nil {
 		return nil, err
 	}
-	if s.wires.address = c.Application; c.H2C {
+	s.wires.address = c.Application
+	s.wires.pauseMin = nodePauseMin
+	if c.H2C {
 		s.shared = newSharedWires(c.Application)
 	}
 	s.listener = ownListener{s.listener, c.Access.Insecure, &p.spoken}

@@ -24,10 +24,17 @@ var largeArguments = `["` + strings.Repeat("x", 20_000) + `"]`
 
 // joinTimingOut starts an application with an SDK. A forwarder turns its reset into an orderly close.
 func joinTimingOut(r *rig, resets bool) (p *process, posts *atomic.Int64) {
+	p, posts = joinAnswering408(r, resets, func(*http.Request) bool { return false })
+	p.side.AssumePauses()
+	return p, posts
+}
+
+// joinAnswering408 gives a bare 408 to the first POST, and to those that again selects.
+func joinAnswering408(r *rig, resets bool, again func(*http.Request) bool) (p *process, posts *atomic.Int64) {
 	behind := withSDK(r.t)
 	posts = new(atomic.Int64)
 	web := newPort(r.t, func(w http.ResponseWriter, q *http.Request) {
-		if q.Method != http.MethodPost || posts.Add(1) > 1 {
+		if q.Method != http.MethodPost || posts.Add(1) > 1 && !again(q) {
 			behind.ServeHTTP(w, q)
 			return
 		}
@@ -87,4 +94,23 @@ func TestHandlerMayAnswer408(t *testing.T) {
 	}}
 	p := newRig(t, server.KARConfig{}).join(a, distrust, onlyService)
 	want(t, p.ask(http.MethodPost, callOfService, "[]"), 408, "", "")
+}
+
+func isFirstAttempt(r *http.Request) bool { return r.Header.Get("X-Holdfast-Attempt") == "1" }
+
+func TestQuickBare408IsAnAnswer(t *testing.T) {
+	t.Parallel()
+	p, _ := joinAnswering408(newRig(t, server.KARConfig{}), false, isFirstAttempt)
+	want(t, p.ask(http.MethodPost, callOfService, "[]"), 408, "", "")
+}
+
+func TestRepeatsOfAnUnreadRequestAreBoundedAndLogged(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, server.KARConfig{})
+	p, posts := joinAnswering408(r, false, isFirstAttempt)
+	p.side.AssumePauses()
+	want(t, p.ask(http.MethodPost, callOfService, "[]"), 200, "", "Peachy Keen!")
+	if posts.Load() != 4 || !strings.Contains(r.log.String(), "a callback is repeated") {
+		t.Errorf("got %d requests and the log %s, want 3 in the first attempt, 1 in the second, and an error", posts.Load(), r.log.String())
+	}
 }

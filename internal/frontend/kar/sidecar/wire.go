@@ -22,7 +22,8 @@ import (
 // calling goroutine writes the request and reads the response: the transport of net/http
 // has two goroutines for each connection, and to wake them costs more than all work here.
 type wires struct {
-	address string
+	address  string
+	pauseMin time.Duration // a 408 that comes sooner is the answer of a handler
 
 	mu   sync.Mutex
 	idle []*wire // the last one was used last
@@ -42,6 +43,7 @@ const (
 	wiresMax     = 256
 	wireIdleTime = time.Second // servers close idle connections: Gunicorn after two seconds, and Node after five
 	dialTime     = 10 * time.Second
+	nodePauseMin = headersTimeout - 5*time.Second // Node counts from the connection, which is a little older than its request
 )
 
 // get returns an idle connection that still works, or a new one.
@@ -81,6 +83,23 @@ func (w *wires) put(c *wire) {
 		return
 	}
 	w.idle = append(w.idle, c)
+}
+
+// staysOpen reports whether a connection lasts for a time without a request. The next request takes it, because a simple
+// server may fail on a connection that ends unused.
+func (w *wires) staysOpen(wait time.Duration) bool {
+	c, err := w.get()
+	if err != nil {
+		return false
+	}
+	_ = c.conn.SetReadDeadline(time.Now().Add(wait)) // the read reports a failure
+	if _, err := c.in.Peek(1); !isTimeout(err) {
+		_ = c.conn.Close()
+		return false
+	}
+	_ = c.conn.SetReadDeadline(time.Time{})
+	w.put(c)
+	return true
 }
 
 // close closes the idle connections.
@@ -126,7 +145,7 @@ func (w *wires) do(r *http.Request, begins func()) (status int, header http.Head
 	if limited {
 		_ = c.conn.SetDeadline(until) // the request reports a failure
 	}
-	status, header, body, keep, err := c.do(r)
+	status, header, body, keep, err := w.exchange(c, r)
 	if err != nil || !keep || limited || mayCloseAfter(status, body) {
 		_ = c.conn.Close()
 		return status, header, body, err
@@ -152,7 +171,7 @@ func (c *wire) hasExpired(err error) bool {
 }
 
 // isReadTimeout reports whether a response is the web server's own notice that it has not received the request (RFC 9110,
-// section 15.5.9). Node sends it on a connection that it accepted before a long pause. The 408 of a handler has headers.
+// section 15.5.9). Node sends it on a connection that it accepted before a long pause. Frameworks add headers to a handler's 408.
 func isReadTimeout(response *http.Response) bool {
 	return response.StatusCode == http.StatusRequestTimeout && response.ProtoAtLeast(1, 1) && response.Close &&
 		len(response.Header) == 0 && len(response.TransferEncoding) == 0
@@ -188,7 +207,8 @@ func (c *wire) send(r *http.Request) error {
 	return err
 }
 
-func (c *wire) do(r *http.Request) (status int, header http.Header, body []byte, keep bool, err error) {
+func (w *wires) exchange(c *wire, r *http.Request) (status int, header http.Header, body []byte, keep bool, err error) {
+	sent := time.Now()
 	if err := c.send(r); err != nil {
 		if c.hasExpired(err) {
 			err = errNotSent{errUnread}
@@ -206,7 +226,7 @@ func (c *wire) do(r *http.Request) (status int, header http.Header, body []byte,
 		return 0, nil, nil, false, err
 	}
 	defer response.Body.Close()
-	if isReadTimeout(response) {
+	if isReadTimeout(response) && time.Since(sent) >= w.pauseMin {
 		return 0, nil, nil, false, c.timedOut(r)
 	}
 	c.kept = response.Header.Get("Keep-Alive")
