@@ -20,10 +20,10 @@ const keyRequestMax = 10 * time.Second
 // keyChain provides the keys of the credentials file, or else those of a role. Without any, requests are unsigned, which
 // some servers accept. The library calls it under a lock.
 type keyChain struct {
-	file       credentials.FileAWSCredentials
+	file       keyFile
 	role       *credentials.IAM // nil: the environment forbids the metadata service
 	roleSource string           // for errors
-	current    credentials.Provider
+	current    interface{ IsExpired() bool }
 	failure    atomic.Pointer[error] // why requests are unsigned
 }
 
@@ -37,7 +37,7 @@ func newKeyChain(getenv func(string) string, transport http.RoundTripper) *keyCh
 	role.Container.CredentialsRelativeURI = getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
 	role.Container.CredentialsFullURI = getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")
 	c := &keyChain{role: role}
-	c.file.Filename = cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), defaultKeyFile())
+	c.file.path = cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), defaultKeyFile())
 	switch {
 	case role.EKSIdentity.TokenFile != "":
 		c.roleSource = "STS, for the token in AWS_WEB_IDENTITY_TOKEN_FILE"
@@ -53,7 +53,6 @@ func newKeyChain(getenv func(string) string, transport http.RoundTripper) *keyCh
 	return c
 }
 
-// defaultKeyFile never returns "". The library would then read ~/.aws/config too, whose profile would replace the machine's role.
 func defaultKeyFile() string {
 	home, err := os.UserHomeDir()
 	if err != nil {
@@ -81,7 +80,7 @@ func (c *keyChain) RetrieveWithCredContext(*credentials.CredContext) (credential
 }
 
 func (c *keyChain) fetch() (credentials.Value, error) {
-	if keys, err := c.file.RetrieveWithCredContext(nil); err == nil && keys.AccessKeyID != "" {
+	if keys, err := c.file.retrieve(); err == nil && keys.AccessKeyID != "" {
 		c.current = &c.file
 		return keys, nil
 	}
