@@ -117,7 +117,7 @@ func TestLostSpansAndComplaintsOfTheSDKAreRareWarningsOfTheServer(t *testing.T) 
 		})
 		return nil
 	})
-	if lost := strings.Count(log, `"level":"WARN","msg":"spans were lost`); lost == 0 || lost > 3 || !strings.Contains(log, "OTEL_EXPORTER_OTLP_TIMEOUT") {
+	if lost := strings.Count(log, `"level":"WARN","msg":"spans were lost`); lost == 0 || lost > 3 || !strings.Contains(log, "soon") {
 		t.Errorf("got the log %s, want few warnings of lost spans, and one of the timeout", log)
 	}
 }

@@ -34,6 +34,7 @@ var budget = []struct {
 	{"modernc.org/sqlite", []string{"query"}},
 	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite
 	{"github.com/minio/minio-go/v7", []string{"internal/store/backup/s3"}},
+	{"gopkg.in/ini.v1", []string{"internal/store/backup/s3"}}, // minio-go needs it too
 	{"github.com/twmb/franz-go/pkg/kfake", nil},
 	{"github.com/twmb/franz-go/pkg/kadm", []string{"internal/frontend/kafka"}},
 	{"github.com/twmb/franz-go/pkg/kmsg", []string{"internal/frontend/kafka"}},
@@ -63,7 +64,7 @@ var underneath = append([]string{
 	"golang.org/x/mod", "golang.org/x/sync", // under golang.org/x/tools
 	"github.com/dustin/go-humanize", "github.com/google/uuid", "github.com/mattn/go-isatty", "github.com/ncruces/go-strftime", // under sqlite
 	"github.com/remyoudompheng/bigfft", "modernc.org/mathutil", "modernc.org/memory",
-	"github.com/dustin/go-humanize", "gopkg.in/ini.v1", "github.com/google/uuid", "github.com/klauspost/compress", "github.com/rs/xid",
+	"github.com/dustin/go-humanize", "github.com/google/uuid", "github.com/klauspost/compress", "github.com/rs/xid",
 	"github.com/klauspost/cpuid/v2", "github.com/klauspost/crc32", "github.com/minio/crc64nvme", "github.com/minio/md5-simd", "github.com/zeebo/xxh3",
 	"github.com/philhofer/fwd", "github.com/tinylib/msgp", "golang.org/x/crypto", // under minio-go
 	"github.com/pierrec/lz4/v4",                           // under franz-go
@@ -72,7 +73,7 @@ var underneath = append([]string{
 	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc",
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp", "go.opentelemetry.io/otel/sdk",
-	"go.opentelemetry.io/otel/trace", "github.com/cenkalti/backoff/v7", "github.com/go-logr/logr", "github.com/go-logr/stdr",
+	"go.opentelemetry.io/otel/trace", "github.com/cenkalti/backoff/v5", "github.com/go-logr/logr", "github.com/go-logr/stdr",
 	"github.com/grpc-ecosystem/grpc-gateway/v2", "go.opentelemetry.io/auto/sdk", "go.opentelemetry.io/otel/exporters/otlp/otlptrace",
 	"go.opentelemetry.io/otel/log", "go.opentelemetry.io/otel/metric", "go.opentelemetry.io/proto/otlp", // under OpenTelemetry
 	"github.com/google/jsonschema-go", "github.com/segmentio/asm", "github.com/segmentio/encoding",
