@@ -261,3 +261,23 @@ func TestTimeOfAnActivityCountsFromTheAcceptance(t *testing.T) {
 		})
 	}
 }
+
+func TestAnInputMatchesUnderTheNamesOfEachReleaseOfGo(t *testing.T) {
+	type reading struct {
+		Heat int `json:"°C"` //nolint:staticcheck // the name is unusual on purpose
+		Note string
+	}
+	for _, note := range []string{"", strings.Repeat("n", 5000)} {
+		for _, name := range []string{"Heat", "°C"} {
+			for step := range steps {
+				e, i := recorded(passing(t, step, json.RawMessage(`{"`+name+`":21,"Note":"`+note+`"}`), nil))
+				if err := e.Check(i, passing(t, step, reading{21, note}, nil)); err != nil {
+					t.Errorf("%s, recorded as %s: %v", step, name, err)
+				}
+				if e.Check(i, passing(t, step, reading{22, note}, nil)) == nil {
+					t.Errorf("%s, recorded as %s: got no mismatch for another value", step, name)
+				}
+			}
+		}
+	}
+}
