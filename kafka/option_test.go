@@ -13,8 +13,9 @@ import (
 )
 
 func TestOnlyAServerWithTheOptionTakesTheScheme(t *testing.T) {
+	echo := holdfast.NewWorkflow[int, int]("echo").Handle(func(_ *holdfast.WorkflowContext, n int) (int, error) { return n, nil })
 	config := server.Config{
-		App:     holdfast.NewApp("shop"),
+		App:     holdfast.NewApp("shop", echo),
 		DataDir: t.TempDir(),
 		Brokers: []string{"main=kafka://" + livetest.FreeAddress(t)},
 		Logger:  slog.New(slog.DiscardHandler),
