@@ -33,7 +33,7 @@ func (s *Sidecar) greet() error {
 	return s.checkGateway()
 }
 
-// awaitsRequest reports whether a command without actors or an SDK keeps a new connection open. That spares it a question:
+// awaitsRequest reports whether a command without actors or an SDK keeps a new connection open. This spares it a question:
 // any request can reach a handler of a service, and one that throws ends a program in Node.
 func (s *Sidecar) awaitsRequest() bool {
 	switch {
