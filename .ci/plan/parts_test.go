@@ -18,11 +18,12 @@ const notingTest = `package noting
 
 import (
 	"os"
+	"path"
 	"testing"
 )
 
 func note(t *testing.T) {
-	if err := os.Mkdir("../ran/"+t.Name(), 0o700); err != nil || t.Name() == os.Getenv("FAILING") {
+	if err := os.Mkdir("../ran/"+path.Base(t.Name()), 0o700); err != nil || t.Name() == os.Getenv("FAILING") {
 		t.Fatal(err)
 	}
 }
@@ -90,6 +91,20 @@ func TestRecordMakesPartsOfTheLongTestsOfTheRest(t *testing.T) {
 	want := "run full ./a ./b:TestB ./b:TestB1 ./b:TestB10 ./b:TestB2 ./b:rest\n"
 	if got := output(t, ".ci/run", "plan", "full"); got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSubtestWithALineLeavesThePartOfItsTest(t *testing.T) {
+	withParts(t)
+	write(t, map[string]string{
+		".ci/costs":   "full ./b:TestB 9\nfull ./b:TestB/0.1 9\nfull ./b:TestB/0.2 9\nfull ./b:rest 9\n",
+		"b/b_test.go": notingTest + `func TestB(t *testing.T) { t.Run("0.1/x", note); t.Run("0.2/y", note); t.Run("0.10/z", note) }`,
+	})
+	for _, c := range []struct{ part, want string }{{"./b:TestB", "z\n"}, {"./b:TestB/0.1", "x\nz\n"}} {
+		out := output(t, ".ci/run", "full", c.part)
+		if got := output(t, "ls", "ran"); got != c.want || !strings.Contains(out, "pass small"+c.part[1:]+" ") {
+			t.Errorf("after %s: got the subtests %q and\n%s\nwant %q and the time of the part", c.part, got, out, c.want)
+		}
 	}
 }
 
