@@ -19,6 +19,12 @@ func Generate(family string, seed uint64, excluded []string) *Node {
 	for _, feature := range excluded {
 		g.switches[feature] = false
 	}
+	if generate, ok := runFamilies[family]; ok {
+		root := New(family)
+		generate(&runGenerator{generator: g}, root)
+		dropInnerLocks(root)
+		return root
+	}
 	if family == Streams {
 		return (&streamGenerator{generator: g}).root()
 	}

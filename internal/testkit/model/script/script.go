@@ -8,8 +8,8 @@
 //	    put key=x n=5
 //	  crash down=1000
 //
-// Times are milliseconds. Package exact describes the nodes of entities, and package history those of
-// workflows.
+// Times are milliseconds. Package exact describes the nodes of entities, package history those of
+// workflows, and package runs those of its own families.
 //
 // Invariants:
 //

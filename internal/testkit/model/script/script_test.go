@@ -6,7 +6,7 @@ import (
 )
 
 func TestSeedDeterminesACaseThatParseReadsBack(t *testing.T) {
-	for _, family := range []string{Entities, Workflows, Streams} {
+	for _, family := range []string{Entities, Workflows, Streams, Wrappings, Outages, Sagas, Races, Clocks, Deployments} {
 		for seed := range uint64(100) {
 			text := Generate(family, seed, nil).String()
 			if again := Generate(family, seed, nil).String(); again != text {
@@ -32,6 +32,10 @@ func TestEachOperationIsGeneratedUnlessItIsExcluded(t *testing.T) {
 		Entities:  slices.Concat(entityActions, changes, sends, reminders, refusals, updateEnds, transitions),
 		Streams:   slices.Concat(streamActions, writings),
 		Workflows: slices.Concat(workflowActions, startable, plain, values, children, nested, mainOnly),
+
+		Wrappings:   slices.Concat(awaitedWork, localWork, endings, childRuns, overlapping),
+		Races:       lostRaces,
+		Deployments: slices.Concat(harmlessChanges, storedValues),
 	} {
 		generated := map[string]bool{}
 		for seed := range uint64(150) {

@@ -1,0 +1,32 @@
+// Package runs consists of tests that judge generated programs by six laws. Each case runs on a real server in
+// virtual time, where local steps take time, partners stay down, and stops and crashes fall inside turns.
+// See docs/testing.md.
+//
+// The root of a case names its family, and thereby its law. It is also the first run, so its body has statements
+// as well as the operator's actions. The argument "for" is the time of a statement.
+//
+//	Runs     the root, and child (wait, abandon, anonymous), which first sleeps. Their wrappers are tidy (an empty
+//	         Cleanup), guarded (an empty OnFailure), limited (a year's timeout), locks, tail (to another workflow),
+//	         again (a Tail to itself) and pass (of a loop); with twice, the second pass has the body too
+//	Root     also nested (in a parent), inline (all activities are Local), disk (the time of a sync), recovers (losers succeed)
+//	Work     activity (local, within) and step, with heeds (its context), refused, flaky (fails once) or down (fails
+//	         all its attempts); series (n activities, or steps); sleep; promise (which loses to a timer); fail
+//	Blocks   undo, cleanup, scope (a timeout; tolerate), go; all, any, select and start, which awaits nothing
+//	Races    each has a loser whose partner stays down, or hangs, and which may be in a strand: outwait (Select),
+//	         outrun (Any), expire (a timeout), abort (a stop), outfail (All; with counted, a cleanup awaits the strand)
+//	Sagas    pay registers a refund before its charge, or afterwards; if delegated, a child with a fixed ID charges
+//	         (tombstones; hurried: it does not await the charge). A prepay is delegated, and is refunded by the operator
+//	         if the order stays failed. A ship fails until a restart has mend
+//	Actions  crash and stop, when n more attempts have begun (late, lasts); restart (from, failed, force, children)
+//
+// The family of deployments has only actions:
+//
+//	Changes   add and remove (a field of an input), recase (the input), retag (the state), alias (an update and a signal)
+//	Requests  call, send and signal (delayed; old: by so many deployments); own, put and append change the state
+//
+// Invariants:
+//
+//  1. Programs and the operator use only the public API.
+//  2. A law has no exceptions: its conditions are in the generator. It sees only the partner's records and the run's status.
+//  3. Apart from those conditions, a feature is left out only by the list openFaults, which the test logs.
+package runs

@@ -1,0 +1,202 @@
+//go:build integration
+
+package runs
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
+)
+
+// This file is the judge. If a law fails for a program to which it does not apply, change the generator.
+
+// The laws. The second and the fifth have two halves.
+const (
+	lawWrapping   = "1: wrapping changes neither status nor effects"
+	lawCrash      = "2: a crash repeats no work whose result was used"
+	lawStop       = "2: a graceful stop gives the result of a crash"
+	lawBooks      = "3: the books of a saga balance"
+	lawLosers     = "4: a loser delays the end by a minute at most"
+	lawSleep      = "5: no sleep is short"
+	lawDeadline   = "5: no attempt begins after its deadline"
+	lawDeployment = "6: a harmless deployment stops nothing and changes no value"
+)
+
+// precision is the few milliseconds to within which the laws state times.
+const precision = 5 * time.Millisecond
+
+// law judges the cases of the family that meets its conditions.
+type law struct {
+	name   string
+	family string
+	judge  func(*trial) error
+}
+
+var laws = []law{
+	{lawWrapping, script.Wrappings, judgeWrapping},
+	{lawCrash, script.Outages, judgeRepeats},
+	{lawStop, script.Outages, judgeStops},
+	{lawBooks, script.Sagas, judgeBooks},
+	{lawLosers, script.Races, judgeLosers},
+	{lawSleep, script.Clocks, judgeSleeps},
+	{lawDeadline, script.Clocks, judgeDeadlines},
+	{lawDeployment, script.Deployments, judgeValues},
+}
+
+// history is all that a law sees of one execution of a case.
+type history struct {
+	records []record
+
+	// The outcome of the first run.
+	status  string
+	err     error
+	endedAt time.Time // zero if it has not ended
+}
+
+func (h history) all(e event) []record {
+	return slices.DeleteFunc(slices.Clone(h.records), func(r record) bool { return r.event != e })
+}
+
+// first returns the earliest record of an event with a key. Replays add later ones.
+func (h history) first(e event, key string) (record, bool) {
+	for _, r := range h.records {
+		if r.event == e && r.Key == key {
+			return r, true
+		}
+	}
+	return record{}, false
+}
+
+// effects returns the key of each effect, sorted.
+func (h history) effects() (keys []string) {
+	for _, r := range h.all(done) {
+		keys = append(keys, r.Key)
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+func judgeWrapping(t *trial) error {
+	bare := t.variant(func(root *script.Node) { root.Args = nil })
+	if t.endedAt.IsZero() || t.status != bare.status || !slices.Equal(t.effects(), bare.effects()) {
+		return fmt.Errorf("wrapped: %s with %v; bare: %s with %v", t.status, t.effects(), bare.status, bare.effects())
+	}
+	return nil
+}
+
+func judgeRepeats(t *trial) error {
+	users := map[string]string{}
+	for _, r := range t.all(attempted) {
+		if user, used := users[r.Key]; used {
+			return fmt.Errorf("%s runs again at %v, although %s has used its result", r.Key, r.at, user)
+		}
+		for _, key := range r.Uses {
+			users[key] = r.Key
+		}
+	}
+	if t.endedAt.IsZero() {
+		return fmt.Errorf("the run is still %s", t.status)
+	}
+	return nil
+}
+
+// judgeStops compares sets of effects, because judgeRepeats decides which ones may be repeated.
+func judgeStops(t *trial) error {
+	killed := t.variant(func(root *script.Node) {
+		for _, n := range root.Body {
+			if n.Op == "stop" {
+				n.Op = "crash"
+			}
+		}
+	})
+	got := slices.Compact(t.effects())
+	want := slices.Compact(killed.effects())
+	if t.status != killed.status || !slices.Equal(got, want) {
+		return fmt.Errorf("stopped: %s with %v; killed: %s with %v", t.status, got, killed.status, want)
+	}
+	return nil
+}
+
+func judgeBooks(t *trial) error {
+	want, ended := map[string]int{"completed": 1, "failed": 0}[t.status]
+	if !ended {
+		return fmt.Errorf("the order is %s", t.status)
+	}
+	books := t.books()
+	for _, n := range t.root.All() {
+		if got := books[itemOf(n)]; (n.Op == "pay" || n.Op == "prepay") && got != want {
+			return fmt.Errorf("the order has %s, and %s is paid %d times", t.status, itemOf(n), got)
+		}
+	}
+	return nil
+}
+
+// books returns the payments of each item. The partner honours idempotency keys, and refunds only money that it has.
+func (h history) books() map[string]int {
+	books := map[string]int{}
+	seen := map[string]bool{}
+	for _, r := range h.records {
+		switch {
+		case seen[r.id]:
+		case r.event == charged:
+			books[r.Key]++
+		case r.event == refunded && books[r.Key] > 0:
+			books[r.Key]--
+		}
+		seen[r.id] = true
+	}
+	return books
+}
+
+// judgeLosers compares the end with that in a world where each loser succeeds just after it has lost.
+func judgeLosers(t *trial) error {
+	recovered := t.variant(func(root *script.Node) { root.Args = append(root.Args, "recovers") })
+	if t.endedAt.IsZero() || recovered.endedAt.IsZero() {
+		return fmt.Errorf("the run is %s, and %s if the partner recovers", t.status, recovered.status)
+	}
+	losers := map[string]bool{}
+	for _, r := range t.all(attempted) {
+		if r.Manner == staysDown || r.Manner == hangs {
+			losers[r.Key] = true
+		}
+	}
+	if late := t.endedAt.Sub(recovered.endedAt); late > time.Duration(len(losers))*time.Minute+precision {
+		return fmt.Errorf("%d losers delay the end by %v", len(losers), late)
+	}
+	return nil
+}
+
+func judgeSleeps(t *trial) error {
+	for _, end := range t.all(awake) {
+		if start, _ := t.first(asleep, end.Key); end.at-start.at < end.Takes-precision {
+			return fmt.Errorf("the sleep %s takes %v, want %v", end.Key, end.at-start.at, end.Takes)
+		}
+	}
+	return nil
+}
+
+func judgeDeadlines(t *trial) error {
+	for _, r := range t.all(attempted) {
+		if r.Deadline != 0 && r.at > r.Deadline+precision {
+			return fmt.Errorf("an attempt of %s begins %v after its deadline", r.Key, r.at-r.Deadline)
+		}
+	}
+	return nil
+}
+
+func judgeValues(t *trial) error {
+	for _, want := range t.all(sent) {
+		got, ok := t.first(received, want.Key)
+		if !ok {
+			return fmt.Errorf("%s is lost or held up", want.Key)
+		}
+		for name, value := range got.fields {
+			if value != want.fields[name] {
+				return fmt.Errorf("%s of %s: got %q, want %q", name, want.Key, value, want.fields[name])
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,141 @@
+//go:build integration
+
+package runs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
+)
+
+const (
+	firstID = "r"
+
+	// patience bounds the wait for runs that begin no new work. Each of nine losers may take a minute.
+	patience = 10 * time.Minute
+
+	// glance is the shortest time between two looks at the runs. It exceeds each pause of an awaited activity.
+	glance = 5 * time.Second
+)
+
+// operator starts the first run of a case, and does the actions.
+type operator struct {
+	*site
+	first workflow
+	runs  sync.Map // the workflow of each ID that has begun
+}
+
+func operate(s *site) history {
+	o := &operator{site: s, first: workflowOf(s.root)}
+	if s.root.Has("nested") {
+		o.first = parentFlow
+	}
+	o.runs.Store(firstID, o.first)
+	o.start(o.app)
+	defer o.crash()
+	o.must(errorOf(o.first.Submit(o.client, firstID, task{Line: 1, Path: firstID})))
+	for _, n := range s.root.Body {
+		switch n.Op {
+		case "crash", "stop":
+			o.interrupt(n)
+		case "restart":
+			o.restart(n)
+		}
+	}
+	status := o.settle()
+	if status.Status == "failed" {
+		o.refundPrepayments()
+	}
+	return history{records: o.partner.recorded(), status: status.Status, err: status.Error, endedAt: status.EndedAt}
+}
+
+func (o *operator) app(process context.Context) *holdfast.App {
+	return (&program{site: o.site, process: process, runs: &o.runs}).app()
+}
+
+func (s *site) noteAction(text string) {
+	s.partner.note(record{event: operated, request: request{Key: text}})
+}
+
+// interrupt ends the server during an attempt, or soon after it. If that is a step, the end falls inside a turn.
+func (o *operator) interrupt(n *script.Node) {
+	for range n.Int("n") {
+		select {
+		case <-o.partner.attempts:
+		case <-time.After(glance):
+		}
+	}
+	pass(n.Time("late"))
+	o.noteAction(n.Op)
+	if n.Op == "crash" {
+		o.crash()
+	} else {
+		o.shutDown()
+	}
+	pass(n.Time("lasts"))
+	o.start(o.app)
+}
+
+// restart restarts the first run if it fails. The operator accepts a refusal.
+func (o *operator) restart(n *script.Node) {
+	if o.settle().Status != "failed" {
+		return
+	}
+	if n.Has("mend") {
+		o.partner.mended.Store(true)
+	}
+	options := holdfast.RestartOptions{From: uint64(n.Int("from")), RestartChildren: n.Has("children")}
+	if n.Has("failed") {
+		options.From = holdfast.FailedStep
+		options.Force = n.Has("force")
+	}
+	err := o.first.RestartWith(o.client, firstID, options)
+	o.noteAction(fmt.Sprintf("%s: error %v", n.Head(), err))
+	if !errors.Is(err, holdfast.ErrConflict) && !errors.Is(err, holdfast.ErrInvalidArgument) {
+		o.must(err)
+	}
+}
+
+func (o *operator) refundPrepayments() {
+	for _, n := range o.root.All() {
+		if n.Op == "prepay" {
+			o.partner.note(record{event: refunded, request: refundOf(n), id: "by hand for " + itemOf(n)})
+		}
+	}
+}
+
+// settle waits until nothing can happen any more, and returns the status of the first run.
+func (o *operator) settle() holdfast.WorkflowStatus {
+	for o.partner.sinceNews() < patience {
+		seen := len(o.partner.recorded())
+		pass(max(glance, o.partner.sinceNews()/2))
+		if seen == len(o.partner.recorded()) && o.partner.busy.Load() == 0 && !o.hasLiveRuns() {
+			break
+		}
+	}
+	return o.status(o.first, firstID)
+}
+
+// hasLiveRuns reports whether a run is open, and none is parked.
+func (o *operator) hasLiveRuns() (open bool) {
+	for id, w := range o.runs.Range {
+		status := o.status(w.(workflow), id.(string))
+		if status.Parked != "" {
+			o.noteAction("sees a parked run: " + status.Parked)
+			return false
+		}
+		open = open || status.EndedAt.IsZero()
+	}
+	return open
+}
+
+func (o *operator) status(w workflow, id string) holdfast.WorkflowStatus {
+	status, err := w.Status(o.client, id)
+	o.must(err)
+	return status
+}

@@ -1,0 +1,114 @@
+//go:build integration
+
+package runs
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// site is a data store with one server after the other, in a bubble of testing/synctest.
+type site struct {
+	t       *testing.T
+	root    *script.Node
+	lines   []*script.Node
+	store   *memory.Store
+	partner *partner
+
+	client   *holdfast.ClientContext
+	exit     func() // ends the context of the server's process
+	shutDown func()
+}
+
+func newSite(t *testing.T, root *script.Node) *site {
+	store := memory.New(memory.Config{Identity: host.Identity{Partitions: 2}})
+	return &site{t: t, root: root, lines: root.Number(), store: store, partner: newPartner()}
+}
+
+// pass lets time pass, and waits until the server is idle.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+func (s *site) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatalf("%v, in the case\n%v", err, s.root)
+	}
+}
+
+// start starts a server. Its goroutines outlive a crash, so the app gets a context that ends with its process.
+func (s *site) start(app func(process context.Context) *holdfast.App) {
+	data, err := s.store.Open()
+	s.must(err)
+	logger := slog.New(slog.DiscardHandler)
+	if *showLog {
+		logger = slog.New(slog.NewTextHandler(os.Stderr, nil))
+	}
+	process, exit := context.WithCancel(s.t.Context())
+	s.exit = exit
+	made, err := server.New(server.Config{App: app(process), Host: slowHost{data, s.root.Time("disk"), exit}, Listen: server.ListenOff,
+		MemoryBytesMax: server.MemoryOff, Console: server.ConsoleOff, Executors: 8, Logger: logger})
+	s.must(err)
+	life, stop := context.WithCancel(s.t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- made.Run(life) }()
+	s.client = made.Client().With(process)
+	s.shutDown = func() {
+		stop()
+		<-ended // a crashed store and unfinished work are both errors here
+	}
+	select {
+	case <-made.Ready():
+	case err := <-ended:
+		s.t.Fatalf("start the server: %v, in the case\n%v", err, s.root)
+	}
+	pass(100 * time.Millisecond)
+}
+
+// crash ends the server like kill -9. The store goes first, so that it gets no result of an interrupted attempt.
+func (s *site) crash() {
+	synctest.Wait()
+	s.store.Crash()
+	s.exit()
+	s.shutDown()
+}
+
+// slowHost takes time for each append, so that a crash can lose results which the server already has.
+type slowHost struct {
+	*memory.Host
+	delay time.Duration
+	exit  func()
+}
+
+// Close ends the process, and lets its interrupted turns return. The server frees only the runs that wait by
+// then, and the goroutine of any other would be left in the bubble.
+func (h slowHost) Close() error {
+	err := h.Host.Close()
+	h.exit()
+	time.Sleep(time.Millisecond)
+	return err
+}
+
+func (h slowHost) Log() host.Log { return slowLog{h.Host.Log(), h.delay} }
+
+type slowLog struct {
+	host.Log
+	delay time.Duration
+}
+
+func (l slowLog) Append(f *host.Frame) error {
+	time.Sleep(l.delay)
+	return l.Log.Append(f)
+}

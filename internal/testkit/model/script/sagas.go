@@ -1,0 +1,88 @@
+package script
+
+// saga generates an order whose refunds and cleanups work, and the restarts of its operator.
+func (g *runGenerator) saga(root *Node) {
+	g.need("pay", "prepay", "ship", "restart", "mend", "delegated", "child", "children")
+	if g.chance(25) {
+		// A compensation would make a restart repeat the prepayment, and a failed All would cancel it halfway.
+		g.forbid("pay", "all")
+		g.need("cleanup")
+	} else {
+		g.forbid("prepay")
+	}
+	outages := g.several(0, 1, g.interruption)
+	if len(outages) > 0 {
+		// These payments are correct only if the first attempt of their charge returns.
+		g.forbid("afterwards", "hurried")
+	}
+	g.order(root, 1)
+	root.Body = append(root.Body, outages...)
+	root.Body = append(root.Body, g.several(0, 3, g.restart)...)
+}
+
+// order generates the body of a run. An inner order comes last, because nothing refunds it once it has completed.
+func (g *runGenerator) order(n *Node, depth int) {
+	g.maybe(n, 25, "locks")
+	n.Body = g.several(1, 3, func() *Node {
+		return g.purchase(g.pick([]choice{{"pay", 4}, {"prepay", 4}, {"cleanup", 2}, {"all", 3}, {"sleep", 1}}))
+	})
+	if depth < runDepthMax && g.on("child") && g.chance(50) {
+		inner := New("child")
+		g.maybe(inner, 30, "anonymous")
+		g.order(inner, depth+1)
+		n.Body = append(n.Body, inner)
+		return
+	}
+	n.Body = append(n.Body, g.purchases("ship")...)
+}
+
+func (g *runGenerator) purchases(ops ...string) (nodes []*Node) {
+	for _, op := range ops {
+		if g.on(op) {
+			nodes = append(nodes, g.purchase(New(op)))
+		}
+	}
+	return nodes
+}
+
+func (g *runGenerator) purchase(n *Node) *Node {
+	if n == nil {
+		return nil
+	}
+	switch n.Op {
+	case "cleanup":
+		g.need("activity")
+		n.Body = g.purchases("activity")
+		return n
+	case "all":
+		n.Body = g.purchases("pay", oneOf(g.generator, "pay", "ship", "ship"))
+		return n
+	}
+	n.set("for", g.between(200, 4000))
+	switch {
+	case n.Op == "prepay":
+		g.maybe(n, 30, "tombstones")
+	case n.Op != "pay":
+	case g.maybe(n, 50, "delegated"):
+		_ = g.maybe(n, 25, "hurried") || g.maybe(n, 25, "tombstones")
+	default:
+		g.maybe(n, 50, "afterwards")
+	}
+	return n
+}
+
+// restart never forces a numbered step, because that may keep a payment which was refunded.
+func (g *runGenerator) restart() *Node {
+	n := g.pick([]choice{{"restart", 1}})
+	if n == nil {
+		return nil
+	}
+	g.maybe(n, 70, "mend")
+	g.maybe(n, 60, "children")
+	if g.maybe(n, 40, "failed") {
+		g.maybe(n, 60, "force")
+	} else {
+		g.maybe(n, 40, "from", g.between(1, 5))
+	}
+	return n
+}
