@@ -310,6 +310,8 @@ func (s *shell) checkPackages(words []string) error {
 		switch {
 		case words[i] == "-race", words[i] == "-v", words[i] == "-append", strings.HasPrefix(words[i], "-seeds="), strings.HasPrefix(words[i], "-kill-for="):
 		case words[i] == "-scale", strings.HasPrefix(words[i], "-nodes="): // of simulated clusters
+		case words[i] == "-write-data", words[i] == "-read-data": // each takes a directory
+			i++
 		case isFlagOfModel(words[i]):
 		case words[i] == "-run" && i+1 < len(words):
 			i++

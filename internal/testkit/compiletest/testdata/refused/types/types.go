@@ -21,7 +21,7 @@ func mixes(c *holdfast.ClientContext, user userID, text string) {
 	_, _ = deposit.Call(c, text, 1)      // want "cannot use text (variable of type string) as accountID value in argument to deposit.Call"
 	_, _ = balance.Call(c, "bob")        // want "not enough arguments in call to balance.Call"
 	var wrong string
-	wrong, _ = deposit.Call(c, "bob", 1) // want "cannot use deposit.Call(c, \"bob\", 1) (value of type int64) as string value in assignment"
+	wrong, _ = deposit.Call(c, "bob", 1) // want "(value of type int64) as string value in"
 	_ = wrong
 	deposit.To("bob").Send(nil, "ten")                       // want "cannot use \"ten\" (untyped string constant) as int64 value"
 	var address holdfast.Address[string] = deposit.To("bob") // want "cannot use deposit.To(\"bob\")"

@@ -30,7 +30,7 @@ func waits(ctx *holdfast.UpdateContext[account], n int64) (int64, error) {
 }
 
 func passes(ctx *holdfast.UpdateContext[account], n int64) (string, error) {
-	return deposit.Tail(ctx, "bob", n) // want "cannot use deposit.Tail"
+	return deposit.Tail(ctx, "bob", n) // want "(value of type int64) as string value in return statement"
 }
 
 func reminds(ctx *holdfast.UpdateContext[account], n int64) (int64, error) {

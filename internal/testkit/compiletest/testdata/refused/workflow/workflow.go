@@ -32,7 +32,7 @@ func runs(ctx *holdfast.WorkflowContext, n int64) (string, error) {
 	_, _ = charge.Call(ctx, n, holdfast.After(1))         // want "does not implement holdfast.ActivityOption (missing method activity)"
 	_, _ = holdfast.Select(ctx, 5)                        // want "does not implement holdfast.Awaitable (missing method awaitable)"
 	_, _ = holdfast.Select(ctx, time.After(time.Second))  // want "does not implement holdfast.Awaitable (missing method awaitable)"
-	return other.Tail(ctx, "1", n)                        // want "cannot use other.Tail"
+	return other.Tail(ctx, "1", n)                        // want "(value of type bool) as string value in return statement"
 }
 
 func updates(ctx *holdfast.UpdateContext[account], n int64) (int64, error) {
