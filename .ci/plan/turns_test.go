@@ -7,22 +7,23 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
 func TestEachJobThatFitsGetsItsTurnAfterSlowCores(t *testing.T) {
 	all := []job{{step: "a", seconds: 200}, {step: "b", seconds: 200}, {step: "too long", seconds: 400}, {step: "c", seconds: 200}}
 	const seconds = 200 + editSecondsMin
-	got := ""
+	var got strings.Builder
 	for now := 1; now <= 6; now++ {
 		shares := divide(all)
 		for _, j := range fill(shares[longestWaiting(shares, 2, seconds)], all, seconds) {
 			all[slices.Index(all, j)].lastTurn = now
-			got += j.step
+			got.WriteString(j.step)
 		}
 	}
-	if want := "cabcab"; got != want {
-		t.Errorf("got the jobs %s, want %s", got, want)
+	if want := "cabcab"; got.String() != want {
+		t.Errorf("got the jobs %s, want %s", &got, want)
 	}
 }
 

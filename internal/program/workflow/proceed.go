@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
@@ -53,11 +54,11 @@ func (r *run) halt() {
 // stuck returns the error of a run that no event can make continue, with the source
 // lines where it waits.
 func (r *run) stuck() error {
-	places := ""
+	var places strings.Builder
 	for _, at := range r.strands.waiting() {
-		places += "; it waits at " + at
+		places.WriteString("; it waits at " + at)
 	}
-	return fmt.Errorf("workflow %v is stuck: it waits, but has no pending step and receives no signal%s", r.target, places)
+	return fmt.Errorf("workflow %v is stuck: it waits, but has no pending step and receives no signal%s", r.target, places.String())
 }
 
 // broken ends or parks the run after a coroutine has panicked or ended its goroutine.
