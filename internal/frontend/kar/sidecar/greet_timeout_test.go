@@ -35,8 +35,10 @@ func TestApplicationThatIsBusyAtTheStartKeepsItsSDK(t *testing.T) {
 			_, _ = io.WriteString(w, "Peachy Keen!")
 		}
 	})
-	p := newRig(t, server.KARConfig{}).join(&app{}, web.use)
+	r := newRig(t, server.KARConfig{})
+	p := r.join(&app{}, web.use)
 	want(t, p.invoke("x", "one", "[]", "Pragma: async"), 202, "text/plain", "OK")
 	livetest.Eventually(t, "the first request times out", free.Load)
 	livetest.Eventually(t, "the sidecar asks for a restart", func() bool { return strings.Contains(fmt.Sprint(p.side.Ready()), "kar-sdk has not connected") })
+	livetest.Eventually(t, "the attempt is given back", func() bool { return strings.Contains(r.log.String(), "the application is away") })
 }
