@@ -90,7 +90,7 @@ func (f feed) appending(key string, value any) (client.Request, error) {
 	}
 	data, err := f.value.Encode(value)
 	if err != nil {
-		err = fmt.Errorf("encode an entry of feed %s, a %v: %w", f.name, f.value.Value, err)
+		err = fmt.Errorf("encode an entry of feed %s, a %v: %w", f.name, f.value.TypeName(), err)
 	}
 	if f.value.Void {
 		data.Body = []byte("{}")

@@ -110,7 +110,7 @@ func (h keyedService) send(s Sender, key string, input any, opts []SendOption) {
 func (h keyedService) request(s Sender, key string, in any) (client.Request, error) {
 	payload, err := h.input.Encode(in)
 	if err != nil {
-		err = refusal(s, fmt.Errorf("encode the input of %s %s, a %v: %w", h.target.Service, h.target.Handler, h.input.Value, err))
+		err = refusal(s, fmt.Errorf("encode the input of %s %s, a %v: %w", h.target.Service, h.target.Handler, h.input.TypeName(), err))
 	}
 	return client.Request{Kind: h.target.Service, Key: key, Handler: h.target.Handler, Body: payload.Body}, err
 }

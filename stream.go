@@ -103,7 +103,7 @@ func (w *StreamWriter[T]) Write(value T) error {
 	data, err := form.Encode(&value)
 	switch {
 	case err != nil:
-		return w.writer.Refuse(ErrInvalidArgument.Withf("encode a value of stream %s, a %v: %w", w.stream.Name(), form.Value, err))
+		return w.writer.Refuse(ErrInvalidArgument.Withf("encode a value of stream %s, a %v: %w", w.stream.Name(), form.TypeName(), err))
 	case len(data.Body) > service.StreamValueBytesMax:
 		return w.writer.Refuse(ErrTooLarge.Withf("a value of stream %s has %d bytes: split it into values of at most %d",
 			w.stream.Name(), len(data.Body), service.StreamValueBytesMax))

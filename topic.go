@@ -98,7 +98,7 @@ func (p topic) request(key string, value any) (client.Request, error) {
 	}
 	data, err := p.data.Encode(value)
 	if err != nil {
-		err = fmt.Errorf("encode an event of topic %s, a %v: %w", p.name, p.data.Value, err)
+		err = fmt.Errorf("encode an event of topic %s, a %v: %w", p.name, p.data.TypeName(), err)
 	}
 	return client.Request{Operation: client.Publish, Kind: p.name, Key: key, Handler: p.eventType, Body: data.Body}, err
 }

@@ -176,7 +176,7 @@ func (h *Handler) EncodeInput(input any) (msg.Payload, error) {
 	}
 	payload, err := h.Input.Encode(input)
 	if err != nil {
-		err = fmt.Errorf("encode the input of %v, a %v: %w", h, h.Input.Value, err)
+		err = fmt.Errorf("encode the input of %v, a %v: %w", h, h.Input.TypeName(), err)
 	}
 	return payload, err
 }

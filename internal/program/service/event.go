@@ -29,7 +29,7 @@ func (e *Event) Request(value any) (r client.Request, err error) {
 	payload, err := e.Shape.Encode(value)
 	r = client.Request{Operation: client.Raise, Handler: e.Name, Body: payload.Body, ContentType: payload.ContentType}
 	if err != nil {
-		if err = fmt.Errorf("encode event %s, a %v: %w", e.Name, e.Shape.Value, err); !loss.Is(err) {
+		if err = fmt.Errorf("encode event %s, a %v: %w", e.Name, e.Shape.TypeName(), err); !loss.Is(err) {
 			return r, err
 		}
 	}

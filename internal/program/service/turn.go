@@ -326,7 +326,7 @@ func (t *Turn) encode(steps steps) error {
 	if o.Err == nil && o.Tail == nil {
 		output, err := steps.encodeOutput()
 		if err != nil {
-			return fmt.Errorf("encode the output, a %v: %w", t.handler.declaration.Output.Value, err)
+			return fmt.Errorf("encode the output, a %v: %w", t.handler.declaration.Output.TypeName(), err)
 		}
 		o.Output = output
 	}

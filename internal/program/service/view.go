@@ -96,7 +96,7 @@ func (s *Source) Add(group string, order, value any) {
 	}
 	encoded, err := s.view.Value.Encode(value)
 	if r.Value = encoded.Body; err != nil {
-		s.err = fmt.Errorf("encode the value, a %v: %w", s.view.Value.Value, err)
+		s.err = fmt.Errorf("encode the value, a %v: %w", s.view.Value.TypeName(), err)
 	} else if s.view.Value.Void {
 		r.Value = []byte("null")
 	}

@@ -20,8 +20,11 @@ func (s *Shape) String() string {
 	if s.Void {
 		return "nothing (an empty body or null)"
 	}
-	return gojson.TypeName(s.Value)
+	return s.TypeName()
 }
+
+// TypeName returns the name of the Go type, which is the same with each release of Go. Workflows see it in errors.
+func (s *Shape) TypeName() string { return gojson.TypeName(s.Value) }
 
 // Misfit returns the error of an input that Decode has refused. The name is that of
 // the handler.

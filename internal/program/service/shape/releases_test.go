@@ -1,6 +1,7 @@
 package shape
 
 import (
+	"encoding/json"
 	"reflect"
 	"strings"
 	"testing"
@@ -63,5 +64,11 @@ func TestAMapWithoutAFormIsNoLossWithAnyRelease(t *testing.T) {
 	var value any = map[float64]int{1.5: 1}
 	if _, err := shapeFor(reflect.TypeFor[any]()).Encode(&value); err == nil || err.Error() != "json: unsupported type: map[float64]int" {
 		t.Errorf("got %v, want the error of Go 1.26", err)
+	}
+}
+
+func TestRawMessageHasOneNameWithEachRelease(t *testing.T) {
+	if got := shapeFor(reflect.TypeFor[[]json.RawMessage]()).TypeName(); got != "[]json.RawMessage" {
+		t.Errorf("got %s, want []json.RawMessage", got)
 	}
 }
