@@ -390,7 +390,19 @@ func replicasIn(t *testing.T, c Config, dir string) []Config {
 
 func writeReplicas(t *testing.T, c Config, w writing) []byte {
 	dir := unpack(t, w.old)
-	return fillDepot(t, replicasIn(t, c, dir), w, func(*runningServer) []byte { return pack(t, dir) })
+	return fillDepot(t, replicasIn(t, c, dir), w, func(*runningServer) []byte { return packAtRest(t, dir) })
+}
+
+// packAtRest packs the directories of running replicas until two copies agree. With a write in between, the last
+// replica could have a committed entry that the others lack, which no crash can bring about.
+func packAtRest(t *testing.T, dir string) []byte {
+	packed := pack(t, dir)
+	livetest.Eventually(t, "the replicas write nothing during a copy", func() bool {
+		before := packed
+		packed = pack(t, dir)
+		return bytes.Equal(before, packed)
+	})
+	return packed
 }
 
 func openReplicas(t *testing.T, c Config, golden []byte) []Config {
