@@ -14,8 +14,7 @@
 //     written to that memory once Close has returned.
 //  5. An outcome is late if the turn was abandoned before.
 //  6. The pool does not read a turn after it has passed on an outcome that is not late.
-//
-// The engine decides what to do with a late outcome.
+//  7. The outcome of a turn whose context the pool has ended is a fault.
 package executor
 
 import (
@@ -288,10 +287,22 @@ func (p *Pool) run(e *executor) {
 		}
 		outcome := p.config.Program.Turn(e.ctx, t)
 		late := e.endTurn()
+		if e.ctx.Err() != nil {
+			outcome = interrupted(t, late)
+		}
 		p.coming.Add(1)
 		p.config.Done(t, outcome, late)
 		p.coming.Add(-1)
 	}
+}
+
+// interrupted returns the outcome of a turn whose context the pool has ended. The handler's own outcome may only
+// reflect that interruption, so it is discarded, as after a crash.
+func interrupted(t *msg.Turn, abandoned bool) *msg.Outcome {
+	if abandoned {
+		return msg.Abandoned(t.Run)
+	}
+	return &msg.Outcome{Run: t.Run, Fault: "the server has interrupted the turn", Passing: true}
 }
 
 func (e *executor) beginTurn(t *msg.Turn, tick uint32) {

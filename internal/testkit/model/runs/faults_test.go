@@ -61,11 +61,6 @@ var openFaults = []openFault{{
 	reason:   "a turn whose steps take more than a minute begins again",
 	features: []combination{{"steps"}},
 }, {
-	script:   "stop-during-a-step",
-	law:      lawStop,
-	reason:   "a graceful stop records its own interruption as the error of a step",
-	features: []combination{{"step", "heeds", "stop"}},
-}, {
 	script:   "restart-after-a-cleanup",
 	law:      lawBooks,
 	reason:   "a restart takes a cleanup for a refund, and repeats a completed child",
