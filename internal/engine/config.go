@@ -36,10 +36,21 @@ type Facts struct {
 
 	// Allowed reports, without waiting, whether the data has msg.ReaderFacts. After true it never returns false. Nil means false.
 	Allowed func() bool
+
+	// HasRules is like Allowed, for msg.ReaderRules.
+	HasRules func() bool
 }
 
 // allowed reports whether new records may have msg.ReaderFacts. The fold must not ask.
 func (f *Facts) allowed() bool { return f.Allowed != nil && f.Allowed() }
+
+// rules returns the rules for new turns and restarts. The fold must not ask.
+func (f *Facts) rules() msg.Rules {
+	if f.HasRules != nil && f.HasRules() {
+		return msg.RulesUnified
+	}
+	return msg.RulesMarked
+}
 
 // seed returns the seed of a new run. It is zero if an older release may have to continue the run. A restart of an
 // invocation keeps the seed, and thus the ids of its awakeables.

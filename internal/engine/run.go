@@ -195,6 +195,7 @@ func (p *Partition) runHandler(in *input) {
 	p.runs.add(entry)
 	p.stats.Turns++
 	turn.Run, turn.Mode, turn.Message, turn.Now, turn.Attempt = entry.id, in.handler.Mode, p.shownMessage(in), p.now, in.attempts
+	turn.Rules = p.config.Facts.rules() // first, since the format may rise in between
 	turn.Facts = p.config.Facts.allowed()
 	in.target.snapshotFor(turn)
 	if entry.fields = turn.State.Fields; !in.isAnonymous() {

@@ -314,6 +314,7 @@ func (g *group) requestRun() {
 	p.stats.Turns++
 	*turn = msg.Turn{}
 	turn.Run, turn.Mode, turn.Message, turn.Now = g.run.id, msg.ModeWorkflow, g.shownMessage(), p.now
+	turn.Rules = p.config.Facts.rules() // first, since the format may rise in between
 	turn.Facts = p.config.Facts.allowed()
 	turn.Attempt, turn.Entries, turn.Previous = attempts+i.live.faults+1, uint32(i.entries()), i.owned.previous
 	turn.Workflow, turn.FieldLog, turn.Deliveries, turn.Senders = w, p.checks.fields, g.deliveries, g.senders()
@@ -446,7 +447,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: g.fingerprint})
 	}
 	journal := msg.Entry{Time: g.now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps,
-		AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Unfinished: o.Unfinished, Draws: o.Draws}
+		AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Unfinished: o.Unfinished, Draws: o.Draws, Rules: o.Rules}
 	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: bytes.Clone(p.scratch)})
 	g.consumeCarried(r)

@@ -648,9 +648,11 @@ type Turn struct {
 	Trial     Trial       // set before the handler runs
 	Input     Fingerprint // identifies the input if it ends the process; see Fingerprint
 	Facts     bool        // the data has ReaderFacts; only set in turns that can store something
+	Rules     Rules       // the newest that the format of the data allows; set where Facts is
 
 	// ModeWorkflow and ModeQuery. The journal is in State.
 	Entries        uint32 // in the journal; ModeWorkflow
+	Followed       bool   // other work begins when the run ends, since it holds a permit or a schedule waits for it; ModeWorkflow
 	Workflow       *Workflow
 	FieldLog       *FieldLog  // of the log group; may be nil
 	Deliveries     []Delivery // new inputs of the workflow; ModeWorkflow
@@ -804,6 +806,8 @@ type Outcome struct {
 	Promises      []StepNumber // new ones
 	Ended         bool         // the workflow has ended with Output or Err, or Tail begins a new run
 	Unfinished    bool         // see Entry
+	Yielded       bool         // see Workflow
+	Rules         Rules        // see Entry
 	Lock          *LockKeys    // keys to lock; may be nil
 	AwaitsSignals []string     // for which the run waits, sorted
 	AwaitsSteps   []StepNumber // results for which the run waits; empty means that other inputs continue it, too

@@ -20,6 +20,9 @@ const ReaderBucket = 5
 // guess. It includes ReaderRows (docs/adr/0117).
 const ReaderFacts = 6
 
+// ReaderRules is the format whose journals name the rules that they follow. It includes ReaderFacts.
+const ReaderRules = 7
+
 // ReaderNewest is the newest format that this version reads. Its nodes announce it.
 const ReaderNewest = ReaderFacts
 

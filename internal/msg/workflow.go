@@ -111,6 +111,7 @@ type Workflow struct {
 	Next        Ref         // the target of the tail call with which the function has returned; may be zero
 	NextCaller  Fingerprint // of the address to which Next replies; zero if Next is an entity, or was asked to stop
 	Unfinished  bool        // as the last Entry: the next turn is due without an input
+	Yielded     bool        // with Unfinished: a local step has ended the last turn, so the next one takes inputs
 	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the start in Turn.Deliveries
 	Sent        bool        // with Queued: another instance has sent a start, and may not read the result
 	GaveWay     bool        // with Queued: it has returned a permit with which it could not begin, so its next ticket is not refused
@@ -268,13 +269,14 @@ func (k StepKind) HasEffect() bool {
 // Step is a step of a workflow. Its number is its position in the run.
 type Step struct {
 	Kind    StepKind
-	Name    string      // description for users
-	Hash    Fingerprint // of all parameters
-	Output  Payload     // StepLocal and StepPatch
-	Err     *Error      // StepLocal
-	Retries *Retries    // StepLocal, if its first attempt has failed; without times, and only shown
-	Undo    Undo        // the compensation that has started it; no part of Hash
-	Label   string      // from the run's code; only shown
+	Name    string        // description for users
+	Hash    Fingerprint   // of all parameters
+	Output  Payload       // StepLocal and StepPatch
+	Err     *Error        // StepLocal
+	Retries *Retries      // StepLocal, if its first attempt has failed; without times, and only shown
+	Undo    Undo          // the compensation that has started it; no part of Hash
+	Took    time.Duration // StepLocal: the time of its code, if the step has ended its turn; otherwise 0
+	Label   string        // from the run's code; only shown
 
 	Input      Payload     // if it has more than StepInputMax bytes, an outline of JSON, and nothing of other types
 	ValueHash  Fingerprint // with an outline: Hash, with the canonical text in place of the input
@@ -309,6 +311,7 @@ type Entry struct {
 	Unawaited     []StepNumber // open timers and promises for which no code waits after the turn, sorted; for histories
 	Cut           Index        // not 0: a restart has cut the turn after Steps; the run that made the entries since the previous cut
 	Unfinished    bool         // the turn was full after Steps; the next entry continues it, at the same place and time
+	Rules         Rules        // that the turn has followed
 }
 
 // Obstacle is the reason why a step has no result yet.

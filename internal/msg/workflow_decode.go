@@ -75,6 +75,8 @@ func (w *Workflow) decodeField(d *Decoder) {
 		w.Sent = d.Bool()
 	case 30:
 		w.Seed = d.Fixed16()
+	case 31:
+		w.Yielded = d.Bool()
 	default:
 		w.decodeOptional(d)
 	}
@@ -132,6 +134,8 @@ func (e *Entry) decode(b []byte, shared bool) error {
 			e.Unfinished = d.Bool()
 		case 7:
 			e.Draws = append(e.Draws, d.draw())
+		case 8:
+			e.Rules = Rules(d.Uint32())
 		case 1000:
 			e.AwaitsSignals = append(e.AwaitsSignals, d.Text())
 		case 1001:
@@ -218,6 +222,8 @@ func (d *Decoder) step() (v Step) {
 			v.Retries = s.retries()
 		case 7:
 			v.Undo = s.undo()
+		case 8:
+			v.Took = time.Duration(s.Varint())
 		case 1000:
 			v.Input = s.Payload()
 		case 1001:

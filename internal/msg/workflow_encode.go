@@ -42,6 +42,7 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendStringField(b, 28, w.Permits)
 	b = AppendBoolField(b, 29, w.Sent)
 	b = AppendFixed16Field(b, 30, w.Seed)
+	b = AppendBoolField(b, 31, w.Yielded)
 	if w.Progress != nil {
 		open, mark := OpenMessage(b, 1010, len(w.Progress.Body)) // also if it is empty
 		b = CloseMessage(AppendBytesField(AppendStringField(open, 1, w.Progress.ContentType), 2, w.Progress.Body), mark)
@@ -74,6 +75,7 @@ func AppendEntry(b []byte, e *Entry) []byte {
 	b = AppendUvarintField(b, 5, uint64(e.Cut))
 	b = AppendBoolField(b, 6, e.Unfinished)
 	b = appendDraws(b, 7, e.Draws)
+	b = AppendUvarintField(b, 8, uint64(e.Rules))
 	for _, signal := range e.AwaitsSignals {
 		b = AppendStringElement(b, 1000, signal)
 	}
@@ -117,6 +119,7 @@ func appendStepField(b []byte, field FieldNumber, s *Step) []byte {
 	if s.Undo != (Undo{}) {
 		b = appendUndoElement(b, 7, &s.Undo)
 	}
+	b = AppendVarintField(b, 8, int64(s.Took))
 	b = AppendPayloadField(b, 1000, &s.Input)
 	b = AppendUvarintField(b, 1001, s.InputBytes)
 	b = AppendFixed16Field(b, 1002, s.ValueHash)

@@ -31,13 +31,16 @@ func (g *group) openFacts(ctx context.Context, isNew bool) {
 
 // newFacts returns the facts for a recovery.
 func (g *group) newFacts() engine.Facts {
-	f := engine.Facts{Allowed: g.hasFacts}
+	f := engine.Facts{Allowed: g.hasFacts, HasRules: g.hasRules}
 	_, _ = rand.Read(f.Secret[:]) // it never fails
 	return f
 }
 
 // hasFacts reports whether no older release can open the data.
 func (g *group) hasFacts() bool { return g.transient || g.raiser.reader.Load() >= msg.ReaderFacts }
+
+// hasRules is like hasFacts, for msg.ReaderRules.
+func (g *group) hasRules() bool { return g.transient || g.raiser.reader.Load() >= msg.ReaderRules }
 
 // wantsFacts reports whether the group should raise the format. Data without rows cannot have it.
 func (g *group) wantsFacts() bool {

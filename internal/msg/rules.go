@@ -1,0 +1,16 @@
+package msg
+
+// Rules is the number of the rules for runs that a turn follows. Each entry of a journal records it, so a replay takes
+// the same way, and an open run gets newer rules with its next turn. The numbers are stored.
+type Rules uint32
+
+const (
+	// RulesMarked are the rules up to release 0.5.0, which record each difference from earlier ones with a JournalMark.
+	RulesMarked Rules = iota
+
+	// RulesUnified have one way to stop work, and durable local steps. They need ReaderRules.
+	RulesUnified
+)
+
+// Unified reports whether the rules include RulesUnified.
+func (r Rules) Unified() bool { return r >= RulesUnified }
