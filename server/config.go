@@ -166,8 +166,9 @@ type Config struct {
 	// the data afterwards.
 	Memory int64
 
-	// KeepFormat keeps this server from raising its data to format 6, so that release 0.4.0 can still open it. Until the
-	// raise, new work gets ids as in that release: a restore gives them out again, and a deployment can change them.
+	// KeepFormat keeps this server from raising its data to format 6 or 7, so that the release that wrote the data can
+	// still open it. New data gets format 3. Below format 7, runs follow the rules of release 0.5.0. Below format 6, new
+	// work also gets ids as in release 0.4.0: a restore gives them out again, and a deployment can change them.
 	KeepFormat bool
 
 	// MemoryBytesMax is the limit for the memory of the process. The default is the lowest of its
@@ -233,6 +234,7 @@ type Config struct {
 	connections *connections  // New sets it
 	feeds       feedMetrics   // likewise
 	services    *serviceParts // likewise; nil without Services
+	formatMax   uint8         // see node.Config.FormatMax; tests write the data of older formats with it
 }
 
 // withDefaults returns the configuration with default values in place of zero values.

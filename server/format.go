@@ -27,9 +27,9 @@ const (
 
 // keepAskingFormats lets a replica know the release of each member before that one is lost.
 func keepAskingFormats(ctx context.Context, r *raft.Replica) {
-	r.AskFormats(ctx, msg.ReaderAnnounced)
+	r.AskFormats(ctx, msg.ReaderNewest)
 	for retry.Sleep(ctx, formatsAskEvery) {
-		r.AskFormats(ctx, msg.ReaderAnnounced)
+		r.AskFormats(ctx, msg.ReaderNewest)
 	}
 }
 

@@ -40,6 +40,10 @@ type kiosk struct {
 
 func openKiosk(t *testing.T, c Config) *kiosk {
 	s := &kiosk{attempts: make(chan holdfast.Attempt, 100)}
+	var options []holdfast.ActivityOption
+	for _, pool := range c.Pools {
+		options = append(options, holdfast.Pool(pool))
+	}
 	c.App = holdfast.NewApp("kiosk",
 		takePayment.Handle(func(ctx *holdfast.UpdateContext[tally], payer string) (holdfast.Void, error) {
 			chargePayer.Send(ctx, payer)
@@ -51,7 +55,7 @@ func openKiosk(t *testing.T, c Config) *kiosk {
 				<-ctx.Done()
 			}
 			return holdfast.AttemptFrom(ctx).ID, ctx.Err()
-		}),
+		}, options...),
 		checkOut.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) ([]string, error) {
 			payer, err := namePayer.Receive(ctx).Await(ctx)
 			if err != nil {
@@ -170,12 +174,12 @@ func TestRepeatOfAnAttemptKeepsItsIDAndHasAnotherExecution(t *testing.T) {
 			c := Config{DataDir: t.TempDir(), Partitions: 1, KeepFormat: keep, ShutdownTimeout: time.Second}
 			s := openKiosk(t, c)
 			first := s.pay("slow")
-			s.wantFormat(map[bool]string{true: "3", false: "6"}[keep])
+			s.wantFormat(map[bool]string{true: "3", false: "7"}[keep])
 			t.Log("the stop of the first server:", s.end())
 
 			c.KeepFormat = false
 			s = openKiosk(t, c)
-			s.wantFormat("6")
+			s.wantFormat("7")
 			if repeat := <-s.attempts; repeat.ID != first.ID || repeat.Execution == first.Execution || repeat.Execution == "" {
 				t.Errorf("got %+v and then %+v, want one ID and two executions", first, repeat)
 			}
@@ -218,7 +222,7 @@ func TestClusterServesBesideAnOlderNodeAndRaisesItsFormatAfterIt(t *testing.T) {
 		t.Fatalf("got format %d, %v; want 3 while the older node runs", format, err)
 	}
 	endAll(t, old.runningServer)
-	newer.wantFormat("6")
+	newer.wantFormat("7")
 	wantDistinct(t, slices.Concat(newer.finish("a", "ann"), newer.finish("b", "ann")))
 	endAll(t, newer.runningServer)
 }

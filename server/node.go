@@ -88,7 +88,7 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 			Retention: s.config.Retention, RetentionMin: s.config.RetentionMin, ForgetEarly: s.config.RetentionMin > 0, SignalRetention: s.config.SignalRetention,
 		},
 		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax), CompactAfter: s.config.CompactAfter,
-		KeepsOldFiles: s.config.Files.Address != "", KeepFormat: s.config.KeepFormat, RebuildView: s.rebuildView,
+		KeepsOldFiles: s.config.Files.Address != "", KeepFormat: s.config.KeepFormat, FormatMax: s.config.formatMax, RebuildView: s.rebuildView,
 	}
 }
 

@@ -80,7 +80,7 @@ var releaseFiles = []string{
 // newFormatFiles are the files that the next release is the first to write. They then belong to releaseFiles.
 var newFormatFiles []string
 
-// depotKeys name the two parts of the data. A restart lies between them. New data has format 3 or 6, so a release
+// depotKeys name the two parts of the data. A restart lies between them. New data has format 3 or more, so a release
 // writes the older formats by adding the parts laterKeys to the data of release 0.2.0.
 var (
 	depotKeys = []string{"checkpoint", "log"}
@@ -200,7 +200,7 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration,
 // raisedFormat returns the format that data gets from a program with workflows.
 func raisedFormat(format int) int {
 	if format >= msg.ReaderRows {
-		return msg.ReaderFacts
+		return msg.ReaderRules
 	}
 	return format
 }
@@ -251,6 +251,7 @@ func writeData(t *testing.T, file string, write func(*testing.T, Config, writing
 	}
 	c := depotConfig(t, name)
 	c.KeepFormat = format != 0 && format < msg.ReaderFacts
+	c.formatMax = uint8(format)
 	w.pier = newPier(c.App, file, w.keys)
 	golden := write(t, w.pier.configure(t, c, pierVersion), w)
 	seen, err := json.MarshalIndent(w.pier.seen, "", "\t")
@@ -384,6 +385,7 @@ func replicasIn(t *testing.T, c Config, dir string) []Config {
 		r.App, r.Frontends, r.Retention, r.DataDir = c.App, c.Frontends, c.Retention, filepath.Join(dir, strconv.Itoa(i+1))
 		r.Hooks, r.Brokers, r.Drivers, r.Pools = c.Hooks, c.Brokers, c.Drivers, c.Pools
 		r.Services, r.AllowedURLs, r.KeepFormat = c.Services, c.AllowedURLs, c.KeepFormat
+		r.formatMax = c.formatMax
 	}
 	return configs[:]
 }

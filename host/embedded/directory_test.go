@@ -58,8 +58,8 @@ func TestOpenErrorNamesProblemAndRemedy(t *testing.T) {
 			writeFile(t, d, "/data/FORMAT", string(sumLine([]byte("holdfast data directory\nformat 1\nreader 1\nhost raft\npartitions 4\n"))))
 		}, host.ErrIncompatible, []string{`host "raft"`, `this is host "embedded"`}},
 		{"a newer format", func(t *testing.T, d *simdisk.Disk, _ *Config) {
-			writeFile(t, d, "/data/FORMAT", string(sumLine([]byte("holdfast data directory\nformat 9\nreader 7\nsomething new\n"))))
-		}, host.ErrIncompatible, []string{"format 9", "reads format 7", "reads up to 6", "use the version of holdfast"}},
+			writeFile(t, d, "/data/FORMAT", string(sumLine([]byte("holdfast data directory\nformat 9\nreader 8\nsomething new\n"))))
+		}, host.ErrIncompatible, []string{"format 9", "reads format 8", "reads up to 7", "use the version of holdfast"}},
 		{"a damaged FORMAT", func(t *testing.T, d *simdisk.Disk, _ *Config) { writeFile(t, d, "/data/FORMAT", "holdfast") },
 			host.ErrCorrupt, []string{"/data/FORMAT", "checksum"}},
 		{"a missing FORMAT", func(t *testing.T, d *simdisk.Disk, _ *Config) { removeAll(t, d, "/data/FORMAT") },

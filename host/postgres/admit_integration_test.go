@@ -45,8 +45,8 @@ func TestNodeThatDoesNotFitIsRefused(t *testing.T) {
 		t.Errorf("got %d nodes and %d kinds after the refusals, want 2 and 2", nodes, kinds)
 	}
 	wantRefusal(t, Config{URL: newURL(t), Lineage: w.cluster.Lineage()}, "another cluster than before, or none")
-	w.run(t, `UPDATE cluster SET format = 7`)
-	wantRefusal(t, Config{URL: address}, "the tables have format 7, this version reads format 6: use a newer")
+	w.run(t, `UPDATE cluster SET format = 8`)
+	wantRefusal(t, Config{URL: address}, "the tables have format 8, this version reads format 7: use a newer")
 }
 
 func TestRenamedAppKeepsItsFirstNameForOlderNodes(t *testing.T) {

@@ -294,7 +294,7 @@ func TestClusterOfFormat2GetsTheTablesButNoManifestWhileItsNodeRuns(t *testing.T
 	}
 	w.run(t, `DROP TABLE `+fileTables)
 	wantRefusal(t, Config{URL: address}, "format 3 needs files: the tables "+fileTables+" do not exist")
-	w.run(t, `UPDATE cluster SET format = 7`)
+	w.run(t, `UPDATE cluster SET format = 8`)
 	wantRefusal(t, Config{URL: address}, "use a newer Holdfast")
 }
 

@@ -55,6 +55,22 @@ func (f *format) note(reader int) {
 	}
 }
 
+// refresh learns of a raise that another node has made in the background. The new owner of a log group needs that, or it
+// would continue the runs of the last owner by older rules. A node raises the earlier formats itself before it uses them.
+func (f *format) refresh(ctx context.Context, s *session) error {
+	if f.Reader() == msg.ReaderNewest {
+		return nil
+	}
+	var found int
+	if err := s.query(ctx, func(row pgx.Row) error { return row.Scan(&found) }, `SELECT format FROM cluster`); err != nil {
+		return fmt.Errorf("read the format of the tables: %w", err)
+	}
+	if found >= msg.ReaderFacts {
+		f.note(found)
+	}
+	return nil
+}
+
 // raise raises the format of the cluster, unless a node does not know it. The tables are locked.
 func (c *Cluster) raise(ctx context.Context, tx pgx.Tx, reader int) error {
 	if err := c.checkFiles(reader); err != nil {

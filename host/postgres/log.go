@@ -66,6 +66,9 @@ func (g *group) acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 		if err != nil {
 			return err
 		}
+		if err := g.cluster.format.refresh(ctx, s); err != nil {
+			return err
+		}
 		return s.query(ctx, func(row pgx.Row) (err error) {
 			if last, err = readFrame(row, g.number); errors.Is(err, pgx.ErrNoRows) {
 				last, err = host.Frame{Group: g.number}, nil

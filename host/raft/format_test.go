@@ -48,7 +48,7 @@ func TestRaiseWaitsForEachMemberAndAnOlderOneLeadsMeanwhile(t *testing.T) {
 		r.settle()
 		r.wantError(host.Raise(r.Context(), r.host, 2), host.ErrOlderNode, "format 2 is unknown to replica 3 at 127.0.0.1:3: upgrade")
 		r.wantError(r.host.replica.CheckUpgraded(r.Context()), host.ErrOlderNode, "this feature is unknown to replica 3")
-		if status, err := r.host.replica.Status(r.Context()); err != nil || status.Members[2].Release != "<=0.2.0" || status.Members[0].Release != ">=0.5.0" {
+		if status, err := r.host.replica.Status(r.Context()); err != nil || status.Members[2].Release != "<=0.2.0" || status.Members[0].Release != ">=0.6.0" {
 			r.Errorf("got %+v and %v, want the release of each replica", status, err)
 		}
 		r.wantStoredReader("1", 1, 2, 3)

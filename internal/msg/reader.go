@@ -20,11 +20,11 @@ const ReaderBucket = 5
 // guess. It includes ReaderRows (docs/adr/0117).
 const ReaderFacts = 6
 
-// ReaderRules is the format whose journals name the rules that they follow. It includes ReaderFacts.
+// ReaderRules is the format whose journals name the rules that they follow. It includes ReaderFacts (docs/adr/0164).
 const ReaderRules = 7
 
 // ReaderNewest is the newest format that this version reads. Its nodes announce it.
-const ReaderNewest = ReaderFacts
+const ReaderNewest = ReaderRules
 
 // ReaderName returns the words for a format or for ReaderAnnounced in an error.
 func ReaderName(reader int) string {

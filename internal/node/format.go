@@ -41,8 +41,15 @@ type raiser struct {
 func newRaiser(c *Config) *raiser {
 	r := &raiser{config: c}
 	r.running, r.cancel = context.WithCancel(context.Background())
-	r.reader.Store(uint32(host.ReaderOf(c.Host)))
+	r.refresh()
 	return r
+}
+
+// refresh takes the format from the host, which learns of another node's raise when it acquires the log.
+func (r *raiser) refresh() {
+	r.raising.Lock()
+	defer r.raising.Unlock()
+	r.reader.Store(max(r.reader.Load(), uint32(host.ReaderOf(r.config.Host))))
 }
 
 // raise returns nil when the host has a reader.

@@ -52,7 +52,8 @@ type Config struct {
 	CheckpointBytes int64           // largest part of the log between two checkpoints of a partition; default 128 MiB
 	BodyBytesMax    int             // default 8 MiB
 	Shared          bool            // other nodes may have owned the log before, and their marks may be missing
-	KeepFormat      bool            // the data is not raised to msg.ReaderFacts
+	KeepFormat      bool            // the data is not raised to msg.ReaderFacts or beyond
+	FormatMax       uint8           // where that raise ends; 0 means msg.ReaderNewest
 	Memory          *shortage.Watch // announces shortages of memory; may be nil
 	Workers         *live.Hub       // runs the activities of pools; nil: the node runs all
 	Now             func() time.Time
@@ -289,8 +290,8 @@ func (g *group) run(opened func()) {
 	opened()
 	g.driver.Start()
 	close(g.started)
-	if !g.hasFacts() && g.wantsFacts() {
-		g.raiser.start(g.awaitFacts)
+	if !g.transient && g.wantsRaise() {
+		g.raiser.start(g.awaitFormat)
 	}
 }
 

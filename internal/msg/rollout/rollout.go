@@ -45,8 +45,10 @@ func Release(named string, knows int) string {
 	switch {
 	case named != "":
 		return named
-	case knows >= msg.ReaderFacts:
-		return ">=0.5.0"
+	case knows >= msg.ReaderRules:
+		return ">=0.6.0"
+	case knows == msg.ReaderFacts:
+		return "0.5.0"
 	case knows >= msg.ReaderAnnounced:
 		return "0.4.0"
 	case knows == msg.ReaderRows:

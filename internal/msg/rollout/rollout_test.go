@@ -18,7 +18,7 @@ func TestCheckNamesEachMemberInTheWay(t *testing.T) {
 }
 
 func TestReleaseFollowsFromTheAnnouncedNumber(t *testing.T) {
-	for knows, want := range []string{"", "<=0.2.0", "", "0.3.0", "0.4.0", "0.4.0", ">=0.5.0"} {
+	for knows, want := range []string{"", "<=0.2.0", "", "0.3.0", "0.4.0", "0.4.0", "0.5.0", ">=0.6.0"} {
 		if got := Release("", knows); got != want {
 			t.Errorf("%d: got %q, want %q", knows, got, want)
 		}

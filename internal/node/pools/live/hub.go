@@ -252,7 +252,7 @@ func (h *Hub) refusal(hello *remote.Hello) string {
 	case hello.App != app:
 		return fmt.Sprintf("the server runs the application %s, and this worker %.64q: check --server", app, hello.App)
 	case !hello.Nonces && h.wantsNonces.Load():
-		return "the data of this server has format 6, which needs Holdfast 0.5.0 or later: upgrade the worker and start it again; " +
+		return "the data of this server has format 6 or later, which needs Holdfast 0.5.0 or later: upgrade the worker and start it again; " +
 			"the activities of its pool wait until then"
 	case msg.ValidName(hello.Pool) != nil || msg.ValidKey(hello.Session) != nil || hello.Slots == 0 || hello.Slots > SlotsMax:
 		return fmt.Sprintf("a worker must have a name, a pool, and 1 to %d slots", SlotsMax)

@@ -28,7 +28,7 @@ var releases = []struct {
 	{name: "0.2.0", commit: "2a95a3a"},
 	{name: "0.3.0", commit: "8d2f1f78", readsOurs: true},
 	{name: "0.4.0", commit: "6d94381b", readsOurs: true},
-	{name: "0.5.0", commit: "3e7209de", readsOurs: true, knowsFormat: true},
+	{name: "0.5.0", commit: "3e7209de", readsOurs: true},
 }
 
 const root = "../../../.."
@@ -171,7 +171,7 @@ func (u upgrade) testCluster(t *testing.T) {
 	ours = join(u.ours)
 	b.pay(ours)
 	old.Stop(patience)
-	ours.await("GET", "overview", "", `"format":6`)
+	ours.await("GET", "overview", "", `"format":7`)
 	b.pay(ours)
 	b.check(ours)
 	if !u.knowsFormat {
@@ -187,7 +187,7 @@ func (u upgrade) wantRefusedFormat(t *testing.T, url string) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	output, err := exec.CommandContext(ctx, u.old, "serve", "--cluster", url, "--listen", "127.0.0.1:0").CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "the tables have format 6") {
+	if err == nil || !strings.Contains(string(output), "the tables have format 7") {
 		t.Errorf("the old release ended with %v and %s, want that it refuses the format", err, output)
 	}
 }
@@ -253,7 +253,7 @@ func (u upgrade) testReplicas(t *testing.T) {
 	r.replace(b, 2, u.ours)
 	r.replace(b, r.leader(), u.ours)
 	if u.readsOurs { // the data of the others has no rows
-		r.nodes[r.leader()].await("GET", "overview", "", `"format":6`)
+		r.nodes[r.leader()].await("GET", "overview", "", `"format":7`)
 		r.replace(b, r.leader(), u.ours)
 	}
 }
