@@ -154,8 +154,8 @@ func (w *World) recover(s storage) (_ *recovered, err error) {
 }
 
 func (w *World) recoveryOf(code program.Program, h host.Host, epoch msg.Epoch) recovery.Config {
-	always := func() bool { return true }
-	facts := engine.Facts{Secret: msg.FingerprintOf(fmt.Sprint(w.config.Seed, w.clock, epoch)), Allowed: always, HasRules: always}
+	facts := engine.Facts{Secret: msg.FingerprintOf(fmt.Sprint(w.config.Seed, w.clock, epoch)), Allowed: func() bool { return true }}
+	facts.HasRules = w.hasRules(h.Identity().Group)
 	return recovery.Config{Facts: facts, Host: h, Description: underOneName(code), Limits: w.config.Limits, Rows: w.rowsOf(epoch),
 		Archive: &archive.Memory{BytesMax: int(w.config.Seed%4) * retainedBytes}}
 }
