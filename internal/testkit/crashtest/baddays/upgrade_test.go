@@ -75,6 +75,10 @@ func TestUpgradeSurvivesKillsOfEitherRelease(t *testing.T) {
 				t.Run("refusals of a cluster", u.testRefusalsOfACluster)
 				t.Run("refusals of replicas", u.testRefusalsOfReplicas)
 			}
+			if release.name == "0.5.0" {
+				t.Run("way back", u.testWayBack)
+				t.Run("format beside it", u.testFormatBesideTheOldNode)
+			}
 		})
 	}
 }
