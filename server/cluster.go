@@ -95,12 +95,7 @@ func (b *clusterBackend) open(ctx context.Context) (_ running, _ *storage, err e
 		observers = append(observers, f)
 	}
 	config := s.nodeConfig(b.restoredProgram(b.latest.Load().RestoredAt()), s.config.Logger)
-	config.CheckUpgraded = func(ctx context.Context) error { return b.latest.Load().CheckUpgraded(ctx) }
-	s.config.connections.upgraded.Store(new(config.CheckUpgraded))
-	checkReader := func(ctx context.Context, reader int) error { return b.latest.Load().CheckRaise(ctx, reader) }
-	s.config.connections.hashes.use(checkReader)
-	s.gate.older.checkReader.Store(&checkReader)
-	s.gate.older.check = config.CheckUpgraded
+	config.Members.Swap(func(ctx context.Context, release int) error { return b.latest.Load().CheckRaise(ctx, release) })
 	var warm func(context.Context, uint16, float64) error
 	var bucket node.Bucket
 	if b.files.Bucket != nil {

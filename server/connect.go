@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/members"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
@@ -42,8 +43,7 @@ type connections struct {
 	hooks  map[string]webhook.Hook
 	door   connect.DoorFunc // for the sinks of views, and for Short; New sets it
 
-	upgraded atomic.Pointer[func(context.Context) error] // node.Config.CheckUpgraded; is set before a shared node runs turns
-	hashes   hashGate
+	members members.Gate // the backend of a cluster or a replica tells it how to ask
 }
 
 // registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
@@ -73,7 +73,7 @@ func (c Config) openConnections() (*connections, error) {
 	}
 	all.EventLogs = slices.ContainsFunc(c.Frontends, func(f Frontend) bool { _, ok := f.(cloudstateFrontend); return ok })
 	if c.Cluster != "" || c.Replicas != "" {
-		all.CheckUpgraded = func(ctx context.Context) error { return (*all.upgraded.Load())(ctx) }
+		all.Members = &all.members
 	}
 	var declared []*service.Webhook
 	if c.App != nil {
@@ -143,6 +143,7 @@ func (c *connections) checkRules(file connectFile) (err error) {
 }
 
 func (c *connections) close() {
+	c.members.Close()
 	for _, conn := range c.Brokers {
 		conn.Close()
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/members"
 )
 
 // phase is a phase in the life of a server.
@@ -41,7 +42,7 @@ type gate struct {
 	shortFlag   func() string      // returns the flag that ends a shortage of memory
 	found       func(query []byte) // gets each view.Query that was answered; may be nil
 	listeners   atomic.Int64       // of feeds
-	older       olderMembers
+	members     *members.Gate
 
 	phase   atomic.Int32
 	door    httpapi.Door                 // set before phaseOpen
@@ -130,7 +131,7 @@ func (g *gate) advise(ctx context.Context, reply *msg.Reply) {
 	case e.Has(msg.CodeMemoryShort):
 		reply.Err = withFlag(e, g.shortFlag())
 	default:
-		reply.Err = g.older.explain(ctx, e)
+		reply.Err = g.nameOlder(ctx, e)
 	}
 }
 

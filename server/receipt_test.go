@@ -76,7 +76,7 @@ func TestEventWaitsUntilItsSubscriptionRequiresNoReceipt(t *testing.T) {
 
 func TestReceiptsWaitForTheLastUpgrade(t *testing.T) {
 	s, url := startWithReceiver(t, Config{}, func(http.ResponseWriter, *http.Request) {})
-	s.gate.older.checkReader.Store(new(func(context.Context, int) error { return fmt.Errorf("%w: replica 2", host.ErrOlderNode) }))
+	s.gate.members.Swap(func(context.Context, int) error { return fmt.Errorf("%w: replica 2", host.ErrOlderNode) })
 	for _, path := range []string{receiptEndpoint, receiptSubscription} {
 		s.says("PUT", path, fmt.Sprintf(`{"url":%q,"receipt":"required"}`, url), 409, "replica 2")
 	}

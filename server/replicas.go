@@ -82,13 +82,12 @@ func (b *replicaBackend) open(ctx context.Context) (running, *storage, error) {
 	if indexes := s.program.Describe().Indexes; len(indexes) > 0 && s.config.Memory == 0 && r.HasCheckpoints() { // or each leader would end in turn
 		return nil, nil, errors.Join(b.explain(node.UnconvertedError(indexes[0].View)), r.Close())
 	}
+	s.config.connections.members.Swap(r.CheckReader)
 	n := &replicaNode{server: s, replica: r, door: leader.New(r, s.program.Describe(), s.config.Logger), failed: make(chan error, 1)}
 	ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	n.leading.Go(func() { n.failed <- n.keepLeading(ctx) })
 	n.leading.Go(func() { keepAskingFormats(ctx, r) })
 	b.node.Store(n)
-	s.gate.older.check = r.CheckUpgraded
-	s.gate.older.checkReader.Store(new(r.CheckReader))
 	s.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_replica_leader", Help: "ID of the replica that leads; 0 if this one knows none.",
 	}, func() float64 {
@@ -184,9 +183,9 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	defer endFeed()
 	c := n.server.nodeConfig(p, config.Logger)
 	defer func() { n.server.hub.Swap(nil).Close() }()
-	c.Shared, c.CheckUpgraded = true, func(ctx context.Context) error { return h.CheckRaise(ctx, msg.ReaderAnnounced) }
-	config.connections.upgraded.Store(new(c.CheckUpgraded))
-	config.connections.hashes.use(h.CheckRaise)
+	c.Shared = true
+	asFollower := c.Members.Swap(h.CheckRaise) // the leader of new data does not wait for replicas that have never run
+	defer c.Members.Swap(asFollower)
 	convertible := n.postponeConversion(ctx, h, &c)
 	started, err := n.server.startNode(ctx, fed, c)
 	if err != nil {

@@ -89,7 +89,8 @@ func New(c Config) (*Server, error) {
 	s.poller = session.NewPoller(s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.gate.shortFlag = s.shortFlag
-	s.gate.description.Older = s.gate.older.refuseFacts
+	s.gate.members = &c.connections.members
+	s.gate.description.Older = c.connections.admitReceipts
 	s.gate.description.Index = node.GuardIndexes(s.gate.description.Index, s.config.Logger) // an erasure derives attributes
 	c.feeds.register(s.metrics.registry, s.gate)
 	s.restored = newRestoredGauge(c.feeds)

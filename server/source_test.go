@@ -11,7 +11,9 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg/rollout"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/members"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -39,15 +41,16 @@ func checkSignalsAwaitTheUpgrade(nodes []*runningServer) {
 	var upgraded atomic.Bool
 	var refusals atomic.Int32
 	for _, s := range nodes {
-		if check := s.config.connections.upgraded.Load(); check != nil { // a follower has none
-			s.config.connections.upgraded.Store(new(func(ctx context.Context) error {
-				if upgraded.Load() {
-					return (*check)(ctx)
-				}
+		var ask members.Ask
+		ask = s.gate.members.Swap(func(ctx context.Context, release int) error {
+			if upgraded.Load() {
+				return ask(ctx, release)
+			}
+			if release == rollout.SourceSignals.Release {
 				refusals.Add(1)
-				return host.ErrOlderNode
-			}))
-		}
+			}
+			return host.ErrOlderNode
+		})
 	}
 	s := nodes[0]
 	if err := s.sources().SetSource(s.t.Context(), "payments", connect.SourceRule{From: "hook/shop", To: "signal/debt/paid", Key: "data.order"}); err != nil {

@@ -10,12 +10,14 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/members"
 )
 
 func TestErasureIsRefusedBesideAnOlderNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, older := guardedRig(t)
-		r.config.CheckUpgraded = func(ctx context.Context) error { return host.Raise(ctx, r.host, 1) }
+		r.config.Members = new(members.Gate)
+		r.config.Members.Swap(func(ctx context.Context, _ int) error { return host.Raise(ctx, r.host, 1) })
 		if err := r.startAs(novel{script: r.script}); err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/rollout"
 )
 
 const (
@@ -34,8 +35,6 @@ type raiser struct {
 	raising           sync.Mutex
 	refusal           error
 	refused, reported time.Time
-	older             error // from CheckUpgraded
-	checked           time.Time
 }
 
 func newRaiser(c *Config) *raiser {
@@ -93,25 +92,14 @@ func (r *raiser) logRaise(reader uint8) {
 	}
 }
 
-// checkUpgraded returns nil if all nodes have msg.ReaderAnnounced. An older node can join later, so no answer lasts.
-func (r *raiser) checkUpgraded() error {
-	r.raising.Lock()
-	defer r.raising.Unlock()
-	if r.config.CheckUpgraded != nil && time.Since(r.checked) >= refusalLasts {
-		r.older = r.config.CheckUpgraded(r.running)
-		r.checked = time.Now()
-	}
-	return r.older
-}
-
-// ifUpgraded calls then if all nodes have msg.ReaderAnnounced. It does not wait.
-func (r *raiser) ifUpgraded(then func()) {
+// passProbe calls pass if all nodes have rollout.FinishProbes. It does not wait.
+func (r *raiser) passProbe(pass func()) {
 	r.start(func() {
-		if err := r.checkUpgraded(); err != nil {
+		if err := r.config.Members.Check(r.running, rollout.FinishProbes); err != nil {
 			r.report(fmt.Errorf("end a deadlock in Finish: %w", err))
 			return
 		}
-		then()
+		pass()
 	})
 }
 
@@ -128,7 +116,7 @@ func (r *raiser) hold(t *msg.Turn, o *msg.Outcome, pass func(*msg.Outcome)) {
 	r.start(func() {
 		err := r.raise(r.running, o.Reader)
 		if err == nil && o.Novel {
-			err = r.checkUpgraded()
+			err = r.config.Members.Check(r.running, rollout.NovelOutcomes)
 		}
 		if err != nil {
 			r.report(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/members"
 )
 
 // Goal: nothing new is appended before the host has its format, and a refusal loses nothing. Method:
@@ -119,7 +120,8 @@ func TestOutcomeWaitsForItsFormatAndARefusalLosesNothing(t *testing.T) {
 func TestNovelOutcomeIsStoredOnlyWhileAllNodesAreUpgraded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, older := guardedRig(t)
-		r.config.CheckUpgraded = func(ctx context.Context) error { return host.Raise(ctx, r.host, 1) }
+		r.config.Members = new(members.Gate)
+		r.config.Members.Swap(func(ctx context.Context, _ int) error { return host.Raise(ctx, r.host, 1) })
 		if err := r.startAs(novel{script: r.script}); err != nil {
 			t.Fatal(err)
 		}

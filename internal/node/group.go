@@ -28,6 +28,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/members"
 	"github.com/holdfast-io/holdfast/internal/store/compressed"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
@@ -58,8 +59,8 @@ type Config struct {
 	Workers         *live.Hub       // runs the activities of pools; nil: the node runs all
 	Now             func() time.Time
 
-	// CheckUpgraded returns host.ErrOlderNode while another node may lack msg.ReaderAnnounced. It is nil on a single server.
-	CheckUpgraded func(context.Context) error
+	// Members tells whether the other nodes have a feature. It may be nil on a single server.
+	Members *members.Gate
 	// RebuildView begins the rebuild of a view in all partitions, also in those of other nodes. If it is nil, an index
 	// that has changed without a new version is only logged.
 	RebuildView func(ctx context.Context, view string) *msg.Error
@@ -375,7 +376,7 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 	}
 	for _, b := range o.Probes {
 		if b.Novel {
-			g.raiser.ifUpgraded(func() { g.driver.Command(b.To, msg.Command{Kind: msg.CommandProbe, Probe: b}) })
+			g.raiser.passProbe(func() { g.driver.Command(b.To, msg.Command{Kind: msg.CommandProbe, Probe: b}) })
 		} else if next := deadlock.AskRunners(b, g.workers, g.activities); next != nil {
 			g.driver.Command(next.To, msg.Command{Kind: msg.CommandProbe, Probe: next})
 		}

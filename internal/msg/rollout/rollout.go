@@ -1,4 +1,5 @@
 // Package rollout decides whether all members of a deployment know a format or a feature, and words the refusal.
+// It also lists those features, about which package members asks.
 //
 // Invariants:
 //

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/members"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
@@ -102,7 +103,7 @@ type Config struct {
 	EventLogs bool                         // the server has those of Cloudstate
 	Databases map[string]viewsink.Database // by name; a broker with that name is its outbox
 
-	CheckUpgraded func(context.Context) error // see node.Config; nil on a single server
+	Members *members.Gate // nil on a single server
 }
 
 // Limits bound a source. Only tests change the defaults, which zero values stand for.
@@ -117,7 +118,6 @@ type Program struct {
 	config   Config
 	handlers topic.Handlers
 	readers  broker.Idle[reader]
-	upgrade  upgrade
 }
 
 var _ program.Program = (*Program)(nil)
@@ -175,8 +175,6 @@ func (p *Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 
 // Close implements io.Closer.
 func (p *Program) Close() error {
-	p.upgrade.asking.Lock()
-	defer p.upgrade.asking.Unlock()
 	p.readers.Close()
 	return nil
 }
