@@ -83,7 +83,7 @@ var promised = []string{
 }
 
 // ordinary has the workloads of "all".
-var ordinary = []string{"update", "hot", "read", "send", "chain", "http", "http-send", "dial", "workflow5", "local5", "worker5", "fanout", "pingpong", "lock2", "event2",
+var ordinary = []string{"update", "hot", "read", "send", "chain", "http", "http-send", "dial", "workflow5", "local5", "step5", "worker5", "fanout", "pingpong", "lock2", "event2",
 	"order-read", "order-update", "order-large", "order-workflow5"}
 
 func TestLinesHaveThePromisedFields(t *testing.T) {

@@ -40,6 +40,7 @@ var (
 	greetLocal = holdfast.NewActivity[int64, int64]("greet-local")
 	hello      = holdfast.NewWorkflow[int64, int64]("hello")
 	helloLocal = holdfast.NewWorkflow[int64, int64]("hello-local")
+	helloSteps = holdfast.NewWorkflow[int64, int64]("hello-steps")
 	greetFar   = holdfast.NewActivity[int64, int64]("greet-far")
 	helloFar   = holdfast.NewWorkflow[int64, int64]("hello-far")
 	spread     = holdfast.NewWorkflow[int64, int64]("spread")
@@ -66,6 +67,7 @@ func (a *application) workflowParts() holdfast.Parts {
 		greetLocal.Handle(answerGreeting, holdfast.Local()),
 		hello.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return greetInTurn(ctx, greet, n) }),
 		helloLocal.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return greetInTurn(ctx, greetLocal, n) }),
+		helloSteps.Handle(greetInSteps),
 		greetFar.Handle(answerGreeting, holdfast.Pool(greeters)),
 		helloFar.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return greetInTurn(ctx, greetFar, n) }),
 		spread.Handle(greetAtOnce),
@@ -85,6 +87,15 @@ func answerGreeting(_ context.Context, n int64) (int64, error) { return n + 1, n
 func greetInTurn(ctx *holdfast.WorkflowContext, by holdfast.Activity[int64, int64], n int64) (sum int64, err error) {
 	for range greetings {
 		if n, err = by.Call(ctx, n); err != nil {
+			return 0, err
+		}
+	}
+	return n, nil
+}
+
+func greetInSteps(ctx *holdfast.WorkflowContext, n int64) (sum int64, err error) {
+	for range greetings {
+		if n, err = holdfast.Step(ctx, "greet", func(ctx context.Context) (int64, error) { return answerGreeting(ctx, n) }); err != nil {
 			return 0, err
 		}
 	}

@@ -76,6 +76,7 @@ func coreWorkloads() []*workload {
 		{name: "dial", newCaller: newDialCaller, beside: true},
 		{name: "workflow5", newCaller: newWorkflowCaller(hello, greetedInTurn), beside: true, weight: 10},
 		{name: "local5", newCaller: newWorkflowCaller(helloLocal, greetedInTurn), beside: true, weight: 8},
+		{name: "step5", newCaller: newWorkflowCaller(helloSteps, greetedInTurn), beside: true, weight: 10},
 		{name: "worker5", newCaller: newWorkerCaller, beside: true, weight: 16},
 		{name: "fanout", newCaller: newWorkflowCaller(spread, greetedAtOnce), operations: fanOut},
 		{name: "pingpong", newCaller: newRallyCaller, operations: rallyHits},
