@@ -40,8 +40,7 @@ func (c *WorkflowContext) ID() string { return c.run.Target().Key }
 // Caller returns the name of the client that has started the workflow. See [InvocationInfo].
 func (c *WorkflowContext) Caller() string { return c.run.Caller() }
 
-// Now returns the time of the latest recorded event. It advances only while the workflow
-// waits.
+// Now returns the time of the latest recorded event, such as the end of a wait or of a [Step].
 func (c *WorkflowContext) Now() time.Time { return c.run.Now().Std() }
 
 // NewID returns a unique id of 32 hexadecimal digits, which cannot be guessed. It is recorded: if new code could give it
@@ -119,7 +118,7 @@ func (c *WorkflowContext) OnFailure(undo func(ctx *WorkflowContext) error) {
 
 // Cleanup registers a function that runs at every end of the workflow but Terminate, in
 // reverse order and after all compensations; cancellation does not interrupt it. Its error
-// fails a workflow that has not failed, and is joined to the error of one that has.
+// fails a workflow that has not failed, and is joined to the error of one that has. It starts no compensation.
 func (c *WorkflowContext) Cleanup(fn func(ctx *WorkflowContext) error) {
 	c.run.Cleanup(c.atEnd(fn))
 }

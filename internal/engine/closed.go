@@ -63,6 +63,7 @@ func (f runRecord) closeActivities(tasks []*task, recall bool) {
 func (a activity) endClosed() {
 	if a.running {
 		err := msg.Errorf(msg.CodeCancelled, "activity %s was stopped, and attempt %d has not returned in time", a.Activity, a.Attempt)
+		a.p.reportUnheard(&msg.Message{Target: a.i.ref, Handler: msg.HandlerRun}, msg.StoppedPrefix+err.Message)
 		a.endIn(a.p.recordOf(a.i), err.WithImpact(msg.ImpactPossible))
 		return
 	}
@@ -119,6 +120,11 @@ func (f stops) write(o *msg.Outcome) (earlier []*task) {
 	for n := range o.Steps {
 		if s := &o.Steps[n]; s.Kind == msg.StepCancel {
 			earlier = append(earlier, f.writeStop(s, o.Promises)...)
+		}
+	}
+	for _, step := range o.Drain {
+		if t := f.i.task(msg.TaskName{Run: f.w.Run, Step: step}); t != nil {
+			earlier = append(earlier, t)
 		}
 	}
 	for _, t := range earlier {

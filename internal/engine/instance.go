@@ -56,9 +56,11 @@ type owned struct {
 	touchedBy msg.Index // the record that has set touched, of an entity with a TTL; 0: none since the instance was loaded
 	asleep    bool      // the inbox is not queued yet after a start
 	unasked   bool      // no request has waited for endOf since the run began; false: unknown
+	awaitsLog bool      // see msg.Outcome
 	starts    int32     // delayed starts in the inbox
 	held      int       // bytes of an ended run, as runArchive counts them
 	previous  uint64    // the run that made the last entry of the journal; 0: none in this process
+	results   msg.Index // the last record that must be durable before local code of the workflow runs
 }
 
 // reminderName orders reminders.

@@ -102,6 +102,12 @@ func (o *Output) newReply(w msg.Waiter, index msg.Index) *msg.Reply {
 // run starts a run of a handler.
 func (o *Output) run(t *msg.Turn) { o.add(msg.EffectRun).Turn = t }
 
+// runWhenDurable starts the turn of a workflow when the record Turn.Seen is durable.
+func (o *Output) runWhenDurable(t *msg.Turn) {
+	e := o.add(msg.EffectRun)
+	e.Turn, e.Index = t, t.Seen
+}
+
 // deliver delivers a message to its destination.
 func (o *Output) deliver(m *msg.Message) { o.add(msg.EffectDeliver).Message = m }
 

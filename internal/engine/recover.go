@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -167,7 +166,11 @@ func (b backlog) queue() {
 func (b backlog) overdueTimers() (list []overdue) {
 	for r := range b.i.owned.reminders.All() {
 		if r.timer != nil && !r.queued && r.Due <= b.p.now {
-			list = append(list, overdue{due: *cmp.Or(r.late, &moment{time: r.Due}), reminder: r})
+			due := moment{time: r.Due}
+			if r.late != nil && b.i.workflow() == nil { // a timeout counts from its time, even if a local step has delayed its record
+				due = *r.late
+			}
+			list = append(list, overdue{due: due, reminder: r})
 		}
 	}
 	for a := range b.i.owned.inbox.All() {

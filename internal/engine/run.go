@@ -146,6 +146,9 @@ func (p *Partition) processInput(in *input) (givenUp bool) {
 		visit{in, p}.runEvent()
 	case m.Kind == msg.MessageTimer && !in.isReminderSet():
 		in.consumed = true
+	case in.isReturned():
+		in.buryReturned(p)
+		return true
 	case m.Deadline > 0 && p.now > m.Deadline:
 		p.refuseLate(in)
 	case in.attempts >= p.config.Limits.AttemptsMax:

@@ -104,8 +104,8 @@ func (p *Partition) startTurn(i *instance) bool {
 		g.requestClaim()
 		return true
 	}
-	if !held && (w.Unfinished || i.carries()) { // before all inputs
-		if !w.Unfinished {
+	if divided := w.Unfinished && !w.Yielded; !held && (divided || i.carries()) { // before all inputs
+		if !divided {
 			g.addCarried()
 		}
 		g.requestRun()
@@ -122,7 +122,7 @@ func (p *Partition) startTurn(i *instance) bool {
 		case delivered && held, i.initialising() && in.message.Kind != msg.MessageReply && !isForWorkflow(in.message):
 			n++ // it waits until the header changes: the workflow is resumed or due, or has created the entity
 			i.live.passed = n
-		case i.awaitsEnd(n, w):
+		case i.awaitsEnd(n, w), !held && in.isPutOff(w):
 			n++
 			i.live.passed = n
 		case delivered && in.isKeyed() && len(g.inputs) > 0, // the turn may have a signal with its key
@@ -145,7 +145,7 @@ func (p *Partition) startTurn(i *instance) bool {
 			return true
 		}
 	}
-	if held || len(g.deliveries) == 0 {
+	if held || len(g.deliveries) == 0 && !w.Yielded {
 		g.free()
 		return false
 	}
@@ -319,8 +319,13 @@ func (g *group) requestRun() {
 	turn.Attempt, turn.Entries, turn.Previous = attempts+i.live.faults+1, uint32(i.entries()), i.owned.previous
 	turn.Workflow, turn.FieldLog, turn.Deliveries, turn.Senders = w, p.checks.fields, g.deliveries, g.senders()
 	turn.BytesMax, turn.ResultBytesMax = p.config.Limits.RecordBytesMax, p.resultBytesMax(i)
+	turn.HasPermit, turn.Seen = i.runTicket() != nil, i.owned.results
 	i.setSnapshot(&turn.State)
-	p.out.run(turn)
+	if i.owned.awaitsLog {
+		p.out.runWhenDurable(turn)
+	} else {
+		p.out.run(turn)
+	}
 }
 
 // turnMemory returns memory for a turn. It uses the memory of the first input, unless an
@@ -496,7 +501,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	if o.Closed > 0 || o.Recall {
 		f.closeActivities(slices.Collect(i.owned.tasks.All()), o.Recall)
 	}
-	i.owned.previous = g.run.id
+	g.prepareNext(o, r.Index)
 	replyAnswered(p, signals, r.Index)
 	p.replyEnd(i, end, r.Index)
 }
@@ -508,7 +513,7 @@ func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	cancelling := w.Cancelling || g.cancels()
 	lineage := g.lineageAfter(w)
 	changed = len(w.Begin) > 0 || o.Ended || w.Marked == o.Unmarked || lineage != w.LineageOrZero() || cancelling != w.Cancelling || o.Unfinished != w.Unfinished
-	changed = changed || o.Closed > 0
+	changed = changed || o.Closed > 0 || o.Yielded != w.Yielded
 	progress, attributes := progressAfter(w, o), attributesAfter(w, o)
 	if changed = changed || progress != w.Progress || !slices.Equal(attributes, w.Attributes); !changed && o.Lock == nil {
 		return w, false
@@ -516,7 +521,7 @@ func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	header := *w
 	header.Begin, header.Cancelling, header.Unfinished = nil, cancelling, o.Unfinished
 	header.Marked, header.Progress, header.Attributes = !o.Unmarked, progress, attributes
-	header.Closed = max(w.Closed, o.Closed)
+	header.Closed, header.Yielded = max(w.Closed, o.Closed), o.Yielded
 	header.SetLineage(lineage)
 	return &header, changed
 }

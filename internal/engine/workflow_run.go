@@ -137,6 +137,9 @@ func (p *Partition) beginRun(in *input) {
 	r.Workflow.Joined = m.Kind == msg.MessageTailCall && m.ReplyTo.Workflow() && p.deadlocks.hasQueues && !p.kinds[m.Sender.Kind].isWorkflow()
 	p.commit(r)
 	i.owned.unasked = true
+	if r.Workflow.Starter != msg.StarterOutside { // the input may be the result of another run's work
+		i.owned.results = r.Index
+	}
 	p.deadlocks.watchCallers(i)
 	p.handOverFlight(in)
 }
@@ -272,7 +275,7 @@ func (f runRecord) endRun(status msg.WorkflowStatus, output msg.Payload, err *ms
 	w.Status, w.Output, w.Err, w.EndedAt = status, answerOf(msg.InvocationID{}, output, err).Payload, err, p.now
 	end := f.replyCallers()
 	p.unlockKeys(f.Record, f.i, w)
-	w.Promises, w.Paused, w.Unfinished = nil, false, false
+	w.Promises, w.Paused, w.Unfinished, w.Yielded = nil, false, false, false
 	if f.i.entries() == 0 { // a restart needs the input of a run without any turn, or all that follows a cut
 		w.Begin = w.Begin[:min(len(w.Begin), 1)]
 	}

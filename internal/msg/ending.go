@@ -94,5 +94,12 @@ func UnreadFailure(step StepNumber, err *Error) string {
 	return fmt.Sprintf("the run has ended without reading the error of its update in step %d: %v", step, err)
 }
 
+// HeaderFailure marks the copy of an update that has failed without a reader, and has its error. The target
+// keeps it as a dead letter, and runs no handler. Only the server sets it, with ReaderRules.
+const HeaderFailure = ":failure"
+
+// StoppedPrefix begins the Unheard.Reason of work that a run has stopped without learning its result.
+const StoppedPrefix = "stopped work: "
+
 // UnreadPrefix begins the Unheard.Reason of signals that an ended run has not received.
 const UnreadPrefix = "unread signals: "

@@ -29,7 +29,7 @@ var (
 	MarkPostponement = JournalMark{"wait for earlier requests", FingerprintOf("postponement")}
 )
 
-// The marks at the end of a run.
+// The marks at the end of a run. RulesUnified use only the first three. A new behaviour gets a number of Rules, and no mark.
 var (
 	// MarkDropped records that the run ends as cancelled, because its function has not awaited a start that the
 	// cancellation has refused. Without it, the run succeeds.
@@ -39,8 +39,8 @@ var (
 	// differs in a replay. Without it, only the engine checks the size.
 	MarkTooLarge = JournalMark{"result too large", FingerprintOf("limit", "result too large")}
 
-	// MarkStop records that the run stops the work of a function that has failed or was cancelled. Timers of
-	// StopFinishTime and StopReturnTime may follow. Without it, compensations run beside that work. See docs/adr/0119.
+	// MarkStop records that the run stops its work, and waits for it. Timers of StopFinishTime and StopReturnTime may
+	// follow. Without it nothing relies on the wait, or, with RulesMarked, compensations run beside that work.
 	MarkStop = JournalMark{"stop unfinished work", FingerprintOf("stop")}
 
 	// MarkLateChildren records that the run halts its strands, and waits for the children that they have started

@@ -652,7 +652,8 @@ type Turn struct {
 
 	// ModeWorkflow and ModeQuery. The journal is in State.
 	Entries        uint32 // in the journal; ModeWorkflow
-	Followed       bool   // other work begins when the run ends, since it holds a permit or a schedule waits for it; ModeWorkflow
+	HasPermit      bool   // the run holds a permit of a queue; ModeWorkflow
+	Unsettled      bool   // the run has results of work that are not durable yet, in the records up to Seen; its loop sets it
 	Workflow       *Workflow
 	FieldLog       *FieldLog  // of the log group; may be nil
 	Deliveries     []Delivery // new inputs of the workflow; ModeWorkflow
@@ -661,7 +662,7 @@ type Turn struct {
 	ResultBytesMax int        // of the result of the run, or the first state of the entity
 	Senders        []string   // Traceparent of each input after Message that has one; ModeWorkflow
 
-	// Only for reads. The outcome of an update is a CommandOutcome instead.
+	// Only for reads, except as Unsettled says. The outcome of an update is a CommandOutcome instead.
 	Waiter Waiter // gets the reply
 	Seen   Index  // index of the last change in State, which must be durable before the reply
 }
@@ -807,6 +808,8 @@ type Outcome struct {
 	Ended         bool         // the workflow has ended with Output or Err, or Tail begins a new run
 	Unfinished    bool         // see Entry
 	Yielded       bool         // see Workflow
+	HasResults    bool         // local code of later turns must wait until this one is durable
+	AwaitsLog     bool         // the next turn begins only when such results are durable
 	Rules         Rules        // see Entry
 	Lock          *LockKeys    // keys to lock; may be nil
 	AwaitsSignals []string     // for which the run waits, sorted
@@ -816,6 +819,7 @@ type Outcome struct {
 	Begin         []Delivery   // with Ended: the signals that the run has not received; a Tail to the same workflow passes them on
 	Closed        StepNumber   // see Workflow; each of those activities gets an outcome. 0 means unchanged
 	Recall        bool         // end the contexts of their running attempts
+	Drain         []StepNumber // activities of earlier turns to stop, as a scope does
 	Progress      *Payload     // the last value that the code has set, also in an earlier turn; may be nil
 	Attributes    []Header     // that the code has set, also in an earlier turn; sorted
 	Unmarked      bool         // the journal has a step of a compensation without Step.Undo
@@ -886,7 +890,7 @@ type EffectKind uint8
 
 // The effect kinds.
 const (
-	EffectRun       EffectKind = iota // Turn; after append
+	EffectRun       EffectKind = iota // Turn; when the partition is durable at Index, which is mostly 0
 	EffectDeliver                     // Message to Message.ID.Destination; after append
 	EffectAck                         // Ack to Ack.Source; after append
 	EffectReply                       // Reply to Waiter; when the partition is durable at Index

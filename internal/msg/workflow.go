@@ -111,7 +111,7 @@ type Workflow struct {
 	Next        Ref         // the target of the tail call with which the function has returned; may be zero
 	NextCaller  Fingerprint // of the address to which Next replies; zero if Next is an entity, or was asked to stop
 	Unfinished  bool        // as the last Entry: the next turn is due without an input
-	Yielded     bool        // with Unfinished: a local step has ended the last turn, so the next one takes inputs
+	Yielded     bool        // the next turn is due, and takes inputs. With Unfinished a local step has ended the last one, and queries wait
 	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the start in Turn.Deliveries
 	Sent        bool        // with Queued: another instance has sent a start, and may not read the result
 	GaveWay     bool        // with Queued: it has returned a permit with which it could not begin, so its next ticket is not refused
@@ -310,7 +310,7 @@ type Entry struct {
 	AwaitsFinish  bool         // some of AwaitsSteps are sent work. Such a wait ends with an error that is delivered as the outcome of step 0
 	Unawaited     []StepNumber // open timers and promises for which no code waits after the turn, sorted; for histories
 	Cut           Index        // not 0: a restart has cut the turn after Steps; the run that made the entries since the previous cut
-	Unfinished    bool         // the turn was full after Steps; the next entry continues it, at the same place and time
+	Unfinished    bool         // the next entry continues the turn at the same place, and at the same time unless the last step has Took
 	Rules         Rules        // that the turn has followed
 }
 

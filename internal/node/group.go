@@ -279,8 +279,8 @@ func (g *group) run(opened func()) {
 	g.executors = executor.New(executor.Config{
 		Program: readingRows{g.pooled}, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
 		Marks: newMarks(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
-		Durability: newDurability(g),
-		Done:       g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
+		Durability: newDurability(g), Clock: program.RealClock(g.now),
+		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
 	g.openWorkers() // before the check, whose commands read g.workers
 	g.builds, g.compactor = startBuildLog(g), startCompactor(g)

@@ -92,6 +92,9 @@ func logUnheard(logger *slog.Logger, u *msg.Unheard) {
 		logger.Warn(h.Advice, h.Noun, h.Name(u.Target.Kind), "key", u.Target.Key, "reason", u.Reason)
 	case h != nil && h.Advice != "":
 		logger.Warn(h.Advice, h.Noun, u.Target.Key, "reason", u.Reason)
+	case strings.HasPrefix(u.Reason, msg.StoppedPrefix):
+		logger.Warn("a workflow has stopped work without getting its result: see its history", "kind", u.Target.Kind, "key", u.Target.Key,
+			"reason", strings.TrimPrefix(u.Reason, msg.StoppedPrefix))
 	case isUnread:
 		logger.Warn("a workflow has ended without receiving signals: see its history", "kind", u.Target.Kind, "key", u.Target.Key, "signal", u.Handler, "count", unread)
 	default:

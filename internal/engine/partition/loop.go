@@ -158,6 +158,12 @@ func (m *member) releaseTurn(t *msg.Turn) {
 	t.Direct = t.Direct && m.mayShow(t.Seen)
 }
 
+// heldTurn is the turn of a workflow whose local code needs durable records.
+type heldTurn struct {
+	position msg.Position
+	turn     *msg.Turn
+}
+
 // Loop steps the partitions that it owns. It is not safe for concurrent use.
 type Loop struct {
 	config   Config
@@ -169,6 +175,7 @@ type Loop struct {
 	answers  fifo.Queue[Answer]       // held until the log is durable
 	awaited  fifo.Queue[msg.Position] // by each of the answers, ascending
 	tasks    fifo.Queue[heldTask]     // by position
+	turns    fifo.Queue[heldTurn]     // by position
 	abroad   fifo.Queue[Routed]       // commands for other log groups, held until Cause is durable
 	batches  fifo.Queue[heldBatch]    // by position
 	batched  uint64                   // Stats.RecordBytes at the last batch
@@ -484,6 +491,11 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 	switch e.Kind {
 	case msg.EffectRun:
 		m.releaseTurn(e.Turn)
+		if e.Index > m.durable {
+			l.turns.Push(heldTurn{l.position, e.Turn})
+			return 1
+		}
+		e.Turn.Unsettled = e.Turn.Mode == msg.ModeWorkflow && e.Turn.Seen > m.durable
 		l.out.Turns = append(l.out.Turns, e.Turn)
 	case msg.EffectDeliver:
 		return l.routeCommand(e.Message.ID.Destination, &msg.Command{Kind: msg.CommandDeliver, Message: e.Message})
@@ -608,6 +620,9 @@ func (l *Loop) releaseDurable(in *Input, _ msg.Time) {
 	for l.abroad.Len() > 0 && l.abroad.At(0).Cause <= l.durable {
 		l.out.Departing = append(l.out.Departing, l.abroad.Pop())
 	}
+	for l.turns.Len() > 0 && l.turns.At(0).position <= l.durable {
+		l.out.Turns = append(l.out.Turns, l.turns.Pop().turn)
+	}
 	for l.tasks.Len() > 0 && l.tasks.At(0).position <= l.durable {
 		if run := l.tasks.Pop().run; run != nil {
 			l.out.Tasks = append(l.out.Tasks, run)
@@ -622,6 +637,7 @@ func (l *Loop) releaseDurable(in *Input, _ msg.Time) {
 // pending records are durable, so held activities are dropped.
 func (l *Loop) poison(in *Input, _ msg.Time) {
 	l.poisoned = in.Err
+	l.turns = fifo.Queue[heldTurn]{}
 	l.tasks, l.abroad, l.batches = fifo.Queue[heldTask]{}, fifo.Queue[Routed]{}, fifo.Queue[heldBatch]{}
 	for l.answers.Len() > 0 {
 		l.awaited.Drop()

@@ -110,7 +110,7 @@ func (l *Ledger) add(s *msg.Step) {
 		l.closeAt = earliest(l.closeAt, number)
 	}
 	if s.IsMark(&msg.MarkStop) {
-		l.stopAt = number
+		l.stopAt = earliest(l.stopAt, number)
 		l.noteStop(number - 1)
 	}
 	if s.Kind == msg.StepCancel {

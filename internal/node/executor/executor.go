@@ -51,6 +51,7 @@ type Config struct {
 	Logger        *slog.Logger
 
 	Durability program.Durability // for the contexts of turns; may be nil
+	Clock      program.Clock      // likewise
 }
 
 func (c Config) withDefaults() Config {
@@ -149,7 +150,7 @@ func New(c Config) *Pool {
 func (p *Pool) startExecutor() {
 	e := &executor{mark: p.config.Marks.Take(), left: make(chan struct{})}
 	base := program.WithDurability(context.Background(), p.config.Durability)
-	e.ctx, e.cancel = context.WithCancel(program.WithLogger(base, p.config.Logger))
+	e.ctx, e.cancel = context.WithCancel(program.WithLogger(program.WithClock(base, p.config.Clock), p.config.Logger))
 	p.active[e] = struct{}{}
 	go p.run(e)
 }

@@ -37,10 +37,33 @@ func (r *run) awaitedSteps() (steps []msg.StepNumber, finishes bool) {
 
 // outlast waits for a future whose result does not matter. Neither a cancellation nor a scope ends the wait.
 func (r *run) outlast(f *Future) {
-	_ = (&Context{run: r, shielded: true}).Await(f) // shielded, so it has no error
+	r.awaitUntil(f.poll, f)
 }
 
-// awaitFutures waits until some futures are ready, or a time has passed.
+// awaitUntil is a wait of the run itself, so it does not show that the code wants the futures.
+func (r *run) awaitUntil(ready func() bool, on ...*Future) {
+	_ = (&Context{run: r, shielded: true}).wait(on, ready) // shielded, so it has no error
+}
+
+// awaitWithin waits until some work has ended, or a time has passed.
+func (r *run) awaitWithin(work []*Future, limit time.Duration) {
+	if len(work) == 0 {
+		return
+	}
+	x := &Context{run: r, shielded: true}
+	timer := x.Timer(x.Now().Add(limit))
+	for _, f := range work {
+		for ; f != nil && !timer.done; f = r.work.open[f.step] { // the stop of a scope leaves a second future
+			r.awaitUntil(func() bool { return f.done || timer.done }, f, timer)
+		}
+	}
+	if !timer.done {
+		r.work.remove(timer)
+		r.writer.WithdrawTimer(timer.step)
+	}
+}
+
+// awaitFutures is like awaitWithin, for the waits of earlier releases. Their selections count for later ids.
 func (r *run) awaitFutures(futures []*Future, limit time.Duration) {
 	if len(futures) == 0 {
 		return

@@ -62,6 +62,9 @@ func (r *run) cancelUnawaited(also ParentClose) {
 // the step gets its outcome. An invocation gets only the final request, because a second one would end its compensations.
 func (r *run) stopChild(step msg.StepNumber) {
 	c := r.work.children[step]
+	if c != nil && c.policy == CloseWait {
+		r.work.noteStop(r.work.open[step])
+	}
 	if c == nil || c.policy == CloseAbandon || c.target.Kind == invoke.Kind || r.end.phase >= phaseAwaiting {
 		r.cancelChild(step)
 		return

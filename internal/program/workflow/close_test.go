@@ -62,7 +62,7 @@ func TestParentWaitsForALateChildOfAStrandExceptInAnOlderRun(t *testing.T) {
 			e.Signal(e.Of("child", "late"), "go", "through")
 			e.Run()
 			ended(t, e.Of("child", "late"), "through")
-			if got := i.Journal.Steps(); got[len(got)-1] != "await late children" {
+			if got := i.Journal.Steps(); got[len(got)-1] != "child/late" {
 				t.Errorf("got the steps %q, want none after the strand was stopped", got)
 			}
 		}

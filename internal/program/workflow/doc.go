@@ -38,6 +38,7 @@
 //  12. After its function has failed or was cancelled, a run begins no attempt for it. Compensations and cleanups
 //     wait for the steps that are under way, within a bound.
 //  13. The stop of a scope ends only the steps and waits within it: see scope.go.
+//  14. Local code acts only on durable results, and its time counts: see local.go.
 //
 // The package stores and sends nothing: an outcome is data. DESIGN.md describes the parts of a run,
 // the states of a step, the end of a run, and the stored format.

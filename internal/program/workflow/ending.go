@@ -11,7 +11,7 @@ import (
 
 // This file collects all that the end of a run needs to know. The end itself is in conclude.go.
 
-// phase says how far the end of a run has come. It only grows, but a panic may skip a phase.
+// phase says how far the end of a run has come. A function that is registered late leads back to phaseUndoing.
 type phase uint8
 
 const (
@@ -24,6 +24,10 @@ const (
 // ending has the functions that run at the end of a run, and the facts that decide its result.
 type ending struct {
 	phase         phase
+	failed        bool       // the compensations are due; an error of a cleanup does not count
+	wasCancelled  bool       // when phaseUndoing began
+	rules         msg.Rules  // of the entry in which the function has returned
+	coroutine     *coroutine // that ends the run
 	compensations undoStack
 	cleanups      undoStack
 	undos         []msg.Undo    // all that were registered
@@ -31,6 +35,13 @@ type ending struct {
 	tail          *msg.Outgoing // may be nil
 	dropped       []droppedStart
 	lastFailed    msg.StepNumber
+	sent          []sentUpdate
+	orphans       []sentUpdate // those of sent that no code can read any more
+}
+
+// hasDueFunction reports whether a compensation or a cleanup has to run.
+func (e *ending) hasDueFunction() bool {
+	return len(e.cleanups) > 0 || e.failed && len(e.compensations) > 0
 }
 
 // compensation is a function of OnFailure or Cleanup.

@@ -18,15 +18,28 @@ func (r *run) showRequests(fields msg.Fields) {
 	}
 }
 
-// recordInputs ends the turn before a local step, if an id or the receipt of a request depends on its inputs.
+// recordInputs ends the turn before a local step, if an id or the receipt of a request depends on its inputs,
+// or if the result of earlier work is not durable. The engine then waits for the log, so that no executor has to.
 //
 // Code that is executed again stops right after the last step of an unfinished entry, so the values that follow
 // that step belong to the next entry. If a crash loses that one, the recorded inputs give the same values again.
 func (r *run) recordInputs() {
-	if r.cursor.Replaying() || !r.ids.NeedsRecord() {
-		return
+	for !r.cursor.Replaying() && (r.ids.NeedsRecord() || r.lacksDurableResults()) {
+		r.pace.ahead = true
+		r.divideBeforeStep()
+		r.pace.ahead = false
 	}
-	if r.writer.HasUpdates() && !r.ids.IsSteered() { // a result that has led to a receipt must be in this record
+}
+
+func (r *run) lacksDurableResults() bool {
+	return r.rules.Unified() && (r.pace.unsettled || r.writer.Outcome().HasResults) && !r.strands.current.halts
+}
+
+// divideBeforeStep is one division of recordInputs.
+func (r *run) divideBeforeStep() {
+	if o := r.writer.Outcome(); r.rules.Unified() {
+		o.HasResults, o.AwaitsLog = true, true
+	} else if r.writer.HasUpdates() && !r.ids.IsSteered() { // a result that has led to a receipt must be in this record
 		// The next turn may end the run, and the failure of an update becomes a dead letter only in a run's last turn.
 		rest := r.writer.Postpone()
 		r.suspend()
@@ -41,7 +54,7 @@ func (r *run) recordInputs() {
 // isPastJournal reports whether the run waits in recordInputs. A query must not see it there, but where an execution
 // of its journal stops.
 func (r *run) isPastJournal() bool {
-	return r.cursor.Continues() && r.ids.NeedsRecord()
+	return r.pace.ahead || r.cursor.Continues() && r.ids.NeedsRecord()
 }
 
 // awaitSeed precedes the code of a local step, which may pass drawn values and the ids of promises to the outside.

@@ -50,9 +50,9 @@ func (s *syncing) AwaitRun(_ context.Context, _ msg.Ref, run msg.Index) error {
 	return s.failure
 }
 
-// note runs a local step that notes an event.
+// note runs a local step that notes an event, and shares its turn.
 func (s *syncing) note(x *workflow.Context, event string) {
-	_, _ = x.Local("note", text(event), &workflow.Options{}, func(context.Context, msg.Payload) workflow.Verdict {
+	_, _ = x.Local("note", text(event), &workflow.Options{Local: true}, func(context.Context, msg.Payload) workflow.Verdict {
 		s.events = append(s.events, event)
 		return workflow.Verdict{}
 	})
@@ -181,7 +181,7 @@ func TestLocalStepDoesNotWaitIfNoIDCanChange(t *testing.T) {
 	}
 }
 
-func TestUpdateBeforeALocalStepIsMadeOnceInTheLastTurn(t *testing.T) {
+func TestOldRulesMakeAnUpdateBeforeALocalStepOnceInTheLastTurn(t *testing.T) {
 	for _, evicts := range []bool{false, true} {
 		s := &syncing{}
 		s.served = serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
@@ -192,6 +192,7 @@ func TestUpdateBeforeALocalStepIsMadeOnceInTheLastTurn(t *testing.T) {
 			return list(get(x, started), id), nil
 		})
 		e, i := s.signalled("ann")
+		e.Marked = true
 		var calls []string
 		e.Entity = func(m *msg.Outgoing) (msg.Payload, *msg.Error) {
 			calls = append(calls, string(m.Payload.Body))

@@ -170,7 +170,7 @@ func TestRunInMemoryEqualsTheRunExecutedFromItsJournal(t *testing.T) {
 		w := newWorld(t, drawProgram(r, 2), seedtest.In[uint64](r, 0, math.MaxUint64))
 		fresh := &served{functions: w.functions}
 		w.live(func() {
-			if len(w.instance.Journal) == 0 {
+			if len(w.instance.Journal) == 0 || w.instance.Header.Unfinished { // the engine asks nothing between steps
 				return
 			}
 			fresh.forget(workflow.Config{})

@@ -91,6 +91,7 @@ func (r *run) spawnForChild(result *Future, body func()) {
 	c := r.branch(r.strands.current, body)
 	c.undo = r.strands.current.undo
 	c.result, result.place = result, r.strands.current.position.Place()
+	result.strand = r.strands.current.result
 	c.postponed = true
 }
 

@@ -40,17 +40,6 @@ func (r *run) branch(parent *coroutine, body func()) *coroutine {
 	return c
 }
 
-// halt ends the current strand in place of its next step. It does not return.
-func (r *run) halt() {
-	c := r.strands.current
-	if c.result != nil {
-		c.result.complete(msg.Payload{}, msg.Errorf(msg.CodeCancelled, "the strand was stopped: the function of the workflow has failed or was cancelled"))
-	}
-	for {
-		c.block()
-	}
-}
-
 // stuck returns the error of a run that no event can make continue, with the source
 // lines where it waits.
 func (r *run) stuck() error {
@@ -63,6 +52,9 @@ func (r *run) stuck() error {
 
 // broken ends or parks the run after a coroutine has panicked or ended its goroutine.
 func (r *run) broken(c *coroutine) {
+	if c.crash == nil && c.exits {
+		return
+	}
 	if c.crash == nil {
 		r.failure = fmt.Errorf("workflow %v called runtime.Goexit, as t.FailNow does; return an error instead", r.target)
 		return

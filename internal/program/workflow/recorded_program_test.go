@@ -286,7 +286,7 @@ func (e *execution) simple(x *workflow.Context, s *statement) *msg.Error {
 }
 
 func (e *execution) local(x *workflow.Context, s *statement) *msg.Error {
-	result, err := x.Local(s.Text, msg.Payload{}, &workflow.Options{}, func(ctx context.Context, _ msg.Payload) workflow.Verdict {
+	result, err := x.LocalThen(s.Text, msg.Payload{}, &workflow.Options{}, func(ctx context.Context, _ msg.Payload) workflow.Verdict {
 		switch s.Number {
 		case 0:
 			return workflow.Verdict{Err: msg.Errorf("declined", "by a local step")}
@@ -294,10 +294,7 @@ func (e *execution) local(x *workflow.Context, s *statement) *msg.Error {
 			return workflow.Verdict{Output: s.input()}
 		}
 		return workflow.Verdict{Output: text(workflow.AttemptOf(ctx).ID())}
-	})
-	if err == nil {
-		e.see(x.NoteFields(s.Text))
-	}
+	}, func(msg.Payload) { e.see(x.NoteFields(s.Text)) })
 	e.see(len(result.Body))
 	return err
 }

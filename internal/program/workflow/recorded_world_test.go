@@ -35,7 +35,9 @@ type recording struct {
 	facts                     bool
 	bytesMax                  int
 	cancels, deploys, forgets bool
-	restarts                  int // that are left
+	restarts                  int    // that are left
+	unifiedFrom               uint64 // the turn from which data with facts has msg.ReaderRules; 0 means never
+	afterTurn                 func() // may be nil
 
 	header   msg.Workflow
 	journal  msg.Journal
@@ -87,18 +89,22 @@ func withoutTimeAndStack(_ []string, a slog.Attr) slog.Attr {
 }
 
 // record runs the program of a seed to its end.
-func record(seed int) *recording {
-	w := newRecording(seed)
+func record(seed int) *recording { return newRecording(seed).play() }
+
+func (w *recording) play() *recording {
 	defer w.runtime.Evict()
 	for range recordedTurnsMax {
 		if w.parked || w.header.Status.Ended() && !w.restart() {
 			break
 		}
 		w.disturb()
-		for len(w.arrived) == 0 || w.dice.oneIn(4) {
+		for len(w.arrived) == 0 && !w.header.Yielded || w.dice.oneIn(4) {
 			w.arrive()
 		}
 		w.takeTurn()
+		if w.afterTurn != nil {
+			w.afterTurn()
+		}
 	}
 	return w
 }
@@ -123,11 +129,15 @@ func (f withRequests) Entry(_, key string) ([]byte, bool) {
 // ask gives the runtime a turn, and adds its outcome to the trace.
 func (w *recording) ask(mode msg.Mode, handler string, deliveries []msg.Delivery) *msg.Outcome {
 	w.turns++
+	rules := msg.RulesMarked
+	if w.facts && w.unifiedFrom > 0 && w.turns >= w.unifiedFrom {
+		rules = msg.RulesUnified
+	}
 	o := w.runtime.Turn(program.WithDurability(context.Background(), w), &w.definition, &msg.Turn{
 		Run: w.turns, Previous: w.previous, Mode: mode, Now: w.now, Deliveries: deliveries,
 		Message: &msg.Message{Target: msg.Ref{Kind: "w", Key: "1"}, Handler: handler}, Workflow: new(w.header),
 		State:    msg.Snapshot{Exists: true, Fields: withRequests{w.journal, w.requests}},
-		BytesMax: w.bytesMax, ResultBytesMax: w.bytesMax, Facts: w.facts,
+		BytesMax: w.bytesMax, ResultBytesMax: w.bytesMax, Facts: w.facts, Rules: rules,
 	})
 	fmt.Fprintf(&w.trace, "%q %s\n\t%s\n", handler, describe(deliveries), describe(o))
 	return o
@@ -235,7 +245,7 @@ func (w *recording) close(step msg.StepNumber) {
 // takeTurn runs a turn, and records it unless a crash loses it.
 func (w *recording) takeTurn() {
 	var deliveries []msg.Delivery
-	if !w.header.Unfinished {
+	if !w.header.Unfinished || w.header.Yielded {
 		deliveries = slices.Concat(w.header.Begin, w.arrived)
 	}
 	o := w.ask(msg.ModeWorkflow, msg.HandlerRun, deliveries)
@@ -243,7 +253,7 @@ func (w *recording) takeTurn() {
 	if w.parked || w.forgets && w.dice.oneIn(10) {
 		return
 	}
-	if !w.header.Unfinished {
+	if !w.header.Unfinished || w.header.Yielded {
 		w.header.Begin, w.arrived = nil, nil
 	}
 	w.journal = append(w.journal, entryOf(w.now, deliveries, o))
@@ -285,7 +295,7 @@ func (w *recording) applyWork(o *msg.Outcome) {
 
 func (w *recording) applyHeader(o *msg.Outcome) {
 	h := &w.header
-	h.Unfinished = o.Unfinished
+	h.Unfinished, h.Yielded = o.Unfinished, o.Yielded
 	h.Attributes = o.Attributes
 	h.Err = o.Err
 	switch {
@@ -301,7 +311,7 @@ func (w *recording) applyHeader(o *msg.Outcome) {
 
 func entryOf(now msg.Time, deliveries []msg.Delivery, o *msg.Outcome) []byte {
 	return msg.AppendEntry(nil, &msg.Entry{Time: now, Deliveries: deliveries, Steps: o.Steps, Draws: o.Draws, Unfinished: o.Unfinished,
-		AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps, AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited})
+		AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps, AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Rules: o.Rules})
 }
 
 func stepsOf(journal msg.Journal) []string { return workflowtest.Journal(journal).Steps() }

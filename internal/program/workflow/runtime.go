@@ -213,6 +213,7 @@ func (r *Runtime) takeRun(ctx context.Context, d *Definition, t *msg.Turn) (foun
 	}
 	if found != nil && found.fits(t) && (t.Mode != msg.ModeQuery || !found.isPastJournal()) {
 		r.counts.resumed.Add(1)
+		found.past = isPast(t.Workflow) // it may have been terminated
 		return found, true
 	}
 	if found != nil {
@@ -294,6 +295,9 @@ func (r *run) answerQuery(m *msg.Message, into *msg.Outcome) {
 	fn := r.queries[m.Handler]
 	if m.Handler == msg.HandlerPromise {
 		fn = r.aboutPromise(m.Headers)
+	} else if r.cursor.Continues() && r.pace.yields > 0 && !r.past { // the engine puts off the queries of a run that goes on
+		into.Err = msg.Errorf(msg.CodeConflict, "workflow %v is paused between two steps, where it answers no query: resume it, or read its progress", r.target)
+		return
 	}
 	if fn == nil {
 		into.Err = msg.NotFound("workflow %v has no answer to query %s; call Answer at the beginning of its function", r.target, m.Handler)
@@ -329,14 +333,14 @@ func (r *run) aboutPromise(headers []msg.Header) func(msg.Payload) (msg.Payload,
 	return func(value msg.Payload) (msg.Payload, *msg.Error) { return msg.Payload{}, refuse(value, exact) }
 }
 
-// quiet is a log handler that writes nothing while a journal is executed.
+// quiet is a log handler that writes nothing while a journal is executed, or while the run leaves memory.
 type quiet struct {
 	slog.Handler
 	run *run
 }
 
 func (q quiet) Enabled(ctx context.Context, level slog.Level) bool {
-	return !q.run.cursor.Replaying() && q.Handler.Enabled(ctx, level)
+	return !q.run.cursor.Replaying() && !q.run.strands.dead && q.Handler.Enabled(ctx, level)
 }
 
 func (q quiet) WithAttrs(attributes []slog.Attr) slog.Handler {

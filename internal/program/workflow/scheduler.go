@@ -26,11 +26,14 @@ func (s *scheduler) spawn(body func()) *coroutine {
 	return c
 }
 
-// spawnFirst adds a coroutine that precedes all others.
+// spawnFirst adds a coroutine that runs before all others, even before one that has ended the last entry.
 func (s *scheduler) spawnFirst(body func()) {
-	c := s.spawn(body)
-	copy(s.coroutines[1:], s.coroutines)
-	s.coroutines[0] = c
+	c, place := s.spawn(body), 0
+	if s.suspended {
+		place = s.place
+	}
+	copy(s.coroutines[place+1:], s.coroutines[place:])
+	s.coroutines[place] = c
 }
 
 // runNow runs a new coroutine at once, while no other one runs.
@@ -71,7 +74,9 @@ func (s *scheduler) runNext() *coroutine {
 	c := s.coroutines[s.place]
 	c.ready = false
 	s.ready--
-	c.resume()
+	if !c.frozen && (!c.exits || !c.held) {
+		c.resume()
+	}
 	if !s.suspended {
 		s.place++
 	}
@@ -105,7 +110,7 @@ func (s *scheduler) unwind() {
 // others returns the number of coroutines, apart from the current one, that can still run.
 func (s *scheduler) others() (count int) {
 	for _, c := range s.coroutines {
-		if c != s.current && !c.done && !c.held {
+		if c != s.current && !c.done && !c.held && !c.frozen {
 			count++
 		}
 	}
@@ -116,6 +121,26 @@ func (s *scheduler) others() (count int) {
 func (s *scheduler) haltOthers() {
 	for _, c := range s.coroutines {
 		c.halts = c != s.current
+	}
+}
+
+// haltStrands is haltOthers, but lets postponed starts happen.
+func (s *scheduler) haltStrands() {
+	for _, c := range s.coroutines {
+		c.halts = c.halts || c != s.current && !c.postponed
+	}
+}
+
+// freezeStrands lets no other coroutine run again, except those of postponed starts.
+func (s *scheduler) freezeStrands() {
+	for _, c := range s.coroutines {
+		if c == s.current || c.postponed {
+			continue
+		}
+		for _, f := range c.waits {
+			f.removeWaiter(c)
+		}
+		c.frozen, c.waits = true, nil
 	}
 }
 

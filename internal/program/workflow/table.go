@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -40,6 +41,7 @@ type stepTable struct {
 	effects int            // the number of open steps with an effect, without sent messages; but see cancel
 
 	failures []*Future // of updates, which the code may not have read
+	stops    []*Future // of stopped work, for which the code may never wait
 }
 
 func newStepTable() stepTable { return stepTable{open: map[msg.StepNumber]*Future{}} }
@@ -123,6 +125,7 @@ func (t *stepTable) remove(f *Future) { delete(t.open, f.step) }
 func (t *stepTable) cancel(f *Future) {
 	t.remove(f)
 	f.state = stepCancelled
+	f.awaited = true // a cancellation is meant to stop it, so it needs no report
 	if f.kind != msg.StepActivity {
 		return
 	}
@@ -136,7 +139,7 @@ func (t *stepTable) cancel(f *Future) {
 func (t *stepTable) reopenCancelled() {
 	for step, f := range t.cancelled {
 		if f.done { // a context of WithoutCancel has got the cancellation as its result
-			f = &Future{kind: f.kind, step: step, batch: f.batch}
+			f = &Future{kind: f.kind, step: step, batch: f.batch, awaited: true}
 		}
 		f.state = stepNormal
 		t.open[step] = f
@@ -149,6 +152,7 @@ func (t *stepTable) stop(f *Future, err *msg.Error) {
 	t.remove(f)
 	if f.kind == msg.StepActivity {
 		t.effects--
+		t.noteStop(f)
 	}
 	f.stop(err)
 }
@@ -156,7 +160,7 @@ func (t *stepTable) stop(f *Future, err *msg.Error) {
 // drain keeps a stopped activity open until its attempt returns.
 // Otherwise a compensation could run before the effect that it undoes.
 func (t *stepTable) drain(f *Future) {
-	t.open[f.step] = &Future{kind: f.kind, step: f.step, shielded: true, state: stepDraining}
+	t.open[f.step] = &Future{kind: f.kind, step: f.step, shielded: true, state: stepDraining, awaited: true}
 	t.hasDrained = true
 }
 
@@ -209,6 +213,16 @@ func (t *stepTable) unfinishedSteps() []msg.StepNumber {
 		c := t.children[step]
 		return !isAwaitedEffect(t.open[step].kind) || c != nil && c.policy == CloseAbandon
 	})
+}
+
+// hasKeptChild reports whether a child with CloseWait is open.
+func (t *stepTable) hasKeptChild() bool {
+	for step, c := range t.children {
+		if c.policy == CloseWait && t.open[step] != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // openActivities returns the activities among some steps that have no outcome.
@@ -277,6 +291,32 @@ func (t *stepTable) unreadFailures() (reasons []string) {
 	for _, f := range t.failures {
 		if !f.reported && len(reasons) < unreadMax {
 			reasons = append(reasons, msg.UnreadFailure(f.step, f.err))
+		}
+	}
+	return reasons
+}
+
+// noteStop notes that an activity or a child with CloseWait is stopped. The future may be nil.
+func (t *stepTable) noteStop(f *Future) {
+	if len(t.stops) == unreadMax {
+		t.stops = slices.DeleteFunc(t.stops, func(f *Future) bool { return f.awaited })
+	}
+	if f != nil && !f.awaited && len(t.stops) < unreadMax {
+		t.stops = append(t.stops, f)
+	}
+}
+
+// unawaitedStops describes the work that ends with the run or was stopped earlier, and for which no code has waited.
+func (t *stepTable) unawaitedStops() (reasons []string) {
+	for _, step := range sorted(t.open) {
+		if f := t.open[step]; f.kind == msg.StepActivity {
+			t.noteStop(f)
+		}
+	}
+	for _, f := range t.stops {
+		if !f.awaited && (!f.done || f.err != nil) {
+			f.awaited = true // it may have been stopped twice
+			reasons = append(reasons, fmt.Sprintf("%sno code has waited for the %s in step %d", msg.StoppedPrefix, f.kind, f.step))
 		}
 	}
 	return reasons

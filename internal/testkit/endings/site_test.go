@@ -147,12 +147,16 @@ func (s *site) must(err error) {
 }
 
 // post sends an operator's request, and returns the body of the answer.
-func (s *site) post(path string) string {
+func (s *site) post(path string) string { return s.exchange(http.MethodPost, path) }
+
+func (s *site) get(path string) string { return s.exchange(http.MethodGet, path) }
+
+func (s *site) exchange(method, path string) string {
 	s.Helper()
 	w := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(s.Context(), http.MethodPost, "http://localhost"+path, http.NoBody))
+	s.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(s.Context(), method, "http://localhost"+path, http.NoBody))
 	if w.Code >= http.StatusMultipleChoices {
-		s.Fatalf("POST %s: got %d %s", path, w.Code, w.Body)
+		s.Fatalf("%s %s: got %d %s", method, path, w.Code, w.Body)
 	}
 	return w.Body.String()
 }

@@ -91,7 +91,7 @@ func TestErrorOrCancellationEndsTheWorkForWhichARunKeepsItsLocks(t *testing.T) {
 
 func TestCancellationDuringACleanupEndsTheWorkUnderLocks(t *testing.T) {
 	for notes, start := range map[string]func(*holdfast.WorkflowContext){
-		"a begins at 0s; a ends at 7s; the run ends at 33s": func(ctx *holdfast.WorkflowContext) { // a stopped attempt reports no end
+		"a begins at 0s; a ends at 7s; the run ends at 7s": func(ctx *holdfast.WorkflowContext) {
 			scopedToil.Start(ctx, toil{Name: "a", Takes: 7 * time.Second, Deaf: true})
 		},
 		"a begins at 0s; a begins at 2s; the run ends at 3s": func(ctx *holdfast.WorkflowContext) {

@@ -264,7 +264,7 @@ func TestALoopHasAJournalOfOneTurn(t *testing.T) {
 	})
 }
 
-func TestLoopWithOutstandingStepsIsParked(t *testing.T) {
+func TestOldRulesParkALoopWithOutstandingSteps(t *testing.T) {
 	poll := holdfast.NewLoop[int]("poll")
 	parts := holdfast.Parts{wfScore.Handle(score), poll.Handle(func(ctx *holdfast.WorkflowContext, n *int) (bool, error) {
 		wfScore.Start(ctx, "never awaited")
@@ -273,6 +273,7 @@ func TestLoopWithOutstandingStepsIsParked(t *testing.T) {
 		return false, nil
 	})}
 	e := twin(t, false, parts)
+	e.Marked = true
 	i := e.Start("poll", "p", "1")
 	e.Run()
 	if want := "outstanding: step 1 (activity), 1 started with Go; await it"; !contains(i.Parked, want) {

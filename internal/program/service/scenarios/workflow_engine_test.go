@@ -56,7 +56,7 @@ func (p *plant) start() {
 	described := p.program.Describe()
 	for n := range p.partitions {
 		p.partitions[n] = engine.New(engine.Config{Partition: msg.Partition(n), Partitions: 4, Kinds: described.Kinds, Events: described.EngineEvents(), Activities: described.EngineActivities(),
-			Facts: engine.Facts{Allowed: func() bool { return p.facts }}})
+			Facts: engine.Facts{Allowed: func() bool { return p.facts }, HasRules: func() bool { return p.facts }}})
 	}
 	for _, item := range p.log {
 		record, err := msg.DecodeRecord(item)

@@ -22,7 +22,7 @@ type Attempt struct {
 	target msg.Ref
 	task   msg.TaskName
 	nonce  uint64
-	cancel context.CancelFunc // of a local step; otherwise nil
+	inline *inline // of a local step; otherwise nil
 }
 
 // HasNonce reports whether the task began with msg.ReaderFacts, so that no attempt has run in an older release.
@@ -35,9 +35,15 @@ func (a *Attempt) ID() string { return a.TaskRun("").Token() }
 // LastingID is ID for user code. In a local step it waits until a crash cannot change the id.
 // If the log fails meanwhile, it cancels the step, because a repeat of the run may get another id.
 func (a *Attempt) LastingID(ctx context.Context) string {
-	if a.cancel != nil && program.AwaitRun(ctx, a.target, a.task.Run) != nil && ctx.Err() == nil {
-		a.cancel()
+	if a.inline == nil {
+		return a.ID()
 	}
+	clock := program.ClockOf(ctx)
+	began := clock.Now()
+	if program.AwaitRun(ctx, a.target, a.task.Run) != nil && ctx.Err() == nil {
+		a.inline.cancel()
+	}
+	a.inline.waited.Add(int64(clock.Now() - began))
 	return a.ID()
 }
 

@@ -32,14 +32,27 @@ func Local(target msg.Ref, task msg.TaskName, nonce uint64) Attempt {
 	return Attempt{target: target, task: task, nonce: nonce}
 }
 
+// Result describes the attempts of a local step.
+type Result struct {
+	Last    Verdict
+	Retries *msg.Retries  // the earlier attempts; nil if there are none
+	Waited  time.Duration // for the log, in LastingID
+}
+
+// inline is the part of an attempt that only a local step has.
+type inline struct {
+	cancel context.CancelFunc
+	waited atomic.Int64 // see Result; the code may use other goroutines
+}
+
 // Inline runs code within a turn. It retries after a retryable error as the policy says, if the
-// next attempt can begin within the limit. Without a policy it runs the code once. It returns the
-// last attempt, and the earlier ones if there are any. It returns an error if LastingID has cancelled the code.
-func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (last Verdict, retries *msg.Retries, err error) {
+// next attempt can begin within the limit. Without a policy it runs the code once.
+// It returns an error if LastingID has cancelled the code.
+func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (result Result, err error) {
 	end := time.Now().Add(o.localLimit())
 	ctx, cancel := context.WithDeadline(turn, end)
 	defer cancel()
-	attempt.cancel = cancel
+	attempt.inline = &inline{cancel: cancel}
 	policy := o.retry()
 	if o.Retry == nil {
 		policy.Attempts = 1
@@ -52,16 +65,17 @@ func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input
 		} else {
 			v = r.localAttempt(ctx, name, attempt, input, code)
 		}
+		result.Last, result.Waited = v, time.Duration(attempt.inline.waited.Load())
 		if errors.Is(ctx.Err(), context.Canceled) && turn.Err() == nil {
-			return v, retries, ctx.Err()
+			return result, ctx.Err()
 		}
 		if v.Err == nil || !v.Retryable || n == policy.Attempts || policy.Excludes(v.Err) {
-			return v, retries, nil
+			return result, nil
 		}
 		if pause := cmp.Or(v.Pause, policy.Pause(n)); pause >= time.Until(end) || !retry.Sleep(ctx, pause) {
-			return v, retries, nil
+			return result, nil
 		}
-		retries = &msg.Retries{Count: n, Err: v.Err.AfterAttempts(retries != nil && retries.Err.HidesEffect())}
+		result.Retries = &msg.Retries{Count: n, Err: v.Err.AfterAttempts(n > 1 && result.Retries.Err.HidesEffect())}
 	}
 }
 

@@ -16,13 +16,14 @@ func TestLocalStepRetriesAPanicWithTheSameID(t *testing.T) {
 	step := attempt.Local(msg.Ref{Kind: "w", Key: "1"}, msg.TaskName{Run: 1, Step: 2}, 3)
 	options := &attempt.Options{Timeout: time.Hour, Retry: &msg.Retry{First: time.Nanosecond}}
 	var seen []string
-	last, retries, err := runner.Inline(t.Context(), "step", step, text("in"), options, func(ctx context.Context, input msg.Payload) attempt.Verdict {
+	result, err := runner.Inline(t.Context(), "step", step, text("in"), options, func(ctx context.Context, input msg.Payload) attempt.Verdict {
 		seen = append(seen, attempt.Of(ctx).ID())
 		if len(seen) == 1 {
 			panic("once")
 		}
 		return attempt.Verdict{Output: input}
 	})
+	last, retries := result.Last, result.Retries
 	if err != nil || string(last.Output.Body) != "in" || retries == nil || retries.Err.Code != msg.CodePanic {
 		t.Errorf("got %+v after %+v and the error %v, want the input after a panic", last, retries, err)
 	}

@@ -32,15 +32,16 @@ func (s *Source) Maker() msg.Index { return s.maker }
 // SetMaker sets the run that made the next entries.
 func (s *Source) SetMaker(run msg.Index) { s.maker = run }
 
-// BeginEntry precedes each stored or new entry, which may continue the one before.
-func (s *Source) BeginEntry(continues bool) {
+// BeginEntry precedes each stored or new entry, which may continue the one before. After a local step, it may
+// have new inputs all the same.
+func (s *Source) BeginEntry(continues, hasInputs bool) {
 	if s.draws == nil && !continues {
 		return
 	}
 	if !continues {
 		s.keepHeard()
 	}
-	s.drawing().exposure.beginEntry(continues)
+	s.drawing().exposure.beginEntry(continues && !hasInputs)
 }
 
 // Counter names a count of calls in a run without a seed.

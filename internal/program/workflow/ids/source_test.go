@@ -51,7 +51,7 @@ func TestInputOfAnotherStrandChangesIDsAtOnceAndNumbersInTheNextEntry(t *testing
 		for _, continues := range []bool{true, false} {
 			s := source(1)
 			s.Hear([]byte("signal"), new(ids.Root(1)))
-			s.BeginEntry(continues)
+			s.BeginEntry(continues, false)
 			if got, _ := draw(s, new(ids.Root(0)), kind); (got == plain) != (continues && kind == msg.DrawNumber) {
 				t.Errorf("kind %d, continued %v: got %s, and %s without the input", kind, continues, got.ID(), plain.ID())
 			}
@@ -70,7 +70,7 @@ func TestIDAfterAChoiceNeedsARecordAndThenASync(t *testing.T) {
 	s.NoteChoice()
 	s.NoteID(new(ids.Root(0)))
 	want(true, true)
-	s.BeginEntry(true)
+	s.BeginEntry(true, false)
 	want(false, true)
 	s.NoteDurable()
 	want(false, false)

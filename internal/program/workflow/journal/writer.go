@@ -109,10 +109,17 @@ func (w *Writer) StopActivity(step msg.StepNumber) {
 	}
 }
 
-// RevokeStops takes back each StopActivity of the turn.
+// DrainActivity stops an activity like a scope: it still gets an outcome, when no function runs for it.
+func (w *Writer) DrainActivity(step msg.StepNumber) {
+	if o := w.outcome; o != nil {
+		o.Drain = append(o.Drain, step)
+	}
+}
+
+// RevokeStops takes back each StopActivity and DrainActivity of the turn.
 func (w *Writer) RevokeStops() {
 	if o := w.outcome; o != nil {
-		o.Stop = nil
+		o.Stop, o.Drain = nil, nil
 	}
 }
 

@@ -1,0 +1,128 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
+)
+
+// This file runs local steps: those of Step, and activities with the option Local. See docs/adr/0170.
+//
+// Invariants, of which the first three need msg.RulesUnified:
+//
+//  1. Local code begins only when the results of earlier work are durable, except those of steps that share its turn.
+//  2. A step that ends its turn says so in Step.Took. A replay follows that record, and reads no clock. The same
+//     strand continues first, in a turn with a new time and new inputs.
+//  3. No attempt begins after the deadline of its scope.
+//  4. No workflow code sees the result of a step that the server has interrupted.
+
+// Local runs code now and records its result with the step. If the step is in the
+// journal, it returns the recorded result instead. Invalid options park the run.
+func (x *Context) Local(name string, input msg.Payload, options *Options, code Code) (msg.Payload, *msg.Error) {
+	return x.LocalThen(name, input, options, code, nil)
+}
+
+// LocalThen is Local with a function, or nil, that gets a successful result while the step is still the last one of its entry.
+func (x *Context) LocalThen(name string, input msg.Payload, options *Options, code Code, inspect func(msg.Payload)) (msg.Payload, *msg.Error) {
+	r := x.live()
+	if x.isCancelled(r) {
+		return msg.Payload{}, x.stopError()
+	}
+	x.check(name, options)
+	r.recordInputs()
+	number, step := r.addActivity(msg.StepLocal, name, input)
+	if !r.cursor.Replaying() {
+		x.labelStep()
+		x.perform(name, input, options, code)
+	}
+	output, err := step.Output, r.end.stepError(number, step.Err)
+	if step.Took > 0 && !r.cursor.IsCut() { // after a cut, the first turn of the restarted run follows instead
+		r.pace.noteYield(r.inbox.arrived)
+		r.ids.NoteFull()
+	}
+	if err == nil && inspect != nil {
+		inspect(output)
+	}
+	if r.pace.yielded { // unless a use of the context in inspect has ended the turn already
+		r.suspend()
+	}
+	return output, err
+}
+
+// perform runs the code of the last step, and writes its result into the step.
+func (x *Context) perform(name string, input msg.Payload, options *Options, code Code) {
+	r, clock, deadline := x.run, program.ClockOf(x.run.context), x.deadline()
+	now := func() msg.Time { return max(clock.Now(), r.pace.began) }
+	r.awaitSeed()
+	began := now()
+	result := attempt.Result{Last: attempt.Verdict{Retryable: true}}
+	if began < deadline {
+		result = r.attemptUntil(deadline, name, input, options, code)
+	}
+	ended := now()
+	if ended >= deadline && result.Last.Retryable {
+		result.Last.Err = errTimeout().Wrapping(result.Last.Err)
+	}
+
+	step, retries := r.writer.LastStep(), result.Retries
+	step.Output, step.Err = r.writer.Limited("step", name, result.Last.Output, result.Last.Err, retries)
+	step.Err, step.Retries = step.Err.AfterAttempts(retries != nil && retries.Err.HidesEffect()), retries
+	r.delivered += len(step.Output.Body)
+	r.restore.hasResult = r.restore.hasResult || len(step.Output.Body) > 0
+	if !r.rules.Unified() {
+		return
+	}
+
+	lasts, yields := r.pace.noteStep(began, ended, result.Waited, options.Local)
+	if yields || ended >= deadline {
+		step.Took = max(time.Duration(ended-began), 1)
+	}
+	if lasts {
+		// In a series, the next turn would probably end at once to wait for the log. It saves a record to wait first.
+		r.writer.Outcome().AwaitsLog = r.pace.yields > 0
+		r.noteResults()
+	}
+}
+
+// deadline returns the time at which the first timeout of the context ends local code, or msg.Never.
+func (x *Context) deadline() msg.Time {
+	if timer := x.run.work.open[x.scope.firstTimeout()]; timer != nil && x.run.rules.Unified() {
+		return timer.due
+	}
+	return msg.Never
+}
+
+// attemptUntil makes the attempts of the last step. It does not return if the turn has to be discarded.
+func (r *run) attemptUntil(deadline msg.Time, name string, input msg.Payload, options *Options, code Code) attempt.Result {
+	ctx := r.context
+	if deadline != msg.Never {
+		var cancel context.CancelFunc
+		ctx, cancel = program.ClockOf(ctx).WithDeadline(ctx, deadline)
+		defer cancel()
+	}
+	r.inside = name
+	defer func() { r.inside = "" }()
+	task := msg.TaskName{Run: r.number, Step: r.cursor.Steps()}
+	first := attempt.Local(r.target, task, r.ids.LocalNonce(r.number, &r.strands.current.position))
+	result, err := r.runtime.runner().Inline(ctx, name, first, input, options, code)
+	r.needDurable(cmp.Or(err, r.context.Err()))
+	return result
+}
+
+// noteResults notes that the turn has the result of work which a crash would repeat.
+func (r *run) noteResults() {
+	if o := r.writer.Outcome(); o != nil && r.rules.Unified() {
+		o.HasResults = true
+	}
+}
+
+// admitEarly lets the waits of the run see the inputs that have arrived between steps.
+func (r *run) admitEarly() {
+	if r.pace.admitEarly(r.inbox.arrived) {
+		r.strands.wakeAll()
+	}
+}

@@ -1,0 +1,100 @@
+package workflow
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file decides where local steps end a turn, and keeps the inputs that arrive there from waits. A stretch is the
+// work of a run between two moments at which all of its strands wait. It has several turns if local steps divide it.
+
+const (
+	// sharedTimeMax is the time for which steps with the option Local share a turn. A crash may repeat that much work.
+	sharedTimeMax = time.Millisecond
+
+	// lagMax is how far waits for the log, or an outage, may leave the time of a run behind that of a finished step.
+	lagMax = 5 * time.Millisecond
+)
+
+// pacing is the part of a run that concerns the time of its local steps.
+type pacing struct {
+	// The current turn.
+	began     msg.Time
+	spent     time.Duration // by local code
+	lag       time.Duration // see lagMax
+	unsettled bool          // see msg.Turn
+	held      bool          // the engine was asked to begin it after a wait for the log
+
+	// The current stretch.
+	yielded bool      // a local step has ended the last turn, and the next one has not delivered its inputs yet
+	ahead   bool      // the run waits in recordInputs, where no replay stops
+	rests   bool      // a wait is put off because of an early input, so the next stretch is due at once
+	yields  int       // the number of local steps that have ended a turn
+	signals uint64    // with yields: the number of signals that are not early
+	early   []*Future // whose results have arrived between steps
+}
+
+// beginTurn notes the beginning of a turn in which the run has the time now.
+func (p *pacing) beginTurn(t *msg.Turn, now msg.Time) {
+	p.began, p.unsettled = t.Now, t.Unsettled
+	p.spent, p.lag = 0, time.Duration(t.Now-now)
+}
+
+// noteStep notes the times of a local step, of which it has waited some for the log. It reports whether the result
+// must be durable before further local code, and whether the step ends the turn.
+func (p *pacing) noteStep(began, ended msg.Time, waited time.Duration, shares bool) (lasts, yields bool) {
+	if p.held {
+		p.held = false
+		p.lag += time.Duration(began - p.began)
+	}
+	p.lag += waited
+	p.spent += time.Duration(ended-began) - waited
+	lasts = !shares || p.spent >= sharedTimeMax
+	return lasts, lasts || p.lag >= lagMax
+}
+
+// noteYield notes that a local step ends the turn, after some signals have arrived.
+func (p *pacing) noteYield(signals uint64) {
+	if p.yields == 0 {
+		p.signals = signals
+	}
+	p.yields++
+	p.yielded = true
+}
+
+// noteResult notes that the result of a step has arrived.
+func (p *pacing) noteResult(f *Future) {
+	if p.yielded {
+		f.early = true
+		p.early = append(p.early, f)
+	}
+}
+
+// putsOff reports whether a wait has to last until the next stretch, because one of its inputs has arrived between
+// steps. Otherwise a strand whose next input always came during a step would never let others run, or a query in.
+func (p *pacing) putsOff(on []*Future) bool {
+	if p.yields == 0 || !slices.ContainsFunc(on, p.isEarly) {
+		return false
+	}
+	p.rests = true
+	return true
+}
+
+func (p *pacing) isEarly(f *Future) bool {
+	if f.done || f.signal == nil {
+		return f.early
+	}
+	return len(f.signal.queue) > 0 && f.signal.queue[0].order >= p.signals
+}
+
+// admitEarly lets waits see all results, and the signals so far. It reports whether a wait was put off.
+func (p *pacing) admitEarly(signals uint64) (rested bool) {
+	for _, f := range p.early {
+		f.early = false
+	}
+	rested = p.rests
+	p.early, p.signals, p.rests = nil, signals, false
+	return rested
+}

@@ -1,0 +1,36 @@
+package workflow_test
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+)
+
+// Goal: a replay takes the way that the turns took under the unified rules, also if those came in the middle of the run.
+
+// newUnifiedRecording returns a generated run. Every third one begins with the old rules.
+func newUnifiedRecording(seed int) *recording {
+	w := newRecording(seed)
+	w.unifiedFrom = 1
+	if seed%3 == 0 {
+		w.unifiedFrom += uint64(w.dice.below(16))
+	}
+	return w
+}
+
+func TestEachJournalOfTheUnifiedRulesFitsItsCode(t *testing.T) {
+	for seed := range fulltest.Count(300, programsFull) {
+		w := newUnifiedRecording(seed)
+		if w.header.Seed.IsZero() && w.code.Locks { // see TestGeneratedRunsThatHaveEndedFitTheirCode
+			continue
+		}
+		w.deploys = false
+		w.afterTurn = func() {
+			if o := w.ask(msg.ModeQuery, msg.HandlerCheck, nil); o.Fault != "" {
+				t.Fatalf("program %d: %s\n%s\n%s", seed, o.Fault, describe(w.code), w.portableTrace())
+			}
+		}
+		w.play()
+	}
+}
