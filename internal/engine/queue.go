@@ -45,6 +45,10 @@ type input struct {
 	repeats   bool       // it is a start of a run that exists, with the same input
 	consumed  bool       // it is consumed or refused, and nothing is left to do
 
+	// Of a query that waits for local steps; see group.putsOff.
+	holdsSignals bool
+	firstRest    uint64
+
 	aging chain.Link[*input] // in Partition.aging
 
 	// Memory for the first run.

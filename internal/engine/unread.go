@@ -26,18 +26,18 @@ func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
 		g.p.reportUnheard(&msg.Message{Target: g.i.ref, Handler: msg.HandlerRun}, reason)
 	}
 	if (len(o.Begin) > 0 || g.i.carries()) && !f.passesOn(o) {
-		g.reportUnread(f, o.Begin)
+		g.reportUnread(f, o.Begin, o.LateSignals)
 		o.Begin = nil
 	}
 }
 
 // reportUnread reports the signals that end with a run and become no dead letters, once for each name.
-func (g *group) reportUnread(f runRecord, signals []msg.Delivery) {
+func (g *group) reportUnread(f runRecord, signals []msg.Delivery, late int) {
 	counts := map[string]int{}
 	buried, bytes := 0, 0
-	note := func(signal *msg.Delivery) {
+	note := func(signal *msg.Delivery, isLate bool) {
 		size := len(signal.Payload.Body)
-		if !g.i.kind.BuriesSignals || buried == buriedSignalsMax || bytes+size > buriedBytesMax {
+		if !g.i.kind.BuriesSignals && !isLate || buried == buriedSignalsMax || bytes+size > buriedBytesMax {
 			counts[signal.Name]++
 			return
 		}
@@ -46,13 +46,13 @@ func (g *group) reportUnread(f runRecord, signals []msg.Delivery) {
 		bytes += size
 	}
 	for n := range signals {
-		note(&signals[n])
+		note(&signals[n], n >= len(signals)-late)
 	}
 	if g.i.carries() {
 		g.i.fieldNamed(msg.CarriedField).Entries.Scan(func(key string, value []byte) bool {
 			if _, delivered := slices.BinarySearch(g.carried, key); !delivered {
 				entry, _ := msg.DecodeEntry(value) // written by carrySignals
-				note(&entry.Deliveries[0])
+				note(&entry.Deliveries[0], false)
 			}
 			return true
 		})

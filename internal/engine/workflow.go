@@ -122,7 +122,7 @@ func (p *Partition) startTurn(i *instance) bool {
 		case delivered && held, i.initialising() && in.message.Kind != msg.MessageReply && !isForWorkflow(in.message):
 			n++ // it waits until the header changes: the workflow is resumed or due, or has created the entity
 			i.live.passed = n
-		case i.awaitsEnd(n, w), !held && in.isPutOff(w):
+		case i.awaitsEnd(n, w), w.Yielded && !held && g.putsOff(in, w):
 			n++
 			i.live.passed = n
 		case delivered && in.isKeyed() && len(g.inputs) > 0, // the turn may have a signal with its key
@@ -458,6 +458,9 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	g.consumeCarried(r)
 	openPromises(r, o)
 	p.limitEnd(i, o)
+	if o.Yielded && o.Unfinished {
+		g.chooseNext(o)
+	}
 	w, changed := g.nextHeader(o)
 	f := runRecord{r, p, i, w}
 	signals = g.settleRequests(f, o, signals)

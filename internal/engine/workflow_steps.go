@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -8,29 +9,64 @@ import (
 
 // This file has the engine's part in the turns that local steps divide. See docs/adr/0170.
 
+// chooseNext decides, before the record of a turn that a local step has ended, whether the next turn takes inputs. One that does
+// runs no local code, because its repeat after a crash could get more inputs, and then give the step another id.
+// So if nothing waits, the next turn takes none, and a series needs only one record for each step.
+func (g *group) chooseNext(o *msg.Outcome) {
+	i, now := g.i, g.p.now
+	o.Yielded = i.live.queue.Len() > 0 || i.workflow().Paused || i.carries() || backlog{g.p, i}.mayBeBehind() ||
+		slices.ContainsFunc(o.Remind, func(r msg.Reminder) bool { return r.Due <= now })
+	o.AwaitsLog = o.AwaitsLog && !o.Yielded
+}
+
 // prepareNext follows the record of a turn, and notes all that the next turn has to know.
 func (g *group) prepareNext(o *msg.Outcome, record msg.Index) {
-	owned := g.i.owned
-	owned.previous, owned.awaitsLog = g.run.id, o.AwaitsLog
+	i := g.i
+	i.owned.previous, i.owned.awaitsLog = g.run.id, o.AwaitsLog
 	if o.HasResults {
-		owned.results = record
+		i.owned.results = record
 	}
 	if o.Yielded {
-		backlog{g.p, g.i}.catchUp()
+		backlog{g.p, i}.catchUp()
+	}
+	if o.Tail != nil && i.live.queue.Len() > 0 {
+		first := *i.live.queue.At(0)
+		first.holdsSignals = first.mode() == msg.ModeQuery && (len(i.workflow().Begin) > 1 || i.carries())
 	}
 }
 
-// isPutOff reports whether an input is a query that has to wait until the run does: between two steps it
-// could precede Answer, or see half a change. The check of a promise's value runs no code of the user.
-func (in *input) isPutOff(w *msg.Workflow) bool {
-	return w.Yielded && w.Unfinished && in.mode() == msg.ModeQuery && in.message.Handler != msg.HandlerPromise
+// putsOff reports whether an input has to wait although the next turn of a run with Yielded takes inputs.
+//
+// A query waits until the run does: between two steps it could precede Answer, or see half a change. If the run has put
+// off a wait, the query lets one more stretch pass, so that it sees the signals that came before it.
+//
+// Signals pass such a query, unless a tail call has carried some past it. A busy loop would never wait otherwise.
+func (g *group) putsOff(in *input, w *msg.Workflow) bool {
+	m := in.message
+	switch {
+	case in.mode() == msg.ModeSignal:
+		return w.Unfinished && (*g.i.live.queue.At(0)).holdsSignals
+	case in.mode() != msg.ModeQuery, m.Handler == msg.HandlerPromise, m.Deadline > 0 && g.p.now > m.Deadline:
+		return false
+	case w.Unfinished:
+		return true
+	}
+	rest := g.i.owned.previous + 1 // never 0
+	in.firstRest = cmp.Or(in.firstRest, rest)
+	return in.firstRest == rest
+}
+
+// mayBeBehind reports whether a timer of the instance may be due, and not queued yet.
+func (b backlog) mayBeBehind() bool {
+	next := b.p.timers.Next()
+	return b.i.owned.reminders.Len() > 0 && next != 0 && next <= b.p.now
 }
 
 // catchUp queues the timers that have become due during a local step, each before the inputs that came after its
 // time. The next turn would otherwise begin before the next tick, and go on past a deadline.
 func (b backlog) catchUp() {
 	p, i := b.p, b.i
-	if next := p.timers.Next(); i.owned.reminders.Len() == 0 || next == 0 || next > p.now {
+	if !b.mayBeBehind() {
 		return
 	}
 	timers := b.overdueTimers()

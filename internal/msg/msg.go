@@ -817,6 +817,7 @@ type Outcome struct {
 	AwaitsFinish  bool         // see Entry
 	Unawaited     []StepNumber // see Entry
 	Begin         []Delivery   // with Ended: the signals that the run has not received; a Tail to the same workflow passes them on
+	LateSignals   int          // the last so many of those have come after the last wait, and count as sent to an ended run
 	Closed        StepNumber   // see Workflow; each of those activities gets an outcome. 0 means unchanged
 	Recall        bool         // end the contexts of their running attempts
 	Drain         []StepNumber // activities of earlier turns to stop, as a scope does

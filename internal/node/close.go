@@ -21,6 +21,7 @@ func (g *group) close(ctx, work context.Context) error {
 	unfinished := g.activities.Close(work)
 	g.waitForRest(ctx) // the result of an activity becomes durable when its workflow receives it
 	g.workers.Close()
+	g.executors.FinishSteps(work)
 	unfinished = errors.Join(unfinished, g.executors.Close(ctx))
 	if err := g.flush(ctx); unfinished == nil {
 		unfinished = err

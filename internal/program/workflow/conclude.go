@@ -277,6 +277,9 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 	}
 	if len(r.inbox.signals) > 0 {
 		o.Begin = r.inbox.unreceived()
+		if r.pace.yields > 0 {
+			o.LateSignals = r.inbox.countSince(r.pace.signals)
+		}
 	}
 	switch {
 	case err != nil:

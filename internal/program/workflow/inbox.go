@@ -85,6 +85,18 @@ func (in *inbox) awaitedSignals() (names []string) {
 	return names
 }
 
+// countSince returns the number of unreceived signals, without requests, that have followed some others.
+func (in *inbox) countSince(others uint64) (count int) {
+	for _, s := range in.signals {
+		for _, q := range s.queue {
+			if q.order >= others && q.by.RequestID().IsZero() {
+				count++
+			}
+		}
+	}
+	return count
+}
+
 // unreceived returns the signals that the run has not received, in the order of their
 // arrival.
 func (in *inbox) unreceived() (list []msg.Delivery) {

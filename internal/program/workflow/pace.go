@@ -24,12 +24,13 @@ type pacing struct {
 	began     msg.Time
 	spent     time.Duration // by local code
 	lag       time.Duration // see lagMax
-	unsettled bool          // see msg.Turn
+	unsettled bool          // earlier results are not durable, or a repeat of the turn could get more inputs between two steps
 	held      bool          // the engine was asked to begin it after a wait for the log
 
 	// The current stretch.
 	yielded bool      // a local step has ended the last turn, and the next one has not delivered its inputs yet
 	ahead   bool      // the run waits in recordInputs, where no replay stops
+	polls   bool      // the current wait has a choice that is not early, so it cannot block
 	rests   bool      // a wait is put off because of an early input, so the next stretch is due at once
 	yields  int       // the number of local steps that have ended a turn
 	signals uint64    // with yields: the number of signals that are not early
@@ -38,7 +39,8 @@ type pacing struct {
 
 // beginTurn notes the beginning of a turn in which the run has the time now.
 func (p *pacing) beginTurn(t *msg.Turn, now msg.Time) {
-	p.began, p.unsettled = t.Now, t.Unsettled
+	takesInputs := p.yielded && t.Workflow.Yielded
+	p.began, p.unsettled = t.Now, t.Unsettled || takesInputs
 	p.spent, p.lag = 0, time.Duration(t.Now-now)
 }
 
@@ -75,7 +77,7 @@ func (p *pacing) noteResult(f *Future) {
 // putsOff reports whether a wait has to last until the next stretch, because one of its inputs has arrived between
 // steps. Otherwise a strand whose next input always came during a step would never let others run, or a query in.
 func (p *pacing) putsOff(on []*Future) bool {
-	if p.yields == 0 || !slices.ContainsFunc(on, p.isEarly) {
+	if p.yields == 0 || p.polls || !slices.ContainsFunc(on, p.isEarly) {
 		return false
 	}
 	p.rests = true
@@ -87,6 +89,14 @@ func (p *pacing) isEarly(f *Future) bool {
 		return f.early
 	}
 	return len(f.signal.queue) > 0 && f.signal.queue[0].order >= p.signals
+}
+
+// hasTimely reports whether one of some futures has succeeded without an early input.
+func (p *pacing) hasTimely(of []*Future) bool {
+	return p.yields > 0 && slices.ContainsFunc(of, func(f *Future) bool {
+		hasSignal := !f.done && f.signal != nil && len(f.signal.queue) > 0 && f.scope.err() == nil
+		return (hasSignal || f.done && f.err == nil) && !p.isEarly(f)
+	})
 }
 
 // admitEarly lets waits see all results, and the signals so far. It reports whether a wait was put off.

@@ -16,7 +16,7 @@ type stepState uint8
 const (
 	stepNormal    stepState = iota
 	stepRefused             // the run was cancelled before the step began
-	stepCancelled           // the run's cancellation has ended it, and there will be no result
+	stepCancelled           // the run's cancellation has ended it, and the code will get no result
 	stepStopped             // its scope has ended or refused it
 	stepDraining            // its scope has ended it, but an attempt may still run; user code never has such a future
 )
@@ -215,14 +215,14 @@ func (t *stepTable) unfinishedSteps() []msg.StepNumber {
 	})
 }
 
-// hasKeptChild reports whether a child with CloseWait is open.
+// isKeptChild reports whether a step is an open child with CloseWait.
+func (t *stepTable) isKeptChild(step msg.StepNumber) bool {
+	c := t.children[step]
+	return c != nil && c.policy == CloseWait && t.open[step] != nil
+}
+
 func (t *stepTable) hasKeptChild() bool {
-	for step, c := range t.children {
-		if c.policy == CloseWait && t.open[step] != nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(sorted(t.children), t.isKeptChild)
 }
 
 // openActivities returns the activities among some steps that have no outcome.

@@ -14,14 +14,15 @@ import (
 type sentUpdate struct {
 	future  *Future
 	message msg.Outgoing
+	entry   int
 }
 
 // noteSent keeps the updates among the messages of an entry that the next one continues.
-func (r *run) noteSent(messages ...msg.Outgoing) {
+func (r *run) noteSent(entry int, messages ...msg.Outgoing) {
 	for n := range messages {
 		o := &messages[n]
 		if f := r.work.open[o.Step]; f != nil && f.kind == msg.StepCall && !o.Reads && !o.Unawaited && r.rules.Unified() {
-			r.end.sent = append(r.end.sent, sentUpdate{f, *o})
+			r.end.sent = append(r.end.sent, sentUpdate{f, *o, entry})
 		}
 	}
 }
@@ -32,7 +33,13 @@ func (r *run) markUnawaited(compensationFollows bool) {
 	if compensationFollows || len(r.end.cleanups) > 0 {
 		return
 	}
-	r.end.orphans = append(r.end.orphans, r.end.sent...)
+	for _, u := range r.end.sent {
+		if u.entry < r.cursor.Entries() {
+			r.end.orphans = append(r.end.orphans, u)
+		} else if len(u.future.waiters) == 0 { // the turn that is being replayed has marked it below
+			u.future.reported = true
+		}
+	}
 	r.end.sent = nil
 	o := r.writer.Outcome()
 	if o == nil {

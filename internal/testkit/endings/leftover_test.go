@@ -161,3 +161,34 @@ func TestCancelledRunEndsAlthoughAStrandIgnoresItsErrors(t *testing.T) {
 		s.wantStatus(order, "1", "cancelled")
 	})
 }
+
+func TestFailedRunEndsAlthoughAStrandIgnoresItsStoppedScope(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(order.Handle(func(ctx flow, _ void) (void, error) {
+			scope, stop := ctx.WithCancel()
+			defer stop()
+			holdfast.Go(ctx, func(ctx flow) (void, error) {
+				for {
+					_, _ = item.Receive(scope).Await(ctx) // the strand expects to end with its run
+				}
+			})
+			return void{}, errorOf(refuse.Call(ctx, 0))
+		}))
+		s.submit(order, "1", time.Second)
+		s.wantStatus(order, "1", "failed")
+	})
+}
+
+func TestFailedRunAwaitsItsKeptChildWithoutAWarning(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(child.Handle(func(ctx flow, _ void) (void, error) { return void{}, noting("child", time.Minute)(ctx) }),
+			order.Handle(func(ctx flow, _ void) (void, error) {
+				child.Start(ctx, "c", void{}, holdfast.OnParentClose(holdfast.WaitForChild))
+				return void{}, errRefused
+			}))
+		s.submit(order, "1", 50*time.Second)
+		s.wantStatus(order, "1", "running")
+		s.wantEffects("child")
+		s.wantLogged("without the results", 0)
+	})
+}

@@ -175,7 +175,7 @@ func TestStrandWhoseInputsComeDuringItsStepsLetsOthersRun(t *testing.T) {
 			}
 			return void{}, err
 		}))
-		s.submit(order, "1", 3*time.Second)
+		s.submit(order, "1", time.Second)
 		if got, err := amount.Call(s.c, "1", void{}); got != 1 || err != nil {
 			s.Errorf("got %d, %v; want an answer in the second round", got, err)
 		}

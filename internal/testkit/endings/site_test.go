@@ -3,6 +3,7 @@
 package endings
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -48,12 +49,13 @@ type site struct {
 	*testing.T
 	c *holdfast.ClientContext
 
-	app    *holdfast.App
-	store  *memory.Store
-	wrap   func(host.Host) host.Host // may be nil
-	server *server.Server
-	stop   func() error
-	log    livetest.Buffer
+	app      *holdfast.App
+	store    *memory.Store
+	wrap     func(host.Host) host.Host // may be nil
+	patience time.Duration             // of a stop; default one second
+	server   *server.Server
+	stop     func() error
+	log      livetest.Buffer
 
 	mutex   sync.Mutex
 	effects []string
@@ -96,7 +98,7 @@ func (s *site) start() {
 		data = s.wrap(data)
 	}
 	s.server, err = server.New(server.Config{App: s.app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
-		ShutdownTimeout: time.Second, Logger: s.logger()})
+		ShutdownTimeout: cmp.Or(s.patience, time.Second), Logger: s.logger()})
 	s.must(err)
 	s.stop = inBackground(s.server.Run)
 	<-s.server.Ready()

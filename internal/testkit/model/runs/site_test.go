@@ -59,7 +59,8 @@ func (s *site) start(app func(process context.Context) *holdfast.App) {
 	process, exit := context.WithCancel(s.t.Context())
 	s.exit = exit
 	made, err := server.New(server.Config{App: app(process), Host: slowHost{data, s.root.Time("disk"), exit}, Listen: server.ListenOff,
-		MemoryBytesMax: server.MemoryOff, Console: server.ConsoleOff, Executors: 8, Logger: logger})
+		MemoryBytesMax: server.MemoryOff, Console: server.ConsoleOff, Executors: 8, Logger: logger,
+		ShutdownTimeout: 3 * time.Second}) // so that a stop interrupts some steps, and waits for others
 	s.must(err)
 	life, stop := context.WithCancel(s.t.Context())
 	ended := make(chan error, 1)

@@ -1,0 +1,42 @@
+package executor
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// stepWait is the default limit of a local step. A turn that takes longer may hang.
+const stepWait = 10 * time.Second
+
+// FinishSteps begins no further turn, and waits for the running turns of workflows, up to stepWait or until ctx ends.
+// Their local steps would otherwise run again after the next start. Close must follow.
+func (p *Pool) FinishSteps(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, stepWait)
+	defer cancel()
+	for _, e := range p.closeForSteps() {
+		select {
+		case <-e.left:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// closeForSteps lets each executor end after its turn, and returns those that run a workflow.
+func (p *Pool) closeForSteps() (running []*executor) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
+	for _, set := range []map[*executor]struct{}{p.active, p.written} {
+		for e := range set {
+			e.ending.Lock()
+			if e.runs() && !e.gone && e.turn.Mode == msg.ModeWorkflow {
+				running = append(running, e)
+			}
+			e.ending.Unlock()
+		}
+	}
+	return running
+}
