@@ -18,7 +18,8 @@ var Analyzer = &analysis.Analyzer{
 Workflow code must do the same whenever it is executed: the clock, randomness,
 I/O, goroutines, channels, locks, the order of maps and package variables are
 reported, each with its replacement. In handlers of entities and machines, and in the
-function of InQueue, only operations that wait are reported.
+function of InQueue, only operations that wait are reported. A Tail to another
+target is reported if it drops compensations.
 //holdfast:allow with a reason silences one finding.`,
 	Run:       run,
 	FactTypes: []analysis.Fact{(*behaviour)(nil)},
@@ -42,6 +43,7 @@ func run(pass *analysis.Pass) (any, error) {
 		b.judge(u)
 	}
 	b.diagnostics = append(b.diagnostics, s.misfitEditions()...)
+	b.diagnostics = append(b.diagnostics, s.droppedCompensations(allowed)...)
 	slices.SortStableFunc(b.diagnostics, func(a, b analysis.Diagnostic) int { return cmp.Compare(a.Pos, b.Pos) })
 	for _, d := range b.diagnostics {
 		pass.Report(d)
