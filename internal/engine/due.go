@@ -41,7 +41,7 @@ const (
 // dueOf returns the first time at which an instance has work without a command, or 0. It says when one of
 // the timers of recoverInstance would have an effect.
 func (c *cache) dueOf(i *instance) (due msg.Time) {
-	if c.locks.Has(i.ref) || i.initialising() {
+	if c.locks.Has(i.ref) || i.initialising() || i.hasWideLine() {
 		return duePinned
 	}
 	if i.isWidening() {

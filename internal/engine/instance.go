@@ -91,17 +91,19 @@ func (m moment) compare(other moment) int {
 
 // live holds the queue and the run of an instance. Idle instances have none.
 type live struct {
-	queue   fifo.Queue[*input]
-	aside   []*input // deferred by turns, in order
-	passed  int      // number of inputs at the front of the queue that are known to wait
-	ahead   int      // number of inputs in the queue that may begin before others that wait
-	running *run
-	faults  uint32   // number of faults in a row
-	retryAt msg.Time // time of the next attempt; nothing runs before
-	parked  *msg.Parked
-	culprit *input                // the input that parked the instance; nil: another reason, or its caller has a reply
-	link    chain.Link[*instance] // in instances.liveRuns
-	missing *task                 // the unbound activity that parked the instance; nil: another reason
+	queue    fifo.Queue[*input]
+	aside    []*input // deferred by turns, in order
+	passed   int      // number of inputs at the front of the queue that are known to wait
+	ahead    int      // number of inputs in the queue that may begin before others that wait
+	running  *run
+	placed   uint64   // the order of the last input that line.accept has seen
+	requests int32    // number of lock requests in the queue
+	faults   uint32   // number of faults in a row
+	retryAt  msg.Time // time of the next attempt; nothing runs before
+	parked   *msg.Parked
+	culprit  *input                // the input that parked the instance; nil: another reason, or its caller has a reply
+	link     chain.Link[*instance] // in instances.liveRuns
+	missing  *task                 // the unbound activity that parked the instance; nil: another reason
 }
 
 // idle reports whether nothing runs or waits and the instance is not parked.

@@ -291,14 +291,12 @@ func (q request) listLocks() {
 	q.reply(p.index, msg.Reply{Found: true, Locks: list})
 }
 
-// lockRequests returns the number of lock requests that wait at an owner.
-func (i *instance) lockRequests() (count int) {
-	for n := 0; i.live != nil && n < i.live.queue.Len(); n++ {
-		if (*i.live.queue.At(n)).message.Kind == msg.MessageLockRequest {
-			count++
-		}
+// lockRequests returns the number of lock requests that wait at an owner, which may be nil.
+func (i *instance) lockRequests() int {
+	if i == nil || i.live == nil {
+		return 0
 	}
-	return count
+	return int(i.live.requests)
 }
 
 // releaseLock takes a lock away from one holder, or from all. Later operations of these

@@ -83,6 +83,8 @@ type kind struct {
 	msg.Kind
 	handlers map[string]*handler // by name and alias
 	fieldLog *msg.FieldLog       // of the log group; may be nil
+
+	coversOthers bool // its name is the affinity of another kind
 }
 
 type handler = msg.Handler
@@ -134,6 +136,11 @@ func NewAll(c Config, ids []msg.Partition) (all []*Partition) {
 	kinds := map[string]*kind{}
 	for _, k := range c.Kinds {
 		kinds[k.Name] = newKind(k)
+	}
+	for _, k := range c.Kinds {
+		if owner := kinds[k.Affinity]; owner != nil && k.Affinity != k.Name {
+			owner.coversOthers = true
+		}
 	}
 	bound := newBindingTable(kinds, c.Events, c.Activities)
 	locks := lock.New(lock.Config{Partitions: c.Partitions, Kinds: c.Kinds, Events: c.Events, HoldersMax: c.Limits.WaitersMax})

@@ -175,6 +175,9 @@ func (p *Partition) enqueue(in *input) {
 	p.queueInbox(in.target)
 	p.pushInput(in)
 	p.startNext(in.target)
+	if in.queued && !p.locks.IsIdle() {
+		in.keepPlace(p)
+	}
 }
 
 // pushInput adds an input to the end of the queue, with the attempts that a record has
@@ -225,7 +228,7 @@ func (in *input) isAnonymous() bool {
 //
 //  1. waiting is the number of inputs in all queues, aside the number of deferred inputs.
 //  2. Each input in a queue is marked as queued. Lock requests among them are counted in
-//     the lock table, and those that may overtake others in live.ahead.
+//     the lock table and in live.requests, and those that may overtake others in live.ahead.
 //  3. Inputs arrive at the end of a queue, in the order of input.order. An input that
 //     returns, because its run has failed or was deferred, comes before all others.
 type queues struct {
@@ -251,6 +254,7 @@ func (q *queues) count(in *input, by int) {
 	in.queued = by > 0
 	if in.message.Kind == msg.MessageLockRequest {
 		q.locks.Requests += by
+		in.target.live.requests += int32(by)
 	}
 }
 

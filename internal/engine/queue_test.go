@@ -9,29 +9,29 @@ import (
 
 // Goal: the invariants of queues, without a partition.
 
-// line is a queue of inputs with names.
-type line struct {
+// oneQueue is a queue of inputs with names.
+type oneQueue struct {
 	*testing.T
 	queues
 	i *instance
 }
 
-func newLine(t *testing.T, names ...string) *line {
-	l := &line{T: t, i: &instance{ref: ref("a"), live: &live{}}, queues: queues{locks: lock.New(lock.Config{Partitions: 1})}}
+func newLine(t *testing.T, names ...string) *oneQueue {
+	l := &oneQueue{T: t, i: &instance{ref: ref("a"), live: &live{}}, queues: queues{locks: lock.New(lock.Config{Partitions: 1})}}
 	for _, name := range names {
 		l.add(name, msg.MessageSend)
 	}
 	return l
 }
 
-func (l *line) add(name string, kind msg.MessageKind) *input {
+func (l *oneQueue) add(name string, kind msg.MessageKind) *input {
 	in := &input{target: l.i, message: &msg.Message{Kind: kind, Handler: name}}
 	l.push(l.i.live, in)
 	return in
 }
 
 // want checks the order of the queue and the counters.
-func (l *line) want(names string, aside int) {
+func (l *oneQueue) want(names string, aside int) {
 	l.Helper()
 	got := ""
 	for n := range l.i.live.queue.Len() {

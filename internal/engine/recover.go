@@ -34,6 +34,11 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 	for _, i := range busy {
 		p.recoverInstance(i)
 	}
+	for _, i := range busy {
+		if i.hasWideLine() {
+			line{p, i.ref}.restore(i)
+		}
+	}
 	if p.cache != nil {
 		p.builder.startBuilds()
 	}

@@ -13,8 +13,8 @@ import (
 //  1. A visit waits in the queue of one key at a time.
 //  2. Within a partition it moves from queue to queue. When it leaves the partition, one
 //     record consumes it and sends it to the next.
-//  3. After a crash it visits the keys of the partition again from the first one. Where it
-//     already has the lock, or is prepared, it moves on.
+//  3. After a crash it visits the keys of the partition again, from the first one or from the last
+//     whose line it has joined. Where it already has the lock, or is prepared, it moves on.
 type visit struct {
 	*input
 	p *Partition

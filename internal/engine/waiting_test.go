@@ -331,7 +331,7 @@ func TestEndedEventIsAppliedNowhereAndAnEndedLockRequestFails(t *testing.T) {
 		r.submitFlow("locker", locks(keys[1]))
 		r.advance(2 * time.Second)
 		r.crashAfter = crashAfter
-		for _, row := range r.wantWaiting(keys[0]+" moved locked", keys[1]+"  locked") {
+		for _, row := range r.wantWaiting(keys[1]+" moved locked", keys[1]+"  locked") {
 			want(t, r.endItem(row), "")
 		}
 		r.advance(2 * time.Second)
