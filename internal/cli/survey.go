@@ -40,7 +40,7 @@ var (
 		"cause": "only those with this `cause`, which holdfast overview prints",
 		"order": "`newest` or oldest first",
 
-		"edition":   "only runs that have begun with the edition of this `number`",
+		"edition":   "only runs that have the edition of this `number`",
 		"attribute": "only runs with this attribute: `NAME=VALUE`, or NAME for any value",
 	}
 )
@@ -380,7 +380,7 @@ func (c *commands) bulk() *cobra.Command {
 		},
 	}
 	cmd.AddCommand(
-		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart", "retry", "accept", "erase"),
+		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart", "retry", "accept", setEditionAction, "erase"),
 		c.bulkList("dead-letters", stuckFilters, "redeliver", "discard"),
 		c.bulkList("parked", stuckFilters, "resume"),
 		c.bulkList("waiting", waitingFilters, "end"))
@@ -396,6 +396,8 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 		addRestartFlags(cmd, new(client.Request))
 		addEraseFlags(cmd)
 		addDeploymentFlag(cmd)
+		cmd.Use += " [EDITION]"
+		cmd.Args = runActionArguments
 	}
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
 		values := filtersOf(cmd, filters)
@@ -410,6 +412,9 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 		if err := cmp.Or(addRestartParameters(cmd, arguments[0], values), addEraseParameters(cmd, arguments[0], values),
 			addDeploymentParameter(cmd, arguments[0], values)); err != nil {
 			return err
+		}
+		if arguments[0] == setEditionAction {
+			values.Set("to", arguments[1])
 		}
 		return c.actOnAll(cmd, list, arguments[0], values)
 	}

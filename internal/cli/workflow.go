@@ -38,11 +38,11 @@ func (c *commands) workflow() *cobra.Command {
 		c.control(client.Cancel, "cancelled", "Ask a run to stop", "The run can clean up first. Use terminate to end it at once."),
 		c.control(client.Terminate, "terminated", "End a run at once", "The run cannot clean up. Use cancel to ask it to stop."),
 		c.control(client.Pause, "paused", "Pause a run until it is resumed", "Messages to the run wait. Activities that it has started continue, with their retries."),
-		c.workflowResume(),
+		c.workflowResume(), c.workflowSetEdition(),
 		c.workflowRestart(), c.workflowRuns(), c.workflowSteps(), c.watch(client.NextOfRun, "a run with its last steps", "NAME", "ID"),
 		c.changeStep("retry", "Begin the next attempt of a pending activity now"),
 		c.changeStep("fail", "End a pending activity with its last error; a sent one becomes a dead letter"))
-	cmd.RunE = needsCommand("start, list, describe, history, signal, request, query, cancel, terminate, pause, resume, restart, runs, steps, watch, retry, fail, check or accept")
+	cmd.RunE = needsCommand("start, list, describe, history, signal, request, query, cancel, terminate, pause, resume, restart, runs, steps, watch, retry, fail, set-edition, check or accept")
 	return cmd
 }
 

@@ -82,11 +82,14 @@ func (q request) checkNext() {
 			c.from, c.done = rest, rest.Kind == ""
 		}
 	}
-	if found == nil {
+	switch {
+	case found == nil:
 		q.reply(0, msg.Reply{Found: !c.done})
-		return
+	case found.outdatedPass() != nil:
+		q.wakePass(found)
+	default:
+		q.beginCheck(found, found.workflow(), msg.HandlerCheck)
 	}
-	q.beginCheck(found, msg.HandlerCheck)
 }
 
 // accept checks a run, and accepts the differences that the check finds. A repeat finds none.
@@ -94,7 +97,7 @@ func (q request) accept() {
 	switch i := q.runningWorkflow(msg.WorkflowNone); {
 	case i == nil:
 	case i.needsCheck() || i.isUnfit():
-		q.beginCheck(i, msg.HandlerAccept)
+		q.beginCheck(i, i.workflow(), msg.HandlerAccept)
 	default:
 		q.reply(i.index, msg.Reply{})
 	}
@@ -104,10 +107,11 @@ func (i *instance) isUnfit() bool {
 	return i.live != nil && i.live.parked != nil && i.live.parked.Unfit
 }
 
-func (q request) beginCheck(i *instance, handler string) {
+// beginCheck lets the program execute the journal of a run with a header.
+func (q request) beginCheck(i *instance, w *msg.Workflow, handler string) {
 	p := q.p
 	t := &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Kind: msg.MessageCall, Target: i.ref, Handler: handler, Headers: q.Headers},
-		State: i.snapshot(), Now: p.now, Attempt: 1, Workflow: i.workflow(), FieldLog: p.checks.fields, Waiter: q.waiter, Seen: i.index}
+		State: i.snapshot(), Now: p.now, Attempt: 1, Workflow: w, FieldLog: p.checks.fields, Waiter: q.waiter, Seen: i.index}
 	if deaths := p.attempts.Of(t.Fingerprint(), p.now); deaths >= checkDeathsMax {
 		q.reply(0, msg.Reply{Found: true, Err: msg.Errorf(msg.CodeQuarantined, "the check of %s ended the process %d times", i.ref, deaths)})
 		return
@@ -118,6 +122,11 @@ func (q request) beginCheck(i *instance, handler string) {
 // endCheck processes the outcome of a check.
 func (p *Partition) endCheck(t *msg.Turn, o *msg.Outcome) {
 	p.forgetAttempts(t.Fingerprint())
+	if t.ChecksEdition() {
+		err := endEditionCheck(p, t, o)
+		p.out.reply(t.Waiter, p.index, msg.Reply{Err: err})
+		return
+	}
 	ref, accepts := t.Message.Target, t.Message.Handler == msg.HandlerAccept
 	i, reply := p.instances.get(ref), msg.Reply{Found: !accepts, Workflow: t.Workflow}
 	if o.Unfit && (accepts || p.checks.unfit < unfitMax) {
@@ -134,7 +143,9 @@ func (p *Partition) endCheck(t *msg.Turn, o *msg.Outcome) {
 	case accepts && o.Accept != nil:
 		reply.Found = true
 		o.Accept.By = msg.OriginOf(msg.Ref{}, t.Message.Headers)
-		p.acceptDifferences(i, *o.Accept)
+		w := *i.workflow()
+		w.Begin = slices.Concat([]msg.Delivery{*o.Accept}, w.Begin)
+		p.continueWith(i, &w)
 	default:
 		if p.instances.ensureLive(i).parked == nil {
 			p.parkRun(i, o.Fault, true)
@@ -149,6 +160,11 @@ func (p *Partition) endCheck(t *msg.Turn, o *msg.Outcome) {
 // isAsIn reports whether an instance, which may be nil, is an open run that is as a check saw it,
 // and in no turn.
 func (i *instance) isAsIn(t *msg.Turn) bool {
+	return i.hasJournalOf(t) && len(i.workflow().Begin) == len(t.Workflow.Begin)
+}
+
+// hasJournalOf is isAsIn without the deliveries in the header.
+func (i *instance) hasJournalOf(t *msg.Turn) bool {
 	if i == nil || i.workflow() == nil || i.live != nil && i.live.running != nil && i.live.running.group != nil {
 		return false
 	}
@@ -156,13 +172,13 @@ func (i *instance) isAsIn(t *msg.Turn) bool {
 	if t.State.Fields != nil { // a run that is parked before its first step has none
 		entries = t.State.Fields.Len(msg.JournalField)
 	}
-	return !w.Status.Ended() && w.Run == t.Workflow.Run && len(w.Begin) == len(t.Workflow.Begin) && i.entries() == entries
+	return !w.Status.Ended() && w.Run == t.Workflow.Run && i.entries() == entries
 }
 
-// acceptDifferences makes an acceptance the next delivery of a run, and resumes the run if it is parked.
-func (p *Partition) acceptDifferences(i *instance, d msg.Delivery) {
-	w, r := *i.workflow(), p.recordOf(i)
-	w.Begin, r.Workflow = slices.Concat([]msg.Delivery{d}, w.Begin), &w
+// continueWith records a header that begins with an acceptance, and resumes the run if it is parked.
+func (p *Partition) continueWith(i *instance, w *msg.Workflow) {
+	r := p.recordOf(i)
+	r.Workflow = w
 	p.commit(r)
 	if i.live != nil && i.live.parked != nil {
 		p.unpark(i)

@@ -79,6 +79,8 @@ func (q request) listInventory() {
 // Other pages are valid until the next step.
 func (p *Partition) Inventory(from inventory.Cursor) func() (*inventory.Page, error) {
 	l := &lister{Page: inventory.Page{Partitions: p.config.Partitions, HasFeeds: true}, room: inventory.PageBytes}
+	l.HasEnded = p.archive.Len() == 0
+	l.Retention = p.config.Limits.WorkflowRetention
 	var view *field.View
 	switch from.Part {
 	case inventory.PartRules:
@@ -192,7 +194,11 @@ func (l *lister) addInstance(p *Partition, i *instance, from inventory.Cursor) b
 // addState adds an entity or an open run, with the first entries of its fields in memory.
 func (l *lister) addState(i *instance, at inventory.Cursor) {
 	w := i.workflow()
-	if !l.take(at, len(i.ref.Key)+len(i.root.Body)) || w == nil && !i.exists || w != nil && (w.Status.Ended() || w.HandedOver()) {
+	if !l.take(at, len(i.ref.Key)+len(i.root.Body)) || w == nil && !i.exists {
+		return
+	}
+	if w != nil && !i.runsFunction() {
+		l.addEnded(i)
 		return
 	}
 	listed := inventory.Instance{Ref: i.ref, StateVersion: i.stateVersion, Root: i.root, Workflow: w}
@@ -216,6 +222,19 @@ func (l *lister) addState(i *instance, at inventory.Cursor) {
 		listed.Collections = append(listed.Collections, some)
 	}
 	l.Instances = append(l.Instances, listed)
+}
+
+// addEnded adds a run whose function has returned, if a query can still execute its journal.
+func (l *lister) addEnded(i *instance) {
+	if i.kind == nil || i.entries() == 0 || !i.kind.HasQueries() {
+		return
+	}
+	journal := l.entries(&field.View{Fields: []*field.Field{i.fieldNamed(msg.JournalField)}}, inventory.Cursor{Field: msg.JournalField})
+	journal.Name = msg.JournalField
+	journal.List = true
+	journal.Length = i.entries()
+	l.room -= len(msg.AppendWorkflow(nil, i.workflow()))
+	l.Ended = append(l.Ended, inventory.Instance{Ref: i.ref, Workflow: i.workflow(), Collections: []inventory.Field{journal}})
 }
 
 // entries returns the entries from a cursor on, as far as they have room. A journal is not cut, because another run may replace it.

@@ -91,6 +91,7 @@ func (p *Partition) armStart(i *instance, due msg.Time) {
 
 // beginScheduled records that the time of a scheduled run has come.
 func (p *Partition) beginScheduled(i *instance) {
+	i.adoptCode(p) // now, because only a queued run keeps its deadline
 	w := *i.workflow()
 	if w.Deadline > 0 && p.now > w.Deadline {
 		p.stopRun(i, stop{status: msg.WorkflowFailed, err: msg.Errorf(msg.CodeDeadlineExceeded, "the deadline passed before %s began", i.ref)}, nil)

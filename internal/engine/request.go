@@ -50,6 +50,8 @@ var operations = [...]func(request){
 	msg.OperationPending:     request.listPending,
 	msg.OperationCheck:       request.checkNext,
 	msg.OperationAccept:      request.accept,
+	msg.OperationSetEdition:  request.setEdition,
+	msg.OperationTryEdition:  request.setEdition,
 	msg.OperationProgress:    request.progress,
 	msg.OperationFind:        request.find,
 	msg.OperationViews:       request.controlViews,

@@ -74,7 +74,7 @@ func (q request) restart() {
 	if len(cut.Journal) == 0 { // a journal has draws in all its entries, or in none
 		record.Workflow.Seed = p.config.Facts.seed(i, p.index+1)
 	}
-	if edition := msg.EditionOf(msg.Journal(cut.Journal)); edition > msg.FirstEdition { // the next turn may be far away
+	if edition := record.Workflow.Edition(msg.Journal(cut.Journal)); edition > msg.FirstEdition { // the next turn may be far away
 		record.Workflow.Attributes = []msg.Header{edition.Attribute()}
 	}
 	record.Workflow.Starter = known.Starter

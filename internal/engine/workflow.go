@@ -72,6 +72,9 @@ func (p *Partition) startNextTurn(i *instance) {
 			p.startNextAt(i, p.now)
 			break
 		}
+		if i.owned != nil && i.owned.previous == 0 && i.runsFunction() {
+			i.adoptCode(p)
+		}
 		if !p.startTurn(i) {
 			break
 		}
@@ -452,7 +455,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: g.fingerprint})
 	}
 	journal := msg.Entry{Time: g.now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps,
-		AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Unfinished: o.Unfinished, Draws: o.Draws, Rules: o.Rules}
+		AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Unfinished: o.Unfinished, Draws: o.Draws, Rules: o.Rules, NoneReceived: o.NoneReceived}
 	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: bytes.Clone(p.scratch)})
 	g.consumeCarried(r)

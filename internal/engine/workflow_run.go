@@ -241,6 +241,7 @@ func (f runRecord) finishRun(o *msg.Outcome) *ending {
 			w.Run, w.Input, w.Promises, w.CodeVersion = p.index+1, f.i.lastingInput(), nil, p.config.CodeVersion
 			w.Seed = p.config.Facts.seed(f.i, p.index+1)
 			w.Closed = 0
+			w.Follows = true
 			p.checks.dateInput(w, p.now)
 			first, _ := f.i.firstDelivery()
 			w.Begin = append(beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload}, w.Cancelling), o.Begin...)

@@ -1,6 +1,8 @@
 package msg
 
 import (
+	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,8 +27,8 @@ const editionPrefix = "edition "
 // String returns the name of the step that records the edition.
 func (e Edition) String() string { return editionPrefix + strconv.Itoa(int(e)) }
 
-// EditionOf returns the edition of a journal, which may be nil. It returns 0 if the run is still to take one: the
-// journal is empty, or a restart has kept none of its steps.
+// EditionOf returns the edition with which a journal begins. It returns 0 if the run is still to take one: the
+// journal is nil or empty, or a restart has kept none of its steps.
 func EditionOf(journal Fields) Edition {
 	if journal == nil {
 		return 0
@@ -70,6 +72,55 @@ func stepEdition(step []byte) Edition {
 func parseEdition(text string) Edition {
 	number, _ := strconv.Atoi(text) // the first edition has no text
 	return max(Edition(number), FirstEdition)
+}
+
+// Assignment returns the delivery with which an operator gives a run the edition. It is no step, because the steps of
+// the run must keep their numbers. It needs ReaderRules.
+func (e Edition) Assignment(by *Origin) Delivery {
+	return Delivery{Kind: DeliveryAccept, Name: e.String(), Payload: Payload{Body: []byte(`["` + e.String() + `"]`)}, By: by}
+}
+
+// Assigns returns the edition of an Assignment, or 0 for any other delivery.
+func (d *Delivery) Assigns() Edition {
+	if d.Kind != DeliveryAccept || d.Name == "" {
+		return 0
+	}
+	return parseEdition(strings.TrimPrefix(d.Name, editionPrefix))
+}
+
+// Edition returns the edition whose function executes a run's journal: the last assigned one, or else that of EditionOf.
+func (w *Workflow) Edition(journal Fields) Edition {
+	first := EditionOf(journal)
+	if first == 0 {
+		return 0
+	}
+	var assigned Edition
+	journal.Items(JournalField, func(_ int, item []byte) bool {
+		if assigned != 0 || bytes.Contains(item, []byte(`["`+editionPrefix)) { // the search is much faster than decoding
+			var entry Entry
+			_ = entry.DecodeShared(item) // the execution reports the error
+			assigned = assigned.after(entry.Deliveries)
+		}
+		return true
+	})
+	return cmp.Or(assigned.after(w.Begin), first)
+}
+
+// after returns the assigned edition after some deliveries, or 0. A restart that keeps no step ends an assignment.
+func (e Edition) after(deliveries []Delivery) Edition {
+	for n := range deliveries {
+		d := &deliveries[n]
+		e = cmp.Or(d.Assigns(), e)
+		if d.Kind == DeliveryRestart && d.Step == 1 {
+			e = 0
+		}
+	}
+	return e
+}
+
+// HasQueries reports whether the runs of a kind need their editions also after their end.
+func (k *Kind) HasQueries() bool {
+	return k.Edition != 0 && slices.ContainsFunc(k.Handlers, func(h Handler) bool { return h.Mode == ModeQuery })
 }
 
 // EditionAttribute is the attribute with a copy of the edition, for statuses and lists. It is no valid name, so no user has it.

@@ -187,6 +187,8 @@ const (
 	OperationInventory                    // return a page of the stored values of the partition in Survey; see package inventory
 	OperationAsk                          // send the request Handler to a run, once for its idempotency key; reply with its answer, and with Wait after it has one
 	OperationAnswer                       // as OperationAsk for a request that was sent before
+	OperationSetEdition                   // continue a run in the edition with the number Version, if its journal replays there
+	OperationTryEdition                   // the dry run of OperationSetEdition
 	OperationCount                        // number of operations
 )
 
@@ -585,6 +587,7 @@ type Kind struct {
 	Retention     time.Duration // of runs that have ended; 0 means the default
 	Tombstones    bool          // the id of a run cannot be used again after its retention
 	BuriesSignals bool          // signals that a run has not received become dead letters at its end
+	Edition       Edition       // that new runs take; 0 if the kind has no editions
 	Queue         string        // whose permits its runs need; empty means none
 	Prompt        bool          // turns are short and never block, so they run on the loop of the partition
 	Foreign       bool          // its runs are invocations of services: a start joins a run with any input
@@ -815,6 +818,7 @@ type Outcome struct {
 	AwaitsSignals []string     // for which the run waits, sorted
 	AwaitsSteps   []StepNumber // results for which the run waits; empty means that other inputs continue it, too
 	AwaitsFinish  bool         // see Entry
+	NoneReceived  bool         // see Entry
 	Unawaited     []StepNumber // see Entry
 	Begin         []Delivery   // with Ended: the signals that the run has not received; a Tail to the same workflow passes them on
 	LateSignals   int          // the last so many of those have come after the last wait, and count as sent to an ended run

@@ -78,6 +78,8 @@ var operations = [OperationCount]struct {
 	OperationInventory:   {"inventory", ScopeSurvey, 0},
 	OperationAsk:         {"ask", ScopeWorkflow, runsHandler | needsIdentity},
 	OperationAnswer:      {"answer", ScopeWorkflow, 0},
+	OperationSetEdition:  {"set_edition", ScopeWorkflow, 0},
+	OperationTryEdition:  {"try_edition", ScopeWorkflow, 0},
 	OperationRebuild:     {"rebuild", ScopeNone, 0},
 }
 

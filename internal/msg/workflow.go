@@ -101,6 +101,7 @@ type Workflow struct {
 	Locks       []LockKey   // that the run holds or waits for, in locking order
 	Chain       []Holder    // the runs that hold locks and wait for this run, directly or not
 	Hold        Holder      // the run under whose locks this run was started; may be zero
+	Follows     bool        // a tail call to its own id has begun it; release 0.5.0 has not recorded this
 	Tombstone   bool        // its retention time has passed, or it was erased; only its id and status are stored
 	Traceparent string      // of the message that started it, or of the run that it restarts
 	Joined      bool        // a workflow that has not started it waits for it
@@ -114,7 +115,7 @@ type Workflow struct {
 	Yielded     bool        // the next turn is due, and takes inputs. With Unfinished a local step has ended the last one, and queries wait
 	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the start in Turn.Deliveries
 	Sent        bool        // with Queued: another instance has sent a start, and may not read the result
-	GaveWay     bool        // with Queued: it has returned a permit with which it could not begin, so its next ticket is not refused
+	GaveWay     bool        // with Queued: it has returned a permit with which it could not begin, or is older than its queue, so its next ticket is not refused
 	Permits     string      // the queues whose permits are held by the runs that wait for it, each with a slash behind it
 	Progress    *Payload    // the last value that the run has published; may be nil; replaced and never changed
 	Attributes  []Header    // that the run has set, as JSON, sorted; replaced and never changed
@@ -205,7 +206,7 @@ const (
 	DeliverySignal                          // the signal Name, with Payload
 	DeliveryCancel                          // a request to stop
 	DeliveryRestart                         // the journal before Step is that of an earlier run, and this run continues it
-	DeliveryAccept                          // an operator has accepted the differences in Payload between the code and the journal so far
+	DeliveryAccept                          // an operator has accepted the differences in Payload between the code and the journal so far; see also Assigns
 )
 
 // String returns the word for the kind in histories.
@@ -308,6 +309,7 @@ type Entry struct {
 	AwaitsSignals []string     // signals for which the workflow waits after the turn, sorted; for histories
 	AwaitsSteps   []StepNumber // results for which the run waits after the turn; empty means that other inputs continue it, too
 	AwaitsFinish  bool         // some of AwaitsSteps are sent work. Such a wait ends with an error that is delivered as the outcome of step 0
+	NoneReceived  bool         // the run follows a pass and has signals, but its code has received none so far
 	Unawaited     []StepNumber // open timers and promises for which no code waits after the turn, sorted; for histories
 	Cut           Index        // not 0: a restart has cut the turn after Steps; the run that made the entries since the previous cut
 	Unfinished    bool         // the next entry continues the turn at the same place, and at the same time unless the last step has Took

@@ -97,6 +97,8 @@ func (w *Workflow) decodeOptional(d *Decoder) {
 		w.Starter = Starter(d.Uvarint())
 	case 1031:
 		w.Closed = StepNumber(d.Uvarint())
+	case 1100:
+		w.Follows = d.Bool()
 	default:
 		d.Unknown()
 	}
@@ -142,6 +144,8 @@ func (e *Entry) decode(b []byte, shared bool) error {
 			e.AwaitsFinish = d.Bool()
 		case 1081:
 			e.Unawaited = DecodePacked(&d, e.Unawaited)
+		case 1100:
+			e.NoneReceived = d.Bool()
 		default:
 			d.Unknown()
 		}

@@ -53,7 +53,8 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendBoolField(b, 1012, w.GaveWay)
 	b = AppendTimeField(b, 1013, w.InputAt)
 	b = AppendUvarintField(b, 1030, uint64(w.Starter))
-	return AppendUvarintField(b, 1031, uint64(w.Closed))
+	b = AppendUvarintField(b, 1031, uint64(w.Closed))
+	return AppendBoolField(b, 1100, w.Follows)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.
@@ -80,7 +81,10 @@ func AppendEntry(b []byte, e *Entry) []byte {
 		b = AppendStringElement(b, 1000, signal)
 	}
 	b = AppendBoolField(b, 1001, e.AwaitsFinish)
-	return AppendPackedField(b, 1081, e.Unawaited)
+	if len(e.Unawaited) > 0 { // most entries are spared the call
+		b = AppendPackedField(b, 1081, e.Unawaited)
+	}
+	return AppendBoolField(b, 1100, e.NoneReceived)
 }
 
 func appendDeliveryField(b []byte, field FieldNumber, d *Delivery) []byte {

@@ -17,6 +17,7 @@ func bulkRoutes() []route {
 		ofRuns.route("terminate", msg.OperationTerminate),
 		ofRuns.route("restart", msg.OperationRestart, restartParameters()...),
 		ofRuns.route("accept", msg.OperationAccept),
+		ofRuns.route("set-edition", msg.OperationSetEdition, editionParameter()),
 		ofRuns.route("retry", msg.OperationRetryStep),
 		ofRuns.route("erase", msg.OperationErase, childrenParameter),
 		ofLetters.route("redeliver", msg.OperationRedeliver),
@@ -58,7 +59,7 @@ func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg
 	q, badFilter := c.parseSurvey()
 	shared, badOption := bulkRequest(c.r, subject, operation)
 	dry, badDry := boolean(c.values, "dry_run")
-	if err := cmp.Or(badFilter, badOption, badDry, setChildren(c.r, &shared)); err != nil {
+	if err := cmp.Or(badFilter, badOption, badDry, setChildren(c.r, &shared), parseEdition(c.values, &shared)); err != nil {
 		return nil, err
 	}
 	if q.Subject = subject; q.Until == 0 {

@@ -150,6 +150,7 @@ var sampleSegments = map[string]string{
 // samples have the query or the body that a request needs, by a pattern of its method and path.
 var samples = []struct{ pattern, query, body string }{
 	{"POST /v1/bulk/", "until=0s", ""},
+	{"POST .*/set-edition", "to=2", ""},
 	{"POST .*/move$", "node=a", ""},
 	{"POST /v1/replicas/.*/add$", "address=a:1", ""},
 	{"POST .*/revoke$", "permit=1", ""},

@@ -226,7 +226,7 @@ func filterParameter(name string) object {
 		return described(queryParameter(name, object{"type": "string", "pattern": fmt.Sprintf("^[A-Za-z0-9_.-]{1,%d}(=|$)", msg.NameBytesMax)}),
 			"NAME for the runs that have set an attribute, or NAME=VALUE with its JSON or its text")
 	case "edition":
-		return described(queryParameter(name, object{"type": "integer", "minimum": 1, "maximum": int(msg.LastEdition)}), "The edition with which the run has begun")
+		return described(queryParameter(name, object{"type": "integer", "minimum": 1, "maximum": int(msg.LastEdition)}), "The edition of the run")
 	case "is", "type", "for":
 		word := "(" + strings.Join(slices.Sorted(maps.Keys(conditionWords(name))), "|") + ")"
 		return queryParameter(name, object{"type": "string", "pattern": "^" + word + "(," + word + ")*$"})

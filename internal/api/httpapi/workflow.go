@@ -37,6 +37,7 @@ func workflowRoutes() []route {
 		control(client.Terminate, "End a run at once"),
 		control(client.Pause, "Pause a run until it is resumed"),
 		resumeRoute(),
+		setEditionRoute(),
 		control(client.Accept, "Let a run continue whose recorded steps differ from the code in their values"),
 	})
 }

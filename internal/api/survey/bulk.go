@@ -114,6 +114,7 @@ func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, s
 		return r.EndItem(ctx, row.Ref, row.Name, shared.Headers)
 	}
 	request := requestFor(row, subject, shared.Operation)
+	request.Version = shared.Version
 	request.Headers, request.Steps, request.Restart = shared.Headers, shared.Steps, shared.Restart
 	if subject == msg.SubjectRuns {
 		now, err := r.reread(ctx, row)

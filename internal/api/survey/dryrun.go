@@ -20,6 +20,8 @@ func (r *Reader) DryRun(ctx context.Context, q msg.Survey, shared msg.Request) (
 			if q.Subject == msg.SubjectRuns {
 				return answer.Bulk{}, r.refusal(ctx, row, shared.Operation)
 			}
+		case msg.OperationSetEdition:
+			return answer.Bulk{}, r.actOn(ctx, row, q.Subject, msg.Request{Operation: msg.OperationTryEdition, Version: shared.Version})
 		case msg.OperationRetryStep:
 			if tasks, err := r.pausing(ctx, row, q.Cause); len(tasks) == 0 {
 				return answer.Bulk{Skipped: 1}, err

@@ -78,7 +78,7 @@ func (s *Scan) hasAttribute(i *Instance) bool {
 // hasEdition reports whether a run has the edition that the survey searches.
 func (s *Scan) hasEdition(i *Instance) bool {
 	s.load(i)
-	return msg.EditionOf(i.Journal) == s.Edition
+	return i.Workflow.Edition(i.Journal) == s.Edition
 }
 
 // doubtEarlierRuns notes an id whose present run is not selected, if an earlier one would be. It does not select the id,

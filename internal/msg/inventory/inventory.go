@@ -9,6 +9,8 @@
 package inventory
 
 import (
+	"time"
+
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
@@ -61,6 +63,10 @@ type Page struct {
 	Field      Field   // PartField
 	Next       *Cursor // nil in the last page
 	HasFeeds   bool    // the pages have the entries of feeds, unlike those of release 0.4.0
+
+	Ended     []Instance    // the runs whose functions have returned, if their workflows have queries
+	HasEnded  bool          // the pages have all of those, unlike the pages of release 0.5.0
+	Retention time.Duration // of the runs of a workflow that sets none
 }
 
 // Fields implements codec.Noun.
@@ -72,9 +78,12 @@ func (p *Page) Fields(v *codec.Visitor) {
 	v.Sub(5, &p.Field)
 	codec.Optional(v, 6, &p.Next)
 	v.Bool(1090, &p.HasFeeds)
+	codec.Repeated(v, 1100, &p.Ended)
+	v.Bool(1101, &p.HasEnded)
+	codec.Number(v, 1102, 63, &p.Retention)
 }
 
-// Instance is an entity or an open run.
+// Instance is an entity or a run.
 type Instance struct {
 	Ref          msg.Ref
 	StateVersion uint32

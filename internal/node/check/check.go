@@ -105,6 +105,7 @@ func (c *Check) Partition(ctx context.Context, read inventory.Read) error {
 		}
 	}
 	c.checkTwins()
+	c.warnOfEnded()
 	return c.checkArrivals()
 }
 
@@ -125,6 +126,7 @@ func (c *Check) checkParts(ctx context.Context, read inventory.Read, first, last
 				return fmt.Errorf("read %v: %w", fields.Instance.Ref, cmp.Or(fields.Err, err))
 			}
 		}
+		c.checkEnded(ctx, page)
 		for _, in := range page.Inputs {
 			c.checkInput(in)
 		}
@@ -137,6 +139,9 @@ func (c *Check) checkParts(ctx context.Context, read inventory.Read, first, last
 func (c *Check) checkRules(first *inventory.Page) error {
 	c.partitions, c.values.Log = first.Partitions, msg.NewFieldLog(first.Rules)
 	c.hasFeeds = first.HasFeeds
+	if !first.HasEnded {
+		c.warnOfUnlisted()
+	}
 	d := c.program.Describe()
 	if err := recovery.CheckApp(c.values.Log, d); err != nil {
 		return err

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
@@ -18,6 +20,9 @@ type Edition struct {
 	OpenRuns int    `json:"open_runs"`
 	Newest   bool   `json:"newest,omitempty"`
 	Unused   bool   `json:"unused,omitempty"` // it is an earlier one, and has no open run
+
+	EndedRuns int       `json:"ended_runs,omitempty"` // that need it for their queries
+	Expires   time.Time `json:"expires,omitzero"`     // the last of those
 }
 
 type editionKey struct {
@@ -25,9 +30,26 @@ type editionKey struct {
 	edition  msg.Edition
 }
 
+// renewIdlePass returns a run as a server of the program would continue it. It counts an idle pass of another edition
+// for the newest one.
+func (c *Check) renewIdlePass(kind *msg.Kind, w *msg.Workflow, fields msg.Fields) (*msg.Workflow, msg.Fields) {
+	if kind.Edition == 0 || w.Edition(fields) == kind.Edition {
+		return w, fields
+	}
+	deliveries := rewind.IdlePass(w, fields)
+	if deliveries == nil {
+		return w, fields
+	}
+	c.openRuns[editionKey{kind.Name, kind.Edition}]++
+	renewed := *w
+	renewed.Begin = deliveries
+	renewed.Follows = true
+	return &renewed, msg.Journal(nil)
+}
+
 // checkEdition counts an open run, and reports whether the program has its code. A run without a journal will take the newest edition.
-func (c *Check) checkEdition(of msg.Ref, journal msg.Fields) (bound bool) {
-	edition := msg.EditionOf(journal)
+func (c *Check) checkEdition(of msg.Ref, w *msg.Workflow, journal msg.Fields) (bound bool) {
+	edition := w.Edition(journal)
 	if edition == 0 {
 		return true
 	}
@@ -49,7 +71,9 @@ func (c *Check) Editions() (list []Edition) {
 		}
 		for n, edition := range editions {
 			open := c.openRuns[editionKey{name, edition}]
-			list = append(list, Edition{Of: "edition", Workflow: name, Edition: int(edition), OpenRuns: open, Newest: n == 0, Unused: n > 0 && open == 0})
+			ended := c.answering[editionKey{name, edition}]
+			list = append(list, Edition{Of: "edition", Workflow: name, Edition: int(edition), OpenRuns: open, Newest: n == 0, Unused: n > 0 && open == 0,
+				EndedRuns: ended.count, Expires: ended.expiry()})
 		}
 	}
 	return list
@@ -61,6 +85,8 @@ func (c *Check) editionLines() string {
 	for _, e := range c.Editions() {
 		fmt.Fprintf(&b, "workflow %s, edition %d: ", e.Workflow, e.Edition)
 		switch {
+		case e.Unused && e.EndedRuns > 0:
+			fmt.Fprintf(&b, "no open runs, but the queries of %s need it; %s\n", withNoun(e.EndedRuns, "ended run"), expiryText(e.Expires))
 		case e.Unused:
 			b.WriteString("no open runs; it can be deleted once all servers have a newer edition\n")
 		case e.Newest:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -19,7 +20,8 @@ type Finding struct {
 	Entity     string         `json:"entity,omitempty"` // its kind
 	Feed       string         `json:"feed,omitempty"`
 	ID         string         `json:"id,omitempty"`
-	Edition    int            `json:"edition,omitempty"` // that the program lacks
+	Edition    int            `json:"edition,omitempty"` // that the program lacks, or of ended runs
+	Expires    time.Time      `json:"expires,omitzero"`  // the last of Count ended runs
 	Step       msg.StepNumber `json:"step,omitempty"`
 	Recorded   string         `json:"recorded,omitempty"`
 	Asked      string         `json:"asked,omitempty"`
@@ -64,12 +66,16 @@ type findings struct {
 	reported map[msg.Ref]map[string]bool // problems, of the instances of a page
 	openRuns map[editionKey]int          // of the editions that the program binds
 
+	answering, silenced map[editionKey]retained // the ended runs whose queries the program can answer, and the others
+	ignoresFlaws        bool                    // an ended run is being executed
+
 	problems, warnings int
 	losses             int // problems of values
 }
 
 func newFindings() findings {
-	return findings{forms: map[string]msg.Form{}, places: map[causeKey]int{}, reported: map[msg.Ref]map[string]bool{}, openRuns: map[editionKey]int{}}
+	return findings{forms: map[string]msg.Form{}, places: map[causeKey]int{}, reported: map[msg.Ref]map[string]bool{}, openRuns: map[editionKey]int{},
+		answering: map[editionKey]retained{}, silenced: map[editionKey]retained{}}
 }
 
 func (all *findings) forgetAllBut(kept msg.Ref) {
@@ -77,6 +83,9 @@ func (all *findings) forgetAllBut(kept msg.Ref) {
 }
 
 func (all *findings) addFlaw(of msg.Ref, f service.Flaw) {
+	if all.ignoresFlaws {
+		return
+	}
 	if f.Unknown != "" {
 		all.addUnknown(of, f.Unknown, of.Kind, f.Name)
 		return

@@ -49,7 +49,8 @@ func (c *Check) checkRun(ctx context.Context, of msg.Ref, w *msg.Workflow, field
 	fields.Entries(msg.CarriedField, func(_ string, item []byte) bool { return read(item) })
 	c.checkDeliveries(of, w, j, msg.Entry{Deliveries: w.Begin})
 	c.journals[of] = j
-	if c.checkEdition(of, fields) && c.losses == before { // differences would follow from the loss, and must not be accepted
+	w, fields = c.renewIdlePass(kind, w, fields)
+	if c.checkEdition(of, w, fields) && c.losses == before { // differences would follow from the loss, and must not be accepted
 		j.notes = c.execute(ctx, &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: of}, State: msg.Snapshot{Fields: fields}, Workflow: w})
 	}
 	c.checkUntyped(of, j)

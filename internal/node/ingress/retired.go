@@ -15,7 +15,7 @@ import (
 // needsCode reports whether only the code of its kind can process a request.
 func needsCode(r *msg.Request) bool {
 	switch r.Operation {
-	case msg.OperationRestart, msg.OperationAccept, msg.OperationResolve, msg.OperationRaise:
+	case msg.OperationRestart, msg.OperationAccept, msg.OperationSetEdition, msg.OperationTryEdition, msg.OperationResolve, msg.OperationRaise:
 		return true
 	}
 	return r.Operation.RunsHandler()

@@ -181,6 +181,7 @@ func (k *boundKind) describe() msg.Kind {
 	if w := k.workflow(); w != nil { // its signals and queries are bound with it
 		kind.Retention, kind.Tombstones, handlers = w.Retain, w.Tombstones, d.declared()
 		kind.BuriesSignals = w.BuriesSignals
+		kind.Edition = msg.Edition(w.newestEdition())
 	}
 	for _, p := range d.declaredProgress() {
 		kind.Progress = p.Value.Schema()

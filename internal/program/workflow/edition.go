@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,7 +11,7 @@ import (
 )
 
 // This file keeps a run on the function with which it began: no journal is executed by another edition than the one
-// that it records. See docs/adr/0156-editions.md.
+// that it records or that an operator has assigned. See docs/adr/0156-editions.md.
 
 // editionGuard follows the record of an edition in data that release 0.4.0 may read. Its runtime skips an unknown
 // patch, but parks the run at this step.
@@ -18,24 +19,78 @@ var editionGuard = journal.Request{Kind: msg.StepLocal, Name: [3]string{"edition
 
 func (d *Definition) edition() msg.Edition { return cmp.Or(d.Edition, msg.FirstEdition) }
 
-// followEdition gives a new run in memory the definition of its journal's edition. The error says that the program lacks it.
+// followEdition gives a new run in memory the function of its edition. The error says that the program lacks it.
 func (r *run) followEdition(t *msg.Turn) error {
-	newest := r.definition.edition()
-	edition := cmp.Or(msg.EditionOf(t.State.Fields), newest)
-	if edition != newest {
-		earlier := r.definition.Earlier[edition]
-		if earlier == nil {
-			return fmt.Errorf("workflow %v cannot continue: %s", r.target, MissingEdition(edition, newest))
+	edition := r.definition.edition()
+	if first := msg.EditionOf(t.State.Fields); first != 0 {
+		edition = t.Workflow.Edition(t.State.Fields)
+		d := r.definition.forJournal(first, edition)
+		if d == nil {
+			return r.missingEditionError(t, edition)
 		}
-		r.definition = earlier
+		r.definition = d
 	}
 	if edition != msg.FirstEdition || msg.HeaderOf(t.Workflow.Attributes, msg.EditionAttribute) != "" { // a tail call keeps attributes
 		r.attributes = []msg.Header{edition.Attribute()}
 	}
-	if edition != msg.FirstEdition && r.past {
+	if r.past && r.definition.edition() != msg.FirstEdition {
 		r.inherits = inheritsLocks(withoutEdition(t))
 	}
 	return nil
+}
+
+// forJournal returns the definition that has the function of an edition, and records the first edition of a journal.
+// The two differ after an assignment. It returns nil if the program lacks the function.
+func (d *Definition) forJournal(first, edition msg.Edition) *Definition {
+	if edition != d.edition() {
+		d = d.Earlier[edition]
+	}
+	if d == nil || first == edition {
+		return d
+	}
+	assigned := *d
+	assigned.Edition = first
+	return &assigned
+}
+
+// errOlderCode may end by itself, when a rolling deployment reaches this node.
+var errOlderCode = errors.New("deploy the newer code")
+
+// missingEditionError advises no restart of an ended run, which would repeat its effects.
+func (r *run) missingEditionError(t *msg.Turn, edition msg.Edition) error {
+	newest := r.definition.edition()
+	switch {
+	case t.ChecksEdition():
+		return errors.New("the program does not bind that edition")
+	case !r.past:
+		return fmt.Errorf("workflow %v cannot continue: %s", r.target, MissingEdition(edition, newest))
+	case edition > newest:
+		return fmt.Errorf("it has %v, which this program lacks; %w", edition, errOlderCode)
+	}
+	return fmt.Errorf("it has %v, which this program lacks; bind its function with Earlier", edition)
+}
+
+// refuseQuery returns the outcome of a query to an ended run that the code cannot replay. No work is stuck, so only the
+// caller hears of it.
+func (r *run) refuseQuery(t *msg.Turn) *msg.Outcome {
+	if errors.Is(r.failure, errOlderCode) {
+		return &msg.Outcome{Run: t.Run, Fault: r.failure.Error()}
+	}
+	return &msg.Outcome{Run: t.Run, Err: msg.Errorf(msg.CodeConflict, "%v has ended, and its queries need its code: %s", r.target, msg.Private(r.failure.Error()))}
+}
+
+// awaitsAssignment reports whether a run has got another edition since its last entry.
+func awaitsAssignment(w *msg.Workflow) bool {
+	return slices.ContainsFunc(w.Begin, func(d msg.Delivery) bool { return d.Assigns() != 0 })
+}
+
+// hasReceivedNone reports whether signals have arrived, and all of them are still there.
+func (in *inbox) hasReceivedNone() bool {
+	var left uint64
+	for _, s := range in.signals {
+		left += uint64(len(s.queue))
+	}
+	return left > 0 && left == in.arrived
 }
 
 // MissingEdition describes a run whose edition a program does not bind, with the remedies.

@@ -55,7 +55,8 @@ type Definition struct {
 	PanicFails bool
 
 	// CheckInput returns an error if the type of a run's input has lost one of its fields. Missing is a field that the
-	// input of a recorded step has lost, or empty. A run is under way if it has a journal, which fits. CheckInput may be nil.
+	// input of a recorded step has lost, or empty. A run is under way if it follows a pass, or has a journal that fits.
+	// CheckInput may be nil.
 	CheckInput func(t *msg.Turn, input msg.Payload, missing string, underWay bool) error
 
 	// Drops reports whether the input of a step has lost a field on purpose. It may be nil.
@@ -203,7 +204,7 @@ func (r *run) checkInput(t *msg.Turn) error {
 	if r.failure != nil {
 		missing = r.cursor.Differences.MissingField()
 	}
-	return r.definition.CheckInput(t, input, missing, r.failure == nil && t.State.Fields != nil && t.State.Fields.Len(msg.JournalField) > 0)
+	return r.definition.CheckInput(t, input, missing, r.failure == nil && (t.Workflow.Follows || journalLen(t) > 0))
 }
 
 // takeRun returns the run for a turn, which then owns it, and whether it was in memory.
@@ -255,6 +256,9 @@ func (r *Runtime) warnOfReplays(ctx context.Context, run *run, now msg.Time) {
 func (r *Runtime) parkRun(ctx context.Context, run *run, t *msg.Turn) *msg.Outcome {
 	if errors.Is(run.failure, errNotDurable) {
 		return &msg.Outcome{Run: t.Run, Fault: run.failure.Error(), Passing: true}
+	}
+	if run.past && !t.Checks() {
+		return run.refuseQuery(t)
 	}
 	attributes := []any{"kind", run.target.Kind, "key", run.target.Key, "error", run.failure.Error()}
 	if run.stack != "" {

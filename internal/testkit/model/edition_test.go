@@ -4,6 +4,7 @@ package model
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -25,12 +26,25 @@ import (
 type deployment struct {
 	editions []int // the newest first
 	prompt   int
+	forgot   bool // the newest edition has the function that was meant for the next one
+}
+
+// code returns the number of the function that an edition has, or 0.
+func (d deployment) code(edition int) int {
+	switch {
+	case !slices.Contains(d.editions, edition):
+		return 0
+	case d.forgot && edition == d.editions[0]:
+		return edition + 1
+	}
+	return edition
 }
 
 // modelRun is a run in the model.
 type modelRun struct {
-	edition, prompt int // with which it has begun
-	ended           bool
+	first, code, prompt int // the edition, the function and the prompt with which it has begun
+	edition             int
+	ended               bool
 }
 
 // editionModel has the promises of the guide.
@@ -40,13 +54,13 @@ type editionModel struct {
 }
 
 func (m *editionModel) begin(id string) {
-	m.runs[id] = modelRun{edition: m.editions[0], prompt: m.prompt}
+	m.runs[id] = modelRun{first: m.editions[0], code: m.code(m.editions[0]), prompt: m.prompt, edition: m.editions[0]}
 }
 
-func (m *editionModel) binds(id string) bool { return slices.Contains(m.editions, m.runs[id].edition) }
+func (m *editionModel) binds(id string) bool { return m.code(m.runs[id].edition) == m.runs[id].code }
 
 // report is the answer of a run to its query.
-func (r modelRun) report() string { return fmt.Sprintf("edition %d, prompt %d", r.edition, r.prompt) }
+func (r modelRun) report() string { return fmt.Sprintf("function %d, prompt %d", r.code, r.prompt) }
 
 type question struct {
 	Prompt  int
@@ -57,17 +71,21 @@ var (
 	talk      = holdfast.NewWorkflow[string, string]("talk")
 	talkAgain = holdfast.NewSignal[bool](talk, "again")
 	talkSoFar = holdfast.NewQuery[holdfast.Void, string](talk, "report")
-	reply     = holdfast.NewActivity[question, int]("reply", holdfast.Varies("Prompt"))
+	replies   = [...]holdfast.Activity[question, int]{newReply(1), newReply(2), newReply(3), newReply(4), newReply(5)}
 	rooms     = holdfast.NewEntity[int]("room")
 )
 
-// function returns an edition. It asks as many questions as its number, and reports the prompt of the first.
+func newReply(code int) holdfast.Activity[question, int] {
+	return holdfast.NewActivity[question, int](fmt.Sprint("reply-", code), holdfast.Varies("Prompt"))
+}
+
+// function returns an edition. It asks as many questions as the number of its code, and reports the prompt of the first.
 func (d deployment) function(edition int) func(flowContext, string) (string, error) {
 	return func(ctx flowContext, id string) (string, error) {
-		seen := modelRun{edition: edition}
+		seen := modelRun{code: d.code(edition)}
 		talkSoFar.Answer(ctx, func(holdfast.Void) (string, error) { return seen.report(), nil })
-		for n := range edition {
-			prompt, err := reply.Call(ctx, question{d.prompt, strings.Repeat("x", 2500*n)})
+		for n := range seen.code {
+			prompt, err := replies[seen.code-1].Call(ctx, question{d.prompt, strings.Repeat("x", 2500*n)})
 			if err != nil {
 				return "", err
 			}
@@ -96,8 +114,11 @@ func (d deployment) app() *holdfast.App {
 	for _, edition := range d.editions[1:] {
 		binding.Earlier(edition, d.function(edition))
 	}
-	return holdfast.NewApp("model", binding, rooms.Options(holdfast.EntityOptions[int]{}),
-		reply.Handle(func(_ context.Context, q question) (int, error) { return q.Prompt, nil }))
+	all := []holdfast.Part{binding, d.basketBinding(), rooms.Options(holdfast.EntityOptions[int]{})}
+	for _, reply := range replies {
+		all = append(all, reply.Handle(func(_ context.Context, q question) (int, error) { return q.Prompt, nil }))
+	}
+	return holdfast.NewApp("model", all...)
 }
 
 const (
@@ -122,6 +143,7 @@ func (s *editionSite) deploy() {
 		}
 	}
 	s.prompt++
+	s.forgot = s.random.IntN(3) == 0
 	s.start(s.app())
 }
 
@@ -141,9 +163,16 @@ func (s *editionSite) act(action, id string) {
 	case action == "restart":
 		s.must(s.request("POST /v1/workflows/talk/"+id+"/restart", "", nil))
 		s.begin(id)
+	case action == "set":
+		s.setEdition(id, 1+s.random.IntN(editionsMax))
+		s.setEdition(id, run.code)
 	case !s.binds(id): // it takes no step until its code is back
 	case action == "repeat" && id != lockingID:
 		s.repeatFirstQuestion(id, run)
+	case action == "repeat second" && id != lockingID && run.code > 1:
+		s.must(s.request(fmt.Sprintf("POST /v1/workflows/talk/%s/restart?from=%d&drop_signals=true", id, min(run.first, 2)+1), "", nil))
+		run.ended = false
+		s.runs[id] = run
 	case action == "tail" && !run.ended:
 		s.must(talkAgain.Submit(s.client, id, true))
 		s.begin(id)
@@ -154,13 +183,29 @@ func (s *editionSite) act(action, id string) {
 	}
 }
 
+// setEdition gives a run another edition. The request succeeds if the run is open, and the edition has its function.
+func (s *editionSite) setEdition(id string, edition int) {
+	run := s.runs[id]
+	fits := !run.ended && s.code(edition) == run.code
+	for _, dry := range []bool{true, false} {
+		s.pass(lingering)
+		s.compare()
+		err := s.request(fmt.Sprintf("POST /v1/workflows/talk/%s/set-edition?to=%d&dry_run=%t", id, edition, dry), "", nil)
+		s.want(fmt.Sprint(id, " takes edition ", edition, ": ", err), err == nil, fits)
+	}
+	if fits {
+		run.edition = edition
+		s.runs[id] = run
+	}
+}
+
 // repeatFirstQuestion restarts a run from the step after its edition. A run of the first edition has no such step.
 func (s *editionSite) repeatFirstQuestion(id string, run modelRun) {
-	step := min(run.edition, 2)
+	step := min(run.first, 2)
 	s.must(s.request(fmt.Sprintf("POST /v1/workflows/talk/%s/restart?from=%d&drop_signals=true", id, step), "", nil))
 	s.begin(id)
 	if step > 1 {
-		s.runs[id] = modelRun{edition: run.edition, prompt: s.prompt}
+		s.runs[id] = modelRun{first: run.first, code: run.code, prompt: s.prompt, edition: run.edition}
 	}
 }
 
@@ -178,12 +223,15 @@ func (s *editionSite) compare() {
 		s.must(err)
 		s.want(id+" has ended", status.Status == "completed", run.ended)
 		s.want(id+" is parked: "+status.Parked, status.Parked != "", !run.ended && !s.binds(id))
+		s.want("the edition of "+id, max(status.Edition, 1), run.edition)
 		report, err := talkSoFar.Call(s.client, id, holdfast.None)
 		if s.binds(id) {
 			s.want(fmt.Sprint(id, " reports, with the error ", err), report, run.report())
-		} else {
-			s.want(fmt.Sprint(id, " lacks its edition: ", err), strings.Contains(fmt.Sprint(err), fmt.Sprint("has edition ", run.edition)), true)
+			continue
 		}
+		s.want(fmt.Sprint(id, " lacks its edition: ", err), strings.Contains(fmt.Sprint(err), fmt.Sprint("has edition ", run.edition)), s.code(run.edition) == 0)
+		s.want(fmt.Sprint(id, " fails for good: ", err), errors.Is(err, holdfast.ErrConflict), run.ended && run.edition <= s.editions[0])
+		s.want(fmt.Sprint(id, " has ended, and is to be restarted: ", err), run.ended && strings.Contains(fmt.Sprint(err), "restart"), false)
 	}
 	edition := 1 + s.random.IntN(editionsMax)
 	var page answer.RunPage
@@ -196,8 +244,8 @@ func (s *editionSite) compare() {
 	s.want(fmt.Sprint("the runs of edition ", edition), slices.Sorted(slices.Values(listed)), ids)
 }
 
-// Goal: a run stays on the edition with which it began, and keeps its results when a varying field changes. Method: random
-// deployments, rollbacks, crashes, tail calls and restarts are done on a real server and on a model.
+// Goal: a run stays on the edition with which it began or that an operator has set, and keeps its results when a varying field changes.
+// Method: random deployments, rollbacks, crashes, tail calls and restarts are done on a real server and on a model.
 func TestRunsKeepTheirEditions(t *testing.T) {
 	for seed := range uint64(fulltest.Count(4, 100)) {
 		synctest.Test(t, func(t *testing.T) {
@@ -207,7 +255,7 @@ func TestRunsKeepTheirEditions(t *testing.T) {
 			defer s.pass(lingering)
 			defer s.stop()
 			for range 40 {
-				action := []string{"deploy", "crash", "restart", "repeat", "tail", "tail", "end"}[s.random.IntN(7)]
+				action := []string{"deploy", "crash", "restart", "repeat", "repeat second", "set", "set", "tail", "tail", "end"}[s.random.IntN(10)]
 				id := []string{"a", "b", lockingID}[s.random.IntN(3)]
 				s.act(action, id)
 				s.actions = append(s.actions, fmt.Sprintf("seed %d: %s %s; the program is %v", seed, action, id, s.deployment))

@@ -60,7 +60,7 @@ func TestWorkflowsAndActivitiesAreDescribed(t *testing.T) {
 	wants(t, app)
 	d := app.Program().Describe()
 	integer := []byte(`{"format":"int64","type":"integer"}`)
-	want := []msg.Kind{{Name: "w", Form: msg.FormWorkflow, Doc: "does it", Retention: time.Hour, Tombstones: true, Handlers: []msg.Handler{
+	want := []msg.Kind{{Name: "w", Form: msg.FormWorkflow, Doc: "does it", Retention: time.Hour, Tombstones: true, Edition: 1, Handlers: []msg.Handler{
 		{Name: "q", Mode: msg.ModeQuery, Output: integer},
 		{Name: "run", Mode: msg.ModeWorkflow, Doc: "does it", Input: integer, Output: []byte(`{"type":"string"}`)},
 		{Name: "s", Mode: msg.ModeSignal, Input: []byte(`{"type":"boolean"}`)},
