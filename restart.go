@@ -33,19 +33,32 @@ type RestartOptions struct {
 	// RestartChildren starts a child anew if its id has a run that has failed, was cancelled or was
 	// terminated. By default the parent gets the outcome of that run.
 	RestartChildren bool
+
+	// CompletedChildren decides about the completed children for which the restart would be refused, for example
+	// because only a cleanup has followed them. It changes no other decision, and Force does not replace it.
+	CompletedChildren CompletedChildren
 }
+
+// CompletedChildren is the answer to a restart that cannot tell whether a completed child was undone.
+type CompletedChildren string
+
+// The answers.
+const (
+	KeepCompleted   CompletedChildren = client.KeepCompleted   // the child returns its old result
+	RepeatCompleted CompletedChildren = client.RepeatCompleted // the child runs again, even if it has Tombstones
+)
 
 // RestartWith ends a run and starts another with the same id and input; durable when RestartWith
 // returns without an error. The error is [ErrConflict] if an earlier step than From is a lock, has an
 // effect and no result, or may have been undone by [WorkflowContext.OnFailure] or Cleanup. Its text
-// names a step from which the restart is safe.
+// names a step from which the restart is safe. It is also ErrConflict if a child needs CompletedChildren.
 func (w Workflow[In, Out]) RestartWith(c *ClientContext, id string, o RestartOptions) error {
 	return restartWith(c, w.declaration, id, o)
 }
 
 func restartWith(c *ClientContext, h *service.Handler, id string, o RestartOptions) error {
 	_, err := c.invoke(client.Request{Operation: client.Restart, Kind: h.Kind.Name, Key: id,
-		Step: o.From, Force: o.Force, DropSignals: o.DropSignals, RestartChildren: o.RestartChildren})
+		Step: o.From, Force: o.Force, DropSignals: o.DropSignals, RestartChildren: o.RestartChildren, CompletedChildren: string(o.CompletedChildren)})
 	return err
 }
 
@@ -139,7 +152,8 @@ func keptRuns(c *ClientContext, h *service.Handler, id string) ([]KeptRun, error
 			CancelledBy: originOf(run.CancelledBy), TerminatedBy: originOf(run.TerminatedBy)}
 		if r := run.Restarted; r != nil {
 			runs[n].RestartedBy = originOf(r.By)
-			runs[n].Restart = RestartOptions{From: r.From, Force: r.Force, DropSignals: r.DropSignals, RestartChildren: r.RestartChildren}
+			runs[n].Restart = RestartOptions{From: r.From, Force: r.Force, DropSignals: r.DropSignals, RestartChildren: r.RestartChildren,
+				CompletedChildren: CompletedChildren(r.CompletedChildren)}
 		}
 	}
 	return runs, nil

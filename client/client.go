@@ -115,6 +115,8 @@ type Request struct {
 	DropSignals     bool   // Restart: leave out the signals that were not received before Step
 	RestartChildren bool   // Restart: start failed, cancelled and terminated children anew
 	Children        bool   // Erase, EraseRuns: also the workflows that the runs have started
+
+	CompletedChildren string // Restart: KeepCompleted or RepeatCompleted, for the children about which it cannot decide
 }
 
 // Ref names an entity.

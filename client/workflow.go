@@ -193,6 +193,9 @@ func (to *call) restart(r Request) error {
 			query.Set(name, "true")
 		}
 	}
+	if r.CompletedChildren != "" {
+		query.Set("completed_children", r.CompletedChildren)
+	}
 	if mayLookLikeOptions(r.Body) {
 		query.Set("dry_run", "false") // the body is the input in any case
 	}

@@ -54,6 +54,7 @@ func (c *commands) printDryRunWith(cmd *cobra.Command, path string, parameters u
 		printBulk(w, b)
 		if strings.HasSuffix(path, "/restart") {
 			fmt.Fprintln(w, b.Repeats)
+			printCompletedChildren(w, b)
 		}
 	})
 	switch {
@@ -63,6 +64,11 @@ func (c *commands) printDryRunWith(cmd *cobra.Command, path string, parameters u
 		return fmt.Errorf("the action would fail for %d of %d", result.Failed, result.Matched)
 	}
 	return err
+}
+
+// repeatsSteps reports whether a dry run has found a restart that is not refused, and repeats steps.
+func repeatsSteps(b *answer.Bulk) bool {
+	return b.Repeats != answer.Repeats{} && (b.Failed == 0 || b.Failed < b.Matched)
 }
 
 // confirmRepeats asks a person at a terminal before a restart that repeats steps. It sets the parameter "until"
@@ -79,7 +85,7 @@ func (c *commands) confirmRepeats(cmd *cobra.Command, path string, parameters ur
 	switch {
 	case lacksDryRuns(err):
 		fmt.Fprint(c.process.Stdout, "The server cannot count the successful activities that would run again.")
-	case err != nil || counted.Repeats == answer.Repeats{}:
+	case err != nil || !repeatsSteps(&counted):
 		return err
 	default:
 		fmt.Fprintf(c.process.Stdout, "%s.", counted.Repeats)

@@ -314,6 +314,7 @@ var messageKindNames = [...]string{
 	msg.MessageEventAbort: "event_abort", msg.MessageEventAck: "event_ack", msg.MessageActivityTask: "activity_task",
 	msg.MessageActivityOutcome: "activity_outcome", msg.MessageSignal: "signal", msg.MessageTimer: "timer",
 	msg.MessageDelete: "delete", msg.MessageExists: "exists", msg.MessagePermit: "permit",
+	msg.MessageVerdict: "verdict", msg.MessageVerdictAck: "verdict_ack",
 }
 
 var changeKindNames = [...]string{

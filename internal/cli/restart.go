@@ -16,7 +16,7 @@ import (
 )
 
 // restartFlags are the options of a restart, also of many runs.
-var restartFlags = []string{"from", "force", "drop-signals", "restart-children"}
+var restartFlags = []string{"from", "force", "drop-signals", "restart-children", "completed-children"}
 
 // stepFlag is the value of --from.
 type stepFlag uint64
@@ -44,6 +44,25 @@ func (s *stepFlag) String() string {
 // Type implements pflag.Value.
 func (*stepFlag) Type() string { return "step" }
 
+// answerFlag is the value of --completed-children.
+type answerFlag string
+
+// Set implements pflag.Value.
+func (a *answerFlag) Set(text string) error {
+	text = strings.ToLower(text)
+	if text != client.KeepCompleted && text != client.RepeatCompleted {
+		return errors.New("want keep or repeat")
+	}
+	*a = answerFlag(text)
+	return nil
+}
+
+// String implements pflag.Value.
+func (a *answerFlag) String() string { return string(*a) }
+
+// Type implements pflag.Value.
+func (*answerFlag) Type() string { return "answer" }
+
 // addRestartFlags adds restartFlags, which set the fields of a request.
 func addRestartFlags(cmd *cobra.Command, r *client.Request) {
 	set := cmd.Flags()
@@ -53,6 +72,7 @@ func addRestartFlags(cmd *cobra.Command, r *client.Request) {
 		"with --from failed, let it repeat successful steps")
 	set.BoolVar(&r.DropSignals, "drop-signals", false, "on a restart, drop the signals that were not received before its first step")
 	set.BoolVar(&r.RestartChildren, "restart-children", false, "on a restart, start failed, cancelled and terminated children again")
+	set.Var((*answerFlag)(&r.CompletedChildren), "completed-children", "`answer` for the completed children about which a restart cannot decide: keep or repeat")
 }
 
 // addRestartParameters adds the restartFlags that are set to the parameters of a bulk action.
@@ -80,7 +100,9 @@ func (c *commands) workflowRestart() *cobra.Command {
 			"It is refused if a compensation may have undone one of those steps. holdfast workflow steps\n" +
 			"prints the numbers, and holdfast workflow runs the earlier runs.\n\n" +
 			"--from failed begins at the step at which the run has failed, and is refused if a successful step\n" +
-			"would run again. On a terminal, a restart that reruns such steps asks first; otherwise it prints a warning.",
+			"would run again. On a terminal, a restart that reruns such steps asks first; otherwise it prints a warning.\n\n" +
+			"A completed child runs again if compensations have undone it. If that is not certain, the restart\n" +
+			"is refused: list the children with --dry-run, and answer with --completed-children.",
 		Example: "  holdfast workflow restart order 7 --from failed\n  holdfast workflow restart order 7 --from 3 --drop-signals --reason 'rejected by mistake'",
 		Args:    positional(2, "NAME", "ID", "INPUT"),
 		RunE: func(cmd *cobra.Command, arguments []string) (err error) {
@@ -105,6 +127,19 @@ func (c *commands) workflowRestart() *cobra.Command {
 	addRestartFlags(cmd, &request)
 	addDryRunFlags(cmd)
 	return cmd
+}
+
+// printCompletedChildren prints the decisions in the dry run of a restart.
+func printCompletedChildren(to io.Writer, b *answer.Bulk) {
+	if len(b.Children) > 0 {
+		fmt.Fprintln(to, "\nCHILD\tDECISION\tREASON")
+	}
+	for _, child := range b.Children {
+		fmt.Fprintf(to, "%s\t%s\t%s\n", printable(child.Label()), child.Decision, child.Reason)
+	}
+	if b.MoreChildren > 0 {
+		fmt.Fprintf(to, "and %d more\n", b.MoreChildren)
+	}
 }
 
 // runUsage describes the flag that chooses an earlier run.
@@ -150,6 +185,9 @@ func lineageLines(l *answer.Lineage) (lines []string) {
 			if set {
 				words = append(words, "--"+restartFlags[n+1])
 			}
+		}
+		if r.CompletedChildren != "" {
+			words = append(words, "--completed-children", r.CompletedChildren)
 		}
 		lines = append(lines, strings.Join(words, " ")+originText(r.By))
 	}

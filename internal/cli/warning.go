@@ -84,7 +84,7 @@ func (c *commands) warnOfAnyValue(cmd *cobra.Command, arguments []string) {
 // warnOfRepeats prints the steps that a restart runs again, if there is no prompt. The restart reports its own errors.
 func (c *commands) warnOfRepeats(cmd *cobra.Command, path string, parameters url.Values) {
 	counted, err := c.dryRun(cmd, path, parameters)
-	if err != nil || counted.Repeats == (answer.Repeats{}) {
+	if err != nil || !repeatsSteps(&counted) {
 		return
 	}
 	if parameters.Get("from") == "failed" {

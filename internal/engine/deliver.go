@@ -36,6 +36,10 @@ func (p *Partition) receive(m *msg.Message) {
 		p.receiveReply(m)
 	case m.Kind == msg.MessagePermit:
 		permits{p, p.findInstance(m.Target)}.receivePermit(m)
+	case m.Kind == msg.MessageVerdict:
+		verdicts{p}.receive(m)
+	case m.Kind == msg.MessageVerdictAck:
+		verdicts{p}.receiveAck(m)
 	case m.Kind == msg.MessageLockRelease:
 		p.receiveRelease(m)
 	case m.Kind == msg.MessageEventCommit || m.Kind == msg.MessageEventAbort:

@@ -121,7 +121,7 @@ func (s *sentSearch) note(sent msg.Sent) {
 // hasValues reports whether a message may have a value of its sender. A new kind of message counts until it is listed here.
 func hasValues(m *msg.Message) bool {
 	switch m.Kind {
-	case msg.MessageCancel, msg.MessageLockRequest, msg.MessageLockRelease, msg.MessageEventCommit, msg.MessagePermit:
+	case msg.MessageCancel, msg.MessageLockRequest, msg.MessageLockRelease, msg.MessageEventCommit, msg.MessagePermit, msg.MessageVerdict, msg.MessageVerdictAck:
 		return false
 	case msg.MessageEventAbort:
 		return len(m.Payload.Body) > 0

@@ -268,7 +268,7 @@ func (f folding) applyChange(c *msg.Change) {
 	case msg.ChangePatch:
 		f.patchRoot(c)
 	case msg.ChangePut:
-		if c.Field != msg.PromisesField && c.Field != msg.RequestsField && changesState(*c) { // promises and requests are not the state of an entity
+		if c.Field != msg.PromisesField && c.Field != msg.RequestsField && c.Field != msg.VerdictsField && changesState(*c) { // these are not the state of an entity
 			f.createEntity()
 		}
 		to := i.mapField(c.Field)

@@ -222,6 +222,9 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	case wantsReply(in.message):
 		m := replyMessage(in.target.ref, &in.message.ReplyTo, &answer, in.message.Traceparent, in.impactOf(o))
 		m.Unawaited = o.Err != nil && in.failsOnlyToItsRun()
+		if in.repeats {
+			verdicts{p}.nameRun(m, in.target.workflow())
+		}
 		p.channels.Send(r, m, in.message.ReplyTo.Origin)
 	case p.isPending(in):
 		p.answers.Complete(r, answer)

@@ -2,16 +2,14 @@ package engine
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // This file starts a child anew after a restart of its parent, which would otherwise attach to the
-// old outcome. The restart asks for it, has itself cancelled the child, or follows a compensation that may have undone it.
-// All three pass on to its children, and over tail calls. They travel in headers, which are no part of a step.
+// old outcome. The restart asks for it, has itself cancelled the child, or has sent it a verdict.
+// The first two pass on to its children, and over tail calls. They travel in headers, which are no part of a step.
 
 // addLineage adds to a message of a run what its child, or the target of its tail call, has to know about
 // restarts.
@@ -27,64 +25,8 @@ func (f runRecord) addLineage(m *msg.Message) {
 	case l.Renewal != "" && starts:
 		m.Headers = withHeader(m.Headers, msg.HeaderRenewal, l.Renewal)
 	}
-	if !starts {
-		return
-	}
-	undone := l.Redoes
-	if rewind.IsUndone(l, m.Target) {
-		undone = max(undone, l.UndoneAt)
-	} else if l.Undone != "" {
-		m.Headers = withHeader(m.Headers, msg.HeaderReplaced, rewind.Replaced(l))
-	}
-	if undone != 0 {
-		m.Headers = withHeader(m.Headers, msg.HeaderUndone, strconv.FormatInt(int64(undone), 10))
-	}
-}
-
-// undoneAt returns the time in msg.HeaderUndone, or 0.
-func undoneAt(start *msg.Message) msg.Time {
-	text := msg.HeaderOf(start.Headers, msg.HeaderUndone)
-	if text == "" {
-		return 0
-	}
-	at, _ := strconv.ParseInt(text, 10, 64) // only addLineage writes it
-	return msg.Time(at)
-}
-
-// redoes reports whether a start begins a completed run anew, because a compensation of its parent may have undone it.
-// Each run is redone once. One that the parent has only joined, or that was restarted since, is left alone.
-func redoes(start *msg.Message, w *msg.Workflow) bool {
-	l, undone := w.LineageOrZero(), workUndoneAt(start, w)
-	return undone > l.Redoes && (l.Earlier == 0 || rewind.BeganBefore(w, undone))
-}
-
-// workUndoneAt returns the time before which the work of a run may have been undone, as far as a start tells, or 0.
-func workUndoneAt(start *msg.Message, w *msg.Workflow) (at msg.Time) {
-	if w.Starter == msg.StarterOf(start.Sender) || w.Starter == msg.StarterUnrecorded && !w.Joined {
-		at = undoneAt(start)
-	}
-	if replaced := replacedBy(start); rewind.HasUndoneStarter(&replaced, w) {
-		at = max(at, replaced.UndoneAt)
-	}
-	return at
-}
-
-// replacedBy returns the undone children in msg.HeaderReplaced, which a start may lack.
-func replacedBy(start *msg.Message) msg.Lineage {
-	text := msg.HeaderOf(start.Headers, msg.HeaderReplaced)
-	if text == "" {
-		return msg.Lineage{}
-	}
-	return rewind.ParseReplaced(text)
-}
-
-// inheritUndone writes the work that may have been undone into the lineage of the run that a start begins.
-func (i *instance) inheritUndone(next *msg.Lineage, start *msg.Message) {
-	replaced := replacedBy(start)
-	next.Redoes, next.Undone, next.UndoneAt = undoneAt(start), replaced.Undone, replaced.UndoneAt
-	if w := i.workflow(); w != nil && w.Status == msg.WorkflowCompleted && redoes(start, w) {
-		next.Redoes = max(next.Redoes, workUndoneAt(start, w))
-		rewind.NoteRedone(next, w, i.journal())
+	if starts {
+		addUndone(m, l)
 	}
 }
 
@@ -109,7 +51,7 @@ func renews(start *msg.Message, w *msg.Workflow) bool {
 	}
 	l, renewal := w.LineageOrZero(), msg.HeaderOf(start.Headers, msg.HeaderRenewal)
 	if w.Status == msg.WorkflowCompleted {
-		return l.Superseded && w.HandedOver() || redoes(start, w)
+		return l.Verdict.Repeats || l.Superseded && w.HandedOver() || redoes(start, w)
 	}
 	return l.Superseded || renewal != "" && renewal != l.Renewal
 }

@@ -50,6 +50,25 @@ func (q request) restart() {
 		p.startNext(i)
 		return
 	}
+	rules := p.config.Facts.rules()
+	if rules.Unified() {
+		if refusal := (verdicts{p}).checkPlan(q.Plan, i, &cut); refusal != nil {
+			q.reply(i.index, *refusal)
+			p.startNext(i)
+			return
+		}
+	}
+	record, ended := q.writeRestart(i, &cut, rules)
+	q.rememberReply(record, id, body)
+	p.commit(record)
+	replyAnswered(p, ended, record.Index)
+	q.reply(record.Index, msg.Reply{Found: true})
+	p.startNext(i)
+}
+
+// writeRestart returns the record of a restart, and the answers of the requests and signals that it ends.
+func (q request) writeRestart(i *instance, cut *rewind.Cut, rules msg.Rules) (*msg.Record, []msg.Answer) {
+	p := q.p
 	p.stopTurn(i)
 	known, record := *i.workflow(), p.recordOf(i)
 	runRecord{record, p, i, &known}.cancelChildren(!known.Status.Ended() || !known.NextCaller.IsZero())
@@ -61,7 +80,7 @@ func (q request) restart() {
 		runRecord{record, p, i, &known}.seizeKeys()
 	}
 	abandoned := runRecord{record, p, i, &known}.abandonRequests(stop{})
-	lineage := q.lineage(record, i, cut.From)
+	lineage := q.lineage(record, i, cut.From, rules)
 	for _, entry := range cut.Journal {
 		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: entry})
 	}
@@ -82,23 +101,22 @@ func (q request) restart() {
 	if len(q.Payload.Body) == 0 {
 		p.checks.dateInput(record.Workflow, known.InputTime())
 	}
-	dropped := q.dropSignals(record, i)
-	q.rememberReply(record, id, body)
-	p.commit(record)
-	replyAnswered(p, slices.Concat(abandoned, dropped), record.Index)
-	q.reply(record.Index, msg.Reply{Found: true})
-	p.startNext(i)
+	verdicts{p}.send(record, q.Plan)
+	return record, slices.Concat(abandoned, q.dropSignals(record, i))
 }
 
 // lineage writes into a record that the present run becomes an earlier one, and returns the lineage
 // of the run after the restart.
-func (q request) lineage(r *msg.Record, i *instance, from msg.StepNumber) msg.Lineage {
+func (q request) lineage(r *msg.Record, i *instance, from msg.StepNumber, rules msg.Rules) msg.Lineage {
 	l := i.retireRun(r, msg.Ref{}, q.Headers)
 	l.From, l.Options = from, q.Restart
 	l.Replaced = false
-	rewind.NoteUndone(&l, i.workflow(), i.journal())
+	rewind.NoteUndone(&l, i.workflow(), i.journal(), rules)
 	if q.Restart.Has(msg.RestartChildren) {
 		l.Renewal = fmt.Sprint(i.ref, " ", q.p.index+1)
+		if rules.Unified() {
+			l.Renewal += decidedSuffix
+		}
 	}
 	return l
 }

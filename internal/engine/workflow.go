@@ -94,7 +94,7 @@ func (p *Partition) startTurn(i *instance) bool {
 	if w == nil || w.Status.Ended() || w.HandedOver() {
 		return p.processWithoutRun(i, w)
 	}
-	if i.live.queue.Len() == 0 && !i.isDue() {
+	if i.live.queue.Len() == 0 && !i.isDue() || w.Lineage != nil && i.awaitsVerdicts() {
 		return false
 	}
 	if w.Unfinished && !w.Paused && p.cache.isBatchWaiting() { // it waits for no record, and would soon stall all keys
@@ -278,7 +278,11 @@ func isForWorkflow(m *msg.Message) bool {
 func (in *input) delivery() msg.Delivery {
 	switch m := in.message; m.Kind {
 	case msg.MessageReply, msg.MessageActivityOutcome:
-		d := msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err, By: msg.OriginOf(msg.Ref{}, m.Headers)}
+		d := msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err}
+		if len(m.Headers) > 0 {
+			d.By = msg.OriginOf(msg.Ref{}, m.Headers)
+			d.Name = msg.HeaderOf(m.Headers, msg.HeaderRun)
+		}
 		if in.inbox == 0 {
 			d.Retries = in.target.task(in.task).retries()
 		} else if a := in.target.owned.inbox.Get(in.inbox); a != nil {

@@ -139,6 +139,7 @@ func (q request) history() {
 	}
 	reply, state := descriptionOf(i), i.snapshot()
 	reply.State, reply.Workflows = &state, i.keptRuns()
+	reply.Rules = q.p.config.Facts.rules()
 	q.reply(i.index, reply)
 }
 

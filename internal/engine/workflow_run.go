@@ -30,8 +30,10 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.completeInput(in, &msg.Outcome{})
 	case in.awaitsOwnQueue(w, same):
 		p.completeInput(in, &msg.Outcome{Err: permitDeadlock(in.target)})
-	case w == nil, w.Status.Ended() && !foreign && renews(m, w):
+	case w == nil:
 		p.beginRun(in)
+	case w.Status.Ended() && !foreign && renews(m, w):
+		verdicts{p}.renew(in)
 	case m.OnConflict == msg.ConflictReplace && !same:
 		if !w.Status.Ended() {
 			p.dropCancellations(in)
@@ -297,7 +299,9 @@ func (f runRecord) replyCallers() *ending {
 		to := &w.Callers[n]
 		answer.Invocation = to.Invocation
 		if !p.isHere(to) {
-			p.sendReply(f.Record, f.i.ref, to, &answer, w.Traceparent)
+			m := replyMessage(f.i.ref, to, &answer, w.Traceparent, msg.ImpactPossible)
+			verdicts{p}.nameRun(m, w)
+			p.channels.Send(f.Record, m, to.Origin)
 			continue
 		}
 		p.answers.Complete(f.Record, answer)

@@ -368,7 +368,7 @@ func TestSchemaAndGoStructsHaveTheSameFields(t *testing.T) {
 		Record{}, Ref{}, Payload{}, Header{}, Error{}, MessageID{}, ReplyTo{}, Identity{}, Message{}, Reminder{},
 		Answer{}, AttemptCount{}, DeadLetter{}, Change{}, KindRule{},
 		Workflow{}, Delivery{}, Step{}, Entry{}, Task{}, Retry{}, Retries{}, TaskName{},
-		Holder{}, LockKey{}, LockChange{}, LockHolder{}, Prepared{}, Lineage{}, Origin{}, Undo{}, Restart{}, Drop{}, Claim{}, Ticket{}, Draw{},
+		Holder{}, LockKey{}, LockChange{}, LockHolder{}, Prepared{}, Lineage{}, Verdict{}, RunVerdict{}, Origin{}, Undo{}, Restart{}, Drop{}, Claim{}, Ticket{}, Draw{},
 	} {
 		owner := reflect.TypeOf(v)
 		message := messages.ByName(protoreflect.Name(owner.Name()))
@@ -380,7 +380,7 @@ func TestSchemaAndGoStructsHaveTheSameFields(t *testing.T) {
 			t.Errorf("message %s of the schema has %d fields, the Go struct has %d", owner.Name(), got, want)
 		}
 	}
-	if got, want := messages.Len(), 37; got != want { // MessageIDs has no struct of its own
+	if got, want := messages.Len(), 39; got != want { // MessageIDs has no struct of its own
 		t.Errorf("the schema has %d messages, this test knows %d", got, want)
 	}
 }

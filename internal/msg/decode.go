@@ -120,7 +120,7 @@ func (d *Decoder) Message() *Message {
 		case 1:
 			m.ID = s.MessageID()
 		case 2:
-			m.Kind = MessageKind(s.Enum(uint8(MessagePermit)))
+			m.Kind = MessageKind(s.Enum(uint8(MessageVerdictAck)))
 		case 3:
 			m.Sender = s.Ref()
 		case 4:

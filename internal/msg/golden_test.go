@@ -114,6 +114,7 @@ func goldenWorkflows(account Ref) []goldenRecord {
 		{"workflow-outline", &Record{Kind: RecordStep, Index: 21, Instance: account, Changes: []Change{{Kind: ChangeAppend, Field: JournalField,
 			Value: AppendEntry(nil, &Entry{Steps: []Step{{Kind: StepActivity, Input: Payload{Body: []byte(`"…"`)}, InputBytes: 2000, ValueHash: Fingerprint{9}}}})}}}},
 		{"workflow-restarted-safely", goldenSafeRestart()},
+		{"workflow-verdicts", goldenVerdicts()},
 		{"workflow-unfinished", &Record{Kind: RecordStep, Index: 30, Instance: account, Workflow: &Workflow{Run: 19, Unfinished: true},
 			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 30, Unfinished: true})}}}},
 		{"tickets", &Record{Kind: RecordStep, Index: 32, Instance: account, Workflow: &Workflow{Run: 19, Queued: true, Sent: true, Permits: "orders/"},
@@ -400,6 +401,19 @@ func goldenDraws() *Record {
 		Workflow: &Workflow{Run: 23, Status: WorkflowRunning, Seed: Fingerprint{5, 15: 6},
 			Begin: []Delivery{{Kind: DeliveryRestart, Step: 2, Restart: &Restart{Draws: draws[1:]}}}},
 		Tasks: []Task{{Run: 23, Step: 2, Activity: "charge", Attempt: 1, Nonce: 1<<63 + 1}}}
+}
+
+func goldenVerdicts() *Record {
+	order := Ref{Kind: "order", Key: "7"}
+	sent := RunVerdict{Run: Holder{Workflow: Ref{Kind: "pay", Key: "7"}, Run: 9}, Verdict: Verdict{Unread: AllRead, Repeats: true}}
+	return &Record{Kind: RecordStep, Index: 24, Instance: order,
+		Changes: []Change{{Kind: ChangePut, Field: VerdictsField, Key: "24.0"}},
+		Outbox: []*Message{
+			{Kind: MessageVerdict, Sender: order, Target: sent.Run.Workflow, Handler: "24.0", Payload: sent.Payload()},
+			{Kind: MessageVerdictAck, Target: order, Handler: "24.0"},
+		},
+		Workflow: &Workflow{Run: 24, Status: WorkflowRunning, Begin: []Delivery{{Kind: DeliveryOutcome, Step: 1, Name: "9"}},
+			Lineage: &Lineage{Options: RestartRepeatCompleted, Verdict: Verdict{Unread: 3, Covered: true}}}}
 }
 
 func goldenSafeRestart() *Record {

@@ -218,6 +218,7 @@ type Request struct {
 	Refs        []Ref          // OperationRaise
 	Holder      Holder         // OperationRelease, OperationPending; with Steps of Target, a Run that is not 0 must be the present one
 	Steps       []StepNumber   // OperationPending, OperationRestart, OperationRetryStep, OperationFailStep
+	Plan        *RestartPlan   // OperationRestart; nil until a refusal with Reply.Workflow has asked for it
 	Restart     RestartOptions // OperationRestart
 	Exact       bool           // refuse an input with unknown fields
 	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
@@ -231,6 +232,7 @@ type Reply struct {
 	Payload     Payload
 	Err         *Error
 	Found       bool
+	Rules       Rules // OperationHistory: those that a restart would follow
 	Version     Index // OperationInspect: index of the last change
 	State       *Snapshot
 	Status      Status
@@ -334,9 +336,11 @@ const (
 	MessageActivityOutcome
 	MessageSignal
 	MessageTimer
-	MessageDelete // a call that deletes the entity
-	MessageExists // a call that reports whether the entity exists, as JSON
-	MessagePermit // from a queue: see Note
+	MessageDelete     // a call that deletes the entity
+	MessageExists     // a call that reports whether the entity exists, as JSON
+	MessagePermit     // from a queue: see Note
+	MessageVerdict    // from a restart: see RunVerdict
+	MessageVerdictAck // confirms the MessageVerdict with the same Handler
 )
 
 // MessageID identifies a message between two partitions. Number 0 means no message.

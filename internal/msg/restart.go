@@ -73,14 +73,18 @@ type RestartOptions uint32
 
 // The options of restarts.
 const (
-	RestartForce       RestartOptions = 1 << iota // keep steps that were undone, and repeat compensations
-	RestartDropSignals                            // leave out the signals that were not received before the step
-	RestartChildren                               // start failed children anew
-
+	RestartForce           RestartOptions = 1 << iota // keep steps that were undone, and repeat compensations
+	RestartDropSignals                                // leave out the signals that were not received before the step
+	RestartChildren                                   // start failed children anew
+	RestartKeepCompleted                              // completed children that may have been undone keep their results
+	RestartRepeatCompleted                            // such children run again
 )
 
 // Has reports whether the set has an option.
 func (o RestartOptions) Has(option RestartOptions) bool { return o&option != 0 }
+
+// HasAnswer reports whether the operator has decided about completed children.
+func (o RestartOptions) HasAnswer() bool { return o.Has(RestartKeepCompleted | RestartRepeatCompleted) }
 
 // Restart is the content of a DeliveryRestart. It includes that of the earlier ones that the cut has
 // removed.
@@ -101,16 +105,17 @@ type Drop struct {
 // Lineage is the part of a Workflow that tells how the run came about and who has stopped it.
 type Lineage struct {
 	Earlier      uint32         // number of runs that the id had before this one, without the rounds of Tail
-	From         StepNumber     // of the restart that began it; 0 means the beginning
-	Options      RestartOptions // of that restart
+	Options      RestartOptions // of the restart that began it
+	From         StepNumber     // of that restart; 0 means the beginning
 	RestartedBy  *Origin        // of that restart, or of the start that has replaced a run
-	Replaced     bool           // a start began it, not a restart; release 0.4.0 has not recorded this
 	CancelledBy  *Origin
 	TerminatedBy *Origin
-	Renewal      string // names the restart with RestartChildren that began this run or an ancestor; empty means none
-	Superseded   bool   // it was cancelled because another run replaces its parent
+	Renewal      string  // names the restart with RestartChildren that began this run or an ancestor; empty means none
+	Verdict      Verdict // of the restart of an ancestor
+	Replaced     bool    // a start began it, not a restart; release 0.4.0 has not recorded this
+	Superseded   bool    // it was cancelled because another run replaces its parent
 
-	// Completed children that a compensation may have undone start anew.
+	// Restarts before ReaderRules have no verdicts. They note here which completed children start anew.
 	Undone   string // a hash of each such child of earlier runs
 	UndoneAt Time   // of the last turn of the latest of those runs
 	Redoes   Time   // HeaderUndone of the start that began this run; it applies to all its children

@@ -129,6 +129,7 @@ func appendLineageField(b []byte, field FieldNumber, l *Lineage) []byte {
 	b = appendOriginField(b, 6, l.TerminatedBy)
 	b = AppendStringField(b, 7, l.Renewal)
 	b = AppendBoolField(b, 8, l.Superseded)
+	b = appendVerdictField(b, 9, l.Verdict)
 	b = AppendStringField(b, 1130, l.Undone)
 	b = AppendTimeField(b, 1131, l.UndoneAt)
 	b = AppendTimeField(b, 1132, l.Redoes)
@@ -156,6 +157,8 @@ func (d *Decoder) lineage() *Lineage {
 			l.Renewal = s.Text()
 		case 8:
 			l.Superseded = s.Bool()
+		case 9:
+			l.Verdict = s.verdict()
 		case 1130:
 			l.Undone = s.Text()
 		case 1131:

@@ -202,7 +202,7 @@ type DeliveryKind uint8
 // The delivery kinds.
 const (
 	DeliveryStart   DeliveryKind = iota + 1 // Payload is the input, and Name that of the caller
-	DeliveryOutcome                         // Payload or Err is the result of Step
+	DeliveryOutcome                         // Payload or Err is the result of Step; see also ChildRun
 	DeliverySignal                          // the signal Name, with Payload
 	DeliveryCancel                          // a request to stop
 	DeliveryRestart                         // the journal before Step is that of an earlier run, and this run continues it

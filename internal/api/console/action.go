@@ -42,6 +42,7 @@ type plan struct {
 	Type     string          // a text that the user has to type
 	NewInput bool            // the question offers a field for another input
 	Options  []option        // of the question, and of each call
+	Children *answer.Bulk    // of restarts: has the decisions about their completed children
 	Instead  string          // a stronger action that the question offers
 	Form     url.Values      // the hidden fields of the question
 
@@ -54,10 +55,11 @@ type plan struct {
 	then    string      // the next page; by default the previous one
 }
 
-// option is a checkbox of a question, and a parameter of the HTTP interface.
+// option is a checkbox or a choice of a question, and a parameter of the HTTP interface.
 type option struct {
 	Name, Label string
-	Required    bool // the server would refuse the action without it
+	Required    bool     // the server would refuse the action without it
+	Choices     []string // its values; nil for a checkbox
 }
 
 func (v *visit) plan() (*plan, error) {

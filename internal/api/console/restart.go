@@ -17,10 +17,12 @@ var (
 	restartChildren = option{Name: "restart_children", Label: "Start children anew that have failed or were stopped"}
 	force           = option{Name: "force", Label: "Restart even if a step that is kept was undone, or a compensation runs again"}
 	repeat          = option{Name: "force", Label: "Restart even if steps that may have taken effect run again"}
+
+	completedChildren = option{Name: "completed_children", Label: "Completed children that may have been undone", Choices: []string{"keep", "repeat"}}
 )
 
 func restart(v *visit, form url.Values) (*plan, error) {
-	p, err := runs.action("restart", plan{Command: "Restart %s", done: "Restarted %s", Options: []option{restartChildren}, repeats: true,
+	p, err := runs.action("restart", plan{Command: "Restart %s", done: "Restarted %s", Options: []option{restartChildren, completedChildren}, repeats: true,
 		Effect: "The present run ends, and another one begins with the same input. It does all steps again, and gets none of the earlier signals."})(v, form)
 	if err == nil && len(p.Subjects) == 1 {
 		p.NewInput, p.calls[0].address = true, pass(p.calls[0].address, form, "run")
@@ -30,7 +32,7 @@ func restart(v *visit, form url.Values) (*plan, error) {
 }
 
 func restartFailed(v *visit, form url.Values) (*plan, error) {
-	p, err := runs.action("restart", plan{Command: "Restart %s from the failed step", done: "Restarted %s", Options: []option{repeat}, repeats: true,
+	p, err := runs.action("restart", plan{Command: "Restart %s from the failed step", done: "Restarted %s", Options: []option{repeat, completedChildren}, repeats: true,
 		Effect: "Each run keeps the results of the steps before its own failure. A run that would repeat a successful step is refused."})(v, form)
 	if err != nil {
 		return nil, err
@@ -42,8 +44,10 @@ func restartFailed(v *visit, form url.Values) (*plan, error) {
 }
 
 // warnOfRepeats adds the steps that the restarts of a plan would repeat, if they were forced, to its warning.
+// It also lists their completed children.
 func (v *visit) warnOfRepeats(p *plan) {
 	var sum answer.Repeats
+	p.Children = new(answer.Bulk)
 	for _, c := range p.calls {
 		var dry answer.Bulk
 		err := v.api.read(post(set(c.address, "dry_run", true, "force", true), nil), &dry)
@@ -52,10 +56,12 @@ func (v *visit) warnOfRepeats(p *plan) {
 			return
 		}
 		sum = sum.Add(dry.Repeats)
+		p.Children.AddChildren(dry.Children)
+		p.Children.MoreChildren += dry.MoreChildren
 	}
 	switch {
 	case sum == answer.Repeats{}:
-	case slices.Contains(p.Options, repeat):
+	case slices.ContainsFunc(p.Options, func(o option) bool { return o.Label == repeat.Label }):
 		p.Warning = fmt.Sprintf("With the option below, %s.", sum)
 		if sum.Others > 0 {
 			p.Warning += " An activity that has panicked runs again also without it."
@@ -74,7 +80,7 @@ func restartFrom(v *visit, form url.Values) (*plan, error) {
 	var last, at stepPage
 	err := cmp.Or(v.api.get(steps, &last), v.api.get(set(steps, "before", from+1, "limit", 1), &at))
 	p := plan{Command: "Restart %s", done: "Restarted %s", then: ui("workflows", t.kind, t.key), Warning: restartWarning(&last, from),
-		Options: []option{dropSignals, restartChildren}, repeats: true,
+		Options: []option{dropSignals, restartChildren, completedChildren}, repeats: true,
 		Effect: "A new run keeps the results of the earlier steps, and does this step and all later ones again. It gets the same signals."}
 	if from > last.RestartSafe {
 		p.Options = append(p.Options, force)

@@ -76,7 +76,7 @@ func TestChangeAcceptsAnEmptyBody(t *testing.T) {
 // parameterSamples have valid values, other than those of samples. The default is true.
 var parameterSamples = map[string]string{
 	"name": "order", "kind": "cart", "is": "failed", "for": "lock", "since": "2h", "until": "1h", "at": "2027-01-01T00:00:00Z",
-	"cause": "0123456789abcdef", "from": "2", "run": "2", "to": "3", "delay": "1h", "wait": "1h", "on_conflict": "reject",
+	"cause": "0123456789abcdef", "from": "2", "run": "2", "to": "3", "delay": "1h", "wait": "1h", "on_conflict": "reject", "completed_children": "keep",
 }
 
 func TestEachParameterOfAChangeHasAnEffect(t *testing.T) {

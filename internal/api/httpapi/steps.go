@@ -74,6 +74,8 @@ func restartParameters() []object {
 		flagParameter("force", "Also keep steps that a compensation may have undone, and repeat compensations"),
 		flagParameter("drop_signals", "Leave out the signals that were not received before the step"),
 		flagParameter("restart_children", "Start failed, cancelled and terminated children anew"),
+		described(queryParameter("completed_children", object{"type": "string", "enum": []string{client.KeepCompleted, client.RepeatCompleted}}),
+			"Keep or repeat the completed children about which the restart cannot decide"),
 	}
 }
 
@@ -84,6 +86,7 @@ func setRestart(asked *client.Request, values url.Values) *msg.Error {
 	asked.Force, errs[1] = boolean(values, "force")
 	asked.DropSignals, errs[2] = boolean(values, "drop_signals")
 	asked.RestartChildren, errs[3] = boolean(values, "restart_children")
+	asked.CompletedChildren = values.Get("completed_children")
 	return cmp.Or(errs[:]...)
 }
 
@@ -104,7 +107,8 @@ func restartStep(values url.Values) (uint64, *msg.Error) {
 func bulkRequest(r *http.Request, subject msg.Subject, operation msg.Operation) (msg.Request, *msg.Error) {
 	var asked client.Request
 	err := setRestart(&asked, r.URL.Query())
-	request := msg.Request{Operation: operation, Restart: translate.RestartOptions(&asked)}
+	options, badOption := translate.RestartOptions(&asked)
+	request := msg.Request{Operation: operation, Restart: options}
 	if asked.Step > 0 {
 		request.Steps = []msg.StepNumber{msg.StepNumber(asked.Step)}
 	}
@@ -115,7 +119,7 @@ func bulkRequest(r *http.Request, subject msg.Subject, operation msg.Operation) 
 		translate.SetCaller(&request, callerName(r))
 		translate.SetReason(&request, reasonOf(r.Header.Get(headerReason)))
 	}
-	return request, err
+	return request, cmp.Or(err, badOption)
 }
 
 func restart(c call) (any, *msg.Error) {

@@ -93,6 +93,8 @@ func lanesOf(rows []msg.Row) (lanes [][]*msg.Row) {
 
 // addResult adds the result or the error of one row.
 func addResult(result *answer.Bulk, row *msg.Row, one answer.Bulk, err *msg.Error) {
+	result.AddChildren(one.Children)
+	result.MoreChildren += one.MoreChildren
 	if err == nil {
 		result.Done, result.Skipped, result.Repeats = result.Done+one.Done, result.Skipped+one.Skipped, result.Repeats.Add(one.Repeats)
 	} else if result.Failed++; result.Failed <= failuresMax {
@@ -123,6 +125,7 @@ func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, s
 		}
 		if shared.Operation == msg.OperationRestart {
 			request.Holder.Run = now.Workflow.Run
+			return translate.Restart(ctx, r.config.Door, request).Err
 		}
 	}
 	return r.config.Door.Do(ctx, request).Err

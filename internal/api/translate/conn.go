@@ -195,8 +195,12 @@ func (c *conn) ask(ctx context.Context, request *msg.Request) msg.Reply {
 // request is known.
 func (c *conn) repeat(ctx context.Context, t *trip) (known bool) {
 	return c.retry.Repeat(ctx, func() retry.Result {
-		c.doInto(ctx, t.beginAttempt(), &t.reply)
-		t.endAttempt()
+		if t.request.Operation == msg.OperationRestart {
+			t.reply = Restart(ctx, c.door, &t.request)
+		} else {
+			c.doInto(ctx, t.beginAttempt(), &t.reply)
+			t.endAttempt()
+		}
 		return resultOf(failure(t.request.Operation, &t.reply))
 	})
 }

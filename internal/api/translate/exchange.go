@@ -41,9 +41,12 @@ func Exchange(ctx context.Context, d Door, p *Parsed, now func() time.Time) (Res
 	}
 	asked := *request // the Door owns the original
 	var reply msg.Reply
-	if p.waits() {
+	switch {
+	case p.waits():
 		reply = doAndWait(ctx, d, request, p.WaitMax, now)
-	} else {
+	case request.Operation == msg.OperationRestart:
+		reply = Restart(ctx, d, request)
+	default:
 		reply = do(ctx, d, request)
 	}
 	answered, err := render(ctx, d, &p.Request, &asked, &reply, p.Journal)

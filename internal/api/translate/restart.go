@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
+	"github.com/holdfast-io/holdfast/internal/engine/rewind/family"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -15,7 +16,16 @@ import (
 // This file translates the options of restarts, and describes who has acted on a run.
 
 // RestartOptions returns the options of a restart.
-func RestartOptions(r *client.Request) (options msg.RestartOptions) {
+func RestartOptions(r *client.Request) (options msg.RestartOptions, _ *msg.Error) {
+	switch r.CompletedChildren {
+	case "":
+	case client.KeepCompleted:
+		options = msg.RestartKeepCompleted
+	case client.RepeatCompleted:
+		options = msg.RestartRepeatCompleted
+	default:
+		return 0, msg.Invalid("completed_children is %.100q: want keep or repeat", r.CompletedChildren)
+	}
 	if r.Force {
 		options |= msg.RestartForce
 	}
@@ -25,7 +35,18 @@ func RestartOptions(r *client.Request) (options msg.RestartOptions) {
 	if r.RestartChildren {
 		options |= msg.RestartChildren
 	}
-	return options
+	return options, nil
+}
+
+// completedChildren returns the operator's answer in the options of a restart, or "".
+func completedChildren(options msg.RestartOptions) string {
+	switch {
+	case options.Has(msg.RestartKeepCompleted):
+		return client.KeepCompleted
+	case options.Has(msg.RestartRepeatCompleted):
+		return client.RepeatCompleted
+	}
+	return ""
 }
 
 // ExplainRestart returns an error, which may be nil. It rewords the refusal of msg.FailedStep by an older node.
@@ -36,13 +57,14 @@ func ExplainRestart(err *msg.Error) *msg.Error {
 	return err
 }
 
-// DryRestart returns the steps that a restart of a run would repeat, or its refusal. It only reads the journal.
+// DryRestart returns the steps that a restart of a run would repeat, or its refusal. It only reads journals.
+// A refusal because of undecided children comes with their list.
 func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request) (answer.Bulk, *msg.Error) {
-	reply := d.Do(ctx, &msg.Request{Operation: msg.OperationHistory, Mode: msg.ModeWorkflow, Target: target})
+	reply, err := readForRestart(ctx, d, target, restart.Restart)
 	w := reply.Workflow
 	switch {
-	case reply.Err != nil || w == nil:
-		return answer.Bulk{}, cmp.Or(reply.Err, NeverBegun(target))
+	case err != nil:
+		return answer.Bulk{}, err
 	case len(restart.Steps)+len(restart.Payload.Body) > 0 && isForeign(d, target.Kind):
 		return answer.Bulk{}, msg.Invalid("%s restarts only from its beginning: give no step and no input", target)
 	case w.Tombstone:
@@ -55,7 +77,16 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 	if err == nil && !w.Paused { // the journal of a paused run may lack the end of a child
 		err = rewind.RefuseOpenChild(restart.Restart, w, stored, nil)
 	}
-	return answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: r.Activities, Others: r.Others}}, err
+	counted := answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: r.Activities, Others: r.Others}}
+	if err != nil || !reply.Rules.Unified() || isForeign(d, target.Kind) {
+		return counted, err
+	}
+	_, children, err := planRestart(ctx, d, target, restart, &reply)
+	if err != nil {
+		return counted, err
+	}
+	counted.AddChildren(children)
+	return counted, refuseUndecided(children)
 }
 
 // CalleesOfRestart returns the children and the tail call's target that a run calls again after a restart.
@@ -71,6 +102,15 @@ func CalleesOfRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.
 		step = ledger.FromFailed(restart.Restart)
 	}
 	return ledger.Callees(step), err
+}
+
+// firstStep returns the step from which a restart that is not refused begins, or 0 for the beginning.
+func firstStep(restart *msg.Request, old family.History) msg.StepNumber {
+	if len(restart.Steps) == 0 {
+		return 0
+	}
+	cut, _ := rewind.Before(restart.Steps[0], restart.Restart, old.Workflow, old.Journal, old.Workflow.Begin)
+	return cut.From
 }
 
 func repeatsOf(restart *msg.Request, w *msg.Workflow, stored [][]byte) (rewind.Repeats, *msg.Error) {
@@ -108,6 +148,7 @@ func lineageOf(w *msg.Workflow) answer.Lineage {
 		shown.Restarted = &answer.Restart{
 			By: originOf(l.RestartedBy), Replaced: l.Replaced, From: uint64(l.From), Force: l.Options.Has(msg.RestartForce),
 			DropSignals: l.Options.Has(msg.RestartDropSignals), RestartChildren: l.Options.Has(msg.RestartChildren),
+			CompletedChildren: completedChildren(l.Options),
 		}
 	}
 	return shown

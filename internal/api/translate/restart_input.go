@@ -51,7 +51,13 @@ func DryRestartOf(ctx context.Context, d Door, p *Parsed, now func() time.Time) 
 	if err != nil {
 		return answer.Bulk{}, err
 	}
-	return DryRestart(ctx, d, request.Target, request)
+	counted, err := DryRestart(ctx, d, request.Target, request)
+	if err == nil || len(counted.Children) == 0 {
+		return counted, err
+	}
+	counted.Failed = 1 // the operator needs the list to answer the refusal
+	counted.Failures = []answer.BulkFailure{{Kind: p.Kind, Key: p.Key, Error: *failureOf(err)}}
+	return counted, nil
 }
 
 // objectOf returns the members of a JSON object, or nil for any other text.

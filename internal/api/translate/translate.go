@@ -174,8 +174,10 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 	case msg.OperationWatch, msg.OperationProgress:
 		request.Wait, request.Version = r.Operation != client.Progress, msg.Index(r.Version)
 	case msg.OperationRestart, msg.OperationRetryStep, msg.OperationFailStep:
-		request.Holder.Run, request.Restart = msg.Index(r.Run), RestartOptions(r)
-		err = setStep(request, r)
+		request.Holder.Run = msg.Index(r.Run)
+		if request.Restart, err = RestartOptions(r); err == nil {
+			err = setStep(request, r)
+		}
 	case msg.OperationSubmit:
 		if isStart(request) {
 			err = setStart(request, r)

@@ -121,7 +121,8 @@ func (j *job) placeMessages() {
 		switch {
 		case m.Kind == msg.MessageReply && !m.ReplyTo.Workflow():
 			j.send(m.Message, m.ReplyTo.Origin)
-		case m.Kind == msg.MessageLockRelease, m.Kind == msg.MessageEventCommit, m.Kind == msg.MessageEventAbort, m.Kind == msg.MessagePermit:
+		case m.Kind == msg.MessageLockRelease, m.Kind == msg.MessageEventCommit, m.Kind == msg.MessageEventAbort, m.Kind == msg.MessagePermit,
+			m.Kind == msg.MessageVerdict, m.Kind == msg.MessageVerdictAck:
 			j.send(m.Message, j.place(m.Target))
 		default:
 			accepted = append(accepted, m)

@@ -84,7 +84,7 @@ func (l *Ledger) renewIDs(step msg.StepNumber, run msg.Index, journal []msg.Entr
 		renewed := false
 		for i := range entries[n].Draws {
 			d := &entries[n].Draws[i]
-			if d.Kind == msg.DrawID && !d.Seed.IsZero() && l.effectAfter(d.Step) >= step && l.isVoided(d, l.stepsFor(d, all)) {
+			if l.renews(d, step, all) {
 				d.Seed = msg.FingerprintOf(string(d.Seed[:]), strconv.FormatUint(uint64(run), 10))
 				renewed = true
 			}
@@ -94,4 +94,9 @@ func (l *Ledger) renewIDs(step msg.StepNumber, run msg.Index, journal []msg.Entr
 		}
 	}
 	return nil
+}
+
+// renews reports whether a restart from a step gives other values to a draw that it keeps.
+func (l *Ledger) renews(d *msg.Draw, step msg.StepNumber, all uses) bool {
+	return l.undone > 0 && d.Kind == msg.DrawID && !d.Seed.IsZero() && l.effectAfter(d.Step) >= step && l.isVoided(d, l.stepsFor(d, all))
 }

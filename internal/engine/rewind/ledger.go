@@ -32,6 +32,10 @@ type Ledger struct {
 	firstEffect, lastEffect msg.StepNumber // 0 means none
 	undone                  msg.StepNumber // the earliest effect that may have been undone; 0 means none
 
+	ending      string         // code and message of the error of an ended run
+	restartedAt msg.StepNumber // the step of the last restart
+	awaitsTail  bool           // a cancellation would reach the target of the tail call
+
 	journal []msg.Entry
 	voiding *voiding // see voids; nil until it is needed
 }
@@ -43,7 +47,9 @@ type ledgerStep struct {
 	input      []byte // may be an outline
 	opaque     bool   // the journal does not show all values that it has used
 	reads      bool
-	underLock  bool // it is a message that carries the lock
+	abandoned  bool      // it is a child that outlives the run
+	childRun   msg.Index // see msg.Delivery.ChildRun
+	underLock  bool      // it is a message that carries the lock
 	ended      bool
 	byOperator bool // its outcome has come from outside
 	err        *msg.Error
@@ -57,9 +63,13 @@ type ledgerStep struct {
 func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger {
 	l := &Ledger{marked: w.Marked, tail: w.Next, concluded: w.Status.Ended() && w.Status != msg.WorkflowTerminated}
 	l.journal = journal
+	l.awaitsTail = !w.NextCaller.IsZero()
+	if w.Err != nil {
+		l.ending = w.Err.Code + " " + w.Err.Message
+	}
 	l.borrows = !w.Hold.IsZero() && len(w.Locks) > 0
 	if w.Status == msg.WorkflowFailed && w.Err != nil {
-		l.failure = w.Err.Code + " " + w.Err.Message
+		l.failure = l.ending
 		l.message, l.causes = w.Err.Message, w.Err.Steps
 	}
 	for e := range journal {
@@ -103,7 +113,7 @@ func (l *Ledger) add(s *msg.Step) {
 	opaque := s.InputBytes > msg.StepInputMax || s.Kind == msg.StepLocal && s.InputBytes == 0
 	l.steps = append(l.steps, ledgerStep{
 		kind: s.Kind, undo: s.Undo, ended: ended, name: s.Name, err: s.Err, retries: s.Retries,
-		input: s.Input.Body, opaque: opaque, reads: s.IsRead(), underLock: s.IsUnderLock(),
+		input: s.Input.Body, opaque: opaque, reads: s.IsRead(), underLock: s.IsUnderLock(), abandoned: s.IsAbandoned(),
 	})
 	number := msg.StepNumber(len(l.steps))
 	if s.Undo.From > 0 {
@@ -136,6 +146,7 @@ func (l *Ledger) deliver(deliveries []msg.Delivery) {
 			}
 			s.ended, s.err, s.retries, s.endedAfter = true, d.Err, d.Retries, msg.StepNumber(len(l.steps))
 			s.byOperator = d.By != nil
+			s.childRun = d.ChildRun()
 			if s.err != nil && s.kind == msg.StepChild && l.stopping && d.Step <= l.cancelAt {
 				l.cancelled = append(l.cancelled, d.Step)
 			}
@@ -143,6 +154,7 @@ func (l *Ledger) deliver(deliveries []msg.Delivery) {
 			l.startsAnew = l.startsAnew || len(l.steps) == 0
 			l.noteStop(msg.StepNumber(len(l.steps)))
 		case d.Kind == msg.DeliveryRestart && d.Restart != nil:
+			l.restartedAt = d.Step
 			if l.earlier = *d.Restart; len(d.Restart.Skipped) > 0 {
 				l.closeAt = earliest(l.closeAt, d.Step)
 			}

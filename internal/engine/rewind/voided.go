@@ -8,6 +8,7 @@ import (
 )
 
 // This file finds the drawn values that a compensation may have voided. A partner may refuse or skip a request with them.
+// Its guesses are frozen: a change would give other tokens to restarts that work.
 
 // voiding describes the compensations that have run.
 type voiding struct {

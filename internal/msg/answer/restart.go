@@ -1,6 +1,9 @@
 package answer
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Origin is the source of a signal or a request. It has no caller if the server has no logins.
 type Origin struct {
@@ -24,6 +27,8 @@ type Restart struct {
 	Force           bool    `json:"force,omitempty"`
 	DropSignals     bool    `json:"drop_signals,omitempty"`
 	RestartChildren bool    `json:"restart_children,omitempty"`
+
+	CompletedChildren string `json:"completed_children,omitempty"` // keep or repeat
 }
 
 // KeptRun is a run of an id, without its result.
@@ -67,4 +72,41 @@ func (r Repeats) String() string {
 		text += ", and " + count(r.Others, "other step", "other steps") + " that may have taken effect"
 	}
 	return text
+}
+
+// CompletedChild is the decision of a restart about a child that the new run could call again.
+type CompletedChild struct {
+	Name     string `json:"name,omitempty"` // absent outside the caller's limits, like the id and the run
+	ID       string `json:"id,omitempty"`
+	Run      uint64 `json:"run,omitempty"`
+	Decision string `json:"decision"` // keep, repeat or undecided
+	Reason   string `json:"reason"`
+}
+
+// IsUndecided reports whether the child needs the operator's answer.
+func (c CompletedChild) IsUndecided() bool { return c.Decision == "undecided" }
+
+// Label names the child in a text.
+func (c CompletedChild) Label() string {
+	if c.Name == "" {
+		return "outside your limits"
+	}
+	return c.Name + "/" + c.ID
+}
+
+// childrenListedMax bounds the children in the answer to a dry run, as in a page of a list.
+const childrenListedMax = 1000
+
+// AddChildren lists more children. The undecided ones come first, and then those that run again.
+func (b *Bulk) AddChildren(children []CompletedChild) {
+	if len(children) == 0 {
+		return
+	}
+	order := []string{"undecided", "repeat", "keep"}
+	all := slices.Concat(b.Children, children)
+	slices.SortStableFunc(all, func(x, y CompletedChild) int {
+		return slices.Index(order, x.Decision) - slices.Index(order, y.Decision)
+	})
+	b.Children = all[:min(len(all), childrenListedMax)]
+	b.MoreChildren += len(all) - len(b.Children)
 }

@@ -341,6 +341,9 @@ type Bulk struct {
 	DryRun  bool      `json:"dry_run,omitempty"` // nothing was done, and Failed counts the restarts that would be refused
 	AsOf    time.Time `json:"as_of,omitzero"`    // of a dry run: the until of an action on these rows
 	Repeats Repeats   `json:"repeats,omitzero"`  // of a dry run; absent if there are none
+
+	Children     []CompletedChild `json:"completed_children,omitempty"`      // of the dry run of a restart: the first 1,000
+	MoreChildren int              `json:"more_completed_children,omitempty"` // the number of the others
 }
 
 // BulkFailure is the error of an action on one run, entity or dead letter.

@@ -115,7 +115,7 @@ func (r *Revisions) add(t *trail, stored []byte) {
 
 // changesState is false for the bookkeeping of an initialiser.
 func changesState(c msg.Change) bool {
-	return c.Field != msg.JournalField && c.Field != msg.PromisesField
+	return c.Field != msg.JournalField && c.Field != msg.PromisesField && c.Field != msg.VerdictsField
 }
 
 // fold adds the revision of a record. A patch has only the new bytes, so its revision is partial

@@ -52,6 +52,8 @@ func (v verdict) ofMessage(m *msg.Message) Fate {
 	switch {
 	case m.Kind == msg.MessageLockRequest || m.Kind == msg.MessageLockRelease: // a run that lacks the reply breaks the second law
 		return followed
+	case m.Kind == msg.MessageVerdict || m.Kind == msg.MessageVerdictAck: // so does a restarted run that never begins
+		return followed
 	case m.Kind == msg.MessageReply || m.Kind == msg.MessageActivityOutcome && m.Handler == msg.HandlerRun:
 		return v.ofReply(m)
 	case v.buries(m):

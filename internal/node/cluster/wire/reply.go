@@ -28,6 +28,7 @@ func (r *reply) Fields(v *codec.Visitor) {
 	codec.OptionalAs(v, 18, &r.Unheard, func(u *msg.Unheard) codec.Noun { return (*unheard)(u) })
 	codec.OptionalAs(v, 19, &r.Details, func(d *msg.Details) codec.Noun { return (*details)(d) })
 	ticketField(v, 20, &r.Ticket)
+	codec.Number(v, 21, 32, &r.Rules)
 	codec.OptionalAs(v, 40, &r.Findings, func(f *msg.Findings) codec.Noun { return (*findings)(f) })
 }
 

@@ -36,7 +36,24 @@ func (r *request) Fields(v *codec.Visitor) {
 	v.Bool(26, &r.Hidden)
 	v.Bool(27, &r.Bare)
 	codec.Number(v, 30, 32, &r.Restart)
+	codec.OptionalAs(v, 31, &r.Plan, func(p *msg.RestartPlan) codec.Noun { return (*restartPlan)(p) })
 	codec.OptionalAs(v, 40, &r.Survey, func(s *msg.Survey) codec.Noun { return (*survey)(s) })
+}
+
+type restartPlan msg.RestartPlan
+
+func (p *restartPlan) Fields(v *codec.Visitor) {
+	v.Fingerprint(1, &p.Basis)
+	codec.RepeatedAs(v, 2, &p.Verdicts, func(r *msg.RunVerdict) codec.Noun { return (*runVerdict)(r) })
+}
+
+type runVerdict msg.RunVerdict
+
+func (r *runVerdict) Fields(v *codec.Visitor) {
+	codec.Stored(v, 1, &r.Run, msg.AppendHolderField, (*msg.Decoder).Holder)
+	codec.Number(v, 2, 32, &r.Verdict.Unread)
+	v.Bool(3, &r.Verdict.Repeats)
+	v.Bool(4, &r.Verdict.Covered)
 }
 
 type promiseID msg.PromiseID

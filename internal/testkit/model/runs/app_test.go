@@ -71,6 +71,7 @@ func (p *program) app() *holdfast.App {
 		lockedLoop.Handle(p.pass).Locks(ownKey),
 		parentFlow.Handle(func(ctx flow, in task) (task, error) { return workflowOf(p.root).Call(ctx, "inner", in) }),
 		emptyFlow.Handle(func(_ flow, in task) (task, error) { return in, nil }),
+		agent.Handle(p.relay),
 		payment.Handle(p.collect),
 		singlePayment.Handle(p.collect).Tombstones())
 }

@@ -15,9 +15,10 @@
 //	Races    each has a loser whose partner stays down, or hangs, and which may be in a strand: outwait (Select),
 //	         outrun (Any), expire (a timeout), abort (a stop), outfail (All; with counted, a cleanup awaits the strand)
 //	Sagas    pay registers a refund before its charge, or afterwards; if delegated, a child with a fixed ID charges
-//	         (tombstones; hurried: it does not await the charge). A prepay is delegated, and is refunded by the operator
-//	         if the order stays failed. A ship fails until a restart has mend
-//	Actions  crash and stop, when n more attempts have begun (late, lasts); restart (from, failed, force, children)
+//	         (tombstones; hurried: it does not await the charge; shared: two children call it). A prepay is delegated, and
+//	         is refunded by the operator if the order stays failed. A ship fails until a restart has mend
+//	Actions  crash and stop, when n more attempts have begun (late, lasts); restart (from, failed, force, children, pause;
+//	         answer: about completed children; upwards: failed inner orders first; crashes: the server, right afterwards)
 //
 // The family of deployments has only actions:
 //

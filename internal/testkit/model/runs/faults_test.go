@@ -21,16 +21,6 @@ func openFaultOf(script string) (openFault, bool) {
 
 // openFaults is the only place that leaves anything out. The flag -with-open-faults ignores it.
 var openFaults = []openFault{{
-	script:   "restart-after-a-cleanup",
-	law:      lawBooks,
-	reason:   "a restart takes a cleanup for a refund, and repeats a completed child",
-	features: []combination{{"prepay", "cleanup", "restart"}},
-}, {
-	script:   "restart-after-the-refund-of-a-child",
-	law:      lawBooks,
-	reason:   "a restart keeps a payment that a child has refunded",
-	features: []combination{{"child", "delegated", "restart"}},
-}, {
 	script:   "removal-and-later-addition",
 	law:      lawDeployment,
 	reason:   "a removed field of an input looks renamed when any other deployment adds one",

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -81,7 +82,7 @@ func (o *operator) interrupt(n *script.Node) {
 	o.start(o.app)
 }
 
-// restart restarts the first run if it fails. The operator accepts a refusal.
+// restart restarts the first run if it fails, perhaps after its failed descendants.
 func (o *operator) restart(n *script.Node) {
 	if o.settle().Status != "failed" {
 		return
@@ -89,16 +90,52 @@ func (o *operator) restart(n *script.Node) {
 	if n.Has("mend") {
 		o.partner.mended.Store(true)
 	}
+	if n.Has("upwards") {
+		o.restartInner(n, o.root, firstID)
+	}
+	o.restartRun(n, o.first, firstID)
+}
+
+// restartInner restarts the failed orders inside of one, the innermost first.
+func (o *operator) restartInner(action, order *script.Node, path string) {
+	for _, n := range order.Body {
+		id := fmt.Sprintf("%s.%d", path, n.Line)
+		if _, begun := o.runs.Load(id); begun && o.status(workflowOf(n), id).Status == "failed" {
+			o.restartInner(action, n, id)
+			o.restartRun(action, workflowOf(n), id)
+			o.settle()
+		}
+	}
+}
+
+// restartRun restarts one run. The operator accepts a refusal.
+func (o *operator) restartRun(n *script.Node, w workflow, id string) {
+	pass(n.Time("pause"))
 	options := holdfast.RestartOptions{From: uint64(n.Int("from")), RestartChildren: n.Has("children")}
 	if n.Has("failed") {
 		options.From = holdfast.FailedStep
-		options.Force = n.Has("force")
+		options.Force = n.Has("force") || n.Has("upwards")
 	}
-	err := o.first.RestartWith(o.client, firstID, options)
-	o.noteAction(fmt.Sprintf("%s: error %v", n.Head(), err))
+	if n.Has("answer") || n.Has("upwards") {
+		options.CompletedChildren = o.answer()
+	}
+	err := w.RestartWith(o.client, id, options)
+	o.noteAction(fmt.Sprintf("%s of %s in line %d: error %v", n.Head(), id, n.Line, err))
 	if !errors.Is(err, holdfast.ErrConflict) && !errors.Is(err, holdfast.ErrInvalidArgument) {
 		o.must(err)
 	}
+	if n.Has("crashes") {
+		o.crash()
+		o.start(o.app)
+	}
+}
+
+// answer is true to the program: a failed order refunds each payment, and no prepayment.
+func (o *operator) answer() holdfast.CompletedChildren {
+	if slices.Contains(o.root.Features(), "prepay") {
+		return holdfast.KeepCompleted
+	}
+	return holdfast.RepeatCompleted
 }
 
 func (o *operator) refundPrepayments() {

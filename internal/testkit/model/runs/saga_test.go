@@ -14,6 +14,7 @@ import (
 const moment = 50 * time.Millisecond
 
 var (
+	agent         = holdfast.NewWorkflow[task, task]("agent")
 	payment       = holdfast.NewWorkflow[task, task]("payment")
 	singlePayment = holdfast.NewWorkflow[task, task]("single-payment")
 )
@@ -47,7 +48,27 @@ func charge(ctx flow, n *script.Node) error {
 	switch {
 	case n.Op == "pay" && !n.Has("delegated"):
 		return errorOf(work.Call(ctx, chargeOf(n)))
-	case n.Has("tombstones"):
+	case n.Has("shared"):
+		if _, err := agent.Call(ctx, itemOf(n)+"a", task{Line: n.Line}); err != nil {
+			return err
+		}
+		return errorOf(agent.Call(ctx, itemOf(n)+"b", task{Line: n.Line, Second: true}))
+	}
+	return delegate(ctx, n)
+}
+
+// relay is one of the two children that call the same payment. The first has a cleanup.
+func (p *program) relay(ctx flow, in task) (task, error) {
+	if !in.Second {
+		ctx.Cleanup(func(ctx flow) error {
+			return errorOf(work.Call(ctx, request{Key: ctx.ID(), Effect: done, Takes: moment}))
+		})
+	}
+	return in, delegate(ctx, p.lines[in.Line])
+}
+
+func delegate(ctx flow, n *script.Node) error {
+	if n.Has("tombstones") {
 		return errorOf(singlePayment.Call(ctx, itemOf(n), task{Line: n.Line}))
 	}
 	return errorOf(payment.Call(ctx, itemOf(n), task{Line: n.Line}))

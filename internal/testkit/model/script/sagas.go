@@ -11,7 +11,17 @@ func (g *runGenerator) saga(root *Node) {
 		g.forbid("prepay")
 	}
 	outages := g.several(0, 1, g.interruption)
-	if len(outages) > 0 {
+	if g.chance(30) {
+		// A parent would not find the completed order of a generated ID, and would buy its items again.
+		g.forbid("anonymous")
+		g.need("upwards")
+	} else {
+		g.forbid("upwards")
+	}
+	if len(outages) == 0 {
+		g.forbid("crashes")
+	} else {
+		g.maybe(root, 50, "disk", g.between(1, 20))
 		// These payments are correct only if the first attempt of their charge returns.
 		g.forbid("afterwards", "hurried")
 	}
@@ -62,9 +72,11 @@ func (g *runGenerator) purchase(n *Node) *Node {
 	switch {
 	case n.Op == "prepay":
 		g.maybe(n, 30, "tombstones")
+		g.maybe(n, 30, "shared")
 	case n.Op != "pay":
 	case g.maybe(n, 50, "delegated"):
 		_ = g.maybe(n, 25, "hurried") || g.maybe(n, 25, "tombstones")
+		g.maybe(n, 30, "shared")
 	default:
 		g.maybe(n, 50, "afterwards")
 	}
@@ -79,9 +91,13 @@ func (g *runGenerator) restart() *Node {
 	}
 	g.maybe(n, 70, "mend")
 	g.maybe(n, 60, "children")
+	g.maybe(n, 50, "answer")
+	g.maybe(n, 30, "pause", g.between(1, 130_000))
+	g.maybe(n, 50, "crashes")
+	upwards := g.maybe(n, 60, "upwards")
 	if g.maybe(n, 40, "failed") {
 		g.maybe(n, 60, "force")
-	} else {
+	} else if !upwards { // a refusal would leave a paid order inside of a failed one
 		g.maybe(n, 40, "from", g.between(1, 5))
 	}
 	return n

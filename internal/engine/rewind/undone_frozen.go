@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file finds the completed children that a compensation may have undone. With the same id, such a child would
-// return its old result and do nothing.
+// This file is frozen. It guesses the undone children for restarts before msg.ReaderRules, and honours the lineages
+// that those have stored. Package family decides for all others.
 
 // childBytes is the size of a child in msg.Lineage.Undone. It is the msg.Starter that its own children have.
 const childBytes = 8
@@ -79,8 +79,8 @@ func IsUndone(l *msg.Lineage, child msg.Ref) bool {
 }
 
 // NoteUndone writes the children that have to start anew into the lineage of the run that a restart of w begins. They
-// include those of earlier restarts that w has not reached.
-func NoteUndone(next *msg.Lineage, w *msg.Workflow, stored [][]byte) {
+// include those of earlier restarts that w has not reached. Under the unified rules, it writes only those.
+func NoteUndone(next *msg.Lineage, w *msg.Workflow, stored [][]byte, rules msg.Rules) {
 	earlier := w.LineageOrZero()
 	next.Undone, next.UndoneAt, next.Redoes = earlier.Undone, earlier.UndoneAt, earlier.Redoes
 	journal, err := Decode(stored)
@@ -96,7 +96,7 @@ func NoteUndone(next *msg.Lineage, w *msg.Workflow, stored [][]byte) {
 		}
 		hash, number := hashOf(msg.ParseRef(s.name)), msg.StepNumber(n+1)
 		reached[hash] = true
-		if l.undone > 0 && number >= max(l.undone, next.From) {
+		if !rules.Unified() && l.undone > 0 && number >= max(l.undone, next.From) {
 			undone = append(undone, hash...)
 			next.UndoneAt = max(earlier.UndoneAt+1, journal[len(journal)-1].Time)
 		}

@@ -1,0 +1,121 @@
+package translate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/rewind/family"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// This file reads the descendants of a run for its restart, on whichever nodes they are (docs/adr/0165).
+
+// plansMax bounds the plans for one restart. A run whose children change faster than they are read has to be paused.
+const plansMax = 8
+
+// Restart is Door.Do for a restart. The run's partition asks for a plan if it needs one, after it has
+// recognised a repeated request and made its own checks.
+func Restart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
+	if restart.Restart.HasAnswer() { // an older node would ignore it
+		if _, err := readForRestart(ctx, d, restart.Target, restart.Restart); err != nil {
+			return msg.Reply{Err: err}
+		}
+	}
+	reply := do(ctx, d, new(*restart))
+	for range plansMax {
+		if reply.Err == nil || reply.Workflow == nil {
+			return reply
+		}
+		plan, children, err := planRestart(ctx, d, restart.Target, restart, &reply)
+		if err == nil {
+			err = refuseUndecided(children)
+		}
+		if err != nil {
+			return msg.Reply{Err: err}
+		}
+		planned := *restart
+		planned.Plan = plan
+		reply = do(ctx, d, &planned)
+	}
+	return reply
+}
+
+// readForRestart returns the history of a run. It refuses options that the format of its data cannot honour.
+func readForRestart(ctx context.Context, d Door, target msg.Ref, options msg.RestartOptions) (msg.Reply, *msg.Error) {
+	reply := d.Do(ctx, historyRequest(msg.Holder{Workflow: target}))
+	switch {
+	case reply.Err != nil:
+		return reply, reply.Err
+	case reply.Workflow == nil:
+		return reply, NeverBegun(target)
+	case options.HasAnswer() && !reply.Rules.Unified():
+		return reply, msg.Errorf(msg.CodeConflict,
+			"a choice about completed children needs format %d: upgrade all nodes, and start them without --keep-format", msg.ReaderRules)
+	}
+	return reply, nil
+}
+
+func historyRequest(run msg.Holder) *msg.Request {
+	return &msg.Request{Operation: msg.OperationHistory, Mode: msg.ModeWorkflow, Target: run.Workflow, Holder: msg.Holder{Run: run.Run}}
+}
+
+func storedRun(reply *msg.Reply) family.History {
+	journal, _ := storedEntries(reply.State)
+	return family.History{Workflow: reply.Workflow, Journal: journal, Kept: reply.Workflows}
+}
+
+// planRestart decides about the descendants of the run in a reply.
+func planRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request, reply *msg.Reply) (*msg.RestartPlan, []answer.CompletedChild, *msg.Error) {
+	old := storedRun(reply)
+	reader := descendants{door: d, denied: map[msg.Ref]bool{}}
+	plan, err := family.Decide(family.Restart{
+		Target: target, Old: old, From: firstStep(restart, old), Options: restart.Restart, Kinds: d.Describe().Kinds,
+		Read: func(run msg.Holder) (family.History, *msg.Error) { return reader.read(ctx, run) },
+	})
+	return &plan.RestartPlan, each(plan.Children, reader.show), err
+}
+
+// descendants reads runs for a restart. The decision must not depend on the caller's limits, so it also
+// reads the runs outside of those, but does not name them.
+type descendants struct {
+	door   Door
+	denied map[msg.Ref]bool
+}
+
+func (r descendants) read(ctx context.Context, run msg.Holder) (family.History, *msg.Error) {
+	reply := r.door.Do(ctx, historyRequest(run))
+	if reply.Err != nil && reply.Err.Code == msg.CodeDenied {
+		r.denied[run.Workflow] = true
+		own := historyRequest(run)
+		own.Hidden = true
+		reply = r.door.Do(ctx, own)
+	}
+	if reply.Err != nil && (reply.Err.Code == msg.CodeNotFound || reply.Err.Code == msg.CodeInvalidArgument) { // no run can have an invalid id
+		return family.History{}, nil
+	}
+	return storedRun(&reply), reply.Err
+}
+
+func (r descendants) show(c *family.Child) answer.CompletedChild {
+	shown := answer.CompletedChild{Decision: c.Decision.String(), Reason: c.Reason}
+	if ref := c.Run.Workflow; !r.denied[ref] {
+		shown.Name, shown.ID = ref.Kind, ref.Key
+		shown.Run = uint64(c.Run.Run)
+	}
+	return shown
+}
+
+// refuseUndecided returns the refusal of a restart with undecided children, or nil.
+func refuseUndecided(children []answer.CompletedChild) *msg.Error {
+	open := slices.DeleteFunc(slices.Clone(children), func(c answer.CompletedChild) bool { return !c.IsUndecided() })
+	if len(open) == 0 {
+		return nil
+	}
+	others := ""
+	if len(open) > 1 {
+		others = fmt.Sprintf(", and %d more that a dry run lists", len(open)-1)
+	}
+	return msg.Errorf(msg.CodeConflict, "decide about the child %s (%s)%s: restart with --completed-children keep or repeat", open[0].Label(), open[0].Reason, others)
+}

@@ -1,0 +1,70 @@
+package engine
+
+import (
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file is frozen. It repeats the completed children that a restart before msg.ReaderRules has noted in a lineage.
+
+// addUndone passes the undone work of a lineage on to the start of a child.
+func addUndone(m *msg.Message, l *msg.Lineage) {
+	undone := l.Redoes
+	if rewind.IsUndone(l, m.Target) {
+		undone = max(undone, l.UndoneAt)
+	} else if l.Undone != "" {
+		m.Headers = withHeader(m.Headers, msg.HeaderReplaced, rewind.Replaced(l))
+	}
+	if undone != 0 {
+		m.Headers = withHeader(m.Headers, msg.HeaderUndone, strconv.FormatInt(int64(undone), 10))
+	}
+}
+
+// undoneAt returns the time in msg.HeaderUndone, or 0.
+func undoneAt(start *msg.Message) msg.Time {
+	text := msg.HeaderOf(start.Headers, msg.HeaderUndone)
+	if text == "" {
+		return 0
+	}
+	at, _ := strconv.ParseInt(text, 10, 64) // only addLineage writes it
+	return msg.Time(at)
+}
+
+// redoes reports whether a start begins a completed run anew, because a compensation of its parent may have undone it.
+// Each run is redone once. One that the parent has only joined, or that was restarted since, is left alone.
+func redoes(start *msg.Message, w *msg.Workflow) bool {
+	l, undone := w.LineageOrZero(), workUndoneAt(start, w)
+	return undone > l.Redoes && (l.Earlier == 0 || rewind.BeganBefore(w, undone))
+}
+
+// workUndoneAt returns the time before which the work of a run may have been undone, as far as a start tells, or 0.
+func workUndoneAt(start *msg.Message, w *msg.Workflow) (at msg.Time) {
+	if w.Starter == msg.StarterOf(start.Sender) || w.Starter == msg.StarterUnrecorded && !w.Joined {
+		at = undoneAt(start)
+	}
+	if replaced := replacedBy(start); rewind.HasUndoneStarter(&replaced, w) {
+		at = max(at, replaced.UndoneAt)
+	}
+	return at
+}
+
+// replacedBy returns the undone children in msg.HeaderReplaced, which a start may lack.
+func replacedBy(start *msg.Message) msg.Lineage {
+	text := msg.HeaderOf(start.Headers, msg.HeaderReplaced)
+	if text == "" {
+		return msg.Lineage{}
+	}
+	return rewind.ParseReplaced(text)
+}
+
+// inheritUndone writes the work that may have been undone into the lineage of the run that a start begins.
+func (i *instance) inheritUndone(next *msg.Lineage, start *msg.Message) {
+	replaced := replacedBy(start)
+	next.Redoes, next.Undone, next.UndoneAt = undoneAt(start), replaced.Undone, replaced.UndoneAt
+	if w := i.workflow(); w != nil && w.Status == msg.WorkflowCompleted && redoes(start, w) {
+		next.Redoes = max(next.Redoes, workUndoneAt(start, w))
+		rewind.NoteRedone(next, w, i.journal())
+	}
+}
