@@ -188,7 +188,7 @@ func unreadableError(entity *answer.Entity) error {
 // value is valid.
 type EntityOptions[S any] struct {
 	// Initial returns the state of a new entity; by default it is the zero value. It
-	// must be pure: reads call it, too, and discard the result.
+	// must be pure: reads call it, too, and discard the result. Handlers get a copy.
 	Initial func(key string) S
 
 	// OnCreate returns the state of a new entity, instead of Initial. It may run

@@ -28,7 +28,7 @@ func decodedState[S any](state S) S {
 	if !recode(from.Interface(), to.Interface()) {
 		return state
 	}
-	copyVolatile(reflect.ValueOf(&read).Elem(), reflect.ValueOf(&state).Elem())
+	form.Restore(reflect.ValueOf(&read).Elem(), reflect.ValueOf(&state).Elem())
 	return read
 }
 
@@ -36,49 +36,4 @@ func decodedState[S any](state S) S {
 func recode(from, to any) bool {
 	body, err := shape.EncodeAny(reflect.ValueOf(from).Elem().Interface(), false)
 	return err == nil && shape.Decode(nil, body, to) == nil
-}
-
-// copyVolatile copies the volatile fields at any depth. Both values must be addressable.
-func copyVolatile(to, from reflect.Value) {
-	switch to.Kind() {
-	case reflect.Pointer:
-		if !to.IsNil() && !from.IsNil() {
-			copyVolatile(to.Elem(), from.Elem())
-		}
-	case reflect.Slice, reflect.Array:
-		for n := range min(to.Len(), from.Len()) {
-			copyVolatile(to.Index(n), from.Index(n))
-		}
-	case reflect.Map:
-		copyVolatileOfEntries(to, from)
-	case reflect.Struct:
-		for n := range to.NumField() {
-			switch f := to.Type().Field(n); {
-			case f.Tag.Get("holdfast") == "volatile":
-				exposed(to.Field(n)).Set(exposed(from.Field(n)))
-			case f.IsExported(), f.Anonymous:
-				copyVolatile(exposed(to.Field(n)), exposed(from.Field(n)))
-			}
-		}
-	}
-}
-
-func copyVolatileOfEntries(to, from reflect.Value) {
-	addressable := func(entry reflect.Value) reflect.Value {
-		v := reflect.New(entry.Type()).Elem()
-		v.Set(entry)
-		return v
-	}
-	for _, key := range to.MapKeys() {
-		if original := from.MapIndex(key); original.IsValid() {
-			entry := addressable(to.MapIndex(key))
-			copyVolatile(entry, addressable(original))
-			to.SetMapIndex(key, entry)
-		}
-	}
-}
-
-// exposed returns a field that can be read and set although it may be unexported.
-func exposed(field reflect.Value) reflect.Value {
-	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
 }

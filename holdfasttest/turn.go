@@ -112,7 +112,7 @@ func once[S, Out any](mode msg.Mode, name string, state S, opts []TurnOption, bi
 		undone.Err = err
 		return undone
 	}
-	after.Err = err
+	after.Out, after.Err = resultOf(outcome, after.Out), err
 	after.collect(outcome)
 	return after
 }
@@ -128,7 +128,15 @@ func Read[S, In, Out any](fn func(*holdfast.ReadContext[S], In) (Out, error), st
 	})
 	initial := entity.Options(holdfast.EntityOptions[S]{Initial: func(string) S { return decodedState(state) }})
 	outcome := holdfast.NewApp("", binding, initial).Program().Turn(context.Background(), newTurn(msg.ModeRead, nameOf(fn), opts))
-	return out, errorOf(outcome, returned)
+	return resultOf(outcome, out), errorOf(outcome, returned)
+}
+
+// resultOf returns the result of a handler, or zero if its caller would get none.
+func resultOf[Out any](o *msg.Outcome, returned Out) (none Out) {
+	if o.Err != nil {
+		return none
+	}
+	return returned
 }
 
 // errorOf returns the error of an outcome: the one that the handler has returned, if the

@@ -210,8 +210,9 @@ func TestRunWhoseInputHasLostAFieldIsParkedUntilItIsDropped(t *testing.T) {
 		s = startServer(t, c).waitReady()
 	}
 	deploy(feeApp[feeAsAmount](0))
-	s.does("POST workflows/bill/later"+fee, "POST workflows/queued/later"+fee, "POST workflows/bill/stale-caller"+fee) // a repeat ends the delay
-	for _, run := range []string{"bill/later", "queued/later", "bill/begun", "bill/stale-caller"} {
+	s.does("POST workflows/bill/later"+fee, "POST workflows/queued/later"+fee) // a repeat ends the delay
+	s.expect("POST", "/v1/workflows/bill/stale-caller", fee, 400, "")
+	for _, run := range []string{"bill/later", "queued/later", "bill/begun"} {
 		if text := s.answerWith("workflows/"+run, lost); strings.Contains(text, "accept") {
 			t.Errorf("%s suggests accept: %s", run, text)
 		}
@@ -222,7 +223,7 @@ func TestRunWhoseInputHasLostAFieldIsParkedUntilItIsDropped(t *testing.T) {
 	s.answerWith("workflows/bill/both", `"promises"`)
 	s.does("POST workflows/bill/begun/restart")
 	s.answerWith("workflows/bill/begun", lost)
-	wantFindings(t, checked(t, c.App, 1, "--server", s.Addr()), "later: the input", "begun: the input", "stale-caller: the input of the run would", "both: the input of the run may")
+	wantFindings(t, checked(t, c.App, 1, "--server", s.Addr()), "later: the input", "begun: the input", "both: the input of the run may")
 	s.does(`POST workflows/bill/begun/restart {"Amount":0}`)
 	s.answerWith("workflows/bill/begun", `"promises"`)
 

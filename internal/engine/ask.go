@@ -43,7 +43,7 @@ func (q request) ask() {
 		q.reply(p.replyIndex(i), msg.Reply{Err: err})
 		return
 	}
-	if q.refuseIfShort() || !q.admit(id) || !q.admitSubmission() {
+	if q.refuseUnreadable() || q.refuseIfShort() || !q.admit(id) || !q.admitSubmission() {
 		return
 	}
 	answer := msg.Answer{Invocation: q.Invocation, Status: msg.StatusPending, Submitted: true, Body: body,

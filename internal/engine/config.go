@@ -24,6 +24,9 @@ type Config struct {
 	Archive     archive.Store // nil: ended runs stay in memory
 	Rows        Rows          // with a Source, there is no Archive, and Open takes the place of Load
 	Facts       Facts
+
+	// Unreadable returns an error if the input of a request has a field that looks renamed. It may be nil.
+	Unreadable func(*msg.Request, *msg.FieldLog) *msg.Error
 }
 
 // Limits bounds what a partition keeps and how long it tries.

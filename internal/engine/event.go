@@ -277,7 +277,7 @@ func (q request) raise() {
 		return
 	}
 	id, body := answers.IdentityOf(r, r.Handler), q.body()
-	if q.isRepeat(id, body) || q.refuseIfShort() || !q.admit(id) || !r.Wait && !q.admitSubmission() {
+	if q.isRepeat(id, body) || q.refuseUnreadable() || q.refuseIfShort() || !q.admit(id) || !r.Wait && !q.admitSubmission() {
 		return
 	}
 	answer := msg.Answer{Invocation: r.Invocation, Status: msg.StatusPending, Body: body, Submitted: !r.Wait, Target: r.Target}

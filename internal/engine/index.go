@@ -83,9 +83,9 @@ func (d *indexer) rowsAfter(list []msg.Change, x *view.Index, i *instance, own [
 		return nil
 	case x.Field != "" && before == nil: // otherwise an initialiser has made all entries
 		for n := range own {
-			if c := &own[n]; c.Field == x.Field && c.Kind == msg.ChangeClear {
+			if c := &own[n]; i.isSourceOf(x, c.Field) && c.Kind == msg.ChangeClear {
 				list = []msg.Change{{Kind: msg.ChangeClear, Field: view.FieldPrefix + x.View}}
-			} else if c.Field == x.Field {
+			} else if i.isSourceOf(x, c.Field) {
 				keys = append(keys, c.Key)
 			}
 		}
@@ -104,6 +104,11 @@ func (d *indexer) rowsAfter(list []msg.Change, x *view.Index, i *instance, own [
 		return list
 	}
 	return append(list, d.callIndex(i, &view.Call{Index: x, Keys: keys}).Changes...)
+}
+
+// isSourceOf reports whether an index is over the entries of a field. An exact match precedes one in another case.
+func (i *instance) isSourceOf(x *view.Index, name string) bool {
+	return name == x.Field || x.AnyCase && strings.EqualFold(name, x.Field) && i.fieldNamed(x.Field) == nil
 }
 
 // isSameForIndex reports whether an index sees no difference between two headers, which may be nil.

@@ -112,14 +112,16 @@ func (q request) call(memory *msg.Turn) {
 		q.read(memory)
 		return
 	case h.Mode == msg.ModeQuery:
-		q.queueRead(h)
+		if !q.refuseUnreadable() {
+			q.queueRead(h)
+		}
 		return
 	case h.Mode == msg.ModeSignal:
 		q.refuse(msg.Invalid("%s of %s is a signal and has no result; submit it", h.Name, q.Target.Kind))
 		return
 	}
 	id, body := q.identity(h), q.body()
-	if q.isRepeat(id, body) || h != nil && h.Mode == msg.ModeWorkflow && q.refuseNewRun() || !q.admitCall(id, h) {
+	if q.isRepeat(id, body) || h != nil && h.Mode == msg.ModeWorkflow && (q.refuseUnreadable() || q.refuseNewRun()) || !q.admitCall(id, h) {
 		return
 	}
 	q.clearForDelete()
@@ -145,7 +147,10 @@ func (q request) submit() {
 		return
 	}
 	id, body := q.identity(h), q.body()
-	if q.isRepeat(id, body) || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || q.refuseSubmission(h) || !q.admit(id) || !q.admitSubmission() {
+	if q.isRepeat(id, body) || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || q.refuseUnreadable() {
+		return
+	}
+	if q.refuseSubmission(h) || !q.admit(id) || !q.admitSubmission() {
 		return
 	}
 	q.replaceRun(h)

@@ -140,6 +140,9 @@ func (a activity) scheduleAt(due msg.Time) {
 func (a activity) perform(index msg.Index) {
 	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited, FieldLog: a.p.checks.fields}
 	run.Task = a.Task
+	if len(a.Headers) > 0 {
+		run.Task.Headers = run.FieldLog.HeadersOf(&a.Task)
+	}
 	if left := time.Duration(a.Deadline - a.p.now); a.Deadline > 0 && (a.Timeout == 0 || left < a.Timeout) {
 		run.Task.Timeout = left
 	}

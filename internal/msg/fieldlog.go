@@ -49,6 +49,10 @@ type fieldChange struct {
 	Time    Time     `json:"time,omitempty"`
 	Added   []string `json:"added,omitempty"`
 	Removed []string `json:"removed,omitempty"`
+
+	// These two accompany a removal. Release 0.5.0 ignores them.
+	Strict bool     `json:"strict,omitempty"` // see Rename
+	Ahead  []string `json:"ahead,omitempty"`  // paths that the same deployment has added; a merged log has them earlier
 }
 
 func (c fieldChange) rule() KindRule {
@@ -69,14 +73,17 @@ func (k *KindRule) IsFieldChange() bool { return strings.HasPrefix(k.Kind, field
 type FieldLog struct {
 	rules   []KindRule
 	changes map[Slot][]fieldChange // by time
+	renames map[Slot][]Rename
 	slots   []Slot
 	bytes   int
 	last    Time
+
+	anyRenames bool // see MayHaveAnyRenames
 }
 
 // NewFieldLog returns the log in a kind table.
 func NewFieldLog(rules []KindRule) *FieldLog {
-	l := &FieldLog{rules: rules, changes: map[Slot][]fieldChange{}}
+	l := &FieldLog{rules: rules, changes: map[Slot][]fieldChange{}, renames: map[Slot][]Rename{}}
 	var all []fieldChange
 	for _, rule := range rules {
 		var c fieldChange
@@ -89,8 +96,11 @@ func NewFieldLog(rules []KindRule) *FieldLog {
 		if !l.Has(c.Slot) {
 			l.slots = append(l.slots, c.Slot)
 		}
+		c.Ahead = append(c.Ahead, l.addedAhead(c.Slot)...)
+		l.renames[c.Slot] = c.follow(l.renames[c.Slot])
 		l.changes[c.Slot], l.last = append(l.changes[c.Slot], c), c.Time
 	}
+	l.anyRenames = slices.ContainsFunc(l.slots, func(s Slot) bool { return s.IsInput() && l.MayHaveRenames(s) })
 	return l
 }
 
@@ -148,8 +158,7 @@ func (l *FieldLog) At(s Slot, t Time) (paths []string) {
 func (l *FieldLog) Changes(program []SlotFields, now Time) (rules []KindRule) {
 	bytes, full := l.bytes, l.IsFull()
 	for _, f := range program {
-		before := l.At(f.Slot, LatestTime)
-		c := fieldChange{Slot: f.Slot, Added: PathsWithout(f.Paths, before), Removed: PathsWithout(before, f.Paths)}
+		c := l.changeTo(f)
 		if len(c.Added)+len(c.Removed) == 0 {
 			continue
 		}
@@ -165,6 +174,14 @@ func (l *FieldLog) Changes(program []SlotFields, now Time) (rules []KindRule) {
 		}
 	}
 	return rules
+}
+
+// changeTo returns the change from the last recorded fields of a slot to those of a program.
+func (l *FieldLog) changeTo(f SlotFields) fieldChange {
+	before := l.At(f.Slot, LatestTime)
+	c := fieldChange{Slot: f.Slot, Added: PathsWithout(f.Paths, before), Removed: PathsWithout(before, f.Paths)}
+	c.Strict = len(c.Removed) > 0 && !l.IsFull() // a full log does not show which release has made the change
+	return c
 }
 
 // MergeFieldLogs returns the rules of a log in which a slot has a path as long as it has it in any of the logs.
@@ -201,7 +218,12 @@ func mergeSlot(logs []*FieldLog, s Slot) (rules []KindRule) {
 		}
 		after := slices.Compact(slices.Sorted(slices.Values(slices.Concat(paths...))))
 		if !slices.Equal(before, after) {
-			rules = append(rules, fieldChange{s, c.Time, PathsWithout(after, before), PathsWithout(before, after)}.rule())
+			merged := fieldChange{Slot: s, Time: c.Time, Added: PathsWithout(after, before), Removed: PathsWithout(before, after)}
+			if len(merged.Removed) > 0 {
+				merged.Strict = c.Strict
+				merged.Ahead = PathsWithout(c.additions(), merged.Added)
+			}
+			rules = append(rules, merged.rule())
 		}
 		before = after
 	}

@@ -3,7 +3,6 @@ package msg
 import (
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // This file has the parts of the field log that concern entities (docs/adr/0113).
@@ -43,7 +42,7 @@ func (l *FieldLog) markTime() (mark Time) {
 
 // HasRemovals reports whether a slot has lost any field after RenamesMark. It allocates nothing.
 func (l *FieldLog) HasRemovals(s Slot) bool {
-	return l.HasChanges() && l.hasRemoved(s, func(path string) bool { return !strings.HasPrefix(path, `\`) })
+	return l.HasChanges() && l.hasRemoved(s, func(path string) bool { return !isTypeMark(path) })
 }
 
 // HasRemoved reports whether a slot has lost a path after RenamesMark.

@@ -107,6 +107,10 @@ type Description struct {
 	// Nil: inputs have no types.
 	Refuse func(r *msg.Request) *msg.Error
 
+	// Unreadable returns an error if the input of a request has a field that looks renamed. Only the partition of the
+	// target has the field log, and calls it within a step. It does not panic. Nil: inputs have no types.
+	Unreadable func(r *msg.Request, log *msg.FieldLog) *msg.Error
+
 	// Unknown yields the names in the state of an entity that the code does not
 	// define. It runs no user code. Nil: states have no types.
 	Unknown func(of msg.Ref, s *msg.Snapshot, yield func(what Unknown, name string))

@@ -218,8 +218,11 @@ func (t *topicRequest) checkReceiver(to *topic.Receiver) *msg.Error {
 	if err := msg.ValidKey(to.Key); err != nil && to.Key != "" {
 		return msg.Invalid("invalid receiver: its key: %v", err)
 	}
+	isReceiver := func(h msg.Handler) bool {
+		return h.Mode == msg.ModeUpdate && (h.Name == to.Handler || slices.Contains(h.Aliases, to.Handler))
+	}
 	for _, k := range t.door.Describe().Kinds {
-		if k.Name == to.Kind && !k.Hidden() && slices.ContainsFunc(k.Handlers, func(h msg.Handler) bool { return h.Name == to.Handler && h.Mode == msg.ModeUpdate }) {
+		if k.Name == to.Kind && !k.Hidden() && slices.ContainsFunc(k.Handlers, isReceiver) {
 			return nil
 		}
 	}

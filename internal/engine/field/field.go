@@ -137,6 +137,16 @@ func (v *View) Names() []string {
 	return names
 }
 
+// HasOnly reports whether each field has one of some names. Unlike Names, it allocates nothing.
+func (v *View) HasOnly(names []string) bool {
+	for _, f := range v.Fields {
+		if !slices.Contains(names, f.Name) {
+			return false
+		}
+	}
+	return true
+}
+
 // IsList reports whether a field is a list.
 func (v *View) IsList(name string) bool {
 	f := v.find(name)

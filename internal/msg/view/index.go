@@ -32,6 +32,9 @@ type Index struct {
 	Doc     string          `json:"doc,omitempty"`
 	Schema  json.RawMessage `json:"schema,omitempty"` // of the values
 
+	// AnyCase is set if an entity may have the entries of Field under a name in another case.
+	AnyCase bool `json:"-"`
+
 	// Declaration tells the program of Kind how to make rows. It is nil in an index of the code.
 	Declaration json.RawMessage `json:"declaration,omitempty"`
 }

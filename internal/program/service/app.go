@@ -151,7 +151,7 @@ func (b *Binding) runner() runFunc {
 type boundHandler struct {
 	name         string // kind/handler
 	declaration  *Handler
-	input        msg.Slot
+	input        [2]string // its key in Program.receivers
 	state        *stateCodec
 	activities   map[string]*ActivityBinding
 	queued       map[string]*InQueue // by activity

@@ -202,6 +202,7 @@ func (c *Checker) State(of msg.Ref, stored msg.Snapshot) {
 		return
 	}
 	stored.SetFieldLog(c.Log)
+	stored.Fields = k.reader.state.declaredFields(&stored)
 	if err := c.readState(of, k.reader.state, stored); err != nil {
 		c.report(of, Flaw{Problem: fmt.Sprintf("the state (version %d) cannot be read by code of version %d: %v", stored.StateVersion, k.version(), err)})
 	}

@@ -46,6 +46,7 @@ func (p *Program) addIndexes(a *App) {
 			field = f.Name
 		}
 		x.described = x.describe(field)
+		x.described.AnyCase = x.Map != nil && x.reader.state.takesAnyCase(field)
 		k.indexes = append(k.indexes, x)
 		p.description.Indexes, p.description.Index = append(p.description.Indexes, x.described), p.index
 	}
@@ -172,6 +173,9 @@ func (r *indexRun) load(c *view.Call, changes []msg.Change) (value any, err erro
 	r.message.Target, r.stored.Message, r.stored.State = c.Ref, &r.message, c.State
 	r.read.handler, r.read.turn = x.reader, &r.stored
 	r.read.afterUpdate = r.inTurn
+	if !r.inTurn { // a turn has done it
+		r.stored.State.Fields = x.reader.state.declaredFields(&c.State)
+	}
 	if x.Kind.Form == msg.FormMachine && len(c.State.Root.Body) > 0 {
 		if _, r.stored.State.Root, err = x.Kind.openData(c.State.Root.Body); err != nil {
 			return nil, fmt.Errorf("the state of the machine cannot be read: %w", err)

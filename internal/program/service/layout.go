@@ -2,6 +2,7 @@ package service
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/entries"
@@ -105,11 +106,31 @@ type layout []string
 
 // layoutOf returns the layout of the version of a stored state.
 func (c *stateCodec) layoutOf(stored *msg.Snapshot) layout {
-	paths := stored.FieldLog().At(msg.LayoutSlot(c.Name, int(stored.StateVersion)), msg.AnyTime)
+	paths := c.recordedLayout(stored.FieldLog(), int(stored.StateVersion))
 	if int(stored.StateVersion) == c.options.Version {
 		paths = append(paths, c.layoutPaths()...)
 	}
 	return paths
+}
+
+// recordedLayout returns the layout of a version, with the spellings of the type beside the recorded ones.
+func (c *stateCodec) recordedLayout(log *msg.FieldLog, version int) layout {
+	paths := log.At(msg.LayoutSlot(c.Name, version), msg.AnyTime)
+	for _, path := range paths {
+		if sort, name := splitLayoutPath(path); sort != noHolder && c.declaredName(name) != name {
+			paths = append(paths, string(sort)+c.declaredName(name))
+		}
+	}
+	return paths
+}
+
+func splitLayoutPath(path string) (sort holder, name string) {
+	n := strings.IndexByte(path, ' ') + 1
+	return holder(path[:n]), path[n:]
+}
+
+func (l layout) hasName(name string) bool {
+	return l.has(plainHolder, name) || l.has(mapHolder, name) || l.has(listHolder, name)
 }
 
 func (l layout) isKnown() bool { return len(l) > 0 }
@@ -127,8 +148,7 @@ func (l layout) isLeftover(stored *msg.Snapshot, name string) bool {
 	if l.isLazy() || l.has(storedHolder(stored.Fields, name), name) {
 		return false
 	}
-	hadOtherSort := l.has(plainHolder, name) || l.has(mapHolder, name) || l.has(listHolder, name)
-	return hadOtherSort && entries.VersionOf(entries.First(stored.Fields, name)) < int(stored.StateVersion)
+	return l.hasName(name) && entries.VersionOf(entries.First(stored.Fields, name)) < int(stored.StateVersion)
 }
 
 // isInline reports whether the value of a field is in a root. A Map or List has null there.

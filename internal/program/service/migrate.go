@@ -51,7 +51,7 @@ func (c *stateCodec) convert(stored *msg.Snapshot, state any) (reading, error) {
 		return reading{}, errors.New("older code has written it: set EntityOptions.Migrate")
 	}
 	x := conversion{stateCodec: c, stored: stored, version: version, was: c.layoutOf(stored)}
-	x.root = stored.Root.Body
+	x.root = c.withDeclaredNames(stored)
 	x.converted = true
 	x.migrated = version < o.Version && o.Migrate != nil
 	err := x.run(state)
@@ -70,7 +70,7 @@ func (x *conversion) run(state any) (err error) {
 	}
 	if !x.migrated {
 		x.partial, err = x.decode(x.root, state)
-	} else if err = x.options.Migrate(x.version, x.root, state); err != nil {
+	} else if err = x.options.Migrate(x.version, x.rootForMigrate(), state); err != nil {
 		err = fmt.Errorf("migrate: %w", err)
 	}
 	if err == nil && x.isWhole() && !x.was.isKnown() {
@@ -192,6 +192,9 @@ func (x *conversion) place(name string) error {
 		return err
 	}
 	x.root = withMember(x.root, name, value)
+	if declared := x.declaredName(name); declared != name && isInline(x.root, declared) {
+		x.root = withLastWord(x.root, declared)
+	}
 	x.gone = append(x.gone, name)
 	return nil
 }

@@ -36,7 +36,8 @@ type Program struct {
 	services       invoke.Directory              // may be nil
 	feeds          *feed.Program
 	slots          map[msg.Slot]*slot
-	checker        *Checker // nil in a server
+	receivers      map[[2]string]receiver // like inputs
+	checker        *Checker               // nil in a server
 
 	queues                            queue.Program
 	queuedActivities, queuedWorkflows map[string]*InQueue // by name
@@ -59,9 +60,10 @@ type servedKind struct {
 func (a *App) Program() *Program {
 	p := &Program{activities: map[string]*ActivityBinding{}, inputs: map[[2]string]*shape.Input{},
 		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
-	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType, Claim: p.claimOfActivity})
+	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType, SameHandler: p.isSameHandler, Claim: p.claimOfActivity})
 	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown, Fields: p.slotFields}
 	p.description.Present = p.present
+	p.description.Unreadable = p.unreadable
 	p.Sources, p.Webhooks = a.sources, a.webhooks
 	p.addQueues(a)
 	for _, e := range a.expected {
@@ -140,6 +142,12 @@ func (p *Program) inputType(to workflow.Receiver) workflow.InputType {
 	return in
 }
 
+// isSameHandler is workflow.Config.SameHandler.
+func (p *Program) isSameHandler(kind, name, other string) bool {
+	in := p.inputs[[2]string{kind, name}]
+	return in != nil && in == p.inputs[[2]string{kind, other}]
+}
+
 // addHandlers makes the handlers of an entity or machine ready to run.
 func (p *Program) addHandlers(k *servedKind) {
 	state := newStateCodec(k.declaration, k.options)
@@ -154,7 +162,7 @@ func (p *Program) addHandlers(k *servedKind) {
 	k.reader = newReader("the inspection of "+k.declaration.Name, k.boundKind)
 	for _, b := range k.bindings {
 		h := ready(b)
-		h.input = msg.InputSlot(k.declaration.Name, b.Handler.Name)
+		h.input = [2]string{k.declaration.Name, b.Handler.Name}
 		for _, name := range append([]string{b.Handler.Name}, b.Handler.Aliases...) {
 			if k.handlers.Get(name) == nil {
 				k.handlers.Set(name, h)
@@ -163,7 +171,7 @@ func (p *Program) addHandlers(k *servedKind) {
 	}
 	for _, b := range k.reactions {
 		h := ready(&b.Binding)
-		h.input = msg.InputSlot("", b.Event.Name)
+		h.input = [2]string{"", b.Event.Name}
 		k.events[b.Event.Name] = h
 	}
 }
@@ -240,11 +248,21 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if t.Mode == msg.ModeRead && h.declaration.Mode != msg.ModeRead {
 		return &msg.Outcome{Run: t.Run, Err: msg.Invalid("%s is an update; want a read", h.name)}
 	}
-	if t.State.FieldLog().HasChanges() {
+	if t.State.FieldLog().MayHaveAnyRenames() {
 		if o := p.refuseRenamed(h, t); o != nil {
 			return o
 		}
 	}
+	if t.State.Fields != nil {
+		if fields := h.state.respelled(&t.State); fields != nil {
+			return k.runRespelled(ctx, h, t, fields)
+		}
+	}
+	return k.run(ctx, h, t)
+}
+
+// run runs a handler of an entity or machine, and then the indexes.
+func (k *servedKind) run(ctx context.Context, h *boundHandler, t *msg.Turn) *msg.Outcome {
 	if k.indexes != nil && t.Mode == msg.ModeUpdate {
 		return k.withRows(ctx, t, h.run(ctx, h, t))
 	}

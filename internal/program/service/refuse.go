@@ -60,7 +60,7 @@ func (p *Program) unknown(of msg.Ref, s *msg.Snapshot, yield func(what program.U
 		if form == nil || s.Fields == nil {
 			continue
 		}
-		entry := entries.First(s.Fields, f.Name)
+		entry := entries.First(k.reader.state.declaredFields(s), f.Name)
 		if k.options != nil && k.options.MigrateEntry != nil && entries.VersionOf(entry) < k.version() {
 			continue // MigrateEntry reads older entries
 		}

@@ -3,6 +3,7 @@ package service
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -10,7 +11,42 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
-// This file keeps a handler from getting zero in place of a field that was renamed (docs/adr/0113).
+// This file keeps a handler from getting zero in place of a field that was renamed (docs/adr/0113, docs/adr/0168).
+
+// isRenamed reports whether a removed field of a value looks renamed: the value lacks a field that has come in its
+// place. Absent has the fields that its struct lacks. Unless the value is an input, any newer one of them counts.
+func (s *slot) isRenamed(log *msg.FieldLog, r *shape.Reading, path string, absent []string) bool {
+	isNewer := func(other string) bool {
+		return !strings.HasPrefix(other, schemaMark) && log.IntroducedAt(s.name, other) > log.AddedAt(s.name, path)
+	}
+	if !s.name.IsInput() && slices.ContainsFunc(absent, isNewer) {
+		return true
+	}
+	for _, rename := range log.Renames(msg.SlotFields{Slot: s.name, Paths: s.paths()}) {
+		if !hasPrefixFold(rename.From+".", path+".") || isDropped(s.drops, rename.From) || s.isAlias && !rename.Strict {
+			continue
+		}
+		lacks := func(to string) bool {
+			return msg.HasPath(absent, to) || rename.Strict && !isBeside(to, path) && !r.Has(to)
+		}
+		if slices.ContainsFunc(rename.To, lacks) {
+			return true
+		}
+	}
+	return false
+}
+
+// isRenamedInCodec is isRenamed for a value that is no JSON. It may lack any field, and its codec may heed case.
+func (s *slot) isRenamedInCodec(log *msg.FieldLog, path string) bool {
+	return msg.HasPath(s.paths(), path) || s.isRenamed(log, new(shape.Reading), path, s.paths())
+}
+
+// isBeside reports whether two fields are in the same struct.
+func isBeside(path, other string) bool {
+	parent, _ := msg.SplitPath(path)
+	otherParent, _ := msg.SplitPath(other)
+	return strings.EqualFold(parent, otherParent)
+}
 
 // renamedIn returns an error if a value has a field that looks renamed. The probe is that of the slot, or that of a
 // part of it whose paths have a prefix.
@@ -19,13 +55,7 @@ func (s *slot) renamedIn(value msg.Payload, probe *shape.Probe, prefix string, l
 		return nil
 	}
 	reading, _ := probe.Read(value) // the turn itself reports a value that it cannot decode
-	for n := range reading.Unread {
-		e := &reading.Unread[n]
-		e.Path = prefix + e.Path
-		for i := range e.Absent {
-			e.Absent[i] = prefix + e.Absent[i]
-		}
-	}
+	reading.Within(prefix)
 	for _, l := range s.losses(reading, log, msg.AnyTime) {
 		if l.renamed && !l.doubt && log.HasRemoved(s.name, l.recorded) {
 			return fmt.Errorf("a field looks renamed: %s", s.explain(l.path))
@@ -65,24 +95,6 @@ func (r *Run) ParkIfRenamed(subject string, of *shape.Shape, result msg.Payload,
 	}
 }
 
-// refuseRenamed returns the outcome of an input with a field that looks renamed, or nil. A client that waits gets an
-// error. Any other input has been accepted, and waits for code that can read it.
-func (p *Program) refuseRenamed(h *boundHandler, t *msg.Turn) *msg.Outcome {
-	m, log := t.Message, t.State.FieldLog()
-	if !log.HasRemovals(h.input) || p.slots[h.input] == nil {
-		return nil
-	}
-	s := p.slots[h.input]
-	err := s.renamedIn(m.Payload, s.probe(), "", log)
-	switch {
-	case err == nil:
-		return nil
-	case m.Kind == msg.MessageCall && m.Sender.Kind == "":
-		return &msg.Outcome{Run: t.Run, Err: msg.Invalid("the input of %s: %v", h.name, err)}
-	}
-	return &msg.Outcome{Run: t.Run, Fault: fmt.Sprintf("the input of %s: %v", h.name, err), Park: true}
-}
-
 // postponeRenamed returns the outcome of an attempt whose input has a field that looks renamed, or nil. The activity
 // waits for code that can read it.
 func (p *Program) postponeRenamed(t *msg.TaskRun) *msg.TaskOutcome {
@@ -92,7 +104,7 @@ func (p *Program) postponeRenamed(t *msg.TaskRun) *msg.TaskOutcome {
 	}
 	s := p.slots[msg.InputSlot(msg.ActivityKind, t.Task.Activity)]
 	err := s.renamedSince(t.Task.Input, written)
-	if err == nil && t.FieldLog.HasRemovals(s.name) {
+	if err == nil && t.FieldLog.MayHaveRenames(s.name) {
 		err = s.renamedIn(t.Task.Input, s.probe(), "", t.FieldLog)
 	}
 	if err == nil {

@@ -3,7 +3,6 @@ package service
 import (
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/members"
 )
 
@@ -44,7 +43,7 @@ func (x *conversion) formerHolder(name string) holder {
 		first = x.version
 	}
 	for version := first; version < x.options.Version && version < first+versionsMax; version++ {
-		l := layout(x.stored.FieldLog().At(msg.LayoutSlot(x.Name, version), msg.AnyTime))
+		l := x.recordedLayout(x.stored.FieldLog(), version)
 		for _, sort := range []holder{mapHolder, listHolder} {
 			if l.has(sort, name) {
 				return sort

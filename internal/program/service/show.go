@@ -30,6 +30,7 @@ func (p *Program) present(of msg.Ref, stored *msg.Snapshot) (_ *msg.Snapshot, er
 		}
 	}()
 	codec := k.reader.state
+	read.turn.State.Fields = codec.declaredFields(stored)
 	var stack []string
 	if codec.Form == msg.FormMachine {
 		if stack, read.turn.State.Root, err = codec.openData(stored.Root.Body); err != nil {
@@ -38,7 +39,7 @@ func (p *Program) present(of msg.Ref, stored *msg.Snapshot) (_ *msg.Snapshot, er
 	}
 	root, err := codec.wholeRoot(read)
 	if err == nil && stack != nil {
-		root, err = codec.closeData(stack, root)
+		root, err = codec.closeData(codec.presentStates(stack), root)
 	}
 	if err != nil {
 		return nil, err
@@ -49,6 +50,11 @@ func (p *Program) present(of msg.Ref, stored *msg.Snapshot) (_ *msg.Snapshot, er
 // readsAsStored reports whether handlers see a state as it is stored.
 func (c *stateCodec) readsAsStored(stored *msg.Snapshot) bool {
 	if int(stored.StateVersion) != c.options.Version || c.mayHaveRenames(stored.FieldLog()) {
+		return false
+	}
+	hasAlias := func(s *State) bool { return len(s.Aliases) > 0 }
+	hasOtherCase := func(name string) bool { return c.declaredName(name) != name }
+	if slices.ContainsFunc(c.states, hasAlias) || slices.ContainsFunc(entries.Names(stored.Fields), hasOtherCase) {
 		return false
 	}
 	return stored.Fields == nil || c.options.MigrateEntry == nil && !c.hasLostMigrateEntry(stored) && !c.hasStrays(stored.Fields)
@@ -79,5 +85,20 @@ func (c *stateCodec) wholeRoot(read *Turn) (msg.Payload, error) {
 		}
 	}
 	root.Body = withMembers(root.Body, values)
+	for _, name := range entries.Names(stored.Fields) {
+		if declared := c.declaredName(name); declared != name {
+			root.Body = withLastWord(root.Body, declared)
+		}
+	}
 	return root, nil
+}
+
+// presentStates replaces the aliases in the stack of a machine.
+func (k *Kind) presentStates(stack []string) []string {
+	for n, name := range stack {
+		if at := slices.IndexFunc(k.states, func(s *State) bool { return slices.Contains(s.Aliases, name) }); at >= 0 {
+			stack[n] = k.states[at].Name
+		}
+	}
+	return stack
 }

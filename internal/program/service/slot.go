@@ -27,6 +27,7 @@ type slot struct {
 	paths func() []string // sorted
 
 	dropper string // the function that gives up a field, unless that is holdfast.Drops
+	isAlias bool   // only a msg.Rename that is strict counts
 }
 
 // schemaMark begins a path that stands for the whole type. It changes with the types of the fields.
@@ -46,6 +47,7 @@ func newSlot(name msg.Slot, of *shape.Shape, drops []string) *slot {
 // addSlots adds the slots of all declarations that the program serves.
 func (p *Program) addSlots(a *App) {
 	p.slots = map[msg.Slot]*slot{}
+	p.receivers = map[[2]string]receiver{}
 	add := func(name msg.Slot, of *shape.Shape, drops []string) { p.slots[name] = newSlot(name, of, drops) }
 	for kind, k := range p.kinds.All() {
 		d := k.declaration
@@ -57,6 +59,7 @@ func (p *Program) addSlots(a *App) {
 				add(msg.InputSlot(kind, name), &h.Input, h.Drops)
 				add(msg.OutputSlot(kind, name), &h.Output, h.Drops)
 			}
+			p.addReceiver(k, h)
 		}
 	}
 	for name, b := range p.activities {
@@ -73,6 +76,7 @@ func (p *Program) addSlots(a *App) {
 	}
 	for _, b := range a.events {
 		add(msg.InputSlot("", b.Event.Name), &b.Event.Shape, b.Event.Drops)
+		p.receivers[[2]string{"", b.Event.Name}] = receiver{p.slots[msg.InputSlot("", b.Event.Name)]}
 	}
 }
 
@@ -122,22 +126,16 @@ func (p *Program) drops(s *slot, of msg.Ref, path string) bool {
 type fieldLoss struct {
 	path     string
 	recorded string // of an unread member: its path in the field log, which may differ in case or end with a wildcard
-	renamed  bool   // the value lacks a newer field of the type
+	renamed  bool   // see slot.isRenamed
 	doubt    bool   // the type may not have had it when the value was accepted
 }
 
 // losses returns the losses in the reading of a value that was accepted at a time.
 func (s *slot) losses(r shape.Reading, log *msg.FieldLog, at msg.Time) (list []fieldLoss) {
-	renamed := func(path string, absent []string) bool {
-		added := log.AddedAt(s.name, path)
-		return slices.ContainsFunc(absent, func(other string) bool {
-			return !strings.HasPrefix(other, schemaMark) && log.AddedAt(s.name, other) > added
-		})
-	}
 	then, ever := s.former(log, at), s.former(log, msg.AnyTime)
 	if r.Opaque { // without a time, the value may be newer than each recorded removal
 		for _, path := range then {
-			list = append(list, fieldLoss{path, "", renamed(path, s.paths()), at == msg.AnyTime && !slices.Contains(log.At(s.name, msg.LatestTime), path)})
+			list = append(list, fieldLoss{path, "", s.isRenamedInCodec(log, path), at == msg.AnyTime && !slices.Contains(log.At(s.name, msg.LatestTime), path)})
 		}
 	}
 	for _, e := range r.Unread {
@@ -149,9 +147,9 @@ func (s *slot) losses(r shape.Reading, log *msg.FieldLog, at msg.Time) (list []f
 		switch {
 		case n < 0 || isDropped(s.drops, e.Path):
 		case slices.ContainsFunc(then, covers):
-			list = append(list, fieldLoss{path: e.Path, recorded: ever[n], renamed: renamed(ever[n], e.Absent)})
+			list = append(list, fieldLoss{path: e.Path, recorded: ever[n], renamed: s.isRenamed(log, &r, ever[n], e.Absent)})
 		case strings.EqualFold(ever[n], e.Path) && log.AddedAt(s.name, ever[n]) <= at: // its sender had an earlier type
-			is := renamed(ever[n], e.Absent)
+			is := s.isRenamed(log, &r, ever[n], e.Absent)
 			list = append(list, fieldLoss{path: e.Path, recorded: ever[n], renamed: is, doubt: !is})
 		}
 	}

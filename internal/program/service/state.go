@@ -19,6 +19,7 @@ type stateCodec struct {
 	options *Options
 	sites   []entries.Site // by plan.Fields
 	held    []heldField
+	names   []string // of held
 
 	// For the field log.
 	layout, slotName msg.Slot
@@ -31,8 +32,13 @@ func newStateCodec(k *Kind, o *Options) *stateCodec {
 	}
 	c := &stateCodec{Kind: k, options: o, held: k.heldFields(), layout: msg.LayoutSlot(k.Name, o.Version), slotName: msg.StateSlot(k.Name)}
 	c.slot = sync.OnceValue(func() *stateSlot { return newStateSlot(k) })
-	for _, f := range k.plan.Fields {
-		c.sites = append(c.sites, c.siteOf(f.Name))
+	for n, f := range k.plan.Fields {
+		site := c.siteOf(f.Name)
+		site.Rewrite = c.slot().elements[n]().Rewrite
+		c.sites = append(c.sites, site)
+	}
+	for _, f := range c.held {
+		c.names = append(c.names, f.name)
 	}
 	return c
 }
@@ -66,6 +72,7 @@ func (c *stateCodec) load(t *Turn, state any) error {
 		converted, err = c.loadRoot(t, state)
 	} else if o.Initial != nil {
 		o.Initial(t.turn.Message.Target.Key, state)
+		c.unshare(state)
 	}
 	if err != nil {
 		return errors.New(t.stateFault(err))
@@ -95,6 +102,9 @@ func (c *stateCodec) loadRoot(t *Turn, state any) (converted bool, err error) {
 	r, err := c.read(stored, state)
 	if err == nil && c.mayHaveRenames(stored.FieldLog()) {
 		err = c.checkRenames(stored, &r, state)
+	}
+	if err == nil && r.migrated {
+		c.unshare(state)
 	}
 	t.partial, t.gone = r.partial, r.gone
 	if !t.readOnly() {
@@ -136,6 +146,9 @@ func (c *stateCodec) store(t *Turn, state any) error {
 	}
 	var err error
 	t.root, err = c.encodeRoot(t, state)
+	if fields, ok := t.turn.State.Fields.(*entries.Respelled); ok {
+		t.root.Body = c.withStoredNames(t.root.Body, fields)
+	}
 	t.outcome.Root, t.outcome.Version = &t.root, uint32(c.options.Version)
 	return err
 }

@@ -303,6 +303,7 @@ func (t *Turn) conclude(steps steps, err error) {
 		return
 	}
 	_, keep := errors.AsType[*Kept](err)
+	keep = keep && t.turn.Mode != msg.ModeEvent // an event that one entity refuses changes none
 	switch tail := t.outcome.Tail; {
 	case tail != nil && err == ErrTailed:
 		err = nil

@@ -12,12 +12,14 @@ type inbox struct {
 	signals map[string]*signal
 	arrived uint64     // the number of all signals so far
 	drops   []msg.Drop // of a restart, which are not applied yet
+
+	overlooked []string // see withoutOverlooked
 }
 
 // queued is a signal that has arrived and was not received.
 type queued struct {
 	order   uint64
-	name    string // in the journal, which may have the former name of a request
+	name    string // in the journal, which may have a former name
 	payload msg.Payload
 	by      *msg.Origin
 }

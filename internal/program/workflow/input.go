@@ -53,6 +53,7 @@ func (r *run) addStepWith(w *journal.Request, to Receiver, input msg.Payload, ha
 	case !r.cursor.Replaying():
 		r.keepInput(step, to, input, hash)
 	case step.Hash == hash(input):
+	case r.takeRecordedName(step, w, &to) && step.Hash == hash(input):
 	case step.Kind != w.Kind || step.Name != w.Text() || invariant.Mutated(invariant.CompareBytes):
 		r.failMismatch(journal.StepText(step.Kind, step.Name), w)
 	default:
@@ -170,12 +171,15 @@ func (c *comparison) values(old, now value.Value) (differ bool) {
 		if c.typ.Varies().Covers(d.Field) {
 			continue
 		}
+		differ = true
+		if c.isAlias(d) {
+			continue
+		}
 		m := c.mismatch("another input", cmp.Or(d.Field, "the input"))
 		m.Field, m.Old, m.New = cmp.Or(d.Path, "the input"), d.Old, d.New
 		if drops := c.run.definition.Drops; d.New != journal.NoValue || drops == nil || !drops(c.to, d.Field) {
 			c.run.differ(m)
 		}
-		differ = true
 	}
 	return differ
 }

@@ -22,6 +22,9 @@ type Config struct {
 	Unwind      func(func())                       // unwinds a run; default: on another goroutine
 	InputType   func(Receiver) InputType           // may be nil, and return nil
 
+	// SameHandler reports whether two names belong to one handler of a kind. It may be nil.
+	SameHandler func(kind, name, other string) bool
+
 	// Claim returns the claim of an activity that starts, or nil. An error parks the run. Claim may be nil.
 	Claim func(ctx context.Context, activity string, input msg.Payload) (*msg.Claim, error)
 }
@@ -64,6 +67,9 @@ type Definition struct {
 
 	// Requests has the present name of each request under all of its names. It is nil if the workflow has none.
 	Requests map[string]string
+
+	// Signals is the same for the signals and requests that have aliases.
+	Signals map[string]string
 
 	// Edition is that of Run, which new runs take; 0 means the first. Earlier has the others that a journal may name.
 	Edition msg.Edition
@@ -149,6 +155,9 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	if !resumed {
 		run.context = withMoves(ctx, t.FieldLog)
 		run.executeFor(t)
+		if run.unfit {
+			run = r.withoutOverlooked(ctx, d, t, run)
+		}
 	}
 	var outcome *msg.Outcome
 	switch {
@@ -220,11 +229,16 @@ func (r *Runtime) takeRun(ctx context.Context, d *Definition, t *msg.Turn) (foun
 	if found != nil {
 		r.unwind(found)
 	}
+	return r.freshRun(ctx, d, t), false
+}
+
+// freshRun returns a run that has yet to execute the journal of a turn.
+func (r *Runtime) freshRun(ctx context.Context, d *Definition, t *msg.Turn) *run {
 	r.counts.executed.Add(1)
 	run := newRun(r, d, t.Message.Target, t.Workflow.Run, r.config.Logger(ctx))
 	run.ids = ids.NewSource(t.Workflow.Seed, t.Workflow.Run)
 	run.inherits, run.past = inheritsLocks(t), isPast(t.Workflow)
-	return run, false
+	return run
 }
 
 // keepRun adds a run to the cache and unwinds the evicted runs.

@@ -64,7 +64,7 @@ func Begin(c Config) (*Recovery, error) {
 		Partitions: r.identity.Partitions, Kinds: c.Description.Kinds, Events: c.Description.EngineEvents(),
 		Activities:  c.Description.EngineActivities(), // shared: engines only read it
 		CodeVersion: c.Description.CodeVersion, Limits: c.Limits, Archive: c.Archive,
-		Indexes: c.Description.Indexes, Index: c.Description.Index, Facts: c.Facts,
+		Indexes: c.Description.Indexes, Index: c.Description.Index, Unreadable: c.Description.Unreadable, Facts: c.Facts,
 	}
 	if r.store != nil {
 		config.Archive, config.Rows = nil, c.Rows.sizes()

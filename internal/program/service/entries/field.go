@@ -71,10 +71,10 @@ func (b *Bound) Len() int {
 	return b.list.Len()
 }
 
-// JSON returns the map as an object, or the list as an array.
+// JSON returns the map as an object, or the list as an array, with the members that their types do not have.
 func (b *Bound) JSON() []byte {
 	if b.table != nil {
-		return b.table.JSON()
+		return b.table.text(nil)
 	}
-	return b.list.JSON()
+	return b.list.text(nil)
 }

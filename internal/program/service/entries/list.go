@@ -156,17 +156,17 @@ func (l *List) JSON() []byte {
 	if l.turn != nil && l.turn.Encoding() {
 		return []byte("null")
 	}
-	var b bytes.Buffer
-	b.WriteByte('[')
-	l.Each(func(index int, item []byte) bool {
-		if index > 0 {
-			b.WriteByte(',')
-		}
-		b.Write(item)
+	return l.text(l.site)
+}
+
+// text does for lists what Map.text does for maps.
+func (l *List) text(as *Site) []byte {
+	all := collection{list: true}
+	l.Each(func(_ int, item []byte) bool {
+		all.add("", as.typed(item))
 		return true
 	})
-	b.WriteByte(']')
-	return b.Bytes()
+	return all.json()
 }
 
 // replace sets the items of l to those of by, and records the changes, except in a read.

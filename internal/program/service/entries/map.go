@@ -2,7 +2,6 @@ package entries
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -204,20 +203,17 @@ func (m *Map) JSON() []byte {
 	if m.turn != nil && m.turn.Encoding() {
 		return []byte("null")
 	}
-	var b bytes.Buffer
-	b.WriteByte('{')
+	return m.text(m.site)
+}
+
+// text returns the entries as the type of a site writes them. Without a site, they keep their unknown members.
+func (m *Map) text(as *Site) []byte {
+	var all collection
 	m.Each(func(key string, entry []byte) bool {
-		if b.Len() > 1 {
-			b.WriteByte(',')
-		}
-		name, _ := json.Marshal(key) // a string always has a JSON form
-		b.Write(name)
-		b.WriteByte(':')
-		b.Write(entry)
+		all.add(key, as.typed(entry))
 		return true
 	})
-	b.WriteByte('}')
-	return b.Bytes()
+	return all.json()
 }
 
 // replace sets the entries of m to those of by, and records the changes, except in a

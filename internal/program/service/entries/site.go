@@ -60,6 +60,18 @@ type Site struct {
 
 	// Check returns an error if the present code must not use an entry. It may be nil.
 	Check func(entry []byte) error
+
+	// Rewrite returns an entry as the present type writes it. It may be nil.
+	Rewrite func(entry []byte) []byte
+}
+
+// typed returns an entry for a result or a message. A map or list in memory keeps its text, which
+// the journal of a workflow may have recorded.
+func (s *Site) typed(entry []byte) []byte {
+	if s == nil || s.Rewrite == nil {
+		return entry
+	}
+	return s.Rewrite(entry)
 }
 
 // nowhere is the site of a map or list in memory.

@@ -1,12 +1,14 @@
 package entries
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -44,26 +46,35 @@ func each(stored msg.Fields, field string, yield func(key string, entry []byte) 
 type collection struct {
 	list  bool
 	count int
-	text  []byte // without brackets
+	text  bytes.Buffer // without the last bracket
+}
+
+func (c *collection) brackets() string {
+	if c.list {
+		return "[]"
+	}
+	return "{}"
 }
 
 func (c *collection) add(key string, entry []byte) {
-	if c.count > 0 {
-		c.text = append(c.text, ',')
+	if c.count == 0 {
+		c.text.WriteByte(c.brackets()[0])
+	} else {
+		c.text.WriteByte(',')
 	}
 	if !c.list {
-		name, _ := json.Marshal(key) // a string always has a JSON form
-		c.text = append(append(c.text, name...), ':')
+		c.text.Write(plain.AppendString(c.text.AvailableBuffer(), key))
+		c.text.WriteByte(':')
 	}
-	c.text = append(c.text, entry...)
+	c.text.Write(entry)
 	c.count++
 }
 
 func (c *collection) json() []byte {
-	if c.list {
-		return slices.Concat([]byte("["), c.text, []byte("]"))
+	if c.count == 0 {
+		return []byte(c.brackets())
 	}
-	return slices.Concat([]byte("{"), c.text, []byte("}"))
+	return append(c.text.Bytes(), c.brackets()[1])
 }
 
 // JSON returns the stored map or list of the site, as the present code reads it.

@@ -16,9 +16,10 @@ import (
 // Form describes the members that values of a type have in JSON. It is safe for
 // concurrent use. A nil Form belongs to a type without structs, which has all members.
 type Form struct {
-	kind    kind
-	fields  []field // of a struct
-	element *Form   // of a list or a map
+	kind     kind
+	fields   []field // of a struct
+	element  *Form   // of a list or a map
+	required int     // the fields that are not optional
 }
 
 type kind uint8
@@ -39,6 +40,8 @@ type field struct {
 	entries *Form // of the entries of a Map or List, which are stored separately
 	value   bool  // a struct, not a pointer: if it is omitted, it is zero and not deleted
 	dropped bool  // known, and removed from stored values
+
+	optional bool // the type may leave it out
 }
 
 // Stored reports whether a type is a collection whose entries are stored one by one, and
@@ -58,7 +61,7 @@ func (f *Form) detached() *Form {
 	if f == nil {
 		return nil
 	}
-	return &Form{kind: f.kind, fields: slices.Clone(f.fields), element: f.element}
+	return &Form{kind: f.kind, fields: slices.Clone(f.fields), element: f.element, required: f.required}
 }
 
 // detach replaces a part of a form by a copy, and returns that.
@@ -130,6 +133,11 @@ func (m *maker) form(t reflect.Type) *Form {
 	switch t.Kind() {
 	case reflect.Struct:
 		f.fields = m.fields(t)
+		for n := range f.fields {
+			if !f.fields[n].optional {
+				f.required++
+			}
+		}
 	case reflect.Map:
 		f.kind, f.element = table, m.form(t.Elem())
 	default:
@@ -215,6 +223,7 @@ func (m *maker) candidate(f reflect.StructField) (c candidate, ok bool) {
 		name = f.Name
 	}
 	c.name, c.source, c.lead, c.dropped = name, f, lead(name), isVolatile(f)
+	c.optional = c.dropped || strings.Contains(options, "omit")
 	if here, other := gojson.Names(f); here != other {
 		c.aliases = []string{here, other}
 	}

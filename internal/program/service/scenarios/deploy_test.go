@@ -25,6 +25,8 @@ type deployment struct {
 	store  *memory.Store
 	server *server.Server
 	end    func() error // nil while no server runs
+
+	oldData string // if set, a directory that keeps a format of release 0.5.0, which data in memory cannot
 }
 
 // deployed runs a test in virtual time, with empty data.
@@ -40,12 +42,14 @@ func deployed(t *testing.T, test func(d *deployment)) {
 func (d *deployment) deploy(app *holdfast.App) {
 	d.t.Helper()
 	d.stop()
-	data, err := d.store.Open()
-	if err != nil {
-		d.t.Fatal(err)
+	config := server.Config{App: app, DataDir: d.oldData, KeepFormat: d.oldData != "", Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
+		VerboseErrors: new(true), Logger: slog.New(slog.DiscardHandler)}
+	var err error
+	if d.oldData == "" {
+		config.Host, err = d.store.Open()
+		d.must(err)
 	}
-	d.server, err = server.New(server.Config{App: app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff, VerboseErrors: new(true),
-		Logger: slog.New(slog.DiscardHandler)})
+	d.server, err = server.New(config)
 	if err != nil {
 		d.t.Fatal(err)
 	}

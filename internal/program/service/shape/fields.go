@@ -1,7 +1,6 @@
 package shape
 
 import (
-	"encoding/base64"
 	"slices"
 	"strings"
 	"sync"
@@ -12,24 +11,12 @@ import (
 
 // This file finds renamed fields in values whose types have no field log. Such a value is stored with the codes of its type's fields.
 
-// A code is three bytes of the hash of a path, in four characters.
-const (
-	codeBytes  = 3
-	codeLength = 4
-)
-
 // typeFields has the result of Fields by reflect.Type.
 var typeFields sync.Map
 
-// codeOf returns the code of a path. As in JSON, case does not count. Journals depend on this function, so it must not change.
-func codeOf(path string) string {
-	sum := msg.FingerprintOf(strings.ToLower(path))
-	return base64.RawURLEncoding.EncodeToString(sum[:codeBytes])
-}
-
 func hasCode(fields, path string) bool {
-	for code := codeOf(path); len(fields) >= codeLength; fields = fields[codeLength:] {
-		if fields[:codeLength] == code {
+	for code := msg.FieldCode(path); len(fields) >= msg.FieldCodeLength; fields = fields[msg.FieldCodeLength:] {
+		if fields[:msg.FieldCodeLength] == code {
 			return true
 		}
 	}
@@ -48,7 +35,7 @@ func (s *Shape) Fields() string {
 	var codes []string
 	for _, path := range NewProbe(new(*s)).Paths() {
 		if !strings.HasSuffix(path, members.Wildcard) {
-			codes = append(codes, codeOf(path))
+			codes = append(codes, msg.FieldCode(path))
 		}
 	}
 	slices.Sort(codes)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/form"
@@ -33,10 +34,47 @@ func (p *Probe) Paths() []string {
 // Knows reports whether the type has a field for each member of a JSON text. It allocates nothing.
 func (p *Probe) Knows(text []byte) bool { return p.form.Knows(text) }
 
+// Rewrite returns a JSON text with the members that the type writes. A text that it cannot read stays as it is.
+func (p *Probe) Rewrite(text []byte) []byte {
+	if p.form.Matches(text) {
+		return text
+	}
+	decoded, err := p.decode(msg.Payload{Body: text})
+	if err != nil {
+		return text
+	}
+	if written := p.encode(decoded); written != nil {
+		return written
+	}
+	return text
+}
+
 // Reading is the result of decoding a value.
 type Reading struct {
 	Unread []members.Extra
 	Opaque bool // the value is no JSON, and its codec writes other bytes for it, so any field may be unread
+
+	form   *members.Form
+	text   []byte
+	prefix string
+}
+
+// Within turns the reading of an entry into one of its state, in which the paths of the entry have a prefix.
+func (r *Reading) Within(prefix string) {
+	r.prefix = prefix
+	for n := range r.Unread {
+		e := &r.Unread[n]
+		e.Path = prefix + e.Path
+		for i := range e.Absent {
+			e.Absent[i] = prefix + e.Absent[i]
+		}
+	}
+}
+
+// Has reports whether the value has a member for a field of the type.
+func (r *Reading) Has(path string) bool {
+	n := len(r.prefix)
+	return len(path) > n && strings.EqualFold(path[:n], r.prefix) && r.form.Has(r.text, path[n:])
 }
 
 // Read decodes a value, and compares the result with it.
@@ -52,7 +90,7 @@ func (p *Probe) Read(stored msg.Payload) (r Reading, err error) {
 		r.Opaque = byteCounts(p.encode(decoded)) != byteCounts(stored.Body)
 		return r, nil
 	}
-	r.Unread = p.form.Extras(stored.Body)
+	r = Reading{Unread: p.form.Extras(stored.Body), form: p.form.Form, text: stored.Body}
 	if len(r.Unread) > 0 && (coded || p.form.Custom) {
 		r.Unread = p.ignored(r.Unread, stored, decoded)
 	}

@@ -20,19 +20,4 @@ func openFaultOf(script string) (openFault, bool) {
 }
 
 // openFaults is the only place that leaves anything out. The flag -with-open-faults ignores it.
-var openFaults = []openFault{{
-	script:   "removal-and-later-addition",
-	law:      lawDeployment,
-	reason:   "a removed field of an input looks renamed when any other deployment adds one",
-	features: []combination{{"add", "remove"}},
-}, {
-	script:   "map-in-another-case",
-	law:      lawDeployment,
-	reason:   "a change of case hides the entries of a Map or List",
-	features: []combination{{"retag", "put"}, {"retag", "append"}},
-}, {
-	script:   "alias-of-a-stored-signal",
-	law:      lawDeployment,
-	reason:   "an Alias does not apply to a signal that a run already has",
-	features: []combination{{"alias", "signal"}},
-}}
+var openFaults []openFault

@@ -1,0 +1,102 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/value"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
+)
+
+// This file looks up the names in a journal through the aliases of their handlers (docs/adr/0168).
+
+// signalName returns the name under which the code receives a signal or request of the journal.
+func (r *run) signalName(recorded string) string {
+	if slices.Contains(r.inbox.overlooked, recorded) {
+		return recorded
+	}
+	return cmp.Or(r.definition.Signals[recorded], recorded)
+}
+
+// isSameHandler reports whether two names belong to one handler of a kind.
+func (r *Runtime) isSameHandler(kind, name, other string) bool {
+	return r.config.SameHandler != nil && r.config.SameHandler(kind, name, other)
+}
+
+// takeRecordedName gives a request the name that its step has for the same handler, and reports whether that is
+// another one. The hash of the step depends on it, and so do the differences that an operator has accepted.
+func (r *run) takeRecordedName(step *msg.Step, w *journal.Request, to *Receiver) bool {
+	_, recorded := step.Addressee()
+	if w.Name[2] != to.Name || recorded == to.Name || !r.runtime.isSameHandler(to.Kind, to.Name, recorded) {
+		return false
+	}
+	w.Name[2], to.Name = recorded, recorded
+	return true
+}
+
+// isAlias reports whether a difference is only another name for the handler of an address in the input.
+func (c *comparison) isAlias(d value.Difference) bool {
+	if _, name := msg.SplitPath(d.Field); name != "Handler" {
+		return false
+	}
+	unquoted := func(name string) string { return strings.Trim(name, `"`) }
+	return slices.ContainsFunc(value.AddressKinds(c.step.Input.Body), func(kind []byte) bool {
+		return c.run.runtime.isSameHandler(unquoted(string(kind)), unquoted(d.Old), unquoted(d.New))
+	})
+}
+
+// withoutOverlooked returns a run that fits the journal of a turn, or else the unfit one. Release 0.5.0 and earlier
+// overlooked a stored signal after its renaming, and a run that has gone on without it must do so in each replay.
+func (r *Runtime) withoutOverlooked(ctx context.Context, d *Definition, t *msg.Turn, unfit *run) *run {
+	names := d.overlookedIn(t.State.Fields)
+	if len(names) == 0 {
+		return unfit
+	}
+	second := r.freshRun(ctx, d, t)
+	second.inbox.overlooked = names
+	second.context = unfit.context
+	second.writer.SetLimits(t)
+	second.showRequests(t.State.Fields)
+	second.executeFor(t)
+	if second.unfit {
+		r.unwind(second)
+		return unfit
+	}
+	r.unwind(unfit)
+	return second
+}
+
+// overlookedIn returns the names of delivered signals for which a later entry without rules has another name.
+func (d *Definition) overlookedIn(stored msg.Fields) (names []string) {
+	if stored == nil || d.Signals == nil {
+		return nil
+	}
+	var delivered []string
+	note := func(later string) {
+		for _, name := range delivered {
+			if name != later && d.Signals[name] == d.Signals[later] && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	stored.Items(msg.JournalField, func(_ int, item []byte) bool {
+		e, err := msg.DecodeEntry(item)
+		if err != nil || e.Rules.Unified() {
+			return false
+		}
+		for _, in := range e.Deliveries {
+			if in.Kind == msg.DeliverySignal && d.Signals[in.Name] != "" && d.Requests[in.Name] == "" && !slices.Contains(delivered, in.Name) {
+				note(in.Name)
+				delivered = append(delivered, in.Name)
+			}
+		}
+		for _, name := range e.AwaitsSignals {
+			note(name)
+		}
+		return true
+	})
+	return names
+}
