@@ -458,10 +458,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	if p.attempts.Of(g.fingerprint, p.now) > 0 {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: g.fingerprint})
 	}
-	journal := msg.Entry{Time: g.now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps,
-		AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Unfinished: o.Unfinished, Draws: o.Draws, Rules: o.Rules, NoneReceived: o.NoneReceived}
-	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)
-	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: bytes.Clone(p.scratch)})
+	g.appendEntry(r, o)
 	g.consumeCarried(r)
 	openPromises(r, o)
 	p.limitEnd(i, o)
@@ -514,6 +511,15 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	g.prepareNext(o, r.Index)
 	replyAnswered(p, signals, r.Index)
 	p.replyEnd(i, end, r.Index)
+}
+
+// appendEntry writes the journal entry of a turn into its record.
+func (g *group) appendEntry(r *msg.Record, o *msg.Outcome) {
+	p := g.p
+	journal := msg.Entry{Time: g.now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps,
+		AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Unfinished: o.Unfinished, Draws: o.Draws, Rules: o.Rules, NoneReceived: o.NoneReceived}
+	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)
+	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: bytes.Clone(p.scratch)})
 }
 
 // nextHeader returns the header after a turn, and whether it differs from the present one.

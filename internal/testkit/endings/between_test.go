@@ -16,7 +16,7 @@ import (
 
 // Goal: the inputs that arrive between local steps change no id, starve nothing, and are not lost.
 
-func TestRepeatedStepKeepsItsIDsWhateverArrivesMeanwhile(t *testing.T) {
+func TestRepeatedStepKeepsItsIDsAfterNewInputs(t *testing.T) {
 	for _, input := range []string{"signal", "timeout", "cancellation"} {
 		inSite(t, func(s *site) {
 			s.serve(order.Handle(func(ctx flow, _ void) (_ void, err error) {
