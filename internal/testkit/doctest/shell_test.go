@@ -299,7 +299,7 @@ func (s *shell) checkRun(dir string, args []string) error {
 // isFlagOfModel reports whether a word is a flag for the tests of the reference model.
 func isFlagOfModel(word string) bool {
 	name, _, _ := strings.Cut(word, "=")
-	return slices.Contains([]string{"-cases", "-save", "-scripts", "-timeout", "-with-open-faults"}, name)
+	return slices.Contains([]string{"-cases", "-save", "-scripts", "-timeout"}, name)
 }
 
 func (s *shell) checkPackages(words []string) error {

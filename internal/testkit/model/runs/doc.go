@@ -29,5 +29,4 @@
 //
 //  1. Programs and the operator use only the public API.
 //  2. A law has no exceptions: its conditions are in the generator. It sees only the partner's records and the run's status.
-//  3. Apart from those conditions, a feature is left out only by the list openFaults, which the test logs.
 package runs

@@ -23,7 +23,6 @@ var (
 	cases    = flag.Int("cases", 0, "the number of generated cases of each family; they are fresh unless -first is set")
 	first    = flag.Uint64("first", 0, "the seed of the first generated case")
 	without  = flag.String("without", "", "features that generated cases lack, with commas between them")
-	with     = flag.Bool("with-open-faults", false, "also generate the features of open faults, and let their scripts fail")
 	save     = flag.String("save", "", "a directory for the shrunken scripts of failures")
 	scripts  = flag.String("scripts", "testdata/*.txt", "the pattern of the saved scripts")
 	showLog  = flag.Bool("log", false, "print the log of each server")
@@ -55,17 +54,16 @@ func TestGeneratedCasesObeyTheLaws(t *testing.T) {
 
 func search(t *testing.T, family string, seed uint64, count int) {
 	t.Logf("%d cases from the seed %d", count, seed)
-	avoided := avoidedIn(t, family)
 	failures := map[string]int{}
-	findings := map[string][]combination{}
+	findings := map[string][][]string{} // the features of each shrunken case, by law
 	for n := range uint64(count) {
 		if *showSeed {
 			fmt.Println(family, seed+n)
 		}
-		tried := check(t, generate(family, seed+n, avoided))
+		tried := check(t, script.Generate(family, seed+n, strings.Split(*without, ",")))
 		for _, law := range tried.brokenLaws() {
 			failures[law]++
-			if len(findings[law]) == shrunkenMax || firstIn(tried.root, findings[law]) != nil {
+			if len(findings[law]) == shrunkenMax || resembles(tried.root, findings[law]) {
 				continue
 			}
 			small := tried.shrink(law)
@@ -79,6 +77,14 @@ func search(t *testing.T, family string, seed uint64, count int) {
 	}
 }
 
+// resembles reports whether a case has all features of an earlier finding.
+func resembles(root *script.Node, findings [][]string) bool {
+	features := root.Features()
+	return slices.ContainsFunc(findings, func(needed []string) bool {
+		return !slices.ContainsFunc(needed, func(feature string) bool { return !slices.Contains(features, feature) })
+	})
+}
+
 func saveScript(t *testing.T, root *script.Node, seed uint64) {
 	if *save == "" {
 		return
@@ -89,9 +95,8 @@ func saveScript(t *testing.T, root *script.Node, seed uint64) {
 	}
 }
 
-// Goal: a fixed fault stays fixed, and leaves the list of open faults. Method: the script of an open fault must
-// break exactly its law, and any other script none.
-func TestSavedScriptsBreakOnlyTheLawsOfOpenFaults(t *testing.T) {
+// Goal: a fixed fault stays fixed.
+func TestSavedScriptsObeyTheLaws(t *testing.T) {
 	paths, err := filepath.Glob(*scripts)
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no scripts match %s: %v", *scripts, err)
@@ -99,13 +104,8 @@ func TestSavedScriptsBreakOnlyTheLawsOfOpenFaults(t *testing.T) {
 	for _, path := range paths {
 		name := strings.TrimSuffix(filepath.Base(path), ".txt")
 		t.Run(name, func(t *testing.T) {
-			var want []string
-			if fault, open := openFaultOf(name); open && !*with {
-				t.Logf("it shows an open fault, which must leave openFaults once it is fixed: %s", fault.reason)
-				want = []string{fault.law}
-			}
-			if tried := check(t, load(t, path)); !slices.Equal(tried.brokenLaws(), want) {
-				t.Errorf("got the broken laws %q, want %q\n%s\n%s", tried.brokenLaws(), want, tried.report(), tried.observations())
+			if tried := check(t, load(t, path)); len(tried.brokenLaws()) > 0 {
+				t.Errorf("got the broken laws %q, want none\n%s\n%s", tried.brokenLaws(), tried.report(), tried.observations())
 			}
 		})
 	}
