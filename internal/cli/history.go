@@ -59,12 +59,15 @@ func (c *commands) workflowHistory() *cobra.Command {
 }
 
 // writeHistory writes the time of each turn, followed by a line for each delivery and
-// each step.
+// each step. It leaves out turns without either, such as the one after a run's last local step.
 func writeHistory(to io.Writer, workflow string, entries []answer.Entry) error {
 	w := bufio.NewWriter(to)
 	outcomes := outcomesByStep(entries)
 	for i := range entries {
 		e := &entries[i]
+		if len(e.Deliveries)+len(e.Steps) == 0 {
+			continue
+		}
 		fmt.Fprintf(w, "\n%s\n", e.Time.UTC().Format("2006-01-02T15:04:05.000Z"))
 		for _, d := range e.Deliveries {
 			payload, text := d.Payload, compact(d.Payload)
@@ -105,10 +108,19 @@ func stepLine(s *answer.Step, turn time.Time) string {
 	switch {
 	case s.Outcome == nil || s.Kind == "cancel":
 		return words
-	case s.Outcome.Time.Equal(turn):
-		return words + " = " + cell(outcomeText(s.Outcome))
+	case s.Kind == "local" || s.Outcome.Time.Equal(turn):
+		return words + " = " + cell(outcomeText(s.Outcome)) + tookText(s.Kind, turn, s.Outcome)
 	}
 	return words
+}
+
+// tookText returns the duration of a local step that has taken a millisecond or more, or "".
+func tookText(kind string, started time.Time, o *answer.Outcome) string {
+	took := o.Time.Sub(started)
+	if kind != "local" || took < time.Millisecond {
+		return ""
+	}
+	return fmt.Sprintf(" (took %v)", took.Round(time.Millisecond))
 }
 
 // labelText returns a label in quotes, or "". It is data of the application, so its control characters are escaped.

@@ -99,7 +99,7 @@ func stepRows(page *answer.StepPage[client.PendingStep]) (rows []stepRow) {
 		s := &page.Steps[n]
 		name, state := line(targetText(s.Target), s.Name, labelText(s.Label)), ""
 		if s.Outcome != nil {
-			state = payloadText(page.Name, s.Outcome.Result, outcomeText(s.Outcome)) + originText(s.Outcome.By)
+			state = payloadText(page.Name, s.Outcome.Result, outcomeText(s.Outcome)) + originText(s.Outcome.By) + tookText(s.Kind, s.StartedAt, s.Outcome)
 		} else if s.Pending != nil {
 			state = reason(line("pending", stateOf(s.Pending)))
 		}

@@ -154,6 +154,9 @@ func (w *Workflow) AwaitsBeginning() bool { return w.Scheduled() || w.AwaitsPerm
 // instance. The run may still wait for the result.
 func (w *Workflow) HandedOver() bool { return w.Next.Kind != "" }
 
+// Continues reports whether the next turn of the run needs no input, as between two local steps.
+func (w *Workflow) Continues() bool { return w.Unfinished || w.Yielded }
+
 // ShownStatus returns the word for the status in answers.
 func (w *Workflow) ShownStatus() string {
 	if w.Scheduled() {

@@ -57,7 +57,7 @@ func (j *journal) add(e *msg.Entry) {
 	for _, s := range e.Steps {
 		added := step{Step: s, began: e.Time}
 		if s.Kind == msg.StepLocal || s.Kind == msg.StepPatch || s.Kind == msg.StepCancel {
-			added.ended = e.Time
+			added.ended = e.Time.Add(s.Took)
 		}
 		if s.Retries != nil {
 			added.retries = s.Retries.Count

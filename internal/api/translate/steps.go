@@ -135,7 +135,7 @@ func recordedSteps(journal []msg.Entry) []recordedStep {
 		for i := range entry.Steps {
 			s := recordedStep{Step: &entry.Steps[i], number: uint64(len(all) + 1), started: entry.Time}
 			if s.Kind == msg.StepLocal || s.Kind == msg.StepPatch {
-				s.outcome, s.ended = &msg.Delivery{Payload: s.Output, Err: s.Err, Retries: s.Retries}, entry.Time
+				s.outcome, s.ended = &msg.Delivery{Payload: s.Output, Err: s.Err, Retries: s.Retries}, entry.Time.Add(s.Took)
 			}
 			if s.Kind == msg.StepCancel {
 				s.outcome, s.ended = &msg.Delivery{}, entry.Time

@@ -145,7 +145,7 @@ func (s *Scan) condition(i *Instance, trouble msg.Condition) msg.Condition {
 		return trouble
 	case w.Scheduled():
 		return msg.ConditionSleeping
-	case i.HasTasks || len(i.Journal) == 0:
+	case i.HasTasks || w.Continues() || len(i.Journal) == 0:
 		return msg.ConditionRunning
 	}
 	last := i.Journal[len(i.Journal)-1]

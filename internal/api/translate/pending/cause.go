@@ -213,7 +213,7 @@ func (f follower) link(run msg.Ref, waits *Waits) (link answer.CauseLink, isRun 
 		return f.permitLink(waits.Queued)
 	case w.HandedOver():
 		return linkTo("waits for its tail call of", w.Next.Kind, w.Next.Key), true
-	case len(waits.Steps) == 0:
+	case len(waits.Steps) == 0 || w.Continues():
 		return answer.CauseLink{Text: "is running"}, false
 	}
 	return f.stepLink(new(slices.MaxFunc(waits.Steps, func(a, b client.PendingStep) int { return urgency(&a) - urgency(&b) })))
