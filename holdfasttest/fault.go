@@ -67,11 +67,24 @@ const (
 	WorkerDrain = Fault(fault.WorkerDrain) // a worker gets SIGTERM, and another one starts when it has ended
 )
 
+// The faults that a test has to name, with [Faults] or [Rate]. [AllFaults] neither adds nor removes them.
+const (
+	// SlowStep lets an attempt of a Step or of a Local activity take up to five seconds. The world goes on
+	// meanwhile, so timeouts, inputs, crashes and stops fall inside the step. With this fault, the time limits of
+	// all local steps and the pauses between their attempts pass in virtual time.
+	SlowStep = Fault(fault.SlowStep)
+
+	// GracefulStop sends SIGTERM to a server, and starts it again when it has ended. The server refuses new requests
+	// and waits for its work as a real one does. It then ends the contexts of unfinished steps, and discards
+	// their turns. A node of a cluster gives its log groups away, as with Leave.
+	GracefulStop = Fault(fault.GracefulStop)
+)
+
 // String returns the name of the fault in failures.
 func (f Fault) String() string { return fault.Kind(f).String() }
 
 // otherRates are the rates of faults that AllFaults does not have.
-var otherRates = map[Fault]float64{Vanish: 0.01, Hang: 0.001, CallPanic: 0.01}
+var otherRates = map[Fault]float64{Vanish: 0.01, Hang: 0.001, CallPanic: 0.01, SlowStep: 0.3, GracefulStop: 0.005}
 
 // Faults injects these faults, in addition to those of other options, at the rates of
 // [AllFaults].
@@ -132,7 +145,7 @@ func (r *runner) warnOfIdleOptions() {
 	}
 	for _, kind := range fault.Kinds() {
 		if r.options.named[kind] && !r.possible[kind] {
-			r.t.Logf("warning: no world had an occasion for the fault %v: it may need Nodes, Upgrades, a pool, or a disk", kind)
+			r.t.Logf("warning: no world had an occasion for the fault %v: it may need Nodes, Upgrades, a pool, a local step, or a disk", kind)
 		}
 	}
 }

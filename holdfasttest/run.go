@@ -142,12 +142,14 @@ func Seeds(n int) Option { return func(o *options) { o.seeds = n } }
 // power cuts, faults of the disk, the clock and the network, slow handlers, and panics
 // of handlers of messages. Clients repeat their requests; after a minute without a reply
 // they get holdfast.ErrUnavailable. In some worlds, timers of the app overtake the work that is
-// under way; see [Overdue].
+// under way; see [Overdue]. For workflows with local steps, add [SlowStep] and [GracefulStop].
 func AllFaults() Option {
 	return func(o *options) {
-		upgrades := o.rates[fault.Upgrade]
+		before := o.rates
 		o.rates = fault.All()
-		o.rates[fault.Upgrade] = max(upgrades, o.rates[fault.Upgrade])
+		for _, kept := range []Fault{Upgraded, SlowStep, GracefulStop} {
+			o.rates[kept] = max(before[kept], o.rates[kept])
+		}
 		o.variesOverdue = true
 	}
 }

@@ -16,6 +16,8 @@ const (
 	DeliverBeforeAppend        // loop: effects leave before their record is in the buffer
 	ReleaseEarly               // loop: a reply leaves before its record is durable
 	PerformEarly               // loop: an activity begins before its request is durable
+	StepEarly                  // loop: a turn that has to wait for the log begins at once
+	HideUnsettled              // loop: a turn is not told that earlier results are not durable
 	PublishEarly               // loop: a checkpoint is published before the log is durable at its end
 	ApplyPastHole              // recovery: the log is trimmed too far, and missing records are ignored
 	UnsortedLocks              // engine: keys are locked in the order in which they are named
@@ -132,6 +134,8 @@ var mutantNames = [MutantCount]string{
 	DeliverBeforeAppend: "deliver before append",
 	ReleaseEarly:        "release a reply before durable",
 	PerformEarly:        "dispatch an activity before durable",
+	StepEarly:           "begin a held turn before durable",
+	HideUnsettled:       "hide that results are not durable",
 	PublishEarly:        "publish a checkpoint early",
 	ApplyPastHole:       "apply past a hole",
 	UnsortedLocks:       "unsorted locks",

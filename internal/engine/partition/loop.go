@@ -491,11 +491,14 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 	switch e.Kind {
 	case msg.EffectRun:
 		m.releaseTurn(e.Turn)
+		if e.Index > m.durable && invariant.Mutated(invariant.StepEarly) {
+			e.Index, e.Turn.Seen = 0, 0
+		}
 		if e.Index > m.durable {
 			l.turns.Push(heldTurn{l.position, e.Turn})
 			return 1
 		}
-		e.Turn.Unsettled = e.Turn.Mode == msg.ModeWorkflow && e.Turn.Seen > m.durable
+		e.Turn.Unsettled = e.Turn.Mode == msg.ModeWorkflow && e.Turn.Seen > m.durable && !invariant.Mutated(invariant.HideUnsettled)
 		l.out.Turns = append(l.out.Turns, e.Turn)
 	case msg.EffectDeliver:
 		return l.routeCommand(e.Message.ID.Destination, &msg.Command{Kind: msg.CommandDeliver, Message: e.Message})

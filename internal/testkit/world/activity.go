@@ -18,6 +18,7 @@ type activities struct {
 	group   *group
 	current map[msg.TaskID]*attempt // whose outcome counts
 	running int
+	closed  bool // the process stops, and begins no further attempt
 }
 
 // attempt is an attempt of an activity.
@@ -50,6 +51,9 @@ func (a *activities) submit(r *msg.TaskRun) {
 		return
 	}
 	a.interrupt(r)
+	if a.closed {
+		return
+	}
 	one := &attempt{run: r}
 	a.current[r.ID()] = one
 	a.running++
@@ -161,6 +165,17 @@ func (a *activities) interrupt(r *msg.TaskRun) {
 		if one.code != nil {
 			one.code.interrupt()
 		}
+	}
+}
+
+// interruptAll ends the contexts of all attempts, and drops their outcomes.
+func (a *activities) interruptAll() {
+	for _, one := range a.current {
+		one.silent = true
+	}
+	clear(a.current)
+	for _, code := range slices.Clone(a.group.guests) {
+		code.interrupt()
 	}
 }
 

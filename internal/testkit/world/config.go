@@ -2,6 +2,7 @@ package world
 
 import (
 	"io"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -109,6 +110,12 @@ func (c Config) withDefaults() Config {
 	set(&c.Calm, FaultsMax)
 	set(&c.Limits.AttemptsMax, attemptsMax)
 	return c
+}
+
+// timesSteps reports whether local steps run in virtual time. The rate counts also with a schedule, so that a
+// world does not change in other ways when Shrink leaves out its last slow step.
+func (c *Config) timesSteps() bool {
+	return c.Rates[fault.SlowStep] > 0 || slices.ContainsFunc(c.Only, func(f fault.Fault) bool { return f.Kind == fault.SlowStep })
 }
 
 func (c *Config) identity() host.Identity {

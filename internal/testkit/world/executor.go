@@ -25,13 +25,17 @@ const (
 
 // executors run handlers, as package executor does on goroutines. The code of a
 // handler runs at the beginning of its turn, as its state does not change meanwhile;
-// the outcome follows later.
+// the outcome follows later. Only a timedTurn can wait in the middle of its code.
 type executors struct {
 	group   *group
 	context context.Context
 	queue   fifo.Queue[*msg.Turn]
 	free    int
-	running int // handlers that have not returned
+	running int          // handlers that have not returned
+	timed   []*timedTurn // whose code has not returned, the oldest first
+
+	closed      bool // the process stops, and begins no further turn
+	interrupted bool // it has ended the contexts of the running ones
 
 	faulty map[msg.Ref]string // see noteFault
 }
@@ -49,7 +53,7 @@ func (e *executors) submit(t *msg.Turn) {
 
 // dispatch gives queued turns to free executors.
 func (e *executors) dispatch() {
-	for e.free > 0 && e.queue.Len() > 0 {
+	for !e.closed && e.free > 0 && e.queue.Len() > 0 {
 		t := e.queue.Pop()
 		e.free--
 		e.running++
@@ -61,8 +65,16 @@ func (e *executors) dispatch() {
 
 // run runs the handler of a turn and plans its outcome. Clear clears its mark.
 func (e *executors) run(t *msg.Turn, clear func()) {
+	if t.Mode == msg.ModeWorkflow && e.group.world.config.timesSteps() {
+		e.runTimed(t, clear)
+		return
+	}
+	e.planOutcome(t, e.group.process.runHandler(e.context, t), clear)
+}
+
+// planOutcome plans the end of a turn whose code has returned.
+func (e *executors) planOutcome(t *msg.Turn, outcome *msg.Outcome, clear func()) {
 	w, g := e.group.world, e.group
-	outcome := g.process.runHandler(e.context, t)
 	w.evidence.noteOutcome(t, outcome)
 	e.noteFault(t, outcome)
 	took := w.turnTime(t) + w.outlastTimer(t, outcome)
@@ -79,12 +91,25 @@ func (e *executors) run(t *msg.Turn, clear func()) {
 	}
 	g.process.after(took, func() {
 		clear()
-		e.running--
-		g.turnDone(t, outcome, late)
-		if suspects.OnTrial(t.Trial) {
-			g.process.search.ended(t.Fingerprint())
+		if e.interrupted {
+			outcome = discarded(t)
 		}
+		e.end(t, outcome, late)
 	})
+}
+
+// end passes on the outcome of a turn.
+func (e *executors) end(t *msg.Turn, outcome *msg.Outcome, late bool) {
+	e.running--
+	e.group.turnDone(t, outcome, late)
+	if suspects.OnTrial(t.Trial) {
+		e.group.process.search.ended(t.Fingerprint())
+	}
+}
+
+// discarded returns the outcome of a turn that a stop has interrupted, as package executor does.
+func discarded(t *msg.Turn) *msg.Outcome {
+	return &msg.Outcome{Run: t.Run, Fault: "the server has interrupted the turn", Passing: true}
 }
 
 // turnTime returns how long a handler takes.
@@ -122,7 +147,7 @@ func (p *process) runHandler(ctx context.Context, t *msg.Turn) *msg.Outcome {
 		w.trace.Line(w.clock, "fault: the program forgets its workflows")
 		evictWorkflows(p.program)
 	}
-	before := w.setWorking(&work{turn: t})
+	before := w.setWorking(&work{turn: t, makers: w.makers})
 	o := p.program.Turn(ctx, t)
 	w.working.Store(before)
 	m, kind := t.Message, fault.Panic

@@ -59,6 +59,7 @@ func (g *group) end() {
 	g.over = true
 	g.closeWorkers()
 	g.stopGuests()
+	g.executors.killSteps()
 }
 
 // mailbox has the inputs of a loop, which its next turn takes.

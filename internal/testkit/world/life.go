@@ -72,7 +72,7 @@ func (w *World) groups(yield func(*group) bool) {
 // node where it will stay.
 func (w *World) Settled() bool {
 	return !slices.ContainsFunc(w.machines, func(m *machine) bool {
-		return m.process == nil || m.process.node != nil && !m.process.node.settled()
+		return m.process == nil || m.process.stopping || m.process.node != nil && !m.process.node.settled()
 	})
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
@@ -50,7 +49,7 @@ func (o *opening) beginOpening() {
 		ask := func() bool {
 			return n.mesh.Send(o.From, &wire.Frame{Kind: wire.KindYield, Group: o.Group, Epoch: o.Epoch})
 		}
-		n.waitUntil(yieldWait, ask, func() {})
+		n.quiet.poll(yieldWait, ask, func() {})
 		n.after(yieldWait, func() { o.yielded(false) })
 	})
 }
@@ -131,7 +130,7 @@ func (o *opening) run() {
 	if err != nil {
 		n.world.fail(ByStart, "log group %d cannot start: %v", o.Group, err)
 	}
-	n.waitUntil(forever, func() bool { return len(blamed) == 0 || g.writeBuffer() }, func() {
+	n.quiet.poll(forever, func() bool { return len(blamed) == 0 || g.writeBuffer() }, func() {
 		if g.failed {
 			n.endGroup(g)
 			o.fail(host.ErrPoisoned)
@@ -156,18 +155,6 @@ func (g *group) writeBuffer() bool {
 	g.committer.Want(g.committer.Stats().Appended, 1)
 	g.commit()
 	return g.failed || g.committer.Empty()
-}
-
-// pollEvery is the time between two looks of waitUntil.
-const pollEvery = 4 * time.Millisecond
-
-// waitUntil calls next when a condition holds, or when the time is over.
-func (n *node) waitUntil(most time.Duration, holds func() bool, next func()) {
-	if most <= 0 || holds() {
-		next()
-		return
-	}
-	n.quiet.after(pollEvery, func() { n.waitUntil(most-pollEvery, holds, next) })
 }
 
 // Receive implements datacenter.Receiver.
@@ -217,9 +204,10 @@ func (n *node) stopGroup(number uint16, stopped func()) {
 	n.line("stops log group %d", number)
 	n.open[number] = nil
 	n.Close(number)
-	n.waitUntil(leaveHandlers, g.executors.idle, func() {
+	n.quiet.poll(leaveHandlers, g.executors.idle, func() {
 		g.halted = true
-		n.waitUntil(appendMax, g.writeBuffer, func() {
+		g.executors.interruptSteps()
+		n.quiet.poll(appendMax, g.writeBuffer, func() {
 			n.endGroup(g)
 			stopped()
 		})

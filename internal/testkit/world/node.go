@@ -151,6 +151,9 @@ func (n *node) tick() {
 		n.process.ingress.Open()
 	}
 	if n.left > 0 && n.mayEnd() {
+		for _, g := range n.process.groups {
+			g.executors.interruptSteps()
+		}
 		n.line("has left")
 		n.session.Quit()
 		n.process.machine.endProcess(fault.Leave)

@@ -38,6 +38,7 @@ type process struct {
 	search   search
 	hub      *hub          // nil: it has had no log group, or its program has no pools
 	paused   time.Duration // end of the current pause
+	stopping bool          // fault.GracefulStop has happened
 	stopped  string        // the entity that was parked last, and why
 }
 
@@ -53,6 +54,18 @@ func (l *life) lasts() bool { return !l.over && !l.process.over }
 
 // after plans an event.
 func (l *life) after(d time.Duration, do func()) { l.process.world.after(d, l, do) }
+
+// pollEvery is the time between two looks of poll.
+const pollEvery = 4 * time.Millisecond
+
+// poll calls next when a condition holds, or when the time is over.
+func (l *life) poll(most time.Duration, holds func() bool, next func()) {
+	if most <= 0 || holds() {
+		next()
+		return
+	}
+	l.after(pollEvery, func() { l.poll(most-pollEvery, holds, next) })
+}
 
 func (m *machine) newProcess() *process {
 	w := m.world

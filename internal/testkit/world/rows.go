@@ -77,7 +77,7 @@ func (n *node) publish(g *group, next func()) {
 	}
 	g.flushing = len(g.loops)
 	g.tellAll(inputFlush)
-	n.waitUntil(publishWait, func() bool { return g.flushing == 0 }, next)
+	n.quiet.poll(publishWait, func() bool { return g.flushing == 0 }, next)
 }
 
 // publishBytes returns the growth after which a loop with rows asks for a publication.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
@@ -69,7 +70,7 @@ func (g *guard) look(now time.Time) string {
 	if now.Sub(g.since) < current.patience() {
 		return ""
 	}
-	state, place := blocked(stacks(), g.goroutines)
+	state, place := blocked(stacks(), slices.Concat(g.goroutines, current.makers))
 	if g.looks++; place == "" || place != g.place {
 		g.place, g.looks = place, 1
 	}

@@ -170,7 +170,7 @@ func (g *waits) addNeeds(ref msg.Ref) (lost string) {
 		}
 	case r.HandedOver():
 		steps = []msg.StepNumber{0}
-	case len(r.Begin) == 0 && !r.Unfinished:
+	case len(r.Begin) == 0 && !r.Continues():
 		entry, _ := msg.DecodeEntry(r.entry) // the twin has folded it
 		steps = entry.AwaitsSteps
 	}

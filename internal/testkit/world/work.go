@@ -16,11 +16,13 @@ const (
 	blockedOutside = 10 * time.Second
 )
 
-// work is the code of the program or its test that runs now; one field is set.
+// work is the code of the program or its test that runs now; one of the first three fields is set.
 type work struct {
 	turn   *msg.Turn
 	client *Client
 	check  string
+
+	makers []string // the goroutines of all timed turns so far, any of which may have made the coroutine of a workflow
 }
 
 // setWorking sets the work that runs now, and returns the one before.

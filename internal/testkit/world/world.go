@@ -57,6 +57,7 @@ type World struct {
 	begun    bool
 	checking string // name of the running check; empty: none
 	working  atomic.Pointer[work]
+	makers   []string // see work
 	trace    trace.Writer
 	result   Result
 }
@@ -90,6 +91,8 @@ type Result struct {
 	Tied       int            // commands that another log group got before their records were durable
 	Buried     int            // nodes that were declared dead
 	Overlaps   int            // attempts that began on a worker while the context of another one of their task had not ended
+	Discarded  int            // turns that a stop or a time limit has interrupted in a local step
+	Killed     int            // turns whose log group has ended in a local step
 	Fates      [FateCount]int // how often accepted work has ended in each way
 	Virtual    time.Duration
 	Neglect    time.Duration // see measureNeglect
@@ -143,6 +146,9 @@ func (w *World) Finally(name string, holds func(State) error) {
 func (w *World) Eventually(name string, holds func(State) error) {
 	w.hopes = append(w.hopes, check{name: name, holds: holds})
 }
+
+// Durable returns the durable state at this moment. The world must not be blind.
+func (w *World) Durable() State { return State{world: w} }
 
 // Clock returns the virtual time since the beginning.
 func (w *World) Clock() time.Duration { return w.clock }
@@ -380,6 +386,9 @@ func (w *World) processFaults(p *process) (died bool) {
 	}
 	if p.node != nil {
 		p.node.disturb()
+	}
+	if !p.stopping && w.faults.Happen(fault.GracefulStop) {
+		p.shutDown()
 	}
 	if w.faults.Happen(fault.Checkpoint) {
 		p.tellAny(inputCheckpoint)

@@ -69,9 +69,14 @@ func onNodes(seed uint64, nodes int) (c world.Config, clients, operations int) {
 }
 
 // mixed returns the configuration of a seed in TestSeeds. Every third one has a cluster, of 1 to
-// 5 nodes.
+// 5 nodes. Half of them have slow steps and graceful stops.
 func mixed(seed uint64) (c world.Config, clients, operations int) {
-	if c, clients, operations = sized(seed); *briefFlag {
+	c, clients, operations = sized(seed)
+	if (seed/2+seed/8)%2 == 1 {
+		c.Rates[fault.SlowStep] = 0.5
+		c.Rates[fault.GracefulStop] = 0.0005
+	}
+	if *briefFlag {
 		return shortened(c)
 	}
 	return c, clients, operations
@@ -226,6 +231,8 @@ func (s *tally) add(r *world.Result) {
 	s.Deleted += r.Deleted
 	s.Moved += r.Moved
 	s.Buried += r.Buried
+	s.Discarded += r.Discarded
+	s.Killed += r.Killed
 }
 
 func (s *tally) faultCount() (count int) {

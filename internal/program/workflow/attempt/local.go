@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -49,8 +48,9 @@ type inline struct {
 // next attempt can begin within the limit. Without a policy it runs the code once.
 // It returns an error if LastingID has cancelled the code.
 func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (result Result, err error) {
-	end := time.Now().Add(o.localLimit())
-	ctx, cancel := context.WithDeadline(turn, end)
+	timer := timerOf(turn)
+	end := timer.Now().Add(o.localLimit())
+	ctx, cancel := timer.WithDeadline(turn, end)
 	defer cancel()
 	attempt.inline = &inline{cancel: cancel}
 	policy := o.retry()
@@ -72,7 +72,7 @@ func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input
 		if v.Err == nil || !v.Retryable || n == policy.Attempts || policy.Excludes(v.Err) {
 			return result, nil
 		}
-		if pause := cmp.Or(v.Pause, policy.Pause(n)); pause >= time.Until(end) || !retry.Sleep(ctx, pause) {
+		if pause := cmp.Or(v.Pause, policy.Pause(n)); pause >= end.Sub(timer.Now()) || !timer.Sleep(ctx, pause) {
 			return result, nil
 		}
 		result.Retries = &msg.Retries{Count: n, Err: v.Err.AfterAttempts(n > 1 && result.Retries.Err.HidesEffect())}

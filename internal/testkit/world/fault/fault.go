@@ -81,6 +81,10 @@ const (
 	// Overdue is not among All, because the app decides its length.
 	Overdue // any turn that may write: it lasts until a timer of the app is due
 
+	// These are not among All, so that the seeds of tests without them keep their worlds.
+	SlowStep     // any attempt of a local step: it takes up to seconds
+	GracefulStop // before any event of the process: it gets SIGTERM, and starts again when it has ended
+
 	Count // number of kinds
 )
 
@@ -94,7 +98,7 @@ var names = [Count]string{
 	Leave: "leave", Move: "move", Bare: "bare", LinkDelay: "link-delay", LinkReset: "link-reset", LinkCut: "link-cut", LinkFull: "link-full",
 	Outage: "outage", Failover: "failover", Rewind: "rewind", Isolation: "isolation", LateCommit: "late-commit", LostCommit: "lost-commit", LateBeat: "late-beat",
 	Barred: "barred", WorkerCrash: "worker-crash", WorkerCut: "worker-cut", WorkerDrain: "worker-drain",
-	SlowLoad: "slow-load", FailedLoad: "failed-load", Overdue: "overdue",
+	SlowLoad: "slow-load", FailedLoad: "failed-load", Overdue: "overdue", SlowStep: "slow-step", GracefulStop: "graceful-stop",
 }
 
 // Kinds returns all kinds.
