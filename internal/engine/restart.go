@@ -101,7 +101,7 @@ func (q request) writeRestart(i *instance, cut *rewind.Cut, rules msg.Rules) (*m
 	if len(q.Payload.Body) == 0 {
 		p.checks.dateInput(record.Workflow, known.InputTime())
 	}
-	verdicts{p}.send(record, q.Plan)
+	verdicts{p}.send(record, q.verdictsToSend(i, cut))
 	return record, slices.Concat(abandoned, q.dropSignals(record, i))
 }
 
@@ -112,6 +112,9 @@ func (q request) lineage(r *msg.Record, i *instance, from msg.StepNumber, rules 
 	l.From, l.Options = from, q.Restart
 	l.Replaced = false
 	rewind.NoteUndone(&l, i.workflow(), i.journal(), rules)
+	if q.Plan != nil {
+		rewind.NoteHidden(&l, q.Plan.Verdicts, cmp.Or(i.workflow().EndedAt, q.p.now))
+	}
 	if q.Restart.Has(msg.RestartChildren) {
 		l.Renewal = fmt.Sprint(i.ref, " ", q.p.index+1)
 		if rules.Unified() {

@@ -35,12 +35,11 @@ func (v verdicts) nameRun(reply *msg.Message, w *msg.Workflow) {
 func (v verdicts) checkPlan(plan *msg.RestartPlan, i *instance, cut *rewind.Cut) *msg.Reply {
 	w := *i.workflow()
 	w.Begin = i.undelivered()
-	journal, _ := rewind.Decode(i.journal()) // a restart from the beginning is the repair of an unreadable one
-	calls := rewind.Read(&w, journal, w.Begin).Calls(cut.From)
+	calls := i.callsFrom(cut.From)
 	switch {
 	case plan == nil && (len(calls) == 0 || i.kind.isForeign()):
 		return nil
-	case plan == nil || plan.Basis != rewind.BasisOf(&w, calls):
+	case plan == nil || plan.Basis != rewind.BasisOf(&w, calls) && plan.Basis != rewind.LooseBasisOf(&w, calls):
 		return &msg.Reply{
 			Err:      msg.Errorf(msg.CodeConflict, "the children of %s have changed while the restart read them: pause the run, and try again", i.ref),
 			Workflow: &w, Workflows: i.keptRuns(), State: &msg.Snapshot{Fields: msg.Journal(slices.Clone(i.journal()))},
@@ -57,14 +56,16 @@ func (v verdicts) checkPlan(plan *msg.RestartPlan, i *instance, cut *rewind.Cut)
 	return nil
 }
 
-// send writes the verdicts of a plan, which may be nil, into the record of a restart. The handler of each
-// message is its key in msg.VerdictsField.
-func (v verdicts) send(r *msg.Record, plan *msg.RestartPlan) {
-	if plan == nil {
-		return
-	}
-	for n, verdict := range plan.Verdicts {
-		key := strconv.FormatUint(uint64(r.Workflow.Run), 10) + "." + strconv.Itoa(n)
+// callsFrom returns the calls of the present run that a restart from a step does not keep.
+func (i *instance) callsFrom(step msg.StepNumber) []rewind.Call {
+	journal, _ := rewind.Decode(i.journal()) // a restart from the beginning is the repair of an unreadable one
+	return rewind.Read(i.workflow(), journal, i.undelivered()).Calls(step)
+}
+
+// send writes verdicts into a record. The handler of each message is its key in msg.VerdictsField.
+func (v verdicts) send(r *msg.Record, list []msg.RunVerdict) {
+	for n, verdict := range list {
+		key := strconv.FormatUint(uint64(v.p.index+1), 10) + "." + strconv.Itoa(n)
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangePut, Field: msg.VerdictsField, Key: key})
 		v.post(r, &msg.Message{Kind: msg.MessageVerdict, Sender: r.Instance, Target: verdict.Run.Workflow, Handler: key, Payload: verdict.Payload()})
 	}
@@ -80,9 +81,13 @@ func (v verdicts) receive(m *msg.Message) {
 	invariant.Check(err == nil, "verdict on %s: %v", m.Target, err)
 	r := v.p.record(msg.RecordStep)
 	r.Consumed = append(r.Consumed, m.ID)
-	if i := v.p.findInstance(m.Target); i != nil && i.workflow() != nil && i.workflow().Run == got.Run.Run && !i.workflow().Tombstone {
+	if i := v.p.findInstance(m.Target); i != nil && i.takesVerdict(got, m.Sender) {
 		r.Instance = i.ref
+		if got.Run.Run != i.workflow().Run {
+			got.Verdict = forLaterPass(got.Verdict)
+		}
 		r.Workflow = withVerdict(*i.workflow(), got.Verdict)
+		runRecord{r, v.p, i, r.Workflow}.passVerdictOn(got.Verdict)
 	}
 	v.post(r, &msg.Message{Kind: msg.MessageVerdictAck, Sender: m.Target, Target: m.Sender, Handler: m.Handler})
 	v.p.commit(r)

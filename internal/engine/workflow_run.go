@@ -244,6 +244,9 @@ func (f runRecord) finishRun(o *msg.Outcome) *ending {
 			w.Seed = p.config.Facts.seed(f.i, p.index+1)
 			w.Closed = 0
 			w.Follows = true
+			if w.Lineage != nil {
+				*w = *withVerdict(*w, forLaterPass(w.Lineage.Verdict))
+			}
 			p.checks.dateInput(w, p.now)
 			first, _ := f.i.firstDelivery()
 			w.Begin = append(beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload}, w.Cancelling), o.Begin...)
@@ -276,6 +279,9 @@ func cancelledError(ref msg.Ref) *msg.Error {
 func (f runRecord) endRun(status msg.WorkflowStatus, output msg.Payload, err *msg.Error) *ending {
 	p, w := f.p, f.w
 	w.Status, w.Output, w.Err, w.EndedAt = status, answerOf(msg.InvocationID{}, output, err).Payload, err, p.now
+	if w.Lineage != nil && w.Lineage.Verdict.Unread != 0 {
+		f.repeatRefunds()
+	}
 	end := f.replyCallers()
 	p.unlockKeys(f.Record, f.i, w)
 	w.Promises, w.Paused, w.Unfinished, w.Yielded = nil, false, false, false

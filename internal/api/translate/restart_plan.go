@@ -12,8 +12,10 @@ import (
 
 // This file reads the descendants of a run for its restart, on whichever nodes they are (docs/adr/0165).
 
-// plansMax bounds the plans for one restart. A run whose children change faster than they are read has to be paused.
-const plansMax = 8
+const (
+	plansMax      = 8 // for one restart
+	exactPlansMax = 3 // of those. A run that outdates them all is busy, and may go on while its children are read
+)
 
 // Restart is Door.Do for a restart. The run's partition asks for a plan if it needs one, after it has
 // recognised a repeated request and made its own checks.
@@ -24,7 +26,7 @@ func Restart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
 		}
 	}
 	reply := do(ctx, d, new(*restart))
-	for range plansMax {
+	for n := range plansMax {
 		if reply.Err == nil || reply.Workflow == nil {
 			return reply
 		}
@@ -35,8 +37,11 @@ func Restart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
 		if err != nil {
 			return msg.Reply{Err: err}
 		}
+		if n >= exactPlansMax {
+			plan.Basis = plan.LooseBasis
+		}
 		planned := *restart
-		planned.Plan = plan
+		planned.Plan = &plan.RestartPlan
 		reply = do(ctx, d, &planned)
 	}
 	return reply
@@ -67,14 +72,14 @@ func storedRun(reply *msg.Reply) family.History {
 }
 
 // planRestart decides about the descendants of the run in a reply.
-func planRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request, reply *msg.Reply) (*msg.RestartPlan, []answer.CompletedChild, *msg.Error) {
+func planRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request, reply *msg.Reply) (*family.Plan, []answer.CompletedChild, *msg.Error) {
 	old := storedRun(reply)
 	reader := descendants{door: d, denied: map[msg.Ref]bool{}}
 	plan, err := family.Decide(family.Restart{
 		Target: target, Old: old, From: firstStep(restart, old), Options: restart.Restart, Kinds: d.Describe().Kinds,
 		Read: func(run msg.Holder) (family.History, *msg.Error) { return reader.read(ctx, run) },
 	})
-	return &plan.RestartPlan, each(plan.Children, reader.show), err
+	return &plan, each(plan.Children, reader.show), err
 }
 
 // descendants reads runs for a restart. The decision must not depend on the caller's limits, so it also

@@ -28,6 +28,10 @@ type Call struct {
 	Run       msg.Index // that has replied; 0 if that is unknown
 	Cover     Cover     // by the functions of the caller
 	Succeeded bool
+	Failed    bool // and may have had an effect
+	Open      bool // it has no outcome
+	Exhausted bool // its error is like that of a full queue
+	Undoes    bool // a compensation has made it
 	Refused   bool // the id had a run with another input
 	Awaited   bool // it has no outcome, and gets the cancellation of its caller
 	Tail      bool
@@ -45,10 +49,12 @@ func (l *Ledger) Calls(from msg.StepNumber) (calls []Call) {
 		calls = append(calls, Call{
 			Target: target, Run: s.childRun, Cover: l.coverOf(n, functions), Succeeded: s.hasSucceeded(),
 			Refused: msg.IsStartConflict(s.err, target), Awaited: s.isOpen() && !s.abandoned,
+			Failed: !s.isOpen() && s.err != nil && s.err.Impact != msg.ImpactNone, Open: s.isOpen(), Undoes: s.undo.From > 0 && !s.undo.Cleanup,
+			Exhausted: s.err != nil && s.err.Code == msg.CodeResourceExhausted,
 		})
 	}
 	if l.tail.Kind != "" { // it follows all functions
-		calls = append(calls, Call{Target: l.tail, Awaited: l.awaitsTail, Tail: true})
+		calls = append(calls, Call{Target: l.tail, Awaited: l.awaitsTail, Tail: true, Open: true, Failed: l.ending != ""})
 	}
 	return calls
 }
@@ -56,6 +62,12 @@ func (l *Ledger) Calls(from msg.StepNumber) (calls []Call) {
 // BasisOf returns msg.RestartPlan.Basis for the calls of a run.
 func BasisOf(w *msg.Workflow, calls []Call) msg.Fingerprint {
 	return msg.FingerprintOf(fmt.Sprint(w.Run, w.Status, calls))
+}
+
+// LooseBasisOf is BasisOf for a busy run. It leaves out the pass, and the calls that no function of the run covers.
+func LooseBasisOf(w *msg.Workflow, calls []Call) msg.Fingerprint {
+	covered := slices.DeleteFunc(slices.Clone(calls), func(c Call) bool { return c.Cover == Uncovered })
+	return msg.FingerprintOf("loose", fmt.Sprint(w.LineageOrZero().Earlier, w.Status, covered))
 }
 
 func (s *ledgerStep) isOpen() bool { return !s.ended || s.err.IsOngoing() }

@@ -12,7 +12,7 @@ import (
 )
 
 // This file is frozen. It guesses the undone children for restarts before msg.ReaderRules, and honours the lineages
-// that those have stored. Package family decides for all others.
+// that those have stored. Package family decides for all others, and comes back to those lineages only in hidden.go.
 
 // childBytes is the size of a child in msg.Lineage.Undone. It is the msg.Starter that its own children have.
 const childBytes = 8

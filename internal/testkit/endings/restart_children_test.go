@@ -347,7 +347,7 @@ func TestRestartAsksAboutAChildWhoseOwnChildrenAreUnknown(t *testing.T) {
 				return loop.Tail(ctx, ctx.ID(), left-1)
 			}))
 		s.failOnce(order)
-		s.wantQuestion(order, anew, "loop/1 (its journal lacks earlier passes")
+		s.wantQuestion(order, anew, "loop/1 (its journal may lack earlier passes")
 	})
 }
 

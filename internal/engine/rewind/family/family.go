@@ -5,7 +5,7 @@
 //  1. It only reads. The restart's own record sends the verdicts.
 //  2. A completed child runs again only after compensations that have all succeeded, or by the operator's answer.
 //  3. The answer applies only to children that would otherwise be undecided.
-//  4. A verdict names a run by its number. No decision depends on a clock.
+//  4. A verdict names a run by its number. Only the repeat of children that no journal names depends on a clock.
 //
 // See docs/adr/0165-a-restart-decides-before-it-begins.md.
 package family
@@ -57,17 +57,22 @@ type Child struct {
 // Plan is the result of Decide. It must not be sent while a child is undecided.
 type Plan struct {
 	msg.RestartPlan
-	Children []Child // in the order of their first calls
+	LooseBasis msg.Fingerprint // takes the place of Basis for a busy run
+	Children   []Child         // in the order of their first calls
 }
 
 // Decide reads the descendants that would start over, and decides about their completed children.
 func Decide(r Restart) (Plan, *msg.Error) {
 	p := &planner{
-		reader: newReader(r), root: r.Target, options: r.Options,
+		reader: newReader(r), root: r.Target, lineage: r.Old.Workflow.LineageOrZero(), options: r.Options,
 		walked: map[caller]bool{}, childAt: map[msg.Ref]int{}, verdictAt: map[msg.Holder]int{},
 	}
 	old := p.digest(r.Target, r.Old, r.From)
 	p.plan.Basis = rewind.BasisOf(r.Old.Workflow, old.calls)
+	p.plan.LooseBasis = rewind.LooseBasisOf(r.Old.Workflow, old.calls)
 	p.walk(caller{run: old, named: old, supersedes: !old.status.Ended() || !r.Old.Workflow.NextCaller.IsZero()})
+	if p.err == nil {
+		p.err = p.hidden.addTo(&p.plan)
+	}
 	return p.plan, p.err
 }

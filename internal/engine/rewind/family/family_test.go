@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -50,5 +51,36 @@ func TestTooManyRunsAreRefused(t *testing.T) {
 	_, err := decide(failedCaller(ids...), func(msg.Holder) (History, *msg.Error) { return History{}, nil })
 	if err == nil || !strings.Contains(err.Message, "more than 100000 runs") {
 		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
+func TestChildThatAFullQueueHasRefusedHasNotExpired(t *testing.T) {
+	old := failedCaller("a")
+	old.Workflow.Begin = []msg.Delivery{{Kind: msg.DeliveryOutcome, Step: 1, Err: msg.Errorf(msg.CodeResourceExhausted, "full")}}
+	for queue, want := range map[string]int{"": 1, "jobs": 0} {
+		plan, err := Decide(Restart{Target: flow("root"), Old: old, Kinds: []msg.Kind{{Name: "flow", Form: msg.FormWorkflow, Queue: queue}},
+			Read: func(msg.Holder) (History, *msg.Error) { return History{}, nil }})
+		if err != nil || len(plan.Children) != want {
+			t.Errorf("queue %q: got %+v and %v, want %d questions", queue, plan.Children, err, want)
+		}
+	}
+}
+
+func TestRepeatIsRefusedIfStartsCannotPassItOn(t *testing.T) {
+	var hidden hiddenRuns
+	for n := range rewind.HiddenMax + 1 {
+		hidden.distant = append(hidden.distant, flow(strconv.Itoa(n)))
+	}
+	if hidden.addTo(new(Plan)) == nil {
+		t.Error("got a plan, want a refusal")
+	}
+}
+
+func TestLateFirstTurnMayBeAPassOnlyUnderOldRules(t *testing.T) {
+	h := History{Workflow: &msg.Workflow{StartedAt: 1}}
+	for entry, want := range map[*msg.Entry]bool{{Time: 1}: false, {Time: 2}: true, {Time: 2, Rules: msg.RulesUnified}: false} {
+		if got := mayFollowPass(new(run), h, []msg.Entry{*entry}); got != want {
+			t.Errorf("%+v: got %v, want %v", entry, got, want)
+		}
 	}
 }

@@ -1,6 +1,8 @@
 package family
 
 import (
+	"cmp"
+
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -15,8 +17,8 @@ const (
 	reasonTombstones = "a compensation has undone it, but its workflow has Tombstones"
 	reasonUnknownRun = "it has had several runs, and the one that may have been undone is unknown"
 	reasonOldResults = "it was restarted, but with results of children that may have been undone"
-	reasonExpired    = "it has expired, so it runs again in any case, and its own children keep their results"
-	reasonHidden     = "its journal lacks earlier passes or is unreadable, so some of its children may keep their results"
+	reasonExpired    = "it has expired, so it runs again in any case, but its own children may have been undone"
+	reasonHidden     = "its journal may lack earlier passes, whose children may have been undone"
 	reasonOverlaps   = "its parent has a generated id, and may yet undo it"
 )
 
@@ -32,7 +34,9 @@ type planner struct {
 	*reader
 	root      msg.Ref
 	options   msg.RestartOptions
+	lineage   msg.Lineage // of the old run
 	plan      Plan
+	hidden    hiddenRuns
 	walked    map[caller]bool
 	childAt   map[msg.Ref]int    // places in plan.Children
 	verdictAt map[msg.Holder]int // places in plan.Verdicts
@@ -51,6 +55,7 @@ type caller struct {
 type callee struct {
 	rewind.Call      // its Cover includes the ancestors
 	present     *run // of its id
+	direct      bool // the restarted run has made the call
 	joined      bool
 	superseded  bool // the restart cancels it
 }
@@ -68,7 +73,7 @@ func (p *planner) walk(by caller) {
 }
 
 func (p *planner) calleeOf(by caller, call rewind.Call) callee {
-	c := callee{Call: call, present: p.read(call.Target, 0)}
+	c := callee{Call: call, present: p.read(call.Target, 0), direct: by.run.id.Workflow == p.root}
 	c.Cover = max(c.Cover, by.cover)
 	if c.Tail {
 		c.Run = by.replier
@@ -87,11 +92,14 @@ func (p *planner) calleeOf(by caller, call rewind.Call) callee {
 func (p *planner) visit(by caller, c callee) {
 	switch child := c.present; {
 	case child == nil:
-		if c.Succeeded && c.Cover != rewind.Uncovered {
-			p.note(msg.Holder{Workflow: c.Target, Run: c.Run}, max(p.answer(), Repeat), reasonExpired)
+		if c.mayHaveUndoneWork(by, p.workflows[c.Target.Kind]) {
+			p.noteHidden(c, c.Run, reasonExpired)
 		}
 	case child.tombstone: // each call fails
 	case p.fresh.Name(c.Target):
+		if c.superseded { // its successor needs its refunds again
+			p.addVerdict(child, p.renewalOf(c))
+		}
 		p.startOver(c, by.named)
 	case p.renews(c):
 		if by.run != by.named && by.run.runsFunction() && !child.status.Ended() { // no new run waits for the old parent
@@ -131,8 +139,8 @@ func (p *planner) renewalOf(c callee) msg.Verdict {
 // startOver visits the children of a callee whose function will run again.
 func (p *planner) startOver(c callee, named *run) {
 	child := c.present
-	if child.hidesCalls && child.status.Ended() && c.Cover != rewind.Uncovered {
-		p.note(child.id, max(p.answer(), Repeat), reasonHidden)
+	if c.Cover != rewind.Uncovered && cmp.Or(p.calledBy(c.Call, child), child).hidesCalls {
+		p.noteHidden(c, child.id.Run, reasonHidden)
 	}
 	next := caller{run: child, named: named, cover: c.Cover, supersedes: c.superseded || child.lineage.Superseded}
 	if c.Run != child.id.Run {
@@ -159,6 +167,9 @@ func (p *planner) visitCompleted(c callee) {
 	if child.lineage.Verdict.Repeats { // that restart has decided about its descendants, too
 		p.note(child.id, Repeat, reasonSuperseded)
 		return
+	}
+	if child.lineage.Redoes != 0 && rewind.IsUndone(&p.lineage, c.Target) {
+		p.hidden.settled = append(p.hidden.settled, c.Target)
 	}
 	decision, reason := p.judge(c)
 	if decision == Undecided {

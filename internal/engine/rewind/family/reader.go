@@ -90,7 +90,7 @@ func (r *reader) digest(ref msg.Ref, h History, from msg.StepNumber) *run {
 		calls: ledger.Calls(from), entries: len(journal), tombstone: w.Tombstone, cancelling: w.Cancelling,
 		handedOver: w.HandedOver(), hidesIDs: rewind.MayHideIDs(w, journal),
 	}
-	found.hidesCalls = err != nil || !found.wasRestarted() && hasLaterInput(w, journal)
+	found.hidesCalls = err != nil || mayFollowPass(found, h, journal)
 	for _, kept := range h.Kept {
 		found.kept = append(found.kept, kept.Run)
 	}
@@ -169,6 +169,9 @@ func (r *reader) addGenerated(found map[msg.Starter]bool, parent *run) {
 
 // leavesResults reports whether a completed descendant of a replaced run still returns the result that it gave to that run.
 func (r *reader) leavesResults(parent *run, seen map[*run]bool) bool {
+	if parent.hidesCalls {
+		return true
+	}
 	seen[parent] = true
 	for _, c := range parent.calls {
 		present := r.read(c.Target, 0)
