@@ -194,8 +194,8 @@ type reply struct {
 // Answer implements msg.Waiter.
 func (r *reply) Answer(msg.Reply) {}
 
-// request makes a request and repeats it until there is a reply.
-func (p *plant) request(q msg.Request) msg.Reply {
+// askPartition makes a request and repeats it until there is a reply.
+func (p *plant) askPartition(q msg.Request) msg.Reply {
 	p.t.Helper()
 	for {
 		r, again := &reply{}, q
