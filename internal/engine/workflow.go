@@ -517,7 +517,8 @@ func (g *group) completeTurn(o *msg.Outcome) {
 func (g *group) appendEntry(r *msg.Record, o *msg.Outcome) {
 	p := g.p
 	journal := msg.Entry{Time: g.now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps,
-		AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Unfinished: o.Unfinished, Draws: o.Draws, Rules: o.Rules, NoneReceived: o.NoneReceived}
+		AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Unfinished: o.Unfinished, Draws: o.Draws, Rules: o.Rules,
+		Undoing: o.Undoing, NoneReceived: o.NoneReceived}
 	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: bytes.Clone(p.scratch)})
 }

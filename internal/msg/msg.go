@@ -815,6 +815,7 @@ type Outcome struct {
 	Ended         bool         // the workflow has ended with Output or Err, or Tail begins a new run
 	Unfinished    bool         // see Entry
 	Yielded       bool         // see Workflow
+	Undoing       Undo         // see Entry
 	HasResults    bool         // local code of later turns must wait until this one is durable
 	AwaitsLog     bool         // the next turn begins only when such results are durable
 	Rules         Rules        // see Entry

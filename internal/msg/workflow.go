@@ -317,6 +317,7 @@ type Entry struct {
 	Cut           Index        // not 0: a restart has cut the turn after Steps; the run that made the entries since the previous cut
 	Unfinished    bool         // the next entry continues the turn at the same place, and at the same time unless the last step has Took
 	Rules         Rules        // that the turn has followed
+	Undoing       Undo         // with Unfinished: the compensation that continues, and whose next local step may have begun; may be zero
 }
 
 // Obstacle is the reason why a step has no result yet.

@@ -138,6 +138,8 @@ func (e *Entry) decode(b []byte, shared bool) error {
 			e.Draws = append(e.Draws, d.draw())
 		case 8:
 			e.Rules = Rules(d.Uint32())
+		case 9:
+			e.Undoing = d.undo()
 		case 1000:
 			e.AwaitsSignals = append(e.AwaitsSignals, d.Text())
 		case 1001:

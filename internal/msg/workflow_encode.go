@@ -77,6 +77,9 @@ func AppendEntry(b []byte, e *Entry) []byte {
 	b = AppendBoolField(b, 6, e.Unfinished)
 	b = appendDraws(b, 7, e.Draws)
 	b = AppendUvarintField(b, 8, uint64(e.Rules))
+	if e.Undoing != (Undo{}) {
+		b = appendUndoElement(b, 9, &e.Undoing)
+	}
 	for _, signal := range e.AwaitsSignals {
 		b = AppendStringElement(b, 1000, signal)
 	}

@@ -79,6 +79,7 @@ func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger 
 		}
 	}
 	l.deliver(waiting)
+	l.addUnrecorded()
 	l.startsAnew = l.startsAnew && !slices.ContainsFunc(l.steps, func(s ledgerStep) bool { return s.needsRepair() })
 	from := l.earlier.Undone
 	for _, number := range l.undoing {
@@ -93,6 +94,15 @@ func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger 
 		}
 	}
 	return l
+}
+
+// addUnrecorded adds an open step for a compensation that is between two turns. A local step is recorded only at its end,
+// but may have had its effect before.
+func (l *Ledger) addUnrecorded() {
+	if n := len(l.journal); n > 0 && l.journal[n-1].Undoing.From > 0 {
+		l.add(&msg.Step{Kind: msg.StepLocal, Undo: l.journal[n-1].Undoing})
+		l.steps[len(l.steps)-1].ended = false
+	}
 }
 
 // needsRepair reports whether a step belongs to a compensation, and has not succeeded.

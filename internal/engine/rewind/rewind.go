@@ -71,6 +71,7 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 		// The last entry, one that is cut, or one that has lost its cancellation, may end just before the step.
 		if c.Journal == nil && (c.steps >= step || c.steps+1 == step && (entry.Cut != 0 || cancelled || n == len(journal)-1)) {
 			entry.Steps, entry.Cut, entry.AwaitsSignals, entry.AwaitsSteps = entry.Steps[:step-1-before], msg.RunOf(stored[n:], w.Run), nil, nil
+			entry.Undoing = msg.Undo{}
 			entry.Draws = drawsBefore(step, slices.Clone(entry.Draws))
 			c.Journal = append(slices.Clip(stored[:n]), msg.AppendEntry(nil, &entry))
 		}

@@ -154,7 +154,11 @@ func (p *Pool) judgeTurn(e *executor, age time.Duration, found []slow) []slow {
 	if !e.runs() {
 		return found
 	}
-	s := slow{e, e.turn, *e.turn.Message, age, age > p.config.WarnAfter && !e.warned, age > p.config.AbandonAfter && !e.gone && e.claimEnd()}
+	warnAfter := p.config.WarnAfter
+	if e.turn.Mode == msg.ModeWorkflow { // its local step may wait
+		warnAfter += stepWait
+	}
+	s := slow{e, e.turn, *e.turn.Message, age, age > warnAfter && !e.warned, age > p.config.AbandonAfter && !e.gone && e.claimEnd()}
 	if !s.warn && !s.abandon {
 		return found
 	}

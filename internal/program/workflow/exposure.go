@@ -3,6 +3,7 @@ package workflow
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -19,26 +20,47 @@ func (r *run) showRequests(fields msg.Fields) {
 }
 
 // recordInputs ends the turn before a local step, if an id or the receipt of a request depends on its inputs,
-// or if the result of earlier work is not durable. The engine then waits for the log, so that no executor has to.
+// or for the two reasons below. The engine waits for the log, so that no executor has to.
 //
 // Code that is executed again stops right after the last step of an unfinished entry, so the values that follow
 // that step belong to the next entry. If a crash loses that one, the recorded inputs give the same values again.
-func (r *run) recordInputs() {
-	for !r.cursor.Replaying() && (r.ids.NeedsRecord() || r.lacksDurableResults()) {
+func (r *run) recordInputs(o *Options) {
+	for !r.cursor.Replaying() {
+		needsLog := r.ids.NeedsRecord() || r.needsLog(o)
+		if !needsLog && !r.holdsBackSteps(o) {
+			return
+		}
 		r.pace.ahead = true
-		r.divideBeforeStep()
+		r.divideBeforeStep(needsLog)
 		r.pace.ahead = false
 	}
 }
 
-func (r *run) lacksDurableResults() bool {
-	return r.rules.Unified() && (r.pace.unsettled || r.writer.Outcome().HasResults) && !r.strands.current.halts
+// needsLog reports whether local code would act on something that a crash can still change: the result of earlier work,
+// or the beginning of a compensation, of which a restart has to know. A Step also needs the inputs that have led to it,
+// or the repeat of its turn could take another branch. Only the plain beginning of a run has no such inputs.
+func (r *run) needsLog(o *Options) bool {
+	c := r.strands.current
+	switch {
+	case !r.rules.Unified() || c.halts:
+		return false
+	case r.pace.unsettled || r.writer.Outcome().HasResults || c.undo.From > 0 && c.undo != r.pace.undoing:
+		return true
+	}
+	isPlainStart := r.cursor.Entries() == 0 && r.pace.inputs == 1 && len(r.end.undos) == 0 && len(r.inbox.signals) == 0
+	return !o.Local && r.pace.inputs > 0 && !isPlainStart
+}
+
+// holdsBackSteps reports whether a Step would delay the messages, activities and timers that the turn has requested.
+func (r *run) holdsBackSteps(o *Options) bool {
+	isWork := func(s msg.Step) bool { return s.Kind != msg.StepPatch }
+	return r.rules.Unified() && !o.Local && !r.strands.current.halts && slices.ContainsFunc(r.writer.Outcome().Steps, isWork)
 }
 
 // divideBeforeStep is one division of recordInputs.
-func (r *run) divideBeforeStep() {
+func (r *run) divideBeforeStep(needsLog bool) {
 	if o := r.writer.Outcome(); r.rules.Unified() {
-		o.HasResults, o.AwaitsLog = true, true
+		o.HasResults, o.AwaitsLog = needsLog, needsLog
 	} else if r.writer.HasUpdates() && !r.ids.IsSteered() { // a result that has led to a receipt must be in this record
 		// The next turn may end the run, and the failure of an update becomes a dead letter only in a run's last turn.
 		rest := r.writer.Postpone()

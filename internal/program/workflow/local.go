@@ -33,7 +33,7 @@ func (x *Context) LocalThen(name string, input msg.Payload, options *Options, co
 		return msg.Payload{}, x.stopError()
 	}
 	x.check(name, options)
-	r.recordInputs()
+	r.recordInputs(options)
 	number, step := r.addActivity(msg.StepLocal, name, input)
 	if !r.cursor.Replaying() {
 		x.labelStep()

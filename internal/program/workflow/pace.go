@@ -22,6 +22,8 @@ const (
 type pacing struct {
 	// The current turn.
 	began     msg.Time
+	inputs    int
+	undoing   msg.Undo      // of the last entry; see msg.Entry
 	spent     time.Duration // by local code
 	lag       time.Duration // see lagMax
 	unsettled bool          // earlier results are not durable, or a repeat of the turn could get more inputs between two steps
@@ -41,6 +43,7 @@ type pacing struct {
 func (p *pacing) beginTurn(t *msg.Turn, now msg.Time) {
 	takesInputs := p.yielded && t.Workflow.Yielded
 	p.began, p.unsettled = t.Now, t.Unsettled || takesInputs
+	p.inputs = len(t.Deliveries)
 	p.spent, p.lag = 0, time.Duration(t.Now-now)
 }
 

@@ -1,6 +1,9 @@
 package workflow_test
 
 import (
+	"fmt"
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -32,5 +35,18 @@ func TestEachJournalOfTheUnifiedRulesFitsItsCode(t *testing.T) {
 			}
 		}
 		w.play()
+	}
+}
+
+// Open runs replay these journals too, so the file is never written again once a release has these rules.
+func TestUnifiedRulesGiveTheRecordedOutcomes(t *testing.T) {
+	file, err := os.ReadFile("testdata/outcomes-rules-1.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for seed, want := range strings.Split(string(file), "\n")[:fulltest.Count(1000, programsQuick)] {
+		if w := newUnifiedRecording(seed).play(); fmt.Sprint(seed, " ", w.hash()) != want {
+			t.Fatalf("program %d has other outcomes:\n%s\n%s", seed, describe(w.code), w.portableTrace())
+		}
 	}
 }

@@ -311,7 +311,7 @@ func (w *recording) applyHeader(o *msg.Outcome) {
 
 func entryOf(now msg.Time, deliveries []msg.Delivery, o *msg.Outcome) []byte {
 	return msg.AppendEntry(nil, &msg.Entry{Time: now, Deliveries: deliveries, Steps: o.Steps, Draws: o.Draws, Unfinished: o.Unfinished,
-		AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps, AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Rules: o.Rules})
+		AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps, AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Rules: o.Rules, Undoing: o.Undoing})
 }
 
 func stepsOf(journal msg.Journal) []string { return workflowtest.Journal(journal).Steps() }

@@ -14,16 +14,18 @@ import (
 type sentUpdate struct {
 	future  *Future
 	message msg.Outgoing
-	entry   int
 }
 
-// noteSent keeps the updates among the messages of an entry that the next one continues.
-func (r *run) noteSent(entry int, messages ...msg.Outgoing) {
-	for n := range messages {
-		o := &messages[n]
-		if f := r.work.open[o.Step]; f != nil && f.kind == msg.StepCall && !o.Reads && !o.Unawaited && r.rules.Unified() {
-			r.end.sent = append(r.end.sent, sentUpdate{f, *o, entry})
-		}
+// noteSent keeps a message of an entry that the next one continues, if it is an update. It takes back the mark of
+// markUnawaited, because a replay of such an entry cannot tell whether the function had returned in it.
+func (r *run) noteSent(o *msg.Outgoing) {
+	switch f := r.work.open[o.Step]; {
+	case f == nil || f.kind != msg.StepCall || o.Reads || !r.rules.Unified():
+	case o.Unawaited:
+		o.Unawaited, f.reported = false, false
+		r.end.orphans = append(r.end.orphans, sentUpdate{f, *o})
+	default:
+		r.end.sent = append(r.end.sent, sentUpdate{f, *o})
 	}
 }
 
@@ -33,13 +35,7 @@ func (r *run) markUnawaited(compensationFollows bool) {
 	if compensationFollows || len(r.end.cleanups) > 0 {
 		return
 	}
-	for _, u := range r.end.sent {
-		if u.entry < r.cursor.Entries() {
-			r.end.orphans = append(r.end.orphans, u)
-		} else if len(u.future.waiters) == 0 { // the turn that is being replayed has marked it below
-			u.future.reported = true
-		}
-	}
+	r.end.orphans = append(r.end.orphans, r.end.sent...)
 	r.end.sent = nil
 	o := r.writer.Outcome()
 	if o == nil {

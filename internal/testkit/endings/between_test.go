@@ -163,3 +163,57 @@ func TestGracefulStopRepeatsNoStep(t *testing.T) {
 		s.wantEffects("slow, 1, 2")
 	})
 }
+
+func TestCrashInAStepKeepsTheBranchThatHasLedToIt(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(order.Handle(func(ctx flow, _ void) (void, error) {
+			approval, branch := item.Receive(ctx), "expire"
+			first, err := holdfast.Select(ctx, approval, ctx.Timer(time.Second))
+			if first == approval {
+				branch = "approve"
+			}
+			return void{}, errors.Join(err, s.step(ctx, branch, 5*time.Second))
+		}))
+		s.submit(order, "1", 2*time.Second)
+		s.must(item.Submit(s.c, "1", 1))
+		s.crash()
+		s.wantEffects("expire, expire")
+	})
+}
+
+func TestWorkBeforeAStepRunsBesideItAndKeepsItsDeadline(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(order.Handle(func(ctx flow, _ void) (void, error) {
+			scope, _ := ctx.WithTimeout(3 * time.Second)
+			note.Start(scope, "activity")
+			return void{}, s.step(scope, "step", 8*time.Second)
+		}))
+		s.submit(order, "1", 4*time.Second)
+		s.crash()
+		s.wantEffects("activity, step")
+		s.wantStatus(order, "1", "failed")
+	})
+}
+
+func TestRestartKnowsOfARefundInARunningStep(t *testing.T) {
+	for _, terminates := range []bool{false, true} {
+		inSite(t, func(s *site) {
+			s.serve(child.Handle(func(ctx flow, _ void) (void, error) { return note.Call(ctx, "charge") }),
+				order.Handle(func(ctx flow, _ void) (void, error) {
+					ctx.OnFailure(func(ctx flow) error { return s.step(ctx, "refund", 4*time.Second) })
+					return void{}, errors.Join(errorOf(child.Call(ctx, "pay", void{})), s.step(ctx, "", 0), errRefused)
+				}))
+			s.submit(order, "1", time.Second)
+			if terminates {
+				s.must(order.Terminate(s.c, "1"))
+			}
+			s.get("/v1/workflows/order/1/steps")
+			for _, err := range []error{order.Restart(s.c, "1"), order.RestartFrom(s.c, "1", 2)} {
+				if !errors.Is(err, holdfast.ErrConflict) {
+					s.Errorf("terminated %v: got %v from a restart, want it refused", terminates, err)
+				}
+			}
+			s.wantEffects("charge, refund")
+		})
+	}
+}

@@ -86,7 +86,7 @@ func TestHistoryFromBetweenStepsKeepsItsDivisionsAndReplays(t *testing.T) {
 		text := []byte(s.get("/v1/workflows/order/1/history?journal=true"))
 		var history answer.History[client.PendingStep]
 		s.must(json.Unmarshal(text, &history))
-		entry, err := msg.DecodeEntry(history.Journal[1])
+		entry, err := msg.DecodeEntry(history.Journal[2]) // after those of the start and of the timer
 		s.must(err)
 		if !entry.Rules.Unified() || !entry.Unfinished || entry.Steps[0].Took != time.Second {
 			s.Errorf("got the entry %+v, want an unfinished one with its rules and a step of a second", entry)
