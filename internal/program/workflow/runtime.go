@@ -62,6 +62,10 @@ type Definition struct {
 	// CheckInput may be nil.
 	CheckInput func(t *msg.Turn, input msg.Payload, missing string, underWay bool) error
 
+	// DeliveryCheck returns the check of the later turns of a run that has replayed some steps. That returns an error
+	// if a delivery has a field that looks renamed. DeliveryCheck may be nil.
+	DeliveryCheck func(replayed msg.StepNumber) func(*msg.Turn) error
+
 	// Drops reports whether the input of a step has lost a field on purpose. It may be nil.
 	Drops func(to Receiver, field string) bool
 
@@ -159,6 +163,9 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 			run = r.withoutOverlooked(ctx, d, t, run)
 		}
 	}
+	if run.failure == nil && run.checkDeliveries != nil {
+		run.failure = run.checkDeliveries(t)
+	}
 	var outcome *msg.Outcome
 	switch {
 	case run.failure != nil:
@@ -200,6 +207,9 @@ func (r *run) executeFor(t *msg.Turn) {
 	}
 	if !ended && r.definition.CheckInput != nil {
 		r.failure = cmp.Or(r.checkInput(t), r.failure)
+	}
+	if t.FieldLog.HasChanges() && r.definition.DeliveryCheck != nil {
+		r.checkDeliveries = r.definition.DeliveryCheck(r.cursor.Steps())
 	}
 	r.unfit = r.failure != nil
 }
