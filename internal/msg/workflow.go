@@ -312,7 +312,7 @@ type Entry struct {
 	AwaitsSignals []string     // signals for which the workflow waits after the turn, sorted; for histories
 	AwaitsSteps   []StepNumber // results for which the run waits after the turn; empty means that other inputs continue it, too
 	AwaitsFinish  bool         // some of AwaitsSteps are sent work. Such a wait ends with an error that is delivered as the outcome of step 0
-	NoneReceived  bool         // the run follows a pass and has signals, but its code has received none so far
+	NoneReceived  bool         // the run follows a pass, and its code has received neither a signal nor the time so far
 	Unawaited     []StepNumber // open timers and promises for which no code waits after the turn, sorted; for histories
 	Cut           Index        // not 0: a restart has cut the turn after Steps; the run that made the entries since the previous cut
 	Unfinished    bool         // the next entry continues the turn at the same place, and at the same time unless the last step has Took

@@ -84,13 +84,13 @@ func awaitsAssignment(w *msg.Workflow) bool {
 	return slices.ContainsFunc(w.Begin, func(d msg.Delivery) bool { return d.Assigns() != 0 })
 }
 
-// hasReceivedNone reports whether signals have arrived, and all of them are still there.
+// hasReceivedNone reports whether all signals that have arrived are still there.
 func (in *inbox) hasReceivedNone() bool {
 	var left uint64
 	for _, s := range in.signals {
 		left += uint64(len(s.queue))
 	}
-	return left > 0 && left == in.arrived
+	return left == in.arrived
 }
 
 // MissingEdition describes a run whose edition a program does not bind, with the remedies.
