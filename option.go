@@ -126,8 +126,8 @@ func Creates() HandleOption {
 	return handleOption(func(to *service.Contract) { to.Creates = true })
 }
 
-// Alias adds a former name of a handler or of a machine's state, for callers, messages
-// and machines that still use it.
+// Alias adds a former name of a handler, a signal, a request or a machine's state, for callers,
+// messages, journals and machines that still use it.
 func Alias(name string) HandleOption {
 	return handleOption(func(to *service.Contract) { to.Aliases = append(to.Aliases, name) })
 }
