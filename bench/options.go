@@ -28,7 +28,7 @@ const (
 
 // Options has the options of the command bench.
 type Options struct {
-	Workload    string        // list of names; "all" has all except order-mixed, sleep, entities, large, finished, schedules, request, and those of views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters
+	Workload    string        // list of names; "all" has all except order-mixed, sleep, entities, large, finished, schedules, request, and those of overload, views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters
 	Concurrency string        // list of numbers of callers; empty: the default of the workload
 	Keys        int           // number of entities; 0: the default of the workload
 	Duration    time.Duration // of each line, without warm-up and comparisons
@@ -54,6 +54,8 @@ type Options struct {
 	FilesUnverified bool  // compare with a bucket whose uploads are not read back
 	FilesCacheBytes int64 // of each node, for copies of such files; 0: the default of servers
 
+	ServerCPUs string // processors for the servers of rush* and bulk-*, as a list for taskset; empty: those of the callers
+
 	Instructions bool // count instructions with valgrind instead of measuring time
 	Operations   int  // in such a count; 0: the default of the workload
 
@@ -63,19 +65,20 @@ type Options struct {
 
 // Register defines the flags, except for that of JSON, which all commands of holdfast have.
 func (o *Options) Register(set *flag.FlagSet) {
-	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except order-mixed, sleep, entities, large, finished, schedules, request, and those of views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters")
-	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, feed-post, backlog and saturated 64; for cloudstate, feed, request and queued1 1,64; for order-mixed, large, finished, view, wal-* and the sends beside source 256; for view-page 1; for stream 300)", fanOutMany))
-	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities, large and schedules %d, for order-* %d, but for order-large %d and for order-mixed %d); for sleep the number of workflows (default %d); for finished and view-page that of runs (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity",
+	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except order-mixed, sleep, entities, large, finished, schedules, request, and those of overload, views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters")
+	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, feed-post, backlog and saturated 64; for cloudstate, feed, request and queued1 1,64; for order-mixed, large, finished, view, wal-* and the sends beside source 256; for view-page 1; for stream 300; for rush* and bulk-* 32)", fanOutMany))
+	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities, large and schedules %d, for order-* %d, but for order-large %d and for order-mixed %d); for sleep the number of workflows (default %d); for finished and view-page that of runs (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity; for rush-* the keys, and for bulk-* the runs or attempts",
 		keysDefault, keysDefaultMany, ordersDefault, ordersDefaultLarge, keysDefaultMixed, sleepers, keysDefaultMany, ticketsPerKey, deepKeys, backlogPerKey, backlogPerKey*backlogFactor))
-	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement")
+	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement; a rush takes three times as long")
 	set.IntVar(&o.Rate, "rate", 0, fmt.Sprintf("`number` of requests a second, for order-mixed (default %d)", rateDefault))
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
 	set.Func("memory", "`size` of each server's memory for state, such as 64MiB (default that of serve; for large 256MiB, for finished 128MiB, for order-mixed 64MiB, for wal-wide 32MiB, for other wal-* 8MiB)", spelling.SetSize(&o.Memory))
 	set.StringVar(&o.Keep, "keep", "", "`directory` for the data of large, which stays: the next run only repeats the measurements")
 	set.BoolVar(&o.Checkpoints, "checkpoints", false, "for the workloads of all, and sleep: also measure a server that has all state in memory and takes checkpoints")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
-	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, all in this process and on one disk; callers use the leader")
-	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, all in this process; callers use the first (default 1)")
+	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, on one disk and, except for rush* and bulk-*, in this process; callers use the leader")
+	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, in this process except for rush* and bulk-*; callers use the first (default 1)")
+	set.StringVar(&o.ServerCPUs, "server-cpus", "", "`LIST` of the processors for the servers of rush* and bulk-*, such as 0 or 0-3; it needs the program taskset (default those of the callers)")
 	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16, for wal-* 1)")
 	set.BoolVar(&o.Files, "files", false, fmt.Sprintf("for move, takeover and wal-*: compare files in the database with files in a bucket that takes %v; it starts SeaweedFS, whose program weed must be in PATH", bucketDelay))
 	set.BoolVar(&o.FilesUnverified, "files-unverified", false, "with --files, for wal-*: compare with a bucket whose uploads are not read back, in place of the database")
@@ -130,6 +133,7 @@ func (o *Options) Validate() error {
 	for _, w := range o.workloads {
 		mistake(!o.Instructions || w.special == nil, "the workload %s has no count of instructions: remove --instructions", w.name)
 		mistake(o.Rate == 0 || w.name == workloadMixed, "the workload %s has no fixed rate: remove --rate", w.name)
+		mistake(o.ServerCPUs == "" || w.overload, "the workload %s has its server in this process: remove --server-cpus", w.name)
 		mistake(o.Keep == "" || w.name == workloadLarge, "the workload %s keeps no data: remove --keep", w.name)
 		mistake(!o.Checkpoints || w.special == nil || w.name == "sleep", "the workload %s has no comparison with checkpoints: remove --checkpoints", w.name)
 		mistake(w.name != workloadLarge || o.Keys == 0 || o.Keys >= keysMinLarge, "--keys is %d, want at least %d for the workload large", o.Keys, keysMinLarge)
@@ -138,8 +142,8 @@ func (o *Options) Validate() error {
 		mistake(o.Kafka != "" || !w.kafka, "the workload %s needs --kafka", w.name)
 		mistake(o.Outbox != "" || w.name != workloadOutbox, "the workload %s needs --outbox", w.name)
 		mistake(o.Cluster != "" || !w.cluster, "the workload %s needs --cluster", w.name)
-		mistake(o.Replicas == 0 || w.special == nil, "the workload %s does not measure replicas: remove --replicas", w.name)
-		mistake(o.Cluster == "" || w.cluster || w.special == nil, "the workload %s measures a data directory: remove --cluster", w.name)
+		mistake(o.Replicas == 0 || w.special == nil || w.overload, "the workload %s does not measure replicas: remove --replicas", w.name)
+		mistake(o.Cluster == "" || w.cluster || w.special == nil || w.overload, "the workload %s measures a data directory: remove --cluster", w.name)
 	}
 	return errors.Join(mistakes...)
 }

@@ -48,3 +48,12 @@ func processCPU(pid int) time.Duration {
 	system, _ := strconv.ParseInt(fields[12], 10, 64)
 	return time.Duration(user+system) * time.Second / ticksPerSecond
 }
+
+// residentMax returns the largest resident set of this process, in bytes. A rusage would begin with that of the parent.
+func residentMax() (bytes int64) {
+	status, _ := os.ReadFile("/proc/self/status") // without it, the result is 0
+	_, after, _ := strings.Cut(string(status), "VmHWM:")
+	number, _, _ := strings.Cut(after, "kB")
+	kibibytes, _ := strconv.ParseInt(strings.TrimSpace(number), 10, 64)
+	return kibibytes << 10
+}

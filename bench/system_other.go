@@ -17,3 +17,6 @@ const rusageBytes = 1
 
 // processCPU returns 0, because it cannot measure other processes.
 func processCPU(int) time.Duration { return 0 }
+
+// residentMax returns the largest resident set of this process, in bytes.
+func residentMax() int64 { return usageNow().memory }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/bench/internal/order"
@@ -30,6 +31,8 @@ func (w *workload) callers(numbers []int) []int {
 		return []int{1}
 	case w.name == workloadStream:
 		return []int{streamsDefault}
+	case w.overload:
+		return []int{overloadCallers}
 	case w.special != nil:
 		return []int{64}
 	case w.operations > 1:
@@ -55,13 +58,16 @@ type workload struct {
 	kafka      bool // likewise
 	files      bool // it can compare with a bucket
 	wal        bool // it measures the WAL
+	overload   bool // its servers have processes of their own
 	hidden     bool
 
 	special func(ctx context.Context, b *bench, callers int) error // runs the workload in place of bench.line; may be nil
 }
 
 // workloads returns all workloads, in the order of "all".
-func workloads() []*workload { return append(coreWorkloads(), frontendWorkloads()...) }
+func workloads() []*workload {
+	return slices.Concat(coreWorkloads(), overloadWorkloads(), frontendWorkloads())
+}
 
 // coreWorkloads returns the workloads that need no broker and no front end.
 func coreWorkloads() []*workload {
