@@ -3,6 +3,7 @@ package msg
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 )
@@ -53,6 +54,17 @@ const CodeAlreadyExists = "already_exists"
 // CodeMemoryShort is a special case of CodeResourceExhausted, which the system adds to Error.Also.
 // The request was no repeat of an accepted one, and has changed nothing.
 const CodeMemoryShort = "memory_short"
+
+// CodeOverloaded is another such case: the call would have missed its deadline.
+const CodeOverloaded = "overloaded"
+
+// OverloadPause is the least time for which a client waits after CodeOverloaded. It is that of Retry-After.
+const OverloadPause = time.Second
+
+// Overloaded returns the error with CodeOverloaded.
+func Overloaded() *Error {
+	return Errorf(CodeResourceExhausted, "the server is too busy to reply before the deadline: try again later, or allow more time").With(CodeOverloaded)
+}
 
 // trait is what follows from the code of an error.
 type trait struct {

@@ -648,6 +648,7 @@ type Turn struct {
 	Partition Partition // of the target; its loop sets it
 	Mode      Mode
 	Direct    bool // of a read: Seen is durable, so the executor may call Waiter; otherwise it sends CommandRead
+	Awaited   bool // it begins the work of a caller from outside who waits; this only orders turns
 	Message   *Message
 	State     Snapshot
 	Now       Time
@@ -882,6 +883,7 @@ const (
 type Command struct {
 	Kind      CommandKind
 	Short     bool      // the process is short of memory
+	Shed      bool      // CommandRequest: refuse the call with Overloaded, unless it repeats accepted work
 	Partition Partition // CommandResend
 	Now       Time
 	Request   *Request

@@ -92,6 +92,8 @@ type Overview struct {
 	WriteMicroseconds uint64    `json:"write_us"`          // that they took together
 	SavedAt           time.Time `json:"saved_at,omitzero"` // of its last checkpoint or publication; zero without one since its start
 
+	Overload []Overload `json:"overload,omitempty"` // of the node that answers
+
 	Invocations *Invocations `json:"invocations,omitempty"` // of services, if any is open
 
 	Format int     `json:"format,omitempty"` // of the data; 0 if that node has none
