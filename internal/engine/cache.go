@@ -45,6 +45,7 @@ type cache struct {
 	snapshot        rows.Reader           // nil: none was needed since the last batch was written
 	sample          int                   // see Partition.Sample
 	crowded         bool                  // the disk is full
+	pressedUntil    msg.Time              // see isPressed
 
 	saving
 	paging
@@ -299,8 +300,9 @@ func (c *cache) tend() {
 	if c.mayWake() {
 		c.wake()
 	}
-	if used := c.usedBytes(); used > c.report(used) && c.evict(evictBatch) {
-		c.tending = true
+	if used := c.usedBytes(); used > c.report(used) {
+		c.pressedUntil = c.now.Add(pressedFor)
+		c.tending = c.evict(evictBatch) || c.tending
 	}
 	if c.flying == nil && c.wantsBatch() {
 		c.beginRunIndex()
@@ -358,7 +360,7 @@ func (c *cache) mayLeave(i *instance) bool {
 	if i.live != nil && !i.live.idle() {
 		return false
 	}
-	if due := c.dueOf(i); due != 0 && due <= c.now {
+	if due := c.dueOf(i); due != 0 && (due <= c.now || c.isDueSoon(i, due)) {
 		return false
 	}
 	o := i.owned
@@ -384,6 +386,7 @@ func (c *cache) drop(i *instance) {
 	if o := i.owned; o != nil {
 		c.timers.Disarm(o.ttl)
 		c.timers.Disarm(o.expiry)
+		c.timers.Disarm(o.postponed)
 		for r := range o.reminders.All() {
 			c.timers.Disarm(r.timer)
 		}

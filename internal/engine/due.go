@@ -73,7 +73,10 @@ func (c *cache) dueOf(i *instance) (due msg.Time) {
 
 func (c *cache) addDueOfRun(i *instance, add func(msg.Time)) {
 	w := i.workflow()
-	if i.isDue() || w.Joined && !w.Status.Ended() && slices.ContainsFunc(w.Callers, func(to msg.ReplyTo) bool { return to.Workflow() }) {
+	if i.isDue() {
+		add(max(dueInput, i.postponedUntil()))
+	}
+	if w.Joined && !w.Status.Ended() && slices.ContainsFunc(w.Callers, func(to msg.ReplyTo) bool { return to.Workflow() }) {
 		add(dueInput)
 	}
 	if w.Scheduled() {
@@ -239,7 +242,7 @@ func (c *cache) wakeDue() msg.Time {
 	switch {
 	case c.wakeUp != nil && c.wakeUp.IsDone():
 		return atOnce
-	case c.wakeUp != nil, c.runs.isFull(), c.inboxes.asleep.Len() > 0, c.isStalled():
+	case c.wakeUp != nil, c.runs.isFull(), c.hasWokenEnough(), c.inboxes.asleep.Len() > 0, c.isStalled():
 		return 0
 	case c.reviewFrom != "":
 		return max(c.wakeAt, atOnce)
@@ -267,6 +270,7 @@ func (c *cache) wake() {
 	c.wakeUp, c.left = a, map[msg.Ref]bool{}
 	if c.nextDue != 0 && c.nextDue <= c.now {
 		a.Until, c.nextDue = c.now, 0
+		a.RowsMax = min(a.RowsMax, c.backlogShare())
 		a.Load = c.beginLoad(held.NewLoad(c.Source, c.dueFrom, a.ReadDue))
 		return
 	}
@@ -291,7 +295,7 @@ func (c *cache) endWakeUp(a *wakeUp) {
 		if known := c.instances.byRef[one.Ref]; known != nil {
 			c.checkListing(known)
 		} else if !c.left[one.Ref] {
-			c.install(one.Encoded)
+			c.install(one.Encoded).woken = a.Until > 0
 		}
 	}
 	keep := c.keptBytes()

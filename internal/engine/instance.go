@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/base/fifo"
@@ -24,6 +25,7 @@ type instance struct {
 	exists       bool
 	recent       bool // volatile: it was used since the last round of evictions
 	unsaved      bool // volatile: it is in saving.changed. Each change reads this, and so it is not in row
+	woken        bool // volatile: a wake-up has brought it into memory, and it has had no turn since
 	stateVersion uint32
 	root         msg.Payload
 	rootIndex    msg.Index      // of the change that made the root: a patch names it
@@ -52,6 +54,7 @@ type owned struct {
 	// Volatile.
 	ttl       *timer    // nil: not armed
 	expiry    *timer    // see earlySignals; nil: not armed
+	postponed *timer    // see cache.postpone; nil: not armed
 	used      msg.Time  // of the last turn that wrote nothing, for the TTL
 	touchedBy msg.Index // the record that has set touched, of an entity with a TTL; 0: none since the instance was loaded
 	asleep    bool      // the inbox is not queued yet after a start
@@ -104,6 +107,11 @@ type live struct {
 	culprit  *input                // the input that parked the instance; nil: another reason, or its caller has a reply
 	link     chain.Link[*instance] // in instances.liveRuns
 	missing  *task                 // the unbound activity that parked the instance; nil: another reason
+	awaited  bool                  // msg.Turn.Awaited of a workflow's next turn
+
+	// See overload.go.
+	shedUntil, turnAt msg.Time
+	turnTime          time.Duration
 }
 
 // idle reports whether nothing runs or waits and the instance is not parked.

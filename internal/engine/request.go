@@ -69,7 +69,7 @@ var operations = [...]func(request){
 func (p *Partition) stepRequest(c *msg.Command) {
 	switch q := (request{c.Request, p, c.Waiter}); q.Operation {
 	case msg.OperationCall, msg.OperationDelete:
-		q.call(c.Turn)
+		q.call(c)
 	case msg.OperationPeek:
 		q.read(c.Turn)
 	default:
@@ -96,8 +96,8 @@ func notCreatedError(ref msg.Ref) *msg.Error {
 	return msg.NotFound("there is no %s", ref)
 }
 
-// call runs an update, a read or a delete, and replies with its result. The memory is for a read, and may be nil.
-func (q request) call(memory *msg.Turn) {
+// call runs an update, a read or a delete, and replies with its result.
+func (q request) call(c *msg.Command) {
 	h := q.handler()
 	switch {
 	case h == nil && q.Operation != msg.OperationDelete:
@@ -109,7 +109,7 @@ func (q request) call(memory *msg.Turn) {
 	case q.Operation == msg.OperationDelete:
 		h = nil
 	case h.Mode == msg.ModeRead:
-		q.read(memory)
+		q.read(c.Turn)
 		return
 	case h.Mode == msg.ModeQuery:
 		if !q.refuseUnreadable() {
@@ -121,7 +121,10 @@ func (q request) call(memory *msg.Turn) {
 		return
 	}
 	id, body := q.identity(h), q.body()
-	if q.isRepeat(id, body) || h != nil && h.Mode == msg.ModeWorkflow && (q.refuseUnreadable() || q.refuseNewRun()) || !q.admitCall(id, h) {
+	if q.isRepeat(id, body) || c.Shed && q.refuseShed(h) {
+		return
+	}
+	if h != nil && h.Mode == msg.ModeWorkflow && (q.refuseUnreadable() || q.refuseNewRun()) || !q.admitCall(id, h) {
 		return
 	}
 	q.clearForDelete()
@@ -270,6 +273,8 @@ func (q request) refuseAt(i *instance) *msg.Error {
 			"%d requests wait for %s already; try again later", waiting, q.Target)
 	case i.live.parked != nil && q.Operation == msg.OperationCall:
 		return msg.ParkedError(q.Target, i.live.parked.Reason)
+	case q.isTooLateFor(i):
+		return errOverloaded
 	}
 	return nil
 }

@@ -18,6 +18,8 @@ type run struct {
 	input   *input     // nil: a turn of a workflow
 	group   *group     // of a turn of a workflow
 	backlog bool       // the input comes from an inbox or a timer
+	woken   bool       // a wake-up has brought its target into memory
+	opening bool       // it is the first turn of a run for which no caller from outside waits
 	fields  msg.Fields // of the turn of an input
 }
 
@@ -39,6 +41,8 @@ func (r *run) firstInput() *input {
 type runTable struct {
 	slotTable[*run]
 	backlog int
+	woken   int           // runs with that mark
+	opening map[*kind]int // likewise, by kind
 }
 
 // backlogMax bounds the runs whose inputs come from inboxes and timers. After a long stop
@@ -53,6 +57,10 @@ func (t *runTable) add(entry *run) {
 	if entry.backlog {
 		t.backlog++
 	}
+	entry.woken, entry.target.woken = entry.target.woken, false
+	if entry.woken || entry.opening {
+		t.countMarks(entry, 1)
+	}
 	entry.id = t.slotTable.add(entry)
 	entry.target.live.running = entry
 }
@@ -65,9 +73,24 @@ func (t *runTable) remove(id uint64) *run {
 		if entry.backlog {
 			t.backlog--
 		}
+		if entry.woken || entry.opening {
+			t.countMarks(entry, -1)
+		}
 		entry.target.live.running = nil
 	}
 	return entry
+}
+
+func (t *runTable) countMarks(entry *run, by int) {
+	if entry.woken {
+		t.woken += by
+	}
+	if entry.opening {
+		if t.opening == nil {
+			t.opening = map[*kind]int{}
+		}
+		t.opening[entry.target.kind] += by
+	}
 }
 
 // startBatch bounds the inputs that one step completes without a run, and so the size of
@@ -150,6 +173,7 @@ func (p *Partition) processInput(in *input) (givenUp bool) {
 		in.buryReturned(p)
 		return true
 	case m.Deadline > 0 && p.now > m.Deadline:
+		i.live.noteMissed(p.now)
 		p.refuseLate(in)
 	case in.attempts >= p.config.Limits.AttemptsMax:
 		p.giveUpInput(in, msg.CodeQuarantined, "the process ended or the handler failed in each of its attempts")
@@ -200,6 +224,8 @@ func (p *Partition) runHandler(in *input) {
 	turn.Run, turn.Mode, turn.Message, turn.Now, turn.Attempt = entry.id, in.handler.Mode, p.shownMessage(in), p.now, in.attempts
 	turn.Rules = p.config.Facts.rules() // first, since the format may rise in between
 	turn.Facts = p.config.Facts.allowed()
+	turn.Awaited = in.external && turn.Mode == msg.ModeUpdate
+	in.target.live.noteTurn(p.now)
 	in.target.snapshotFor(turn)
 	if entry.fields = turn.State.Fields; !in.isAnonymous() {
 		turn.Input = p.fingerprint(in)

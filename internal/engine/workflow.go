@@ -94,7 +94,7 @@ func (p *Partition) startTurn(i *instance) bool {
 	if w == nil || w.Status.Ended() || w.HandedOver() {
 		return p.processWithoutRun(i, w)
 	}
-	if i.live.queue.Len() == 0 && !i.isDue() || w.Lineage != nil && i.awaitsVerdicts() {
+	if i.live.queue.Len() == 0 && (!i.isDue() || p.cache.postpone(i)) || w.Lineage != nil && i.awaitsVerdicts() {
 		return false
 	}
 	if w.Unfinished && !w.Paused && p.cache.isBatchWaiting() { // it waits for no record, and would soon stall all keys
@@ -315,7 +315,7 @@ func (g *group) requestRun() {
 		g.handleFault(fmt.Sprintf("the process ended in each of %d attempts at this turn", attempts), true)
 		return
 	}
-	g.run = run{target: i, group: g}
+	g.run = run{target: i, group: g, opening: len(w.Begin) > 0 && !i.live.awaited}
 	p.runs.add(&g.run)
 	turn := g.turnMemory()
 	p.stats.Turns++
@@ -323,6 +323,7 @@ func (g *group) requestRun() {
 	turn.Run, turn.Mode, turn.Message, turn.Now = g.run.id, msg.ModeWorkflow, g.shownMessage(), p.now
 	turn.Rules = p.config.Facts.rules() // first, since the format may rise in between
 	turn.Facts = p.config.Facts.allowed()
+	turn.Awaited, i.live.awaited = i.live.awaited, false
 	turn.Attempt, turn.Entries, turn.Previous = attempts+i.live.faults+1, uint32(i.entries()), i.owned.previous
 	turn.Workflow, turn.FieldLog, turn.Deliveries, turn.Senders = w, p.checks.fields, g.deliveries, g.senders()
 	turn.BytesMax, turn.ResultBytesMax = p.config.Limits.RecordBytesMax, p.resultBytesMax(i)

@@ -138,6 +138,9 @@ func (p *Partition) beginRun(in *input) {
 	// After the tail call of an entity, a search for deadlocks cannot tell from the caller's step which run to ask.
 	r.Workflow.Joined = m.Kind == msg.MessageTailCall && m.ReplyTo.Workflow() && p.deadlocks.hasQueues && !p.kinds[m.Sender.Kind].isWorkflow()
 	p.commit(r)
+	if i.live != nil {
+		i.live.awaited = in.external
+	}
 	i.owned.unasked = true
 	if r.Workflow.Starter != msg.StarterOutside { // the input may be the result of another run's work
 		i.owned.results = r.Index

@@ -182,6 +182,7 @@ type Loop struct {
 	position msg.Position             // of the last record that this loop appended
 	durable  msg.Position
 	soonest  msg.Time // earliest time at which a partition is due; 0: none is
+	ticked   int      // place in owned at which the next tick begins
 	step     engine.Output
 	scratch  []byte
 	spare    []byte // for Config.Encrypt and Config.Compress
@@ -648,6 +649,9 @@ func (l *Loop) poison(in *Input, _ msg.Time) {
 	}
 }
 
+// tickEffects ends the ticks of a turn, so that timers begin less work than its commands can finish.
+const tickEffects = 128
+
 // tick steps the partitions that are due. A partition with more to do is due
 // again at once.
 func (l *Loop) tick(now msg.Time) {
@@ -655,10 +659,17 @@ func (l *Loop) tick(now msg.Time) {
 		return
 	}
 	l.soonest = 0
-	for _, m := range l.owned {
-		if m.due > 0 && m.due <= now && l.config.Buffer.Reserve(stepRoom) {
+	first, effects := l.ticked, 0
+	l.ticked = 0
+	for n := range l.owned {
+		m := l.owned[(first+n)%len(l.owned)]
+		if m.due > 0 && m.due <= now && effects < tickEffects && l.config.Buffer.Reserve(stepRoom) {
 			l.step.Reset()
 			m.engine.Step(&msg.Command{Kind: msg.CommandTick, Now: now}, &l.step)
+			effects += len(l.step.Effects)
+			if effects >= tickEffects {
+				l.ticked = (first + n + 1) % len(l.owned)
+			}
 			l.finishStep(m, now, 0)
 			m.due = m.engine.NextDue()
 		}
@@ -667,6 +678,9 @@ func (l *Loop) tick(now msg.Time) {
 		}
 	}
 }
+
+// Commands returns the number of commands that wait for a turn.
+func (l *Loop) Commands() int { return l.commands.Len() }
 
 // Due returns when the loop needs its next turn, or a little before; 0: never.
 func (l *Loop) Due() msg.Time {
