@@ -1,0 +1,15 @@
+// Package pace keeps a node useful when it has more work than processors. A Gate holds back new calls and runs, and a
+// Window the attempts of an activity that computes. See docs/adr/0171 and 0172.
+//
+// Invariants:
+//
+//  1. Each held turn is released once. So is each held call, unless its caller leaves.
+//  2. The requests of one key reach their partition in the order of their arrival. Only reads pass.
+//  3. Until a caller gives up at the gate, the gate sheds nothing and keeps the order of a kind's calls. Shedding ends
+//     a bounded time after the last caller has given up.
+//  4. A call without a deadline is never shed. Others pass it only for a bounded time.
+//  5. The calls, starts and wake-ups of each kind advance, however busy the node is.
+//  6. A window grows without a bound while its attempts only wait, and always has room for one on each processor.
+//
+// The package stores nothing and replies to no call: only the partition knows whether a shed call is a repeat.
+package pace
