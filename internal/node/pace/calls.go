@@ -1,0 +1,127 @@
+package pace
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/chain"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// lapseAfter is the longest time of shedding after a caller has given up, in multiples of its wait. Refusals keep callers
+// from giving up, so only a lapse shows whether they are still needed.
+const lapseAfter = 5
+
+// callLine has the held calls of a kind. Each has a caller that waits, which bounds their number.
+//
+// In the order of arrival, a line that is too long serves each caller just after it has left. So once a caller has given
+// up, the line passes over calls that have waited a quarter as long, and sheds those of them that have no more time than it had.
+type callLine struct {
+	fresh, passed chain.List[*call] // in the order of arrival
+	byKey         map[string]*chain.List[*call]
+	byWaiter      map[msg.Waiter]*call // of all kinds
+
+	patience            time.Duration // longest wait after which a caller has given up
+	gaveUpAt, shedUntil time.Duration
+	shedCount           uint64
+}
+
+type call struct {
+	to        Loops
+	partition msg.Partition
+	request   *msg.Request
+	waiter    msg.Waiter
+	since     time.Duration
+	limit     time.Duration // from then to its deadline; 0: it has none
+
+	line          *callLine
+	list          *chain.List[*call] // fresh or passed
+	link, keyLink chain.Link[*call]
+}
+
+func newCallLine(byWaiter map[msg.Waiter]*call) callLine {
+	return callLine{byKey: map[string]*chain.List[*call]{}, byWaiter: byWaiter}
+}
+
+func (l *callLine) len() int { return l.fresh.Len() + l.passed.Len() }
+
+func (l *callLine) isShedding(now time.Duration) bool { return now < l.shedUntil }
+
+// outlasted returns the wait after which a caller has shown more patience than those that give up.
+func (l *callLine) outlasted() time.Duration { return l.patience * 3 / 2 }
+
+func (l *callLine) add(c *call) {
+	key := c.request.Target.Key
+	if l.byKey[key] == nil {
+		l.byKey[key] = new(chain.List[*call])
+	}
+	l.byKey[key].Push(&c.keyLink, c)
+	l.byWaiter[c.waiter] = c
+	c.line, c.list = l, &l.fresh
+	l.fresh.Push(&c.link, c)
+}
+
+func (l *callLine) remove(c *call) {
+	key := c.request.Target.Key
+	l.byKey[key].Remove(&c.keyLink)
+	if l.byKey[key].Len() == 0 {
+		delete(l.byKey, key)
+	}
+	delete(l.byWaiter, c.waiter)
+	c.list.Remove(&c.link)
+}
+
+// send passes a call to its partition. The gate's lock is held, so that no later request of its key comes first.
+func (l *callLine) send(c *call, shed bool) {
+	l.remove(c)
+	c.to.Command(c.partition, msg.Command{Kind: msg.CommandRequest, Request: c.request, Waiter: c.waiter, Shed: shed})
+}
+
+// releaseKey releases the calls of a key before one of them, or all for nil. It returns their number.
+func (l *callLine) releaseKey(key string, before *call) (count int) {
+	for list := l.byKey[key]; list != nil && list.First() != before; count++ {
+		l.send(list.First(), false)
+	}
+	return count
+}
+
+// releaseNext releases the call whose turn it is, after the earlier ones of its key, and returns their number.
+func (l *callLine) releaseNext(now time.Duration) int {
+	c := l.passed.First()
+	if c == nil || l.isShedding(now) && now-c.since < l.outlasted() && l.fresh.Len() > 0 {
+		c = l.fresh.First()
+	}
+	if c == nil {
+		return 0
+	}
+	earlier := l.releaseKey(c.request.Target.Key, c)
+	l.send(c, false)
+	return earlier + 1
+}
+
+// giveUp drops a call whose caller has left, and begins or prolongs shedding.
+func (l *callLine) giveUp(c *call, now time.Duration) {
+	l.remove(c)
+	waited := now - c.since
+	if !l.isShedding(now) {
+		l.patience = 0
+	}
+	if waited >= l.patience/2 { // a much hastier caller says nothing about the others
+		l.patience = max(l.patience, waited)
+		l.gaveUpAt, l.shedUntil = now, now+l.patience
+	}
+}
+
+func (l *callLine) shed(now time.Duration) {
+	for c := l.fresh.First(); c != nil && l.isShedding(now) && now-c.since > l.patience/4; c = l.fresh.First() {
+		if c.limit == 0 || c.limit >= l.outlasted() {
+			l.fresh.Remove(&c.link)
+			c.list = &l.passed
+			l.passed.Push(&c.link, c)
+			continue
+		}
+		l.releaseKey(c.request.Target.Key, c) // it may repeat one of those
+		l.send(c, true)
+		l.shedCount++
+		l.shedUntil = min(now+l.patience, l.gaveUpAt+lapseAfter*l.patience)
+	}
+}

@@ -1,0 +1,293 @@
+package pace
+
+import (
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+const (
+	// Calls are held once many turns wait for manyTurnsDelay, or a few for fewTurnsDelay. Shorter lines make the batches of the log.
+	manyTurns      = 64
+	manyTurnsDelay = 50 * time.Millisecond
+	FewTurns       = 8 // Waited ignores fewer
+	fewTurnsDelay  = 250 * time.Millisecond
+
+	// turnTime is the time of each processor for a workflow's turns between two looks. The loop, the log and the callers take
+	// several times as long for them, and each hop of a request waits for all that. Beside other work that makes looks rare, a kind
+	// gets a part of their interval.
+	turnTime    = 500 * time.Microsecond
+	turnParts   = 32
+	turnTimeMax = 2 * time.Millisecond
+	// updateTime takes their place for an entity, whose calls have only one turn.
+	updateTime = 10 * time.Millisecond
+	// comingHalfLife is the time after which half of the released calls without a turn are taken to need none, as repeats do.
+	comingHalfLife = 100 * time.Millisecond
+	// debtLooks bounds the looks that make up for a wave of turns. Runs advance in waves, one for each write of the log.
+	debtLooks = 16
+	// burstMax bounds the work of a look for each processor: a loop takes as many commands in a turn.
+	burstMax = 256
+
+	// Without any room, a little work begins after these times, so that none starves.
+	trickleEvery      = 25 * time.Millisecond
+	pacedTrickleEvery = 250 * time.Millisecond
+
+	calmAfter = 250 * time.Millisecond // without a wait, after which work passes again
+	warnAfter = 5 * time.Second        // of waiting without a break
+)
+
+// Inlet is the part of a gate for one kind. Executors report to it the turns that its work causes: those of calls
+// at an entity, and all turns of a workflow.
+type Inlet struct {
+	gate       *Gate
+	kind       string
+	modes      map[string]msg.Mode // by handler
+	isWorkflow bool
+
+	queued  atomic.Int32 // turns that wait for an executor
+	taken   atomic.Int32 // since the last look
+	arrived atomic.Int32 // turns of calls since the last look
+	cost    atomic.Int64 // mean time of a turn
+	active  atomic.Bool  // runs are held
+	closed  atomic.Bool  // calls are held, too
+
+	passed  atomic.Uint32 // calls of a workflow that were not held
+	probing atomic.Bool
+
+	// Under the gate's lock.
+	calls         callLine
+	starts, wakes fifo.Queue[heldTurn]
+	turn          int // counts the turns of those three
+	burst         int
+	debt          int // turns beyond the time of past looks
+	released      int // by the last look
+	coming        int // released calls without a turn so far; they may wait for the store
+	halvedAt      time.Duration
+	lookedAt      time.Duration
+	releasedAt    time.Duration
+	busyAt        time.Duration // when work was last left waiting
+	callsBusyAt   time.Duration // likewise, a call
+	waitsSince    time.Duration // 0: the last look has left no work
+	warnAt        time.Duration // no warning is due earlier
+}
+
+// Executors gets the turns that a gate releases.
+type Executors interface{ Release(*msg.Turn) }
+
+type heldTurn struct {
+	to   Executors
+	turn *msg.Turn
+}
+
+func newInlet(g *Gate, k *msg.Kind) *Inlet {
+	l := &Inlet{gate: g, kind: k.Name, modes: map[string]msg.Mode{}, calls: newCallLine(g.calls), burst: manyTurns}
+	l.isWorkflow = k.Form == msg.FormWorkflow
+	l.cost.Store(int64(turnTime))
+	for _, h := range k.Handlers {
+		l.modes[h.Name] = h.Mode
+		for _, alias := range h.Aliases {
+			l.modes[alias] = h.Mode
+		}
+	}
+	return l
+}
+
+// Queued counts a turn that waits for an executor, and returns their number.
+func (l *Inlet) Queued(t *msg.Turn) int32 {
+	switch {
+	case !t.Awaited:
+	case l.closed.Load():
+		l.arrived.Add(1)
+	case l.isWorkflow && l.passed.Add(1)%manyTurns == 0 && !l.probing.Swap(true):
+		go l.probe(l.passed.Load())
+	}
+	return l.queued.Add(1)
+}
+
+// probe closes the inlet if many runs begin during a long lag. A node with many log groups has so many executors that
+// its work waits in the queues of Go's scheduler, and not in theirs.
+func (l *Inlet) probe(passed uint32) {
+	defer l.probing.Store(false)
+	if l.gate.lag(0) > manyTurnsDelay && l.passed.Load()-passed > manyTurns {
+		l.gate.mu.Lock()
+		defer l.gate.mu.Unlock()
+		l.close()
+	}
+}
+
+// Taken counts a turn that waits no more. It reports whether the inlet wants its time.
+func (l *Inlet) Taken() (timed bool) {
+	l.queued.Add(-1)
+	if !l.active.Load() {
+		return false
+	}
+	l.taken.Add(1)
+	return true
+}
+
+// Took notes the time of a turn. One that was preempted seems far too long, so each counts only up to a bound.
+func (l *Inlet) Took(took time.Duration) {
+	cost := l.cost.Load()
+	l.cost.Store(max(cost+(min(int64(took), 4*cost, int64(pacedTrickleEvery))-cost)/8, int64(time.Microsecond)))
+}
+
+// Waited notes how long a turn has waited for busy executors.
+func (l *Inlet) Waited(delay time.Duration) {
+	if delay <= manyTurnsDelay || l.closed.Load() {
+		return
+	}
+	if queued := l.queued.Load(); queued > manyTurns || queued >= FewTurns && delay > fewTurnsDelay {
+		l.gate.mu.Lock()
+		defer l.gate.mu.Unlock()
+		l.close()
+	}
+}
+
+// close begins to hold calls. The caller holds the lock.
+func (l *Inlet) close() {
+	if l.gate.activate(l) && !l.closed.Swap(true) {
+		l.gate.closed.Add(1)
+		l.callsBusyAt = l.gate.now()
+	}
+}
+
+// Hold reports whether the inlet keeps a turn that begins or wakes a run for which no caller is known to wait.
+func (l *Inlet) Hold(to Executors, t *msg.Turn) bool {
+	passing := int32(manyTurns)
+	if t.Message.Kind == msg.MessageTimer { // no client is waiting to send the next one
+		passing = FewTurns
+	}
+	if !l.active.Load() && l.queued.Load() < passing {
+		return false
+	}
+	l.gate.mu.Lock()
+	defer l.gate.mu.Unlock()
+	if !l.gate.activate(l) {
+		return false
+	}
+	if t.Entries == 0 {
+		l.starts.Push(heldTurn{to, t})
+	} else {
+		l.wakes.Push(heldTurn{to, t})
+	}
+	return true
+}
+
+func (l *Inlet) held() int { return l.calls.len() + l.starts.Len() + l.wakes.Len() }
+
+// look releases the work for which there is room, and opens the inlet when none has had to wait for a while.
+func (l *Inlet) look(now time.Duration, quiet bool, out *released) {
+	l.calls.shed(now)
+	room := l.room(now, quiet)
+	l.lookedAt = now
+	for l.released = 0; l.released < room && l.held() > 0; {
+		l.released += l.releaseNext(now, out)
+		l.releasedAt = now
+	}
+	l.noteWaiting(now, out)
+	stopped := l.gate.stopped
+	if (stopped || now-l.callsBusyAt > calmAfter) && l.closed.Swap(false) {
+		l.gate.closed.Add(-1)
+	}
+	if stopped || now-l.busyAt > calmAfter && !l.closed.Load() {
+		l.active.Store(false)
+	}
+}
+
+// room returns the number of calls and runs that may begin now.
+func (l *Inlet) room(now time.Duration, quiet bool) int {
+	g := l.gate
+	queued, taken := int(l.queued.Load()), int(l.taken.Swap(0))
+	waited := now - l.releasedAt
+	budget := l.budget(now)
+	l.countComing(now)
+	if quiet {
+		l.debt /= 2
+	}
+	l.debt = min(max(l.debt+taken-budget, 0), debtLooks*budget)
+	switch {
+	case g.stopped:
+		return math.MaxInt
+	case slices.Contains(g.paced, l.kind):
+		l.burst = 0 // the activities of new runs show only some looks later
+		return min(1, int(waited/pacedTrickleEvery))
+	case g.behind.Load() > 0 && waited < trickleEvery, l.coming > max(budget, manyTurns*g.processors):
+		return 0
+	case !quiet && l.cost.Load() > int64(slice) && waited*time.Duration(g.processors) < time.Duration(l.cost.Load()):
+		return 0 // the last ones still compute, perhaps on the executors of other log groups
+	}
+	l.burst = min(l.burst+1+l.burst/8, burstMax*g.processors)
+	room := budget - queued - l.debt
+	switch {
+	case quiet && queued < manyTurns*g.processors: // a processor is free, so any turns that take long are waiting
+		room = max(room, l.released+g.processors)
+	case queued == 0 || waited >= trickleEvery && taken >= FewTurns || waited >= pacedTrickleEvery:
+		room = max(room, 1)
+	}
+	return min(room, l.burst)
+}
+
+// budget returns the number of turns that fit between two looks.
+func (l *Inlet) budget(now time.Duration) int {
+	share := updateTime
+	if l.isWorkflow {
+		share = min(max(turnTime, (now-l.lookedAt)/turnParts), turnTimeMax)
+		if l.calls.isShedding(now) { // larger batches serve more callers, and the served ones have most of their time left
+			share *= 2
+		}
+	}
+	return l.gate.processors * min(max(1, int(int64(share)/l.cost.Load())), burstMax)
+}
+
+func (l *Inlet) countComing(now time.Duration) {
+	l.coming = max(l.coming-int(l.arrived.Swap(0)), 0)
+	if now-l.halvedAt >= comingHalfLife {
+		l.coming, l.halvedAt = l.coming/2, now
+	}
+}
+
+// releaseNext gives the next line its turn, and returns the number of calls and runs that it has released. Runs that
+// wake have begun already, so they get every second turn.
+func (l *Inlet) releaseNext(now time.Duration, out *released) int {
+	l.turn++
+	line := &l.wakes
+	switch l.turn % 4 {
+	case 0:
+		count := l.calls.releaseNext(now)
+		l.coming += count
+		return count
+	case 2:
+		line = &l.starts
+	}
+	if line.Len() == 0 {
+		return 0
+	}
+	out.turns = append(out.turns, line.Pop())
+	return 1
+}
+
+func (l *Inlet) noteWaiting(now time.Duration, out *released) {
+	if l.held() == 0 {
+		l.waitsSince = 0
+		return
+	}
+	l.busyAt = now
+	if l.calls.len() > 0 {
+		l.callsBusyAt = now
+	}
+	if l.waitsSince == 0 {
+		l.waitsSince = now
+	}
+	if now >= l.warnAt && (now-l.waitsSince > warnAfter || l.calls.isShedding(now)) {
+		l.warnAt = now + logEvery
+		out.warnings = append(out.warnings, l.stats(now))
+	}
+}
+
+func (l *Inlet) stats(now time.Duration) Stats {
+	return Stats{Kind: l.kind, Calls: l.calls.len(), Runs: l.starts.Len() + l.wakes.Len(), Shedding: l.calls.isShedding(now), Shed: l.calls.shedCount}
+}

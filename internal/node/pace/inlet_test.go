@@ -1,0 +1,34 @@
+package pace
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+func TestManyRunsDuringALongLagCloseTheGate(t *testing.T) {
+	for lag, closes := range map[time.Duration]bool{20 * time.Millisecond: false, 200 * time.Millisecond: true} {
+		synctest.Test(t, func(t *testing.T) {
+			g := NewGate([]msg.Kind{{Name: "order", Form: msg.FormWorkflow}}, 1, slog.New(slog.DiscardHandler))
+			g.lag = func(time.Duration) time.Duration {
+				time.Sleep(lag)
+				return lag
+			}
+			for range 3000 { // executors take each turn at once
+				g.Inlet("order").Queued(&msg.Turn{Awaited: true})
+				g.Inlet("order").Taken()
+				time.Sleep(100 * time.Microsecond)
+			}
+			if g.IsOpen() == closes {
+				t.Errorf("with a lag of %v, open is %v", lag, closes)
+			}
+			time.Sleep(time.Second)
+			if !g.IsOpen() {
+				t.Error("the gate stays closed without work")
+			}
+		})
+	}
+}
