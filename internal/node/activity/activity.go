@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
+	"github.com/holdfast-io/holdfast/internal/node/pace"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -22,18 +24,30 @@ type Config struct {
 	Done      func(msg.Partition, *msg.TaskOutcome)
 	Heartbeat func(msg.Partition, *msg.TaskOutcome) // Output is the detail
 
-	RunningMax    int              // attempts at once; default 10,000
+	RunningMax    int              // attempts at once; default 10,000, and above that 1,000 of each activity
 	LeftBehindMax int              // default 1,000
 	LeaveAfter    time.Duration    // for an attempt to return when its context has ended; default 1 s
 	Now           func() time.Time // the clock of deadlines; default time.Now
 	Deposed       func() bool      // reports whether another node may soon release the permits of attempts; may be nil
 	Marks         *marks.Memory    // nil: attempts are not marked
 	Logger        *slog.Logger     // default slog.Default
+
+	Gate       *pace.Gate                              // learns whose attempts wait for the processors; may be nil
+	Lag        func(sleep time.Duration) time.Duration // default pace.Lag; in virtual time, attempts are then not paced
+	Processors int                                     // default GOMAXPROCS
+
+	reserve int // attempts that each activity may run even above RunningMax, so that a silent partner stops no other
 }
 
 func (c Config) withDefaults() Config {
 	if c.RunningMax == 0 {
-		c.RunningMax = 10_000
+		c.RunningMax, c.reserve = 10_000, 1000
+	}
+	if c.Processors == 0 {
+		c.Processors = runtime.GOMAXPROCS(0)
+	}
+	if c.Lag == nil && !pace.InVirtualTime() {
+		c.Lag = pace.Lag
 	}
 	if c.LeftBehindMax == 0 {
 		c.LeftBehindMax = 1000
@@ -60,21 +74,21 @@ type Pool struct {
 	cancelled context.Context // a child of base that has ended
 	outages   outages
 
-	mu        sync.Mutex
-	work      sync.Cond
-	lines     map[string]*line // by activity
-	others    *line            // of all activities that are not served, whose names have no bound
-	ready     []*line          // with a waiting attempt and room for it; each once
-	attempts  map[msg.TaskID]*attempt
-	readyRoom [1]*line              // memory of ready, while it has one line
-	left      map[*attempt]struct{} // left behind, and not returned yet
-	running   int
-	leaving   int  // attempts that were left behind and whose outcome is not passed on yet
-	workers   int  // goroutines, including those left behind
-	idle      int  // goroutines that wait for an attempt
-	starting  bool // a goroutine was woken or started and has not looked for an attempt yet
-	closed    bool
-	full      bool // LeftBehindMax was reached and logged
+	mu       sync.Mutex
+	work     sync.Cond
+	lines    map[string]*line // by activity
+	others   *line            // of all activities that are not served, whose names have no bound
+	ready    []*line          // with a waiting attempt and room for it; each once
+	attempts map[msg.TaskID]*attempt
+	left     map[*attempt]struct{} // left behind, and not returned yet
+	running  int
+	leaving  int  // attempts that were left behind and whose outcome is not passed on yet
+	workers  int  // goroutines, including those left behind
+	idle     int  // goroutines that wait for an attempt
+	starting bool // a goroutine was woken or started and has not looked for an attempt yet
+	closed   bool
+	full     bool // LeftBehindMax was reached and logged
+	pacer    pacer
 }
 
 // New returns a pool. It starts goroutines when there is work.
@@ -84,6 +98,7 @@ func New(c Config) *Pool {
 		config: c, base: program.WithLogger(context.Background(), c.Logger), empty: make(chan struct{}),
 		lines: map[string]*line{}, others: &line{}, attempts: map[msg.TaskID]*attempt{}, left: map[*attempt]struct{}{},
 	}
+	p.pacer.origin = time.Now()
 	p.outages.last = map[outage]*outageLine{}
 	p.base = program.WithCallWatcher(p.base, p)
 	var cancel context.CancelFunc
@@ -91,7 +106,7 @@ func New(c Config) *Pool {
 	cancel()
 	p.work.L, p.own = &p.mu, p.NewScope(c.Done, c.Heartbeat)
 	for _, a := range c.Program.Describe().Activities {
-		p.lines[a.Name] = &line{limit: a.Concurrency, remote: a.Remote, stats: ActivityStats{Name: a.Name}}
+		p.lines[a.Name] = p.newLine(a.Name, a.Concurrency, a.Remote)
 	}
 	return p
 }
@@ -274,6 +289,7 @@ type Stats struct {
 type ActivityStats struct {
 	Name                        string
 	Running, Queued, LeftBehind int
+	Paced                       int // those of Queued that wait for the processors
 	// Ended attempts, by result.
 	Succeeded, Failed, TimedOut, NotServed, Interrupted uint64
 	Retried                                             uint64 // attempts that were not the first of their task
@@ -286,6 +302,7 @@ func (p *Pool) Stats() Stats {
 	s := Stats{Running: p.running, LeftBehind: len(p.left)}
 	for _, l := range p.allLines() {
 		l.stats.Queued, l.stats.Running = l.waiting.Len(), l.running.Len()
+		l.stats.Paced = p.countPaced(l)
 		s.Queued += l.stats.Queued
 		s.Activities = append(s.Activities, l.stats)
 	}

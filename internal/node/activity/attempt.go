@@ -50,9 +50,10 @@ type attempt struct {
 	lost        string      // why its context has ended; empty: it has not
 	leaveAt     time.Time   // when a lost attempt is left behind
 	interrupted bool
-	leaving     bool   // it was left behind, and look has not passed on its outcome yet
-	returned    bool   // while it was leaving
-	usage       *usage // nil: it has no permit, or its function has not begun
+	lookedAt    time.Duration // pacer.lookedAt when it began
+	leaving     bool          // it was left behind, and look has not passed on its outcome yet
+	returned    bool          // while it was leaving
+	usage       *usage        // nil: it has no permit, or its function has not begun
 
 	sign atomic.Int64 // nanoseconds from when it began until its last heartbeat
 

@@ -119,7 +119,7 @@ func (p *Pool) WaitOf(attempt msg.Party) (parties []msg.Party) {
 		a.withReportedCalls(func() { parties = a.calls.parties() })
 	case a.state == stateWaiting && !a.line.hasRoom() && a.line.limit <= deadlock.HoldersMax:
 		parties = a.line.addHolders(nil)
-	case a.state == stateWaiting && p.running >= p.config.RunningMax && p.running <= deadlock.HoldersMax:
+	case a.state == stateWaiting && p.isFullFor(a.line) && p.running <= deadlock.HoldersMax:
 		for _, l := range p.allLines() {
 			if !l.remote {
 				parties = l.addHolders(parties)

@@ -6,8 +6,8 @@
 //  1. Every attempt has exactly one outcome, except for one that was interrupted,
 //     one that still waits when Close is called, and one that fails because of
 //     Close or outlasts it. Those have none. One that was recalled has one.
-//  2. At most Config.RunningMax attempts run here at once, and of each activity at
-//     most its own limit. The others wait in the order of package fair, without a
+//  2. At most Config.RunningMax attempts run here at once, beside a reserve of each activity, and of each at
+//     most its own limit and its pace.Window. The others wait in the order of package fair, without a
 //     goroutine. Activities with waiting attempts take turns.
 //  3. The context of an attempt ends at its deadline, or when its heartbeats stop.
 //     If it does not return then, it is left behind: its outcome is a retryable

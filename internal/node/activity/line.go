@@ -1,9 +1,12 @@
 package activity
 
 import (
+	"slices"
+
 	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/fair"
+	"github.com/holdfast-io/holdfast/internal/node/pace"
 )
 
 // line holds the attempts of one activity, under the pool's lock.
@@ -14,6 +17,10 @@ type line struct {
 	running chain.List[*attempt]
 	listed  bool // the line is in Pool.ready
 	stats   ActivityStats
+
+	paced   bool // window counts
+	watched bool // the line is in pacer.lines
+	window  pace.Window
 }
 
 // hasRoom reports whether another attempt may run.
@@ -24,7 +31,22 @@ func (p *Pool) LacksRoom(task msg.TaskID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	a := p.attempts[task]
-	return a != nil && a.state == stateWaiting && (!a.line.hasRoom() || p.running >= p.config.RunningMax)
+	return a != nil && a.state == stateWaiting && (!a.line.hasRoom() || p.isFullFor(a.line))
+}
+
+// isFullFor reports whether the pool has no room for another attempt of a line.
+func (p *Pool) isFullFor(l *line) bool {
+	return p.running >= p.config.RunningMax && l.running.Len() >= p.config.reserve
+}
+
+// firstReady returns the place in Pool.ready of the first line that may begin an attempt, or -1.
+func (p *Pool) firstReady() int {
+	for n, l := range p.ready {
+		if l.waiting.Len() == 0 || !p.isFullFor(l) && p.keepsPace(l) { // nextReady removes an empty one
+			return n
+		}
+	}
+	return -1
 }
 
 // listReady adds a line to Pool.ready, if it belongs there. The caller holds the
@@ -39,11 +61,9 @@ func (p *Pool) listReady(l *line) {
 // nextReady moves the next attempt to the running ones and returns it; nil if none
 // waits or there is no room. The caller holds the lock.
 func (p *Pool) nextReady() *attempt {
-	for len(p.ready) > 0 && p.running < p.config.RunningMax {
-		l := p.ready[0]
-		if p.ready = p.ready[1:]; len(p.ready) == 0 {
-			p.ready = p.readyRoom[:0] // mostly, all attempts are of one activity
-		}
+	for n := p.firstReady(); n >= 0; n = p.firstReady() {
+		l := p.ready[n]
+		p.ready = slices.Delete(p.ready, n, n+1)
 		l.listed = false
 		a := l.waiting.First()
 		if a == nil {
@@ -52,6 +72,10 @@ func (p *Pool) nextReady() *attempt {
 		l.waiting.Take(&a.link)
 		l.running.Push(&a.link.Link, a)
 		p.countRunning(l, 1)
+		a.lookedAt = p.pacer.lookedAt
+		if l.watched {
+			l.window.Begun()
+		}
 		p.listReady(l)
 		return a
 	}
@@ -69,6 +93,9 @@ func (p *Pool) countRunning(l *line, by int) {
 func (p *Pool) releaseRoom(a *attempt) {
 	a.line.running.Remove(&a.link.Link)
 	p.countRunning(a.line, -1)
+	if a.line.watched {
+		a.line.window.Ended(p.pacer.lookedAt - max(a.lookedAt, p.pacer.beganAt))
+	}
 	p.listReady(a.line)
 	p.wake()
 }

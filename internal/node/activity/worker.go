@@ -10,7 +10,7 @@ const idleMax = 64
 // and wakes the next: so few goroutines run all attempts, as long as these do not
 // wait for anything. The caller holds the lock.
 func (p *Pool) wake() {
-	if p.starting || p.closed || len(p.ready) == 0 || p.running >= p.config.RunningMax {
+	if p.starting || p.closed || p.firstReady() < 0 {
 		return
 	}
 	p.starting = true
