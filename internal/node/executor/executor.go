@@ -15,6 +15,7 @@
 //  5. An outcome is late if the turn was abandoned before.
 //  6. The pool does not read a turn after it has passed on an outcome that is not late.
 //  7. The outcome of a turn whose context the pool has ended is a fault.
+//  8. Kinds take turns, and work that has begun comes first. No turn starves.
 package executor
 
 import (
@@ -28,9 +29,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
+	"github.com/holdfast-io/holdfast/internal/node/pace"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -52,6 +53,9 @@ type Config struct {
 
 	Durability program.Durability // for the contexts of turns; may be nil
 	Clock      program.Clock      // likewise
+
+	Gate *pace.Gate                              // may be nil
+	Lag  func(sleep time.Duration) time.Duration // default pace.Lag
 }
 
 func (c Config) withDefaults() Config {
@@ -60,6 +64,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.WriteOffAfter == 0 {
 		c.WriteOffAfter = 10 * time.Millisecond
+	}
+	if c.Lag == nil {
+		c.Lag = pace.Lag
 	}
 	if c.WarnAfter == 0 {
 		c.WarnAfter = time.Second
@@ -82,7 +89,7 @@ type Pool struct {
 
 	mu                  sync.Mutex
 	work                sync.Cond
-	queue               fifo.Queue[*msg.Turn]
+	queue               queue
 	idle                int
 	spinning            bool         // one executor looks for work
 	misses              uint8        // sleeps since a spin has found work; it wraps
@@ -105,10 +112,11 @@ type executor struct {
 	ending sync.Mutex    // held to clear began, and by the watchdog to read the turn of a running handler
 
 	// Under the pool's lock.
-	turn   *msg.Turn // the current or last one
-	warned bool      // a warning was logged for the turn
-	gone   bool      // the turn was abandoned
-	off    bool      // the executor ends when its handler returns
+	turn   *msg.Turn   // the current or last one
+	timed  *pace.Inlet // that wants the time of the turn; may be nil
+	warned bool        // a warning was logged for the turn
+	gone   bool        // the turn was abandoned
+	off    bool        // the executor ends when its handler returns
 
 	left chan struct{} // closed when the goroutine ends
 }
@@ -137,6 +145,7 @@ func New(c Config) *Pool {
 		active: map[*executor]struct{}{}, written: map[*executor]struct{}{},
 	}
 	p.work.L = &p.mu
+	p.queue.gate, p.queue.origin = c.Gate, time.Now()
 	p.mu.Lock()
 	for range p.config.Executors {
 		p.startExecutor()
@@ -155,22 +164,27 @@ func (p *Pool) startExecutor() {
 	go p.run(e)
 }
 
-// Submit queues turns in their order, without waiting. After Close it does
+// Submit queues turns, without waiting. After Close it does
 // nothing. The caller may reuse the slice.
-func (p *Pool) Submit(turns []*msg.Turn) {
+func (p *Pool) Submit(turns []*msg.Turn) { p.submit(turns, p) }
+
+// Release implements pace.Executors.
+func (p *Pool) Release(t *msg.Turn) { p.submit([]*msg.Turn{t}, nil) }
+
+func (p *Pool) submit(turns []*msg.Turn, later pace.Executors) {
 	if len(turns) == 0 {
 		return
 	}
 	p.mu.Lock()
 	if !p.closed {
 		for _, t := range turns {
-			p.queue.Push(t)
+			p.queue.push(t, later)
 		}
 		p.waiting.Store(int32(p.queue.Len()))
 	}
 	// Executors that look for work next take a turn each, and wake others if
 	// turns are left.
-	wake := len(turns) - int(p.coming.Load())
+	wake := min(len(turns), p.queue.Len()) - int(p.coming.Load())
 	if p.spinning {
 		wake--
 	}
@@ -194,7 +208,7 @@ const writtenOffWait = time.Second
 func (p *Pool) Close(ctx context.Context) error {
 	p.mu.Lock()
 	p.closed = true
-	p.queue = fifo.Queue[*msg.Turn]{}
+	p.queue.clear()
 	p.noteEmpty()
 	p.mu.Unlock()
 	p.work.Broadcast()
@@ -286,7 +300,14 @@ func (p *Pool) run(e *executor) {
 		if p.asleep.Load() {
 			p.wakeWatchdog()
 		}
+		var began time.Duration
+		if e.timed != nil {
+			began = p.queue.now()
+		}
 		outcome := p.config.Program.Turn(e.ctx, t)
+		if e.timed != nil {
+			e.timed.Took(p.queue.now() - began)
+		}
 		late := e.endTurn()
 		if e.ctx.Err() != nil {
 			outcome = interrupted(t, late)
@@ -335,7 +356,8 @@ func (p *Pool) next(e *executor) *msg.Turn {
 	defer p.mu.Unlock()
 	for !e.off && !p.closed {
 		if p.queue.Len() > 0 {
-			e.turn, e.warned = p.queue.Pop(), false
+			e.turn, e.timed = p.queue.pop()
+			e.warned = false
 			e.over.Store(false)
 			p.waiting.Store(int32(p.queue.Len()))
 			p.wakeNext() // more turns may have come while this executor was spinning

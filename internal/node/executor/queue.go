@@ -1,0 +1,166 @@
+package executor
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/byname"
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/pace"
+)
+
+// class says how urgent a turn is.
+type class uint8
+
+const (
+	begun   class = iota // continues work, or reads
+	awaited              // begins work for a caller that waits
+	backlog              // begins other work: sends, starts, signals and timers
+	classes
+)
+
+// shares has the turns that each class of a kind takes in a row. Finishing comes first, and no class starves.
+var shares = [classes]int{begun: 32, awaited: 4, backlog: 1}
+
+func classOf(t *msg.Turn) class {
+	switch kind := t.Message.Kind; {
+	case t.Awaited:
+		return awaited
+	case kind == msg.MessageTimer, kind == msg.MessageSignal, kind == msg.MessageSend && (t.Entries == 0 || len(t.Deliveries) > 0):
+		return backlog
+	}
+	return begun
+}
+
+const (
+	// A kind gives way to the next after some time or some turns. With turns alone, a slow kind would get nearly all time.
+	kindTime  = time.Millisecond
+	kindTurns = 64
+	// timedEvery is the number of turns of which one has its wait measured.
+	timedEvery = 8
+)
+
+// queue orders the waiting turns. Kinds take turns, and so do the classes of a kind. An instance has one update at a
+// time, so its order stays.
+type queue struct {
+	gate   *pace.Gate
+	origin time.Time
+	kinds  byname.Table[*kindQueue]
+	length int
+
+	current *kindQueue             // nil: no turn waits
+	others  fifo.Queue[*kindQueue] // with turns
+	taken   int                    // from current, while others have waited
+	since   time.Duration          // of the first of those
+
+	blockedAt time.Duration // when a handler was last found waiting; a delay across that is no sign of overload
+}
+
+type kindQueue struct {
+	lines  [classes]fifo.Queue[queued]
+	inlet  *pace.Inlet // may be nil
+	length int
+	class  class // whose turn it is
+	taken  int   // from that class
+	pushed uint
+}
+
+type queued struct {
+	turn  *msg.Turn
+	since time.Duration // 0: its wait is not measured
+}
+
+func (q *queue) Len() int { return q.length }
+
+func (q *queue) now() time.Duration { return time.Since(q.origin) + 1 }
+
+func (q *queue) of(kind string) *kindQueue {
+	k := q.kinds.Get(kind)
+	if k == nil {
+		k = &kindQueue{inlet: q.gate.Inlet(kind)}
+		q.kinds.Set(kind, k)
+	}
+	return k
+}
+
+// counts reports whether the inlet of a kind hears of a turn.
+func (k *kindQueue) counts(t *msg.Turn) bool {
+	return k.inlet != nil && (t.Awaited || t.Mode == msg.ModeWorkflow)
+}
+
+// push adds a turn. Unless later is nil, the gate may keep the turn, and give it to later.
+func (q *queue) push(t *msg.Turn, later pace.Executors) {
+	k, c := q.of(t.Message.Target.Kind), classOf(t)
+	entry := queued{turn: t}
+	if k.counts(t) {
+		if c == backlog && later != nil && k.inlet.Hold(later, t) {
+			return
+		}
+		k.pushed++
+		if k.inlet.Queued(t) >= pace.FewTurns && k.pushed%timedEvery == 0 {
+			entry.since = q.now()
+		}
+	}
+	k.lines[c].Push(entry)
+	if q.current == nil {
+		q.current = k
+	} else if k.length == 0 {
+		q.others.Push(k)
+	}
+	k.length++
+	q.length++
+}
+
+// pop removes the next turn. It also returns the inlet that wants the time of the turn, or nil.
+func (q *queue) pop() (t *msg.Turn, timed *pace.Inlet) {
+	if q.others.Len() > 0 {
+		q.shareTime()
+	}
+	k := q.current
+	next := k.pop()
+	q.length--
+	if k.length == 0 {
+		q.current, q.taken = nil, 0
+		if q.others.Len() > 0 {
+			q.current = q.others.Pop()
+		}
+	}
+	if next.since > q.blockedAt {
+		k.inlet.Waited(q.now() - next.since)
+	}
+	if k.counts(next.turn) && k.inlet.Taken() {
+		timed = k.inlet
+	}
+	return next.turn, timed
+}
+
+// shareTime passes on to the next kind if the current one has had its share.
+func (q *queue) shareTime() {
+	now := q.now()
+	if q.taken >= kindTurns || q.taken > 0 && now-q.since >= kindTime {
+		q.others.Push(q.current)
+		q.current, q.taken = q.others.Pop(), 0
+	}
+	if q.taken == 0 {
+		q.since = now
+	}
+	q.taken++
+}
+
+func (k *kindQueue) pop() queued {
+	if k.lines[k.class].Len() < k.length { // other classes wait
+		for k.lines[k.class].Len() == 0 || k.taken >= shares[k.class] {
+			k.class, k.taken = (k.class+1)%classes, 0
+		}
+		k.taken++
+	}
+	k.length--
+	return k.lines[k.class].Pop()
+}
+
+// clear drops all turns, and takes them out of the counts of their inlets.
+func (q *queue) clear() {
+	for q.length > 0 {
+		q.pop()
+	}
+}
