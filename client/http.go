@@ -67,7 +67,8 @@ var _ Conn = (*httpConn)(nil)
 // request without an idempotency key carries the number of a session. After a lost
 // connection and after temporary errors (unavailable, resource_exhausted), the request
 // is repeated with exponential back-off until its context is done or, if that has no
-// deadline, for the time of [RetryFor]. A proxy can ask for a longer pause with Retry-After.
+// deadline, for the time of [RetryFor]. A proxy can ask for a longer pause with Retry-After,
+// and an overloaded server gets one of at least a second.
 // A redirect that would change the request is an error.
 //
 // The connection is also an [io.Closer]; Close closes idle connections.

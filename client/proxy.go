@@ -3,6 +3,7 @@ package client
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +23,9 @@ type attempted struct {
 // result returns the consequences of the attempt's error.
 func (a attempted) result(failure *Error) retry.Result {
 	result := retry.Result{Retryable: failure.Retryable, Unknown: failure.Unknown, Pause: a.pause}
+	if slices.Contains(failure.Also, msg.CodeOverloaded) {
+		result.Pause = msg.OverloadPause
+	}
 	// These errors say nothing about earlier requests.
 	if a.byProxy || failure.Retryable || failure.Code == msg.CodeUnauthenticated || failure.Code == msg.CodeDenied {
 		result.Unknown = result.Unknown || a.abandoned

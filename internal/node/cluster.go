@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/node/driver"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/node/pace"
 	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
 
@@ -74,6 +75,7 @@ type ClusterNode struct {
 	mesh       atomic.Pointer[link.Mesh]
 	ledger     *ledger
 	activities *activity.Pool // of all log groups
+	gate       *pace.Gate     // likewise
 	clock      clusterClock
 	lease      lease
 	directory  atomic.Pointer[host.Directory] // of the last beat
@@ -146,7 +148,9 @@ func (n *ClusterNode) assemble() {
 	identity, description := n.config.Cluster.Identity(), n.config.Program.Describe()
 	n.config.Now = n.clock.now
 	n.ledger = newLedger(n.config.Program, newSearch(n.config.Program, nil))
+	n.gate = n.config.newGate()
 	pool := n.config.activityConfig(n.ledger)
+	pool.Gate = n.gate
 	pool.Deposed = func() bool { return n.lease.age() >= watch.Permits }
 	n.activities = activity.New(pool)
 	n.config.Workers.Watch(n.activities)
@@ -318,6 +322,7 @@ func (n *ClusterNode) Stats(ctx context.Context) Stats {
 		sum.add(g.stats(ctx))
 	}
 	sum.Inflight, sum.Activities = n.ingress.Inflight(), n.activities.Stats()
+	sum.Gate = n.gate.Stats()
 	return sum
 }
 
@@ -331,6 +336,7 @@ func (n *ClusterNode) Close(ctx context.Context) error {
 func (n *ClusterNode) close(ctx context.Context) error {
 	n.ingress.Stop()
 	err := n.leaveCluster(ctx)
+	n.gate.Stop()
 	n.exit()
 	_ = n.activities.Close(ctx) // the log groups have reported their unfinished attempts
 	n.ledger.search.stop()

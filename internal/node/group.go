@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
+	"github.com/holdfast-io/holdfast/internal/node/pace"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -106,6 +107,7 @@ type group struct {
 	activities activities      // set before run
 	workers    *live.Scope     // nil without Config.Workers
 	search     *search         // set before run
+	gate       *pace.Gate      // of the node; set before run
 	pooled     program.Program // as executors call it
 	saver      *saver
 	store      rows.Store // nil: the partitions take checkpoints
@@ -163,6 +165,14 @@ type activities interface {
 // activityConfig returns the configuration of a node's pool, without callbacks and marks.
 func (c *Config) activityConfig(p program.Program) activity.Config {
 	return activity.Config{Program: p, RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Now, Logger: c.Logger}
+}
+
+// newGate returns the gate of a node, or nil in virtual time.
+func (c *Config) newGate() *pace.Gate {
+	if pace.InVirtualTime() {
+		return nil
+	}
+	return pace.NewGate(c.Program.Describe().Kinds, runtime.GOMAXPROCS(0), c.Logger)
 }
 
 // Recovery holds the counters of a recovery.
@@ -263,7 +273,7 @@ func (g *group) run(opened func()) {
 	c := g.config
 	g.driver = driver.New(driver.Config{
 		Partitions: c.Host.Identity().Partitions, Loops: g.loops, Buffer: g.buffer, Log: c.Host.Log(),
-		Now: g.now, First: g.first, Take: g.handleOutput, Failed: g.fail, Busy: g.busy,
+		Now: g.now, First: g.first, Take: g.handleOutput, Failed: g.fail, Busy: g.busy, Gate: g.gate,
 	})
 	handlers, _ := divide(c.Host.Marks())
 	keys, newMarks := c.Program.Describe().Keys, marks.New
@@ -279,7 +289,7 @@ func (g *group) run(opened func()) {
 	g.executors = executor.New(executor.Config{
 		Program: readingRows{g.pooled}, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
 		Marks: newMarks(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
-		Durability: newDurability(g), Clock: program.RealClock(g.now),
+		Durability: newDurability(g), Clock: program.RealClock(g.now), Gate: g.gate,
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
 	g.openWorkers() // before the check, whose commands read g.workers
@@ -298,6 +308,9 @@ func (g *group) run(opened func()) {
 
 // command sends a command to a partition of the group.
 func (g *group) command(p msg.Partition, c msg.Command) {
+	if !g.gate.IsOpen() && g.gate.Take(g.driver, p, &c, g.now()) {
+		return
+	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationDetails {
 		c.Waiter = &lookup{g.revisions, p, c.Request.Target, c.Waiter}
 	}

@@ -142,6 +142,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	c.Rows.Open = preloaded.Wrap(c.Rows.Open)
 	g := newGroup(c.withDefaults())
 	g.release, g.checking, g.compacting = release, n.checking, n.compacting
+	g.gate = n.gate
 	g.neighbours, g.ask = &n.neighbours, n.ingress.Do
 	g.fails = func(error) { n.closeRoute(a.Group, g) }
 	var yield func(context.Context) error

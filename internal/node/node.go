@@ -37,7 +37,9 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		Now: n.now, Nonce: nonce(), BodyBytesMax: c.BodyBytesMax,
 	})
 	n.fails, n.search = n.fail, newSearch(c.Program, n.suspects)
+	n.gate = c.newGate()
 	pool := c.activityConfig(c.Program)
+	pool.Gate = n.gate
 	_, memory := divide(c.Host.Marks())
 	pool.Marks, pool.Done, pool.Heartbeat = marks.New(memory), n.taskEnded, n.heartbeat
 	if c.Program.Describe().Keys != nil {
@@ -80,6 +82,7 @@ func (n *Node) Recovery() Recovery { return n.recovery }
 func (n *Node) Stats(ctx context.Context) Stats {
 	s := n.stats(ctx)
 	s.Inflight, s.Activities = n.ingress.Inflight(), n.pool.Stats()
+	s.Gate = n.gate.Stats()
 	return s
 }
 
@@ -95,6 +98,7 @@ func (n *Node) Close(ctx context.Context) error {
 
 func (n *Node) close(ctx context.Context) error {
 	n.ingress.Stop()
+	n.gate.Stop()
 	work, end := n.workContext(ctx)
 	unfinished := drain(work, n.ingress, n.now(), n.idle)
 	unfinished = errors.Join(unfinished, n.group.close(ctx, work))

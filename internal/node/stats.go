@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/activity"
 	"github.com/holdfast-io/holdfast/internal/node/executor"
+	"github.com/holdfast-io/holdfast/internal/node/pace"
 )
 
 // Stats holds the counters of a node.
@@ -22,6 +23,7 @@ type Stats struct {
 	Log         partition.CommitterStats
 	Executors   executor.Stats
 	Activities  activity.Stats
+	Gate        []pace.Stats
 	Inflight    int
 	Recovery    Recovery
 	Format      int // the reader of the data

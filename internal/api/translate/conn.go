@@ -132,7 +132,7 @@ func (c *conn) startAndWait(ctx context.Context, start *msg.Request) (reply msg.
 	reply = startAndWait(ctx, ctx, c.door, func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 		reply, unknown = c.send(ctx, r)
 		return reply
-	}, start)
+	}, start, false)
 	if reply.Err == nil && reply.Workflow == nil {
 		reply.Err = NeverBegun(start.Target)
 	}
@@ -212,6 +212,8 @@ func resultOf(failed *msg.Error) retry.Result {
 		return retry.Result{}
 	case ingress.IsUnsent(failed):
 		return retry.Result{Refused: true}
+	case isOverloaded(failed):
+		return retry.Result{Retryable: failed.Retryable(), Pause: msg.OverloadPause}
 	}
 	return retry.Result{Retryable: failed.Retryable(), Unknown: failed.Unknown()}
 }

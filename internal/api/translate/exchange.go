@@ -118,6 +118,7 @@ func do(ctx context.Context, d Door, request *msg.Request) msg.Reply {
 // doAndWait waits for the end of a run or invocation, or for a change, but not longer than
 // wait and the request's deadline. Then the reply shows the current state.
 func doAndWait(ctx context.Context, d Door, request *msg.Request, wait time.Duration, now func() time.Time) msg.Reply {
+	asked := wait
 	if request.Deadline != 0 {
 		wait = min(wait, request.Deadline.Std().Sub(now()))
 	}
@@ -128,7 +129,7 @@ func doAndWait(ctx context.Context, d Door, request *msg.Request, wait time.Dura
 		return do(ctx, d, &copied)
 	}
 	if isStart(request) {
-		return startAndWait(ctx, waiting, d, send, request)
+		return startAndWait(ctx, waiting, d, send, request, wait < asked)
 	}
 	request.Deadline, request.Wait = 0, false // after the deadline, the reply still shows the current state
 	if waiting.Err() != nil {

@@ -11,9 +11,12 @@ type sender func(ctx context.Context, r *msg.Request) msg.Reply
 
 // startAndWait starts a workflow and waits until its run has ended. If waiting is done
 // earlier, but ctx is not, the reply shows the current state of the run.
-func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.Request) msg.Reply {
+//
+// An overloaded server may refuse the start only if needsEnd is set. Other callers are served by a run that ends
+// after the deadline, too.
+func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.Request, needsEnd bool) msg.Reply {
 	if start.OnConflict == msg.ConflictAttach {
-		if reply := startAndWaitOnce(waiting, d, start); hasEnded(&reply) {
+		if reply := startAndWaitOnce(waiting, d, start); hasEnded(&reply) || reply.Err != nil && needsEnd {
 			return reply
 		}
 	}
@@ -47,6 +50,9 @@ func startAndWaitOnce(ctx context.Context, d Door, start *msg.Request) msg.Reply
 	t.request.Operation, t.request.Wait = msg.OperationCall, true
 	t.reply = d.Do(ctx, t.beginAttempt())
 	t.endAttempt()
+	if t.reply.Workflow == nil && t.reply.Status == msg.StatusUnknown && isOverloaded(t.reply.Err) {
+		return msg.Reply{Err: t.reply.Err}
+	}
 	return msg.Reply{Found: true, Workflow: t.reply.Workflow}
 }
 
@@ -60,6 +66,11 @@ func await(ctx, waiting context.Context, send sender, question *msg.Request) msg
 	}
 	question.Wait = false
 	return send(ctx, question)
+}
+
+// isOverloaded reports whether an error, which may be nil, is the refusal of a busy server.
+func isOverloaded(e *msg.Error) bool {
+	return e != nil && e.Code == msg.CodeResourceExhausted && e.Has(msg.CodeOverloaded)
 }
 
 // isStart reports whether a request starts a workflow.

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/pace"
 	"github.com/holdfast-io/holdfast/internal/node/share"
 )
 
@@ -23,6 +24,7 @@ type Config struct {
 	Take       func(loop int, o *partition.Output) // carries out an output, except for Routed and Answers
 	Failed     func(error)                         // called once, when the log has failed, before requests get the error
 	Busy       *Busy                               // gets the time of the turns; may be nil
+	Gate       *pace.Gate                          // learns which loops are behind; may be nil
 }
 
 // Driver runs loops and a committer until it is stopped.
@@ -30,6 +32,7 @@ type Driver struct {
 	config Config
 	desks  []*share.Desk[partition.Input] // by loop
 	owner  []int                          // loop by partition
+	behind []bool                         // by loop, during its turns: it has more commands than a turn takes
 
 	running context.Context // until Stop
 	stop    context.CancelFunc
@@ -44,7 +47,7 @@ const (
 
 // New returns a driver. It accepts commands before Start.
 func New(c Config) *Driver {
-	d := &Driver{config: c, owner: make([]int, c.Partitions)}
+	d := &Driver{config: c, owner: make([]int, c.Partitions), behind: make([]bool, len(c.Loops))}
 	d.running, d.stop = context.WithCancel(context.Background())
 	for i, l := range c.Loops {
 		turn := func() (bool, time.Duration) { return d.turn(i) }
@@ -83,8 +86,8 @@ func (d *Driver) Start() {
 func (d *Driver) Stop() {
 	d.stop()
 	d.ended.Wait()
-	for _, desk := range d.desks {
-		desk.Exclude(func() {}) // waits for the turn of another goroutine
+	for i, desk := range d.desks {
+		desk.Exclude(func() { d.setBehind(i, false) }) // waits for the turn of another goroutine
 	}
 	if j := d.config.Buffer.joint; j != nil {
 		j.remove(d)
@@ -169,8 +172,16 @@ func (d *Driver) turn(i int) (ready bool, wait time.Duration) {
 	if ready, wait = l.Ready(now); ready {
 		d.carryOut(i, l.Turn(now, turnBudget))
 		ready, wait = l.Ready(now)
+		d.setBehind(i, l.Commands() > turnBudget)
 	}
 	return ready, wait
+}
+
+func (d *Driver) setBehind(loop int, behind bool) {
+	if d.behind[loop] != behind {
+		d.behind[loop] = behind
+		d.config.Gate.NoteBehind(behind)
+	}
 }
 
 func (d *Driver) carryOut(i int, out *partition.Output) {

@@ -225,7 +225,7 @@ func (w *waiter) ring() {
 }
 
 // Do admits a request and waits for its reply until ctx is done. An admitted request
-// continues after that; the error then says that it may have been processed. A request
+// continues after that, unless the gate of an overloaded node still holds it; the error then says that it may have been processed. A request
 // whose context is already done is not admitted. The deadline of ctx is not that of the
 // request.
 func (i *Ingress) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
