@@ -57,6 +57,8 @@ var alertCases = []struct {
 	{"all restart", courses{"all holdfast_entities": "5x9 stale _ 5x30"}, ""},
 	{"the disk is full", courses{"holdfast_log_full": "0x9 1x30"}, "HoldfastLogFull"},
 	{"memory is short", courses{"holdfast_memory_short": "0x9 1x30"}, "HoldfastMemoryShort"},
+	{"calls keep being shed", courses{`holdfast_overload_shed_calls_total{kind="order"}`: "0x9 100+100x30"}, "HoldfastOverloaded"},
+	{"a rush passes", courses{`holdfast_overload_shed_calls_total{kind="order"}`: "0x9 900x30"}, ""},
 	{"memory fills", courses{"holdfast_memory_used_bytes": "40+1x40", "holdfast_memory_limit_bytes": "100x40"}, "HoldfastMemoryFills"},
 	{"memory has a peak", courses{"holdfast_memory_used_bytes": "40x9 55x5 40x25", "holdfast_memory_limit_bytes": "100x40"}, ""},
 	{"memory has no limit", courses{"holdfast_memory_limit_bytes": "0x40"}, ""},
@@ -246,7 +248,8 @@ func scrapeHealthyReplicas(t *testing.T) (scrapes []map[string]string) {
 	t.Helper()
 	pack := holdfast.NewActivity[int, int]("pack").Handle(func(_ context.Context, n int) (int, error) { return n, nil })
 	label := holdfast.NewActivity[int, int]("label")
-	parts := holdfast.Parts{pack, label.InQueue(holdfast.NewQueue("carrier"), nil), holdfast.NewFeed[int]("events").Options(holdfast.FeedOptions{}),
+	order := holdfast.NewWorkflow[int, int]("order").Handle(func(_ *holdfast.WorkflowContext, n int) (int, error) { return n, nil })
+	parts := holdfast.Parts{pack, order, label.InQueue(holdfast.NewQueue("carrier"), nil), holdfast.NewFeed[int]("events").Options(holdfast.FeedOptions{}),
 		label.Handle(func(_ context.Context, n int) (int, error) { return n, nil }, holdfast.Pool("packers"))}
 	memory, rules := new(brokertest.Memory), filepath.Join(t.TempDir(), "connect.json")
 	memory.Append("sales", broker.Record{Value: []byte("1")})

@@ -30,6 +30,7 @@ type nodeCollector struct {
 	syncs      *prometheus.Desc
 	full       *prometheus.Desc
 	groupCPU   *prometheus.Desc
+	kinds      []kindRow
 }
 
 // watched is a node with the function that reports whether its log is full.
@@ -71,6 +72,7 @@ func newNodeCollector() *nodeCollector {
 	c.addExecutors()
 	c.addActivities()
 	c.addCluster()
+	c.addOverload()
 	return c
 }
 
@@ -194,7 +196,7 @@ func (c *nodeCollector) addActivities() {
 		c.byActivity(name, help, prometheus.GaugeValue, nil, func(a *activity.ActivityStats, send func(float64, ...string)) { send(float64(value(a))) })
 	}
 	gauge("holdfast_activity_running_attempts", "Running attempts of activities.", func(a *activity.ActivityStats) int { return a.Running })
-	gauge("holdfast_activity_queued_attempts", "Attempts of activities that wait because of the concurrency limit.", func(a *activity.ActivityStats) int { return a.Queued })
+	gauge("holdfast_activity_queued_attempts", "Attempts of activities that wait because of a concurrency limit, or for the processors.", func(a *activity.ActivityStats) int { return a.Queued })
 	gauge("holdfast_activity_left_behind_attempts", "Attempts of activities that have not returned although their context has ended.",
 		func(a *activity.ActivityStats) int { return a.LeftBehind })
 	c.byActivity("holdfast_activity_retries_total", "Attempts of activities after the first.", prometheus.CounterValue, nil,
@@ -246,6 +248,9 @@ func (c *nodeCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- c.syncs
 	to <- c.full
 	to <- c.groupCPU
+	for i := range c.kinds {
+		to <- c.kinds[i].desc
+	}
 	for i := range c.rows {
 		to <- c.rows[i].desc
 	}
@@ -266,6 +271,7 @@ func (c *nodeCollector) Collect(to chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), collectTime)
 	defer cancel()
 	s := n.Stats(ctx)
+	c.collectKinds(s.Gate, to)
 	totals := s.Totals()
 	for i := range c.rows {
 		row, from := &c.rows[i], &s

@@ -30,7 +30,7 @@ func (s *Server) describeNode() func(*answer.Overview) {
 	}
 }
 
-// describeWrites adds the writes of the log, the time of the last checkpoint and the stores to an overview.
+// describeWrites adds the writes of the log, the time of the last checkpoint, the stores and the held work to an overview.
 func (c *nodeCollector) describeWrites(o *answer.Overview) {
 	if saved := c.checkpoint.Load(); saved > 0 {
 		o.SavedAt = time.Unix(0, saved).UTC()
@@ -42,6 +42,7 @@ func (c *nodeCollector) describeWrites(o *answer.Overview) {
 		if o.Format = s.Format; s.Recovery.Rows {
 			o.Store = c.stores.describe(&s)
 		}
+		o.Overload = describeOverload(&s)
 		log := s.Totals().Log
 		o.Writes, o.WriteMicroseconds = log.Frames, uint64(log.SyncSeconds*1e6)
 	}

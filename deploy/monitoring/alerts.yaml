@@ -24,6 +24,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: New work is refused. Delete data, or raise --memory or --memory-bytes, whichever the log names.
+      - alert: HoldfastOverloaded
+        expr: rate(holdfast_overload_shed_calls_total[3m]) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: Calls of this kind are refused because the processors are busy. Run holdfast overview to see which work waits.
       - alert: HoldfastStoreDamaged
         expr: holdfast_store_damaged > 0
         for: 0m

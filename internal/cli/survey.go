@@ -239,6 +239,9 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	if o.MemoryShort {
 		fmt.Fprintln(w, "short of memory\tnew work is refused: delete data, or raise --memory or --memory-bytes, whichever the log names")
 	}
+	for _, held := range o.Overload {
+		fmt.Fprintf(w, "held back\t%s\n", held)
+	}
 	if o.Writes > 0 {
 		fmt.Fprintf(w, "writes\t%d, %d µs each\n", o.Writes, o.WriteMicroseconds/o.Writes)
 	}
