@@ -34,7 +34,7 @@ func (c *cache) isPressed() bool { return c.now < c.pressedUntil }
 
 // isDueSoon reports whether an instance stays in memory so that its work need not wait for a backlog.
 func (c *cache) isDueSoon(i *instance, due msg.Time) bool {
-	return c.hasWokenEnough() && due <= c.now.Add(dueSoon) && i.postponedUntil() == 0
+	return (c.isBehind || c.hasWokenEnough()) && due <= c.now.Add(dueSoon) && i.postponedUntil() == 0
 }
 
 // postpone delays the first turn of a run while memory is full of runs that wait for theirs. The run can then leave

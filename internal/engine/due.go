@@ -27,6 +27,7 @@ type waking struct {
 	wakeUp     *wakeUp          // nil: none is being loaded
 	left       map[msg.Ref]bool // instances that have left memory since the wake-up began
 	wakeAt     msg.Time         // no wake-up begins earlier
+	isBehind   bool             // the last wake-up has left a backlog in the store
 	lifetimes  []lifetime
 	reviewFrom string // the next key of the review; empty: there is none
 }
@@ -305,6 +306,7 @@ func (c *cache) endWakeUp(a *wakeUp) {
 	switch {
 	case a.Until > 0:
 		c.dueFrom, c.nextDue = a.After, earlier(c.nextDue, a.Next)
+		c.isBehind = len(a.Rows) >= wokenMin && a.Next != 0 && a.Next <= a.Until
 	case a.Rest.Kind != "":
 		c.reviewFrom = c.keys.Of(rows.TableInstance, a.Rest)
 	default:
