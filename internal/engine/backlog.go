@@ -21,6 +21,8 @@ const (
 	dueSoon = 2 * time.Second
 	// pressedFor is the time for which memory counts as full after the partition has held too much.
 	pressedFor = 10 * time.Second
+	// overfullPause bounds the wait of a backlog for memory. It must end: a sleeper may hold the lock that all others wait for.
+	overfullPause = 4 * time.Second
 )
 
 // backlogShare returns the partition's part of wokenMax.
@@ -31,6 +33,10 @@ func (c *cache) hasWokenEnough() bool { return c.runs.woken >= c.backlogShare() 
 
 // isPressed reports whether memory is full. Until then, a backlog waits there, where other kinds can pass it.
 func (c *cache) isPressed() bool { return c.now < c.pressedUntil }
+
+// isOverfull reports whether the partition holds much more than it may. With a slow disk, the executors
+// begin runs faster than those can end and leave.
+func (c *cache) isOverfull() bool { return c.usedBytes()/5*4 > c.keptBytes() }
 
 // isDueSoon reports whether an instance stays in memory so that its work need not wait for a backlog.
 func (c *cache) isDueSoon(i *instance, due msg.Time) bool {

@@ -28,6 +28,7 @@ type waking struct {
 	left       map[msg.Ref]bool // instances that have left memory since the wake-up began
 	wakeAt     msg.Time         // no wake-up begins earlier
 	isBehind   bool             // the last wake-up has left a backlog in the store
+	wokenAt    msg.Time         // of its end
 	lifetimes  []lifetime
 	reviewFrom string // the next key of the review; empty: there is none
 }
@@ -249,6 +250,8 @@ func (c *cache) wakeDue() msg.Time {
 		return max(c.wakeAt, atOnce)
 	case c.nextDue == 0 || c.nextDue == msg.Never:
 		return 0
+	case c.isBehind && c.isOverfull():
+		return max(c.wakeAt, c.wokenAt.Add(overfullPause))
 	default:
 		return max(c.wakeAt, c.nextDue)
 	}
@@ -307,6 +310,7 @@ func (c *cache) endWakeUp(a *wakeUp) {
 	case a.Until > 0:
 		c.dueFrom, c.nextDue = a.After, earlier(c.nextDue, a.Next)
 		c.isBehind = len(a.Rows) >= wokenMin && a.Next != 0 && a.Next <= a.Until
+		c.wokenAt = c.now
 	case a.Rest.Kind != "":
 		c.reviewFrom = c.keys.Of(rows.TableInstance, a.Rest)
 	default:
