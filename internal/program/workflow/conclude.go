@@ -135,7 +135,11 @@ func (r *run) runFunctions(err *msg.Error) *msg.Error {
 
 // runLast removes and runs the last compensation of a list, unless an earlier run has done so.
 func (r *run) runLast(list *undoStack) *msg.Error {
-	r.awaitStoppedAttempts()
+	// After a success the other work goes on during this wait, so only a cleanup that does something may cause it.
+	waitsOnUse := r.end.rules.Unified() && !r.end.failed && !r.end.wasCancelled
+	if !waitsOnUse {
+		r.awaitStoppedAttempts()
+	}
 	r.stopAtCut()
 	if !r.cursor.Replaying() && r.end.lacksSkipped() {
 		r.fail(errOtherEnd)
@@ -148,8 +152,9 @@ func (r *run) runLast(list *undoStack) *msg.Error {
 	c.undo = last.undo
 	c.position = ids.OfUndo(last.undo)
 	first := r.cursor.Steps() + 1
+	r.end.waitsOnUse = waitsOnUse
 	failure := r.end.compensationError(last.fn(&Context{run: r, shielded: true, values: last.values}), first)
-	c.undo = msg.Undo{}
+	c.undo, r.end.waitsOnUse = msg.Undo{}, false
 	r.markUnawaited(len(*list) > 0)
 	return failure
 }

@@ -26,6 +26,7 @@ type ending struct {
 	phase         phase
 	failed        bool       // the compensations are due; an error of a cleanup does not count
 	wasCancelled  bool       // when phaseUndoing began
+	waitsOnUse    bool       // the next use of a context waits for the stopped attempts; see runLast
 	rules         msg.Rules  // of the entry in which the function has returned
 	coroutine     *coroutine // that ends the run
 	compensations undoStack

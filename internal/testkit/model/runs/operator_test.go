@@ -161,7 +161,11 @@ func (o *operator) settle() holdfast.WorkflowStatus {
 // hasLiveRuns reports whether a run is open, and none is parked.
 func (o *operator) hasLiveRuns() (open bool) {
 	for id, w := range o.runs.Range {
-		status := o.status(w.(workflow), id.(string))
+		status, err := w.(workflow).Status(o.client, id.(string))
+		if errors.Is(err, holdfast.ErrNotFound) { // its function has begun in a turn that a crash has lost
+			continue
+		}
+		o.must(err)
 		if status.Parked != "" {
 			o.noteAction("sees a parked run: " + status.Parked)
 			return false
