@@ -34,6 +34,9 @@ func (g *group) add(d msg.Delivery) {
 	if d.Retries != nil {
 		d.Retries = &msg.Retries{Count: d.Retries.Count, FailedAt: d.Retries.FailedAt, Err: d.Retries.Err.Shortened(g.p.shownBytes())}
 	}
+	if g.deliveries == nil { // most turns have one input, and append would compute a capacity first
+		g.deliveries = make([]msg.Delivery, 0, 1)
+	}
 	g.deliveries = append(g.deliveries, d)
 	g.bytes += d.Size()
 }

@@ -41,9 +41,9 @@ func (o *Outcome) Size() int {
 	if o.Root != nil {
 		total += len(o.Root.Body)
 	}
-	total += changesSize(o.Changes) + changesSize(o.Rows) + remindersSize(o.Remind) + tasksSize(o.Tasks)
-	for n := range o.Sends {
-		total += o.Sends[n].size()
+	total += changesSize(o.Changes) + changesSize(o.Rows) + remindersSize(o.Remind)
+	if len(o.Steps)+len(o.Sends)+len(o.Tasks) > 0 { // most updates are spared the call
+		total += RequestsSize(o.Steps, o.Sends, o.Tasks)
 	}
 	if o.Tail != nil {
 		total += o.Tail.size()
@@ -51,15 +51,24 @@ func (o *Outcome) Size() int {
 	for _, name := range o.Forget {
 		total += changeBytes + len(name)
 	}
-	for n := range o.Steps {
-		total += o.Steps[n].size()
-	}
 	total += drawBytes * len(o.Draws)
 	if o.Lock != nil {
 		total += keysSize(o.Lock.Keys)
 	}
 	for n := range o.Replies {
 		total += sendBytes + len(o.Replies[n].Payload.Body) + o.Replies[n].Err.Size()
+	}
+	return total
+}
+
+// RequestsSize returns the part of Outcome.Size for some steps, messages and activities.
+func RequestsSize(steps []Step, sends []Outgoing, tasks []Task) int {
+	total := tasksSize(tasks)
+	for n := range sends {
+		total += sends[n].size()
+	}
+	for n := range steps {
+		total += steps[n].size()
 	}
 	return total
 }

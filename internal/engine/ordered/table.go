@@ -58,8 +58,19 @@ func (t *Table[K, V]) Len() int {
 	return len(t.few)
 }
 
+// find looks at the last entry first, since most keys are the newest one, or follow it.
 func (t *Table[K, V]) find(key K) (int, bool) {
-	return slices.BinarySearchFunc(t.few, key, func(e entry[K, V], key K) int { return e.key.Compare(key) })
+	last := len(t.few) - 1
+	if last < 0 {
+		return 0, false
+	}
+	switch order := t.few[last].key.Compare(key); {
+	case order < 0:
+		return last + 1, false
+	case order == 0:
+		return last, true
+	}
+	return slices.BinarySearchFunc(t.few[:last], key, func(e entry[K, V], key K) int { return e.key.Compare(key) })
 }
 
 // Get returns the value of a key, or the zero value.

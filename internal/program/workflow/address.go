@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"iter"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/base/value"
@@ -47,16 +46,17 @@ func quoted(name string) []byte {
 	return text
 }
 
-// placementsMax bounds the kinds and the affinities that earlierPlacements tries. A move changes few.
+// placementsMax bounds the kinds and the affinities that fitsPlacement tries. A move changes few.
 const placementsMax = 8
 
-// earlierPlacements returns the forms that an input may have had before a move, for a step of which the journal has only
+// fitsPlacement reports whether an input fits in a form that it may have had before a move, for a step of which the journal has only
 // hashes and an outline. The text itself and its formerTexts come first. Earlier releases recorded no moves, so guesses
 // follow, which give one kind or all of them no affinity, or one that either text names.
-func earlierPlacements(ctx context.Context, text, outline []byte) iter.Seq[[]byte] {
+// It is no iterator, because that would move the hasher of every step to the heap.
+func fitsPlacement(ctx context.Context, text, outline []byte, fits func([]byte) bool) bool {
 	named := value.AddressKinds(text)
 	if len(named) == 0 {
-		return func(func([]byte) bool) {}
+		return false
 	}
 	kinds, affinities := [][]byte{nil}, [][]byte{nil}
 	for _, kind := range named {
@@ -67,20 +67,17 @@ func earlierPlacements(ctx context.Context, text, outline []byte) iter.Seq[[]byt
 			affinities = withName(affinities, affinity)
 		}
 	}
-	return func(yield func([]byte) bool) {
-		for _, known := range append([][]byte{text}, formerTexts(ctx, text)...) {
-			if !yield(known) {
-				return
-			}
-		}
-		for _, kind := range kinds {
-			for _, affinity := range affinities {
-				if !yield(value.WithAffinity(text, kind, affinity)) {
-					return
-				}
+	if fits(text) || slices.ContainsFunc(formerTexts(ctx, text), fits) {
+		return true
+	}
+	for _, kind := range kinds {
+		for _, affinity := range affinities {
+			if fits(value.WithAffinity(text, kind, affinity)) {
+				return true
 			}
 		}
 	}
+	return false
 }
 
 func withName(names [][]byte, name []byte) [][]byte {

@@ -157,12 +157,9 @@ func (c *comparison) fitsEarlierPlacement(input msg.Payload, hash hasher) bool {
 	if input.ContentType != "" {
 		return false
 	}
-	for text := range earlierPlacements(c.run.context, input.Body, c.step.Input.Body) {
-		if c.step.Hash == hash(msg.Payload{Body: text}) || c.step.ValueHash == hash(msg.Payload{Body: value.Canonical(text, c.typ.Type())}) {
-			return true
-		}
-	}
-	return false
+	return fitsPlacement(c.run.context, input.Body, c.step.Input.Body, func(text []byte) bool {
+		return c.step.Hash == hash(msg.Payload{Body: text}) || c.step.ValueHash == hash(msg.Payload{Body: value.Canonical(text, c.typ.Type())})
+	})
 }
 
 // values notes the differences between two inputs outside of their varying fields, and reports whether there are any.

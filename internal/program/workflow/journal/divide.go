@@ -53,11 +53,11 @@ func (w *Writer) IsFull() bool {
 // addLoad measures the new steps of the turn, and reports whether they fill it.
 func (w *Writer) addLoad() bool {
 	o, l := w.outcome, &w.load
-	added := msg.Outcome{Steps: o.Steps[l.steps:], Sends: o.Sends[l.sends:], Tasks: o.Tasks[l.tasks:]}
+	steps, sends, tasks := o.Steps[l.steps:], o.Sends[l.sends:], o.Tasks[l.tasks:]
 	named := 2 * l.nameBytes // a message names its sender, and the receiver of its reply
-	l.calls = l.calls || len(added.Tasks) > 0 || slices.ContainsFunc(added.Sends, func(o msg.Outgoing) bool { return o.Step != 0 })
+	l.calls = l.calls || len(tasks) > 0 || slices.ContainsFunc(sends, func(o msg.Outgoing) bool { return o.Step != 0 })
 	l.steps, l.sends, l.tasks = len(o.Steps), len(o.Sends), len(o.Tasks)
-	l.bytes += added.Size() + named*len(added.Sends)
+	l.bytes += msg.RequestsSize(steps, sends, tasks) + named*len(sends)
 	return (l.steps >= turnStepsMax && !l.calls || l.bytes >= msg.BatchBytes(w.bytesMax)) && !invariant.Mutated(invariant.NeverEndTurnEarly)
 }
 
