@@ -198,6 +198,10 @@ func (p *Partition) stepTask(c *msg.Command) {
 		a.endTask(o.Output, a.closedError(o))
 		return
 	}
+	if a.recalled && o.Err != nil {
+		a.awaitStop(o.Err)
+		return
+	}
 	if pause, again := a.pauseAfter(o); again {
 		p.stats.TaskRetries++
 		next := a.Task

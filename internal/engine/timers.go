@@ -92,6 +92,7 @@ func (p *Partition) fireReminder(i *instance, r *reminder) {
 	if i.reminder(r.Name) != r || r.queued {
 		return
 	}
+	backlog{p, i}.recallOverdue(r)
 	m := backlog{p, i}.takeReminder(r)
 	p.enqueue(p.newInput(m))
 	if invariant.Mutated(invariant.DoubleFire) {

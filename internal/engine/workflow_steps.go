@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -83,6 +84,35 @@ func (b backlog) catchUp() {
 	}
 	b.queueUntil(timers, moment{time: msg.Never})
 	i.live.passed = 0
+}
+
+// recallOverdue recalls the attempts of a scope whose timer fires while a local step keeps the run from stopping it.
+// One that waits in its runner could otherwise begin after the deadline.
+func (b backlog) recallOverdue(timer *reminder) {
+	i, w := b.i, b.i.workflow()
+	if w == nil || w.Paused || i.live == nil || i.live.running == nil || !b.p.config.Facts.rules().Unified() {
+		return
+	}
+	if i.live.running.group == nil || i.owned.tasks.Len() > recallsMax {
+		return
+	}
+	step, _ := strconv.ParseUint(timer.Name, 10, 64) // there is no step 0
+	for t := range i.owned.tasks.All() {
+		if t.running && !t.recalled && step != 0 && t.ScopeTimer == msg.StepNumber(step) {
+			t.recalled = true
+			b.p.out.interrupt(&msg.TaskRun{Target: i.ref, Task: t.Task, Recalled: true})
+		}
+	}
+}
+
+// recallsMax bounds the tasks that each timer of a busy run examines. With more, only the run's next turn stops them.
+const recallsMax = 1024
+
+// awaitStop lets an activity that has failed after recallOverdue wait for the stop, which gives it the error of its scope.
+func (a activity) awaitStop(err *msg.Error) {
+	a.recalled = false
+	a.lost = a.lost || err.Impact != msg.ImpactNone
+	a.scheduleAt(a.p.now.Add(overduePause))
 }
 
 // isReturned reports whether an input is an update that has failed earlier: see msg.HeaderFailure.

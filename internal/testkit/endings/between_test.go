@@ -217,3 +217,26 @@ func TestRestartKnowsOfARefundInARunningStep(t *testing.T) {
 		})
 	}
 }
+
+func TestDeadlineEndsAttemptsDuringAStepOutsideOfItsScope(t *testing.T) {
+	for _, place := range []holdfast.ActivityOption{holdfast.Retry{}, holdfast.Pool(pool)} {
+		inSite(t, func(s *site) {
+			s.serve(book.Handle(func(ctx context.Context, _ void) (string, error) {
+				<-ctx.Done()
+				s.effect("give up")
+				return "", ctx.Err()
+			}, place), order.Handle(func(ctx flow, _ void) (void, error) {
+				scope, _ := ctx.WithTimeout(2 * time.Second)
+				running := book.Start(scope, void{})
+				return void{}, errors.Join(s.step(ctx, "step", 8*time.Second), errorOf(running.Await(ctx)))
+			}))
+			if _, inServer := place.(holdfast.Retry); !inServer {
+				s.startWorker()
+			}
+			if _, err := order.Call(s.c, "1", void{}); !errors.Is(err, holdfast.ErrDeadline) {
+				s.Errorf("got %v, want ErrDeadline", err)
+			}
+			s.wantEffects("give up, step")
+		})
+	}
+}
