@@ -26,6 +26,9 @@ func (s *spacing) gap() time.Duration {
 	return min(s.busy/time.Duration(s.ended), roundMin)
 }
 
+// halveGap lets attempts begin twice as fast.
+func (s *spacing) halveGap() { s.busy = s.gap() * time.Duration(s.ended) / 2 }
+
 // pass notes the time between two looks. The estimate forgets the attempts before a sample of the given size.
 func (s *spacing) pass(took time.Duration, busy bool, sample int) {
 	if busy {

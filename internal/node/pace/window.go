@@ -7,6 +7,7 @@ const (
 	// is half of the silence after which replicas elect a leader.
 	firstSize = 8
 
+	shortLag     = slice / 2  // is too short for attempts that keep all processors
 	crowdedLag   = 3 * slice  // shrinks a window if it is seen twice in a row
 	dangerousLag = 10 * slice // shrinks it at once
 
@@ -115,6 +116,10 @@ func (w *Window) Observe(l Look) {
 		return
 	case r.held:
 		w.decide(l)
+	case l.Waiting > 0 && r.ended == 0 && 2*r.busy < l.Now-r.began: // spacing holds them back, and only ends would correct it
+		w.spacing.halveGap()
+		w.computes = false
+		w.roundTime = max(w.roundTime/2, roundMin)
 	case l.Now-w.heldAt > memory:
 		w.grow(max(w.size, firstSize*w.processors))
 		w.computes, w.unspaced = false, firstSize*w.processors
@@ -171,7 +176,7 @@ func (w *Window) decide(l Look) {
 		w.grow(max(w.size, l.Running) + 1)
 	case r.ended == 0:
 		w.roundTime = min(2*w.roundTime, roundMax)
-	case !r.free || r.lag > dangerousLag || r.lag > crowdedLag && w.computes:
+	case !r.free && max(r.lag, l.Lag) > shortLag || r.lag > dangerousLag || r.lag > crowdedLag && w.computes:
 		w.shrink(l)
 	case w.computes:
 		w.grow(w.size + w.step)
@@ -201,14 +206,23 @@ func (w *Window) shrink(l Look) {
 	w.hasShrunk, w.unspaced = true, w.processors
 }
 
+// othersMemory returns the time for which the lag of other work is believed. The window of long attempts needs as many
+// rounds to grow as that of short ones, and gets them unless the lag rises.
+func (w *Window) othersMemory(l Look) time.Duration {
+	if l.Lag > min(2*w.others, dangerousLag) {
+		return memory
+	}
+	return w.roundTime * (memory / roundMin)
+}
+
 // rest begins or ends a rest.
 func (w *Window) rest(l Look) {
-	if l.Now-w.restedAt > memory {
+	if l.Now-w.restedAt > w.othersMemory(l) {
 		w.others = 0
 	}
 	switch {
 	case w.resting == 0:
-		if w.size == w.processors && l.Running >= w.size && l.Waiting > 0 && l.Lag > slice/2 {
+		if w.size == w.processors && l.Running >= w.size && l.Waiting > 0 && l.Lag > shortLag {
 			w.resting, w.restLag = restLooks, l.Lag
 		}
 	case l.Running >= w.processors:
