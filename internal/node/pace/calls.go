@@ -85,6 +85,7 @@ func (l *callLine) releaseKey(key string, before *call) (count int) {
 }
 
 // releaseNext releases the call whose turn it is, after the earlier ones of its key, and returns their number.
+// An expired call does not count: the partition refuses it without a turn, and the next ones would expire behind it.
 func (l *callLine) releaseNext(now time.Duration) int {
 	c := l.passed.First()
 	if c == nil || l.isShedding(now) && now-c.since < l.outlasted() && l.fresh.Len() > 0 {
@@ -95,6 +96,9 @@ func (l *callLine) releaseNext(now time.Duration) int {
 	}
 	earlier := l.releaseKey(c.request.Target.Key, c)
 	l.send(c, false)
+	if c.limit > 0 && now-c.since > c.limit {
+		return earlier
+	}
 	return earlier + 1
 }
 
