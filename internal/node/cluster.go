@@ -336,7 +336,6 @@ func (n *ClusterNode) Close(ctx context.Context) error {
 func (n *ClusterNode) close(ctx context.Context) error {
 	n.ingress.Stop()
 	err := n.leaveCluster(ctx)
-	n.gate.Stop()
 	n.exit()
 	_ = n.activities.Close(ctx) // the log groups have reported their unfinished attempts
 	n.ledger.search.stop()

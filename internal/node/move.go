@@ -389,6 +389,7 @@ func (n *ClusterNode) leaveCluster(ctx context.Context) error {
 	work, cancel := earlier(ctx)
 	defer cancel()
 	err := n.HandOver(work)
+	n.gate.Stop() // the log groups would seem idle beside held calls
 	if n.dead.Load() {
 		return nil // other nodes have the log groups
 	}
