@@ -41,9 +41,13 @@ func (q request) isTooLateFor(i *instance) bool {
 
 // noteMissed notes that a call has missed its deadline in the queue.
 func (l *live) noteMissed(now msg.Time) {
-	if l.queue.Len() >= hotQueue {
-		l.shedUntil = now.Add(hotFor)
+	if l.queue.Len() < hotQueue {
+		return
 	}
+	if now >= l.shedUntil { // behind a lock, the last turn is long past, or there was none
+		l.turnAt = now
+	}
+	l.shedUntil = now.Add(hotFor)
 }
 
 // noteTurn notes the beginning of a turn. A key that sheds calls keeps the mean time between two.

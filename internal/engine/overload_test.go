@@ -92,3 +92,24 @@ func TestBacklogWaitsInTheStoreAndAllOfItRuns(t *testing.T) {
 		wantText(t, "open runs", "0", r.stats().Workflows)
 	}
 }
+
+func TestPauseBeforeAMissedDeadlineIsNotTheTimeOfATurn(t *testing.T) {
+	r, _ := newRowsRig(t, Limits{})
+	r.holding["a"], r.unverified = true, true
+	call := func(limit time.Duration) *caller {
+		return r.request(msg.Request{Target: ref("a"), Handler: "add", Deadline: r.now.Add(limit)})
+	}
+	call(time.Hour)
+	call(time.Second)
+	for range 2 * hotQueue {
+		call(time.Hour)
+	}
+	r.now = r.now.Add(30 * time.Second)
+	first := r.runs[0]
+	r.runs = r.runs[1:]
+	r.finish(first)
+	r.drain()
+	patient := call(time.Minute)
+	r.finishHeld("a")
+	want(t, patient.reply(t), "")
+}
