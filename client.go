@@ -29,7 +29,7 @@ func Dial(url string, options ...client.HTTPOption) *Client {
 func (c *Client) Conn() client.Conn { return c.conn }
 
 // With binds a context, which has the deadline and the trace of requests. Its end ends
-// the wait, not the work.
+// the wait, not accepted work. An overloaded server drops a call that it has not accepted by then.
 func (c *Client) With(ctx context.Context) *ClientContext {
 	return &ClientContext{Context: ctx, conn: c.conn}
 }

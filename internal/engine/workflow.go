@@ -37,9 +37,9 @@ type group struct {
 	run         run
 	inputs      []*input // may be empty in the first turn of a run
 	deliveries  []msg.Delivery
-	bytes       int      // of the deliveries
-	carried     []string // keys of the deliveries that come from msg.CarriedField
-	now         msg.Time
+	bytes       int             // of the deliveries
+	carried     []string        // keys of the deliveries that come from msg.CarriedField
+	turn        *msg.Turn       // its executor may advance its time
 	fingerprint msg.Fingerprint // zero if the partition has counted no attempts
 	input       [1]*input       // memory for the usual group
 }
@@ -302,7 +302,6 @@ func (in *input) delivery() msg.Delivery {
 // requestRun requests a run of the turn.
 func (g *group) requestRun() {
 	p, i, w := g.p, g.i, g.i.workflow()
-	g.now = p.now
 	if p.attempts.Len() > 0 {
 		g.fingerprint = turnFingerprint(i, w)
 	}
@@ -318,6 +317,7 @@ func (g *group) requestRun() {
 	g.run = run{target: i, group: g, opening: len(w.Begin) > 0 && !i.live.awaited}
 	p.runs.add(&g.run)
 	turn := g.turnMemory()
+	g.turn = turn
 	p.stats.Turns++
 	*turn = msg.Turn{}
 	turn.Run, turn.Mode, turn.Message, turn.Now = g.run.id, msg.ModeWorkflow, g.shownMessage(), p.now
@@ -517,7 +517,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 // appendEntry writes the journal entry of a turn into its record.
 func (g *group) appendEntry(r *msg.Record, o *msg.Outcome) {
 	p := g.p
-	journal := msg.Entry{Time: g.now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps,
+	journal := msg.Entry{Time: g.turn.Now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps,
 		AwaitsFinish: o.AwaitsFinish, Unawaited: o.Unawaited, Unfinished: o.Unfinished, Draws: o.Draws, Rules: o.Rules,
 		Undoing: o.Undoing, NoneReceived: o.NoneReceived}
 	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)

@@ -296,6 +296,9 @@ func (p *Pool) run(e *executor) {
 		if t == nil {
 			return
 		}
+		if t.Mode == msg.ModeWorkflow {
+			p.advanceTime(t)
+		}
 		e.beginTurn(t, p.ticks.Load())
 		if p.asleep.Load() {
 			p.wakeWatchdog()

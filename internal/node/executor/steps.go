@@ -10,6 +10,14 @@ import (
 // stepWait is the default limit of a local step. A turn that takes longer may hang.
 const stepWait = 10 * time.Second
 
+// advanceTime gives the turn of a workflow the time at which it really begins, which its journal then records.
+// Otherwise a wait for the log, for an executor or for the search after a crash would shorten its sleeps.
+func (p *Pool) advanceTime(t *msg.Turn) {
+	if p.config.Clock != nil && t.Rules.Unified() {
+		t.Now = max(t.Now, p.config.Clock.Now())
+	}
+}
+
 // FinishSteps begins no further turn, and waits for the running turns of workflows, up to stepWait or until ctx ends.
 // Their local steps would otherwise run again after the next start. Close must follow.
 func (p *Pool) FinishSteps(ctx context.Context) {

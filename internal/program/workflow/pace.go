@@ -27,7 +27,6 @@ type pacing struct {
 	spent     time.Duration // by local code
 	lag       time.Duration // see lagMax
 	unsettled bool          // earlier results are not durable, or a repeat of the turn could get more inputs between two steps
-	held      bool          // the engine was asked to begin it after a wait for the log
 
 	// The current stretch.
 	yielded bool      // a local step has ended the last turn, and the next one has not delivered its inputs yet
@@ -50,10 +49,6 @@ func (p *pacing) beginTurn(t *msg.Turn, now msg.Time) {
 // noteStep notes the times of a local step, of which it has waited some for the log. It reports whether the result
 // must be durable before further local code, and whether the step ends the turn.
 func (p *pacing) noteStep(began, ended msg.Time, waited time.Duration, shares bool) (lasts, yields bool) {
-	if p.held {
-		p.held = false
-		p.lag += time.Duration(began - p.began)
-	}
 	p.lag += waited
 	p.spent += time.Duration(ended-began) - waited
 	lasts = !shares || p.spent >= sharedTimeMax
