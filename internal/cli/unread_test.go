@@ -66,6 +66,8 @@ func twoValues(f *pflag.Flag) (first, second string) {
 		return "1h", "2h"
 	case f.Name == "status":
 		return "failed", "completed"
+	case f.Name == "completed-children":
+		return "keep", "repeat"
 	}
 	return "1", "2"
 }

@@ -350,7 +350,7 @@ func TestInvalidWorkflowCommandLinesHaveExitCode2(t *testing.T) {
 
 func TestShellCompletesCommandsAndValuesOfFlags(t *testing.T) {
 	for typed, want := range map[string][]string{
-		"workflow s":                       {"signal", "start", "steps"},
+		"workflow s":                       {"set-edition", "signal", "start", "steps"},
 		"promise ":                         {"reject", "resolve"},
 		"workflow list transfer --status ": {"scheduled", "running", "parked", "completed", "failed", "cancelled", "terminated"},
 		"workflow start transfer 7 --on-conflict ": {"attach", "reject", "replace"},

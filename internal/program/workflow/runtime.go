@@ -62,7 +62,7 @@ type Definition struct {
 	// CheckInput may be nil.
 	CheckInput func(t *msg.Turn, input msg.Payload, missing string, underWay bool) error
 
-	// DeliveryCheck returns the check of the later turns of a run that has replayed some steps. That returns an error
+	// DeliveryCheck returns the check of the later turns of a run that has replayed some steps. The check returns an error
 	// if a delivery has a field that looks renamed. DeliveryCheck may be nil.
 	DeliveryCheck func(replayed msg.StepNumber) func(*msg.Turn) error
 
