@@ -37,7 +37,7 @@ var table = []row{{
 	Replaced(done + bossTerminated),
 	Parked(addParked + waits(boss, "parked call") + later),
 	Removed(addParked + waits(boss, "parked call") + later),
-	Renamed(done + bossParked),
+	Renamed(done),
 	Homeless(addParked + waits(boss, "parked call") + later),
 	SenderGone(done), Stopped(done), Killed(done),
 }, {
@@ -63,7 +63,7 @@ var table = []row{{
 	Replaced(done + bossTerminated),
 	Parked(addParked + later),
 	Removed(addParked + later),
-	Renamed(done + bossParked),
+	Renamed(done),
 	Homeless(addParked + later),
 	SenderGone(done), Stopped(done), Killed(done),
 }, {
@@ -76,7 +76,7 @@ var table = []row{{
 	Replaced(done + bossTerminated),
 	Parked(addParked + later),
 	Removed(addParked + later),
-	Renamed(done + bossParked),
+	Renamed(done),
 	Homeless(waits(desk, "parked") + addParked + later),
 	SenderGone(done), Stopped(done), Killed(done),
 }, {
@@ -89,7 +89,7 @@ var table = []row{{
 	Replaced(done + bossTerminated),
 	Parked(addParked + later),
 	Removed(addParked + later),
-	Renamed(done + bossParked),
+	Renamed(done),
 	Homeless(addParked + later),
 	SenderGone(done), Stopped(done), Killed(done),
 }, {
@@ -440,7 +440,7 @@ var table = []row{{
 	Replaced(done + jobTerminated),
 	Parked(jobParked + waits(paid, "parked") + later),
 	Removed(dead(paid) + waits(job, "signal") + later),
-	Renamed(done + bossParked),
+	Renamed(done),
 	Homeless(jobParked + waits(paid, "parked") + later),
 	SenderGone(done), Stopped(done), Killed(done),
 }, {
@@ -479,7 +479,7 @@ var table = []row{{
 	Replaced(done + jobTerminated),
 	Parked(jobParked + waits(paid, "parked") + later),
 	Removed(dead(paid) + waits(job, "signal") + later),
-	Renamed(done + bossParked),
+	Renamed(done),
 	Homeless(jobParked + waits(paid, "parked") + later),
 	SenderGone(done), Stopped(done), Killed(done),
 }, {
