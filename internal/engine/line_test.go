@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,11 +65,11 @@ func TestCrashesKeepTheOrderAtALock(t *testing.T) {
 			base.withCheckpoints()
 		}
 		r := newLineRig(base, msg.Ref{Kind: []string{"thing", "room"}[seed%2], Key: "z"})
-		order := ""
+		var order strings.Builder
 		for _, name := range []string{"a", "b", "c", "d", "e", "f"} {
 			way := random.IntN(4)
 			r.join(fmt.Sprint(name, way), way)
-			order += fmt.Sprint(name, way, " ")
+			fmt.Fprint(&order, name, way, " ")
 			switch random.IntN(4) {
 			case 0:
 				r.restart(nil)
@@ -79,8 +80,8 @@ func TestCrashesKeepTheOrderAtALock(t *testing.T) {
 		r.crashAfter = 1 + random.IntN(30)
 		r.signalOnce("holder", "go")
 		r.advance(time.Minute)
-		if got := string(r.instance(r.at).root.Body); got != order {
-			t.Errorf("seed %d: %s has served %q, want %q", seed, r.at, got, order)
+		if got := string(r.instance(r.at).root.Body); got != order.String() {
+			t.Errorf("seed %d: %s has served %q, want %q", seed, r.at, got, order.String())
 		}
 		r.wantHolders("")
 		r.sameAfterReplay()

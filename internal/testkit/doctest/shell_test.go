@@ -225,6 +225,10 @@ func (s *shell) check(words []string) error {
 		return nil
 	case "go":
 		return s.checkGo(words[1:])
+	case "taskset":
+		if len(words) > 3 && words[1] == "-c" {
+			return s.check(words[3:])
+		}
 	case "npm":
 		if len(words) != 4 || words[1] != "ci" || words[2] != "--prefix" {
 			return fmt.Errorf("npm %s is unknown to this test", strings.Join(words[1:], " "))

@@ -19,8 +19,8 @@ func MayShare(v reflect.Value) bool {
 			}
 		}
 	case reflect.Struct:
-		for n := range v.NumField() {
-			if MayShare(v.Field(n)) {
+		for _, field := range v.Fields() {
+			if MayShare(field) {
 				return v.Type() != reflect.TypeFor[time.Time]() // its zone never changes
 			}
 		}
