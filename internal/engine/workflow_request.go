@@ -226,6 +226,7 @@ func (q request) pause() {
 		return
 	}
 	if i := q.runningWorkflow(msg.WorkflowNone); i != nil {
+		i.withdrawTurn(q.p.out)
 		q.reply(q.setPaused(i, true, id), msg.Reply{Found: true})
 	}
 }

@@ -401,6 +401,7 @@ func (p *Partition) stopTurn(i *instance) {
 	if i.live == nil {
 		return
 	}
+	i.withdrawTurn(p.out)
 	if entry := i.live.running; entry != nil {
 		if p.runs.remove(entry.id); entry.group != nil {
 			entry.group.putBackInputs()

@@ -115,6 +115,13 @@ func (a activity) awaitStop(err *msg.Error) {
 	a.scheduleAt(a.p.now.Add(overduePause))
 }
 
+// withdrawTurn takes back the turn of a run that an operator stops, if the node still holds it, as it does after a crash.
+func (i *instance) withdrawTurn(out *Output) {
+	if l := i.live; l != nil && l.running != nil && l.running.group != nil {
+		out.add(msg.EffectWithdraw).Turn = l.running.group.turn
+	}
+}
+
 // isReturned reports whether an input is an update that has failed earlier: see msg.HeaderFailure.
 func (in *input) isReturned() bool {
 	return in.message.Kind == msg.MessageSend && msg.HeaderOf(in.message.Headers, msg.HeaderFailure) != ""

@@ -910,6 +910,7 @@ const (
 	EffectPerform                     // Task; when the partition is durable at Index
 	EffectInterrupt                   // Task: stop its attempt; after append
 	EffectProbe                       // Probe to Probe.To; after append
+	EffectWithdraw                    // Turn of a workflow: it need not begin, and then ends with a passing fault; after append
 )
 
 // Effect is an action outside the partition. It happens after the record of its step was

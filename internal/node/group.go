@@ -387,6 +387,9 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 			g.search.interrupt(g, r)
 		}
 	}
+	for _, turn := range o.Withdrawn {
+		g.search.withdrawTurn(turn)
+	}
 	for _, b := range o.Probes {
 		if b.Novel {
 			g.raiser.passProbe(func() { g.driver.Command(b.To, msg.Command{Kind: msg.CommandProbe, Probe: b}) })

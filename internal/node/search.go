@@ -164,6 +164,17 @@ func (s *search) recall(g *group, r *msg.TaskRun) {
 	g.activities.Recall(r.ID())
 }
 
+// withdrawTurn ends a turn that the gate still holds back, so that a paused or terminated run does nothing later.
+func (s *search) withdrawTurn(turn msg.Fingerprint) {
+	s.mu.Lock()
+	waiting := s.gate.TakeBack(turn)
+	s.mu.Unlock()
+	if waiting != nil {
+		t := waiting.Value.Turn
+		waiting.Value.group.driver.Command(t.Partition, t.Ended(&msg.Outcome{Run: t.Run, Fault: "the turn was withdrawn", Passing: true}))
+	}
+}
+
 // ended tells the gate that a run has ended. It is safe to call from a pool.
 func (s *search) ended(input msg.Fingerprint) {
 	s.mu.Lock()

@@ -98,12 +98,13 @@ type Answer struct {
 type Output struct {
 	Turns      []*msg.Turn // handlers to run
 	Routed     []Routed
-	Departing  []Routed       // commands for other log groups; the records that cause them are durable, unless Tied
-	Answers    []Answer       // replies to send
-	Reports    []msg.Reply    // parked entities and dead letters, for operators
-	Tasks      []*msg.TaskRun // activities to run; the records that ask for them are durable
-	Interrupts []*msg.TaskRun // activities to interrupt, after Tasks have begun; they may have ended
-	Probes     []*msg.Probe   // for the node or its runners of attempts, after Tasks
+	Departing  []Routed          // commands for other log groups; the records that cause them are durable, unless Tied
+	Answers    []Answer          // replies to send
+	Reports    []msg.Reply       // parked entities and dead letters, for operators
+	Tasks      []*msg.TaskRun    // activities to run; the records that ask for them are durable
+	Interrupts []*msg.TaskRun    // activities to interrupt, after Tasks have begun; they may have ended
+	Withdrawn  []msg.Fingerprint // of turns that need not begin, after Turns
+	Probes     []*msg.Probe      // for the node or its runners of attempts, after Tasks
 	Slices     []Slice
 	Published  []host.Checkpoint // checkpoints to publish: complete, and durable at their ends
 	Appended   bool              // the committer has work: new records, or a wait for older ones
@@ -129,7 +130,7 @@ func (o *Output) reset() {
 	fifo.Clear(&o.Slices)
 	fifo.Clear(&o.Loads)
 	fifo.Clear(&o.Batches)
-	o.Probes, o.Published = nil, o.Published[:0]
+	o.Probes, o.Withdrawn, o.Published = nil, nil, o.Published[:0]
 	o.Appended, o.Flushed, o.Swept, o.Erased, o.Publish, o.Failed = false, false, false, false, 0, nil
 }
 
@@ -520,6 +521,8 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 		return l.releaseTask(m, e)
 	case msg.EffectInterrupt:
 		l.interruptTask(e.Task)
+	case msg.EffectWithdraw:
+		l.out.Withdrawn = append(l.out.Withdrawn, e.Turn.Fingerprint())
 	}
 	return 0
 }

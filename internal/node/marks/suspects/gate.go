@@ -58,7 +58,7 @@ func OnTrial(t msg.Trial) bool { return tried(t.Series) }
 // Run is a turn or an attempt of an activity on its way to an executor.
 type Run[R any] struct {
 	Input msg.Fingerprint
-	Task  bool // an attempt of an activity, which may be withdrawn
+	Task  bool // an attempt of an activity
 	Value R
 	Trial msg.Trial // set by Gate.Begin
 }
@@ -99,7 +99,7 @@ type Gate[R any] struct {
 	waiting []*entry[R]                   // suspects
 	late    []*entry[R]                   // suspects that arrived during a search; they wait for the next one
 	held    []*entry[R]                   // other runs
-	tasks   map[msg.Fingerprint]*entry[R] // attempts of activities in waiting, late and held
+	tasks   map[msg.Fingerprint]*entry[R] // the attempts and turns in waiting, late and held
 	begun   []Run[R]                      // to be returned by Begin
 	group   map[msg.Fingerprint]struct{}  // suspects on trial that have not ended
 
@@ -211,9 +211,7 @@ func (g *Gate[R]) Submit(r Run[R]) {
 		g.start(e)
 		return
 	}
-	if r.Task {
-		g.tasks[r.Input] = e
-	}
+	g.tasks[r.Input] = e
 }
 
 // start adds a run to the result of Begin.
@@ -221,9 +219,7 @@ func (g *Gate[R]) start(e *entry[R]) {
 	if e.withdrawn {
 		return
 	}
-	if e.Task {
-		delete(g.tasks, e.Input)
-	}
+	delete(g.tasks, e.Input)
 	e.Trial.Series = g.series
 	g.begun = append(g.begun, e.Run)
 }
@@ -249,7 +245,7 @@ func (g *Gate[R]) Withdraw(task msg.Fingerprint) *Run[R] {
 	return nil
 }
 
-// TakeBack is Withdraw for an attempt that still counts as running if it has begun.
+// TakeBack is Withdraw for an attempt or a turn that still counts as running if it has begun.
 func (g *Gate[R]) TakeBack(task msg.Fingerprint) *Run[R] {
 	if g.tasks[task] == nil {
 		return nil

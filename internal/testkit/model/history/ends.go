@@ -106,19 +106,13 @@ func (j *judge) stoppedRunsRest() string {
 		}
 		next := j.first(func(r *Record) bool {
 			resumes := r.is(Command, "retry") || r.is(Command, "resume") && stop.Node.Op == "pause"
-			return r.run == stop.run && r.index >= stop.Answered && (r.isProgress() && !j.isOfHeldTurn(r, stop) || resumes)
+			return r.run == stop.run && r.index >= stop.Answered && (r.isProgress() || resumes)
 		})
 		if next != nil && next.isProgress() && !j.mayPark(stop.run) {
 			return fmt.Sprintf("%v\n%v", stop, next)
 		}
 	}
 	return ""
-}
-
-// isOfHeldTurn reports whether a record is of a turn that had begun before a command. After a crash, the code of a
-// turn waits while the server tries the work that may have caused the crash.
-func (j *judge) isOfHeldTurn(r, command *Record) bool {
-	return r.Now < command.At && j.first(func(e *Record) bool { return e.is(Command, "crash") && e.index < command.index }) != nil
 }
 
 func (j *judge) parentsWait() string {
