@@ -164,7 +164,7 @@ func (i *instance) owesSignals() bool { return i.workflow().Next.Kind == i.ref.K
 // isDue reports whether a workflow has something to do without an input.
 func (i *instance) isDue() bool {
 	w := i.workflow()
-	return i.owesMessages() || i.needsClaim() || w != nil && !w.Status.Ended() && !w.Paused && !w.Queued && (len(w.Begin) > 0 || w.Unfinished || w.Yielded || i.carries())
+	return i.owesMessages() || i.needsClaim() || w != nil && !w.Status.Ended() && !w.Paused && !w.Queued && (len(w.Begin) > 0 || w.Continues() || i.carries())
 }
 
 // sendRest records the next batch of the messages that a run owes. The record has the header, whose

@@ -87,7 +87,7 @@ func (d *deadlocks) awaitsReply(i *instance, call msg.Party) bool {
 // run awaits, so any one counts as enough. It returns none if the run has no activity, or has a timer.
 func (d *deadlocks) openWork(i *instance) (attempts []msg.Party, steps []msg.StepNumber) {
 	w := i.workflow()
-	if w.Unfinished || w.Yielded || i.owned.reminders.Len() > 0 || i.owned.tasks.Len() > openWorkMax || i.entries() > openEntriesMax {
+	if w.Continues() || i.owned.reminders.Len() > 0 || i.owned.tasks.Len() > openWorkMax || i.entries() > openEntriesMax {
 		return nil, nil
 	}
 	for t := range i.owned.tasks.All() {
