@@ -30,7 +30,7 @@ var layers = []string{
 // files import no package of the module.
 var testOnly = []string{
 	"internal/frontend/cloudstate/tck", "internal/testkit/archtest", "internal/testkit/compiletest", "internal/testkit/consoletest",
-	"internal/testkit/crashtest/baddays", "internal/testkit/crashtest/pipeline", "internal/testkit/crashtest/replicas",
+	"internal/testkit/crashtest/baddays", "internal/testkit/crashtest/hosts", "internal/testkit/crashtest/pipeline", "internal/testkit/crashtest/replicas",
 	"internal/testkit/doctest", "internal/testkit/endings", "internal/testkit/junctions", "internal/testkit/laws", "internal/frontend/services/conformance",
 }
 
