@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -26,6 +27,8 @@ const (
 	peersName = "peers" // the public key of each known ID, its own too, in JSON
 	logName   = "log"
 	ownerName = "system" // the name of the system that has the directory; missing if that has none
+
+	historiesName = "histories" // the name of the history of each node that was met, its own too, in JSON
 )
 
 // Key returns the public key of the node that has its data in a directory. It creates the
@@ -100,13 +103,13 @@ type keyring struct {
 	known map[replica.ID]string
 }
 
-func openKeyring(dir string, self replica.ID) (*keyring, error) {
+func openKeyring(dir string, self replica.ID, history string) (*keyring, error) {
 	key, err := privateKey(dir)
 	if err != nil {
 		return nil, err
 	}
 	k := &keyring{name: filepath.Join(dir, peersName)}
-	if k.tls, err = tlsConfig(key); err != nil {
+	if k.tls, err = tlsConfig(key, history); err != nil {
 		return nil, err
 	}
 	text, err := textfile.Read(k.name)
@@ -127,8 +130,8 @@ func openKeyring(dir string, self replica.ID) (*keyring, error) {
 
 // tlsConfig makes both ends prove that they own a key. No authority signs the certificates:
 // each end compares the key with its keyring before it sends or accepts a message.
-func tlsConfig(key ed25519.PrivateKey) (*tls.Config, error) {
-	template := &x509.Certificate{}
+func tlsConfig(key ed25519.PrivateKey, history string) (*tls.Config, error) {
+	template := &x509.Certificate{Subject: pkix.Name{SerialNumber: history}}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return nil, fmt.Errorf("sign the node's certificate: %w", err)

@@ -35,7 +35,7 @@ type loop struct {
 	buffer    []byte // for encoding a message
 	warnings  map[string]uint64
 
-	steps, syncs, lost, dropped atomic.Uint64
+	steps, syncs, dropped atomic.Uint64
 }
 
 // run runs the batches that no receiver runs.

@@ -30,15 +30,17 @@ const (
 
 // network connects a node with its peers.
 type network struct {
-	config   Config
-	keys     *keyring
-	ctx      context.Context
-	stop     context.CancelCauseFunc // stops the node
-	inbox    chan arrival
-	consumer consumer // of inbox
-	ready    signal   // closed when the node has started
-	running  sync.WaitGroup
-	refused  atomic.Uint64
+	config    Config
+	keys      *keyring
+	histories *histories
+	ctx       context.Context
+	stop      context.CancelCauseFunc // stops the node
+	inbox     chan arrival
+	consumer  consumer // of inbox
+	ready     signal   // closed when the node has started
+	running   sync.WaitGroup
+	refused   atomic.Uint64
+	lost      atomic.Uint64
 
 	mu    sync.Mutex // held to replace the map of peers, which never changes
 	known atomic.Pointer[map[replica.ID]*peer]
@@ -144,7 +146,7 @@ func (n *network) meet(list string) {
 	}
 }
 
-// countRefusals stops the node if most of the others know another key for its ID. Fewer
+// countRefusals stops the node if most of the others know another key or history for its ID. Fewer
 // might be liars. Where members are fixed, the Peers outside Nodes are clients, and all may lie.
 func (n *network) countRefusals() {
 	peers, refusals, clients := n.peers(), 0, 0
@@ -157,7 +159,7 @@ func (n *network) countRefusals() {
 		}
 	}
 	if 2*refusals > max(len(peers), len(n.config.Peers)-1)-clients {
-		n.stop(fmt.Errorf("the peers know another key for %v: unless they have a mistyped one, or this is the wrong directory, %w", n.config.Self, ErrReplaced))
+		n.stop(fmt.Errorf("the peers know another key for %v, or earlier data: unless they have a mistyped key, or this is the wrong directory, %w", n.config.Self, ErrReplaced))
 	}
 }
 
@@ -254,6 +256,12 @@ func (n *network) admit(c *tls.Conn) (p *peer, stream bool) {
 		v = stranger
 	case key == "":
 		v = unconfirmed
+	default:
+		if err := p.checkHistory(c); errors.Is(err, errNewHistory) {
+			v = impostor
+		} else if err != nil {
+			v = unconfirmed // this node's own dial reports the error
+		}
 	}
 	if v == accepted || v == unconfirmed {
 		p.seen.raise()

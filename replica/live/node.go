@@ -11,6 +11,7 @@
 //     its address, or that of the first node which answered there. A caller cannot claim an ID.
 //  4. The node never waits for a peer. A message that finds its queue full is lost, and counted.
 //  5. A system with a name records it in the directory before its first write. No other system starts there.
+//  6. An ID has one history for ever. Peers that have met a node refuse it if it begins again, even with its key.
 //
 // The node stands still while it syncs, and keeps a copy of its live records in memory.
 package live
@@ -105,7 +106,10 @@ func (n *Node[In]) open(system string) (err error) {
 	if l.disk, err = openDisk(c.Log); err != nil {
 		return err
 	}
-	if l.keys, err = openKeyring(c.Dir, c.Self); err != nil {
+	if l.histories, err = openHistories(c.Dir, c.Self, len(l.disk.stores) > 0); err != nil {
+		return err
+	}
+	if l.keys, err = openKeyring(c.Dir, c.Self, l.histories.own); err != nil {
 		return err
 	}
 	if c.Listener == nil {
@@ -218,7 +222,7 @@ func (n *Node[In]) Close() error {
 // Statistics counts the work of a node since its start.
 type Statistics struct {
 	Steps, Syncs uint64
-	Lost         uint64 // messages to a full queue or an unknown node
+	Lost         uint64 // messages to a full queue, an unknown node or one that has gone
 	Dropped      uint64 // received messages that no component has got
 	Refused      uint64 // connections
 	// Peers has nil for each connected peer, and for the others the reason.

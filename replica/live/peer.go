@@ -56,6 +56,8 @@ type peer struct {
 
 	mu     sync.Mutex
 	queue  []byte    // messages before their encryption
+	queued uint64    // their number
+	met    bool      // there has been a connection
 	tls    *tls.Conn // over outlet; nil without a connection
 	outlet *outlet
 	err    error              // of the last connection
@@ -78,6 +80,7 @@ func (p *peer) send(m message) bool {
 		return false
 	}
 	p.queue = m.append(p.queue)
+	p.queued++
 	return true
 }
 
@@ -88,7 +91,7 @@ func (p *peer) flush() {
 	if p.tls != nil && len(p.queue) > 0 {
 		_, _ = p.tls.Write(p.queue) // fails only after a read has failed, which ends the connection
 		p.outlet.push()
-		p.queue = reuse(p.queue)
+		p.queue, p.queued = reuse(p.queue), 0
 	}
 }
 
@@ -106,9 +109,7 @@ func (p *peer) keepConnected() {
 			logger.Log(p.ctx, level, "peer connected")
 			pause, logged = dialPauseMin, ""
 		})
-		p.mu.Lock()
-		p.err = err
-		p.mu.Unlock()
+		p.noteOutage(err, pause == dialPauseMax || errors.Is(err, context.DeadlineExceeded))
 		if reason := innermost(err).Error(); pause == dialPauseMax && reason != logged && p.ctx.Err() == nil {
 			level := slog.LevelWarn
 			if errors.Is(err, errSuccessor) {
@@ -125,6 +126,18 @@ func (p *peer) keepConnected() {
 			return
 		}
 		pause = min(2*pause, dialPauseMax)
+	}
+}
+
+// noteOutage notes why there is no connection. If the outage lasts, it drops the queue of a peer that has gone, which
+// would take the old messages for new ones when it returns. One that has not started yet keeps its messages.
+func (p *peer) noteOutage(reason error, lasts bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.err = reason
+	if p.met && lasts {
+		p.network.lost.Add(p.queued)
+		p.queue, p.queued = nil, 0
 	}
 }
 
@@ -164,6 +177,7 @@ func (p *peer) attach(c *tls.Conn, o *outlet) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.tls, p.outlet = c, o
+	p.met = true
 }
 
 // outage returns nil if the peer is connected, and otherwise the reason.
@@ -213,6 +227,9 @@ func (p *peer) greet(c *tls.Conn, h hello) error {
 	}
 	if v != misdialed {
 		if err := p.network.keys.bind(p.id, keyOf(c)); err != nil {
+			return err
+		}
+		if err := p.checkHistory(c); err != nil {
 			return err
 		}
 		p.refuses.Store(v == impostor)

@@ -40,7 +40,7 @@ const (
 	misdialed           // To is another node
 	stranger            // From is not a peer
 	unconfirmed         // the key of From is not known until its address has answered
-	impostor            // From has another key
+	impostor            // From has another key, or another history
 	successor           // follows misdialed: the node has taken the place of To
 )
 
@@ -54,7 +54,7 @@ func (v verdict) String() string {
 	case unconfirmed:
 		return "the peer has not yet reached this node at its address"
 	case impostor:
-		return "the peer knows another key for this node: after a loss of data, join under a new ID"
+		return "the peer knows another key for this node, or earlier data: after a loss of data, join under a new ID"
 	}
 	return fmt.Sprintf("verdict %d", v)
 }

@@ -63,6 +63,9 @@ func (l *Log) tick() {
 	if l.leader == l.context.Self() {
 		l.node.Tick()
 		l.promote()
+		if len(l.batch) > 0 {
+			l.batchTimer.Set(0)
+		}
 	} else if l.clock.silent++; l.clock.silent == silentTicks {
 		must(l.node.ForgetLeader())
 		l.planElection()

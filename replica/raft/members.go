@@ -159,8 +159,8 @@ func (l *Log) promote() {
 }
 
 // HandOver asks the active voter with the most entries to lead, without an election timeout. It
-// reports false if this node does not lead or there is no such voter. Proposals are lost until the
-// other node leads, or for 20 heartbeats.
+// reports false if this node does not lead or there is no such voter. This node's proposals wait for
+// up to 20 heartbeats, and are lost if the other node then leads. Those of other nodes are lost meanwhile.
 func (l *Log) HandOver() bool {
 	var best Progress
 	for _, p := range l.Status().Members {
@@ -182,7 +182,7 @@ func (l *Log) HandOverTo(id replica.ID) {
 	}
 }
 
-// IsHandingOver reports whether a hand-over has neither succeeded nor been given up. Proposals are lost meanwhile.
+// IsHandingOver reports whether a hand-over has neither succeeded nor been given up.
 func (l *Log) IsHandingOver() bool { return l.node.BasicStatus().LeadTransferee != 0 }
 
 // firstSnapshot returns the snapshot of a node without data.

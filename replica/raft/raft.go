@@ -7,6 +7,7 @@ import (
 
 	etcd "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/holdfast-io/holdfast/replica"
 )
@@ -47,6 +48,9 @@ type Config struct {
 	// Join makes a node without data wait until the leader adds it. Otherwise the first voters
 	// are Context.Nodes.
 	Join bool
+	// Wary makes a node without entries vote only for candidates that have none either, because it may have lost
+	// its disk. A first voter that starts late then counts only after a leader has reached it.
+	Wary bool
 	// Addresses are the addresses that the runtime knows already. Nodes that join learn those of
 	// the first voters. The log passes the addresses of all other members to Context.Reach.
 	Addresses map[replica.ID]string
@@ -146,13 +150,15 @@ func (l *Log) Propose(data []byte) bool {
 }
 
 // submit passes the proposals of one batch of inputs to the library together, so that they share
-// a record and a message.
+// a record and a message. During a hand-over they wait, and each tick tries again.
 func (l *Log) submit() {
 	if len(l.batch) > 0 {
-		if err := l.node.Step(&raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(uint64(l.context.Self())), Entries: l.batch}); err != nil {
+		err := l.node.Step(&raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(uint64(l.context.Self())), Entries: l.batch})
+		if err == nil {
+			l.batch, l.batchBytes = nil, 0
+		} else if !l.IsHandingOver() {
 			l.dropBatch()
 		}
-		l.batch, l.batchBytes = nil, 0
 	}
 	l.beginRound()
 	l.advance(nil)
@@ -185,6 +191,9 @@ func (l *Log) admit(from replica.ID, m *message) bool {
 		if l.membership.role(from) == Removed {
 			l.link.Send(from, message{Kind: kindRemoved})
 		}
+		return l.mayVote(m)
+	case raftpb.MsgVote:
+		return l.mayVote(m)
 	case raftpb.MsgHeartbeat:
 		if m.Term >= l.storage.ballot.Term && m.Commit > l.storage.last() {
 			l.context.Check(false, "entry %d was acknowledged and is gone: empty this node, and add it under a new ID", m.Commit)
@@ -199,6 +208,14 @@ func (l *Log) admit(from replica.ID, m *message) bool {
 	return true
 }
 
+// mayVote reports whether the node can judge the log of a candidate; see Config.Wary.
+func (l *Log) mayVote(request *message) bool {
+	return !l.config.Wary || l.HasHistory() || request.Index <= firstIndex
+}
+
+// HasHistory reports whether this node has got an entry from a leader, or has voted in its term.
+func (l *Log) HasHistory() bool { return l.storage.last() > firstIndex || l.storage.ballot.Vote != 0 }
+
 // advance does all that the library asks for. Cause is the message that it has received, if any.
 func (l *Log) advance(cause *message) {
 	for l.node.HasReady() {
@@ -211,6 +228,9 @@ func (l *Log) advance(cause *message) {
 			l.apply(e)
 		}
 		for _, m := range ready.Messages {
+			if l.repeatsProbe(m, cause) {
+				m.Entries = nil
+			}
 			if !l.canWait(m, cause) {
 				l.route(m)
 			}
@@ -236,6 +256,18 @@ func (l *Log) write(ready *etcd.Ready, cause *message) {
 	if ready.MustSync { // a new commit index alone is not worth a sync
 		l.storage.append(ready.Entries)
 	}
+}
+
+// repeatsProbe reports whether a message asks a follower once more where its log ends, which needs no entries. The
+// library asks after each answer to a heartbeat, and a follower that was away may answer hundreds at once.
+func (l *Log) repeatsProbe(m *raftpb.Message, cause *message) (repeats bool) {
+	if cause == nil || cause.Kind != raftpb.MsgHeartbeatResp || m.GetType() != raftpb.MsgApp || len(m.Entries) == 0 {
+		return false
+	}
+	l.node.WithProgress(func(id uint64, _ etcd.ProgressType, p tracker.Progress) {
+		repeats = repeats || id == m.GetTo() && p.State == tracker.StateProbe
+	})
+	return repeats
 }
 
 // canWait reports whether a message only announces a commit to a follower that waits for none. The

@@ -1,0 +1,26 @@
+//go:build integration
+
+package live
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+)
+
+func TestPeerThatReturnsGetsNoOldMessages(t *testing.T) {
+	c := &cluster{t: t}
+	second := c.config(2, 1)
+	n1, n2 := c.start(c.config(1, 2)), c.start(second)
+	n1.wantOutage(2, "<nil>")
+	c.ports.Delete(address(2))
+	must(0, n2.Close())
+	n1.wantOutage(2, "no such host")
+	n1.send(2, "old")
+	livetest.Eventually(t, "the loss", func() bool { return n1.Statistics().Lost > 0 })
+	second.Log = c.config(2).Log
+	n2 = c.start(second)
+	n1.wantOutage(2, "<nil>")
+	n1.send(2, "new")
+	n2.want("n1: new")
+}

@@ -1,0 +1,41 @@
+package live
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestNodeWithOnlyItsKeyCannotUseItsOldID(t *testing.T) {
+	for name, older := range map[string]bool{"new directories": false, "directories of an earlier release": true} {
+		t.Run(name, func(t *testing.T) {
+			c := &cluster{t: t}
+			first, second := c.config(1, 2), c.config(2, 1)
+			start := func() (n1, n2 member) {
+				c.ports.Clear()
+				first.Log, second.Log = c.config(1).Log, c.config(2).Log
+				return c.start(first), c.start(second)
+			}
+			meet := func() {
+				n1, n2 := start()
+				n1.wantOutage(2, "<nil>")
+				must(0, errors.Join(n1.Close(), n2.Close()))
+			}
+			meet()
+			if older {
+				must(0, errors.Join(os.Remove(filepath.Join(first.Dir, historiesName)), os.Remove(filepath.Join(second.Dir, historiesName))))
+			}
+			meet()
+			empty := t.TempDir()
+			must(0, os.Rename(filepath.Join(second.Dir, keyName), filepath.Join(empty, keyName)))
+			second.Dir = empty
+			for range 2 {
+				n1, n2 := start()
+				n1.send(2, "secret")
+				n2.wantEnd(ErrReplaced.Error())
+				must(0, n1.Close())
+			}
+		})
+	}
+}
