@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
@@ -88,12 +86,7 @@ func (b *replicaBackend) open(ctx context.Context) (running, *storage, error) {
 	n.leading.Go(func() { n.failed <- n.keepLeading(ctx) })
 	n.leading.Go(func() { keepAskingFormats(ctx, r) })
 	b.node.Store(n)
-	s.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "holdfast_replica_leader", Help: "ID of the replica that leads; 0 if this one knows none.",
-	}, func() float64 {
-		id, _ := r.Leader()
-		return float64(id)
-	}))
+	registerReplicaMetrics(s.metrics.registry, r)
 	return n, &storage{name: s.config.DataDir, room: n.room, close: n.closeReplica}, nil
 }
 
@@ -196,6 +189,7 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	n.server.openFrontends(config.Frontends, t, config.Logger)
 	n.term.Store(&term{started, h})
 	n.door.Open(t)
+	n.leading.Go(func() { n.reportDamage(ctx, t) })
 	config.Logger.Info("leading")
 	select {
 	case <-ctx.Done():

@@ -33,6 +33,7 @@ var metricNotes = map[string]string{
 	"holdfast_prepared_entities":         "A partition is stuck if this stays above 0.",
 	"holdfast_queue_waiting":             "Every node reports the same values for the queues of its code: aggregate them with `max`.",
 	"holdfast_remembered_answers":        "They belong to idempotency keys, sessions and sent requests.",
+	"holdfast_replica_unfit":             "Only replicas have it.",
 	"holdfast_replica_leader":            "Only replicas have it.",
 	"holdfast_request_errors_total":      "The codes of the application count, too.",
 	"holdfast_source_problem":            "Every node reports all sources and sinks: aggregate them with `max`.",

@@ -95,6 +95,18 @@ groups:
         labels: {severity: page}
         annotations:
           summary: No replica leads, so none serves. Start the missing replicas.
+      - alert: HoldfastReplicaUnfit
+        expr: holdfast_replica_unfit > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: A replica has a full disk, a damaged file or a missing key. holdfast replicas says which.
+      - alert: HoldfastReplicaCutOff
+        expr: holdfast_replica_leader == 0 and on (job) max by (job) (holdfast_replica_leader) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: The others serve, but this replica does not hear their leader. Run holdfast replicas, and check the network.
       - alert: HoldfastParked
         expr: holdfast_parked_entities > 0
         for: 5m

@@ -66,6 +66,7 @@ type Config struct {
 	disk          host.Log
 	snapshotBytes int
 	knows         int // the newest format that it reports to other replicas
+	room          func(host.Log) error
 }
 
 func (c Config) withDefaults() Config {
@@ -73,6 +74,9 @@ func (c Config) withDefaults() Config {
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	c.knows = cmp.Or(c.knows, msg.ReaderNewest)
 	c.copy.LockWait = c.LockWait
+	if c.room == nil {
+		c.room = host.Log.Room
+	}
 	if c.Listen == nil {
 		c.Listen = new(net.ListenConfig).Listen
 	}

@@ -23,6 +23,8 @@
 //     that format before it has one. The leader keeps the files of a manifest while a follower
 //     fetches them.
 //  9. A copy has the format of a snapshot before its replica accepts the snapshot.
+//  10. An unfit leader hands over if another replica is fit, and only then (docs/adr/0178).
+//  11. A replica without a history votes only in the first election of a log (docs/adr/0179).
 //
 // The package does not divide work among the replicas, and does not repair a damaged replica: a
 // new one replaces it, under a new ID.

@@ -152,6 +152,6 @@ func (h *Host) HandOverToOlder(ctx context.Context, reader int) {
 		}
 	}
 	if to != 0 {
-		h.handOver(ctx, to)
+		h.replica.handOver(ctx, to)
 	}
 }

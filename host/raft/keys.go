@@ -101,9 +101,4 @@ func (w *keyWatch) note(err error) {
 
 // KeyErr returns the error of Config.KeyCheck for data that has come from a leader; nil if there
 // was none. The replica still stores the data, and votes.
-func (r *Replica) KeyErr() error {
-	if err := r.copy.keys.failure.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
+func (r *Replica) KeyErr() error { return loadError(&r.copy.keys.failure) }

@@ -30,6 +30,9 @@ const answerWaitMax = 2 * time.Second
 // because a process that was frozen as a whole can continue.
 const stallChecks = 15
 
+// replacedBeats is the number of heartbeats after which a silent leader has a successor: two elections.
+const replacedBeats = 20
+
 var errStalled = errors.New("the replica stands still: check its disk and its load")
 
 // Status describes all replicas, as one of them sees them.
@@ -45,7 +48,7 @@ type Status struct {
 type Member struct {
 	raft.Member
 	Frame   msg.FrameNumber // last that it has applied
-	Problem string          // why it does not keep up; empty if it does
+	Problem string          // why it does not keep up, or could not lead; empty if it is sound
 	Release string          // of its Holdfast; empty if it is unknown
 }
 
@@ -56,13 +59,29 @@ type question struct {
 
 // report is the answer to a question.
 type report struct {
-	Frame   msg.FrameNumber
-	Problem string
-	Refused string          // why the change is invalid
-	Knows   int             // the newest format; 0 means 1
-	Purged  msg.FrameNumber // see Replica.purged
-	Release string          // Config.Release; empty before release 0.5.0
-	silent  bool            // there was no answer; not sent
+	Frame      msg.FrameNumber
+	Problem    string
+	Refused    string          // why the change is invalid
+	Knows      int             // the newest format; 0 means 1
+	Purged     msg.FrameNumber // see Replica.purged
+	Release    string          // Config.Release; empty before release 0.5.0
+	Offer      offer
+	Leaderless bool // it knows no leader
+	Blank      bool // it has no history
+	silent     bool // there was no answer; not sent
+}
+
+// describe returns the problem of a member, for a replica that has a leader or has none.
+func (a report) describe(hasLeader bool) string {
+	switch {
+	case a.Problem != "" || !a.Leaderless:
+		return a.Problem
+	case hasLeader:
+		return "does not hear the leader: check the network between them"
+	case a.Blank:
+		return "has no history: it votes only for other new replicas, until a leader has reached it"
+	}
+	return ""
 }
 
 // Leader returns the replica that leads, or 0 if this one knows none, and whether it is this one.
@@ -90,7 +109,7 @@ func (r *Replica) Status(ctx context.Context) (Status, error) {
 		m.Address = withoutKey(cmp.Or(r.peers[m.ID], m.Address))
 		asking.Go(func() {
 			answer := r.ask(ctx, m.ID, question{})
-			m.Frame, m.Problem = answer.Frame, answer.Problem
+			m.Frame, m.Problem = answer.Frame, answer.describe(s.Leader != 0)
 			m.Release = r.releaseOf(m.ID, answer)
 		})
 	}
@@ -144,15 +163,26 @@ func (r *Replica) keepWarning() {
 // keepWatching stops a leader whose node stands still, as with a disk that hangs. It cannot learn of
 // the next leader, and would look healthy to its clients for good.
 func (r *Replica) keepWatching() {
-	for retry.Sleep(r.context, answerWaitMax) {
+	for retry.Sleep(r.context, judgeEvery) {
 		for checks := 1; r.view.Load().leading; checks++ {
 			if _, err := r.logStatus(r.context); err == nil || r.Err() != nil || openfiles.Shortage() != nil {
 				break
 			} else if checks == stallChecks {
 				r.end(err)
 			}
+			r.stalled.Store(time.Duration(checks)*answerWaitMax >= replacedBeats*r.config.Heartbeat)
 		}
+		r.stalled.Store(false)
 	}
+}
+
+// StallErr returns an error while the replica has stood still as the leader for so long that the others have
+// elected another one.
+func (r *Replica) StallErr() error {
+	if r.stalled.Load() {
+		return errStalled
+	}
+	return nil
 }
 
 // Add adds a replica under a new ID, and returns when it is a member. It votes as soon as it has
@@ -239,8 +269,11 @@ func (r *Replica) answer(conn net.Conn) {
 func (m *machine) answer(q question) report {
 	answer := report{Frame: m.state.Last, Knows: m.replica.config.knows, Purged: msg.FrameNumber(m.replica.purged.Load())}
 	answer.Release = m.replica.config.Release
-	if err := m.replica.KeyErr(); err != nil {
-		answer.Problem = err.Error()
+	answer.Offer = m.replica.offer()
+	answer.Leaderless = m.log.Leader() == 0
+	answer.Blank = !m.log.HasHistory()
+	if err := m.replica.Unfit(); err != nil {
+		answer.Problem = "unfit to lead: " + err.Error()
 	} else if failure := m.replica.copyFailure.Load(); failure != nil {
 		answer.Problem = "cannot copy the leader's data: " + *failure
 	} else if m.replica.behind.Load() {

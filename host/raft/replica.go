@@ -48,6 +48,8 @@ type Replica struct {
 	copyFailure atomic.Pointer[string]          // why the leader's data is not copied; nil: it is
 	hosting     atomic.Bool                     // Lead runs, or its Host is open
 	copyTaken   chan struct{}                   // see takeCopy
+	stalled     atomic.Bool                     // see StallErr
+	fitness     fitness
 
 	context context.Context // ends when the replica stops
 	end     context.CancelCauseFunc
@@ -73,6 +75,7 @@ func Open(ctx context.Context, c Config) (*Replica, error) {
 	r.running.Go(r.keepFollowing)
 	r.running.Go(r.keepWarning)
 	r.running.Go(r.keepWatching)
+	r.running.Go(r.keepJudging)
 	return r, nil
 }
 

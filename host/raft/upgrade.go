@@ -35,7 +35,7 @@ func (h *Host) AwaitUpgrade(ctx context.Context, waits func(reason error)) error
 		}
 		waits(fmt.Errorf("%w: other voters have release 0.2.0, or do not answer: start and upgrade them", host.ErrOlderNode))
 		if len(older) > 0 {
-			h.handOver(ctx, older[attempts%len(older)])
+			r.handOver(ctx, older[attempts%len(older)])
 			attempts++
 		}
 		if !retry.Sleep(ctx, r.config.Heartbeat) || h.context.Err() != nil {
@@ -64,13 +64,11 @@ func (r *Replica) findOlderVoters(ctx context.Context) (older []replica.ID, most
 
 var errHandingOver = errors.New("a hand-over is in progress")
 
-// handOver asks a voter to lead, and waits until it does or the log has given up. An entry that was
-// proposed before then would be lost, and its caller would wait for the whole term.
-func (h *Host) handOver(ctx context.Context, to replica.ID) {
-	r := h.replica
-	err := r.do(h.context, func(m *machine) error { m.log.HandOverTo(to); return errHandingOver })
+// handOver asks a voter to lead, and waits until it does or the log has given up.
+func (r *Replica) handOver(ctx context.Context, to replica.ID) {
+	err := r.do(ctx, func(m *machine) error { m.log.HandOverTo(to); return errHandingOver })
 	for errors.Is(err, errHandingOver) && retry.Sleep(ctx, r.config.Heartbeat) {
-		err = r.do(h.context, func(m *machine) error {
+		err = r.do(ctx, func(m *machine) error {
 			if m.log.IsHandingOver() {
 				return errHandingOver
 			}

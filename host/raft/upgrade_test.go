@@ -84,7 +84,7 @@ func TestLeaderWritesAgainAfterAFailedHandOver(t *testing.T) {
 	simulate(t, func(r *rig) {
 		r.start(1, 2)
 		r.lead()
-		r.host.handOver(r.Context(), 3)
+		r.host.replica.handOver(r.Context(), 3)
 		defer time.AfterFunc(time.Minute, func() { r.host.end(errors.New("the entry was lost")) }).Stop()
 		r.append(1)
 	})

@@ -7,7 +7,8 @@
 //     frame that it has committed since, or by a round of heartbeats.
 //  2. A request is forwarded at most once, over the authenticated connections of the replicas.
 //  3. A request waits for an election and for loading, so that its caller's growing pauses do not
-//     add to a failover. Each of the two waits has a bound.
+//     add to a failover. Each of the two waits has a bound. A replica that has looked for a leader
+//     for longer, or stands still, refuses at once.
 //  4. A leader without a majority does not renew the leases of programs in other processes.
 //  5. A follower is ready only while it reaches a leader that is ready.
 //

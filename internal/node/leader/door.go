@@ -2,6 +2,7 @@ package leader
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,7 @@ type Replica interface {
 	DialLeader(ctx context.Context) (net.Conn, error)
 	Listener() net.Listener
 	KeyErr() error
+	StallErr() error
 }
 
 // Door takes the requests of one replica. It is safe for concurrent use.
@@ -56,7 +58,11 @@ type Door struct {
 	server  *http.Server // for the followers
 	serving sync.WaitGroup
 	proxy   *httputil.ReverseProxy
-	conn    chan *http.ClientConn // has the connection for requests, or nil; empty while one is opened
+
+	life   context.Context // ends with Close
+	end    context.CancelFunc
+	mu     sync.Mutex
+	search *search // the last one; nil: there was none
 }
 
 // opening is a call of Open.
@@ -67,8 +73,8 @@ type opening struct {
 
 // New returns the Door of a replica, which must be closed.
 func New(r Replica, description program.Description, logger *slog.Logger) *Door {
-	d := &Door{replica: r, description: description, conn: make(chan *http.ClientConn, 1)}
-	d.conn <- nil
+	d := &Door{replica: r, description: description}
+	d.life, d.end = context.WithCancel(context.Background())
 	d.opening.Store(&opening{replaced: make(chan struct{})})
 	debug := slog.NewLogLogger(logger.Handler(), slog.LevelDebug)
 	d.proxy = &httputil.ReverseProxy{
@@ -91,6 +97,7 @@ func New(r Replica, description program.Description, logger *slog.Logger) *Door 
 
 // Close closes the connections of the followers.
 func (d *Door) Close() {
+	d.end()
 	_ = d.server.Close() // the listener never fails
 	d.serving.Wait()
 }
@@ -121,7 +128,7 @@ func (d *Door) Describe() program.Description { return d.description }
 
 // Ready implements httpapi.Door. A follower asks the leader, on the way of its requests.
 func (d *Door) Ready() error {
-	if err := d.replica.KeyErr(); err != nil {
+	if err := cmp.Or(d.replica.KeyErr(), d.replica.StallErr()); err != nil {
 		return err
 	}
 	switch id, self := d.replica.Leader(); {
@@ -172,6 +179,9 @@ func (d *Door) askLeader() error {
 // Do implements httpapi.Door.
 func (d *Door) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if t := d.opening.Load().current(); t != nil {
+		if err := d.replica.StallErr(); err != nil {
+			return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%v", err)}
+		}
 		return t.do(ctx, r)
 	}
 	if ctx.Err() != nil {
@@ -211,24 +221,6 @@ func (d *Door) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, holdMax)
 	defer cancel()
 	return d.replica.DialLeader(ctx)
-}
-
-// connect returns the connection to the leader that all requests share.
-func (d *Door) connect(ctx context.Context) (conn *http.ClientConn, err error) {
-	ctx, cancel := context.WithTimeout(ctx, holdMax)
-	defer cancel()
-	select {
-	case conn = <-d.conn:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	if conn == nil || conn.Err() != nil || conn.Available() == 0 && conn.InFlight() == 0 { // or it has used up its stream numbers
-		protocols := new(http.Protocols)
-		protocols.SetUnencryptedHTTP2(true) // the connection is encrypted below HTTP
-		conn, err = (&http.Transport{DialContext: d.dial, Protocols: protocols}).NewClientConn(ctx, "http", "leader:80")
-	}
-	d.conn <- conn
-	return conn, err
 }
 
 // forward returns the leader's reply to a request.

@@ -21,6 +21,7 @@ type fixedReplica struct {
 func (r fixedReplica) Leader() (replica.ID, bool) { return 1, r.own == r.leader }
 func (r fixedReplica) Listener() net.Listener     { return streams{r.own} }
 func (fixedReplica) KeyErr() error                { return nil }
+func (fixedReplica) StallErr() error              { return nil }
 
 func (r fixedReplica) DialLeader(ctx context.Context) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", r.leader.Addr().String())
