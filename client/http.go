@@ -61,7 +61,7 @@ var _ Conn = (*httpConn)(nil)
 // URL, each request fails.
 //
 // For a cluster, give the addresses of several nodes, with commas between them. The
-// connection uses one node, and the next one when that does not answer: callers see a pause.
+// connection uses one node, and another when that does not answer or is not ready: callers see a pause.
 //
 // The server processes each update once, even if the connection has to repeat it: a
 // request without an idempotency key carries the number of a session. After a lost
@@ -79,7 +79,7 @@ func newHTTPConn(address string, options []HTTPOption) *httpConn {
 	for _, o := range options {
 		o(c)
 	}
-	c.servers.urls, c.invalid = parseServers(c.login.Addresses(address))
+	c.invalid = c.servers.set(c.login.Addresses(address))
 	c.retry = c.retry.WithDefaults()
 	if c.http == nil {
 		c.transport = newTransport(c.login.TLS)

@@ -34,13 +34,19 @@ type link struct {
 	used   atomic.Bool // a request has chosen the link in this beat
 	unused atomic.Bool // none has in the last one
 
+	givenUp atomic.Bool   // a caller has stopped waiting since the last takeDoubt
+	replies atomic.Uint64 // that a caller has waited for
+
 	parts map[uint64][]byte // the beginnings of large answers, by number; only the reader uses it
 
 	mu      sync.Mutex
 	waiting clientwire.Waiting[waiter] // the goroutine that removes a waiter ends its wait
 	numbers uint64
 	retired bool  // it takes no more requests
-	silent  error // errSilent, if that has ended it
+	failure error // see fail
+
+	overdueUpTo uint64 // value of numbers at the last takeDoubt
+	overdue     int    // waiting requests up to that number
 }
 
 // waiter waits for one answer.
@@ -82,6 +88,7 @@ func (l *link) exchange(ctx context.Context, r *clientwire.Request) (clientwire.
 	case <-w.ready:
 	case <-ctx.Done():
 		if l.remove(r.Number) != nil {
+			l.givenUp.Store(true)
 			l.conn.Push((&clientwire.Request{Kind: clientwire.KindLeave, Number: r.Number}).Append)
 			return clientwire.Answer{}, context.Cause(ctx)
 		}
@@ -109,6 +116,9 @@ func (l *link) remove(number uint64) *waiter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	w := l.waiting.Remove(number)
+	if w != nil && number <= l.overdueUpTo {
+		l.overdue--
+	}
 	if l.retired && l.waiting.Len() == 0 {
 		l.conn.End()
 	}
@@ -125,6 +135,14 @@ func (l *link) retire() {
 	}
 }
 
+// fail closes the connection, and gives its requests the reason.
+func (l *link) fail(reason error) {
+	l.mu.Lock()
+	l.failure = reason
+	l.mu.Unlock()
+	l.conn.Close()
+}
+
 // use keeps the link from counting as idle.
 func (l *link) use() {
 	if !l.used.Load() { // a store by each request would move its cache line between processors
@@ -137,21 +155,24 @@ func (l *link) isUnused() bool { return l.unused.Load() && !l.used.Load() }
 
 // run reads answers until the connection ends, and then fails the requests that have none.
 func (l *link) run() {
-	ended := make(chan struct{})
+	ctx, end := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
-	watching.Go(func() { l.watch(ended) })
+	watching.Go(func() { l.watch(ctx.Done()) })
+	if l.peer.node != "" || len(l.peer.client.servers.urls) > 1 {
+		watching.Go(func() { l.watchNode(ctx) })
+	}
 	err := l.conn.Run(answerBytesMax+clientwire.HeadBytesMax, l.receive)
 	l.retire()
 	l.mu.Lock()
 	left := l.waiting.RemoveAll()
-	err = cmp.Or(l.silent, err)
+	err = cmp.Or(l.failure, err)
 	l.mu.Unlock()
 	for _, w := range left {
 		w.err = fmt.Errorf("the connection to %s has ended: %w", l.peer.base, err)
 		w.ready <- struct{}{}
 	}
 	l.owners.Store(newOwners(l.peer, new(clientwire.Owners), l.owners.Load()))
-	close(ended)
+	end()
 	watching.Wait()
 }
 
@@ -174,6 +195,7 @@ func (l *link) receive(body []byte) error {
 			delete(l.parts, a.Number)
 		}
 		if w := l.remove(a.Number); w != nil {
+			l.replies.Add(1)
 			if w.answer, w.err = a, nil; a.Kind == clientwire.KindDeclined {
 				w.err = errDeclined
 			}
@@ -210,11 +232,8 @@ func (l *link) watch(ended <-chan struct{}) {
 		l.unused.Store(idle > 0)
 		switch {
 		case reads.Beat(l.conn.Reads()) >= silentBeats:
-			l.mu.Lock()
-			l.silent = errSilent
-			l.mu.Unlock()
 			l.peer.client.transport.CloseIdleConnections() // they took the same way
-			l.conn.Close()
+			l.fail(errSilent)
 		case idle == idleBeats:
 			l.retire()
 		case beats%pingBeats == 0:

@@ -1,24 +1,28 @@
 package client
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
-
-	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
 // servers are the nodes to which a connection can send requests. It uses one at a time.
 type servers struct {
-	urls []string // without a slash at the end
-	used atomic.Uint32
+	urls   []string // without a slash at the end
+	used   atomic.Uint32
+	health map[string]*health // by URL
+}
+
+// set sets the nodes to those in an address.
+func (s *servers) set(address string) (err error) {
+	s.urls, err = parseServers(address)
+	s.health = map[string]*health{}
+	for _, base := range s.urls {
+		s.health[base] = &health{turn: make(chan struct{}, 1)}
+	}
+	return err
 }
 
 // parseServers returns the URLs in an address, which has commas between them.
@@ -50,50 +54,10 @@ func (s *servers) has(base string) bool { return slices.Contains(s.urls, base) }
 // useNext makes the connection use the next node, unless another request has done so.
 func (s *servers) useNext(used uint32) { s.used.CompareAndSwap(used, used+1) }
 
-const (
-	// silentAfter is the time without an answer after which a connection to several nodes
-	// checks whether the node lives. A request may take longer.
-	silentAfter = 2 * time.Second
-	// healthMax is the longest time that a living node needs to answer such a check.
-	healthMax = 2 * time.Second
-)
-
-// errSilent ends an attempt at a node that does not answer any more.
-var errSilent = errors.New("the server does not answer")
-
-// watch returns a context that ends when the node stops to answer, if there are others. A
-// machine that is gone does not close its connections.
-func (c *httpConn) watch(ctx context.Context, base string) (watched context.Context, end func()) {
-	if len(c.servers.urls) == 1 {
-		return ctx, func() {}
+// replace makes the connection use the node with an index, if it still uses the one at base.
+func (s *servers) replace(base string, index int) {
+	if current, used := s.current(); current == base {
+		count := uint32(len(s.urls))
+		s.used.CompareAndSwap(used, used-used%count+count+uint32(index))
 	}
-	watched, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(silentAfter, func() {
-		for c.isAlive(watched, base) {
-			if !retry.Sleep(watched, silentAfter) {
-				return
-			}
-		}
-		cancel(errSilent)
-	})
-	return watched, func() {
-		timer.Stop()
-		cancel(context.Canceled)
-	}
-}
-
-func (c *httpConn) isAlive(ctx context.Context, base string) bool {
-	ctx, cancel := context.WithTimeout(ctx, healthMax)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/healthz", nil)
-	if err != nil {
-		return false
-	}
-	response, err := c.http.Do(request)
-	if err != nil {
-		return false
-	}
-	defer response.Body.Close()
-	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, answerBytesMax))
-	return true
 }

@@ -18,7 +18,7 @@ import (
 func node(t *testing.T, count *atomic.Int32, handle http.HandlerFunc) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/healthz" {
+		if r.URL.Path != "/readyz" {
 			count.Add(1)
 		}
 		handle(w, r)
@@ -47,7 +47,7 @@ func TestSlowRequestAtALivingNodeGoesOn(t *testing.T) {
 	t.Parallel()
 	var first, second atomic.Int32
 	slow := node(t, &first, func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/healthz" {
+		if r.URL.Path != "/readyz" {
 			time.Sleep(silentAfter + 200*time.Millisecond) // longer than the first check
 		}
 		answers(w, r)

@@ -70,6 +70,9 @@ func (to *call) fetch(ctx context.Context, through *http.Client, base string, re
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(watchedBody{response.Body, reading}, answerBytesMax+1))
+	if cause := context.Cause(ctx); errors.Is(cause, errDoubt) || errors.Is(cause, errSilent) || errors.Is(cause, errUnready) {
+		return nil, nil, cause // the server may have answered the end of the connection, and not the call
+	}
 	return response, body, err
 }
 

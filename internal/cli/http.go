@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/proxied"
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -57,7 +58,7 @@ func (c *commands) sendHTTP(ctx context.Context, r httpRequest) (body []byte, er
 	policy := retry.Policy{Limit: retryFor}.WithDefaults()
 	var failed *client.Error
 	var result retry.Result
-	servers := strings.Split(c.server, ",")
+	servers := readiness.ReadyFirst(ctx, c.http, c.server)
 	attempts := 0
 	policy.Repeat(ctx, func() retry.Result {
 		body, err = r.attempt(ctx, c.http, strings.TrimSpace(servers[0]))

@@ -28,6 +28,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/proxied"
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
@@ -113,7 +114,7 @@ func shortenErrors(next sdk.MethodHandler) sdk.MethodHandler {
 	}
 }
 
-// use sends the request of a tool to the first server that answers.
+// use sends the request of a tool to the first server that is ready, or else answers.
 func (c Config) use(ctx context.Context, t tool, given arguments) (string, error) {
 	key := given.text(keyArgument)
 	if key != strings.TrimSpace(key) || strings.ContainsFunc(key, func(r rune) bool { return r < ' ' || r > '~' }) {
@@ -123,7 +124,7 @@ func (c Config) use(ctx context.Context, t tool, given arguments) (string, error
 	defer cancel()
 	deadline, _ := ctx.Deadline()
 	var failure error
-	for server := range strings.SplitSeq(c.Servers, ",") {
+	for _, server := range readiness.ReadyFirst(ctx, c.Client, c.Servers) {
 		if server = strings.Trim(server, " /"); !strings.Contains(server, "://") {
 			server = "http://" + server
 		}
