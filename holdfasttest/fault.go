@@ -78,13 +78,17 @@ const (
 	// and waits for its work as a real one does. It then ends the contexts of unfinished steps, and discards
 	// their turns. A node of a cluster gives its log groups away, as with Leave.
 	GracefulStop = Fault(fault.GracefulStop)
+
+	// Split cuts a node of a cluster from one or all others for a while, in one direction or both. All nodes still
+	// reach the database, and the log groups move to those that reach each other.
+	Split = Fault(fault.Split)
 )
 
 // String returns the name of the fault in failures.
 func (f Fault) String() string { return fault.Kind(f).String() }
 
 // otherRates are the rates of faults that AllFaults does not have.
-var otherRates = map[Fault]float64{Vanish: 0.01, Hang: 0.001, CallPanic: 0.01, SlowStep: 0.3, GracefulStop: 0.005}
+var otherRates = map[Fault]float64{Vanish: 0.01, Hang: 0.001, CallPanic: 0.01, SlowStep: 0.3, GracefulStop: 0.005, Split: 0.001}
 
 // Faults injects these faults, in addition to those of other options, at the rates of
 // [AllFaults].

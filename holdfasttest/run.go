@@ -147,7 +147,7 @@ func AllFaults() Option {
 	return func(o *options) {
 		before := o.rates
 		o.rates = fault.All()
-		for _, kept := range []Fault{Upgraded, SlowStep, GracefulStop} {
+		for _, kept := range []Fault{Upgraded, SlowStep, GracefulStop, Split} {
 			o.rates[kept] = max(before[kept], o.rates[kept])
 		}
 		o.variesOverdue = true

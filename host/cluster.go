@@ -30,6 +30,7 @@ type Node struct {
 	Leaving   bool   // the node gives its log groups away and takes none
 	Drained   bool   // an operator wants no log groups at the node
 	Connected bool   // the node has a session with the database
+	Report    string // see Mediator; empty if the node has stored none
 }
 
 // Ownership is the entry of a log group in the directory of a cluster.
@@ -88,4 +89,17 @@ type Cluster interface {
 
 	// Close ends the session. Other nodes notice within two seconds.
 	Close() error
+}
+
+// Mediator is a Cluster through which nodes can hand over log groups while they do not reach each other.
+type Mediator interface {
+	Cluster
+
+	// SetReport sets Node.Report of this node, from its next beat on. The text is printable ASCII, and has at most
+	// 2,000 bytes. SetReport does not wait.
+	SetReport(text string)
+
+	// Free leaves a log group without an owner, if this node owns it with the epoch. It counts no crash. The caller
+	// has stopped answering for the log group.
+	Free(ctx context.Context, group uint16, epoch msg.Epoch) error
 }

@@ -77,6 +77,8 @@ var alertCases = []struct {
 	{"requests fail in one failover", courses{`holdfast_request_errors_total{code="unavailable"}`: "1x9 400 900x30"}, ""},
 	{"a group has no node", courses{"holdfast_cluster_unserved_groups": "0x9 1x30"}, "HoldfastGroupsUnserved"},
 	{"a group moves", courses{"holdfast_cluster_unserved_groups": "0x9 1 0x30"}, ""},
+	{"a node is cut off", courses{"all holdfast_cluster_unfit_nodes": "0x9 1x30"}, "HoldfastNodeUnfit"},
+	{"a switch restarts", courses{"all holdfast_cluster_unfit_nodes": "0x9 1x2 0x28"}, ""},
 	{"the database is gone", courses{"holdfast_cluster_beat_age_seconds": "0x9 30+60x30"}, "HoldfastDatabaseSilent"},
 	{"the database fails over", courses{"holdfast_cluster_beat_age_seconds": "0x9 30 0x30"}, ""},
 	{"a failover loses commits", courses{"all holdfast_cluster_commits_lost": "0x9 1x30"}, "HoldfastCommitsLost"},

@@ -180,13 +180,13 @@ func (b *clusterBackend) join(ctx context.Context) (host.Cluster, net.Listener, 
 
 // watchedCluster opens each log group as a watchedHost.
 type watchedCluster struct {
-	host.Cluster
+	host.Mediator
 	published *atomic.Int64
 }
 
 // Host implements host.Cluster.
 func (c watchedCluster) Host(ctx context.Context, group uint16, last msg.Epoch) (host.Host, error) {
-	h, err := c.Cluster.Host(ctx, group, last)
+	h, err := c.Mediator.Host(ctx, group, last)
 	return watchedHost{h, c.published}, err
 }
 

@@ -168,6 +168,14 @@ func (c *nodeCollector) addCluster() {
 	groups("holdfast_cluster_unserved_groups", "Log groups for which requests to this node wait.",
 		func(_ *answer.Cluster, g *answer.ClusterGroup) bool { return g.State != answer.StateServing })
 	c.gauge("holdfast_cluster_nodes", "Nodes of the cluster; 0 for a single server.", func(s *node.Stats) float64 { return float64(len(s.Cluster.Nodes)) })
+	c.gauge("holdfast_cluster_unfit_nodes", "Nodes that get no log groups because of their network or their bucket.", func(s *node.Stats) (count float64) {
+		for _, n := range s.Cluster.Nodes {
+			if n.Unfit != "" {
+				count++
+			}
+		}
+		return count
+	})
 	c.gauge("holdfast_cluster_planned_moves", "Log groups that have to move.", func(s *node.Stats) float64 { return float64(len(s.Cluster.Moves)) })
 	c.gauge("holdfast_cluster_beat_age_seconds", "Time since the database has confirmed a beat of this node.",
 		func(s *node.Stats) float64 { return float64(s.Cluster.BeatAgeMS) / 1e3 })

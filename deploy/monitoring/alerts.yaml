@@ -48,6 +48,13 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A part of the data has no node. Check the database and the nodes.
+      - alert: HoldfastNodeUnfit
+        # The wait is longer than the trial of a repaired link.
+        expr: max by (job) (holdfast_cluster_unfit_nodes) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: A node runs, but the others do its work. holdfast cluster status says what it does not reach.
       - alert: HoldfastDatabaseSilent
         expr: holdfast_cluster_beat_age_seconds > 10
         for: 2m

@@ -34,6 +34,8 @@ var clusterCases = []struct {
 	{"the next owner gets the marks of a dead node, once", marksTravel},
 	{"a calm node has no marks and its groups no crashes", calmNode},
 	{"a node that closes frees its groups", closedNode},
+	{"all nodes see the last report of each", reportsTravel},
+	{"only the owner of an epoch frees it", ownerFrees},
 	{"a reader follows the log of another node", follower},
 	{"of writers that race, each keeps what was confirmed", racingWriters},
 	{"a restart of the storage loses nothing", restart},

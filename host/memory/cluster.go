@@ -105,9 +105,10 @@ func (c *Cluster) remove(id host.NodeID, crashes uint32) {
 type Member struct {
 	cluster *Cluster
 	id      host.NodeID
+	report  string // for the next beat
 }
 
-var _ host.Cluster = (*Member)(nil)
+var _ host.Mediator = (*Member)(nil)
 
 // lives reports whether the node has not been removed. The lock is held.
 func (m *Member) lives() bool { return m.cluster.nodes[m.id] != nil }
@@ -144,6 +145,7 @@ func (m *Member) Beat(context.Context) (host.Directory, error) {
 		return host.Directory{}, host.ErrDead
 	}
 	c.nodes[m.id].Beat++
+	c.nodes[m.id].Report = m.report
 	d := host.Directory{Now: c.config.Now(), Timeline: 1}
 	for _, node := range c.nodes {
 		d.Nodes = append(d.Nodes, *node)
@@ -215,6 +217,23 @@ func (m *Member) Pin(_ context.Context, group uint16, id host.NodeID) error {
 	m.cluster.mu.Lock()
 	defer m.cluster.mu.Unlock()
 	m.cluster.pinned[group] = id
+	return nil
+}
+
+// SetReport implements host.Mediator.
+func (m *Member) SetReport(text string) {
+	m.cluster.mu.Lock()
+	defer m.cluster.mu.Unlock()
+	m.report = text
+}
+
+// Free implements host.Mediator.
+func (m *Member) Free(_ context.Context, number uint16, epoch msg.Epoch) error {
+	m.cluster.mu.Lock()
+	defer m.cluster.mu.Unlock()
+	if group := m.cluster.groups[number]; group.owner == m.id && group.epoch == epoch {
+		group.owner = host.NodeID{}
+	}
 	return nil
 }
 

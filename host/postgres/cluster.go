@@ -47,13 +47,15 @@ type Cluster struct {
 	full      atomic.Int32  // appends that wait for space
 	restored  int64         // the time of the last mark when this node joined; see Site.MarkRestored
 
-	notes atomic.Pointer[notes] // nil at a Site
+	notes  atomic.Pointer[notes]  // nil at a Site
+	report atomic.Pointer[string] // nil before SetReport
 
-	mu          sync.Mutex // of Beat
-	session     *session   // has the lock of this node; nil: not connected
-	locked      bool
-	clockWarned time.Time
-	notesRead   time.Time
+	mu           sync.Mutex // of Beat
+	session      *session   // has the lock of this node; nil: not connected
+	locked       bool
+	clockWarned  time.Time
+	notesRead    time.Time
+	reportStored string
 }
 
 // Open connects to the database and joins the cluster as a new node. The first node creates
@@ -88,7 +90,7 @@ func newCluster(ctx context.Context, config Config) (*Cluster, error) {
 	c := &Cluster{config: config, target: t, engine: postgreSQL{}, warnings: warnings{logger: config.Logger, logged: map[string]time.Time{}}}
 	c.format.cluster = c
 	_, _ = rand.Read(c.self[:]) // never fails
-	if c.history.timeline, err = c.findPrimary(ctx); err == nil {
+	if c.history.timeline, err = c.findPrimary(ctx, config.Lineage.timeline); err == nil {
 		err = c.openConnections(ctx)
 	}
 	if err != nil {

@@ -36,6 +36,7 @@
 //     copy of one that it knows to be lost (docs/adr/0129).
 //  16. A read waits for the bucket for at most 30 s, and the fault of one object is no outage (docs/adr/0130).
 //  17. A node that finds a confirmed beat or frame missing logs that, and its process stores it when it joins again (docs/adr/0136).
+//  18. Once a node has seen a later timeline, none of its connections waits for the old primary (docs/adr/0177).
 //
 // The package does not decide who owns a group.
 package postgres

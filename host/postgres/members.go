@@ -28,11 +28,21 @@ const (
 )
 
 // Beat implements host.Cluster.
-func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
+func (c *Cluster) Beat(ctx context.Context) (host.Directory, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
+	stop := c.searchSuccessor(ctx)
+	d, err := c.beat(ctx)
+	stop()
+	if ended := c.history.err(); ended != nil && err != nil {
+		return d, ended // err may only tell of the socket that was closed for it
+	}
+	return d, err
+}
+
+func (c *Cluster) beat(ctx context.Context) (d host.Directory, err error) {
 	if err := c.attend(ctx); err != nil {
 		c.hangUp()
 		return d, c.advise(fmt.Errorf("connect to the database: %w", err))
@@ -47,6 +57,7 @@ func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
 		d.Nodes, err = pgx.CollectRows(rows, scanNode)
 		return err
 	})
+	c.queueReports(batch, &d)
 	batch.Queue(groupsSQL).Query(func(rows pgx.Rows) (err error) {
 		d.Groups, err = pgx.CollectRows(rows, scanOwnership)
 		return err
@@ -82,6 +93,7 @@ func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
 func (c *Cluster) noteBeat(d *host.Directory, read *notes) {
 	for _, n := range d.Nodes {
 		if n.ID == c.self {
+			c.reportStored = n.Report
 			c.history.beat.Store(int64(n.Beat))
 			c.history.witness.noteBeat(int64(n.Beat), d.Now.Std().UTC())
 		}

@@ -20,6 +20,7 @@ import (
 // The subjects of notes, with their texts.
 const (
 	noteRelease       = `\release `        // a node's id in hexadecimal, a space, and Config.Release
+	noteReport        = `\report `         // a node's id in hexadecimal, a space, and host.Node.Report
 	noteLoss          = `\lost `           // two times in nanoseconds: those of answer.LostCommits
 	noteRestored      = `\restored `       // the time of the last mark in nanoseconds
 	noteRestoreReview = `\restore-review ` // see SetRestoreReview
@@ -30,8 +31,8 @@ const (
 	deleteNotesSQL = `DELETE FROM program WHERE rank < 0 AND starts_with(version, $1)`
 	notesSQL       = `SELECT version FROM program WHERE rank < 0`
 
-	// deleteReleasesSQL deletes the notes of the nodes that have ended.
-	deleteReleasesSQL = deleteNotesSQL + ` AND split_part(version, ' ', 2) NOT IN (SELECT encode(id, 'hex') FROM node)`
+	// deleteEndedSQL deletes the notes of the nodes that have ended.
+	deleteEndedSQL = deleteNotesSQL + ` AND split_part(version, ' ', 2) NOT IN (SELECT encode(id, 'hex') FROM node)`
 )
 
 // notesEvery is the time between two beats that read the notes. Beats can be far more frequent.
@@ -99,7 +100,8 @@ func readNotes(ctx context.Context, tx pgx.Tx) (*notes, error) {
 // addNotes stores the release of this node, and a loss that its predecessor has noticed. The tables are locked.
 func (c *Cluster) addNotes(ctx context.Context, tx pgx.Tx) error {
 	batch := &pgx.Batch{}
-	batch.Queue(deleteReleasesSQL, noteRelease)
+	batch.Queue(deleteEndedSQL, noteRelease)
+	batch.Queue(deleteEndedSQL, noteReport)
 	if c.config.Release != "" {
 		batch.Queue(addNoteSQL, noteRelease, hex.EncodeToString(c.self[:])+" "+c.config.Release)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -27,9 +28,13 @@ type history struct {
 	loss    atomic.Pointer[answer.LostCommits] // nil: none is known
 }
 
+// stragglerWait is the time that the other servers still get when one has shown a failover. The old primary is probably gone.
+const stragglerWait = 250 * time.Millisecond
+
 // findPrimary asks all servers at once, and chooses the one with the newest timeline among
-// those that accept writes: a replaced primary may have been started again.
-func (c *Cluster) findPrimary(ctx context.Context) (timeline int64, err error) {
+// those that accept writes: a replaced primary may have been started again. Known is the
+// timeline that this process has used so far, or 0.
+func (c *Cluster) findPrimary(ctx context.Context, known int64) (timeline int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
 	servers := c.target.servers
@@ -37,10 +42,9 @@ func (c *Cluster) findPrimary(ctx context.Context) (timeline int64, err error) {
 	var asking sync.WaitGroup
 	for n, server := range servers {
 		asking.Go(func() {
-			var conn *pgx.Conn
-			if conn, errs[n] = server.login(ctx, nil); errs[n] == nil {
-				timelines[n], errs[n] = c.engine.timeline(ctx, conn)
-				_ = conn.Close(ctx)
+			timelines[n], errs[n] = c.askTimeline(ctx, server)
+			if known != 0 && timelines[n] > known {
+				time.AfterFunc(stragglerWait, cancel)
 			}
 		})
 	}
@@ -50,6 +54,16 @@ func (c *Cluster) findPrimary(ctx context.Context) (timeline int64, err error) {
 	}
 	c.history.primary.Store(servers[slices.Index(timelines, timeline)])
 	return timeline, nil
+}
+
+// askTimeline returns the timeline of a server that accepts writes.
+func (c *Cluster) askTimeline(ctx context.Context, server *endpoint) (int64, error) {
+	conn, err := server.login(ctx, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close(ctx)
+	return c.engine.timeline(ctx, conn)
 }
 
 // connect opens a session with the primary. If that fails, it searches the primary for the next
@@ -66,7 +80,7 @@ func (c *Cluster) connect(ctx context.Context) (*session, error) {
 		return nil, c.die(err)
 	}
 	if c.history.err() == nil && len(c.target.servers) > 1 {
-		_, _ = c.findPrimary(ctx) // err has the reason
+		_, _ = c.findPrimary(ctx, c.history.timeline) // err has the reason
 	}
 	return nil, err
 }
@@ -111,6 +125,9 @@ func (c *Cluster) leaveTimeline(ctx context.Context, conn *pgx.Conn, timeline in
 		c.config.Logger.WarnContext(ctx, "cannot tell whether the database has lost commits", "error", err)
 	}
 	c.noteLoss(loss)
+	for _, server := range c.target.servers {
+		server.sockets.closeAll() // before the node ends, because it then opens a connection to remove itself
+	}
 	return c.breakHistory(fmt.Sprintf("its timeline has changed from %d to %d", h.timeline, timeline))
 }
 

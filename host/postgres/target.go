@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -33,6 +34,7 @@ type endpoint struct {
 	host, port string
 	ip         string     // if it is given, the host is not looked up
 	parameters parameters // of the address
+	sockets    sockets
 }
 
 func (e *endpoint) String() string { return net.JoinHostPort(e.host, e.port) }
@@ -176,7 +178,9 @@ func (e *endpoint) config() (*pgx.ConnConfig, error) {
 	}
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	config.ValidateConnect = greet
-	return config, applyClientParameters(config)
+	err = applyClientParameters(config)
+	config.DialFunc = e.sockets.dialer(config.DialFunc)
+	return config, err
 }
 
 // isLocal reports whether the server is on this machine.
@@ -192,19 +196,32 @@ func LocalIP(ctx context.Context, address string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var errs []error
-	for _, e := range t.servers {
-		conn, err := e.login(ctx, nil)
-		if err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		ip := "127.0.0.1"
-		if tcp, ok := conn.PgConn().Conn().LocalAddr().(*net.TCPAddr); ok {
-			ip = tcp.IP.String()
-		}
-		_ = conn.Close(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ips, errs := make([]string, len(t.servers)), make([]error, len(t.servers))
+	var asking sync.WaitGroup // all at once, so that a silent server costs no time
+	for n, e := range t.servers {
+		asking.Go(func() {
+			if ips[n], errs[n] = e.localIP(ctx); errs[n] == nil {
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+	if ip := cmp.Or(ips...); ip != "" {
 		return ip, nil
 	}
 	return "", fmt.Errorf("connect to the database: %w", errors.Join(errs...))
+}
+
+func (e *endpoint) localIP(ctx context.Context) (string, error) {
+	conn, err := e.login(ctx, nil)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close(ctx)
+	if tcp, ok := conn.PgConn().Conn().LocalAddr().(*net.TCPAddr); ok {
+		return tcp.IP.String(), nil
+	}
+	return "127.0.0.1", nil
 }

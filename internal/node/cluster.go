@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/activity"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/link"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/relay"
@@ -99,6 +100,7 @@ type ClusterNode struct {
 
 	mu      sync.Mutex
 	member  *member.Member
+	judge   fitness.Judge
 	groups  map[uint16]*group
 	counted []*group                  // groups, and those that are stopping
 	past    Stats                     // of groups that are not in counted any more
@@ -163,6 +165,8 @@ func (n *ClusterNode) assemble() {
 		Lease:   n.hasLease,
 		Now:     n.now,
 	})
+	n.judge.Connected = func(id host.NodeID) bool { return n.mesh.Load().Connected(id) }
+	n.judge.LacksBucket = func(id host.NodeID) bool { return n.buckets.of(id).CutOff }
 	n.neighbours = neighbours{n.relay, driver.NewJoint(n.now)}
 	n.ingress = ingress.New(ingress.Config{
 		Description: description, Partitions: identity.Partitions, Room: n.Room, Command: n.relay.Command, Stuck: n.stuck,
@@ -238,13 +242,14 @@ func (n *ClusterNode) follow(d *host.Directory) {
 	n.notify(func(o Observer) { o.Beat(d) })
 	n.config.Workers.Beat(d)
 	n.followDemand(d)
+	n.judgeFitness(d)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.alone = true
 	for _, node := range d.Nodes {
 		n.alone = n.alone && (node.Leaving || node.ID == n.config.Cluster.Self())
 	}
-	for _, a := range n.member.Observe(sinceBoot(), n.buckets.forPlan(d, sinceBoot())) {
+	for _, a := range n.member.Observe(sinceBoot(), d) {
 		if a.Kind == member.Open || a.Kind == member.Take || a.Kind == member.Seize {
 			n.ledger.takeOver(d.Groups[a.Group].Crashes)
 		}
@@ -267,6 +272,11 @@ func (n *ClusterNode) carryOut(a member.Action) {
 	case member.Close:
 		n.config.Logger.Warn("another node owns the log group: stopping it here", "group", a.Group)
 		n.closeGroup(a.Group)
+	case member.Release:
+		n.yieldGroup(host.NodeID{}, a.Group, a.Epoch)
+		n.hurryBeat() // it frees the log group
+	case member.Free:
+		n.freeGroup(a)
 	case member.Offer:
 		n.broadcast(&wire.Frame{Kind: wire.KindYielded, Group: a.Group, Epoch: a.Epoch})
 	}

@@ -17,6 +17,10 @@ import (
 // enter makes the node a member of the cluster, until exit. The ingress and the relay outlive
 // a membership, and so do the requests that wait in them.
 func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener net.Listener) error {
+	n.mu.Lock()
+	n.judge.Join(cluster.Self())
+	n.mu.Unlock()
+	n.setReport(cluster)
 	began, asked := sinceBoot(), time.Now()
 	directory, err := cluster.Beat(ctx)
 	if err != nil {
@@ -43,6 +47,7 @@ func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener 
 	n.config.Workers.Joined(cluster, n.lease.lasts)
 	n.follow(&directory)
 	n.tasks.Go(n.beat)
+	n.tasks.Go(n.watchDatabase)
 	n.tasks.Go(n.shareLoads)
 	n.tasks.Go(n.shareFiles)
 	n.tasks.Go(n.convertPostponed)
@@ -108,6 +113,7 @@ func (n *ClusterNode) rejoin(ctx context.Context) error {
 	n.config.Logger.Warn("this node was declared dead: joining again as a new node", "node", n.config.Cluster.Self().String())
 	n.exit()
 	n.relay.ForgetEpochs()
+	began := time.Now()
 	for logged := ""; ; n.relay.Expire() {
 		cluster, listener, err := n.config.Rejoin(ctx)
 		if err == nil {
@@ -120,6 +126,7 @@ func (n *ClusterNode) rejoin(ctx context.Context) error {
 			logged = err.Error()
 			n.config.Logger.Warn("cannot join the cluster: trying again every second", "error", err)
 		}
+		n.refuseIfStranded(time.Since(began))
 		if !retry.Sleep(ctx, rejoinPause) {
 			return nil
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/plan"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/preload"
@@ -253,13 +254,15 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 	}
 }
 
-// yieldGroup stops a log group for another node.
+// yieldGroup stops a log group for another node, or for any node if the id is zero.
 func (n *ClusterNode) yieldGroup(to host.NodeID, number uint16, epoch msg.Epoch) {
 	n.yielding.Add(1)
 	defer n.yielding.Add(-1)
 	began := time.Now()
 	n.mu.Lock()
-	agreed, g := n.member.Yield(number, epoch), n.groups[number]
+	// A node of an earlier release does not know that it is cut off, and asks those that it still reaches.
+	agreed := n.member.Verdict[to] != fitness.CutOff && n.member.Yield(number, epoch)
+	g := n.groups[number]
 	n.mu.Unlock()
 	if !agreed {
 		return

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 )
 
@@ -39,6 +40,8 @@ func (g *group) stuck() error {
 	return nil
 }
 
+var errNoPeers = errors.New("this node is cut off from the nodes that own the log groups")
+
 // stuck returns why requests to the node hang or are refused, or nil.
 func (n *ClusterNode) stuck() error {
 	n.mu.Lock()
@@ -46,6 +49,9 @@ func (n *ClusterNode) stuck() error {
 	n.mu.Unlock()
 	if age := n.lease.age(); age > n.config.stuckAfter() {
 		return readiness.WithCause(fmt.Sprintf("the database has not answered for %v", age.Round(time.Second)), beatErr)
+	}
+	if n.ownFault() == fitness.CutOff {
+		return errNoPeers
 	}
 	for _, g := range n.local() {
 		if err := g.stuck(); err != nil {
@@ -55,26 +61,32 @@ func (n *ClusterNode) stuck() error {
 	return n.unserved()
 }
 
-// unserved returns an error if a log group has had no route for longer than a takeover, or has never had one.
+// unserved returns an error if a log group that this node should open has had no route for longer than a takeover, or
+// has never had one.
 func (n *ClusterNode) unserved() error {
+	missing := n.relay.Missing()
+	if len(missing) == 0 {
+		return nil
+	}
+	status := n.Status()
+	n.mu.Lock()
+	openErr := n.openErr
+	n.mu.Unlock()
 	var lasting []uint16
-	var groups []answer.ClusterGroup
-	for _, number := range n.relay.Missing() {
-		if groups == nil {
-			groups = n.Status().Groups
-		}
+	for _, number := range missing {
+		g := &status.Groups[number]
+		// A log group that no node can open passes from one to the next, so its present owner says nothing then.
+		isOwn := g.Owner == status.Node || g.State == answer.StateVacant || g.State == answer.StateLoading && openErr != nil
 		// Lost is also 0 for a group that has got its route since the first look.
-		if time.Duration(n.now()-n.relay.Lost(number)) > n.config.takeoverMax(groups[number].State) && slices.Contains(n.relay.Missing(), number) {
+		if isOwn && time.Duration(n.now()-n.relay.Lost(number)) > n.config.takeoverMax(g.State) && slices.Contains(n.relay.Missing(), number) {
 			lasting = append(lasting, number)
 		}
 	}
 	if len(lasting) == 0 {
 		return nil
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	return readiness.WithCause(fmt.Sprintf("requests for %d of %d log groups wait; log group %d is %s",
-		len(lasting), len(groups), lasting[0], groups[lasting[0]].State), n.openErr)
+		len(lasting), len(status.Groups), lasting[0], status.Groups[lasting[0]].State), openErr)
 }
 
 // takeoverMax returns how long a log group in a state may have no route while the node is ready. Much

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 )
@@ -97,11 +98,12 @@ func (n *ClusterNode) Status() answer.Cluster {
 	}
 	for _, node := range d.Nodes {
 		names[node.ID] = node.ID.String()
-		files := n.buckets.of(node.ID).files
+		files := n.buckets.of(node.ID)
 		c.Nodes = append(c.Nodes, answer.ClusterNode{
 			ID: names[node.ID], State: nodeState(&node, reachable(node.ID)),
 			URL: node.URL, Address: node.Address, Version: node.Version, Groups: owned[node.ID],
 			Files: files.State, FilesProblem: files.Problem,
+			Unfit: string(n.member.Verdict[node.ID]), Unreached: fitness.Unreached(&node),
 		})
 	}
 	for number, g := range d.Groups {
@@ -119,7 +121,7 @@ func (n *ClusterNode) Status() answer.Cluster {
 			c.Groups[number].Since = lost.Std()
 		}
 	}
-	for _, move := range n.member.Moves(n.buckets.forPlan(d, sinceBoot())) {
+	for _, move := range n.member.Moves(d) {
 		c.Moves = append(c.Moves, answer.ClusterMove{Group: int(move.Group), From: move.From.String(), To: move.To.String(), Reason: string(move.Reason)})
 	}
 	return c
@@ -163,6 +165,9 @@ func (n *ClusterNode) Pin(ctx context.Context, group int, id string) *msg.Error 
 	}
 	if node.Leaving || node.Drained {
 		return msg.Errorf(msg.CodeConflict, "node %s is leaving or drained: choose another one", id)
+	}
+	if fault := n.verdict()[node.ID]; fault != "" {
+		return msg.Errorf(msg.CodeConflict, "node %s is unfit (%s): choose another one", id, fault)
 	}
 	return n.changeDirectory(ctx, func(ctx context.Context, c host.Cluster) error { return c.Pin(ctx, uint16(group), node.ID) })
 }

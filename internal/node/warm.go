@@ -50,7 +50,7 @@ func (n *ClusterNode) awaitWarm(ctx context.Context, a *member.Action) error {
 			limit = warmBesideLeavingMax
 		}
 		hurried := time.Since(began) > limit && slices.ContainsFunc(d.Nodes, func(node host.Node) bool { return node.Leaving })
-		overridden = n.leaving.Load() || plan.Overridden(n.buckets.forPlan(&d, sinceBoot()), move)
+		overridden = n.leaving.Load() || plan.Overridden(n.verdict().Apply(&d), move)
 		return len(done) > 0 || !serves || hurried || overridden
 	})
 	if overridden {

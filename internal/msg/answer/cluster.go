@@ -67,6 +67,22 @@ type ClusterNode struct {
 
 	Files        string `json:"files,omitempty"` // ClusterFiles.State at that node; empty if it names no bucket, or has release 0.4.0
 	FilesProblem string `json:"files_problem,omitempty"`
+
+	Unfit     string   `json:"unfit,omitempty"`     // why other nodes get its log groups: peers, unsteady or bucket
+	Unreached []string `json:"unreached,omitempty"` // the nodes to which it reports a lost link
+}
+
+// UnfitReason returns Unfit as a clause for operators.
+func (n ClusterNode) UnfitReason() string {
+	switch n.Unfit {
+	case "peers":
+		return "it is cut off from other nodes"
+	case "unsteady":
+		return "its network has only just recovered"
+	case "bucket":
+		return "it cannot read the bucket"
+	}
+	return n.Unfit
 }
 
 // States of a ClusterNode and of a ClusterGroup.

@@ -28,6 +28,15 @@ func TestClusterScreenShowsLoadsAndWhyLogGroupsMove(t *testing.T) {
 	})
 }
 
+func TestConsoleSaysWhyANodeIsUnfit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := serveOutage(t)
+		shown := o.Status()
+		shown.Nodes, o.shown = []answer.ClusterNode{{ID: "n1", Unfit: "peers", Unreached: []string{"n2"}}, {ID: "n2"}}, &shown
+		s.open("/ui/cluster").has("it is cut off from other nodes").has("It does not reach n2")
+	})
+}
+
 func TestConsoleShowsTheBucketAndNamesOneThatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, o := serveOutage(t)

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
@@ -160,13 +161,8 @@ func (g *group) writeBuffer() bool {
 // Receive implements datacenter.Receiver.
 func (n *node) Receive(peer host.NodeID, f *wire.Frame) {
 	switch {
-	case f.Kind == wire.KindYield && n.member.Yield(f.Group, f.Epoch):
-		n.publish(n.open[f.Group], func() {
-			n.stopGroup(f.Group, func() {
-				n.member.Yielded(f.Group, n.clock())
-				n.mesh.Send(peer, &wire.Frame{Kind: wire.KindYielded, Group: f.Group, Epoch: f.Epoch})
-			})
-		})
+	case f.Kind == wire.KindYield && n.member.Verdict[peer] != fitness.CutOff:
+		n.yield(f.Group, f.Epoch, func() { n.mesh.Send(peer, &wire.Frame{Kind: wire.KindYielded, Group: f.Group, Epoch: f.Epoch}) })
 	case f.Kind == wire.KindYielded:
 		n.member.Offered(f.Group, f.Epoch)
 		if o := n.yields[f.Group]; o != nil {
@@ -179,6 +175,19 @@ func (n *node) Receive(peer host.NodeID, f *wire.Frame) {
 	default:
 		n.Relay.Receive(peer, f)
 	}
+}
+
+// yield stops a log group for its next owner and calls stopped, if the node runs that epoch.
+func (n *node) yield(number uint16, epoch msg.Epoch, stopped func()) {
+	if !n.member.Yield(number, epoch) {
+		return
+	}
+	n.publish(n.open[number], func() {
+		n.stopGroup(number, func() {
+			n.member.Yielded(number, n.clock())
+			stopped()
+		})
+	})
 }
 
 // groupFailed stops a log group whose log has failed.

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/relay"
 	beats "github.com/holdfast-io/holdfast/internal/node/cluster/watch"
@@ -30,6 +31,7 @@ type node struct {
 	session   *datacenter.Session
 	mesh      *datacenter.Mesh
 	member    *member.Member
+	judge     *fitness.Judge      // of the process
 	open      []*group            // by number; nil: the node takes no commands for it
 	yields    map[uint16]*opening // that wait for the owner
 	directory host.Directory      // of the last beat
@@ -67,7 +69,10 @@ func newDatacenter(w *World) *datacenter.Datacenter {
 func (p *process) join() {
 	w := p.world
 	p.program, p.ledger.process = w.config.NewProgram(w.upgrades), p
-	n := p.newNode()
+	n := p.newNode(&fitness.Judge{
+		Connected:   func(id host.NodeID) bool { return p.node.mesh.Connected(id) },
+		LacksBucket: func(host.NodeID) bool { return false },
+	})
 	n.Relay = relay.New(relay.Config{
 		Partitions: w.config.Partitions, Groups: w.config.Groups, Now: p.now, Random: randomBytes{p.random},
 		Send:    func(to host.NodeID, f *wire.Frame) bool { return p.node.mesh.Send(to, f) },
@@ -80,12 +85,14 @@ func (p *process) join() {
 }
 
 // newNode adds the process to the cluster, with a new id.
-func (p *process) newNode() *node {
+func (p *process) newNode(judge *fitness.Judge) *node {
 	w := p.world
 	n := &node{life: life{process: p}, quiet: p.quiet, world: w, rewinds: w.rewinds, open: make([]*group, w.config.Groups), yields: map[uint16]*opening{}}
 	_, _ = randomBytes{p.random}.Read(n.id[:])
 	p.node, n.directory.Now, n.read, n.joined = n, w.now(), n.clock(), n.clock()
 	n.session, n.mesh, n.member = w.center.Join(n.id), w.center.Listen(n.id, n.quiet.after, n), member.New(n.id, w.config.Groups)
+	n.judge = judge
+	judge.Join(n.id)
 	n.line("joins")
 	n.quiet.after(w.brief(time.Millisecond), n.tick)
 	return n
@@ -106,7 +113,7 @@ func (n *node) rejoin() {
 		n.process.machine.endProcess(fault.Leave)
 		return
 	}
-	n.process.newNode().Relay = n.Relay
+	n.process.newNode(n.judge).Relay = n.Relay
 }
 
 // rewound reports whether the database has lost commits since the node joined. The watch has
@@ -142,6 +149,9 @@ func (n *node) now() msg.Time { return n.directory.Now.Add(n.clock() - n.read) }
 func (n *node) tick() {
 	n.quiet.after(time.Duration(float64(beats.BeatEvery)/(1+n.process.machine.drift)), n.tick)
 	n.beat()
+	if n.judge.Stranded(n.clock(), n.clock()-n.lease+beats.Lease) && n.Strand() {
+		n.line("is stranded")
+	}
 	if len(n.world.watch.tickets.open) > 0 {
 		n.watchLease()
 	}
@@ -168,6 +178,7 @@ func (n *node) beat() {
 	n.beating = true
 	n.Expire()
 	n.BeginBeat()
+	n.session.SetReport(n.judge.Report())
 	began := n.clock()
 	n.session.SendBeat(n.quiet.after, func(d host.Directory, err error) {
 		switch n.beating = false; {
@@ -191,6 +202,7 @@ func (n *node) follow(d *host.Directory) {
 	n.directory, n.read = *d, n.clock()
 	n.Confirm()
 	n.mesh.SetNodes(d.Nodes)
+	n.judgeFitness(d)
 	for _, a := range n.member.Observe(n.clock(), d) {
 		switch a.Kind {
 		case member.Bury:
@@ -200,11 +212,26 @@ func (n *node) follow(d *host.Directory) {
 			(&opening{Action: a, node: n}).beginOpening()
 		case member.Close:
 			n.stopGroup(a.Group, func() { n.member.Closed(a.Group) })
+		case member.Release:
+			n.yield(a.Group, a.Epoch, n.beat)
+		case member.Free:
+			n.session.Try(n.after, func() { _ = n.session.Free(endless{}, a.Group, a.Epoch) }, func(bool) {})
 		case member.Offer:
 			for _, peer := range d.Nodes {
 				n.mesh.Send(peer.ID, &wire.Frame{Kind: wire.KindYielded, Group: a.Group, Epoch: a.Epoch})
 			}
 		}
+	}
+}
+
+func (n *node) judgeFitness(d *host.Directory) {
+	before := n.member.Verdict[n.id]
+	n.member.Verdict = n.judge.Observe(n.clock(), d)
+	own := n.member.Verdict[n.id]
+	n.SetCutOff(own == fitness.CutOff)
+	if own != before && own != "" {
+		n.line("is unfit: %s", own)
+		n.world.result.Unfit++
 	}
 }
 
@@ -232,6 +259,7 @@ func (n *node) disturb() {
 	if n.left == 0 && w.faults.Happen(fault.Leave) {
 		n.leaveCluster()
 	}
+	n.mesh.MaySplit()
 	if w.faults.Happen(fault.Move) && len(n.directory.Nodes) > 0 {
 		details := w.faults.Details()
 		number, to := uint16(details.IntN(len(n.open))), n.directory.Nodes[details.IntN(len(n.directory.Nodes))].ID
@@ -265,5 +293,5 @@ func (n *node) settled() bool {
 			return false
 		}
 	}
-	return len(n.member.Moves(&n.directory)) == 0 && n.world.center.Current(n.session)
+	return n.judge.IsCalm() && len(n.member.Verdict) == 0 && len(n.member.Moves(&n.directory)) == 0 && n.world.center.Current(n.session)
 }

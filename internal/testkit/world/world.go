@@ -90,6 +90,7 @@ type Result struct {
 	Moved      int            // log groups that a living node has handed over
 	Tied       int            // commands that another log group got before their records were durable
 	Buried     int            // nodes that were declared dead
+	Unfit      int            // times that a node has found a new reason to own no log group
 	Overlaps   int            // attempts that began on a worker while the context of another one of their task had not ended
 	Discarded  int            // turns that a stop or a time limit has interrupted in a local step
 	Killed     int            // turns whose log group has ended in a local step

@@ -69,12 +69,13 @@ func onNodes(seed uint64, nodes int) (c world.Config, clients, operations int) {
 }
 
 // mixed returns the configuration of a seed in TestSeeds. Every third one has a cluster, of 1 to
-// 5 nodes. Half of them have slow steps and graceful stops.
+// 5 nodes. Half of them have slow steps, graceful stops and splits of the network.
 func mixed(seed uint64) (c world.Config, clients, operations int) {
 	c, clients, operations = sized(seed)
 	if (seed/2+seed/8)%2 == 1 {
 		c.Rates[fault.SlowStep] = 0.5
 		c.Rates[fault.GracefulStop] = 0.0005
+		c.Rates[fault.Split] = 0.0005
 	}
 	if *briefFlag {
 		return shortened(c)

@@ -13,6 +13,7 @@
 //     open it. An owner that does not run it yields it to all, and after Overdue they all try.
 //  5. Log groups move by their load only while all nodes report that they take part. Pins override a
 //     placement, and any change of the nodes ends it for good. Each of its moves ends in at most one fault.
+//  6. A node that is cut off opens no log group. It stops those that it owns, and only then makes them vacant.
 //
 // The package is passive: the caller beats, opens and closes, and reports the results.
 package member

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/plan"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
@@ -29,12 +30,14 @@ type ActionKind uint8
 
 // The kinds of actions, with the fields that they use.
 const (
-	Bury  ActionKind = iota // Node: declare it dead
-	Open                    // Group, Epoch: acquire and run it; then call Opened or NotOpened
-	Take                    // Group, Epoch, From: load it, let its owner yield it, and run it; then call Opened or NotOpened
-	Close                   // Group: stop it, because another node owns it; then call Closed
-	Offer                   // Group, Epoch: tell all nodes that this one has yielded it, because it does not run it
-	Seize                   // Group, Epoch, From: as Open, but wait for watch.Gone after acquiring it
+	Bury    ActionKind = iota // Node: declare it dead
+	Open                      // Group, Epoch: acquire and run it; then call Opened or NotOpened
+	Take                      // Group, Epoch, From: load it, let its owner yield it, and run it; then call Opened or NotOpened
+	Close                     // Group: stop it, because another node owns it; then call Closed
+	Offer                     // Group, Epoch: tell all nodes that this one has yielded it, because it does not run it
+	Seize                     // Group, Epoch, From: as Open, but wait for watch.Gone after acquiring it
+	Release                   // Group, Epoch: yield it, although no node has asked
+	Free                      // Group, Epoch: make it vacant in the database
 )
 
 // Action is a task for the node.
@@ -71,6 +74,8 @@ type Member struct {
 	Hears func(host.NodeID) bool
 	// Window is the time over which loads are averaged. If it is zero, no log group moves by its load.
 	Window time.Duration
+	// Verdict has the unfit nodes. The caller sets it before Observe.
+	Verdict fitness.Verdict
 
 	self   host.NodeID
 	watch  watch.Watch
@@ -98,12 +103,13 @@ func New(self host.NodeID, groups int) *Member {
 // Observe takes the directory that a beat has returned and a monotonic time. It returns the
 // tasks that follow.
 func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action) {
+	d = m.Verdict.Apply(d)
 	dead := m.watch.Observe(now, d, m.self)
 	for _, node := range dead {
 		actions = append(actions, Action{Kind: Bury, Node: node})
 	}
 	for number := range m.groups {
-		if action, ok := m.follow(now, uint16(number), &d.Groups[number]); ok {
+		if action, ok := m.follow(now, uint16(number), d); ok {
 			actions = append(actions, action)
 		}
 		if entry := &d.Groups[number]; m.offers(uint16(number), entry) {
@@ -142,14 +148,16 @@ func (m *Member) Miss() {
 
 // follow compares a log group at this node with its entry in the directory, which may be
 // older.
-func (m *Member) follow(now time.Duration, number uint16, entry *host.Ownership) (Action, bool) {
-	g := &m.groups[number]
+func (m *Member) follow(now time.Duration, number uint16, d *host.Directory) (Action, bool) {
+	g, entry := &m.groups[number], &d.Groups[number]
 	switch mine := entry.Owner == m.self; {
 	case g.state == running && (entry.Epoch > g.epoch || entry.Epoch == g.epoch && !mine):
 		g.state = closing
 		return Action{Kind: Close, Group: number}, true
 	case g.state == yielded && (entry.Epoch > g.epoch || !mine):
 		*g = group{}
+	case mine && m.releases(d, m.self):
+		return m.release(number, entry)
 	case g.state == yielded && now-g.since > YieldMax, g.state == away && mine && m.mayOpen(now, number):
 		*g = group{state: opening, epoch: entry.Epoch}
 		return Action{Kind: Open, Group: number, Epoch: entry.Epoch}, true
@@ -164,8 +172,8 @@ func (m *Member) mayOpen(now time.Duration, number uint16) bool {
 }
 
 // nextMove returns the next move of the plan if this node receives the log group, or else one that
-// is overdue. A node takes over one group at a time, and none of an owner that may be dead: waiting
-// for that one would delay the takeover.
+// is overdue. A node takes over one group at a time, and none of an owner that may be dead or cannot
+// be asked: waiting for that one would delay the takeover.
 func (m *Member) nextMove(now time.Duration, d *host.Directory) (move plan.Move, ok bool) {
 	for number := range d.Groups {
 		if d.Groups[number].Owner == (host.NodeID{}) || m.groups[number].state == opening {
@@ -176,7 +184,8 @@ func (m *Member) nextMove(now time.Duration, d *host.Directory) (move plan.Move,
 		move, ok = m.overdueMove(now, d)
 	}
 	connected := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return n.ID == move.From && n.Connected })
-	return move, ok && connected && m.mayOpen(now, move.Group)
+	yields := (m.Hears == nil || m.Hears(move.From)) && !m.releases(d, move.From)
+	return move, ok && connected && yields && m.mayOpen(now, move.Group)
 }
 
 // easiest returns the last of the log groups with the least CPU, in tenths of a processor, and
@@ -194,6 +203,7 @@ func (m *Member) easiest(groups []uint16) uint16 {
 
 // Moves returns the moves that the nodes have to make.
 func (m *Member) Moves(d *host.Directory) []plan.Move {
+	d = m.Verdict.Apply(d)
 	moves := plan.Moves(*d, m.easiest)
 	placed, ok := m.placedMoves(d)
 	if !ok {

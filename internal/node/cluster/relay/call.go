@@ -118,8 +118,8 @@ func (g *group) request(p msg.Partition, c *msg.Command) {
 	r := *c.Request
 	k := &call{group: g, partition: p, caller: caller{c.Waiter, r.Invocation}, request: &r,
 		began: msg.Time(g.relay.now.Load())}
-	if g.relay.suspended() {
-		k.fail(noDatabase)
+	if reason := g.refusal(); reason != "" {
+		k.fail(reason)
 		return
 	}
 	if r.Identity.IsZero() && g.relay.config.Changes(&r) && !invariant.Mutated(invariant.SkipIdentity) {
@@ -302,21 +302,23 @@ func (g *group) confirm() {
 
 // expire gives up the calls that have waited too long for a route.
 func (g *group) expire(now msg.Time) {
+	waitMax, reason := routeWaitMax, "had no reachable owner for 30 s"
+	if g.relay.cutOff.Load() {
+		waitMax, reason = 0, reasonCutOff
+	}
 	var late []*call
 	g.mu.Lock()
 	if g.route == nil {
-		late = g.takeCalls(func(k *call) bool { return now-max(k.began, g.lost) >= routeWaitMax })
+		late = g.takeCalls(func(k *call) bool { return now-max(k.began, g.lost) >= waitMax })
 	}
 	g.mu.Unlock()
 	for _, k := range late {
-		k.fail("had no reachable owner for 30 s")
+		k.fail(reason)
 	}
 }
 
-const noDatabase = "has had no database for 30 s"
-
 // giveUp ends the calls of this node's callers, and tells the group.
-func (g *group) giveUp() {
+func (g *group) giveUp(reason string) {
 	g.mu.Lock()
 	t, own := g.route, g.takeCalls(func(k *call) bool { return k.from() == host.NodeID{} })
 	g.mu.Unlock()
@@ -328,6 +330,6 @@ func (g *group) giveUp() {
 		default:
 			g.relay.config.Send(t.node, &wire.Frame{Kind: wire.KindLeave, Call: k.number})
 		}
-		k.fail(noDatabase)
+		k.fail(reason)
 	}
 }

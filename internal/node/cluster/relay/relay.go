@@ -45,6 +45,9 @@ type Relay struct {
 	beats  atomic.Uint64 // that have begun
 	away   atomic.Int64  // time of the first of the beats that have failed in a row; 0: none
 
+	stranded atomic.Bool // see Strand
+	cutOff   atomic.Bool // see SetCutOff
+
 	mu    sync.Mutex
 	peers []host.NodeID // connected nodes; replaced, never modified
 }
@@ -176,7 +179,7 @@ func (r *Relay) BeginBeat() { r.beats.Add(1) }
 func (r *Relay) BeatFailed() {
 	if r.away.CompareAndSwap(0, r.now.Load()); r.suspended() {
 		for _, g := range r.groups {
-			g.giveUp()
+			g.giveUp(noDatabase)
 		}
 	}
 }
@@ -191,6 +194,7 @@ func (r *Relay) suspended() bool {
 // those from before the beat. The process may have stood still for any time since the beat.
 func (r *Relay) Confirm() {
 	r.away.Store(0)
+	r.stranded.Store(false)
 	for _, g := range r.groups {
 		g.confirm()
 	}

@@ -186,11 +186,15 @@ func (s *Session) disturb() {
 		}
 	}
 	if d.Faults.Happen(fault.Isolation) {
-		length := d.faultTime()
-		d.line("fault: node %v does not reach the database for %v", s.Self(), length)
-		s.back = d.Clock() + length
-		s.Hinder(length)
+		s.Isolate(d.faultTime())
 	}
+}
+
+// Isolate cuts the node from the database for some time.
+func (s *Session) Isolate(length time.Duration) {
+	s.center.line("fault: node %v does not reach the database for %v", s.Self(), length)
+	s.back = s.center.Clock() + length
+	s.Hinder(length)
 }
 
 // stopSoon plans an outage or a failover.

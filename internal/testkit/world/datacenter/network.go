@@ -104,6 +104,9 @@ func (m *Mesh) dial(id host.NodeID, pause time.Duration) {
 	here.open()
 }
 
+// Connected reports whether there is a connection to a peer.
+func (m *Mesh) Connected(to host.NodeID) bool { return m.ends[to] != nil }
+
 // Send sends a frame, as link.Mesh.Send does. The peer gets a decoded copy.
 func (m *Mesh) Send(to host.NodeID, f *wire.Frame) bool {
 	d, e := m.center, m.ends[to]

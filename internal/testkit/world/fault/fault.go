@@ -84,6 +84,7 @@ const (
 	// These are not among All, so that the seeds of tests without them keep their worlds.
 	SlowStep     // any attempt of a local step: it takes up to seconds
 	GracefulStop // before any event of the process: it gets SIGTERM, and starts again when it has ended
+	Split        // before any event of a node: a full, one-way or partial partition cuts it from other nodes for a while
 
 	Count // number of kinds
 )
@@ -99,6 +100,7 @@ var names = [Count]string{
 	Outage: "outage", Failover: "failover", Rewind: "rewind", Isolation: "isolation", LateCommit: "late-commit", LostCommit: "lost-commit", LateBeat: "late-beat",
 	Barred: "barred", WorkerCrash: "worker-crash", WorkerCut: "worker-cut", WorkerDrain: "worker-drain",
 	SlowLoad: "slow-load", FailedLoad: "failed-load", Overdue: "overdue", SlowStep: "slow-step", GracefulStop: "graceful-stop",
+	Split: "split",
 }
 
 // Kinds returns all kinds.

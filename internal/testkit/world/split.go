@@ -1,0 +1,27 @@
+package world
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/world/datacenter"
+)
+
+// This file lets a client choose a fault of a running node, so that it can demand progress while the fault lasts.
+
+// Split cuts the node of a machine from other nodes for some time.
+func (w *World) Split(machine int, shape datacenter.Shape, length time.Duration) {
+	w.machines[machine].process.node.mesh.Split(shape, length)
+}
+
+// Isolate cuts the node of a machine from the database for some time.
+func (w *World) Isolate(machine int, length time.Duration) {
+	w.machines[machine].process.node.session.Isolate(length)
+}
+
+// Epochs returns how often nodes have acquired a log group.
+func (w *World) Epochs() (sum int) {
+	for i := range w.watch.logs {
+		sum += int(w.watch.logs[i].epoch)
+	}
+	return sum
+}
