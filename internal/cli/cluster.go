@@ -189,15 +189,15 @@ func (c *commands) printCluster(ctx context.Context) error {
 			cmp.Or(g.Owner, "-"), cmp.Or(g.Pinned, "-"), g.Epoch, g.Crashes, g.Entities, g.Activities, g.CPUMS, cmp.Or(cell(g.Reason), "-"), g.LagRecords, g.LagMessages)
 	}
 	_ = table.Flush() // writes to memory
-	text.WriteString(fitnessNote(status) + unconvertedNote(status) + filesNote(status.Files) + otherNodesNote(status) + lossNote(status.LostCommits))
+	text.WriteString(fitnessNote(status.Nodes) + unconvertedNote(status) + filesNote(status.Files) + otherNodesNote(status) + lossNote(status.LostCommits))
 	fmt.Fprintf(&text, "\n%s\n", cmp.Or(pendingWork(status), "all log groups are served, and none has to move"))
 	return c.print(text.Bytes())
 }
 
 // fitnessNote returns a paragraph about unfit nodes and lost links, if there are any.
-func fitnessNote(status *answer.Cluster) string {
+func fitnessNote(nodes []answer.ClusterNode) string {
 	var lines []string
-	for _, n := range status.Nodes {
+	for _, n := range nodes {
 		if n.Unfit != "" {
 			lines = append(lines, fmt.Sprintf("node %s gets no log groups: %s", cell(n.ID), printable(n.UnfitReason())))
 		}

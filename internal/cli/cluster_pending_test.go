@@ -27,7 +27,7 @@ func TestStatusCountsUnconvertedLogGroups(t *testing.T) {
 }
 
 func TestStatusSaysWhyANodeIsUnfit(t *testing.T) {
-	got := fitnessNote(&answer.Cluster{Nodes: []answer.ClusterNode{{ID: "a", Unfit: "peers", Unreached: []string{"b", "c"}}, {ID: "b"}}})
+	got := fitnessNote([]answer.ClusterNode{{ID: "a", Unfit: "peers", Unreached: []string{"b", "c"}}, {ID: "b"}})
 	if want := "\nnode a gets no log groups: it is cut off from other nodes\nnode a does not reach b, c\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -195,6 +195,9 @@ func (c *commands) overview() *cobra.Command {
 		if err == nil && !c.json && o.Files.HasTrouble() {
 			err = c.print([]byte(filesNote(o.Files)))
 		}
+		if err == nil && !c.json && len(o.UnfitNodes) > 0 {
+			err = c.print([]byte(fitnessNote(o.UnfitNodes)))
+		}
 		if err == nil && !c.json && o.LostCommits != nil {
 			err = c.print([]byte(lossNote(o.LostCommits)))
 		}

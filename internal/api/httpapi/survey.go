@@ -100,6 +100,11 @@ func (h *Handler) overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 	if cluster, err := h.cluster(); err == nil {
 		status := cluster.Status()
 		o.Nodes, o.Files = len(status.Nodes), status.Files
+		for _, n := range status.Nodes {
+			if n.Unfit != "" {
+				o.UnfitNodes = append(o.UnfitNodes, n)
+			}
+		}
 		if status.LostCommits.IsRecent(o.AsOf) {
 			o.LostCommits = status.LostCommits
 		}

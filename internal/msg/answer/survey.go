@@ -102,6 +102,8 @@ type Overview struct {
 
 	Files *ClusterFiles `json:"files,omitempty"` // nil without a bucket
 
+	UnfitNodes []ClusterNode `json:"unfit_nodes,omitempty"` // of a cluster
+
 	LostCommits *LostCommits `json:"lost_commits,omitempty"` // of a cluster, within LossShownFor
 	Replicated  bool         `json:"replicated,omitempty"`   // the node that answers is a replica
 

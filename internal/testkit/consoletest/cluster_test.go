@@ -33,6 +33,7 @@ func TestConsoleSaysWhyANodeIsUnfit(t *testing.T) {
 		s, o := serveOutage(t)
 		shown := o.Status()
 		shown.Nodes, o.shown = []answer.ClusterNode{{ID: "n1", Unfit: "peers", Unreached: []string{"n2"}}, {ID: "n2"}}, &shown
+		s.open("/ui/").has("1 node gets no work").lacks("All is well")
 		s.open("/ui/cluster").has("it is cut off from other nodes").has("It does not reach n2")
 	})
 }
