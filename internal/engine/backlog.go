@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -10,14 +11,17 @@ import (
 // a turn is requested, and writes no record.
 
 const (
-	// wokenMax bounds the turns of all partitions for instances that a wake-up has brought into memory. It is above the
-	// number of handlers that may block, so the bound leaves no executor idle.
+	// waitingMax bounds the instances of a kind that sleep in memory, and those that wait there for their first turn after
+	// a start or a wake-up, in all partitions. A smaller burst costs no reads.
+	waitingMax = 8192
+	// wokenMax takes its place for turns while memory is full. It is above the number of handlers that may block, so the
+	// bound leaves no executor idle.
 	wokenMax = 1024
 	wokenMin = 16 // for each partition, so that a load is worth its cost
 	// postponeFor is the time in which a postponed run can be written, and leave memory.
 	postponeFor = time.Second
-	// dueSoon is the time before its work in which an instance stays in memory beside a backlog. Due rows wake in the
-	// order of their times, so it would wait for all of the backlog.
+	// dueSoon is the time before its work in which an instance stays in memory beside a backlog of its kind. Those
+	// due rows wake in the order of their times, so it would wait for all of the backlog.
 	dueSoon = 2 * time.Second
 	// pressedFor is the time for which memory counts as full after the partition has held too much.
 	pressedFor = 10 * time.Second
@@ -25,14 +29,70 @@ const (
 	overfullPause = 4 * time.Second
 )
 
-// backlogShare returns the partition's part of wokenMax.
-func (c *cache) backlogShare() int { return max(wokenMin, wokenMax/c.config.Partitions) }
+// lane is the backlog of a kind in the store: its due rows from a key up to waking.dueFrom. Wake-ups of other kinds pass it.
+type lane struct {
+	kind        string
+	from        string
+	pausedUntil msg.Time // while the partition is overfull
+}
 
-// hasWokenEnough reports whether further instances have to wait in the store.
-func (c *cache) hasWokenEnough() bool { return c.runs.woken >= c.backlogShare() && c.isPressed() }
+// shareOf returns the partition's part of a bound.
+func (c *cache) shareOf(all int) int { return max(wokenMin, all/c.config.Partitions) }
 
-// isPressed reports whether memory is full. Until then, a backlog waits there, where other kinds can pass it.
-func (c *cache) isPressed() bool { return c.now < c.pressedUntil }
+// backlogShare returns the number of turns that the backlog of a kind may have.
+func (c *cache) backlogShare() int {
+	if c.now < c.pressedUntil {
+		return c.shareOf(wokenMax)
+	}
+	return c.shareOf(waitingMax)
+}
+
+// hasWokenEnough reports whether further instances of a kind have to wait in the store.
+func (c *cache) hasWokenEnough(kind string) bool { return c.runs.woken[kind] >= c.backlogShare() }
+
+func hasLane(lanes []lane, kind string) bool {
+	return slices.ContainsFunc(lanes, func(l lane) bool { return l.kind == kind })
+}
+
+// nextLane returns the place of the lane that may be read first, and its time, which is 0 if all wait for turns to end.
+func (c *cache) nextLane() (place int, due msg.Time) {
+	for n, l := range c.lanes {
+		switch {
+		case c.hasWokenEnough(l.kind):
+		case l.pausedUntil <= c.now || !c.isOverfull():
+			return n, atOnce
+		case due == 0 || l.pausedUntil < due:
+			place, due = n, l.pausedUntil
+		}
+	}
+	return place, due
+}
+
+// addLane lets the due rows of a kind after a wake-up wait for their turn.
+func (c *cache) addLane(kind string, after *wakeUp) {
+	l := lane{kind: kind, from: after.After}
+	if len(after.Rows) >= wokenMin {
+		l.pausedUntil = c.now.Add(overfullPause)
+	}
+	c.lanes = append(c.lanes, l)
+}
+
+// openLanes gives a lane to each kind of which a wake-up has left some behind, or has brought enough.
+func (c *cache) openLanes(a *wakeUp) {
+	for _, one := range a.Rows {
+		if kind := one.Ref.Kind; (a.HasMore() || c.hasWokenEnough(kind)) && !hasLane(c.lanes, kind) {
+			c.addLane(kind, a)
+		}
+	}
+}
+
+// advanceLane moves the lane of a wake-up behind the others, or removes it when it has caught up.
+func (c *cache) advanceLane(a *wakeUp) {
+	c.lanes = slices.DeleteFunc(c.lanes, func(l lane) bool { return l.kind == a.lane })
+	if a.HasMore() {
+		c.addLane(a.lane, a)
+	}
+}
 
 // isOverfull reports whether the partition holds much more than it may. With a slow disk, the executors
 // begin runs faster than those can end and leave.
@@ -40,10 +100,10 @@ func (c *cache) isOverfull() bool { return c.usedBytes()/5*4 > c.keptBytes() }
 
 // isDueSoon reports whether an instance stays in memory so that its work need not wait for a backlog.
 func (c *cache) isDueSoon(i *instance, due msg.Time) bool {
-	return (c.isBehind || c.hasWokenEnough()) && due <= c.now.Add(dueSoon) && i.postponedUntil() == 0
+	return due <= c.now.Add(dueSoon) && hasLane(c.lanes, i.ref.Kind) && i.postponedUntil() == 0
 }
 
-// postpone delays the first turn of a run while memory is full of runs that wait for theirs. The run can then leave
+// postpone delays the first turn of a run while many others wait for theirs. The run can then leave
 // memory, as one that sleeps. It reports whether the turn has to wait. The cache may be nil.
 func (c *cache) postpone(i *instance) bool {
 	switch o := i.owned; {
@@ -53,9 +113,10 @@ func (c *cache) postpone(i *instance) bool {
 		return false
 	case i.entries() > 0 || !i.kind.isWorkflow() || i.kind.isForeign() || i.kind.isQueued() || o.workflow.Due > 0:
 		return false
-	case c.runs.opening[i.kind] < c.backlogShare() || !c.isPressed():
+	case c.runs.opening[i.ref.Kind] < c.backlogShare() || c.shelves == nil:
 		return false
 	}
+	c.wantBatch()
 	i.owned.postponed = c.timers.Arm(c.now.Add(postponeFor), func(p *Partition) {
 		if i.isDue() {
 			p.startNext(i)

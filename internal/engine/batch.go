@@ -427,6 +427,8 @@ func (c *cache) noteWritten() {
 		case !i.row.link.Listed():
 		case !i.row.stored:
 			c.deleted = append(c.deleted, i)
+		case c.shelves != nil && i.owned != nil && i.kind.isWorkflow():
+			c.shelve(i)
 		case len(i.fields) > 0 && c.usedBytes() > keep:
 			c.shed(i, keep)
 		}

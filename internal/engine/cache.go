@@ -45,7 +45,8 @@ type cache struct {
 	snapshot        rows.Reader           // nil: none was needed since the last batch was written
 	sample          int                   // see Partition.Sample
 	crowded         bool                  // the disk is full
-	pressedUntil    msg.Time              // see isPressed
+	pressedUntil    msg.Time              // see pressedFor
+	shelves         map[shelfName]*shelf  // nil: nothing leaves memory
 
 	saving
 	paging
@@ -136,6 +137,8 @@ func newCache(p *Partition) *cache {
 	c.RowBytes, c.PageRows = cmp.Or(c.RowBytes, 16<<10), max(cmp.Or(c.PageRows, 512), 2)
 	if c.Budget == nil {
 		c.Budget = rows.Keep(math.MaxInt)
+	} else {
+		c.shelves = map[shelfName]*shelf{}
 	}
 	c.next, c.sent = 1, make([]msg.Number, p.config.Partitions)
 	return c
@@ -290,7 +293,9 @@ func (c *cache) tickDue() msg.Time {
 }
 
 // mayWake reports whether an instance outside of memory may have work. Otherwise wakeDue is 0.
-func (c *cache) mayWake() bool { return c.wakeUp != nil || c.reviewFrom != "" || c.nextDue != 0 }
+func (c *cache) mayWake() bool {
+	return c.wakeUp != nil || c.reviewFrom != "" || c.nextDue != 0 || len(c.lanes) > 0
+}
 
 // mayTend reports whether tend may have work without a command. Otherwise tickDue is 0.
 func (c *cache) mayTend() bool { return c.tending || c.mayWake() }
@@ -335,10 +340,17 @@ func (c *cache) evictInstance(i *instance, keep int) bool {
 	r := i.row
 	c.clock.Remove(&r.link)
 	c.clock.Push(&r.link, i)
-	switch c.shed(i, keep); {
-	case i.recent:
+	c.shed(i, keep)
+	if i.recent {
 		i.recent = false
 		return true
+	}
+	return c.dropIfIdle(i)
+}
+
+// dropIfIdle takes an instance out of memory if the store has all of it, and reports whether it has.
+func (c *cache) dropIfIdle(i *instance) bool {
+	switch r := i.row; {
 	case i.unsaved:
 		c.wanted = true
 		return false
@@ -387,6 +399,7 @@ func (c *cache) drop(i *instance) {
 		c.timers.Disarm(o.ttl)
 		c.timers.Disarm(o.expiry)
 		c.timers.Disarm(o.postponed)
+		o.unshelve()
 		for r := range o.reminders.All() {
 			c.timers.Disarm(r.timer)
 		}

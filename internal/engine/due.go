@@ -19,7 +19,7 @@ import (
 //
 //  1. An instance that will have work without a command has one due row, which is not later than that work.
 //  2. An instance leaves memory only while its due row is in the future. So the due rows of all instances
-//     outside of memory are after dueFrom, and not before nextDue, unless a wake-up is reading them.
+//     outside of memory are after dueFrom, and not before nextDue, unless a wake-up is reading them or a lane has them.
 //  3. While the lifetime of a kind is stale, its due rows may be too late. A review then loads its instances.
 type waking struct {
 	dueFrom    string
@@ -27,8 +27,8 @@ type waking struct {
 	wakeUp     *wakeUp          // nil: none is being loaded
 	left       map[msg.Ref]bool // instances that have left memory since the wake-up began
 	wakeAt     msg.Time         // no wake-up begins earlier
-	isBehind   bool             // the last wake-up has left a backlog in the store
-	wokenAt    msg.Time         // of its end
+	lanes      []lane           // at most one for each kind
+	laneIsNext bool             // lanes and other due rows take turns
 	lifetimes  []lifetime
 	reviewFrom string // the next key of the review; empty: there is none
 }
@@ -75,7 +75,7 @@ func (c *cache) dueOf(i *instance) (due msg.Time) {
 
 func (c *cache) addDueOfRun(i *instance, add func(msg.Time)) {
 	w := i.workflow()
-	if i.isDue() {
+	if i.isDue() && (!w.Scheduled() || i.owesMessages() || i.needsClaim()) { // a delayed start has no turn before its time
 		add(max(dueInput, i.postponedUntil()))
 	}
 	if w.Joined && !w.Status.Ended() && slices.ContainsFunc(w.Callers, func(to msg.ReplyTo) bool { return to.Workflow() }) {
@@ -229,6 +229,7 @@ func (c *cache) beginReview() {
 type wakeUp struct {
 	*Load
 	rows.DuePage
+	lane string // the kind whose lane it reads; empty: none
 }
 
 const (
@@ -244,17 +245,16 @@ func (c *cache) wakeDue() msg.Time {
 	switch {
 	case c.wakeUp != nil && c.wakeUp.IsDone():
 		return atOnce
-	case c.wakeUp != nil, c.runs.isFull(), c.hasWokenEnough(), c.inboxes.asleep.Len() > 0, c.isStalled():
+	case c.wakeUp != nil, c.runs.isFull(), c.inboxes.asleep.Len() > 0, c.isStalled():
 		return 0
 	case c.reviewFrom != "":
 		return max(c.wakeAt, atOnce)
-	case c.nextDue == 0 || c.nextDue == msg.Never:
-		return 0
-	case c.isBehind && c.isOverfull():
-		return max(c.wakeAt, c.wokenAt.Add(overfullPause))
-	default:
-		return max(c.wakeAt, c.nextDue)
 	}
+	_, due := c.nextLane()
+	if due = earlier(due, c.nextDue); due == 0 || due == msg.Never {
+		return 0
+	}
+	return max(c.wakeAt, due)
 }
 
 // isWaking reports whether a wake-up is being loaded.
@@ -272,10 +272,9 @@ func (c *cache) wake() {
 	}
 	a := &wakeUp{DuePage: rows.DuePage{Keys: c.keys, Page: rows.Page{RowsMax: min(wakeRows, c.PageRows)}}}
 	c.wakeUp, c.left = a, map[msg.Ref]bool{}
-	if c.nextDue != 0 && c.nextDue <= c.now {
-		a.Until, c.nextDue = c.now, 0
-		a.RowsMax = min(a.RowsMax, c.backlogShare())
-		a.Load = c.beginLoad(held.NewLoad(c.Source, c.dueFrom, a.ReadDue))
+	if c.chooseDueRows(a) {
+		a.Until, a.RowsMax = c.now, min(a.RowsMax, c.backlogShare())
+		a.Load = c.beginLoad(held.NewLoad(c.Source, a.First, a.ReadDue))
 		return
 	}
 	lifetimes, building, bound := c.lifetimes, c.runIndex.State == runrows.Building, c.bound
@@ -287,6 +286,26 @@ func (c *cache) wake() {
 		return !slices.ContainsFunc(lifetimes, func(l lifetime) bool { return l.stale && l.kind == kind })
 	}
 	a.Load = c.beginLoad(held.NewLoad(c.Source, "", a.Read))
+}
+
+// chooseDueRows gives a wake-up the rows of a lane, or those of the kinds without one. It reports false if none are due.
+func (c *cache) chooseDueRows(a *wakeUp) bool {
+	othersAreDue := c.nextDue != 0 && c.nextDue <= c.now
+	switch place, due := c.nextLane(); {
+	case due == atOnce && (c.laneIsNext || !othersAreDue):
+		l := c.lanes[place]
+		a.lane, a.First, a.End = l.kind, l.from, c.dueFrom
+		a.Skips = func(kind string) bool { return kind != l.kind }
+	case othersAreDue:
+		lanes := slices.Clone(c.lanes) // the load runs beside the loop
+		a.First = c.dueFrom
+		a.Skips = func(kind string) bool { return hasLane(lanes, kind) }
+		c.nextDue = 0
+	default:
+		return false
+	}
+	c.laneIsNext = a.lane == "" && len(c.lanes) > 0
+	return true
 }
 
 // endWakeUp brings the instances of a wake-up into memory. One that has been there meanwhile has a newer row.
@@ -307,10 +326,11 @@ func (c *cache) endWakeUp(a *wakeUp) {
 		c.wakeAt = c.now.Add(wakePause)
 	}
 	switch {
+	case a.lane != "":
+		c.advanceLane(a)
 	case a.Until > 0:
 		c.dueFrom, c.nextDue = a.After, earlier(c.nextDue, a.Next)
-		c.isBehind = len(a.Rows) >= wokenMin && a.Next != 0 && a.Next <= a.Until
-		c.wokenAt = c.now
+		c.openLanes(a)
 	case a.Rest.Kind != "":
 		c.reviewFrom = c.keys.Of(rows.TableInstance, a.Rest)
 	default:

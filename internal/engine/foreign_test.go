@@ -190,7 +190,7 @@ func TestErasedWorkflowTakesOnlyTheInvocationsThatItHasStarted(t *testing.T) {
 			}
 			kind := flow
 			kind.Name, kind.Foreign = invoke.Kind, true
-			r := newRig(t, 4, Limits{}, flow, kind)
+			r := newRig(t, 4, Limits{}, flow, kind).withRoom() // the starter is set only in memory
 			r.program[msg.HandlerRun] = func(t *msg.Turn) *msg.Outcome { return &msg.Outcome{Run: t.Run, Steps: []msg.Step{step}, Ended: true} }
 			want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: child, Handler: msg.HandlerRun, Payload: c.in.Payload(), NotBefore: r.now.Add(time.Hour)}), "")
 			r.instance(child).workflow().Starter = c.starter

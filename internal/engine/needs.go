@@ -23,7 +23,12 @@ func (n *needs) mayMiss(c *msg.Command) bool {
 func (n *needs) of(c *msg.Command) {
 	switch c.Kind {
 	case msg.CommandRequest:
-		n.request(request{Request: c.Request, p: n.p})
+		q := request{Request: c.Request, p: n.p}
+		if c.Shed && !n.p.kinds[q.Target.Kind].isWorkflow() { // neither a repeat nor a refusal reads the entity
+			n.identity(q.Request, q.Handler, q.handler())
+			return
+		}
+		n.request(q)
 	case msg.CommandDeliver:
 		n.message(c.Message)
 	case msg.CommandOutcome:

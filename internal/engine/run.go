@@ -41,8 +41,8 @@ func (r *run) firstInput() *input {
 type runTable struct {
 	slotTable[*run]
 	backlog int
-	woken   int           // runs with that mark
-	opening map[*kind]int // likewise, by kind
+	woken   map[string]int // runs with that mark, by kind
+	opening map[string]int // likewise
 }
 
 // backlogMax bounds the runs whose inputs come from inboxes and timers. After a long stop
@@ -82,14 +82,14 @@ func (t *runTable) remove(id uint64) *run {
 }
 
 func (t *runTable) countMarks(entry *run, by int) {
+	if t.woken == nil {
+		t.woken, t.opening = map[string]int{}, map[string]int{}
+	}
 	if entry.woken {
-		t.woken += by
+		t.woken[entry.target.ref.Kind] += by
 	}
 	if entry.opening {
-		if t.opening == nil {
-			t.opening = map[*kind]int{}
-		}
-		t.opening[entry.target.kind] += by
+		t.opening[entry.target.ref.Kind] += by
 	}
 }
 

@@ -115,7 +115,7 @@ func (a activity) awaitStop(err *msg.Error) {
 	a.scheduleAt(a.p.now.Add(overduePause))
 }
 
-// withdrawTurn takes back the turn of a run that an operator stops, if the node still holds it, as it does after a crash.
+// withdrawTurn takes back the turn of a run that an operator stops, if the node still holds it, after a crash or under overload.
 func (i *instance) withdrawTurn(out *Output) {
 	if l := i.live; l != nil && l.running != nil && l.running.group != nil {
 		out.add(msg.EffectWithdraw).Turn = l.running.group.turn

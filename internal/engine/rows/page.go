@@ -2,6 +2,7 @@ package rows
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -69,15 +70,26 @@ type DuePage struct {
 	Next  msg.Time // of the first due row that it does not have, or 0
 }
 
-// ReadDue reads the due rows from a key on, and their instances.
+// skipsMax bounds the due rows that a page skips, in about a millisecond.
+const skipsMax = 4096
+
+// HasMore reports whether the page has ended before a row that is due.
+func (a *DuePage) HasMore() bool { return a.Next != 0 && a.Next <= a.Until }
+
+// ReadDue reads the due rows from a key on, and their instances. End may be empty.
 func (a *DuePage) ReadDue(r Reader, from string) (_ []byte, _ bool, err error) {
 	defer Catch(&err)
 	a.After = a.Keys.DueFrom(a.Until + 1)
-	Must(r.Scan(from, End(a.Keys.Table(TableDue)), func(key, _ []byte) bool {
+	skipped := 0
+	Must(r.Scan(from, cmp.Or(a.End, End(a.Keys.Table(TableDue))), func(key, _ []byte) bool {
 		due, ref, err := ParseDue(key)
-		if Must(err); due > a.Until || a.IsFull() {
+		if Must(err); due > a.Until || a.IsFull() || skipped == skipsMax {
 			a.After, a.Next = min(a.After, string(key)), due
 			return false
+		}
+		if a.Skips != nil && a.Skips(ref.Kind) {
+			skipped++
+			return true
 		}
 		encoded, found, err := ReadInstance(r, a.Keys.Of(TableInstance, ref))
 		if Must(err); found {

@@ -1,0 +1,67 @@
+package engine
+
+import (
+	"github.com/holdfast-io/holdfast/internal/base/chain"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file takes runs out of memory although there is room (docs/adr/0173). Few runs are read again after their end or
+// while they sleep, so a cache of all of them would only grow with the work, and keep the collector busy.
+
+const (
+	// endedMax bounds the runs of a workflow that stay in memory after their end, in all partitions.
+	endedMax = 1024
+	// sleeperBytesMax is the size above which a sleeping run stays. It would be loaded whole for each of its steps.
+	sleeperBytesMax = 64 << 10
+)
+
+// shelf has the ended or the sleeping runs of a workflow, in the order in which they were last written.
+type shelf struct{ chain.List[*instance] }
+
+type shelfName struct {
+	kind  string
+	ended bool
+}
+
+// shelved is the place of a run on a shelf.
+type shelved struct {
+	on   *shelf
+	link chain.Link[*instance]
+}
+
+// shelve notes that a run has been written, and takes the oldest ones of a full shelf out of memory.
+func (c *cache) shelve(i *instance) {
+	i.owned.unshelve()
+	switch {
+	case i.workflow() != nil && i.workflow().Status.Ended():
+		c.putOnShelf(i, shelfName{i.ref.Kind, true}, c.shareOf(endedMax))
+	case i.postponedUntil() > 0 && c.page == nil:
+		c.dropIfIdle(i)
+	case i.row.due > c.now && i.row.due != msg.Never && i.row.bytes <= sleeperBytesMax:
+		c.putOnShelf(i, shelfName{i.ref.Kind, false}, c.shareOf(waitingMax))
+	}
+}
+
+func (c *cache) putOnShelf(i *instance, name shelfName, room int) {
+	s := c.shelves[name]
+	if s == nil {
+		s = new(shelf)
+		c.shelves[name] = s
+	}
+	i.owned.shelved = &shelved{on: s}
+	s.Push(&i.owned.shelved.link, i)
+	for s.Len() > room && c.page == nil { // a page that is being loaded may have older rows
+		oldest := s.First()
+		oldest.owned.unshelve()
+		if !oldest.unsaved {
+			c.dropIfIdle(oldest) // a busy one returns with its next batch
+		}
+	}
+}
+
+func (o *owned) unshelve() {
+	if s := o.shelved; s != nil {
+		s.on.Remove(&s.link)
+		o.shelved = nil
+	}
+}
