@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/strain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -31,7 +32,7 @@ const (
 func (c *Cluster) Beat(ctx context.Context) (host.Directory, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout+strain.Predicted())
 	defer cancel()
 	stop := c.searchSuccessor(ctx)
 	d, err := c.beat(ctx)

@@ -72,6 +72,7 @@ func Open(ctx context.Context, c Config) (*Replica, error) {
 		return nil, errors.Join(fmt.Errorf("open replica %s: %w", c.Dir, err), r.stop())
 	}
 	r.running.Go(func() { r.end(r.copy.keepFlushing(r.context)) })
+	r.running.Go(r.keepAnnouncing)
 	r.running.Go(r.keepFollowing)
 	r.running.Go(r.keepWarning)
 	r.running.Go(r.keepWatching)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/base/strain"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
@@ -37,6 +38,17 @@ func (n *ClusterNode) setReport(cluster host.Cluster) {
 	if mediator, ok := cluster.(host.Mediator); ok {
 		mediator.SetReport(n.judge.Report())
 	}
+}
+
+// announceStrain tells the others when the work of this process may delay its beats, until the membership ends.
+func (n *ClusterNode) announceStrain() {
+	strain.Watch(n.running, func(silence time.Duration) {
+		n.mu.Lock()
+		n.judge.SetBusy(silence > watch.Silent)
+		n.mu.Unlock()
+		n.setReport(n.config.Cluster)
+		n.hurryBeat()
+	})
 }
 
 func (n *ClusterNode) verdict() fitness.Verdict {

@@ -61,6 +61,7 @@ func (l *Log) tick() {
 	l.clock.ticker.Set(l.config.Heartbeat)
 	l.tickPeers()
 	if l.leader == l.context.Self() {
+		l.excusePeers()
 		l.node.Tick()
 		l.promote()
 		if len(l.batch) > 0 {
@@ -124,7 +125,11 @@ func (l *Log) heard(from replica.ID, m *message) {
 	}
 	fromLeader := from == l.leader && (m.Kind == raftpb.MsgApp || m.Kind == raftpb.MsgHeartbeat)
 	voted := m.Kind == raftpb.MsgVote && l.storage.ballot.Vote == uint64(from)
-	if m.Term == l.storage.ballot.Term && (fromLeader || voted) {
+	switch {
+	case m.Term != l.storage.ballot.Term:
+	case fromLeader:
+		l.heardLeader(m)
+	case voted:
 		l.clock.silent = 0
 	}
 }
@@ -137,6 +142,7 @@ func (l *Log) setLeader(id replica.ID) {
 		l.dropBatch() // the library would forward it, see Propose
 	}
 	l.leader, l.changed = id, true
+	l.patience.granted, l.clock.silent = 0, max(l.clock.silent, 0)
 	if id != 0 {
 		l.clock.silent, l.clock.failures = 0, 0
 		l.context.Note("the leader is %v", id)

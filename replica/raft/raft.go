@@ -87,6 +87,8 @@ type Log struct {
 	reads   reads
 	pace    pace
 
+	patience patience
+
 	batch      []*raftpb.Entry // proposals that wait for batchTimer
 	batchBytes int
 	batchTimer *replica.Timer
@@ -296,7 +298,9 @@ func (l *Log) route(m *raftpb.Message) {
 		l.offerSnapshot(to, messageOf(m))
 	case raftpb.MsgApp:
 		l.sendEntries(to, messageOf(m))
-	case raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp, raftpb.MsgProp, raftpb.MsgReadIndexResp:
+	case raftpb.MsgHeartbeat:
+		l.link.SendNow(to, l.heartbeatOf(m))
+	case raftpb.MsgHeartbeatResp, raftpb.MsgProp, raftpb.MsgReadIndexResp:
 		l.link.SendNow(to, messageOf(m))
 	default:
 		l.link.Send(to, messageOf(m))

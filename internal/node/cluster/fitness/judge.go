@@ -52,12 +52,15 @@ type candidate struct {
 // Join begins a membership, whose links have no past. The caller calls it before the first beat.
 func (j *Judge) Join(self host.NodeID) {
 	j.self = self
-	j.report.lost, j.report.onTrial = nil, nil
+	j.report.lost, j.report.onTrial, j.report.busy = nil, nil, false
 	j.known = map[host.NodeID]*candidate{}
 }
 
 // Report returns the text that this node has to store with its next beat.
 func (j *Judge) Report() string { return j.report.encode() }
+
+// SetBusy notes whether this node may be silent for seconds because its processors are busy.
+func (j *Judge) SetBusy(busy bool) { j.report.busy = busy }
 
 // IsCalm reports whether this node has no fault to report, and no trial.
 func (j *Judge) IsCalm() bool { return j.Report() == wordFirst }
@@ -101,7 +104,7 @@ func (j *Judge) readReports(now time.Duration, d *host.Directory) []*candidate {
 }
 
 func (j *Judge) writeReport(now time.Duration, all []*candidate) {
-	j.report = report{noBucket: j.LacksBucket(j.self), unsteady: j.database.lasts(now)}
+	j.report = report{noBucket: j.LacksBucket(j.self), unsteady: j.database.lasts(now), busy: j.report.busy}
 	for _, c := range all {
 		if c.ID == j.self {
 			continue
@@ -155,7 +158,7 @@ func (v Verdict) judgeNodes(now time.Duration, side []*candidate) {
 //
 // Nodes of all releases hang up on a node that they have declared dead. In an outage of the database they stay connected.
 func (j *Judge) Stranded(now, beatAge time.Duration) bool {
-	if beatAge <= watch.Silent || j.reachesAll() {
+	if beatAge <= watch.Silent || j.report.busy && beatAge <= watch.SilentBusy || j.reachesAll() {
 		j.looks = 0
 		return false
 	}

@@ -1,12 +1,17 @@
 package fitness
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
+)
 
 // report is the content of host.Node.Report. It names other nodes by host.NodeID.String.
 type report struct {
 	lost     []string // nodes that beat, and to which there is no connection
 	onTrial  []string // nodes that were lost, and are connected again
 	noBucket bool
+	busy     bool // see watch.WordBusy
 	unsteady bool // the node's link to the database is on trial
 }
 
@@ -26,6 +31,9 @@ func (r *report) encode() string {
 	words := []string{wordFirst}
 	if r.noBucket {
 		words = append(words, wordNoBucket)
+	}
+	if r.busy {
+		words = append(words, watch.WordBusy)
 	}
 	if r.unsteady {
 		words = append(words, wordUnsteady)
@@ -48,6 +56,8 @@ func decode(text string) (r report) {
 			r.onTrial = append(r.onTrial, name)
 		case wordNoBucket:
 			r.noBucket = true
+		case watch.WordBusy:
+			r.busy = true
 		case wordUnsteady:
 			r.unsteady = true
 		}

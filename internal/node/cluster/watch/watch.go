@@ -1,6 +1,8 @@
 package watch
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -22,10 +24,15 @@ const (
 	// Silent is the time without a beat after which a node is dead although the database
 	// still has its session: the machine or the network failed.
 	Silent = 5 * time.Second
+	// SilentBusy takes its place for a node that has reported WordBusy. Its work would overwhelm the next owner, too.
+	SilentBusy = 30 * time.Second
 	// gapMax is the longest time between two beats of this node for which it has seen all
 	// beats of others.
 	gapMax = time.Second
 )
+
+// WordBusy is in host.Node.Report while the node's own goroutines may delay its beats.
+const WordBusy = "busy"
 
 // Watch remembers the beats of other nodes. The zero value has seen none.
 type Watch struct {
@@ -76,6 +83,9 @@ func (w *Watch) Miss() {
 func patience(node *host.Node, b beat) time.Duration {
 	if !node.Connected && b.changed {
 		return Gone
+	}
+	if node.Connected && slices.Contains(strings.Fields(node.Report), WordBusy) {
+		return SilentBusy
 	}
 	return Silent
 }

@@ -1,0 +1,97 @@
+// Package strain predicts how long a process may be silent because its goroutines wait for the processors. A node
+// announces that time, so that the others do not take it for dead (docs/adr/0174).
+//
+// Invariants:
+//
+//  1. The prediction is zero, unless goroutines of this process have kept another one waiting. A pause of an
+//     idle process predicts nothing.
+//  2. It is at most Max, and ends a few seconds after the last long wait.
+package strain
+
+import (
+	"context"
+	"runtime"
+	"runtime/metrics"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+)
+
+// Max bounds the prediction, and so the additional pause if a strained node does die.
+const Max = 30 * time.Second
+
+const (
+	lookEvery = 50 * time.Millisecond
+	// sliceMax is the longest time for which Go lets a goroutine run while others wait.
+	sliceMax = 20 * time.Millisecond
+	// harmless is the wait with which the few hops of a heartbeat are still in time.
+	harmless = 3 * sliceMax
+	// margin allows for those hops, and for a wait that grows several times before the next look has ended.
+	margin = 24
+	// memory bridges the gaps between the waves of work that begins in steps.
+	memory = 2 * time.Second
+)
+
+// Watch calls changed with each new prediction, until ctx ends.
+func Watch(ctx context.Context, changed func(silence time.Duration)) {
+	if InVirtualTime() {
+		<-ctx.Done()
+		return
+	}
+	defer latest.Store(0)
+	watch(ctx, look, func(silence time.Duration) {
+		latest.Store(int64(silence))
+		changed(silence)
+	})
+}
+
+// latest belongs to the process, as its scheduler does.
+var latest atomic.Int64
+
+// Predicted returns the prediction of a running Watch, or zero. A timeout that adds it does not blame a partner for
+// the delays of this process.
+func Predicted() time.Duration { return time.Duration(latest.Load()) }
+
+func watch(ctx context.Context, predict func() time.Duration, changed func(time.Duration)) {
+	var predicted time.Duration
+	var since time.Time
+	for retry.Sleep(ctx, lookEvery) {
+		silence := predict()
+		if silence < predicted && time.Since(since) < memory {
+			continue
+		}
+		if silence != predicted {
+			changed(silence)
+		}
+		predicted, since = silence, time.Now()
+	}
+}
+
+// look lets all other goroutines run, and returns the prediction.
+func look() time.Duration {
+	samples := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}, {Name: "/sched/gomaxprocs:threads"}}
+	metrics.Read(samples)
+	began := time.Now()
+	runtime.Gosched()
+	return silenceAfter(time.Since(began), int(samples[0].Value.Uint64()/samples[1].Value.Uint64()))
+}
+
+// silenceAfter returns the prediction after a wait behind some goroutines for each processor.
+func silenceAfter(wait time.Duration, ahead int) time.Duration {
+	longest := sliceMax * time.Duration(ahead)
+	switch {
+	case min(wait, longest) <= harmless:
+		return 0
+	case wait > longest/4: // they compute, and hundreds more may end their waits and join them at any moment
+		return Max
+	}
+	return min(margin*wait, Max)
+}
+
+// InVirtualTime reports whether the caller is in a bubble of testing/synctest, whose clock has no monotonic reading.
+// Computing takes no time there, so there is nothing to measure.
+func InVirtualTime() bool {
+	now := time.Now()
+	return now == now.Round(0) //nolint:staticcheck // Equal would ignore the monotonic reading
+}
