@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/byname"
+	"github.com/holdfast-io/holdfast/internal/base/strain"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
@@ -169,7 +170,7 @@ func (c *Config) activityConfig(p program.Program) activity.Config {
 
 // newGate returns the gate of a node, or nil in virtual time.
 func (c *Config) newGate() *pace.Gate {
-	if pace.InVirtualTime() {
+	if strain.InVirtualTime() {
 		return nil
 	}
 	return pace.NewGate(c.Program.Describe().Kinds, runtime.GOMAXPROCS(0), c.Logger)
@@ -388,7 +389,8 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 		}
 	}
 	for _, turn := range o.Withdrawn {
-		g.search.withdrawTurn(turn)
+		g.search.withdrawTurn(turn.Input)
+		g.executors.Withdraw(turn.Partition, turn.Run)
 	}
 	for _, b := range o.Probes {
 		if b.Novel {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/executor"
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -171,7 +172,7 @@ func (s *search) withdrawTurn(turn msg.Fingerprint) {
 	s.mu.Unlock()
 	if waiting != nil {
 		t := waiting.Value.Turn
-		waiting.Value.group.driver.Command(t.Partition, t.Ended(&msg.Outcome{Run: t.Run, Fault: "the turn was withdrawn", Passing: true}))
+		waiting.Value.group.driver.Command(t.Partition, t.Ended(executor.Withdrawn(t)))
 	}
 }
 

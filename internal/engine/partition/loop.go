@@ -94,17 +94,24 @@ type Answer struct {
 	Reply  msg.Reply
 }
 
+// Withdrawal names a turn that need not begin. It has no pointer, because the partition may reuse the turn.
+type Withdrawal struct {
+	Input     msg.Fingerprint
+	Partition msg.Partition
+	Run       uint64
+}
+
 // Output is the result of one turn of a loop. The next turn reuses it.
 type Output struct {
 	Turns      []*msg.Turn // handlers to run
 	Routed     []Routed
-	Departing  []Routed          // commands for other log groups; the records that cause them are durable, unless Tied
-	Answers    []Answer          // replies to send
-	Reports    []msg.Reply       // parked entities and dead letters, for operators
-	Tasks      []*msg.TaskRun    // activities to run; the records that ask for them are durable
-	Interrupts []*msg.TaskRun    // activities to interrupt, after Tasks have begun; they may have ended
-	Withdrawn  []msg.Fingerprint // of turns that need not begin, after Turns
-	Probes     []*msg.Probe      // for the node or its runners of attempts, after Tasks
+	Departing  []Routed       // commands for other log groups; the records that cause them are durable, unless Tied
+	Answers    []Answer       // replies to send
+	Reports    []msg.Reply    // parked entities and dead letters, for operators
+	Tasks      []*msg.TaskRun // activities to run; the records that ask for them are durable
+	Interrupts []*msg.TaskRun // activities to interrupt, after Tasks have begun; they may have ended
+	Withdrawn  []Withdrawal   // after Turns
+	Probes     []*msg.Probe   // for the node or its runners of attempts, after Tasks
 	Slices     []Slice
 	Published  []host.Checkpoint // checkpoints to publish: complete, and durable at their ends
 	Appended   bool              // the committer has work: new records, or a wait for older ones
@@ -522,7 +529,7 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 	case msg.EffectInterrupt:
 		l.interruptTask(e.Task)
 	case msg.EffectWithdraw:
-		l.out.Withdrawn = append(l.out.Withdrawn, e.Turn.Fingerprint())
+		l.out.Withdrawn = append(l.out.Withdrawn, Withdrawal{e.Turn.Fingerprint(), m.id, e.Turn.Run})
 	}
 	return 0
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/strain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 	"github.com/holdfast-io/holdfast/internal/node/pace"
@@ -46,7 +47,7 @@ func (c Config) withDefaults() Config {
 	if c.Processors == 0 {
 		c.Processors = runtime.GOMAXPROCS(0)
 	}
-	if c.Lag == nil && !pace.InVirtualTime() {
+	if c.Lag == nil && !strain.InVirtualTime() {
 		c.Lag = pace.Lag
 	}
 	if c.LeftBehindMax == 0 {
@@ -126,6 +127,7 @@ func (p *Pool) queue(s *Scope, r *msg.TaskRun) {
 	a.ctx.pool = p
 	p.attempts[r.ID()] = a
 	s.attempts++
+	l.noteRun(a)
 	l.waiting.Push(&a.link, a, r)
 	p.listReady(l)
 }

@@ -50,6 +50,7 @@ type attempt struct {
 	lost        string      // why its context has ended; empty: it has not
 	leaveAt     time.Time   // when a lost attempt is left behind
 	interrupted bool
+	runNumber   int           // see line.noteRun
 	lookedAt    time.Duration // pacer.lookedAt when it began
 	leaving     bool          // it was left behind, and look has not passed on its outcome yet
 	returned    bool          // while it was leaving

@@ -21,6 +21,8 @@ type line struct {
 	paced   bool // window counts
 	watched bool // the line is in pacer.lines
 	window  pace.Window
+	runs    int // see noteRun
+	lastRun string
 }
 
 // hasRoom reports whether another attempt may run.

@@ -40,7 +40,7 @@ func (p *Pool) newLine(name string, limit int, remote bool) *line {
 // keepsPace reports whether the processors have room for another attempt of a line. The caller holds the lock.
 func (p *Pool) keepsPace(l *line) bool {
 	running := l.running.Len()
-	if !l.paced || l.window.IsFew(running) && l.window.HasRoom(running) {
+	if !l.paced || p.isHarmless(l) && l.window.HasRoom(running) {
 		return true
 	}
 	now := time.Since(p.pacer.origin)
@@ -56,6 +56,28 @@ func (p *Pool) keepsPace(l *line) bool {
 		go p.watchLag()
 	}
 	return (l.window.HasRoom(running) || p.isUrgent(l)) && now-p.pacer.lookedAt < lookOverdue
+}
+
+// isHarmless reports whether a line needs no watching. The first attempts of several long lines count together.
+func (p *Pool) isHarmless(l *line) bool {
+	return l.window.IsFew(p.running) || l.window.IsFew(l.running.Len()+l.waiting.Len()-1) || l.running.Len() == 0
+}
+
+// computing returns the number of running attempts if they seem to compute, and otherwise 0.
+func (l *line) computing() int {
+	if !l.window.HasShrunk() {
+		return 0
+	}
+	return l.running.Len()
+}
+
+// noteRun numbers the run of an attempt that is queued. The attempts of a fan-out come in a row.
+func (l *line) noteRun(a *attempt) {
+	if l.lastRun != a.run.Target.Key {
+		l.lastRun = a.run.Target.Key
+		l.runs++
+	}
+	a.runNumber = l.runs
 }
 
 // isUrgent reports whether the next attempt could miss its deadline merely because its window has not grown yet.
@@ -79,17 +101,21 @@ func (p *Pool) observe(lag time.Duration) (pause time.Duration) {
 	p.pacer.lookedAt = now
 	pause = lookEvery
 	var behind []string
+	computing := 0
+	for _, l := range p.pacer.lines {
+		computing += l.computing()
+	}
 	for _, l := range p.pacer.lines {
 		waiting := p.countPaced(l)
-		l.window.Observe(pace.Look{Now: now, Lag: lag, Running: l.running.Len(), Waiting: waiting})
+		l.window.Observe(pace.Look{Now: now, Lag: lag, Running: l.running.Len(), Waiting: waiting, Rivals: computing - l.computing()})
 		if !l.window.IsSettled() {
 			p.pacer.neededAt = now
 		}
 		if waiting > 0 {
 			pause = lookEveryHeld
 		}
-		if l.window.IsBehind() && l.waiting.First().holdsUpRun() {
-			behind = append(behind, l.waiting.First().run.Target.Kind)
+		if first := l.waiting.First(); waiting > 0 && l.window.IsBehind(min(waiting, l.runs-first.runNumber)) && first.holdsUpRun() {
+			behind = append(behind, first.run.Target.Kind)
 		}
 	}
 	p.config.Gate.SetPaced(behind)

@@ -112,11 +112,12 @@ type executor struct {
 	ending sync.Mutex    // held to clear began, and by the watchdog to read the turn of a running handler
 
 	// Under the pool's lock.
-	turn   *msg.Turn   // the current or last one
-	timed  *pace.Inlet // that wants the time of the turn; may be nil
-	warned bool        // a warning was logged for the turn
-	gone   bool        // the turn was abandoned
-	off    bool        // the executor ends when its handler returns
+	turn      *msg.Turn   // the current or last one
+	timed     *pace.Inlet // that wants the time of the turn; may be nil
+	withdrawn bool        // the turn must not begin
+	warned    bool        // a warning was logged for the turn
+	gone      bool        // the turn was abandoned
+	off       bool        // the executor ends when its handler returns
 
 	left chan struct{} // closed when the goroutine ends
 }
@@ -296,6 +297,10 @@ func (p *Pool) run(e *executor) {
 		if t == nil {
 			return
 		}
+		if e.withdrawn {
+			p.config.Done(t, Withdrawn(t), false)
+			continue
+		}
 		if t.Mode == msg.ModeWorkflow {
 			p.advanceTime(t)
 		}
@@ -360,6 +365,7 @@ func (p *Pool) next(e *executor) *msg.Turn {
 	for !e.off && !p.closed {
 		if p.queue.Len() > 0 {
 			e.turn, e.timed = p.queue.pop()
+			e.withdrawn = p.queue.withdrawn != nil && p.queue.takeWithdrawal(e.turn)
 			e.warned = false
 			e.over.Store(false)
 			p.waiting.Store(int32(p.queue.Len()))

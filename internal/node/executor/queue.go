@@ -47,6 +47,9 @@ type queue struct {
 	origin time.Time
 	kinds  byname.Table[*kindQueue]
 	length int
+	held   int // turns that the gate keeps
+
+	withdrawn map[turnID]bool // see Pool.Withdraw
 
 	current *kindQueue             // nil: no turn waits
 	others  fifo.Queue[*kindQueue] // with turns
@@ -67,6 +70,7 @@ type kindQueue struct {
 
 type queued struct {
 	turn  *msg.Turn
+	inlet *pace.Inlet   // that hears of it; may be nil
 	since time.Duration // 0: its wait is not measured
 }
 
@@ -83,21 +87,20 @@ func (q *queue) of(kind string) *kindQueue {
 	return k
 }
 
-// counts reports whether the inlet of a kind hears of a turn.
-func (k *kindQueue) counts(t *msg.Turn) bool {
-	return k.inlet != nil && (t.Awaited || t.Mode == msg.ModeWorkflow)
-}
-
 // push adds a turn. Unless later is nil, the gate may keep the turn, and give it to later.
 func (q *queue) push(t *msg.Turn, later pace.Executors) {
 	k, c := q.of(t.Message.Target.Kind), classOf(t)
-	entry := queued{turn: t}
-	if k.counts(t) {
-		if c == backlog && later != nil && k.inlet.Hold(later, t) {
+	if later == nil {
+		q.held--
+	}
+	entry := queued{turn: t, inlet: k.inlet.Of(t)}
+	if entry.inlet != nil {
+		if c == backlog && later != nil && entry.inlet.Hold(later, t) {
+			q.held++
 			return
 		}
 		k.pushed++
-		if k.inlet.Queued(t) >= pace.FewTurns && k.pushed%timedEvery == 0 {
+		if entry.inlet.Queued(t) >= pace.FewTurns && k.pushed%timedEvery == 0 {
 			entry.since = q.now()
 		}
 	}
@@ -126,10 +129,10 @@ func (q *queue) pop() (t *msg.Turn, timed *pace.Inlet) {
 		}
 	}
 	if next.since > q.blockedAt {
-		k.inlet.Waited(q.now() - next.since)
+		next.inlet.Waited(q.now() - next.since)
 	}
-	if k.counts(next.turn) && k.inlet.Taken() {
-		timed = k.inlet
+	if next.inlet != nil && next.inlet.Taken() {
+		timed = next.inlet
 	}
 	return next.turn, timed
 }

@@ -11,6 +11,17 @@ import (
 // from giving up, so only a lapse shows whether they are still needed.
 const lapseAfter = 5
 
+const (
+	// A flood is so many callers that give up, each within floodGap of the last. They may have spent most of their time in
+	// the queues of the network, so their deadlines count as their patience, up to floodPatience.
+	floodCallers  = 256
+	floodGap      = time.Second
+	floodPatience = 5 * time.Second
+	// floodFactor makes the shedding of a flood earlier and longer. Each caller that gives up closes its connection, and
+	// new connections alone can take all processors.
+	floodFactor = 4
+)
+
 // callLine has the held calls of a kind. Each has a caller that waits, which bounds their number.
 //
 // In the order of arrival, a line that is too long serves each caller just after it has left. So once a caller has given
@@ -19,9 +30,13 @@ type callLine struct {
 	fresh, passed chain.List[*call] // in the order of arrival
 	byKey         map[string]*chain.List[*call]
 	byWaiter      map[msg.Waiter]*call // of all kinds
+	areReads      bool                 // they repeat nothing, and need no order
 
 	patience            time.Duration // longest wait after which a caller has given up
 	gaveUpAt, shedUntil time.Duration
+	leftAt              time.Duration
+	left                int  // callers that have given up in a row
+	isFlood             bool // until the line is empty
 	shedCount           uint64
 }
 
@@ -107,7 +122,14 @@ func (l *callLine) giveUp(c *call, now time.Duration) {
 	l.remove(c)
 	waited := now - c.since
 	if !l.isShedding(now) {
-		l.patience = 0
+		l.patience, l.isFlood = 0, false
+	}
+	if now-l.leftAt > floodGap {
+		l.left = 0
+	}
+	l.left, l.leftAt = l.left+1, now
+	if l.left >= floodCallers {
+		l.isFlood, waited = true, max(waited, min(c.limit, floodPatience))
 	}
 	if waited >= l.patience/2 { // a much hastier caller says nothing about the others
 		l.patience = max(l.patience, waited)
@@ -115,17 +137,27 @@ func (l *callLine) giveUp(c *call, now time.Duration) {
 	}
 }
 
-func (l *callLine) shed(now time.Duration) {
-	for c := l.fresh.First(); c != nil && l.isShedding(now) && now-c.since > l.patience/4; c = l.fresh.First() {
+func (l *callLine) shed(now time.Duration, out *released) {
+	l.isFlood = l.isFlood && l.len() > 0
+	after, lasts := l.patience/4, lapseAfter*l.patience
+	if l.isFlood {
+		after, lasts = after/floodFactor, lasts*floodFactor
+	}
+	for c := l.fresh.First(); c != nil && l.isShedding(now) && now-c.since > after; c = l.fresh.First() {
 		if c.limit == 0 || c.limit >= l.outlasted() {
 			l.fresh.Remove(&c.link)
 			c.list = &l.passed
 			l.passed.Push(&c.link, c)
 			continue
 		}
-		l.releaseKey(c.request.Target.Key, c) // it may repeat one of those
-		l.send(c, true)
+		if l.areReads {
+			l.remove(c)
+			out.refused = append(out.refused, c.waiter)
+		} else {
+			l.releaseKey(c.request.Target.Key, c) // it may repeat one of those
+			l.send(c, true)
+		}
 		l.shedCount++
-		l.shedUntil = min(now+l.patience, l.gaveUpAt+lapseAfter*l.patience)
+		l.shedUntil = min(now+l.patience, l.gaveUpAt+lasts)
 	}
 }

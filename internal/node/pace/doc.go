@@ -4,12 +4,12 @@
 // Invariants:
 //
 //  1. Each held turn is released once. So is each held call, unless its caller leaves.
-//  2. The requests of one key reach their partition in the order of their arrival. Only reads pass.
+//  2. The requests of one key reach their partition in the order of their arrival. Reads have an order of their own.
 //  3. Until a caller gives up at the gate, the gate sheds nothing and keeps the order of a kind's calls. Shedding ends
 //     a bounded time after the last caller has given up.
 //  4. A call without a deadline is never shed. Others pass it only for a bounded time.
 //  5. The calls, starts and wake-ups of each kind advance, however busy the node is.
 //  6. A window grows without a bound while its attempts only wait, and always has room for one on each processor.
 //
-// The package stores nothing and replies to no call: only the partition knows whether a shed call is a repeat.
+// The package stores nothing and refuses only reads: just the partition knows whether another shed call is a repeat.
 package pace

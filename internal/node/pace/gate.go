@@ -42,6 +42,10 @@ func NewGate(kinds []msg.Kind, processors int, logger *slog.Logger) *Gate {
 	for _, k := range kinds {
 		if !k.Hidden() && !k.Foreign && !k.Prompt {
 			l := newInlet(g, &k)
+			if !l.isWorkflow {
+				l.reads = newInlet(g, &k)
+				l.reads.calls.areReads = true
+			}
 			g.inlets.Set(k.Name, l)
 			g.all = append(g.all, l)
 		}
@@ -78,13 +82,20 @@ func (g *Gate) Take(to Loops, p msg.Partition, c *msg.Command, now msg.Time) boo
 	}
 	r := c.Request
 	l := g.inlets.Get(r.Target.Kind)
-	if l == nil || !l.closed.Load() || r.Operation == msg.OperationPeek || l.modes[r.Handler] == msg.ModeRead {
+	if l == nil {
+		return false
+	}
+	mode := l.modes[r.Handler]
+	waits := r.Operation == msg.OperationCall && (mode == msg.ModeUpdate || mode == msg.ModeWorkflow)
+	if mode == msg.ModeRead {
+		l, waits = l.reads, r.Operation == msg.OperationCall || r.Operation == msg.OperationPeek
+	}
+	if l == nil || !l.closed.Load() {
 		return false
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	mode := l.modes[r.Handler]
-	if !l.closed.Load() || r.Operation != msg.OperationCall || mode != msg.ModeUpdate && mode != msg.ModeWorkflow || g.calls[c.Waiter] != nil {
+	if !l.closed.Load() || !waits || g.calls[c.Waiter] != nil {
 		l.calls.releaseKey(r.Target.Key, nil)
 		return false
 	}
@@ -156,6 +167,9 @@ func (g *Gate) release() {
 		for _, t := range out.turns {
 			t.to.Release(t.turn)
 		}
+		for _, w := range out.refused {
+			w.Answer(msg.Reply{Err: msg.Overloaded()})
+		}
 		for _, s := range out.warnings {
 			g.logger.Warn("overloaded: new work waits, and calls that would miss their deadlines may be refused",
 				"kind", s.Kind, "held_calls", s.Calls, "held_runs", s.Runs, "shedding", s.Shedding)
@@ -166,6 +180,7 @@ func (g *Gate) release() {
 // released has the results of a look that are passed on without the lock.
 type released struct {
 	turns    []heldTurn
+	refused  []msg.Waiter // of reads
 	warnings []Stats
 }
 
@@ -207,7 +222,14 @@ func (g *Gate) Stats() (list []Stats) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, l := range g.all {
-		list = append(list, l.stats(g.now()))
+		s := l.stats(g.now())
+		if l.reads != nil {
+			reads := l.reads.stats(g.now())
+			s.Calls += reads.Calls
+			s.Shed += reads.Shed
+			s.Shedding = s.Shedding || reads.Shedding
+		}
+		list = append(list, s)
 	}
 	return list
 }

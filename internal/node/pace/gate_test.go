@@ -20,6 +20,7 @@ const capacity = 1000 // turns a second
 type node struct {
 	*pace.Gate
 	inlet   *pace.Inlet
+	handler string // that stream calls
 	turns   chan queuedTurn
 	callers sync.WaitGroup
 
@@ -41,7 +42,7 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 	synctest.Test(t, func(t *testing.T) {
 		kind := msg.Kind{Name: "order", Handlers: []msg.Handler{{Name: "add", Mode: msg.ModeUpdate}, {Name: "get", Mode: msg.ModeRead}}}
 		n := &node{Gate: pace.NewGate([]msg.Kind{kind}, 1, slog.New(slog.DiscardHandler)), turns: make(chan queuedTurn, 1<<16), counts: map[string]int{}}
-		n.inlet = n.Inlet(kind.Name)
+		n.inlet, n.handler = n.Inlet(kind.Name), "add"
 		var working sync.WaitGroup
 		working.Go(n.work)
 		test(t, n)
@@ -132,7 +133,9 @@ func (n *node) send(r *msg.Request, patience time.Duration, tells bool) (wait fu
 // stream sends calls whose callers leave after two seconds, and returns the results of that time.
 func (n *node) stream(rate, seconds int, tells bool) map[string]int {
 	for range rate * seconds {
-		wait := n.send(update(time.Now().UnixNano()), 2*time.Second, tells)
+		r := update(time.Now().UnixNano())
+		r.Handler = n.handler
+		wait := n.send(r, 2*time.Second, tells)
 		n.callers.Go(func() { n.count(wait()) })
 		time.Sleep(time.Second / time.Duration(rate))
 	}
@@ -251,15 +254,6 @@ func TestPacedKindTricklesWhileReadsPassAndStopReleasesAll(t *testing.T) {
 		n.Stop()
 		if len(n.arrived) != 101 || !n.IsOpen() {
 			t.Errorf("%d requests have arrived after Stop, want 101", len(n.arrived))
-		}
-	})
-}
-
-func TestVirtualTimeIsRecognised(t *testing.T) {
-	outside := pace.InVirtualTime()
-	synctest.Test(t, func(t *testing.T) {
-		if inside := pace.InVirtualTime(); outside || !inside {
-			t.Errorf("got %v outside of a bubble and %v inside", outside, inside)
 		}
 	})
 }

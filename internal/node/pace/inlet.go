@@ -27,10 +27,13 @@ const (
 	updateTime = 10 * time.Millisecond
 	// comingHalfLife is the time after which half of the released calls without a turn are taken to need none, as repeats do.
 	comingHalfLife = 100 * time.Millisecond
+	comingLooks    = 8 // at least as many lie in that time, because each hop of a call can take a round
 	// debtLooks bounds the looks that make up for a wave of turns. Runs advance in waves, one for each write of the log.
 	debtLooks = 16
 	// burstMax bounds the work of a look for each processor: a loop takes as many commands in a turn.
 	burstMax = 256
+	// burstMin takes its place while callers give up and looks are rare.
+	burstMin = 16
 
 	// Without any room, a little work begins after these times, so that none starves.
 	trickleEvery      = 25 * time.Millisecond
@@ -41,12 +44,14 @@ const (
 )
 
 // Inlet is the part of a gate for one kind. Executors report to it the turns that its work causes: those of calls
-// at an entity, and all turns of a workflow.
+// at an entity, and all turns of a workflow. The reads of an entity have an inlet of their own, so they pass its updates.
 type Inlet struct {
 	gate       *Gate
 	kind       string
 	modes      map[string]msg.Mode // by handler
 	isWorkflow bool
+	reads      *Inlet // nil: this is one, or that of a workflow
+	probeEvery uint32 // calls
 
 	queued  atomic.Int32 // turns that wait for an executor
 	taken   atomic.Int32 // since the last look
@@ -55,7 +60,7 @@ type Inlet struct {
 	active  atomic.Bool  // runs are held
 	closed  atomic.Bool  // calls are held, too
 
-	passed  atomic.Uint32 // calls of a workflow that were not held
+	passed  atomic.Uint32 // calls that were not held
 	probing atomic.Bool
 
 	// Under the gate's lock.
@@ -67,6 +72,7 @@ type Inlet struct {
 	released      int // by the last look
 	coming        int // released calls without a turn so far; they may wait for the store
 	halvedAt      time.Duration
+	looks         int // since then
 	lookedAt      time.Duration
 	releasedAt    time.Duration
 	busyAt        time.Duration // when work was last left waiting
@@ -85,7 +91,10 @@ type heldTurn struct {
 
 func newInlet(g *Gate, k *msg.Kind) *Inlet {
 	l := &Inlet{gate: g, kind: k.Name, modes: map[string]msg.Mode{}, calls: newCallLine(g.calls), burst: manyTurns}
-	l.isWorkflow = k.Form == msg.FormWorkflow
+	l.isWorkflow, l.probeEvery = k.Form == msg.FormWorkflow, burstMax
+	if l.isWorkflow {
+		l.probeEvery = manyTurns
+	}
 	l.cost.Store(int64(turnTime))
 	for _, h := range k.Handlers {
 		l.modes[h.Name] = h.Mode
@@ -96,20 +105,31 @@ func newInlet(g *Gate, k *msg.Kind) *Inlet {
 	return l
 }
 
+// Of returns the inlet of a kind that hears of a turn, or nil. The inlet may be nil.
+func (l *Inlet) Of(t *msg.Turn) *Inlet {
+	switch {
+	case l == nil, t.Awaited, t.Mode == msg.ModeWorkflow:
+		return l
+	case t.Waiter != nil:
+		return l.reads
+	}
+	return nil
+}
+
 // Queued counts a turn that waits for an executor, and returns their number.
 func (l *Inlet) Queued(t *msg.Turn) int32 {
 	switch {
-	case !t.Awaited:
+	case l.isWorkflow && !t.Awaited:
 	case l.closed.Load():
 		l.arrived.Add(1)
-	case l.isWorkflow && l.passed.Add(1)%manyTurns == 0 && !l.probing.Swap(true):
+	case l.passed.Add(1)%l.probeEvery == 0 && !l.probing.Swap(true):
 		go l.probe(l.passed.Load())
 	}
 	return l.queued.Add(1)
 }
 
-// probe closes the inlet if many runs begin during a long lag. A node with many log groups has so many executors that
-// its work waits in the queues of Go's scheduler, and not in theirs.
+// probe closes the inlet if many calls begin during a long lag. With many connections or log groups, work waits in the
+// queues of Go's scheduler and of the loops, and not in those of the executors.
 func (l *Inlet) probe(passed uint32) {
 	defer l.probing.Store(false)
 	if l.gate.lag(0) > manyTurnsDelay && l.passed.Load()-passed > manyTurns {
@@ -181,7 +201,7 @@ func (l *Inlet) held() int { return l.calls.len() + l.starts.Len() + l.wakes.Len
 
 // look releases the work for which there is room, and opens the inlet when none has had to wait for a while.
 func (l *Inlet) look(now time.Duration, quiet bool, out *released) {
-	l.calls.shed(now)
+	l.calls.shed(now, out)
 	room := l.room(now, quiet)
 	l.lookedAt = now
 	for l.released = 0; l.released < room && l.held() > 0; {
@@ -233,20 +253,24 @@ func (l *Inlet) room(now time.Duration, quiet bool) int {
 
 // budget returns the number of turns that fit between two looks.
 func (l *Inlet) budget(now time.Duration) int {
-	share := updateTime
+	share, most := updateTime, burstMax
+	if l.calls.isShedding(now) && now-l.lookedAt > manyTurnsDelay { // each hop of a served call takes such a round
+		most = burstMin
+	}
 	if l.isWorkflow {
 		share = min(max(turnTime, (now-l.lookedAt)/turnParts), turnTimeMax)
 		if l.calls.isShedding(now) { // larger batches serve more callers, and the served ones have most of their time left
 			share *= 2
 		}
 	}
-	return l.gate.processors * min(max(1, int(int64(share)/l.cost.Load())), burstMax)
+	return l.gate.processors * min(max(1, int(int64(share)/l.cost.Load())), most)
 }
 
 func (l *Inlet) countComing(now time.Duration) {
 	l.coming = max(l.coming-int(l.arrived.Swap(0)), 0)
-	if now-l.halvedAt >= comingHalfLife {
-		l.coming, l.halvedAt = l.coming/2, now
+	l.looks++
+	if now-l.halvedAt >= comingHalfLife && l.looks >= comingLooks {
+		l.coming, l.halvedAt, l.looks = l.coming/2, now, 0
 	}
 }
 
@@ -271,14 +295,14 @@ func (l *Inlet) releaseNext(now time.Duration, out *released) int {
 }
 
 func (l *Inlet) noteWaiting(now time.Duration, out *released) {
+	if l.calls.len() > 0 || l.calls.isShedding(now) {
+		l.callsBusyAt = now
+	}
 	if l.held() == 0 {
 		l.waitsSince = 0
 		return
 	}
 	l.busyAt = now
-	if l.calls.len() > 0 {
-		l.callsBusyAt = now
-	}
 	if l.waitsSince == 0 {
 		l.waitsSince = now
 	}

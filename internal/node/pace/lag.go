@@ -31,10 +31,3 @@ func giveWay() time.Duration {
 	runtime.Gosched()
 	return time.Since(began)
 }
-
-// InVirtualTime reports whether the caller is in a bubble of testing/synctest, whose clock has no monotonic reading.
-// Computing takes no time there, so pacing would only delay the work of a test.
-func InVirtualTime() bool {
-	now := time.Now()
-	return now == now.Round(0) //nolint:staticcheck // Equal would ignore the monotonic reading
-}

@@ -35,6 +35,7 @@ type Window struct {
 	round      round
 	last       Look
 	heldAt     time.Duration
+	movedAt    time.Duration // when an attempt has last begun or ended
 
 	// The smallest window rests between attempts. Other work then runs, and shows its own lag.
 	resting  int // looks that remain
@@ -48,6 +49,7 @@ type Look struct {
 	Now, Lag time.Duration
 	Running  int
 	Waiting  int // attempts that no other limit holds back
+	Rivals   int // running attempts of other activities that seem to compute
 }
 
 // round sums up the looks since the last decision.
@@ -70,7 +72,10 @@ func (w *Window) HasRoom(running int) bool {
 }
 
 // Begun notes the beginning of an attempt.
-func (w *Window) Begun() { w.spacing.credit = max(w.spacing.credit-1, 0) }
+func (w *Window) Begun() {
+	w.spacing.credit = max(w.spacing.credit-1, 0)
+	w.movedAt = w.last.Now
+}
 
 // isCheap reports whether so many attempts end that each can compute only for a moment.
 func (w *Window) isCheap() bool {
@@ -83,8 +88,8 @@ func (w *Window) HasShrunk() bool { return w.hasShrunk }
 // IsFew reports whether so few attempts run that they need no watching.
 func (w *Window) IsFew(running int) bool { return running < firstSize*w.processors }
 
-// IsBehind reports whether more attempts wait for the processors than keep them busy.
-func (w *Window) IsBehind() bool { return w.computes && w.last.Waiting > 2*w.size+firstSize }
+// IsBehind reports whether more runs wait for the processors than keep them busy.
+func (w *Window) IsBehind(runs int) bool { return w.computes && runs > 2*w.size+firstSize }
 
 // IsSettled reports whether the window needs no looks while its activity begins no attempts.
 func (w *Window) IsSettled() bool {
@@ -93,11 +98,12 @@ func (w *Window) IsSettled() bool {
 
 // Resume begins a round after a time without looks.
 func (w *Window) Resume(now time.Duration) {
-	w.round, w.last = round{began: now}, Look{Now: now}
+	w.round, w.last, w.movedAt = round{began: now}, Look{Now: now}, now
 }
 
 // Ended notes the end of an attempt.
 func (w *Window) Ended(took time.Duration) {
+	w.movedAt = w.last.Now
 	w.round.ended++
 	w.spacing.ended++
 	w.round.longest = max(w.round.longest, took)
@@ -106,7 +112,8 @@ func (w *Window) Ended(took time.Duration) {
 // Observe adapts the window to a look.
 func (w *Window) Observe(l Look) {
 	w.rest(l)
-	l.Lag = max(0, l.Lag-2*w.others) // the lag of others varies by about that factor
+	w.unstick(l)
+	l.Lag = max(0, l.Lag-w.excusedLag(l))
 	w.add(l)
 	r := &w.round
 	switch {
@@ -131,6 +138,27 @@ func (w *Window) Observe(l Look) {
 		w.roundTime = min(max(2*r.longest, roundMin), roundMax)
 	}
 	w.round = round{began: l.Now}
+}
+
+// excusedLag returns the lag of other work, which varies by about a factor of two. Activities that compute must not
+// excuse each other, or all of their windows would grow.
+func (w *Window) excusedLag(l Look) time.Duration {
+	if l.Rivals > w.processors {
+		return min(2*w.others, crowdedLag)
+	}
+	return 2 * w.others
+}
+
+// unstick blames the lag on other work if no attempt has moved for long, and the lag is too short for all to compute.
+// They may wait for those that are held back.
+func (w *Window) unstick(l Look) {
+	lag := max(l.Lag, w.last.Lag)
+	if l.Waiting == 0 || l.Now-w.movedAt < roundMax || w.IsFew(l.Running) || 3*w.computing(lag) >= 2*l.Running {
+		return
+	}
+	w.others, w.restedAt, w.movedAt = lag, l.Now, l.Now
+	w.hasShrunk, w.roundTime, w.round = false, roundMin, round{began: l.Now}
+	w.grow(2 * l.Running)
 }
 
 func (w *Window) add(l Look) {

@@ -35,7 +35,8 @@ func Confine(stateBytes int64) (stop func()) {
 	}
 }
 
-// adjust sets the limit now and after each collection. It leaves room for garbage of a quarter of the memory in use.
+// adjust sets the limit now and after each collection. It leaves room for garbage of a quarter of the memory in use, and
+// of all that exceeds the wanted limit.
 func (c *ceiling) adjust(p *ownProcess) {
 	collector.Lock()
 	defer collector.Unlock()
@@ -43,7 +44,7 @@ func (c *ceiling) adjust(p *ownProcess) {
 		return
 	}
 	u := p.measure()
-	if bytes := max(c.wanted, u.held-u.fresh+u.used/4); bytes != c.bytes {
+	if bytes := max(c.wanted, u.held-u.fresh+u.used/4+max(u.used-c.wanted, 0)*3/4); bytes != c.bytes {
 		c.bytes = bytes
 		limitCollector()
 	}
