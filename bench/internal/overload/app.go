@@ -18,6 +18,7 @@ const (
 	workStep     = "step"
 	workCompute  = "compute"
 	workDownload = "download"
+	workLate     = "late"
 	workRemote   = "remote"
 	workSilent   = "silent"
 	workFail     = "fail"
@@ -27,6 +28,7 @@ const (
 	pricingTime  = time.Millisecond
 	computeTime  = 25 * time.Millisecond
 	downloadTime = 100 * time.Millisecond
+	lateTime     = 2 * time.Second
 	silentTime   = 30 * time.Second
 	paymentSleep = 100 * time.Millisecond
 	paymentWait  = 400 * time.Millisecond
@@ -61,6 +63,7 @@ var (
 	chores = map[string]holdfast.Activity[void, void]{
 		workCompute:  holdfast.NewActivity[void, void](workCompute),
 		workDownload: holdfast.NewActivity[void, void](workDownload),
+		workLate:     holdfast.NewActivity[void, void](workLate),
 		workRemote:   holdfast.NewActivity[void, void](workRemote),
 		workSilent:   holdfast.NewActivity[void, void](workSilent),
 		workFail:     holdfast.NewActivity[void, void](workFail),
@@ -128,6 +131,7 @@ func (s *shop) app() *holdfast.App {
 		charge.Handle(s.chore(paymentWait, 0)),
 		chores[workCompute].Handle(s.chore(0, computeTime)),
 		chores[workDownload].Handle(s.chore(downloadTime, computeTime)),
+		chores[workLate].Handle(s.chore(lateTime, computeTime)),
 		chores[workRemote].Handle(s.chore(0, computeTime), holdfast.Pool(pool)),
 		chores[workSilent].Handle(s.chore(silentTime, 0)),
 		chores[workFail].Handle(func(_ context.Context, none void) (void, error) { return none, errors.New("the partner is down") }),

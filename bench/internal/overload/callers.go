@@ -6,8 +6,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"strconv"
 	"sync"
@@ -21,13 +21,13 @@ import (
 type callers struct {
 	Config
 	base   string
-	web    *http.Client
+	web    connections
 	placed [][]byte // many, or the files would compress them too well
 	ids    atomic.Int64
 }
 
 func newCallers(config Config) (*callers, error) {
-	c := &callers{Config: config, web: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: openMax, DisableCompression: true}}}
+	c := &callers{Config: config, web: connections{idle: map[string][]net.Conn{}}}
 	for number := range 1024 {
 		text, err := json.Marshal(order.New(number, order.Lines))
 		if err != nil {
@@ -96,13 +96,12 @@ func (c *callers) do(ctx context.Context, r request) reply {
 	if r.timeout > 0 {
 		sent.Header.Set("Request-Timeout", r.timeout.String())
 	}
-	response, err := c.web.Do(sent)
+	response, err := c.web.do(sent)
 	if err != nil {
 		return reply{err: err}
 	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err == nil && (response.StatusCode >= http.StatusMultipleChoices || !bytes.Contains(body, []byte(r.want))) {
+	body := response.body
+	if response.StatusCode >= http.StatusMultipleChoices || !bytes.Contains(body, []byte(r.want)) {
 		err = fmt.Errorf("%s %s: %s: %.200s", sent.Method, r.path, response.Status, body)
 	}
 	return reply{body, response.StatusCode == http.StatusTooManyRequests && response.Header.Get("Retry-After") != "", err}

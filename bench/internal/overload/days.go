@@ -52,6 +52,7 @@ func Days() []Day {
 		{Name: "bulk-wake", size: 10_000, bulk: &bulk{work: workOrder, each: 1}},
 		{Name: "bulk-compute", size: 500, bulk: &bulk{work: workCompute, each: 1}},
 		{Name: "bulk-download", size: 500, bulk: &bulk{work: workDownload, each: 1}},
+		{Name: "bulk-late", size: 500, bulk: &bulk{work: workLate, each: 1}},
 		{Name: "bulk-worker", size: 500, bulk: &bulk{work: workRemote, each: 1}},
 		{Name: "bulk-step", size: 500, bulk: &bulk{work: workStep, each: 1}},
 		{Name: "bulk-silent", size: 12_000, bulk: &bulk{work: workSilent, each: 100, endless: true}},
@@ -93,7 +94,7 @@ func (d Day) Run(ctx context.Context, config Config) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer c.web.CloseIdleConnections()
+	defer c.web.close()
 	s := &site{callers: c}
 	defer s.close()
 	if err := s.start(ctx, d.bulk != nil && d.bulk.work == workRemote); err != nil {
