@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
@@ -78,8 +79,8 @@ func (h *histories) bind(id replica.ID, history string) error {
 // clients make no promises.
 func (p *peer) checkHistory(c *tls.Conn) error {
 	history := c.ConnectionState().PeerCertificates[0].Subject.SerialNumber
-	if history == "" || p.client {
+	if p.client || p.network.isListedClient(p.id) {
 		return nil
 	}
-	return p.network.histories.bind(p.id, history)
+	return p.network.histories.bind(p.id, cmp.Or(history, inherited))
 }

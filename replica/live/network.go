@@ -152,7 +152,7 @@ func (n *network) countRefusals() {
 	peers, refusals, clients := n.peers(), 0, 0
 	for id, p := range peers {
 		switch {
-		case !n.config.Introductions && n.config.Peers[id] != "" && !slices.Contains(n.config.Nodes, id):
+		case n.isListedClient(id):
 			clients++
 		case p.refuses.Load():
 			refusals++
@@ -161,6 +161,11 @@ func (n *network) countRefusals() {
 	if 2*refusals > max(len(peers), len(n.config.Peers)-1)-clients {
 		n.stop(fmt.Errorf("the peers know another key for %v, or earlier data: unless they have a mistyped key, or this is the wrong directory, %w", n.config.Self, ErrReplaced))
 	}
+}
+
+// isListedClient reports whether one of Config.Peers takes no part in the protocol.
+func (n *network) isListedClient(id replica.ID) bool {
+	return !n.config.Introductions && n.config.Peers[id] != "" && !slices.Contains(n.config.Nodes, id)
 }
 
 // connection is a connection that ends with its context.
