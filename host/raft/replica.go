@@ -73,6 +73,7 @@ func Open(ctx context.Context, c Config) (*Replica, error) {
 	}
 	r.running.Go(func() { r.end(r.copy.keepFlushing(r.context)) })
 	r.running.Go(r.keepAnnouncing)
+	r.running.Go(r.keepDoubting)
 	r.running.Go(r.keepFollowing)
 	r.running.Go(r.keepWarning)
 	r.running.Go(r.keepWatching)

@@ -1,8 +1,11 @@
 package raft
 
 import (
+	"errors"
+	"syscall"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/base/strain"
 )
 
@@ -18,5 +21,17 @@ func (r *Replica) keepAnnouncing() {
 		}
 		strain.Watch(v.context, announce)
 		announce(0)
+	}
+}
+
+// goneEvery is about the silence after which followers forget a leader that has announced nothing.
+const goneEvery = 250 * time.Millisecond
+
+// keepDoubting ends the wait for a slow leader at whose address nothing listens any more.
+func (r *Replica) keepDoubting() {
+	for retry.Sleep(r.context, goneEvery) {
+		if leader := r.view.Load().leader; errors.Is(r.node.Statistics().Peers[leader], syscall.ECONNREFUSED) {
+			_ = r.node.Ask(r.context, func(m *machine) { m.log.NoteGone(leader) }) // it fails only when the replica stops
+		}
 	}
 }

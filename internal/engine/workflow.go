@@ -397,6 +397,9 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		p.stats.Faults++
 		g.putBackInputs()
 		p.parkRun(g.i, o.Fault, true)
+	case o.Passing && g.i.workflow().Paused: // the turn was withdrawn, or is needed only after the pause
+		g.putBackInputs()
+		p.acceptOutcomes(g.i)
 	case o.Fault != "":
 		p.excuse(g.i, o)
 		g.handleFault(o.Fault, o.Park)

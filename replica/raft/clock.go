@@ -142,7 +142,7 @@ func (l *Log) setLeader(id replica.ID) {
 		l.dropBatch() // the library would forward it, see Propose
 	}
 	l.leader, l.changed = id, true
-	l.patience.granted, l.clock.silent = 0, max(l.clock.silent, 0)
+	l.endPatience()
 	if id != 0 {
 		l.clock.silent, l.clock.failures = 0, 0
 		l.context.Note("the leader is %v", id)

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/holdfast-io/holdfast/replica"
 )
 
 // patienceMax bounds the ticks that a leader may ask for: a minute by default.
@@ -25,6 +27,15 @@ func (l *Log) ExpectDelay(delay time.Duration) {
 		l.advance(nil)
 	}
 }
+
+// NoteGone withdraws the time that a leader has asked for with ExpectDelay, because its process is known to have ended.
+func (l *Log) NoteGone(id replica.ID) {
+	if id == l.leader {
+		l.endPatience()
+	}
+}
+
+func (l *Log) endPatience() { l.patience.granted, l.clock.silent = 0, max(l.clock.silent, 0) }
 
 // excusePeers keeps a slow leader from stepping down because it has not read its answers yet. The library gets answers
 // without a context, which confirm no read and no entry.

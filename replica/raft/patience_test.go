@@ -36,3 +36,26 @@ func TestLeaderKeepsItsTermOnlyForTheAnnouncedDelay(t *testing.T) {
 		}
 	}
 }
+
+func TestAnnouncedDelayEndsWithItsLeader(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		w := newWorld(t, 1, options{nodes: 3})
+		w.converge(w.ids...)
+		before := w.lists[1].status
+		w.sim.Ask(before.Leader, func(l *list) { l.log.ExpectDelay(time.Minute) })
+		w.work(time.Second)
+		w.crash(before.Leader)
+		w.run(time.Second)
+		for _, id := range w.ids {
+			if id == before.Leader && restarts {
+				w.restart(id)
+			} else if id != before.Leader && !restarts {
+				w.sim.Ask(id, func(l *list) { l.log.NoteGone(before.Leader) })
+			}
+		}
+		w.run(2 * time.Second)
+		if w.newestTerm() == before.Term {
+			t.Errorf("with restarts %v, there is no election", restarts)
+		}
+	}
+}

@@ -190,6 +190,9 @@ func (l *Log) admit(from replica.ID, m *message) bool {
 		l.changed, l.removed = l.changed || !l.removed, true
 		return false
 	case raftpb.MsgPreVote:
+		if m.Term > l.storage.ballot.Term { // a candidate does not lead any more
+			l.NoteGone(from)
+		}
 		if l.membership.role(from) == Removed {
 			l.link.Send(from, message{Kind: kindRemoved})
 		}

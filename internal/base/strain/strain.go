@@ -3,8 +3,8 @@
 //
 // Invariants:
 //
-//  1. The prediction is zero, unless goroutines of this process have kept another one waiting. A pause of an
-//     idle process predicts nothing.
+//  1. The prediction is zero, unless goroutines of this process have kept another one waiting. A pause of the whole
+//     process predicts nothing.
 //  2. It is at most Max, and ends a few seconds after the last long wait.
 package strain
 
@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"runtime/metrics"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
@@ -25,10 +26,12 @@ const (
 	lookEvery = 50 * time.Millisecond
 	// sliceMax is the longest time for which Go lets a goroutine run while others wait.
 	sliceMax = 20 * time.Millisecond
-	// harmless is the wait with which the few hops of a heartbeat are still in time.
+	// hops is the number of times that a heartbeat may wait for a processor.
+	hops = 4
+	// harmless is the wait with which it is still in time.
 	harmless = 3 * sliceMax
 	// margin allows for those hops, and for a wait that grows several times before the next look has ended.
-	margin = 24
+	margin = 6 * hops
 	// memory bridges the gaps between the waves of work that begins in steps.
 	memory = 2 * time.Second
 )
@@ -68,25 +71,39 @@ func watch(ctx context.Context, predict func() time.Duration, changed func(time.
 	}
 }
 
+// attempts is the number of goroutines that may begin to compute at any moment.
+var attempts atomic.Int64
+
+// CountAttempts adds to the number of running attempts of activities, which need not be exact.
+func CountAttempts(by int) { attempts.Add(int64(by)) }
+
 // look lets all other goroutines run, and returns the prediction.
 func look() time.Duration {
-	samples := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}, {Name: "/sched/gomaxprocs:threads"}}
+	samples := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(samples)
-	began := time.Now()
+	processors, began, used := runtime.GOMAXPROCS(0), time.Now(), processorTime()
 	runtime.Gosched()
-	return silenceAfter(time.Since(began), int(samples[0].Value.Uint64()/samples[1].Value.Uint64()))
+	wait := min(time.Since(began), 2*(processorTime()-used)/time.Duration(processors)) // other processes may have taken half
+	return silenceAfter(wait, int(samples[0].Value.Uint64())/processors, int(attempts.Load())/processors)
 }
 
-// silenceAfter returns the prediction after a wait behind some goroutines for each processor.
-func silenceAfter(wait time.Duration, ahead int) time.Duration {
+func processorTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for wrong arguments
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// silenceAfter returns the prediction after a wait behind some goroutines. Both counts are for each processor.
+func silenceAfter(wait time.Duration, ahead, attempts int) time.Duration {
 	longest := sliceMax * time.Duration(ahead)
-	switch {
-	case min(wait, longest) <= harmless:
+	if min(wait, longest) <= harmless {
 		return 0
-	case wait > longest/4: // they compute, and hundreds more may end their waits and join them at any moment
-		return Max
 	}
-	return min(margin*wait, Max)
+	silence := margin * wait
+	if wait > longest/4 { // they compute, and all attempts may end their waits and join them
+		silence += hops * sliceMax * time.Duration(attempts)
+	}
+	return min(silence, Max)
 }
 
 // InVirtualTime reports whether the caller is in a bubble of testing/synctest, whose clock has no monotonic reading.

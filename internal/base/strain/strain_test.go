@@ -20,7 +20,7 @@ func TestPredictionRisesAtOnceAndEndsLater(t *testing.T) {
 			if len(waits) > 0 {
 				wait, waits = waits[0], waits[1:]
 			}
-			return silenceAfter(wait, 1000)
+			return silenceAfter(wait, 1000, 0)
 		}
 		var got []time.Duration
 		watch(ctx, measure, func(silence time.Duration) { got = append(got, silence) })
@@ -32,7 +32,7 @@ func TestPredictionRisesAtOnceAndEndsLater(t *testing.T) {
 
 func TestOnlyGoroutinesThatComputeGetTheLongestPrediction(t *testing.T) {
 	for ahead, want := range map[int]time.Duration{0: 0, 3: 0, 8: Max, 100: 2400 * time.Millisecond} {
-		if got := silenceAfter(100*time.Millisecond, ahead); got != want {
+		if got := silenceAfter(100*time.Millisecond, ahead, 500); got != want {
 			t.Errorf("behind %d goroutines: got %v, want %v", ahead, got, want)
 		}
 	}
@@ -42,7 +42,7 @@ func TestComputingGoroutinesCauseAPrediction(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var computing sync.WaitGroup
-	for range 16 * runtime.GOMAXPROCS(0) {
+	for range 64 * runtime.GOMAXPROCS(0) {
 		computing.Go(func() {
 			for ctx.Err() == nil {
 				continue

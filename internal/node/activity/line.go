@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/base/chain"
+	"github.com/holdfast-io/holdfast/internal/base/strain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/fair"
 	"github.com/holdfast-io/holdfast/internal/node/pace"
@@ -86,8 +87,13 @@ func (p *Pool) nextReady() *attempt {
 
 // countRunning counts attempts that run in this process.
 func (p *Pool) countRunning(l *line, by int) {
-	if !l.remote {
-		p.running += by
+	if l.remote {
+		return
+	}
+	const step = 16 // a few short attempts do not touch the counter of the process
+	before := p.running / step
+	if p.running += by; p.running/step != before {
+		strain.CountAttempts(by * step)
 	}
 }
 

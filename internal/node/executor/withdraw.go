@@ -18,7 +18,7 @@ func (p *Pool) Withdraw(partition msg.Partition, run uint64) {
 	p.queue.withdrawn[turnID{partition, run}] = true
 }
 
-// Withdrawn returns the outcome of a turn that has not begun. It uses up no attempt.
+// Withdrawn returns the outcome of a turn that has not begun.
 func Withdrawn(t *msg.Turn) *msg.Outcome {
 	return &msg.Outcome{Run: t.Run, Fault: "the turn was withdrawn", Passing: true}
 }
