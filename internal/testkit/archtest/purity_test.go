@@ -13,7 +13,7 @@ import (
 // in impure are in their directories, but run them.
 var (
 	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/engine/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/base/sorted", "internal/frontend/remote/place", "internal/node/pools", "internal/node/fair", "internal/frontend/services/fold"}
-	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/node/driver", "internal/node/share", "internal/frontend/remote/hold", "internal/node/session", "internal/frontend/remote/pool", "internal/frontend/remote/worker", "internal/base/launcher", "internal/cli/runner", "internal/frontend/remote/remotetest", "internal/node/pools/live"}
+	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/node/driver", "internal/node/share", "internal/frontend/remote/backlog", "internal/frontend/remote/hold", "internal/node/session", "internal/frontend/remote/pool", "internal/frontend/remote/worker", "internal/base/launcher", "internal/cli/runner", "internal/frontend/remote/remotetest", "internal/node/pools/live"}
 )
 
 // pureImports has the packages that a pure package may import. A package may be added if

@@ -1,0 +1,136 @@
+package backlog
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+)
+
+const (
+	// placesMin is the number of commands behind which a client waits at an application that computes.
+	placesMin = 4
+	// placesMax lets 6,400 handlers a second begin to wait, with a question after each askPause.
+	placesMax = 64
+	// askPause gives the last commands time to arrive before the question does.
+	askPause = 10 * time.Millisecond
+	// promptMax is the time within which an application answers if it has no queue worth mentioning.
+	promptMax = 100 * time.Millisecond
+)
+
+// Window bounds the commands that an application has been sent, and may not have begun. A command has a place until its
+// reply, or until the application has answered a later question. A Window is safe for concurrent use.
+type Window struct {
+	ask   func(context.Context)
+	open  context.Context
+	close context.CancelFunc
+
+	mu     sync.Mutex
+	places int
+	taken  map[*Place]struct{}
+	line   []*Place // one for each caller that waits in Enter
+	asking bool     // keepAsking runs
+}
+
+// Place is the place of a command in a Window.
+type Place struct {
+	window   *Window
+	admitted chan struct{}
+}
+
+// NewWindow returns an open Window. While commands wait, it calls ask, which makes a request that runs no code of the
+// user. Ask must return when the application has answered or is gone, and soon after the end of its context.
+func NewWindow(ask func(context.Context)) *Window {
+	w := &Window{ask: ask, places: placesMin, taken: map[*Place]struct{}{}}
+	w.open, w.close = context.WithCancel(context.Background())
+	return w
+}
+
+// Close ends all waits, including later ones.
+func (w *Window) Close() { w.close() }
+
+// Enter waits until a command may be sent. It returns nil if the window has closed.
+func (w *Window) Enter() *Place {
+	if w.open.Err() != nil {
+		return nil
+	}
+	p := &Place{window: w, admitted: make(chan struct{})}
+	w.mu.Lock()
+	w.line = append(w.line, p)
+	w.admit()
+	if len(w.line) > 0 && !w.asking {
+		w.asking = true
+		go w.keepAsking()
+	}
+	w.mu.Unlock()
+	select {
+	case <-p.admitted:
+		return p
+	case <-w.open.Done():
+		return nil
+	}
+}
+
+// Leave notes that the application has worked the command off. It does nothing for nil, or a second time.
+func (p *Place) Leave() {
+	if p == nil {
+		return
+	}
+	w := p.window
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.taken, p)
+	w.admit()
+}
+
+// admit fills the free places. It is called with mu held.
+func (w *Window) admit() {
+	for len(w.line) > 0 && len(w.taken) < w.places && w.open.Err() == nil {
+		w.taken[w.line[0]] = struct{}{}
+		close(w.line[0].admitted)
+		w.line = w.line[1:]
+	}
+}
+
+// keepAsking frees places until no command waits.
+func (w *Window) keepAsking() {
+	for {
+		w.mu.Lock()
+		earlier := maps.Clone(w.taken)
+		w.mu.Unlock()
+		if !retry.Sleep(w.open, askPause) || w.rests() {
+			return
+		}
+		asked := time.Now()
+		w.ask(w.open)
+		w.answered(earlier, time.Since(asked))
+	}
+}
+
+// rests reports whether the backlog has ended. The next one starts with few places, because its commands may be slower.
+func (w *Window) rests() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.line) == 0 {
+		w.asking = false
+		w.places = placesMin
+	}
+	return !w.asking
+}
+
+// answered frees the places of the commands that came before a question.
+func (w *Window) answered(earlier map[*Place]struct{}, took time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for p := range earlier {
+		delete(w.taken, p)
+	}
+	if took <= promptMax {
+		w.places = min(2*w.places, placesMax)
+	} else {
+		w.places = placesMin
+	}
+	w.admit()
+}
