@@ -169,12 +169,17 @@ func (l *proxyLine) serve(ctx context.Context, to runner.Access) (code int, err 
 		served <- port.Serve()
 		cancel()
 	}()
+	defer context.AfterFunc(ctx, p.Dismiss)()
+	drain := func(ctx context.Context) {
+		port.Shutdown(ctx)
+		p.Drain(ctx)
+	}
 	exited := func() {
 		if ctx.Err() == nil { // the user function has ended by itself
 			p.FunctionEnded()
 		}
 	}
-	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: to.Address, Logger: logger, Application: l.function, Drain: port.Shutdown, Exited: exited, Ready: func() {
+	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: to.Address, Logger: logger, Application: l.function, Drain: drain, Exited: exited, Ready: func() {
 		logger.Info("proxy is serving", "listen", listener.Addr().String(), "user_function", l.proxy.UserFunction, "server", to.Address)
 	}, Idle: l.proxy.Idle, Gate: l.proxy.Gate, Stopping: p.Release, Pause: l.drain, Address: l.proxy.UserFunction})
 	if ctx.Err() != nil {

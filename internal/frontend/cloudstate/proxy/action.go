@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -59,6 +58,7 @@ func (p *Proxy) runQueuedAction(ctx context.Context, f *function, j *job) error 
 		return cmp.Or(err, checkBounds(c.Steps, bytes))
 	})
 	if err == nil {
+		j.place.Leave()
 		_, err = p.commit(j, &c)
 	}
 	return err
@@ -67,11 +67,14 @@ func (p *Proxy) runQueuedAction(ctx context.Context, f *function, j *job) error 
 // callAction calls the user function, and passes each response on, up to the first failure. Only
 // the stream of a client has no time limit.
 func (p *Proxy) callAction(ctx context.Context, f *function, j *job, each func(*wire.ActionResponse) error) error {
+	if err := f.awaitPlace(j); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	shape := &grpc.StreamDesc{ClientStreams: j.method.StreamsIn, ServerStreams: j.method.StreamsOut}
 	if j.queued != "" || j.receive == nil && !shape.ServerStreams {
-		defer time.AfterFunc(p.config.CommandTimeout, func() { cancel(p.overdue()) }).Stop()
+		defer f.startTimer(j.queued != "", func() { cancel(p.overdue()) }).Stop()
 	}
 	s, err := f.conn.NewStream(ctx, shape, actionPath(j.method))
 	if err != nil {

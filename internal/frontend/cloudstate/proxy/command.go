@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/spec"
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/backlog"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
@@ -26,6 +27,9 @@ type job struct {
 	bytes   int       // that admit has counted
 	began   time.Time // set by admit
 	startBy time.Time // end of the wait for the user function
+
+	needsPlace bool           // see awaitPlace
+	place      *backlog.Place // of the last attempt; may be nil
 
 	queued string // name of a queued command; empty: the command is direct
 	token  uint64 // of the attempt of a queued command

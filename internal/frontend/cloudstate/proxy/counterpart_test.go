@@ -59,7 +59,7 @@ func TestUserFunctionThatHalfFails(t *testing.T) {
 		faulttest.WhenTrickling: func(t *testing.T) {
 			whenOneStreamStalls(t, nextStream(faulttest.Trickle, time.Hour))
 		},
-		faulttest.WhenGoingAway: breakDuringCommand(faulttest.GoAway),
+		faulttest.WhenGoingAway: whenGoingAway,
 		faulttest.WhenForeignPage: func(t *testing.T) {
 			p := newRig(t).joinFaulted(0)
 			page := p.faults.Inject(nextStream(faulttest.ForeignPage, 0))
@@ -71,6 +71,19 @@ func TestUserFunctionThatHalfFails(t *testing.T) {
 		faulttest.WhenOneClient: whenOneProxyIsCutOff,
 		faulttest.WhenOneObject: func(t *testing.T) { whenOneStreamStalls(t, nextStream(faulttest.Hang, 0)) },
 	})
+}
+
+func whenGoingAway(t *testing.T) {
+	p := newRig(t).joinFaulted(0)
+	once(p.f, func(*wire.EventSourcedStreamOut) {
+		p.faults.Break(faulttest.GoAway, "")
+		p.await("other", "")
+	})
+	p.want("a", sourced("x", "emit a"))
+	p.want("ab", sourced("x", "emit b"))
+	if got := len(p.f.commands("x")); got != 2 {
+		t.Errorf("got %d runs of two commands, want 2", got)
+	}
 }
 
 func whenSilentDuringCommand(t *testing.T) {

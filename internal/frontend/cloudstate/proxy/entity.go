@@ -27,7 +27,6 @@ type stream struct {
 	commands int64              // id of the last one
 	opened   time.Time
 	cancel   context.CancelFunc
-	watchdog *time.Timer // calls cancel
 }
 
 // conflictsMax bounds how often an attempt runs a queued command. The first conflict reserves the
@@ -74,7 +73,7 @@ func (p *Proxy) runLocked(ctx context.Context, j *job) (done *committed, err err
 func (p *Proxy) runOnce(f *function, j *job) (*committed, error) {
 	e := j.entity
 	if e.stream == nil || e.stream.function != f {
-		if err := p.openStream(f, e); err != nil {
+		if err := p.openStream(f, j); err != nil {
 			return nil, err
 		}
 	}
@@ -82,6 +81,7 @@ func (p *Proxy) runOnce(f *function, j *job) (*committed, error) {
 	if err != nil {
 		return nil, err
 	}
+	j.place.Leave()
 	c, failure := &r.commit, r.action.GetFailure()
 	restart := failure != nil && (failure.Restart || p.config.RestartOnFailure || f.spec.Legacy) // which has no restart
 	if restart {
@@ -101,7 +101,7 @@ func (p *Proxy) runOnce(f *function, j *job) (*committed, error) {
 		return nil, err
 	}
 	e.stream.version = done.Version
-	if restart && p.openStream(f, e) != nil {
+	if restart && p.openStream(f, j) != nil {
 		p.closeStream(e) // the next command tries again, and gets the error
 	}
 	return done, nil
@@ -109,10 +109,10 @@ func (p *Proxy) runOnce(f *function, j *job) (*committed, error) {
 
 // exchange sends a command and returns its reply.
 func (p *Proxy) exchange(s *stream, j *job) (r *reply, err error) {
-	defer j.entity.metrics.observe(processingTime, time.Now())
 	s.commands++
 	c := s.function.wireCommand(j, s.commands)
-	err = p.watch(s, func() (err error) {
+	err = p.watch(s, j, func() (err error) {
+		defer j.entity.metrics.observe(processingTime, time.Now())
 		if err = s.send(s.command(c)); err == nil {
 			r, err = s.receive(s.ClientStream)
 		}
@@ -136,11 +136,14 @@ func (s *stream) send(messages ...any) error {
 	return nil
 }
 
-// watch calls a function, and cancels the stream if that takes too long.
-func (p *Proxy) watch(s *stream, use func() error) error {
-	s.watchdog.Reset(p.config.CommandTimeout)
+// watch calls a function when the command has its place, and cancels the stream if that takes too long.
+func (p *Proxy) watch(s *stream, j *job, use func() error) error {
+	if err := s.function.awaitPlace(j); err != nil {
+		return err
+	}
+	timer := s.function.startTimer(j.queued != "", s.cancel)
 	err := use()
-	if !s.watchdog.Stop() {
+	if !timer.Stop() {
 		return p.overdue()
 	}
 	return err
@@ -148,13 +151,16 @@ func (p *Proxy) watch(s *stream, use func() error) error {
 
 var bothWays = &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
 
-// openStream replaces the stream of an entity, and sends the state.
-func (p *Proxy) openStream(f *function, e *entity) (err error) {
+// openStream replaces the stream of a job's entity, and sends the state.
+func (p *Proxy) openStream(f *function, j *job) (err error) {
+	e := j.entity
 	p.closeStream(e)
 	ctx, cancel := context.WithCancel(p.life)
-	s := &stream{protocol: protocols[e.key.target.Kind], function: f, opened: time.Now(), cancel: cancel, watchdog: time.AfterFunc(p.config.CommandTimeout, cancel)}
+	s := &stream{protocol: protocols[e.key.target.Kind], function: f, opened: time.Now(), cancel: cancel}
+	timer := f.startTimer(j.queued != "", cancel) // a server may limit its streams
 	s.ClientStream, err = f.conn.NewStream(ctx, bothWays, s.path())
-	if s.watchdog.Stop(); err != nil {
+	timer.Stop()
+	if err != nil {
 		cancel()
 		return streamError(err)
 	}
@@ -162,7 +168,7 @@ func (p *Proxy) openStream(f *function, e *entity) (err error) {
 	f.streams.Add(1)
 	e.metrics.count(activatedEntities, 1)
 	defer e.metrics.observe(recoveryTime, s.opened)
-	if err = p.replay(e); err != nil {
+	if err = p.replay(j); err != nil {
 		e.metrics.count(failedRecoveries, 1)
 	}
 	return err
@@ -170,7 +176,8 @@ func (p *Proxy) openStream(f *function, e *entity) (err error) {
 
 // replay sends the state of an entity, page by page. Events that are newer than the first page
 // cause a conflict later.
-func (p *Proxy) replay(e *entity) error {
+func (p *Proxy) replay(j *job) error {
+	e := j.entity
 	s := e.stream
 	for after, last := uint64(0), uint64(1); after < last; {
 		var page cloudstate.Page
@@ -184,7 +191,7 @@ func (p *Proxy) replay(e *entity) error {
 		for n := range page.Events {
 			messages = append(messages, eventMessage(page.After+uint64(n)+1, &page.Events[n]))
 		}
-		if err := p.watch(s, func() error { return s.send(messages...) }); err != nil {
+		if err := p.watch(s, j, func() error { return s.send(messages...) }); err != nil {
 			return err
 		}
 		e.metrics.countState(loadedEvents, page.Events, page.Snapshot)

@@ -24,6 +24,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/backlog"
 )
 
 const (
@@ -50,9 +51,12 @@ type function struct {
 	doubted  atomic.Bool      // its last health check has no answer
 	mayEnd   bool             // it runs elsewhere and was idle, so it may have been told to end
 	streams  atomic.Int64     // of entities, until they have ended
+	commands atomic.Int64     // in progress: see use
 	warned   sync.Map         // methods that have replied with a wrong type
 	probe    readiness.Probe
 	timeouts timeouts
+	window   *backlog.Window
+	clock    *backlog.Clock
 }
 
 func (f *function) isAlive() bool {
@@ -96,16 +100,17 @@ func (p *Proxy) useConnection() (reached bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	defer conn.Close()
 	f, err := p.discover(conn)
 	switch {
 	case f == nil:
+		_ = conn.Close() // it may have ended
 		return false, err
 	case err != nil:
 		return true, cmp.Or(p.awaitAnother(f, err), errDisconnected)
 	}
 	p.adopt(f)
 	conn.WaitForStateChange(p.life, connectivity.Ready)
+	p.retire(f)
 	return true, errDisconnected
 }
 
@@ -133,7 +138,8 @@ func (p *Proxy) discover(conn *grpc.ClientConn) (*function, error) {
 		return nil, errors.New(status.Convert(err).Message())
 	}
 	conn.WaitForStateChange(ctx, connectivity.Connecting) // calls pass before the state is Ready, and another state counts as an end
-	f := &function{conn: conn, source: described, replaced: make(chan struct{})}
+	f := &function{conn: conn, source: described, replaced: make(chan struct{}), clock: backlog.NewClock(p.config.CommandTimeout)}
+	f.window = p.newWindow(f)
 	if last := p.latest.Load(); p.gate != nil && proto.Equal(last.source, described) {
 		f.spec = last.spec
 	} else if f.spec, err = spec.New(described); err != nil {

@@ -52,7 +52,7 @@ func (p *Proxy) keepOnDemand() error {
 			return err
 		}
 		f.conn.WaitForStateChange(p.life, connectivity.Ready)
-		_ = f.conn.Close() // Release may have closed it
+		p.retire(f)
 		select {
 		case <-p.gate.Demanded():
 		case <-p.life.Done():

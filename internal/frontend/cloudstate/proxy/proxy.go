@@ -82,6 +82,7 @@ type Proxy struct {
 	polling atomic.Int64             // replicas that look for changes
 
 	attempts atomic.Int64  // queued commands in progress
+	draining atomic.Bool   // no more of them start
 	gone     chan struct{} // closed by FunctionEnded
 	suspect  chan struct{} // full during the turn of a suspect
 

@@ -41,6 +41,9 @@ func (application) Expired(bool)                             {}
 // offer tells the pool the services whose queued commands the proxy takes.
 func (p *Proxy) offer(services []string) {
 	p.mu.Lock()
+	if p.draining.Load() {
+		services = nil
+	}
 	same := slices.Equal(p.offers, services)
 	p.offers = services
 	p.mu.Unlock()

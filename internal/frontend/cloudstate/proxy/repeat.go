@@ -38,6 +38,9 @@ func pauseAfter(attempts int) time.Duration {
 func (p *Proxy) repeat(ctx context.Context, j *job, try func(*function) error) error {
 	var counted *function // of the last break. A command can meet its crash twice: see ends.
 	for {
+		if j.queued != "" && p.draining.Load() {
+			return errStopped
+		}
 		f, err := p.function(ctx, j.startBy)
 		if err == nil {
 			err = j.resolve(f.spec)
@@ -53,6 +56,9 @@ func (p *Proxy) repeat(ctx context.Context, j *job, try func(*function) error) e
 		}
 		if !errors.Is(err, errBroken) {
 			return err
+		}
+		if j.queued != "" && p.worker.Dismissed() { // the user function may have been asked to end, too
+			return errStopped
 		}
 		if f == counted && !f.isAlive() || f.wasScaledDown(ctx) {
 			continue
@@ -74,19 +80,21 @@ func (p *Proxy) repeat(ctx context.Context, j *job, try func(*function) error) e
 	}
 }
 
-// errUnsent means that the user function has ended while a command waited for its turn.
+// errUnsent means that the user function has ended, or the proxy has begun to stop, while a command waited for its turn.
 var errUnsent = errors.New("the command was not sent")
 
 // tryApart calls try. Suspects take turns, so that one does not use up the attempts of the others.
 func (p *Proxy) tryApart(ctx context.Context, j *job, f *function, try func(*function) error) error {
 	if j.crashes < suspectAfter {
-		return try(f)
+		return f.use(j, j.isBacklog(), try)
 	}
 	leave := func() {}
+	paced := false // a suspect must not spend its turn in the window
 	select {
 	case p.suspect <- struct{}{}:
 		leave = sync.OnceFunc(func() { <-p.suspect })
 	case <-time.After(p.config.CommandTimeout):
+		paced = j.isBacklog()
 	case <-ctx.Done():
 		return status.FromContextError(ctx.Err()).Err()
 	}
@@ -95,7 +103,7 @@ func (p *Proxy) tryApart(ctx context.Context, j *job, f *function, try func(*fun
 	if !f.isAlive() {
 		return errUnsent
 	}
-	err := try(f)
+	err := f.use(j, paced, try)
 	if errors.Is(err, errBroken) {
 		f.ends(ctx) // or the next suspect would be blamed, too
 	}

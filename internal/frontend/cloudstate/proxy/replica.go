@@ -24,6 +24,7 @@ type replica struct {
 
 	commands  int64 // id of the last one
 	isDeleted bool  // by this user function
+	isQueued  bool  // the command in progress
 	hasFailed bool  // a command on this stream
 	watchers  map[int64]*watcher
 	held      []*wire.CrdtStreamedMessage // they may show a change that is not durable yet
@@ -194,8 +195,8 @@ func (r *replica) release() error {
 
 // exchange sends a message. Unless isAnswer is nil, it waits for the answer.
 func (r *replica) exchange(m *wire.CrdtStreamIn, isAnswer func(*wire.CrdtStreamOut) bool) (*wire.CrdtStreamOut, error) {
-	overdue := time.NewTimer(r.proxy.config.CommandTimeout)
-	defer overdue.Stop()
+	overdue := make(chan struct{})
+	defer r.function.startTimer(r.isQueued, func() { close(overdue) }).Stop()
 	for out := r.out; out != nil || isAnswer != nil; {
 		select {
 		case out <- m:
@@ -207,7 +208,7 @@ func (r *replica) exchange(m *wire.CrdtStreamIn, isAnswer func(*wire.CrdtStreamO
 			if err := r.hold(got); err != nil {
 				return nil, err
 			}
-		case <-overdue.C:
+		case <-overdue:
 			return nil, r.proxy.overdue()
 		}
 	}
@@ -236,7 +237,12 @@ func (r *replica) catchUp() error {
 
 // runCommand sends a command and commits its reply.
 func (r *replica) runCommand(j *job) (*committed, *watcher, error) {
+	r.isQueued = j.queued != ""
+	defer func() { r.isQueued = false }()
 	if err := r.catchUp(); err != nil {
+		return nil, nil, err
+	}
+	if err := r.function.awaitPlace(j); err != nil {
 		return nil, nil, err
 	}
 	r.commands++
@@ -250,6 +256,7 @@ func (r *replica) runCommand(j *job) (*committed, *watcher, error) {
 	case failed && j.Retried && reply.StateAction.GetAction() != nil:
 		return nil, nil, violation("it has both a failure and a change, but an event runs again after a failure: leave out one")
 	}
+	j.place.Leave()
 	r.hasFailed = r.hasFailed || failed
 	done, err := r.commitAnswer(j, reply.StateAction, reply.ClientAction, reply.SideEffects)
 	if err != nil || !reply.Streamed || failed {
