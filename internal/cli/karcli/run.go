@@ -37,7 +37,7 @@ func runFlags(s *settings) {
 	f.BoolVar(&s.cancel, "cancel", false, "cancel calls from outside that have not started when this process ends")
 	f.DurationVar(&s.away, "server_away_limit", time.Minute, "after this time without a server, end COMMAND, or else begin a new session; 0: never")
 	f.DurationVar(&s.drain, "drain", 0, runner.PauseHelp)
-	f.DurationVar(&s.stopTime, "stop_timeout", sidecar.StopTimeDefault, "at a stop, after -drain: longest wait for deactivations and, without COMMAND, for running methods")
+	f.DurationVar(&s.stopTime, "stop_timeout", sidecar.StopTimeDefault, "at a stop, after -drain: longest wait for deactivations and, without COMMAND, for running methods; also the longest wait for a COMMAND that has closed its port")
 	f.BoolVar(&s.probes, "app_probes", false, "serve the probes with which Kubernetes restarts an application that has outlived its sidecar")
 	f.DurationVar(&s.silence, "app_silence_limit", 2*time.Minute, "with -app_probes: fail the liveness of an application that does not respond for this time; 0: never")
 	f.BoolVar(&s.openMetrics, "open_metrics", false, "with -kubernetes_mode: other hosts get /metrics without authentication")
@@ -138,8 +138,13 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 			fmt.Sprintf("KAR_RUNTIME_PORT=%d", side.Port()), fmt.Sprintf("KAR_APP_PORT=%d", s.appPort),
 			fmt.Sprintf("KAR_REQUEST_TIMEOUT=%d", s.retryLimit.Milliseconds()),
 		}},
-		Ready:  func() { s.logger().Info("ready", "runtime_port", side.Port()) },
-		Exited: func() { close(exited) },
+		Ready: func() { s.logger().Info("ready", "runtime_port", side.Port()) },
+		Exited: func() {
+			if ctx.Err() != nil { // a signal for both processes may end the application before Drain begins
+				side.Dismiss(ctx)
+			}
+			close(exited)
+		},
 		Fenced: func(err error) bool { return errors.Is(err, sidecar.ErrStale) },
 		Doomed: side.Doomed(),
 		Drain: func(ctx context.Context) {

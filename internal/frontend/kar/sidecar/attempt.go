@@ -62,6 +62,8 @@ func (a *attempt) sessionText() string {
 
 // run makes the attempt and delivers its completion.
 func (a *attempt) run() {
+	place := a.awaitPlace()
+	defer place.Leave()
 	if a.late && !a.s.lingers.Load() {
 		return // the server assigns it again when the session has ended
 	}

@@ -29,7 +29,7 @@ func escapePath(path string) string { return (&url.URL{Path: path}).EscapedPath(
 // begins, which may be nil, and then sends the request.
 func (s *Sidecar) exchange(r *http.Request, begins func()) (status int, header http.Header, body []byte, err error) {
 	if s.shared != nil {
-		return s.shared.do(r, begins)
+		return s.exchangeH2C(r, begins)
 	}
 	return s.wires.do(r, begins)
 }
@@ -75,6 +75,7 @@ func (s *Sidecar) callBack(c callback) *remote.Completion {
 	s.callbacks.Add(1)
 	defer s.callbacks.Add(-1)
 	unread := 0
+	var port portWatch
 	for began, pause := time.Now(), refusedFirst; !s.isStale() && !s.outlasts.Load(); pause = min(2*pause, refusedMax) {
 		stops := s.stops.Load()
 		sent := time.Now()
@@ -96,6 +97,7 @@ func (s *Sidecar) callBack(c callback) *remote.Completion {
 		case time.Since(began) >= waitQuietMax && !s.awaited.Swap(true):
 			s.errorf("callbacks wait for the application at %s: %v", s.config.Application, err)
 		}
+		port.note(s, err)
 		if s.endsWithin(pause) || c.obsolete != nil && c.obsolete() {
 			return nil
 		}
@@ -146,7 +148,12 @@ func (s *Sidecar) callBackOnce(c callback) (*remote.Result, error) {
 	if c.contentType != "" {
 		request.Header.Set("Content-Type", c.contentType)
 	}
-	status, header, body, err := s.exchange(request, c.begins)
+	status, header, body, err := s.exchange(request, func() {
+		s.opened.Store(true)
+		if c.begins != nil {
+			c.begins()
+		}
+	})
 	if s.config.Detached && errors.Is(err, syscall.ECONNREFUSED) {
 		s.noteAbsent()
 	}
@@ -155,6 +162,9 @@ func (s *Sidecar) callBackOnce(c callback) (*remote.Result, error) {
 		return nil, err
 	}
 	s.silence.Store(0)
+	if c.method == http.MethodHead && strings.HasPrefix(c.path, implPath) {
+		s.confirmed.Store(true)
+	}
 	r := &remote.Result{Status: uint16(status), ContentType: header.Get("Content-Type"), Body: body}
 	s.gateway.Store(isGateway(r))
 	if c.all {

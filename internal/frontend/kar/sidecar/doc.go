@@ -23,6 +23,7 @@
 //  9. With probes, no change is acknowledged and dropped, and an application from before the sidecar changes and sends nothing.
 //  10. An attempt whose callback got no answer stays in progress until the application has ended, unless Config.TrustClosed is set.
 //  11. An application needs no route for its health to get invocations.
+//  12. A timeout alone never settles which SDK an application has.
 //
 // Package kar decides what an invocation does to its actor, and package
 // internal/frontend/remote/pool which process attempts it.

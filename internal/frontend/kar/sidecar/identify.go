@@ -1,7 +1,11 @@
 package sidecar
 
 import (
+	"context"
+	"errors"
+	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -12,6 +16,9 @@ import (
 
 // pageLasts spares an application whose health is a page a further request for each invocation.
 const pageLasts = time.Second
+
+// reactTime fits a pause and two tests into askTime, and leaves time for the answer of an application that has just become free.
+const reactTime = askTime / 4
 
 // sdk is a kind of application.
 type sdk int
@@ -57,10 +64,7 @@ func (s *Sidecar) identify() (sdk, error) {
 		if !s.config.Detached || notSent(err) { // a command gets its invocations without this answer
 			return sdkNone, err
 		}
-		if err := s.checkPresent(err); err != nil {
-			return sdkNone, err
-		}
-		r, err = s.callBackOnce(healthQuestion(askTime)) // it may have started, or ended a long method, just now
+		r, err = s.askAgain(err) // it may have started, or ended a long method, just now
 	}
 	switch {
 	case notSent(err):
@@ -76,18 +80,40 @@ func (s *Sidecar) identify() (sdk, error) {
 	return s.knownSDK(), nil
 }
 
-// checkPresent returns an error unless an application is there that could have answered the failed request for its health.
-func (s *Sidecar) checkPresent(failure error) error {
+var errBusy = errors.New("the application is busy, and has not shown its SDK yet")
+
+// askAgain repeats a failed request for the health. Its error is an errNotSent unless the application could have answered.
+// A timeout alone shows nothing, so the application must react to something else while the request waits.
+func (s *Sidecar) askAgain(failure error) (*remote.Result, error) {
 	if !isTimeout(failure) {
-		return s.greet()
+		if err := s.greet(); err != nil {
+			return nil, errNotSent{err}
+		}
 	}
-	if len(s.config.Types) == 0 { // a service may ignore every question
-		return nil
+	var reacts atomic.Bool
+	defer time.AfterFunc(reactTime, func() { reacts.Store(s.reacts()) }).Stop()
+	r, err := s.callBackOnce(healthQuestion(askTime))
+	if isTimeout(err) && !reacts.Load() {
+		return nil, errNotSent{errBusy}
 	}
-	if err := s.reach(); !isTimeout(err) || s.greeted.Load() {
-		return err
+	return r, err
+}
+
+// reacts reports whether the application's web server runs. It closes a connection whose client has left, even if
+// the application ignores every question.
+func (s *Sidecar) reacts() bool {
+	conn, err := (&net.Dialer{Timeout: reactTime}).DialContext(context.Background(), "tcp", s.config.Application)
+	if err != nil {
+		return false
 	}
-	return nil // it may ignore every question too; if it is only busy, watchHealth finds its SDK later
+	defer conn.Close()
+	if closes := hangUp(conn, reactTime); closes || len(s.config.Types) == 0 {
+		return closes
+	}
+	question := s.typeQuestion()
+	question.within = reactTime
+	_, err = s.callBackOnce(question)
+	return err == nil
 }
 
 // identifySparingly is identify that does not ask again within pageLasts of a page.

@@ -31,6 +31,7 @@ func (s *Sidecar) stopAttempts(mayLinger bool) (lingers bool) {
 	if lingers {
 		s.lingers.Store(true)
 	}
+	s.window.Close()
 	return lingers
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/backlog"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/worker"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/session"
@@ -39,7 +40,7 @@ type Config struct {
 	CollectInterval time.Duration // 0: actors are never deactivated, and so do not move for load
 	AwayMax         time.Duration // bound for the absence of the server; 0: none
 	SilenceMax      time.Duration // without any answer of the application, after which AlivePath fails; 0: none
-	StopTime        time.Duration // for the callbacks in progress when the application asks for a shutdown; 0: StopTimeDefault
+	StopTime        time.Duration // for the callbacks in progress when the application asks for a shutdown, or closes its port; 0: StopTimeDefault
 	BodyBytesMax    int64         // of a request; 0: worker.RecordBytesMax
 	Logger          *slog.Logger
 	Exited          <-chan struct{} // closed when the application has ended; nil: this process does not run it
@@ -72,6 +73,7 @@ type process struct {
 	connects  sync.Once
 	doomed    chan struct{} // see Doomed
 	doom      sync.Once
+	doomCause error // the result of Run once doomed is closed
 
 	leftovers       sync.Map                   // a *staleInstance by remote.Target; at most one for each instance in the application
 	departing       sync.Map                   // the leftovers of an application that has closed its port, until the next one starts
@@ -85,6 +87,9 @@ type process struct {
 	draining        atomic.Bool                // see Drain
 	responds        atomic.Bool                // the last request to the application was neither refused nor broken off
 	greeted         atomic.Bool                // the application has answered a question of reach since its port opened
+	opened          atomic.Bool                // the application has accepted a connection since its start
+	confirmed       atomic.Bool                // it has answered a question for an actor type
+	avoidsH2C       atomic.Pointer[bool]       // see exchangeH2C; nil: not known
 	held            atomic.Bool                // the last result of holdsConnection
 	awaited         atomic.Bool                // the log says that callbacks wait, and none was answered since
 	gateway         atomic.Bool                // the last answer may have been a proxy's: see checkGateway
@@ -103,14 +108,15 @@ type Sidecar struct {
 	stale     chan struct{} // closed when another process may have taken over actors
 	staled    sync.Once
 	rest      rest
-	callbacks atomic.Int64 // in progress
-	pending   atomic.Int64 // those whose connection is open: see unanswered.look
-	withdrawn atomic.Bool  // the session offers nothing, because the application is away
-	lingers   atomic.Bool  // the session offers nothing, and only waits for its callbacks: see stopAttempts
-	outlasts  atomic.Bool  // the session only waits for the end of its command: see outlastCommand
-	crashed   atomic.Bool  // the session ends because the application has: see unanswered.look
-	asking    atomic.Bool  // the last request for the application's health has no answer
-	silence   atomic.Int64 // nanoseconds since then, or since a later answer to any request
+	window    *backlog.Window // see awaitPlace
+	callbacks atomic.Int64    // in progress
+	pending   atomic.Int64    // those whose connection is open: see unanswered.look
+	withdrawn atomic.Bool     // the session offers nothing, because the application is away
+	lingers   atomic.Bool     // the session offers nothing, and only waits for its callbacks: see stopAttempts
+	outlasts  atomic.Bool     // the session only waits for the end of its command: see outlastCommand
+	crashed   atomic.Bool     // the session ends because the application has: see unanswered.look
+	asking    atomic.Bool     // the last request for the application's health has no answer
+	silence   atomic.Int64    // nanoseconds since then, or since a later answer to any request
 
 	mu       sync.Mutex
 	attempts map[string]*attempt // in progress, by request
@@ -138,6 +144,7 @@ func New(c Config) (*Sidecar, error) {
 	}
 	p := &process{config: c, listener: openfiles.Guard(listener, c.Logger), base: "http://" + c.Application, metrics: newMetrics(), shutdown: make(chan struct{}), connected: make(chan struct{})}
 	p.doomed = make(chan struct{})
+	p.doomCause = errKilled
 	p.known.Store(!c.Detached)
 	s := p.newSession()
 	if err := s.secure(); err != nil {
@@ -163,6 +170,7 @@ func (p *process) newSession() *Sidecar {
 	c := &p.config
 	s.client = worker.New(worker.Config{Server: c.Server, Login: c.Login, Local: c.Local, Application: s, Logger: c.Logger, AwayMax: c.AwayMax})
 	s.handler = s.routes()
+	s.window = backlog.NewWindow(s.awaitAnswer)
 	if last := p.current.Load(); last != nil {
 		s.withdrawn.Store(last.crashed.Load()) // suspects that waited here for the application would start together
 	}
@@ -220,7 +228,7 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	s.closeIdle()
 	s.guard.Flush()
 	if err == nil && isClosed(s.doomed) {
-		return errKilled
+		return s.doomCause
 	}
 	return err
 }
@@ -255,6 +263,7 @@ func (s *Sidecar) runSession(ctx context.Context, broken <-chan error) error {
 		s.outlastCommand(ctx)
 	}
 	cancel() // ends the session
+	s.window.Close()
 	select {
 	case <-left: // without its Goodbye, the actors of the process would wait for its lease
 	case <-time.After(time.Second):

@@ -159,11 +159,10 @@ func (u *unanswered) look() (c *remote.Completion, ended bool) {
 	}
 	isAbsent := errors.Is(err, syscall.ECONNREFUSED)
 	isGone := isAbsent && s.pending.Load() == 0
-	isLeaving := s.client.Dismissed() || s.draining.Load() // no application follows
 	switch {
 	case s.crashed.Load():
 		return nil, true
-	case isGone && isLeaving, u.closed && err == nil, s.restarted.Load() > u.signs, s.stops.Load() != u.stops:
+	case isGone && s.isLeaving(), u.closed && err == nil, s.restarted.Load() > u.signs, s.stops.Load() != u.stops:
 		return u.lost(), true
 	case isAbsent && !isGone && s.unanswered.Load() == 0: // in a crash, the other connections close within exitGrace
 	case isGone && s.unanswered.Load() == 0:
@@ -181,6 +180,9 @@ func (u *unanswered) look() (c *remote.Completion, ended bool) {
 	return nil, false
 }
 
+// isLeaving reports whether the process was asked to end. No application follows then, and no attempt is to blame.
+func (s *Sidecar) isLeaving() bool { return s.client.Dismissed() || s.draining.Load() }
+
 // lacksWitness reports whether the instance of the actor is gone, which shows a restart behind a port that stayed open.
 func (u *unanswered) lacksWitness() bool {
 	if u.instance == nil || !u.s.config.Detached || time.Since(u.asked) < witnessEvery {
@@ -192,7 +194,7 @@ func (u *unanswered) lacksWitness() bool {
 }
 
 func (u *unanswered) lost() *remote.Completion {
-	return &remote.Completion{Lost: "the application broke off the request: " + u.cause.Error(), Unsent: u.bystander || u.s.client.Dismissed()}
+	return &remote.Completion{Lost: "the application broke off the request: " + u.cause.Error(), Unsent: u.bystander || u.s.isLeaving()}
 }
 
 // demandEnd has the application ended, unless that is under way. Idle instances store their state first.

@@ -67,6 +67,12 @@ class Counter {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds)
   }
 
+  // leave begins a graceful shutdown, unless the file exists, and then calls another actor.
+  leave (file) {
+    if (!fs.existsSync(file)) server.close(() => process.exit(0))
+    return actor.call(this, actor.proxy('Counter', '2'), 'count')
+  }
+
   fail () { throw new Error('on purpose') }
 
   linger (file) { this.file = file }
@@ -82,5 +88,10 @@ class Counter {
 
 const app = express()
 app.use(sys.actorRuntime({ Counter }))
-const server = (process.env.H2C ? sys.h2c(app) : app).listen(process.env.KAR_APP_PORT, '127.0.0.1')
+const web = process.env.H2C ? sys.h2c(app) : app
+if (process.env.REQUEST_TIMEOUT) {
+  web.headersTimeout = web.requestTimeout = Number(process.env.REQUEST_TIMEOUT)
+  web.connectionsCheckingInterval = 100
+}
+const server = web.listen(process.env.KAR_APP_PORT, '127.0.0.1')
 if (process.env.KEEP_ALIVE) server.keepAliveTimeout = Number(process.env.KEEP_ALIVE)
