@@ -37,7 +37,7 @@ const (
 
 // fitness holds the results of keepJudging for other goroutines.
 type fitness struct {
-	full         atomic.Pointer[error] // the last result of the copy's Log.Room
+	full         atomic.Pointer[error] // the last result of room
 	disqualified atomic.Pointer[error]
 	offers       atomic.Bool
 }
@@ -58,6 +58,13 @@ func (r *Replica) Unfit() error {
 // Disqualify makes the replica unfit until it stops. It is for a fault that only the user of a Host can see,
 // such as a damaged file.
 func (r *Replica) Disqualify(reason error) { r.fitness.disqualified.CompareAndSwap(nil, &reason) }
+
+// room returns the result of Log.Room, which may delete files. So the copy must not be replaced meanwhile.
+func (r *Replica) room() error {
+	r.copy.writing.Lock()
+	defer r.copy.writing.Unlock()
+	return r.config.room(r.copy.data.Log())
+}
 
 func (r *Replica) offer() offer {
 	if r.fitness.offers.Load() && r.reachesMajority() {
@@ -118,8 +125,7 @@ func (r *Replica) keepJudging() {
 // examine publishes the replica's fitness, and returns the result of Unfit.
 func (j *judge) examine() error {
 	r := j.replica
-	data, _ := r.copy.current()
-	r.fitness.full.Store(new(r.config.room(data.Log())))
+	r.fitness.full.Store(new(r.room()))
 	unfit := r.Unfit()
 	r.fitness.offers.Store(unfit == nil && !r.behind.Load() && time.Since(j.handedOver) >= j.rest)
 	switch {
