@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/compressed"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
-	"github.com/holdfast-io/holdfast/internal/store/compressed"
 )
 
 type basketLine struct {

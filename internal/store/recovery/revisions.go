@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/engine/watch"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/store/compressed"
+	"github.com/holdfast-io/holdfast/internal/msg/compressed"
 )
 
 const (

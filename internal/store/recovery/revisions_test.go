@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/store/compressed"
+	"github.com/holdfast-io/holdfast/internal/msg/compressed"
 )
 
 var till = msg.Ref{Kind: "till", Key: "front"}

@@ -24,7 +24,7 @@ var budget = []struct {
 	{"github.com/go-jose/go-jose/v4", []string{"internal/api/access"}},
 	{"github.com/tidwall/btree", []string{"internal/base/sorted"}},
 	{"github.com/cockroachdb/pebble/v2", []string{"internal/store/lsm"}},
-	{"github.com/golang/snappy", []string{"internal/store/compressed"}}, // Pebble needs it too
+	{"github.com/golang/snappy", []string{"internal/msg/compressed"}}, // Pebble needs it too
 	{"golang.org/x/sys", []string{"internal/base/lifeline", "host/embedded", "internal/node/executor", "internal/node", "internal/cli", "bench"}},
 	{"golang.org/x/text", []string{"internal/program/topic"}},                             // the charsets of events
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/cli/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
