@@ -39,6 +39,8 @@ type saving struct {
 
 	deleted []*instance // whose rows are deleted; they leave memory when no page is loading
 
+	scratch, spare []byte // see storedRow
+
 	sweepFrom string // the next key of the pass that deletes expired answers; empty: there is no pass
 }
 
@@ -182,6 +184,7 @@ func (c *cache) save() *Batch {
 	for _, i := range c.changed {
 		c.saveRows(b, i)
 	}
+	c.scratch, c.spare = nil, nil // each partition would keep its largest row
 	c.saveTables(b)
 	c.held.ForgetLoads(b.changes)
 	c.stats.Batches++
@@ -232,10 +235,14 @@ func (c *cache) saveRows(b *Batch, i *instance) {
 		}
 	}
 	r.cleared, r.last, i.unsaved = nil, c.next, false
+	packs, room := c.packs(i), c.RowBytes
+	if packs {
+		room *= packedRows
+	}
 	for _, f := range i.fields {
 		if f.Rows != nil {
 			f.Save(b.set)
-		} else if f.Bytes+f.Len() > c.RowBytes {
+		} else if f.Bytes+f.Len() > room {
 			f.SaveAll(c.keys.Field(i.ref, f.Name), b.set)
 		}
 	}
@@ -248,7 +255,7 @@ func (c *cache) saveRows(b *Batch, i *instance) {
 	c.resize(i)
 	exists := !i.isEmpty(c.locks)
 	if exists {
-		b.set(c.keys.Of(rows.TableInstance, i.ref), c.encodeRow(i))
+		b.set(c.keys.Of(rows.TableInstance, i.ref), c.storedRow(i, packs))
 	} else if r.stored {
 		b.set(c.keys.Of(rows.TableInstance, i.ref), nil)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/runrows"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/compressed"
 )
 
 // This file writes and reads the rows of an instance. They have the fields of a checkpoint's slice.
@@ -158,13 +159,36 @@ func (c *cache) appendPart(b []byte, i *instance, x part) []byte {
 // wholeRows times Rows.RowBytes is the size of the largest field of an entity that is loaded with it.
 const wholeRows = 4
 
-// encodeRow returns the row of an instance whose other rows are saved.
-func (c *cache) encodeRow(i *instance) []byte {
-	r, size := i.row, 96+len(i.ref.Key)+len(i.root.Body)
-	if i.owned != nil || len(i.fields) > 0 {
-		size = min(r.bytes-instanceBytes, size+c.RowBytes)
+// packedRows times Rows.RowBytes is the size of the largest journal that stays in a packed row.
+const packedRows = 16
+
+// packs reports whether an instance is stored as one compressed value. An ended run is rarely written again, and its
+// steps repeat each other's values (docs/adr/0175).
+func (c *cache) packs(i *instance) bool {
+	w := i.workflow()
+	return w != nil && w.Status.Ended() && c.config.Facts.rules().Unified()
+}
+
+// storedRow returns the value for the store of an instance whose other rows are saved.
+func (c *cache) storedRow(i *instance, packs bool) []byte {
+	if packs {
+		var shorter bool
+		c.scratch = c.appendRow(c.scratch[:0], i)
+		if c.spare, shorter = compressed.Compress(c.spare, c.scratch); shorter {
+			return slices.Clone(c.spare)
+		}
+		return slices.Clone(c.scratch)
 	}
-	b, mark := msg.OpenMessage(make([]byte, 0, size), sliceRow, 16)
+	size := 96 + len(i.ref.Key) + len(i.root.Body)
+	if i.owned != nil || len(i.fields) > 0 {
+		size = min(i.row.bytes-instanceBytes, size+c.RowBytes)
+	}
+	return c.appendRow(make([]byte, 0, size), i)
+}
+
+func (c *cache) appendRow(b []byte, i *instance) []byte {
+	r := i.row
+	b, mark := msg.OpenMessage(b, sliceRow, 16)
 	b = msg.AppendTimeField(b, 1, r.due)
 	b = msg.AppendTimeField(b, 2, r.used)
 	b = msg.AppendBoolField(b, 3, r.split != nil)

@@ -1,7 +1,11 @@
 package rows
 
 import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/compressed"
 )
 
 // The row of an instance has the fields of a checkpoint's slice. The readers know these three. The values are stored.
@@ -99,9 +103,12 @@ func ReadInstance(r Reader, key string) (encoded []byte, found bool, err error) 
 	return encoded, found, err
 }
 
-// withOtherRows appends its parts and whole fields to the row of an instance. It checks nothing: if a batch changes
+// withOtherRows expands the row of an instance, and appends its parts and whole fields. It checks nothing: if a batch changes
 // the instance meanwhile, memory has it, and the result is not used.
 func withOtherRows(r Reader, key string, b []byte) (_ []byte, err error) {
+	if b, err = compressed.Expand(b); err != nil {
+		return nil, fmt.Errorf("%w: the row %q: %w", host.ErrCorrupt, key, err)
+	}
 	var h Header
 	if d := msg.NewDecoder("row", b); d.Next() && d.Field() == FieldHeader {
 		h = DecodeHeader(&d)

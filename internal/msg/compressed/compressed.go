@@ -4,6 +4,8 @@
 // A compressed record has the fields 1 to 4 of its record, which backups and recovery read first. Then comes field 60,
 // with all other fields as one block of Snappy. The field is critical, so no older reader takes it for a whole record.
 //
+// The row of an ended run takes the same form, without the first four fields (docs/adr/0175).
+//
 // Invariants:
 //
 //  1. Expand returns the bytes that Compress got, and any other record as it is.

@@ -31,6 +31,7 @@ var pureImports = []string{
 	modulePath + "/internal/base/zone",  // its data is in the binary, and its cache does not show
 	modulePath + "/internal/base/plain", // its caches do not show
 	"github.com/tidwall/btree",          // an ordered map; its lock is switched off by an option
+	"github.com/golang/snappy",          // compresses bytes in memory
 	modulePath + "/internal/base/sorted",
 	// Only replica/raft may import these. It keeps the library's random timeouts from showing.
 	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
