@@ -81,7 +81,7 @@ func openFaulty(t *testing.T, inject fault) (*store, *atomic.Int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := opened.(*store)
+	s := opened.(*archive).store
 	s.retries.transport = &http.Transport{DialContext: listener.dial, DisableKeepAlives: true}
 	return s, faults
 }

@@ -6,6 +6,7 @@
 //  2. Only objects directly below the prefix are read, listed or deleted.
 //  3. Each operation is repeated after a fault that may pass. A conditional write is repeated with its
 //     condition, and only the server's answer that the condition is false is host.ErrInUse.
+//  4. Only an archive writes without a condition that the server refuses to implement. A cluster gets the error.
 //
 // The package does not create buckets. Only cmd/holdfast and the public package s3 import it.
 package s3
@@ -23,7 +24,6 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
-	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
@@ -45,11 +45,13 @@ func Open(location string, getenv func(string) string) (backup.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s, nil
+	return &archive{store: s}, nil
 }
 
 // idleMax keeps the connections of a node whose log groups all read at once.
 const idleMax = 256
+
+const defaultEndpoint = "https://s3.amazonaws.com"
 
 func open(location string, getenv func(string) string) (*store, error) {
 	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(location, "s3://"), "/")
@@ -59,7 +61,7 @@ func open(location string, getenv func(string) string) (*store, error) {
 	if prefix = strings.Trim(prefix, "/"); prefix != "" {
 		prefix += "/"
 	}
-	address := cmp.Or(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com")
+	address := cmp.Or(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"), defaultEndpoint)
 	endpoint, err := url.Parse(address)
 	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
 		return nil, fmt.Errorf("AWS_ENDPOINT_URL is %q: want https://HOST:PORT or http://HOST:PORT", address)
@@ -76,13 +78,14 @@ func open(location string, getenv func(string) string) (*store, error) {
 		keys = credentials.NewStaticV4(id, getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SESSION_TOKEN"))
 	}
 	s.client.Client, err = minio.New(endpoint.Host, &minio.Options{
-		Transport: &s.retries, MaxRetries: 2, // the second is for the region that the first answer names
-		Creds: keys, Secure: endpoint.Scheme == "https", Region: cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION")),
+		Transport:  &addresser{next: &s.retries, endpoint: endpoint, keys: keys},
+		MaxRetries: 2, // the second is for the region that the first answer names
+		Creds:      keys, Secure: endpoint.Scheme == "https", Region: cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION")),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", location, err)
 	}
-	if s3utils.IsAmazonExpressRegionalEndpoint(*endpoint) { // the library would choose a name that the network may not reach
+	if address != defaultEndpoint { // the library would choose a name that the network may not reach
 		s.client.SetS3EnableDualstack(strings.Contains(endpoint.Host, "dualstack"))
 	}
 	return s, nil
