@@ -11,7 +11,6 @@ import (
 
 	"github.com/go-logr/logr/funcr"
 	"go.opentelemetry.io/otel"
-	"go.opentelemetry.io/otel/propagation"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/embedded"
@@ -61,7 +60,7 @@ func (s *session) share(provider trace.TracerProvider) {
 		otel.SetTracerProvider(forwardingProvider{})
 	}
 	if isUnset(otel.GetTextMapPropagator()) {
-		otel.SetTextMapPropagator(propagation.TraceContext{})
+		otel.SetTextMapPropagator(newPropagator())
 	}
 }
 

@@ -15,9 +15,9 @@ package tracing
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -43,10 +43,17 @@ func OpenTelemetry(options ...sdk.TracerProviderOption) server.Option {
 	return func(c *server.Config) {
 		c.Trace = func(d program.Description) (func(program.Program) program.Program, func(context.Context) error, error) {
 			off, nothing := func(p program.Program) program.Program { return p }, func(context.Context) error { return nil }
-			if strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") || !wantsExporter() && len(options) == 0 {
+			if strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") {
 				return off, nothing, nil
 			}
-			s := join(cmp.Or(c.Logger, slog.Default()))
+			logger := cmp.Or(c.Logger, slog.Default())
+			exporterChoice.warn(logger)
+			if !wantsExporter() && len(options) == 0 {
+				return off, nothing, nil
+			}
+			protocolChoice().warn(logger)
+			propagatorChoice.warn(logger)
+			s := join(logger)
 			provider, err := newProvider(s, d, options)
 			if err != nil {
 				s.leave()
@@ -98,24 +105,9 @@ func newProvider(s *session, d program.Description, options []sdk.TracerProvider
 	return sdk.NewTracerProvider(append(options, sdk.WithIDGenerator(ids{}))...), nil
 }
 
-func setting(name string) string {
-	return cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_"+name), os.Getenv("OTEL_EXPORTER_OTLP_"+name))
-}
-
-// wantsExporter reports whether the environment names an exporter.
-func wantsExporter() bool {
-	name := os.Getenv("OTEL_TRACES_EXPORTER")
-	return name != "none" && (name != "" || setting("ENDPOINT") != "")
-}
-
 func newExporter() (sdk.SpanExporter, error) {
-	switch name, protocol := os.Getenv("OTEL_TRACES_EXPORTER"), setting("PROTOCOL"); {
-	case name != "" && name != "otlp":
-		return nil, fmt.Errorf("OTEL_TRACES_EXPORTER is %q: want otlp or none", name)
-	case protocol == "grpc":
+	if slices.Contains(protocolChoice().values(), "grpc") {
 		return otlptracegrpc.New(context.Background())
-	case protocol != "" && !strings.HasPrefix(protocol, "http/"):
-		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_PROTOCOL is %q: want http/protobuf or grpc", protocol)
 	}
 	return otlptracehttp.New(context.Background())
 }
