@@ -24,6 +24,9 @@ type openAI struct{ url, name, key string }
 // errModel is final: another attempt would not help.
 var errModel = holdfast.NewError("model_failed", holdfast.Failed)
 
+// errMessages is the cause of an errModel that fewer messages may cure.
+var errMessages = errors.New("the messages were refused")
+
 const (
 	callsMax      = 16      // in one reply
 	errorBytesMax = 4 << 10 // of the body of an error
@@ -64,8 +67,41 @@ type apiChunk struct {
 	} `json:"choices"`
 }
 
-// complete is a model.
+// complete is a model. APIs differ in their limits, and in the words of their errors. So after any refusal of the
+// messages it sends fewer, down to the present question: one old message must not end a conversation.
 func (o openAI) complete(ctx context.Context, system string, messages []Message, write func(string) error) (Reply, error) {
+	for {
+		reply, err := o.send(ctx, system, messages, write)
+		fewer := laterHalf(messages)
+		if !errors.Is(err, errMessages) || len(fewer) == len(messages) {
+			return reply, err
+		}
+		messages = fewer
+	}
+}
+
+// laterHalf returns the latest questions, with their answers, that have half of the text. It always keeps the last one.
+func laterHalf(messages []Message) []Message {
+	size := 0
+	for _, m := range messages {
+		size += len(m.Text)
+	}
+	later := messages
+	dropped := 0
+	for i, m := range messages {
+		if m.From == "user" {
+			later = messages[i:]
+			if 2*dropped >= size {
+				break
+			}
+		}
+		dropped += len(m.Text)
+	}
+	return later
+}
+
+// send makes one request.
+func (o openAI) send(ctx context.Context, system string, messages []Message, write func(string) error) (Reply, error) {
 	body, err := json.Marshal(map[string]any{"model": o.name, "stream": true, "tools": json.RawMessage(tools), "messages": apiMessages(system, messages)})
 	if err != nil {
 		return Reply{}, err
@@ -93,7 +129,10 @@ func (o openAI) complete(ctx context.Context, system string, messages []Message,
 func (o openAI) refusal(response *http.Response) error {
 	body, _ := io.ReadAll(io.LimitReader(response.Body, errorBytesMax)) // the status alone is enough
 	text := o.withoutKey(fmt.Sprintf("the model has answered %s: %q", response.Status, body))
-	if code := response.StatusCode; code < 500 && code != http.StatusRequestTimeout && code != http.StatusTooManyRequests {
+	switch code := response.StatusCode; {
+	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge, code == http.StatusUnprocessableEntity:
+		return errModel.Withf("%w: %s", errMessages, text)
+	case code < 500 && code != http.StatusRequestTimeout && code != http.StatusTooManyRequests:
 		return errModel.Withf("%s", text)
 	}
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After")) // 0 keeps the usual pause
@@ -165,17 +204,40 @@ func (o openAI) readReply(body io.Reader, write func(string) error) (Reply, erro
 // draft is the part of a reply that has arrived.
 type draft struct {
 	text  strings.Builder
-	calls [callsMax]apiFunction
+	calls []*apiCall
 	size  int // in bytes
+}
+
+// callOf returns the call that a piece continues, or a new one. Some servers give all calls one index, and some give
+// them no IDs. So a name also begins a call if it has another ID, or follows complete arguments.
+func (d *draft) callOf(piece apiCall) *apiCall {
+	var call *apiCall
+	for _, earlier := range d.calls {
+		if earlier.Index != piece.Index {
+			continue
+		}
+		if piece.ID != "" && piece.ID == earlier.ID {
+			return earlier
+		}
+		call = earlier
+	}
+	if call == nil || piece.Function.Name != "" && (piece.ID != "" || json.Valid([]byte(call.Function.Arguments))) {
+		call = &apiCall{Index: piece.Index, ID: piece.ID}
+		d.calls = append(d.calls, call)
+	}
+	return call
 }
 
 func (d *draft) add(delta apiMessage, write func(string) error) error {
 	for _, call := range delta.Calls {
-		if call.Index < 0 || call.Index >= callsMax {
+		whole := &d.callOf(call).Function
+		if call.Index >= callsMax || len(d.calls) > callsMax {
 			return errModel.Withf("the reply has more than %d calls of tools", callsMax)
 		}
-		d.calls[call.Index].Name += call.Function.Name
-		d.calls[call.Index].Arguments += call.Function.Arguments
+		if whole.Name != call.Function.Name { // some servers repeat it in each piece
+			whole.Name += call.Function.Name
+		}
+		whole.Arguments += call.Function.Arguments
 		d.size += len(call.Function.Name) + len(call.Function.Arguments)
 	}
 	d.size += len(delta.Content)
@@ -194,10 +256,10 @@ func (d *draft) add(delta apiMessage, write func(string) error) error {
 func (d *draft) reply() Reply {
 	reply := Reply{Text: d.text.String()}
 	for _, call := range d.calls {
-		if call.Name != "" {
-			var arguments struct{ Order json.RawMessage }          // a string or a number
-			_ = json.Unmarshal([]byte(call.Arguments), &arguments) // act tells the model that the order is missing
-			reply.Calls = append(reply.Calls, Call{Tool: call.Name, Order: strings.Trim(string(arguments.Order), `"`)})
+		if call.Function.Name != "" {
+			var arguments struct{ Order json.RawMessage }                   // a string or a number
+			_ = json.Unmarshal([]byte(call.Function.Arguments), &arguments) // act tells the model that the order is missing
+			reply.Calls = append(reply.Calls, Call{Tool: call.Function.Name, Order: strings.Trim(string(arguments.Order), `"`)})
 		}
 	}
 	return reply

@@ -84,3 +84,41 @@ func TestRealModelNeedsAURLAndAName(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsWithOneIndexStayApart(t *testing.T) {
+	piece := func(id, name, arguments string) string {
+		const form = `data: {"choices":[{"delta":{"tool_calls":[{"index":0,"id":%q,"function":{"name":%q,"arguments":%q}}]}}]}`
+		return fmt.Sprintf(form+"\n\n", id, name, arguments)
+	}
+	for _, body := range []string{
+		piece("a", "look-up", `{"order":7}`) + piece("b", "look-up", `{"order":8}`),
+		piece("", "look-up", `{"order":7}`) + piece("", "look-up", `{"order":`) + piece("", "", `8}`),
+		piece("a", "look-up", `{"order":`) + piece("b", "look-up", `{"order":8}`) + piece("a", "look-up", `7}`),
+	} {
+		got, _, err := complete(t, http.StatusOK, body+"data: [DONE]")
+		if want := []Call{{"look-up", "7"}, {"look-up", "8"}}; err != nil || !reflect.DeepEqual(got.Calls, want) {
+			t.Errorf("%s: got %v and %v, want %v", body, got.Calls, err, want)
+		}
+	}
+}
+
+func TestModelGetsTheLatestMessagesThatFit(t *testing.T) {
+	mock := livetest.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if len(body) > 5000 {
+			http.Error(w, "context_length_exceeded", http.StatusBadRequest)
+			return
+		}
+		fmt.Fprintf(w, `data: {"choices":[{"delta":{"content":"%d"},"finish_reason":"stop"}]}`, strings.Count(string(body), "hello"))
+	}))
+	mock.Start()
+	defer mock.Close()
+	var messages []Message
+	for _, c := range []struct{ text, want string }{{"hello", "1"}, {strings.Repeat("x", 5000), ""}, {"hello", "1"}, {"hello", "2"}} {
+		messages = append(messages, Message{From: "user", Text: c.text})
+		got, err := openAI{url: mock.URL}.complete(t.Context(), "", messages, func(string) error { return nil })
+		if got.Text != c.want || errors.Is(err, errModel) != (c.want == "") {
+			t.Errorf("question %d: got %q and %v, want %q", len(messages), got.Text, err, c.want)
+		}
+	}
+}

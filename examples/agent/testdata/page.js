@@ -10,7 +10,7 @@ import { chromium } from '../../../internal/testkit/consoletest/testdata/browser
 
 const [site, api, control, executablePath] = process.argv.slice(2), patience = 120_000;
 const browser = await chromium.launch({ executablePath, chromiumSandbox: process.getuid() !== 0, args: ['--disable-gpu'] });
-const page = await browser.newPage();
+const context = await browser.newContext(), page = await context.newPage();
 page.setDefaultTimeout(patience);
 page.on('pageerror', (error) => assert.fail(error));
 
@@ -84,14 +84,28 @@ async function settles(last) {
   assert.equal(await page.locator('main p *, #approval:visible').count(), 0);
 }
 
-stage('the fake model, with a retry and an approval');
+// setHidden stands for a change of tabs, since a browser without a window shows them all.
+const setHidden = (tab, value) => tab.evaluate((value) => {
+  Object.defineProperty(document, 'hidden', { value, configurable: true });
+  document.dispatchEvent(new Event('visibilitychange'));
+}, value);
+
+stage('the fake model, with a retry and an approval, beside hidden tabs');
 await deploy('original', []);
+const others = [await context.newPage(), await context.newPage(), await context.newPage()];
+for (const tab of others) {
+  await tab.goto(site);
+  await setHidden(tab, true);
+}
 await page.goto(site);
 await say('Refund the <b>flaky</b> order 7');
 await see('#asks', 'Refund order 7');
 if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/agent.png` });
 await press('Approve');
 await settles('Order 7: refunded.');
+await setHidden(others[0], false);
+await others[0].getByText('Order 7: refunded.').waitFor({ timeout: patience });
+for (const tab of others) await tab.close();
 
 stage('the conversation grows above 8 MiB');
 await deploy('original');
@@ -152,7 +166,7 @@ await settles('Stopped.');
 
 stage('a refusal of the model, and a reply after it');
 await say('Hello?');
-(await modelCall()).response.writeHead(400).end();
+(await modelCall()).response.writeHead(403).end();
 await see('#messages > :last-child', "The agent could not answer. The server's log says why.");
 await say('Thanks');
 (await modelCall()).end('Goodbye.');
