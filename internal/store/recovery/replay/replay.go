@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
@@ -226,8 +227,9 @@ func (r *Replay) Seek(to msg.Position) error {
 // SeekTime moves to the last record that was made at this time or before.
 func (r *Replay) SeekTime(to msg.Time) error {
 	n := r.count(func(p *place) bool { return p.time <= to })
-	if n < r.first {
-		return fmt.Errorf("%w: %s is too early%s", ErrRange, to.Std(), r.trimmed())
+	if known := max(r.first, 1); !r.whole && n < known && known <= len(r.records) { // a checkpoint has no time of its own
+		return fmt.Errorf("%w: %s is too early: the earliest time is %s%s", ErrRange,
+			to.Std().Format(time.RFC3339Nano), r.records[known-1].time.Std().Format(time.RFC3339Nano), r.trimmed())
 	}
 	return r.seek(n)
 }
@@ -252,12 +254,12 @@ func (r *Replay) count(so func(*place) bool) int {
 	return 0
 }
 
-// trimmed explains why the range does not begin with position 0, if it does not.
+// trimmed explains why the range lacks the first records, if it does.
 func (r *Replay) trimmed() string {
-	if r.first == 0 {
+	if r.whole {
 		return ""
 	}
-	return ": checkpoints have replaced the records before"
+	return ": checkpoints have replaced the records before; to go further back, use holdfast restore --at with a backup"
 }
 
 // Step moves by a number of records, backwards if it is negative. It stops at the

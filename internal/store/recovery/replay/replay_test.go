@@ -231,6 +231,12 @@ func TestTrimmedLogBeginsAfterItsCheckpoints(t *testing.T) {
 	if err := r.SeekTime(1); !errors.Is(err, replay.ErrRange) {
 		t.Errorf("time before the range: got %v", err)
 	}
+	_, advice, _ := strings.Cut(r.SeekTime(1).Error(), "the earliest time is ")
+	text, _, _ := strings.Cut(advice, ": ")
+	earliest, _ := time.Parse(time.RFC3339Nano, text)
+	if err := r.SeekTime(msg.TimeOf(earliest)); err != nil || !strings.Contains(advice, "holdfast restore --at") {
+		t.Errorf("got the advice %q, and %v for its time", advice, err)
+	}
 }
 
 func TestOpenWorksWhileAServerUsesTheDirectory(t *testing.T) {
