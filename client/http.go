@@ -170,6 +170,7 @@ func (c *httpConn) send(ctx context.Context, o *outgoing) (reply Reply, known bo
 		o.last = attempted{}
 		if reply, failure = c.attempt(ctx, o); failure != nil {
 			result = o.last.result(failure)
+			o.forgetVersion(failure)
 		}
 		return result
 	})
