@@ -44,6 +44,10 @@ func (c *cache) newPage(from msg.Ref, count int, skips func(string) bool) *rows.
 	return &rows.Page{First: c.keys.Of(rows.TableInstance, from), End: rows.End(c.keys.Table(rows.TableInstance)), Skips: skips, RowsMax: c.pageRows(count)}
 }
 
+// rowsPerMatch is the number of rows that a list with a status loads for each run that it wants. If fewer have the
+// status, its caller asks again.
+const rowsPerMatch = 5
+
 // listedPage returns the page that a request will merge with memory, or nil.
 func (q request) listedPage() *rows.Page {
 	p := q.p
@@ -52,7 +56,7 @@ func (q request) listedPage() *rows.Page {
 	case q.Operation == msg.OperationList && !q.Parked && q.Status == msg.WorkflowNone:
 		return p.cache.newPage(pageStart(q.Request), q.Limit+2, nil)
 	case q.Operation == msg.OperationList && !q.Parked:
-		return p.cache.newPage(pageStart(q.Request), p.cache.PageRows, nil)
+		return p.cache.newPage(pageStart(q.Request), p.cache.pageRows(q.Limit)*rowsPerMatch+2, nil)
 	case q.Operation == msg.OperationRebuild && p.indexes.NextBuild() != nil:
 		from, sources := p.indexes.SliceOf(p.indexes.NextBuild())
 		return p.cache.newPage(from, sources, nil)

@@ -28,7 +28,7 @@ func TestListsOfAllPartitionsAreSortedAndLimited(t *testing.T) {
 			t.Errorf("limit %d: got %v, error %v, want %v", limit, reply.Keys, reply.Err, want)
 		}
 		checkEveryPartition(t, p, func(r *msg.Request) bool {
-			return r.Operation == msg.OperationList && r.Target.Kind == "account" && r.After == "A" && r.Limit == limit
+			return r.Operation == msg.OperationList && r.Target.Kind == "account" && r.After == "A" && r.Limit == min(limit, limit/2+4) // its share
 		})
 		checkInflight(t, i, 0)
 	}

@@ -18,6 +18,8 @@ type gathering struct {
 	replies []msg.Reply  // by partition
 	merge   func([]msg.Reply) msg.Reply
 	waiter  msg.Waiter
+	all     []*gatherer // by partition
+	share   int         // the entries that a partition has to list if it has them; see shareOf
 }
 
 // gatherer waits for the reply of one partition. A partition may return a list in
@@ -42,18 +44,61 @@ func (g *gatherer) Answer(r msg.Reply) {
 		return
 	}
 	r.Keys, r.Workflows, r.Parked = append(g.keys, r.Keys...), append(g.workflows, r.Workflows...), append(g.parked, r.Parked...)
-	if r.More != "" && len(r.Keys) < g.request.Limit {
-		g.keys, g.workflows, g.parked = r.Keys, r.Workflows, r.Parked
-		rest := g.request
-		rest.After, rest.Limit = r.More, g.request.Limit-len(r.Keys)
-		g.again(&rest)
+	if r.More != "" && len(r.Keys) < g.share {
+		g.continueAfter(r.More, &r)
 		return
 	}
 	g.replies[g.partition] = r
 	g.answered.Store(true)
-	if g.missing.Add(-1) == 0 {
-		g.waiter.Answer(g.merge(g.replies))
+	if g.missing.Add(-1) > 0 {
+		return
 	}
+	if merged := g.merge(g.replies); !g.askBeyondShares(&merged, g.request.Limit) {
+		g.waiter.Answer(merged)
+	}
+}
+
+// continueAfter keeps the parts of a list so far, and asks the partition for the rest.
+func (g *gatherer) continueAfter(key string, sofar *msg.Reply) {
+	g.keys, g.workflows, g.parked = sofar.Keys, sofar.Workflows, sofar.Parked
+	rest := g.request
+	rest.After, rest.Limit = key, g.request.Limit-len(sofar.Keys)
+	g.again(&rest)
+}
+
+// shareSlack is added to twice the mean share of a partition, so that few pages need a second round.
+const shareSlack = 4
+
+// shareOf returns the limit with which each partition is asked first. Keys are spread by their hash, so a whole page
+// from each partition would be read only to be dropped.
+func shareOf(r *msg.Request, partitions int) int {
+	if r.Operation != msg.OperationList || partitions <= 2 {
+		return r.Limit
+	}
+	return min(r.Limit, r.Limit/(partitions/2)+shareSlack)
+}
+
+// askBeyondShares asks the partitions that may have further keys of a page for all of those, and reports whether
+// there are any. It does so once.
+func (g *gathering) askBeyondShares(page *msg.Reply, limit int) bool {
+	if g.share == limit || page.Err != nil {
+		return false
+	}
+	var short []*gatherer
+	for p, one := range g.all {
+		keys := g.replies[p].Keys
+		if len(keys) >= g.share && (len(page.Keys) < limit || keys[len(keys)-1] < page.Keys[limit-1]) {
+			short = append(short, one)
+		}
+	}
+	g.share = limit
+	g.missing.Store(int32(len(short)))
+	for _, one := range short {
+		sofar := &g.replies[one.partition]
+		one.answered.Store(false)
+		one.continueAfter(sofar.Keys[len(sofar.Keys)-1], sofar)
+	}
+	return len(short) > 0
 }
 
 // firstError returns the error of the first partition that has one.

@@ -380,12 +380,16 @@ func (i *Ingress) route(r *msg.Request, w msg.Waiter) []sent {
 // merged from theirs.
 func (i *Ingress) sendToAll(r *msg.Request, w msg.Waiter, merge func([]msg.Reply) msg.Reply) []sent {
 	g := &gathering{replies: make([]msg.Reply, i.config.Partitions), merge: merge, waiter: w}
+	g.all = make([]*gatherer, i.config.Partitions)
+	g.share = shareOf(r, i.config.Partitions)
 	g.missing.Store(int32(i.config.Partitions))
 	all := make([]sent, i.config.Partitions)
 	for p := range all {
 		one := &gatherer{gathering: g, partition: p, request: *r}
 		one.again = func(rest *msg.Request) { i.sendTo(msg.Partition(p), rest, one) }
+		g.all[p] = one
 		request := *r
+		request.Limit = g.share
 		all[p] = i.sendTo(msg.Partition(p), &request, one)
 	}
 	return all
