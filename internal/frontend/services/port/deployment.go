@@ -24,8 +24,8 @@ const (
 	ManifestBytesMax = 16 << 20         // most of them are schemas, which are not stored
 )
 
-const manifestTypes = "application/vnd.restate.endpointmanifest.v4+json, application/vnd.restate.endpointmanifest.v3+json, " +
-	"application/vnd.restate.endpointmanifest.v2+json"
+const manifestTypes = "application/vnd.restate.endpointmanifest.v5+json, application/vnd.restate.endpointmanifest.v4+json, " +
+	"application/vnd.restate.endpointmanifest.v3+json, application/vnd.restate.endpointmanifest.v2+json"
 
 // register serves POST /deployments.
 func (x exchange) register() (err *msg.Error) {

@@ -20,7 +20,8 @@ const (
 // NameBytesMax bounds the name of a service or handler. The key of an object begins with the former.
 const NameBytesMax = 255
 
-// manifest is the answer to a discovery, in its versions 2 to 4.
+// manifest is the answer to a discovery, in its versions 2 to 5. Version 5 adds the keys to preload for a handler with
+// lazy state. That is only a hint: the handler asks for the keys that it lacks.
 type manifest struct {
 	ProtocolMode                           string
 	MinProtocolVersion, MaxProtocolVersion int

@@ -137,7 +137,8 @@ def retries(attempts=100000, then="pause"):
 
 
 plain = restate.Service(PREFIX + "Plain", **retries())
-keyed = restate.VirtualObject(PREFIX + "Object", enable_lazy_state="LAZY" in os.environ, **retries())
+# A list of keys needs version 5 of the manifest, and makes the state lazy.
+keyed = restate.VirtualObject(PREFIX + "Object", state_preload=["count"] if "LAZY" in os.environ else True, **retries())
 flow = restate.Workflow(PREFIX + "Flow", enable_lazy_state="LAZY" in os.environ, **retries())
 plain_run = plain.handler("run")(perform)
 plain.handler("private", ingress_private=True)(perform)
