@@ -5,9 +5,9 @@ import "time"
 // PendingStep is a step of a workflow run that has no result yet. The answers to
 // [Describe] and [History] have a page of them.
 type PendingStep struct {
-	Step      uint64       `json:"step,omitempty"`   // number in the history; 0 for a signal, which is not a step
-	Kind      string       `json:"kind"`             // activity, call, child, event, lock, promise, send, signal or timer
-	Name      string       `json:"name,omitempty"`   // of the activity, handler, event or signal
+	Step      uint64       `json:"step,omitempty"`   // number in the history; 0 for a signal or request, which is not a step
+	Kind      string       `json:"kind"`             // activity, call, child, event, lock, promise, request, send, signal or timer
+	Name      string       `json:"name,omitempty"`   // of the activity, handler, event, request or signal
 	Label     string       `json:"label,omitempty"`  // from the code of the run, for callers that may read its history
 	Target    *Ref         `json:"target,omitempty"` // entity or run that processes the step, or key of the lock
 	Since     time.Time    `json:"since"`            // start of the step, or of waiting for the signal

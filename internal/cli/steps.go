@@ -111,12 +111,16 @@ func stepRows(page *answer.StepPage[client.PendingStep]) (rows []stepRow) {
 		if !w.Until.IsZero() {
 			state = "none came"
 		}
-		rows = append(rows, stepRow{w.After, fmt.Sprintf("\tsignal\t%s\t%s\t\t%s", cell(w.Name), clock(w.Since), state)})
+		rows = append(rows, stepRow{w.After, fmt.Sprintf("\t%s\t%s\t%s\t\t%s", page.Requests.KindOf(w.Name), cell(w.Name), clock(w.Since), state)})
 	}
 	for n := range page.Events {
 		e := &page.Events[n]
 		state := strings.TrimSpace(payloadText(page.Name, e.Payload, compact(e.Payload)) + originText(e.By))
-		rows = append(rows, stepRow{e.After, fmt.Sprintf("\t%s\t%s\t%s\t\t%s", e.Kind, line(e.Name, stepName(e.Step)), clock(e.Time), state)})
+		kind := e.Kind
+		if kind == "signal" {
+			kind = page.Requests.KindOf(e.Name)
+		}
+		rows = append(rows, stepRow{e.After, fmt.Sprintf("\t%s\t%s\t%s\t\t%s", kind, line(e.Name, stepName(e.Step)), clock(e.Time), state)})
 	}
 	slices.SortStableFunc(rows, func(a, b stepRow) int { return cmp.Compare(a.place, b.place) })
 	return rows

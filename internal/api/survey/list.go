@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
@@ -102,7 +103,8 @@ func (r *Reader) runOf(ctx context.Context, row *msg.Row) answer.Run {
 		StartedAt: timeOf(w.StartedAt), EndedAt: timeOf(w.EndedAt), Input: r.short(row.Input), Cause: causeText(row.Cause),
 	}
 	if !w.Status.Ended() {
-		run.Cancelling, run.WaitsFor = w.Cancelling, waitsOf(row, r.holdupsOf(ctx, row, true))
+		run.Cancelling = w.Cancelling
+		run.WaitsFor = waitsOf(row, r.holdupsOf(ctx, row, true), pending.RequestsOf(r.config.Door.Describe().Kinds, row.Ref.Kind))
 	}
 	run.Handler = translate.HandlerOf(row)
 	failure, task := failureOf(row)

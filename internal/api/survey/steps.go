@@ -85,7 +85,7 @@ func (j *journal) stop(at msg.Time) {
 }
 
 // waitsOf returns the first things for which a run waits: work, then people, then time.
-func waitsOf(row *msg.Row, held holdups) (waits []answer.Wait) {
+func waitsOf(row *msg.Row, held holdups, requests answer.RequestNames) (waits []answer.Wait) {
 	add := func(kind, name string, due msg.Time) {
 		if len(waits) < waitsMax {
 			waits = append(waits, answer.Wait{Kind: kind, Name: name, Due: timeOf(due)})
@@ -113,7 +113,7 @@ func waitsOf(row *msg.Row, held holdups) (waits []answer.Wait) {
 		}
 	}
 	for _, name := range j.signals {
-		add("signal", name, 0)
+		add(requests.KindOf(name), name, 0)
 	}
 	if row.Workflow.Scheduled() {
 		add(msg.StepTimer.String(), "", row.Workflow.Due)

@@ -50,6 +50,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	page.TraceID, _ = w.Trace(target)
 	page.Queued = pending.Place(ctx, d, target, reply.Ticket)
 	page.Promises = nil // the steps have them
+	page.Requests = pending.RequestsOf(d.Describe().Kinds, target.Kind)
 	if from > 0 {
 		page.Before = uint64(from + 1)
 	}

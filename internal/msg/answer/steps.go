@@ -2,6 +2,7 @@ package answer
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 )
 
@@ -20,6 +21,7 @@ type StepPage[Pending any] struct {
 	Before        uint64                `json:"before,omitempty"` // parameter for the page of earlier steps
 	Events        []RunEvent            `json:"events"`           // the last ones between the steps of the page
 	AwaitsSignals []string              `json:"awaits_signals,omitempty"`
+	Requests      RequestNames          `json:"requests,omitempty"`       // the names of the workflow's requests, which other members list among the signals
 	Cause         Cause                 `json:"cause,omitempty"`          // if the run waits for another instance
 	SignalWaits   []SignalWait          `json:"signal_waits,omitempty"`   // the last ones during the steps of the page
 	FailedStep    uint64                `json:"failed_step,omitempty"`    // the probable cause of the run's error
@@ -27,6 +29,17 @@ type StepPage[Pending any] struct {
 	RestartMax    uint64                `json:"restart_max"`              // the last step from which a restart is possible
 	RestartSafe   uint64                `json:"restart_safe"`             // up to this step, no restart needs force
 	RestartFailed uint64                `json:"restart_failed,omitempty"` // the step at which a restart from "failed" begins
+}
+
+// RequestNames has the names of the requests of a workflow. A journal records a request as it does a signal.
+type RequestNames []string
+
+// KindOf returns "request" or "signal" for a name that a run awaits or has received.
+func (names RequestNames) KindOf(name string) string {
+	if slices.Contains(names, name) {
+		return "request"
+	}
+	return "signal"
 }
 
 // Target names an entity or a run.

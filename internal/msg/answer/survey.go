@@ -58,7 +58,7 @@ type Run struct {
 
 // Wait is a step or a signal for which a run waits.
 type Wait struct {
-	Kind string    `json:"kind"` // of the step, "signal", or "permit" for a run that has not begun
+	Kind string    `json:"kind"` // of the step, "signal", "request", or "permit" for a run that has not begun
 	Name string    `json:"name,omitempty"`
 	Due  time.Time `json:"due,omitzero"` // of a timer
 

@@ -31,7 +31,7 @@ type Server interface {
 }
 
 // Of returns a page of the steps of a run that have no outcome yet. The first page also
-// has the signals that the run waits for, in addition to Page.Limit steps.
+// has the signals and requests that the run waits for, in addition to Page.Limit steps.
 func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, journal []msg.Entry, page Page) List {
 	if w.Status != msg.WorkflowRunning {
 		return List{}
@@ -60,9 +60,10 @@ func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, jou
 		list.Steps[n].Unawaited = slices.Contains(last.Unawaited, msg.StepNumber(list.Steps[n].Step))
 	}
 	list.Total += len(last.AwaitsSignals)
+	requests := RequestsOf(server.Describe().Kinds, target.Kind)
 	for _, signal := range last.AwaitsSignals {
 		if page.After == 0 {
-			list.Steps = append(list.Steps, client.PendingStep{Kind: "signal", Name: signal, Since: last.Time.Std()})
+			list.Steps = append(list.Steps, client.PendingStep{Kind: requests.KindOf(signal), Name: signal, Since: last.Time.Std()})
 		}
 	}
 	return list
