@@ -23,6 +23,6 @@ func mcpCommand() *cobra.Command {
 			return mcp.Serve(cmd.Context(), config)
 		},
 	}
-	cmd.Flags().StringSliceVar(&config.Allow, "allow", nil, "`tools` that change something: call, start, signal, complete_promise, or all")
+	cmd.Flags().StringSliceVar(&config.Allow, "allow", nil, "`tools` that change something: call, start, signal, request, complete_promise, or all")
 	return cli.WithoutTimeout(cmd, "it runs until its standard input ends")
 }

@@ -4,7 +4,7 @@
 //
 //  1. A tool that changes something exists only if it is allowed.
 //  2. Each change has an idempotency key from the agent, so a repeated call has one effect.
-//  3. Inputs pass as the agent wrote them, and results are bounded.
+//  3. Inputs pass as the agent wrote them, and results are bounded. A shortened result is still JSON.
 //  4. An error advises to repeat a call only if the repetition can succeed.
 package mcp
 
@@ -19,6 +19,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -31,6 +32,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
+	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
 )
 
 const (
@@ -76,7 +78,7 @@ func (unclosed) Close() error { return nil }
 func (c Config) newServer() (*sdk.Server, error) {
 	for _, name := range c.Allow {
 		if name != "all" && !slices.ContainsFunc(tools, func(t tool) bool { return t.name == name && t.changes() }) {
-			return nil, fmt.Errorf("--allow has %q: want call, start, signal, complete_promise or all", name)
+			return nil, fmt.Errorf("--allow has %q: want call, start, signal, request, complete_promise or all", name)
 		}
 	}
 	server := sdk.NewServer(&sdk.Implementation{Name: "holdfast", Version: c.Version}, &sdk.ServerOptions{Instructions: instructions})
@@ -114,14 +116,32 @@ func shortenErrors(next sdk.MethodHandler) sdk.MethodHandler {
 	}
 }
 
-// use sends the request of a tool to the first server that is ready, or else answers.
+// use returns the result of a tool within resultBytesMax. It asks for a shorter page in place of leaving out
+// entries, which the cursor would skip.
 func (c Config) use(ctx context.Context, t tool, given arguments) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	given = t.withDefaults(given)
+	for {
+		whole, err := c.send(ctx, t, given)
+		if err != nil {
+			return "", err
+		}
+		result, entries := shorten([]byte(whole))
+		limit, _ := strconv.Atoi(given.parameter("limit", 0)) // the server has accepted it
+		if given["limit"] == nil || entries == 0 || limit == 1 {
+			return string(result), nil
+		}
+		given.setLimit(max(min(entries, cmp.Or(limit, limitDefault)/2), 1))
+	}
+}
+
+// send sends the request of a tool to the first server that is ready, or else answers.
+func (c Config) send(ctx context.Context, t tool, given arguments) (string, error) {
 	key := given.text(keyArgument)
 	if key != strings.TrimSpace(key) || strings.ContainsFunc(key, func(r rune) bool { return r < ' ' || r > '~' }) {
 		return "", fmt.Errorf("%s is %.100q: want printable ASCII without spaces at its ends", keyArgument, key)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	deadline, _ := ctx.Deadline()
 	var failure error
 	for _, server := range readiness.ReadyFirst(ctx, c.Client, c.Servers) {
@@ -157,7 +177,7 @@ func unanswered(cause error) error {
 
 func resultOf(response *http.Response) (string, error) {
 	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, resultBytesMax+1))
+	body, err := io.ReadAll(io.LimitReader(response.Body, clientwire.AnswerBytesMax))
 	switch text := strings.TrimSpace(string(body)); {
 	case err != nil:
 		return "", unanswered(err)
@@ -167,8 +187,6 @@ func resultOf(response *http.Response) (string, error) {
 		return "", errors.New(proxied.Describe(response, body))
 	case response.StatusCode >= http.StatusMultipleChoices:
 		return "", fmt.Errorf("%s: %s", response.Status, text)
-	case len(body) > resultBytesMax:
-		return text + "\n(the result is cut here; a list takes a smaller limit)", nil
 	case text == "":
 		return "accepted", nil
 	default:

@@ -30,7 +30,7 @@ var (
 
 // connect returns a function that uses a tool, and expects a text in its result or error.
 func connect(t *testing.T, allow ...string) (expect func(tool, arguments, want string), c *holdfast.ClientContext) {
-	app := shop.App(waiter.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
+	app := shop.App(adder.Handle(addOnce), waiter.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
 		return word.Receive(ctx).Await(ctx)
 	}))
 	s, _ := server.New(server.Config{App: app, DataDir: t.TempDir(), Partitions: 1, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})

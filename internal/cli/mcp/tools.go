@@ -2,6 +2,7 @@ package mcp
 
 import (
 	"encoding/json"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -40,6 +41,8 @@ var tools = []tool{
 	{"call", "Run a handler of an entity, which may change it.", "POST entities/{kind}/{key}/{handler}", "input " + keyArgument},
 	{"start", "Start a workflow.", "POST workflows/{name}/{id}", "input wait " + keyArgument},
 	{"signal", "Send a signal to a run.", "POST workflows/{name}/{id}/signals/{signal}", "input " + keyArgument},
+	{"request", "Send a request to a run, and return its reply. If the status is pending, repeat the call with the same arguments.",
+		"POST workflows/{name}/{id}/requests/{request}", "input wait " + keyArgument},
 	{"complete_promise", `Resolve a promise with the input, or reject it with {"code","message"}.`, "POST promises/{promise}/{outcome}", "input " + keyArgument},
 }
 
@@ -49,7 +52,7 @@ func text(doc string) object { return object{"type": "string", "minLength": 1, "
 
 // schemas describes the arguments.
 var schemas = map[string]object{
-	"name": text("of the workflow"), "id": text("of the run"), "signal": text("its name"),
+	"name": text("of the workflow"), "id": text("of the run"), "signal": text("its name"), "request": text("its name"),
 	"kind": text("of the entity"), "key": text("of the entity"), "handler": text("its name"), "queue": text("its name"),
 	"is":        text("active, running, retrying, awaiting, sleeping, paused, parked, completed, failed, cancelled or terminated"),
 	"find":      text("a text in the id, input or error"),
@@ -57,7 +60,7 @@ var schemas = map[string]object{
 	"cause":     text("from the overview"),
 	"prefix":    text("the beginning of the keys"),
 	"after":     text("the member next of the previous page"),
-	"wait":      text("the time to wait for the end of the run, such as 10s; at most 45s count"),
+	"wait":      text("the time to wait for the end of the run or for its reply, such as 10s; at most 45s count"),
 	"promise":   text("the id from describe_workflow"),
 	keyArgument: text("a new unique text of printable ASCII for each intended change; the same text to repeat a call safely"),
 	"outcome":   {"type": "string", "enum": []string{"resolve", "reject"}},
@@ -86,6 +89,24 @@ func (t tool) schema() object {
 }
 
 type arguments map[string]json.RawMessage
+
+// limitDefault is the length of a page. Some routes have a larger one of their own.
+const limitDefault = 100
+
+// withDefaults returns the arguments with those that the server must not choose.
+func (t tool) withDefaults(given arguments) arguments {
+	all := arguments{}
+	if slices.Contains(strings.Fields(t.more), "limit") {
+		all.setLimit(limitDefault)
+	}
+	if t.name == "request" {
+		all["wait"] = strconv.AppendQuote(nil, timeout.String()) // fill shortens it to the time that is left
+	}
+	maps.Copy(all, given)
+	return all
+}
+
+func (a arguments) setLimit(limit int) { a["limit"] = []byte(strconv.Itoa(limit)) }
 
 // text returns a string without its quotes, or a number.
 func (a arguments) text(name string) (text string) {
