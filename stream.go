@@ -65,7 +65,7 @@ func (s Stream[T]) Open(ctx context.Context, key string) *StreamWriter[T] {
 			"open it in an activity without Local", s.Name())
 	default:
 		c := &ClientContext{Context: ctx, conn: conn} // not ClientFrom: writes have numbers of their own
-		w.writer = service.OpenStream(ctx, attempt, conn, func(write []byte) error {
+		w.writer = service.OpenStream(ctx, s.Name(), key, conn, func(write []byte) error {
 			_, err := c.invoke(client.Request{Operation: client.WriteStream, Kind: s.Name(), Key: key, Body: write})
 			return retriedIfSuperseded(err)
 		})
@@ -114,7 +114,7 @@ func (w *StreamWriter[T]) Write(value T) error {
 }
 
 // Close ends the part, and returns nil when the end and all values are durable. It may be called again. If the
-// activity returns without it, the part has no end, and may lack its last values.
+// activity returns without it, the buffered values are still sent, but the part has no end.
 func (w *StreamWriter[T]) Close() error {
 	if w.refused != nil {
 		return w.refused

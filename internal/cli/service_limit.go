@@ -14,7 +14,8 @@ func (c *commands) limitService() *cobra.Command {
 		Use: "limit SERVICE[/HANDLER]", Short: "Limit the invocations of a service or handler", Args: positional(1, "SERVICE[/HANDLER]"),
 		Long: "Limit the invocations of a service or handler. Limits that you do not name stay as they are, and 0 is no limit.\n" +
 			"The limit is the queue service:SERVICE or service:SERVICE:HANDLER, which holdfast queues shows and pauses. A handler's\n" +
-			"limit replaces that of its service. The queue's keys are the tenants: a scope, a limit key, or SCOPE/LIMIT-KEY.",
+			"limit applies in addition to that of its service, which does not count shared handlers.\n" +
+			"The queue's keys are the tenants: a scope, a limit key, or SCOPE/LIMIT-KEY.",
 		Example: "  holdfast service limit Mail/send --concurrency 20 --rate 10/s\n  holdfast service limit Mail/send --each-key --concurrency 2\n" +
 			"  holdfast service limit Mail/send --key acme --concurrency 5\n  holdfast service limit Mail/send --remove",
 	}

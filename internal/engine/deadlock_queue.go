@@ -159,8 +159,10 @@ func (i *instance) waitOfPermit(permit msg.Party) msg.Wait {
 	if t := i.ticket(permit.Task).holder(); t != nil {
 		wait.For = []msg.Party{i.attemptOf(t)}
 	}
-	if t := i.runTicket(); t != nil && t.Granted && t.Name.Run == permit.Permit && permit.Task.Run == 0 {
-		wait.For = []msg.Party{{Ref: i.ref, Run: i.workflow().Run}}
+	for _, t := range i.runTickets() {
+		if t != nil && t.Granted && t.Name.Run == permit.Permit && permit.Task.Run == 0 {
+			wait.For = []msg.Party{{Ref: i.ref, Run: i.workflow().Run}}
+		}
 	}
 	if w := i.workflow(); w != nil && permit.Permit == msg.PermitOfKey {
 		wait.For = []msg.Party{{Ref: i.ref, Run: w.Run}}

@@ -97,7 +97,7 @@ func (i *instance) addDueOfTasks(add func(msg.Time)) {
 	var waiting map[msg.TaskName]bool
 	for _, t := range i.allTickets() {
 		switch x := i.task(t.Task); {
-		case t == i.runTicket():
+		case t.isOfRun():
 		case t.Granted || x == nil || x.Attempt != t.Attempt || waiting[t.Task]:
 			add(dueAttempt)
 		case waiting == nil:

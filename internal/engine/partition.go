@@ -68,6 +68,8 @@ type Partition struct {
 	// Of the step in progress.
 	load stepLoad
 	present
+
+	hasStreams bool // a task has opened a stream; until then no record needs settleStreams
 }
 
 // present is the position of a partition, which its parts read.
@@ -254,6 +256,9 @@ func (p *Partition) recordOf(i *instance) *msg.Record {
 func (p *Partition) commit(r *msg.Record) {
 	if p.tickets.concernsTickets(r) {
 		permits{p, p.instance(r.Instance)}.settleTickets(r)
+	}
+	if p.hasStreams {
+		p.settleStreams(r)
 	}
 	r.Pruned = max(r.Pruned, p.prunable())
 	p.channels.WriteAcks(r)

@@ -21,6 +21,7 @@ type task struct {
 	timer     *timer     // of the next attempt
 	ticket    *ticket    // the last one of the attempt; may be nil or released
 	waiter    msg.Waiter // of the outcome
+	streamed  *streamed  // of the outcome; may be nil
 	running   bool       // an attempt was requested and has no outcome
 	inherited bool       // see msg.TaskRun; until an attempt is requested
 	hastened  bool       // a cancellation has come during the attempt, which may miss it; no pause follows
@@ -64,6 +65,7 @@ func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
 		p.confirmOutcome(known)
 	}
 	entry = &task{Task: t}
+	p.hasStreams = p.hasStreams || len(t.Streams) > 0
 	i.ensureOwned().tasks.Put(t.Name(), entry)
 	return entry, true
 }
@@ -194,6 +196,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 	}
 	a.noteBinding()
 	a.limitOutcome(o)
+	a.noteStreams(o)
 	if a.isClosed() {
 		a.endTask(o.Output, a.closedError(o))
 		return
@@ -207,6 +210,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 		next := a.Task
 		next.Attempt, next.Due, next.Err = a.Attempt+1, p.now.Add(pause), a.withImpact(o.Err)
 		next.FailedAt = append(slices.Clip(a.FailedAt[max(len(a.FailedAt)-failuresKept+1, 0):]), p.now)
+		next.Streams = a.streams()
 		a.recordTask(next)
 		if isReported(a.Attempt) {
 			p.out.report(msg.Reply{Failing: []msg.Failing{{Target: a.i.ref, Activity: a.Activity, Attempt: a.Attempt, Err: o.Err, Next: next.Due}}})

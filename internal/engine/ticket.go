@@ -21,7 +21,7 @@ import (
 //
 //  1. The record that adds a ticket sends msg.QueueAsk. The record that deletes it sends
 //     msg.QueueRelease, or consumes a refusal. So a queue keeps no ticket that no instance has.
-//  2. The ticket of a run ends in the record that ends the run.
+//  2. The tickets of a run end in the record that ends the run.
 //  3. The ticket of an attempt is wanted by its task, or in use, or has a timer that releases it.
 //     Recover restores that from the tasks and tickets alone.
 type ticket struct {
@@ -44,10 +44,12 @@ func (t *ticket) shown() *msg.Ticket {
 	return new(t.Ticket)
 }
 
+func (t *ticket) isOfRun() bool { return t.Task == msg.TaskName{} }
+
 // tickets holds the tickets of an instance.
 type tickets struct {
 	ordered.Table[msg.TicketName, *ticket]
-	run    *ticket            // the one of the run; may be nil
+	run    *ticket            // the newest one of the run; may be nil. An invocation may hold an older one
 	starts []msg.InvocationID // volatile: submitted starts whose replies wait for the queue
 }
 
@@ -123,7 +125,8 @@ func (k *ticketBook) setTicket(i *instance, value msg.Ticket) {
 		all.Put(value.Name, t)
 		*k.count++
 	}
-	if t.Ticket = value; t.Task == (msg.TaskName{}) {
+	t.Ticket = value
+	if t.isOfRun() && (all.run == nil || all.run.Name.Run < t.Name.Run) {
 		all.run = t
 	}
 }
@@ -139,7 +142,7 @@ func (f folding) endTicket(name msg.TicketName) {
 	*f.p.tickets.count--
 	f.p.timers.Disarm(t.timer)
 	if t.task = nil; all.run == t {
-		all.run = nil
+		all.run = all.otherOfRun(t)
 	}
 	if all.Len() == 0 && len(all.starts) == 0 {
 		f.i.owned.tickets = nil
@@ -249,7 +252,7 @@ func (q permits) recoverTickets() {
 	}
 	for _, t := range list {
 		switch {
-		case t == i.owned.tickets.run:
+		case t.isOfRun():
 			q.armRunDeadline(t)
 		case t.Granted && t.task == nil && invariant.Mutated(invariant.ForgetPermits):
 			t.inUse = true
@@ -265,8 +268,9 @@ func (q permits) recoverTickets() {
 func (v *verifier) verifyTickets(i *instance) {
 	for _, t := range i.allTickets() {
 		v.tickets++
-		if w := i.workflow(); t.Task == (msg.TaskName{}) {
-			invariant.Check(t == i.runTicket() && w != nil && w.Status == msg.WorkflowRunning && w.Queued != t.Granted, "%s has a ticket of no run", i.ref)
+		if w := i.workflow(); t.isOfRun() {
+			invariant.Check(w != nil && w.Status == msg.WorkflowRunning && w.Queued != i.runTicket().Granted, "%s has a ticket of no run", i.ref)
+			invariant.Check(t == i.runTicket() || t == i.keptTicket() && t.Granted, "the run of %s has a ticket too many", i.ref)
 			continue
 		}
 		invariant.Check(t.task != nil || t.inUse || t.timer != nil, "nothing releases the ticket of %s for %s", i.ref, t.Activity)

@@ -26,14 +26,14 @@ func (i *instance) watchedVersion() msg.Index {
 }
 
 // watchedState returns the reply to a watcher that has seen another version.
-func (i *instance) watchedState(bare bool) msg.Reply {
+func (i *instance) watchedState(bare bool, rules msg.Rules) msg.Reply {
 	if version := i.watchedVersion(); version == 0 || bare {
 		return msg.Reply{Version: version}
 	}
 	reply := descriptionOf(i)
 	reply.Version, reply.State = i.watchedVersion(), new(i.snapshot())
-	if permit := i.heldPermit(); permit != nil {
-		reply.Ticket = permit
+	if reply.Permits = i.heldPermits(); reply.Permits != nil {
+		reply.Rules = rules
 	}
 	return reply
 }
@@ -42,7 +42,7 @@ func (i *instance) watchedState(bare bool) msg.Reply {
 func (q request) watch() {
 	switch i := q.p.findInstance(q.Target); {
 	case i.watchedVersion() != q.Version:
-		q.reply(q.p.replyIndex(i), i.watchedState(q.Bare))
+		q.reply(q.p.replyIndex(i), i.watchedState(q.Bare, q.p.config.Facts.rules()))
 	case !q.Wait:
 		q.reply(q.p.replyIndex(i), msg.Reply{Version: q.Version})
 	default:
@@ -56,7 +56,7 @@ func (q request) watch() {
 func (p *Partition) replyWatchers(r *msg.Record) {
 	i := p.findInstance(r.Instance)
 	for _, w := range p.watchers.Take(r.Instance, i.watchedVersion()) {
-		p.out.reply(w.Waiter, r.Index, i.watchedState(w.Bare))
+		p.out.reply(w.Waiter, r.Index, i.watchedState(w.Bare, p.config.Facts.rules()))
 	}
 }
 

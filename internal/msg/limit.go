@@ -28,30 +28,62 @@ func ParseServiceQueue(name string) (service, handler string, ok bool) {
 // IsServiceQueue reports whether a queue limits a service or handler.
 func IsServiceQueue(name string) bool { return strings.HasPrefix(name, serviceQueuePrefix) }
 
-// The content types of Claim.Output. No record has them.
-const (
-	contentClaim        = "application/x-holdfast-claim"
-	contentBoundedClaim = "application/x-holdfast-bounded-claim"
-)
+// contentClaim is the content type of LimitClaim.Output. No record has it.
+const contentClaim = "application/x-holdfast-claim"
 
-// Output returns the output of an attempt that has not called its service, because its invocation needs a permit
-// first. The reply to a watch of an invocation has the Ticket of the permit that it holds. See Note.Bounded.
-func (c *Claim) Output(bounded bool) Payload {
-	output := Payload{ContentType: contentClaim, Body: []byte(c.Queue + "/" + c.Key)}
-	if bounded {
-		output.ContentType = contentBoundedClaim
-	}
-	return output
+// LimitClaim is the result of an attempt that has not called its service, because its invocation needs a permit first.
+type LimitClaim struct {
+	Queue, Tenant string
+	Work          string // see Note.Work
+	Unique        bool   // see Note.Unique
+	Bounded       bool   // see Note.Bounded
+	Order         ClaimOrder
 }
 
-// ClaimIn is the inverse of Claim.Output. It returns nil for any other output.
-func ClaimIn(output Payload) (_ *Claim, bounded bool) {
-	bounded = output.ContentType == contentBoundedClaim
-	if !bounded && output.ContentType != contentClaim {
-		return nil, false
+// ClaimOrder is the place of a permit among those that an invocation needs (docs/adr/0184).
+type ClaimOrder uint8
+
+// The places of a permit.
+const (
+	ClaimOnly   ClaimOrder = iota
+	ClaimFirst             // of the handler; that of the service follows
+	ClaimSecond            // of the service; the run keeps that of the handler
+)
+
+// Output returns the claim as the output of an attempt.
+func (c *LimitClaim) Output() Payload {
+	b := AppendStringField(nil, 1, c.Queue)
+	b = AppendStringField(b, 2, c.Tenant)
+	b = AppendStringField(b, 3, c.Work)
+	b = AppendBoolField(b, 4, c.Unique)
+	b = AppendBoolField(b, 5, c.Bounded)
+	return Payload{ContentType: contentClaim, Body: AppendUvarintField(b, 6, uint64(c.Order))}
+}
+
+// ClaimIn is the inverse of LimitClaim.Output. It returns nil for any other output.
+func ClaimIn(output Payload) *LimitClaim {
+	if output.ContentType != contentClaim {
+		return nil
 	}
-	queue, key, _ := strings.Cut(string(output.Body), "/")
-	return &Claim{Queue: queue, Key: key}, bounded
+	c := new(LimitClaim)
+	d := NewDecoder("LimitClaim", output.Body)
+	for d.Next() {
+		switch d.Field() {
+		case 1:
+			c.Queue = d.Text()
+		case 2:
+			c.Tenant = d.Text()
+		case 3:
+			c.Work = d.Text()
+		case 4:
+			c.Unique = d.Bool()
+		case 5:
+			c.Bounded = d.Bool()
+		case 6:
+			c.Order = ClaimOrder(d.Uvarint())
+		}
+	}
+	return c
 }
 
 // PermitOfKey is the Permit of the party that stands for the key of a service's object. Its Ref is the invocation

@@ -232,7 +232,7 @@ type Reply struct {
 	Payload     Payload
 	Err         *Error
 	Found       bool
-	Rules       Rules // OperationHistory: those that a restart would follow
+	Rules       Rules // OperationHistory: those that a restart would follow; with Permits: the present ones
 	Version     Index // OperationInspect: index of the last change
 	State       *Snapshot
 	Status      Status
@@ -249,7 +249,8 @@ type Reply struct {
 	Failing     []Failing // EffectReport
 	Pending     []Pending // OperationPending: the steps that Target knows, in order
 	Unheard     *Unheard  // EffectReport
-	Ticket      *Ticket   // OperationDescribe, OperationHistory: of a run that waits for a permit; OperationWatch: also of an invocation that has one
+	Ticket      *Ticket   // OperationDescribe, OperationHistory: of a run that waits for a permit
+	Permits     []string  // OperationWatch: the queues whose permits an invocation holds, in the order of their grants
 
 	// Read returns the real reply, and may wait for storage. The node of the partition calls it; see field.WithRows.
 	Read func() Reply `json:"-"`

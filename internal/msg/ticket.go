@@ -81,6 +81,8 @@ type Ticket struct {
 	Granted     bool
 	TellAfter   time.Duration // as in the grant; 0 once a run has sent QueueBegan
 	Unconfirmed bool          // the replies to submitted starts wait for the queue's first answer
+	First       bool          // see ClaimFirst: this permit alone does not let the invocation begin
+	Again       bool          // with First: Note.Again, which also holds for the second ticket
 }
 
 // Note is the payload of a message between an instance and a queue.
@@ -96,6 +98,8 @@ type Note struct {
 	Again    bool   // the queue has accepted the work before, and neither refuses nor debounces it
 	Bounded  bool   // the sender of the work bounds it, so no backlog refuses it; a debounce applies
 	Confirm  bool   // the queue sends PermitAccept unless it grants or refuses at once
+	Work     string // of an invocation: a debounce replaces only a ticket for the same work
+	Unique   bool   // no other ticket stands for the same work, so no debounce applies
 
 	// QueueBegan and QueueRelease. An unknown start is reported as one of now.
 	Began bool          // false in a release: the work has not begun and never will, so it counts against no rate

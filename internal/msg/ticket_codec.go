@@ -52,6 +52,8 @@ func AppendTicketField(b []byte, field FieldNumber, t *Ticket) []byte {
 	b = AppendBoolField(b, 6, t.Granted)
 	b = AppendVarintField(b, 7, int64(t.TellAfter))
 	b = AppendBoolField(b, 8, t.Unconfirmed)
+	b = AppendBoolField(b, 9, t.First)
+	b = AppendBoolField(b, 10, t.Again)
 	return CloseMessage(b, mark)
 }
 
@@ -75,6 +77,10 @@ func (d *Decoder) Ticket() (t Ticket) {
 			t.TellAfter = time.Duration(s.Varint())
 		case 8:
 			t.Unconfirmed = s.Bool()
+		case 9:
+			t.First = s.Bool()
+		case 10:
+			t.Again = s.Bool()
 		default:
 			s.Unknown()
 		}
@@ -97,7 +103,9 @@ func AppendNote(b []byte, n *Note) []byte {
 	b = AppendVarintField(b, 11, int64(n.TellAfter))
 	b = AppendErrorField(b, 12, n.Err)
 	b = AppendVarintField(b, 1000, int64(n.Weight))
-	return AppendBoolField(b, 1330, n.Bounded)
+	b = AppendBoolField(b, 1330, n.Bounded)
+	b = AppendStringField(b, 1840, n.Work)
+	return AppendBoolField(b, 1841, n.Unique)
 }
 
 // Payload returns the note as the payload of a message.
@@ -138,6 +146,10 @@ func DecodeNote(b []byte) (n Note, err error) {
 			n.Weight = int(d.Varint())
 		case 1330:
 			n.Bounded = d.Bool()
+		case 1840:
+			n.Work = d.Text()
+		case 1841:
+			n.Unique = d.Bool()
 		default:
 			d.Unknown()
 		}

@@ -448,6 +448,7 @@ type Task struct {
 	Nonce       uint64     // takes the place of Run in the token; 0 in tasks from before ReaderFacts
 	StoppedAt   Time       // of the stop of its scope, after which no attempt begins; 0 means none
 	ScopeTimer  StepNumber // the timer that stops its scope; no attempt begins while that is overdue; 0 means none
+	Streams     []Ref      // the keys that earlier attempts have opened; at most StreamsMax
 }
 
 // NonceOf returns the nonce of a task for a random number. It is never 0, and differs for each run.
@@ -560,6 +561,7 @@ type TaskOutcome struct {
 	Pause     time.Duration // before the next attempt, as the error asks; 0 means that the retry policy decides
 	Calls     *Calls        // of a heartbeat that has no detail: the function has waited long, or no longer does
 	Use       *Use          // nil: the attempt has no permit, or its function has not returned
+	Streams   []Opened      // by the execution that gave this outcome; at most StreamsMax
 	Waiter    Waiter        // receives a reply when the outcome is durable, or can never count; may be nil
 }
 

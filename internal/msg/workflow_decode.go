@@ -289,6 +289,8 @@ func (d *Decoder) Task() (t Task) {
 			t.Claim = s.claim()
 		case 20:
 			t.Nonce = s.Uvarint()
+		case 21:
+			t.Streams = append(t.Streams, s.Ref())
 		case 1401:
 			t.StoppedAt = s.Time()
 		case 1470:

@@ -158,6 +158,9 @@ func AppendTask(b []byte, t *Task) []byte {
 	b = AppendPackedField(b, 18, t.FailedAt)
 	b = appendClaimField(b, 19, t.Claim)
 	b = AppendUvarintField(b, 20, t.Nonce)
+	for n := range t.Streams {
+		b = AppendRefElement(b, 21, &t.Streams[n])
+	}
 	b = AppendTimeField(b, 1401, t.StoppedAt)
 	return AppendUvarintField(b, 1470, uint64(t.ScopeTimer))
 }

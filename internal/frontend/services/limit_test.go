@@ -48,8 +48,8 @@ func (l *limit) requests() []*msg.Request {
 func (l *limit) admits(a *attempt, in *invoke.Input) bool {
 	switch {
 	case l == nil || in.Handler != "add":
-	case a.permit == nil || !a.permit.Granted:
-		a.end("claim", &msg.TaskOutcome{Output: (&msg.Claim{Queue: limitQueue, Key: in.Key}).Output(in.Bounded)})
+	case len(a.permits) == 0:
+		a.end("claim", &msg.TaskOutcome{Output: (&msg.LimitClaim{Queue: limitQueue, Tenant: in.Key, Bounded: in.Bounded}).Output()})
 		return false
 	case !slices.Contains(l.begun, a.task.Target):
 		l.begun = slices.DeleteFunc(append(l.begun, a.task.Target), func(run msg.Ref) bool { return slices.Contains(l.gone, run) })

@@ -230,12 +230,12 @@ type attempt struct {
 	cursor  *fold.Cursor
 	script  *script
 	batch   invoke.Batch
-	permit  *msg.Ticket // at the last watch
-	stale   bool        // of an earlier owner: its batches arrive, but not its outcome
-	patient bool        // it never ends the request
-	closed  bool        // it has ended the request
-	blocked bool        // the script waits
-	ended   bool        // the batch is the last
+	permits []string // at the last watch
+	stale   bool     // of an earlier owner: its batches arrive, but not its outcome
+	patient bool     // it never ends the request
+	closed  bool     // it has ended the request
+	blocked bool     // the script waits
+	ended   bool     // the batch is the last
 	gone    bool
 
 	watches, reads, observed bool
@@ -269,7 +269,7 @@ func (a *attempt) watch() {
 		}
 		check(r.Err == nil, "watch: %v", r.Err)
 		a.watches, a.observed = false, true
-		a.permit = r.Ticket
+		a.permits = r.Permits
 		switch err := a.cursor.Observe(&r); {
 		case errors.Is(err, fold.ErrPaused):
 			a.end("pause", &msg.TaskOutcome{})

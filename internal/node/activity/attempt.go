@@ -247,6 +247,7 @@ func (a *attempt) judge(o *msg.TaskOutcome) *msg.TaskOutcome {
 	}
 	late := a.fault(msg.CodeDeadlineExceeded, "activity %s timed out: %s: %v", a.run.Task.Activity, why, o.Err)
 	late.Err, late.Pause = late.Err.Wrapping(o.Err), o.Pause
+	late.Streams = o.Streams
 	return late
 }
 

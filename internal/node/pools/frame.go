@@ -74,7 +74,7 @@ func (t *Task) Fields(v *codec.Visitor) {
 type Progress struct {
 	Token    uint64
 	Beat     bool          // Value is the detail of a heartbeat
-	Answered bool          // Value, Err, Retryable and Pause are the outcome
+	Answered bool          // Value, Err, Retryable, Pause and Streams are the outcome
 	Ended    bool          // the function has returned, or will not begin
 	Returned bool          // the worker has not accepted the task, and forgets it
 	Later    bool          // with Returned: another suspect runs, or the activity is at its Concurrency
@@ -85,6 +85,7 @@ type Progress struct {
 	Err       *msg.Error
 	Retryable bool
 	Pause     time.Duration
+	Streams   []msg.Opened
 
 	// With Calling, the frame has only Calls. The owner may send it back with the Err that ends them.
 	Calling bool
@@ -107,6 +108,15 @@ func (p *Progress) Fields(v *codec.Visitor) {
 	v.Duration(12, &p.Pause)
 	v.Bool(13, &p.Calling)
 	codec.RepeatedAs(v, 14, &p.Calls, codec.Party)
+	codec.RepeatedAs(v, 15, &p.Streams, func(o *msg.Opened) codec.Noun { return (*opened)(o) })
+}
+
+type opened msg.Opened
+
+// Fields implements codec.Noun.
+func (o *opened) Fields(v *codec.Visitor) {
+	codec.Stored(v, 1, &o.Key, msg.AppendRefField, (*msg.Decoder).Ref)
+	v.Text(2, &o.Writer)
 }
 
 // Room has the number of attempts that a log group may have at a worker. While that number is Shared,

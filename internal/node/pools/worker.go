@@ -293,6 +293,7 @@ func (w *Worker) Done(j *Job, o *msg.TaskOutcome) {
 func (j *Job) setOutcome(o *msg.TaskOutcome) {
 	s, t, output, err := &j.state, &j.Task.Task, o.Output, o.Err
 	s.Answered, s.Retryable, s.Pause = true, o.Retryable, o.Pause
+	s.Streams = o.Streams
 	switch {
 	case o.Fault != "":
 		err, s.Retryable = msg.Errorf(msg.CodeUnavailable, "%s", msg.Private(o.Fault)), true

@@ -16,4 +16,6 @@
 //  7. An endpoint that has all entries has no task, and sets no reminder.
 //  8. In a stream, the entries between two beginnings of a part are the writes of one writer, once and in order.
 //  9. A writer adds nothing after the next beginning of its part, for as long as the key keeps the row of the part.
+//  10. A settled part has the values of the recorded execution or none, and takes no more writes.
+//  11. The key of a stream that has neither entries nor endpoints is deleted, or has a reminder for that.
 package feed

@@ -89,6 +89,7 @@ func (s *stepper) take(m *msg.Message) *msg.Outcome {
 		s.state = msg.Snapshot{}
 		clear(s.rows[fieldEntries])
 		clear(s.rows[fieldEndpoints])
+		clear(s.rows[fieldParts])
 		clear(s.reminders)
 	case o.Root != nil:
 		s.want("Novel", o.Novel, false)

@@ -48,6 +48,7 @@ type root struct {
 	Expiry  msg.Time      // of the reminder that trims; 0: there is none
 	For     time.Duration // of the feed, when that reminder was set
 	Parts   uint64        // the rows of parts, in a stream
+	Quiet   msg.Time      // since when a stream has had open parts, but neither a piece nor a write; or 0
 }
 
 // Fields implements codec.Noun.
@@ -60,6 +61,7 @@ func (r *root) Fields(v *codec.Visitor) {
 	v.Time(6, &r.Expiry)
 	codec.Number(v, 7, 64, &r.For)
 	codec.Number(v, 1440, 64, &r.Parts)
+	v.Time(1850, &r.Quiet)
 }
 
 // row is a kept entry.

@@ -92,6 +92,8 @@ type part struct {
 	Entry    uint64 // the number of the newest entry at its last write
 	Ended    bool
 	Replaced []string // the earlier writers of Attempt, oldest first
+	Shown    string   // while a beginning is withheld: the writer whose values readers have
+	Settled  bool     // its activity has ended
 }
 
 // Fields implements codec.Noun.
@@ -102,12 +104,22 @@ func (p *part) Fields(v *codec.Visitor) {
 	codec.Number(v, 4, 64, &p.Entry)
 	v.Bool(5, &p.Ended)
 	v.Texts(6, &p.Replaced)
+	v.Text(1850, &p.Shown)
+	v.Bool(1851, &p.Settled)
 }
 
 // withholdsBeginning reports whether readers still have the values of an earlier writer of the attempt. The earlier one
 // may be the recorded execution, and the first write of the present writer a late request from before a crash. Only a
 // second write shows that its execution is alive.
 func (p *part) withholdsBeginning() bool { return p.Next == 1 && len(p.Replaced) > 0 }
+
+// shown returns the writer whose values readers have.
+func (p *part) shown() string {
+	if p.withholdsBeginning() {
+		return p.Shown
+	}
+	return p.Writer
+}
 
 // refuse returns the error of a write that is no repeat, or nil if it is the next one of the part.
 func (p *part) refuse(w *Write) *msg.Error {
@@ -118,6 +130,8 @@ func (p *part) refuse(w *Write) *msg.Error {
 	switch {
 	case w.Number > 0 && p.Writer == "":
 		return msg.Errorf(msg.CodeSuperseded, "part %s is gone: its key was deleted, or has many newer parts", w.Part)
+	case p.Settled:
+		return msg.Errorf(msg.CodeSuperseded, "the activity of part %s has ended", w.Part)
 	case replaced:
 		return msg.Errorf(msg.CodeSuperseded, "part %s has a newer writer, of attempt %d", w.Part, p.Attempt)
 	case w.Number > 0 && p.Ended:
@@ -133,6 +147,7 @@ func (p *part) begin(w *Write) {
 	if p.Writer == "" || w.Attempt > p.Attempt {
 		p.Replaced = nil
 	} else {
+		p.Shown = p.shown()
 		p.Replaced = append(p.Replaced[max(len(p.Replaced)+1-replacedMax, 0):], p.Writer)
 	}
 	p.Writer = w.Writer
@@ -167,6 +182,7 @@ func (t *turn) handleWrite() error {
 	}
 	p.Entry = t.root.Last.Number
 	p.Ended = w.End
+	t.root.Quiet = 0
 	t.change(msg.ChangePut, fieldParts, w.Part, codec.Append(nil, p))
 	return t.finish()
 }
@@ -223,7 +239,7 @@ func (t *turn) forgetEndedParts() error {
 	all, err := t.parts()
 	t.root.Parts = 0
 	for _, p := range all {
-		if p.Ended && p.Entry <= t.root.Trimmed.Number {
+		if (p.Ended || p.Settled) && p.Entry <= t.root.Trimmed.Number {
 			t.change(msg.ChangeRemove, fieldParts, p.name, nil)
 		} else {
 			t.root.Parts++

@@ -32,6 +32,7 @@ const (
 	HandlerEndpointResume = "endpoint-resume"
 	HandlerEndpointRemove = "endpoint-remove"
 
+	handlerSettle  = msg.StreamSettleHandler
 	handlerTrim    = "trim"
 	handlerPosted  = "posted"  // attempt
 	handlerRetry   = "retry"   // name of an endpoint
@@ -50,6 +51,7 @@ var handlers = map[string]handler{
 	HandlerRead:    {msg.ModeRead, false, decoding((*turn).handleRead)},
 	HandlerShow:    {msg.ModeRead, false, (*turn).handleShow},
 	HandlerDelete:  {msg.ModeUpdate, true, (*turn).handleDelete},
+	handlerSettle:  {msg.ModeUpdate, false, (*turn).handleSettle},
 	handlerTrim:    {msg.ModeUpdate, false, (*turn).handleTrim},
 	handlerPosted:  {msg.ModeUpdate, false, decoding((*turn).handlePosted)},
 	handlerRetry:   {msg.ModeUpdate, false, decoding((*turn).handleRetry)},
@@ -118,7 +120,7 @@ func (p *Program) Describe() program.Description {
 	for _, kind := range slices.Sorted(maps.Keys(p.feeds)) {
 		served := described
 		if !p.IsStream(kind) {
-			served = slices.DeleteFunc(slices.Clone(described), func(h msg.Handler) bool { return h.Name == HandlerWrite })
+			served = slices.DeleteFunc(slices.Clone(described), func(h msg.Handler) bool { return h.Name == HandlerWrite || h.Name == handlerSettle })
 		}
 		d.Kinds = append(d.Kinds, msg.Kind{Name: kind, Prompt: true, Handlers: served})
 		d.Views = append(d.Views, program.View{Kind: kind, Show: p.show, Explain: explain})

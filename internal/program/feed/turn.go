@@ -122,6 +122,11 @@ func (t *turn) finish() error {
 		err = cmp.Or(err, t.advance(e))
 	}
 	t.storeEndpoints()
+	if t.isSpent() && t.retire() {
+		t.outcome.Changes = nil
+		t.outcome.Delete = true
+		return err
+	}
 	t.outcome.Root = &msg.Payload{ContentType: t.rootType(), Body: codec.Append(nil, &t.root)}
 	return err
 }

@@ -168,23 +168,21 @@ func (w *Writer) fail(err error) {
 	w.changed.Broadcast()
 }
 
-// Refuse ends the writer because of a value that it cannot take: later values would leave a gap. It returns
-// the first error.
+// Refuse ends the writer because of a value that it cannot take: later values would leave a gap. It sends
+// the earlier values, and returns the first error.
 func (w *Writer) Refuse(err error) error {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	if w.closed && w.err == nil {
 		return ErrClosed
 	}
+	w.drain()
 	w.fail(err)
 	return w.err
 }
 
-// Close sends the values that wait and then the end of the part, and waits until they are durable.
-func (w *Writer) Close() error {
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	w.closed = true
+// drain sends the values that wait, and returns when they are durable or the writer has failed.
+func (w *Writer) drain() {
 	if w.timer != nil {
 		w.timer.Stop()
 	}
@@ -192,9 +190,32 @@ func (w *Writer) Close() error {
 	for w.sending {
 		w.changed.Wait()
 	}
+}
+
+// Close sends the values that wait and then the end of the part, and waits until they are durable.
+func (w *Writer) Close() error {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	w.closed = true
+	w.drain()
 	if w.err == nil && !w.ended {
 		w.ended = true
 		w.send(Write{End: true})
 	}
 	return w.err
+}
+
+// Finish is Close without the end, for an activity that has returned. A failure does not change its outcome.
+func (w *Writer) Finish() {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	w.closed = true
+	w.drain()
+}
+
+// IsDone reports whether the writer sends no more values.
+func (w *Writer) IsDone() bool {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	return w.ended || w.err != nil
 }

@@ -160,7 +160,7 @@ type key struct {
 	Due      msg.Time // of its entry in due, or 0
 	Idle     msg.Time // of its entry in idle, or 0
 	Asked    msg.Time // of the last ticket in Latest
-	Latest   []latest // under a debounce; the code bounds their number
+	Latest   []latest // under a debounce; the code or latestMax bounds their number
 	Override override
 }
 

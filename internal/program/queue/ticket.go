@@ -17,10 +17,10 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 	if _, granted := t.permits.get(id); granted || t.isWaiting(id) {
 		return
 	}
-	k, work := t.key(n.Key), cmp.Or(n.Activity, t.Message.Sender.Kind)
+	k, work := t.key(n.Key), cmp.Or(n.Work, n.Activity, t.Message.Sender.Kind)
 	limits := t.limitsOf(k)
 	fresh := !n.Again || invariant.Mutated(invariant.RefuseRetry)
-	debounced := fresh && limits.Debounce > 0
+	debounced := fresh && limits.Debounce > 0 && t.mayDebounce(k, n)
 	if settled := t.work > 0 && t.chores > 0; settled && !debounced && k.Waiting == 0 && t.obstacle(k) == "" {
 		t.root.Sequence++                                                                  // each ticket takes a number
 		t.issuePermit(k, &limits, id, &ticket{Activity: n.Activity, Affinity: n.Affinity}) // no key is ready, so it passes none
@@ -28,7 +28,7 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 	}
 	older := slices.IndexFunc(k.Latest, func(l latest) bool { return debounced && l.Work == work })
 	if fresh && older < 0 && !n.Bounded {
-		if err := t.refusal(k, &limits); err != nil {
+		if err := t.refusal(k, &limits, debounced); err != nil {
 			t.send(id, n.Affinity, msg.PermitRefuse, msg.Note{Err: err})
 			return
 		}
@@ -54,6 +54,23 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 	}
 }
 
+// latestMax bounds the different works of invocations that a debounce holds for one key, in about 8 KiB of its row.
+const latestMax = 64
+
+// mayDebounce reports whether a ticket takes part in the debounce of its key. One that does not is never lost.
+func (t *turn) mayDebounce(k *key, n *msg.Note) bool {
+	if n.Unique || n.Work == "" {
+		return !n.Unique
+	}
+	same := slices.IndexFunc(k.Latest, func(l latest) bool { return l.Work == n.Work })
+	if same < 0 {
+		return len(k.Latest) < latestMax
+	}
+	var waiting ticket
+	t.read(&t.tickets, k.Latest[same].ID, &waiting)
+	return n.Since >= timeAt(waiting.Age) // a newer invocation can overtake on the way from the limit of its handler
+}
+
 func (s *state) isWaiting(id string) bool {
 	_, found := s.tickets.get(id)
 	return found
@@ -67,7 +84,7 @@ func (t *turn) stamp(at msg.Time) string {
 
 // refusal returns an error if a new ticket would have to wait, and a backlog is full. A ticket that may wait
 // only for settle does not count. So a backlog can grow beyond its limit, by one for each turn that is behind.
-func (t *turn) refusal(k *key, limits *Limits) *msg.Error {
+func (t *turn) refusal(k *key, limits *Limits, debounced bool) *msg.Error {
 	total := t.settings.total()
 	if !total.isCrowded(&t.root.usage) && !limits.isCrowded(&k.usage) {
 		return nil
@@ -76,7 +93,7 @@ func (t *turn) refusal(k *key, limits *Limits) *msg.Error {
 	t.refresh(k) // for starts that have expired
 	inTotal := t.room(&total, &t.root.usage, &t.starts, "")
 	inKey := min(inTotal, t.room(limits, &k.usage, &t.keyStarts, k.prefix))
-	if limits.Debounce > 0 {
+	if debounced {
 		inKey = 0
 	}
 	if !behind {

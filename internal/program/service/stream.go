@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
-	"github.com/holdfast-io/holdfast/internal/program/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
 
 // This file has the additions that make a feed a stream.
@@ -23,12 +23,16 @@ const (
 // StreamWriter is the writer of a part, for package holdfast.
 type StreamWriter = feed.Writer
 
-// OpenStream begins the part of an attempt. Send gets each write; conn is the connection that it uses.
-func OpenStream(ctx context.Context, a *workflow.Attempt, conn client.Conn, send func(write []byte) error) *StreamWriter {
+// OpenStream begins the part of the attempt that runs in ctx. Send gets each write; conn is the connection that it uses.
+func OpenStream(ctx context.Context, stream, key string, conn client.Conn, send func(write []byte) error) *StreamWriter {
+	a := attempt.Of(ctx)
 	simulation, _ := conn.(feed.Simulation)
-	return feed.OpenWriter(ctx, feed.WriterConfig{
-		Part: a.ID(), Writer: program.NewID(ctx), Attempt: uint64(a.Number), Send: send, Simulation: simulation,
+	opened := msg.Opened{Key: feed.Ref(stream, key), Writer: program.NewID(ctx)}
+	w := feed.OpenWriter(ctx, feed.WriterConfig{
+		Part: a.ID(), Writer: opened.Writer, Attempt: uint64(a.Number), Send: send, Simulation: simulation,
 	})
+	attempt.NoteStream(ctx, opened, w)
+	return w
 }
 
 // refuseByForm returns an error for an append to a stream, and for a write to another feed.

@@ -205,6 +205,7 @@ func (s *streamSite) speak(ctx context.Context, line int) (int, error) {
 	if execution.Has("fails") {
 		err = errors.New("the model is overloaded")
 	}
+	k.note(nil, func(w *pieces.Writer) { w.Returned = !k.isStopped() })
 	return k.number, err
 }
 

@@ -3,15 +3,11 @@ package attempt
 import "github.com/holdfast-io/holdfast/internal/msg"
 
 // missingPermit returns the claim of a limit whose permit the invocation lacks, or nil. The attempt has begun.
-func (a *attempt) missingPermit() (*msg.Claim, *msg.Error) {
+func (a *attempt) missingPermit() (*msg.LimitClaim, *msg.Error) {
 	if a.client.config.Claim == nil {
 		return nil, nil
 	}
-	held := ""
-	if a.permit != nil && a.permit.Granted {
-		held = a.permit.Queue
-	}
-	return a.client.config.Claim(a.ctx, a.replay.Input, held)
+	return a.client.config.Claim(a.ctx, a.replay.Input, a.held)
 }
 
 // run calls the service, unless the invocation has to wait for a permit first.
@@ -21,7 +17,7 @@ func (a *attempt) run() (msg.Payload, error) {
 		return msg.Payload{}, err
 	}
 	if claim != nil {
-		return claim.Output(a.replay.Input.Bounded), nil
+		return claim.Output(), nil
 	}
 	return a.exchange()
 }

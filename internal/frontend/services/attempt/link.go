@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/fold"
+	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
@@ -16,7 +17,7 @@ type link struct {
 	task              *msg.TaskRun
 	cursor            *fold.Cursor
 	watch, submission call
-	permit            *msg.Ticket // of the run at the last refresh; may be nil
+	held              registry.Held // by the run at the last refresh
 }
 
 // call is a request whose reply was not taken yet. The zero value is none.
@@ -78,7 +79,7 @@ func (l *link) refresh() error {
 	if err != nil {
 		return err
 	}
-	l.permit = reply.Ticket
+	l.held = registry.Held{Queues: reply.Permits, Rules: reply.Rules}
 	return l.cursor.Observe(reply)
 }
 

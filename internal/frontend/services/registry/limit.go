@@ -16,42 +16,50 @@ import (
 // LimitsMax bounds the limits: metrics and the overview read each of their queues.
 const LimitsMax = 1000
 
-// ClaimOf returns the claim of an invocation, or nil if it has no limit. A handler's limit replaces that of its service.
-func (t *Table) ClaimOf(in *invoke.Input) *msg.Claim {
+// Held has the permits of an invocation.
+type Held struct {
+	Queues []string
+	Rules  msg.Rules // before msg.RulesUnified a run has one ticket, so the permit of a handler stands for both
+}
+
+// limitsOf returns the queues whose permits an invocation needs, in the order in which it takes them. A shared handler
+// exists to reach open invocations, which may hold all permits of their service.
+func (t *Table) limitsOf(in *invoke.Input) []string {
 	if len(t.Limits) == 0 {
 		return nil
 	}
-	for _, name := range [...]string{msg.ServiceQueue(in.Service, in.Handler), msg.ServiceQueue(in.Service, "")} {
-		if _, found := slices.BinarySearch(t.Limits, name); found {
-			return &msg.Claim{Queue: name, Key: in.Tenant()}
-		}
+	names := []string{msg.ServiceQueue(in.Service, in.Handler)}
+	if in.Sort != invoke.SortShared {
+		names = append(names, msg.ServiceQueue(in.Service, ""))
 	}
-	return nil
+	return slices.DeleteFunc(names, func(name string) bool {
+		_, found := slices.BinarySearch(t.Limits, name)
+		return !found
+	})
 }
 
-// MissingClaim returns the claim of a limit whose permit an invocation lacks, or nil. The invocation has a permit of
-// the queue held, which may be empty. Its caller has found the handler before.
+// MissingClaim returns the claim of the next permit that an invocation lacks, or nil. Its caller has found the handler before.
 //
-// The queue of a removed limit grants all its tickets, maybe before the table has arrived. So a permit that replaces
-// the one of a limited service counts only after a Refresh.
-func (f *Follower) MissingClaim(ctx context.Context, in *invoke.Input, held string) (_ *msg.Claim, err *msg.Error) {
-	t := f.Table()
-	if held != "" && t.hasOtherLimit(in.Service, held) {
-		if t, err = f.Refresh(ctx); err != nil {
+// The queue of a removed limit grants all its tickets, maybe before the table has arrived. The backlog of the service
+// must not take those for new work, so the first of two permits counts only after a Refresh.
+func (f *Follower) MissingClaim(ctx context.Context, in *invoke.Input, held Held) (*msg.LimitClaim, *msg.Error) {
+	limits := f.Table().limitsOf(in)
+	if len(limits) == 2 && slices.Equal(held.Queues, limits[:1]) {
+		t, err := f.Refresh(ctx)
+		if err != nil {
 			return nil, err
 		}
+		limits = t.limitsOf(in)
 	}
-	if claim := t.ClaimOf(in); claim != nil && claim.Queue != held {
-		return claim, nil
+	switch missing := slices.IndexFunc(limits, func(name string) bool { return !slices.Contains(held.Queues, name) }); {
+	case missing < 0, missing == 1 && !held.Rules.Unified():
+		return nil, nil
+	case len(limits) == 1:
+		return in.Claim(limits[0], msg.ClaimOnly), nil
+	case missing == 0:
+		return in.Claim(limits[0], msg.ClaimFirst), nil
 	}
-	return nil, nil
-}
-
-// hasOtherLimit reports whether a whole service has a limit, whose queue is not the held one.
-func (t *Table) hasOtherLimit(service, held string) bool {
-	name := msg.ServiceQueue(service, "")
-	_, found := slices.BinarySearch(t.Limits, name)
-	return found && name != held
+	return in.Claim(limits[1], msg.ClaimSecond), nil
 }
 
 // serveLimits runs invoke.RegistryLimit or invoke.RegistryLimits.

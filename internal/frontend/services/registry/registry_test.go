@@ -157,11 +157,11 @@ func TestPermitOfAHandlerCountsOnlyWhileItsLimitExists(t *testing.T) {
 		t.Fatal(err)
 	}
 	in := &invoke.Input{Target: invoke.Target{Service: "S", Handler: "h"}}
-	if claim, err := f.MissingClaim(t.Context(), in, handler); claim != nil || err != nil {
+	if claim, err := f.MissingClaim(t.Context(), in, Held{Queues: []string{handler}}); claim != nil || err != nil {
 		t.Errorf("with both limits: got %+v, %v, want no claim", claim, err)
 	}
 	version, limits = 2, []string{whole}
-	if claim, err := f.MissingClaim(t.Context(), in, handler); err != nil || claim == nil || claim.Queue != whole {
+	if claim, err := f.MissingClaim(t.Context(), in, Held{Queues: []string{handler}}); err != nil || claim == nil || claim.Queue != whole {
 		t.Errorf("after the removal: got %+v, %v, want a claim in %s", claim, err, whole)
 	}
 }

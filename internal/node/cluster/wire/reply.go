@@ -30,6 +30,7 @@ func (r *reply) Fields(v *codec.Visitor) {
 	ticketField(v, 20, &r.Ticket)
 	codec.Number(v, 21, 32, &r.Rules)
 	codec.OptionalAs(v, 40, &r.Findings, func(f *msg.Findings) codec.Noun { return (*findings)(f) })
+	v.Texts(1840, &r.Permits)
 }
 
 type parked msg.Parked

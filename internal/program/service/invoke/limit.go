@@ -78,3 +78,18 @@ func (in *Input) Tenant() string {
 	}
 	return in.Scope + "/" + key
 }
+
+// Claim returns the claim of an invocation in the queue of a limit. Invocations do the same work if they have one handler
+// and one object. Runs of a workflow do so only if a tenant ties them together, as the key of a ticket does in Go.
+func (in *Input) Claim(queue string, order msg.ClaimOrder) *msg.LimitClaim {
+	c := &msg.LimitClaim{Queue: queue, Tenant: in.Tenant(), Work: in.Handler, Bounded: in.Bounded, Order: order}
+	switch in.Sort {
+	case SortExclusive: // the others of its object wait for the key, and have no tickets yet
+		c.Unique = true
+	case SortWorkflow:
+		c.Unique = c.Tenant == ""
+	case SortShared: // the queue's records must not have a key that is erased later
+		c.Work = fmt.Sprintf("%x", msg.FingerprintOf(in.Handler, in.Object().Key))
+	}
+	return c
+}

@@ -59,6 +59,7 @@ type attemptContext struct {
 	context.Context
 	attempt Attempt
 	keys    Keys
+	streams streams
 
 	named     sync.Once
 	execution string // see ExecutionOf
@@ -72,6 +73,9 @@ func (c *attemptContext) Value(key any) any {
 	}
 	if key == (keysKey{}) {
 		return &c.keys
+	}
+	if key == (streamsKey{}) {
+		return &c.streams
 	}
 	if key == (executionKey{}) {
 		c.named.Do(func() { c.execution = program.NewID(c.Context) })
@@ -110,18 +114,23 @@ type Runner struct {
 
 // Perform runs an attempt of an activity. A panic is a retryable error.
 func (r Runner) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartbeat func(msg.Payload)) *msg.TaskOutcome {
-	ctx = &attemptContext{Context: ctx, attempt: Attempt{
+	own := &attemptContext{Context: ctx, attempt: Attempt{
 		Number: int(t.Task.Attempt), Detail: t.Task.Detail, Heartbeat: heartbeat, target: t.Target, task: t.Task.Name(),
 		nonce: t.Task.Nonce,
 	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger}}
+	ctx = own
 	if t.Task.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, t.Task.Timeout)
 		defer cancel()
 	}
-	v := r.attempt(ctx, t.Task.Activity, t.Target, t.Task.Input, code)
+	var opened []msg.Opened
+	v := r.attempt(ctx, t.Task.Activity, t.Target, t.Task.Input, func(ctx context.Context, input msg.Payload) Verdict {
+		defer func() { opened = own.streams.finish() }() // the last lines before a panic count, too
+		return code(ctx, input)
+	})
 	return &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt,
-		Output: v.Output, Err: v.Err, Retryable: v.Retryable, Pause: v.Pause}
+		Output: v.Output, Err: v.Err, Retryable: v.Retryable, Pause: v.Pause, Streams: opened}
 }
 
 // attempt runs code once.

@@ -39,6 +39,8 @@ type hold struct {
 	over       bool // the run may have given the permit back
 }
 
+func (t target) isShared() bool { return t.handler == "look" }
+
 func queueOf(name string) string { return "service:" + strings.ReplaceAll(name, "/", ":") }
 
 // settingOf returns the last setting of a queue, which is zero if there is none.
@@ -67,27 +69,58 @@ func (o *observer) everSet(names ...string) bool {
 	return slices.ContainsFunc(o.settings, func(s setting) bool { return slices.ContainsFunc(names, s.node.Has) })
 }
 
-// holdPermit returns the hold of an attempt that begins, or nil if it needs no permit.
-func (o *observer) holdPermit(r *run) *hold {
+// holdPermits returns the holds of an attempt that begins: under the limit of its handler, and unless that is shared,
+// under that of its service.
+func (o *observer) holdPermits(r *run) (holds []*hold) {
 	if r.node == nil {
 		return nil
 	}
 	to := targetOf(r.node)
-	s := o.settingOf(queueOf(to.service + "/" + to.handler))
-	if !s.applies() {
-		s = o.settingOf(queueOf(to.service))
+	own := o.settingOf(queueOf(to.service + "/" + to.handler))
+	var whole setting
+	if !to.isShared() {
+		whole = o.settingOf(queueOf(to.service))
 	}
+	if h := o.holdPermit(r, own); h != nil {
+		if whole.node != nil && (h.again || h.at.After(h.since)) { // it may have waited for the service, with a permit of earlier limits
+			h.fresh = false
+		}
+		holds = append(holds, h)
+	}
+	last := r.lastHold(whole.queue)
+	traded := last != nil && own.node != nil && own.at.Add(slack).After(last.begin) // maybe, to take that of the handler first
+	if traded {
+		last.over = true
+	}
+	if h := o.holdPermit(r, whole); h != nil {
+		h.fresh = h.fresh && !traded
+		holds = append(holds, h)
+	}
+	return holds
+}
+
+// lastHold returns the last hold of a run in a queue, or nil.
+func (r *run) lastHold(queue string) *hold {
+	for _, h := range slices.Backward(r.holds) {
+		if h.queue == queue {
+			return h
+		}
+	}
+	return nil
+}
+
+// holdPermit returns the hold of an attempt under one setting, or nil if it needs no permit.
+func (o *observer) holdPermit(r *run, s setting) *hold {
 	if !s.applies() || time.Since(s.since) < slack {
 		return nil
 	}
+	last := r.lastHold(s.queue)
 	next := &hold{setting: s, run: r, begin: time.Now(), fresh: time.Since(s.at) >= slack}
-	if len(r.attempts) > 0 && (r.failures >= attemptsMax || s.again || r.last().After(s.since) && len(r.holds) == 0) {
+	if len(r.attempts) > 0 && (r.failures >= attemptsMax || s.again || r.last().After(s.since) && last == nil) {
 		next.fresh = false
 	}
-	if len(r.holds) > 0 {
-		if last := r.holds[len(r.holds)-1]; !last.over && last.queue == s.queue && last.since.Equal(s.since) {
-			return last
-		}
+	if last != nil && !last.over && last.since.Equal(s.since) {
+		return last
 	}
 	r.holds = append(r.holds, next)
 	o.holds = append(o.holds, next)

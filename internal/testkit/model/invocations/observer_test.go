@@ -142,14 +142,15 @@ func (o *observer) beginAttempt(h *handler, deployment string, cut func()) (r *r
 	a := &attempt{begin: time.Now(), deployment: deployment}
 	o.log("%v (%s) begins an attempt on %s", r, r.id, deployment)
 	o.checkReplay(r, h, deployment)
-	held := o.holdPermit(r)
+	holds := o.holdPermits(r)
 	r.attempts = append(r.attempts, a)
 	o.cuts[h] = cut
 	return r, func() {
 		o.note(func() {
 			delete(o.cuts, h)
 			o.log("%v ends an attempt", r)
-			if a.end = time.Now(); held != nil {
+			a.end = time.Now()
+			for _, held := range holds {
 				held.end = a.end
 			}
 		})

@@ -37,6 +37,7 @@ type Writer struct {
 	Stopped   bool   // its context or its server had ended at the failure
 
 	Interrupted bool // one of them had ended when Open returned, so Open may have failed without a Failure
+	Returned    bool // its execution has returned while both were alive
 }
 
 // Piece is a piece that a reader got.
@@ -141,6 +142,9 @@ func (s *Seen) judgeReader(root *script.Node, r *Reader) *script.Failure {
 	for _, n := range s.Recorded {
 		w := s.Writers[n]
 		last := state.parts[w.Part]
+		if w.Key == r.Key && last != nil && len(last.values) > 0 && last.values[0].Writer != n {
+			return broken("a part keeps no other execution than the recorded one", "it has %+v, and the result is of writer %d", last, n)
+		}
 		if w.Key == r.Key && (w.Closed || w.Failure == "" && !w.Interrupted) && !s.isOutputOf(n, last) {
 			return broken("a reader ends with the recorded execution", "it has %+v, and the result is of writer %d", last, n)
 		}
@@ -148,7 +152,7 @@ func (s *Seen) judgeReader(root *script.Node, r *Reader) *script.Failure {
 	return nil
 }
 
-// isOutputOf reports whether a part has only values of a writer, and all of them if the writer has closed it.
+// isOutputOf reports whether a part has only values of a writer, and all of them if the writer has closed it or returned.
 func (s *Seen) isOutputOf(number int, part *shown) bool {
 	w := s.Writers[number]
 	switch {
@@ -157,7 +161,7 @@ func (s *Seen) isOutputOf(number int, part *shown) bool {
 	case w.Closed:
 		return part.ended && len(part.values) == w.Written
 	}
-	return !part.ended
+	return !part.ended && (!w.Returned || len(part.values) == w.Written)
 }
 
 func (r *replay) take(p Piece) *script.Failure {

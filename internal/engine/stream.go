@@ -1,0 +1,83 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file tells the keys of streams which execution of their activity was recorded. The messages are in the record that
+// ends the task, so no crash separates the two. See docs/adr/0185.
+
+// streamed describes the outcome of a task that has opened streams. It is volatile, like that outcome.
+type streamed struct {
+	opened    []msg.Opened
+	succeeded uint32 // see msg.Settlement
+}
+
+// noteStreams keeps the writers of an outcome until its record.
+func (a activity) noteStreams(o *msg.TaskOutcome) {
+	if len(o.Streams)+len(a.Streams) == 0 || !a.p.config.Facts.rules().Unified() {
+		return
+	}
+	a.p.hasStreams = true
+	a.streamed = &streamed{opened: o.Streams}
+	if o.Err == nil {
+		a.streamed.succeeded = a.Attempt
+	}
+}
+
+// streams returns the keys that the attempts of the task have opened, those of the last outcome first.
+func (a activity) streams() (keys []msg.Ref) {
+	add := func(key msg.Ref) {
+		key.Namespace = a.i.ref.Namespace
+		if len(keys) < msg.StreamsMax && a.p.isStreamKey(key) && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	if a.streamed != nil {
+		for _, o := range a.streamed.opened {
+			add(o.Key)
+		}
+	}
+	for _, key := range a.Streams {
+		add(key)
+	}
+	return keys
+}
+
+// isStreamKey reports whether a settlement can be delivered. An execution also reports the keys that it has failed to open.
+func (p *Partition) isStreamKey(key msg.Ref) bool {
+	k := p.kinds[key.Kind]
+	return k != nil && k.Hidden() && k.handlers[msg.StreamSettleHandler] != nil && msg.ValidKey(key.Key) == nil
+}
+
+// settleStreams adds to a record the settlements of the tasks that it ends.
+func (p *Partition) settleStreams(r *msg.Record) {
+	for _, name := range r.TasksEnded {
+		i := p.instance(r.Instance)
+		a := activity{i.task(name), i, p}
+		if a.task == nil {
+			continue
+		}
+		for _, key := range a.streams() {
+			m := &msg.Message{Kind: msg.MessageSend, Sender: i.ref, Target: key, Handler: msg.StreamSettleHandler, Payload: a.settlement(key).Payload()}
+			p.channels.Send(r, m, p.partitionOf(key, ""))
+		}
+	}
+}
+
+func (a activity) settlement(key msg.Ref) *msg.Settlement {
+	run := msg.TaskRun{Target: a.i.ref, Task: a.Task}
+	s := &msg.Settlement{Part: run.Token()}
+	if a.streamed == nil {
+		return s
+	}
+	s.Succeeded = a.streamed.succeeded
+	for _, o := range a.streamed.opened {
+		if o.Key.Kind == key.Kind && o.Key.Key == key.Key {
+			s.Writer = o.Writer
+		}
+	}
+	return s
+}
