@@ -173,6 +173,7 @@ func (s *streamSite) noteResult(run string) {
 type speaker struct {
 	*streamSite
 	ctx    context.Context
+	given  context.Context // ends with the attempt, also if the execution is deaf
 	key    string
 	server int // the value of servers at its beginning
 	number int // of the writer
@@ -182,7 +183,7 @@ type speaker struct {
 // speak returns the number of its last writer.
 func (s *streamSite) speak(ctx context.Context, line int) (int, error) {
 	start, execution := s.lines[line], &script.Node{Body: []*script.Node{script.New("write", "n=2")}}
-	k := &speaker{streamSite: s, ctx: ctx, key: start.Word("key")}
+	k := &speaker{streamSite: s, ctx: ctx, given: ctx, key: start.Word("key")}
 	s.locked(func() {
 		if earlier := s.executions[line]; earlier < len(start.Body) {
 			execution = start.Body[earlier]
@@ -229,6 +230,7 @@ func (k *speaker) note(err error, change func(w *pieces.Writer)) {
 		if err != nil && w.Failure == "" && !w.Closed {
 			w.Failure = codeOf(err)
 			w.Stopped = k.isStopped()
+			w.Outlived = k.given.Err() != nil
 		}
 		change(w)
 	})

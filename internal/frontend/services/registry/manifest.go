@@ -21,7 +21,7 @@ const (
 const NameBytesMax = 255
 
 // manifest is the answer to a discovery, in its versions 2 to 5. Version 5 adds the keys to preload for a handler with
-// lazy state. That is only a hint: the handler asks for the keys that it lacks.
+// lazy state. The list is only a hint: the handler asks for the keys that it lacks.
 type manifest struct {
 	ProtocolMode                           string
 	MinProtocolVersion, MaxProtocolVersion int

@@ -11,8 +11,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 )
 
-// addresser corrects the hosts of Amazon. The library takes them from a table of regions, whatever endpoint
-// the user has named, and sends the requests for a region that it lacks to us-east-1.
+// addresser corrects the hosts of Amazon. The library takes them from a table of regions, even if
+// the user has named an endpoint, and sends the requests for a region that it lacks to us-east-1.
 type addresser struct {
 	next     http.RoundTripper
 	endpoint *url.URL

@@ -35,6 +35,7 @@ type Writer struct {
 	Failure   string // the code of its first error, apart from those of writes after Close
 	Oversize  bool   // it has written a value that is too large
 	Stopped   bool   // its context or its server had ended at the failure
+	Outlived  bool   // its attempt was over at the failure, so its activity may have ended
 
 	Interrupted bool // one of them had ended when Open returned, so Open may have failed without a Failure
 	Returned    bool // its execution has returned while both were alive
@@ -99,7 +100,7 @@ func (s *Seen) judgeError(root *script.Node, number int) *script.Failure {
 	case w.Oversize && w.Closed:
 		return broken("a refused value fails its writer", "writer %d has closed its part", number)
 	case w.Failure == "", w.Stopped:
-	case w.Failure == "superseded" && (rivals > 0 || isRemoved(root, w.Key)):
+	case w.Failure == "superseded" && (rivals > 0 || w.Outlived || isRemoved(root, w.Key)):
 	case w.Failure == "erased" && isRemoved(root, w.Key):
 	case w.Failure == "payload_too_large" && w.Oversize:
 	default:
