@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"reflect"
+	"sync"
+	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/program/service"
@@ -91,13 +94,25 @@ type StreamWriter[T any] struct {
 	stream  Stream[T]
 	writer  *service.StreamWriter
 	refused error // of Open, if there is no writer
+
+	mutex sync.Mutex
+	cut   string // the first bytes of a character, with which the last string has ended
 }
 
 // Write buffers a value, which is sent within 50 ms, or as soon as the previous values are durable. It waits
 // while 1 MiB is buffered. A value with more than 32 KiB of JSON is [ErrTooLarge].
+//
+// A string may end inside a character, whose bytes then begin the next value. Close fails if its rest never comes.
 func (w *StreamWriter[T]) Write(value T) error {
 	if w.refused != nil {
 		return w.refused
+	}
+	if text := reflect.ValueOf(&value).Elem(); text.Kind() == reflect.String {
+		whole, isCut := w.wholeCharacters(text.String())
+		if whole == "" && isCut {
+			return w.writer.Refuse(nil) // returns an earlier error
+		}
+		text.SetString(whole)
 	}
 	form := w.stream.value
 	data, err := form.Encode(&value)
@@ -113,11 +128,27 @@ func (w *StreamWriter[T]) Write(value T) error {
 	return w.writer.Add(data.Body)
 }
 
+// wholeCharacters returns the characters that are complete after a piece of a text, and reports whether bytes are left.
+func (w *StreamWriter[T]) wholeCharacters(piece string) (whole string, isCut bool) {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	text := w.cut + piece
+	end := max(len(text)-utf8.UTFMax+1, 0)
+	for end < len(text) && utf8.FullRuneInString(text[end:]) {
+		end++
+	}
+	w.cut = text[end:]
+	return text[:end], w.cut != ""
+}
+
 // Close ends the part, and returns nil when the end and all values are durable. It may be called again. If the
 // activity returns without it, the buffered values are still sent, but the part has no end.
 func (w *StreamWriter[T]) Close() error {
 	if w.refused != nil {
 		return w.refused
+	}
+	if _, isCut := w.wholeCharacters(""); isCut {
+		return w.writer.Refuse(ErrInvalidArgument.Withf("the text of stream %s ends inside a character: write its rest, or use []byte", w.stream.Name()))
 	}
 	return w.writer.Close()
 }
