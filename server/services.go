@@ -143,7 +143,7 @@ func (s *Server) initServices() error {
 	parts.keyID, parts.metrics = attempt.KeyID(key), metrics
 	follower, urls := registry.NewFollower(s.gate), s.config.topics(s.program)
 	parts.attempts = attempt.New(attempt.Config{
-		Find: follower.Find, Claim: follower.MissingClaim, CheckURL: post.New(post.Config{Prefixes: urls.Prefixes, Loopback: urls.Loopback}).CheckURL,
+		Find: follower.Find, Newest: follower.Newest, Claim: follower.MissingClaim, CheckURL: post.New(post.Config{Prefixes: urls.Prefixes, Loopback: urls.Loopback}).CheckURL,
 		Kinds: kinds, Key: key, Inactivity: max(c.Inactivity, 0), Abort: c.Abort, Retry: c.Retry.policy(), Transport: c.Transport,
 	})
 	parts.port = port.Config{Registry: follower, Send: parts.attempts.Send, Kinds: kinds, Retention: c.Retention, BodyBytesMax: int(s.config.BodyBytesMax)}

@@ -21,7 +21,7 @@ const serviceHeldPauseMax = 30 * time.Second
 
 // The headers of an invocation.
 const (
-	headerSchedule = "holdfast-schedule"
+	headerSchedule = invoke.HeaderSchedule
 	headerDue      = "holdfast-due"
 )
 

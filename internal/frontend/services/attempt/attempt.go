@@ -6,6 +6,7 @@
 //  2. No watcher outlasts Perform. A stream does so only after its last frame, for closeTimeout or until Close.
 //  3. Output and End are in one batch, or in none.
 //  4. Only a failure of the service pauses or ends a run.
+//  5. The invocation of a trigger uses up no attempt while its service is away.
 package attempt
 
 import (
@@ -46,11 +47,17 @@ type attempt struct {
 	handler    *registry.Handler // empty until it is found
 	protocol   int
 	tally      tally
+	reach      reach
+	wasUp      bool // the service has answered a probe just before this attempt
 }
 
 // tally is the detail of an attempt's error, from which the next attempt reads it.
 type tally struct {
 	StepRetries uint32 `json:"step_retries"` // the part of Replay.Retries on which the policy of a step has decided
+
+	// Of the invocation of a trigger.
+	Unreached   uint32   `json:"unreached,omitempty"`    // the failed attempts that Replay.Retries leaves out
+	UnreachedAt msg.Time `json:"unreached_at,omitempty"` // of the last one
 }
 
 // Perform runs one attempt. The context ends only if the task is unwanted, or its partition closes.
@@ -73,9 +80,12 @@ func (c *Client) Perform(ctx context.Context, d pool.Door, t *msg.TaskRun) *msg.
 	if err != nil && !errors.Is(err, fold.ErrPaused) {
 		o.Err, o.Retryable = msg.Errorf(msg.CodeUnavailable, "the attempt was interrupted: %v", err), true
 		o.Stopped = ctx.Err() != nil // a shutdown uses up no retry
+		if !o.Stopped && a.isExcused() {
+			a.noteUnreached()
+		}
 	}
-	if o.Err != nil && a.tally.StepRetries > 0 {
-		o.Err.Detail, _ = json.Marshal(a.tally) // a number cannot fail
+	if o.Err != nil && a.tally != (tally{}) {
+		o.Err.Detail, _ = json.Marshal(a.tally) // numbers cannot fail
 	}
 	return o
 }
@@ -89,9 +99,10 @@ func (a *attempt) begin() error {
 		return err
 	}
 	a.replay = a.cursor.Begin()
+	a.leaveOutUnreached()
 	a.tally.StepRetries = min(a.tally.StepRetries, a.replay.Retries)
 	in := a.replay.Input
-	d, h, err := a.find(a.replay.Deployment, in.Service, in.Handler)
+	d, h, err := a.find(a.deploymentID(), in.Service, in.Handler)
 	if err != nil {
 		return err
 	}
@@ -104,6 +115,14 @@ func (a *attempt) begin() error {
 		return failf("%s/%s was called as %s, but is registered as %s", in.Service, in.Handler, sortNames[in.Sort], sortNames[h.Sort])
 	}
 	return nil
+}
+
+// deploymentID returns the deployment that has begun the invocation, or else the newest one with its handler, or "".
+func (a *attempt) deploymentID() string {
+	if a.replay.Deployment != "" || a.client.config.Newest == nil {
+		return a.replay.Deployment
+	}
+	return a.client.config.Newest(a.replay.Input.Target)
 }
 
 var sortNames = map[invoke.Sort]string{invoke.SortService: "a handler without a key", invoke.SortExclusive: "an exclusive handler",
@@ -130,6 +149,12 @@ func (a *attempt) fail(e frames.Error, o *msg.TaskOutcome) error {
 	}
 	if e.Status != 500 {
 		shown.Message = fmt.Sprintf("error %d: %s", e.Status, shown.Message)
+	}
+	if a.isExcused() {
+		o.Err, o.Retryable = shown, true
+		o.Pause = whileAway.delay(a.tally.Unreached, frames.NoDelay)
+		a.noteUnreached()
+		return nil
 	}
 	retries, counts := a.replay.Retries-a.tally.StepRetries, e.DelayMilliseconds == frames.NoDelay
 	if !counts {

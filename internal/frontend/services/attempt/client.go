@@ -36,6 +36,7 @@ const (
 type Config struct {
 	Find       func(ctx context.Context, id, service, handler string) (*registry.Deployment, *registry.Handler, *msg.Error)
 	Claim      func(ctx context.Context, in *invoke.Input, held registry.Held) (*msg.LimitClaim, *msg.Error) // see registry.Follower.MissingClaim; may be nil
+	Newest     func(invoke.Target) string                                                                    // see registry.Follower.Newest; may be nil
 	CheckURL   func(address string) error
 	Kinds      []msg.Kind         // of the Go application, without hidden ones
 	Key        ed25519.PrivateKey // nil: requests are not signed

@@ -50,6 +50,10 @@ func (a *attempt) exchange() (last msg.Payload, err error) {
 		return last, err
 	}
 	ending := x.relay()
+	a.reach = reached
+	if !x.finished { // the stream is done
+		a.reach = x.stream.reach
+	}
 	if _, failed := errors.AsType[*failure](ending); ending != nil && !failed {
 		return last, ending
 	}
@@ -70,6 +74,7 @@ func (x *exchange) open() error {
 	if err := x.takeSlot(); err != nil {
 		return err
 	}
+	x.wasUp = x.tally.Unreached > 0 && x.isUp()
 	state, err := x.readState()
 	if err != nil {
 		<-x.slots.held

@@ -98,12 +98,13 @@ type stream struct {
 	cancel   context.CancelFunc
 	done     chan struct{}
 	err      error // set before done is closed; nil if the last arrival has ended the attempt
+	reach    reach // likewise
 }
 
 // open starts a stream. It frees the caller's slot at its end, or when its route is retired.
 func (c *Client) open(d *registry.Deployment, path string, h http.Header, r *request) *stream {
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &stream{request: r, arrivals: make(chan arrival), cancel: cancel, done: make(chan struct{})}
+	s := &stream{request: r, arrivals: make(chan arrival), cancel: cancel, done: make(chan struct{}), reach: inDoubt}
 	c.streams.Store(s, nil)
 	via := c.http2.enter(d.URI)
 	freeSlot := func() { <-c.slotsOf(d).held }
@@ -111,6 +112,7 @@ func (c *Client) open(d *registry.Deployment, path string, h http.Header, r *req
 	go func() {
 		response, err := c.send(ctx, via, d, path, h, r)
 		if s.err = err; err == nil {
+			s.reach = reachOf(response, h.Get("Content-Type"))
 			s.err = s.read(ctx, response, h.Get("Content-Type"))
 			defer response.Body.Close()
 		}

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -26,4 +27,15 @@ func (f *Follower) Callee(a invoke.Address) (invoke.Callee, *msg.Error) {
 func (f *Follower) Update(ctx context.Context) *msg.Error {
 	_, err := f.Refresh(ctx)
 	return err
+}
+
+// Newest returns the id of the newest deployment that has a handler with its sort, or "". It is for accepted
+// invocations: new ones are refused if the newest deployment of their service lacks the handler.
+func (f *Follower) Newest(t invoke.Target) string {
+	for _, d := range slices.Backward(f.Table().Deployments) {
+		if h := d.Services[t.Service][t.Handler]; h != nil && h.Sort == t.Sort {
+			return d.ID
+		}
+	}
+	return ""
 }

@@ -128,3 +128,12 @@ func (c *Callee) Input(key string, argument []byte) (*Input, *msg.Error) {
 	to.Key, to.Sort = key, c.Sort
 	return &Input{Target: to, Argument: argument}, c.checkKey(key)
 }
+
+// HeaderSchedule has the id of the schedule that has started an invocation.
+const HeaderSchedule = "holdfast-schedule"
+
+// IsOfTrigger reports whether a source, a subscription or a schedule has started the invocation.
+func (in *Input) IsOfTrigger() bool {
+	schedule := msg.HeaderOf(in.Headers, HeaderSchedule)
+	return in.Bounded || schedule != "" && strings.HasPrefix(in.IdempotencyKey, schedule+"@")
+}
