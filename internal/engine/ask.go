@@ -76,7 +76,7 @@ func refusalOfAsk(q *msg.Request, i *instance, hasFacts bool, now msg.Time) *msg
 	case i.workflow().IsErased():
 		return i.workflow().Err
 	case i.isFullOfRequests():
-		return msg.Errorf(msg.CodeResourceExhausted, "%d requests wait for a reply of %s already: try again later", msg.OpenRequestsMax, q.Target)
+		return msg.Errorf(msg.CodeResourceExhausted, "%d requests wait for a reply of %s already: try again later, or see holdfast waiting", msg.OpenRequestsMax, q.Target)
 	}
 	return nil
 }
@@ -362,14 +362,9 @@ func (s settlement) withoutReceived(deliveries []msg.Delivery) []msg.Delivery {
 
 // noteCarried adds the carried requests that no turn of this run has got.
 func (i *instance) noteCarried(requests map[msg.InvocationID]bool, delivered []string) {
-	if !i.carries() {
-		return
-	}
-	i.fieldNamed(msg.CarriedField).Entries.Scan(func(key string, value []byte) bool {
+	i.eachCarried(func(key string, deliveries []msg.Delivery) {
 		if _, found := slices.BinarySearch(delivered, key); !found {
-			entry, _ := msg.DecodeEntry(value) // written by carrySignals
-			requests[entry.Deliveries[0].By.RequestID()] = true
+			requests[deliveries[0].By.RequestID()] = true
 		}
-		return true
 	})
 }

@@ -276,7 +276,9 @@ func (f folding) applyChange(c *msg.Change) {
 		f.replaceRows(to, c.Key, c.Value)
 		to.Put(c.Key, c.Value)
 	case msg.ChangeRemove:
-		if _, known := i.field(c.Field); known != nil && !known.List {
+		if c.Field == msg.JournalField {
+			f.removeRequest(c.Key)
+		} else if _, known := i.field(c.Field); known != nil && !known.List {
 			f.p.cache.fillEntry(known, c.Key)
 			f.replaceRows(known, c.Key, nil)
 			if known.Remove(c.Key); known.Len() == 0 {

@@ -49,3 +49,9 @@ func (p *Partition) sendReceipts(r *msg.Record, w *msg.Workflow) {
 		w.Callers = nil
 	}
 }
+
+// needsOwnRun reports whether a start stands for an item of a source or a topic that is no repeat, whatever its input.
+// Its refusal is a dead letter. See docs/adr/0181.
+func needsOwnRun(m *msg.Message) bool {
+	return m.OnConflict == msg.ConflictReject && (&msg.Kind{Name: m.Sender.Kind}).Hidden()
+}

@@ -118,6 +118,7 @@ func (i *instance) show(s *scan.Instance) *scan.Instance {
 		s.HasTasks, s.HasReminders, s.HasInbox = o.tasks.Len() > 0, o.reminders.Len() > 0, o.inbox.Len() > 0
 		if i.kind == nil || i.kind.isWorkflow() {
 			s.Workflow, s.HasPromises = o.workflow, len(i.fields) > 1 && i.fieldNamed(msg.PromisesField) != nil
+			s.HasRequests = i.runsFunction() && i.hasRequests()
 		}
 		if f := i.fieldNamed(msg.JournalField); f != nil {
 			s.Journal = f.Items

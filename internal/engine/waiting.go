@@ -8,13 +8,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file lists and ends the items of an instance: the messages of its inbox, its activities, and a run that has not begun (docs/adr/0088).
+// This file lists and ends the items of an instance: the messages of its inbox, its activities, unreceived requests, and a run that has not begun (docs/adr/0088).
 
 // items is an instance with its partition. For a list, the instance may be a copy of a row, which has no volatile state.
 //
 // Invariants:
 //
-//  1. Each message of an inbox, each task and each such run is one item, whose id and time do not change with a start.
+//  1. Each message of an inbox, each task, each such request and each such run is one item, whose id and time do not change with a start.
 //  2. The end of an item runs no code. One record removes the item, and has its dead letter or the error for its receiver.
 type items struct {
 	p *Partition
@@ -37,6 +37,7 @@ func (x items) all(yield func(msg.ItemID, msg.Time, *msg.Item)) {
 		}
 		yield(msg.ItemID{Run: a.id}, a.since, &item)
 	}
+	x.requests(yield)
 	asking := map[msg.TaskName]*ticket{}
 	for _, t := range x.i.allTickets() {
 		if !t.Granted {
@@ -141,6 +142,8 @@ func (q request) endItem() {
 		p.startNext(i)
 	case id.Step == 0 && i.owned.inbox.Get(id.Run) != nil:
 		err = items{p, i}.endMessage(i.owned.inbox.Get(id.Run), msg.Errorf(msg.CodeFailed, "an operator has ended the wait of this input"))
+	case id.Step == 0:
+		err = items{p, i}.endRequest(id)
 	case i.task(msg.TaskName(id)) == nil:
 		err = noItemError(q.Target, id)
 	case !i.task(msg.TaskName(id)).isPending():

@@ -22,7 +22,7 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	same := w != nil && in.target.wasStartedWith(m.Payload)
 	foreign := in.target.kind.isForeign()
 	ofObject := foreign && m.ReplyTo.Target.Kind == objectKind // any reply frees the run's place in the queue of the object
-	switch in.repeats = same; {
+	switch in.repeats = same && !needsOwnRun(m); {
 	case foreign && w == nil && len(m.Payload.Body) == 0: // it only attaches
 		in.repeats = true
 		p.completeInput(in, &msg.Outcome{Err: notBegunError(m.Target)})

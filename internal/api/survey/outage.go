@@ -26,7 +26,11 @@ func joinOutages(tallies []msg.Tally) ([]msg.Tally, map[msg.Cause][]answer.Troub
 	for n := range tallies {
 		t := &tallies[n]
 		joint := scan.OutageOf(t)
-		if joint == 0 || uses[joint] == 1 && uses[t.Cause] == 1 {
+		sharesText := uses[t.Cause] > 1
+		if sharesText { // its cause would also select the runs of another tally
+			t.Cause = scan.ExactCauseOf(t)
+		}
+		if joint == 0 || uses[joint] == 1 && !sharesText {
 			continue
 		}
 		if uses[joint] > 1 && len(texts[joint]) < textsMax {

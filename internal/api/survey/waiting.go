@@ -3,6 +3,7 @@ package survey
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -33,6 +34,9 @@ func (r *Reader) itemOf(ctx context.Context, row *msg.Row) answer.Item {
 	if item.Type = typeOfItem(from, item.Workflow); from.Handler == msg.HandlerRun && (item.Workflow || item.Type == answer.ItemOutcome) {
 		item.Name = ""
 	}
+	if item.Type == answer.ItemSignal && (wait.Obstacle == msg.ObstacleDeferred || r.isRequest(item.Kind, item.Name)) {
+		item.Type = answer.ItemRequest
+	}
 	if wait.Obstacle == msg.ObstacleStart && !from.Exists {
 		item.Due, item.Expires = item.Expires, item.Due
 	}
@@ -52,6 +56,13 @@ func (r *Reader) itemOf(ctx context.Context, row *msg.Row) answer.Item {
 		item.For = held.Obstacle.String()
 	}
 	return item
+}
+
+func (r *Reader) isRequest(workflow, name string) bool {
+	k := r.kind(workflow)
+	return k != nil && slices.ContainsFunc(k.Handlers, func(h msg.Handler) bool {
+		return h.Replies && (h.Name == name || slices.Contains(h.Aliases, name))
+	})
 }
 
 // stateOfAttempt asks the node about an attempt that runs for its partition: it may wait for a worker, or for room.

@@ -18,8 +18,8 @@ type Instance struct {
 	Workflow *msg.Workflow // nil for an entity, also while its initialiser runs
 	Journal  msg.Journal
 
-	HasPromises, HasTasks, HasReminders, HasInbox bool
-	Parts                                         Parts
+	HasPromises, HasTasks, HasReminders, HasInbox, HasRequests bool
+	Parts                                                      Parts
 
 	Waiting int
 	First   msg.Place // of the input at the front of the queue; Name is its handler
@@ -127,7 +127,7 @@ func (s *Scan) trouble(i *Instance) (t msg.Tally) {
 		s.addFailedActivity(&t, i)
 	}
 	if s.wantsOutage() {
-		t.Cause = OutageOf(&t)
+		t.Cause = s.evenCauseOf(&t)
 	}
 	return t
 }

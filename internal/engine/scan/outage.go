@@ -22,7 +22,21 @@ func OutageOf(t *msg.Tally) msg.Cause {
 	return msg.Cause(h&^1 | 2) // never 0, and never the cause of a text, which is odd
 }
 
-// wantsOutage reports whether the survey selects its rows by an outage.
+// ExactCauseOf returns the cause of the failures that have both the text and the activity of a tally, which may be
+// none. It is even like an outage, because a survey needs the activity for it.
+func ExactCauseOf(t *msg.Tally) msg.Cause {
+	return msg.Cause(hash(t.Cause).add(t.Handler)&^1 | 2)
+}
+
+// evenCauseOf returns the exact cause of a tally if the survey selects by that, and otherwise its outage.
+func (s *Scan) evenCauseOf(t *msg.Tally) msg.Cause {
+	if ExactCauseOf(t) == s.Cause {
+		return s.Cause
+	}
+	return OutageOf(t)
+}
+
+// wantsOutage reports whether the survey selects its rows by an outage or an exact cause.
 func (s *Scan) wantsOutage() bool { return s.Cause != 0 && s.Cause&1 == 0 }
 
 // addFailedActivity adds the error and the failed activity to the tally of a failed run, if the survey needs them.

@@ -274,7 +274,7 @@ func (s *Scan) timer(i *Instance, condition msg.Condition, timer msg.Reminder) {
 }
 
 func (s *Scan) waiting(i *Instance) {
-	if kind := (msg.Kind{Name: i.Ref.Kind}); kind.Hidden() || !i.HasInbox && !i.HasTasks && (i.Workflow == nil || !i.Workflow.AwaitsBeginning()) {
+	if kind := (msg.Kind{Name: i.Ref.Kind}); kind.Hidden() || !i.HasInbox && !i.HasTasks && !i.HasRequests && (i.Workflow == nil || !i.Workflow.AwaitsBeginning()) {
 		return
 	}
 	s.Items(i, func(id msg.ItemID, since msg.Time, item *msg.Item) {

@@ -1,6 +1,6 @@
 package answer
 
-// The types of a Connection whose target is a handler of a service that is not registered.
+// The types of a Connection that is neither a source nor a sink.
 const (
 	ConnectionSchedule     = "schedule"     // its name is the target and the id, with a space
 	ConnectionSubscription = "subscription" // its name is the topic and its own, with a space

@@ -27,7 +27,7 @@ type Item struct {
 	For     string      `json:"for"`
 	Due     time.Time   `json:"due,omitzero"`     // of the delay, the next attempt, or the scheduled run
 	Expires time.Time   `json:"expires,omitzero"` // when a signal without a run becomes a dead letter
-	Reason  string      `json:"reason,omitempty"` // why the target is parked
+	Reason  string      `json:"reason,omitempty"` // why the target is parked, or a request is deferred
 	Holders []Target    `json:"holders,omitempty"`
 	Queued  *QueuePlace `json:"queued,omitempty"`
 	Pool    string      `json:"pool,omitempty"`
@@ -40,6 +40,7 @@ const (
 	ItemMessage      = "message"
 	ItemCall         = "call"
 	ItemSignal       = "signal"
+	ItemRequest      = "request"
 	ItemStart        = "start"
 	ItemEvent        = "event"
 	ItemLock         = "lock"

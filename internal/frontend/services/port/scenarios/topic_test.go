@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"strings"
 	"testing"
 	"time"
 )
@@ -32,10 +31,10 @@ func TestEventsThatNoHandlerTakesAreDeadLetters(t *testing.T) {
 		s.want("POST /v1/topics/paid \x02\xfe", "^20", append(binary, "ce-subject: ada")...)
 		time.Sleep(time.Second)
 		s.wantCalls("Mail//send 1", "Mail//send 2", "Order/ada/run 1", "Order/3/run \x01\xfe")
-		if log := s.log.String(); !strings.Contains(log, "already") {
-			s.t.Errorf("got the log %s, want the repeated start of the workflow in it", log)
-		}
-		s.want("DELETE /v1/topics/paid/events?subject=ada", `"erased":3,"dead_letters":1`)
+		repeated := s.want("GET /v1/dead-letters?kind=invocation", `"id":"([^"]+)".*already`)
+		s.want("POST /v1/dead-letters/"+repeated+"/redeliver", "^20") // the key still has its run
+		time.Sleep(time.Second)
+		s.want("DELETE /v1/topics/paid/events?subject=ada", `"erased":3,"dead_letters":3`)
 		letter := s.want("GET /v1/dead-letters", `"id":"([^"]+)".*the input is not JSON`)
 		s.subscribe("mail", "service/Mail/bytes")
 		s.want("POST /v1/dead-letters/"+letter+"/redeliver", "^20")

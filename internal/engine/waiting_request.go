@@ -1,0 +1,125 @@
+package engine
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file lists and ends the requests that a run has got, and that its code has not received (docs/adr/0183). Such an
+// item keeps the id and the time that it had in the inbox, which are those of its pending answer.
+
+// unreceived returns the answer to such a request, or nil for any other id.
+func (x items) unreceived(id msg.InvocationID) *answers.Entry {
+	if !x.i.runsFunction() || !x.i.storesRequest(id) || x.i.storesReceipt(id) {
+		return nil
+	}
+	return x.p.answers.Invocation(id)
+}
+
+// requests yields their items. Each is in the journal, in the header or among the carried signals.
+func (x items) requests(yield func(msg.ItemID, msg.Time, *msg.Item)) {
+	if !slices.ContainsFunc(x.i.storedRequests(), func(id msg.InvocationID) bool { return x.unreceived(id) != nil }) {
+		return
+	}
+	list := func(deliveries []msg.Delivery) {
+		for _, d := range deliveries {
+			if a := x.unreceived(d.By.RequestID()); a != nil {
+				wait := msg.Pending{Obstacle: msg.ObstacleDeferred, Reason: "the code of its run has not received it"}
+				yield(msg.ItemID{Run: a.Index}, a.Time, &msg.Item{Kind: msg.MessageSignal, Handler: d.Name, Input: d.Payload, Pending: wait})
+			}
+		}
+	}
+	for _, item := range x.i.journal() {
+		entry, _ := msg.DecodeEntry(item) // an entry of a newer version parks the run
+		list(entry.Deliveries)
+	}
+	list(x.i.workflow().Begin)
+	x.i.eachCarried(func(_ string, deliveries []msg.Delivery) { list(deliveries) })
+}
+
+func (i *instance) eachCarried(visit func(key string, deliveries []msg.Delivery)) {
+	if !i.carries() {
+		return
+	}
+	i.fieldNamed(msg.CarriedField).Entries.Scan(func(key string, value []byte) bool {
+		entry, _ := msg.DecodeEntry(value) // written by carrySignals
+		visit(key, entry.Deliveries)
+		return true
+	})
+}
+
+// endRequest answers the request of an item as unhandled, and removes its delivery, so that no code receives it.
+func (x items) endRequest(item msg.ItemID) *msg.Error {
+	p, i := x.p, x.i
+	open := i.storedRequests()
+	at := slices.IndexFunc(open, func(id msg.InvocationID) bool {
+		a := x.unreceived(id)
+		return a != nil && a.Index == item.Run
+	})
+	switch {
+	case at < 0:
+		return noItemError(i.ref, item)
+	case !p.config.Facts.rules().Unified():
+		return msg.Errorf(msg.CodeConflict, "ending a request needs data of %s: upgrade all nodes", msg.ReaderName(msg.ReaderRules))
+	case i.live != nil && i.live.running != nil, i.workflow().Continues():
+		return msg.Errorf(msg.CodeConflict, "%s is in a turn, which may receive request %s: try again if it stays", i.ref, item)
+	}
+	id := open[at]
+	refusal := msg.UnhandledError(i.ref)
+	refusal.Message = "an operator has ended the request before " + i.ref.String() + " received it"
+	r := p.recordOf(i)
+	p.answers.Complete(r, answerOf(id, msg.Payload{}, refusal))
+	i.withdrawRequest(r, string(id[:]))
+	p.commit(r)
+	replyAnswered(p, r.Answers, r.Index)
+	return nil
+}
+
+// isRequest returns a test for the delivery of the request with a key of msg.RequestsField.
+func isRequest(key string) func(msg.Delivery) bool {
+	return func(d msg.Delivery) bool {
+		id := d.By.RequestID()
+		return string(id[:]) == key
+	}
+}
+
+// withdrawRequest writes into a record that the run has never got a request.
+func (i *instance) withdrawRequest(r *msg.Record, key string) {
+	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeRemove, Field: msg.RequestsField, Key: key})
+	if w := *i.workflow(); slices.ContainsFunc(w.Begin, isRequest(key)) {
+		w.Begin = slices.DeleteFunc(slices.Clone(w.Begin), isRequest(key))
+		r.Workflow = &w
+		return
+	}
+	removal := msg.Change{Kind: msg.ChangeRemove, Field: msg.JournalField, Key: key}
+	i.eachCarried(func(place string, deliveries []msg.Delivery) {
+		if slices.ContainsFunc(deliveries, isRequest(key)) {
+			removal.Field, removal.Key = msg.CarriedField, place
+		}
+	})
+	r.Changes = append(r.Changes, removal)
+}
+
+// removeRequest applies a msg.ChangeRemove of the journal, whose key is a request. It also appends an entry in which the
+// run only continues to wait. The new length tells each program that the run in its memory is stale.
+func (f folding) removeRequest(key string) {
+	journal := f.i.journal()
+	if len(journal) == 0 {
+		return
+	}
+	f.applyChange(&msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
+	for _, item := range journal {
+		if bytes.Contains(item, []byte(key)) {
+			entry, _ := msg.DecodeEntry(item) // the run has executed it
+			entry.Deliveries = slices.DeleteFunc(entry.Deliveries, isRequest(key))
+			item = msg.AppendEntry(nil, &entry)
+		}
+		f.i.listField(msg.JournalField).Append(item)
+	}
+	waits, _ := msg.DecodeEntry(journal[len(journal)-1])
+	waits.Deliveries, waits.Steps, waits.Draws = nil, nil, nil
+	f.i.listField(msg.JournalField).Append(msg.AppendEntry(nil, &waits))
+}
