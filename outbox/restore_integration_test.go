@@ -64,6 +64,7 @@ func TestServerLeavesHalfRestoredTablesAlone(t *testing.T) {
 func TestPositionBeforeTheRetentionNamesThatCause(t *testing.T) {
 	r := newRig(t, enrol, false)
 	r.startAndDumpBacklog()
+	r.execute(handOver)
 	older := r.store
 	r.store = memory.New(memory.Config{Identity: host.Identity{Partitions: 2}}) // the later life of that server
 	r.start()
@@ -72,6 +73,7 @@ func TestPositionBeforeTheRetentionNamesThatCause(t *testing.T) {
 	r.execute(expire)
 	r.sweep("SELECT count(*) FROM holdfast_outbox", 0)
 	r.stop()
+	r.execute(handOver)
 	r.store = older
 	r.add("d")
 	r.start()

@@ -97,6 +97,8 @@ var alertCases = []struct {
 	{"a ticket grows old", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "3000+60x40"}, "HoldfastQueueBehind"},
 	{"a queue is long, but moves", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "600x40"}, ""},
 	{"a source has a problem", courses{`holdfast_source_problem{source="sales"}`: "0x9 1x30"}, "HoldfastConnectionProblem"},
+	{"a subscription has stopped", courses{`holdfast_subscription_problem{topic="paid",subscription="sum"}`: "0x9 1x30"}, "HoldfastTriggerStopped"},
+	{"a schedule is held", courses{`holdfast_schedule_problem{schedule="nightly"}`: "0x9 1x30"}, "HoldfastTriggerStopped"},
 	{"a sink has a problem", courses{`holdfast_sink_problem{sink="paid"}`: "0x9 1x30"}, "HoldfastConnectionProblem"},
 	{"a broker restarts", courses{`all holdfast_source_problem{source="sales"}`: "0x9 1x2 0x28"}, ""},
 	{"a source falls behind", courses{"all " + sourceLag: "0x9 100+100x30"}, "HoldfastConnectionBehind"},

@@ -16,6 +16,7 @@ type connectCollector struct {
 	source, sink         steeringMetrics
 	open, letters, taken *prometheus.Desc
 	unlisted             *prometheus.Desc
+	behind, stopped      *prometheus.Desc // of subscriptions
 }
 
 // steeringMetrics are those that sources and sinks both have.
@@ -43,13 +44,18 @@ func newConnectCollector(g *gate, config *connect.Config) *connectCollector {
 		open:    describe("source", "open_records", "Records that are read, and whose target has not run."),
 		letters: describe("source", "dead_letters", "Dead letters that the source keeps."),
 		taken:   describe("source", "records_total", "Records that have taken effect."),
+
+		behind: prometheus.NewDesc("holdfast_subscription_lag_events",
+			"Events that the subscription has not delivered. May be absent while they are fewer than 100 and it has no problem.", []string{"topic", "subscription"}, nil),
+		stopped: prometheus.NewDesc("holdfast_subscription_problem",
+			"1 while the subscription has a problem, otherwise 0 or absent.", []string{"topic", "subscription"}, nil),
 	}
 }
 
 // Describe implements prometheus.Collector.
 func (c *connectCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- c.unlisted
-	for _, d := range []*prometheus.Desc{c.source.lag, c.source.paused, c.source.problem, c.open, c.letters, c.taken, c.sink.lag, c.sink.paused, c.sink.problem} {
+	for _, d := range []*prometheus.Desc{c.source.lag, c.source.paused, c.source.problem, c.open, c.letters, c.taken, c.sink.lag, c.sink.paused, c.sink.problem, c.behind, c.stopped} {
 		to <- d
 	}
 }
@@ -79,6 +85,10 @@ func (c *connectCollector) Collect(to chan<- prometheus.Metric) {
 		if s.Lag != nil {
 			gauge(c.source.lag, s.Name, float64(*s.Lag))
 		}
+	}
+	for _, s := range all.Subscriptions() {
+		to <- prometheus.MustNewConstMetric(c.behind, prometheus.GaugeValue, float64(s.Lag), s.Topic, s.Name)
+		to <- prometheus.MustNewConstMetric(c.stopped, prometheus.GaugeValue, one[s.Problem != ""], s.Topic, s.Name)
 	}
 	for _, s := range all.Sinks {
 		if gauge(c.sink.problem, s.Name, one[s.Problem != ""]); s.To != "" {

@@ -151,6 +151,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A source or a sink has a problem. Open Sources in the console.
+      - alert: HoldfastTriggerStopped
+        expr: max by (job, topic, subscription, schedule) (holdfast_subscription_problem or holdfast_schedule_problem) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: A subscription or a schedule has a problem, so its work waits. Open Stuck in the console.
       - alert: HoldfastConnectionBehind
         # The wait is longer than the offset, so a burst that is being worked off does not count.
         expr: >-

@@ -11,23 +11,24 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 )
+
+// parameters are the parts of an address, or settings, by the names of libpq.
+type parameters map[string]string
 
 // settings hold in each session, in the form in which the server shows them. A session that stops
 // in the middle of a transaction must not keep the locks of its group, and a commit must be as
 // safe as the database can make it. The others override defaults of the role or the database.
-var settings = parameters{
+var settings parameters = pgclient.Settings(parameters{
 	"idle_in_transaction_session_timeout": "1s",
 	"synchronous_commit":                  "on",
 	"client_min_messages":                 "warning",        // see session.unconfirmed
 	"default_transaction_isolation":       "read committed", // a statement sees the commits that it has waited for
-	"statement_timeout":                   "0",              // loading may take minutes
-	"transaction_timeout":                 "0",              // PostgreSQL 17 and later
-	"lock_timeout":                        "0",
 	"idle_session_timeout":                "0",
 	"enable_seqscan":                      "off", // a plan that is made for a small table stays while the table grows
-	"jit":                                 "off", // a scan that cannot be avoided would count as expensive enough to compile
-}
+})
 
 // keepalives make the server end the sessions of a lost machine after a minute. The address may
 // have other values. They are not read back: a session on a socket file shows 0.
@@ -54,6 +55,14 @@ func settingsFor(schema string, given parameters) (all parameters, warnings []st
 		}
 	}
 	return all, warnings
+}
+
+// applyClientParameters also drops the parameters that the target has, or that configure sets.
+func applyClientParameters(config *pgx.ConnConfig) error {
+	maps.DeleteFunc(config.RuntimeParams, func(name, _ string) bool {
+		return name == "schema" || name == "connections" || name == "search_path" || settings[name] != "" || keepalives[name] != ""
+	})
+	return pgclient.ApplyClientParameters(config, "holdfast")
 }
 
 // Both statements leave out a setting that the version of the server does not have.

@@ -50,11 +50,12 @@ func parse(address string) (*target, error) {
 }
 
 func newTarget(address string) (*target, error) {
-	p, err := readAddress(address)
+	p, err := pgclient.ReadAddress(address)
 	if err != nil {
 		return nil, err
 	}
-	port := p.take(sharedPort)
+	port := p[pgclient.SharedPort]
+	delete(p, pgclient.SharedPort)
 	if err := completePorts(p); err != nil {
 		return nil, err
 	}
@@ -120,7 +121,7 @@ func completePorts(p parameters) error {
 // addServers adds the servers of a configuration, and checks their parameters.
 func (t *target) addServers(p parameters, config *pgx.ConnConfig) error {
 	var first *pgconn.FallbackConfig // of the last server, whose second way differs only in TLS
-	for _, way := range waysOf(config) {
+	for _, way := range pgclient.Ways(config) {
 		if first == nil || way.Host != first.Host || way.Port != first.Port || (way.TLSConfig == nil) == (first.TLSConfig == nil) {
 			first = way
 			t.servers = append(t.servers, &endpoint{host: way.Host, port: strconv.Itoa(int(way.Port)), parameters: p})
@@ -147,11 +148,6 @@ func (t *target) addServers(p parameters, config *pgx.ConnConfig) error {
 		}
 	}
 	return nil
-}
-
-// waysOf lists the ways to connect. A server may have one with TLS and one without.
-func waysOf(config *pgx.ConnConfig) []*pgconn.FallbackConfig {
-	return append([]*pgconn.FallbackConfig{{Host: config.Host, Port: config.Port, TLSConfig: config.TLSConfig}}, config.Fallbacks...)
 }
 
 // connectTimeout bounds the connection to one server of the database.

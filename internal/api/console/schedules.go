@@ -38,7 +38,7 @@ func connectionClauses(list []answer.Connection) (clauses []clause) {
 		clauses = append(clauses, clause{Separator: ", ", Type: hasProblem, Count: others})
 	}
 	if targets > 0 {
-		clauses = append(clauses, clause{Separator: ", ", Type: "no-handler", Count: targets})
+		clauses = append(clauses, clause{Separator: ", ", Type: "held", Count: targets})
 	}
 	return clauses
 }

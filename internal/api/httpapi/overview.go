@@ -37,8 +37,8 @@ func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
 	}
 	var schedules []answer.Connection
 	var schedulesErr *msg.Error
-	if h.door.Describe().Services != nil {
-		asking.Go(func() { schedules, schedulesErr = h.survey.SchedulesWithoutHandler(ctx) })
+	if h.door.Describe().Services != nil || len(o.Unavailable) == 0 { // the search would wait for each log group
+		asking.Go(func() { schedules, schedulesErr = h.survey.HeldSchedules(ctx) })
 	}
 	poolsErr := h.addPools(ctx, o)
 	asking.Wait()

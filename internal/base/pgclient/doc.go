@@ -6,4 +6,5 @@
 //  1. pgx reads only quoted pairs of names and values, and never a URL.
 //  2. No error repeats an address.
 //  3. Default files are in the home directory of the account, even if HOME is unset or differs.
+//  4. All clients take the same parameters of libpq, and override the same defaults of a database.
 package pgclient

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -11,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/holdfast-io/holdfast/internal/base/pgclient"
-	"github.com/holdfast-io/holdfast/internal/frontend/table"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
@@ -24,15 +24,12 @@ const (
 	noUniqueIndex  = "42P10"
 )
 
-// begin starts each transaction, and overrides defaults of the database. A statement must see the rows that were
-// numbered before it got the lock, and an offset that a reader has seen must survive a crash. The statistics of a
-// queue are always stale, so the planner has to use the indexes.
-var begin = []string{
-	`BEGIN ISOLATION LEVEL READ COMMITTED`,
-	`SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
-	`SELECT set_config(name, 'off', true)
-	FROM unnest(ARRAY['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'enable_hashjoin', 'enable_mergejoin', 'jit']) AS name`,
-}
+// begin starts each transaction. The statistics of a queue are always stale, so the planner has to use the indexes.
+// Without row_security, a statement fails if a policy could hide rows from it.
+var begin = pgclient.Begin(map[string]string{
+	"enable_seqscan": "off", "enable_bitmapscan": "off", "enable_sort": "off", "enable_hashjoin": "off", "enable_mergejoin": "off",
+	"row_security": "off",
+})
 
 // addTopic continues after the rows that have offsets, in case only the topic's row was deleted. It fails while the
 // table lacks its primary key: a restore adds that last, and a second row for the topic would make it fail.
@@ -55,15 +52,16 @@ var (
 
 // conn is the outbox of a database.
 type conn struct {
-	pool       *pgxpool.Pool
-	sweepEvery time.Duration
+	pool        *pgxpool.Pool
+	sweepEvery  time.Duration
+	hasPolicies atomic.Bool // a statement has met row-level security
 }
 
 var _ broker.Driver = Open
 
 // Open is the broker.Driver. It needs Config.URL and Config.PasswordIn.
 func Open(c broker.Config) (broker.Conn, error) {
-	configure, err := table.Configurer(c.URL, "holdfast outbox", c.PasswordIn)
+	database, err := pgclient.NewBroker(c.URL, "holdfast outbox", c.PasswordIn)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +72,7 @@ func Open(c broker.Config) (broker.Conn, error) {
 	config.MaxConns = connectionsMax
 	config.PingTimeout = answerWithin / 4
 	config.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error {
-		fresh, err := configure()
+		fresh, err := database.Config()
 		if err != nil {
 			return err
 		}
@@ -99,6 +97,10 @@ func (c *conn) transact(ctx context.Context, queue func(*pgx.Batch)) error {
 	for _, statement := range begin {
 		batch.Queue(statement)
 	}
+	checksPolicies := c.hasPolicies.Load()
+	if checksPolicies {
+		batch.Queue(allowOpenPolicies)
+	}
 	queue(batch)
 	batch.Queue("COMMIT")
 	bounded, cancel := context.WithTimeout(ctx, answerWithin)
@@ -115,13 +117,18 @@ func (c *conn) transact(ctx context.Context, queue func(*pgx.Batch)) error {
 		return fmt.Errorf("%w: %s; create the tables with outbox.Schema", broker.ErrNoTopic, failure.Message)
 	case refused && failure.Code == noUniqueIndex:
 		return errIncomplete
+	case refused && isOfPolicy(failure) && checksPolicies:
+		return errHidden
+	case refused && isOfPolicy(failure):
+		c.hasPolicies.Store(true)
+		return c.transact(ctx, queue)
 	}
 	return err
 }
 
 // Traits implements broker.Conn.
 func (*conn) Traits() broker.Traits {
-	return broker.Traits{ReadOnly: true, Tombstones: true, Keys: true, HeaderPrefix: "ce_"}
+	return broker.Traits{ReadOnly: true, Tombstones: true, Keys: true, Distinct: true, Owned: true, HeaderPrefix: "ce_"}
 }
 
 // Bounds implements broker.Conn. It numbers the rows that wait, so that End means the same rows later.

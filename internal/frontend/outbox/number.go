@@ -3,6 +3,7 @@ package outbox
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -27,6 +28,9 @@ const waitingRows = `FROM holdfast_outbox AS w WHERE topic = $1 AND position IS 
 	AND ((SELECT copy_of FROM holdfast_outbox WHERE copy_of IS NOT NULL ORDER BY copy_of LIMIT 1) IS NULL
 		OR (SELECT id FROM holdfast_outbox WHERE copy_of = w.id LIMIT 1) IS NULL)`
 
+// createdMicroseconds has a value for each time that a writer can set, also for infinity.
+const createdMicroseconds = `greatest(least(date_part('epoch', created_at) * 1e6, 9e18), -9e18)::bigint`
+
 // numberRows returns the number of rows. A mark is the sum of the hashes of all rows up to its own, in 62 bits. The
 // time is part of a hash, because a restored table uses ids again. Only with $3 does it look for locked rows.
 // Without it, a row may leave the topic meanwhile. The statement then fails with divisionByZero, and leaves no gap.
@@ -35,7 +39,7 @@ const numberRows = `WITH waiting AS MATERIALIZED (
 			(((SELECT last_mark FROM holdfast_outbox_topics WHERE topic = $1) + sum(hash) OVER earlier) % (1::bigint << 62))::bigint AS mark,
 			NOT $3::boolean OR (SELECT topic = $1 FROM holdfast_outbox WHERE id = oldest.id FOR NO KEY UPDATE SKIP LOCKED) IS TRUE AS free
 		FROM (
-			SELECT position, id, hashint8extended(id, (date_part('epoch', created_at) * 1e6)::bigint) & ((1::bigint << 62) - 1) AS hash
+			SELECT position, id, hashint8extended(id, ` + createdMicroseconds + `) & ((1::bigint << 62) - 1) AS hash
 			` + waitingRows + ` ORDER BY position, id LIMIT $2
 		) AS oldest
 		WINDOW earlier AS (ORDER BY position, id ROWS UNBOUNDED PRECEDING)
@@ -70,9 +74,9 @@ const mergeCopies = `WITH copies AS MATERIALIZED (
 	UPDATE holdfast_outbox AS o SET copy_of = NULL FROM copies WHERE gone AND NOT free AND o.id = copies.id`
 
 // noteChecked does nothing unless the table still has the rows that a reader has read. So after a restore,
-// checked_position stays before the offsets that are given for the second time.
+// checked_position stays before the offsets that are given for the second time. The argument stands for a missing mark.
 const noteChecked = `UPDATE holdfast_outbox_topics SET checked_position = next_position
-	WHERE topic = $1 AND id = $3 AND checked_position < next_position AND next_position >= $2 AND ` + markBefore + ` = $4`
+	WHERE topic = $1 AND id = $3 AND checked_position < next_position AND next_position >= $2 AND coalesce(` + storedMarkBefore + `, %s) = $4`
 
 // number gives offsets to committed rows, and reports whether it may have left some. The statements of a function
 // follow in its transaction. Locked rows are rare and costly to look for, so the first attempt expects none.
@@ -95,4 +99,10 @@ func (c *conn) number(ctx context.Context, topic string, then func(*pgx.Batch)) 
 }
 
 // confirm queues the note that all offsets continue the position.
-func (r *reader) confirm(b *pgx.Batch) { b.Queue(noteChecked, r.topic, r.next, r.id, r.mark) }
+func (r *reader) confirm(b *pgx.Batch) {
+	missing := "0"
+	if r.followsGap {
+		missing = derivedMarkBefore
+	}
+	b.Queue(fmt.Sprintf(noteChecked, missing), r.topic, r.next, r.id, r.mark)
+}

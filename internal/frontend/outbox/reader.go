@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,28 +17,21 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
-// The pause between two polls doubles while nothing arrives. Its maximum is the delay of a row in a quiet topic.
-const (
-	pollPauseMin = 5 * time.Millisecond
-	pollPauseMax = 100 * time.Millisecond
-)
+// storedMarkBefore is the mark of the row before a position, also if the retention has deleted that row, or null.
+const storedMarkBefore = `coalesce((SELECT mark FROM holdfast_outbox WHERE topic = $1 AND position = $2::bigint - 1),
+	CASE WHEN deleted_position = $2::bigint - 1 THEN deleted_mark END)`
 
-const claimTopic = `UPDATE holdfast_outbox_topics SET source = $2 WHERE topic = $1 AND source IS NULL`
-
-// markBefore is the mark of the row before a position, also if the retention has deleted that row, or 0.
-const markBefore = `coalesce((SELECT mark FROM holdfast_outbox WHERE topic = $1 AND position = $2::bigint - 1),
-	CASE WHEN deleted_position = $2::bigint - 1 THEN deleted_mark END, 0)`
-
-const selectState = `SELECT id, coalesce(source, ''), next_position, checked_position, coalesce(deleted_position + 1, 0),
-		EXISTS (SELECT ` + waitingRows + `), ` + markBefore + `
+const selectState = `SELECT id, ` + owner + `, next_position, checked_position, coalesce(deleted_position + 1, 0),
+		EXISTS (SELECT ` + waitingRows + `), coalesce(` + storedMarkBefore + `, 0)
 	FROM holdfast_outbox_topics WHERE topic = $1`
 
-// selectComplete is false during the restore of a dump, which adds the keys after the rows.
-const selectComplete = `SELECT count(*) = 2 FROM pg_index
+// selectComplete is false during the restore of a dump, which adds the keys after the rows. It also has the
+// nanoseconds of the transaction so far, without those of the network.
+const selectComplete = `SELECT count(*) = 2, (date_part('epoch', clock_timestamp() - now()) * 1e9)::bigint FROM pg_index
 	WHERE indisprimary AND indrelid IN ('holdfast_outbox'::regclass, 'holdfast_outbox_topics'::regclass)`
 
 // selectRows leaves out the rows that begin after a number of bytes. PostgreSQL knows a length without the value.
-const selectRows = `SELECT position, mark, created_at, key, value, headers FROM (
+const selectRows = `SELECT position, mark, ` + createdMicroseconds + `, key, value, headers FROM (
 		SELECT position, mark, created_at, key, value, headers,
 			sum(octet_length(key) + coalesce(octet_length(value), 0) + coalesce(octet_length(headers::text), 0))
 			OVER (ORDER BY position ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS before
@@ -50,7 +44,9 @@ type reader struct {
 	source, topic string
 	id            string // of the topic
 	next          uint64
-	mark          uint64    // of the row before next; 0: unknown
+	mark          uint64 // of the row before next; 0: unknown
+	followsGap    bool   // that row is deleted, and earlier ones are not
+	past          broker.Past
 	sweepAt       time.Time // of the next sweep
 }
 
@@ -59,11 +55,11 @@ func (c *conn) OpenReader(ctx context.Context, source, topic string, from broker
 	if len(from.Next) != 1 {
 		return nil, fmt.Errorf("%w: it has %d partitions, and an outbox has one", broker.ErrPositionLost, len(from.Next))
 	}
-	r := &reader{conn: c, source: source, topic: topic, id: from.ID, next: from.Next[0]}
+	r := &reader{conn: c, source: source, topic: topic, id: from.ID, next: from.Next[0], past: from.Past}
 	if len(from.Stamps) > 0 {
 		r.mark = from.Stamps[0]
 	}
-	return r, c.transact(ctx, func(b *pgx.Batch) { b.Queue(claimTopic, topic, source) })
+	return r, c.transact(ctx, r.claim)
 }
 
 // state describes a topic at the position of its reader.
@@ -75,6 +71,8 @@ type state struct {
 	complete   bool   // both tables have their primary keys
 	waiting    bool   // some rows have no offset
 	mark       uint64 // of the row before the position; 0: there is none
+
+	cost time.Duration // of finding this
 }
 
 // row is a record with its mark.
@@ -85,7 +83,8 @@ type row struct {
 
 // Read implements broker.Reader.
 func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Batch, error) {
-	for pause := pollPauseMin; ; {
+	var idle pace
+	for {
 		s, rows, err := r.poll(ctx, recordsMax, bytesMax)
 		if err == nil && r.mayCatchUp(&s) {
 			if _, err := r.number(ctx, r.topic, r.confirm); err != nil {
@@ -95,6 +94,9 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 		}
 		if err == nil {
 			err = r.check(&s, rows)
+		}
+		if err == nil && r.skipGap(&s, rows, recordsMax) {
+			return r.take(nil, bytesMax), nil
 		}
 		if err == nil && s.mark != r.mark { // a seek has left no mark, and a restore may come before the next row
 			r.mark = s.mark
@@ -115,10 +117,8 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 			if _, err := r.number(ctx, r.topic, r.confirm); err != nil {
 				return broker.Batch{}, err
 			}
-		case !retry.Sleep(ctx, pause):
+		case !retry.Sleep(ctx, idle.after(s.cost)):
 			return broker.Batch{}, ctx.Err()
-		default:
-			pause = min(2*pause, pollPauseMax)
 		}
 	}
 }
@@ -136,22 +136,25 @@ func (r *reader) poll(ctx context.Context, recordsMax, bytesMax int) (s state, r
 			_, err := pgx.ForEachRow(found, []any{&s.id, &s.source, &s.end, &s.checked, &s.kept, &s.waiting, &s.mark}, func() error { return nil })
 			return err
 		})
-		b.Queue(selectComplete).QueryRow(func(found pgx.Row) error { return found.Scan(&s.complete) })
+		b.Queue(selectComplete).QueryRow(func(found pgx.Row) error { return found.Scan(&s.complete, (*int64)(&s.cost)) })
 		b.Queue(selectRows, r.topic, r.next, recordsMax, bytesMax).Query(func(found pgx.Rows) (err error) {
 			rows, err = pgx.CollectRows(found, scanRow)
 			return err
 		})
 	})
+	if err == nil {
+		err = r.bridgeGap(ctx, &s, rows)
+	}
 	return s, rows, err
 }
 
 func scanRow(found pgx.CollectableRow) (r row, err error) {
-	var created time.Time
+	var created int64
 	var headers []byte
 	if err := found.Scan(&r.Offset, &r.mark, &created, &r.Key, &r.Value, &headers); err != nil {
 		return r, err
 	}
-	r.Time = msg.TimeOf(created)
+	r.Time = msg.TimeOf(time.UnixMicro(max(created, 0)))
 	r.Null = r.Value == nil
 	r.Headers, err = headersOf(headers)
 	return r, err
@@ -192,15 +195,18 @@ func (r *reader) check(s *state, rows []row) error {
 	case s.id != r.id:
 		return lost("oldest", "the table holdfast_outbox_topics was created again, or is in another database")
 	case s.source != r.source:
-		return fmt.Errorf("the topic belongs to the source %q: keep one source; to hand it over, run "+
+		return fmt.Errorf("the topic belongs to the source %q, which has another name or is of another installation: stop that one, and hand it over with "+
 			"UPDATE holdfast_outbox_topics SET source = NULL WHERE topic = '%s'", s.source, strings.ReplaceAll(r.topic, "'", "''"))
 	case r.next < s.kept:
 		return lost("nearest", "the retention has deleted the offsets %d to %d: was the server restored from an older backup? "+
 			"Only a backup of the database has those rows", r.next, s.kept-1)
 	case r.next > s.end, r.mark != 0 && s.mark != r.mark && s.checked < r.next:
 		return lost("nearest", "the database was restored to a state before offset %d, and its rows from offset %d on may be unread", r.next, s.checked)
+	case r.followsGap && s.mark != r.mark:
+		return lost(strconv.FormatUint(r.next, 10), "the row that was read at offset %d is gone: if only holdfast_outbox was restored, the next rows may be repeats", r.next-1)
 	case r.mark != 0 && s.mark != r.mark:
 		return lost("oldest", "offset %d does not have the row that was read: the table was restored, emptied or created again", r.next-1)
+	case r.next < r.past.End: // see skipGap
 	case r.next < s.end && len(rows) == 0, len(rows) > 0 && rows[0].Offset != r.next:
 		return fmt.Errorf("%w: the row at offset %d was deleted before it was read", broker.ErrPositionLost, r.next)
 	}
@@ -221,6 +227,7 @@ func (r *reader) take(rows []row, bytesMax int) (b broker.Batch) {
 		b.Records = append(b.Records, rows[n].Record)
 		r.next = rows[n].Offset + 1
 		r.mark = rows[n].mark
+		r.past.Latest = max(r.past.Latest, rows[n].Time)
 	}
 	b.Next = []uint64{r.next}
 	b.Stamps = []uint64{r.mark}

@@ -25,19 +25,19 @@ const (
 )
 
 // begin lets the database end the transaction of a frozen writer, which has the lock, and a wait for a user's lock.
-const begin = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL lock_timeout = '20s'`
+var begin = strings.Join(pgclient.Begin(map[string]string{"idle_in_transaction_session_timeout": "10s", "lock_timeout": "20s"}), "; ")
 
 // table is a table with its connection.
 type table struct {
 	viewsink.Claim
-	database     *database
+	database     *pgclient.Broker
 	schema, name string    // the schema is empty until the database has named its default
 	conn         *pgx.Conn // nil before the first transaction, and after an error
 }
 
 var _ viewsink.Table = (*table)(nil)
 
-func newTable(d *database, name string, c viewsink.Claim) *table {
+func newTable(d *pgclient.Broker, name string, c viewsink.Claim) *table {
 	t := &table{Claim: c, database: d, name: name}
 	if schema, rest, found := strings.Cut(name, "."); found {
 		t.schema, t.name = schema, rest
@@ -60,7 +60,7 @@ func (t *table) transact(ctx context.Context, wait time.Duration, run func(conte
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	if t.conn == nil {
-		if t.conn, err = t.database.connect(ctx); err != nil {
+		if t.conn, err = connect(ctx, t.database); err != nil {
 			return err
 		}
 	}

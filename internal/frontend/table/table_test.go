@@ -3,6 +3,8 @@ package table
 import (
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 )
 
 // Goal: the invariants of the package. Method: batches by hand, and a real PostgreSQL.
@@ -19,11 +21,11 @@ func TestURLWithAPasswordIsRefusedAndNotRepeated(t *testing.T) {
 func TestOtherMachinesNeedTLSUnlessItIsDisabled(t *testing.T) {
 	for address, want := range map[string]bool{"db.invalid/d?sslmode=prefer": false, "db.invalid/d?sslmode=allow": false,
 		"db.invalid/d?sslmode=disable": true, "127.0.0.1/d?sslmode=prefer": true} {
-		d, err := parse("postgres://u@"+address, "test", nil)
+		d, err := pgclient.NewBroker("postgres://u@"+address, "test", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := d.config() // it does not connect
+		c, err := d.Config() // it does not connect
 		if err != nil {
 			t.Fatal(err)
 		}

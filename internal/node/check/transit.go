@@ -50,6 +50,12 @@ func (c *Check) checkTopic(of msg.Ref, state *msg.Snapshot) error {
 	if err != nil || len(subscribers) == 0 {
 		return err
 	}
+	for _, s := range subscribers {
+		if to := &s.Subscription; !c.handlers.Has(to.Target.Kind, to.Handler) {
+			c.add(of, Finding{Problem: fmt.Sprintf("subscription %s would stop, because %s has no handler %s: add an Alias, or change or delete the subscription",
+				s.Name, to.Target.Kind, to.Handler)})
+		}
+	}
 	c.transit.audiences[of] = audience{subscribers, c.values.Log}
 	return c.handlers.Undelivered(fields, func(m msg.Outgoing) { c.checkForeign(of, "an undelivered event", m, msg.AnyTime) })
 }

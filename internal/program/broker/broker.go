@@ -83,6 +83,8 @@ type Traits struct {
 	Administers  bool   // it creates and deletes topics
 	Tombstones   bool   // it has records with a null value, which compaction takes for deletions
 	Keys         bool   // its records have keys of their own, and no subjects
+	Distinct     bool   // its writers repeat no record, so equal records are separate intentions; a topic has one partition
+	Owned        bool   // a topic has one source, so OpenReader gets NAME@INSTALLATION if the installation has an id
 	HeaderPrefix string // of the attributes of CloudEvents: "ce_" or "ce-"
 }
 
@@ -153,6 +155,7 @@ type Position struct {
 	Stamps []uint64
 	// Held has the partitions that a reader leaves out. It never has all.
 	Held []uint64
+	Past Past // only with Traits.Distinct
 }
 
 // Fields implements codec.Noun.
@@ -161,6 +164,7 @@ func (p *Position) Fields(v *codec.Visitor) {
 	v.Numbers(2, &p.Next)
 	v.Numbers(1000, &p.Stamps)
 	v.Numbers(1001, &p.Held)
+	p.Past.fields(v)
 }
 
 // Batch is the result of a Read. The caller may keep it.
@@ -192,6 +196,8 @@ type Record struct {
 
 	EmptyKey    bool     // the key is empty, not null
 	NullHeaders []uint64 // ascending indexes of the headers whose values are null, not empty
+
+	Distinct bool // it repeats no other record; a source sets it
 }
 
 // Fields implements codec.Noun.
@@ -206,6 +212,7 @@ func (r *Record) Fields(v *codec.Visitor) {
 	v.Text(8, &r.ID)
 	v.Bool(1000, &r.EmptyKey)
 	v.Numbers(1001, &r.NullHeaders)
+	v.Bool(1810, &r.Distinct)
 }
 
 // HasKey reports whether the key is not null.

@@ -185,6 +185,9 @@ func (c *converter) message(r *broker.Record, e *topic.Event, key string, header
 	if m.Kind = msg.MessageSend; r.Null {
 		m.Payload.Body = []byte("null") // only a pointer takes it
 	}
+	if r.Distinct && c.to.sort == toWorkflow && m.OnConflict == msg.ConflictAttach {
+		m.OnConflict = msg.ConflictReject // joining a run would drop the record
+	}
 	m.Headers = append(m.Headers, recordHeaders(headers)...)
 	if len(m.Payload.Body) > inputBytesMax {
 		return m, fmt.Errorf("the input has %d bytes as JSON: want at most %d", len(m.Payload.Body), inputBytesMax)

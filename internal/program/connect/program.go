@@ -154,7 +154,9 @@ func (p *Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 			fields = new(field.View)
 		}
 		if in.Message.Target.Kind == directoryRef.Kind {
-			return runDirectory(in.Message, fields, o)
+			err := runDirectory(in.Message, fields, o)
+			nameInstallation(in, o)
+			return err
 		}
 		h, known := handlers[in.Message.Handler]
 		if !known {

@@ -66,7 +66,9 @@ func (p *Program) read(ctx context.Context, source string, r *read) error {
 	if r.At.ID == "" || r.Probe {
 		bounds, err := conn.Bounds(ctx, topic, time.Time{})
 		if err == nil && r.At.ID == "" {
-			r.ID, r.Batch.Next = bounds.ID, startOf(&bounds, r.Newest).Next
+			start := startOf(&bounds, r.Newest)
+			r.ID, r.Batch.Next = start.ID, start.Next
+			r.At.Past = start.Past
 		}
 		return err
 	}
@@ -93,7 +95,11 @@ func (p *Program) reader(ctx context.Context, conn broker.Conn, source, topic st
 		}
 		idle.Close()
 	}
-	return conn.OpenReader(ctx, source, topic, r.At)
+	name, err := p.readerName(ctx, conn, source)
+	if err != nil {
+		return nil, err
+	}
+	return conn.OpenReader(ctx, name, topic, r.At)
 }
 
 var errTooLarge = errors.New("a record is too large, even for a dead letter")

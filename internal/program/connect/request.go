@@ -59,10 +59,14 @@ func (t *turn) refuseFrom(r *request) *msg.Error {
 }
 
 func startOf(b *broker.Bounds, newest bool) broker.Position {
+	start := broker.Position{ID: b.ID, Next: b.First}
 	if newest {
-		return broker.Position{ID: b.ID, Next: b.End}
+		start.Next = b.End
 	}
-	return broker.Position{ID: b.ID, Next: b.First}
+	if len(b.Checked) > 0 {
+		start.Past.End = b.Checked[0]
+	}
+	return start
 }
 
 func (t *turn) handleDelete(r *request) (any, *msg.Error) {
@@ -122,7 +126,11 @@ func (t *turn) handleSeek(r *request) (any, *msg.Error) {
 	t.stopRead()
 	t.Lost, t.Failures, t.Problem = false, 0, ""
 	t.report("an operator has moved the position from %s to %s", msg.Shortened(fmt.Sprint(at.Next), reasonBytesMax), msg.Shortened(fmt.Sprint(next), reasonBytesMax))
-	t.moveTo(broker.Position{ID: b.ID, Next: next, Stamps: stamps})
+	to := broker.Position{ID: b.ID, Next: next, Stamps: stamps}
+	if t.hasDistinctRecords() && len(at.Next) > 0 {
+		to.Past = at.Past.AfterSeek(at.Next[0])
+	}
+	t.moveTo(to)
 	return nil, nil
 }
 

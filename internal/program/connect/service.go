@@ -6,14 +6,12 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -184,15 +182,4 @@ func objectOf(rule *SourceRule, key string) string {
 		return ""
 	}
 	return invoke.Target{Service: a.Service, Key: key}.Object().Key
-}
-
-// subscriptionsWithoutHandler returns the subscriptions of topics whose handler of a service is not registered.
-func (o Operator) subscriptionsWithoutHandler(ctx context.Context) (list []answer.Connection, _ *msg.Error) {
-	all, err := o.directory(ctx, topic.DirectoryMap, "")
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if missing := o.Config.missingHandler(all[name]); missing != nil {
-			list = append(list, answer.Connection{Type: answer.ConnectionSubscription, Name: name, Problem: "events wait: " + missing.Message})
-		}
-	}
-	return list, err
 }

@@ -14,8 +14,11 @@ type List struct {
 	Sources []Source `json:"sources,omitzero"`
 	Sinks   []Sink   `json:"sinks,omitzero"`
 
-	subscriptions []answer.Connection // of topics, without their handlers
+	subscriptions []Subscription
 }
+
+// Subscriptions returns those of topics that Survey has found to be behind, or to have a problem.
+func (l List) Subscriptions() []Subscription { return l.subscriptions }
 
 // Count is the number of dead letters that a request has redelivered or discarded.
 type Count struct {
@@ -28,13 +31,12 @@ func (o Operator) Survey(ctx context.Context) (all List, err *msg.Error) {
 	if used, err := o.used(ctx); !used {
 		return all, err
 	}
-	var sinksErr *msg.Error
-	var sinks sync.WaitGroup // a broker that is away may use up the time of ctx
-	sinks.Go(func() { all.Sinks, sinksErr = o.Sinks(ctx) })
+	var sinksErr, subscriptionsErr *msg.Error
+	var others sync.WaitGroup // a broker that is away may use up the time of ctx
+	others.Go(func() { all.subscriptions, subscriptionsErr = o.subscriptions(ctx) })
+	others.Go(func() { all.Sinks, sinksErr = o.Sinks(ctx) })
 	all.Sources, err = o.Sources(ctx)
-	var subscriptionsErr *msg.Error
-	all.subscriptions, subscriptionsErr = o.subscriptionsWithoutHandler(ctx)
-	sinks.Wait()
+	others.Wait()
 	return all, cmp.Or(err, sinksErr, subscriptionsErr)
 }
 
@@ -65,5 +67,10 @@ func (l List) Troubled() (troubled []answer.Connection) {
 	for _, s := range l.Sinks {
 		add(answer.Connection{Type: "sink", Name: s.Name, Paused: s.Paused, Problem: s.Problem})
 	}
-	return append(troubled, l.subscriptions...)
+	for _, s := range l.subscriptions {
+		if s.Problem != "" {
+			add(answer.Connection{Type: answer.ConnectionSubscription, Name: s.Topic + " " + s.Name, Problem: "events wait: " + s.Problem})
+		}
+	}
+	return troubled
 }

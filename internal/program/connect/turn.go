@@ -232,8 +232,12 @@ func (t *turn) takeBatch(r *read, partitions int) {
 	if t.Problem = ""; !r.Probe { // a read may fail although its probe succeeds, and then needs longer pauses
 		t.Failures = 0
 	}
+	past := r.At.Past
+	if t.hasDistinctRecords() {
+		past.Note(r.Batch.Records)
+	}
 	if len(r.Batch.Records) == 0 || !invariant.Mutated(invariant.KeepPosition) || t.Serial%3 != 0 {
-		t.moveTo(broker.Position{ID: r.ID, Next: r.Batch.Next, Stamps: r.Batch.Stamps, Held: r.Held})
+		t.moveTo(broker.Position{ID: r.ID, Next: r.Batch.Next, Stamps: r.Batch.Stamps, Held: r.Held, Past: past})
 	}
 	id := msg.FingerprintOf(r.ID)
 	prefix := fmt.Sprintf("%s-%x", t.name(), id[:4])
@@ -242,4 +246,10 @@ func (t *turn) takeBatch(r *read, partitions int) {
 		record.ID = fmt.Sprintf("%s-%d-%d", prefix, record.Partition, record.Offset)
 	}
 	t.take(r.Batch.Records)
+}
+
+// hasDistinctRecords reports broker.Traits.Distinct of the source's broker.
+func (t *turn) hasDistinctRecords() bool {
+	c := converter{program: t.program, rule: &t.own().rule}
+	return c.conn() != nil && c.conn().Traits().Distinct
 }

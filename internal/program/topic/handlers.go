@@ -37,3 +37,9 @@ func (all Handlers) Message(e *Event, to msg.Ref, handler string) msg.Outgoing {
 		Payload: msg.Payload{ContentType: typeJSON, Body: e.input(all.inputs[[2]string{to.Kind, handler}])},
 	}
 }
+
+// Has reports whether a kind has a handler with a name or an alias.
+func (all Handlers) Has(kind, handler string) bool {
+	_, ok := all.inputs[[2]string{kind, handler}]
+	return ok
+}

@@ -19,6 +19,7 @@ type Root struct {
 	Deleted bool   // only the subscriptions are left: they get events that are published later
 	Paced   bool   // a source feeds it, so actors acknowledge some events
 	Export  string // id of the last export of an event log; see Export
+	Lagging bool   // it is in LaggingMap
 
 	Erasures uint64        // counts them, so that each has a record
 	AgeMax   time.Duration // of an event; 0: any
@@ -38,6 +39,7 @@ func (r *Root) Fields(v *codec.Visitor) {
 	codec.Number(v, 1004, 64, &r.AgeMax)
 	v.Time(1005, &r.AgeSince)
 	v.Time(1006, &r.Expiry)
+	v.Bool(1810, &r.Lagging)
 }
 
 // Event is an event that a topic takes, keeps or delivers.

@@ -131,12 +131,13 @@ type Config struct {
 
 // Program runs the topics. It keeps the writers of sinks between their batches.
 type Program struct {
-	config   Config
-	handlers Handlers
-	sender   *post.Sender
-	writers  broker.Idle[writer]
-	decided  sync.Map // by topic and sink: the ticket of the write that a turn of this program has made, until it begins; also the tickets of redeliveries
-	writing  sync.Map // the names of the sinks whose write has begun
+	config       Config
+	handlers     Handlers
+	hasDirectory bool // see WithServices
+	sender       *post.Sender
+	writers      broker.Idle[writer]
+	decided      sync.Map // by topic and sink: the ticket of the write that a turn of this program has made, until it begins; also the tickets of redeliveries
+	writing      sync.Map // the names of the sinks whose write has begun
 }
 
 var _ program.Program = (*Program)(nil)
@@ -153,8 +154,7 @@ func (p *Program) mayHashIDs() bool { return p.config.PlainIDs == nil || !p.conf
 
 // serves reports whether a subscription names a handler of the application.
 func (p *Program) serves(s *Subscription) bool {
-	_, ok := p.handlers.inputs[[2]string{s.Target.Kind, s.Handler}]
-	return ok && !s.isHidden()
+	return p.handlers.Has(s.Target.Kind, s.Handler) && !s.isHidden()
 }
 
 // Describe implements program.Program.

@@ -41,9 +41,14 @@ func (s *Subscription) isOfService() bool { return invoke.IsAddress(s.Target.Kin
 // noteAddress tells the directory of a change, so that an overview need not read all topics.
 func (t *turn) noteAddress(name, before, after string) {
 	if before != after {
-		entry := map[string]string{"map": DirectoryMap, "name": t.Message.Target.Key + " " + name, "from": after}
-		t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: directory, Handler: "note", Payload: msg.Payload{Body: jsonOf(entry)}})
+		t.tellDirectory(DirectoryMap, t.Message.Target.Key+" "+name, after)
 	}
+}
+
+// tellDirectory sets an entry of a map, or removes it for an empty value.
+func (t *turn) tellDirectory(of, name, value string) {
+	entry := map[string]string{"map": of, "name": name, "from": value}
+	t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: directory, Handler: "note", Payload: msg.Payload{Body: jsonOf(entry)}})
 }
 
 // Argument returns the data of an event for a handler. One that takes JSON gets text as a string, and others get the bytes.
@@ -116,7 +121,7 @@ func (t *turn) invocationOf(c *invoke.Callee, name string, e *Event) (*invoke.In
 	return in, nil
 }
 
-// startInvocation wants no reply, so the engine logs a repeated start of a workflow. The headers let an erasure find a dead letter.
+// startInvocation wants no reply, so a refused start of a workflow becomes a dead letter. The headers let an erasure find that.
 func (t *turn) startInvocation(in *invoke.Input, e *Event) {
 	start := invoke.Start(in, in.Sort == invoke.SortWorkflow, 0)
 	start.Headers, start.Traceparent = in.Headers, e.Trace

@@ -38,9 +38,11 @@ func (i *invocations) Fields(v *codec.Visitor) {
 // withServices is a Program whose topics get the replies of invocations.
 type withServices struct{ *Program }
 
-// WithServices returns the program with subscriptions for the handlers of a directory, which may be nil.
+// WithServices returns the program with subscriptions for the handlers of a directory, which may be nil. It
+// needs the program of package connect beside it.
 func (p *Program) WithServices(d invoke.Directory) program.Program {
 	p.handlers.services = d
+	p.hasDirectory = true
 	return withServices{p}
 }
 

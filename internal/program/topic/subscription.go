@@ -67,6 +67,7 @@ func (t *turn) subscription(name string) (s Subscription, found bool, err error)
 
 func (t *turn) store(name string, s *Subscription) {
 	t.change(msg.ChangePut, fieldSubscriptions, name, codec.Append([]byte{}, s))
+	t.noteLag(s)
 	if t.noteMove(name, s.Position); s.Sink != nil {
 		t.outcome.Reader = msg.ReaderQueues
 	}

@@ -39,6 +39,7 @@ type turn struct {
 	moved         map[string]Position // of the subscriptions that this turn has changed
 	subscriptions int                 // their number after the turn
 	bytes         int                 // of the events that the turn has added or delivered
+	lags          bool                // the turn has seen a subscription that lags
 }
 
 func (t *turn) change(kind msg.ChangeKind, field, key string, value []byte) {
@@ -110,6 +111,7 @@ func (t *turn) handleBatch(b *Batch) error {
 	t.root.Bytes, t.root.Deleted = t.root.Bytes+uint64(t.bytes), false
 	return t.eachSubscription(func(name string, s *Subscription) error {
 		if s.isBehind() {
+			t.noteLag(s)
 			return nil
 		}
 		s.Next = first
@@ -123,6 +125,9 @@ func (t *turn) handleBatch(b *Batch) error {
 
 // finish writes the root into the outcome. It deletes a topic of which nothing is left.
 func (t *turn) finish() error {
+	if err := t.listIfLagging(); err != nil {
+		return err
+	}
 	if t.root.Deleted && t.subscriptions == 0 && t.root.AgeMax == 0 {
 		t.outcome.Delete, t.outcome.Changes = t.State.Exists, nil
 		return nil

@@ -1,4 +1,4 @@
-package table
+package pgclient
 
 import (
 	"fmt"
@@ -27,12 +27,12 @@ func TestURLKeepsItsMeaning(t *testing.T) {
 		"postgres://u@:1/d?host=/run&database=e&user=v":     "v e [/run:1] ",
 		"postgres://u@a:1/d?dbname=e":                       "u e [a:1] ",
 	} {
-		d, err := parse(address, "test", nil)
+		d, err := NewBroker(address, "test", nil)
 		if err != nil {
 			t.Errorf("%q: %v", address, err)
 			continue
 		}
-		c, err := d.config()
+		c, err := d.Config()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package postgres
+package pgclient
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // This file has the parameters of libpq that pgx would send to the server, which refuses them.
@@ -24,8 +25,8 @@ var unsupported = map[string][]string{
 	"sslcompression": {"0"}, "sslcrl": nil, "sslcrldir": nil, "sslkeylogfile": nil,
 }
 
-// applyClientParameters applies, refuses or drops all parameters that are not for the server.
-func applyClientParameters(config *pgx.ConnConfig) error {
+// ApplyClientParameters applies, refuses or drops all parameters that are not for the server. The caller has applied hostaddr.
+func ApplyClientParameters(config *pgx.ConnConfig, application string) error {
 	rest := parameters(config.RuntimeParams)
 	for _, name := range slices.Sorted(maps.Keys(unsupported)) {
 		switch value, values := rest.take(name), unsupported[name]; {
@@ -36,18 +37,12 @@ func applyClientParameters(config *pgx.ConnConfig) error {
 			return fmt.Errorf("%s=%.20s is not supported: remove it, or use %s", name, value, values[0])
 		}
 	}
-	rest["application_name"] = cmp.Or(rest["application_name"], rest.take("fallback_application_name"), "holdfast")
-	maps.DeleteFunc(rest, func(name, value string) bool {
-		switch name {
-		case "schema", "connections", "hostaddr", "search_path": // the target has them
-			return true
-		case "load_balance_hosts": // there is one primary
-			return true
-		case "client_encoding":
-			return value == "auto"
-		}
-		return settings[name] != "" || keepalives[name] != ""
-	})
+	rest["application_name"] = cmp.Or(rest["application_name"], rest.take("fallback_application_name"), application)
+	delete(rest, "hostaddr")
+	delete(rest, "load_balance_hosts") // there is one primary
+	if rest["client_encoding"] == "auto" {
+		delete(rest, "client_encoding")
+	}
 	return cmp.Or(applyKeepalives(config, rest), applyTLSVersions(config, rest))
 }
 
@@ -81,10 +76,15 @@ func applyTLSVersions(config *pgx.ConnConfig, rest parameters) error {
 			return fmt.Errorf("%s=%.20s: want TLSv1.2 or TLSv1.3", name, text)
 		}
 	}
-	for _, way := range waysOf(config) {
+	for _, way := range Ways(config) {
 		if way.TLSConfig != nil {
 			way.TLSConfig.MinVersion, way.TLSConfig.MaxVersion = versions[0], versions[1]
 		}
 	}
 	return nil
+}
+
+// Ways lists the ways to connect. A server may have one with TLS and one without.
+func Ways(config *pgx.ConnConfig) []*pgconn.FallbackConfig {
+	return append([]*pgconn.FallbackConfig{{Host: config.Host, Port: config.Port, TLSConfig: config.TLSConfig}}, config.Fallbacks...)
 }

@@ -1,4 +1,4 @@
-package postgres
+package pgclient
 
 import (
 	"errors"
@@ -22,12 +22,12 @@ var (
 	serverPattern = regexp.MustCompile(`^(?:\[([^\]]+)\]|([^:\[\]]*))(?::(\d*))?$`)
 	pairPattern   = regexp.MustCompile(`^(?s)([\w.]+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|((?:[^\s'\\]|\\.)(?:[^\s\\]|\\.)*)|$)\s*`)
 	escapePattern = regexp.MustCompile(`(?s)\\(.)`)
-	namePattern   = regexp.MustCompile(`^[\w.]+$`)
+	namePattern   = regexp.MustCompile(`^([\w.]+|` + PasswordFile + `)$`)
 )
 
-// readAddress reads a URL or pairs of names and values, as libpq does. net/url refuses some of
+// ReadAddress reads a URL or pairs of names and values, as libpq does. net/url refuses some of
 // these URLs, and its errors repeat them.
-func readAddress(address string) (parameters, error) {
+func ReadAddress(address string) (map[string]string, error) {
 	address = strings.TrimSpace(address)
 	p := parameters{}
 	read := p.readPairs
@@ -38,6 +38,9 @@ func readAddress(address string) (parameters, error) {
 		return nil, errSyntax
 	}
 	maps.DeleteFunc(p, func(_, value string) bool { return value == "" })
+	if p[PasswordFile] != "" {
+		return nil, errors.New(PasswordFile + " is only for brokers: use passfile or PGPASSWORD")
+	}
 	return p, p.refuseStraySecrets()
 }
 
@@ -55,9 +58,9 @@ func (p parameters) readPairs(text string) bool {
 	}
 }
 
-// sharedPort notes a port that only the last host of a URL has. It holds for all hosts, as pgx
+// SharedPort notes a port that only the last host of a URL has. It holds for all hosts, as pgx
 // reads it and as running clusters rely on; libpq gives 5432 to the others.
-const sharedPort = "shared port"
+const SharedPort = "shared port"
 
 // readURL reports whether the text has the form USER:PASSWORD@HOST:PORT,…/DATABASE?NAME=VALUE&….
 func (p parameters) readURL(text string) bool {
@@ -81,12 +84,15 @@ func (p parameters) readURL(text string) bool {
 	if strings.Join(ports, "") == "" {
 		ports = nil // PGPORT counts
 	} else if last := len(ports) - 1; last > 0 && strings.Join(ports[:last], "") == "" {
-		ports, p[sharedPort] = ports[last:], ports[last]
+		ports, p[SharedPort] = ports[last:], ports[last]
 	}
 	user, password, _ := strings.Cut(login, ":")
 	for name, value := range (parameters{
 		"user": user, "password": password, "host": strings.Join(hosts, ","), "port": strings.Join(ports, ","), "dbname": database,
 	}) {
+		if value == "" {
+			continue
+		}
 		var err error
 		if p[name], err = url.PathUnescape(value); err != nil {
 			return false

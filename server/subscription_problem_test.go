@@ -1,0 +1,29 @@
+//go:build integration
+
+package server
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// A program without workflows keeps its data in format 3.
+func TestCheckAndOverviewNameASubscriptionWhoseHandlerIsRenamed(t *testing.T) {
+	t.Parallel()
+	app := func(name string, options ...holdfast.HandleOption) *holdfast.App {
+		update := holdfast.NewUpdate[int, int](holdfast.NewEntity[int]("revenue"), name, options...)
+		return holdfast.NewApp("shop", update.Handle(func(_ *holdfast.UpdateContext[int], n int) (int, error) { return n, nil }))
+	}
+	directory := t.TempDir()
+	s := startServer(t, Config{DataDir: directory, App: app("add")}).waitReady()
+	s.does(`PUT topics/paid/subscriptions/sum {"kind":"revenue","handler":"add"}`)
+	wantFindings(t, checked(t, app("put", holdfast.Alias("add")), 0, "--server", s.Addr()))
+	wantFindings(t, checked(t, app("put"), 1, "--server", s.Addr()), "subscription sum would stop")
+	endAll(t, s)
+
+	s = startServer(t, Config{DataDir: directory, App: app("put")}).waitReady()
+	defer endAll(t, s)
+	s.does("POST topics/paid 1")
+	s.answerWith("overview", `"name":"paid sum","problem":"events wait: the program has no handler add`)
+}
