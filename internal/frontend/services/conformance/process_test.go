@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/kafka"
+	"github.com/holdfast-io/holdfast/outbox"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -23,7 +24,7 @@ const typeScript, python, java, golang = "TypeScript", "Python", "Java", "Go"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
-		server.Main(newApp(), kafka.Brokers())
+		server.Main(newApp(), kafka.Brokers(), outbox.Brokers())
 	}
 	os.Exit(m.Run())
 }

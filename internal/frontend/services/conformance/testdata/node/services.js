@@ -91,9 +91,11 @@ function serve() {
   const limited = onMaxAttempts => plain({ retryPolicy: { maxAttempts: 3, onMaxAttempts } })
   const options = { retryPolicy, enableLazyState: Boolean(LAZY) }
   const handlers = { run: handler(), private: plain({ ingressPrivate: true }), pausing: limited('pause'), dying: limited('kill') }
+  const frail = { retryPolicy: { initialInterval: 50, maxAttempts: 3, onMaxAttempts: 'kill' } }
   const services = [
     restate.service({ name: `${PREFIX}Plain`, options: { retryPolicy }, handlers }),
     restate.object({ name: `${PREFIX}Object`, options, handlers: { run: handler(), shared: restate.handlers.object.shared(handler()) } }),
+    restate.object({ name: `${PREFIX}Frail`, options: frail, handlers: { run: handler() } }),
     restate.workflow({ name: `${PREFIX}Flow`, options, handlers: { run: handler(), shared: handler() } }),
   ]
   const endpoint = restate.createEndpointHandler({ services, identityKeys: IDENTITY && [IDENTITY], bidirectional: !HTTP1 })
