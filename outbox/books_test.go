@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/memory"
 )
 
-// Goal: each committed row has one fate, whatever users do to the table, the database and the server around it.
+// Goal: each committed row has one fate, also if users change the table, the database or the server around it.
 
 const handOver = "UPDATE holdfast_outbox_topics SET source = NULL WHERE topic = 'signups'"
 

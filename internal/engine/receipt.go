@@ -50,7 +50,7 @@ func (p *Partition) sendReceipts(r *msg.Record, w *msg.Workflow) {
 	}
 }
 
-// needsOwnRun reports whether a start stands for an item of a source or a topic that is no repeat, whatever its input.
+// needsOwnRun reports whether a start stands for an item of a source or a topic that is no repeat, even with the run's input.
 // Its refusal is a dead letter. See docs/adr/0181.
 func needsOwnRun(m *msg.Message) bool {
 	return m.OnConflict == msg.ConflictReject && (&msg.Kind{Name: m.Sender.Kind}).Hidden()

@@ -8,16 +8,23 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
-// newTill returns a workflow that receives no request before a signal, and then replies with the sum so far.
+// newTill returns a workflow that receives no request before a signal, and then replies with the sum so far. The signal 1
+// makes it begin again.
 func newTill() *holdfast.App {
 	till := holdfast.NewWorkflow[int, void]("till")
 	open := holdfast.NewSignal[int](till, "open")
 	add := holdfast.NewRequest[int, int](till, "add")
 	return holdfast.NewApp("books", till.Handle(holdfast.NoResult(func(ctx *holdfast.WorkflowContext, sum int) error {
-		if _, err := open.Receive(ctx).Await(ctx); err != nil {
+		again, err := open.Receive(ctx).Await(ctx)
+		if again == 1 {
+			_, err = till.Tail(ctx, ctx.ID(), sum)
+		}
+		if again == 1 || err != nil {
 			return err
 		}
 		for {
@@ -34,7 +41,11 @@ func newTill() *holdfast.App {
 func TestEndedRequestIsNeverReceived(t *testing.T) {
 	const run = "/v1/workflows/till/a"
 	for name, between := range map[string]func(*site){
-		"in memory":       func(*site) {},
+		"in memory": func(*site) {},
+		"after a tail call": func(s *site) {
+			s.want("POST "+run+"/signals/open 1", "^20")
+			time.Sleep(time.Second)
+		},
 		"after a crash":   (*site).crash,
 		"after a restart": func(s *site) { s.deploy(s.config.App) },
 	} {
@@ -65,4 +76,22 @@ func TestEndedRequestIsNeverReceived(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBulkEndFreesARunThatIsFullOfRequests(t *testing.T) {
+	fulltest.Slow(t, "ends 1,000 requests")
+	inSite(t, newTill(), func(s *site) {
+		const run = "POST /v1/workflows/till/a"
+		s.want(run+"?wait=0 0", "^20")
+		for range msg.OpenRequestsMax {
+			s.want(run+"/requests/add?wait=0 1", "^202")
+		}
+		s.want(run+"/requests/add?wait=0 1", "^429 .*holdfast waiting")
+		time.Sleep(time.Second)
+		for s.total("/v1/waiting") > 0 {
+			s.want("POST /v1/bulk/waiting/end?for=deferred&until="+time.Now().UTC().Format(time.RFC3339), `"done":[1-9]`)
+		}
+		s.want(run+"/signals/open 0", "^20")
+		s.want(run+"/requests/add 5", `^200 5\b`)
+	})
 }

@@ -66,7 +66,7 @@ func (t trigger) send(s *site, to target, it item) {
 		s.want(fmt.Sprint("POST /v1/topics/items ", it), "^20",
 			"Content-Type: application/json", "ce-specversion: 1.0", "ce-source: /", "ce-type: item", "ce-id: "+id, "ce-subject: "+it.Key)
 	case t.from == "hook/shop":
-		body := "{" + strings.Repeat(" ", int(time.Now().UnixMilli()%1000)) + it.String()[1:] // a signature counts once
+		body := it.String()
 		mac := hmac.New(sha256.New, []byte(hookSecret))
 		_, _ = mac.Write([]byte(body))
 		s.want("POST /v1/hooks/shop "+body, "^20", "X-GitHub-Delivery: "+id, fmt.Sprintf("X-Hub-Signature-256: sha256=%x", mac.Sum(nil)))
