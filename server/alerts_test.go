@@ -167,6 +167,9 @@ func TestAlertsAndDashboardWorkInPrometheus(t *testing.T) {
 			scrape["holdfast_files_"+name] = "0"
 		}
 	}
+	// A healthy server lacks these; the tests of package books check them.
+	scrapes[0][`holdfast_subscription_problem{topic="paid",subscription="sum"}`] = "0"
+	scrapes[0][`holdfast_schedule_problem{schedule="nightly"}`] = "0"
 	path, rules := monitoringFile(t, "alerts.yaml")
 	var groups []any
 	for _, c := range alertCases {

@@ -3,6 +3,8 @@
 package server
 
 import (
+	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
@@ -19,11 +21,16 @@ func TestCheckAndOverviewNameASubscriptionWhoseHandlerIsRenamed(t *testing.T) {
 	s := startServer(t, Config{DataDir: directory, App: app("add")}).waitReady()
 	s.does(`PUT topics/paid/subscriptions/sum {"kind":"revenue","handler":"add"}`)
 	wantFindings(t, checked(t, app("put", holdfast.Alias("add")), 0, "--server", s.Addr()))
-	wantFindings(t, checked(t, app("put"), 1, "--server", s.Addr()), "subscription sum would stop")
+	wantFindings(t, checked(t, app("put"), 1, "--server", s.Addr()), "paid: subscription sum would stop")
 	endAll(t, s)
 
 	s = startServer(t, Config{DataDir: directory, App: app("put")}).waitReady()
 	defer endAll(t, s)
-	s.does("POST topics/paid 1")
+	event := strings.NewReader(`{"specversion":"1.0","id":"1","source":"/","type":"paid","data":1}`)
+	response, err := http.Post("http://"+s.Addr()+"/v1/topics/paid", "application/cloudevents+json", event)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
 	s.answerWith("overview", `"name":"paid sum","problem":"events wait: the program has no handler add`)
 }

@@ -446,15 +446,15 @@ var table = []row{{
 }, {
 	waitingRequest,
 	Refused(told("denied")),
-	Paused(jobPaused + later + then(replied)),
+	Paused(waits(quote, "deferred") + jobPaused + later + then(replied)),
 	Cancelled(jobCancelled + told("unhandled")),
 	Terminated(jobTerminated + told("unanswered")),
 	Restarted(jobTerminated + told("unanswered")),
 	Replaced(jobTerminated + told("unanswered")),
-	Parked(jobParked + later + then(replied)),
+	Parked(waits(quote, "deferred") + jobParked + later + then(replied)),
 	Removed(done + replied),
 	Renamed(done + replied),
-	Homeless(jobParked + later + then(replied)),
+	Homeless(waits(quote, "deferred") + jobParked + later + then(replied)),
 	SenderGone(done + replied), Stopped(done + replied), Killed(done + replied),
 }, {
 	receivedRequest,
