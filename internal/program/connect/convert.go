@@ -185,14 +185,31 @@ func (c *converter) message(r *broker.Record, e *topic.Event, key string, header
 	if m.Kind = msg.MessageSend; r.Null {
 		m.Payload.Body = []byte("null") // only a pointer takes it
 	}
-	if r.Distinct && c.to.sort == toWorkflow && m.OnConflict == msg.ConflictAttach {
-		m.OnConflict = msg.ConflictReject // joining a run would drop the record
+	if c.to.sort == toWorkflow {
+		m.OnConflict = c.policyFor(r, m.OnConflict)
 	}
 	m.Headers = append(m.Headers, recordHeaders(headers)...)
 	if len(m.Payload.Body) > inputBytesMax {
 		return m, fmt.Errorf("the input has %d bytes as JSON: want at most %d", len(m.Payload.Body), inputBytesMax)
 	}
 	return m, c.refuse(&m)
+}
+
+// policyFor returns the conflict policy of a record's start, given that of the rule. A new row of an outbox must not
+// pass for a repeat, and one that is read again must not start another run.
+func (c *converter) policyFor(r *broker.Record, ofRule msg.ConflictPolicy) msg.ConflictPolicy {
+	switch {
+	case r.Distinct && ofRule == msg.ConflictAttach:
+		return msg.ConflictReject
+	case !r.Distinct && c.hasDistinctRecords():
+		return msg.ConflictAttach
+	}
+	return ofRule
+}
+
+func (c *converter) hasDistinctRecords() bool {
+	conn := c.conn()
+	return conn != nil && conn.Traits().Distinct
 }
 
 // recordHeaders returns those headers of a record that a handler gets.

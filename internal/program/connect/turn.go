@@ -251,5 +251,5 @@ func (t *turn) takeBatch(r *read, partitions int) {
 // hasDistinctRecords reports broker.Traits.Distinct of the source's broker.
 func (t *turn) hasDistinctRecords() bool {
 	c := converter{program: t.program, rule: &t.own().rule}
-	return c.conn() != nil && c.conn().Traits().Distinct
+	return c.hasDistinctRecords()
 }
