@@ -551,7 +551,8 @@ func (l *Loop) routeCommand(p msg.Partition, c *msg.Command) (held int) {
 		l.out.Departing = append(l.out.Departing, routed)
 	case l.tie(&routed):
 		l.out.Departing = append(l.out.Departing, routed)
-	case invariant.Mutated(invariant.SkipWant):
+	case c.Kind == msg.CommandAck, invariant.Mutated(invariant.SkipWant):
+		// No caller waits for an acknowledgement. A commit for it alone would delay that of the turn which the message has begun.
 		l.abroad.Push(routed)
 	default:
 		l.abroad.Push(routed)
