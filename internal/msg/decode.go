@@ -148,7 +148,7 @@ func (d *Decoder) Message() *Message {
 		case 15:
 			m.Reminder = s.Text()
 		case 16:
-			m.OnConflict = ConflictPolicy(s.Enum(uint8(ConflictReplace)))
+			m.OnConflict = ConflictPolicy(s.Enum(uint8(ConflictRenew)))
 		case 17:
 			m.Hold = s.Holder()
 		case 18:
@@ -361,6 +361,8 @@ func (d *Decoder) ErrorValue() *Error {
 			e.Steps = DecodePacked(s, e.Steps)
 		case 1080:
 			e.PrivateFrom = s.Uint32()
+		case 1500:
+			e.Log = s.Text()
 		default:
 			s.Unknown()
 		}

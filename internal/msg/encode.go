@@ -283,6 +283,7 @@ func appendErrorElement(b []byte, field FieldNumber, e *Error) []byte {
 	b = AppendUvarintField(b, 1030, uint64(e.Impact))
 	b = AppendPackedField(b, 1031, e.Steps)
 	b = AppendUvarintField(b, 1080, uint64(e.PrivateFrom))
+	b = AppendStringField(b, 1500, e.Log)
 	return CloseMessage(b, mark)
 }
 

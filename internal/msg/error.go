@@ -131,7 +131,13 @@ type Error struct {
 	Detail  []byte
 	Also    []string     // codes of the errors that it wraps or is joined with; they decide nothing
 	Steps   []StepNumber `json:"-"` // of a run: the steps whose errors its function and its compensations have returned
+
+	// Log has the last lines that the failed attempt has logged, and the place of a panic. It is private, and only shown.
+	Log string `json:"-"`
 }
+
+// ErrorLogBytesMax bounds Error.Log: about forty lines. Each record of a failing task contains it.
+const ErrorLogBytesMax = 4 << 10
 
 // AlsoMax bounds Error.Also. Its codes differ from each other, and few programs declare as many.
 const AlsoMax = 32
@@ -151,7 +157,7 @@ func (e *Error) With(codes ...string) *Error {
 	return &with
 }
 
-// Wrapping returns a copy that also has the codes of cause, which may be nil. It leaves out
+// Wrapping returns a copy that also has the codes and the log of cause, which may be nil. It leaves out
 // CodeFailed, the code of errors without one.
 func (e *Error) Wrapping(cause *Error) *Error {
 	if cause == nil {
@@ -160,7 +166,9 @@ func (e *Error) Wrapping(cause *Error) *Error {
 	if cause.Code != CodeFailed {
 		e = e.With(cause.Code)
 	}
-	return e.With(cause.Also...)
+	e = e.With(cause.Also...)
+	e.Log = cause.Log
+	return e
 }
 
 // Errorf returns an Error with a code of the system. Its class follows from the

@@ -115,6 +115,7 @@ func goldenWorkflows(account Ref) []goldenRecord {
 			Value: AppendEntry(nil, &Entry{Steps: []Step{{Kind: StepActivity, Input: Payload{Body: []byte(`"…"`)}, InputBytes: 2000, ValueHash: Fingerprint{9}}}})}}}},
 		{"workflow-restarted-safely", goldenSafeRestart()},
 		{"workflow-verdicts", goldenVerdicts()},
+		{"workflow-headers", goldenHeaders()},
 		{"workflow-unfinished", &Record{Kind: RecordStep, Index: 30, Instance: account, Workflow: &Workflow{Run: 19, Unfinished: true},
 			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 30, Unfinished: true})}}}},
 		{"tickets", &Record{Kind: RecordStep, Index: 32, Instance: account, Workflow: &Workflow{Run: 19, Queued: true, Sent: true, Permits: "orders/"},
@@ -401,6 +402,15 @@ func goldenDraws() *Record {
 		Workflow: &Workflow{Run: 23, Status: WorkflowRunning, Seed: Fingerprint{5, 15: 6},
 			Begin: []Delivery{{Kind: DeliveryRestart, Step: 2, Restart: &Restart{Draws: draws[1:]}}}},
 		Tasks: []Task{{Run: 23, Step: 2, Activity: "charge", Attempt: 1, Nonce: 1<<63 + 1}}}
+}
+
+func goldenHeaders() *Record {
+	order := Ref{Kind: "order", Key: "7"}
+	headers := []Header{{Name: "tenant", Value: "acme"}}
+	return &Record{Kind: RecordStep, Index: 25, Instance: order,
+		Workflow: &Workflow{Run: 25, Status: WorkflowRunning, Begin: []Delivery{{Kind: DeliveryStart, Headers: headers}}},
+		Outbox:   []*Message{{Kind: MessageSend, Sender: order, Target: Ref{Kind: "chat", Key: "ada"}, Handler: HandlerRun, OnConflict: ConflictRenew}},
+		Tasks:    []Task{{Run: 25, Step: 1, Activity: "charge", Attempt: 2, Headers: headers, Err: &Error{Code: CodeFailed, Log: "level=INFO msg=dialling\n"}}}}
 }
 
 func goldenVerdicts() *Record {

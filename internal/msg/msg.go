@@ -224,6 +224,7 @@ type Request struct {
 	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
 	Hidden      bool           // a node has chosen Target, whose kind is hidden from callers
 	Bare        bool           // OperationWatch: the reply needs only Version; a node of 0.3.0 adds the state
+	IfStarted   bool           // OperationSubmit of a signal: refuse it unless the id has a run or an accepted start
 }
 
 // Reply is the reply to a request. The operation determines the fields that are set.
@@ -597,6 +598,7 @@ type Kind struct {
 	Prompt        bool          // turns are short and never block, so they run on the loop of the partition
 	Foreign       bool          // its runs are invocations of services: a start joins a run with any input
 	Progress      []byte        // JSON schema of the progress of runs; nil means that none is declared
+	Carried       Carried       // the headers that its runs keep from their starts
 	Attributes    []string      // the names of those that a workflow declares
 	Handlers      []Handler     // sorted by name
 }

@@ -233,6 +233,7 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Lineage.redoes":       true,
 	"holdfast.log.v1.Lineage.replaced":     true, // without it, the run is shown as restarted
 	"holdfast.log.v1.Origin.request":       true, // only data of format 6 has requests
+	"holdfast.log.v1.Error.log":            true,
 	"holdfast.log.v1.Error.impact":         true, // without it, the code decides
 	"holdfast.log.v1.Error.steps":          true, // without them, the text decides
 	"holdfast.log.v1.Error.private_from":   true, // without it, a doubtful text is private

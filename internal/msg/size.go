@@ -28,7 +28,7 @@ func (e *Error) Size() int {
 	if e == nil {
 		return 0
 	}
-	n := len(e.Code) + len(e.Message) + len(e.Detail)
+	n := len(e.Code) + len(e.Message) + len(e.Detail) + len(e.Log)
 	for _, code := range e.Also {
 		n += len(code)
 	}
@@ -141,7 +141,7 @@ func (t *Task) size() int {
 
 // Size returns about how many bytes a delivery needs in a journal.
 func (d *Delivery) Size() int {
-	return changeBytes + len(d.Name) + len(d.Payload.Body) + d.Err.Size() + d.Retries.size() + d.By.Size()
+	return changeBytes + len(d.Name) + len(d.Payload.Body) + d.Err.Size() + d.Retries.size() + d.By.Size() + headersSize(d.Headers)
 }
 
 // SizeOf returns about how many bytes deliveries need in a journal.

@@ -80,6 +80,7 @@ const (
 	ConflictAttach  ConflictPolicy = iota // attach to the run if it has the same input, otherwise refuse
 	ConflictReject                        // refuse
 	ConflictReplace                       // terminate the run and start a new one
+	ConflictRenew                         // attach to an open run with any input, and start a new one after an ended run; needs ReaderRules
 )
 
 // Workflow is the state of a workflow without its journal, tasks and timers.
@@ -227,6 +228,7 @@ type Delivery struct {
 	Retries *Retries // of an activity whose first attempt has failed; only shown
 	By      *Origin  // of a signal, a request to stop, a restart, or an outcome from outside; may be nil
 	Restart *Restart // DeliveryRestart; nil in journals of earlier versions
+	Headers []Header // DeliveryStart: the carried ones; they need ReaderRules
 }
 
 // Retries describes the failed attempts of an activity before its last one.
@@ -355,10 +357,11 @@ type Pending struct {
 	Holders  []LockHolder // ObstacleLock
 	Attempt  uint32       // of an activity: the current or next one
 	Err      *Error       // of the previous attempt
-	Due      Time         // of the timer or the next attempt; 0 means none
+	Due      Time         // of the timer, the next attempt or Outcome; 0 means none
 	Task     *Task        // of an activity: only Retry, Deadline, FailedAt and a small Input
 	Ticket   *Ticket      // ObstaclePermit; nil until a run has asked
 	At       Ref          // of a step that waits at another instance, if it has reported its place
+	Outcome  *Delivery    // ObstacleTold, while the run is parked or paused; without a large result
 }
 
 // Journal holds the encoded entries of a journal. It implements Fields for an instance

@@ -26,7 +26,7 @@ func (w *Workflow) decodeField(d *Decoder) {
 	case 5:
 		w.Input = d.Fixed16()
 	case 6:
-		w.Begin = append(w.Begin, d.delivery())
+		w.Begin = append(w.Begin, d.Delivery())
 	case 7:
 		w.Callers = append(w.Callers, d.ReplyTo())
 	case 8:
@@ -125,7 +125,7 @@ func (e *Entry) decode(b []byte, shared bool) error {
 		case 1:
 			e.Time = d.Time()
 		case 2:
-			e.Deliveries = append(e.Deliveries, d.delivery())
+			e.Deliveries = append(e.Deliveries, d.Delivery())
 		case 3:
 			e.Steps = append(e.Steps, d.step())
 		case 4:
@@ -168,7 +168,8 @@ func RunOf(entries [][]byte, present Index) Index {
 	return present
 }
 
-func (d *Decoder) delivery() (v Delivery) {
+// Delivery returns the current field as a delivery.
+func (d *Decoder) Delivery() (v Delivery) {
 	for s := range d.nested("Delivery") {
 		switch s.Field() {
 		case 1:
@@ -187,6 +188,8 @@ func (d *Decoder) delivery() (v Delivery) {
 			v.By = s.origin()
 		case 8:
 			v.Restart = s.restart()
+		case 9:
+			v.Headers = append(v.Headers, s.Header())
 		default:
 			s.Unknown()
 		}

@@ -10,7 +10,7 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendBoolField(b, 4, w.Cancelling)
 	b = AppendFixed16Field(b, 5, w.Input)
 	for i := range w.Begin {
-		b = appendDeliveryField(b, 6, &w.Begin[i])
+		b = AppendDeliveryField(b, 6, &w.Begin[i])
 	}
 	for i := range w.Callers {
 		b = appendReplyToElement(b, 7, &w.Callers[i])
@@ -67,7 +67,7 @@ func AppendWorkflowField(b []byte, field FieldNumber, w *Workflow) []byte {
 func AppendEntry(b []byte, e *Entry) []byte {
 	b = AppendTimeField(b, 1, e.Time)
 	for i := range e.Deliveries {
-		b = appendDeliveryField(b, 2, &e.Deliveries[i])
+		b = AppendDeliveryField(b, 2, &e.Deliveries[i])
 	}
 	for i := range e.Steps {
 		b = appendStepField(b, 3, &e.Steps[i])
@@ -90,7 +90,8 @@ func AppendEntry(b []byte, e *Entry) []byte {
 	return AppendBoolField(b, 1100, e.NoneReceived)
 }
 
-func appendDeliveryField(b []byte, field FieldNumber, d *Delivery) []byte {
+// AppendDeliveryField appends a delivery as a sub-message.
+func AppendDeliveryField(b []byte, field FieldNumber, d *Delivery) []byte {
 	b, mark := OpenMessage(b, field, len(d.Payload.Body))
 	b = AppendUvarintField(b, 1, uint64(d.Kind))
 	b = AppendUvarintField(b, 2, uint64(d.Step))
@@ -102,6 +103,9 @@ func appendDeliveryField(b []byte, field FieldNumber, d *Delivery) []byte {
 	}
 	b = appendOriginField(b, 7, d.By)
 	b = appendRestartField(b, 8, d.Restart)
+	for i := range d.Headers {
+		b = AppendHeaderField(b, 9, &d.Headers[i])
+	}
 	return CloseMessage(b, mark)
 }
 

@@ -29,6 +29,9 @@ type StepPage[Pending any] struct {
 	RestartMax    uint64                `json:"restart_max"`              // the last step from which a restart is possible
 	RestartSafe   uint64                `json:"restart_safe"`             // up to this step, no restart needs force
 	RestartFailed uint64                `json:"restart_failed,omitempty"` // the step at which a restart from "failed" begins
+
+	Headers map[string]string `json:"headers,omitempty"` // the carried ones
+	Log     string            `json:"log,omitempty"`     // the place of the panic with which the run has failed
 }
 
 // RequestNames has the names of the requests of a workflow. A journal records a request as it does a signal.
@@ -61,6 +64,7 @@ type StepDetail[Pending any] struct {
 	Retries     uint32          `json:"retries,omitempty"`      // failed attempts before the last or present one
 	FailedAt    []time.Time     `json:"failed_at,omitempty"`    // of the last retries
 	LastError   *Error          `json:"last_error,omitempty"`   // of the retries
+	Log         string          `json:"log,omitempty"`          // the last lines of the last failed attempt
 	Input       json.RawMessage `json:"input,omitempty"`        // up to 1 KiB, or 4 KiB while an activity is pending; an outline of a larger one in JSON
 	InputBytes  uint64          `json:"input_bytes,omitempty"`  // of the whole input, if Input does not have all of it
 	AttemptsMax uint32          `json:"attempts_max,omitempty"` // of a pending activity

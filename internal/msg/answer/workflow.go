@@ -122,6 +122,8 @@ type Delivery struct {
 	Name    string          `json:"name,omitempty"`
 	Payload json.RawMessage `json:"payload,omitempty"`
 	By      *Origin         `json:"by,omitempty"`
+
+	Headers map[string]string `json:"headers,omitempty"` // the carried ones, of a start
 }
 
 // Step is a step that a run has started.
@@ -144,5 +146,6 @@ type Outcome struct {
 	Error  *Error          `json:"error,omitempty"`
 	By     *Origin         `json:"by,omitempty"` // of a promise, or of an activity that an operator has ended
 
-	StoppedBy uint64 `json:"stopped_by,omitempty"` // the step that has stopped its scope; Error is then a cancellation
+	StoppedBy   uint64 `json:"stopped_by,omitempty"`  // the step that has stopped its scope; Error is then a cancellation
+	Unprocessed bool   `json:"unprocessed,omitempty"` // the run is parked or paused before it; a result above 4 KiB is left out
 }

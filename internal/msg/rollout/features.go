@@ -17,6 +17,7 @@ type Feature struct {
 const (
 	release040 = msg.ReaderAnnounced
 	release050 = msg.ReaderFacts
+	release060 = msg.ReaderRules
 )
 
 // The features, each with its fallback beside an older member. Those that need a format follow the data instead: see
@@ -42,4 +43,6 @@ var (
 
 	// Receipts can be required from the receivers of webhooks. Fallback: the setting is refused.
 	Receipts = Feature{Release: release050}
+	// RunConditions are requests with msg.ConflictRenew or IfStarted. Fallback: they get msg.CodeUnavailable.
+	RunConditions = Feature{Release: release060, Trust: time.Second}
 )

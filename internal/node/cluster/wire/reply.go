@@ -81,6 +81,12 @@ func (p *pending) Fields(v *codec.Visitor) {
 	}, func(d *msg.Decoder) *msg.Task { return new(d.Task()) })
 	ticketField(v, 10, &p.Ticket)
 	codec.Stored(v, 1000, &p.At, msg.AppendRefField, (*msg.Decoder).Ref)
+	codec.Stored(v, 1500, &p.Outcome, func(b []byte, field msg.FieldNumber, d **msg.Delivery) []byte {
+		if *d == nil {
+			return b
+		}
+		return msg.AppendDeliveryField(b, field, *d)
+	}, func(d *msg.Decoder) *msg.Delivery { return new(d.Delivery()) })
 }
 
 func ticketField(v *codec.Visitor, field msg.FieldNumber, t **msg.Ticket) {

@@ -22,7 +22,7 @@ func (r *request) Fields(v *codec.Visitor) {
 	codec.Number(v, 12, 64, &r.Limit)
 	v.Bool(13, &r.Wait)
 	codec.Number(v, 14, 8, &r.Mode)
-	codec.Enum(v, 15, "ConflictPolicy", msg.ConflictReplace, &r.OnConflict)
+	codec.Enum(v, 15, "ConflictPolicy", msg.ConflictRenew, &r.OnConflict)
 	v.Sub(16, (*promiseID)(&r.Promise))
 	errorField(v, 17, &r.Err)
 	codec.Enum(v, 18, "WorkflowStatus", msg.WorkflowScheduled, &r.Status)
@@ -37,6 +37,7 @@ func (r *request) Fields(v *codec.Visitor) {
 	v.Bool(27, &r.Bare)
 	codec.Number(v, 30, 32, &r.Restart)
 	codec.OptionalAs(v, 31, &r.Plan, func(p *msg.RestartPlan) codec.Noun { return (*restartPlan)(p) })
+	v.Bool(35, &r.IfStarted)
 	codec.OptionalAs(v, 40, &r.Survey, func(s *msg.Survey) codec.Noun { return (*survey)(s) })
 }
 

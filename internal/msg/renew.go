@@ -1,0 +1,34 @@
+package msg
+
+import "encoding/hex"
+
+// This file has the nouns of starts with ConflictRenew (docs/adr/0189).
+
+// HeaderOwnRun marks a renewing start whose input must not be dropped, so that an open run is a conflict.
+const HeaderOwnRun = ":own-run"
+
+// StartKey returns the idempotency key of the start that precedes a request, or "" if that has none.
+func StartKey(request, key string) string {
+	if key == "" {
+		return ""
+	}
+	sum := FingerprintOf("start", request, key)
+	return hex.EncodeToString(sum[:])
+}
+
+// EndedWith describes a run of which only the answer to its start is known, since its id may have a later run by now.
+// The result has no Run and no times.
+func EndedWith(output Payload, err *Error) *Workflow {
+	switch {
+	case err == nil:
+		return &Workflow{Status: WorkflowCompleted, Output: output}
+	case err.Code == CodeCancelled:
+		return &Workflow{Status: WorkflowCancelled, Err: err}
+	}
+	return &Workflow{Status: WorkflowFailed, Err: err}
+}
+
+// RenewTooEarly returns the refusal of ConflictRenew before ReaderRules.
+func RenewTooEarly() *Error {
+	return Errorf(CodeUnavailable, "the policy renew needs data of %s: upgrade all nodes, or convert the data", ReaderName(ReaderRules))
+}
