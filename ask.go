@@ -98,7 +98,7 @@ type RunStart struct {
 }
 
 // OrStart returns the start with which [Request.CallWith] begins the run, unless it exists. Like Submit, it attaches to a run
-// with the same input, and is [ErrConflict] for another one.
+// with the same input, and is [ErrConflict] for another one, unless the request has the policy [Renew].
 func (w Workflow[In, Out]) OrStart(in In) *RunStart {
 	return newRunStart(w.declaration, &in)
 }
@@ -155,6 +155,15 @@ func (s *RunStart) submit(c *ClientContext, asked *client.Request) error {
 		return ErrInvalidArgument.Withf("invalid id of a workflow: %v", err)
 	}
 	start.Key = asked.Key
+	start.Header = asked.Header
+	if asked.OnConflict == service.Renew {
+		start.OnConflict = service.Renew
+		start.IdempotencyKey = msg.StartKey(asked.Handler, asked.IdempotencyKey)
+		asked.OnConflict = ""
+	}
 	_, err := submit(c, start, s.err, nil)
+	if start.IdempotencyKey != "" && errors.Is(err, ErrUnprocessable) { // an earlier attempt has started it with another input
+		return nil
+	}
 	return err
 }

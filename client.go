@@ -51,6 +51,10 @@ func (c *ClientContext) invokeAt(r *client.Request) (client.Reply, error) {
 		}
 		return client.Reply{}, ErrUnavailable.Withf("the context has no connection; make it with Client.With")
 	}
+	if err := service.CheckConditions(r, false); err != nil {
+		return client.Reply{}, received(err)
+	}
+	service.AddHeaders(c.Context, r)
 	service.ReportIgnored(c.Context, r, false)
 	reply, err := c.conn.Invoke(c.Context, *r)
 	if err != nil {
@@ -73,6 +77,7 @@ type Invocation[Out any] struct {
 	workflow string       // "": an update
 	output   *shape.Shape `holdfast:"volatile"` // nil: JSON
 	answer   []byte       `holdfast:"volatile"` // the reply to Submit, or nil
+	start    string       `holdfast:"volatile"` // the invocation of a start with Renew, whose id may get a later run
 }
 
 // invocation has the fields of every Invocation, and the code that does not depend on the type of the result.
@@ -84,7 +89,10 @@ func (r invocation) status(c *ClientContext) (a answer.Invocation, err error) {
 	body := r.answer
 	if r.workflow == "" || body == nil {
 		request := client.Request{Operation: client.Result, InvocationID: r.ID, Wait: true}
-		if r.workflow != "" {
+		if r.start != "" {
+			request.InvocationID = r.start
+			request.Kind = r.workflow
+		} else if r.workflow != "" {
 			request = client.Request{Operation: client.Describe, Kind: r.workflow, Key: r.ID, Wait: true}
 		}
 		reply, err := c.invoke(request)

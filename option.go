@@ -38,7 +38,7 @@ func IdempotencyKey(key string) Option {
 }
 
 // Header adds metadata for handlers; see ctx.Header. Case does not matter. Workflows
-// cannot read headers.
+// read only the headers of their start that [Carry] names.
 func Header(name, value string) Option {
 	return option(func(r *client.Request) {
 		if r.Header == nil {

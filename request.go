@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/service/loss"
 )
@@ -68,7 +69,7 @@ func request(c Caller, h *service.Handler, op client.Operation, key string, inpu
 func waitFor(c Caller, h *service.Handler, op client.Operation, key string, input msg.Payload, opts []CallOption) ([]byte, error) {
 	outside, _ := c.(*ClientContext)
 	if outside != nil && len(opts) == 0 && (op == client.Call || op == client.Peek) {
-		if local, ok := outside.conn.(service.LocalConn); ok {
+		if local, ok := outside.conn.(service.LocalConn); ok && program.Headers(outside.Context) == nil {
 			operation := msg.OperationCall
 			if op == client.Peek {
 				operation = msg.OperationPeek

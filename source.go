@@ -18,6 +18,9 @@ type SourceRule struct {
 	Key        string // names the entity or run: data.FIELD, subject or hex; default the key of the record
 	Start      string // of a new source: oldest, the default, or newest
 	Tombstones string // delete, skip or deliver; by default they are dead letters
+
+	// OnConflict is [Attach], the default, or [Renew] if To is a workflow. Renew needs data format 7, as [Carry] does.
+	OnConflict ConflictPolicy
 }
 
 // Source gives each record of a webhook or a broker to a target, once. A server sets the rule at each start, and keeps
@@ -25,6 +28,7 @@ type SourceRule struct {
 // So keep its name: another name adds a second source, which starts paused if it has the same From, To and Key.
 func Source(name string, rule SourceRule) Part {
 	s := &service.SourceRule{Name: name, At: position(), From: rule.From, Key: rule.Key, Start: rule.Start, Tombstones: rule.Tombstones}
+	s.OnConflict = string(rule.OnConflict)
 	if rule.To != nil {
 		rule.To.takeFrom(s)
 	}

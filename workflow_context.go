@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
@@ -52,15 +53,15 @@ func (c *WorkflowContext) NewID() string { return c.run.NewID() }
 // Rand returns a source of random numbers, which are recorded as those of [WorkflowContext.NewID] are. They are no secrets.
 func (c *WorkflowContext) Rand() *mathrand.Rand { return c.run.Rand() }
 
-// Log returns a logger that writes each line once, despite new executions.
+// Log returns a logger that writes each line once, despite new executions. It adds the run and its carried headers.
 func (c *WorkflowContext) Log() *slog.Logger {
 	target := c.run.Target()
-	return c.run.Log().With("kind", target.Kind, "key", target.Key)
+	return program.LoggerWith(c.run.Log().With("kind", target.Kind, "key", target.Key), c.run.Headers())
 }
 
 // Context returns a context for libraries that need one. It has the values of the turn
-// and never ends.
-func (c *WorkflowContext) Context() context.Context { return context.WithoutCancel(c.run.Std()) }
+// and the carried headers of the run, and never ends.
+func (c *WorkflowContext) Context() context.Context { return c.run.ForLibraries() }
 
 // Value returns the value of [WorkflowContext.WithValue], or nil.
 func (c *WorkflowContext) Value(key any) any { return c.run.Value(key) }

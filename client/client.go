@@ -100,7 +100,7 @@ type Request struct {
 	After          string // List: keys after this one; ListRuns, Describe: next or pending_next of the previous page
 	Limit          int    // List, ListRuns: maximum number of entries; Describe: of pending steps
 	Wait           bool   // Result, Start, Describe: return after the end of the invocation or run
-	OnConflict     string // Start, if a run with the id exists: "attach" (default), "reject" or "replace"
+	OnConflict     string // Start, if a run with the id exists: "attach" (default), "reject", "replace" or "renew"
 	Status         string // ListRuns: only runs with this status; default all
 	ParentClose    string // Start by a workflow, when that ends: "cancel" (default), "abandon" or "wait"
 	Step           uint64 // Restart: keep the results of the steps before this one
@@ -117,6 +117,7 @@ type Request struct {
 	Children        bool   // Erase, EraseRuns: also the workflows that the runs have started
 
 	CompletedChildren string // Restart: KeepCompleted or RepeatCompleted, for the children about which it cannot decide
+	IfStarted         bool   // Signal: not_found, and nothing is stored, if the id has no run
 }
 
 // Ref names an entity.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -101,7 +103,11 @@ func (to *call) signal(r Request) error {
 		return err
 	}
 	to.path += "/signals/" + url.PathEscape(r.Handler)
-	to.setQuery(delayParameters(r))
+	query := delayParameters(r)
+	if r.IfStarted {
+		query.Set("if_started", "true")
+	}
+	to.setQuery(query)
 	to.changes = true
 	return to.setBody(r)
 }
@@ -226,10 +232,16 @@ func (c *httpConn) awaitRun(ctx context.Context, r Request) (Reply, error) {
 	if r.Operation == Start && r.Key == "" {
 		r.Key = RunID(r.Kind, r.IdempotencyKey)
 	}
+	again := Request{Operation: Describe, Kind: r.Kind, Key: r.Key, Wait: true}
+	if r.Operation == Start && strings.EqualFold(r.OnConflict, "renew") { // only its key tells its run from a later one
+		r.IdempotencyKey = cmp.Or(r.IdempotencyKey, RunID(r.Kind, ""))
+		again = r
+		again.Deadline = time.Time{}
+	}
 	reply, err := c.invokeOnce(ctx, &r)
 	for err == nil && isRunning(reply) {
 		retry.Sleep(ctx, retry.PauseFirst) // for a server that answers at once
-		reply, err = c.invokeOnce(ctx, &Request{Operation: Describe, Kind: r.Kind, Key: r.Key, Wait: true})
+		reply, err = c.invokeOnce(ctx, &again)
 	}
 	return reply, err
 }

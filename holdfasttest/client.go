@@ -23,14 +23,23 @@ type clientContext struct {
 	client simulatedClient
 }
 
+type clientKey struct{}
+
+func (c clientContext) Value(key any) any {
+	if key == (clientKey{}) {
+		return c.client
+	}
+	return c.Context.Value(key)
+}
+
 // clientOf returns the client of a context that Do has made. It panics for any other
 // context.
 func clientOf(c *holdfast.ClientContext, method string) simulatedClient {
-	own, ok := c.Context.(clientContext)
+	own, ok := c.Value(clientKey{}).(simulatedClient)
 	if !ok {
 		panic("holdfasttest: " + method + " needs the context that Do passes to its function")
 	}
-	return own.client
+	return own
 }
 
 // Sleep pauses a client in virtual time, also for years. Timers fire and faults continue meanwhile.

@@ -19,20 +19,20 @@ type faked struct {
 	names map[string]bool
 }
 
-// withFakes returns a program that uses the activities in parts instead of its own.
+// withFakes returns a program that uses the activities and workflows in parts instead of its own.
 func withFakes(p receivers, parts []holdfast.Part) program.Program {
 	if len(parts) == 0 {
 		return p
 	}
 	f := faked{p, holdfast.NewApp("fakes", parts...).Program(), map[string]bool{}}
-	p.FakeLocal(f.fakes.(*service.Program))
+	p.Fake(f.fakes.(*service.Program))
 	for _, a := range f.fakes.Describe().Activities {
 		f.names[a.Name] = true
 	}
 	return f
 }
 
-// checkFakes returns an error for parts that are not activities of the program.
+// checkFakes returns an error for parts that are not activities or workflows of the program.
 func checkFakes(p program.Program, parts []holdfast.Part) error {
 	app := holdfast.NewApp("fakes", parts...)
 	if len(parts) == 0 {
@@ -42,8 +42,14 @@ func checkFakes(p program.Program, parts []holdfast.Part) error {
 		return fmt.Errorf("fakes: %w", err)
 	}
 	d, real := app.Program().Describe(), p.Describe().Activities
-	if len(d.Kinds) > 0 || len(d.Events) > 0 {
-		return fmt.Errorf("fakes: only activities can be faked, not kinds and events: got %d and %d", len(d.Kinds), len(d.Events))
+	for _, fake := range d.Kinds {
+		switch {
+		case fake.Hidden():
+		case fake.Form != msg.FormWorkflow:
+			return fmt.Errorf("fakes: %s is a kind of entities: only activities and workflows can be faked", fake.Name)
+		case !slices.ContainsFunc(p.Describe().Kinds, func(k msg.Kind) bool { return k.Name == fake.Name && k.Form == fake.Form }):
+			return fmt.Errorf("fakes: the app binds no workflow %q", fake.Name)
+		}
 	}
 	for _, fake := range d.Activities {
 		if !slices.ContainsFunc(real, func(a program.Activity) bool { return a.Name == fake.Name }) {

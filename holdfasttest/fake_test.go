@@ -90,7 +90,8 @@ func TestInvalidFakesAreRefused(t *testing.T) {
 	other := holdfast.NewActivity[int, int]("other")
 	for says, fake := range map[string]holdfast.Part{
 		`the app binds no activity "other"`: other.Handle(flaky),
-		"only activities can be faked":      pay.Handle(func(*holdfast.WorkflowContext, int) (int, error) { return 0, nil }),
+		"only activities and workflows":     holdfast.NewEntity[int]("box").Options(holdfast.EntityOptions[int]{}),
+		`the app binds no workflow "other"`: holdfast.NewWorkflow[int, int]("other").Handle(func(*holdfast.WorkflowContext, int) (int, error) { return 0, nil }),
 		"charge":                            charge.Handle(nil),
 	} {
 		if r := recorded(t, paying(0), pays(time.Hour), holdfasttest.Fakes(fake)); !strings.Contains(r.failure, says) || !strings.Contains(r.failure, "fakes: ") {

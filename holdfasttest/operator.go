@@ -42,17 +42,22 @@ func (r *runner) warn(topic, format string, args ...any) {
 // oversee adds the last checks of a world.
 func (r *runner) oversee(w *world.World, seed uint64) {
 	w.Finally("the troubles are logged", func(s world.State) error {
-		for _, d := range s.DeadLetters() {
-			m := requestOf(&d.Message)
-			r.warn("letter "+m.Kind+" "+m.Handler, "seed %d: %s of %s/%s is a dead letter: %s", seed, m.Handler, m.Kind, m.Key, d.Reason)
-		}
-		if faulty := w.Faulty(); len(faulty) > 0 {
-			r.warn("faulty", "seed %d: %s", seed, faulty[0])
-		}
+		r.logTroubles(w, s, seed)
 		return nil
 	})
 	if last := len(r.options.upgrades); last > 0 {
 		w.Finally("the last version reads the stored states", func(s world.State) error { return r.checkStates(seed, last, s) })
+	}
+}
+
+// logTroubles logs the dead letters, and an instance whose code cannot run.
+func (r *runner) logTroubles(w *world.World, s world.State, seed uint64) {
+	for _, d := range s.DeadLetters() {
+		m := requestOf(&d.Message)
+		r.warn("letter "+m.Kind+" "+m.Handler, "seed %d: %s of %s/%s is a dead letter: %s", seed, m.Handler, m.Kind, m.Key, d.Reason)
+	}
+	if faulty := w.Faulty(); len(faulty) > 0 {
+		r.warn("faulty", "seed %d: %s", seed, faulty[0])
 	}
 }
 

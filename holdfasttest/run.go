@@ -42,6 +42,24 @@ import (
 // memory that entities leave it, and requests wait while they are loaded again.
 func Run(t testing.TB, app *holdfast.App, test func(w *World), opts ...Option) {
 	t.Helper()
+	r := newRunner(t, app, test, opts)
+	if seed := os.Getenv(seedVariable); seed != "" {
+		r.repeat(seed)
+		return
+	}
+	if r.options.golden != "" {
+		r.golden()
+	}
+	for seed := uint64(1); seed <= uint64(r.options.seeds); seed++ {
+		r.seed(seed)
+	}
+	r.warnOfIdleOptions()
+	t.Logf("survived %d crash points in %d seeds, %s of virtual time", r.crashes, r.options.seeds, hours(r.virtual))
+}
+
+// newRunner returns the runner of a test, or ends the test if its app or its options are invalid.
+func newRunner(t testing.TB, app *holdfast.App, test func(*World), opts []Option) *runner {
+	t.Helper()
 	r := &runner{t: t, app: app, test: test, options: options{seeds: seedsDefault}, warned: map[string]bool{}}
 	for _, o := range opts {
 		o(&r.options)
@@ -63,18 +81,7 @@ func Run(t testing.TB, app *holdfast.App, test func(w *World), opts ...Option) {
 	if err := r.checkWorkers(); err != nil {
 		t.Fatal(err)
 	}
-	if seed := os.Getenv(seedVariable); seed != "" {
-		r.repeat(seed)
-		return
-	}
-	if r.options.golden != "" {
-		r.golden()
-	}
-	for seed := uint64(1); seed <= uint64(r.options.seeds); seed++ {
-		r.seed(seed)
-	}
-	r.warnOfIdleOptions()
-	t.Logf("survived %d crash points in %d seeds, %s of virtual time", r.crashes, r.options.seeds, hours(r.virtual))
+	return r
 }
 
 // The environment variables that repeat one world.
@@ -92,7 +99,7 @@ const (
 	crashRunsMin = 10
 )
 
-// Option is an option of [Run].
+// Option is an option of [Run] and [Once].
 type Option func(*options)
 
 type options struct {
@@ -128,7 +135,7 @@ func Upgrades(next ...*holdfast.App) Option {
 // upgradeRate upgrades most worlds before their end, also small ones.
 const upgradeRate = 0.005
 
-// Fakes replaces activities of the app. Bind a fake as the real activity,
+// Fakes replaces activities and workflows of the app, as mocks do. Bind a fake as the real one,
 // Charge.Handle(fake). It has the timeouts, retries and crashes of the real one; the
 // app's binding sets the options. A [holdfast.Step] cannot be replaced.
 func Fakes(parts ...holdfast.Part) Option {
@@ -334,6 +341,7 @@ type runner struct {
 	options options
 	crashes int
 	virtual time.Duration
+	diary   *diary // of Once; otherwise nil
 
 	warned   map[string]bool   // by topic
 	possible [fault.Count]bool // some world had an occasion for the fault
@@ -362,6 +370,9 @@ func (r *runner) run(c world.Config) world.Result {
 	queued := len(versions) > 1 && slices.ContainsFunc(versions, func(a *holdfast.App) bool { return queue.IsServed(a.Program().Describe()) })
 	c.NewProgram = func(n int) program.Program {
 		p := program.Join(withFakes(withReceivers(versions[n].Program()), r.options.fakes), topics{})
+		if r.diary != nil {
+			p = observed{p, r.diary}
+		}
 		if queued && !queue.IsServed(p.Describe()) {
 			return program.Join(p, queue.New(nil)) // as a server does, for the tickets of other versions
 		}
@@ -379,8 +390,13 @@ func (r *runner) run(c world.Config) world.Result {
 	if r.test(w); w.clients == 0 {
 		r.t.Fatal("the world has no clients; add one with Do")
 	}
-	r.oversee(inner, c.Seed)
+	if r.diary == nil {
+		r.oversee(inner, c.Seed)
+	}
 	result := inner.Run()
+	if r.diary != nil && result.Violation == "" {
+		r.logTroubles(inner, inner.Durable(), c.Seed)
+	}
 	for kind, count := range result.Occasions {
 		r.possible[kind] = r.possible[kind] || count > 0
 	}

@@ -116,11 +116,14 @@ func refusePlainly(w http.ResponseWriter, _ *http.Request, reason error) {
 	web.Error(w, reason.Error(), http.StatusForbidden)
 }
 
+// partSite is the part of an application whose callers are visitors.
+const partSite = "a site"
+
 // callsOf returns the HTTP interface for a part of the application, which has the rights of the role call
 // without a login. Its callers may be anywhere, so errors are concealed as beyond loopback.
 func (s *Server) callsOf(part string) http.Handler {
 	handler := sync.OnceValue(func() *httpapi.Handler {
-		return httpapi.New(httpapi.Config{Door: s.publicDoor(false), Version: Version(), BodyBytesMax: s.config.BodyBytesMax})
+		return httpapi.New(httpapi.Config{Door: s.doorFor(false, part == partSite), Version: Version(), BodyBytesMax: s.config.BodyBytesMax})
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if api := handler(); api.Need(r).Role == access.Call {

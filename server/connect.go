@@ -114,7 +114,7 @@ func (c Config) openConnections() (*connections, error) {
 func declareSources(c *connect.Config, app *service.Program) (err error) {
 	all := map[string]connect.SourceRule{}
 	for _, s := range app.Sources {
-		all[s.Name] = connect.SourceRule{From: s.From, To: s.To(), Key: s.Key, Start: s.Start, Tombstones: s.Tombstones}
+		all[s.Name] = connect.SourceRule{From: s.From, To: s.To(), Key: s.Key, Start: s.Start, Tombstones: s.Tombstones, OnConflict: s.OnConflict}
 		if mistake := c.CheckRule(new(all[s.Name])); mistake != nil {
 			err = errors.Join(err, fmt.Errorf("%s: source %s: %s", s.At, s.Name, mistake.Message))
 		}

@@ -30,8 +30,11 @@ func (s *Server) withConsole(api http.Handler) http.Handler {
 
 // consoleURL returns the address of the console for the log.
 func (s *Server) consoleURL() string {
-	if s.config.Console == ConsoleOff || s.Addr() == "" {
+	if s.config.Console == ConsoleOff {
 		return ConsoleOff
+	}
+	if s.Addr() == "" {
+		return "/ui/ of Server.Handler"
 	}
 	return s.scheme() + s.Addr() + "/ui/"
 }

@@ -3,14 +3,15 @@ package server
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/rollout"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/node/quiesce"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/members"
 )
@@ -39,9 +40,9 @@ type gate struct {
 	description program.Description
 	made        time.Time // a duration since then reads one clock, and time.Now two
 	observe     func(o msg.Operation, e *msg.Error, d time.Duration)
-	shortFlag   func() string      // returns the flag that ends a shortage of memory
-	found       func(query []byte) // gets each view.Query that was answered; may be nil
-	listeners   atomic.Int64       // of feeds
+	remedy      func(*msg.Error) *msg.Error // adds the way to end a shortage of memory
+	found       func(query []byte)          // gets each view.Query that was answered; may be nil
+	listeners   atomic.Int64                // of feeds
 	members     *members.Gate
 
 	phase   atomic.Int32
@@ -54,14 +55,21 @@ type gate struct {
 	waiting       context.Context // of requests that wait for another one; ends when the gate closes
 	cancelWaiting context.CancelFunc
 
-	turnedAway sync.Map // has the msg.TaskID of each running attempt whose request the closed gate has ended
+	hold           *quiesce.Hold
+	runWaits       context.Context // a child of waiting, for requests about runs; a drain ends it
+	cancelRunWaits context.CancelFunc
+
+	turnedAway sync.Map // has the msg.TaskID of each running attempt whose request a stop or a drain has ended
 }
 
 var _ publicDoor = (*gate)(nil)
 
 func newGate(d program.Description, observe func(msg.Operation, *msg.Error, time.Duration)) *gate {
-	g := &gate{description: d, made: time.Now(), observe: observe, empty: make(chan struct{}, 1), shortFlag: func() string { return eitherMemoryFlag }}
+	g := &gate{description: d, made: time.Now(), observe: observe, empty: make(chan struct{}, 1)}
+	g.remedy = func(e *msg.Error) *msg.Error { return withFlag(e, eitherMemoryFlag) }
 	g.waiting, g.cancelWaiting = context.WithCancel(context.Background())
+	g.hold = quiesce.New(d)
+	g.runWaits, g.cancelRunWaits = context.WithCancel(g.waiting)
 	return g
 }
 
@@ -71,6 +79,9 @@ func (g *gate) Describe() program.Description { return g.description }
 // Ready implements httpapi.Door.
 func (g *gate) Ready() error {
 	at := phase(g.phase.Load())
+	if at == phaseOpen && g.hold.HasBegun() {
+		return errors.New(ingress.ErrDraining.Message)
+	}
 	if at == phaseOpen {
 		return g.door.Ready()
 	}
@@ -104,8 +115,12 @@ func (g *gate) doInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 	operation, watches := r.Operation, r.Operation == msg.OperationWatch || r.Operation == msg.OperationProgress && r.Wait
 	body := r.Payload.Body
 	switch {
+	case r.Wait && g.hold.Covers(r.Target.Kind):
+		*reply = g.awaitRun(ctx, r)
 	case r.Wait:
-		*reply = g.doWaiting(ctx, r)
+		*reply = g.doWaiting(ctx, r, g.waiting)
+	case r.IfStarted || r.OnConflict == msg.ConflictRenew:
+		*reply = g.doConditional(ctx, r)
 	case g.ingress != nil:
 		g.ingress.DoInto(ctx, r, reply)
 	default:
@@ -129,27 +144,37 @@ func (g *gate) advise(ctx context.Context, reply *msg.Reply) {
 	switch e := reply.Err; {
 	case e == nil:
 	case e.Has(msg.CodeMemoryShort):
-		reply.Err = withFlag(e, g.shortFlag())
+		reply.Err = g.remedy(e)
 	default:
 		reply.Err = g.nameOlder(ctx, e)
 	}
 }
 
 // doWaiting forwards a request that waits for the end of another one. It cancels the wait
-// when the gate closes, because the other request may take hours.
-func (g *gate) doWaiting(ctx context.Context, r *msg.Request) msg.Reply {
+// when waiting ends, because the other request may take hours.
+func (g *gate) doWaiting(ctx context.Context, r *msg.Request, waiting context.Context) msg.Reply {
 	if r.Bare {
 		g.listeners.Add(1)
 		defer g.listeners.Add(-1)
 	}
 	inner, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(g.waiting, cancel)()
+	defer context.AfterFunc(waiting, cancel)()
 	reply := g.door.Do(inner, r)
-	if reply.Status == msg.StatusUnknown && reply.Err != nil && g.waiting.Err() != nil && ctx.Err() == nil {
+	if reply.Status == msg.StatusUnknown && reply.Err != nil && waiting.Err() != nil && ctx.Err() == nil {
 		reply.Err = refusals[phaseClosing]
 	}
 	return reply
+}
+
+// doConditional forwards a request that an older member could not decode.
+func (g *gate) doConditional(ctx context.Context, r *msg.Request) msg.Reply {
+	if g.members.Poll(rollout.RunConditions) != nil {
+		if err := g.members.Check(ctx, rollout.RunConditions); err != nil {
+			return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "Renew and IfStarted need release 0.6.0 on all members: %v", msg.Private(err.Error()))}
+		}
+	}
+	return g.door.Do(ctx, r)
 }
 
 // Listen implements httpapi.ListenDoor.
@@ -215,26 +240,4 @@ func (g *gate) close(ctx context.Context) (inside int64) {
 func (g *gate) stop() {
 	g.phase.Store(int32(phaseStopped))
 	g.cancelWaiting()
-}
-
-// excusing drops the failures that a closed gate causes in the activities of its server. Their attempts run
-// again, as those that outlast the shutdown do.
-type excusing struct {
-	program.Program
-	gate *gate
-}
-
-// Perform implements program.Program.
-func (p excusing) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
-	o := p.Program.Perform(ctx, t, heartbeat)
-	if phase(p.gate.phase.Load()) < phaseClosing {
-		return o
-	}
-	if _, turnedAway := p.gate.turnedAway.LoadAndDelete(t.ID()); turnedAway {
-		o.Stopped = true // also if the function has ignored the error
-	}
-	if o.Err != nil && strings.Contains(o.Err.Message, refusals[phaseClosing].Message) {
-		o.Stopped = true // only the text survives each way in which a function can wrap the refusal
-	}
-	return o
 }

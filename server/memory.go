@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -55,6 +56,37 @@ func (s *Server) shortFlag() string {
 		return "--memory"
 	}
 	return eitherMemoryFlag
+}
+
+// smallState returns the memory of the state, and reports whether that is less than a tenth of the limit.
+// The rest of the process, which may be a service that embeds the server, then causes a shortage.
+func (s *Server) smallState() (bytes int64, ok bool) {
+	bytes = s.stores.used()
+	return bytes, bytes < s.memory.Status().Limit.Bytes/10
+}
+
+// explainShortage returns the refusal of a partition with its remedy.
+func (s *Server) explainShortage(e *msg.Error) *msg.Error {
+	if status := s.memory.Status(); status.Short && msg.NamesNoLimit(e) {
+		if bytes, ok := s.smallState(); ok {
+			explained := *e
+			explained.Message = fmt.Sprintf("the server is short of memory and has refused new work: the process uses %d MiB, of which only "+
+				"%d MiB are Holdfast's state; free other memory, or set Config.MemoryBytesMax to raise its limit (--memory-bytes)", status.Used>>20, bytes>>20)
+			return &explained
+		}
+	}
+	return withFlag(e, s.shortFlag())
+}
+
+// logSmallState logs each shortage that the state has not caused, until stop is called.
+func (s *Server) logSmallState() (stop func()) {
+	was := false // the watch announces under its lock
+	return s.memory.Listen(func(short bool) {
+		if bytes, ok := s.smallState(); ok && short && !was {
+			s.config.Logger.Warn("little of the process's memory is Holdfast's state: free other memory, or raise Config.MemoryBytesMax", "state_bytes", bytes)
+		}
+		was = short
+	})
 }
 
 // withFlag adds a flag to the refusal of a partition, which knows none. Other errors stay as they are.

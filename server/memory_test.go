@@ -81,6 +81,8 @@ func TestShortageOfMemoryRefusesNewWorkUntilItEnds(t *testing.T) {
 	s.expectWithin("POST", "/v1/entities/tally/new/add", "1", 429, refusal)
 	s.expectWithin("POST", old+"/add/send", "1", 429, refusal)
 	s.expectWithin("POST", old+"/add/send", "1", 429, "raise its limit (--memory-bytes)")
+	s.expectWithin("POST", old+"/add/send", "1", 429, "only 0 MiB are Holdfast's state; free other memory, or set Config.MemoryBytesMax")
+	livetest.Eventually(t, "the cause in the log", func() bool { return strings.Contains(log.String(), `raise Config.MemoryBytesMax" state_bytes=`) })
 	publish(429)
 	retried := make(chan error, 1)
 	go func() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -39,6 +40,7 @@ type stores struct {
 	rows  node.Rows
 	stats func() lsm.Stats
 	close func() error
+	used  func() int64 // the state in memory; math.MaxInt64 if the data has a format that does not count it
 
 	runsBytes int
 }
@@ -78,12 +80,20 @@ func openStores(c *Config, limit shortage.Limit, keys *keyring.Ring) (stores, er
 			c.Logger.Info("memory is free again: new work is accepted", facts...)
 		}
 	}
+	var uncounted atomic.Bool
+	used := func() int64 {
+		if uncounted.Load() {
+			return math.MaxInt64
+		}
+		return budget.Used()
+	}
 	kept := sync.OnceFunc(func() {
+		uncounted.Store(true)
 		c.Logger.Info("all state stays in memory, because the data has an older format: start with --memory to convert it; older versions of Holdfast then refuse it")
 	})
 	return stores{
 		bytes: bytes, rows: node.Rows{Open: shared.Open, Budget: budget, Convert: c.Memory > 0, Fault: shared.Fault, Kept: kept},
-		stats: shared.Stats, close: shared.Close, runsBytes: int(min(bytes/100*runsPercent, math.MaxInt32)),
+		stats: shared.Stats, close: shared.Close, used: used, runsBytes: int(min(bytes/100*runsPercent, math.MaxInt32)),
 	}, nil
 }
 

@@ -18,7 +18,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/api/redact"
-	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/web"
@@ -79,6 +78,10 @@ func New(c Config) (*Server, error) {
 		meter:   demand.NewMeter(),
 		ready:   make(chan struct{}),
 	}
+	if c.KeepFormat && s.program.Describe().Reader >= msg.ReaderRules {
+		c.connections.close()
+		return nil, fmt.Errorf("%w: Carry and sources with Renew need data format %d: remove them, or Config.KeepFormat (--keep-format)", ErrInvalid, msg.ReaderRules)
+	}
 	if c.App != nil {
 		for _, warning := range c.App.Warnings() {
 			s.config.Logger.Warn("a type can lose data: turns and requests that would lose it fail", "field", warning)
@@ -88,7 +91,7 @@ func New(c Config) (*Server, error) {
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.poller = session.NewPoller(s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
-	s.gate.shortFlag = s.shortFlag
+	s.gate.remedy = s.explainShortage
 	s.gate.members = &c.connections.members
 	s.gate.description.Older = c.connections.admitReceipts
 	s.gate.description.Index = node.GuardIndexes(s.gate.description.Index, s.config.Logger) // an erasure derives attributes
@@ -98,7 +101,7 @@ func New(c Config) (*Server, error) {
 	s.metrics.ready, s.metrics.pools.hub, s.metrics.polled = s.gate.Ready, &s.hub, s.poller.Connections
 	s.metrics.registry.MustRegister(newQueueCollector(s.gate), newViewCollector(s.gate), newScheduleCollector(s.gate), newConnectCollector(s.gate, &c.connections.Config), newFilesCollector(s.backend))
 	s.hooks, c.connections.door = s.newHooks(), s.doWhenReady
-	s.conn = translate.NewConnWith(translate.ConnConfig{Door: s.gate, DoInto: s.gate.doInto})
+	s.conn = s.gate.newConn()
 	s.client = holdfast.NewClient(s.conn)
 	if err := s.initServices(); err != nil {
 		c.connections.close()
@@ -148,7 +151,7 @@ func (p withClient) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(
 }
 
 // Client returns a client in this process. Its requests wait until recovery has finished, and
-// fail with holdfast.ErrUnavailable after Run has returned.
+// fail with holdfast.ErrUnavailable, without a retry, once Run has begun to stop.
 func (s *Server) Client() *holdfast.Client { return s.client }
 
 // Ready returns a channel that is closed when recovery has finished and the server admits
@@ -180,6 +183,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.stores, err = openStores(&s.config, s.memory.Status().Limit, s.wrap(s.program).Describe().Keys); err != nil {
 		return errors.Join(err, closeHost(s.config.Host))
 	}
+	s.stores.rows.Convert = s.stores.rows.Convert || s.gate.description.Reader >= msg.ReaderRows
 	s.config.connections.budget.Store(s.stores.rows.Budget)
 	defer func() { _ = s.stores.close() }() // the node has closed each store
 	end, err := s.observe()
@@ -233,6 +237,7 @@ func (s *Server) runNode(ctx context.Context, interfaces, site, clients *interfa
 		return err
 	}
 	s.metrics.node.watch(n, data.room)
+	defer s.logSmallState()()
 	if door, ok := n.Door().(pool.Door); ok { // not that of a replica, or a fake
 		s.openFrontends(s.config.Frontends, door, s.config.Logger)
 	}
@@ -312,12 +317,16 @@ type interfaces struct {
 const httpGrace = time.Second
 
 // publicDoor returns the gate for callers over HTTP, which redacts its replies.
-func (s *Server) publicDoor(loopback bool) publicDoor {
+func (s *Server) publicDoor(loopback bool) publicDoor { return s.doorFor(loopback, false) }
+
+// doorFor is publicDoor for callers who may all be visitors.
+func (s *Server) doorFor(loopback, visitors bool) publicDoor {
 	verbose := loopback
 	if s.config.VerboseErrors != nil {
 		verbose = *s.config.VerboseErrors
 	}
-	return &redacted{s.gate, redact.New(redact.Config{Door: s.gate, Logger: s.config.Logger, Verbose: verbose}), verbose}
+	config := redact.Config{Door: s.gate, Logger: s.config.Logger, Verbose: verbose, Carried: s.gate.description.Carried, Visitors: visitors}
+	return &redacted{s.gate, redact.New(config), verbose}
 }
 
 // webConfig returns everything that is served over HTTP. It has no address. With upgrades, the

@@ -119,6 +119,7 @@ func usagef(format string, arguments ...any) error {
 
 // Groups of commands in the help text.
 const (
+	groupStart    = "start"
 	groupSurvey   = "survey"
 	groupEntities = "entities"
 	groupWorkflow = "workflows"
@@ -170,13 +171,14 @@ func (c *commands) addCommands(root *cobra.Command) {
 		}
 		root.AddCommand(commands...)
 	}
-	add(groupSurvey, "Everything in a server:", append(c.surveyCommands(), c.view(), c.topic(), c.feed())...)
-	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.details(), c.watch(client.Next, "an entity", "KIND", "KEY"), c.list(), c.delete(), c.reminders(), c.result())
-	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise(), c.service())
-	add(groupOperator, "Operating a server:", c.waiting(), c.parked(), c.deadLetters(), c.locks(), c.queues(), c.pools(), c.demand(), c.source(), c.sink(), c.cluster(), c.replicas(), c.erase(), c.compact(), c.whoami())
+	add(groupStart, "Get started:", local(c.newProject()), c.overview(), c.workflows(), c.workflow())
+	add(groupSurvey, "Search and bulk actions:", append(c.surveyCommands(), c.view(), c.topic(), c.feed())...)
+	add(groupEntities, "Entities:", c.call(), c.send(), c.get(), c.details(), c.watch(client.Next, "an entity", "KIND", "KEY"), c.list(), c.delete(), c.reminders(), c.result())
+	add(groupWorkflow, "Promises and services:", c.promise(), c.service())
+	add(groupOperator, "Operations:", c.waiting(), c.parked(), c.deadLetters(), c.locks(), c.queues(), c.pools(), c.demand(), c.source(), c.sink(), c.cluster(), c.replicas(), c.erase(), c.compact(), c.whoami())
 	copies := &backups{commands: c}
-	add(groupBackup, "A second copy:", copies.backupCommand(), local(copies.restoreCommand()))
-	add(groupLocal, "This machine:", local(c.newProject()), local(WithoutTimeout(c.serve(), "it runs until a signal; see --shutdown-timeout")),
+	add(groupBackup, "Backups:", copies.backupCommand(), local(copies.restoreCommand()))
+	add(groupLocal, "Local commands:", local(WithoutTimeout(c.serve(), "it runs until a signal; see --shutdown-timeout")),
 		WithoutTimeout(c.cloudstate(), "it runs until a signal; see --command-timeout"),
 		WithoutTimeout(c.kubernetes(), "it runs until a signal"),
 		local(WithoutTimeout(c.token(), "it only uses a file")), local(c.key()),

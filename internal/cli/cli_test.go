@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -307,7 +308,7 @@ func TestHelpListsEveryCommand(t *testing.T) {
 	var all string
 	for _, arguments := range [][]string{nil, {"help"}, {"--help"}, {"-h"}} {
 		got := runCommand(t, always(msg.Reply{}), "", arguments...)
-		if all = got.stdout; got.code != 0 || got.stderr != "" || !strings.Contains(all, "Entities of a server:\n  call ") || strings.Contains(all, "Additional Commands") {
+		if all = got.stdout; got.code != 0 || got.stderr != "" || !regexp.MustCompile(`(?s)Get started:\n  new .*Entities:\n  call `).MatchString(all) || strings.Contains(all, "Additional Commands") {
 			t.Errorf("%v: got %+v", arguments, got)
 		}
 	}

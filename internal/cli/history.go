@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -71,6 +73,9 @@ func writeHistory(to io.Writer, workflow string, entries []answer.Entry) error {
 		fmt.Fprintf(w, "\n%s\n", e.Time.UTC().Format("2006-01-02T15:04:05.000Z"))
 		for _, d := range e.Deliveries {
 			payload, text := d.Payload, compact(d.Payload)
+			for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
+				text += " " + name + "=" + printable(d.Headers[name])
+			}
 			if o := outcomes[d.Step]; o != nil && d.Kind == "outcome" {
 				payload, text = o.Result, outcomeText(o)
 			}

@@ -173,7 +173,7 @@ func (c *commands) hint(err error) string {
 	case !errors.As(err, &failed):
 		return hintOfServer(err)
 	case msg.IsMismatch(failed.Message):
-		return "the run does not fit the deployed code: holdfast overview counts such runs by cause"
+		return "the run is not compatible with the deployed code: holdfast overview counts such runs by cause"
 	case msg.IsParked(coded(failed)):
 		return "holdfast parked lists the parked entities, and its --help describes their repair"
 	case failed.Code == msg.CodeUnavailable && c.answered.Load() && errors.Is(err, context.DeadlineExceeded):

@@ -87,6 +87,7 @@ type errorLine struct {
 	Code    string     `json:"code"`
 	Message string     `json:"message,omitempty"`
 	Detail  *valueLine `json:"detail,omitempty"`
+	Log     string     `json:"log,omitempty"`
 }
 
 type changeLine struct {
@@ -214,7 +215,7 @@ func errorOf(e *msg.Error) *errorLine {
 	if e == nil {
 		return nil
 	}
-	return &errorLine{e.Code, e.Message, valueOf(e.Detail)}
+	return &errorLine{e.Code, e.Message, valueOf(e.Detail), e.Log}
 }
 
 // lineOf returns the line of a record that ends in the frame.

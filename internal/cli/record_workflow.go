@@ -36,6 +36,7 @@ type deliveryLine struct {
 	Name    string         `json:"name,omitempty"`
 	Payload *valueLine     `json:"payload,omitempty"`
 	Error   *errorLine     `json:"error,omitempty"`
+	Headers []headerLine   `json:"headers,omitempty"`
 }
 
 type stepRecordLine struct {
@@ -104,7 +105,7 @@ func workflowOf(w *msg.Workflow) *workflowLine {
 }
 
 func deliveryOf(d msg.Delivery) deliveryLine {
-	return deliveryLine{d.Kind.String(), d.Step, d.Name, payloadOf(d.Payload), errorOf(d.Err)}
+	return deliveryLine{d.Kind.String(), d.Step, d.Name, payloadOf(d.Payload), errorOf(d.Err), each(d.Headers, headerOf)}
 }
 
 // entryOf returns the journal entry that a change appends, or nil.

@@ -39,6 +39,7 @@ func (c *commands) source() *cobra.Command {
 	flags.StringVar(&rule.Tombstones, "tombstones", "", "`action` for null values: delete, skip or deliver (default: they are dead letters)")
 	flags.BoolVar(&rule.Raw, "raw", false, "give a topic only the value of each record, as KAR does")
 	flags.BoolVar(&rule.Whole, "whole", false, "let the sinks of a topic write the key and all headers of each record")
+	flags.StringVar(&rule.OnConflict, "on-conflict", "", "`policy` for a workflow's ID that has a run: attach, or renew, which starts a new run after an ended one (default attach)")
 	seek := &cobra.Command{
 		Long: "Move the position of a source. Records before it that are not read are skipped, and those after it take\n" +
 			"effect again. The source continues immediately: pause it first to check the new position.",
@@ -67,6 +68,9 @@ func printSource(to io.Writer, s *connect.Source) {
 		"state", stateText(s.Paused, s.Problem), "lag", known(s.Lag), "open", s.Open, "taken", s.Taken, "dead letters", s.DeadLetters)
 	if s.LimitKey != "" {
 		printPairs(to, "limit key", printable(s.LimitKey))
+	}
+	if s.OnConflict != "" {
+		printPairs(to, "on conflict", s.OnConflict)
 	}
 	if s.Whole {
 		printPairs(to, "whole", s.Whole)

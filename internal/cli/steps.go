@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -100,6 +101,9 @@ func stepRows(page *answer.StepPage[client.PendingStep]) (rows []stepRow) {
 		name, state := line(targetText(s.Target), s.Name, labelText(s.Label)), ""
 		if s.Outcome != nil {
 			state = payloadText(page.Name, s.Outcome.Result, outcomeText(s.Outcome)) + originText(s.Outcome.By) + tookText(s.Kind, s.StartedAt, s.Outcome)
+			if s.Outcome.Unprocessed {
+				state = "not yet processed: " + state
+			}
 		} else if s.Pending != nil {
 			state = reason(line("pending", stateOf(s.Pending)))
 		}
@@ -134,8 +138,12 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 	if page.Queued != nil {
 		fmt.Fprintf(to, "\nthe run %s\n", queuedText((*client.Queued)(page.Queued)))
 	}
+	printLogs(to, page)
 	printLineage(to, &page.Lineage)
 	fmt.Fprintf(to, "\ntrace %s\n", page.TraceID)
+	for _, name := range slices.Sorted(maps.Keys(page.Headers)) {
+		fmt.Fprintf(to, "header %s=%s\n", name, printable(page.Headers[name]))
+	}
 	if page.Before > 0 {
 		fmt.Fprintf(to, "\nfor earlier steps: --before %d\n", page.Before)
 	}
@@ -144,6 +152,21 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 	}
 	if page.RestartFailed > 0 {
 		fmt.Fprintf(to, "--from failed begins at step %d, and is refused if a successful step would run again\n", page.RestartFailed)
+	}
+}
+
+// printLogs prints the lines of the steps that have failed or are failing, and the place of the run's own panic.
+func printLogs(to io.Writer, page *answer.StepPage[client.PendingStep]) {
+	for n := range page.Steps {
+		if s := &page.Steps[n]; s.Log != "" && (s.Outcome == nil || s.Outcome.Error != nil) {
+			fmt.Fprintf(to, "\nlog of the last failed attempt of step %d:\n", s.Number)
+			for text := range strings.Lines(s.Log) {
+				fmt.Fprint(to, "  ", text)
+			}
+		}
+	}
+	if page.Log != "" {
+		fmt.Fprint(to, "\n", page.Log)
 	}
 }
 

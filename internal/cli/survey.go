@@ -66,17 +66,19 @@ func filtersOf(cmd *cobra.Command, names []string) url.Values {
 // surveyCommands returns the commands that read across partitions.
 func (c *commands) surveyCommands() []*cobra.Command {
 	return []*cobra.Command{
-		c.overview(),
 		summaryCommand(c, "kinds", "List the kinds and workflows with their sizes and handlers", printKinds),
-		c.listCommand(runList, &cobra.Command{
-			Use: "workflows", Short: "List the runs of all workflows, the newest first",
-			Example: "  holdfast workflows --is retrying,parked\n  holdfast workflows --name order --is failed --since 1h --find refused",
-		}),
 		c.listCommand(timerList, &cobra.Command{Use: "timers", Short: "List reminders, timers and delayed messages, the earliest first"}),
 		c.schedules(),
 		c.bulk(),
 		c.sql(),
 	}
+}
+
+func (c *commands) workflows() *cobra.Command {
+	return c.listCommand(runList, &cobra.Command{
+		Use: "workflows", Short: "List the runs of all workflows, the newest first",
+		Example: "  holdfast workflows --is retrying,parked\n  holdfast workflows --name order --is failed --since 1h --find refused",
+	})
 }
 
 func (c *commands) listCommand(l operatorList, cmd *cobra.Command) *cobra.Command {
@@ -255,7 +257,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 		fmt.Fprintf(w, "oldest\t%s at %s/%s since %s\n", cmp.Or(x.Handler, "input"), msg.ShownKind(x.Kind), printable(x.Key), clock(x.Since))
 	}
 	if o.Unfit > 0 {
-		fmt.Fprintf(w, "unfit runs\t%d do not fit the code: see the causes below\n", o.Unfit)
+		fmt.Fprintf(w, "incompatible\t%d runs cannot continue with this code: see the causes below\n", o.Unfit)
 	}
 	if o.Checking {
 		fmt.Fprintln(w, "checking\topen runs are being compared with the code")

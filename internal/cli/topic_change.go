@@ -109,7 +109,7 @@ func (c *commands) deleteTopic() *cobra.Command {
 
 func (c *commands) setTopic() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "set NAME", Short: "Set the largest age of the events of a topic", Args: positional(1, "NAME"),
+		Use: "set NAME", Short: "Set the maximum age of the events of a topic", Args: positional(1, "NAME"),
 		Long:    "Set the maximum age of a topic's events. Older ones are erased as soon as no subscription needs them.",
 		Example: "  holdfast topic set paid --max-age 30d",
 	}

@@ -70,10 +70,10 @@ func (f *startFlags) register(cmd *cobra.Command) {
 	f.requestFlags.register(cmd)
 	set := cmd.Flags()
 	set.BoolVar(&f.wait, "wait", false, "wait until the run has ended, and print its result")
-	set.StringVar(&f.onConflict, "on-conflict", "", "`policy` for an ID that has a run: attach (if the input is the same), reject or replace (default attach)")
+	set.StringVar(&f.onConflict, "on-conflict", "", "`policy` for an ID that has a run: attach (if the input is the same), reject, replace, or renew, which joins an open run or else starts a new one (default attach)")
 	set.DurationVar(&f.delay, "delay", 0, "start no earlier than after this time")
 	set.StringVar(&f.at, "at", "", "start no earlier than at this `time`, such as 2030-01-31T09:00 (UTC)")
-	complete(cmd, "on-conflict", "attach", "reject", "replace")
+	complete(cmd, "on-conflict", "attach", "reject", "replace", "renew")
 }
 
 // complete registers the values of a flag for completion by the shell.
@@ -351,6 +351,7 @@ func (c *commands) printRuns(table *tabwriter.Writer, runs []answer.Workflow, fi
 }
 
 func (c *commands) workflowSignal() *cobra.Command {
+	var ifStarted bool
 	var flags requestFlags
 	cmd := &cobra.Command{
 		Use:     "signal NAME ID SIGNAL [JSON]",
@@ -363,10 +364,12 @@ func (c *commands) workflowSignal() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			r.IfStarted = ifStarted
 			_, err = c.invoke(cmd.Context(), r)
 			return c.printDone(err, map[string]any{"name": r.Kind, "id": r.Key, "signal": r.Handler, "sent": true})
 		},
 	}
+	cmd.Flags().BoolVar(&ifStarted, "if-started", false, "fail, and store nothing, if the ID has no run")
 	flags.register(cmd)
 	return cmd
 }

@@ -1,16 +1,20 @@
 package cli
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 func (c *commands) workflowAsk() *cobra.Command {
 	var flags requestFlags
-	var start string
+	var start, onConflict string
 	cmd := &cobra.Command{
 		Use:   "request NAME ID REQUEST [JSON]",
 		Short: "Send a request to a run and print its reply",
@@ -24,8 +28,13 @@ func (c *commands) workflowAsk() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			r.IdempotencyKey = cmp.Or(r.IdempotencyKey, client.RunID(r.Kind, ""))
+			renews, wrong := translate.RenewsFirst(onConflict, cmd.Flags().Changed("start"))
+			if wrong != nil {
+				return usagef("--on-conflict: %s", wrong.Message)
+			}
 			if cmd.Flags().Changed("start") {
-				if err := c.startFor(cmd, &r, start); err != nil {
+				if err := c.startFor(cmd, &r, start, renews); err != nil {
 					return err
 				}
 			}
@@ -34,11 +43,14 @@ func (c *commands) workflowAsk() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&flags.key, "idempotency-key", "", "process requests with this `key` and the same input once")
 	cmd.Flags().StringVar(&start, "start", "", "first start the run with this `JSON` input, unless it exists; null for a workflow without one")
+	cmd.Flags().StringVar(&onConflict, "on-conflict", "", "`policy` of --start: attach, or renew, which joins an open run or else starts a new one (default attach)")
+	cmd.Flags().StringArrayVar(&flags.headers, "header", nil, "a carried header for --start, as `NAME=VALUE`; may be repeated")
+	complete(cmd, "on-conflict", "attach", "renew")
 	return cmd
 }
 
 // startFor starts the run of a request.
-func (c *commands) startFor(cmd *cobra.Command, asked *client.Request, input string) error {
+func (c *commands) startFor(cmd *cobra.Command, asked *client.Request, input string, renews bool) error {
 	if err := client.CheckKey(asked.Key); err != nil { // a start would make up an id
 		return usagef("invalid ID: %v", err)
 	}
@@ -46,15 +58,20 @@ func (c *commands) startFor(cmd *cobra.Command, asked *client.Request, input str
 	if err != nil {
 		return err
 	}
-	_, err = c.invoke(cmd.Context(), client.Request{Operation: client.Start, Kind: asked.Kind, Key: asked.Key, Body: body})
+	start := client.Request{Operation: client.Start, Kind: asked.Kind, Key: asked.Key, Body: body, Header: asked.Header}
+	if renews {
+		start.OnConflict = "renew"
+		start.IdempotencyKey = msg.StartKey(asked.Handler, asked.IdempotencyKey)
+	}
+	_, err = c.invoke(cmd.Context(), start)
+	if refusal, ok := errors.AsType[*client.Error](err); ok && renews && refusal.Code == msg.CodeUnprocessable {
+		return nil // an earlier attempt has started it with another input
+	}
 	return err
 }
 
 // askRun sends a request. If the wait ends first, it names the key with which the reply can be read.
 func (c *commands) askRun(cmd *cobra.Command, r client.Request) error {
-	if r.IdempotencyKey == "" {
-		r.IdempotencyKey = client.RunID(r.Kind, "")
-	}
 	ctx, cancel := c.bounded(cmd.Context())
 	defer cancel()
 	reply, err := c.invoke(ctx, r)

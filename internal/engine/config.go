@@ -27,6 +27,10 @@ type Config struct {
 
 	// Unreadable returns an error if the input of a request has a field that looks renamed. It may be nil.
 	Unreadable func(*msg.Request, *msg.FieldLog) *msg.Error
+
+	// Holds reports, without waiting, whether the runs of a kind get no turn, as if they were paused. After true it never
+	// returns false. It may be nil.
+	Holds func(kind string) bool
 }
 
 // Limits bounds what a partition keeps and how long it tries.
@@ -76,3 +80,5 @@ func (f *Facts) nonce(of msg.Ref, record msg.Index) uint64 {
 	}
 	return msg.NonceOf(binary.BigEndian.Uint64(f.Secret[:]), record)
 }
+
+func (c *Config) holds(i *instance) bool { return c.Holds != nil && c.Holds(i.ref.Kind) }

@@ -17,7 +17,7 @@ func (p *Partition) startInitialiser(in *input) {
 	p.queues.putBack(in)
 	r := p.recordOf(in.target)
 	r.Workflow = &msg.Workflow{
-		Run: p.index + 1, Status: msg.WorkflowRunning, Begin: []msg.Delivery{{Kind: msg.DeliveryStart}},
+		Run: p.index + 1, Status: msg.WorkflowRunning, Begin: []msg.Delivery{{Kind: msg.DeliveryStart, Headers: in.target.kind.Carried.Of(in.message.Headers)}},
 		CodeVersion: p.config.CodeVersion, StartedAt: p.now, Seed: p.config.Facts.seed(in.target, p.index+1),
 	}
 	p.commit(r)

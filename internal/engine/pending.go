@@ -25,8 +25,8 @@ func (q request) listPending() {
 	answered := i.answeredSteps(r.Holder)
 	for _, step := range r.Steps {
 		x := msg.Pending{Step: step}
-		if answered[step] {
-			reply.Pending = append(reply.Pending, msg.Pending{Step: step, Obstacle: msg.ObstacleTold})
+		if in := answered[step]; in != nil {
+			reply.Pending = append(reply.Pending, in.showOutcome(step))
 		} else if i != nil && (r.Target == r.Holder.Workflow && i.showOwn(&x, r.Holder.Run) || r.Target != r.Holder.Workflow && p.showSent(i, &x, r.Holder)) {
 			reply.Pending = append(reply.Pending, x)
 		} else if at, known := p.deadlocks.places.At(deadlock.Thing{Run: r.Holder, Step: step}); known && r.Target == r.Holder.Workflow {
@@ -40,18 +40,37 @@ func (q request) listPending() {
 	q.reply(seen, reply)
 }
 
-// answeredSteps returns the steps of a run whose replies wait in the queue of an instance, which may be nil.
-func (i *instance) answeredSteps(run msg.Holder) map[msg.StepNumber]bool {
+// answeredSteps returns the replies and accepted outcomes of a run that wait in the queue of an instance, which may be nil.
+func (i *instance) answeredSteps(run msg.Holder) map[msg.StepNumber]*input {
 	if i == nil || i.live == nil || i.ref != run.Workflow {
 		return nil
 	}
-	steps := map[msg.StepNumber]bool{}
+	steps := map[msg.StepNumber]*input{}
 	for n := range min(i.live.queue.Len(), lookMax) {
-		if m := (*i.live.queue.At(n)).message; m.Kind == msg.MessageReply && m.ReplyTo.Run == run.Run {
-			steps[m.ReplyTo.Step] = true
+		in := *i.live.queue.At(n)
+		if m := in.message; (m.Kind == msg.MessageReply || isForWorkflow(m) && in.inbox > 0) && m.ReplyTo.Run == run.Run {
+			steps[m.ReplyTo.Step] = in
 		}
 	}
 	return steps
+}
+
+// showOutcome describes a step whose outcome waits for a turn. If the run takes none, it adds the outcome, which may be the cause.
+func (in *input) showOutcome(step msg.StepNumber) msg.Pending {
+	x := msg.Pending{Step: step, Obstacle: msg.ObstacleTold}
+	i := in.target
+	if w := i.workflow(); w == nil || !w.Paused && i.live.parked == nil {
+		return x
+	}
+	x.Outcome = new(in.delivery())
+	x.Outcome.Err = x.Outcome.Err.Shortened(scan.InputBytesShown + msg.ErrorLogBytesMax)
+	if len(x.Outcome.Payload.Body) > scan.InputBytesShown {
+		x.Outcome.Payload = msg.Payload{}
+	}
+	if a := i.owned.inbox.Get(in.inbox); a != nil {
+		x.Due = a.since
+	}
+	return x
 }
 
 // showOwn describes the activity or the timer of a step, and reports whether there is one.

@@ -46,7 +46,7 @@ func (q request) refuseNewRun() bool {
 		return false
 	}
 	i := q.p.findInstance(q.Target)
-	answered := i != nil && i.workflow() != nil && (q.OnConflict != msg.ConflictReplace || i.wasStartedWith(q.Payload))
+	answered := i != nil && i.workflow() != nil && (!succeeds(q.OnConflict, i.workflow()) || i.isJoinedBy(q.OnConflict, q.Payload))
 	return !answered && q.refuseIfShort()
 }
 

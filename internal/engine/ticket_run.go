@@ -74,7 +74,7 @@ func (in *input) awaitsOwnQueue(w *msg.Workflow, same bool) bool {
 	if !k.isQueued() || !holdsPermit(msg.HeaderOf(m.Headers, msg.HeaderPermits), k.Queue) {
 		return false
 	}
-	return w == nil || w.AwaitsPermit() || w.Status.Ended() && renews(m, w) || m.OnConflict == msg.ConflictReplace && !same
+	return w == nil || w.AwaitsPermit() || w.Status.Ended() && renews(m, w) || succeeds(m.OnConflict, w) && !same
 }
 
 // admitRun writes into a record that a run waits no longer.
@@ -162,7 +162,7 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 	if start := w.Begin[0]; w.Sent {
 		id := p.derivedInvocation(msg.FingerprintOf("refused", i.ref.String(), string(start.Payload.Body))) // a parent that tries again adds no letter
 		p.addDeadLetter(r, msg.DeadLetter{ID: id, Reason: err.Error(), Message: msg.Message{Kind: msg.MessageSend, Target: i.ref,
-			Handler: msg.HandlerRun, Payload: start.Payload, Headers: []msg.Header{{Name: msg.HeaderCaller, Value: start.Name}}, Traceparent: w.Traceparent, Invocation: id}})
+			Handler: msg.HandlerRun, Payload: start.Payload, Headers: withHeader(start.Headers, msg.HeaderCaller, start.Name), Traceparent: w.Traceparent, Invocation: id}})
 	}
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
 	p.commit(r)

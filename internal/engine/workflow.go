@@ -79,6 +79,9 @@ func (p *Partition) startNextTurn(i *instance) {
 			break
 		}
 	}
+	if l.running == nil && p.config.holds(i) { // no turn will make them durable
+		p.acceptOutcomes(i)
+	}
 	permits{p, i}.confirmStarts()
 	p.releaseInstance(i)
 }
@@ -102,7 +105,7 @@ func (p *Partition) startTurn(i *instance) bool {
 		p.startNextAt(i, i.live.retryAt)
 		return false
 	}
-	g, held := p.newGroup(i, w), w.Paused || w.Due > 0 || w.Queued
+	g, held := p.newGroup(i, w), w.Paused || w.Due > 0 || w.Queued || p.config.holds(i)
 	if i.needsClaim() {
 		g.requestClaim()
 		return true

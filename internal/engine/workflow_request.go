@@ -44,6 +44,10 @@ func (q request) refuseForWorkflow(h *handler) bool {
 		q.p.takeDelayedStart(q.p.findInstance(q.Target))
 	}
 	i := q.p.findInstance(q.Target)
+	if err := q.refusalOfCondition(i); err != nil {
+		q.reply(q.p.index, msg.Reply{Err: err})
+		return true
+	}
 	if i == nil || i.workflow() == nil {
 		return false
 	}
@@ -57,7 +61,7 @@ func (q request) refuseForWorkflow(h *handler) bool {
 			"%s has ended; it is %s and takes no signals", q.Target, known.Status)})
 	case h.Mode == msg.ModeWorkflow:
 		same := i.wasStartedWith(q.Payload)
-		if q.OnConflict == msg.ConflictReplace || q.OnConflict == msg.ConflictAttach && same && !known.Tombstone {
+		if succeeds(q.OnConflict, known) || q.OnConflict == msg.ConflictAttach && same && !known.Tombstone {
 			return false
 		}
 		q.reply(i.index, msg.Reply{Err: conflictError(i, &q.Payload)})
@@ -83,6 +87,9 @@ func (q request) replaceRun(h *handler) {
 // startReply returns the reply to a submitted start. It contains the header of the
 // workflow, unless the start replaces the present run later.
 func (q request) startReply(id msg.InvocationID) msg.Reply {
+	if own, isOther := q.otherRun(id); isOther {
+		return msg.Reply{Invocation: id, Workflow: own}
+	}
 	reply := msg.Reply{Invocation: id}
 	if i := q.p.findInstance(q.Target); i != nil && i.workflow() != nil {
 		if later := q.NotBefore > q.p.now && q.OnConflict == msg.ConflictReplace; !later || i.wasStartedWith(q.Payload) {

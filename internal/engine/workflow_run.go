@@ -19,7 +19,11 @@ import (
 // conflict policy of the message decides.
 func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	m := in.message
-	same := w != nil && in.target.wasStartedWith(m.Payload)
+	if err := in.target.kind.refusalOfStart(m.OnConflict, m.Headers); err != nil {
+		p.completeInput(in, &msg.Outcome{Err: err})
+		return
+	}
+	same := w != nil && in.target.isJoinedBy(m.OnConflict, m.Payload)
 	foreign := in.target.kind.isForeign()
 	ofObject := foreign && m.ReplyTo.Target.Kind == objectKind // any reply frees the run's place in the queue of the object
 	switch in.repeats = same && !needsOwnRun(m); {
@@ -34,12 +38,15 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.beginRun(in)
 	case w.Status.Ended() && !foreign && renews(m, w):
 		verdicts{p}.renew(in)
-	case m.OnConflict == msg.ConflictReplace && !same:
+	case succeeds(m.OnConflict, w) && !same:
 		if !w.Status.Ended() {
 			p.dropCancellations(in)
 			p.terminateRun(in.target, msg.OriginOf(m.Sender, m.Headers), replaced, nil)
 		}
 		p.beginRun(in)
+	case same && msg.HeaderOf(m.Headers, msg.HeaderOwnRun) != "":
+		in.repeats = false
+		p.completeInput(in, &msg.Outcome{Err: msg.StartConflict(m.Target, "and is "+w.ShownStatus())})
 	case m.OnConflict == msg.ConflictReject || !same || w.Tombstone:
 		p.completeInput(in, &msg.Outcome{Err: conflictErrorFor(m, in.target)})
 	case in.lacksResult(w):
@@ -121,9 +128,10 @@ func (p *Partition) beginRun(in *input) {
 	lineage.Renewal, lineage.Superseded = msg.HeaderOf(m.Headers, msg.HeaderRenewal), supersedes(m)
 	i.inheritUndone(&lineage, m)
 	i.dropCarried(r)
+	start := msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload, Headers: i.kind.Carried.Of(m.Headers)}
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
-		Begin:      beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload}, m.Cancelling),
+		Begin:      beginning(start, m.Cancelling),
 		Cancelling: m.Cancelling, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent, Queued: i.kind.isQueued(),
 		Seed: p.config.Facts.seed(i, p.index+1),
 	}
@@ -252,7 +260,8 @@ func (f runRecord) finishRun(o *msg.Outcome) *ending {
 			}
 			p.checks.dateInput(w, p.now)
 			first, _ := f.i.firstDelivery()
-			w.Begin = append(beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload}, w.Cancelling), o.Begin...)
+			start := msg.Delivery{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload, Headers: first.Headers}
+			w.Begin = append(beginning(start, w.Cancelling), o.Begin...)
 			return nil
 		}
 		return f.handOver(o)

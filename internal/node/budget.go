@@ -49,6 +49,9 @@ func NewBudget(bytes int64, strict bool) *Budget {
 // Limit returns the bytes of the budget.
 func (b *Budget) Limit() int64 { return b.limit }
 
+// Used returns the bytes of state in memory.
+func (b *Budget) Used() int64 { return b.used.Load() }
+
 // IsShort reports whether new work is refused. The budget may be nil.
 func (b *Budget) IsShort() bool { return b != nil && b.short.Load() }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -18,6 +19,15 @@ import (
 
 // factsPause is the time between two attempts at the raise. Each asks the database or all replicas.
 const factsPause = 3 * time.Second
+
+// raiseForProgram raises the format to the one without which the program does not start.
+func (g *group) raiseForProgram(ctx context.Context) error {
+	reader := g.config.Program.Describe().Reader
+	if reader >= msg.ReaderRows && g.store == nil && !g.transient {
+		return fmt.Errorf("%w: the program needs data format %d: its data was not converted, and the log says why", host.ErrIncompatible, reader)
+	}
+	return g.raiser.raise(ctx, reader)
+}
 
 // openFacts raises the format before the first turn, unless that could delay a takeover or overlook a worker.
 func (g *group) openFacts(ctx context.Context, isNew bool) {

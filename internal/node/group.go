@@ -29,6 +29,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/node/pace"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
+	"github.com/holdfast-io/holdfast/internal/node/quiesce"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/members"
@@ -63,6 +64,9 @@ type Config struct {
 
 	// Members tells whether the other nodes have a feature. It may be nil on a single server.
 	Members *members.Gate
+
+	// Hold keeps workflows and activities back before a stop. It may be nil.
+	Hold *quiesce.Hold
 	// RebuildView begins the rebuild of a view in all partitions, also in those of other nodes. If it is nil, an index
 	// that has changed without a new version is only logged.
 	RebuildView func(ctx context.Context, view string) *msg.Error
@@ -232,7 +236,7 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 	}
 	isNew := !slices.ContainsFunc(recovered, func(r partition.Recovered) bool { return r.Engine.Index() > 0 })
 	g.raiser.isNew.Store(isNew)
-	if err := g.raiser.raise(ctx, c.Program.Describe().Reader); err != nil {
+	if err := g.raiseForProgram(ctx); err != nil {
 		return err
 	}
 	if yield == nil || g.store != nil { // else follow has done it
@@ -381,7 +385,7 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 		g.startTurns(o.Turns)
 	}
 	if len(o.Tasks) > 0 {
-		g.search.submitTasks(g, g.workers.Submit(o.Tasks))
+		g.search.submitTasks(g, g.workers.Submit(g.config.Hold.Admit(o.Tasks)))
 	}
 	for _, r := range o.Interrupts {
 		if !g.workers.Interrupt(r) {

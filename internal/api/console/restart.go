@@ -14,7 +14,7 @@ import (
 
 var (
 	dropSignals     = option{Name: "drop_signals", Label: "Leave out the signals that the run had not received before this step"}
-	restartChildren = option{Name: "restart_children", Label: "Start children anew that have failed or were stopped"}
+	restartChildren = option{Name: "restart_children", Label: "Rerun children that have failed or were stopped"}
 	force           = option{Name: "force", Label: "Restart even if a step that is kept was undone, or a compensation runs again"}
 	repeat          = option{Name: "force", Label: "Restart even if steps that may have taken effect run again"}
 
@@ -105,7 +105,7 @@ func restartWarning(last *stepPage, from uint64) (warning string) {
 		case s.Kind == "timer" && s.Number < from && !endsBefore(s, last.Steps, from):
 			timer = "An earlier timer keeps its time: if that has passed, the timer may now win against an answer. "
 		case s.Kind == "child" && s.Number >= from:
-			child = "A running child is cancelled, and a child with the same id returns its old result or error, unless it is started anew. "
+			child = "A running child is cancelled, and a child with the same id returns its old result or error, unless it is rerun. "
 		}
 		if s.Number > from && from > 1 && s.Compensation == nil && s.Kind != "timer" && s.Kind != "promise" {
 			later = append(later, cmp.Or(s.Name, s.Kind))

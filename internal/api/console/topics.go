@@ -53,7 +53,7 @@ func setAge(_ *visit, form url.Values) (*plan, error) {
 	name, age := form.Get("topic"), strings.TrimSpace(form.Get("age"))
 	body, err := json.Marshal(answer.TopicSettings{MaxAge: age}) // the server judges it
 	p := plan{Command: "Set %s", done: "Set %s", Harmful: true, Effect: "Older events are erased as soon as no subscription needs them. The age 0 means no limit."}
-	return p.about("the largest age in topic "+show.ID(name)+" to "+show.ID(age), call{method: http.MethodPut, address: v1("topics", name, "settings"), body: body}), err
+	return p.about("the maximum age in topic "+show.ID(name)+" to "+show.ID(age), call{method: http.MethodPut, address: v1("topics", name, "settings"), body: body}), err
 }
 
 func skipEvent(_ *visit, form url.Values) (*plan, error) {

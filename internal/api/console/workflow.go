@@ -160,6 +160,12 @@ func rowOf(s step, axis *timeline.Axis, expected bool) *row {
 		r.Took = "sent"
 	case s.Outcome == nil:
 		r.Class, r.To, r.Took = "wait", timeline.End, "no result"
+	case s.Outcome.Unprocessed:
+		r.Condition = answer.IsPaused
+		if s.Outcome.Error != nil {
+			r.Condition = answer.IsFailed
+		}
+		r.To, r.Took = axis.At(s.Outcome.Time), "unprocessed"
 	case s.Outcome.StoppedBy > 0:
 		r.Condition, r.To, r.Took = answer.IsCancelled, axis.At(s.Outcome.Time), "cancelled"
 	case expected:
@@ -228,7 +234,11 @@ func (r *run) choose(number uint64) {
 		if row.Event != nil || row.Wait != nil {
 			continue
 		}
-		if rank := slices.Index(urgency, row.Condition); rank > highest || row.Number == r.FailedStep {
+		rank := slices.Index(urgency, row.Condition)
+		if row.Outcome != nil && row.Outcome.Unprocessed { // the probable cause of a panic
+			rank = len(urgency)
+		}
+		if rank > highest || row.Number == r.FailedStep {
 			r.Notable, highest = row, rank
 		}
 		if row.Number == number {

@@ -26,9 +26,11 @@ func askRoutes() []route {
 	pending := result{http.StatusAccepted, jsonResponse("The request is durable, and the run has not replied yet: ask again with the key",
 		schemaOf(reflect.TypeFor[answer.PendingRequest]()))}
 	start := flagParameter("start", `Start the run first, unless it exists. The body is then {"start":…,"input":…}`)
+	onConflict := described(queryParameter("on_conflict", object{"enum": []string{"attach", "renew"}, "default": "attach"}),
+		"The policy of the start. With renew, it joins an open run with any input, or follows an ended one")
 	key := described(pathParameter("idempotency_key", stringSchema), "The Idempotency-Key of the request, or the key of its answer 202")
 	return labelled(RouteRequest, []route{
-		{pattern: "POST " + path, id: "{handler}", need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, start},
+		{pattern: "POST " + path, id: "{handler}", need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, start, onConflict},
 			body: optionalBody("The request's input"), gives: handlerOutput, or: pending, forHandler: describeAsk, serve: askRun},
 		{pattern: "GET " + path + "/{idempotency_key}", id: "{handler}._reply", need: needCall, takes: []object{key, timeoutHeader, waitParameter},
 			gives: handlerOutput, or: pending, forHandler: describeAskAgain, serve: askAgain},
@@ -60,7 +62,8 @@ func describeAskAgain(x *route, _ *msg.Kind, h *msg.Handler) bool {
 func askRun(c call) (any, *msg.Error) {
 	p := c.request(client.Ask)
 	starts, badStart := boolean(c.values, "start")
-	if err := cmp.Or(badStart, c.prepareAsk(&p)); err != nil {
+	renews, badPolicy := translate.RenewsFirst(c.values.Get("on_conflict"), starts)
+	if err := cmp.Or(badStart, badPolicy, c.prepareAsk(&p)); err != nil {
 		return nil, err
 	}
 	if p.IdempotencyKey == "" {
@@ -70,7 +73,7 @@ func askRun(c call) (any, *msg.Error) {
 		p.IdempotencyKey = program.NewID(c.r.Context())
 	}
 	if starts {
-		if err := c.startFor(&p); err != nil {
+		if err := c.startFor(&p, renews); err != nil {
 			return nil, err
 		}
 	}
@@ -100,7 +103,7 @@ func (c *call) prepareAsk(p *translate.Parsed) (err *msg.Error) {
 }
 
 // startFor starts the run of a request, whose body has both inputs, and leaves the request's own input.
-func (c *call) startFor(p *translate.Parsed) *msg.Error {
+func (c *call) startFor(p *translate.Parsed, renews bool) *msg.Error {
 	need := needRun
 	need.Subject, need.Key = kindSubject(p.Kind), p.Key
 	if err := access.CallerFrom(c.r.Context()).Refuse(need); err != nil {
@@ -119,7 +122,14 @@ func (c *call) startFor(p *translate.Parsed) *msg.Error {
 	start := *p
 	start.Operation, start.Handler, start.Body = client.Start, "", both.Start
 	start.IdempotencyKey, start.Deadline = "", time.Time{}
+	if renews {
+		start.OnConflict = "renew"
+		start.IdempotencyKey = msg.StartKey(p.Handler, p.IdempotencyKey)
+	}
 	_, err := translate.Exchange(c.r.Context(), c.door, &start, c.now)
+	if renews && err != nil && err.Code == msg.CodeUnprocessable { // an earlier attempt has started it with another input
+		return nil
+	}
 	return err
 }
 

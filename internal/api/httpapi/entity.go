@@ -28,7 +28,7 @@ func entityRoutes() []route {
 			}},
 		{pattern: "POST entities/{kind}/{key}/{handler}/send", id: "{handler}.send", label: RouteSubmit,
 			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter}, body: input, gives: accepted,
-			serve:      func(c call) (any, *msg.Error) { return c.sendDelayed(client.Submit, c.path.text(2)) },
+			serve:      submitMessage,
 			forHandler: func(_ *route, _ *msg.Kind, handler *msg.Handler) bool { return handler.Mode != msg.ModeRead }},
 		{pattern: "GET entities/{kind}?prefix", id: "_list", summary: "List keys in order", label: RouteList,
 			need: needCall, takes: []object{limitParameter, afterParameter, queryParameter("prefix", nameSchema), flagParameter("details", ""), partialHeader},
@@ -68,10 +68,10 @@ func callLabel(values url.Values) Route {
 	return RouteCall
 }
 
-// sendDelayed serves a request that can have ?delay= or ?at=.
-func (c *call) sendDelayed(operation client.Operation, handler string) (any, *msg.Error) {
-	p := c.request(operation)
-	p.Handler = handler
+// submitMessage serves a request that can have ?delay= or ?at=.
+func submitMessage(c call) (any, *msg.Error) {
+	p := c.request(client.Submit)
+	p.Handler = c.path.text(2)
 	if err := c.setDelay(&p.Request, c.values); err != nil {
 		return nil, err
 	}

@@ -53,7 +53,8 @@ func control(operation client.Operation, summary string) route {
 // workflowHandlerRoutes returns the routes of a workflow's function, signals and queries.
 func workflowHandlerRoutes() []route {
 	input := optionalBody("The handler's input")
-	onConflict := queryParameter("on_conflict", object{"enum": []string{"attach", "reject", "replace"}, "default": "attach"})
+	onConflict := queryParameter("on_conflict", object{"enum": []string{"attach", "reject", "replace", "renew"}, "default": "attach"})
+	ifStarted := flagParameter("if_started", "Return 404, and store nothing, if the id has no run")
 	start := func(pattern, id string) route {
 		return route{pattern: pattern, id: id, label: RouteStart, need: needRun, body: input,
 			takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, onConflict, delayParameter, atParameter},
@@ -64,9 +65,8 @@ func workflowHandlerRoutes() []route {
 		start("POST workflows/{kind}/{id:key}", "run"),
 		start("POST workflows/{kind}", "run_new"),
 		{pattern: "POST workflows/{kind}/{id:key}/signals/{handler}", id: "{handler}", label: RouteSignal,
-			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter}, body: input,
-			gives: empty(http.StatusAccepted, "The signal is durable"), forHandler: inMode(msg.ModeSignal),
-			serve: func(c call) (any, *msg.Error) { return c.sendDelayed(client.Signal, c.path.text(3)) }},
+			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, ifStarted}, body: input,
+			gives: empty(http.StatusAccepted, "The signal is durable"), forHandler: inMode(msg.ModeSignal), serve: signalRun},
 		{pattern: "POST workflows/{kind}/{id:key}/queries/{handler}", id: "{handler}", label: RouteQuery,
 			need: needCall, takes: []object{timeoutHeader, exactHeader}, body: input,
 			gives: handlerOutput, forHandler: inMode(msg.ModeQuery), serve: queryRun},
@@ -105,6 +105,16 @@ func startRun(c call) (any, *msg.Error) {
 		status = http.StatusOK // also for a failed run: the request itself has succeeded
 	}
 	return written(writeAnswer(c.w, status, &result)), nil
+}
+
+func signalRun(c call) (_ any, err *msg.Error) {
+	p := c.request(client.Signal)
+	p.Handler = c.path.text(3)
+	p.IfStarted, err = boolean(c.values, "if_started")
+	if err := cmp.Or(err, c.setDelay(&p.Request, c.values)); err != nil {
+		return nil, err
+	}
+	return c.exchange(&p)
 }
 
 func queryRun(c call) (any, *msg.Error) {

@@ -329,7 +329,7 @@ func TestStartThatReplacesWaitsForItsOwnRun(t *testing.T) {
 		t.Errorf("got %d %s, want 200 %s", w.Code, w.Body, failedText)
 	}
 	want := []msg.Request{
-		starting(func(r *msg.Request) { r.OnConflict = msg.ConflictReplace }), {Operation: msg.OperationResult, Invocation: anID, Wait: true},
+		starting(func(r *msg.Request) { r.OnConflict = msg.ConflictReplace }), {Operation: msg.OperationResult, Target: seven, Invocation: anID, Wait: true},
 		{Operation: msg.OperationDescribe, Mode: msg.ModeWorkflow, Target: seven, Wait: true},
 	}
 	if got := door.asked(); !reflect.DeepEqual(got, want) {

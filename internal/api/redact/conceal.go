@@ -56,6 +56,7 @@ func (c *concealer) reply(q question, reply *msg.Reply) {
 func (c *concealer) pending(list []msg.Pending, at msg.Ref) {
 	for n := range list {
 		x := &list[n]
+		x.Outcome = nil // it belongs to the history
 		if x.Err != nil {
 			x.Err = c.error(x.Err, true, at, msg.HandlerRun)
 		}

@@ -11,6 +11,7 @@
 //     verbose. The private text of an instance outside the caller's limits never does.
 //  3. A brief reply has no large value.
 //  4. The Door does not modify memory that a reply shares with the engine.
+//  5. No end user sets a carried header.
 //
 // The package does not hide data that the application sends to a caller's keys, or the name of its sender.
 package redact

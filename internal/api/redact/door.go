@@ -16,12 +16,17 @@ type Config struct {
 	Door    translate.Door
 	Logger  *slog.Logger // gets the texts that are concealed
 	Verbose bool         // each caller gets the private texts of its own errors
+
+	Carried  msg.Carried
+	Visitors bool // all callers are end users, as those with a prefix are
 }
 
 // Door passes requests on, and redacts their replies. It is safe for concurrent use.
 type Door struct {
 	inner     translate.Door
 	verbose   bool
+	carried   msg.Carried
+	visitors  bool
 	concealer *concealer
 }
 
@@ -32,7 +37,7 @@ var (
 
 // New returns a Door.
 func New(c Config) *Door {
-	return &Door{inner: c.Door, verbose: c.Verbose, concealer: newConcealer(c.Logger)}
+	return &Door{inner: c.Door, verbose: c.Verbose, carried: c.Carried, visitors: c.Visitors, concealer: newConcealer(c.Logger)}
 }
 
 // Describe implements translate.Door.
@@ -41,6 +46,11 @@ func (d *Door) Describe() program.Description { return d.inner.Describe() }
 // Do implements translate.Door.
 func (d *Door) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 	caller := access.CallerFrom(ctx)
+	if len(d.carried) > 0 {
+		if err := d.settleHeaders(ctx, caller, r); err != nil {
+			return msg.Reply{Err: err}
+		}
+	}
 	asked := question{r.Operation, r.Target, r.Handler} // the inner Door owns the request
 	if caller != nil && caller.IsLimited() {
 		reply = d.doWithin(ctx, caller, r)
@@ -50,7 +60,7 @@ func (d *Door) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 	if asked.operation == msg.OperationDescribe && caller != nil && !caller.HasWhole(asked.target.Kind) {
 		reply.State = withoutLabels(reply.State) // they belong to the history, as inputs do
 	}
-	if d.conceals(caller) {
+	if d.conceals(caller) && !translate.ReadsHistory(ctx, asked.target) {
 		d.concealer.reply(asked, &reply)
 	}
 	if isBrief(ctx) {

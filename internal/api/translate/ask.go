@@ -73,3 +73,16 @@ func CheckAsk(d Door, p *Parsed, now func() time.Time) *msg.Error {
 	}
 	return ingress.CheckAsk(d.Describe(), request)
 }
+
+// RenewsFirst parses the conflict policy of the start that may precede a request, and reports whether it is renew.
+func RenewsFirst(name string, starts bool) (bool, *msg.Error) {
+	switch policy, err := ConflictPolicy(name); {
+	case err != nil || policy == msg.ConflictAttach:
+		return false, err
+	case policy != msg.ConflictRenew:
+		return false, msg.Invalid("the start of a request cannot have the policy %s: use attach or renew", name)
+	case !starts:
+		return false, msg.Invalid("the policy renew is that of a start: add one to the request")
+	}
+	return true, nil
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // Door processes requests.
@@ -105,6 +106,9 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	}
 	if r.Operation == client.SQL {
 		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)
+	}
+	if len(r.Header) > 0 {
+		service.ReportDroppedHeaders(ctx, &r, c.door.Describe().Carried)
 	}
 	t := newTrip()
 	defer t.free()
@@ -212,6 +216,8 @@ func resultOf(failed *msg.Error) retry.Result {
 		return retry.Result{}
 	case ingress.IsUnsent(failed):
 		return retry.Result{Refused: true}
+	case failed == ingress.ErrDraining:
+		return retry.Result{Unknown: true}
 	case isOverloaded(failed):
 		return retry.Result{Retryable: failed.Retryable(), Pause: msg.OverloadPause}
 	}
@@ -246,7 +252,7 @@ func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg
 		return answered, nil
 	}
 	failed := clientError(err, unknown)
-	if err == ingress.ErrStopped && (request.Operation == msg.OperationWatch || r.Operation == client.NextProgress || r.Operation == client.ReadFeed) {
+	if (err == ingress.ErrStopped || err == ingress.ErrDraining) && (request.Operation == msg.OperationWatch || r.Operation == client.NextProgress || r.Operation == client.ReadFeed) {
 		failed.Retryable = false // a watcher would wait for a restart that never comes
 	}
 	if ctx.Err() != nil && err.Unknown() {

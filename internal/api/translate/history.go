@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"context"
 	"encoding/json"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -56,6 +57,10 @@ func answerAboutRun(r *msg.Request, reply *msg.Reply, details Details) (client.R
 func startedRun(r *msg.Request, reply *msg.Reply) *answer.Workflow {
 	run := answer.Workflow{ID: r.Target.Key, Name: r.Target.Kind, Status: statusRunning}
 	switch {
+	case reply.Workflow != nil && reply.Workflow.Run == 0 && r.OnConflict == msg.ConflictRenew: // see msg.EndedWith
+		ended := describe(r.Target, reply)
+		run.Status = ended.Status
+		run.Result, run.Error = ended.Result, ended.Error
 	case reply.Workflow != nil:
 		run = describe(r.Target, reply)
 	case r.NotBefore > 0:
@@ -209,7 +214,7 @@ func outcomeOf(at msg.Time, result msg.Payload, err *msg.Error) *answer.Outcome 
 }
 
 func deliveryOf(d *msg.Delivery) answer.Delivery {
-	shown := answer.Delivery{Kind: d.Kind.String(), By: originOf(d.By)}
+	shown := answer.Delivery{Kind: d.Kind.String(), By: originOf(d.By), Headers: carriedBy(d)}
 	switch d.Kind {
 	case msg.DeliveryOutcome, msg.DeliveryRestart:
 		shown.Step = uint64(d.Step)
@@ -218,3 +223,25 @@ func deliveryOf(d *msg.Delivery) answer.Delivery {
 	}
 	return shown
 }
+
+// carriedBy returns the carried headers of a delivery by their names, or nil.
+func carriedBy(d *msg.Delivery) map[string]string {
+	if len(d.Headers) == 0 {
+		return nil
+	}
+	values := make(map[string]string, len(d.Headers))
+	for _, h := range d.Headers {
+		values[h.Name] = h.Value
+	}
+	return values
+}
+
+type historyKey struct{}
+
+// withHistory marks the requests that complete the history of a run.
+func withHistory(ctx context.Context, run msg.Ref) context.Context {
+	return context.WithValue(ctx, historyKey{}, run)
+}
+
+// ReadsHistory reports whether a request completes the history of a run, which its caller was allowed to read.
+func ReadsHistory(ctx context.Context, run msg.Ref) bool { return ctx.Value(historyKey{}) == run }

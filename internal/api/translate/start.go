@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -24,10 +25,13 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 	if reply.Err != nil || hasEnded(&reply) || waiting.Err() != nil && ctx.Err() == nil {
 		return reply
 	}
+	if start.OnConflict == msg.ConflictRenew {
+		return awaitOwnRun(ctx, waiting, send, start, reply)
+	}
 	if start.OnConflict == msg.ConflictReplace {
 		// Until the new run begins, Describe would show the end of the replaced run.
 		result := await(ctx, waiting, send, &msg.Request{
-			Operation: msg.OperationResult, Invocation: reply.Invocation, Traceparent: start.Traceparent,
+			Operation: msg.OperationResult, Target: start.Target, Invocation: reply.Invocation, Traceparent: start.Traceparent,
 		})
 		if failure(msg.OperationResult, &result) != nil {
 			return result
@@ -38,6 +42,20 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 	})
 	reply.Invocation = msg.InvocationID{} // of the Describe request
 	return reply
+}
+
+// awaitOwnRun waits for the result of an accepted start by its invocation, because its id may get a later run at any time.
+func awaitOwnRun(ctx, waiting context.Context, send sender, start *msg.Request, accepted msg.Reply) msg.Reply {
+	result := await(ctx, waiting, send, &msg.Request{
+		Operation: msg.OperationResult, Target: start.Target, Invocation: accepted.Invocation, Traceparent: start.Traceparent,
+	})
+	switch result.Status {
+	case msg.StatusUnknown:
+		return result
+	case msg.StatusPending:
+		return accepted
+	}
+	return msg.Reply{Found: true, Invocation: accepted.Invocation, Workflow: cmp.Or(result.Workflow, msg.EndedWith(result.Payload, result.Err))}
 }
 
 // startAndWaitOnce starts a workflow and waits for its end in one request, which saves a

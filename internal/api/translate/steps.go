@@ -48,6 +48,9 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	}
 	page.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(d.Describe().Expected, w.Err)
 	page.TraceID, _ = w.Trace(target)
+	if w.Err != nil {
+		page.Log = w.Err.Log
+	}
 	page.Queued = pending.Place(ctx, d, target, reply.Ticket)
 	page.Promises = nil // the steps have them
 	page.Requests = pending.RequestsOf(d.Describe().Kinds, target.Kind)
@@ -62,7 +65,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	if len(journal) > 0 && !w.Status.Ended() {
 		page.AwaitsSignals = journal[len(journal)-1].AwaitsSignals
 	}
-	waits := pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit})
+	waits := pending.Of(withHistory(ctx, target), d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit})
 	addPending(page, from, waits)
 	page.Cause = pending.Cause(ctx, d, target, pending.Waits{Reply: new(*reply), Queued: page.Queued, Steps: waits.Steps})
 	return page, nil
@@ -95,7 +98,7 @@ func pageBytes(page *stepPage) int {
 	bytes := len(page.Input) + len(page.Result) + len(page.Progress) + errorBytes(page.Error) + rowBytes*(1+len(page.Steps)+len(page.Events))
 	for n := range page.Steps {
 		s := &page.Steps[n]
-		if bytes += errorBytes(s.LastError); s.Outcome != nil {
+		if bytes += errorBytes(s.LastError) + len(s.Log); s.Outcome != nil {
 			bytes += len(s.Outcome.Result) + errorBytes(s.Outcome.Error)
 		}
 	}
@@ -160,14 +163,32 @@ func (s *recordedStep) detail() stepDetail {
 	}
 	if s.outcome != nil {
 		shown.Outcome = s.shownOutcome()
-		addRetries(&shown, s.outcome.Retries)
+		addAttempts(&shown, s.outcome)
 	}
 	return shown
+}
+
+// addAttempts adds the failed attempts of a step that has an outcome.
+func addAttempts(shown *stepDetail, outcome *msg.Delivery) {
+	addRetries(shown, outcome.Retries)
+	if outcome.Err != nil {
+		shown.Log = outcome.Err.Log
+	}
+}
+
+// addUnprocessed adds the outcome that a parked or paused run has yet to get.
+func addUnprocessed(shown *stepDetail, x *msg.Pending) {
+	shown.Outcome = outcomeOf(max(x.Due, msg.TimeOf(shown.StartedAt)), x.Outcome.Payload, x.Outcome.Err)
+	shown.Outcome.Result = valueOrNil(x.Outcome.Payload)
+	shown.Outcome.By = originOf(x.Outcome.By)
+	shown.Outcome.Unprocessed = true
+	addAttempts(shown, x.Outcome)
 }
 
 func addRetries(shown *stepDetail, r *msg.Retries) {
 	if r != nil && r.Err != nil {
 		shown.Retries, shown.LastError = r.Count, failureOf(r.Err)
+		shown.Log = r.Err.Log
 		shown.FailedAt = each(r.FailedAt, func(t *msg.Time) time.Time { return t.Std() })
 	}
 }
@@ -200,6 +221,7 @@ func addEvents(page *stepPage, journal []msg.Entry, w *msg.Workflow, from, to, l
 			switch wait := open.receive(d); {
 			case d.Kind == msg.DeliveryStart:
 				page.Input = valueOf(d.Payload)
+				page.Headers = carriedBy(d)
 			case d.Kind != msg.DeliveryOutcome && from <= steps && steps < to:
 				event := answer.RunEvent{Delivery: deliveryOf(d), Time: at.Std(), After: uint64(steps), AwaitedSince: wait.Since}
 				page.Events = append(page.Events[max(len(page.Events)-limit+1, 0):], event)
@@ -221,6 +243,11 @@ func addEvents(page *stepPage, journal []msg.Entry, w *msg.Workflow, from, to, l
 
 // addPending adds the states of the pending steps to a page that follows a number of steps.
 func addPending(page *stepPage, from int, list pending.List) {
+	for n := range page.Steps {
+		if x := list.Tasks[msg.StepNumber(page.Steps[n].Number)]; x.Outcome != nil {
+			addUnprocessed(&page.Steps[n], &x)
+		}
+	}
 	for _, s := range list.Steps {
 		if i := int(s.Step) - from - 1; i >= 0 && i < len(page.Steps) {
 			shown := &page.Steps[i]

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
@@ -181,6 +182,10 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 	case msg.OperationSubmit:
 		if isStart(request) {
 			err = setStart(request, r)
+		}
+		request.IfStarted = r.IfStarted && r.Operation == client.Signal
+		if (request.IfStarted || request.OnConflict == msg.ConflictRenew) && (r.Delay != 0 || !r.NotBefore.IsZero()) {
+			err = service.ErrDelayedCondition
 		}
 	}
 	if err != nil {

@@ -17,6 +17,7 @@ var conflictPolicies = [...]string{
 	msg.ConflictAttach:  "attach",
 	msg.ConflictReject:  "reject",
 	msg.ConflictReplace: "replace",
+	msg.ConflictRenew:   "renew",
 }
 
 // ConflictPolicy returns the policy with a name. The default is attach.

@@ -179,6 +179,9 @@ func (c *converter) message(r *broker.Record, e *topic.Event, key string, header
 		}
 	}
 	m := c.program.handlers.Message(e, msg.Ref{Kind: c.to.name, Key: key}, c.to.handler)
+	if c.rule.OnConflict == conflictRenew {
+		m.OnConflict = msg.ConflictRenew
+	}
 	if r.Null && c.rule.Tombstones == tombstonesDelete {
 		return msg.Outgoing{Kind: msg.MessageDelete, Target: m.Target, Affinity: m.Affinity}, nil
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/tracecontext"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/rollout"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
@@ -118,6 +119,11 @@ func (o Operator) SetSource(ctx context.Context, name string, rule SourceRule) (
 	rule.Start, rule.Tombstones = spelling.Fold(rule.Start), spelling.Fold(rule.Tombstones)
 	if err = o.Config.CheckSource(name, &rule); err != nil {
 		return err
+	}
+	if rule.OnConflict == conflictRenew { // an older owner would store the rule without it
+		if err = o.Config.Members.Admit(ctx, rollout.RunConditions); err != nil {
+			return err
+		}
 	}
 	if err = o.Config.checkCallee(ctx, &rule); err != nil {
 		return err

@@ -24,6 +24,8 @@ type SourceRule struct {
 	Whole      bool   `json:"whole,omitempty"`      // a topic keeps the key and the other headers for its sinks
 	Type       string `json:"type,omitempty"`       // of the events of a log, with commas between several; empty: all
 	LimitKey   string `json:"limit_key,omitempty"`  // key, header.NAME or data.FIELD: the tenant of an invocation; empty: none
+
+	OnConflict string `json:"on_conflict,omitempty"` // attach or renew, for a workflow; empty: attach
 }
 
 // The words of rules and seeks.
@@ -47,6 +49,9 @@ const (
 	tombstonesDelete  = "delete"
 	tombstonesSkip    = "skip"
 	tombstonesDeliver = "deliver"
+
+	conflictAttach = "attach"
+	conflictRenew  = "renew"
 )
 
 // Reserved returns the words that cannot name a broker.
@@ -200,6 +205,10 @@ func (r *SourceRule) checkOptions() *msg.Error {
 		return msg.Invalid("tombstones is %.100q: want delete, skip or deliver, or none for dead letters", r.Tombstones)
 	case r.Tombstones == tombstonesDelete && (sort != toEntity || isPath):
 		return msg.Invalid("tombstones can only delete entities whose key is not in the data: use skip or deliver")
+	case !slices.Contains([]string{"", conflictAttach, conflictRenew}, r.OnConflict):
+		return msg.Invalid("on_conflict is %.100q: want attach or renew", r.OnConflict)
+	case r.OnConflict == conflictRenew && sort != toWorkflow:
+		return msg.Invalid("only the start of a workflow can renew a run: leave on_conflict out")
 	case r.Raw && (sort != toTopic || r.Key != ""):
 		return msg.Invalid("raw records go only to a topic, and have no key: leave raw out")
 	case r.Whole && (sort != toTopic || r.Raw || r.isHook() || r.IsLog()):

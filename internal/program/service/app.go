@@ -29,6 +29,7 @@ type App struct {
 	interceptors []*Interceptor
 	versions     []*Version
 	expected     []*Expected
+	carries      []*Carry
 	sources      []*SourceRule
 	webhooks     []*Webhook
 	queueOptions []*QueueOptions
@@ -46,6 +47,7 @@ func (a *App) AddTo(to *App) {
 	addAll(to, a.options)
 	addAll(to, a.interceptors)
 	addAll(to, a.expected)
+	addAll(to, a.carries)
 	addAll(to, a.sources)
 	addAll(to, a.webhooks)
 	addAll(to, a.queueOptions)
@@ -157,6 +159,7 @@ type boundHandler struct {
 	queued       map[string]*InQueue // by activity
 	interceptors []*Interceptor
 	errors       Errors
+	carried      msg.Carried
 	run          runFunc
 }
 

@@ -35,6 +35,9 @@ func (p *Program) withEditions(k *servedKind, shared workflow.Definition) *workf
 		d.Run = func(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.Error) {
 			x.RecordEdition()
 			k.setDerived(x, input)
+			if k.fake != nil {
+				return k.fake(&Run{x, p}, input)
+			}
 			return run(&Run{x, p}, input)
 		}
 		return &d

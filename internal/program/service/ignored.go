@@ -56,9 +56,6 @@ func ReportIgnored(ctx context.Context, r *client.Request, inTurn bool) {
 	case r.Operation == client.Start && r.Key != "" && r.Key != client.RunID(r.Kind, key):
 		report("IdempotencyKey", "the id of the run joins its starts: remove the key or the id")
 	}
-	if len(r.Header) > 0 && (r.Operation == client.Start || r.Operation == client.Signal) {
-		report("Header", "a workflow cannot read headers: put the value into the input")
-	}
 	if !r.Deadline.IsZero() && r.Operation == client.Signal {
 		report("Deadline", "a signal is kept until the run receives it: put the time into its value")
 	}

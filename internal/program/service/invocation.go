@@ -72,6 +72,8 @@ func (i *Invocation) check(in *invoke.Input, inputBytes int) error {
 	switch names := in.Service + " " + in.Handler; {
 	case in.Service == "" || in.Handler == "" || strings.Contains(names, "/") || msg.ValidKey(names) != nil:
 		return msg.Invalid("invalid service %q or handler %q: use the names that the service has registered", in.Service, in.Handler)
+	case i.IfStarted:
+		return msg.Invalid("%s does not take IfStarted: remove the option", names)
 	case !i.Deadline.IsZero() || i.OnConflict != "":
 		return msg.Invalid("%s takes neither Deadline nor OnConflict: remove the option", names)
 	case !utf8.ValidString(in.IdempotencyKey) || slices.ContainsFunc(in.Headers, isBinary):

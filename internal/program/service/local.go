@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
@@ -50,6 +51,7 @@ func (p *Program) localCode(b *ActivityBinding) workflow.Code {
 			}
 		}
 		code, task := b.Code, workflow.AttemptOf(ctx).TaskRun(b.Activity.Name)
+		task.Task.Headers = program.Headers(ctx)
 		for _, i := range slices.Backward(p.interceptors) {
 			code = i.surroundAttempt(task, p.errors, code)
 		}

@@ -13,6 +13,9 @@ import (
 
 // outgoing checks a request of a turn and returns it as a message.
 func outgoing(now msg.Time, r client.Request) (out msg.Outgoing, err error) {
+	if err := CheckConditions(&r, true); err != nil {
+		return out, err
+	}
 	if r.Operation == client.Publish {
 		if err := publish.Check(&r); err != nil {
 			return out, err
@@ -106,6 +109,7 @@ const (
 	Attach  = "attach"
 	Reject  = "reject"
 	Replace = "replace"
+	Renew   = "renew"
 )
 
 func conflictPolicy(name string) (msg.ConflictPolicy, error) {
@@ -116,6 +120,8 @@ func conflictPolicy(name string) (msg.ConflictPolicy, error) {
 		return msg.ConflictReject, nil
 	case Replace:
 		return msg.ConflictReplace, nil
+	case Renew:
+		return msg.ConflictRenew, nil
 	}
-	return 0, msg.Invalid("unknown conflict policy %q; use attach, reject or replace", name)
+	return 0, msg.Invalid("unknown conflict policy %q; use attach, reject, replace or renew", name)
 }

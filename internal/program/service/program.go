@@ -36,8 +36,9 @@ type Program struct {
 	services       invoke.Directory              // may be nil
 	feeds          *feed.Program
 	slots          map[msg.Slot]*slot
-	receivers      map[[2]string]receiver // like inputs
-	checker        *Checker               // nil in a server
+	receivers      map[[2]string]receiver  // like inputs
+	checker        *Checker                // nil in a server
+	faked          map[*Workflow]*Workflow // the workflow that each fake replaces
 
 	queues                            queue.Program
 	queuedActivities, queuedWorkflows map[string]*InQueue // by name
@@ -54,6 +55,7 @@ type servedKind struct {
 	indexes    []*boundIndex
 	derived    []*Attribute
 	reader     *boundHandler // shows states; nil for a workflow
+	fake       Function      // replaces all editions of a workflow; nil outside of tests
 }
 
 // Program returns the program of an app that Validate accepts.
@@ -65,6 +67,10 @@ func (a *App) Program() *Program {
 	p.description.Present = p.present
 	p.description.Unreadable = p.unreadable
 	p.Sources, p.Webhooks = a.sources, a.webhooks
+	p.description.Carried = a.carried()
+	if len(p.description.Carried) > 0 || slices.ContainsFunc(a.sources, func(s *SourceRule) bool { return s.OnConflict == Renew }) {
+		p.description.Reader = msg.ReaderRules
+	}
 	p.addQueues(a)
 	for _, e := range a.expected {
 		p.description.Expected = append(p.description.Expected, e.Codes...)
@@ -119,6 +125,7 @@ func (p *Program) addKind(bound *boundKind) {
 		}
 	}
 	kind := k.describe()
+	kind.Carried = p.description.Carried
 	if in := p.queuedWorkflows[d.Name]; in != nil {
 		kind.Queue = in.Queue.Name
 	}
@@ -156,7 +163,8 @@ func (p *Program) addHandlers(k *servedKind) {
 	}
 	ready := func(b *Binding) *boundHandler {
 		return &boundHandler{name: b.Handler.String(), declaration: b.Handler, state: state,
-			activities: p.activities, queued: p.queuedActivities, interceptors: p.interceptors, errors: p.errors, run: b.runner()}
+			activities: p.activities, queued: p.queuedActivities, interceptors: p.interceptors, errors: p.errors,
+			carried: p.description.Carried, run: carrying(p.description.Carried, b.runner())}
 	}
 	k.events = map[string]*boundHandler{}
 	k.reader = newReader("the inspection of "+k.declaration.Name, k.boundKind)
@@ -213,6 +221,9 @@ func (p *Program) Describe() program.Description { return p.description }
 // Turn implements program.Program.
 func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	o := p.turn(ctx, t)
+	if len(o.Sends) > 0 && !t.Rules.Unified() {
+		o = awaitingFormat(o)
+	}
 	publish.Stamp(ctx, p.description.App, t, o)
 	return p.checkAppends(t, o)
 }
@@ -279,6 +290,12 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(ms
 	}
 	if o := p.postponeRenamed(t); o != nil {
 		return o
+	}
+	if names := p.description.Carried; len(names) > 0 {
+		if err := names.Check(t.Task.Headers); err != nil {
+			return &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt, Err: err}
+		}
+		ctx = program.WithHeaders(ctx, names.Of(t.Task.Headers))
 	}
 	code := b.Code
 	for _, i := range slices.Backward(p.interceptors) {

@@ -11,6 +11,9 @@ import (
 
 // refuse is program.Description.Refuse.
 func (p *Program) refuse(r *msg.Request) *msg.Error {
+	if err := p.description.Carried.Check(r.Headers); err != nil {
+		return err
+	}
 	if isFeed(r.Target.Kind) && (r.Handler == feed.HandlerAppend || r.Handler == feed.HandlerWrite) && p.feedInput(r.Target.Kind) != nil {
 		return p.refuseEntry(r)
 	}

@@ -12,6 +12,7 @@ type SourceRule struct {
 	From, Key, Start, Tombstones string
 	Handler                      *Handler // nil if the target is Topic
 	Topic                        string
+	OnConflict                   string
 }
 
 // AddTo implements Part.

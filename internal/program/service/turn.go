@@ -175,6 +175,7 @@ func (t *Turn) Send(r client.Request) {
 		}
 	}
 	ReportIgnored(t.live().context, &r, true)
+	ReportDroppedHeaders(t.context, &r, t.handler.carried)
 	out, err := outgoing(t.turn.Now, r)
 	if err != nil {
 		t.Fail(fmt.Errorf("send to %s/%s %s: %w", r.Kind, r.Key, r.Handler, err))

@@ -24,6 +24,7 @@ func (a *App) Validate() error {
 	v.checkActivities()
 	v.checkEvents()
 	v.checkSources()
+	v.checkCarried()
 	v.checkQueues()
 	v.checkIndexes()
 	for _, k := range a.kinds() {

@@ -98,7 +98,7 @@ func (x *Context) deadline() msg.Time {
 
 // attemptUntil makes the attempts of the last step. It does not return if the turn has to be discarded.
 func (r *run) attemptUntil(deadline msg.Time, name string, input msg.Payload, options *Options, code Code) attempt.Result {
-	ctx := r.context
+	ctx := program.WithHeaders(r.context, r.headers)
 	if deadline != msg.Never {
 		var cancel context.CancelFunc
 		ctx, cancel = program.ClockOf(ctx).WithDeadline(ctx, deadline)

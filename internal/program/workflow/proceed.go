@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
@@ -61,6 +62,9 @@ func (r *run) broken(c *coroutine) {
 	}
 	text, stack := c.crash.text, c.crash.stack
 	if !r.definition.PanicFails {
+		if c.crash.line != "" {
+			text += ", at " + c.crash.line
+		}
 		r.failure, r.stack = fmt.Errorf("panic in workflow %v: %s", r.target, text), stack
 		return
 	}
@@ -68,6 +72,7 @@ func (r *run) broken(c *coroutine) {
 		r.logger().Error("workflow panicked", "kind", r.target.Kind, "key", r.target.Key, "panic", text, "stack", stack)
 	}
 	err := msg.Errorf(msg.CodePanic, "panic in workflow %v: %s", r.target, text)
+	err.Log = attempt.PanicLog(c.crash.line)
 	if r.end.phase != phaseRunning {
 		r.finish(msg.Payload{}, err)
 		return

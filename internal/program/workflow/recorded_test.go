@@ -69,8 +69,15 @@ var sourceLine = regexp.MustCompile(`HERE/\w+_test\.go:\d+`)
 // portableTrace returns the trace without the paths and line numbers of user code.
 func (w *recording) portableTrace() string {
 	_, file, _, _ := runtime.Caller(0)
-	return sourceLine.ReplaceAllString(strings.ReplaceAll(w.trace.String(), path.Dir(file), "HERE"), "LINE")
+	trace := sourceLine.ReplaceAllString(strings.ReplaceAll(w.trace.String(), path.Dir(file), "HERE"), "LINE")
+	return recordedWording.Replace(placeOfPanic.ReplaceAllString(trace, "$1"))
 }
+
+// The recordings are older than these texts for operators, and have to stay as they are.
+var (
+	placeOfPanic    = regexp.MustCompile(`(panic in workflow [^']*), at LINE| Log:'panic at LINE[^']*'`)
+	recordedWording = strings.NewReplacer("and then make the change in a new edition, or behind Patch", "or keep the old way with Patch")
+)
 
 // describe returns a value as text. It leaves out empty fields, so that a new field changes no hash until it is used.
 func describe(value any) string { return string(appendValue(nil, reflect.ValueOf(value))) }

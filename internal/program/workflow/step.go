@@ -1,12 +1,8 @@
 package workflow
 
 import (
-	"fmt"
-	"runtime"
-	"slices"
-	"strings"
-
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
@@ -91,24 +87,5 @@ func (r *run) noteStep(kind msg.StepKind, step *msg.Step) {
 	}
 }
 
-// notUserCode has prefixes of functions that are not user code.
-var notUserCode = []string{
-	"github.com/holdfast-io/holdfast.", "github.com/holdfast-io/holdfast/internal/program/service.",
-	"github.com/holdfast-io/holdfast/internal/program/workflow.", "github.com/holdfast-io/holdfast/internal/base/value.", "iter.", "runtime.",
-}
-
 // userLine returns the innermost source line of user code on the stack.
-func userLine() string {
-	var callers [64]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
-	for {
-		frame, more := frames.Next()
-		own := slices.ContainsFunc(notUserCode, func(prefix string) bool { return strings.HasPrefix(frame.Function, prefix) })
-		if frame.Function != "" && !own {
-			return fmt.Sprintf("%s:%d", frame.File, frame.Line)
-		}
-		if !more {
-			return ""
-		}
-	}
-}
+func userLine() string { return attempt.UserLine() }

@@ -26,6 +26,7 @@ type Config struct {
 	LogOnly     bool          // ignore checkpoints: the log has all records
 	Rows        Rows
 	Facts       engine.Facts
+	Holds       func(kind string) bool // see engine.Config
 }
 
 // Rows says how to open a host whose state is in rows. Archive is then not used.
@@ -64,7 +65,7 @@ func Begin(c Config) (*Recovery, error) {
 		Partitions: r.identity.Partitions, Kinds: c.Description.Kinds, Events: c.Description.EngineEvents(),
 		Activities:  c.Description.EngineActivities(), // shared: engines only read it
 		CodeVersion: c.Description.CodeVersion, Limits: c.Limits, Archive: c.Archive,
-		Indexes: c.Description.Indexes, Index: c.Description.Index, Unreadable: c.Description.Unreadable, Facts: c.Facts,
+		Indexes: c.Description.Indexes, Index: c.Description.Index, Unreadable: c.Description.Unreadable, Facts: c.Facts, Holds: c.Holds,
 	}
 	if r.store != nil {
 		config.Archive, config.Rows = nil, c.Rows.sizes()

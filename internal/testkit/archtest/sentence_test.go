@@ -22,7 +22,7 @@ var sentenceReaders = map[string]string{
 	"internal/cli/output.go":          "advises on a text of package http, and rewords one for the terminal",
 	"internal/cli/explain.go":         "rewords parameters as flags, and suggests names; it decides no result",
 	"internal/msg/rollout/rollout.go": "knows the refusals of earlier releases, which have no code of their own",
-	"server/gate.go":                  "only the text survives each way in which an activity can wrap an error",
+	"server/activity_conn.go":         "only the text survives each way in which an activity can wrap an error",
 }
 
 // searches matches the functions of strings and the methods of regexp that look for something in a text.

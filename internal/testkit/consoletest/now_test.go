@@ -35,9 +35,9 @@ func TestNowCallsNoRunFineBeforeAllAreChecked(t *testing.T) {
 	s.open("/ui/").has(checking).lacks("All is well").lacks("nothing fails")
 	s.open("/ui/stuck").has("Nothing is stuck so far").has(checking)
 	o.Unfit, o.Troubles = 2, []answer.Trouble{{Type: answer.TroubleParked, Kind: "order", Key: "a", Workflow: true, Count: 2}}
-	s.open("/ui/").has("2 open runs do not fit the code so far.").has(checking).lacks(fine)
+	s.open("/ui/").has("2 open runs are not compatible with the code so far.").has(checking).lacks(fine)
 	o.Checking = false
-	s.open("/ui/").has("2 open runs do not fit the code.").has(fine).lacks(checking)
+	s.open("/ui/").has("2 open runs are not compatible with the code.").has(fine).lacks(checking)
 }
 
 func TestHeadingsNameAHiddenKindInWords(t *testing.T) {

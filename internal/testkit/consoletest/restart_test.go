@@ -69,12 +69,12 @@ func TestRestartStartsAFailedChildAnewIfAsked(t *testing.T) {
 	s.until(child, "waits for the signal agree").press("Send agree", "handler=agree").confirm("")
 	s.until(parent.address, "It failed").press("Restart from step 1", "").confirm("restart_children=true")
 	s.until(child, "Run2ndTrace")
-	s.open(parent.address).has("with failed children anew")
+	s.open(parent.address).has("with failed children rerun")
 }
 
 func TestDelayedStartIsScheduled(t *testing.T) {
 	t.Parallel()
 	s := serve(t, withErrands(1))
-	s.errand("later", "Scheduled: it starts in 2 d", holdfast.After(60*time.Hour)).lacks("Under way").lacks("Begun")
+	s.errand("later", "Scheduled: it starts in 2 d", holdfast.After(60*time.Hour)).lacks("Under way").lacks("Started")
 	s.open("/ui/workflows").has("scheduled, starts in 2 d")
 }

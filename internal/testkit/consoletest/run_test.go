@@ -140,14 +140,14 @@ func TestRunsThatDoNotFitAreCountedAndAccepted(t *testing.T) {
 		}
 	})
 	s := serve(t, same, withErrands(2))
-	s.until("/ui/", "4 open runs do not fit the code.")
+	s.until("/ui/", "4 open runs are not compatible with the code.")
 	s.open("/ui/stuck").has("Accept all 3…")
-	s.open("/ui/workflows/errand/other").has("do not fit the code").lacks("Accept…")
+	s.open("/ui/workflows/errand/other").has("are not compatible with the code").lacks("Accept…")
 	one := s.open("/ui/workflows/errand/a").has("Kilos was 1 and is now 2").has("InputKilos: 1")
 	one.press("Accept…", "").has("Accept the differences of errand/a?").confirm("")
 	s.until(one.address, "accepted Kilos of call").has("Under way").lacks("restarted here").lacks("Accept…")
-	s.until("/ui/", "3 open runs do not fit the code.").press("Accept all 2…", "").confirm("").has("Accepted the differences of 2 workflows")
-	s.until("/ui/", "1 open run does not fit the code.").has("3 other workflows are under way without an error").lacks("Accept…")
+	s.until("/ui/", "3 open runs are not compatible with the code.").press("Accept all 2…", "").confirm("").has("Accepted the differences of 2 workflows")
+	s.until("/ui/", "1 open run is not compatible with the code.").has("3 other workflows are under way without an error").lacks("Accept…")
 }
 
 func TestTimerThatNeverFiresHasNoDate(t *testing.T) {

@@ -70,6 +70,8 @@ type Config struct {
 	Patience time.Duration
 	// AwaitsTimers lets the checks of Finally wait for the timers that are due within Patience and do not repeat.
 	AwaitsTimers bool
+	// EndsWithClients ends a world without checks of Eventually and Finally as soon as its clients have ended.
+	EndsWithClients bool
 	// SkipsLulls lets a cluster pass over the time in which its nodes would only beat.
 	SkipsLulls bool
 	// Operations bounds how often More returns true; 0: no bound.

@@ -73,3 +73,23 @@ func (s State) Entities(yield func(msg.Ref, msg.Snapshot) bool) {
 		}
 	}
 }
+
+// hopelessAttempts is the number of failed attempts from which an activity is the probable reason why a world does not end.
+// The default policy reaches it after ten minutes.
+const hopelessAttempts = 20
+
+// checkRetries fails a world that has not ended in time, if an activity keeps failing without a limit.
+func (w *World) checkRetries() {
+	var failing []string
+	for ref, tasks := range w.watch.account.tasks {
+		for _, t := range tasks {
+			if t.Attempt > hopelessAttempts && t.Err != nil && t.Err.IsPlain() && t.Retry.Attempts == 0 && t.Deadline == 0 {
+				failing = append(failing, fmt.Sprintf("%s: activity %s of %s has failed %d times", t.Err.Message, t.Activity, ref, t.Attempt-1))
+			}
+		}
+	}
+	if len(failing) > 0 {
+		w.fail(ByLiveness, "%s\nplain errors and panics are retried without end: return an error of holdfast.NewError, or limit the attempts with Retry\n%s",
+			slices.Min(failing), w.unfinished())
+	}
+}

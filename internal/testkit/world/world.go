@@ -227,6 +227,9 @@ func (w *World) live() {
 		return
 	}
 	w.runClients()
+	if w.config.EndsWithClients && w.clientsDone() && len(w.hopes)+len(w.ends) == 0 {
+		return
+	}
 	w.endFaults()
 	w.comeToRest()
 	w.checkFinally()
@@ -258,6 +261,10 @@ func (w *World) awaitRest() {
 	for busy := w.clock; !w.atRest(); {
 		if w.clock > max(busy, w.slept)+w.config.Bound {
 			w.checkWaits()
+			w.checkRetries()
+			if w.config.EndsWithClients { // a unit test, which has no faults
+				w.fail(ByLiveness, "the test has not ended after %s of virtual time: %s%s", trace.Span(w.clock), w.unfinished(), w.impatience())
+			}
 			w.fail(ByLiveness, "something has not ended %v after the last fault: %s%s", w.config.Bound, w.unfinished(), w.impatience())
 		}
 		if w.clientsHaveTime() {

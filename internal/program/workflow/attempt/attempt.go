@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -47,6 +48,14 @@ func (a *Attempt) LastingID(ctx context.Context) string {
 	return a.ID()
 }
 
+// Interrupt discards the turn of a local step, as a crash would. It reports false for the attempt of an activity.
+func (a *Attempt) Interrupt() bool {
+	if a.inline != nil {
+		a.inline.cancel()
+	}
+	return a.inline != nil
+}
+
 // TaskRun returns the attempt as one of an activity with a name.
 func (a *Attempt) TaskRun(name string) *msg.TaskRun {
 	return &msg.TaskRun{Target: a.target, Task: msg.Task{Run: a.task.Run, Step: a.task.Step, Activity: name, Attempt: uint32(a.Number), Nonce: a.nonce}}
@@ -60,6 +69,7 @@ type attemptContext struct {
 	attempt Attempt
 	keys    Keys
 	streams streams
+	lines   atomic.Pointer[lastLines] // nil until the code asks for its logger
 
 	named     sync.Once
 	execution string // see ExecutionOf
@@ -70,6 +80,9 @@ type executionKey struct{}
 func (c *attemptContext) Value(key any) any {
 	if key == (attemptKey{}) {
 		return &c.attempt
+	}
+	if key == (contextKey{}) {
+		return c
 	}
 	if key == (keysKey{}) {
 		return &c.keys
@@ -137,9 +150,13 @@ func (r Runner) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartbea
 func (r Runner) attempt(ctx context.Context, name string, target msg.Ref, input msg.Payload, code Code) (v Verdict) {
 	defer func() {
 		if p := recover(); p != nil {
-			r.Logger(ctx).ErrorContext(ctx, "activity panicked", "activity", name, "kind", target.Kind, "key", target.Key,
+			program.LoggerWith(r.Logger(ctx), program.Headers(ctx)).ErrorContext(ctx, "activity panicked", "activity", name, "kind", target.Kind, "key", target.Key,
 				"panic", PanicText(p), "stack", string(debug.Stack()))
 			v = Verdict{Err: msg.Errorf(msg.CodePanic, "panic in activity %s: %s", name, PanicText(p)), Retryable: true}
+			contextOf(ctx).ensureLines().add(PanicLog(PanicLine()))
+		}
+		if v.Err != nil {
+			v.Err = contextOf(ctx).withLines(v.Err)
 		}
 	}()
 	v = code(ctx, input)

@@ -46,7 +46,7 @@ type inline struct {
 
 // Inline runs code within a turn. It retries after a retryable error as the policy says, if the
 // next attempt can begin within the limit. Without a policy it runs the code once.
-// It returns an error if LastingID has cancelled the code.
+// It returns an error if LastingID or Interrupt has cancelled the code.
 func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (result Result, err error) {
 	timer := timerOf(turn)
 	end := timer.Now().Add(o.localLimit())
@@ -119,5 +119,5 @@ func (r Runner) localAttempt(ctx context.Context, name string, attempt Attempt, 
 		ctx, end = observe(ctx, name, attempt.task.Step, uint32(attempt.Number))
 		defer func() { end(v.Err) }()
 	}
-	return r.attempt(&attemptContext{Context: ctx, attempt: attempt}, name, attempt.target, input, code)
+	return r.attempt(&attemptContext{Context: ctx, attempt: attempt, keys: Keys{Activity: name}}, name, attempt.target, input, code)
 }

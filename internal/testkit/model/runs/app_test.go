@@ -62,7 +62,11 @@ type program struct {
 func (p *program) app() *holdfast.App {
 	// Each run locks a key of its own, so no case can deadlock.
 	ownKey := func(in task) []holdfast.Ref { return []holdfast.Ref{vault.Ref(in.Path)} }
-	return holdfast.NewApp("runs",
+	var carried holdfast.Parts
+	if p.root.Op == script.Carriers {
+		carried = append(carried, holdfast.Carry("tenant"))
+	}
+	return holdfast.NewApp("runs", carried,
 		vault.Options(holdfast.EntityOptions[int]{}),
 		work.Handle(p.attempt),
 		plainFlow.Handle(p.run),

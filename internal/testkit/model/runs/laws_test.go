@@ -22,6 +22,9 @@ const (
 	lawSleep      = "5: no sleep is short"
 	lawDeadline   = "5: no attempt begins after its deadline"
 	lawDeployment = "6: a harmless deployment stops nothing and changes no value"
+	lawHeaders    = "7: every attempt has the headers of the first start"
+	lawDrain      = "8: a drain lets no attempt begin, and changes neither status nor effects"
+	lawRenewal    = "9: an ID has one run at a time, and a retry gets its first response"
 )
 
 // precision is the few milliseconds to within which the laws state times.
@@ -43,6 +46,9 @@ var laws = []law{
 	{lawSleep, script.Clocks, judgeSleeps},
 	{lawDeadline, script.Clocks, judgeDeadlines},
 	{lawDeployment, script.Deployments, judgeValues},
+	{lawHeaders, script.Carriers, judgeHeaders},
+	{lawDrain, script.Drains, judgeDrains},
+	{lawRenewal, script.Renewals, judgeValues},
 }
 
 // history is all that a law sees of one execution of a case.
@@ -197,6 +203,35 @@ func judgeValues(t *trial) error {
 				return fmt.Errorf("%s of %s: got %q, want %q", name, want.Key, value, want.fields[name])
 			}
 		}
+	}
+	return nil
+}
+
+func judgeHeaders(t *trial) error {
+	for _, r := range t.all(attempted) {
+		if r.tenant != firstTenant {
+			return fmt.Errorf("an attempt of %s has the tenant %q, want %q", r.Key, r.tenant, firstTenant)
+		}
+	}
+	return nil
+}
+
+// judgeDrains compares lists of effects, because a drain repeats none.
+func judgeDrains(t *trial) error {
+	phase := serving
+	for _, r := range t.records {
+		switch {
+		case r.event == operated:
+			phase = r.Key
+		case r.event == done && phase == drained, r.event == attempted && phase == drained:
+			return fmt.Errorf("%s is at work at %v, after Drain has returned", r.Key, r.at)
+		case r.event == attempted && phase == draining && !r.Inline: // the attempts of a step belong to one turn
+			return fmt.Errorf("%s begins at %v, during a drain", r.Key, r.at)
+		}
+	}
+	calm := t.variant(func(root *script.Node) { root.Args = append(root.Args, "calm") })
+	if t.endedAt.IsZero() || t.status != calm.status || !slices.Equal(t.effects(), calm.effects()) {
+		return fmt.Errorf("drained: %s with %v; undisturbed: %s with %v", t.status, t.effects(), calm.status, calm.effects())
 	}
 	return nil
 }

@@ -15,13 +15,21 @@ import (
 )
 
 const (
-	firstID = "r"
+	firstID     = "r"
+	firstTenant = "acme"
 
 	// patience bounds the wait for runs that begin no new work. Each of nine losers may take a minute.
 	patience = 10 * time.Minute
 
 	// glance is the shortest time between two looks at the runs. It exceeds each pause of an awaited activity.
 	glance = 5 * time.Second
+)
+
+// The phases of a server, as the operator notes them.
+const (
+	serving  = "serving"
+	draining = "drain"
+	drained  = "drained"
 )
 
 // operator starts the first run of a case, and does the actions.
@@ -39,11 +47,18 @@ func operate(s *site) history {
 	o.runs.Store(firstID, o.first)
 	o.start(o.app)
 	defer o.crash()
-	o.must(errorOf(o.first.Submit(o.client, firstID, task{Line: 1, Path: firstID})))
+	o.submit(firstTenant)
+	if s.root.Op == script.Carriers {
+		o.submit("a joiner")
+	}
 	for _, n := range s.root.Body {
 		switch n.Op {
 		case "crash", "stop":
 			o.interrupt(n)
+		case "drain":
+			if !s.root.Has("calm") {
+				o.interrupt(n)
+			}
 		case "restart":
 			o.restart(n)
 		}
@@ -53,6 +68,14 @@ func operate(s *site) history {
 		o.refundPrepayments()
 	}
 	return history{records: o.partner.recorded(), status: status.Status, err: status.Error, endedAt: status.EndedAt}
+}
+
+func (o *operator) submit(tenant string) {
+	c := o.client
+	if o.root.Op == script.Carriers {
+		c = o.server.Client().With(holdfast.WithHeader(c, "tenant", tenant))
+	}
+	o.must(errorOf(o.first.Submit(c, firstID, task{Line: 1, Path: firstID})))
 }
 
 func (o *operator) app(process context.Context) *holdfast.App {
@@ -73,9 +96,16 @@ func (o *operator) interrupt(n *script.Node) {
 	}
 	pass(n.Time("late"))
 	o.noteAction(n.Op)
-	if n.Op == "crash" {
+	switch n.Op {
+	case "crash":
 		o.crash()
-	} else {
+	case "drain":
+		o.must(o.server.Drain(o.client))
+		o.noteAction(drained)
+		pass(glance)
+		o.shutDown()
+		o.noteAction(serving)
+	default:
 		o.shutDown()
 	}
 	pass(n.Time("lasts"))

@@ -52,6 +52,7 @@ type request struct {
 	Manner   manner
 	Takes    time.Duration
 	Heeds    bool          // the attempt ends with its context
+	Inline   bool          // it is a step
 	Deadline time.Duration // by the partner's clock; 0 for none
 	Uses     []string      // the keys of the results that the code has got
 }
@@ -62,6 +63,7 @@ type record struct {
 	event  event
 	at     time.Duration
 	id     string            // the idempotency key of a charge or refund
+	tenant string            // the carried header of an attempt
 	fields map[string]string // of a value that was sent or received
 }
 
@@ -115,7 +117,7 @@ func (p *partner) serve(ctx, process context.Context, r request) error {
 	if err := process.Err(); err != nil {
 		return err
 	}
-	p.note(record{request: r, event: attempted})
+	p.note(record{request: r, event: attempted, tenant: holdfast.HeaderFrom(ctx, "tenant")})
 	select {
 	case p.attempts <- struct{}{}:
 	default:

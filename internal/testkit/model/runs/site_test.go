@@ -25,6 +25,7 @@ type site struct {
 	store   *memory.Store
 	partner *partner
 
+	server   *server.Server
 	client   *holdfast.ClientContext
 	exit     func() // ends the context of the server's process
 	shutDown func()
@@ -65,6 +66,7 @@ func (s *site) start(app func(process context.Context) *holdfast.App) {
 	life, stop := context.WithCancel(s.t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- made.Run(life) }()
+	s.server = made
 	s.client = made.Client().With(process)
 	s.shutDown = func() {
 		stop()

@@ -67,7 +67,7 @@ func (s *strand) statement(ctx flow, n *script.Node) error {
 		ctx.OnFailure(s.atEnd(n))
 	case "cleanup":
 		ctx.Cleanup(s.atEnd(n))
-	case "crash", "stop", "restart": // the operator does these
+	case "crash", "stop", "drain", "restart": // the operator does these
 	default:
 		panic("unknown statement " + n.Op)
 	}
@@ -130,6 +130,7 @@ func (s *strand) options(n *script.Node) []holdfast.ActivityOption {
 
 func (s *strand) call(ctx flow, n *script.Node, r request) (err error) {
 	if n.Op == "step" || n.Has("steps") {
+		r.Inline = true
 		_, err = holdfast.Step(ctx, "step", func(ctx context.Context) (task, error) { return s.attempt(ctx, r) }, s.options(n)...)
 	} else {
 		_, err = work.Call(ctx, r, s.options(n)...)

@@ -38,9 +38,12 @@ func check(t *testing.T, root *script.Node) *trial {
 
 func execute(t *testing.T, root *script.Node) (h history) {
 	synctest.Test(t, func(t *testing.T) {
-		if root.Op == script.Deployments {
+		switch root.Op {
+		case script.Deployments:
 			h = deploy(newSite(t, root))
-		} else {
+		case script.Renewals:
+			h = converse(newSite(t, root))
+		default:
 			h = operate(newSite(t, root))
 		}
 	})

@@ -13,6 +13,9 @@ const (
 	Races       = "races"
 	Clocks      = "clocks"
 	Deployments = "deployments"
+	Carriers    = "carriers"
+	Drains      = "drains"
+	Renewals    = "renewals"
 )
 
 var runFamilies = map[string]func(*runGenerator, *Node){
@@ -22,6 +25,9 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Races:       (*runGenerator).race,
 	Clocks:      (*runGenerator).clock,
 	Deployments: (*runGenerator).deployment,
+	Carriers:    (*runGenerator).carrier,
+	Drains:      (*runGenerator).drain,
+	Renewals:    (*runGenerator).renewal,
 }
 
 var (

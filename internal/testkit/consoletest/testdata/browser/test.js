@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import axe from 'axe-core';
 import { chromium } from 'playwright-core';
 
-const [server, executablePath] = process.argv.slice(2);
+const [server, executablePath, part] = process.argv.slice(2);
 const browser = await chromium.launch({ executablePath, chromiumSandbox: process.getuid() !== 0, args: ['--disable-gpu'] });
 const problems = [];
 const api = async (path, body) => (await fetch(`${server}/v1/${path}`, { method: body ? 'POST' : 'GET', body, headers: { 'Content-Type': 'application/json' } })).json();
@@ -65,6 +65,17 @@ async function screens() {
   await button(page, 'Cancel…').click();
   await see(page, 'Cancel order/o-3?');
   await inspect(page, 'question');
+  await page.close();
+}
+
+async function panic() {
+  const page = await newPage();
+  await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; });
+  await page.goto('workflows/payout/p');
+  for (const text of [/nil pointer dereference, at .*panic_test\.go:\d+/, 'not yet processed the outcome of step 1', 'the bank is closed', 'msg=dialling', 'request-7']) {
+    await see(page, text);
+  }
+  await inspect(page, 'panic');
   await page.close();
 }
 
@@ -224,7 +235,7 @@ async function actions() {
 }
 
 try {
-  for (const test of [screens, keyboard, numbers, override, withoutScript, live, actions]) {
+  for (const test of part === 'panic' ? [panic] : [screens, keyboard, numbers, override, withoutScript, live, actions]) {
     console.log(test.name);
     await test();
   }

@@ -1,0 +1,116 @@
+// Package quiesce holds back the workflows and activities of a server that is about to stop, and waits for those
+// that are running. See docs/adr/0188.
+//
+// Invariants:
+//
+//  1. A hold never ends, so held work needs no queue: it is in the log, where the next owner finds it.
+//  2. Work is counted before the hold is read. So Wait waits for all work that was not turned away.
+//  3. The work that entities need is never held: their turns, their initialisers, and attempts in sidecars.
+package quiesce
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// Hold is the hold of one server. It is safe for concurrent use.
+type Hold struct {
+	workflows, initialised, activities map[string]bool // by name
+
+	held    atomic.Bool
+	running atomic.Int64
+	idle    context.Context // ends when nothing runs during the hold
+	setIdle context.CancelFunc
+}
+
+// New returns the hold for a program. It has not begun.
+func New(d program.Description) *Hold {
+	h := &Hold{workflows: map[string]bool{}, initialised: map[string]bool{}, activities: map[string]bool{}}
+	h.idle, h.setIdle = context.WithCancel(context.Background())
+	for _, k := range d.Kinds {
+		h.workflows[k.Name] = k.Form == msg.FormWorkflow && !k.Foreign && !k.Hidden()
+		h.initialised[k.Name] = k.Initialised
+	}
+	for _, a := range d.Activities {
+		h.activities[a.Name] = !a.Remote
+	}
+	return h
+}
+
+// Begin begins the hold. It may be called repeatedly.
+func (h *Hold) Begin() {
+	h.running.Add(1)
+	h.held.Store(true)
+	h.leave()
+}
+
+// Wait waits until the work that was running at Begin has ended, or returns the error of ctx.
+func (h *Hold) Wait(ctx context.Context) error {
+	select {
+	case <-h.idle.Done():
+	case <-ctx.Done():
+	}
+	if h.idle.Err() == nil {
+		return ctx.Err()
+	}
+	return nil
+}
+
+func (h *Hold) leave() {
+	// Work may enter between the first two reads, while the hold has not begun. The third one sees it.
+	if h.running.Add(-1) == 0 && h.held.Load() && h.running.Load() == 0 {
+		h.setIdle()
+	}
+}
+
+// HasBegun reports whether Begin was called. The hold may be nil.
+func (h *Hold) HasBegun() bool { return h != nil && h.held.Load() }
+
+// Covers reports whether the hold applies to the runs of a kind.
+func (h *Hold) Covers(kind string) bool { return h.workflows[kind] }
+
+// Holds is engine.Config.Holds. The hold may be nil.
+func (h *Hold) Holds(kind string) bool { return h.HasBegun() && h.Covers(kind) }
+
+func (h *Hold) coversAttempt(r *msg.TaskRun) bool {
+	return h.activities[r.Task.Activity] && !strings.HasPrefix(r.Target.Kind, `\`) && (r.Task.Silent || !h.initialised[r.Target.Kind])
+}
+
+// Admit removes the held attempts from a list, before they reach a pool or a worker. The hold may be nil.
+func (h *Hold) Admit(runs []*msg.TaskRun) []*msg.TaskRun {
+	if !h.HasBegun() {
+		return runs
+	}
+	return slices.DeleteFunc(runs, func(r *msg.TaskRun) bool { return h.coversAttempt(r) && !r.NeverBegins() })
+}
+
+// Turn runs a turn of a workflow, unless the hold has begun since its partition has requested it.
+func (h *Hold) Turn(ctx context.Context, p program.Program, t *msg.Turn) *msg.Outcome {
+	if !h.Covers(t.Message.Target.Kind) || t.Workflow.Queued { // a start waits until its queue has the claim
+		return p.Turn(ctx, t)
+	}
+	h.running.Add(1)
+	defer h.leave()
+	if h.held.Load() {
+		return &msg.Outcome{Run: t.Run, Fault: "the server is draining", Passing: true}
+	}
+	return p.Turn(ctx, t)
+}
+
+// Perform runs an attempt, unless the hold has begun while it waited in its pool.
+func (h *Hold) Perform(ctx context.Context, p program.Performer, r *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
+	if !h.coversAttempt(r) {
+		return p.Perform(ctx, r, heartbeat)
+	}
+	h.running.Add(1)
+	defer h.leave()
+	if h.held.Load() {
+		return &msg.TaskOutcome{Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Stopped: true}
+	}
+	return p.Perform(ctx, r, heartbeat)
+}

@@ -1,0 +1,89 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// This file passes carried headers through the turns of entities. Package workflow does so for runs. The receiver of a
+// value checks its size, because a check at the sender would change the replay of older journals. See docs/adr/0187.
+
+// Carry names headers that follow the work of an app.
+type Carry struct {
+	Names []string
+	At    string
+}
+
+// AddTo implements Part.
+func (c *Carry) AddTo(a *App) { a.carries = appendNew(a.carries, c) }
+
+func (a *App) carried() (names msg.Carried) {
+	for _, c := range a.carries {
+		for _, name := range c.Names {
+			names = append(names, strings.ToLower(name))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (v *validation) checkCarried() {
+	for _, c := range v.app.carries {
+		for _, name := range c.Names {
+			if err := msg.ValidName(name); err != nil {
+				v.mistake(c.At, "carried header %q: %s", name, messageOf(err))
+			}
+		}
+	}
+	if count := len(v.app.carried()); count > msg.CarriedMax {
+		v.mistake(v.app.carries[0].At, "the app carries %d headers; want at most %d", count, msg.CarriedMax)
+	}
+}
+
+// carrying returns a function that runs a handler with the carried headers of its message, and passes them on.
+func carrying(names msg.Carried, run runFunc) runFunc {
+	if len(names) == 0 {
+		return run
+	}
+	return func(ctx context.Context, h *boundHandler, t *msg.Turn) *msg.Outcome {
+		headers := names.Of(t.Message.Headers)
+		if err := names.Check(headers); err != nil {
+			return &msg.Outcome{Run: t.Run, Err: err}
+		}
+		o := run(program.WithHeaders(ctx, headers), h, t)
+		for n := range o.Sends { // the engine gives a tail call all headers
+			program.Bequeath(&o.Sends[n], headers)
+		}
+		for n := range o.Tasks {
+			o.Tasks[n].Headers = msg.Inherit(o.Tasks[n].Headers, headers)
+		}
+		return o
+	}
+}
+
+// AddHeaders adds the headers of a context to a client's request, if its target can read them.
+func AddHeaders(ctx context.Context, r *client.Request) {
+	switch r.Operation {
+	case client.Call, client.Submit, client.Peek, client.Raise, client.Start:
+		if inherited := program.Headers(ctx); len(inherited) > 0 {
+			r.Header = headerMap(msg.Inherit(headersOf(r.Header), inherited))
+		}
+	}
+}
+
+// ReportDroppedHeaders logs that a start or a signal has a header which no workflow can read.
+func ReportDroppedHeaders(ctx context.Context, r *client.Request, carried msg.Carried) {
+	if len(r.Header) == 0 || r.Operation != client.Start && r.Operation != client.Signal {
+		return
+	}
+	for name := range r.Header {
+		if !slices.Contains(carried, strings.ToLower(name)) {
+			reportIgnored(ctx, "Header", r.Kind+"/"+r.Handler, "a workflow reads only the carried headers of its start: name the header in Carry")
+		}
+	}
+}

@@ -1,0 +1,7 @@
+// Package embedding consists of tests of a server inside another service: carried headers, drains, renewals, the
+// explanation of failures, and unit tests. Package model/runs has the laws of the first three.
+//
+// Invariants:
+//
+//  1. The tests use only the public API, the HTTP interface and the command line.
+package embedding
