@@ -53,5 +53,8 @@ func (p *Partition) sendReceipts(r *msg.Record, w *msg.Workflow) {
 // needsOwnRun reports whether a start stands for an item of a source or a topic that is no repeat, even with the run's input.
 // Its refusal is a dead letter. See docs/adr/0181.
 func needsOwnRun(m *msg.Message) bool {
+	if m.OnConflict == msg.ConflictRenew {
+		return msg.HeaderOf(m.Headers, msg.HeaderOwnRun) != ""
+	}
 	return m.OnConflict == msg.ConflictReject && (&msg.Kind{Name: m.Sender.Kind}).Hidden()
 }

@@ -44,8 +44,7 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 			p.terminateRun(in.target, msg.OriginOf(m.Sender, m.Headers), replaced, nil)
 		}
 		p.beginRun(in)
-	case same && msg.HeaderOf(m.Headers, msg.HeaderOwnRun) != "":
-		in.repeats = false
+	case same && m.OnConflict == msg.ConflictRenew && needsOwnRun(m):
 		p.completeInput(in, &msg.Outcome{Err: msg.StartConflict(m.Target, "and is "+w.ShownStatus())})
 	case m.OnConflict == msg.ConflictReject || !same || w.Tombstone:
 		p.completeInput(in, &msg.Outcome{Err: conflictErrorFor(m, in.target)})

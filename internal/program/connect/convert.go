@@ -191,6 +191,9 @@ func (c *converter) message(r *broker.Record, e *topic.Event, key string, header
 	if c.to.sort == toWorkflow {
 		m.OnConflict = c.policyFor(r, m.OnConflict)
 	}
+	if r.Distinct && m.OnConflict == msg.ConflictRenew {
+		m.Headers = append(m.Headers, msg.Header{Name: msg.HeaderOwnRun, Value: "true"})
+	}
 	m.Headers = append(m.Headers, recordHeaders(headers)...)
 	if len(m.Payload.Body) > inputBytesMax {
 		return m, fmt.Errorf("the input has %d bytes as JSON: want at most %d", len(m.Payload.Body), inputBytesMax)
