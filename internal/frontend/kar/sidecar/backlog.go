@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/backlog"
 )
 
-// This file paces the invocations for which nobody waits: tells, reminders and events (docs/adr/0180). All at once, they
+// This file paces the invocations for which no caller waits: tells, reminders and events (docs/adr/0180). All at once, they
 // would block an event loop for so long that its web server drops requests, and its liveness fails.
 
 // awaitPlace waits until the application has time for the attempt. A stop during that wait makes the attempt a late one.

@@ -134,7 +134,7 @@ func (s *site) startNodes(flags func(*host) []string) {
 func startCluster(t *testing.T) *site {
 	const logins = "/run/pg_hba.conf"
 	must(t, os.WriteFile(logins, []byte("host all,replication all all trust\n"), 0o644))
-	must(t, os.Chmod(logins, 0o644)) // PostgreSQL runs as another user, whatever the umask is
+	must(t, os.Chmod(logins, 0o644)) // a umask could hide it from the user of PostgreSQL
 	s := &site{t: t}
 	s.settled = s.sharesEqually
 	settings := []string{"listen_addresses=0.0.0.0", "hba_file=" + logins}
