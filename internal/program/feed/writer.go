@@ -169,15 +169,17 @@ func (w *Writer) fail(err error) {
 }
 
 // Refuse ends the writer because of a value that it cannot take: later values would leave a gap. It sends
-// the earlier values, and returns the first error.
+// the earlier values, and returns the first error. With nil it only returns that error.
 func (w *Writer) Refuse(err error) error {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	if w.closed && w.err == nil {
 		return ErrClosed
 	}
-	w.drain()
-	w.fail(err)
+	if err != nil {
+		w.drain()
+		w.fail(err)
+	}
 	return w.err
 }
 
