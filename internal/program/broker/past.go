@@ -30,5 +30,8 @@ func (p *Past) Note(records []Record) {
 
 // AfterSeek returns the past of a source that leaves an offset.
 func (p *Past) AfterSeek(from uint64) Past {
+	if p.Until == 0 && from < p.End { // the youngest record of an earlier source is still ahead
+		return Past{End: p.End}
+	}
 	return Past{End: max(p.End, from), Until: max(p.Until, p.Latest)}
 }
