@@ -75,11 +75,32 @@ func (p *pacing) noteResult(f *Future) {
 // putsOff reports whether a wait has to last until the next stretch, because one of its inputs has arrived between
 // steps. Otherwise a strand whose next input always came during a step would never let others run, or a query in.
 func (p *pacing) putsOff(on []*Future) bool {
-	if p.yields == 0 || p.polls || !slices.ContainsFunc(on, p.isEarly) {
+	if p.yields == 0 || p.polls || !p.hasEarly(on) {
 		return false
 	}
 	p.rests = true
 	return true
+}
+
+// hasEarly reports whether a wait has an early input. A request counts only if the wait would block without requests:
+// an operator can remove an unreceived one from the journal, which must then replay in the same way (docs/adr/0183).
+func (p *pacing) hasEarly(on []*Future) bool {
+	if slices.ContainsFunc(on, func(f *Future) bool { return !f.hasRequest() && p.isEarly(f) }) {
+		return true
+	}
+	first := slices.IndexFunc(on, (*Future).hasRequest)
+	return first >= 0 && p.isEarly(on[first]) && !slices.ContainsFunc(on, (*Future).endsWithoutRequest)
+}
+
+// hasSignal reports whether a signal or a request waits for the future to take it.
+func (f *Future) hasSignal() bool { return !f.done && f.signal != nil && len(f.signal.queue) > 0 }
+
+func (f *Future) hasRequest() bool {
+	return f.hasSignal() && !f.signal.queue[0].by.RequestID().IsZero()
+}
+
+func (f *Future) endsWithoutRequest() bool {
+	return f.done || f.scope.err() != nil || f.hasSignal() && !f.hasRequest()
 }
 
 func (p *pacing) isEarly(f *Future) bool {
@@ -89,10 +110,10 @@ func (p *pacing) isEarly(f *Future) bool {
 	return len(f.signal.queue) > 0 && f.signal.queue[0].order >= p.signals
 }
 
-// hasTimely reports whether one of some futures has succeeded without an early input.
+// hasTimely reports whether one of some futures has succeeded without an early input. For requests, see hasEarly.
 func (p *pacing) hasTimely(of []*Future) bool {
 	return p.yields > 0 && slices.ContainsFunc(of, func(f *Future) bool {
-		hasSignal := !f.done && f.signal != nil && len(f.signal.queue) > 0 && f.scope.err() == nil
+		hasSignal := f.hasSignal() && !f.hasRequest() && f.scope.err() == nil
 		return (hasSignal || f.done && f.err == nil) && !p.isEarly(f)
 	})
 }
