@@ -133,14 +133,16 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 
 // startAndWait starts a workflow and waits until its run has ended.
 func (c *conn) startAndWait(ctx context.Context, start *msg.Request) (reply msg.Reply, unknown bool) {
+	var lastIsUnsent bool // the error may then be that of an earlier request
 	reply = startAndWait(ctx, ctx, c.door, func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 		reply, unknown = c.send(ctx, r)
+		lastIsUnsent = ingress.IsUnsent(reply.Err)
 		return reply
 	}, start, false)
 	if reply.Err == nil && reply.Workflow == nil {
 		reply.Err = NeverBegun(start.Target)
 	}
-	return reply, unknown
+	return reply, unknown || lastIsUnsent && mayHaveBegun(reply.Err)
 }
 
 // send sends a request until it has a final reply. A request that may change something

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // sender sends a request and returns its reply. The caller may use the request afterwards.
@@ -16,12 +17,16 @@ type sender func(ctx context.Context, r *msg.Request) msg.Reply
 // An overloaded server may refuse the start only if needsEnd is set. Other callers are served by a run that ends
 // after the deadline, too.
 func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.Request, needsEnd bool) msg.Reply {
+	var first msg.Reply
 	if start.OnConflict == msg.ConflictAttach {
-		if reply := startAndWaitOnce(waiting, d, start); hasEnded(&reply) || reply.Err != nil && needsEnd {
-			return reply
+		if first = startAndWaitOnce(waiting, d, start); hasEnded(&first) || isOverloaded(first.Err) && needsEnd {
+			return first
 		}
 	}
 	reply := send(ctx, start)
+	if ingress.IsUnsent(reply.Err) && reply.Err != ingress.ErrStopped && mayHaveBegun(first.Err) {
+		return joinLate(ctx, send, start, first)
+	}
 	if reply.Err != nil || hasEnded(&reply) || waiting.Err() != nil && ctx.Err() == nil {
 		return reply
 	}
@@ -43,6 +48,26 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 	reply.Invocation = msg.InvocationID{} // of the Describe request
 	return reply
 }
+
+// joinLate returns the state of the run of a start whose time has ended during its wait. It begins no run: if none has
+// begun, it returns the reply that has ended the wait.
+func joinLate(ctx context.Context, send sender, start *msg.Request, waited msg.Reply) msg.Reply {
+	run := send(ctx, &msg.Request{
+		Operation: msg.OperationDescribe, Mode: msg.ModeWorkflow, Target: start.Target, Traceparent: start.Traceparent,
+	}).Workflow
+	if run == nil || run.Scheduled() || run.AwaitsPermit() {
+		return waited
+	}
+	join := *start // only a start finds out whether the run has the same input
+	join.Deadline = 0
+	if reply := send(ctx, &join); reply.Err == nil || !reply.Err.Retryable() && !ingress.IsUnsent(reply.Err) {
+		return reply
+	}
+	return waited
+}
+
+// mayHaveBegun reports whether an error, which may be nil, leaves the result of its request open.
+func mayHaveBegun(e *msg.Error) bool { return e != nil && e.Unknown() && !ingress.IsUnsent(e) }
 
 // awaitOwnRun waits for the result of an accepted start by its invocation, because its id may get a later run at any time.
 func awaitOwnRun(ctx, waiting context.Context, send sender, start *msg.Request, accepted msg.Reply) msg.Reply {
@@ -68,7 +93,7 @@ func startAndWaitOnce(ctx context.Context, d Door, start *msg.Request) msg.Reply
 	t.request.Operation, t.request.Wait = msg.OperationCall, true
 	t.reply = d.Do(ctx, t.beginAttempt())
 	t.endAttempt()
-	if t.reply.Workflow == nil && t.reply.Status == msg.StatusUnknown && isOverloaded(t.reply.Err) {
+	if t.reply.Workflow == nil && t.reply.Status == msg.StatusUnknown && t.reply.Err != nil {
 		return msg.Reply{Err: t.reply.Err}
 	}
 	return msg.Reply{Found: true, Workflow: t.reply.Workflow}
