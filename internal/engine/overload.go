@@ -39,6 +39,11 @@ func (q request) isTooLateFor(i *instance) bool {
 	return time.Duration(l.queue.Len())*l.turnTime > time.Duration(q.Deadline-now)/2
 }
 
+// hasExpired reports whether the executors have left out a turn because its deadline had passed.
+func hasExpired(o *msg.Outcome) bool {
+	return o.Passing && o.Err != nil && o.Err.Code == msg.CodeDeadlineExceeded
+}
+
 // noteMissed notes that a call has missed its deadline in the queue.
 func (l *live) noteMissed(now msg.Time) {
 	if l.queue.Len() < hotQueue {

@@ -296,6 +296,9 @@ func (p *Partition) endRun(in *input, o *msg.Outcome) {
 	switch {
 	case in.message.Kind == msg.MessageEventPrepare:
 		visit{in, p}.endEvent(o)
+	case hasExpired(o):
+		l.noteMissed(p.now)
+		p.refuseLate(in)
 	case o.Fault != "":
 		p.excuse(in.target, o)
 		p.handleFault(in, o.Fault, o.Park)

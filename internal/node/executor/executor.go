@@ -16,6 +16,7 @@
 //  6. The pool does not read a turn after it has passed on an outcome that is not late.
 //  7. The outcome of a turn whose context the pool has ended is a fault.
 //  8. Kinds take turns, and work that has begun comes first. No turn starves.
+//  9. The call of an update does not begin after its deadline.
 package executor
 
 import (
@@ -299,6 +300,10 @@ func (p *Pool) run(e *executor) {
 		}
 		if e.withdrawn {
 			p.config.Done(t, Withdrawn(t), false)
+			continue
+		}
+		if p.hasExpired(t) {
+			p.config.Done(t, expired(t), false)
 			continue
 		}
 		if t.Mode == msg.ModeWorkflow {

@@ -23,6 +23,21 @@ func Withdrawn(t *msg.Turn) *msg.Outcome {
 	return &msg.Outcome{Run: t.Run, Fault: "the turn was withdrawn", Passing: true}
 }
 
+// hasExpired reports whether the deadline of a call has passed while its turn was waiting. The calls that come
+// before the gate closes would otherwise keep the executors busy long after their callers have left.
+func (p *Pool) hasExpired(t *msg.Turn) bool {
+	m := t.Message
+	return m.Deadline > 0 && m.Kind == msg.MessageCall && t.Mode == msg.ModeUpdate &&
+		p.config.Clock != nil && p.config.Clock.Now() > m.Deadline
+}
+
+// expired returns the outcome with which a partition refuses a call as too late.
+func expired(t *msg.Turn) *msg.Outcome {
+	o := Withdrawn(t)
+	o.Err = msg.Errorf(msg.CodeDeadlineExceeded, "the deadline passed before an executor was free")
+	return o
+}
+
 // takeWithdrawal reports whether a turn that has left the queue was withdrawn.
 func (q *queue) takeWithdrawal(t *msg.Turn) bool {
 	id := turnID{t.Partition, t.Run}
