@@ -32,7 +32,7 @@ func TestFloodIsShedAlthoughItsCallersHaveWaitedElsewhere(t *testing.T) {
 			for key := range callers {
 				r := update(key)
 				r.Deadline = msg.TimeOf(time.Now().Add(2 * time.Second))
-				wait := n.send(r, 10*time.Millisecond, false)
+				wait := n.send(r, 10500*time.Microsecond, false) // all leave between two looks
 				n.callers.Go(func() { wait() })
 			}
 			if got := n.send(update("next"), 2*time.Second, true)(); got != want {
