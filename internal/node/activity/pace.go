@@ -47,7 +47,7 @@ func (p *Pool) keepsPace(l *line) bool {
 	p.pacer.neededAt = now
 	if !l.watched {
 		l.watched = true
-		l.window.Resume(now)
+		l.window.Resume(now, running)
 		p.pacer.lines = append(p.pacer.lines, l)
 	}
 	if !p.pacer.watching {

@@ -30,6 +30,7 @@ type Window struct {
 	roundTime  time.Duration // at most
 	computes   bool          // the processors were busy for most of the last round
 	hasShrunk  bool          // since the activity last proved cheap
+	hasCrowded bool          // at any time, its attempts have seemed to cause a long lag
 	spacing    spacing
 	unspaced   int // attempts that need no credit of spacing
 	round      round
@@ -96,8 +97,12 @@ func (w *Window) IsSettled() bool {
 	return !w.IsFew(w.size) && w.last.Waiting == 0 && (!w.hasShrunk || !w.IsFew(w.unspaced))
 }
 
-// Resume begins a round after a time without looks.
-func (w *Window) Resume(now time.Duration) {
+// Resume begins a round after a time without looks. An activity that computes for some inputs begins each burst slowly:
+// in a window that cheap inputs have widened, hundreds could begin to compute in one instant.
+func (w *Window) Resume(now time.Duration, running int) {
+	if w.hasCrowded && running <= firstSize*w.processors {
+		w.size = min(w.size, firstSize*w.processors)
+	}
 	w.round, w.last, w.movedAt = round{began: now}, Look{Now: now}, now
 }
 
@@ -118,6 +123,7 @@ func (w *Window) Observe(l Look) {
 	r := &w.round
 	switch {
 	case r.lag > crowdedLag && w.mayCause(l) && (r.held || !w.IsFew(l.Running)):
+		w.hasCrowded = true
 		w.shrink(l)
 	case r.ended < w.size && l.Now-r.began < w.roundTime:
 		return
