@@ -88,9 +88,10 @@ func TestFakeReplacesAnActivity(t *testing.T) {
 
 func TestInvalidFakesAreRefused(t *testing.T) {
 	other := holdfast.NewActivity[int, int]("other")
+	fill := holdfast.NewUpdate[int, int](holdfast.NewEntity[int]("box"), "fill")
 	for says, fake := range map[string]holdfast.Part{
 		`the app binds no activity "other"`: other.Handle(flaky),
-		"only activities and workflows":     holdfast.NewEntity[int]("box").Options(holdfast.EntityOptions[int]{}),
+		"only activities and workflows":     fill.Handle(func(*holdfast.UpdateContext[int], int) (int, error) { return 0, nil }),
 		`the app binds no workflow "other"`: holdfast.NewWorkflow[int, int]("other").Handle(func(*holdfast.WorkflowContext, int) (int, error) { return 0, nil }),
 		"charge":                            charge.Handle(nil),
 	} {

@@ -353,7 +353,7 @@ func TestShellCompletesCommandsAndValuesOfFlags(t *testing.T) {
 		"workflow s":                       {"set-edition", "signal", "start", "steps"},
 		"promise ":                         {"reject", "resolve"},
 		"workflow list transfer --status ": {"scheduled", "running", "parked", "completed", "failed", "cancelled", "terminated"},
-		"workflow start transfer 7 --on-conflict ": {"attach", "reject", "replace"},
+		"workflow start transfer 7 --on-conflict ": {"attach", "reject", "replace", "renew"},
 	} {
 		arguments := strings.Split("__complete "+typed, " ")
 		got := runCommand(t, always(msg.Reply{}), "", arguments...)

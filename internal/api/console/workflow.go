@@ -165,7 +165,7 @@ func rowOf(s step, axis *timeline.Axis, expected bool) *row {
 		if s.Outcome.Error != nil {
 			r.Condition = answer.IsFailed
 		}
-		r.To, r.Took = axis.At(s.Outcome.Time), "unprocessed"
+		r.To, r.Took = axis.At(s.Outcome.Time), "unread"
 	case s.Outcome.StoppedBy > 0:
 		r.Condition, r.To, r.Took = answer.IsCancelled, axis.At(s.Outcome.Time), "cancelled"
 	case expected:

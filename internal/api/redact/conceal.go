@@ -75,6 +75,10 @@ func (c *concealer) reason(text string, of msg.Ref) string {
 func (c *concealer) error(e *msg.Error, outcome bool, target msg.Ref, handler string) *msg.Error {
 	public, private := e.Split(outcome)
 	if private == "" && !e.IsPlain() {
+		if e.Log != "" {
+			e = new(*e)
+			e.Log = ""
+		}
 		return e
 	}
 	id := fmt.Sprintf("%016x", maphash.String(c.seed, e.Code+"\x00"+e.Message))

@@ -65,7 +65,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	if len(journal) > 0 && !w.Status.Ended() {
 		page.AwaitsSignals = journal[len(journal)-1].AwaitsSignals
 	}
-	waits := pending.Of(withHistory(ctx, target), d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit})
+	waits := pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit})
 	addPending(page, from, waits)
 	page.Cause = pending.Cause(ctx, d, target, pending.Waits{Reply: new(*reply), Queued: page.Queued, Steps: waits.Steps})
 	return page, nil

@@ -6,12 +6,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/server"
 )
 
 var errClosed = errors.New("the bank is closed")
@@ -84,4 +86,23 @@ func TestTimedOutAttemptKeepsItsLastLinesUntilItsErasure(t *testing.T) {
 		lacks(t, r.send("GET /v1/workflows/job/1/steps", ""), "n=999")
 		lacks(t, r.send("GET /v1/workflows/job/1/steps", ""), "acme")
 	})
+}
+
+func TestWatcherWithoutHistoriesGetsNoExplanation(t *testing.T) {
+	tokens := filepath.Join(t.TempDir(), "tokens")
+	token, _ := command(t, "token add starter --role call --handler job/run --tokens "+tokens)
+	for _, app := range []*holdfast.App{appOf(callsWork, failsAloud(0)), appOf(panicsAtError(), failsAloud(2)), appOf(panicsAtError().PanicFails(), failsAloud(1))} {
+		inBubble(t, func(t *testing.T, r *rig) {
+			r.start(app, func(c *server.Config) { c.Access.Tokens = tokens })
+			must(job.Submit(r.c, "1", "", tenant("acme")))
+			time.Sleep(time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			got := send(ctx, r.Handler(), "GET /v1/workflows/job/1?watch&wait=1ms", "", "Authorization", "Bearer "+token)
+			matches(t, got, `(?s)^200 .*"status"`)
+			for _, private := range []string{"the bank is closed", "dialling", "failure_test.go", "acme"} {
+				lacks(t, got, private)
+			}
+		})
+	}
 }
