@@ -25,7 +25,7 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 	}
 	reply := send(ctx, start)
 	if ingress.IsUnsent(reply.Err) && reply.Err != ingress.ErrStopped && mayHaveBegun(first.Err) {
-		return joinLate(ctx, send, start, first)
+		return first // the deadline has passed during that wait, and the run may go on
 	}
 	if reply.Err != nil || hasEnded(&reply) || waiting.Err() != nil && ctx.Err() == nil {
 		return reply
@@ -47,23 +47,6 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 	})
 	reply.Invocation = msg.InvocationID{} // of the Describe request
 	return reply
-}
-
-// joinLate returns the state of the run of a start whose time has ended during its wait. It begins no run: if none has
-// begun, it returns the reply that has ended the wait.
-func joinLate(ctx context.Context, send sender, start *msg.Request, waited msg.Reply) msg.Reply {
-	run := send(ctx, &msg.Request{
-		Operation: msg.OperationDescribe, Mode: msg.ModeWorkflow, Target: start.Target, Traceparent: start.Traceparent,
-	}).Workflow
-	if run == nil || run.Scheduled() || run.AwaitsPermit() {
-		return waited
-	}
-	join := *start // only a start finds out whether the run has the same input
-	join.Deadline = 0
-	if reply := send(ctx, &join); reply.Err == nil || !reply.Err.Retryable() && !ingress.IsUnsent(reply.Err) {
-		return reply
-	}
-	return waited
 }
 
 // mayHaveBegun reports whether an error, which may be nil, leaves the result of its request open.

@@ -15,34 +15,14 @@ import (
 var awaitedStart = client.Request{Operation: client.Start, Kind: "transfer", Key: "7", Wait: true}
 
 func TestStartThatWaitsUntilItsDeadlineNeverLooksUnsent(t *testing.T) {
-	running := msg.Reply{Found: true, Workflow: &msg.Workflow{Status: msg.WorkflowRunning}}
-	for name, c := range map[string]struct {
-		described, submitted msg.Reply
-		want                 string
-	}{
-		"its run has begun":         {running, running, `"status":"running"`},
-		"the run has another input": {running, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "another input")}, "another input"},
-		"there is no run":           {msg.Reply{Err: msg.NotFound("no run")}, running, "may still be processed"},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			door := openIngress(&partitions{answer: func(_ msg.Partition, command msg.Command) (msg.Reply, bool) {
-				if command.Request.Operation == msg.OperationSubmit {
-					return c.submitted, true
-				}
-				return c.described, !command.Request.Wait
-			}})
-			start := translate.Parsed{Request: awaitedStart, WaitMax: time.Minute}
-			start.Deadline = time.Now().Add(time.Second)
-			result, err := translate.Exchange(t.Context(), door, &start, time.Now)
-			got := string(result.Body)
-			if err != nil {
-				got = err.Message
-			}
-			if !strings.Contains(got, c.want) {
-				t.Errorf("%s: got %s, want %s", name, got, c.want)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		start := translate.Parsed{Request: awaitedStart, WaitMax: time.Minute}
+		start.Deadline = time.Now().Add(time.Second)
+		_, err := translate.Exchange(t.Context(), openIngress(never()), &start, time.Now)
+		if err == nil || err.Code != msg.CodeDeadlineExceeded || !strings.Contains(err.Message, "may still be processed") {
+			t.Errorf("got %v, want a passed deadline with an unknown result", err)
+		}
+	})
 }
 
 func TestStartWhoseCallerStopsWaitingHasAnUnknownResult(t *testing.T) {
