@@ -20,6 +20,7 @@ const (
 	wokenMin = 16 // for each partition, so that a load is worth its cost
 	// postponeFor is the time in which a postponed run can be written, and leave memory.
 	postponeFor = time.Second
+	postponeMax = 16 * time.Second // with a slow store
 	// dueSoon is the time before its work in which an instance stays in memory beside a backlog of its kind. Those
 	// due rows wake in the order of their times, so it would wait for all of the backlog.
 	dueSoon = 2 * time.Second
@@ -117,7 +118,17 @@ func (c *cache) postpone(i *instance) bool {
 		return false
 	}
 	c.wantBatch()
-	i.owned.postponed = c.timers.Arm(c.now.Add(postponeFor), func(p *Partition) {
+	c.postponeBy(i, postponeFor)
+	return true
+}
+
+// postponeBy arms the timer of a first turn. It doubles the wait of a run that the store has not written yet.
+func (c *cache) postponeBy(i *instance, wait time.Duration) {
+	i.owned.postponed = c.timers.Arm(c.now.Add(wait), func(p *Partition) {
+		if (i.unsaved || i.row.last > c.written) && wait < postponeMax && c.runs.opening[i.ref.Kind] >= c.backlogShare() {
+			c.postponeBy(i, 2*wait)
+			return
+		}
 		if i.isDue() {
 			p.startNext(i)
 		}
@@ -125,7 +136,6 @@ func (c *cache) postpone(i *instance) bool {
 			i.owned.postponed = nil
 		}
 	})
-	return true
 }
 
 // postponedUntil returns the time of a run's first turn, or 0 if that is not postponed.

@@ -39,3 +39,21 @@ func TestEndedAndSleepingRunsLeaveAmpleMemory(t *testing.T) {
 	r.saveAll()
 	wantText(t, "open runs, and ended ones in memory", fmt.Sprint(0, endedMax), r.stats().Workflows, r.stats().Cached)
 }
+
+func TestPostponedRunsWaitForASlowStore(t *testing.T) {
+	r, d := newRowsRig(t, Limits{})
+	r.holding[msg.HandlerRun], r.unverified = true, true
+	for n := range wokenMax + 10 {
+		d.stuck = n >= wokenMax
+		r.submitFlow(fmt.Sprint(n))
+	}
+	r.advance(2 * postponeFor)
+	d.stuck = false
+	r.saveAll()
+	wantText(t, "turns", fmt.Sprint(wokenMax), r.stats().Running)
+	r.finishHeld(msg.HandlerRun)
+	for range 10 {
+		r.advance(postponeMax)
+	}
+	wantText(t, "open runs", "0", r.stats().Workflows)
+}
