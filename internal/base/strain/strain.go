@@ -3,8 +3,8 @@
 //
 // Invariants:
 //
-//  1. The prediction is zero, unless goroutines of this process have kept another one waiting. A pause of the whole
-//     process predicts nothing.
+//  1. The prediction is zero, unless goroutines of this process have kept another one waiting, or many attempts have
+//     just begun. A pause of the whole process predicts nothing.
 //  2. It is at most Max, and ends a few seconds after the last long wait.
 package strain
 
@@ -32,6 +32,10 @@ const (
 	harmless = 3 * sliceMax
 	// margin allows for those hops, and for a wait that grows several times before the next look has ended.
 	margin = 6 * hops
+	// A burst is so many additional attempts for each processor between two looks. If they end their waits together and
+	// compute, nothing gives a warning. Most do not, so their prediction is short.
+	burstAttempts = 32
+	burstSilence  = 5 * time.Second
 	// memory bridges the gaps between the waves of work that begins in steps.
 	memory = 2 * time.Second
 )
@@ -43,7 +47,17 @@ func Watch(ctx context.Context, changed func(silence time.Duration)) {
 		return
 	}
 	defer latest.Store(0)
-	watch(ctx, look, func(silence time.Duration) {
+	before := attemptsEach()
+	predict := func() time.Duration {
+		running := attemptsEach()
+		isBurst := running-before >= burstAttempts
+		before = running
+		if isBurst && Predicted() <= burstSilence { // the look itself may already come too late
+			return burstSilence
+		}
+		return look()
+	}
+	watch(ctx, predict, func(silence time.Duration) {
 		latest.Store(int64(silence))
 		changed(silence)
 	})
@@ -77,6 +91,8 @@ var attempts atomic.Int64
 // CountAttempts adds to the number of running attempts of activities, which need not be exact.
 func CountAttempts(by int) { attempts.Add(int64(by)) }
 
+func attemptsEach() int { return int(attempts.Load()) / runtime.GOMAXPROCS(0) }
+
 // look lets all other goroutines run, and returns the prediction.
 func look() time.Duration {
 	samples := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
@@ -84,7 +100,7 @@ func look() time.Duration {
 	processors, began, used := runtime.GOMAXPROCS(0), time.Now(), processorTime()
 	runtime.Gosched()
 	wait := min(time.Since(began), 2*(processorTime()-used)/time.Duration(processors)) // other processes may have taken half
-	return silenceAfter(wait, int(samples[0].Value.Uint64())/processors, int(attempts.Load())/processors)
+	return silenceAfter(wait, int(samples[0].Value.Uint64())/processors, attemptsEach())
 }
 
 func processorTime() time.Duration {

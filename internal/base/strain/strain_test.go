@@ -68,3 +68,25 @@ func TestVirtualTimeIsRecognised(t *testing.T) {
 		}
 	})
 }
+
+func TestBurstOfAttemptsIsAnnouncedBeforeItComputes(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	defer attempts.Store(0)
+	var beginning sync.WaitGroup
+	beginning.Go(func() {
+		for ctx.Err() == nil {
+			CountAttempts(burstAttempts * runtime.GOMAXPROCS(0))
+			time.Sleep(lookEvery)
+		}
+	})
+	var got time.Duration
+	Watch(ctx, func(silence time.Duration) {
+		got = silence
+		cancel()
+	})
+	beginning.Wait()
+	if got != burstSilence {
+		t.Errorf("got %v, want %v", got, burstSilence)
+	}
+}
