@@ -132,6 +132,8 @@ func (t *turn) handleSeek(r *request) (any, *msg.Error) {
 	to := broker.Position{ID: b.ID, Next: next, Stamps: stamps}
 	if t.hasDistinctRecords() && len(at.Next) > 0 {
 		to.Past = at.Past.AfterSeek(at.Next[0])
+	} else {
+		to.Past = startOf(b, false).Past
 	}
 	t.moveTo(to)
 	return nil, nil

@@ -80,6 +80,19 @@ func TestPositionKeepsItsStampsUnlessASeekMovesIt(t *testing.T) {
 	}
 }
 
+func TestSeekBeforeTheFirstReadKeepsThePastOfTheTopic(t *testing.T) {
+	own := field.Map(fieldOwn)
+	own.Put(keyRule, []byte(`{"from":"main/in","to":"topic/out"}`))
+	state := msg.Snapshot{Exists: true, Root: payload(&root{Serial: 7}), Fields: field.ViewOf([]*field.Field{own})}
+	bounds := &broker.Bounds{ID: "t", First: []uint64{0}, End: []uint64{9}, Checked: []uint64{5}}
+	seek := &msg.Message{Target: sourceRef("s"), Handler: handlerSeek, Payload: jsonPayload(request{Bounds: bounds, To: Oldest})}
+	var next read
+	mustDecode(New(Config{}).Turn(t.Context(), &msg.Turn{State: state, Message: seek}).Tasks[0].Input.Body, &next)
+	if want := (broker.Past{End: 5}); next.At.Past != want {
+		t.Errorf("got %+v, want %+v", next.At.Past, want)
+	}
+}
+
 func TestShortageOfAnyPartitionCounts(t *testing.T) {
 	for short, want := range map[msg.Partition]bool{0: true, 2: true, 3: false} {
 		door := DoorFunc(func(_ context.Context, r *msg.Request) msg.Reply {
