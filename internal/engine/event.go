@@ -43,6 +43,7 @@ func (p *Partition) sendOrRaise(r *msg.Record, m *msg.Message, out *msg.Outgoing
 	to, ok, err := p.routeMessage(m, out)
 	switch {
 	case ok:
+		p.addBurstPlace(r, m)
 		p.channels.Send(r, m, to)
 	case !m.ReplyTo.IsZero():
 		replier{p, msg.ImpactNone}.send(r, m.Sender, &m.ReplyTo, &msg.Answer{Err: err}, m.Traceparent)

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/burst"
 )
 
 // This file serves the requests that get a run past a failure.
@@ -169,6 +170,7 @@ func (q request) beginning(i *instance) (cut rewind.Cut, err *msg.Error) {
 	case len(q.Payload.Body) > 0:
 		begin.Payload = q.Payload
 	}
+	begin.Headers = burst.Without(begin.Headers)
 	return rewind.Cut{Begin: []msg.Delivery{begin}}, nil
 }
 

@@ -180,7 +180,7 @@ func (k *ticketBook) writeTicket(r *msg.Record, i *instance, t msg.Ticket, note 
 	note.Affinity = k.locks.Affinity(i.ref.Kind)
 	note.Key, note.Priority, note.Activity, note.Confirm = t.Key, t.Priority, t.Activity, t.Unconfirmed
 	r.Tickets = append(r.Tickets, t)
-	k.tellQueue(r, &t, msg.QueueAsk, note)
+	k.tellQueue(r, &t, msg.QueueAsk, note, i.askHeaders(&note)...)
 }
 
 // writeEnd writes into a record that a ticket is deleted. It reports false if the record says so already.
@@ -209,10 +209,10 @@ func (k *ticketBook) useOf(t *ticket) msg.Note {
 }
 
 // tellQueue writes a message about a ticket of the record's instance into the record.
-func (k *ticketBook) tellQueue(r *msg.Record, t *msg.Ticket, handler string, note msg.Note) {
+func (k *ticketBook) tellQueue(r *msg.Record, t *msg.Ticket, handler string, note msg.Note, headers ...msg.Header) {
 	queue := msg.Ref{Namespace: r.Instance.Namespace, Kind: msg.QueueKind, Key: t.Queue}
 	note.Name = t.Name
-	k.channels.Send(r, &msg.Message{Kind: msg.MessageSend, Sender: r.Instance, Target: queue, Handler: handler, Payload: note.Payload()},
+	k.channels.Send(r, &msg.Message{Kind: msg.MessageSend, Sender: r.Instance, Target: queue, Handler: handler, Payload: note.Payload(), Headers: headers},
 		k.locks.Place(queue, ""))
 }
 

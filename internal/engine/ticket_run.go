@@ -80,6 +80,7 @@ func (in *input) awaitsOwnQueue(w *msg.Workflow, same bool) bool {
 // admitRun writes into a record that a run waits no longer.
 func (q permits) admitRun(r *msg.Record, w *msg.Workflow) {
 	w.Queued, w.Sent, w.GaveWay, w.Deadline, w.CodeVersion = false, false, false, 0, q.p.config.CodeVersion
+	dropBurstPlace(w)
 	q.p.sendReceipts(r, w)
 	r.Workflow = w
 }
@@ -159,6 +160,7 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 		w.Sent = w.Sent || a.Submitted && !slices.ContainsFunc(starts, func(s submitter) bool { return s.invocation == a.Invocation })
 		answers.Unidentify(a)
 	}
+	dropBurstPlace(&w)
 	if start := w.Begin[0]; w.Sent {
 		id := p.derivedInvocation(msg.FingerprintOf("refused", i.ref.String(), string(start.Payload.Body))) // a parent that tries again adds no letter
 		p.addDeadLetter(r, msg.DeadLetter{ID: id, Reason: err.Error(), Message: msg.Message{Kind: msg.MessageSend, Target: i.ref,

@@ -127,7 +127,7 @@ func (p *Partition) beginRun(in *input) {
 	lineage.Renewal, lineage.Superseded = msg.HeaderOf(m.Headers, msg.HeaderRenewal), supersedes(m)
 	i.inheritUndone(&lineage, m)
 	i.dropCarried(r)
-	start := msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload, Headers: i.kind.Carried.Of(m.Headers)}
+	start := msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload, Headers: i.kind.keptHeaders(m)}
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
 		Begin:      beginning(start, m.Cancelling),

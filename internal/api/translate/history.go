@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/burst"
 )
 
 // Statuses of a start whose run is not shown yet.
@@ -226,11 +227,12 @@ func deliveryOf(d *msg.Delivery) answer.Delivery {
 
 // carriedBy returns the carried headers of a delivery by their names, or nil.
 func carriedBy(d *msg.Delivery) map[string]string {
-	if len(d.Headers) == 0 {
+	carried := burst.Without(d.Headers)
+	if len(carried) == 0 {
 		return nil
 	}
-	values := make(map[string]string, len(d.Headers))
-	for _, h := range d.Headers {
+	values := make(map[string]string, len(carried))
+	for _, h := range carried {
 		values[h.Name] = h.Value
 	}
 	return values

@@ -205,6 +205,7 @@ type latest struct {
 	ID    string
 	First msg.Time // when the first of the tickets arrived that it has superseded
 	Held  bool     // it waits for a quiet key, and is not in order
+	Place string   // see burst.Header; may be empty
 }
 
 // Fields implements codec.Noun.
@@ -213,6 +214,7 @@ func (l *latest) Fields(v *codec.Visitor) {
 	v.Text(2, &l.ID)
 	v.Time(3, &l.First)
 	v.Bool(4, &l.Held)
+	v.Text(5, &l.Place)
 }
 
 // ticket is a ticket that waits.

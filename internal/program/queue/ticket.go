@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/burst"
 )
 
 // This file takes the messages of instances.
@@ -20,13 +21,18 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 	k, work := t.key(n.Key), cmp.Or(n.Work, n.Activity, t.Message.Sender.Kind)
 	limits := t.limitsOf(k)
 	fresh := !n.Again || invariant.Mutated(invariant.RefuseRetry)
-	debounced := fresh && limits.Debounce > 0 && t.mayDebounce(k, n)
+	place := msg.HeaderOf(t.Message.Headers, burst.Header)
+	debounced := fresh && limits.Debounce > 0 && t.mayDebounce(k, n, place)
 	if settled := t.work > 0 && t.chores > 0; settled && !debounced && k.Waiting == 0 && t.obstacle(k) == "" {
 		t.root.Sequence++                                                                  // each ticket takes a number
 		t.issuePermit(k, &limits, id, &ticket{Activity: n.Activity, Affinity: n.Affinity}) // no key is ready, so it passes none
 		return
 	}
 	older := slices.IndexFunc(k.Latest, func(l latest) bool { return debounced && l.Work == work })
+	if older >= 0 && burst.Compare(place, k.Latest[older].Place) < 0 { // a later start of its sender has overtaken it
+		t.send(id, n.Affinity, msg.PermitRefuse, msg.Note{Err: t.supersededError(k)})
+		return
+	}
 	if fresh && older < 0 && !n.Bounded {
 		if err := t.refusal(k, &limits, debounced); err != nil {
 			t.send(id, n.Affinity, msg.PermitRefuse, msg.Note{Err: err})
@@ -44,7 +50,7 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 			first = k.Latest[older].First
 			t.supersede(k, k.Latest[older].ID)
 		}
-		k.Asked, k.Latest = t.Now, append(k.Latest, latest{Work: work, ID: id, First: first, Held: true})
+		k.Asked, k.Latest = t.Now, append(k.Latest, latest{Work: work, ID: id, First: first, Held: true, Place: place})
 	} else {
 		t.order.put(w.place(k), []byte(id))
 	}
@@ -54,17 +60,20 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 	}
 }
 
-// latestMax bounds the different works of invocations that a debounce holds for one key, in about 8 KiB of its row.
+// latestMax bounds the different works of invocations that a debounce holds for one key, in about 12 KiB of its row.
 const latestMax = 64
 
 // mayDebounce reports whether a ticket takes part in the debounce of its key. One that does not is never lost.
-func (t *turn) mayDebounce(k *key, n *msg.Note) bool {
+func (t *turn) mayDebounce(k *key, n *msg.Note, place string) bool {
 	if n.Unique || n.Work == "" {
 		return !n.Unique
 	}
 	same := slices.IndexFunc(k.Latest, func(l latest) bool { return l.Work == n.Work })
 	if same < 0 {
 		return len(k.Latest) < latestMax
+	}
+	if burst.Compare(place, k.Latest[same].Place) != 0 {
+		return true
 	}
 	var waiting ticket
 	t.read(&t.tickets, k.Latest[same].ID, &waiting)
@@ -129,11 +138,14 @@ func (t *turn) supersede(k *key, id string) {
 	var w ticket
 	t.read(&t.tickets, id, &w)
 	t.withdraw(k, id, &w)
-	err := msg.Errorf(msg.CodeSuperseded, "newer work with the key %.100q has taken its place in queue %s", k.name, t.name())
+	t.send(id, w.Affinity, msg.PermitRefuse, msg.Note{Err: t.supersededError(k)})
+}
+
+func (t *turn) supersededError(k *key) *msg.Error {
 	if msg.IsServiceQueue(t.name()) { // the SDKs show a status and a message, but no code
-		err = msg.Errorf(msg.CodeSuperseded, "superseded by a newer invocation of the tenant %.100q in queue %s", k.name, t.name())
+		return msg.Errorf(msg.CodeSuperseded, "superseded by a newer invocation of the tenant %.100q in queue %s", k.name, t.name())
 	}
-	t.send(id, w.Affinity, msg.PermitRefuse, msg.Note{Err: err})
+	return msg.Errorf(msg.CodeSuperseded, "newer work with the key %.100q has taken its place in queue %s", k.name, t.name())
 }
 
 // withdraw ends the wait of a ticket. The caller refreshes its key.

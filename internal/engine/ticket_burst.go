@@ -1,0 +1,50 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/burst"
+)
+
+// This file takes the place of a start among those of its sender to the queue of its run: see package burst.
+
+// mayDebounce reports whether the runs of a kind can meet a debounce. An operator can add one at any time.
+func (k *kind) mayDebounce() bool { return k.isQueued() || k.isForeign() }
+
+// addBurstPlace gives the next message of a record its place, if it is a start that a debounce could replace.
+// A delayed start counts from its time, and an object starts only exclusive invocations.
+func (p *Partition) addBurstPlace(r *msg.Record, m *msg.Message) {
+	if m.Handler != msg.HandlerRun || m.NotBefore > p.now || m.Sender.Kind == objectKind {
+		return
+	}
+	if p.kinds[m.Target.Kind].mayDebounce() && p.config.Facts.rules().Unified() {
+		m.Headers = withHeader(m.Headers, burst.Header, burst.Place(m.Sender, p.now, p.index+1, len(r.Outbox)))
+	}
+}
+
+// keptHeaders returns the headers of a start that its run stores.
+func (k *kind) keptHeaders(start *msg.Message) []msg.Header {
+	carried := k.Carried.Of(start.Headers)
+	if !k.mayDebounce() {
+		return carried
+	}
+	return msg.Inherit(carried, burst.Only(start.Headers))
+}
+
+// askHeaders returns the headers of the message that asks for a ticket.
+func (i *instance) askHeaders(note *msg.Note) []msg.Header {
+	if note.Activity != "" || note.Again || note.Unique {
+		return nil
+	}
+	start, _ := i.firstDelivery()
+	return burst.Only(start.Headers)
+}
+
+// dropBurstPlace removes the place from a run that leaves its queue. Its code would take the place for a carried header.
+func dropBurstPlace(w *msg.Workflow) {
+	if len(w.Begin) > 0 && len(w.Begin[0].Headers) > 0 {
+		w.Begin = slices.Clone(w.Begin)
+		w.Begin[0].Headers = burst.Without(w.Begin[0].Headers)
+	}
+}

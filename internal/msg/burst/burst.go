@@ -1,0 +1,55 @@
+// Package burst orders the starts of one sender, for a debounce. Their runs are in different partitions, so their
+// tickets reach a queue in any order. See docs/adr/0184.
+//
+// Invariants:
+//
+//  1. Of two places of one sender, that of the later start is greater.
+//  2. Places of different senders have no order, because their clocks may differ.
+package burst
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Header has the place of a start: in its message, in the first delivery of its run, and in its msg.QueueAsk.
+// It needs msg.ReaderRules.
+const Header = ":burst"
+
+// senderDigits is the length of the sender's hash, with which a place begins.
+const senderDigits = 16
+
+// Place returns the place of a message in the outbox of a record. The time comes before the index, which is only
+// valid within one partition.
+func Place(sender msg.Ref, at msg.Time, record msg.Index, position int) string {
+	b := make([]byte, 0, 32)
+	b = binary.BigEndian.AppendUint64(b, uint64(msg.StarterOf(sender)))
+	b = binary.BigEndian.AppendUint64(b, uint64(at))
+	b = binary.BigEndian.AppendUint64(b, uint64(record))
+	b = binary.BigEndian.AppendUint32(b, uint32(position))
+	return hex.EncodeToString(b)
+}
+
+// Compare returns -1 if a was sent before b, and 1 if after it. It returns 0 if one is empty, or their senders differ.
+func Compare(a, b string) int {
+	if len(a) < senderDigits || !strings.HasPrefix(b, a[:senderDigits]) {
+		return 0
+	}
+	return strings.Compare(a, b)
+}
+
+// Only returns the header with the place, or nil.
+func Only(headers []msg.Header) []msg.Header { return msg.Carried{Header}.Of(headers) }
+
+// Without returns all other headers, or nil.
+func Without(headers []msg.Header) []msg.Header {
+	at := slices.IndexFunc(headers, func(h msg.Header) bool { return h.Name == Header })
+	if at < 0 {
+		return headers
+	}
+	return slices.Concat(headers[:at], headers[at+1:])
+}
