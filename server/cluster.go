@@ -86,7 +86,8 @@ func (b *clusterBackend) open(ctx context.Context) (_ running, _ *storage, err e
 	if b.files, err = s.config.Files.open(); err != nil {
 		return nil, nil, err
 	}
-	cluster, listener, err := b.joinFirst(ctx)
+	wait := &databaseWait{server: s, began: time.Now()}
+	cluster, listener, err := b.joinFirst(ctx, wait)
 	if err != nil {
 		return nil, nil, explain("join the cluster", err)
 	}
@@ -113,7 +114,7 @@ func (b *clusterBackend) open(ctx context.Context) (_ running, _ *storage, err e
 		Config:  config,
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
 		Cluster: cluster, Listener: listener, Rejoin: b.join, ConfirmReplies: s.config.ConfirmReplies, Observers: observers, Demand: s.meter,
-		Warm: warm, Bucket: bucket, BalanceWindow: window,
+		Warm: warm, Bucket: bucket, BalanceWindow: window, WaitToRetry: wait.pause,
 		Entered: func(n *node.ClusterNode) {
 			b.joined.Store(n)
 			s.gate.explain(n.Door().Ready)
@@ -240,31 +241,49 @@ const (
 )
 
 // joinFirst is join for the start of the node, which may come before that of the database.
-func (b *clusterBackend) joinFirst(ctx context.Context) (host.Cluster, net.Listener, error) {
-	s, began := b.server, time.Now()
-	limit := cmp.Or(s.config.DatabaseWait, DatabaseWaitDefault)
+func (b *clusterBackend) joinFirst(ctx context.Context, wait *databaseWait) (host.Cluster, net.Listener, error) {
+	s := b.server
 	s.gate.explain(func() error { return errors.New("the node is connecting to the database") })
 	b.waits = olderWait(s.config.Logger, func(reason error) {
-		began = time.Now() // the database answers
+		wait.began = time.Now() // the database answers
 		s.gate.explain(func() error { return reason })
 	})
 	defer func() { b.waits = nil }()
-	for logged := (time.Time{}); ; {
+	for {
 		cluster, listener, err := b.join(ctx)
-		switch {
-		case err == nil || limit < 0 || !isAway(err):
-			return cluster, listener, err
-		case time.Since(began) > limit:
-			return nil, nil, fmt.Errorf("no database within %v (--database-wait): %w", limit, err)
-		case time.Since(logged) > databaseLogEvery && ctx.Err() == nil:
-			logged = time.Now()
-			s.config.Logger.Warn("waiting for the database: start it, or check --cluster", "limit_ms", limit.Milliseconds(), "error", err)
+		if err == nil {
+			return cluster, listener, nil
 		}
-		s.gate.explain(func() error { return readiness.WithCause("the node waits for the database", err) })
-		if !retry.Sleep(ctx, databasePause) {
-			return nil, nil, ctx.Err()
+		if final := wait.pause(ctx, err); final != nil {
+			return nil, nil, final
 		}
 	}
+}
+
+// databaseWait applies Config.DatabaseWait to all steps of a start, up to the first beat.
+type databaseWait struct {
+	server        *Server
+	began, logged time.Time
+}
+
+// pause takes the error of an attempt, and waits until the next one is due. It returns an error if none should follow.
+func (w *databaseWait) pause(ctx context.Context, err error) error {
+	s := w.server
+	limit := cmp.Or(s.config.DatabaseWait, DatabaseWaitDefault)
+	switch {
+	case limit < 0 || !isAway(err):
+		return err
+	case time.Since(w.began) > limit:
+		return fmt.Errorf("no database within %v (--database-wait): %w", limit, err)
+	case time.Since(w.logged) > databaseLogEvery && ctx.Err() == nil:
+		w.logged = time.Now()
+		s.config.Logger.Warn("waiting for the database: start it, or check --cluster", "limit_ms", limit.Milliseconds(), "error", err)
+	}
+	s.gate.explain(func() error { return readiness.WithCause("the node waits for the database", err) })
+	if !retry.Sleep(ctx, databasePause) {
+		return ctx.Err()
+	}
+	return nil
 }
 
 // cannotConnectNow is the code of a PostgreSQL that is starting or stopping.

@@ -42,6 +42,10 @@ type ClusterConfig struct {
 	// node fails then.
 	Rejoin func(context.Context) (host.Cluster, net.Listener, error)
 
+	// WaitToRetry gets the error of each failed attempt to become a member at the start. It returns nil when Join should
+	// try again with Rejoin, or else the error for Join. Without it, there is one attempt.
+	WaitToRetry func(context.Context, error) error
+
 	// Warm fetches the files of a log group into a cache, up to a part of it, and returns when it is done. An error means
 	// that this node cannot read them now. It may be nil.
 	Warm func(ctx context.Context, group uint16, part float64) error
@@ -131,7 +135,7 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	}
 	n.clock.set(msg.TimeOf(time.Now()), time.Now()) // until the first beat
 	n.assemble()
-	if err := n.enter(ctx, c.Cluster, c.Listener); err != nil {
+	if err := n.enterFirst(ctx); err != nil {
 		return nil, err
 	}
 	n.startRejoining()

@@ -56,6 +56,28 @@ func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener 
 	return nil
 }
 
+// enterFirst is enter for the start of the node. The first beat needs a new connection, which a busy database may not
+// grant in time, although it has just admitted the node.
+func (n *ClusterNode) enterFirst(ctx context.Context) error {
+	err := n.enter(ctx, n.config.Cluster, n.config.Listener)
+	for err != nil && n.config.WaitToRetry != nil {
+		if final := n.config.WaitToRetry(ctx, err); final != nil {
+			return final
+		}
+		err = n.enterAgain(ctx)
+	}
+	return err
+}
+
+// enterAgain is enter under a new id.
+func (n *ClusterNode) enterAgain(ctx context.Context) error {
+	cluster, listener, err := n.config.Rejoin(ctx)
+	if err != nil {
+		return err
+	}
+	return n.enter(ctx, cluster, listener)
+}
+
 // exit ends the connections and goroutines of a membership, and stops the log groups that are
 // left. A second call does nothing.
 func (n *ClusterNode) exit() {
@@ -116,10 +138,7 @@ func (n *ClusterNode) rejoin(ctx context.Context) error {
 	n.relay.ForgetEpochs()
 	began := time.Now()
 	for logged := ""; ; n.relay.Expire() {
-		cluster, listener, err := n.config.Rejoin(ctx)
-		if err == nil {
-			err = n.enter(ctx, cluster, listener)
-		}
+		err := n.enterAgain(ctx)
 		if n.setBeatErr(err); err == nil || errors.Is(err, host.ErrIncompatible) {
 			return err
 		}
