@@ -146,7 +146,7 @@ func pendingWork(status *answer.Cluster) string {
 	for _, state := range []string{answer.StateVacant, answer.StateUnreachable, answer.StateLoading} {
 		var numbers []string
 		for _, g := range status.Groups {
-			if g.State == state {
+			if g.State == state && !isBeyondCut(status, &g) {
 				numbers = append(numbers, strconv.Itoa(g.Group))
 			}
 		}
@@ -161,6 +161,15 @@ func pendingWork(status *answer.Cluster) string {
 		parts = append(parts, fmt.Sprintf("moving log group %d from %s to %s, %d more after it", m.Group, m.From, m.To, len(status.Moves)-1))
 	}
 	return strings.Join(parts, "; ")
+}
+
+// isBeyondCut reports whether a log group is unreachable only because the responding node is cut off. It has its
+// proper owner then, and a command that waited for it would wait until the network is repaired.
+func isBeyondCut(status *answer.Cluster, g *answer.ClusterGroup) bool {
+	isCutOff := func(id string) bool {
+		return slices.ContainsFunc(status.Nodes, func(n answer.ClusterNode) bool { return n.ID == id && n.Unfit == "peers" })
+	}
+	return g.State == answer.StateUnreachable && isCutOff(status.Node) && !isCutOff(g.Owner)
 }
 
 // beatAgeWarning is the age of a beat at which a node has lost its lease.
@@ -190,8 +199,16 @@ func (c *commands) printCluster(ctx context.Context) error {
 	}
 	_ = table.Flush() // writes to memory
 	text.WriteString(fitnessNote(status.Nodes) + unconvertedNote(status) + filesNote(status.Files) + otherNodesNote(status) + lossNote(status.LostCommits))
-	fmt.Fprintf(&text, "\n%s\n", cmp.Or(pendingWork(status), "all log groups are served, and none has to move"))
+	fmt.Fprintf(&text, "\n%s\n", cmp.Or(pendingWork(status), settledNote(status)))
 	return c.print(text.Bytes())
+}
+
+// settledNote returns the last line of a status without pending work.
+func settledNote(status *answer.Cluster) string {
+	if slices.ContainsFunc(status.Groups, func(g answer.ClusterGroup) bool { return isBeyondCut(status, &g) }) {
+		return "no log group has to move; this node is cut off, so ask another one whether all are served"
+	}
+	return "all log groups are served, and none has to move"
 }
 
 // fitnessNote returns a paragraph about unfit nodes and lost links, if there are any.

@@ -32,3 +32,21 @@ func TestStatusSaysWhyANodeIsUnfit(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestCommandAtACutOffNodeWaitsOnlyForMoves(t *testing.T) {
+	for _, c := range []struct{ responder, owner, want string }{
+		{"a", "c", ""},
+		{"a", "b", "log group 0 is unreachable"},
+		{"c", "a", "log group 0 is unreachable"},
+		{"c", "d", "log group 0 is unreachable"},
+	} {
+		status := &answer.Cluster{
+			Node:   c.responder,
+			Nodes:  []answer.ClusterNode{{ID: "a", Unfit: "peers"}, {ID: "b", Unfit: "peers"}, {ID: "c"}, {ID: "d"}},
+			Groups: []answer.ClusterGroup{{Owner: c.owner, State: answer.StateUnreachable}},
+		}
+		if got := pendingWork(status); got != c.want {
+			t.Errorf("at node %s with owner %s: got %q, want %q", c.responder, c.owner, got, c.want)
+		}
+	}
+}
