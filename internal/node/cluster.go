@@ -85,6 +85,7 @@ type ClusterNode struct {
 	lease      lease
 	directory  atomic.Pointer[host.Directory] // of the last beat
 	buckets    bucketReports
+	unreached  []atomic.Int64 // by log group: the last msg.Time at which its owner was unreachable
 	failed     chan error
 	checking   chan struct{} // see group
 	compacting chan struct{} // see group
@@ -153,6 +154,7 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 func (n *ClusterNode) assemble() {
 	identity, description := n.config.Cluster.Identity(), n.config.Program.Describe()
 	n.config.Now = n.clock.now
+	n.unreached = make([]atomic.Int64, identity.Groups)
 	n.ledger = newLedger(n.config.Program, newSearch(n.config.Program, nil))
 	n.gate = n.config.newGate()
 	pool := n.config.activityConfig(n.ledger)
@@ -241,6 +243,7 @@ func (n *ClusterNode) beat() {
 
 // follow starts the tasks that follow from the directory.
 func (n *ClusterNode) follow(d *host.Directory) {
+	n.noteUnreachableOwners()
 	n.directory.Store(d)
 	n.mesh.Load().SetNodes(d.Nodes)
 	n.notify(func(o Observer) { o.Beat(d) })

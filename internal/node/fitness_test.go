@@ -8,7 +8,9 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -130,6 +132,29 @@ func TestNodeStaysReadyWhileAnUnreachableOneKeepsLogGroups(t *testing.T) {
 	livetest.Eventually(t, "the cut has lasted for seconds", func() bool { return strings.Contains(r.log.String(), "node cannot be reached") })
 	awaitReadiness(t, first.Door(), ready)
 	r.crash(last)
+}
+
+func TestTimeAtAnUnreachableOwnerDoesNotShortenATakeover(t *testing.T) {
+	fulltest.Drill(t)
+	t.Parallel()
+	const stuckAfter = 2 * time.Second // a log group may be vacant for twice as long
+	var barred atomic.Bool
+	r, links := newClusterRig(t), new(severable)
+	first := r.join(barredBy(&barred), func(c *node.ClusterConfig) { c.StuckAfter = stuckAfter })
+	last := r.join(links.use, withoutReports)
+	r.waitShares(2, 2)
+	barred.Store(true)
+	links.sever()
+	livetest.Eventually(t, "the cut has lasted for seconds", func() bool { return strings.Contains(r.log.String(), "node cannot be reached") })
+	owned := time.Now()
+	r.crash(last)
+	_ = last.storage.Member.Close() // as another node that buries it
+	awaitReadiness(t, first.Door(), "log groups wait")
+	if took := time.Since(owned); took < stuckAfter {
+		t.Errorf("got an unready node after %v, want at least %v", took, stuckAfter)
+	}
+	barred.Store(false)
+	awaitReadiness(t, first.Door(), ready)
 }
 
 func TestNodeThatAloneLacksTheDatabaseSendsItsCallersAway(t *testing.T) {

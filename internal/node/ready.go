@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
@@ -78,7 +79,8 @@ func (n *ClusterNode) unserved() error {
 		// A log group that no node can open passes from one to the next, so its present owner says nothing then.
 		isOwn := g.Owner == status.Node || g.State == answer.StateVacant || g.State == answer.StateLoading && openErr != nil
 		// Lost is also 0 for a group that has got its route since the first look.
-		if isOwn && time.Duration(n.now()-n.relay.Lost(number)) > n.config.takeoverMax(g.State) && slices.Contains(n.relay.Missing(), number) {
+		since := max(n.relay.Lost(number), msg.Time(n.unreached[number].Load()))
+		if isOwn && time.Duration(n.now()-since) > n.config.takeoverMax(g.State) && slices.Contains(n.relay.Missing(), number) {
 			lasting = append(lasting, number)
 		}
 	}
@@ -87,6 +89,21 @@ func (n *ClusterNode) unserved() error {
 	}
 	return readiness.WithCause(fmt.Sprintf("requests for %d of %d log groups wait; log group %d is %s",
 		len(lasting), len(status.Groups), lasting[0], status.Groups[lasting[0]].State), openErr)
+}
+
+// noteUnreachableOwners looks at the directory that is about to be replaced. A takeover begins only when such an owner has
+// lost its log group. If the time before counted, all nodes would become unready at that moment.
+func (n *ClusterNode) noteUnreachableOwners() {
+	d := n.directory.Load()
+	if d == nil {
+		return
+	}
+	self, _ := n.Identity()
+	for number, g := range d.Groups {
+		if g.Owner != (host.NodeID{}) && g.Owner != self && !n.mesh.Load().Connected(g.Owner) {
+			n.unreached[number].Store(int64(n.now()))
+		}
+	}
 }
 
 // takeoverMax returns how long a log group in a state may have no route while the node is ready. Much
