@@ -273,8 +273,8 @@ func ownAll(t *testing.T, address string, changes ...func(*Config)) []*writer {
 	return all
 }
 
-// strain lets all log groups write and read at once. Half of the frames are large.
-func strain(t *testing.T, all []*writer) {
+// burden lets all log groups write and read at once. Half of the frames are large.
+func burden(t *testing.T, all []*writer) {
 	t.Helper()
 	var running sync.WaitGroup
 	for n, w := range all {
@@ -297,7 +297,7 @@ func TestNodesShareALimitOfConnectionsOrSayBothNumbers(t *testing.T) {
 	d.run(t, `ALTER ROLE NAME CONNECTION LIMIT 12`)
 	var log journal
 	first, second := ownAll(t, d.url, log.set), ownAll(t, d.url+"schema=second", log.set)
-	strain(t, append(first, second...))
+	burden(t, append(first, second...))
 	if strings.Contains(log.String(), "too many") {
 		t.Errorf("two nodes have met the limit: %s", &log)
 	}

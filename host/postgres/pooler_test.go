@@ -45,7 +45,7 @@ func TestFourBusyNodesFitIntoTheDefaultPoolOfPgBouncer(t *testing.T) {
 	for _, schema := range []string{"a", "b", "c", "d"} {
 		all = append(all, ownAll(t, address+"&schema="+schema, log.set)...)
 	}
-	strain(t, all)
+	burden(t, all)
 	if strings.Contains(log.String(), "no free server connection") {
 		t.Errorf("the nodes have used up the pool: %s", &log)
 	}

@@ -24,7 +24,9 @@ func transferApp(int) program.Program {
 		}
 		return balance, err
 	}
-	both := func(keys []string) []holdfast.Ref { return []holdfast.Ref{accounts.Ref(keys[0]), accounts.Ref(keys[1])} }
+	both := func(keys []string) []holdfast.Ref {
+		return []holdfast.Ref{accounts.Ref(keys[0]), accounts.Ref(keys[1])}
+	}
 	return holdfast.NewApp("transfers", credit.Handle(doCredit), lockedTransfers.Handle(update).Locks(both)).Program()
 }
 
