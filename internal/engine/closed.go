@@ -31,11 +31,40 @@ const overduePause = time.Minute
 
 // awaitsStop reports whether the deadline of the activity's scope has passed, and the run has not had the turn for that.
 func (a activity) awaitsStop() bool {
-	if a.ScopeTimer == 0 {
-		return false
-	}
-	timer := a.i.reminder(strconv.FormatUint(uint64(a.ScopeTimer), 10))
+	timer := a.scopeTimer()
 	return timer != nil && timer.Due <= a.p.now
+}
+
+// scopeTimer returns the timer that stops the activity's scope, or nil.
+func (a activity) scopeTimer() *reminder {
+	if a.ScopeTimer == 0 {
+		return nil
+	}
+	return a.i.reminder(strconv.FormatUint(uint64(a.ScopeTimer), 10))
+}
+
+// racingTimersMax bounds the timers that each attempt examines. A run with more has one for each item of a fan-out,
+// so any of them stands for the others.
+const racingTimersMax = 8
+
+// neededBy returns msg.TaskRun.NeededBy. Only the code knows which timers it selects with an activity, so all count.
+func (a activity) neededBy() (first msg.Time) {
+	if a.i.owned.reminders.Len() == 0 || a.i.workflow() == nil || a.Silent {
+		return 0
+	}
+	if timer := a.scopeTimer(); timer != nil {
+		first = timer.Due
+	}
+	examined := 0
+	for timer := range a.i.owned.reminders.All() {
+		if timer.Due > a.p.now && (first == 0 || timer.Due < first) {
+			first = timer.Due
+		}
+		if examined++; examined == racingTimersMax {
+			break
+		}
+	}
+	return first
 }
 
 // closeActivities ends the closed ones among some activities that wait for an attempt. With recall, it ends the

@@ -140,7 +140,7 @@ func (a activity) scheduleAt(due msg.Time) {
 // perform requests an attempt, with a timeout that ends no later than the deadline
 // for all attempts.
 func (a activity) perform(index msg.Index) {
-	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited, FieldLog: a.p.checks.fields}
+	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited, NeededBy: a.neededBy(), FieldLog: a.p.checks.fields}
 	run.Task = a.Task
 	if len(a.Headers) > 0 {
 		run.Task.Headers = run.FieldLog.HeadersOf(&a.Task)

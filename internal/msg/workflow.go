@@ -483,6 +483,7 @@ type TaskRun struct {
 	Inherited bool      // it was due when its partition was recovered, so an earlier owner may have begun it
 	Unwanted  bool      // with Ticket: the task has ended. The runner does not begin the attempt, and interrupts one that it adopts
 	Recalled  bool      // EffectInterrupt: the task waits for the attempt, so the runner reports an outcome when the function has returned
+	NeededBy  Time      // a timer of its run may then end the wait for it; 0 means none. It is only a hint for pacing
 
 	FieldLog *FieldLog // of the log group; nil in a worker
 

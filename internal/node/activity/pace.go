@@ -3,6 +3,7 @@ package activity
 import (
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/pace"
 )
 
@@ -82,8 +83,13 @@ func (l *line) noteRun(a *attempt) {
 
 // isUrgent reports whether the next attempt could miss its deadline merely because its window has not grown yet.
 func (p *Pool) isUrgent(l *line) bool {
-	deadline := l.waiting.First().run.Task.Deadline
-	return deadline > 0 && !l.window.HasShrunk() && deadline.Std().Sub(p.config.Now()) < urgentWithin
+	run := l.waiting.First().run
+	return !l.window.HasShrunk() && (p.isNear(run.Task.Deadline) || p.isNear(run.NeededBy))
+}
+
+// isNear reports whether a deadline is set, and is less than urgentWithin away.
+func (p *Pool) isNear(deadline msg.Time) bool {
+	return deadline > 0 && deadline.Std().Sub(p.config.Now()) < urgentWithin
 }
 
 // watchLag looks until no line needs it, or the pool is closed.

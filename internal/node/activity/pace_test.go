@@ -120,6 +120,22 @@ func TestSlowStartCostsNoDeadline(t *testing.T) {
 	})
 }
 
+func TestSlowStartLosesNoRaceWithATimer(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		p := &processors{places: make(chan struct{}, 1)}
+		r := newRig(t, activity.Config{Lag: p.lag, Processors: 1}, map[string]function{"work": sleep(time.Second)})
+		runs := many(1, 400, "work")
+		for _, one := range runs {
+			one.NeededBy = msg.TimeOf(time.Now().Add(2 * time.Second))
+		}
+		r.submit(runs...)
+		r.wantNow(400, 0, 0)
+		time.Sleep(time.Minute)
+		r.trace()
+		r.end()
+	})
+}
+
 func many(first, count int, name string) (runs []*msg.TaskRun) {
 	for n := range count {
 		runs = append(runs, run(msg.StepNumber(first+n), name))
