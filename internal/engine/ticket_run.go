@@ -253,7 +253,12 @@ func (f runRecord) addPermits(o *msg.Outcome) {
 		return
 	}
 	add := func(out *msg.Outgoing, permits string) {
-		if permits != "" && out.Handler == msg.HandlerRun && f.p.kinds[out.Target.Kind].isWorkflow() {
+		if out.Target.Kind == objectKind { // it passes the headers on to the invocation
+			permits = servicePermits(permits)
+		} else if out.Handler != msg.HandlerRun || !f.p.kinds[out.Target.Kind].isWorkflow() {
+			return
+		}
+		if permits != "" {
 			out.Headers = withHeader(out.Headers, msg.HeaderPermits, permits)
 		}
 	}
@@ -261,7 +266,7 @@ func (f runRecord) addPermits(o *msg.Outcome) {
 	if o.Tail != nil {
 		add(o.Tail, permits) // the run releases its own
 	}
-	if t != nil && !msg.IsServiceQueue(t.Queue) { // a handler may call its own service: only a real deadlock fails
+	if t != nil {
 		permits += t.Queue + "/"
 	}
 	for n := range o.Steps {
@@ -274,6 +279,13 @@ func (f runRecord) addPermits(o *msg.Outcome) {
 			add(out, permits)
 		}
 	}
+}
+
+// servicePermits returns the limits of services from a list as in msg.Workflow.Permits. They refuse no start: a handler
+// may call its own service, and only a real deadlock fails.
+func servicePermits(permits string) string {
+	queues := strings.SplitAfter(permits, "/")
+	return strings.Join(slices.DeleteFunc(queues, func(queue string) bool { return !msg.IsServiceQueue(queue) }), "")
 }
 
 // holdsPermit reports whether a list as in msg.Workflow.Permits has a queue.

@@ -80,6 +80,9 @@ func (l *link) refresh() error {
 		return err
 	}
 	l.held = registry.Held{Queues: reply.Permits, Rules: reply.Rules}
+	if reply.Workflow != nil {
+		l.held.OfCallers = reply.Workflow.Permits
+	}
 	return l.cursor.Observe(reply)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
@@ -18,8 +19,9 @@ const LimitsMax = 1000
 
 // Held has the permits of an invocation.
 type Held struct {
-	Queues []string
-	Rules  msg.Rules // before msg.RulesUnified a run has one ticket, so the permit of a handler stands for both
+	Queues    []string
+	OfCallers string    // see msg.Workflow.Permits
+	Rules     msg.Rules // before msg.RulesUnified a run has one ticket, so the permit of a handler stands for both
 }
 
 // limitsOf returns the queues whose permits an invocation needs, in the order in which it takes them. A shared handler
@@ -50,6 +52,9 @@ func (f *Follower) MissingClaim(ctx context.Context, in *invoke.Input, held Held
 			return nil, err
 		}
 		limits = t.limitsOf(in)
+	}
+	if len(limits) == 2 && slices.Contains(strings.Split(held.OfCallers, "/"), limits[1]) {
+		limits = limits[:1] // callers may hold all permits of the service, so the callee runs under that of its own caller
 	}
 	switch missing := slices.IndexFunc(limits, func(name string) bool { return !slices.Contains(held.Queues, name) }); {
 	case missing < 0, missing == 1 && !held.Rules.Unified():

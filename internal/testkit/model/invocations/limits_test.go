@@ -69,8 +69,8 @@ func (o *observer) everSet(names ...string) bool {
 	return slices.ContainsFunc(o.settings, func(s setting) bool { return slices.ContainsFunc(names, s.node.Has) })
 }
 
-// holdPermits returns the holds of an attempt that begins: under the limit of its handler, and unless that is shared,
-// under that of its service.
+// holdPermits returns the holds of an attempt that begins: under the limit of its handler, and under that of its
+// service unless it is shared or may use the permit of a caller.
 func (o *observer) holdPermits(r *run) (holds []*hold) {
 	if r.node == nil {
 		return nil
@@ -78,7 +78,7 @@ func (o *observer) holdPermits(r *run) (holds []*hold) {
 	to := targetOf(r.node)
 	own := o.settingOf(queueOf(to.service + "/" + to.handler))
 	var whole setting
-	if !to.isShared() {
+	if mayBorrow := own.node != nil && o.isAwaitedBy(r, to.service); !to.isShared() && !mayBorrow {
 		whole = o.settingOf(queueOf(to.service))
 	}
 	if h := o.holdPermit(r, own); h != nil {
@@ -97,6 +97,15 @@ func (o *observer) holdPermits(r *run) (holds []*hold) {
 		holds = append(holds, h)
 	}
 	return holds
+}
+
+// isAwaitedBy reports whether a chain of calls leads from an invocation of a service to a run.
+func (o *observer) isAwaitedBy(r *run, service string) bool {
+	caller := o.runNamed(r.request.parent)
+	if r.node.Op != "call" || caller == nil || caller.node == nil {
+		return false
+	}
+	return targetOf(caller.node).service == service || o.isAwaitedBy(caller, service)
 }
 
 // lastHold returns the last hold of a run in a queue, or nil.
