@@ -99,7 +99,7 @@ func (c *conn) transact(ctx context.Context, queue func(*pgx.Batch)) error {
 	}
 	checksPolicies := c.hasPolicies.Load()
 	if checksPolicies {
-		batch.Queue(allowOpenPolicies)
+		batch.Queue(allowPolicies)
 	}
 	queue(batch)
 	batch.Queue("COMMIT")

@@ -3,6 +3,7 @@ package outbox
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,6 +47,7 @@ type reader struct {
 	next          uint64
 	mark          uint64 // of the row before next; 0: unknown
 	followsGap    bool   // that row is deleted, and earlier ones are not
+	warns         bool   // the last poll has found state.mayHide
 	past          broker.Past
 	sweepAt       time.Time // of the next sweep
 }
@@ -69,6 +71,7 @@ type state struct {
 	checked    uint64 // see noteChecked
 	kept       uint64 // the retention has deleted the offsets before it
 	complete   bool   // both tables have their primary keys
+	mayHide    bool   // see selectMayHide
 	waiting    bool   // some rows have no offset
 	mark       uint64 // of the row before the position; 0: there is none
 
@@ -94,6 +97,13 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 		}
 		if err == nil {
 			err = r.check(&s, rows)
+		}
+		if s.mayHide && errors.Is(err, broker.ErrPositionLost) { // if rows are only hidden, the source continues after the fix
+			return broker.Batch{}, fmt.Errorf("%w; or else %s", errHidden, err.Error())
+		}
+		if err == nil && s.mayHide != r.warns {
+			r.warns = s.mayHide
+			return r.take(nil, bytesMax), nil
 		}
 		if err == nil && r.skipGap(&s, rows, recordsMax) {
 			return r.take(nil, bytesMax), nil
@@ -137,6 +147,9 @@ func (r *reader) poll(ctx context.Context, recordsMax, bytesMax int) (s state, r
 			return err
 		})
 		b.Queue(selectComplete).QueryRow(func(found pgx.Row) error { return found.Scan(&s.complete, (*int64)(&s.cost)) })
+		if r.hasPolicies.Load() {
+			b.Queue(selectMayHide).QueryRow(func(found pgx.Row) error { return found.Scan(&s.mayHide) })
+		}
 		b.Queue(selectRows, r.topic, r.next, recordsMax, bytesMax).Query(func(found pgx.Rows) (err error) {
 			rows, err = pgx.CollectRows(found, scanRow)
 			return err
@@ -231,6 +244,9 @@ func (r *reader) take(rows []row, bytesMax int) (b broker.Batch) {
 	}
 	b.Next = []uint64{r.next}
 	b.Stamps = []uint64{r.mark}
+	if r.warns {
+		b.Warning = errHidden.Error()
+	}
 	return b
 }
 

@@ -91,7 +91,7 @@ type Traits struct {
 // Reader reads a topic, for one goroutine at a time. After an error it is only closed.
 type Reader interface {
 	// Read waits until the position moves: by records, by offsets without a record, or by a new
-	// partition or stamp. The batch has at most a number of records, whose Size is at most bytesMax in all; a
+	// partition, stamp or warning. The batch has at most a number of records, whose Size is at most bytesMax in all; a
 	// larger record comes alone. A reader holds a few MiB beside it, however long the topic is.
 	//
 	// A call confirms that the earlier batches are durable. The reader may then copy the position to the
@@ -173,6 +173,7 @@ type Batch struct {
 	Next    []uint64 // the position behind them, of all partitions
 	Stamps  []uint64 // of that position
 	Notice  string   // for the log; may be empty
+	Warning string   // the source shows it as a problem until the next batch, and continues
 }
 
 // Fields implements codec.Noun.
@@ -181,6 +182,7 @@ func (b *Batch) Fields(v *codec.Visitor) {
 	v.Numbers(2, &b.Next)
 	v.Numbers(1000, &b.Stamps)
 	v.Text(1001, &b.Notice)
+	v.Text(1819, &b.Warning)
 }
 
 // Record is a record of Kafka, a message of NATS, or the request of a webhook. It is stored.

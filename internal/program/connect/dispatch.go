@@ -190,6 +190,10 @@ func (t *turn) refused(records []broker.Record, of *sent, failure *msg.Error) {
 	if len(records) == 0 {
 		return
 	}
+	if sort == toWorkflow && t.isRepeat(&records[0], of.Address, failure) { // each start has its own receipt
+		t.buryRepeat(&records[0], of.Address, failure.Error())
+		return
+	}
 	if full := sort == toTopic && failure.Code == msg.CodeConflict || sort == toWorkflow && failure.Code == msg.CodeResourceExhausted; !full {
 		for n := range records {
 			t.bury(&records[n], of.Address, failure.Error())

@@ -110,9 +110,7 @@ func (t *turn) eraseLetters(matches matcher, result *erasure.Turn) {
 			result.Ambiguous = result.Ambiguous || !erases
 		}
 		if erases {
-			t.remove(fieldLetters, key)
-			t.LetterBytes -= uint64(len(value))
-			t.letters--
+			t.removeLetter(key, &l, len(value))
 			result.Count++
 		}
 		return true

@@ -14,15 +14,54 @@ import (
 // lettersShown bounds a page, beside batchBytesMax.
 const lettersShown = 100
 
-// bury makes a dead letter of a record. The log names the first one of a source that had none.
+// repeatsPerLetter bounds the letters of repeats, as a multiple of Limits.Letters: by default as many as may be open.
+const repeatsPerLetter = openMax / lettersMax
+
+// bury makes a dead letter of a record.
 func (t *turn) bury(r *broker.Record, to address, why string) {
-	why = msg.Shortened(topic.Reword(why, r.Value), reasonBytesMax)
-	encoded := codec.Append(nil, &letter{Record: *r, Reason: why, Time: t.Now, Address: to})
+	t.addLetter(&letter{Record: *r, Reason: why, Address: to})
+}
+
+// isRepeat reports whether a new row of an outbox was refused only because a run has its key and its input.
+func (t *turn) isRepeat(r *broker.Record, to address, failure *msg.Error) bool {
+	if !r.Distinct || !failure.Has(msg.CodeAlreadyExists) {
+		return false
+	}
+	kind, key := t.addresseeBy(to, r)
+	return msg.IsStartConflict(failure, msg.Ref{Kind: kind, Key: key})
+}
+
+// buryRepeat is bury for such a row. Programs may write those on purpose, to make sure that a run exists. So their
+// letters never stop the source: once they have used up their room, further ones are only logged and counted.
+func (t *turn) buryRepeat(r *broker.Record, to address, why string) {
+	if int(t.Repeats) >= repeatsPerLetter*t.program.config.Limits.Letters || t.LetterBytes >= letterBytesMax/2 {
+		t.Skipped++
+		t.report("record %s is skipped: it repeats the start of a run, and %d such records are dead letters", r.ID, t.Repeats)
+		return
+	}
+	t.Repeats++
+	t.addLetter(&letter{Record: *r, Reason: why, Address: to, Repeat: true})
+}
+
+// addLetter stores a letter. The log names the first one of a source that had none.
+func (t *turn) addLetter(l *letter) {
+	l.Reason = msg.Shortened(topic.Reword(l.Reason, l.Record.Value), reasonBytesMax)
+	l.Time = t.Now
+	encoded := codec.Append(nil, l)
 	if t.letters == 0 {
-		t.report("record %s is a dead letter: %s; holdfast source letters %s lists it and later ones", r.ID, why, t.name())
+		t.report("record %s is a dead letter: %s; holdfast source letters %s lists it and later ones", l.Record.ID, l.Reason, t.name())
 	}
 	t.Letter, t.LetterBytes, t.letters = t.Letter+1, t.LetterBytes+uint64(len(encoded)), t.letters+1
 	t.put(fieldLetters, numberKey(t.Letter), encoded)
+}
+
+func (t *turn) removeLetter(key string, l *letter, size int) {
+	t.remove(fieldLetters, key)
+	t.LetterBytes -= uint64(size)
+	t.letters--
+	if l.Repeat && t.Repeats > 0 { // a turn of release 0.5.0 drops the count
+		t.Repeats--
+	}
 }
 
 // eachLetter visits the letters of a request in order, up to a count and about batchBytesMax. It reports
@@ -71,9 +110,8 @@ func (t *turn) handleRemoveLetters(r *request) (any, *msg.Error) {
 	var records []broker.Record
 	var last uint64
 	more := t.eachLetter(r, batch, func(id uint64, l *letter, size int) {
-		t.remove(fieldLetters, numberKey(id))
+		t.removeLetter(numberKey(id), l, size)
 		records, last = append(records, l.Record), id
-		t.LetterBytes, t.letters = t.LetterBytes-uint64(size), t.letters-1
 	})
 	if redelivers && !t.hasRoom(len(records)+int(min(t.Reading, 1))*batch) { // a read in progress has its room
 		return nil, t.busy()

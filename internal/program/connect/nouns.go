@@ -18,8 +18,9 @@ type root struct {
 	Bytes       uint64 // of their batches
 	Letter      uint64 // last id of a dead letter
 	LetterBytes uint64
+	Repeats     uint64 // dead letters with Repeat
 	Taken       uint64 // records that have taken effect
-	Skipped     uint64 // tombstones, and events of other types
+	Skipped     uint64 // tombstones, events of other types, and repeats without room
 	Behind      uint64 // events that the entities of a log have announced, and that are not taken
 	Failures    uint32 // of reads, in a row
 	Refusals    uint32 // rounds of waiting records since the last success
@@ -28,6 +29,7 @@ type root struct {
 	Lost        bool   // the source cannot continue at its position
 	Retrying    bool   // the reminder for waiting records is set
 	Problem     string // of the last read
+	Warning     string // of the last batch
 	Refusal     string // why records wait
 }
 
@@ -45,6 +47,8 @@ func (r *root) Fields(v *codec.Visitor) {
 	v.Text(15, &r.Refusal)
 	codec.Number(v, 16, 32, &r.Window)
 	codec.Number(v, 17, 64, &r.Behind)
+	codec.Number(v, 1818, 64, &r.Repeats)
+	v.Text(1819, &r.Warning)
 }
 
 // address has the parts of a rule that decide whose a record is. Release 0.4.0 has stored none.
@@ -77,6 +81,7 @@ type letter struct {
 	Reason  string
 	Time    msg.Time
 	Address address // by which it was last sent or refused
+	Repeat  bool    // see turn.buryRepeat
 }
 
 // Fields implements codec.Noun.
@@ -85,6 +90,7 @@ func (l *letter) Fields(v *codec.Visitor) {
 	v.Text(2, &l.Reason)
 	v.Time(3, &l.Time)
 	l.Address.fields(v)
+	v.Bool(1818, &l.Repeat)
 }
 
 // read is the input of the activity and, with its results, the output.

@@ -142,7 +142,7 @@ func (t *turn) handleSeek(r *request) (any, *msg.Error) {
 func (t *turn) handleShow(*request) (any, *msg.Error) {
 	own := t.own()
 	s := Source{Name: t.name(), SourceRule: own.rule, Paused: t.Paused, Open: t.Open, Taken: t.Taken, Skipped: t.Skipped,
-		DeadLetters: t.letters, Problem: cmp.Or(t.twinProblem(), t.Problem, t.obstacle(), t.blocked()), TopicID: own.position.ID}
+		DeadLetters: t.letters, Problem: cmp.Or(t.twinProblem(), t.Problem, t.obstacle(), t.blocked(), t.Warning), TopicID: own.position.ID}
 	if own.rule.IsLog() {
 		s.Lag = new(t.Open + t.Behind)
 	}

@@ -151,7 +151,7 @@ func (t *turn) hasRoom(records int) bool {
 }
 
 func (t *turn) hasTooManyLetters() bool {
-	return t.letters >= t.program.config.Limits.Letters || t.LetterBytes >= letterBytesMax
+	return t.letters-int(t.Repeats) >= t.program.config.Limits.Letters || t.LetterBytes >= letterBytesMax
 }
 
 func (t *turn) startRead() {
@@ -232,6 +232,7 @@ func (t *turn) takeBatch(r *read, partitions int) {
 	if t.Problem = ""; !r.Probe { // a read may fail although its probe succeeds, and then needs longer pauses
 		t.Failures = 0
 	}
+	t.Warning = r.Batch.Warning
 	past := r.At.Past
 	if t.hasDistinctRecords() {
 		past.Note(r.Batch.Records)
