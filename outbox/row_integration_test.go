@@ -62,7 +62,7 @@ func TestErasureOfTheReferenceBlanksOnlyPassedRows(t *testing.T) {
 	r.add("a")
 	r.start()
 	r.wantEnrolled("a")
-	r.sweep("SELECT passed_position FROM holdfast_outbox_topics", 1)
+	r.sweep("SELECT passed_position FROM holdfast_outbox_topics WHERE topic = 'signups'", 1)
 	r.do("POST sources/signups/pause", "")
 	r.add("numbered")
 	r.await("sources/signups", `"lag":1`)

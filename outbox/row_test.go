@@ -21,7 +21,7 @@ func TestLockedUnreadRowsKeepTheirPlaceAndDelayNone(t *testing.T) {
 		r.start()
 		r.add("c")
 		r.wantEnrolled("a", "changed", "deleted", "shared", "b", "c")
-		r.sweep("SELECT passed_position FROM holdfast_outbox_topics", 6)
+		r.sweep("SELECT passed_position FROM holdfast_outbox_topics WHERE topic = 'signups'", 6)
 		must(r.T, commit())
 		r.sweep("SELECT count(copy_of) FROM holdfast_outbox", 0)
 		if rows, values := r.count("SELECT count(*) FROM holdfast_outbox"), r.count("SELECT count(value) FROM holdfast_outbox"); rows != 6 || values != 5 {
