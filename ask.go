@@ -156,11 +156,7 @@ func (s *RunStart) submit(c *ClientContext, asked *client.Request) error {
 	}
 	start.Key = asked.Key
 	start.Header = asked.Header
-	if asked.OnConflict == service.Renew {
-		start.OnConflict = service.Renew
-		start.IdempotencyKey = msg.StartKey(asked.Handler, asked.IdempotencyKey)
-		asked.OnConflict = ""
-	}
+	service.MoveRenew(asked, &start)
 	_, err := submit(c, start, s.err, nil)
 	if start.IdempotencyKey != "" && errors.Is(err, ErrUnprocessable) { // an earlier attempt has started it with another input
 		return nil

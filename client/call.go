@@ -205,7 +205,7 @@ func (to *call) setHeaders(r Request) error {
 		to.header.Set("Holdfast-Exact", "true")
 	}
 	for name, value := range r.Header {
-		if !isToken(name) || !plainText(value) {
+		if !isToken(name) || !isHeaderValue(value) {
 			return fmt.Errorf("header %q is not valid in HTTP: use letters, digits and hyphens in the name and no control characters in the value", name)
 		}
 		to.header.Set("X-Holdfast-Header-"+name, value)
@@ -215,6 +215,13 @@ func (to *call) setHeaders(r Request) error {
 
 func plainText(value string) bool {
 	return !strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r == 0x7f }) && strings.TrimSpace(value) == value
+}
+
+// isHeaderValue reports whether HTTP passes a value on unchanged. It must allow all that the server does, because the
+// requests of a worker inherit the headers of their run.
+func isHeaderValue(value string) bool {
+	isControl := func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }
+	return !strings.ContainsFunc(value, isControl) && strings.Trim(value, " \t") == value
 }
 
 func isToken(name string) bool {

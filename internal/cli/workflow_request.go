@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 )
 
 func (c *commands) workflowAsk() *cobra.Command {
@@ -61,6 +62,7 @@ func (c *commands) startFor(cmd *cobra.Command, asked *client.Request, input str
 	start := client.Request{Operation: client.Start, Kind: asked.Kind, Key: asked.Key, Body: body, Header: asked.Header}
 	if renews {
 		start.OnConflict = "renew"
+		start.Header = prelude.Mark(start.Header)
 		start.IdempotencyKey = msg.StartKey(asked.Handler, asked.IdempotencyKey)
 	}
 	_, err = c.invoke(cmd.Context(), start)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -124,6 +125,7 @@ func (c *call) startFor(p *translate.Parsed, renews bool) *msg.Error {
 	start.IdempotencyKey, start.Deadline = "", time.Time{}
 	if renews {
 		start.OnConflict = "renew"
+		start.Header = prelude.Mark(start.Header)
 		start.IdempotencyKey = msg.StartKey(p.Handler, p.IdempotencyKey)
 	}
 	_, err := translate.Exchange(c.r.Context(), c.door, &start, c.now)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -20,6 +21,9 @@ func (d *Door) settleHeaders(ctx context.Context, caller *access.Caller, r *msg.
 	for _, name := range d.carried {
 		isNamed := func(h msg.Header) bool { return h.Name == name }
 		if at := slices.IndexFunc(vouched, isNamed); at >= 0 {
+			if err := translate.CheckHeaderValue(name, vouched[at].Value); err != nil {
+				return err
+			}
 			r.Headers = msg.Inherit([]msg.Header{vouched[at]}, r.Headers)
 		} else if isEndUser && slices.ContainsFunc(r.Headers, isNamed) {
 			return msg.Errorf(msg.CodeDenied, "this caller may not set the carried header %s: leave it out", name)

@@ -109,8 +109,8 @@ func headersOf(header map[string]string) ([]msg.Header, *msg.Error) {
 		if !isToken(name) {
 			return nil, msg.Invalid("invalid header name %q: use letters, digits and !#$%%&'*+-.^_`|~", name)
 		}
-		if !isLine(value) {
-			return nil, msg.Invalid("the value of header %q has control characters or outer spaces", name)
+		if err := CheckHeaderValue(name, value); err != nil {
+			return nil, err
 		}
 		headers = append(headers, msg.Header{Name: strings.ToLower(name), Value: value})
 	}
@@ -118,6 +118,14 @@ func headersOf(header map[string]string) ([]msg.Header, *msg.Error) {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Value, b.Value))
 	})
 	return headers, nil
+}
+
+// CheckHeaderValue returns an error unless the value of a header is one line without outer spaces.
+func CheckHeaderValue(name, value string) *msg.Error {
+	if !isLine(value) {
+		return msg.Invalid("the value of header %q has control characters or outer spaces", name)
+	}
+	return nil
 }
 
 func isToken(name string) bool {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -82,7 +83,7 @@ func ReportDroppedHeaders(ctx context.Context, r *client.Request, carried msg.Ca
 		return
 	}
 	for name := range r.Header {
-		if !slices.Contains(carried, strings.ToLower(name)) {
+		if name != prelude.Header && !slices.Contains(carried, strings.ToLower(name)) {
 			reportIgnored(ctx, "Header", r.Kind+"/"+r.Handler, "a workflow reads only the carried headers of its start: name the header in Carry")
 		}
 	}

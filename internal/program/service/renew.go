@@ -3,6 +3,7 @@ package service
 import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 )
 
 // CheckConditions returns an error if a request has Renew or IfStarted where that cannot work. The request comes from a
@@ -17,6 +18,17 @@ func CheckConditions(r *client.Request, inTurn bool) *msg.Error {
 		return ErrDelayedCondition
 	}
 	return nil
+}
+
+// MoveRenew moves the policy Renew, if a request to a run has it, to the start that precedes the request.
+func MoveRenew(asked, start *client.Request) {
+	if asked.OnConflict != Renew {
+		return
+	}
+	asked.OnConflict = ""
+	start.OnConflict = Renew
+	start.IdempotencyKey = msg.StartKey(asked.Handler, asked.IdempotencyKey)
+	start.Header = prelude.Mark(start.Header)
 }
 
 // ErrDelayedCondition refuses a delayed request with Renew or IfStarted.
