@@ -69,6 +69,9 @@ func startOf(b *broker.Bounds, newest bool) broker.Position {
 	if len(b.Checked) > 0 {
 		start.Past.End = b.Checked[0]
 	}
+	if b.Unread > 0 {
+		start.Past.End = min(start.Past.End, b.Unread)
+	}
 	return start
 }
 

@@ -235,7 +235,7 @@ func (t *turn) takeBatch(r *read, partitions int) {
 	t.Warning = r.Batch.Warning
 	past := r.At.Past
 	if t.hasDistinctRecords() {
-		past.Note(r.Batch.Records)
+		past.Note(r.Batch.Records, t.Now)
 	}
 	if len(r.Batch.Records) == 0 || !invariant.Mutated(invariant.KeepPosition) || t.Serial%3 != 0 {
 		t.moveTo(broker.Position{ID: r.ID, Next: r.Batch.Next, Stamps: r.Batch.Stamps, Held: r.Held, Past: past})
