@@ -189,6 +189,7 @@ func (k *ticketBook) writeEnd(r *msg.Record, t *ticket) bool {
 		return false
 	}
 	t.endAt, r.Released = k.index+1, append(r.Released, t.Name)
+	k.retract(r, t)
 	return true
 }
 
@@ -230,7 +231,7 @@ func (q permits) receivePermit(m *msg.Message) {
 	note, err := msg.DecodeNote(m.Payload.Body)
 	invariant.Check(err == nil, "message of %s to %s: %v", m.Sender, m.Target, err)
 	switch t := i.ticket(note.Name); {
-	case t == nil:
+	case t == nil, t.First && t.Granted: // the queue of the service repeats its refusal for the second ticket
 		r := p.tickets.ticketRecord(m.Target)
 		r.Consumed = append(r.Consumed, m.ID)
 		p.commit(r)

@@ -103,7 +103,7 @@ func (q permits) armRunDeadline(t *ticket) {
 func (q permits) answerRun(t *ticket, m *msg.Message, note *msg.Note) {
 	p, i := q.p, q.i
 	p.queueInbox(i)
-	refused := func(r *msg.Record) { r.Consumed = append(r.Consumed, m.ID); p.tickets.writeEnd(r, t) }
+	refused := func(r *msg.Record) { r.Consumed = append(r.Consumed, m.ID); p.tickets.writeRefused(r, t, m.Sender) }
 	switch {
 	case m.Handler == msg.PermitRefuse && note.Err.Code == msg.CodeResourceExhausted && !msg.IsServiceQueue(t.Queue): // an invocation was accepted
 		q.refuseRun(note.Err, refused)
@@ -113,6 +113,7 @@ func (q permits) answerRun(t *ticket, m *msg.Message, note *msg.Note) {
 		q.giveWay(t, m)
 	default:
 		r, next := p.recordOf(i), t.Ticket
+		p.tickets.announce(r, i, t, note)
 		if next.Unconfirmed = false; m.Handler == msg.PermitGrant {
 			next.Granted, next.TellAfter = true, note.TellAfter
 			q.admitRun(r, new(*i.workflow()))

@@ -28,6 +28,13 @@ const (
 	QueueRelease = "release" // also withdraws a ticket that waits
 )
 
+// The handlers of a service's queue for an invocation that takes the permit of its handler first. The Note names that
+// first ticket, which the queue may then refuse. They need ReaderRules.
+const (
+	QueueAnnounce = "announce" // the Note is as for the QueueAsk that will follow
+	QueueRetract  = "retract"  // the first ticket has ended
+)
+
 // The handlers of a message of the kind MessagePermit, which a queue sends to an instance. The payload is a Note.
 const (
 	PermitAccept = "accept"
@@ -89,7 +96,7 @@ type Ticket struct {
 type Note struct {
 	Name TicketName
 
-	// QueueAsk.
+	// QueueAsk. The first answer to an invocation has Bounded, Work and Unique for its QueueAnnounce.
 	Key      string
 	Priority int64
 	Activity string // empty for a run, whose workflow is the kind of the sender

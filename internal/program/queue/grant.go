@@ -194,7 +194,7 @@ func (t *turn) endDebounce(k *key, limits *Limits) (next msg.Time) {
 		if w := new(ticket); l.Held && until > t.Now && limits.Debounce > 0 {
 			next = earlier(next, until)
 		} else if l.Held && t.read(&t.tickets, l.ID, w) {
-			t.order.put(w.place(k), []byte(l.ID))
+			t.putInOrder(k, l.ID, w)
 			l.Held = false
 		}
 	}

@@ -79,7 +79,7 @@ const (
 
 func (l *Limits) isBusy(u *usage) bool    { return l.Concurrency > 0 && u.Running >= l.Concurrency }
 func (l *Limits) isSpent(u *usage) bool   { return l.Rate > 0 && u.Counted >= l.Rate }
-func (l *Limits) isCrowded(u *usage) bool { return l.Backlog > 0 && u.Waiting >= l.Backlog }
+func (l *Limits) isCrowded(u *usage) bool { return l.Backlog > 0 && u.pending() >= l.Backlog }
 
 // Fields implements codec.Noun.
 func (l *Limits) Fields(v *codec.Visitor) {

@@ -91,7 +91,7 @@ func (t *turn) why(k *key, held bool) string {
 // oldestOf returns the time of a key's oldest ticket, which is held or the first of a priority.
 func (t *turn) oldestOf(k *key) (oldest msg.Time) {
 	for _, l := range k.Latest {
-		if w := new(ticket); t.read(&t.tickets, l.ID, w) {
+		if w := new(ticket); t.read(&t.tickets, l.ID, w) && !w.isAnnouncement() {
 			oldest = earlier(oldest, timeAt(w.Age))
 		}
 	}

@@ -56,6 +56,8 @@ var handlers = map[string]handler{
 	msg.QueueAsk:      forInstances((*turn).handleAsk),
 	msg.QueueBegan:    forInstances((*turn).handleBegan),
 	msg.QueueRelease:  forInstances((*turn).handleRelease),
+	msg.QueueAnnounce: forInstances((*turn).handleAnnounce),
+	msg.QueueRetract:  forInstances((*turn).handleRetract),
 	msg.QueueBlockers: {msg.ModeRead, (*turn).handleBlockers},
 	handlerKeep:       {msg.ModeUpdate, (*turn).handleKeep},
 	handlerWake:       {msg.ModeUpdate, (*turn).handleWake},

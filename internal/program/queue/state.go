@@ -100,7 +100,12 @@ type usage struct {
 	Running int
 	Waiting int
 	Counted int // against the rate: starts in the window, and permits whose start is not reported yet
+
+	Announced int // invocations that will ask once they have the permit of their handler
 }
+
+// pending returns the number of tickets that a backlog has accepted, and that have no permit.
+func (u *usage) pending() int { return u.Waiting + u.Announced }
 
 func (u *usage) visit(v *codec.Visitor) {
 	codec.Number(v, 1, 64, &u.Running)
@@ -122,6 +127,7 @@ func (r *root) Fields(v *codec.Visitor) {
 	codec.Number(v, 4, 64, &r.Sequence)
 	v.Time(5, &r.Wake)
 	v.Text(6, &r.Sweep)
+	codec.Number(v, 7, 64, &r.Announced)
 }
 
 // settings has the values that seldom change.
@@ -175,6 +181,7 @@ func (k *key) Fields(v *codec.Visitor) {
 	v.Time(9, &k.Asked)
 	codec.Repeated(v, 10, &k.Latest)
 	v.Sub(11, &k.Override)
+	codec.Number(v, 12, 64, &k.Announced)
 }
 
 func prefixOf(name string) string { return number(len(name)) + name }
@@ -217,10 +224,14 @@ func (l *latest) Fields(v *codec.Visitor) {
 	v.Text(5, &l.Place)
 }
 
-// ticket is a ticket that waits.
+// ticket is a ticket that waits, or an announcement.
 type ticket struct {
 	Key, Activity, Affinity string
 	Level, Age              string
+
+	First      string // of an announcement: the id of the invocation's ticket in the queue of its handler
+	Refusal    string // of an announcement that no longer counts: the message of its error
+	Superseded bool   // that error is of a debounce, and not of a backlog
 }
 
 // Fields implements codec.Noun.
@@ -230,6 +241,9 @@ func (t *ticket) Fields(v *codec.Visitor) {
 	v.Text(3, &t.Affinity)
 	v.Text(4, &t.Level)
 	v.Text(5, &t.Age)
+	v.Text(6, &t.First)
+	v.Text(7, &t.Refusal)
+	v.Bool(8, &t.Superseded)
 }
 
 // place returns the key of the ticket in order.

@@ -18,46 +18,88 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 	if _, granted := t.permits.get(id); granted || t.isWaiting(id) {
 		return
 	}
+	w := &ticket{Key: n.Key, Activity: n.Activity, Affinity: n.Affinity}
+	if !t.redeem(id, w, n) {
+		t.admit(id, w, n)
+	}
+	if n.Confirm && t.isWaiting(id) {
+		t.send(id, n.Affinity, msg.PermitAccept, msg.Note{})
+	}
+}
+
+// admit grants a new ticket, refuses it, or lets it wait. It also takes an announcement, which it never grants.
+func (t *turn) admit(id string, w *ticket, n *msg.Note) {
 	k, work := t.key(n.Key), cmp.Or(n.Work, n.Activity, t.Message.Sender.Kind)
 	limits := t.limitsOf(k)
 	fresh := !n.Again || invariant.Mutated(invariant.RefuseRetry)
 	place := msg.HeaderOf(t.Message.Headers, burst.Header)
 	debounced := fresh && limits.Debounce > 0 && t.mayDebounce(k, n, place)
-	if settled := t.work > 0 && t.chores > 0; settled && !debounced && k.Waiting == 0 && t.obstacle(k) == "" {
-		t.root.Sequence++                                                                  // each ticket takes a number
-		t.issuePermit(k, &limits, id, &ticket{Activity: n.Activity, Affinity: n.Affinity}) // no key is ready, so it passes none
+	if settled := t.work > 0 && t.chores > 0; settled && !debounced && !w.isAnnouncement() && k.Waiting == 0 && t.obstacle(k) == "" {
+		t.root.Sequence++                // each ticket takes a number
+		t.issuePermit(k, &limits, id, w) // no key is ready, so it passes none
 		return
 	}
 	older := slices.IndexFunc(k.Latest, func(l latest) bool { return debounced && l.Work == work })
 	if older >= 0 && burst.Compare(place, k.Latest[older].Place) < 0 { // a later start of its sender has overtaken it
-		t.send(id, n.Affinity, msg.PermitRefuse, msg.Note{Err: t.supersededError(k)})
+		t.refuse(id, w, t.supersededError(k))
 		return
 	}
 	if fresh && older < 0 && !n.Bounded {
 		if err := t.refusal(k, &limits, debounced); err != nil {
-			t.send(id, n.Affinity, msg.PermitRefuse, msg.Note{Err: err})
+			t.refuse(id, w, err)
 			return
 		}
 	}
-	w := &ticket{Key: n.Key, Activity: n.Activity, Affinity: n.Affinity, Level: number(^n.Priority), Age: t.stamp(cmp.Or(n.Since, t.Now))}
-	t.tickets.put(id, t.coder.Encode(w))
-	t.ages.put(w.Age, nil)
-	t.root.Waiting++
-	k.Waiting++
+	t.enter(k, id, w, n)
 	if debounced {
 		first := t.Now
+		n.Unique = true // for addTerms: two debounces at once could each keep the ticket that the other drops
 		if older >= 0 {
 			first = k.Latest[older].First
 			t.supersede(k, k.Latest[older].ID)
+			n.Bounded = true // for addTerms: a refusal would now lose both
 		}
 		k.Asked, k.Latest = t.Now, append(k.Latest, latest{Work: work, ID: id, First: first, Held: true, Place: place})
 	} else {
-		t.order.put(w.place(k), []byte(id))
+		t.putInOrder(k, id, w)
 	}
 	t.refresh(k)
-	if t.settle(); n.Confirm && t.isWaiting(id) {
-		t.send(id, n.Affinity, msg.PermitAccept, msg.Note{})
+	t.settle()
+}
+
+// enter begins the wait of a ticket, which is not yet in order. The caller refreshes its key.
+func (t *turn) enter(k *key, id string, w *ticket, n *msg.Note) {
+	w.Level = number(^n.Priority)
+	w.Age = t.stamp(cmp.Or(n.Since, t.Now))
+	t.tickets.put(id, t.coder.Encode(w))
+	if !w.isAnnouncement() {
+		t.ages.put(w.Age, nil)
 	}
+	t.root.count(w, 1)
+	k.count(w, 1)
+}
+
+func (u *usage) count(w *ticket, change int) {
+	if w.isAnnouncement() {
+		u.Announced += change
+	} else {
+		u.Waiting += change
+	}
+}
+
+// putInOrder lets a ticket get a permit, unless it is only announced.
+func (t *turn) putInOrder(k *key, id string, w *ticket) {
+	if !w.isAnnouncement() {
+		t.order.put(w.place(k), []byte(id))
+	}
+}
+
+// refuse sends the refusal of a ticket that is in no map.
+func (t *turn) refuse(id string, w *ticket, err *msg.Error) {
+	if w.isAnnouncement() {
+		t.keepRefusal(id, w, err)
+	}
+	t.send(cmp.Or(w.First, id), w.Affinity, msg.PermitRefuse, msg.Note{Err: err})
 }
 
 // latestMax bounds the different works of invocations that a debounce holds for one key, in about 12 KiB of its row.
@@ -102,21 +144,24 @@ func (t *turn) refusal(k *key, limits *Limits, debounced bool) *msg.Error {
 	t.refresh(k) // for starts that have expired
 	inTotal := t.room(&total, &t.root.usage, &t.starts, "")
 	inKey := min(inTotal, t.room(limits, &k.usage, &t.keyStarts, k.prefix))
+	passing := t.root.Announced // those that fit into the room would run, but for the limits of their handlers
 	if debounced {
 		inKey = 0
+		passing = 0
 	}
+	hasRoom := k.pending() < inKey && t.root.Announced < inTotal
 	if !behind {
-		inTotal = 0 // the limits of their keys hold all tickets
+		inTotal = min(inTotal, passing) // the limits of their keys hold all tickets
 	}
 	switch {
-	case limits.isCrowded(&usage{Waiting: k.Waiting - inKey}):
+	case limits.isCrowded(&usage{Waiting: k.pending() - inKey}):
 		return msg.Errorf(msg.CodeResourceExhausted, "the backlog of key %.100q in queue %s is full: %d tickets wait; try again later, or raise the limit",
-			k.name, t.name(), k.Waiting)
-	case k.Waiting < inKey || !total.isCrowded(&usage{Waiting: t.root.Waiting - inTotal}):
+			k.name, t.name(), k.pending())
+	case hasRoom || !total.isCrowded(&usage{Waiting: t.root.pending() - inTotal}):
 		return nil
 	}
 	return msg.Errorf(msg.CodeResourceExhausted, "the backlog of queue %s is full: %d tickets wait; try again later, or raise the limit",
-		t.name(), t.root.Waiting)
+		t.name(), t.root.pending())
 }
 
 // room returns the most grants that limits may allow now.
@@ -138,7 +183,7 @@ func (t *turn) supersede(k *key, id string) {
 	var w ticket
 	t.read(&t.tickets, id, &w)
 	t.withdraw(k, id, &w)
-	t.send(id, w.Affinity, msg.PermitRefuse, msg.Note{Err: t.supersededError(k)})
+	t.refuse(id, &w, t.supersededError(k))
 }
 
 func (t *turn) supersededError(k *key) *msg.Error {
@@ -157,8 +202,8 @@ func (t *turn) withdraw(k *key, id string, w *ticket) {
 		t.lanes.remove(lane)
 	}
 	k.Latest = slices.DeleteFunc(k.Latest, func(l latest) bool { return l.ID == id })
-	t.root.Waiting--
-	k.Waiting--
+	t.root.count(w, -1)
+	k.count(w, -1)
 }
 
 func (t *turn) handleBegan(id string, n *msg.Note) {

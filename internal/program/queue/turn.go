@@ -83,6 +83,7 @@ func (t *turn) handleWake() error {
 func (t *turn) send(id, affinity, handler string, note msg.Note) {
 	var holder msg.Ref
 	holder, note.Name = t.holderOf(id)
+	t.addTerms(holder, &note)
 	t.outcome.Sends = append(t.outcome.Sends,
 		msg.Outgoing{Kind: msg.MessagePermit, Target: holder, Affinity: affinity, Handler: handler, Payload: note.Payload()})
 }

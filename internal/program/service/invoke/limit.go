@@ -22,6 +22,9 @@ func Registry() msg.Ref { return msg.Ref{Kind: RegistryKind, Key: "all"} }
 // HeaderLimitKey has the limit key of an invocation, as the SDKs' clients send it.
 const HeaderLimitKey = "x-restate-limit-key"
 
+// headerSubject has the subject of an event, which for a record is its key by default.
+const headerSubject = "ce-subject"
+
 // The bounds of a tenant. The SDKs allow 36 and 73 bytes.
 const (
 	ScopeBytesMax    = msg.NameBytesMax
@@ -81,6 +84,7 @@ func (in *Input) Tenant() string {
 
 // Claim returns the claim of an invocation in the queue of a limit. Invocations do the same work if they have one handler
 // and one object. Runs of a workflow do so only if a tenant ties them together, as the key of a ticket does in Go.
+// Events and records with different subjects do so only if a limit key ties them together.
 func (in *Input) Claim(queue string, order msg.ClaimOrder) *msg.LimitClaim {
 	c := &msg.LimitClaim{Queue: queue, Tenant: in.Tenant(), Work: in.Handler, Bounded: in.Bounded, Order: order}
 	switch in.Sort {
@@ -90,6 +94,9 @@ func (in *Input) Claim(queue string, order msg.ClaimOrder) *msg.LimitClaim {
 		c.Unique = c.Tenant == ""
 	case SortShared: // the queue's records must not have a key that is erased later
 		c.Work = fmt.Sprintf("%x", msg.FingerprintOf(in.Handler, in.Object().Key))
+	}
+	if subject := msg.HeaderOf(in.Headers, headerSubject); subject != "" && in.LimitKey() == "" {
+		c.Work = fmt.Sprintf("%x", msg.FingerprintOf(c.Work, subject))
 	}
 	return c
 }

@@ -33,7 +33,7 @@ func TestDebounceKeepsTheLastRecordOfABatch(t *testing.T) {
 		}
 		s.setSource("orders", "service/Mail/send", `,"limit_key":"key"`)
 		time.Sleep(time.Minute)
-		s.crash() // before any of them has reached the debounce
+		s.crash() // before any of them has the permit of its handler
 		s.want("POST /v1/queues/service:Mail:send/resume", "^200")
 		time.Sleep(2 * time.Minute)
 		s.wantSource("orders", 0, burstInputs, 0)
