@@ -20,7 +20,7 @@ var _ prometheus.Collector = (*scheduleCollector)(nil)
 
 func newScheduleCollector(g *gate) *scheduleCollector {
 	return &scheduleCollector{gate: g, problem: prometheus.NewDesc("holdfast_schedule_problem",
-		"1 while the first schedule of a workflow or a handler has a problem, otherwise absent.", []string{"schedule"}, nil)}
+		"1 for the first schedule with a problem of each workflow or handler, otherwise absent.", []string{"schedule"}, nil)}
 }
 
 // Describe implements prometheus.Collector.

@@ -123,3 +123,18 @@ func TestErasureFindsTheScheduleOfAnObject(t *testing.T) {
 		s.want("POST /v1/erase/service-object/Cart%2Fada", `"left":\[\{[^}]*"kind":"service/Cart/ada/add","key":"tick"[^}]*\}\]`)
 	})
 }
+
+func TestOverviewFindsAHeldScheduleBehindAHealthyOne(t *testing.T) {
+	wide := holdfast.NewWorkflow[int, int]("bill").Handle(func(*holdfast.WorkflowContext, int) (int, error) { return 0, nil })
+	narrow := holdfast.NewWorkflow[int8, int]("bill").Handle(func(*holdfast.WorkflowContext, int8) (int, error) { return 0, nil })
+	inSite(t, holdfast.NewApp("shop", wide), func(s *site) {
+		for id, input := range map[string]string{"a": "1", "b": "300", "c": "300"} {
+			s.want("PUT /v1/schedules/bill/"+id+` {"every":"1h","input":`+input+"}", "^200")
+		}
+		s.wantNoProblem()
+		s.config.App = holdfast.NewApp("shop", narrow)
+		s.crash()
+		s.want("GET /v1/overview", `"connections":\[\{"type":"schedule","name":"bill b","problem":"it starts no run[^}]*\}\]`)
+		s.want("GET /metrics", `holdfast_schedule_problem\{schedule="bill b"\} 1`)
+	})
+}
