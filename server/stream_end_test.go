@@ -101,3 +101,29 @@ func TestStreamOfAFailedActivityLeavesNoKey(t *testing.T) {
 		return status == http.StatusOK && !strings.Contains(keys, "ada")
 	})
 }
+
+func TestStreamDropsTheValuesOfALostWorkerWhenTheRetryDoesNotOpenIt(t *testing.T) {
+	app := func(recite func(context.Context, string) (string, error)) *holdfast.App {
+		return holdfast.NewApp("recitals", verses.Options(holdfast.FeedOptions{}),
+			printJob.Handle(func(ctx *holdfast.WorkflowContext, key string) (string, error) { return printPage.Call(ctx, key) }),
+			printPage.Handle(recite, holdfast.Pool("printers")))
+	}
+	cached := func(context.Context, string) (string, error) { return "cached", nil }
+	s := serveApp(t, memoryConfig(t), app(cached))
+	written := make(chan error, 1)
+	stop := workFor(s, app(func(ctx context.Context, key string) (string, error) {
+		out := verses.Open(ctx, key)
+		written <- errors.Join(out.Write("lost"), out.Close())
+		<-ctx.Done() // a worker that stops reports no outcome
+		return "", ctx.Err()
+	}))
+	p := newPress(t)
+	p.submit(s, "a")
+	if err := <-written; err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	workFor(s, app(cached))
+	p.expect(s, "a", "cached")
+	livetest.Eventually(t, "an empty part", func() bool { return len(shownVerses(t, s, "a")) == 0 })
+}

@@ -13,6 +13,24 @@ import (
 type streamed struct {
 	opened    []msg.Opened
 	succeeded uint32 // see msg.Settlement
+	repeated  bool   // another execution of the attempt may have opened keys
+}
+
+// noWriter stands for a recorded execution that has not opened a key. No writer can have this name.
+const noWriter = "(none)"
+
+// recordStreams stores the keys that a running attempt opens. If its execution is lost, no outcome names them.
+func (a activity) recordStreams(opened []msg.Opened) {
+	if !a.p.config.Facts.rules().Unified() {
+		return
+	}
+	next := a.Task
+	a.streamed = &streamed{opened: opened}
+	next.Streams = a.streams()
+	a.streamed.opened = nil // only an outcome tells which writer counts
+	if len(next.Streams) > len(a.Streams) {
+		a.recordTask(next)
+	}
 }
 
 // noteStreams keeps the writers of an outcome until its record.
@@ -21,7 +39,7 @@ func (a activity) noteStreams(o *msg.TaskOutcome) {
 		return
 	}
 	a.p.hasStreams = true
-	a.streamed = &streamed{opened: o.Streams}
+	a.streamed = &streamed{opened: o.Streams, repeated: a.lost || a.streamed != nil}
 	if o.Err == nil {
 		a.streamed.succeeded = a.Attempt
 	}
@@ -74,6 +92,9 @@ func (a activity) settlement(key msg.Ref) *msg.Settlement {
 		return s
 	}
 	s.Succeeded = a.streamed.succeeded
+	if s.Succeeded > 0 && a.streamed.repeated { // the number of the attempt does not tell them apart
+		s.Writer = noWriter
+	}
 	for _, o := range a.streamed.opened {
 		if o.Key.Kind == key.Kind && o.Key.Key == key.Key {
 			s.Writer = o.Writer

@@ -53,6 +53,7 @@ const failuresKept = 16
 // setTask stores a task. It replaces the one with the same name. IsNew is false if only the
 // heartbeat of the current attempt has changed.
 func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
+	p.hasStreams = p.hasStreams || len(t.Streams) > 0
 	known := i.task(t.Name())
 	switch {
 	case known == nil:
@@ -65,7 +66,6 @@ func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
 		p.confirmOutcome(known)
 	}
 	entry = &task{Task: t}
-	p.hasStreams = p.hasStreams || len(t.Streams) > 0
 	i.ensureOwned().tasks.Put(t.Name(), entry)
 	return entry, true
 }
@@ -241,12 +241,14 @@ func (p *Partition) confirmOutcome(t *task) {
 	}
 }
 
-// stepHeartbeat records the detail that an attempt reports for the next one, or searches for a deadlock of its calls.
+// stepHeartbeat records the detail that an attempt reports for the next one or the streams that it opens, or searches for a deadlock of its calls.
 func (p *Partition) stepHeartbeat(c *msg.Command) {
 	switch a, ok := p.runningTask(c.Task); {
 	case !ok:
 	case c.Task.Calls != nil:
 		p.deadlocks.searchFromCalls(a, *c.Task.Calls)
+	case len(c.Task.Streams) > 0:
+		a.recordStreams(c.Task.Streams)
 	case !a.refuseDetail(c.Task.Output):
 		next := a.Task
 		next.Detail = c.Task.Output

@@ -69,8 +69,9 @@ type Job struct {
 	*Task
 	group    uint16
 	received msg.Time
-	began    msg.Time  // if state.Began
-	beat     *Progress // the last heartbeat; nil: none
+	began    msg.Time     // if state.Began
+	beat     *Progress    // the last heartbeat; nil: none
+	opened   []msg.Opened // the keys of streams that it has reported
 	state    Progress
 	started  bool
 	calling  bool // its function waits in calls
@@ -155,6 +156,7 @@ func (w *Worker) Reached(k remote.Claim, groups int, lease time.Duration) {
 	}
 	w.send(k.Group, report)
 	for _, j := range jobs {
+		w.sendOpened(j)
 		if j.beat != nil {
 			w.send(k.Group, j.beat)
 		}

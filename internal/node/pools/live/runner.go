@@ -145,9 +145,12 @@ func (r *Runner) note(do func()) {
 }
 
 func (r *Runner) heartbeat(j *pools.Job, o *msg.TaskOutcome) {
-	if o.Calls != nil {
+	switch {
+	case o.Calls != nil:
 		r.worker.ReportCalls(j, *o.Calls)
-	} else {
+	case len(o.Streams) > 0:
+		r.worker.ReportStream(j, o.Streams[0])
+	default:
 		r.worker.Heartbeat(j, o.Output)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // Writer is the writer of a stream, which ends with its execution.
@@ -49,4 +50,16 @@ func (s *streams) finish() []msg.Opened {
 		w.Finish()
 	}
 	return opened
+}
+
+// streamWatcher is a program.CallWatcher that can tell a task of a stream before the outcome.
+type streamWatcher interface {
+	WatchStream(attempt msg.Party, o msg.Opened)
+}
+
+// ReportStream tells the task of the execution that runs in ctx of a key, in case that execution is lost.
+func ReportStream(ctx context.Context, o msg.Opened) {
+	if w, ok := program.CallWatcherOf(ctx).(streamWatcher); ok && msg.ValidKey(o.Key.Key) == nil {
+		w.WatchStream(Of(ctx).TaskRun("").Party(), o)
+	}
 }
