@@ -177,11 +177,14 @@ func (k *ticketBook) concernsTickets(r *msg.Record) bool {
 // writeTicket writes a new ticket and its message into a record. The record has to be the next one.
 func (k *ticketBook) writeTicket(r *msg.Record, i *instance, t msg.Ticket, note msg.Note) {
 	t.Name = msg.TicketName{Run: k.index + 1, Step: msg.StepNumber(len(r.Tickets))}
-	note.Affinity = k.locks.Affinity(i.ref.Kind)
+	note.Affinity = k.affinityOf(i)
 	note.Key, note.Priority, note.Activity, note.Confirm = t.Key, t.Priority, t.Activity, t.Unconfirmed
 	r.Tickets = append(r.Tickets, t)
 	k.tellQueue(r, &t, msg.QueueAsk, note, i.askHeaders(&note)...)
 }
+
+// affinityOf returns msg.Note.Affinity for an instance.
+func (k *ticketBook) affinityOf(i *instance) string { return k.locks.Affinity(i.ref.Kind) }
 
 // writeEnd writes into a record that a ticket is deleted. It reports false if the record says so already.
 func (k *ticketBook) writeEnd(r *msg.Record, t *ticket) bool {

@@ -17,7 +17,7 @@ func (k *ticketBook) announce(r *msg.Record, i *instance, t *ticket, answer *msg
 	if !t.First || !t.Unconfirmed {
 		return
 	}
-	note := msg.Note{Key: t.Key, Affinity: k.locks.Affinity(i.ref.Kind), Since: i.workflow().StartedAt,
+	note := msg.Note{Key: t.Key, Affinity: k.affinityOf(i), Since: i.workflow().StartedAt,
 		Bounded: answer.Bounded, Work: answer.Work, Unique: answer.Unique || answer.Work == ""}
 	k.tellQueue(r, t.atService(), msg.QueueAnnounce, note, i.askHeaders(&note)...)
 }

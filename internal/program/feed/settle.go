@@ -10,7 +10,7 @@ import (
 // This file ends the parts of a stream with their activities, and its keys with their pieces (docs/adr/0185).
 
 // quietMax is the time for which a key without pieces waits for the writers of its open parts. A part stays
-// open if its task has never heard of the key. A writer that is still alive fails, and is retried.
+// open if its task has not stored the key. A writer that is still alive fails, and is retried.
 const quietMax = 7 * 24 * time.Hour
 
 // handleSettle closes a part to all writers, and empties it unless readers have the recorded execution.
