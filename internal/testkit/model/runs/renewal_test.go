@@ -21,21 +21,6 @@ var (
 	nudge = holdfast.NewSignal[bool](chat, "nudge")
 )
 
-// chatState is the state of a run, and of its twin.
-type chatState struct {
-	Input      int // the line that has started the run
-	Tenant     string
-	Heard      int
-	terminated bool
-}
-
-func (s *chatState) String() string {
-	if s.terminated {
-		return holdfast.ErrCancelled.Code
-	}
-	return fmt.Sprintf("input %d, tenant %s, %d messages", s.Input, s.Tenant, s.Heard)
-}
-
 func chatApp(context.Context) *holdfast.App {
 	return holdfast.NewApp("chat", holdfast.Carry("tenant"), chat.Handle(func(ctx flow, in int) (string, error) {
 		state := &chatState{Input: in}
@@ -65,17 +50,13 @@ func chatApp(context.Context) *holdfast.App {
 // caller does the actions of a case.
 type caller struct {
 	*site
+	chatTwin
 	requests []*script.Node
 	atEnd    []func() // await the results of starts
-
-	// The twin.
-	hasRun   bool
-	open     *chatState         // nil if no run is open
-	accepted map[int]*chatState // by line: the run of a start, or its state after a request
 }
 
 func converse(s *site) history {
-	c := &caller{site: s, accepted: map[int]*chatState{}}
+	c := &caller{site: s, chatTwin: chatTwin{accepted: map[int]*chatState{}}}
 	c.start(chatApp)
 	defer c.crash()
 	for _, n := range s.root.Body {
@@ -139,36 +120,6 @@ func (c *caller) send(n *script.Node, line int) {
 	case "nudge":
 		c.compare(line, "", nudge.Submit(c.client, firstID, true, holdfast.IfStarted(), key, tenant), c.refusal(want))
 	}
-}
-
-func (c *caller) refusal(accepted *chatState) string {
-	switch {
-	case accepted != nil:
-		return ""
-	case c.hasRun:
-		return holdfast.ErrConflict.Code
-	}
-	return holdfast.ErrNotFound.Code
-}
-
-// predict applies a request to the twin. It returns nil if the request is refused.
-func (c *caller) predict(n *script.Node) *chatState {
-	if known := c.accepted[n.Line]; known != nil || n.Op == "nudge" && c.open == nil {
-		return known
-	}
-	if c.open == nil {
-		c.open = &chatState{Input: n.Line, Tenant: strconv.Itoa(n.Line)}
-		c.hasRun = true
-	}
-	c.accepted[n.Line] = c.open
-	if n.Op != "open" {
-		c.open.Heard++
-		c.accepted[n.Line] = new(*c.open)
-	}
-	if n.Has("last") {
-		c.open = nil
-	}
-	return c.accepted[n.Line]
 }
 
 func (c *caller) compare(line int, got string, err error, want string) {
