@@ -41,7 +41,7 @@ func (p *Pool) newLine(name string, limit int, remote bool) *line {
 // keepsPace reports whether the processors have room for another attempt of a line. The caller holds the lock.
 func (p *Pool) keepsPace(l *line) bool {
 	running := l.running.Len()
-	if !l.paced || p.isHarmless(l) && l.window.HasRoom(running) {
+	if !l.paced || l.window.IsFew(running) && l.window.HasRoom(running) {
 		return true
 	}
 	now := time.Since(p.pacer.origin)
@@ -57,11 +57,6 @@ func (p *Pool) keepsPace(l *line) bool {
 		go p.watchLag()
 	}
 	return (l.window.HasRoom(running) || p.isUrgent(l)) && now-p.pacer.lookedAt < lookOverdue
-}
-
-// isHarmless reports whether a line needs no watching. The first attempts of several long lines count together.
-func (p *Pool) isHarmless(l *line) bool {
-	return l.window.IsFew(p.running) || l.window.IsFew(l.running.Len()+l.waiting.Len()-1) || l.running.Len() == 0
 }
 
 // computing returns the number of running attempts if they seem to compute, and otherwise 0.

@@ -36,7 +36,7 @@ func TestSeveralActivitiesThatComputeKeepTheLagShort(t *testing.T) {
 			}
 			r := newRig(t, activity.Config{Lag: p.lag, Processors: 1}, functions)
 			r.Submit(runs)
-			time.Sleep(5 * time.Second) // unlike Go, the model begins the first attempts of all windows in one instant
+			time.Sleep(5 * time.Second) // each activity first fills a window of its own
 			before := p.timeAbove(250 * time.Millisecond)
 			r.Submit(many(100_000, attempts, "wait"))
 			open.Wait()
