@@ -34,7 +34,9 @@ func (c *cache) shelve(i *instance) {
 	i.owned.unshelve()
 	switch {
 	case i.workflow() != nil && i.workflow().Status.Ended():
-		c.putOnShelf(i, shelfName{i.ref.Kind, true}, c.shareOf(endedMax))
+		if !c.whole { // until then, a new key needs no read
+			c.putOnShelf(i, shelfName{i.ref.Kind, true}, c.shareOf(endedMax))
+		}
 	case i.postponedUntil() > 0 && c.page == nil:
 		c.dropIfIdle(i)
 	case i.row.due > c.now && i.row.due != msg.Never && i.row.bytes <= sleeperBytesMax:
