@@ -258,6 +258,7 @@ func (q permits) recoverTickets() {
 		switch {
 		case t.isOfRun():
 			q.armRunDeadline(t)
+			q.p.tickets.armKept(q.i)
 		case t.Granted && t.task == nil && invariant.Mutated(invariant.ForgetPermits):
 			t.inUse = true
 		case t.Granted:

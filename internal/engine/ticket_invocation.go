@@ -1,6 +1,10 @@
 package engine
 
-import "github.com/holdfast-io/holdfast/internal/msg"
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
 
 // This file gets the permits for an invocation of a service with a limit. Only an attempt can read the limits, so it
 // ends with a claim in place of calling the service. The run then waits like any queued run, and its first turn after
@@ -80,6 +84,41 @@ func (a activity) askForInvocation(claim *msg.LimitClaim) {
 	w.Queued = true
 	r.Workflow = &w
 	a.endIn(r, nil)
+	p.tickets.armKept(i)
+}
+
+// keepRateFor is the time for which an invocation keeps a start of its handler's rate while it waits for its service.
+const keepRateFor = 5 * time.Second
+
+// keptUntil returns the time at which an invocation gives such a start back, or 0. The holder of the service's permit may
+// need it for a callee, and no search for deadlocks sees a rate. A repeated wait grows with the age, so that one succeeds.
+func (i *instance) keptUntil() msg.Time {
+	kept := i.keptTicket()
+	if kept == nil || kept.TellAfter == 0 || i.runTicket().Granted {
+		return 0
+	}
+	if kept.Again {
+		return i.touched.Add(max(keepRateFor, time.Duration(i.touched-i.workflow().StartedAt)))
+	}
+	return i.touched.Add(keepRateFor)
+}
+
+// armKept arms the timer of keptUntil, if there is such a time. The invocation asks again when its service has room.
+func (k *ticketBook) armKept(i *instance) {
+	kept := i.keptTicket()
+	if kept == nil {
+		return
+	}
+	k.timers.Disarm(kept.timer)
+	kept.timer = nil
+	if due := i.keptUntil(); due > 0 {
+		kept.timer = k.timers.Arm(due, func(*Partition) {
+			kept.timer = nil
+			r := k.ticketRecord(i.ref)
+			k.writeRelease(r, kept)
+			k.log.commit(r)
+		})
+	}
 }
 
 // makeWayFor releases the permits that an invocation must not hold while it waits for a claim: all take that of the

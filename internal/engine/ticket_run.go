@@ -122,6 +122,7 @@ func (q permits) answerRun(t *ticket, m *msg.Message, note *msg.Note) {
 		}
 		r.Consumed, r.Tickets = append(r.Consumed, m.ID), append(r.Tickets, next)
 		p.commit(r)
+		p.tickets.armKept(i)
 	}
 	p.startNext(i)
 }
