@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -11,16 +12,25 @@ import (
 
 type headersKey struct{}
 
+// hasHeaders saves a process that never sets a header the search through the context of each call.
+var hasHeaders atomic.Bool
+
 // WithHeaders returns a context with carried headers, which replace those of its parent that have the same names.
 func WithHeaders(ctx context.Context, headers []msg.Header) context.Context {
 	if len(headers) == 0 {
 		return ctx
+	}
+	if !hasHeaders.Load() { // a store would make all processors fetch it again
+		hasHeaders.Store(true)
 	}
 	return context.WithValue(ctx, headersKey{}, msg.Inherit(headers, Headers(ctx)))
 }
 
 // Headers returns the carried headers of a context, also empty ones. The caller must not change them.
 func Headers(ctx context.Context) []msg.Header {
+	if !hasHeaders.Load() {
+		return nil
+	}
 	headers, _ := ctx.Value(headersKey{}).([]msg.Header)
 	return headers
 }

@@ -302,7 +302,7 @@ func (p *Pool) run(e *executor) {
 			p.config.Done(t, Withdrawn(t), false)
 			continue
 		}
-		if p.hasExpired(t) {
+		if t.Message.Deadline > 0 && p.hasExpired(t) {
 			p.config.Done(t, expired(t), false)
 			continue
 		}

@@ -66,6 +66,7 @@ type kindQueue struct {
 	class  class // whose turn it is
 	taken  int   // from that class
 	pushed uint
+	reads  uint
 }
 
 type queued struct {
@@ -87,13 +88,22 @@ func (q *queue) of(kind string) *kindQueue {
 	return k
 }
 
+// samplesRead reports whether an open gate hears of the next read. Reads are so short that counting all would slow them.
+func (k *kindQueue) samplesRead() bool {
+	k.reads++
+	return k.reads%timedEvery == 0
+}
+
 // push adds a turn. Unless later is nil, the gate may keep the turn, and give it to later.
 func (q *queue) push(t *msg.Turn, later pace.Executors) {
 	k, c := q.of(t.Message.Target.Kind), classOf(t)
 	if later == nil {
 		q.held--
 	}
-	entry := queued{turn: t, inlet: k.inlet.Of(t)}
+	entry := queued{turn: t}
+	if t.Mode != msg.ModeRead || !q.gate.IsOpen() || k.samplesRead() {
+		entry.inlet = k.inlet.Of(t)
+	}
 	if entry.inlet != nil {
 		if c == backlog && later != nil && entry.inlet.Hold(later, t) {
 			q.held++

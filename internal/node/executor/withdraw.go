@@ -23,11 +23,11 @@ func Withdrawn(t *msg.Turn) *msg.Outcome {
 	return &msg.Outcome{Run: t.Run, Fault: "the turn was withdrawn", Passing: true}
 }
 
-// hasExpired reports whether the deadline of a call has passed while its turn was waiting. The calls that come
+// hasExpired reports whether a turn with a deadline is a call that has waited beyond it. The calls that come
 // before the gate closes would otherwise keep the executors busy long after their callers have left.
 func (p *Pool) hasExpired(t *msg.Turn) bool {
 	m := t.Message
-	return m.Deadline > 0 && m.Kind == msg.MessageCall && t.Mode == msg.ModeUpdate &&
+	return m.Kind == msg.MessageCall && t.Mode == msg.ModeUpdate &&
 		p.config.Clock != nil && p.config.Clock.Now() > m.Deadline
 }
 
