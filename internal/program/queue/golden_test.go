@@ -26,6 +26,20 @@ func TestStoredFormStays(t *testing.T) {
 	r.next()
 	r.do(HandlerPause, Request{})
 	r.ask(msg.Note{Key: "c", Priority: 2})
+	r.wantStored(t, "testdata/state.txt")
+}
+
+func TestStoredFormOfSecondPermitsAndAnnouncementsStays(t *testing.T) {
+	r := newRig(Options{Total: Limits{Concurrency: 1}})
+	r.ask(msg.Note{Key: "a", Second: true})
+	r.ask(msg.Note{Key: "a", Second: true})
+	r.tell(msg.QueueAnnounce, r.nextID(), msg.Note{Key: "a", Affinity: "site", Work: "send"})
+	r.wantStored(t, "testdata/state-of-two-limits.txt")
+}
+
+// wantStored compares the state of the queue with a golden file.
+func (r *rig) wantStored(t *testing.T, file string) {
+	t.Helper()
 	var got strings.Builder
 	fmt.Fprintf(&got, "root %x\n", r.snapshot.Root.Body)
 	for _, f := range r.view.Fields {
@@ -34,7 +48,7 @@ func TestStoredFormStays(t *testing.T) {
 			return true
 		})
 	}
-	if want, err := os.ReadFile("testdata/state.txt"); got.String() != string(want) {
+	if want, err := os.ReadFile(file); got.String() != string(want) {
 		t.Errorf("got the state\n%swant that of the golden file (%v)", got.String(), err)
 	}
 }
