@@ -21,6 +21,22 @@ func TestRevisionsAreTheLastOnesWithinTheirLimits(t *testing.T) {
 	}
 }
 
+func TestRevisionsFitTheMemoryOfTheirPartition(t *testing.T) {
+	target := msg.Ref{Kind: "a", Key: "b"}
+	root := msg.Payload{Body: make([]byte, 4<<10)}
+	for stateBytes, want := range map[int]int{0: 3, 1 << 20: 9, 1 << 30: 17} {
+		var table Revisions
+		for index := range msg.Index(100) {
+			table.Add(&msg.Record{Instance: target, Index: index}, root, root)
+		}
+		table.Fit(stateBytes)
+		table.Add(&msg.Record{Instance: target, Index: 100}, root, root)
+		if got := table.Of(target, 100); len(got) != want || got[0].Version != 100 {
+			t.Errorf("%d bytes for state: got %d revisions, want the last %d", stateBytes, len(got), want)
+		}
+	}
+}
+
 type waiter struct{ msg.Waiter }
 
 func TestWatchersLeaveNothingBehind(t *testing.T) {
