@@ -61,14 +61,11 @@ func (a *account) reminderName(ref msg.Ref, name string) string {
 	return fmt.Sprintf("reminder %s of %s", name, ref)
 }
 
-// firingTime is the time for which a timer of a cluster is still awaited after it is due, because its node may not have fired it yet.
-const firingTime = time.Second
-
 // awaitsTimer reports whether Config.AwaitsTimers keeps the world going for a timer that is due up to a time of its clock.
 func (w *World) awaitsTimer(end time.Duration) bool {
 	passed := w.now()
-	if len(w.machines) > 1 {
-		passed = passed.Add(-firingTime)
+	for g := range w.groups { // a node whose clock is behind is idle, although its timer is due
+		passed = min(passed, g.now())
 	}
 	return w.config.AwaitsTimers && slices.ContainsFunc(w.watch.account.timers(), func(t timedWork) bool {
 		return !t.repeats && t.due > passed && time.Duration(t.due-w.now()) <= end-w.clock
