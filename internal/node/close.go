@@ -18,7 +18,9 @@ import (
 func (g *group) close(ctx, work context.Context) error {
 	g.check.close()
 	g.builds.close()
+	g.workers.BeginStop()
 	unfinished := g.activities.Close(work)
+	g.awaitUnrepeatable(work)
 	g.waitForRest(ctx) // the result of an activity becomes durable when its workflow receives it
 	g.workers.Close()
 	g.executors.FinishSteps(work)
@@ -31,6 +33,15 @@ func (g *group) close(ctx, work context.Context) error {
 		g.saver.Last(g.loops)
 	}
 	return unfinished
+}
+
+// awaitUnrepeatable waits for the attempts on workers that run at most once. Other attempts there can be repeated if
+// no owner adopts them in time.
+func (g *group) awaitUnrepeatable(ctx context.Context) {
+	if !waitUntil(ctx, func() bool { return g.workers.Unrepeatable() == 0 }) {
+		g.config.Logger.Warn("activities with AtMostOnce are still running on workers: their outcomes become unknown "+
+			"unless a server takes over within --worker-lease", "attempts", g.workers.Unrepeatable())
+	}
 }
 
 // stop ends the loops and the committer.

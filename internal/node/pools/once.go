@@ -56,6 +56,22 @@ func (s *seat) returnConsents() {
 // isUsedUp reports whether an attempt runs at most once, and this owner or an earlier one has let it begin.
 func (a *attempt) isUsedUp() bool { return a.asked || a.run.Task.Once == msg.OnceBegun }
 
+// BeginStop leaves the waiting tasks that run at most once to the next owner. That may come only after the
+// lease of the workers, so the outcome of a task that began now could be lost.
+func (g *Group) BeginStop() { g.stopping = true }
+
+// Unrepeatable returns the number of attempts at workers that run at most once, and have no outcome yet.
+func (g *Group) Unrepeatable() (count int) {
+	for _, s := range g.seats {
+		for _, token := range slices.Sorted(maps.Keys(s.held)) {
+			if a := s.held[token].attempt; a != nil && !a.silent && a.isUsedUp() {
+				count++
+			}
+		}
+	}
+	return count
+}
+
 // endWith is end with a final error as the outcome.
 func (a *attempt) endWith(err *msg.Error, began bool, ago time.Duration) {
 	o := a.run.Failed(err)

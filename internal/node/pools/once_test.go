@@ -61,6 +61,24 @@ func TestTaskThatRunsAtMostOnceIsSentOnlyWithAConsent(t *testing.T) {
 	}
 }
 
+func TestStoppingOwnerAwaitsBegunTasksAndBeginsNoOthers(t *testing.T) {
+	r := newRig(1, 1)
+	for _, key := range []string{"x", "y"} {
+		run := attemptOf("a", key)
+		run.Task.SetAtMostOnce()
+		r.submit(0, run)
+	}
+	r.groups[0].BeginStop()
+	r.consent()
+	r.settle()
+	during := r.groups[0].Unrepeatable()
+	r.finish()
+	if after := r.groups[0].Unrepeatable(); during != 1 || after != 0 {
+		t.Errorf("got %d unrepeatable attempts and then %d, want 1 and 0", during, after)
+	}
+	r.expect(t, "0s ask; 0s start x")
+}
+
 func TestBegunTaskThatNoWorkerReportsHasAnUnknownOutcome(t *testing.T) {
 	r := newRig(1, 1)
 	run := attemptOf("a", "x")

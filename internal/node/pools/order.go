@@ -27,7 +27,7 @@ func (g *Group) dispatch() {
 // next returns the attempt for a free slot with its seat, or nil.
 func (g *Group) next() (next *attempt, to *seat) {
 	consider := func(a *attempt) {
-		if a == nil || g.gathers && a.run.Ticket != nil || next != nil && cmp.Or(cmp.Compare(*a.turn(), *next.turn()), cmp.Compare(a.order, next.order)) > 0 {
+		if a == nil || g.holdsBack(a) || next != nil && cmp.Or(cmp.Compare(*a.turn(), *next.turn()), cmp.Compare(a.order, next.order)) > 0 {
 			return
 		}
 		if s := g.choose(a); s != nil && !g.isOutranked(a) {
@@ -41,6 +41,11 @@ func (g *Group) next() (next *attempt, to *seat) {
 		}
 	}
 	return next, to
+}
+
+// holdsBack reports whether an attempt waits although a slot may be free.
+func (g *Group) holdsBack(a *attempt) bool {
+	return g.gathers && a.run.Ticket != nil || g.stopping && a.run.Task.Once != 0
 }
 
 // turn returns the Table.order of the last assignment to the work that has its turns together with the attempt.

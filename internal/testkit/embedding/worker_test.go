@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
@@ -153,13 +154,35 @@ func TestKilledWorkerRepeatsNothingAndLosesItsKeys(t *testing.T) {
 	fulltest.Drill(t)
 	t.Parallel()
 	address := livetest.FreeAddress(t)
-	options := []server.Option{inDirectory(t.TempDir()), func(c *server.Config) { c.Listen = address }}
+	options := []server.Option{inDirectory(t.TempDir()), func(c *server.Config) {
+		c.Listen = address
+		c.ShutdownTimeout = 10 * time.Second // the stop waits in vain for the busy worker
+	}}
 	r := newRig(t).start(keyedApp(), options...)
 	newFleet(t, r).check(r, func() *rig {
 		r.stop()
 		return r.start(keyedApp(), options...)
 	})
 }
+
+func TestStoppingServerStoresTheOutcomeOfAWorker(t *testing.T) {
+	fulltest.Drill(t)
+	t.Parallel()
+	data := inDirectory(t.TempDir())
+	r := newRig(t).start(keyedApp(), data, onLoopback, func(c *server.Config) { c.ShutdownTimeout = time.Minute })
+	f := newFleet(t, r)
+	f.occupy(r, 0, "one")
+	time.AfterFunc(2*time.Second, func() { close(f.release) })
+	r.stop()
+	for _, kill := range f.kill {
+		kill()
+	}
+	r.start(new(bank).app(callsWorkWithID), data)
+	matches(t, codeOf(job.Result(r.c, "slow-one")), "^[abc]$")
+	equal(t, codeOf(job.Result(r.c, "behind-one")), "behind-one")
+}
+
+var callsWorkWithID = job.Handle(func(ctx flow, _ string) (string, error) { return work.Call(ctx, ctx.ID()) })
 
 func TestKilledWorkerOfAClusterRepeatsNothingAndLosesItsKeys(t *testing.T) {
 	fulltest.Drill(t)
