@@ -28,7 +28,8 @@ func TestCheckRunsTheProgramOfTheApplication(t *testing.T) {
 		{"cluster import --app " + program + " --cluster u --data d --groups 2", "cluster import --json=false --cluster=u --data=d --encryption-keys= --groups=2 --partitions=0", 0},
 		{"cluster export --app " + program + " --cluster u --data broken --json", "cluster export --json=true --cluster=u --data=broken --encryption-keys= --partitions=0", 1},
 		{"cluster export --data d", "--cluster", 2},
-		{"repartition --app " + program + " --data d --to e --partitions 3", "repartition --json=false --data=d --encryption-keys= --partitions=3 --to=e", 0},
+		{"repartition --app " + program + " --data d --to e --partitions 3", "repartition --json=false --data=d --encryption-keys= --partitions=3 --to=e", 1},
+		{"repartition --app " + program + " --to e --data " + t.TempDir(), "has ended without moving", 1},
 		{"repartition --data d", "--to", 2},
 		{"workflow check --app " + program + ".none", "no such file", 1},
 	} {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
+	"github.com/holdfast-io/holdfast/internal/store/transfer"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -65,7 +66,7 @@ func (c *commands) repartition() *cobra.Command {
 		Args:    positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if app != "" {
-				return c.transferWith(cmd.Context(), app, set, "repartition")
+				return c.repartitionWith(cmd.Context(), app, set, r.DataDir)
 			}
 			r.JSON = c.json
 			return r.Run(cmd.Context(), nil, c.process.Stdout, c.process.Stderr)
@@ -74,6 +75,22 @@ func (c *commands) repartition() *cobra.Command {
 	cmd.Flags().AddGoFlagSet(set)
 	cmd.Flags().StringVar(&app, "app", "", affinitiesHelp)
 	return local(cmd)
+}
+
+// repartitionWith lets a program move a directory. It checks the result, because a program that ignores its arguments
+// may succeed too, and the next server would then start on an empty directory.
+func (c *commands) repartitionWith(ctx context.Context, app string, set *flag.FlagSet, dir string) error {
+	if err := c.transferWith(ctx, app, set, "repartition"); err != nil {
+		return err
+	}
+	moved, err := transfer.IsMoved(ctx, dir)
+	if err != nil {
+		return fmt.Errorf("check that %s has moved the data: %w", app, err)
+	}
+	if !moved {
+		return fmt.Errorf("%s has ended without moving %s: give --app a program that calls server.Main", app, dir)
+	}
+	return nil
 }
 
 // transferWith runs a command of an application's program, with the flags of a set.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
@@ -41,6 +42,19 @@ func BetweenDirectories(ctx context.Context, from, to string, c Config) (r Repor
 	c.Target = backup.Successor{Site: target, From: from}
 	c.Groups = 1
 	return Run(ctx, c)
+}
+
+// IsMoved reports whether a data directory is marked as moved.
+func IsMoved(ctx context.Context, dir string) (bool, error) {
+	if err := checkSource(dir); err != nil {
+		return false, err
+	}
+	site, err := embedded.OpenSite(embedded.Config{Dir: dir})
+	if err != nil {
+		return false, err
+	}
+	t, err := site.Transfer(ctx)
+	return t.Stage == host.StageMoved, errors.Join(err, site.Close())
 }
 
 // checkSource returns an error if a directory is missing, or belongs to a replica. The copy of a replica may
