@@ -137,7 +137,7 @@ func (r *Replica) startNode(listener net.Listener) (err error) {
 	system := replica.NewSystem(r.newMachine, func(m *machine, do func(*machine)) { do(m) })
 	r.node, err = live.Start(system, live.Config{
 		Self: r.label.id, Peers: r.peers, Dir: filepath.Join(r.config.Dir, raftName), Log: r.config.disk,
-		Listener: listener, Dial: r.config.Dial, Accept: r.accept, Introductions: true, Logger: r.config.Logger,
+		Listener: listener, Dial: r.config.Dial, Accept: r.accept, Introductions: true, DropStale: true, Logger: r.config.Logger,
 	}, func(struct{}) {})
 	if err != nil {
 		_ = listener.Close()

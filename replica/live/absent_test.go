@@ -4,14 +4,31 @@ package live
 
 import (
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-func TestPeerThatReturnsGetsNoOldMessages(t *testing.T) {
+// Protocols such as Bracha's broadcast send each message once.
+func TestPeerThatReturnsGetsItsMessages(t *testing.T) {
 	c := &cluster{t: t}
 	second := c.config(2, 1)
 	n1, n2 := c.start(c.config(1, 2)), c.start(second)
+	n1.wantOutage(2, "<nil>")
+	c.ports.Delete(address(2))
+	must(0, n2.Close())
+	n1.wantOutage(2, "no such host")
+	n1.send(2, "old")
+	time.Sleep(2 * dialPauseMax) // DropStale would drop the message in this time
+	second.Log = c.config(2).Log
+	c.start(second).want("n1: old")
+}
+
+func TestPeerThatReturnsGetsNoOldMessagesWithDropStale(t *testing.T) {
+	c := &cluster{t: t}
+	first, second := c.config(1, 2), c.config(2, 1)
+	first.DropStale = true
+	n1, n2 := c.start(first), c.start(second)
 	n1.wantOutage(2, "<nil>")
 	c.ports.Delete(address(2))
 	must(0, n2.Close())

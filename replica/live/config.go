@@ -38,6 +38,9 @@ type Config struct {
 	// change needs it: a node that was down may not know the new leader. Leave it off if
 	// nodes may lie.
 	Introductions bool
+	// DropStale drops the messages for a peer whose connection has been broken for over a second. It
+	// suits a system that repeats its messages, such as raft. By default they wait for the peer.
+	DropStale bool
 
 	// Dir is the directory for the keys and the log. Start creates it.
 	Dir string

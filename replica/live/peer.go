@@ -129,13 +129,13 @@ func (p *peer) keepConnected() {
 	}
 }
 
-// noteOutage notes why there is no connection. If the outage lasts, it drops the queue of a peer that has gone, which
-// would take the old messages for new ones when it returns. One that has not started yet keeps its messages.
+// noteOutage notes why there is no connection. If the outage lasts, it applies Config.DropStale.
+// A peer that has not started yet keeps its messages.
 func (p *peer) noteOutage(reason error, lasts bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.err = reason
-	if p.met && lasts {
+	if p.met && lasts && p.network.config.DropStale {
 		p.network.lost.Add(p.queued)
 		p.queue, p.queued = nil, 0
 	}
