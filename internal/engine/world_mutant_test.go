@@ -121,7 +121,7 @@ var mutants = []mutant{{
 		})
 	}},
 }, {
-	name: "answers are lost by a crash", noticed: " twice|never submitted",
+	name: "answers are lost by a crash", noticed: " twice|never submitted|got the answer",
 	mutation: mutation{rebuilt: func(p *Partition) {
 		p.answers = answers.New(&p.config.Limits)
 		p.cache.answers = p.answers

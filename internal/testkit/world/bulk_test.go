@@ -130,6 +130,7 @@ func (c burden) do(ctx *holdfast.WorkflowContext) error {
 			if got, err := holdfast.Step(ctx, "step", func(context.Context) (string, error) { return p.result() }); err != nil || len(got) != p.Want {
 				return fmt.Errorf("a step has %d bytes, want %d: %w", len(got), p.Want, err)
 			}
+			begun = ctx.Now() // the end of a Step is an event with a time of its own
 		case "calls", "call inputs":
 			all = append(all, fetch.Start(ctx, "k", p))
 		case "children", "child inputs":
