@@ -36,7 +36,7 @@ async function request(url, body) {
 // deploy kills the server with SIGKILL, and starts another on the same data.
 async function deploy(deployment, flags = mockFlags) {
   await request(`${control}/?${new URLSearchParams([['deployment', deployment], ...flags.map((flag) => ['flag', flag])])}`, {});
-  while (!(await fetch(site, { method: 'HEAD' }).catch(() => null))?.ok) await sleep(50);
+  while (!(await fetch(`${api}/readyz`).catch(() => null))?.ok) await sleep(50);
 }
 
 // modelCall returns the next request to the mock, with the functions that answer it.
