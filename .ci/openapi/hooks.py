@@ -35,6 +35,7 @@ RULES = [
     "exclude each other",
     "name a holder together",
     "a delayed start cannot wait",
+    "a delayed request cannot depend on the present run",
     "before the end of the delay",
     "after the year 2200",
     "want at most 100 years",
