@@ -3,10 +3,14 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
 )
 
 // TestCheckRunsTheProgramOfTheApplication also checks that the exit code is that of the
@@ -30,6 +34,7 @@ func TestCheckRunsTheProgramOfTheApplication(t *testing.T) {
 		{"cluster export --data d", "--cluster", 2},
 		{"repartition --app " + program + " --data d --to e --partitions 3", "repartition --json=false --data=d --encryption-keys= --partitions=3 --to=e", 1},
 		{"repartition --app " + program + " --to e --data " + t.TempDir(), "has ended without moving", 1},
+		{"repartition --app " + program + " --to e --data " + movedDirectory(t), "--to=e", 0},
 		{"repartition --data d", "--to", 2},
 		{"workflow check --app " + program + ".none", "no such file", 1},
 	} {
@@ -40,4 +45,24 @@ func TestCheckRunsTheProgramOfTheApplication(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %d and %q: %s%s", c.line, code, c.code, c.output, &stdout, &stderr)
 		}
 	}
+}
+
+// movedDirectory returns a data directory that is marked as moved.
+func movedDirectory(t *testing.T) string {
+	config := embedded.Config{Dir: t.TempDir(), Identity: host.Identity{Partitions: 1}}
+	h, err := embedded.Open(config)
+	if err == nil {
+		err = h.Close()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	site, err := embedded.OpenSite(config)
+	if err == nil {
+		err = errors.Join(site.Retire(t.Context(), host.Transfer{Stage: host.StageMoved, ID: "1", Peer: "e"}), site.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return config.Dir
 }
