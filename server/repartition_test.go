@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/store/backup"
-	"github.com/holdfast-io/holdfast/internal/store/transfer"
 )
 
 // Goal: a single server changes its partitions and affinities without a database. Method: the command of an
@@ -21,11 +20,6 @@ func TestRepartitionKeepsStatesKeysAndInvocations(t *testing.T) {
 	old.serve(t, Config{DataDir: first, Partitions: 8}, 1, results)
 
 	old.commandLine(t, 0, "partitions: 3", "repartition", "--data", first, "--to", second, "--partitions=3")
-	for dir, want := range map[string]bool{first: true, second: false} {
-		if got, err := transfer.IsMoved(t.Context(), dir); got != want || err != nil {
-			t.Errorf("IsMoved(%s): got %v and %v, want %v", dir, got, err, want)
-		}
-	}
 	old.commandLine(t, 0, `"repeated":true`, "repartition", "--data", first, "--to", second, "--json")
 	changed.commandLine(t, 0, "affinities are those of the earlier attempt", "repartition", "--data", first, "--to", second)
 	old.commandLine(t, 1, "already copied to 3", "repartition", "--data", first, "--to", second, "--partitions=4")

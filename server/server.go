@@ -255,7 +255,7 @@ func (s *Server) runNode(ctx context.Context, interfaces, site, clients *interfa
 		s.gate.explain(func() error { return readiness.WithCause("the server has failed and is shutting down", err) })
 	}
 	stopLogging()
-	stopped := s.shutdown(n, data)
+	stopped := s.shutdown(n, data, err != nil)
 	if err != nil {
 		return err // errors of the shutdown are consequences of it
 	}
@@ -280,13 +280,16 @@ func (s *Server) wait(ctx context.Context, n running, interfaces, site, clients 
 
 // shutdown stops everything but the HTTP interface, in the reverse order of starting. /readyz
 // and requests get errors.
-func (s *Server) shutdown(n running, data *storage) error {
+func (s *Server) shutdown(n running, data *storage, failed bool) error {
 	logger := s.config.Logger
 	began := time.Now()
 	logger.Info("shutting down")
 	ctx, cancel := context.WithTimeout(context.Background(), s.config.ShutdownTimeout)
 	defer cancel()
 	s.backend.handOver(ctx)
+	if !failed && s.config.Replicas == "" { // the next leader adopts the attempts, and must not wait for them
+		s.awaitUnrepeatable(ctx)
+	}
 	for _, f := range s.config.Frontends {
 		f.Close()
 	}

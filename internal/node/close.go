@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 )
 
 // close waits for running activities until work ends, and for handlers until ctx ends. Then it
@@ -18,9 +19,7 @@ import (
 func (g *group) close(ctx, work context.Context) error {
 	g.check.close()
 	g.builds.close()
-	g.workers.BeginStop()
 	unfinished := g.activities.Close(work)
-	g.awaitUnrepeatable(work)
 	g.waitForRest(ctx) // the result of an activity becomes durable when its workflow receives it
 	g.workers.Close()
 	g.executors.FinishSteps(work)
@@ -33,15 +32,6 @@ func (g *group) close(ctx, work context.Context) error {
 		g.saver.Last(g.loops)
 	}
 	return unfinished
-}
-
-// awaitUnrepeatable waits for the attempts on workers that run at most once. Other attempts there can be repeated if
-// no owner adopts them in time.
-func (g *group) awaitUnrepeatable(ctx context.Context) {
-	if !waitUntil(ctx, func() bool { return g.workers.Unrepeatable() == 0 }) {
-		g.config.Logger.Warn("activities with AtMostOnce are still running on workers: their outcomes become unknown "+
-			"unless a server takes over within --worker-lease", "attempts", g.workers.Unrepeatable())
-	}
 }
 
 // stop ends the loops and the committer.
@@ -90,6 +80,14 @@ const (
 	endPart = 5
 	endMax  = 5 * time.Second
 )
+
+// AwaitUnrepeatable waits for the attempts on workers that run at most once, and reports whether all have ended.
+// It leaves a part of the time of ctx for Close.
+func AwaitUnrepeatable(ctx context.Context, workers *live.Hub) bool {
+	work, cancel := earlier(ctx)
+	defer cancel()
+	return waitUntil(work, func() bool { return workers.Unrepeatable() == 0 })
+}
 
 // workContext returns the context in which requests and activities may finish. It also ends
 // when the log fails, because no result can be stored then.

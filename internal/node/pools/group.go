@@ -36,7 +36,6 @@ type Group struct {
 	overdue  bool                    // it has passed reportWaits times
 	complete bool                    // no worker that has not reported can run an attempt of an earlier owner
 	gathers  bool                    // inherited attempts are getting new permits, and none with a permit begins
-	stopping bool                    // see BeginStop
 	closed   bool
 	offset   msg.Time // from the time of the table to that of the engine
 }

@@ -57,19 +57,18 @@ func (s *seat) returnConsents() {
 func (a *attempt) isUsedUp() bool { return a.asked || a.run.Task.Once == msg.OnceBegun }
 
 // BeginStop leaves the waiting tasks that run at most once to the next owner. That may come only after the
-// lease of the workers, so the outcome of a task that began now could be lost.
-func (g *Group) BeginStop() { g.stopping = true }
-
-// Unrepeatable returns the number of attempts at workers that run at most once, and have no outcome yet.
-func (g *Group) Unrepeatable() (count int) {
-	for _, s := range g.seats {
-		for _, token := range slices.Sorted(maps.Keys(s.held)) {
-			if a := s.held[token].attempt; a != nil && !a.silent && a.isUsedUp() {
-				count++
-			}
-		}
+// lease of the workers, so the outcome of a task that began now could be lost. Call it once.
+func (t *Table) BeginStop() {
+	t.stopping = true
+	for g := range t.Groups {
+		t.unrepeatable = append(t.unrepeatable, g.oldestFirst()...)
 	}
-	return count
+}
+
+// Unrepeatable returns the number of attempts that run at most once, may have begun before BeginStop, and have no outcome yet.
+func (t *Table) Unrepeatable() int {
+	t.unrepeatable = slices.DeleteFunc(t.unrepeatable, func(a *attempt) bool { return a.silent || a.group.closed || !a.isUsedUp() })
+	return len(t.unrepeatable)
 }
 
 // endWith is end with a final error as the outcome.

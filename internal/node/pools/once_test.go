@@ -68,12 +68,12 @@ func TestStoppingOwnerAwaitsBegunTasksAndBeginsNoOthers(t *testing.T) {
 		run.Task.SetAtMostOnce()
 		r.submit(0, run)
 	}
-	r.groups[0].BeginStop()
+	r.table.BeginStop()
 	r.consent()
 	r.settle()
-	during := r.groups[0].Unrepeatable()
+	during := r.table.Unrepeatable()
 	r.finish()
-	if after := r.groups[0].Unrepeatable(); during != 1 || after != 0 {
+	if after := r.table.Unrepeatable(); during != 1 || after != 0 {
 		t.Errorf("got %d unrepeatable attempts and then %d, want 1 and 0", during, after)
 	}
 	r.expect(t, "0s ask; 0s start x")
@@ -85,6 +85,10 @@ func TestBegunTaskThatNoWorkerReportsHasAnUnknownOutcome(t *testing.T) {
 	run.Task.Once = msg.OnceBegun
 	run.Inherited = true
 	r.submit(0, run)
+	r.table.BeginStop()
+	if got := r.table.Unrepeatable(); got != 1 {
+		t.Errorf("a stop awaits %d attempts, want the one that a worker may still report", got)
+	}
 	r.outlast()
 	r.expect(t, "12s outcome_unknown x")
 }

@@ -45,7 +45,7 @@ func (g *Group) next() (next *attempt, to *seat) {
 
 // holdsBack reports whether an attempt waits although a slot may be free.
 func (g *Group) holdsBack(a *attempt) bool {
-	return g.gathers && a.run.Ticket != nil || g.stopping && a.run.Task.Once != 0
+	return g.gathers && a.run.Ticket != nil || g.table.stopping && a.run.Task.Once != 0
 }
 
 // turn returns the Table.order of the last assignment to the work that has its turns together with the attempt.

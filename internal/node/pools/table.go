@@ -45,6 +45,9 @@ type Table struct {
 	order  uint64   // counts attempts and assignments
 
 	settled bool // see awaitWorkers
+
+	stopping     bool       // see BeginStop
+	unrepeatable []*attempt // at most those of that moment
 }
 
 // New returns the table of a node with one log group.

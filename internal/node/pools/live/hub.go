@@ -110,6 +110,25 @@ func (h *Hub) unlock() {
 	h.mu.Unlock()
 }
 
+// BeginStop is pools.Table.BeginStop.
+func (h *Hub) BeginStop() {
+	if h != nil {
+		h.lock()
+		defer h.unlock()
+		h.table.BeginStop()
+	}
+}
+
+// Unrepeatable is pools.Table.Unrepeatable.
+func (h *Hub) Unrepeatable() int {
+	if h == nil {
+		return 0
+	}
+	h.lock()
+	defer h.unlock()
+	return h.table.Unrepeatable()
+}
+
 // Close ends the sessions. Attempts continue on their workers, and the next owner adopts them.
 func (h *Hub) Close() {
 	if h == nil {

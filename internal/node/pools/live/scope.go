@@ -102,25 +102,6 @@ func (s *Scope) RefuseCalls(attempt msg.Party, err *msg.Error) {
 	}
 }
 
-// BeginStop is pools.Group.BeginStop.
-func (s *Scope) BeginStop() {
-	if s != nil {
-		s.hub.lock()
-		defer s.hub.unlock()
-		s.group.BeginStop()
-	}
-}
-
-// Unrepeatable is pools.Group.Unrepeatable.
-func (s *Scope) Unrepeatable() int {
-	if s == nil {
-		return 0
-	}
-	s.hub.lock()
-	defer s.hub.unlock()
-	return s.group.Unrepeatable()
-}
-
 // Close ends the scope, which calls no callback afterwards. Attempts continue for the next owner.
 func (s *Scope) Close() {
 	if s == nil {
