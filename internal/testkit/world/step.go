@@ -138,6 +138,7 @@ func (e *executors) killSteps() {
 // sees whether its context has ended, or after it, as for code that has its effect first and ignores its context.
 func (t *timedTurn) beginAttempt(ctx context.Context, name string, _ msg.StepNumber, _ uint32) (context.Context, func(*msg.Error)) {
 	before, after := t.drawTimes(name)
+	t.group.world.publish()
 	stepTimer{t}.Sleep(ctx, before)
 	if t.group.over {
 		runtime.Goexit() // a dead process has no effect outside

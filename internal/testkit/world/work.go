@@ -28,6 +28,9 @@ type work struct {
 // setWorking sets the work that runs now, and returns the one before.
 func (w *World) setWorking(now *work) (before *work) { return w.working.Swap(now) }
 
+// publish lets the guard read the changes that the running work has made to the world, in case it blocks next.
+func (w *World) publish() { w.working.Store(w.working.Load()) }
+
 func (k *work) String() string {
 	switch {
 	case k.turn != nil && k.turn.Mode == msg.ModeWorkflow:
