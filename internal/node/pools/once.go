@@ -56,7 +56,7 @@ func (s *seat) returnConsents() {
 // isUsedUp reports whether an attempt runs at most once, and this owner or an earlier one has let it begin.
 func (a *attempt) isUsedUp() bool { return a.asked || a.run.Task.Once == msg.OnceBegun }
 
-// BeginStop leaves the waiting tasks that run at most once to the next owner. That may come only after the
+// BeginStop leaves the waiting tasks that run at most once to the next owner, which may come only after the
 // lease of the workers, so the outcome of a task that began now could be lost. Call it once.
 func (t *Table) BeginStop() {
 	t.stopping = true
