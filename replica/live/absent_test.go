@@ -4,7 +4,6 @@ package live
 
 import (
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -19,7 +18,7 @@ func TestPeerThatReturnsGetsItsMessages(t *testing.T) {
 	must(0, n2.Close())
 	n1.wantOutage(2, "no such host")
 	n1.send(2, "old")
-	time.Sleep(2 * dialPauseMax) // DropStale would drop the message in this time
+	n1.loop.peers()[2].noteOutage(errDialing, true) // as after a long outage
 	second.Log = c.config(2).Log
 	c.start(second).want("n1: old")
 }
