@@ -94,7 +94,7 @@ func (r *runningServer) waitReady() *runningServer {
 	case <-r.Ready():
 	case err := <-r.ended:
 		r.t.Fatalf("Run returned %v before it was ready", err)
-	case <-time.After(2 * time.Minute): // it only ends a hang: golden data takes long under the race detector
+	case <-time.After(20 * time.Second):
 		r.t.Fatal("timeout: want a server that is ready")
 	}
 	return r
