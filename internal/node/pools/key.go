@@ -110,12 +110,19 @@ func (l *line) unassigned() int {
 // awaitWorkers lets keys wait until the workers have had the time to find a node that has just started.
 // The first one to connect would otherwise get all keys.
 func (t *Table) awaitWorkers() {
-	if !t.settled {
-		t.after(t.patience(), func() {
+	if t.settling == nil {
+		t.settling = t.after(t.patience(), func() {
 			t.settled = true
 			t.moveKeys()
 		})
 	}
+}
+
+// Joined lets keys wait as after a start, because a node may have given up its workers while it was cut off from its cluster.
+func (t *Table) Joined() {
+	t.timers.Disarm(t.settling)
+	t.settling = nil
+	t.settled = false
 }
 
 // moveKeys follows each change of the workers.

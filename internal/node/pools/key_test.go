@@ -121,6 +121,25 @@ func TestKeysWaitForTheirWorkerUntilItDrainsOrIsGivenUp(t *testing.T) {
 	}
 }
 
+func TestKeysKeepTheirWorkersWhenANodeJoinsAgain(t *testing.T) {
+	r := newKeyRig("a", "b")
+	before := r.place()
+	r.table.Disconnect(r.peers["a"])
+	r.table.Disconnect(r.peers["b"])
+	r.outlast()
+	for range 2 { // The wait of the first membership must not end that of the second.
+		r.groups[0].Close()
+		r.table.Joined()
+		r.groups[0] = r.open(0, 1)
+		r.pass(lease)
+	}
+	r.join("a", keyCount)
+	r.place()
+	r.join("b", keyCount)
+	r.pass(lease)
+	wantPlaces(t, r.placed, before)
+}
+
 func TestKeysWaitForTheFirstWorker(t *testing.T) {
 	r := newKeyRig()
 	r.place()

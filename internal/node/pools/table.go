@@ -44,7 +44,8 @@ type Table struct {
 	groups []*Group // by number; nil: the node does not own it
 	order  uint64   // counts attempts and assignments
 
-	settled bool // see awaitWorkers
+	settled  bool   // see awaitWorkers
+	settling *timer // sets settled; nil: no log group has opened since the node started or joined
 
 	stopping     bool       // see BeginStop
 	unrepeatable []*attempt // at most those of that moment

@@ -155,6 +155,7 @@ func (h *Hub) Joined(c host.Cluster, hasLease func() bool) {
 		h.lock()
 		defer h.unlock()
 		h.view, h.self, h.hasLease = session.NewView(c), c.Self(), hasLease
+		h.table.Joined()
 	}
 }
 
