@@ -173,7 +173,17 @@ func TestKilledWorkerRepeatsNothingAndLosesItsKeys(t *testing.T) {
 func TestStoppingServerStoresTheOutcomeOfAWorker(t *testing.T) {
 	fulltest.Drill(t)
 	t.Parallel()
-	data := inDirectory(t.TempDir())
+	checkOutcomeAfterStop(t, inDirectory(t.TempDir()))
+}
+
+func TestLastNodeOfAClusterStoresTheOutcomeOfAWorker(t *testing.T) {
+	fulltest.Drill(t)
+	t.Parallel()
+	checkOutcomeAfterStop(t, inNewCluster(t))
+}
+
+// checkOutcomeAfterStop stops a server while a worker is busy. The next server finds no worker.
+func checkOutcomeAfterStop(t *testing.T, data server.Option) {
 	r := newRig(t).start(keyedApp(), data, onLoopback, func(c *server.Config) { c.ShutdownTimeout = time.Minute })
 	f := newFleet(t, r)
 	f.occupy(r, 0, "one")
@@ -189,15 +199,19 @@ func TestStoppingServerStoresTheOutcomeOfAWorker(t *testing.T) {
 
 var callsWorkWithID = job.Handle(func(ctx flow, _ string) (string, error) { return work.Call(ctx, ctx.ID()) })
 
-func TestKilledWorkerOfAClusterRepeatsNothingAndLosesItsKeys(t *testing.T) {
-	fulltest.Drill(t)
-	t.Parallel()
+func inNewCluster(t *testing.T) server.Option {
 	url := database.ForTest(t).URL()
-	inCluster := func(c *server.Config) {
+	return func(c *server.Config) {
 		c.Cluster = url
 		c.Groups = 4
 		c.Partitions = 8
 	}
+}
+
+func TestKilledWorkerOfAClusterRepeatsNothingAndLosesItsKeys(t *testing.T) {
+	fulltest.Drill(t)
+	t.Parallel()
+	inCluster := inNewCluster(t)
 	leaving := newRig(t).start(keyedApp(), inCluster, onLoopback)
 	staying := newRig(t).start(keyedApp(), inCluster, onLoopback)
 	newFleet(t, staying, leaving).check(leaving, func() *rig {
