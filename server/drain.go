@@ -18,26 +18,23 @@ import (
 // If ctx ends first, Drain returns its error. The hold lasts until Run ends in any case. Drain may be called repeatedly,
 // concurrently, and before Run. See docs/guide/how-to/shutdown.md.
 func (s *Server) Drain(ctx context.Context) error {
-	s.beginDrain()
-	return s.gate.hold.Wait(ctx)
-}
-
-func (s *Server) beginDrain() {
 	s.config.Logger.Info("draining")
 	s.gate.hold.Begin()
 	s.gate.cancelRunWaits()
+	return s.gate.hold.Wait(ctx)
 }
 
 // awaitUnrepeatable waits for the attempts on workers that run at most once, because the next server may start too late
-// to adopt them. The server drains meanwhile: it serves their requests, but begins no work that would lack the time to end.
-func (s *Server) awaitUnrepeatable(ctx context.Context) {
+// to adopt them. No more of them begin meanwhile. All other work continues, since they may wait for a run or its locks.
+func (s *Server) awaitUnrepeatable(ctx context.Context, n running) {
 	workers := s.hub.Load()
 	workers.BeginStop()
 	if workers.Unrepeatable() == 0 {
 		return
 	}
-	s.beginDrain()
-	if !node.AwaitUnrepeatable(ctx, workers) {
+	s.gate.hold.HoldUnrepeatable()
+	s.config.Logger.Info("waiting for activities with AtMostOnce on workers", "attempts", workers.Unrepeatable())
+	if !node.AwaitUnrepeatable(ctx, workers, n.Failed()) {
 		s.config.Logger.Warn("activities with AtMostOnce are still running on workers: their outcomes become unknown "+
 			"unless a server takes over within --worker-lease", "attempts", workers.Unrepeatable())
 	}

@@ -288,7 +288,7 @@ func (s *Server) shutdown(n running, data *storage, failed bool) error {
 	defer cancel()
 	s.backend.handOver(ctx)
 	if !failed && s.config.Replicas == "" { // the next leader adopts the attempts, and must not wait for them
-		s.awaitUnrepeatable(ctx)
+		s.awaitUnrepeatable(ctx, n)
 	}
 	for _, f := range s.config.Frontends {
 		f.Close()

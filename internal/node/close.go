@@ -82,11 +82,12 @@ const (
 )
 
 // AwaitUnrepeatable waits for the attempts on workers that run at most once, and reports whether all have ended.
-// It leaves a part of the time of ctx for Close.
-func AwaitUnrepeatable(ctx context.Context, workers *live.Hub) bool {
+// It leaves a part of the time of ctx for Close, and gives up if the node has failed, because it can store no outcome then.
+func AwaitUnrepeatable(ctx context.Context, workers *live.Hub, failed <-chan error) bool {
 	work, cancel := earlier(ctx)
 	defer cancel()
-	return waitUntil(work, func() bool { return workers.Unrepeatable() == 0 })
+	waitUntil(work, func() bool { return workers.Unrepeatable() == 0 || len(failed) > 0 })
+	return workers.Unrepeatable() == 0
 }
 
 // workContext returns the context in which requests and activities may finish. It also ends

@@ -131,6 +131,9 @@ func (g *Group) Submit(r *msg.TaskRun, now msg.Time) {
 		a.limit(now)
 	}
 	g.byToken[a.token] = a
+	if g.table.stopping && a.isUsedUp() {
+		g.table.unrepeatable = append(g.table.unrepeatable, a)
+	}
 	switch h := g.strays[a.token]; {
 	case h != nil:
 		delete(g.strays, a.token)

@@ -119,6 +119,7 @@ func (t *Table) awaitWorkers() {
 }
 
 // Joined lets keys wait as after a start, because a node may have given up its workers while it was cut off from its cluster.
+// No log group may be open.
 func (t *Table) Joined() {
 	t.timers.Disarm(t.settling)
 	t.settling = nil

@@ -65,7 +65,7 @@ func (t *Table) BeginStop() {
 	}
 }
 
-// Unrepeatable returns the number of attempts that run at most once, may have begun before BeginStop, and have no outcome yet.
+// Unrepeatable returns the number of attempts that run at most once, may have begun, and have no outcome yet. It follows BeginStop.
 func (t *Table) Unrepeatable() int {
 	t.unrepeatable = slices.DeleteFunc(t.unrepeatable, func(a *attempt) bool { return a.silent || a.group.closed || !a.isUsedUp() })
 	return len(t.unrepeatable)

@@ -79,6 +79,18 @@ func TestStoppingOwnerAwaitsBegunTasksAndBeginsNoOthers(t *testing.T) {
 	r.expect(t, "0s ask; 0s start x")
 }
 
+func TestStopAwaitsABegunTaskThatItInheritsLater(t *testing.T) {
+	r := newRig(1, 1)
+	r.table.BeginStop()
+	run := attemptOf("a", "x")
+	run.Task.Once = msg.OnceBegun
+	run.Inherited = true
+	r.submit(0, run, attemptOf("a", "plain"))
+	if got := r.table.Unrepeatable(); got != 1 {
+		t.Errorf("a stop awaits %d attempts, want 1", got)
+	}
+}
+
 func TestBegunTaskThatNoWorkerReportsHasAnUnknownOutcome(t *testing.T) {
 	r := newRig(1, 1)
 	run := attemptOf("a", "x")

@@ -48,7 +48,7 @@ type Table struct {
 	settling *timer // sets settled; nil: no log group has opened since the node started or joined
 
 	stopping     bool       // see BeginStop
-	unrepeatable []*attempt // at most those of that moment
+	unrepeatable []*attempt // see Unrepeatable, which removes the others
 }
 
 // New returns the table of a node with one log group.

@@ -22,6 +22,8 @@ import (
 type Hold struct {
 	workflows, initialised, activities map[string]bool // by name
 
+	unrepeatableHeld atomic.Bool // see HoldUnrepeatable
+
 	held    atomic.Bool
 	running atomic.Int64
 	idle    context.Context // ends when nothing runs during the hold
@@ -48,6 +50,9 @@ func (h *Hold) Begin() {
 	h.held.Store(true)
 	h.leave()
 }
+
+// HoldUnrepeatable holds only the attempts that run at most once, which would lose their outcomes if the stop cut them short.
+func (h *Hold) HoldUnrepeatable() { h.unrepeatableHeld.Store(true) }
 
 // Wait waits until the work that was running at Begin has ended, or returns the error of ctx.
 func (h *Hold) Wait(ctx context.Context) error {
@@ -82,12 +87,20 @@ func (h *Hold) CoversAttempt(r *msg.TaskRun) bool {
 	return h.activities[r.Task.Activity] && !strings.HasPrefix(r.Target.Kind, `\`) && (r.Task.Silent || !h.initialised[r.Target.Kind])
 }
 
-// Admit removes the held attempts from a list, before they reach a pool or a worker. The hold may be nil.
+// turnsAway reports whether a covered attempt must not begin now.
+func (h *Hold) turnsAway(r *msg.TaskRun) bool {
+	return h.held.Load() || r.Task.Once != 0 && h.unrepeatableHeld.Load()
+}
+
+// Admit removes the held attempts from a list, before they reach a pool or a worker. Attempts that cannot begin
+// stay, because a worker may have their only outcome. The hold may be nil.
 func (h *Hold) Admit(runs []*msg.TaskRun) []*msg.TaskRun {
-	if !h.HasBegun() {
+	if h == nil {
 		return runs
 	}
-	return slices.DeleteFunc(runs, func(r *msg.TaskRun) bool { return h.CoversAttempt(r) && !r.NeverBegins() })
+	return slices.DeleteFunc(runs, func(r *msg.TaskRun) bool {
+		return h.turnsAway(r) && h.CoversAttempt(r) && !r.NeverBegins() && r.Task.Once != msg.OnceBegun
+	})
 }
 
 // Turn runs a turn of a workflow, unless the hold has begun since its partition has requested it.
@@ -110,7 +123,7 @@ func (h *Hold) Perform(ctx context.Context, p program.Performer, r *msg.TaskRun,
 	}
 	h.running.Add(1)
 	defer h.leave()
-	if h.held.Load() {
+	if h.turnsAway(r) {
 		return &msg.TaskOutcome{Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Stopped: true}
 	}
 	return p.Perform(ctx, r, heartbeat)

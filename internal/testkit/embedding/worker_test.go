@@ -45,6 +45,9 @@ func keyedApp() *holdfast.App {
 			if strings.HasPrefix(ctx.ID(), "place-") {
 				return locate.Call(ctx, ctx.ID(), holdfast.WorkerKey(key))
 			}
+			if ctx.ID() == "inner" {
+				return "", nil
+			}
 			return work.Call(ctx, ctx.ID(), holdfast.WorkerKey(key))
 		}))
 }
@@ -55,8 +58,8 @@ func callPartner(ctx context.Context, id string) (string, error) {
 		return "", err
 	}
 	defer response.Body.Close()
-	if id == "slow-one" { // its server is stopping by now
-		if _, err := job.Status(holdfast.ClientFrom(ctx), id); err != nil {
+	if id == "slow-one" { // Its server is stopping by now, and must still run workflows.
+		if _, err := job.Call(holdfast.ClientFrom(ctx), "inner", ""); err != nil {
 			return "", err
 		}
 	}
