@@ -87,6 +87,9 @@ func TestActivityWithTooLargeAValueFailsFinally(t *testing.T) {
 			attempt, o := r.tasks[0], c.outcome
 			o.Target, o.Name, o.Attempt = attempt.run.Target, attempt.run.Task.Name(), 1
 			r.step(attempt.partition, msg.Command{Kind: c.kind, Task: &o})
+			if o.Err != c.outcome.Err {
+				t.Errorf("the engine has written %v into an outcome that its runner still reads", o.Err)
+			}
 			wantOutput(t, a.reply(t), msg.CodePayloadTooLarge)
 			if got := r.lastError(); !strings.Contains(got, c.want) {
 				t.Errorf("got error %q, want %q", got, c.want)

@@ -175,7 +175,7 @@ func (p *Partition) runningTask(o *msg.TaskOutcome) (a activity, ok bool) {
 // stepTask processes the outcome of an attempt: the task ends with it, or another attempt
 // follows.
 func (p *Partition) stepTask(c *msg.Command) {
-	o := c.Task
+	o := new(*c.Task) // Its result may be replaced below, while the runner still logs and counts the original.
 	a, ok := p.runningTask(o)
 	if o.Use != nil {
 		ok = ok && !o.Use.Alone && a.ticket != nil && a.ticket.Name == o.Use.Ticket // an attempt may have had several
