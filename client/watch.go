@@ -17,7 +17,7 @@ import (
 
 // The operations of [Watch]. They wait until their target has another version than Request.Version.
 // After a long time without a change, they may return a reply with only the same version. After a lost
-// connection, Next returns the present state at once.
+// connection, Next returns the present state at once, unless Request.Version is 0.
 const (
 	Next         Operation = "next"          // returns an entity as Inspect does
 	NextOfRun    Operation = "next_of_run"   // returns a run with its last 100 steps
@@ -103,8 +103,9 @@ func (s *sighting) nextRequest(r Request, inDoubt bool) Request {
 }
 
 // forgetVersion makes a watcher that has lost its server ask for the present state, which new code may have migrated.
+// An entity that does not exist has nothing to migrate.
 func (o *outgoing) forgetVersion(failure *Error) {
-	if o.request.Operation != Next || failure.Code != msg.CodeUnavailable {
+	if o.request.Operation != Next || o.request.Version == 0 || failure.Code != msg.CodeUnavailable {
 		return
 	}
 	anew := *o.request

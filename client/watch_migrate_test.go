@@ -35,6 +35,32 @@ func (s *migratingServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), r.Context().Err()
 }
 
+// creatingServer breaks the first connection, and creates its entity during the next wait for it.
+type creatingServer struct{ broke bool }
+
+func (s *creatingServer) RoundTrip(r *http.Request) (*http.Response, error) {
+	if !s.broke {
+		s.broke = true
+		return nil, io.ErrUnexpectedEOF
+	}
+	w := httptest.NewRecorder()
+	w.Header().Set("Content-Type", "application/json")
+	if r.FormValue("version") == "0" {
+		fmt.Fprint(w, `{"version":7,"state":4}`)
+	} else {
+		fmt.Fprint(w, `{"version":0,"state":null}`)
+	}
+	return w.Result(), nil
+}
+
+func TestWaitForANewEntityOutlastsABrokenConnection(t *testing.T) {
+	c := HTTP("http://server", WithHTTPClient(&http.Client{Transport: new(creatingServer)}))
+	reply, err := c.Invoke(t.Context(), Request{Operation: Next, Kind: "till", Key: "a"})
+	if want := `{"version":7,"state":4}`; err != nil || string(reply.Body) != want {
+		t.Errorf("got %s, %v, want %s", reply.Body, err, want)
+	}
+}
+
 func TestWatcherGetsAMigratedStateOnce(t *testing.T) {
 	for breaks, limit := range map[bool]time.Duration{true: waitMax / 2, false: 5 * waitMax} {
 		synctest.Test(t, func(t *testing.T) {
