@@ -97,6 +97,7 @@ func TestRestartedRunShowsItsEditionBeforeItsNextTurn(t *testing.T) {
 	if code, answer := s.ask("POST", "/v1/workflows/talk/a/restart?from=2", ""); code >= 300 {
 		t.Fatalf("got %d %s", code, answer)
 	}
+	awaitAnswer(t, s, "/v1/workflows/talk/a", "queued") // The restart is acknowledged before the run asks for its permit.
 	if _, status := s.ask("GET", "/v1/workflows/talk/a", ""); !strings.Contains(status, `"edition":2,`) || !strings.Contains(status, "queued") {
 		t.Errorf("got the status %s, want a queued run of edition 2", status)
 	}
