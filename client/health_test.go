@@ -171,7 +171,8 @@ func TestSlowCallsStayUnlessAnotherNodeIsBetterAndShareTheirProbes(t *testing.T)
 	const callers, seconds = 20, 10
 	overBothProtocols(t, func(t *testing.T, options []HTTPOption) {
 		for _, readiness := range [][2]int{{200, 200}, {404, 200}, {503, 503}, {0, 503}} {
-			slow := &pipedNode{name: "a", delay: seconds * time.Second, readiness: readiness[0]}
+			// The calls end between two probes. A call that ends during its probe cancels it, and the next call repeats it.
+			slow := &pipedNode{name: "a", delay: seconds*time.Second + beatEvery/2, readiness: readiness[0]}
 			c := dialPiped(t, "a,b", options, slow, &pipedNode{name: "b", readiness: readiness[1]})
 			answers := make(chan string, callers)
 			for range callers {
