@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // lazyContext is the context of an attempt. It makes a standard context at its first use: short
@@ -13,6 +15,8 @@ type lazyContext struct {
 	once sync.Once
 	made context.Context
 	stop context.CancelFunc // nil: it was cancelled before its first use
+
+	resumption program.Resumption
 }
 
 var _ context.Context = (*lazyContext)(nil)
@@ -37,4 +41,10 @@ func (c *lazyContext) cancel() {
 func (c *lazyContext) Deadline() (time.Time, bool) { return c.standard().Deadline() }
 func (c *lazyContext) Done() <-chan struct{}       { return c.standard().Done() }
 func (c *lazyContext) Err() error                  { return c.standard().Err() }
-func (c *lazyContext) Value(key any) any           { return c.standard().Value(key) }
+
+func (c *lazyContext) Value(key any) any {
+	if key == (program.ResumptionKey{}) {
+		return &c.resumption
+	}
+	return c.standard().Value(key)
+}
