@@ -34,7 +34,7 @@ func withParts(t *testing.T) (names []string) {
 	steps := output(t, "cat", "../steps")
 	small(t)
 	files := map[string]string{
-		".ci/table": "full share front - -\n", ".ci/steps": steps,
+		".ci/table": "full queue front - -\n", ".ci/steps": steps,
 		".ci/costs":   "# costs\nfull ./b:TestB ~99\nfull ./b:TestB1 ~99\nfull ./b:TestGone 99\nfull ./b:rest ?\n",
 		"a/a_test.go": notingTest, "b/b_test.go": notingTest,
 	}
@@ -52,8 +52,9 @@ func withParts(t *testing.T) (names []string) {
 }
 
 func TestPartsRunEachTestOnceAndLoseNoFailure(t *testing.T) {
-	for _, c := range []struct{ failing, totals string }{
-		{"", "5 passed, 0 failed"}, {"TestA", "4 passed, 1 failed"}, {"TestB1", "4 passed, 1 failed"}, {"TestB2", "4 passed, 1 failed"},
+	for _, c := range []struct{ failing, totals, pending string }{
+		{"", "5 passed, 0 failed", ""}, {"TestA", "4 passed, 1 failed", "full ./a"},
+		{"TestB1", "4 passed, 1 failed", "full ./b:TestB1"}, {"TestB2", "4 passed, 1 failed", "full ./b:rest"},
 	} {
 		t.Run("failing="+c.failing, func(t *testing.T) {
 			names := withParts(t)
@@ -65,6 +66,7 @@ func TestPartsRunEachTestOnceAndLoseNoFailure(t *testing.T) {
 			if got := strings.Fields(output(t, "ls", "ran")); !slices.Equal(slices.Sorted(slices.Values(got)), names) {
 				t.Errorf("got the tests %v, want %v", got, names)
 			}
+			wantPending(t, string(out), c.pending)
 		})
 	}
 }
@@ -92,6 +94,7 @@ func TestRecordMakesPartsOfTheLongTestsOfTheRest(t *testing.T) {
 	if got := output(t, ".ci/run", "plan", "full"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+	wantPending(t, "recording new parts", "")
 }
 
 func TestSubtestWithALineLeavesThePartOfItsTest(t *testing.T) {
@@ -105,22 +108,5 @@ func TestSubtestWithALineLeavesThePartOfItsTest(t *testing.T) {
 		if got := output(t, "ls", "ran"); got != c.want || !strings.Contains(out, "pass small"+c.part[1:]+" ") {
 			t.Errorf("after %s: got the subtests %q and\n%s\nwant %q and the time of the part", c.part, got, out, c.want)
 		}
-	}
-}
-
-func TestEditOfAPackageAsksForAllItsParts(t *testing.T) {
-	in := input{
-		table:    [][]string{{"full", "share", "front", "-", "-"}},
-		costs:    [][]string{{"full", "./b:TestB", "100"}, {"full", "./b:rest", "200"}},
-		packages: [][]string{{"full", "./b:TestB"}, {"full", "./b:rest"}},
-		edits:    [][]string{{"7", "b/testdata/x"}},
-	}
-	jobs, err := in.jobs()
-	check(t, err)
-	if len(jobs) != 2 || jobs[0].edited != 7 || jobs[1].edited != 7 {
-		t.Errorf("got %v, want two jobs with 7 edited lines", jobs)
-	}
-	if got, want := estimate(jobs), 300+2*packageSeconds+variantSeconds; got != want {
-		t.Errorf("got %d s for both parts, want %d: they run one after the other", got, want)
 	}
 }

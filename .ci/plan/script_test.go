@@ -14,7 +14,7 @@ const smallTable = `early core front - -
 beside core back - -
 needy core front history -
 late core front - -
-parts share front - -
+parts queue front - -
 `
 
 const smallSteps = `baseline=none
@@ -24,7 +24,7 @@ step_beside() { false | true; }
 step_needy() { echo 'without its tool'; }
 step_late() { echo "late has $seed"; }
 packages_parts() { echo ./a; echo ./b; }
-step_parts() { echo "parts has $*"; printf 'pass small%s 3.2s\n' "${@#.}" >"$work/report"; }
+step_parts() { echo "parts has $*"; printf 'pass small%s 3.2s\n' "${@#.}" | noting; }
 `
 
 func write(t *testing.T, files map[string]string) {
@@ -35,16 +35,20 @@ func write(t *testing.T, files map[string]string) {
 	}
 }
 
+// withEmptyLedger gives the script a new cache, but keeps that of Go.
+func withEmptyLedger(t *testing.T) {
+	t.Setenv("GOCACHE", strings.TrimSpace(output(t, "go", "env", "GOCACHE")))
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+}
+
 // small changes to a new module that has the script and the small steps.
 func small(t *testing.T) {
 	root := t.TempDir()
 	check(t, os.CopyFS(filepath.Join(root, ".ci", "plan"), os.DirFS(".")))
-	output(t, "cp", "-R", "../run", "../parts", "../tagged", "../tools", "../report", "../kafka", filepath.Join(root, ".ci"))
-	t.Setenv("GOCACHE", strings.TrimSpace(output(t, "go", "env", "GOCACHE")))
-	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	output(t, "cp", "-R", "../run", "../ledger", "../processes", "../queue", "../readers", "../parts", "../tagged", "../tools", "../report", "../kafka", filepath.Join(root, ".ci"))
+	withEmptyLedger(t)
 	t.Setenv("CI_SEED", "7")
 	t.Setenv("CI_BASE", "")
-	t.Setenv("CI_SHARE", "")
 	t.Chdir(root)
 	write(t, map[string]string{
 		"go.mod": "module small\n\ngo 1.26\n", ".ci/table": smallTable, ".ci/steps": smallSteps, ".ci/costs": "# costs\nparts ./b 9\nparts ./gone 1\n", "a/x": "", "b/x": "",
@@ -57,12 +61,12 @@ func TestRunGoesOnAfterFailuresAndNamesThem(t *testing.T) {
 	small(t)
 	bytes, err := exec.CommandContext(t.Context(), ".ci/run").CombinedOutput()
 	out := string(bytes)
-	if err == nil || !strings.HasSuffix(out, "\n2 passed, 2 failed, 1 skipped\n") {
-		t.Errorf("got %v, want a failure with 2 passed, 2 failed, 1 skipped", err)
+	if err == nil || !strings.HasSuffix(out, "\n3 passed, 2 failed, 1 skipped\n") {
+		t.Errorf("got %v, want a failure with 3 passed, 2 failed, 1 skipped", err)
 	}
 	for text, want := range map[string]bool{
 		"CI_SEED=7 .ci/run early\n": true, "CI_SEED=7 .ci/run beside\n": true, "skipped: needy: this clone lacks": true,
-		"late has 7\n": true, "parts has ./a ./b\n": true, "after a failed command": false, "without its tool": false,
+		"late has 7\n": true, "parts has ./a\n": true, "parts has ./b\n": true, "after a failed command": false, "without its tool": false,
 	} {
 		if strings.Contains(out, text) != want {
 			t.Errorf("the output has %q: got %v, want %v", text, !want, want)
@@ -81,7 +85,7 @@ func TestStepRunsAloneAndItsCostIsRecorded(t *testing.T) {
 	if got, want := output(t, "cat", ".ci/costs"), "# costs\nparts ./a 3\nparts ./b 9\n"; got != want {
 		t.Errorf("got the costs %q, want %q", got, want)
 	}
-	for _, words := range [][]string{{"lat"}, {"late", "./a"}} {
+	for _, words := range [][]string{{"lat"}, {"late", "./a"}, {"plan", "all", "9/8"}, {"plan", "all", "1/2", "late"}} {
 		if exec.CommandContext(t.Context(), ".ci/run", words...).Run() == nil {
 			t.Errorf("%v: got no error, want one", words)
 		}

@@ -16,7 +16,7 @@ func withTags(t *testing.T) {
 	steps := output(t, "cat", "../steps")
 	small(t)
 	write(t, map[string]string{
-		".ci/table":        "readme-tests core front - -\nintegration core front - -\nsome core front - -\nfull share front - -\n",
+		".ci/table":        "readme-tests core front - -\nintegration core front - -\nsome core front - -\nfull queue front - -\n",
 		".ci/steps":        steps + "step_some() { untagged tests $ARGUMENTS; }\n",
 		"a/a_test.go":      notingTest + `func TestA(t *testing.T) { note(t); t.Run("case", func(*testing.T) {}) }`,
 		"b/b_test.go":      notingTest + "func TestB(t *testing.T) { note(t) }\nfunc TestC(*testing.T) {}\n",

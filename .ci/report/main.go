@@ -142,6 +142,9 @@ func (r *report) endTest(n name, action string) {
 	}
 	r.ended[n] = action
 	r.order = append(r.order, n)
+	if action == "skip" && skipReason(r.text(n)) == "" {
+		r.failures[n.pkg] = true // the ledger takes the result of a package from its line
+	}
 	if action == "fail" {
 		r.failures[n.pkg] = true
 		fmt.Fprintf(r.out, "--- FAIL: %s %s\n%s", n.pkg, n.test, r.text(n))
@@ -158,7 +161,7 @@ func (r *report) text(n name) string {
 func (r *report) endPackage(e event) {
 	// Only the warning tells of a pattern that matches a test but none of its subtests.
 	ranNothing := e.Action == "skip" || strings.Contains(r.text(name{pkg: e.Package}), "no tests to run")
-	if r.each && ranNothing {
+	if r.each && ranNothing || r.failures[e.Package] {
 		e.Action = "fail"
 	}
 	fmt.Fprintf(r.out, "%-4s %s %.1fs\n", e.Action, e.Package, e.Elapsed)

@@ -77,3 +77,12 @@ func TestReport(t *testing.T) {
 		})
 	}
 }
+
+func TestSkipWithoutAReasonFailsItsPackage(t *testing.T) {
+	const in = `{"Action":"skip","Package":"p","Test":"TestA"}
+{"Action":"pass","Package":"p"}`
+	var out strings.Builder
+	if _, _, err := run(strings.NewReader(in), &out, false); err != nil || !strings.HasPrefix(out.String(), "fail p ") {
+		t.Errorf("got %v and %q, want the failure of p", err, &out)
+	}
+}

@@ -6,17 +6,16 @@ permissions:
   contents: write
   packages: write
 jobs:
-  vulnerabilities:
-    uses: ./.github/workflows/vulnerabilities.yaml
+  all:
+    uses: ./.github/workflows/all.yaml
   release:
-    needs: vulnerabilities
+    needs: all
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0}
       - uses: actions/setup-go@v5
         with: {go-version: "1.26", check-latest: true}
-      - run: go test -tags integration ./...
       - name: Take the notes from the changelog
         run: |
           awk -v head="[${GITHUB_REF_NAME#v}]" '$1 == "##" {inside = $2 == head; next} inside' CHANGELOG.md >"$RUNNER_TEMP/notes.md"
