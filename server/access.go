@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/web"
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/replica/live"
 )
@@ -79,27 +78,24 @@ func (s *Server) guarded(api *httpapi.Handler, upgrader *httpapi.Upgrader) http.
 	if upgrader != nil {
 		handler = upgrader.Wrap(handler)
 	}
-	guard := func(h http.Handler) http.Handler {
-		return s.guard.Wrap(access.Port{Handler: h, Need: api.Need, Refuse: api.Deny})
-	}
-	return s.withPolls(guard(handler), guard)
+	return s.withPolls(api.Port(handler).Behind(s.guard), api)
 }
 
 // withPolls adds polled connections to a guarded handler. Each of their requests passes the guard. So
 // does the upgrade that they carry, which therefore ends with its login.
-func (s *Server) withPolls(guarded http.Handler, guard func(http.Handler) http.Handler) http.Handler {
+func (s *Server) withPolls(guarded http.Handler, api *httpapi.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !session.IsPoll(r) {
 			guarded.ServeHTTP(w, r)
 			return
 		}
-		guard(http.HandlerFunc(func(w http.ResponseWriter, admitted *http.Request) {
+		api.Port(http.HandlerFunc(func(w http.ResponseWriter, admitted *http.Request) {
 			var caller string
 			if c := access.CallerFrom(admitted.Context()); c != nil {
 				caller = c.Login + " " + c.Name
 			}
 			s.poller.Serve(w, r.WithContext(admitted.Context()), caller, guarded) // r still has the token
-		})).ServeHTTP(w, r)
+		})).Behind(s.guard).ServeHTTP(w, r)
 	})
 }
 
@@ -126,11 +122,17 @@ func (s *Server) callsOf(part string) http.Handler {
 		return httpapi.New(httpapi.Config{Door: s.doorFor(false, part == partSite), Version: Version(), BodyBytesMax: s.config.BodyBytesMax})
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if api := handler(); api.Need(r).Role == access.Call {
-			api.ServeHTTP(w, r)
-		} else {
-			api.Deny(w, msg.Errorf(msg.CodeDenied, "%s has the role call: this request needs the role operate", part))
+		api := handler()
+		parsed, need := api.Parse(r)
+		if need.Role == access.Call {
+			api.Serve(w, r, parsed)
+			return
 		}
+		reason := fmt.Errorf("%s has the role call: this request needs the role operate", part)
+		if part == partSite { // of workers, the audit log has only the sessions
+			s.guard.Refused(r, http.StatusForbidden, reason)
+		}
+		api.Refuse(w, r, reason)
 	})
 }
 

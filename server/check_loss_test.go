@@ -393,7 +393,7 @@ func TestCheckFailsOnAFullFieldLog(t *testing.T) {
 }
 
 func TestInventoryIsAudited(t *testing.T) {
-	if !new(httpapi.Handler).Need(httptest.NewRequest("GET", inventory.Path, nil)).Audited {
+	if _, need := new(httpapi.Handler).Parse(httptest.NewRequest("GET", inventory.Path, nil)); !need.Audited {
 		t.Error("a read of all data is not audited")
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
@@ -24,7 +23,7 @@ type publicDoor interface {
 func (s *Server) newUpgrader(api *httpapi.Handler, door publicDoor) *httpapi.Upgrader {
 	c := httpapi.UpgraderConfig{
 		Handler: api, Door: door, Logger: s.config.Logger,
-		Guarded: s.guard.Wrap(access.Port{Handler: api, Need: api.Need, Refuse: api.Deny}),
+		Guarded: api.Port(api).Behind(s.guard),
 	}
 	if cluster, ok := s.backend.(*clusterBackend); ok {
 		c.Owners = cluster.owners

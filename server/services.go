@@ -204,7 +204,7 @@ func (s *Server) serveClients(ctx context.Context) (*interfaces, error) {
 	s.servicesAddress.Store(new(l.Addr().String()))
 	origins, _ := web.ParseOrigins(c.Services.Origins) // validate has checked them
 	return serveWeb(l, web.Config{
-		Handler: s.guard.Wrap(port.Clients(c.services.portOn(s.publicDoor(web.IsLoopback(l.Addr()))))), Hosts: c.Hosts, Origins: origins,
+		Handler: port.Clients(c.services.portOn(s.publicDoor(web.IsLoopback(l.Addr())))).Behind(s.guard), Hosts: c.Hosts, Origins: origins,
 		Refuse: func(w http.ResponseWriter, r *http.Request, reason error) {
 			s.guard.Refused(r, http.StatusForbidden, reason)
 			refusePlainly(w, r, reason)
@@ -218,7 +218,7 @@ func (s *Server) withDeployments(others http.Handler, door publicDoor) http.Hand
 	if s.config.services == nil {
 		return others
 	}
-	admin := s.guard.Wrap(port.Admin(s.config.services.portOn(door)))
+	admin := port.Admin(s.config.services.portOn(door)).Behind(s.guard)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if port.IsAdmin(r.URL.Path) {
 			admin.ServeHTTP(w, r)

@@ -27,7 +27,7 @@ func (s *Server) withSubscriptions(others http.Handler, door publicDoor) http.Ha
 	if s.config.services == nil {
 		return others
 	}
-	subscriptions := s.guard.Wrap(port.Subscriptions(s.config.services.portOn(door), &s.config.connections.Config))
+	subscriptions := port.Subscriptions(s.config.services.portOn(door), &s.config.connections.Config).Behind(s.guard)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if port.IsSubscription(r.URL.Path) {
 			subscriptions.ServeHTTP(w, r)

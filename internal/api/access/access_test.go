@@ -42,15 +42,22 @@ func newPort(t *testing.T, c access.Config, need access.Need) *port {
 	must(t, c.Validate())
 	g := access.New(c, quiet)
 	t.Cleanup(g.Flush)
-	return &port{g, t, g.Wrap(access.Port{Need: func(*http.Request) access.Need { return need },
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/stream" {
-				<-r.Context().Done()
-			}
-			if c := access.CallerFrom(r.Context()); c != nil {
-				fmt.Fprintf(w, "%s {%s %v}%s%s.", c.Name, c.Role, c.Only, c.Prefix, r.Header.Get("Authorization"))
-			}
-		})})}
+	return &port{g, t, portOf(need, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/stream" {
+			<-r.Context().Done()
+		}
+		if c := access.CallerFrom(r.Context()); c != nil {
+			fmt.Fprintf(w, "%s {%s %v}%s%s.", c.Name, c.Role, c.Only, c.Prefix, r.Header.Get("Authorization"))
+		}
+	}).Behind(g)}
+}
+
+// portOf returns a port whose requests all have one need.
+func portOf(need access.Need, serve http.HandlerFunc) access.Port[any] {
+	return access.Port[any]{
+		Parse: func(*http.Request) (any, access.Need) { return nil, need },
+		Serve: func(w http.ResponseWriter, r *http.Request, _ any) { serve(w, r) },
+	}
 }
 
 func request(line, token string) *http.Request {
@@ -272,8 +279,7 @@ func BenchmarkToken(b *testing.B) {
 	s := accesstest.NewSite(b)
 	r, w := request("POST /", s.Token("ada", access.Call)), httptest.NewRecorder()
 	_ = os.Chtimes(s.Tokens, time.Time{}, time.Now().Add(-time.Hour))
-	h := access.New(s.Config, quiet).Wrap(access.Port{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
-		Need: func(*http.Request) access.Need { return access.Need{Role: access.Call} }})
+	h := portOf(access.Need{Role: access.Call}, func(http.ResponseWriter, *http.Request) {}).Behind(access.New(s.Config, quiet))
 	b.ReportAllocs()
 	for b.Loop() {
 		h.ServeHTTP(w, r)

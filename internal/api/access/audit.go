@@ -99,8 +99,10 @@ func queryOf(r *http.Request) string {
 	if values.Has("find") {
 		values.Set("find", "omitted")
 	}
-	if name, value, ok := strings.Cut(values.Get("attribute"), "="); ok && strings.HasSuffix(r.URL.Path, "/erase") {
-		values.Set("attribute", fmt.Sprintf("%s=sha256-%x", name, sha256.Sum256([]byte(value))))
+	for i, attribute := range values["attribute"] {
+		if name, value, ok := strings.Cut(attribute, "="); ok && strings.HasSuffix(r.URL.Path, "/erase") {
+			values["attribute"][i] = fmt.Sprintf("%s=sha256-%x", name, sha256.Sum256([]byte(value)))
+		}
 	}
 	return values.Encode()
 }
@@ -108,7 +110,7 @@ func queryOf(r *http.Request) string {
 // describe returns the attributes of a line. More has names and values; empty values are left out.
 func describe(outcome string, r *http.Request, c *Caller, status int, more ...string) []any {
 	line := []any{"outcome", outcome, "caller", nameOf(c), "from", r.RemoteAddr, "method", short(r.Method), "status", status}
-	if more = append([]string{"path", r.URL.EscapedPath()}, more...); c != nil {
+	if more = append([]string{"path", PlainPath(r.URL)}, more...); c != nil {
 		more = append(more, "role", string(c.Role))
 	}
 	for i := 0; i < len(more); i += 2 {

@@ -15,6 +15,7 @@
 //  6. The audit log has the line of a request before its client has the answer.
 //  7. A key that the OpenID Connect provider has withdrawn is accepted for the max-age of its keys, and
 //     for at most an hour, unless the provider is down.
+//  8. A [Port] parses a request once. Its need, its line in the audit log and its handler use that result.
 //
 // Package login is the client's side. SECURITY.md has the threat model.
 package access

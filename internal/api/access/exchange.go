@@ -2,9 +2,11 @@ package access
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"net"
 	"net/http"
+	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,11 +25,15 @@ type exchange struct {
 	http.ResponseWriter
 	guard    *Guard
 	request  *http.Request
+	plain    func() *url.URL // see Port.Plain
 	need     Need
 	caller   *Caller // nil without a login
 	cancel   context.CancelCauseFunc
 	answered bool
 	revoked  atomic.Bool
+
+	denial atomic.Pointer[string] // the message of the latest Deny
+	reason string                 // the denial that has become the answer
 
 	mu    sync.Mutex
 	timer *time.Timer // nil: the handler has returned
@@ -37,11 +43,17 @@ type exchange struct {
 	refused *msg.Error // see readmit; guarded by mu
 }
 
-func (x *exchange) serve(h http.Handler, r *http.Request) {
+func (x *exchange) serve(h http.HandlerFunc, r *http.Request) {
 	status := http.StatusInternalServerError // of a panic
 	defer func() { x.answer(status) }()
 	h.ServeHTTP(x, r)
 	status = http.StatusOK
+}
+
+// audited returns the request as the audit log shows it.
+func (x *exchange) audited() *http.Request {
+	r := x.request
+	return &http.Request{Method: r.Method, URL: x.plain(), Header: r.Header, RemoteAddr: r.RemoteAddr}
 }
 
 // answer writes the line of the audit log when the status is known.
@@ -49,9 +61,9 @@ func (x *exchange) answer(status int) {
 	switch {
 	case x.answered:
 	case status == http.StatusForbidden:
-		x.guard.audit.refused(x.request, x.caller, status, deniedByApplication)
+		x.guard.audit.refused(x.audited(), x.caller, status, cmp.Or(x.reason, deniedByApplication))
 	case isAudited(x.request, x.need), status == http.StatusSwitchingProtocols:
-		x.guard.audit.allowed(x.request, x.caller, status)
+		x.guard.audit.allowed(x.audited(), x.caller, status)
 	}
 	if x.answered = true; x.revoked.Load() && x.request.ProtoMajor == 1 {
 		x.Header().Set("Connection", "close") // after the deadline of recheck, net/http cancels its later requests
@@ -110,7 +122,7 @@ func (x *exchange) recheck() {
 		x.timer.Reset(recheckEvery)
 		return
 	}
-	x.guard.audit.refused(x.request, x.caller, refused.HTTPStatus(), "ended in progress: "+refused.Message)
+	x.guard.audit.refused(x.audited(), x.caller, refused.HTTPStatus(), "ended in progress: "+refused.Message)
 	x.revoked.Store(true)
 	x.cancel(refused)
 	if x.conn != nil {

@@ -1,13 +1,11 @@
 package access
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -73,54 +71,6 @@ func checkFile[T any](flag, name string, use func() (T, error)) error {
 		return fmt.Errorf("%s: %w", flag, err)
 	}
 	return nil
-}
-
-// Port describes the requests of a port.
-type Port struct {
-	Handler http.Handler
-	Need    func(*http.Request) Need
-	Refuse  func(http.ResponseWriter, *msg.Error) // default: the message as plain text
-}
-
-// Wrap returns a handler that passes the allowed requests to that of the port, with their caller in
-// the context.
-func (g *Guard) Wrap(p Port) http.Handler {
-	if p.Refuse == nil {
-		p.Refuse = func(w http.ResponseWriter, e *msg.Error) { http.Error(w, e.Message, e.HTTPStatus()) }
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch need := p.Need(r); {
-		case need.Public, !g.config.HasLogin() && !isAudited(r, need):
-			p.Handler.ServeHTTP(w, r)
-		case !g.config.HasLogin():
-			(&exchange{ResponseWriter: w, guard: g, request: r, need: need}).serve(p.Handler, r)
-		default:
-			g.serveLogin(w, r, &p, need)
-		}
-	})
-}
-
-func (g *Guard) serveLogin(w http.ResponseWriter, r *http.Request, p *Port, need Need) {
-	caller, refused := g.admit(r, need)
-	if refused != nil {
-		if !need.Anyone || refused != errNoLogin { // that request only asks whether a login is needed
-			g.audit.refused(r, caller, refused.HTTPStatus(), refused.Message)
-		}
-		if refused.Code == msg.CodeUnauthenticated {
-			w.Header().Set("WWW-Authenticate", `Bearer realm="holdfast"`)
-		}
-		p.Refuse(w, refused)
-		return
-	}
-	ctx, cancel := context.WithCancelCause(context.WithValue(r.Context(), callerKey{}, caller))
-	defer cancel(nil)
-	inner := r.WithContext(ctx)
-	inner.Header = maps.Clone(r.Header)
-	delete(inner.Header, "Authorization")
-	x := &exchange{ResponseWriter: w, guard: g, request: r, need: need, caller: caller, cancel: cancel}
-	x.watch()
-	defer x.unwatch()
-	x.serve(p.Handler, inner)
 }
 
 // admit returns the caller of a request if it is known, and an error if the request is refused.

@@ -1,15 +1,45 @@
 package access
 
-import "github.com/holdfast-io/holdfast/internal/msg"
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
 
-// Refuse returns an error unless the caller also has a second right, beside the one that the Guard has checked.
-// A nil caller has needed no login, and has all rights.
-func (c *Caller) Refuse(n Need) *msg.Error {
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Require returns an error unless the caller of a request also has a second right, beside the one that the Guard
+// has checked. A request that has needed no login has all rights.
+func Require(ctx context.Context, n Need) *msg.Error {
+	c := CallerFrom(ctx)
 	if c == nil {
 		return nil
 	}
 	if err := c.check(n); err != nil {
-		return msg.Errorf(msg.CodeDenied, "%v", err)
+		return Deny(ctx, "%v", err)
 	}
 	return nil
+}
+
+// Deny returns the server's own refusal of a request that the Guard has admitted. If that becomes the
+// answer, the audit log has its text, which must therefore have no payload.
+func Deny(ctx context.Context, format string, args ...any) *msg.Error {
+	denial := msg.Errorf(msg.CodeDenied, format, args...)
+	if x, ok := ctx.Value(exchangeKey{}).(*exchange); ok {
+		x.denial.Store(new(denial.Message))
+	}
+	return denial
+}
+
+// Failure returns the error that a port writes for a failed request: e, or that of [Pass.Ended]. It also tells
+// the audit log whether e comes from Deny, because a request may go on after one of its reads was denied.
+func Failure(w http.ResponseWriter, e *msg.Error) *msg.Error {
+	pass := PassOf(w)
+	if x := pass.upgrade; x != nil {
+		if denial := x.denial.Load(); denial != nil && strings.Contains(e.Message, *denial) {
+			x.reason = *denial
+		}
+	}
+	return cmp.Or(pass.Ended(), e)
 }

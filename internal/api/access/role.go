@@ -98,6 +98,9 @@ type Need struct {
 	Grantable  bool // the role call is enough, if a limit names Subject and Handler
 	Named      bool // a prefix is not enough: a limit must name Subject, because the answer has other keys than Key
 
+	// Resolve returns the present name of a subject's handler, so that a limit covers all of its names. It may be nil.
+	Resolve func(subject, handler string) string
+
 	// Owner replaces Subject and Key. It reports whether the object of the request belongs to a caller.
 	Owner func(name string) bool
 
@@ -146,13 +149,19 @@ func (c *Caller) PrefixError() error {
 
 func (n Need) isWithin(limit string) bool {
 	subject, handler, hasHandler := strings.Cut(limit, "/")
-	return subject == n.Subject && (!hasHandler || handler == n.Handler || n.Part != "" && handler == n.Part)
+	return subject == n.Subject && (!hasHandler || n.isHandler(handler) || n.Part != "" && handler == n.Part)
 }
 
-type callerKey struct{}
+func (n Need) isHandler(name string) bool {
+	return name == n.Handler || n.Resolve != nil && n.Resolve(n.Subject, name) == n.Resolve(n.Subject, n.Handler)
+}
+
+type exchangeKey struct{}
 
 // CallerFrom returns the caller in the context of a request, or nil if it needed no login.
 func CallerFrom(ctx context.Context) *Caller {
-	c, _ := ctx.Value(callerKey{}).(*Caller)
-	return c
+	if x, ok := ctx.Value(exchangeKey{}).(*exchange); ok {
+		return x.caller
+	}
+	return nil
 }

@@ -33,19 +33,31 @@ func sessionRoutes() []route {
 	}
 }
 
-// Need returns the right that a request needs. It finds the route exactly as ServeHTTP does.
-func (h *Handler) Need(r *http.Request) access.Need {
-	endpoints, path := routes().find(r)
-	if len(endpoints) > 0 && endpoints[0].need.Public { // also for a method that is refused
-		return access.Need{Public: endpoints[0].label != RouteHook || h.hooks != nil}
+// Port returns the HTTP interface for an access.Guard. The server's other handlers, which may pass a request
+// back to the Handler, get only sessions, shared routes and unknown ones. So they cannot take a request that
+// was admitted as something else, however they read its path.
+func (h *Handler) Port(others http.Handler) access.Port[Parsed] {
+	serve := func(w http.ResponseWriter, r *http.Request, p Parsed) {
+		if e := p.route; e == nil || e.serve == nil || e.shared {
+			others.ServeHTTP(w, r)
+			return
+		}
+		h.Serve(w, r, p)
 	}
-	switch e := withMethod(endpoints, r.Method); {
-	case e == nil:
-		return access.Need{}
-	case e.need.Role == "":
-		return e.need
+	return access.Port[Parsed]{Parse: h.Parse, Serve: serve, Plain: h.plainURL, Refuse: h.Deny}
+}
+
+// Parse returns the meaning of a request, and the right that it needs.
+func (h *Handler) Parse(r *http.Request) (Parsed, access.Need) {
+	switch p := parseRequest(r); {
+	case len(p.endpoints) > 0 && p.endpoints[0].need.Public: // also for a method that is refused
+		return p, access.Need{Public: p.endpoints[0].label != RouteHook || h.hooks != nil}
+	case p.route == nil:
+		return p, access.Need{}
+	case p.route.need.Role == "":
+		return p, p.route.need
 	default:
-		return e.needOf(r, &path, h.door)
+		return p, h.needOf(&p)
 	}
 }
 
@@ -56,19 +68,17 @@ func (h *Handler) Need(r *http.Request) access.Need {
 //
 // A caller with a prefix may make a request only if the key, the promise or ?prefix is within it. A
 // path whose answer has the keys of others gives its key another meaning.
-func (e *endpoint) needOf(r *http.Request, path *segments, d Door) access.Need {
+func (h *Handler) needOf(p *Parsed) access.Need {
+	e, path := p.route, &p.path
 	need := e.need
 	for i, meaning := range e.meanings {
 		switch meaning {
 		case "kind":
-			need.Subject = kindSubject(path.text(i))
-			if name := strings.TrimPrefix(need.Subject, `\`); strings.HasPrefix(name, feed.KindPrefix[1:]) && declares(d, `\`+name, feed.HandlerShow) {
-				need.Role = access.Operate // the state of a feed's key shows its endpoints
-			}
+			h.setKind(&need, path.text(i))
 		case "key":
 			need.Key = path.text(i)
 		case "handler":
-			need.Handler = path.text(i)
+			need.Handler, need.Resolve = path.text(i), h.resolve
 		case "topic":
 			need.Subject = access.TopicPrefix + path.text(i)
 		case "feed":
@@ -85,14 +95,14 @@ func (e *endpoint) needOf(r *http.Request, path *segments, d Door) access.Need {
 			need.Owner = func(name string) bool { return ingress.IsInvocationOf(text, name) }
 		}
 	}
-	if e.need.Role == access.Operate && need.Handler != "" && declares(d, need.Subject, need.Handler) { // a limit means the signal or query
+	if e.need.Role == access.Operate && need.Handler != "" && h.declares(need.Subject, need.Handler) { // a limit means the signal or query
 		need.Handler, need.Grantable = "", false
 	}
-	if need.Part != "" && declares(d, need.Subject, need.Part) { // a limit means the signal or query
+	if need.Part != "" && h.declares(need.Subject, need.Part) { // a limit means the signal or query
 		need.Part = ""
 	}
 	if e.filter != "" {
-		switch values := r.URL.Query()[e.filter]; {
+		switch values := p.values[e.filter]; {
 		case len(values) != 1:
 		case e.filter == "prefix":
 			need.Key = values[0]
@@ -100,17 +110,43 @@ func (e *endpoint) needOf(r *http.Request, path *segments, d Door) access.Need {
 			need.Subject = kindSubject(values[0])
 		}
 	}
-	if e.need.Handler == msg.HandlerRun && r.URL.RawQuery != "" && slices.Contains(r.URL.Query()["on_conflict"], "replace") {
-		need.Role, need.Handler = access.Operate, "" // it terminates a run
+	if e.refine != nil {
+		return e.refine(need, p.values)
 	}
 	return need
 }
 
-// declares reports whether a kind has a handler, signal or query with a name.
-func declares(d Door, kind, name string) bool {
-	return slices.ContainsFunc(d.Describe().Kinds, func(k msg.Kind) bool {
-		return k.Name == kind && slices.ContainsFunc(k.Handlers, func(h msg.Handler) bool { return h.Name == name })
-	})
+// setKind makes a kind the subject of a need.
+func (h *Handler) setKind(need *access.Need, kind string) {
+	need.Subject = kindSubject(kind)
+	if name := msg.ShownKind(need.Subject); strings.HasPrefix(name, feed.KindPrefix[1:]) && h.declares(`\`+name, feed.HandlerShow) {
+		need.Role = access.Operate // the state of a feed's key shows its endpoints
+	}
+}
+
+// findHandler returns the handler, signal or query of a kind that a name or an alias reaches, or nil.
+func (h *Handler) findHandler(kind, name string) *msg.Handler {
+	kinds := h.door.Describe().Kinds
+	at := slices.IndexFunc(kinds, func(k msg.Kind) bool { return k.Name == kind })
+	if at < 0 {
+		return nil
+	}
+	for i := range kinds[at].Handlers {
+		if found := &kinds[at].Handlers[i]; found.Name == name || slices.Contains(found.Aliases, name) {
+			return found
+		}
+	}
+	return nil
+}
+
+func (h *Handler) declares(kind, name string) bool { return h.findHandler(kind, name) != nil }
+
+// presentName returns the name for which an alias stands. Other names stay as they are.
+func (h *Handler) presentName(kind, name string) string {
+	if found := h.findHandler(kind, name); found != nil {
+		return found.Name
+	}
+	return name
 }
 
 // kindSubject keeps the name of a kind from matching another type of subject.

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -78,7 +77,7 @@ func writeBody(w http.ResponseWriter, status int, contentType []string, body, en
 }
 
 func writeError(w http.ResponseWriter, e *msg.Error) int {
-	e = cmp.Or(access.PassOf(w).Ended(), e)
+	e = access.Failure(w, e)
 	status := e.HTTPStatus()
 	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 		w.Header()["Retry-After"] = headerRetryAfter

@@ -107,7 +107,7 @@ func (c *call) prepareAsk(p *translate.Parsed) (err *msg.Error) {
 func (c *call) startFor(p *translate.Parsed, renews bool) *msg.Error {
 	need := needRun
 	need.Subject, need.Key = kindSubject(p.Kind), p.Key
-	if err := access.CallerFrom(c.r.Context()).Refuse(need); err != nil {
+	if err := access.Require(c.r.Context(), need); err != nil {
 		return err
 	}
 	var both struct{ Start, Input json.RawMessage }

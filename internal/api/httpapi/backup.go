@@ -25,7 +25,7 @@ func IsBackupPath(path string) bool {
 
 // ServeHTTP implements http.Handler.
 func (b Backups) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	(&Handler{backups: b}).serve(w, r)
+	(&Handler{backups: b}).serve(w, r, new(parseRequest(r)))
 }
 
 var targetPattern = regexp.MustCompile("^[0-9a-f]{16}$")

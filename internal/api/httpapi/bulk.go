@@ -57,9 +57,9 @@ func emptyAttributePattern(operation msg.Operation) string {
 
 func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg.Error) {
 	q, badFilter := c.parseSurvey()
-	shared, badOption := bulkRequest(c.r, subject, operation)
+	shared, badOption := c.bulkRequest(subject, operation)
 	dry, badDry := boolean(c.values, "dry_run")
-	if err := cmp.Or(badFilter, badOption, badDry, setChildren(c.r, &shared), parseEdition(c.values, &shared)); err != nil {
+	if err := cmp.Or(badFilter, badOption, badDry, c.setChildren(&shared), parseEdition(c.values, &shared)); err != nil {
 		return nil, err
 	}
 	if q.Subject = subject; q.Until == 0 {

@@ -21,14 +21,14 @@ type Demand func() (demand.Answer, *msg.Error)
 
 // ServeHTTP serves GET /v1/demand[?after=STATE&wait=30s], with WaitMaxDefault.
 func (d Demand) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	(&Handler{demand: d, waitMax: WaitMaxDefault}).serve(w, r)
+	(&Handler{demand: d, waitMax: WaitMaxDefault}).serve(w, r, new(parseRequest(r)))
 }
 
 func demandRoutes() []route {
 	after := described(queryParameter("after", stringSchema), "The member state of an earlier answer: wait while it is the same")
 	return []route{
 		{pattern: "GET " + DemandPath, id: "demand", summary: "Return the work for pools, KAR and Cloudstate, or wait for a change", label: RouteWatch,
-			need: needMetrics, takes: []object{after, waitParameter}, gives: returns("The demand, over all nodes", "Demand"), serve: showDemand},
+			need: needMetrics, shared: true, takes: []object{after, waitParameter}, gives: returns("The demand, over all nodes", "Demand"), serve: showDemand},
 	}
 }
 

@@ -17,6 +17,7 @@
 //  6. A caller with a prefix changes and reads nothing under another key. A path that cannot keep
 //     to the prefix is refused.
 //  7. A request that changes something has no parameter and no body that is ignored.
+//  8. Only parseRequest reads a query. All spellings of a request need the same right.
 //
 // The Door decides which kinds, handlers and keys are valid. Package server opens the
 // port.

@@ -37,7 +37,7 @@ func setEditionRoute() route {
 }
 
 func setEdition(ctx context.Context, c call) (any, *msg.Error) {
-	request, badOption := bulkRequest(c.r, msg.SubjectRuns, msg.OperationSetEdition)
+	request, badOption := c.bulkRequest(msg.SubjectRuns, msg.OperationSetEdition)
 	dry, badDry := boolean(c.values, "dry_run")
 	if err := cmp.Or(badOption, badDry, parseEdition(c.values, &request)); err != nil {
 		return nil, err

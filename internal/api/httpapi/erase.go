@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -23,7 +22,7 @@ func eraseRoutes() []route {
 
 func erase(c call) (any, *msg.Error) {
 	p := c.request(client.Erase)
-	children, err := erasesChildren(c.r)
+	children, err := c.erasesChildren()
 	if err := cmp.Or(err, c.parse(&p)); err != nil {
 		return nil, err
 	}
@@ -33,17 +32,17 @@ func erase(c call) (any, *msg.Error) {
 }
 
 // erasesChildren parses ?children=. A child may have any workflow and id, so the caller must have no limits.
-func erasesChildren(r *http.Request) (bool, *msg.Error) {
-	children, err := boolean(r.URL.Query(), "children")
-	if caller := access.CallerFrom(r.Context()); children && caller != nil && (caller.Only != nil || caller.Prefix != "") {
-		return false, msg.Errorf(msg.CodeDenied, "%s has limits: erasing children needs the role operate without limits", caller.Name)
+func (c *call) erasesChildren() (bool, *msg.Error) {
+	children, err := boolean(c.values, "children")
+	if caller := access.CallerFrom(c.r.Context()); children && caller != nil && (caller.Only != nil || caller.Prefix != "") {
+		return false, access.Deny(c.r.Context(), "%s has limits: erasing children needs the role operate without limits", caller.Name)
 	}
 	return children, err
 }
 
 // setChildren adds ?children= to the request of a bulk action.
-func setChildren(r *http.Request, shared *msg.Request) *msg.Error {
-	children, err := erasesChildren(r)
+func (c *call) setChildren(shared *msg.Request) *msg.Error {
+	children, err := c.erasesChildren()
 	if children {
 		shared.Headers = append(shared.Headers, msg.Header{Name: survey.HeaderChildren, Value: "true"})
 		slices.SortFunc(shared.Headers, func(a, b msg.Header) int { return cmp.Compare(a.Name, b.Name) })

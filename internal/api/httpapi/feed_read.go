@@ -144,11 +144,11 @@ func (s *feedStream) begin() bool {
 		return s.catchUp(err)
 	}
 	known := []string{"watch", "after", lastEventParameter}
-	values, err := parameters(s.r, known, known)
-	if text := values.Get("watch"); text != "" && text != "true" && text != "1" {
+	err := s.checkQuery(known, known)
+	if text := s.values.Get("watch"); text != "" && text != "true" && text != "1" {
 		err = queryError("watch", text, "want ?watch without a value")
 	}
-	s.asked.After = cmp.Or(lastEventID(s.r, values), values.Get("after"))
+	s.asked.After = cmp.Or(lastEventID(s.r, s.values), s.values.Get("after"))
 	s.fromEnd = s.asked.After == feed.End
 	return s.catchUp(err)
 }
@@ -166,7 +166,7 @@ func (s *feedStream) catchUp(err *msg.Error) bool {
 			return true
 		}
 	}
-	if s.status != 0 || err.Retryable() && isEventSource(s.r) { // see Handler.watch
+	if s.status != 0 || err.Retryable() && s.isEventSource() { // see call.watch
 		s.write(fmt.Appendf(nil, ": %q\n", err.Error()))
 	} else {
 		s.status = writeError(s.w, err)

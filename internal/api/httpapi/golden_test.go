@@ -95,8 +95,17 @@ type probed struct {
 
 // probe sends a request. Each survey finds the rows.
 func probe(method, target, body string, rows ...msg.Row) probed {
+	var p probed
+	h := p.newHandler(rows)
+	r := httptest.NewRequest(method, target, strings.NewReader(body))
+	_, p.need = h.Parse(r)
+	p.ResponseRecorder = record(h, r)
+	return p
+}
+
+func (p *probed) newHandler(rows []msg.Row) *Handler {
 	const requestsMax = 200 // ends streams
-	p := probed{parts: new(fakeParts)}
+	p.parts = new(fakeParts)
 	p.parts.description = shopDescription
 	p.parts.description.Refuse = func(*msg.Request) *msg.Error { return nil }
 	p.parts.description.Kinds = append(slices.Clone(shopDescription.Kinds[:2]), msg.Kind{Name: feed.KindPrefix + "news"})
@@ -109,7 +118,7 @@ func probe(method, target, body string, rows ...msg.Row) probed {
 		}
 		return msg.Reply{Found: true, Findings: &msg.Findings{Rows: slices.Clone(rows), Total: len(rows)}, Payload: msg.Payload{Body: []byte("{}")}}
 	}
-	h := New(Config{
+	return New(Config{
 		Door: p.parts, Connections: new(connect.Config), Metrics: admitted, Version: "test",
 		Now:      func() time.Time { return noon },
 		Cluster:  func() (Cluster, *msg.Error) { return p.parts, nil },
@@ -121,10 +130,6 @@ func probe(method, target, body string, rows ...msg.Row) probed {
 			return new(answer.Rows), nil
 		},
 	})
-	r := httptest.NewRequest(method, target, strings.NewReader(body))
-	p.need = h.Need(r)
-	p.ResponseRecorder = record(h, r)
-	return p
 }
 
 var placeholders = regexp.MustCompile(`{\w+}`)

@@ -61,6 +61,7 @@ type Handler struct {
 	waitMax      time.Duration
 	now          func() time.Time
 	version      string
+	resolve      func(kind, handler string) string // presentName, allocated once
 }
 
 var _ http.Handler = (*Handler)(nil)
@@ -105,6 +106,7 @@ func New(c Config) *Handler {
 	if h.observe == nil {
 		h.observe = func(Route, int, time.Duration) {}
 	}
+	h.resolve = h.presentName
 	h.listens, _ = c.Door.(ListenDoor)
 	h.survey = survey.New(survey.Config{Door: c.Door, Now: h.now})
 	return h
@@ -159,12 +161,19 @@ func (r Route) String() string { return routeNames[r] }
 
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	h.Serve(w, r, parseRequest(r))
+}
+
+// Serve answers a request, given its result from [Handler.Parse].
+func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, p Parsed) {
 	began := h.now()
-	serve := (*Handler).serve
+	var route Route
+	var status int
 	if len(r.Header[headerPartial]) > 0 {
-		serve = (*Handler).servePartial
+		route, status = h.servePartial(w, r, &p)
+	} else {
+		route, status = h.serve(w, r, &p)
 	}
-	route, status := serve(h, w, r)
 	if r.Context().Err() != nil {
 		status = statusClientClosed
 	}

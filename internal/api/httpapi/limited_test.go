@@ -43,10 +43,11 @@ func loggedIn(t *testing.T, h *Handler, next http.Handler, grant access.Grant) f
 	if err != nil {
 		t.Fatal(err)
 	}
-	if next == nil {
-		next = h
+	open := h.Port(h)
+	if next != nil {
+		open.Serve = func(w http.ResponseWriter, r *http.Request, _ Parsed) { next.ServeHTTP(w, r) }
 	}
-	port := access.New(access.Config{Tokens: file}, slog.New(slog.DiscardHandler)).Wrap(access.Port{Handler: next, Need: h.Need, Refuse: h.Deny})
+	port := open.Behind(access.New(access.Config{Tokens: file}, slog.New(slog.DiscardHandler)))
 	return func(line, body string) *httptest.ResponseRecorder {
 		method, path, _ := strings.Cut(line, " ")
 		r := httptest.NewRequestWithContext(t.Context(), method, path, strings.NewReader(body))

@@ -11,24 +11,22 @@ import (
 
 // mayBePartial reports whether the answer to a request may leave out unavailable log groups. Other
 // answers about a run than its steps have no member that could name these.
-func mayBePartial(r *http.Request) bool {
-	if !isGet(r) || isWatch(r) {
+func mayBePartial(r *http.Request, p *Parsed) bool {
+	if p.route == nil || !isGet(r) || isWatch(r, p.values) {
 		return false
 	}
-	rest, ofRun := strings.CutPrefix(r.URL.EscapedPath(), "/v1/workflows/")
-	path := cutPath(rest)
-	return !ofRun || path.count == 3 && path.escaped[2] == "steps"
+	return !strings.HasPrefix(p.route.path, "/v1/workflows/") || strings.HasSuffix(p.route.path, "/steps")
 }
 
 // servePartial serves a request that has headerPartial. If that is true, it does not wait for the log
 // groups that are unavailable, nor for a long census.
-func (h *Handler) servePartial(w http.ResponseWriter, r *http.Request) (Route, int) {
+func (h *Handler) servePartial(w http.ResponseWriter, r *http.Request, p *Parsed) (Route, int) {
 	allowed, err := booleanHeader(headerPartial, r.Header[headerPartial])
 	if err != nil {
 		return RouteOther, writeError(w, err)
 	}
-	if !allowed || !mayBePartial(r) {
-		return h.serve(w, r)
+	if !allowed || !mayBePartial(r, p) {
+		return h.serve(w, r, p)
 	}
 	partial := *h
 	if cluster, err := h.cluster(); err == nil { // a single server has all partitions, and a starting node refuses the request
@@ -37,7 +35,7 @@ func (h *Handler) servePartial(w http.ResponseWriter, r *http.Request) (Route, i
 		partial.survey, partial.door = reader, partialDoor{h.door, reader}
 	}
 	partial.survey = partial.survey.Prompt()
-	return partial.serve(w, r)
+	return partial.serve(w, r, p)
 }
 
 // partialDoor refuses requests for unavailable log groups.

@@ -15,7 +15,9 @@ const PoolsPath = "/v1/pools"
 type Pools func(context.Context) (answer.Pools, *msg.Error)
 
 // ServeHTTP serves GET /v1/pools.
-func (p Pools) ServeHTTP(w http.ResponseWriter, r *http.Request) { (&Handler{pools: p}).serve(w, r) }
+func (p Pools) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	(&Handler{pools: p}).serve(w, r, new(parseRequest(r)))
+}
 
 func poolRoutes() []route {
 	return []route{

@@ -21,7 +21,7 @@ func processRoutes() []route {
 			need: needCall, anyQuery: true, gives: empty(http.StatusOK, "The document"),
 			serve: func(c call) (any, *msg.Error) { return OpenAPI(c.door.Describe(), c.version), nil }},
 		{pattern: "GET whoami", id: "whoami", summary: "Return the name and role of the caller",
-			need: access.Need{Anyone: true}, anyQuery: true, gives: returns("The caller", "Caller"), serve: serveCaller},
+			need: access.Need{Anyone: true}, shared: true, anyQuery: true, gives: returns("The caller", "Caller"), serve: serveCaller},
 	}
 }
 

@@ -217,31 +217,27 @@ func duration(text string) (time.Duration, bool) {
 // empty filter of a bulk action, for example, would select everything.
 var mayBeEmpty = []string{"after", "limit", "status", "on_conflict", "journal"}
 
-// parameters parses the query. Unknown parameters are errors: otherwise a misspelt
+// checkQuery refuses unknown parameters: otherwise a misspelt
 // ?delay= would be ignored. Each parameter has one value.
-func parameters(r *http.Request, mayBeEmpty, known []string) (url.Values, *msg.Error) {
-	if r.URL.RawQuery == "" {
-		return nil, nil
+func (c *call) checkQuery(mayBeEmpty, known []string) *msg.Error {
+	if c.malformed != nil {
+		return msg.Invalid("the query is malformed: %v", c.malformed)
 	}
-	values, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		return nil, msg.Invalid("the query is malformed: %v", err)
-	}
-	for name, list := range values {
+	for name, list := range c.values {
 		if !slices.Contains(known, name) {
 			if len(known) == 0 {
-				return nil, msg.Invalid("unknown parameter %.100q: %s takes no parameters", name, r.URL.Path)
+				return msg.Invalid("unknown parameter %.100q: %s takes no parameters", name, c.r.URL.Path)
 			}
-			return nil, msg.Invalid("unknown parameter %.100q: %s takes only %s%s", name, r.URL.Path, strings.Join(known, ", "), spelling.Suggest(name, known))
+			return msg.Invalid("unknown parameter %.100q: %s takes only %s%s", name, c.r.URL.Path, strings.Join(known, ", "), spelling.Suggest(name, known))
 		}
 		if len(list) > 1 {
-			return nil, msg.Invalid("the query has ?%.100s= %d times, want one value", name, len(list))
+			return msg.Invalid("the query has ?%.100s= %d times, want one value", name, len(list))
 		}
 		if list[0] == "" && !slices.Contains(mayBeEmpty, name) {
-			return nil, msg.Invalid("?%s= has no value", name)
+			return msg.Invalid("?%s= has no value", name)
 		}
 	}
-	return values, nil
+	return nil
 }
 
 // boolean parses a truth value. The default is false.

@@ -28,6 +28,10 @@ type route struct {
 	serve serveFunc // nil: package server answers before the Handler
 	watch serveFunc // serves GET with ?watch, and checks its own parameters
 
+	// refine adapts the need to the query. It must read a value with the function that carries it out.
+	refine func(access.Need, url.Values) access.Need
+
+	shared     bool                   // package server may answer in place of serve; see Handler.Port
 	anyQuery   bool                   // unknown parameters are ignored, as probes and webhooks need
 	mayBeEmpty []string               // replaces the variable of that name
 	labelOf    func(url.Values) Route // replaces label
@@ -47,11 +51,9 @@ type written int
 // call is a request whose method and query suit its route.
 type call struct {
 	*Handler
-	w      http.ResponseWriter
-	r      *http.Request
-	route  *endpoint
-	path   segments // after the resource
-	values url.Values
+	Parsed
+	w http.ResponseWriter
+	r *http.Request
 }
 
 // serverRoutes returns the routes that do not depend on the program.

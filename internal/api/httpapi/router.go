@@ -18,6 +18,8 @@ type endpoint struct {
 	method, path, filter string
 	meanings             []string // of the segments after the resource; empty for a literal one
 	known                []string // the names of the query's parameters
+
+	schemas map[string]object // of those parameters
 }
 
 // methods has the endpoints of one path.
@@ -42,7 +44,7 @@ var routes = sync.OnceValue(func() router {
 
 // parsePattern returns the endpoint of a route, without its meanings.
 func parsePattern(x route) *endpoint {
-	e := &endpoint{route: x}
+	e := &endpoint{route: x, schemas: map[string]object{}}
 	e.method, e.path, _ = strings.Cut(x.pattern, " ")
 	e.path, e.filter, _ = strings.Cut(e.path, "?")
 	if e.path[0] != '/' {
@@ -51,6 +53,7 @@ func parsePattern(x route) *endpoint {
 	for _, p := range x.takes {
 		if name, _ := p["name"].(string); p["in"] == "query" {
 			e.known = append(e.known, name)
+			e.schemas[name], _ = p["schema"].(object)
 		}
 	}
 	return e
@@ -123,14 +126,13 @@ func withMethod(endpoints []*endpoint, method string) *endpoint {
 	return nil
 }
 
-func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
-	endpoints, path := routes().find(r)
-	e := withMethod(endpoints, r.Method)
+func (h *Handler) serve(w http.ResponseWriter, r *http.Request, p *Parsed) (Route, int) {
+	e := p.route
 	if e == nil || e.serve == nil {
-		return refuseRoute(w, r, endpoints)
+		return refuseRoute(w, r, p.endpoints)
 	}
-	c := call{Handler: h, w: w, r: r, route: e, path: path}
-	if e.watch != nil && isWatch(r) {
+	c := call{Handler: h, Parsed: *p, w: w, r: r}
+	if e.watch != nil && isWatch(r, p.values) {
 		return RouteWatch, c.answer(e.watch(c))
 	}
 	if err := c.check(); err != nil {
@@ -157,14 +159,15 @@ func refuseRoute(w http.ResponseWriter, r *http.Request, endpoints []*endpoint) 
 	return endpoints[0].label, refuseMethod(w, r, allowed...)
 }
 
-// check parses the query, and refuses the parts of a request that its route would ignore.
+// check refuses the parts of a request that its route would ignore.
 func (c *call) check() (err *msg.Error) {
 	switch e := c.route; {
 	case e.anyQuery:
+		c.values = nil
 	case e.mayBeEmpty != nil:
-		c.values, err = parameters(c.r, e.mayBeEmpty, e.known)
+		err = c.checkQuery(e.mayBeEmpty, e.known)
 	default:
-		c.values, err = parameters(c.r, mayBeEmpty, e.known)
+		err = c.checkQuery(mayBeEmpty, e.known)
 	}
 	if err == nil && c.route.body == nil && !isGet(c.r) && unread.HasBody(c.w, c.r) {
 		return c.bodyError()

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
@@ -92,7 +91,7 @@ func setRestart(asked *client.Request, values url.Values) *msg.Error {
 
 // restartStep parses the parameter "from".
 func restartStep(values url.Values) (uint64, *msg.Error) {
-	if strings.EqualFold(values.Get("from"), "failed") {
+	if values.Get("from") == "failed" {
 		return client.FailedStep, nil
 	}
 	step, err := positive(values, "from")
@@ -104,9 +103,9 @@ func restartStep(values url.Values) (uint64, *msg.Error) {
 
 // bulkRequest returns the part of a bulk action's requests that all rows share. It parses the
 // options of a restart.
-func bulkRequest(r *http.Request, subject msg.Subject, operation msg.Operation) (msg.Request, *msg.Error) {
+func (c *call) bulkRequest(subject msg.Subject, operation msg.Operation) (msg.Request, *msg.Error) {
 	var asked client.Request
-	err := setRestart(&asked, r.URL.Query())
+	err := setRestart(&asked, c.values)
 	options, badOption := translate.RestartOptions(&asked)
 	request := msg.Request{Operation: operation, Restart: options}
 	if asked.Step > 0 {
@@ -116,8 +115,8 @@ func bulkRequest(r *http.Request, subject msg.Subject, operation msg.Operation) 
 		request.Mode = msg.ModeWorkflow
 	}
 	if subject == msg.SubjectRuns || subject == msg.SubjectWaiting {
-		translate.SetCaller(&request, callerName(r))
-		translate.SetReason(&request, reasonOf(r.Header.Get(headerReason)))
+		translate.SetCaller(&request, callerName(c.r))
+		translate.SetReason(&request, reasonOf(c.r.Header.Get(headerReason)))
 	}
 	return request, cmp.Or(err, badOption)
 }

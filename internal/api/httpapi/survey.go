@@ -169,12 +169,11 @@ func (h *Handler) setFilter(q *msg.Survey, name, value string) (err error) {
 		value, err = spelling.Word(value, "newest", "oldest")
 		q.Descending = value == "newest"
 	case "is", "type", "for":
-		words := conditionWords(name)
-		for word := range strings.SplitSeq(value, ",") {
-			if word, err = spelling.Word(word, slices.Sorted(maps.Keys(words))...); err != nil {
-				return err
-			}
-			q.Conditions |= words[word]
+		var words []string
+		words, err = parseConditions(name, value)
+		bits := conditionWords(name)
+		for _, word := range words {
+			q.Conditions |= bits[word]
 		}
 	}
 	return err

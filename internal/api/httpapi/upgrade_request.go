@@ -32,7 +32,9 @@ var callForms = [...]struct {
 // refuse the same call over HTTP.
 func (c *connection) prepareCall(r *request, f *clientwire.Request) bool {
 	need := needCall
-	need.Subject, need.Key, need.Handler = kindSubject(f.Target.Kind), f.Target.Key, f.Handler
+	c.Handler.setKind(&need, f.Target.Kind)
+	need.Key = f.Target.Key
+	need.Handler, need.Resolve = f.Handler, c.Handler.resolve
 	if int(f.Operation) >= len(callForms) || f.Handler == "reminders" || !isHeaderValue(f.Payload.ContentType) ||
 		!isHeaderValue(f.Traceparent) || !isIdentity(&f.Identity) || int64(len(f.Payload.Body)) > c.Handler.bodyBytesMax || !c.pass.Allows(need) {
 		return false
@@ -124,15 +126,15 @@ func (r *request) render() (status int, body msg.Payload) {
 		return callForms[r.call.Operation].status, msg.Payload{ContentType: output.ContentType, Body: output.Body}
 	}
 	if status = failed.HTTPStatus(); status == http.StatusForbidden {
-		r.connection.pass.Denied(urlOf(&r.call))
+		r.connection.pass.Denied(r.connection.Handler.urlOf(&r.call))
 	}
 	text, _ := answer.Encode(translate.Failure(failed)) // Failure checks the detail, so it has a JSON form
 	return status, msg.Payload{ContentType: translate.ContentTypeJSON, Body: text}
 }
 
 // urlOf returns the path of a call over HTTP.
-func urlOf(c *ingress.Call) *url.URL {
-	path := "/v1/entities/" + url.PathEscape(c.Target.Kind) + "/" + url.PathEscape(c.Target.Key) + "/" + url.PathEscape(c.Handler)
+func (h *Handler) urlOf(c *ingress.Call) *url.URL {
+	path := "/v1/entities/" + url.PathEscape(c.Target.Kind) + "/" + url.PathEscape(c.Target.Key) + "/" + url.PathEscape(h.presentName(c.Target.Kind, c.Handler))
 	if c.Operation == msg.OperationSubmit {
 		path += "/send"
 	}

@@ -202,7 +202,7 @@ func TestConnectionDeclinesCallsAndEndsWhenItsTokenExpires(t *testing.T) {
 		near, far := net.Pipe()
 		go func() {
 			defer close(door.closed)
-			guard.Wrap(access.Port{Handler: u.Wrap(h), Need: h.Need, Refuse: h.Deny}).ServeHTTP(hijackable{httptest.NewRecorder(), far}, r)
+			h.Port(u.Wrap(h)).Behind(guard).ServeHTTP(hijackable{httptest.NewRecorder(), far}, r)
 		}()
 		if _, err := http.ReadResponse(bufio.NewReader(near), r); err != nil { //nolint:bodyclose // status 101 has no body
 			t.Fatal(err)

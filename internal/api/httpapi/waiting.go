@@ -19,12 +19,12 @@ func waitingRoutes() []route {
 
 // listWaiting, unlike other lists, begins with the oldest.
 func listWaiting(c call, q msg.Survey) (any, *msg.Error) {
-	q.Descending = c.values.Get("order") == "newest"
+	q.Descending = q.Descending && c.values.Has("order")
 	return c.survey.Waiting(c.r.Context(), q)
 }
 
 func endItem(c call) (any, *msg.Error) {
-	shared, _ := bulkRequest(c.r, msg.SubjectWaiting, msg.OperationEnd) // only parameters can be wrong
+	shared, _ := c.bulkRequest(msg.SubjectWaiting, msg.OperationEnd) // only parameters can be wrong
 	return nil, c.survey.EndItem(c.r.Context(), msg.Ref{Kind: c.path.text(0), Key: c.path.text(1)}, c.path.text(2), shared.Headers)
 }
 

@@ -24,13 +24,13 @@ const keepAliveEvery = 20 * time.Second
 const watchDoc = "With ?watch, the answer is a stream of server-sent events with the state after each change. " +
 	"The header Last-Event-ID, ?lastEventId= or ?version= resumes it. With ?watch&wait=, the answer is the next state as JSON."
 
-func isWatch(r *http.Request) bool {
-	return r.URL.RawQuery != "" && r.Method == http.MethodGet && r.URL.Query().Has("watch")
+func isWatch(r *http.Request, values url.Values) bool {
+	return r.Method == http.MethodGet && values.Has("watch")
 }
 
 // isEventSource reports whether a watcher asks for a stream as the EventSource of a browser does.
-func isEventSource(r *http.Request) bool {
-	return r.Header.Get("Accept") == "text/event-stream" && !r.URL.Query().Has("wait")
+func (c *call) isEventSource() bool {
+	return c.r.Header.Get("Accept") == "text/event-stream" && !c.values.Has("wait")
 }
 
 // lastEventParameter replaces the header Last-Event-ID in polyfills of EventSource.
@@ -48,19 +48,20 @@ func watching(operation client.Operation) serveFunc {
 		if err := c.parseWatch(&request); err != nil {
 			return nil, err
 		}
-		return written(c.watch(c.w, c.r, &request)), nil
+		return written(c.watch(&request)), nil
 	}
 }
 
-func (h *Handler) watch(w http.ResponseWriter, r *http.Request, request *translate.Parsed) int {
+func (c *call) watch(request *translate.Parsed) int {
+	w := c.w
 	seen := request.Version
-	body, last, err := h.next(r.Context(), request)
+	body, last, err := c.next(c.r.Context(), request)
 	switch {
-	case err != nil && err.Retryable() && isEventSource(r):
+	case err != nil && err.Retryable() && c.isEventSource():
 		// After an error status it would never connect again. After an empty stream it does.
 	case err != nil:
 		return writeError(w, err)
-	case r.URL.Query().Has("wait"):
+	case c.values.Has("wait"):
 		return writeJSON(w, http.StatusOK, body)
 	case last && request.Version == seen:
 		w.WriteHeader(http.StatusNoContent) // otherwise an EventSource would connect again and again
@@ -68,7 +69,7 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, request *transla
 	}
 	beginEvents(w)
 	request.WaitMax, request.Deadline = keepAliveEvery, time.Time{}
-	for ; err == nil; body, last, err = h.next(r.Context(), request) {
+	for ; err == nil; body, last, err = c.next(c.r.Context(), request) {
 		event := unchanged
 		if request.Version != seen {
 			seen, event = request.Version, fmt.Appendf(nil, "id: %d\ndata: %s\n\n", request.Version, bytes.Map(withoutLineEnds, body))
@@ -104,7 +105,7 @@ func withoutLineEnds(r rune) rune {
 }
 
 func (c *call) parseWatch(asked *translate.Parsed) (badWait *msg.Error) {
-	values := c.r.URL.Query()
+	values := c.values
 	for name := range values {
 		if name != "version" && name != "wait" && name != lastEventParameter && (name != "watch" || cmp.Or(values.Get(name), "true") != "true" && values.Get(name) != "1") {
 			return queryError(name, values.Get(name), "want ?watch without a value, and besides it only version and wait")

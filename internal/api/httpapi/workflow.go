@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/http"
+	"net/url"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -56,7 +57,7 @@ func workflowHandlerRoutes() []route {
 	onConflict := queryParameter("on_conflict", object{"enum": []string{"attach", "reject", "replace", "renew"}, "default": "attach"})
 	ifStarted := flagParameter("if_started", "Return 404, and store nothing, if the id has no run")
 	start := func(pattern, id string) route {
-		return route{pattern: pattern, id: id, label: RouteStart, need: needRun, body: input,
+		return route{pattern: pattern, id: id, label: RouteStart, need: needRun, refine: needOfStart, body: input,
 			takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, onConflict, delayParameter, atParameter},
 			gives: result{http.StatusAccepted, jsonResponse("The run has started", reference("Workflow"))},
 			or:    returns("The run has ended, with a result or an error", "Workflow"), serve: startRun, forHandler: inMode(msg.ModeWorkflow)}
@@ -86,6 +87,16 @@ func describeProgress(x *route, kind *msg.Kind) {
 		schema = object{"allOf": []object{schema, {"type": "object", "properties": object{"progress": json.RawMessage(kind.Progress)}}}}
 	}
 	x.gives = returnsSchema("The progress. "+watchDoc+" The stream ends with the run.", schema)
+}
+
+// needOfStart reserves a replacement for operators of the whole workflow, because it terminates a run.
+func needOfStart(need access.Need, values url.Values) access.Need {
+	for _, name := range values["on_conflict"] {
+		if policy, _ := translate.ConflictPolicy(name); policy == msg.ConflictReplace { // startRun reports the error
+			need.Role, need.Handler = access.Operate, ""
+		}
+	}
+	return need
 }
 
 func startRun(c call) (any, *msg.Error) {

@@ -26,7 +26,7 @@ func (d *Door) settleHeaders(ctx context.Context, caller *access.Caller, r *msg.
 			}
 			r.Headers = msg.Inherit([]msg.Header{vouched[at]}, r.Headers)
 		} else if isEndUser && slices.ContainsFunc(r.Headers, isNamed) {
-			return msg.Errorf(msg.CodeDenied, "this caller may not set the carried header %s: leave it out", name)
+			return access.Deny(ctx, "this caller may not set the carried header %s: leave it out", name)
 		}
 	}
 	return nil

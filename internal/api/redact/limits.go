@@ -22,10 +22,10 @@ func (d *Door) doWithin(ctx context.Context, caller *access.Caller, r *msg.Reque
 	hidden := r.Hidden || (&msg.Kind{Name: r.Target.Kind}).Hidden()
 	outside := !hidden && r.Target.Key != "" && !l.sees(r.Target)
 	if outside && slices.Contains(instanceReads, r.Operation) {
-		return msg.Reply{Err: msg.Errorf(msg.CodeDenied, "the request reads an instance outside the limits of %s", caller.Name)}
+		return msg.Reply{Err: access.Deny(ctx, "the request reads an instance outside the limits of %s", caller.Name)}
 	}
 	if r.Operation == msg.OperationRaise && caller.Prefix != "" {
-		if err := d.checkEvent(caller, r); err != nil {
+		if err := d.checkEvent(ctx, caller, r); err != nil {
 			return msg.Reply{Err: err}
 		}
 	}
@@ -47,7 +47,7 @@ func (d *Door) doWithin(ctx context.Context, caller *access.Caller, r *msg.Reque
 var instanceReads = []msg.Operation{msg.OperationDescribe, msg.OperationHistory, msg.OperationWatch, msg.OperationInspect, msg.OperationDetails}
 
 // checkEvent returns an error unless all entities of an event have the caller's prefix.
-func (d *Door) checkEvent(caller *access.Caller, r *msg.Request) *msg.Error {
+func (d *Door) checkEvent(ctx context.Context, caller *access.Caller, r *msg.Request) *msg.Error {
 	refs := r.Refs
 	for _, event := range d.Describe().Events {
 		if event.Name == r.Handler && event.Touches != nil && len(refs) == 0 {
@@ -58,7 +58,7 @@ func (d *Door) checkEvent(caller *access.Caller, r *msg.Request) *msg.Error {
 		}
 	}
 	if len(refs) == 0 || slices.ContainsFunc(refs, func(ref msg.Ref) bool { return !caller.Covers(ref.Key) }) {
-		return msg.Errorf(msg.CodeDenied, "event %.100q: %v", r.Handler, caller.PrefixError())
+		return access.Deny(ctx, "event %.100q: %v", r.Handler, caller.PrefixError())
 	}
 	return nil
 }

@@ -65,3 +65,28 @@ func TestTokensAreLimitedByMethodInEachProtocol(t *testing.T) {
 		t.Error("the stream continues without its token")
 	}
 }
+
+func TestDiscoveryDuringACallDoesNotWidenALimit(t *testing.T) {
+	site := accesstest.NewSite(t)
+	quiet := slog.New(slog.DiscardHandler)
+	guard := access.New(site.Config, quiet)
+	defer guard.Flush()
+	token := site.Token("ada", access.Call, "shop.Shop/Routed")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer listener.Close()
+	for discovered, want := range map[string]int{"Shop": 200, "Vault": 503} {
+		var g *Gateway
+		g = New(Config{Backend: new(rig), Listener: listener, Guard: guard, Logger: quiet, Wake: func(context.Context) error {
+			g.SetSpec(shopSpec(t, discovered))
+			return nil
+		}})
+		g.SetSpec(shopSpec(t, "Shop"))
+		r := httptest.NewRequest("GET", "https://localhost/items/a", nil)
+		r.Header.Set("Authorization", "Bearer "+token)
+		w := httptest.NewRecorder()
+		if g.server.Handler.ServeHTTP(w, r); w.Code != want {
+			t.Errorf("the path now belongs to %s: got %d %s, want %d", discovered, w.Code, w.Body, want)
+		}
+	}
+}

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -171,25 +170,6 @@ func (g *Gateway) endOfStream(err error) error {
 		return errStopping
 	}
 	return err
-}
-
-func (g *Gateway) route(w http.ResponseWriter, r *http.Request) {
-	switch {
-	case strings.HasPrefix(r.Header.Get("Content-Type"), typeGRPC):
-		g.serveGRPC(w, r)
-	case r.Header.Get("K-Network-Probe") == "queue": // of Knative
-		g.serveReady(w, "queue")
-	case gets(r, "/healthz"):
-		g.serveAlive(w)
-	case gets(r, "/readyz"):
-		g.serveReady(w, "ok\n")
-	case gets(r, "/metrics"):
-		g.config.Backend.Metrics().ServeHTTP(w, r)
-	case gets(r, "/openapi.json"):
-		g.serveOpenAPI(w, r)
-	default:
-		g.serveJSON(w, r)
-	}
 }
 
 // gets reports whether a request is a GET or a HEAD of a path.

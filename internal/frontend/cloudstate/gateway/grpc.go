@@ -48,7 +48,7 @@ type stream struct {
 	replied     bool
 }
 
-func (g *Gateway) serveGRPC(w http.ResponseWriter, r *http.Request) {
+func (g *Gateway) serveGRPC(w http.ResponseWriter, r *http.Request, to target) {
 	contentType, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
 	s := &stream{w: w, body: r.Body, contentType: strings.TrimSuffix(contentType, "+proto"), encoding: r.Header.Get("Grpc-Encoding")}
 	if s.contentType != typeGRPC && s.contentType != typeWeb && s.contentType != typeWebText {
@@ -65,7 +65,7 @@ func (g *Gateway) serveGRPC(w http.ResponseWriter, r *http.Request) {
 	}
 	err := s.open(r)
 	if err == nil {
-		err = g.dispatch(ctx, s, r)
+		err = g.dispatch(ctx, s, r, to.service, to.method)
 	}
 	s.finish(statusOf(err))
 }
@@ -81,8 +81,7 @@ func timeoutOf(header string) (time.Duration, bool) {
 	return time.Duration(n) * unit, err == nil && unit > 0 && time.Duration(n) < math.MaxInt64/unit
 }
 
-func (g *Gateway) dispatch(ctx context.Context, s *stream, r *http.Request) error {
-	service, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+func (g *Gateway) dispatch(ctx context.Context, s *stream, r *http.Request, service, name string) error {
 	if service == healthService && (name == "Check" || name == "Watch") {
 		return g.serveHealth(ctx, s, name == "Watch")
 	}

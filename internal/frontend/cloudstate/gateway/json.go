@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
@@ -27,19 +28,25 @@ type response struct {
 	replied bool
 }
 
-func (g *Gateway) serveJSON(w http.ResponseWriter, r *http.Request) {
+func (g *Gateway) serveJSON(w http.ResponseWriter, r *http.Request, to target) {
 	out := &response{w: w, events: strings.Contains(r.Header.Get("Accept"), transcode.TypeEvents)}
-	if err := g.transcode(out, r); err != nil {
+	if err := g.transcode(out, r, to); err != nil {
 		out.fail(err)
 	}
 }
 
-func (g *Gateway) transcode(out *response, r *http.Request) error {
+func (g *Gateway) transcode(out *response, r *http.Request, to target) error {
 	services, err := g.services(r.Context())
 	if err != nil {
 		return err
 	}
-	if out.route = services.routes.Find(r); out.route == nil {
+	if services != to.services { // after a discovery, the path may belong to another method than the guard has seen
+		var need access.Need
+		if to, need = parseJSON(r, services); !access.PassOf(out.w).Allows(need) {
+			return status.Error(codes.Unavailable, "the services have changed during the call: call again")
+		}
+	}
+	if out.route = to.route; out.route == nil {
 		return status.Errorf(codes.NotFound, "no method has the route %.20s %.200s: /openapi.json lists the routes", r.Method, r.URL.Path)
 	}
 	body, err := web.ReadBody(out.w, r, messageBytesMax)

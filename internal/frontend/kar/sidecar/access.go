@@ -46,12 +46,12 @@ func (s *Sidecar) guarded(routes http.Handler) http.Handler {
 	if web.IsLoopback(s.listener.Addr()) {
 		return routes
 	}
-	checked := s.guard.Wrap(access.Port{Handler: routes, Need: need})
+	checked := s.checked(routes)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case login.IsLoopback(r.RemoteAddr), need(r).Public, s.config.OpenMetrics && r.URL.EscapedPath() == "/metrics":
+		case login.IsLoopback(r.RemoteAddr):
 			routes.ServeHTTP(w, r)
-		case isPrivate(&s.config.Access):
+		case isPrivate(&s.config.Access) && !s.need(r).Public:
 			s.guard.Refused(r, http.StatusUnauthorized, errPrivate)
 			web.Error(w, errPrivate.Error(), http.StatusUnauthorized)
 		default:
@@ -60,14 +60,23 @@ func (s *Sidecar) guarded(routes http.Handler) http.Handler {
 	})
 }
 
+// checked returns the routes behind the guard.
+func (s *Sidecar) checked(routes http.Handler) http.Handler {
+	return access.Port[struct{}]{
+		Parse: func(r *http.Request) (struct{}, access.Need) { return struct{}{}, s.need(r) },
+		Serve: func(w http.ResponseWriter, r *http.Request, _ struct{}) { routes.ServeHTTP(w, r) },
+	}.Behind(s.guard)
+}
+
 var errPrivate = errors.New("other hosts need TLS and a login: start the sidecar with -tls-cert, -tls-key and -tokens, or with -insecure")
 
-func need(r *http.Request) access.Need {
-	switch r.URL.EscapedPath() {
+// need reads a path as http.ServeMux does, which unescapes each segment before it compares them.
+func (s *Sidecar) need(r *http.Request) access.Need {
+	switch access.PlainPath(r.URL) {
 	case base + "/system/health", readyPath, StartedPath, AlivePath:
 		return access.Need{Public: true}
 	case "/metrics":
-		return access.Need{Role: access.Call, Subject: access.Metrics}
+		return access.Need{Role: access.Call, Subject: access.Metrics, Public: s.config.OpenMetrics}
 	}
 	return access.Need{Role: access.Worker}
 }

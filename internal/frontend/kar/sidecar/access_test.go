@@ -61,3 +61,24 @@ func TestOpenMetricsOpenNoOtherRoute(t *testing.T) {
 		}
 	}
 }
+
+func TestEscapesInAPathDoNotChangeItsRight(t *testing.T) {
+	site := accesstest.NewSite(t)
+	s, err := New(Config{Listen: "127.0.0.1:0", Access: site.Config, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.listener.Close()
+	h := s.checked(s.current.Load().handler)
+	for role, want := range map[access.Role]int{access.Call: 200, access.Worker: 403} {
+		token := site.Token(string(role), role)
+		for _, path := range []string{"/metrics", "/%6Detrics"} {
+			r := httptest.NewRequest("GET", path, nil)
+			r.Header.Set("Authorization", "Bearer "+token)
+			w := httptest.NewRecorder()
+			if h.ServeHTTP(w, r); w.Code != want {
+				t.Errorf("%s with the role %s: got %d, want %d", path, role, w.Code, want)
+			}
+		}
+	}
+}

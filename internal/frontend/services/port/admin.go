@@ -20,11 +20,18 @@ import (
 const healthPath = "/health"
 
 // Admin returns the paths of the main port, for a guard.
-func Admin(c Config) access.Port {
-	need := func(r *http.Request) access.Need { return access.Need{Public: r.URL.Path == healthPath} }
-	return c.port(exchange.serveAdmin, need, func(w http.ResponseWriter, e *msg.Error) {
+func Admin(c Config) access.Port[string] { return adminPort(&c, exchange.serveAdmin) }
+
+// adminPort returns a port whose requests mean their unescaped path, in which %2F is a slash like any other.
+func adminPort(c *Config, serve func(x exchange, path string) *msg.Error) access.Port[string] {
+	parse := func(r *http.Request) (string, access.Need) {
+		return r.URL.Path, access.Need{Public: r.URL.Path == healthPath}
+	}
+	p := newPort(c, parse, serve, func(w http.ResponseWriter, e *msg.Error) {
 		writeJSON(w, e.HTTPStatus(), members{"code": e.Code, "message": e.Message})
 	})
+	p.Plain = func(sent url.URL, path string) *url.URL { return &url.URL{Path: path, RawQuery: sent.RawQuery} }
+	return p
 }
 
 // IsAdmin reports whether Admin serves a path.
@@ -33,9 +40,9 @@ func IsAdmin(path string) bool {
 	return path == healthPath || resource == "deployments" || resource == "services" || resource == "invocations"
 }
 
-func (x exchange) serveAdmin() *msg.Error {
-	switch resource, name, _ := strings.Cut(strings.TrimPrefix(x.r.URL.Path, "/"), "/"); {
-	case x.r.URL.Path == healthPath:
+func (x exchange) serveAdmin(path string) *msg.Error {
+	switch resource, name, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/"); {
+	case path == healthPath:
 		return cmp.Or(x.allow(http.MethodGet, http.MethodHead), x.checkReady())
 	case resource == "invocations":
 		return x.control(name)

@@ -4,18 +4,28 @@ import (
 	"net/http"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Clients returns the clients' port, for a guard.
-func Clients(c Config) access.Port {
-	need := func(r *http.Request) access.Need { return parseRoute(r.URL, c.Registry.Table()).need() }
-	return c.port(exchange.serveClient, need, refuseClient)
+// Parsed is a request of the clients' port, with the table by which its path was read.
+type Parsed struct {
+	to    route
+	table *registry.Table
 }
 
-func (x exchange) serveClient() (err *msg.Error) {
-	table := x.Registry.Table()
-	to := parseRoute(x.r.URL, table)
+// Clients returns the clients' port, for a guard.
+func Clients(c Config) access.Port[Parsed] {
+	parse := func(r *http.Request) (Parsed, access.Need) {
+		table := c.Registry.Table()
+		to := parseRoute(r.URL, table)
+		return Parsed{to, table}, to.need()
+	}
+	return newPort(&c, parse, exchange.serveClient, refuseClient)
+}
+
+func (x exchange) serveClient(p Parsed) (err *msg.Error) {
+	to, table := p.to, p.table
 	if _, h := table.Find("", to.Service, to.Handler); h == nil && to.Service != "" || to.verb == "health" || to.inBody {
 		if table, err = x.Registry.Refresh(x.r.Context()); err != nil {
 			return err

@@ -8,7 +8,6 @@
 package port
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,13 +44,13 @@ type exchange struct {
 	r *http.Request
 }
 
-// port returns a port whose errors are all written by refuse.
-func (c *Config) port(serve func(exchange) *msg.Error, need func(*http.Request) access.Need, refuse func(http.ResponseWriter, *msg.Error)) access.Port {
-	return access.Port{Need: need, Refuse: refuse, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := serve(exchange{c, w, r}); err != nil {
-			refuse(w, cmp.Or(access.PassOf(w).Ended(), err))
+// newPort returns a port whose errors are all written by refuse.
+func newPort[R any](c *Config, parse func(*http.Request) (R, access.Need), serve func(exchange, R) *msg.Error, refuse func(http.ResponseWriter, *msg.Error)) access.Port[R] {
+	return access.Port[R]{Parse: parse, Refuse: refuse, Serve: func(w http.ResponseWriter, r *http.Request, parsed R) {
+		if err := serve(exchange{c, w, r}, parsed); err != nil {
+			refuse(w, access.Failure(w, err))
 		}
-	})}
+	}}
 }
 
 // do sends a request with the client's name and trace.

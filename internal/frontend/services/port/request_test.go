@@ -37,7 +37,7 @@ func TestServiceCannotHaveTheNameOfAGoKind(t *testing.T) {
 		return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader(`{"maxProtocolVersion":5,"services":[{"name":"cart"}]}`))}, nil
 	}
 	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/deployments", strings.NewReader(`{"uri":"http://shop.invalid"}`))
-	Admin(Config{Send: send, Kinds: []msg.Kind{{Name: "cart"}}, BodyBytesMax: 100}).Handler.ServeHTTP(w, r)
+	Admin(Config{Send: send, Kinds: []msg.Kind{{Name: "cart"}}, BodyBytesMax: 100}).Serve(w, r, r.URL.Path)
 	if w.Code != 400 || !strings.Contains(w.Body.String(), "Go kind") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
@@ -58,7 +58,7 @@ func TestOldTableNeitherWidensNorNarrowsALimit(t *testing.T) {
 	}
 	guard := access.New(access.Config{Tokens: file}, slog.New(slog.DiscardHandler))
 	for path, statuses := range map[string][]int{"/Mail/read/send": {503, 403}, "/Mail/ann/read": {200}} {
-		handler := guard.Wrap(Clients(Config{Door: registryDoor{}, Registry: registry.NewFollower(registryDoor{})}))
+		handler := Clients(Config{Door: registryDoor{}, Registry: registry.NewFollower(registryDoor{})}).Behind(guard)
 		for _, want := range statuses {
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, path, nil)
 			r.Header.Set("Authorization", "Bearer "+token)
@@ -85,8 +85,21 @@ func (openRunDoor) Do(_ context.Context, r *msg.Request) msg.Reply {
 func TestRepeatedCallIsNoStoredCaller(t *testing.T) {
 	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/Mail/ann/read", nil)
 	r.Header.Set("Idempotency-Key", "k")
-	Clients(Config{Door: openRunDoor{}, Registry: registry.NewFollower(registryDoor{})}).Handler.ServeHTTP(w, r)
+	Clients(Config{Door: openRunDoor{}, Registry: registry.NewFollower(registryDoor{})}).Behind(access.New(access.Config{}, slog.Default())).ServeHTTP(w, r)
 	if w.Code != 200 || w.Body.String() != "1" {
 		t.Errorf("got %d %s, want the result", w.Code, w.Body)
+	}
+}
+
+func TestAuditLogHasOneSpellingOfAnAdministrativePath(t *testing.T) {
+	id := "inv_1" + strings.Repeat("a", 32)
+	want := "status=200 path=/invocations/" + id + "/kill"
+	for _, path := range []string{"/invocations/" + id + "/kill", "/invocations%2F" + id + "%2f%6Bill"} {
+		var log strings.Builder
+		guard := access.New(access.Config{}, slog.New(slog.NewTextHandler(&log, nil)))
+		Admin(Config{Door: registryDoor{}}).Behind(guard).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPatch, path, nil))
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("%s: got %s, want %s", path, &log, want)
+		}
 	}
 }

@@ -30,12 +30,10 @@ func IsSubscription(path string) bool {
 }
 
 // Subscriptions returns those paths of the main port, for a guard. They need the same right as those of Admin.
-func Subscriptions(c Config, sources *connect.Config) access.Port {
-	admin := Admin(c)
-	serve := func(x exchange) *msg.Error {
-		return subscriptions{x, connect.Operator{Door: c.Door, Config: sources, NoLag: true}}.serve()
-	}
-	return c.port(serve, admin.Need, admin.Refuse)
+func Subscriptions(c Config, sources *connect.Config) access.Port[string] {
+	return adminPort(&c, func(x exchange, path string) *msg.Error {
+		return subscriptions{x, connect.Operator{Door: c.Door, Config: sources, NoLag: true}}.serve(path)
+	})
 }
 
 type subscriptions struct {
@@ -43,8 +41,8 @@ type subscriptions struct {
 	sources connect.Operator
 }
 
-func (x subscriptions) serve() *msg.Error {
-	switch id := strings.TrimPrefix(x.r.URL.Path[len(subscriptionsPath):], "/"); {
+func (x subscriptions) serve(path string) *msg.Error {
+	switch id := strings.TrimPrefix(path[len(subscriptionsPath):], "/"); {
 	case id != "":
 		return x.serveOne(id)
 	case x.r.Method == http.MethodGet:
