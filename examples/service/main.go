@@ -21,7 +21,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -53,7 +52,7 @@ func serve(address, data string) error {
 	if err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	own := newHTTPServer(listener, newRouter(s))
+	own := newHTTPServer(newRouter(s))
 
 	// Holdfast must outlive the HTTP server, so the signal does not end its context.
 	running, cancelRun := context.WithCancel(context.Background())
@@ -73,14 +72,6 @@ func serve(address, data string) error {
 	closed := limited(own.Shutdown) // accepted requests still need Holdfast
 	cancelRun()
 	return errors.Join(drained, closed, <-ended, <-ended)
-}
-
-// newHTTPServer returns a server with timeouts that refuses the requests of other web sites. Use your own http.Server here.
-func newHTTPServer(l net.Listener, routes http.Handler) *http.Server {
-	refuse := func(w http.ResponseWriter, _ *http.Request, reason error) {
-		http.Error(w, reason.Error(), http.StatusForbidden)
-	}
-	return web.NewServer(web.Config{Handler: routes, Address: l.Addr(), Refuse: refuse, Links: true})
 }
 
 func limited(phase func(context.Context) error) error {

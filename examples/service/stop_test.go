@@ -3,20 +3,19 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
-
-	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"time"
 )
 
 // asService makes the test's binary run the service.
@@ -24,17 +23,30 @@ const asService = "RUN_AS_SERVICE"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asService) != "" {
+		go func() {
+			_, _ = io.Copy(io.Discard, os.Stdin) // The input ends with the test, even if that is killed.
+			os.Exit(1)
+		}()
 		main()
 		return
 	}
 	m.Run()
 }
 
+// eventually waits for a condition, far longer than a busy machine needs.
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for end := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("stopped waiting for %s", what)
+		}
+	}
+}
+
 // process is one run of the service.
 type process struct {
 	command *exec.Cmd
-	running context.Context
-	log     livetest.Buffer
+	logFile string
 	url     string
 }
 
@@ -44,8 +56,13 @@ type logLine struct {
 	Request         string `json:"request-id"`
 }
 
+func (p *process) log() string {
+	text, _ := os.ReadFile(p.logFile) // A missing log has none of the expected lines.
+	return string(text)
+}
+
 func (p *process) lines(message string) (found []logLine) {
-	for text := range strings.Lines(p.log.String()) {
+	for text := range strings.Lines(p.log()) {
 		var line logLine
 		if json.Unmarshal([]byte(text), &line) == nil && line.Msg == message {
 			found = append(found, line)
@@ -55,16 +72,23 @@ func (p *process) lines(message string) (found []logLine) {
 }
 
 func start(t *testing.T, data string) *process {
-	p := &process{command: exec.Command(os.Args[0], "-listen", "127.0.0.1:0", "-data", data)}
+	p := &process{command: exec.CommandContext(t.Context(), os.Args[0], "-listen", "127.0.0.1:0", "-data", data)}
 	p.command.Env = append(os.Environ(), asService+"=1")
-	p.command.Stderr = &p.log
-	running, kill, err := livetest.Spawn(p.command)
+	p.logFile = filepath.Join(t.TempDir(), "log")
+	log, err := os.Create(p.logFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(kill)
-	p.running = running
-	livetest.Eventually(t, "the address", func() bool { return len(p.lines("listening")) > 0 })
+	defer log.Close()
+	p.command.Stderr = log
+	if _, err := p.command.StdinPipe(); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.command.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = p.command.Wait() }) // The end of the test's context kills it.
+	eventually(t, "the address", func() bool { return len(p.lines("listening")) > 0 })
 	p.url = p.lines("listening")[0].URL
 	return p
 }
@@ -73,9 +97,8 @@ func (p *process) stop(t *testing.T) {
 	if err := p.command.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	<-p.running.Done()
-	if !p.command.ProcessState.Success() {
-		t.Fatalf("got %v, want a clean stop:\n%s", p.command.ProcessState, p.log.String())
+	if err := p.command.Wait(); err != nil {
+		t.Fatalf("got %v, want a clean stop:\n%s", err, p.log())
 	}
 }
 
@@ -110,7 +133,7 @@ func (p *process) stopUnderLoad(t *testing.T, round int) (accepted []string) {
 			}
 		})
 	}
-	livetest.Eventually(t, "the load", func() bool { return count.Load() > 20 })
+	eventually(t, "the load", func() bool { return count.Load() > 20 })
 	p.stop(t)
 	clients.Wait()
 	for _, line := range p.lines("request") {
@@ -146,7 +169,7 @@ func TestStopsUnderLoadLoseNoResponseAndFailNoOrder(t *testing.T) {
 		}
 	}
 	for _, id := range accepted {
-		livetest.Eventually(t, "order "+id, func() bool { return p.send(http.MethodGet, "/orders/"+id, "") == "completed" })
+		eventually(t, "order "+id, func() bool { return p.send(http.MethodGet, "/orders/"+id, "") == "completed" })
 	}
 	if page := p.send(http.MethodGet, "/holdfast/ui/workflows/order/acme:0-1", ""); !strings.Contains(page, "<dt>request-id</dt><dd><code>0-1<") {
 		t.Errorf("the console does not show the request's ID: %s", page)

@@ -41,7 +41,7 @@ func hygieneRules() []rule {
 	}, {
 		name: "internal/base/web makes every HTTP server",
 		reason: "only it refuses requests that a web page sends through a browser, and sets a deadline for every body; " +
-			"benchmarks may compare with a bare server",
+			"benchmarks may compare with a bare server, and the example that users copy cannot import it",
 		check: checkServers,
 	}, {
 		name:   "no time wraps around",
@@ -231,7 +231,7 @@ func escape(name, text string) string {
 // allowed.
 func checkServers(m *module) (found []violation) {
 	for _, s := range m.production() {
-		if s.dir == "internal/base/web" || s.dir == "bench" || isTestPackage(s.dir) {
+		if s.dir == "internal/base/web" || s.dir == "bench" || s.dir == copiedExample || isTestPackage(s.dir) {
 			continue
 		}
 		pointers := map[ast.Expr]bool{}

@@ -47,6 +47,10 @@ func layerRules() []rule {
 		reason: "package holdfast is compiled into every service; the fewer internal packages it imports, the longer " +
 			"its promises hold and the less its users compile; service and workflow are the half of the SDK that needs no types",
 		check: checkRootImports,
+	}, {
+		name:   "the example that users copy imports nothing internal",
+		reason: "Go refuses such an import in another module, so neither the copy nor its tests would build",
+		check:  checkCopiedExample,
 	}}
 }
 
@@ -114,6 +118,23 @@ func checkImportsOf(m *module, s *source) (found []violation) {
 func sameExample(a, b string) bool {
 	first, second := strings.Split(a, "/"), strings.Split(b, "/")
 	return len(first) > 1 && len(second) > 1 && first[0] == "examples" && second[0] == "examples" && first[1] == second[1]
+}
+
+// copiedExample is the example with which users begin a service in their own module.
+const copiedExample = "examples/service"
+
+func checkCopiedExample(m *module) (found []violation) {
+	for _, s := range m.sources {
+		if !within(s.dir, copiedExample) {
+			continue
+		}
+		for _, spec := range s.file.Imports {
+			if target, ok := ours(importPath(spec)); ok && slices.Contains(strings.Split(target, "/"), "internal") {
+				found = append(found, violation{m.at(spec.Pos()), "imports " + target})
+			}
+		}
+	}
+	return found
 }
 
 // rootImports are packages that the root may import, beside internal/program/service and the

@@ -141,6 +141,12 @@ var planted = map[string][]plant{
 		{"a test that imports upwards", importing("internal/engine/x_test.go", "engine", "server"), ""},
 		{"an example that imports its application", importing("examples/bank/x.go", "main", "examples/bank/bank", "server", ""), ""},
 	},
+	"the example that users copy imports nothing internal": {
+		{"an internal import", importing("examples/service/x.go", "main", "internal/base/web"), "imports internal/base/web"},
+		{"an internal import in a test", importing("examples/service/x_test.go", "main", "internal/testkit/livetest"), "livetest"},
+		{"public imports", importing("examples/service/x.go", "main", "server", ""), ""},
+		{"another example", importing("examples/pool/x.go", "main", "internal/base/web"), ""},
+	},
 	"the root imports the standard library, answer, client, keyring, msg, program, service and workflow": {
 		{"a root that imports the host", importing("x.go", "holdfast", "host"), "imports " + modulePath + "/host"},
 		{"a root that imports a third party", one("x.go", "package holdfast\nimport _ \"github.com/tidwall/btree\"\n"), "btree"},
