@@ -25,6 +25,7 @@ type Config struct {
 	Stdin       io.Reader            // nil: no input
 	Log         *Log                 // gets the log
 	Message     func(message string) // nil, or gets the message of each line of the log
+	Line        func(line string)    // nil, or gets each whole line of the log
 }
 
 // Server is a running server.
@@ -41,6 +42,9 @@ func Start(c Config) (*Server, error) {
 	s.Process, err = launcher.Start(launcher.Config{Command: c.Command, Environment: c.Environment, Stdin: c.Stdin, OwnGroup: true,
 		Stderr: launcher.EachLine(func(text []byte) {
 			c.Log.add(string(text))
+			if c.Line != nil {
+				c.Line(string(text))
+			}
 			var line struct{ Msg, Address string }
 			if json.Unmarshal(text, &line) == nil && c.Message != nil {
 				c.Message(line.Msg)
