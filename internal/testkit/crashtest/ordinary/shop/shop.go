@@ -1,0 +1,71 @@
+// Package shop is the application and the traffic of the drill of an ordinary day. Each kind of traffic has one file,
+// with its handlers, its customers and the check of its books, and one row in kinds.
+//
+// Invariants:
+//
+//  1. The package uses only the public API of release 0.6.0, so it also builds in the tree of that release.
+//  2. Each activity calls the partner first, so a repeat is seen outside of the deployed processes.
+//  3. No activity needs two seconds, except the endless one.
+//  4. Customers never repeat a request. Only the Go client does, with its default settings.
+package shop
+
+import (
+	"net/http"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// The variables in the environment of a server or worker.
+const (
+	PartnerVariable = "SHOP_PARTNER" // the URL of the Partner
+	PoolVariable    = "SHOP_POOL"    // the pool of all activities; if it is empty, they run in the server
+	ProcessVariable = "SHOP_PROCESS" // the name of the process in findings
+)
+
+// kinds has all kinds of traffic. A traffic function returns when the day has closed and it has checked its books.
+var kinds = []struct {
+	parts   func(*process) []holdfast.Part
+	traffic func(*Day)
+}{
+	{updateParts, updateTraffic},
+	{sagaParts, sagaTraffic},
+	{paymentParts, paymentTraffic},
+	{approvalParts, approvalTraffic},
+	{loopParts, loopTraffic},
+	{scheduleParts, scheduleTraffic},
+	{watchParts, watchTraffic},
+	{endlessParts, endlessTraffic},
+	{batchParts, batchTraffic},
+}
+
+// process has the dependencies of the activities in one server or worker.
+type process struct {
+	name, partner, pool string
+	web                 *http.Client
+}
+
+// partnerConnections exceeds the concurrent calls at the full rate, so that a long day does not use up the ports.
+const partnerConnections = 256
+
+// App returns the application for a process with an environment.
+func App(getenv func(string) string) *holdfast.App {
+	p := &process{
+		name:    getenv(ProcessVariable),
+		partner: getenv(PartnerVariable),
+		pool:    getenv(PoolVariable),
+		web:     &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: partnerConnections}},
+	}
+	var parts []holdfast.Part
+	for _, kind := range kinds {
+		parts = append(parts, kind.parts(p)...)
+	}
+	return holdfast.NewApp("shop", parts...)
+}
+
+// options adds the pool to the options of an activity.
+func (p *process) options(own ...holdfast.ActivityOption) []holdfast.ActivityOption {
+	if p.pool == "" {
+		return own
+	}
+	return append(own, holdfast.Pool(p.pool))
+}
