@@ -1,0 +1,16 @@
+// Package ordinary has the drill of an ordinary day: a shop is deployed again and again under steady traffic, as the
+// guide says, and nothing crashes. The drill runs only with the flag -deployments:
+//
+//	go test -tags integration ./internal/testkit/crashtest/ordinary -v -timeout 1h -parallel 1 -deployments 20
+//
+// Its subtests are single, replicas and cluster, and the same with "-workers". To run them all at once on a small
+// machine, add -parallel 6 -rate 0.1. Package shop has the application and its traffic.
+//
+// Invariants:
+//
+//  1. The drill sees only what customers, a partner and an operator see: answers, calls, logs and exit codes.
+//  2. Counts decide whether it passes. Times are only printed, and so are the counts of warnings, because a
+//     process rightly warns while its peer restarts.
+//  3. The seed chooses the time of each deployment, and whether workers or servers go first.
+//  4. At the end of a test, none of its processes is left.
+package ordinary
