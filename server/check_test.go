@@ -190,10 +190,7 @@ func TestCheckHasTheDocumentedExitCodes(t *testing.T) {
 
 func TestCheckNamesDamagedRowsAndConvertsNothing(t *testing.T) {
 	t.Parallel()
-	golden, err := os.ReadFile("testdata/releases/2a95a3a/directory.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	golden := readGolden(t, "testdata/releases/2a95a3a/directory.txt")
 	c := Config{App: depotApp(), DataDir: unpack(t, golden), Memory: memoryMin, Retention: ages}
 	rowFiles := func() []string {
 		files, _ := filepath.Glob(filepath.Join(c.DataDir, "checkpoints", "rows-*"))

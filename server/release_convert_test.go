@@ -149,10 +149,7 @@ func wantRows(t *testing.T, configs []Config) {
 
 func TestPartlyEncryptedDataOfAReleaseIsConverted(t *testing.T) {
 	t.Parallel()
-	golden, err := os.ReadFile("testdata/releases/0.1.0.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	golden := readGolden(t, "testdata/releases/0.1.0.txt")
 	c := Config{App: cellarApp(), DataDir: unpack(t, golden), Memory: memoryMin}
 	endAll(t, startServer(t, c).waitReady())
 	wantRows(t, []Config{c})

@@ -107,6 +107,7 @@ func parseName(name string) (_ storedFormat, format int) {
 func continuesOldData(format int) bool { return format == 1 || format == 2 }
 
 func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
+	skipInModuleCache(t)
 	patience := soon / 2 // a timer that begins anew is too late
 	if *addRelease != "" {
 		patience = 2 * soon
@@ -213,8 +214,23 @@ func wantFormat(t *testing.T, servers []*runningServer, format int) {
 	})
 }
 
+// skipInModuleCache skips a test that needs the data of releases. Anywhere else, missing data is a failure.
+func skipInModuleCache(t testing.TB) {
+	t.Helper()
+	module, err := filepath.Abs("..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat("testdata/releases"); err != nil && strings.HasPrefix(filepath.Base(module), "holdfast@v") {
+		t.Skip("the module's zip leaves out the data of releases: run this test in a clone")
+	}
+}
+
 func readGolden(t testing.TB, file string) []byte {
 	t.Helper()
+	if strings.HasPrefix(file, "testdata/releases/") {
+		skipInModuleCache(t)
+	}
 	golden, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -60,10 +59,7 @@ func cellarApp() *holdfast.App {
 }
 
 func TestPartlyEncryptedDataOfAReleaseIsOpenedAndContinued(t *testing.T) {
-	golden, err := os.ReadFile("testdata/releases/0.1.0.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	golden := readGolden(t, "testdata/releases/0.1.0.txt")
 	s := startServer(t, Config{App: cellarApp(), DataDir: unpack(t, golden)}).waitReady()
 	continueCellar(t, s, "checkpoint")
 	continueCellar(t, s, "log")

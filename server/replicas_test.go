@@ -34,10 +34,7 @@ func awaitFiles(t *testing.T, configs ...Config) {
 func TestReplicasConvertLoseTheirLeaderAndReplaceAFollower(t *testing.T) {
 	fulltest.Slow(t, "waits for elections in real time")
 	t.Parallel()
-	golden, err := os.ReadFile("testdata/releases/2a95a3a/replicas.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	golden := readGolden(t, "testdata/releases/2a95a3a/replicas.txt")
 	configs := openReplicas(t, depotConfig(t, "replicas"), golden)
 	for i := range configs {
 		configs[i].Memory = memoryMin

@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -249,10 +248,7 @@ func TestViewsAreRefusedWithoutRows(t *testing.T) {
 
 // checkRefusals starts a replica with the data of a release, and a node without files.
 func checkRefusals(t *testing.T, db *database.Server) {
-	golden, err := os.ReadFile("testdata/releases/2a95a3a/replicas.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	golden := readGolden(t, "testdata/releases/2a95a3a/replicas.txt")
 	wantRefusal(t, openReplicas(t, depotConfig(t, "replicas"), golden)[0], "start with --memory")
 
 	schema, c := newSchema(t, db)
