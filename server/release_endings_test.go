@@ -4,6 +4,7 @@ package server
 
 import (
 	"errors"
+	"maps"
 	"strings"
 
 	"github.com/holdfast-io/holdfast"
@@ -75,6 +76,32 @@ var slipwayEndings = map[string]slipwayEnding{
 		status: "cancelled", rack: []string{"undone", "clean"}},
 	"held-lending": {code: (*fitting).lend, locked: true, after: "-first waits", trigger: bySignal, shows: "KEY-held-lending-second",
 		signalled: []string{"-second", "-first"}, status: "completed", rack: []string{"sent", "KEY-held-lending-first", "left", "KEY-held-lending-second", "left"}},
+}
+
+// unifiedEndings have the differences of runs whose functions have returned under the rules of format 7.
+var unifiedEndings = map[string]func(*slipwayEnding){
+	"dropping":       func(e *slipwayEnding) { e.shows = "stow" },
+	"keeping-late":   func(e *slipwayEnding) { e.shows = "KEY-keeping-late-idle" },
+	"tailing":        func(e *slipwayEnding) { e.shows = "stop unfinished work" },
+	"held-late":      func(e *slipwayEnding) { e.shows = "caulk" },
+	"held-cancelled": func(e *slipwayEnding) { e.shows = "stop unfinished work" },
+	"held-leftover":  func(e *slipwayEnding) { e.shows = `"kind":"timer"` },
+	// A loser now has a limit too, which is as overdue as its retry.
+	"held-loser": func(e *slipwayEnding) { e.activity = 0 },
+}
+
+// endings returns the endings as the data of this pier has them.
+func (p *pier) endings() map[string]slipwayEnding {
+	if !p.hasJetty {
+		return slipwayEndings
+	}
+	endings := maps.Clone(slipwayEndings)
+	for leg, change := range unifiedEndings {
+		e := endings[leg]
+		change(&e)
+		endings[leg] = e
+	}
+	return endings
 }
 
 func (e slipwayEnding) workflow() string {
@@ -231,16 +258,16 @@ func (f *fitting) borrow(ctx *holdfast.WorkflowContext) error {
 // fillEndings brings each run to its wait, and leaves a message behind each lock.
 func (v stevedore) fillEndings() {
 	v.t.Helper()
-	for leg, e := range slipwayEndings {
+	for leg, e := range v.pier.endings() {
 		v.startFitting(e.workflow(), leg)
 	}
-	for leg, e := range slipwayEndings {
+	for leg, e := range v.pier.endings() {
 		v.awaitNotes(leg + e.after)
 		if e.locked {
 			v.do("POST entities/rack/KEY-"+leg+"/stow/send", crateText("behind"), "KEY-behind-"+leg)
 		}
 	}
-	for leg, e := range slipwayEndings {
+	for leg, e := range v.pier.endings() {
 		switch e.trigger {
 		case bySignal:
 			v.refloat(e.workflow(), leg, "return")
@@ -248,7 +275,7 @@ func (v stevedore) fillEndings() {
 			v.do("POST workflows/"+e.workflow()+"/KEY-"+leg+"/cancel", "", "KEY-cancel-"+leg)
 		}
 	}
-	for leg, e := range slipwayEndings {
+	for leg, e := range v.pier.endings() {
 		v.await("workflows/"+e.workflow()+"/KEY-"+leg+"/history", e.shows)
 	}
 }
@@ -256,7 +283,7 @@ func (v stevedore) fillEndings() {
 // wantEndingsOpen fails if a run has got past the wait that the data is meant to have.
 func (v stevedore) wantEndingsOpen() {
 	v.t.Helper()
-	for leg, e := range slipwayEndings {
+	for leg, e := range v.pier.endings() {
 		if got := v.do("GET workflows/"+e.workflow()+"/KEY-"+leg, "", ""); strings.Contains(got, `"status":"`+e.status+`"`) {
 			v.t.Errorf("%s has ended before the data was taken: %s", leg, got)
 		}
@@ -265,12 +292,12 @@ func (v stevedore) wantEndingsOpen() {
 
 func (v stevedore) finishEndings() {
 	v.t.Helper()
-	for leg, e := range slipwayEndings {
+	for leg, e := range v.pier.endings() {
 		for _, run := range e.signalled {
 			v.refloat(e.workflow(), leg+run, "end")
 		}
 	}
-	for leg, e := range slipwayEndings {
+	for leg, e := range v.pier.endings() {
 		v.wantEnding(leg, e)
 	}
 	v.wantFitted("refit", "keeping-idle", nil)

@@ -14,14 +14,17 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -67,14 +70,13 @@ const (
 	formatSuffix    = "-format" // with a digit: the data has that format, and the wharf
 )
 
-// releaseFiles are the files that a new release writes, and that some release has.
+// releaseFiles are the files that a new release writes, and that some release has: each storage for the newest format and
+// for format 2, and a directory for the others. Add another pair of storage and format when its writer changes.
 var releaseFiles = []string{
-	"directory-format1", "replicas-format1", "postgres-format1", "archive-format1",
+	"directory-format1", "directory-format3", "directory-format6",
 	"directory-format2", "replicas-format2", "postgres-format2", "archive-format2", "export-format2",
-	"directory-format3", "replicas-format3", "postgres-format3", "archive-format3", "export-format3", "follower-format3",
-	"directory-format3" + encryptedSuffix, "postgres" + encryptedSuffix, "bucket-format3",
-	"directory-format6", "replicas-format6", "postgres-format6", "archive-format6", "export-format6", "follower-format6",
-	"directory-format6" + encryptedSuffix, "bucket-format6",
+	"directory-format7", "replicas-format7", "postgres-format7", "archive-format7", "export-format7", "follower-format7",
+	"bucket-format7", "directory-format7" + encryptedSuffix, "postgres" + encryptedSuffix,
 }
 
 // newFormatFiles are the files that the next release is the first to write. They then belong to releaseFiles.
@@ -93,6 +95,8 @@ type writing struct {
 	old    []byte   // the golden data to begin with, or nil
 	keys   []string // of the parts to write
 	pier   *pier
+
+	stopped bool // the data is taken after its servers have stopped
 }
 
 // parseName returns the row of a file, and the digit after its formatSuffix or 0.
@@ -190,6 +194,9 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration,
 		}
 		if p != nil && p.hasSlipway {
 			stevedore{d, p}.finishSlipway()
+		}
+		if p != nil && p.hasJetty {
+			stevedore{d, p}.finishJetty()
 		}
 	}
 	if !converts {
@@ -316,11 +323,16 @@ func startAll(t *testing.T, configs []Config) (servers []*runningServer) {
 }
 
 // fillDepot writes both parts of the data, and calls take while the servers are idle after the second.
+// For stopped data, it calls take later, without a server.
 func fillDepot(t *testing.T, configs []Config, w writing, take func(*runningServer) []byte) (golden []byte) {
 	t.Helper()
-	w.pier.fillOlder(t, configs, w.keys)
+	w.pier.fillOlder(t, configs, w)
 	began := time.Now()
 	fillPart(t, configs, w, w.keys[0], func(stevedore) {})
+	if w.stopped {
+		fillPart(t, configs, w, w.keys[1], func(stevedore) {})
+		return take(nil)
+	}
 	fillPart(t, configs, w, w.keys[1], func(v stevedore) {
 		golden = take(v.runningServer)
 		if w.pier.hasSlipway {
@@ -345,6 +357,9 @@ func fillPart(t *testing.T, configs []Config, w writing, key string, whenIdle fu
 	}
 	v.fillPier()
 	wantFormat(t, servers, w.format)
+	if w.pier.hasJetty {
+		v.fillJetty()
+	}
 	if w.pier.hasSlipway {
 		v.fillSlipway()
 	}
@@ -357,9 +372,14 @@ func fillPart(t *testing.T, configs []Config, w writing, key string, whenIdle fu
 // pack returns a directory as text.
 func pack(t *testing.T, dir string) []byte {
 	t.Helper()
+	return packFiles(t, os.DirFS(dir))
+}
+
+func packFiles(t *testing.T, files fs.FS) []byte {
+	t.Helper()
 	var packed bytes.Buffer
 	archive := zip.NewWriter(&packed)
-	if err := errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close()); err != nil {
+	if err := errors.Join(archive.AddFS(files), archive.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "ZIP", Bytes: packed.Bytes()})
@@ -411,16 +431,35 @@ func writeReplicas(t *testing.T, c Config, w writing) []byte {
 	return fillDepot(t, replicasIn(t, c, dir), w, func(*runningServer) []byte { return packAtRest(t, dir) })
 }
 
-// packAtRest packs the directories of running replicas until two copies agree. With a write in between, the last
+// packAtRest copies the directories of running replicas until two copies agree. With a write in between, the last
 // replica could have a committed entry that the others lack, which no crash can bring about.
 func packAtRest(t *testing.T, dir string) []byte {
-	packed := pack(t, dir)
+	var files fstest.MapFS
 	livetest.Eventually(t, "the replicas write nothing during a copy", func() bool {
-		before := packed
-		packed = pack(t, dir)
-		return bytes.Equal(before, packed)
+		before := files
+		files = readTree(t, dir)
+		return reflect.DeepEqual(before, files)
 	})
-	return packed
+	return packFiles(t, files)
+}
+
+// readTree copies a directory into memory. Unlike compressing it, that fits between two writes on a busy machine.
+func readTree(t *testing.T, dir string) fstest.MapFS {
+	files := fstest.MapFS{}
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		files[name] = &fstest.MapFile{Mode: entry.Type() | 0o600}
+		if !entry.IsDir() {
+			files[name].Data, err = os.ReadFile(filepath.Join(dir, name))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
 }
 
 func openReplicas(t *testing.T, c Config, golden []byte) []Config {

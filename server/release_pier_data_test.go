@@ -30,17 +30,25 @@ func hasPier(release string) bool {
 	return !slices.Contains([]string{"0.1.0", "0.2.0", "24ee1d43", "format-2", "format-3", "0.3.0"}, release)
 }
 
-// hasSlipway reports whether a file has the slipway.
-func hasSlipway(file string) bool {
-	_, format := parseName(filepath.Base(file))
-	return format >= msg.ReaderFacts
+// pierOf returns the application with the parts that a file has.
+func pierOf(depot *holdfast.App, file string) *pier {
+	name := filepath.Base(file)
+	_, format := parseName(name)
+	return &pier{
+		depot:      depot,
+		hasSlipway: format >= msg.ReaderFacts,
+		hasJetty:   format >= msg.ReaderRules,
+		isRestored: strings.HasPrefix(name, "archive") || strings.HasPrefix(name, "follower"),
+		seen:       map[string]logbook{},
+	}
 }
 
 // seenFile returns the name of the file with the values that belong to golden data.
 func seenFile(file string) string { return strings.TrimSuffix(file, ".txt") + ".json" }
 
 func newPier(depot *holdfast.App, file string, keys []string) *pier {
-	p := &pier{depot: depot, hasSlipway: hasSlipway(file), holds: map[string]chan struct{}{}, seen: map[string]logbook{}}
+	p := pierOf(depot, file)
+	p.holds = map[string]chan struct{}{}
 	for _, key := range keys {
 		p.holds[key] = make(chan struct{})
 	}
@@ -49,7 +57,7 @@ func newPier(depot *holdfast.App, file string, keys []string) *pier {
 
 func openPier(t *testing.T, depot *holdfast.App, file string) *pier {
 	t.Helper()
-	p := &pier{depot: depot, hasSlipway: hasSlipway(file)}
+	p := pierOf(depot, file)
 	if err := json.Unmarshal(readGolden(t, seenFile(file)), &p.seen); err != nil {
 		t.Fatal(err)
 	}
@@ -68,14 +76,14 @@ func (p *pier) configure(t *testing.T, c Config, version int) Config {
 }
 
 // fillOlder serves version 0 of the pier once, for all keys.
-func (p *pier) fillOlder(t *testing.T, configs []Config, keys []string) {
+func (p *pier) fillOlder(t *testing.T, configs []Config, w writing) {
 	t.Helper()
 	configs = slices.Clone(configs)
 	for n := range configs {
 		configs[n].App = p.app(0)
 	}
 	servers := startAll(t, configs)
-	for _, key := range keys {
+	for _, key := range w.keys {
 		v := stevedore{depot{servers[0], key, soon}, p}
 		for _, entity := range []string{"tariff/KEY-old", "tariff/KEY-half", "fare/KEY-old", "fare/KEY-new"} {
 			v.do("POST entities/"+entity+"/charge", `{"a":1,"b":2}`, "")
@@ -89,7 +97,7 @@ func (p *pier) fillOlder(t *testing.T, configs []Config, keys []string) {
 		}
 	}
 	if p.hasSlipway { // otherwise the first part would have only runs from before the raise
-		wantFormat(t, servers, msg.ReaderFacts)
+		wantFormat(t, servers, w.format)
 	}
 	endAll(t, servers...)
 }

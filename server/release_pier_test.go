@@ -35,6 +35,8 @@ type pier struct {
 	posts    livetest.Buffer
 
 	hasSlipway bool
+	hasJetty   bool
+	isRestored bool            // the data is a backup
 	caulked    livetest.Buffer // a line for each attempt of caulk since the data was opened
 
 	mutex sync.Mutex
@@ -102,6 +104,9 @@ func (p *pier) app(version int) *holdfast.App {
 	base := p.depot
 	if p.hasSlipway {
 		base = holdfast.NewApp("depot", base, p.slipwayApp(version))
+	}
+	if p.hasJetty {
+		base = holdfast.NewApp("depot", base, p.jettyApp())
 	}
 	return holdfast.NewApp("depot", base,
 		voyage.Handle(func(ctx *holdfast.WorkflowContext, in itinerary) (logbook, error) {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 )
 
-// The slipway extends the pier by the features of release 0.5.0, in data of format 6. This file has its application.
+// The slipway extends the pier by the features of release 0.5.0, from format 6 on. This file has its application.
 // Never change what it stores or asks for.
 
 var (
@@ -113,7 +113,7 @@ func (p *pier) bindRepaint(version int) holdfast.Part {
 	return binding
 }
 
-// scrape is parked in the data, because its second pass has not awaited its call.
+// scrape is parked in data of format 6, because its second pass has not awaited its call.
 func (p *pier) scrape(ctx *holdfast.WorkflowContext, passes *int) (done bool, err error) {
 	*passes++
 	call := stow.Start(ctx, ctx.ID(), crateOf(fmt.Sprint(*passes)))
@@ -146,6 +146,9 @@ func (p *pier) fit(signal holdfast.Signal[string]) func(*holdfast.WorkflowContex
 		f.draw(ctx, "first")
 		p.note(ctx.ID(), f.book)
 		leg := fittingLegs[in.Leg]
+		if leg == nil {
+			leg = jettyLegs[in.Leg]
+		}
 		if leg == nil {
 			leg = slipwayEndings[in.Leg].code
 		}

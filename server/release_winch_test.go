@@ -41,6 +41,9 @@ func (w winch) RoundTrip(r *http.Request) (*http.Response, error) {
 		if strings.Contains(r.URL.Path, cranePath) {
 			manifest = strings.Replace(manifest, "Winch", "Crane", 1)
 		}
+		if strings.Contains(r.URL.Path, derrickPath) {
+			manifest = strings.Replace(manifest, "Winch", "Derrick", 1)
+		}
 		answer.Body.WriteString(manifest)
 		return answer.Result(), nil
 	}
