@@ -71,15 +71,15 @@ func startServer(t testing.TB, c Config, prepare ...func(*Server)) *runningServe
 	for _, p := range prepare {
 		p(s)
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	r := &runningServer{Server: s, t: t, stop: stop, ended: make(chan error, 1)}
+	running := livetest.Start(s)
+	r := &runningServer{Server: s, t: t, stop: running.Cancel, ended: make(chan error, 1)}
 	returned := make(chan struct{})
 	go func() {
-		r.ended <- s.Run(ctx)
+		r.ended <- running.Wait()
 		close(returned)
 	}()
 	t.Cleanup(func() { // the server must not write while its directory is removed
-		stop()
+		r.stop()
 		select {
 		case <-returned:
 		case <-time.After(20 * time.Second): // a later cleanup may free what it waits for

@@ -199,21 +199,16 @@ func TestServerWithoutAnAppLogsAWarning(t *testing.T) {
 		{Config{WithoutApp: true}, "this server has no application"},
 		{Config{App: tallyApp()}, ""},
 	} {
-		ctx, cancel := context.WithCancel(t.Context())
 		log := &livetest.Buffer{}
 		c.config.Host, c.config.Listen, c.config.Logger = openMemory(t), "127.0.0.1:0", slog.New(slog.NewTextHandler(log, nil))
 		s, err := New(c.config)
 		if err != nil {
 			t.Fatal(err)
 		}
-		go func() {
-			<-s.Ready()
-			cancel()
-		}()
-		if err := s.Run(ctx); err != nil {
+		stop := livetest.Serve(t, s)
+		if err := stop(); err != nil {
 			t.Error(err)
 		}
-		cancel()
 		warned := strings.Contains(log.String(), "level=WARN")
 		if warned != (c.says != "") || !strings.Contains(log.String(), c.says) {
 			t.Errorf("got %s, want %q", log, c.says)

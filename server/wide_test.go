@@ -3,7 +3,6 @@
 package server_test
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/heap"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -69,10 +69,10 @@ func longestStall(b *testing.B, work string) (longest time.Duration) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(b.Context())
-	c, stopped, ended := s.Client().With(ctx), make(chan error, 1), make(chan error, 1)
-	go func() { stopped <- s.Run(ctx) }()
-	_, err = neighbour.Call(c, "a", 1) // waits for the start
+	stop := livetest.Serve(b, s)
+	c := s.Client().With(b.Context())
+	ended := make(chan error, 1)
+	_, err = neighbour.Call(c, "a", 1) // the first call is not measured
 	go func() {
 		_, err := wideRun.Call(c, "w", work)
 		ended <- err
@@ -82,8 +82,7 @@ func longestStall(b *testing.B, work string) (longest time.Duration) {
 		_, err = neighbour.Call(c, "a", 1)
 		longest = max(longest, time.Since(began))
 	}
-	stop()
-	if err := errors.Join(err, <-ended, <-stopped); err != nil {
+	if err := errors.Join(err, stop(), <-ended); err != nil {
 		b.Fatal(err)
 	}
 	return longest
