@@ -16,7 +16,7 @@ var (
 	deployments = flag.Int("deployments", 0, "run the drill with this `number` of deployments in each mode")
 	seed        = flag.Uint64("seed", 1, "the seed of the times and the order of the deployments")
 	gap         = flag.Duration("gap", 5*time.Second, "the mean `time` between two deployments")
-	rate        = flag.Float64("rate", 1, "the `factor` of the traffic: 1 is 400 updates, 20 sagas and 20 payments a second")
+	rate        = flag.Float64("rate", 1, "the `factor` of the traffic: 1 is 200 updates, 20 sagas and 20 payments a second")
 	compare     = flag.Bool("last-release", false, "repeat each day with release "+lastRelease+", and print its figures too")
 	logs        = flag.String("logs", "", "the `directory` that keeps the logs and all findings")
 )

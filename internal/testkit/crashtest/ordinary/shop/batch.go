@@ -21,8 +21,8 @@ var (
 
 const (
 	batchPeriod = 7 * time.Second
-	batchPieces = 40      // at the full rate
-	hashRounds  = 200_000 // some tens of milliseconds
+	batchPieces = 30      // at the full rate
+	hashRounds  = 100_000 // some tens of milliseconds
 )
 
 func batchParts(p *process) []holdfast.Part {

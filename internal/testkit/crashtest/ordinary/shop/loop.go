@@ -26,7 +26,7 @@ var (
 	ring = holdfast.NewSignal[receipt](till, "ring")
 )
 
-const receiptPeriod = 100 * time.Millisecond
+const receiptsPerSecond = 20
 
 func loopParts(*process) []holdfast.Part {
 	return []holdfast.Part{till.Handle(func(ctx *holdfast.WorkflowContext, state *tillState) (bool, error) {
@@ -55,7 +55,7 @@ func loopTraffic(d *Day) {
 		r.Sent = time.Now()
 		d.request("signal", fmt.Sprint(sent, " of ", id), func() error { return ring.Submit(d.client, id, r) })
 	}
-	d.inTurn(receiptPeriod, func(int) { send(receipt{}) })
+	d.inTurn(d.perSecond(receiptsPerSecond), func(int) { send(receipt{}) })
 	send(receipt{Final: true})
 	state, _ := finish(d, till.Workflow, id, began, nil)
 	for _, r := range state.Unexpected {

@@ -21,7 +21,7 @@ var (
 )
 
 const (
-	updatesPerSecond = 400
+	updatesPerSecond = 200
 	accountCount     = 128 // enough to reach each log group of a cluster
 )
 

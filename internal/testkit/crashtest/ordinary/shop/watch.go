@@ -21,8 +21,8 @@ var (
 )
 
 const (
-	boardKey    = "board-1"
-	pricePeriod = 100 * time.Millisecond
+	boardKey        = "board-1"
+	pricesPerSecond = 40
 )
 
 func watchParts(*process) []holdfast.Part {
@@ -41,7 +41,7 @@ func watchTraffic(d *Day) {
 			return err
 		})
 	}
-	d.inTurn(pricePeriod, func(number int) { send(price{Number: number}) })
+	d.inTurn(d.perSecond(pricesPerSecond), func(number int) { send(price{Number: number}) })
 	send(price{Final: true})
 	watcher.Wait()
 }
