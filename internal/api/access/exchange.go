@@ -32,8 +32,8 @@ type exchange struct {
 	answered bool
 	revoked  atomic.Bool
 
-	denial atomic.Pointer[string] // the message of the latest Deny
-	reason string                 // the denial that has become the answer
+	denial atomic.Pointer[msg.Error] // the result of the latest Deny
+	reason string                    // the denial that has become the answer
 
 	mu    sync.Mutex
 	timer *time.Timer // nil: the handler has returned

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -22,12 +21,12 @@ func Require(ctx context.Context, n Need) *msg.Error {
 	return nil
 }
 
-// Deny returns the server's own refusal of a request that the Guard has admitted. If that becomes the
+// Deny returns the server's own refusal of a request that the Guard has admitted. If that very error becomes the
 // answer, the audit log has its text, which must therefore have no payload.
 func Deny(ctx context.Context, format string, args ...any) *msg.Error {
 	denial := msg.Errorf(msg.CodeDenied, format, args...)
 	if x, ok := ctx.Value(exchangeKey{}).(*exchange); ok {
-		x.denial.Store(new(denial.Message))
+		x.denial.Store(denial)
 	}
 	return denial
 }
@@ -36,10 +35,8 @@ func Deny(ctx context.Context, format string, args ...any) *msg.Error {
 // the audit log whether e comes from Deny, because a request may go on after one of its reads was denied.
 func Failure(w http.ResponseWriter, e *msg.Error) *msg.Error {
 	pass := PassOf(w)
-	if x := pass.upgrade; x != nil {
-		if denial := x.denial.Load(); denial != nil && strings.Contains(e.Message, *denial) {
-			x.reason = *denial
-		}
+	if x := pass.upgrade; x != nil && x.denial.Load() == e {
+		x.reason = e.Message
 	}
 	return cmp.Or(pass.Ended(), e)
 }

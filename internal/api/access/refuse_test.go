@@ -12,20 +12,19 @@ import (
 )
 
 func TestAuditLogHasADenialOnlyIfItIsTheAnswer(t *testing.T) {
-	for answer, want := range map[string]string{
-		"outside the limits":          "outside the limits",
-		"payload: outside the limits": "outside the limits",
-		"payload":                     "denied by the application",
-	} {
+	for isAnswer, want := range map[bool]string{true: "outside the limits", false: "denied by the application"} {
 		s := accesstest.NewSite(t)
 		guard := access.New(s.Config, quiet)
 		t.Cleanup(guard.Flush)
 		portOf(access.Need{Role: access.Call}, func(w http.ResponseWriter, r *http.Request) {
-			_ = access.Deny(r.Context(), "outside the limits")
-			w.WriteHeader(access.Failure(w, msg.Errorf(msg.CodeDenied, "%s", answer)).HTTPStatus())
+			answer := access.Deny(r.Context(), "outside the limits")
+			if !isAnswer {
+				answer = msg.Errorf(msg.CodeDenied, "payload")
+			}
+			w.WriteHeader(access.Failure(w, answer).HTTPStatus())
 		}).Behind(guard).ServeHTTP(httptest.NewRecorder(), request("POST /", s.Token("ada", access.Call)))
 		if got := s.Audit(); !strings.Contains(got, `"error":"`+want+`"`) {
-			t.Errorf("%s: got %s, want the error %q", answer, got, want)
+			t.Errorf("got %s, want the error %q", got, want)
 		}
 	}
 }
