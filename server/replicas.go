@@ -141,6 +141,7 @@ func (n *replicaNode) keepLeading(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		n.leading.Go(func() { interruptLateTerm(ctx, h) })
 		err = n.serveTerm(ctx, h)
 		deposed := h.Context().Err() != nil
 		_ = h.Close() // never fails

@@ -34,7 +34,7 @@ func (f format) Raise(ctx context.Context, reader int) error {
 		return f.Format.Raise(ctx, reader)
 	}
 	// A manifest may come before the next frame. By then, no later leader may be an older one.
-	return h.replica.call(h.context, func(m *machine, done func(error)) { m.propose(h.view, encodeRaise(reader), done) })
+	return h.call(ctx, func(m *machine, done func(error)) { m.propose(h.view, encodeRaise(reader), done) })
 }
 
 // CheckRaise returns host.ErrOlderNode if a raise to a format would be refused now. A member that is

@@ -56,8 +56,24 @@ func (r *Replica) Lead(ctx context.Context) (*Host, error) {
 	}
 }
 
-// Context returns a context that ends when the replica stops leading, or with Close.
+// Context returns a context that ends when the replica stops leading, or with Interrupt or Close.
 func (h *Host) Context() context.Context { return h.context }
+
+// Interrupt ends the Host's work as a loss of the leadership would: Append and Confirm stop waiting for a majority,
+// and return host.ErrFenced. The caller must still close the Host.
+func (h *Host) Interrupt() { h.end(errDeposed) }
+
+// call is Replica.call until ctx or the Host ends. The term alone does not bound a wait for a commit: a follower that
+// copies the data keeps the leader in office, but stores no entry.
+func (h *Host) call(ctx context.Context, begin func(m *machine, done func(error))) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	both, cancel := context.WithCancelCause(h.context)
+	defer cancel(nil)
+	defer context.AfterFunc(ctx, func() { cancel(ctx.Err()) })()
+	return h.replica.call(both, begin)
+}
 
 // Capabilities implements host.Host.
 func (h *Host) Capabilities() host.Capabilities {
@@ -118,16 +134,13 @@ type log struct {
 	host *Host
 }
 
-// Acquire implements host.Log. It waits for the end of the Host, not for that of ctx.
+// Acquire implements host.Log. If ctx ends first, the new epoch may still begin.
 func (l log) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	h, c := l.host, l.host.replica.copy
-	err := ctx.Err()
-	if err == nil {
-		err = h.acquire()
-	}
+	err := h.acquire(ctx)
 	for errors.Is(err, errProposed) {
-		retry.Sleep(h.context, h.replica.config.Heartbeat)
-		err = h.acquire()
+		retry.Sleep(ctx, h.replica.config.Heartbeat)
+		err = h.acquire(ctx)
 	}
 	if err == nil {
 		err = h.inTerm(func() error { c.forgetFiles(); return nil })
@@ -140,12 +153,12 @@ func (l log) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	return msg.Epoch(h.epoch.Load()), last, nil
 }
 
-// errProposed reports that an entry of the last Host is not committed yet.
+// errProposed reports that an entry whose caller has left is not committed yet.
 var errProposed = errors.New("an entry is in progress")
 
 // acquire commits the next epoch. Its entry names the last frame, so no other one may be before it.
-func (h *Host) acquire() error {
-	return h.replica.call(h.context, func(m *machine, done func(error)) {
+func (h *Host) acquire(ctx context.Context) error {
+	return h.call(ctx, func(m *machine, done func(error)) {
 		if len(m.proposed) > 0 {
 			done(errProposed)
 			return

@@ -24,7 +24,10 @@ const handOversMax = 3
 func (h *Host) AwaitUpgrade(ctx context.Context, waits func(reason error)) error {
 	r := h.replica
 	var settled bool
-	err := r.do(h.context, func(m *machine) error { settled = m.upgraded || m.state.Last == 0; return nil })
+	err := h.call(ctx, func(m *machine, done func(error)) {
+		settled = m.upgraded || m.state.Last == 0
+		done(nil)
+	})
 	if err != nil || settled || host.ReaderOf(h.data) > 1 {
 		return err
 	}

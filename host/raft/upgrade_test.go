@@ -24,7 +24,7 @@ func TestSnapshotCarriesTheRaiseThatItReplaces(t *testing.T) {
 		r.kill(3)
 		r.must(host.Raise(r.Context(), r.host, msg.ReaderRows))
 		for range 1500 { // entries without a frame, which would carry the format
-			r.must(r.host.acquire())
+			r.must(r.host.acquire(r.Context()))
 		}
 		r.kill(1, 2) // a leader that lives would keep messages for it
 		r.start(1, 2)
