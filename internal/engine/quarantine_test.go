@@ -306,3 +306,34 @@ func (r *rig) taskOf(activity string) *msg.TaskRun {
 	}
 	return nil
 }
+
+func TestSurvivalEndsTheRowOfCrashesOfItsOwnTask(t *testing.T) {
+	r := newFlowRig(t, Limits{AttemptsMax: 3})
+	r.startFlow("healthy", action{Do: "activity", Name: "follow"})
+	r.startFlow("w", action{Do: "activity", Name: "deadly"})
+	beat := func(o *msg.TaskOutcome) {
+		for _, a := range r.tasks {
+			if a.run.Target == o.Target {
+				r.step(a.partition, msg.Command{Kind: msg.CommandHeartbeat, Task: o})
+			}
+		}
+	}
+	first := r.taskOf("follow")
+	if first.Blamed {
+		t.Error("the first attempt is blamed")
+	}
+	beat(&msg.TaskOutcome{Target: first.Target, Name: first.Task.Name(), Attempt: 1, Output: body("7")})
+	for crash := range 3 {
+		beat(r.taskOf("follow").Survival())
+		stale := r.taskOf("deadly").Survival()
+		stale.Attempt++
+		beat(stale)
+		r.sameAfterReplay()
+		r.restart([]msg.Fingerprint{first.Fingerprint(), r.taskOf("deadly").Fingerprint()})
+		r.advance(time.Second)
+		if next := r.taskOf("follow"); !next.Blamed || next.Task.Attempt != 1 || string(next.Task.Detail.Body) != "7" {
+			t.Fatalf("crash %d: got %+v, want attempt 1, blamed and with its detail", crash, next)
+		}
+	}
+	r.wantCompleted("w", msg.CodeQuarantined)
+}

@@ -103,7 +103,7 @@ func (a activity) isReady() bool {
 // isLate reports whether the time for all attempts has passed.
 func (a activity) isLate() bool { return a.Deadline > 0 && a.Deadline <= a.p.now }
 
-// isDeadly reports whether the process has ended during Limits.AttemptsMax attempts.
+// isDeadly reports whether the process has ended during Limits.AttemptsMax attempts in a row.
 func (a activity) isDeadly() bool {
 	return a.p.attempts.Len() > 0 && a.p.attempts.Of(a.fingerprint(), a.p.now) >= a.p.config.Limits.AttemptsMax
 }
@@ -145,6 +145,7 @@ func (a activity) scheduleAt(due msg.Time) {
 func (a activity) perform(index msg.Index) {
 	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited, NeededBy: a.neededBy(), FieldLog: a.p.checks.fields}
 	run.Task = a.Task
+	run.Blamed = a.p.attempts.Len() > 0 && a.p.attempts.Has(a.fingerprint())
 	if len(a.Headers) > 0 {
 		run.Task.Headers = run.FieldLog.HeadersOf(&a.Task)
 	}
@@ -245,7 +246,8 @@ func (p *Partition) confirmOutcome(t *task) {
 	}
 }
 
-// stepHeartbeat records the detail that an attempt reports for the next one, or searches for a deadlock of its calls.
+// stepHeartbeat records the detail that an attempt reports for the next one, ends its row of crashes, or searches
+// for a deadlock of its calls.
 func (p *Partition) stepHeartbeat(c *msg.Command) {
 	if c.Task.Once != 0 {
 		p.stepConsent(c.Task)
@@ -253,6 +255,8 @@ func (p *Partition) stepHeartbeat(c *msg.Command) {
 	}
 	switch a, ok := p.runningTask(c.Task); {
 	case !ok:
+	case c.Task.Survived:
+		p.forgetAttempts(a.fingerprint())
 	case c.Task.Calls != nil:
 		p.deadlocks.searchFromCalls(a, *c.Task.Calls)
 	case !a.refuseDetail(c.Task.Output):

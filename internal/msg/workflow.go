@@ -484,6 +484,7 @@ type TaskRun struct {
 	Partition Partition // of the target; its loop sets it
 	Trial     Trial     // set before the activity runs
 	Inherited bool      // it was due when its partition was recovered, so an earlier owner may have begun it
+	Blamed    bool      // the engine has counted crashes against the task, so it needs the Survival; false in a worker
 	Unwanted  bool      // with Ticket: the task has ended. The runner does not begin the attempt, and interrupts one that it adopts
 	Recalled  bool      // EffectInterrupt: the task waits for the attempt, so the runner reports an outcome when the function has returned
 	NeededBy  Time      // a timer of its run may then end the wait for it; 0 means none. It is only a hint for pacing
@@ -565,6 +566,7 @@ type TaskOutcome struct {
 	Fault     string        // reason why the attempt did not run; empty if it did
 	Unread    bool          // with Fault: the activity is bound, and its code cannot read the input
 	Stopped   bool          // with Fault: the server is stopping, and its next start repeats the attempt
+	Survived  bool          // of a heartbeat that has no detail: see TaskRun.Survival
 	Once      Once          // of a heartbeat that has no detail: see TaskRun.AskToBegin
 	Pause     time.Duration // before the next attempt, as the error asks; 0 means that the retry policy decides
 	Calls     *Calls        // of a heartbeat that has no detail: the function has waited long, or no longer does

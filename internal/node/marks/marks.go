@@ -5,7 +5,7 @@
 //
 //  1. An incomplete mark is ignored: the flag is written last.
 //  2. Read accepts any bytes.
-//  3. Nothing is written to the memory after Close has returned.
+//  3. Nothing is written to the memory after Close or Erase has returned.
 //  4. A Memory from NewHashing holds only fingerprints of inputs.
 //
 // The package does not interpret the marks; package suspects does.
@@ -242,6 +242,19 @@ func (m *Memory) Close() {
 	}
 }
 
+// Erase is Close, and also removes all marks, so that the end of the process counts against none of their runs.
+func (m *Memory) Erase() {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.memory = nil
+	for _, place := range m.all {
+		place.detach()
+	}
+}
+
 // SetTurn marks the input of a turn.
 func (k *Mark) SetTurn(t *msg.Turn) {
 	k.write(t.Partition, t.Trial, t.Now, func(to []byte) byte {
@@ -290,6 +303,18 @@ func (k *Mark) write(p msg.Partition, trial msg.Trial, began msg.Time, put func(
 	binary.LittleEndian.PutUint32(k.memory[markSeries:], trial.Series)
 	flag := put(k.memory[markInput:markBegan])
 	k.memory[0] = flag
+}
+
+// ForgetDeaths ends the row of deaths of the run. It stays marked, or a crash by it would be blamed on another run.
+func (k *Mark) ForgetDeaths() {
+	if k == nil {
+		return
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.memory != nil {
+		k.memory[markDeaths] = 0
+	}
 }
 
 // Clear removes the mark of the run and keeps the place.

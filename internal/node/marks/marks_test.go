@@ -106,3 +106,22 @@ func TestHashingMemoryFindsTheSameInputWithoutItsText(t *testing.T) {
 		}
 	}
 }
+
+func TestForgetDeathsKeepsTheMarkAndEraseRemovesAll(t *testing.T) {
+	memory := make([]byte, 3*Bytes)
+	m := New(memory)
+	run := &msg.TaskRun{Trial: msg.Trial{Series: 1, Deaths: 4}}
+	survivor := m.Take()
+	survivor.SetTask(run, 0)
+	m.Take().SetTask(run, 0)
+	survivor.ForgetDeaths()
+	if got := Read(memory); len(got) != 2 || got[0].Trial != (msg.Trial{Series: 1}) || got[1].Trial != run.Trial {
+		t.Errorf("got marks %v, want one without deaths and one with four", got)
+	}
+	m.Erase()
+	survivor.SetTask(run, 0)
+	m.TakeLatest().SetTask(run, 0)
+	if got := Read(memory); len(got) > 0 {
+		t.Errorf("got marks %v after Erase, want none", got)
+	}
+}

@@ -16,7 +16,7 @@ const (
 	crashesMin = 2
 
 	// CalmAfter is how long a node must live with a log group before its crashes are forgotten.
-	// The runs that began in this time must have ended, too, because a culprit may be slow;
+	// The runs that began in this time must have ended or survived, too, because a culprit may be slow;
 	// calmMax bounds the wait for them.
 	CalmAfter = time.Minute
 	calmMax   = time.Hour
@@ -40,14 +40,15 @@ type Ledger struct {
 	runs    []noted  // by ticket; the limits of executors and activities bound it
 	last    Ticket   // of the last run
 	taken   Ticket   // of the last run that Marks has covered
-	ended   bool     // a run has ended since the last call of Marks
+	changed bool     // a run has ended or survived since the last call of Marks
 }
 
 // noted is a run in progress.
 type noted struct {
 	marks.Found
-	ticket Ticket
-	at     msg.Time
+	ticket   Ticket
+	at       msg.Time
+	survived bool
 }
 
 // TakeOver notes host.Ownership.Crashes of a log group that the node is about to acquire.
@@ -64,14 +65,25 @@ func (l *Ledger) Active() bool { return l.crashes > 0 }
 // marks that cover its ticket.
 func (l *Ledger) Begin(now msg.Time, p msg.Partition, input msg.Fingerprint, trial msg.Trial) (ticket Ticket, wait bool) {
 	l.last++
-	l.runs = append(l.runs, noted{marks.Found{Partition: p, Input: input, Trial: trial}, l.last, now})
+	l.runs = append(l.runs, noted{marks.Found{Partition: p, Input: input, Trial: trial}, l.last, now, false})
 	return l.last, l.crashes >= crashesMin
 }
 
 // End notes the end of a run.
 func (l *Ledger) End(ticket Ticket) {
 	if n, found := l.find(ticket); found {
-		l.runs, l.ended = slices.Delete(l.runs, n, n+1), true
+		l.runs, l.changed = slices.Delete(l.runs, n, n+1), true
+	}
+}
+
+// Survive ends the row of deaths of an input's run, which stays marked; see msg.TaskRun.Survival.
+func (l *Ledger) Survive(input msg.Fingerprint) {
+	for n := range l.runs {
+		if r := &l.runs[n]; r.Input == input {
+			r.Trial.Deaths = 0
+			r.survived = true
+			l.changed = true
+		}
 	}
 }
 
@@ -82,12 +94,12 @@ func (l *Ledger) find(ticket Ticket) (int, bool) {
 // Marks returns the marks to store next, and the last ticket that they cover. It reports false
 // if there is nothing new to store. If there are too many runs, the oldest have no mark.
 func (l *Ledger) Marks() (memory []byte, covered Ticket, ok bool) {
-	if l.crashes < crashesMin || l.taken == l.last && !l.ended {
+	if l.crashes < crashesMin || l.taken == l.last && !l.changed {
 		return nil, 0, false
 	}
 	first, _ := l.find(l.taken + 1)
 	end := min(first+storedMax, len(l.runs))
-	if l.taken, l.ended = l.last, false; end < len(l.runs) {
+	if l.taken, l.changed = l.last, false; end < len(l.runs) {
 		l.taken = l.runs[end].ticket - 1
 	}
 	for _, r := range slices.Backward(l.runs[max(0, end-storedMax):end]) {
@@ -100,7 +112,8 @@ func (l *Ledger) Marks() (memory []byte, covered Ticket, ok bool) {
 // host.Cluster.Calm, and starts the runs that wait.
 func (l *Ledger) Calm(now msg.Time) bool {
 	end := after(l.since, CalmAfter)
-	if !l.Active() || now < end || len(l.runs) > 0 && l.runs[0].at < end && now < after(l.since, calmMax) {
+	isDoubtful := func(r noted) bool { return r.at < end && !r.survived }
+	if !l.Active() || now < end || now < after(l.since, calmMax) && slices.ContainsFunc(l.runs, isDoubtful) {
 		return false
 	}
 	l.crashes = 0

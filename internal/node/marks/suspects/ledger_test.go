@@ -87,3 +87,24 @@ func TestGateKeepsTheSuspectsOfEachLogGroup(t *testing.T) {
 		}
 	}
 }
+
+func TestSurvivorLosesItsDeathsAndDoesNotDelayTheCalm(t *testing.T) {
+	var l Ledger
+	l.TakeOver(1, 2)
+	l.Begin(1, 3, msg.Fingerprint{1}, msg.Trial{Deaths: 4})
+	other, _ := l.Begin(1, 4, msg.Fingerprint{2}, msg.Trial{Deaths: 4})
+	l.Marks()
+	l.Survive(msg.Fingerprint{1})
+	memory, _, _ := l.Marks()
+	found, _ := Judge(marks.Read(memory))
+	if want := []Suspect{{4, msg.Fingerprint{2}, 5}, {3, msg.Fingerprint{1}, 1}}; !slices.Equal(found, want) {
+		t.Errorf("got suspects %v, want %v", found, want)
+	}
+	if l.Calm(after(1, CalmAfter)) {
+		t.Error("the node is calm beside a run that has not survived")
+	}
+	l.End(other)
+	if !l.Calm(after(1, CalmAfter)) {
+		t.Error("the node is not calm, although only the survivor runs")
+	}
+}
