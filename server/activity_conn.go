@@ -18,7 +18,32 @@ import (
 // newConn returns a connection within the process. It does not repeat a request once the gate has closed: the gate
 // never opens again, and the shutdown may wait for the caller.
 func (g *gate) newConn() client.Conn {
-	return translate.NewConnWith(translate.ConnConfig{Door: g, DoInto: g.doInto, Sleep: g.pause})
+	return translate.NewConnWith(translate.ConnConfig{Door: g, DoInto: g.doInProcess, Sleep: g.pause})
+}
+
+// doInProcess is doInto for such a connection.
+func (g *gate) doInProcess(ctx context.Context, r *msg.Request, reply *msg.Reply) {
+	g.doInto(ctx, r, reply)
+	if reply.Err == msg.ErrHeld {
+		g.turnAway(ctx)
+	}
+}
+
+// awaitForAttempt is doWaiting for an attempt of this server, for which a stop waits in turn. The hold ends a watch
+// at once. The wait for a submitted update gets quietMax, because only a few are behind the lock of a held run.
+func (g *gate) awaitForAttempt(ctx context.Context, r *msg.Request) msg.Reply {
+	waiting := g.ownWaits
+	if r.Operation.HasAnswer() {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithCancel(g.waiting)
+		defer cancel()
+		defer context.AfterFunc(g.ownWaits, func() { time.AfterFunc(quietMax, cancel) })()
+	}
+	reply := g.doWaiting(ctx, r, waiting)
+	if reply.Err == refusals[phaseClosing] {
+		reply.Err = msg.ErrHeld
+	}
+	return reply
 }
 
 // pause waits before the repeat of a request, unless the gate has closed.
@@ -74,7 +99,9 @@ func (p excusing) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(ms
 		return o
 	}
 	_, turnedAway := p.gate.turnedAway.LoadAndDelete(t.ID())
-	if t.Task.Once != 0 { // it cannot run again, so there will be no better outcome
+	// It cannot run again, so there will be no better outcome. But a failure that the end of the stop has caused must
+	// not pass for the function's own, which would say that it has had no effect.
+	if t.Task.Once != 0 && (o.Err == nil || !p.gate.overdue.Load()) {
 		return o
 	}
 	mayBeRefused := o.Err != nil && p.gate.unattributed.Load() != before

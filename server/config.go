@@ -216,7 +216,7 @@ type Config struct {
 	// Connect is a JSON file with more brokers and webhooks, and with sources and sinks that each start sets.
 	Connect string
 
-	// ShutdownTimeout is the time for which a shutdown waits for requests and handlers;
+	// ShutdownTimeout is the time for which a shutdown waits for activities, requests and handlers;
 	// default 30 seconds.
 	ShutdownTimeout time.Duration
 

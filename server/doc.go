@@ -8,7 +8,7 @@
 //
 //  1. The port is open during the whole of Run, until the data is closed, so that /healthz
 //     and /readyz always answer. The server admits requests between the end of recovery
-//     and the beginning of the shutdown.
+//     and the last phase of the shutdown.
 //  2. Run stops in the reverse order of starting: admission, requests, handlers, a last
 //     checkpoint, the log, the port. It returns after everything that it has started has
 //     ended.

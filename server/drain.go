@@ -4,16 +4,14 @@ import (
 	"context"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
-// Drain is the first phase of a stop, for a service whose activities call its own HTTP server. After the call, this
+// Drain begins the hold of a stop early, for a service whose activities call its own HTTP server. After the call, this
 // server begins no attempt of an activity, and holds its workflows as if they were paused. Drain returns when the
 // attempts and turns that run in this process have ended. It cancels nothing, and uses up no retry.
 //
-// Entities, queries, starts and signals still work. /readyz and waits for open runs get holdfast.ErrUnavailable,
-// which [Server.Client] does not retry. Held runs keep their locks, and no other node takes them over before Run ends.
+// Entities, queries, starts and signals still work. /readyz, waits for open runs and calls behind their locks get
+// holdfast.ErrUnavailable, which [Server.Client] does not retry. No other node takes over held runs before Run ends.
 //
 // If ctx ends first, Drain returns its error. The hold lasts until Run ends in any case. Drain may be called repeatedly,
 // concurrently, and before Run. See docs/guide/how-to/shutdown.md.
@@ -24,23 +22,7 @@ func (s *Server) Drain(ctx context.Context) error {
 	return s.gate.hold.Wait(ctx)
 }
 
-// awaitUnrepeatable waits for the attempts on workers that run at most once, because the next server may start too late
-// to adopt them. No more of them begin meanwhile. All other work continues, since they may wait for a run or its locks.
-func (s *Server) awaitUnrepeatable(ctx context.Context, n running) {
-	workers := s.hub.Load()
-	workers.BeginStop()
-	if workers.Unrepeatable() == 0 {
-		return
-	}
-	s.gate.hold.HoldUnrepeatable()
-	s.config.Logger.Info("waiting for activities with AtMostOnce on workers", "attempts", workers.Unrepeatable())
-	if !node.AwaitUnrepeatable(ctx, workers, n.Failed()) {
-		s.config.Logger.Warn("activities with AtMostOnce are still running on workers: their outcomes become unknown "+
-			"unless a server takes over within --worker-lease", "attempts", workers.Unrepeatable())
-	}
-}
-
-// awaitRun is doWaiting for a request about a run. During a drain it returns only results that need no wait.
+// awaitRun is doWaiting for a request about a run. During a hold it returns only results that need no wait.
 func (g *gate) awaitRun(ctx context.Context, r *msg.Request) msg.Reply {
 	asked := *r // the Door owns the original
 	if !g.hold.HasBegun() {
@@ -50,14 +32,13 @@ func (g *gate) awaitRun(ctx context.Context, r *msg.Request) msg.Reply {
 		}
 	}
 	if asked.Operation == msg.OperationCall { // its sender then submits the start, and waits with another request
-		return msg.Reply{Err: ingress.ErrDraining}
+		return msg.Reply{Err: msg.ErrHeld}
 	}
 	asked.Wait = false
 	if reply := g.door.Do(ctx, new(asked)); endsWait(&asked, &reply) {
 		return reply
 	}
-	g.turnAway(ctx)
-	return msg.Reply{Err: ingress.ErrDraining}
+	return msg.Reply{Err: msg.ErrHeld}
 }
 
 // endsWait reports whether a request that waits would get this reply, too.

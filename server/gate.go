@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/quiesce"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/members"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
 // phase is a phase in the life of a server.
@@ -50,14 +51,17 @@ type gate struct {
 	ingress *ingress.Ingress             // door; nil if that is the Door of a replica
 	reason  atomic.Pointer[func() error] // see explain
 	inside  atomic.Int64                 // requests in progress
-	empty   chan struct{}                // gets a token when a closing gate has no more requests
+	left    chan struct{}                // gets a token when a request leaves a closing gate
 
 	waiting       context.Context // of requests that wait for another one; ends when the gate closes
 	cancelWaiting context.CancelFunc
 
 	hold           *quiesce.Hold
-	runWaits       context.Context // a child of waiting, for requests about runs; a drain ends it
+	runWaits       context.Context // a child of waiting, for requests about runs; a hold ends it
 	cancelRunWaits context.CancelFunc
+	ownWaits       context.Context // likewise, for the other waits of this server's attempts; only the hold of a stop ends it
+	cancelOwnWaits context.CancelFunc
+	overdue        atomic.Bool // the stop has given up the attempts that run at most once
 
 	turnedAway   sync.Map      // has the msg.TaskID of each running attempt whose request a stop or a drain has ended
 	unattributed atomic.Uint64 // counts such requests whose context names no attempt
@@ -66,11 +70,12 @@ type gate struct {
 var _ publicDoor = (*gate)(nil)
 
 func newGate(d program.Description, observe func(msg.Operation, *msg.Error, time.Duration)) *gate {
-	g := &gate{description: d, made: time.Now(), observe: observe, empty: make(chan struct{}, 1)}
+	g := &gate{description: d, made: time.Now(), observe: observe, left: make(chan struct{}, 1)}
 	g.remedy = func(e *msg.Error) *msg.Error { return withFlag(e, eitherMemoryFlag) }
 	g.waiting, g.cancelWaiting = context.WithCancel(context.Background())
 	g.hold = quiesce.New(d)
 	g.runWaits, g.cancelRunWaits = context.WithCancel(g.waiting)
+	g.ownWaits, g.cancelOwnWaits = context.WithCancel(g.waiting)
 	return g
 }
 
@@ -81,7 +86,7 @@ func (g *gate) Describe() program.Description { return g.description }
 func (g *gate) Ready() error {
 	at := phase(g.phase.Load())
 	if at == phaseOpen && g.hold.HasBegun() {
-		return errors.New(ingress.ErrDraining.Message)
+		return errors.New(msg.ErrHeld.Message)
 	}
 	if at == phaseOpen {
 		return g.door.Ready()
@@ -115,9 +120,12 @@ func (g *gate) doInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 	began := time.Since(g.made)
 	operation, watches := r.Operation, r.Operation == msg.OperationWatch || r.Operation == msg.OperationProgress && r.Wait
 	body := r.Payload.Body
+	isFirstTry := r.Wait && operation == msg.OperationCall // see awaitRun
 	switch {
 	case r.Wait && g.hold.Covers(r.Target.Kind):
 		*reply = g.awaitRun(ctx, r)
+	case r.Wait && workflow.AttemptOf(ctx) != nil:
+		*reply = g.awaitForAttempt(ctx, r)
 	case r.Wait:
 		*reply = g.doWaiting(ctx, r, g.waiting)
 	case r.IfStarted || r.OnConflict == msg.ConflictRenew:
@@ -129,6 +137,9 @@ func (g *gate) doInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 	}
 	g.advise(ctx, reply)
 	failed := reply.Err
+	if failed == msg.ErrHeld && !isFirstTry && g.hold.IsDrain() { // an attempt may be the caller, by way of its own HTTP server
+		g.turnAway(ctx)
+	}
 	if operation == msg.OperationFind && failed == nil && g.found != nil {
 		g.found(body)
 	}
@@ -204,9 +215,10 @@ func (g *gate) Listen(r *msg.Request, w msg.Waiter) (end func(replied bool)) {
 }
 
 func (g *gate) endRequest() {
-	if g.inside.Add(-1) == 0 && phase(g.phase.Load()) != phaseOpen {
+	g.inside.Add(-1)
+	if phase(g.phase.Load()) != phaseOpen {
 		select {
-		case g.empty <- struct{}{}:
+		case g.left <- struct{}{}:
 		default:
 		}
 	}
@@ -220,21 +232,30 @@ func (g *gate) open(d httpapi.Door) {
 	g.reason.Store(nil)
 }
 
-// close stops admission and waits until all requests have ended, or ctx ends. It returns
+// quietMax is how long a stop waits for requests of which none is answered. They may wait for a run that is held.
+const quietMax = 2 * time.Second
+
+// close stops admission and waits until all requests have ended, none has ended for quietMax, or ctx ends. It returns
 // the number of requests that are still in progress.
 func (g *gate) close(ctx context.Context) (inside int64) {
 	g.phase.Store(int32(phaseClosing))
 	g.cancelWaiting()
-	for {
-		if inside = g.inside.Load(); inside == 0 {
-			return 0
-		}
+	quiet := time.NewTimer(quietMax)
+	defer quiet.Stop()
+	for inside = g.inside.Load(); inside > 0; {
 		select {
-		case <-g.empty:
+		case <-g.left:
+		case <-quiet.C:
+			return inside
 		case <-ctx.Done():
-			return g.inside.Load()
+			return inside
+		}
+		if now := g.inside.Load(); now < inside { // a refused request comes and goes, and is no progress
+			inside = now
+			quiet.Reset(quietMax)
 		}
 	}
+	return 0
 }
 
 // stop changes the refusal to that of a server that has stopped.

@@ -56,6 +56,8 @@ type running interface {
 	Door() httpapi.Door
 	// Failed returns a channel that gets the error of a node that cannot continue.
 	Failed() <-chan error
+	// Work returns the work that a stop waits for.
+	Work() node.Work
 	// Close waits for handlers until ctx ends, writes a last checkpoint and stops the
 	// node.
 	Close(ctx context.Context) error

@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-io/holdfast/replica"
 )
 
-// termEndMax is the time for which a leader that shuts down waits for handlers, activities and
+// termEndMax is the time for which a leader that shuts down waits for handlers, deliveries and
 // checkpoints. No replica serves in that time, and the next leader continues all work.
 const termEndMax = 500 * time.Millisecond
 
@@ -205,6 +205,9 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	}
 	ending, end := context.WithTimeout(h.Context(), min(termEndMax, config.ShutdownTimeout))
 	defer end()
+	if hold := n.server.gate.hold; hold.HasBegun() && started.Work().Attempts(hold.CoversAttempt) > 0 {
+		ending = node.WithWorkEnd(ending, time.Now()) // they have had their time
+	}
 	if unfinished := started.Close(ending); unfinished != nil && !errors.Is(unfinished, err) {
 		config.Logger.Info("the next leader continues unfinished work", "reason", unfinished)
 	}
@@ -234,6 +237,14 @@ func (n *replicaNode) Stats(ctx context.Context) node.Stats {
 		return t.node.Stats(ctx)
 	}
 	return node.Stats{}
+}
+
+// Work implements running. A follower has none.
+func (n *replicaNode) Work() node.Work {
+	if t := n.term.Load(); t != nil {
+		return t.node.Work()
+	}
+	return node.Work{}
 }
 
 func (n *replicaNode) room() error {

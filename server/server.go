@@ -151,7 +151,7 @@ func (p withClient) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(
 }
 
 // Client returns a client in this process. Its requests wait until recovery has finished, and
-// fail with holdfast.ErrUnavailable, without a retry, once Run has begun to stop.
+// fail with holdfast.ErrUnavailable, without a retry, once a stopping server can no longer answer them.
 func (s *Server) Client() *holdfast.Client { return s.client }
 
 // Ready returns a channel that is closed when recovery has finished and the server admits
@@ -166,9 +166,9 @@ func (s *Server) Addr() string {
 	return ""
 }
 
-// Run serves until ctx ends. It then refuses new requests, waits for those in progress up to
-// Config.ShutdownTimeout, writes a last checkpoint, lets running backups catch up, and closes
-// the data. Run returns nil after a complete shutdown.
+// Run serves until ctx ends. It then lets running activities finish while it still serves, refuses new
+// requests, waits for those in progress, writes a last checkpoint, lets running backups catch up, and closes
+// the data, all within Config.ShutdownTimeout. Run returns nil after a complete shutdown.
 //
 // Errors match those of this package. After ErrPoisoned, end the process and start it again.
 // Run can be called once.
@@ -276,33 +276,6 @@ func (s *Server) wait(ctx context.Context, n running, interfaces, site, clients 
 	case <-clients.ended:
 		return explain("serve the clients of services", clients.err)
 	}
-}
-
-// shutdown stops everything but the HTTP interface, in the reverse order of starting. /readyz
-// and requests get errors.
-func (s *Server) shutdown(n running, data *storage, failed bool) error {
-	logger := s.config.Logger
-	began := time.Now()
-	logger.Info("shutting down")
-	ctx, cancel := context.WithTimeout(context.Background(), s.config.ShutdownTimeout)
-	defer cancel()
-	s.backend.handOver(ctx)
-	if !failed && s.config.Replicas == "" { // the next leader adopts the attempts, and must not wait for them
-		s.awaitUnrepeatable(ctx, n)
-	}
-	for _, f := range s.config.Frontends {
-		f.Close()
-	}
-	if inside := s.gate.close(ctx); inside > 0 {
-		logger.Warn("requests did not end within the shutdown timeout", "requests", inside, "timeout_ms", s.config.ShutdownTimeout.Milliseconds())
-	}
-	s.metrics.node.unwatch()
-	err := explain("stop", n.Close(ctx))
-	s.awaitFollowers(ctx)
-	err = errors.Join(err, explain("close the data", data.close()))
-	s.gate.stop()
-	logger.Info("stopped", "took_ms", time.Since(began).Milliseconds())
-	return err
 }
 
 // interfaces is the HTTP server of the HTTP interface and the frontends, or that of another port.

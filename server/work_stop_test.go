@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -99,26 +98,24 @@ func TestAttemptThatOutlastsItsTerminatedWorkerIsRepeatedUnderItsNumber(t *testi
 	}
 }
 
-func TestRequestThatTheStopOfItsServerRefusesFailsNoAttempt(t *testing.T) {
-	p, config, stopped := newPress(t), Config{DataDir: t.TempDir(), Partitions: 2, Pools: []string{"printers"}}, new(atomic.Bool)
+func TestStoppingServerServesTheAttemptsOfItsOwnPool(t *testing.T) {
+	p := newPress(t)
+	config := Config{DataDir: t.TempDir(), Partitions: 2, Pools: []string{"printers"}}
 	app := uploads("server", func(ctx context.Context) error {
 		p.note("begin")
-		for !stopped.Load() {
-			brief, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
-			_, err := add.Call(holdfast.ClientFrom(brief), "a", 1)
-			if cancel(); strings.Contains(fmt.Sprint(err), "shutting down") {
-				p.note("refused")
-				return fmt.Errorf("count the upload: %w", err)
-			}
-		}
-		return nil
+		<-p.release
+		_, err := add.Call(holdfast.ClientFrom(ctx), "a", 1)
+		return err
 	})
 	s := serveApp(t, config, app)
 	p.submit(s, "a")
 	p.await("begin", 1)
+	s.stop()
+	livetest.Eventually(t, "the hold", s.gate.hold.HasBegun)
+	close(p.release)
 	s.ended <- s.end()
-	stopped.Store(true)
-	if p.expect(serveApp(t, config, app), "a", "server, attempt 1"); p.count("refused") == 0 {
-		t.Errorf("got %q, want a refused request", p.events)
+	p.expect(serveApp(t, config, app), "a", "server, attempt 1")
+	if p.count("begin") != 1 {
+		t.Errorf("got %q, want one call", p.events)
 	}
 }

@@ -31,6 +31,8 @@ type Config struct {
 	// Holds reports, without waiting, whether the runs of a kind get no turn, as if they were paused. After true it never
 	// returns false. It may be nil.
 	Holds func(kind string) bool
+	// IsElsewhere reports, without waiting, whether another process owns a partition. It may be nil.
+	IsElsewhere func(msg.Partition) bool
 }
 
 // Limits bounds what a partition keeps and how long it tries.
@@ -80,5 +82,3 @@ func (f *Facts) nonce(of msg.Ref, record msg.Index) uint64 {
 	}
 	return msg.NonceOf(binary.BigEndian.Uint64(f.Secret[:]), record)
 }
-
-func (c *Config) holds(i *instance) bool { return c.Holds != nil && c.Holds(i.ref.Kind) }

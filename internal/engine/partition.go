@@ -43,6 +43,7 @@ type Partition struct {
 	timers                     timers.Set[*Partition]
 	runs                       runTable
 	queues                     queues
+	standstill                 standstill
 	aging                      chain.List[*input] // inputs whose messages are only in the outboxes of their senders, oldest first
 	parked                     sorted.Map[*instance]
 	checks                     checks
@@ -161,6 +162,7 @@ func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	p.channels, p.answers = channel.New(c.Partition, c.Partitions, limits), answers.New(limits)
 	p.attempts, p.deadLetters = attempts.New(limits), deadletter.New(limits)
 	p.inboxes.archive, p.queues.locks, p.deadlocks.p, p.holding.p = p.archive.Table, p.locks, p, p
+	p.standstill.p = p
 	p.tickets = ticketBook{present: &p.present, count: &p.stats.Tickets, channels: p.channels, locks: locks, timers: &p.timers, log: p}
 	indexed := views.Config{Partition: c.Partition, Partitions: c.Partitions, Indexes: c.Indexes, Code: c.CodeVersion}
 	if c.Index != nil {
@@ -206,6 +208,8 @@ var steps = [msg.CommandCount]func(*Partition, *msg.Command){
 	msg.CommandHeartbeat: (*Partition).stepHeartbeat,
 	msg.CommandResend:    (*Partition).stepResend,
 	msg.CommandShortage:  (*Partition).stepShortage,
+	msg.CommandHold:      stepHold,
+	msg.CommandSettle:    stepSettle,
 }
 
 // Step executes a command. It adds records and effects to out. The records are already

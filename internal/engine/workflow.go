@@ -79,7 +79,7 @@ func (p *Partition) startNextTurn(i *instance) {
 			break
 		}
 	}
-	if l.running == nil && p.config.holds(i) { // no turn will make them durable
+	if l.running == nil && p.standstill.holds(i) { // no turn will make them durable
 		p.acceptOutcomes(i)
 	}
 	permits{p, i}.confirmStarts()
@@ -105,7 +105,7 @@ func (p *Partition) startTurn(i *instance) bool {
 		p.startNextAt(i, i.live.retryAt)
 		return false
 	}
-	g, held := p.newGroup(i, w), w.Paused || w.Due > 0 || w.Queued || p.config.holds(i)
+	g, held := p.newGroup(i, w), w.Paused || w.Due > 0 || w.Queued || p.standstill.holds(i)
 	if i.needsClaim() {
 		g.requestClaim()
 		return true
@@ -128,7 +128,9 @@ func (p *Partition) startTurn(i *instance) bool {
 		case delivered && held, i.initialising() && in.message.Kind != msg.MessageReply && !isForWorkflow(in.message):
 			n++ // it waits until the header changes: the workflow is resumed or due, or has created the entity
 			i.live.passed = n
-		case i.awaitsEnd(n, w), w.Yielded && !held && g.putsOff(in, w):
+		case held && p.standstill.cannotAnswer(in, n) && p.standstill.refuses(in):
+			p.refuseFlight(p.queues.removeBehind(i, n), msg.ErrHeld)
+		case i.awaitsEnd(n, w), w.Yielded && !held && g.putsOff(in, w), held && p.standstill.cannotAnswer(in, n):
 			n++
 			i.live.passed = n
 		case delivered && in.isKeyed() && len(g.inputs) > 0, // the turn may have a signal with its key
@@ -400,7 +402,7 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		p.stats.Faults++
 		g.putBackInputs()
 		p.parkRun(g.i, o.Fault, true)
-	case o.Passing && g.i.workflow().Paused: // the turn was withdrawn, or is needed only after the pause
+	case o.Passing && (g.i.workflow().Paused || p.standstill.holds(g.i) && !g.i.workflow().Queued): // the turn was withdrawn, or is needed only after the pause
 		g.putBackInputs()
 		p.acceptOutcomes(g.i)
 	case o.Fault != "":

@@ -880,6 +880,8 @@ const (
 	CommandProbe                        // Probe
 	CommandResend                       // Partition: messages to it may be lost
 	CommandShortage                     // Short; it is repeated during a shortage
+	CommandHold                         // Drain: the process has begun to hold its runs, so refuse the calls that wait for them
+	CommandSettle                       // Waiter: hold the runs, and reply when all records are durable; Found means that one still has a turn
 	CommandCount                        // number of kinds
 )
 
@@ -889,6 +891,7 @@ type Command struct {
 	Kind      CommandKind
 	Short     bool      // the process is short of memory
 	Shed      bool      // CommandRequest: refuse the call with Overloaded, unless it repeats accepted work
+	Drain     bool      // CommandHold: held runs answer queries as paused ones do
 	Partition Partition // CommandResend
 	Now       Time
 	Request   *Request

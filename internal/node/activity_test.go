@@ -342,7 +342,7 @@ func TestCloseAnswersCallersOfAWorkflowWithRunningActivities(t *testing.T) {
 	f := newFlows(map[string]attemptFunc{"pay": func(context.Context, *msg.TaskRun, func(string)) (string, error) { <-let; return "paid", nil }})
 	r := newRig(t).with(f)
 	reply := make(chan msg.Reply, 1)
-	go func() { reply <- r.flow("w", plan{Activities: []string{"pay"}, Again: 1}) }()
+	go func() { reply <- r.flow("w", plan{Activities: []string{"pay"}}) }()
 	r.until("it runs", func() bool { return len(f.tried("pay")) == 1 })
 	closed := make(chan error, 1)
 	go func() { closed <- r.Close(context.Background()) }()
@@ -353,7 +353,7 @@ func TestCloseAnswersCallersOfAWorkflowWithRunningActivities(t *testing.T) {
 	if err := <-closed; err != nil {
 		t.Error(err)
 	}
-	r.wantOutput(<-reply, `["paid","paid"]`)
+	r.wantOutput(<-reply, `["paid"]`)
 	_ = r.host.Close()
 }
 

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
-	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 )
 
 // close waits for running activities until work ends, and for handlers until ctx ends. Then it
@@ -22,7 +19,7 @@ func (g *group) close(ctx, work context.Context) error {
 	unfinished := g.activities.Close(work)
 	g.waitForRest(ctx) // the result of an activity becomes durable when its workflow receives it
 	g.workers.Close()
-	g.executors.FinishSteps(work)
+	g.executors.FinishTurns(work)
 	unfinished = errors.Join(unfinished, g.executors.Close(ctx))
 	if err := g.flush(ctx); unfinished == nil {
 		unfinished = err
@@ -38,6 +35,7 @@ func (g *group) close(ctx, work context.Context) error {
 func (g *group) stop() {
 	<-g.started // a node of a cluster may yield the log group just before that
 	g.unlisten()
+	g.unhold()
 	g.check.close()
 	g.builds.close()
 	g.compactor.cancel()
@@ -81,19 +79,20 @@ const (
 	endMax  = 5 * time.Second
 )
 
-// AwaitUnrepeatable waits for the attempts on workers that run at most once, and reports whether all have ended.
-// It leaves a part of the time of ctx for Close, and gives up if the node has failed, because it can store no outcome then.
-func AwaitUnrepeatable(ctx context.Context, workers *live.Hub, failed <-chan error) bool {
-	work, cancel := earlier(ctx)
-	defer cancel()
-	waitUntil(work, func() bool { return workers.Unrepeatable() == 0 || len(failed) > 0 })
-	return workers.Unrepeatable() == 0
+// AwaitNone waits until a count is zero or ctx ends, and returns the count. It gives up if the node has failed, because
+// that can store no outcome.
+func AwaitNone(ctx context.Context, failed <-chan error, count func() int) (left int) {
+	waitUntil(ctx, func() bool {
+		left = count()
+		return left == 0 || len(failed) > 0
+	})
+	return left
 }
 
 // workContext returns the context in which requests and activities may finish. It also ends
 // when the log fails, because no result can be stored then.
 func (g *group) workContext(ctx context.Context) (work context.Context, end func()) {
-	work, cancel := earlier(ctx)
+	work, cancel := WorkContext(ctx)
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
@@ -106,38 +105,23 @@ func (g *group) workContext(ctx context.Context) (work context.Context, end func
 	return work, func() { cancel(); <-watched }
 }
 
-// earlier returns a context that ends before ctx; see endPart.
-func earlier(ctx context.Context) (context.Context, context.CancelFunc) {
+type workEndKey struct{}
+
+// WithWorkEnd returns a context for Close that fixes the end of WorkContext, so that no time is reserved twice.
+func WithWorkEnd(ctx context.Context, end time.Time) context.Context {
+	return context.WithValue(ctx, workEndKey{}, end)
+}
+
+// WorkContext returns a context for requests and activities, which ends before ctx; see endPart.
+func WorkContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	if end, ok := ctx.Value(workEndKey{}).(time.Time); ok {
+		return context.WithDeadline(ctx, end)
+	}
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return context.WithCancel(ctx)
 	}
 	return context.WithDeadline(ctx, deadline.Add(-min(time.Until(deadline)/endPart, endMax)))
-}
-
-// drain waits until all admitted requests are answered. It does not wait for requests that
-// cannot be answered before ctx ends, such as those that wait for a long workflow: idle reports
-// whether no log group has work up to a time.
-func drain(ctx context.Context, in *ingress.Ingress, now msg.Time, idle func(context.Context, msg.Time) bool) error {
-	end := msg.Time(math.MaxInt64)
-	if deadline, ok := ctx.Deadline(); ok {
-		end = now.Add(time.Until(deadline))
-	}
-	atRest := 0 // consecutive idle checks; one is not enough, because an admitted request may not have reached its loop
-	answered := func() bool {
-		if in.Inflight() == 0 {
-			return true
-		}
-		atRest++
-		if !idle(ctx, end) {
-			atRest = 0
-		}
-		return atRest > 1
-	}
-	if waitUntil(ctx, answered) {
-		return nil
-	}
-	return fmt.Errorf("stop with %d unanswered requests: %w", in.Inflight(), ctx.Err())
 }
 
 // waitForRest waits up to restMax until all messages and due timers are processed.

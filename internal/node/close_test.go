@@ -62,8 +62,8 @@ func TestCloseStopsWaitingWhenItsContextEnds(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Millisecond)
 	defer cancel()
 	err := r.Close(ctx)
-	if err == nil || !strings.Contains(err.Error(), "1 unanswered request") {
-		t.Errorf("got %v, want an error about one request", err)
+	if err == nil || !strings.Contains(err.Error(), "1 unfinished handler") {
+		t.Errorf("got %v, want an error about one handler", err)
 	}
 	r.wantCode(<-reply, msg.CodeUnavailable)
 	_ = r.host.Close()

@@ -87,6 +87,9 @@ func (c Config) withDefaults() Config {
 	if c.CompactAfter == 0 {
 		c.CompactAfter = time.Hour
 	}
+	if c.Hold == nil {
+		c.Hold = quiesce.New(c.Program.Describe())
+	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -105,11 +108,13 @@ type group struct {
 	fails      func(error)  // called once when the log has failed; may be nil
 	release    func() error // closes the host and the archive of a cluster's group
 	unlisten   func()       // ends the announcements of Config.Memory
+	unhold     func()       // ends those of Config.Hold
 	loops      []*partition.Loop
 	buffer     *driver.Buffer
 	driver     *driver.Driver
 	executors  *executor.Pool
 	activities activities      // set before run
+	scope      *activity.Scope // has the attempts of activities
 	workers    *live.Scope     // nil without Config.Workers
 	search     *search         // set before run
 	gate       *pace.Gate      // of the node; set before run
@@ -150,6 +155,10 @@ type group struct {
 	moved  msg.Time
 	reason plan.Reason // of that move
 
+	isElsewhere func(msg.Partition) bool // see engine.Config
+	holding     sync.Once                // see holdAttempts
+	heldUntil   time.Time
+
 	broken  chan struct{} // closed when the log has failed
 	failure error         // set before broken is closed
 	flushed chan int      // receives each loop that has taken its last checkpoints
@@ -170,7 +179,7 @@ type activities interface {
 
 // activityConfig returns the configuration of a node's pool, without callbacks and marks.
 func (c *Config) activityConfig(p program.Program) activity.Config {
-	return activity.Config{Program: p, RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Now, Logger: c.Logger}
+	return activity.Config{Program: p, RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Now, Logger: c.Logger, StopWait: c.Hold.StopWait}
 }
 
 // newGate returns the gate of a node, or nil in virtual time.
@@ -304,6 +313,7 @@ func (g *group) run(opened func()) {
 	if c.Rows.Budget.IsShort() {
 		g.announceShortage(false)
 	}
+	g.unhold = c.Hold.Listen(g.announceHold)
 	opened()
 	g.driver.Start()
 	close(g.started)
@@ -390,7 +400,8 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 		g.startTurns(o.Turns)
 	}
 	if len(o.Tasks) > 0 {
-		g.search.submitTasks(g, g.workers.Submit(g.config.Hold.Admit(o.Tasks)))
+		hold := g.config.Hold
+		g.search.submitTasks(g, hold.Admit(g.workers.Submit(hold.AdmitToWorkers(o.Tasks))))
 	}
 	for _, r := range o.Interrupts {
 		if !g.workers.Interrupt(r) {

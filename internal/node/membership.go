@@ -86,7 +86,7 @@ func (n *ClusterNode) exit() {
 	n.tasks.Wait()
 	var rest sync.WaitGroup
 	for _, number := range n.Groups() {
-		rest.Go(func() { n.stopGroup(number) })
+		rest.Go(func() { n.stopGroup(number, 0) })
 	}
 	rest.Wait()
 	n.neighbours.joint.Wait()

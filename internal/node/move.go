@@ -35,6 +35,8 @@ const (
 	yieldWait = 3 * time.Second
 	// publishWait is the part of that time in which the owner publishes its rows, while it still serves.
 	publishWait = time.Second
+	// lastCommitWait is the part after Patience, in which the owner stores the last outcomes and heartbeats.
+	lastCommitWait = 500 * time.Millisecond
 )
 
 // openGroup acquires a log group and runs it. If it has an owner, that node yields it when this
@@ -53,7 +55,8 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	n.notify(func(o Observer) { o.GroupOpened(a.Group, g.epoch, g.recovered) })
 	g.busy, g.moved, g.reason = new(driver.Busy), n.now(), cmp.Or(a.Reason, plan.ForVacancy)
 	g.search, g.pooled = n.ledger.search, timed{n.ledger, g.busy}
-	g.activities = n.activities.NewScope(g.taskEnded, g.heartbeat)
+	g.scope = n.activities.NewScope(g.taskEnded, g.heartbeat)
+	g.activities = g.scope
 	g.search.inherit(g)
 	g.run(func() {
 		n.relay.Open(a.Group, g.epoch, g.command) // before stopGroup can find the group, and close the route
@@ -144,6 +147,8 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	g := newGroup(c.withDefaults())
 	g.release, g.checking, g.compacting = release, n.checking, n.compacting
 	g.gate = n.gate
+	self := n.config.Cluster.Self()
+	g.isElsewhere = func(p msg.Partition) bool { return n.Directory().Groups[h.Identity().GroupOf(p)].Owner != self }
 	g.neighbours, g.ask = &n.neighbours, n.ingress.Do
 	g.observers = n.config.Observers
 	g.fails = func(error) { n.closeRoute(a.Group, g) }
@@ -268,10 +273,16 @@ func (n *ClusterNode) yieldGroup(to host.NodeID, number uint16, epoch msg.Epoch)
 	if !agreed {
 		return
 	}
-	if g != nil && g.store != nil {
+	var commitWait time.Duration
+	switch {
+	case g == nil:
+	case to != host.NodeID{}:
+		g.prepareMove(n.running)
+		commitWait = lastCommitWait
+	case g.store != nil: // this node is cut off, so requests already wait for the next owner
 		g.publish(publishWait)
 	}
-	if !n.stopGroup(number) {
+	if !n.stopGroup(number, commitWait) {
 		return // the node stops, and closes its log groups itself
 	}
 	n.mu.Lock()
@@ -283,7 +294,7 @@ func (n *ClusterNode) yieldGroup(to host.NodeID, number uint16, epoch msg.Epoch)
 
 // closeGroup stops a log group that another node owns.
 func (n *ClusterNode) closeGroup(number uint16) {
-	n.stopGroup(number)
+	n.stopGroup(number, 0)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.member.Closed(number)
@@ -316,7 +327,7 @@ func (n *ClusterNode) watchGroup(number uint16, g *group) {
 		return // it is being stopped
 	}
 	n.config.Logger.Warn("log group failed: stopping it here", "group", number, "error", g.failure)
-	if n.stopGroup(number) {
+	if n.stopGroup(number, 0) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.member.Failed(number, sinceBoot())
@@ -324,8 +335,8 @@ func (n *ClusterNode) watchGroup(number uint16, g *group) {
 }
 
 // stopGroup stops a log group as fast as possible, and reports whether it ran. Work that was not
-// durable happens again at the next owner.
-func (n *ClusterNode) stopGroup(number uint16) bool {
+// durable after commitWait happens again at the next owner.
+func (n *ClusterNode) stopGroup(number uint16, commitWait time.Duration) bool {
 	n.mu.Lock()
 	g := n.groups[number]
 	delete(n.groups, number)
@@ -337,7 +348,7 @@ func (n *ClusterNode) stopGroup(number uint16) bool {
 	n.relay.Close(number)
 	late := time.AfterFunc(appendMax, func() { _ = g.config.Host.Close() }) // ends an append that waits
 	defer late.Stop()
-	g.abandon()
+	g.abandon(commitWait)
 	_ = g.release()
 	last := g.stats(context.Background())
 	n.mu.Lock()
@@ -349,7 +360,7 @@ func (n *ClusterNode) stopGroup(number uint16) bool {
 
 // abandon stops the group without waiting for activities and requests. It writes the records
 // of handlers that have returned, so that these do not run again.
-func (g *group) abandon() {
+func (g *group) abandon(commitWait time.Duration) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	g.workers.Close()
@@ -357,6 +368,11 @@ func (g *group) abandon() {
 	ctx, cancel = context.WithTimeout(context.Background(), leaveHandlers)
 	defer cancel()
 	_ = g.executors.Close(ctx)
+	if commitWait > 0 {
+		ctx, cancel = context.WithTimeout(context.Background(), commitWait)
+		defer cancel()
+		g.askPartitions(ctx)
+	}
 	g.stop()
 	if !g.hasFailed() && !g.buffer.IsJoint() {
 		_ = g.writeBuffer() // the next owner runs their handlers again
@@ -380,6 +396,9 @@ func (n *ClusterNode) HandOver(ctx context.Context) error {
 	n.alone = false // until the next beat
 	n.mu.Unlock()
 	n.hurryBeat()
+	if deadline, ok := ctx.Deadline(); ok {
+		defer time.AfterFunc(time.Until(deadline)*2/3, n.holdAllAttempts).Stop()
+	}
 	waitUntil(ctx, func() bool {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -388,16 +407,23 @@ func (n *ClusterNode) HandOver(ctx context.Context) error {
 	return err
 }
 
+// holdAllAttempts lets the remaining log groups wait for their attempts together, when the time is too short for one
+// after the other.
+func (n *ClusterNode) holdAllAttempts() {
+	for _, g := range n.local() {
+		g.holdAttempts()
+	}
+}
+
 // leaveCluster gives the log groups of this node to others, and stops the rest in order.
 func (n *ClusterNode) leaveCluster(ctx context.Context) error {
-	work, cancel := earlier(ctx)
+	work, cancel := WorkContext(ctx)
 	defer cancel()
 	err := n.HandOver(work)
 	n.gate.Stop() // the log groups would seem idle beside held calls
 	if n.dead.Load() {
 		return nil // other nodes have the log groups
 	}
-	unfinished := drain(work, n.ingress, n.now(), n.idle)
 	n.mu.Lock()
 	rest := n.groups
 	n.groups = map[uint16]*group{} // no other node gets them
@@ -410,9 +436,9 @@ func (n *ClusterNode) leaveCluster(ctx context.Context) error {
 		}()
 	}
 	for range rest {
-		unfinished = errors.Join(unfinished, <-results)
+		err = errors.Join(err, <-results)
 	}
-	return errors.Join(err, unfinished)
+	return err
 }
 
 // local returns the log groups at this node.
@@ -423,14 +449,4 @@ func (n *ClusterNode) local() (list []*group) {
 		list = append(list, g)
 	}
 	return list
-}
-
-// idle reports whether all log groups of this node are idle up to a time.
-func (n *ClusterNode) idle(ctx context.Context, end msg.Time) bool {
-	for _, g := range n.local() {
-		if !g.idle(ctx, end) {
-			return false
-		}
-	}
-	return true
 }

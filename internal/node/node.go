@@ -47,6 +47,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	}
 	n.pool = activity.New(pool)
 	n.activities = n.pool
+	n.scope = n.pool.Scope()
 	c.Workers.Watch(n.pool)
 	n.run(func() {})
 	if err := n.ingress.RunStartup(ctx, c.Host.Identity().Owns); err != nil {
@@ -86,8 +87,8 @@ func (n *Node) Stats(ctx context.Context) Stats {
 	return s
 }
 
-// Close stops the node. It refuses new requests, waits for admitted requests and then for
-// running activities, and takes a checkpoint of every partition. If ctx ends before, Close
+// Close stops the node. It refuses new requests, waits for running activities and
+// handlers, and takes a checkpoint of every partition. If ctx ends before, Close
 // stops waiting; everything that was acknowledged is durable in any case.
 //
 // The error is the failure of the log, or describes the work that was not finished.
@@ -100,8 +101,7 @@ func (n *Node) close(ctx context.Context) error {
 	n.ingress.Stop()
 	n.gate.Stop()
 	work, end := n.workContext(ctx)
-	unfinished := drain(work, n.ingress, n.now(), n.idle)
-	unfinished = errors.Join(unfinished, n.group.close(ctx, work))
+	unfinished := n.group.close(ctx, work)
 	end()
 	n.search.stop()
 	if n.hasFailed() {

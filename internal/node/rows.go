@@ -56,6 +56,7 @@ func (g *group) recoveryConfig(epoch msg.Epoch) recovery.Config {
 	r := recovery.Config{Host: c.Host, Description: c.Program.Describe(), Limits: c.Limits, Archive: c.Archive}
 	r.Facts = g.newFacts()
 	r.Holds = c.Hold.Holds
+	r.IsElsewhere = g.isElsewhere
 	r.Description.Index = GuardIndexes(r.Description.Index, c.Logger)
 	r.Rows.IsFull = func() bool { return g.saver == nil || g.saver.Room() != nil }
 	if r.Rows.Open, r.Rows.Epoch = c.Rows.Open, epoch; g.account != nil {

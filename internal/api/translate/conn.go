@@ -234,7 +234,7 @@ func resultOf(failed *msg.Error, deadline msg.Time) retry.Result {
 		return retry.Result{}
 	case ingress.IsUnsent(failed):
 		return retry.Result{Refused: true}
-	case failed == ingress.ErrDraining:
+	case failed == msg.ErrHeld:
 		return retry.Result{Unknown: true}
 	case isOverloaded(failed):
 		result := retry.Result{Retryable: failed.Retryable(), Pause: msg.OverloadPause}
@@ -274,7 +274,7 @@ func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg
 		return answered, nil
 	}
 	failed := clientError(err, unknown)
-	if (err == ingress.ErrStopped || err == ingress.ErrDraining) && (request.Operation == msg.OperationWatch || r.Operation == client.NextProgress || r.Operation == client.ReadFeed) {
+	if (err == ingress.ErrStopped || err == msg.ErrHeld) && (request.Operation == msg.OperationWatch || r.Operation == client.NextProgress || r.Operation == client.ReadFeed) {
 		failed.Retryable = false // a watcher would wait for a restart that never comes
 	}
 	if ctx.Err() != nil && err.Unknown() {

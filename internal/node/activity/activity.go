@@ -33,6 +33,10 @@ type Config struct {
 	Marks         *marks.Memory    // nil: attempts are not marked
 	Logger        *slog.Logger     // default slog.Default
 
+	// StopWait returns the time for which a stop waits for an attempt, or 0 if none does. A long attempt that can resume
+	// then ends at its next heartbeat, without an outcome. StopWait must not block, and may be nil.
+	StopWait func(*msg.TaskRun) time.Duration
+
 	Gate       *pace.Gate                              // learns whose attempts wait for the processors; may be nil
 	Lag        func(sleep time.Duration) time.Duration // default pace.Lag; in virtual time, attempts are then not paced
 	Used       func() time.Duration                    // default strain.ProcessorTime

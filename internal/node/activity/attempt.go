@@ -29,6 +29,7 @@ type silenced uint8
 const (
 	nothing silenced = iota
 	failures
+	outcomes
 	everything // heartbeats, too
 )
 
@@ -39,6 +40,8 @@ type attempt struct {
 	line  *line
 	run   *msg.TaskRun
 	ctx   lazyContext
+
+	called time.Time // by Config.Now; set before the function runs
 
 	// Under the pool's lock.
 	link        fair.Link[*attempt] // in one list of its line at most
@@ -115,6 +118,7 @@ func (a *attempt) perform() *msg.TaskOutcome {
 		late.Err.Impact = msg.ImpactNone
 		return late
 	}
+	a.called = a.pool.config.Now()
 	defer a.unmark(a.mark())
 	if a.run.Ticket != nil && !a.beginUse() {
 		return &msg.TaskOutcome{Target: a.run.Target, Stopped: true}
@@ -128,7 +132,7 @@ func (a *attempt) mark() *marks.Mark {
 		return nil
 	}
 	place := a.pool.config.Marks.TakeLatest()
-	place.SetTask(a.run, msg.TimeOf(a.pool.config.Now()))
+	place.SetTask(a.run, msg.TimeOf(a.called))
 	return place
 }
 
@@ -278,18 +282,18 @@ func (a *attempt) count(o *msg.TaskOutcome) {
 	}
 }
 
-// passOnOutcome passes on the last heartbeat and then the outcome, unless the
+// passOnOutcome passes on the last heartbeat, and then the outcome unless the
 // attempt is silenced or stopped. It reports whether it has.
 func (a *attempt) passOnOutcome(o *msg.TaskOutcome) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if o.Stopped || a.silenced == everything || a.silenced == failures && (o.Err != nil || o.Fault != "") {
-		return false
-	}
-	a.passOnHeartbeat()
+	o.Stopped = o.Stopped || a.silenced == outcomes
+	dropped := o.Stopped || a.silenced == everything || a.silenced == failures && (o.Err != nil || o.Fault != "")
 	a.silenceLocked(everything)
-	a.scope.done(a.run.Partition, o)
-	return true
+	if !dropped {
+		a.scope.done(a.run.Partition, o)
+	}
+	return !dropped
 }
 
 // silence stops passing on results of the attempt. It waits for one that is being
@@ -300,7 +304,11 @@ func (a *attempt) silence(what silenced) {
 	a.silenceLocked(what)
 }
 
+// silenceLocked passes on the last heartbeat before it silences those, too. It is the one from which the next attempt resumes.
 func (a *attempt) silenceLocked(what silenced) {
+	if what == everything && a.silenced != everything {
+		a.passOnHeartbeat()
+	}
 	a.silenced = max(a.silenced, what)
 	if a.silenced == everything && a.beats != nil && a.beats.timer != nil {
 		a.beats.timer.Stop()

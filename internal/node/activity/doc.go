@@ -5,7 +5,8 @@
 //
 //  1. Every attempt has exactly one outcome, except for one that was interrupted,
 //     one that still waits when Close is called, and one that fails because of
-//     Close or outlasts it. Those have none. One that was recalled has one.
+//     Close or outlasts it. Those have none, like one that a stop holds or ends at a heartbeat.
+//     One that was recalled has one.
 //  2. At most Config.RunningMax attempts run here at once, beside a reserve of each activity, and of each at
 //     most its own limit and its pace.Window. The others wait in the order of package fair, without a
 //     goroutine. Activities with waiting attempts take turns.
@@ -13,7 +14,7 @@
 //     If it does not return then, it is left behind: its outcome is a retryable
 //     deadline_exceeded, and others get its room. The number of attempts left behind
 //     is bounded and visible; above the bound they keep their room.
-//  4. The last heartbeat is passed on before the outcome. Otherwise an attempt
+//  4. The last heartbeat is passed on before the outcome, or the end without one. Otherwise an attempt
 //     passes on at most one heartbeat a second, and only if its detail is new.
 //  5. There are no outcomes and heartbeats once Close has returned.
 //  6. A running attempt is marked in memory that outlives the process, if there is

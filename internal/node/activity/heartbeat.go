@@ -40,6 +40,7 @@ func (a *attempt) heartbeat(detail msg.Payload) {
 	}
 	b := a.beats
 	b.detail, b.fresh = detail, !samePayload(detail, b.known)
+	a.endIfLong()
 	if !b.fresh {
 		return
 	}

@@ -3,6 +3,7 @@ package activity
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -14,6 +15,7 @@ type Scope struct {
 	pool            *Pool
 	done, heartbeat func(msg.Partition, *msg.TaskOutcome)
 	empty           chan struct{} // closed when the scope is closed and has no attempts
+	hold            atomic.Pointer[scopeHold]
 
 	// Under the pool's lock.
 	attempts int // in Pool.attempts
@@ -37,7 +39,7 @@ func (s *Scope) Submit(runs []*msg.TaskRun) {
 		return
 	}
 	for _, r := range runs {
-		if s.declines(r) || s.declinesRepeat(r) {
+		if s.declines(r) || s.declinesRepeat(r) || s.holds(r) {
 			continue
 		}
 		p.interrupt(p.attempts[r.ID()])

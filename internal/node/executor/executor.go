@@ -255,8 +255,10 @@ func (p *Pool) cancelHandlers() (unfinished int, leaving []*executor) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for e := range p.active {
+		if e.runs() { // an idle executor may have had no time to end
+			unfinished++
+		}
 		e.cancel()
-		unfinished++
 	}
 	for e := range p.written {
 		if !e.runs() {

@@ -18,12 +18,10 @@ func (p *Pool) advanceTime(t *msg.Turn) {
 	}
 }
 
-// FinishSteps begins no further turn, and waits for the running turns of workflows, up to stepWait or until ctx ends.
-// Their local steps would otherwise run again after the next start. Close must follow.
-func (p *Pool) FinishSteps(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, stepWait)
-	defer cancel()
-	for _, e := range p.closeForSteps() {
+// FinishTurns begins no further turn, and waits for the running ones that have callers or belong to workflows, until ctx
+// ends. Local steps would otherwise run again after the next start. Close must follow.
+func (p *Pool) FinishTurns(ctx context.Context) {
+	for _, e := range p.closeForTurns() {
 		select {
 		case <-e.left:
 		case <-ctx.Done():
@@ -32,15 +30,15 @@ func (p *Pool) FinishSteps(ctx context.Context) {
 	}
 }
 
-// closeForSteps lets each executor end after its turn, and returns those that run a workflow.
-func (p *Pool) closeForSteps() (running []*executor) {
+// closeForTurns lets each executor end after its turn, and returns those for which FinishTurns waits.
+func (p *Pool) closeForTurns() (running []*executor) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
 	for _, set := range []map[*executor]struct{}{p.active, p.written} {
 		for e := range set {
 			e.ending.Lock()
-			if e.runs() && !e.gone && e.turn.Mode == msg.ModeWorkflow {
+			if e.runs() && !e.gone && (e.turn.Mode == msg.ModeWorkflow || e.turn.Awaited || e.turn.Waiter != nil) {
 				running = append(running, e)
 			}
 			e.ending.Unlock()

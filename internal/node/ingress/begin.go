@@ -48,6 +48,3 @@ func (i *Ingress) Broken() <-chan struct{} { return i.broken }
 
 // ErrLeft is the result of a call whose caller has stopped waiting.
 var ErrLeft = msg.Errorf(msg.CodeCancelled, "the caller stopped waiting; the request may still be processed")
-
-// ErrDraining ends the wait for a run at a server that holds its runs until it stops.
-var ErrDraining = msg.Errorf(msg.CodeUnavailable, "the server is draining: its runs continue after its next start, or on another node")

@@ -26,7 +26,8 @@ type Config struct {
 	LogOnly     bool          // ignore checkpoints: the log has all records
 	Rows        Rows
 	Facts       engine.Facts
-	Holds       func(kind string) bool // see engine.Config
+	Holds       func(kind string) bool   // see engine.Config
+	IsElsewhere func(msg.Partition) bool // likewise
 }
 
 // Rows says how to open a host whose state is in rows. Archive is then not used.
@@ -66,6 +67,7 @@ func Begin(c Config) (*Recovery, error) {
 		Activities:  c.Description.EngineActivities(), // shared: engines only read it
 		CodeVersion: c.Description.CodeVersion, Limits: c.Limits, Archive: c.Archive,
 		Indexes: c.Description.Indexes, Index: c.Description.Index, Unreadable: c.Description.Unreadable, Facts: c.Facts, Holds: c.Holds,
+		IsElsewhere: c.IsElsewhere,
 	}
 	if r.store != nil {
 		config.Archive, config.Rows = nil, c.Rows.sizes()

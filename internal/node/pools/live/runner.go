@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -49,7 +50,7 @@ type Runner struct {
 	owners   []*session.Conn // by log group; nil: none is reached
 	runs     map[*pools.Job]*msg.TaskRun
 	lease    time.Duration // of the owner that was reached last
-	draining bool
+	draining atomic.Bool
 	drained  chan struct{} // gets a token when the worker is
 }
 
@@ -68,7 +69,7 @@ func NewRunner(c RunnerConfig) *Runner {
 	c.Session.Path, c.Session.Handler, c.Session.Follower = Path, greeter{config: &r.config}, r
 	r.client = session.NewClient(c.Session)
 	conn := client.HTTP("http://localhost", client.WithHTTPClient(&http.Client{Transport: transport{r.client}}))
-	r.local = activity.New(activity.Config{Program: c.WithClient(conn), RunningMax: c.Slots, LeftBehindMax: c.Slots + 1, Logger: r.logger})
+	r.local = activity.New(activity.Config{Program: c.WithClient(conn), RunningMax: c.Slots, LeftBehindMax: c.Slots + 1, Logger: r.logger, StopWait: r.stopWait})
 	r.worker = pools.NewWorker(pools.WorkerConfig{
 		Slots: c.Slots, Activities: c.Program.Describe().Activities, Exit: r.fail,
 		Send: func(group uint16, f pools.Frame) { send(r.owners[group], f) },
@@ -136,7 +137,7 @@ func (r *Runner) note(do func()) {
 	r.worker.SetTime(r.clock.now())
 	do()
 	r.clock.plan(r.worker.Next())
-	if r.draining && r.worker.Drained() {
+	if r.draining.Load() && r.worker.Drained() {
 		select {
 		case r.drained <- struct{}{}:
 		default:
@@ -195,10 +196,7 @@ func (r *Runner) Frame(from *session.Conn, t session.FrameType, body []byte) err
 
 // Ready returns an error while the worker drains, or has no server.
 func (r *Runner) Ready() error {
-	r.mu.Lock()
-	draining := r.draining
-	r.mu.Unlock()
-	if draining {
+	if r.draining.Load() {
 		return errors.New("the worker is draining")
 	}
 	return r.client.Ready()
@@ -278,10 +276,20 @@ func (r *Runner) work(ctx context.Context) error {
 	}
 }
 
+// stopWait is activity.Config.StopWait.
+func (r *Runner) stopWait(run *msg.TaskRun) time.Duration {
+	// A worker is not told which tasks run at most once. Each of those has one attempt, and never a detail.
+	mayRunOnce := run.Task.Retry.Attempts == 1 && len(run.Task.Detail.Body) == 0
+	if !r.draining.Load() || mayRunOnce {
+		return 0
+	}
+	return r.config.DrainMax
+}
+
 // drain lets the attempts finish, and ends their contexts after DrainMax.
 func (r *Runner) drain() error {
 	r.note(func() {
-		r.draining = true
+		r.draining.Store(true)
 		r.worker.Drain()
 		r.logger.Info("draining", "attempts", r.worker.Running(), "timeout_ms", r.config.DrainMax.Milliseconds())
 	})

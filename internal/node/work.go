@@ -1,0 +1,119 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file lets a stop or a move wait for the work of log groups while they still serve (docs/adr/0205).
+
+// Patience is the time that running attempts get while another server waits to take over.
+const Patience = 2 * time.Second
+
+// Work is the work of the log groups that a node runs at one moment. The zero value has none.
+type Work struct{ groups []*group }
+
+// Work returns the work of the node.
+func (n *Node) Work() Work { return Work{[]*group{n.group}} }
+
+// Work returns the work of the log groups that the node still owns.
+func (n *ClusterNode) Work() Work { return Work{n.local()} }
+
+// Attempts counts the chosen attempts that run in this process, and whose outcomes can be stored.
+func (w Work) Attempts(chosen func(*msg.TaskRun) bool) (count int) {
+	for _, g := range w.groups {
+		if !g.hasFailed() {
+			count += g.scope.Running(chosen)
+		}
+	}
+	return count
+}
+
+// Settle waits until no held run has a turn, and the outcomes so far are durable, or until ctx ends. The hold of
+// the process must have begun.
+func (w Work) Settle(ctx context.Context) {
+	var all sync.WaitGroup
+	for _, g := range w.groups {
+		g.gate.Stop() // the turns that it holds back end at once
+		all.Go(func() { g.settle(ctx) })
+	}
+	all.Wait()
+}
+
+// settle holds the runs of the group for good, and is then like Work.Settle.
+func (g *group) settle(ctx context.Context) {
+	waitUntil(ctx, func() bool { return !g.askPartitions(ctx) })
+	if g.workers != nil {
+		// The last turns may have asked for attempts that run at most once, which reach their workers after one more
+		// record. The next owner would wait a lease for each one that it cannot find.
+		g.askPartitions(ctx)
+	}
+}
+
+// settling gets the replies to msg.CommandSettle. It has room for all.
+type settling chan bool
+
+// Answer implements msg.Waiter.
+func (s settling) Answer(reply msg.Reply) { s <- reply.Found }
+
+// askPartitions waits until the records of all earlier commands are durable, and reports whether a held run had a turn then.
+func (g *group) askPartitions(ctx context.Context) (hasTurn bool) {
+	owned := g.config.Host.Identity().Owned()
+	replies := make(settling, len(owned))
+	for _, p := range owned {
+		g.driver.Command(p, msg.Command{Kind: msg.CommandSettle, Waiter: replies})
+	}
+	for range owned {
+		select {
+		case found := <-replies:
+			hasTurn = hasTurn || found
+		case <-g.broken:
+			return false
+		case <-g.stopped:
+			return false
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return hasTurn
+}
+
+// announceHold tells the partitions that the process holds their runs.
+func (g *group) announceHold(drain bool) {
+	for _, p := range g.config.Host.Identity().Owned() {
+		g.driver.Command(p, msg.Command{Kind: msg.CommandHold, Drain: drain})
+	}
+}
+
+// holdAttempts begins no further attempt of a group that will move, and returns the time until which the running
+// ones may finish. Later calls return the same time.
+func (g *group) holdAttempts() time.Time {
+	g.holding.Do(func() {
+		g.heldUntil = time.Now().Add(Patience)
+		g.scope.Hold(g.config.Hold.CoversAttempt, Patience)
+	})
+	return g.heldUntil
+}
+
+// prepareMove lets the running attempts of a group finish, and then its turns. Workflows continue until the attempts
+// have ended, because those may need them.
+func (g *group) prepareMove(ctx context.Context) {
+	end := g.holdAttempts()
+	if g.store != nil {
+		g.awaitAttempts(ctx, end.Add(-publishWait)) // the later it publishes, the less the next owner replays
+		g.publish(publishWait)
+	}
+	g.awaitAttempts(ctx, end)
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(end), leaveHandlers))
+	defer cancel()
+	g.settle(ctx)
+}
+
+func (g *group) awaitAttempts(ctx context.Context, end time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
+	waitUntil(ctx, func() bool { return g.hasFailed() || g.scope.Running(g.config.Hold.CoversAttempt) == 0 })
+}

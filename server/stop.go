@@ -1,0 +1,97 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/pools/live"
+)
+
+// This file has the order in which a server stops (docs/adr/0205).
+//
+// Invariants:
+//
+//  1. A server serves while it waits for attempts.
+//  2. All phases share one deadline, and reserve the time for saving once.
+//  3. A stop uses no retry, and stores the last heartbeat.
+
+// shutdown stops everything but the HTTP interface.
+func (s *Server) shutdown(n running, data *storage, failed bool) error {
+	logger := s.config.Logger
+	began := time.Now()
+	logger.Info("shutting down")
+	ctx, cancel := context.WithTimeout(context.Background(), s.config.ShutdownTimeout)
+	defer cancel()
+	work, endWork := node.WorkContext(ctx)
+	defer endWork()
+	workEnd, _ := work.Deadline()
+
+	s.backend.handOver(ctx)
+	if !failed {
+		s.finishUnrepeatable(work, n)
+		s.finishHeld(work, n, workEnd.Sub(began))
+	}
+
+	for _, f := range s.config.Frontends {
+		f.Close()
+	}
+	if inside := s.gate.close(work); inside > 0 {
+		logger.Info("closing with open requests", "requests", inside)
+	}
+	s.metrics.node.unwatch()
+	err := explain("stop", n.Close(node.WithWorkEnd(ctx, workEnd)))
+	s.awaitFollowers(ctx)
+	err = errors.Join(err, explain("close the data", data.close()))
+	s.gate.stop()
+	logger.Info("stopped", "took_ms", time.Since(began).Milliseconds())
+	return err
+}
+
+// hasSuccessor reports whether another server takes over as soon as this one has stopped. A node of a cluster has
+// already moved the log groups that others can take.
+func (s *Server) hasSuccessor() bool { return s.config.Replicas != "" }
+
+// finishUnrepeatable is the first phase. It begins no attempt that runs at most once, and waits for the begun ones.
+// All other work continues, since they may need it.
+func (s *Server) finishUnrepeatable(ctx context.Context, n running) {
+	var workers *live.Hub // a successor adopts their attempts
+	if !s.hasSuccessor() {
+		workers = s.hub.Load()
+	}
+	hold := s.gate.hold
+	hold.HoldUnrepeatable()
+	workers.BeginStop()
+	begun := func() int { return n.Work().Attempts(hold.CoversUnrepeatable) + workers.Unrepeatable() }
+	if count := begun(); count > 0 {
+		s.config.Logger.Info("waiting for activities with AtMostOnce", "attempts", count)
+	}
+	if left := node.AwaitNone(ctx, n.Failed(), begun); left > 0 {
+		s.gate.overdue.Store(true)
+		s.config.Logger.Warn("activities with AtMostOnce have not finished: their outcomes may become unknown; allow more time with --shutdown-timeout",
+			"attempts", left)
+	}
+}
+
+// finishHeld is the second phase. It begins no attempt and no turn of a workflow, and waits for the running ones.
+// Wait is the time for all phases.
+func (s *Server) finishHeld(ctx context.Context, n running, wait time.Duration) {
+	if s.hasSuccessor() {
+		wait = min(wait, node.Patience)
+	}
+	held, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	hold := s.gate.hold
+	hold.Stop(wait)
+	s.gate.cancelRunWaits()
+	s.gate.cancelOwnWaits()
+	if left := node.AwaitNone(held, n.Failed(), func() int { return n.Work().Attempts(hold.CoversAttempt) }); left > 0 {
+		s.config.Logger.Warn("activities have not finished in time: they are cancelled", "attempts", left)
+	}
+	n.Work().Settle(held)
+
+	// New entities come last, because all other work may need them.
+	hold.HoldInitialisers()
+	node.AwaitNone(ctx, n.Failed(), func() int { return n.Work().Attempts(hold.IsUnrepeatable) })
+}
