@@ -71,10 +71,10 @@ func (s *site) write(source, line string) {
 
 // step notes the beginning of a step, and returns the function that notes its time.
 func (s *site) step(verb, role, name string) (end func()) {
-	began := time.Now()
 	text := fmt.Sprintf("%s: %s %s", s.stage, verb, name)
 	s.tally.Begin(text)
 	s.write("operator", text)
+	began := time.Now()
 	return func() {
 		s.tally.Measure(verb+": "+role, began)
 		s.times = append(s.times, fmt.Sprintf("%s %s %.2fs", verb, name, time.Since(began).Seconds()))
