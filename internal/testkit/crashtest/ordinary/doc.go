@@ -4,7 +4,8 @@
 //	go test -tags integration ./internal/testkit/crashtest/ordinary -v -timeout 1h -parallel 1 -deployments 20
 //
 // Its subtests are single, replicas and cluster, and the same with "-workers". To run them all at once on a small
-// machine, add -parallel 6 -rate 0.1. Package shop has the application and its traffic.
+// machine, use -parallel 6 -rate 0.05 -gap 1s. The machine must have time to spare, or replicas lose their leader,
+// and short activities take longer than a stop waits. Package shop has the application and its traffic.
 //
 // Invariants:
 //

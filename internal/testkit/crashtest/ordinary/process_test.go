@@ -86,6 +86,8 @@ func (s *site) readLine(name, line string) {
 		s.tally.Add(tally.LoggedError, time.Now(), "%s: %s", name, line)
 	case entry.Level == "WARN":
 		s.tally.Warn(entry.Msg)
+	case entry.Msg == "stopped leading":
+		s.tally.Warn("stopped leading: a failover cuts attempts, and an overloaded machine can cause one")
 	}
 }
 
