@@ -118,7 +118,10 @@ func (in input) withTurns(j job, hash string) job {
 		}
 		j.lastTurn = i + 1
 		j.failed = row[3] == "failed"
-		if row[2] == hash {
+		j.stopped = row[3] == "stopped"
+		// A partial pass clears a failure, or a machine that lacks an optional tool could never do so.
+		clears := row[3] == "passed" || row[3] == "partial"
+		if row[2] == hash && (clears || j.result != "failed") {
 			j.result = row[3]
 		}
 	}

@@ -3,6 +3,7 @@
 //
 //	pending  the jobs of a shard that have not passed on the present files
 //	failed   the jobs that have failed on those files
+//	edited   in place of those lines, one that names the pending jobs for edited files
 //	queue    the pending jobs outside the core, in their order
 //	next     the jobs to run now, after the second at which they are stopped
 //
@@ -14,10 +15,12 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 )
 
 // request has the command line.
@@ -61,6 +64,8 @@ func (r request) answer() error {
 		printJobs(pending(shard(all, number, count)))
 	case "failed":
 		printJobs(slices.DeleteFunc(all, func(j job) bool { return j.result != "failed" }))
+	case "edited":
+		fmt.Print(editedLine(all))
 	case "queue":
 		printJobs(queue(all, r.seed))
 	case "next":
@@ -73,7 +78,7 @@ func (r request) answer() error {
 			printJobs(batch)
 		}
 	default:
-		return fmt.Errorf("there is no command %q: want pending, failed, queue or next", r.command)
+		return fmt.Errorf("there is no command %q: want pending, failed, edited, queue or next", r.command)
 	}
 	return nil
 }
@@ -91,4 +96,22 @@ func printJobs(jobs []job) {
 			fmt.Println()
 		}
 	}
+}
+
+// editedLine names the pending jobs for edited files, those with the most changed lines first.
+func editedLine(all []job) string {
+	const namesMax = 10 // about two lines of a terminal
+	jobs := slices.DeleteFunc(pending(all), func(j job) bool { return j.edited == 0 })
+	if len(jobs) == 0 {
+		return ""
+	}
+	slices.SortStableFunc(jobs, func(a, b job) int { return cmp.Compare(b.edited, a.edited) })
+	var names []string
+	for _, j := range jobs {
+		names = append(names, strings.TrimSuffix(j.step+" "+whole(j.dir), " -"))
+	}
+	if names = slices.Compact(names); len(names) > namesMax {
+		names = append(names[:namesMax], fmt.Sprintf("and %d more", len(names)-namesMax))
+	}
+	return "edited, but not passed: " + strings.Join(names, ", ") + "\n"
 }

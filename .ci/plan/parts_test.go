@@ -94,7 +94,7 @@ func TestRecordMakesPartsOfTheLongTestsOfTheRest(t *testing.T) {
 	if got := output(t, ".ci/run", "plan", "full"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	wantPending(t, "recording new parts", "")
+	wantPending(t, "recording new parts", "full ./b:rest")
 }
 
 func TestSubtestWithALineLeavesThePartOfItsTest(t *testing.T) {
@@ -109,4 +109,12 @@ func TestSubtestWithALineLeavesThePartOfItsTest(t *testing.T) {
 			t.Errorf("after %s: got the subtests %q and\n%s\nwant %q and the time of the part", c.part, got, out, c.want)
 		}
 	}
+}
+
+func TestPartIsPendingWhenTestsReturnToIt(t *testing.T) {
+	withParts(t)
+	write(t, map[string]string{".ci/costs": "full ./b:TestB 9\nfull ./b:TestB/x 9\nfull ./b:TestB1 9\nfull ./b:TestB2 9\nfull ./b:rest 9\n"})
+	output(t, ".ci/run", "full", "./b:TestB", "./b:TestB1", "./b:rest")
+	write(t, map[string]string{".ci/costs": "full ./b:TestB 9\nfull ./b:TestB1 1\nfull ./b:rest 9\n"})
+	wantPending(t, "removing two parts", "full ./a ./b:TestB ./b:rest")
 }

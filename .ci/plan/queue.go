@@ -21,8 +21,9 @@ type job struct {
 	core     bool
 	seconds  int
 	edited   int    // changed lines that ask for it
-	result   string // of its last turn on the present files
+	result   string // of its last turn on the present files; a failure stays until a pass
 	failed   bool   // in that turn, or in its last one on any files
+	stopped  bool   // its time was up in its last turn on any files
 	lastTurn int    // the position of its last turn in the ledger; 0 if it has had none
 }
 
@@ -31,12 +32,13 @@ func pending(jobs []job) []job {
 	return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return j.result == "passed" })
 }
 
-// rank puts failed jobs before edited ones, and those before all others.
+// rank puts failed jobs before edited ones, and those before all others. A stopped job may hang, so
+// edits do not move it up.
 func (j job) rank() int {
 	switch {
 	case j.failed:
 		return 0
-	case j.edited > 0:
+	case j.edited > 0 && !j.stopped:
 		return 1
 	}
 	return 2
@@ -74,7 +76,7 @@ func (p progress) deadline() int {
 	return max(p.core+queueSecondsMin, stopSeconds-overrunSeconds)
 }
 
-// limit returns the time at which any job is stopped. After a core that has put 25 minutes out of reach,
+// limit returns the time at which jobs are stopped. After a core that has put 25 minutes out of reach,
 // it leaves a whole turn, or a slow machine would never finish a long job.
 func (p progress) limit() int {
 	if p.core+queueSecondsMin <= stopSeconds {
@@ -82,6 +84,19 @@ func (p progress) limit() int {
 	}
 	return p.core + turnSeconds
 }
+
+// limitFor returns the time at which a job that starts regardless of its cost is stopped. One that keeps
+// the gate red gets a whole turn, because nothing else can clear its failure.
+func (p progress) limitFor(j job) int {
+	if j.result == "failed" {
+		return max(p.limit(), p.now+turnSeconds)
+	}
+	return p.limit()
+}
+
+// joins reports whether a job may run in the batch of another. A stopped job runs alone, so that one
+// which hangs does not hold up the same neighbours again.
+func (j job) joins(first job) bool { return j.step == first.step && !j.stopped && !first.stopped }
 
 // next returns the jobs of one step that run now, and the time at which they are stopped.
 // The head of the queue and failed jobs start regardless of their cost.
@@ -92,12 +107,12 @@ func (p progress) next(jobs []job) (batch []job, stop int) {
 			continue
 		}
 		if i == 0 || j.failed && p.now < p.limit() {
-			return []job{j}, p.limit()
+			return []job{j}, p.limitFor(j)
 		}
 		if j.seconds > left {
 			continue
 		}
-		if len(batch) == batchJobsMax || len(batch) > 0 && j.step != batch[0].step {
+		if len(batch) == batchJobsMax || len(batch) > 0 && !j.joins(batch[0]) {
 			break
 		}
 		batch = append(batch, j)

@@ -127,3 +127,40 @@ func TestShardsHaveEachJobOnce(t *testing.T) {
 		}
 	}
 }
+
+// after returns a job with the results of some turns on the present files.
+func after(j job, results string) job {
+	var in input
+	for result := range strings.FieldsSeq(results) {
+		in.ledger = append(in.ledger, []string{j.step, j.dir, "hash", result})
+	}
+	return in.withTurns(j, "hash")
+}
+
+func TestOnlyAPassClearsAFailure(t *testing.T) {
+	for results, want := range map[string]string{
+		"failed skipped stopped": "failed", "failed skipped passed": "passed", "failed partial": "partial", "stopped stopped": "stopped",
+	} {
+		if got := after(job{}, results).result; got != want {
+			t.Errorf("%s: got %s, want %s", results, got, want)
+		}
+	}
+}
+
+func TestStoppedJobsWaitDespiteEditsAndRunAlone(t *testing.T) {
+	hung := after(job{step: "hung", edited: 1}, "stopped")
+	jobs := queue([]job{hung, hung, {step: "a"}, {step: "b"}}, 0)
+	if got, want := joined(jobs), "a b hung hung"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if batch, _ := (progress{taken: map[[2]string]bool{{"a"}: true, {"b"}: true}}).next(jobs); len(batch) != 1 {
+		t.Errorf("got the batch %q, want one job", joined(batch))
+	}
+}
+
+func TestJobThatKeepsTheGateRedGetsAWholeTurn(t *testing.T) {
+	jobs := []job{{step: "head", seconds: 200}, after(job{step: "long", seconds: turnSeconds}, "failed")}
+	if ended, _ := simulate(jobs, progress{core: 19 * 60}); len(ended) != 2 {
+		t.Errorf("got %q, want both jobs", joined(ended))
+	}
+}

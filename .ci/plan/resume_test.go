@@ -99,11 +99,14 @@ func TestChangeRepeatsOnlyTheJobsThatReadIt(t *testing.T) {
 	wantPending(t, "recording costs", "")
 	for name, want := range map[string]string{
 		"README.md": "late", "docs/guide.md": "late parts ./b", "a/a b.txt": "late parts ./a ./b", "a/testdata/x.md": "late parts ./a ./b",
+		"a/testdata/fuzz/FuzzA/1": "", "a/testdata/rapid/TestA/1.fail": "",
 	} {
 		write(t, map[string]string{name: "new"})
 		wantPending(t, name, want)
 		check(t, os.Remove(name))
 	}
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -run=Other")
+	wantPending(t, "a change of GOFLAGS", "late parts ./a ./b")
 }
 
 func TestSkippedJobsStayPendingAndFailAll(t *testing.T) {
@@ -147,5 +150,34 @@ func TestRunWithoutTimeForAKnownFailureFails(t *testing.T) {
 		if out, err := watched(t, "", 0, words...); err == nil || !strings.Contains(out, "FAILED: early;") {
 			t.Errorf("%v: got %v and\n%s\nwant the failure of early", words, err, out)
 		}
+	}
+}
+
+// stoppingSteps end their own time as the guard would, once their output has arrived.
+const stoppingSteps = `stop_at() {
+	until grep -qs "$1" "$scratch/output" "$work/part"; do sleep 0.1; done
+	touch "$scratch/late"
+	kill -TERM 0
+}
+reported() { echo '--- FAIL: TestA'; stop_at TestA; }
+step_plain() { reported; }
+step_part() { test_parts part -short ./a:rest; }
+step_parts() { echo 'pass small/a 1s' | noting; stop_at small/a; }
+`
+
+func TestStoppedJobsKeepTheirResultsAndLoseTheirPlace(t *testing.T) {
+	small(t)
+	t.Setenv("CI_SEED", "0")
+	write(t, map[string]string{
+		".ci/table": "plain queue front - -\npart queue front - -\nparts queue front - -\n",
+		".ci/costs": "plain - 1\npart - 1\n", ".ci/steps": smallSteps + stoppingSteps,
+	})
+	out, err := watched(t, "", 0)
+	if err == nil || !strings.Contains(out, "\nedited, but not passed: parts ./b\n") {
+		t.Errorf("got %v and\n%s\nwant a failure, and ./b among the edited jobs", err, out)
+	}
+	got := output(t, "cut", "-d", " ", "-f", "1,2,4", os.Getenv("XDG_CACHE_HOME")+"/holdfast/ledger")
+	if want := "plain - failed\nparts ./a passed\nparts ./b stopped\npart - failed\n"; got != want {
+		t.Errorf("got the ledger %q, want %q", got, want)
 	}
 }

@@ -54,6 +54,10 @@ func small(t *testing.T) {
 		"go.mod": "module small\n\ngo 1.26\n", ".ci/table": smallTable, ".ci/steps": smallSteps, ".ci/costs": "# costs\nparts ./b 9\nparts ./gone 1\n", "a/x": "", "b/x": "",
 	})
 	output(t, "git", "init", "--quiet")
+	commit(t)
+}
+
+func commit(t *testing.T) {
 	output(t, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "--quiet", "--allow-empty", "--message=begin")
 }
 
@@ -89,5 +93,27 @@ func TestStepRunsAloneAndItsCostIsRecorded(t *testing.T) {
 		if exec.CommandContext(t.Context(), ".ci/run", words...).Run() == nil {
 			t.Errorf("%v: got no error, want one", words)
 		}
+	}
+}
+
+func TestSeedChangesWithTheCodeAndNotWithTheCommit(t *testing.T) {
+	small(t)
+	t.Setenv("CI_SEED", "")
+	seed := func() string { return printed(output(t, ".ci/run", "late"), "late")[0][1] }
+	first := seed()
+	commit(t)
+	second := seed()
+	write(t, map[string]string{"a/x": "new"})
+	if third := seed(); second != first || third == first {
+		t.Errorf("got the seeds %s, %s and %s, want only the last to differ", first, second, third)
+	}
+}
+
+func TestUntrackedBinaryFileIsFound(t *testing.T) {
+	steps := output(t, "cat", "../steps")
+	small(t)
+	write(t, map[string]string{".ci/table": "binaries core front - -\n", ".ci/steps": steps, "a/x": "\x00", "a/__pycache__/x": "\x00"})
+	if out, err := watched(t, "", 0, "binaries"); err == nil || !strings.Contains(out, ":\na/x\nFAILED") {
+		t.Errorf("got %v and\n%s\nwant a failure for a/x alone", err, out)
 	}
 }
