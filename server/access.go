@@ -121,18 +121,24 @@ func (s *Server) callsOf(part string) http.Handler {
 	handler := sync.OnceValue(func() *httpapi.Handler {
 		return httpapi.New(httpapi.Config{Door: s.doorFor(false, part == partSite), Version: Version(), BodyBytesMax: s.config.BodyBytesMax})
 	})
+	check := func(need access.Need) error {
+		if need.Role == access.Call {
+			return nil
+		}
+		return fmt.Errorf("%s has the role call: this request needs the role operate", part)
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		api := handler()
-		parsed, need := api.Parse(r)
-		if need.Role == access.Call {
-			api.Serve(w, r, parsed)
+		if part == partSite { // of workers, the audit log has only the sessions
+			api.Port(api).ForVisitors(s.guard, check).ServeHTTP(w, r)
 			return
 		}
-		reason := fmt.Errorf("%s has the role call: this request needs the role operate", part)
-		if part == partSite { // of workers, the audit log has only the sessions
-			s.guard.Refused(r, http.StatusForbidden, reason)
+		parsed, need := api.Parse(r)
+		if err := check(need); err != nil {
+			api.Refuse(w, r, err)
+			return
 		}
-		api.Refuse(w, r, reason)
+		api.Serve(w, r, parsed)
 	})
 }
 

@@ -80,20 +80,20 @@ func TestOnlyOperatorsReplaceARunInAnySpelling(t *testing.T) {
 	}
 }
 
-// serveTenants returns the HTTP interface of an application that carries the header tenant.
-func serveTenants(t *testing.T, site *accesstest.Site) http.Handler {
+// serveTenants serves an application that carries the header tenant.
+func serveTenants(t *testing.T, site *accesstest.Site) *runningServer {
 	c := memoryConfig(t)
 	c.Access = Access(site.Config)
 	c.App = holdfast.NewApp("guests", holdfast.Carry("tenant"),
 		guestVisit.Handle(func(*holdfast.WorkflowContext, bool) (string, error) { return "", nil }))
 	s := startServer(t, c).waitReady()
 	t.Cleanup(func() { s.ended <- s.end() })
-	return s.Handler()
+	return s
 }
 
 func TestAuditLogHasTheReasonOfARefusalByTheServer(t *testing.T) {
 	site := accesstest.NewSite(t)
-	h := serveTenants(t, site)
+	h := serveTenants(t, site).Handler()
 	acme, err := access.AddToken(site.Tokens, access.Entry{Name: "acme", Grant: access.Grant{Role: access.Operate, Prefix: "acme/"}})
 	if err != nil {
 		t.Fatal(err)
@@ -110,7 +110,7 @@ func TestAuditLogHasTheReasonOfARefusalByTheServer(t *testing.T) {
 
 func TestCarriedHeaderTakesTabsAndBytesBeyondASCII(t *testing.T) {
 	site := accesstest.NewSite(t)
-	h := serveTenants(t, site)
+	h := serveTenants(t, site).Handler()
 	token := site.Token("ada", access.Call)
 	for value, want := range map[string]int{
 		"a\tb": 202, "a\u009bb": 202, "caf\xe9": 202, " a ": 202, strings.Repeat("a", 256): 202,
@@ -121,4 +121,26 @@ func TestCarriedHeaderTakesTabsAndBytesBeyondASCII(t *testing.T) {
 			t.Errorf("%q: got %d, want %d", value, got, want)
 		}
 	}
+}
+
+func TestRefusalsOfASiteAreAuditedWithinTheirOwnLimit(t *testing.T) {
+	site := accesstest.NewSite(t)
+	s := serveTenants(t, site)
+	visitors := s.callsOf(partSite)
+	allowed := httptest.NewRequest(http.MethodPost, "/v1/workflows/visit/a", strings.NewReader("false"))
+	allowed.Header.Set("Holdfast-Reason", "noise")
+	w := httptest.NewRecorder()
+	visitors.ServeHTTP(w, allowed)
+	if w.Code != http.StatusAccepted || site.Audit() != "" {
+		t.Errorf("got %d and the lines %q, want 202 and none", w.Code, site.Audit())
+	}
+	wantAudit(t, site, "may not set the carried header tenant", func() { postAs(visitors, "", "/v1/workflows/visit/b", "beta") })
+	const refusals = 1000
+	for range refusals {
+		postAs(visitors, "", "/v1/workflows/visit/a?on_conflict=replace", "")
+	}
+	if lines := strings.Count(site.Audit(), "\n"); lines >= refusals {
+		t.Errorf("got %d lines, want fewer than %d", lines, refusals)
+	}
+	wantAudit(t, site, `"status":401`, func() { postAs(s.Handler(), "unknown", "/v1/workflows/visit/a", "") })
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"strings"
 	"sync"
@@ -283,5 +284,23 @@ func BenchmarkToken(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		h.ServeHTTP(w, r)
+	}
+}
+
+func TestLongParametersHideNoOtherAndTheAuditLineIsBounded(t *testing.T) {
+	for _, c := range []struct {
+		pairs, bytes int
+		want         string
+	}{{1, 400, "on_conflict=replace"}, {50, 5000, "on_conflict=replace"}, {4000, 1, `"query"`}} {
+		values := url.Values{"on_conflict": {"replace"}}
+		for i := range c.pairs {
+			values.Set(fmt.Sprint("delay", i), strings.Repeat("0", c.bytes))
+			values.Set(fmt.Sprint("wait", i), strings.Repeat("0", c.bytes))
+		}
+		s := accesstest.NewSite(t)
+		newPort(t, s.Config, access.Need{}).want(request("POST /?"+values.Encode(), s.Token("ada", access.Operate)), "200")
+		if got := s.Audit(); !strings.Contains(got, c.want) || len(got) > 9000 {
+			t.Errorf("%+v: got %d bytes: %s", c, len(got), got)
+		}
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -22,13 +24,14 @@ import (
 // headerVia names the tool through which an operator acts.
 const headerVia = "Holdfast-Via"
 
-// Limits of the audit log. With them, strangers write at most about 1 MB in a window.
+// Limits of the audit log. With them, strangers write at most about 1 MB in a window, and so do visitors.
 const (
 	window      = time.Minute
-	refusalsMax = 300  // lines in a window, for each caller and for all strangers together
+	refusalsMax = 300  // lines in a window, for each caller, for all strangers, and for all visitors of a site
 	readsMax    = 1    // lines in a window, for each caller, host and resource: a follower polls
 	sourcesMax  = 1024 // that have a count of their own in a window
 	textMax     = 512  // bytes of a text that a client chooses
+	queryMax    = 4096 // bytes that the parameters of a query share
 )
 
 // audit is the audit log. It has each change by an operator; it counts the refusals and reads above
@@ -45,6 +48,7 @@ type audit struct {
 // source is a group of similar lines.
 type source struct {
 	outcome, caller, host, path string
+	visitors                    bool
 	linesMax                    int
 }
 
@@ -59,7 +63,8 @@ func (a *audit) allowed(r *http.Request, c *Caller, status int) {
 	if isRead(r) {
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
 		segments := strings.SplitN(short(r.URL.Path), "/", 4)
-		if !a.count(source{"allowed", nameOf(c), host, strings.Join(segments[:min(3, len(segments))], "/"), readsMax}) {
+		resource := strings.Join(segments[:min(3, len(segments))], "/")
+		if !a.count(source{outcome: "allowed", caller: nameOf(c), host: host, path: resource, linesMax: readsMax}) {
 			return
 		}
 	}
@@ -67,13 +72,20 @@ func (a *audit) allowed(r *http.Request, c *Caller, status int) {
 	if err != nil {
 		reason = r.Header.Get(login.HeaderReason)
 	}
-	a.write(slog.LevelInfo, describe("allowed", r, c, status, "query", queryOf(r), "via", r.Header.Get(headerVia), "reason", reason))
+	a.write(slog.LevelInfo, describe("allowed", r, c, status, "query", queryOf(r), "via", short(r.Header.Get(headerVia)), "reason", short(reason)))
 }
 
 // refused omits the query, in which a confused client may have sent its token.
 func (a *audit) refused(r *http.Request, c *Caller, status int, why string) {
-	if a.count(source{outcome: "refused", caller: nameOf(c), linesMax: refusalsMax}) {
-		a.write(slog.LevelWarn, describe("refused", r, c, status, "via", r.Header.Get(headerVia), "error", why))
+	a.refusedFrom(source{caller: nameOf(c)}, r, c, status, why)
+}
+
+// refusedFrom is refused within the limit of a source.
+func (a *audit) refusedFrom(s source, r *http.Request, c *Caller, status int, why string) {
+	s.outcome = "refused"
+	s.linesMax = refusalsMax
+	if a.count(s) {
+		a.write(slog.LevelWarn, describe("refused", r, c, status, "via", short(r.Header.Get(headerVia)), "error", short(why)))
 	}
 }
 
@@ -85,11 +97,24 @@ func nameOf(c *Caller) string {
 }
 
 // short cuts the middle out of a long text. The end of a path names its action.
-func short(text string) string {
-	if len(text) <= textMax {
+func short(text string) string { return shortTo(text, textMax) }
+
+func shortTo(text string, bytes int) string {
+	if len(text) <= bytes {
 		return text
 	}
-	return strings.ToValidUTF8(text[:textMax*3/4]+"…"+text[len(text)-textMax/4:], "")
+	return strings.ToValidUTF8(text[:bytes*3/4]+"…"+text[len(text)-bytes/4:], "")
+}
+
+// shortQuery shortens each parameter by itself, so that long ones cannot hide another.
+func shortQuery(values url.Values) string {
+	var parameters []string
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		text := url.Values{name: values[name]}.Encode()
+		parameters = append(parameters, shortTo(text, min(textMax, queryMax/len(values))))
+	}
+	// The separators reach this bound only with more than a thousand names, which no route has.
+	return shortTo(strings.Join(parameters, "&"), 2*queryMax)
 }
 
 // queryOf returns the query without the text that an operator searches in payloads. Of an attribute that is
@@ -104,18 +129,18 @@ func queryOf(r *http.Request) string {
 			values["attribute"][i] = fmt.Sprintf("%s=sha256-%x", name, sha256.Sum256([]byte(value)))
 		}
 	}
-	return values.Encode()
+	return shortQuery(values)
 }
 
-// describe returns the attributes of a line. More has names and values; empty values are left out.
+// describe returns the attributes of a line. More has names and shortened values; empty values are left out.
 func describe(outcome string, r *http.Request, c *Caller, status int, more ...string) []any {
 	line := []any{"outcome", outcome, "caller", nameOf(c), "from", r.RemoteAddr, "method", short(r.Method), "status", status}
-	if more = append([]string{"path", PlainPath(r.URL)}, more...); c != nil {
+	if more = append([]string{"path", short(PlainPath(r.URL))}, more...); c != nil {
 		more = append(more, "role", string(c.Role))
 	}
 	for i := 0; i < len(more); i += 2 {
 		if more[i+1] != "" {
-			line = append(line, more[i], short(more[i+1]))
+			line = append(line, more[i], more[i+1])
 		}
 	}
 	return line
@@ -129,7 +154,7 @@ func (a *audit) count(s source) bool {
 		a.counts, a.timer = map[source]int{}, time.AfterFunc(window, a.endWindow)
 	}
 	if a.counts[s] == 0 && len(a.counts) >= sourcesMax {
-		s = source{outcome: s.outcome, linesMax: refusalsMax}
+		s = source{outcome: s.outcome, visitors: s.visitors, linesMax: refusalsMax}
 	}
 	a.counts[s]++
 	return a.counts[s] <= s.linesMax

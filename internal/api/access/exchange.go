@@ -28,6 +28,7 @@ type exchange struct {
 	plain    func() *url.URL // see Port.Plain
 	need     Need
 	caller   *Caller // nil without a login
+	visitor  bool    // see Port.ForVisitors
 	cancel   context.CancelCauseFunc
 	answered bool
 	revoked  atomic.Bool
@@ -61,7 +62,9 @@ func (x *exchange) answer(status int) {
 	switch {
 	case x.answered:
 	case status == http.StatusForbidden:
-		x.guard.audit.refused(x.audited(), x.caller, status, cmp.Or(x.reason, deniedByApplication))
+		from := source{caller: nameOf(x.caller), visitors: x.visitor}
+		x.guard.audit.refusedFrom(from, x.audited(), x.caller, status, cmp.Or(x.reason, deniedByApplication))
+	case x.visitor: // lines of allowed requests have no limit, and anyone could ask for them with a reason
 	case isAudited(x.request, x.need), status == http.StatusSwitchingProtocols:
 		x.guard.audit.allowed(x.audited(), x.caller, status)
 	}

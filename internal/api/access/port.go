@@ -41,6 +41,23 @@ func (p Port[R]) Behind(g *Guard) http.Handler {
 	})
 }
 
+// ForVisitors returns a handler that needs no login, and refuses a request if check returns an error for its need.
+// The audit log gets only refusals, within a limit of their own, so that visitors cannot crowd out failed logins.
+// All fields of the Port must be set.
+func (p Port[R]) ForVisitors(g *Guard, check func(Need) error) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		parsed, need := p.Parse(r)
+		x := &exchange{ResponseWriter: w, guard: g, request: r, need: need, visitor: true}
+		x.plain = func() *url.URL { return p.Plain(*r.URL, parsed) }
+		if err := check(need); err != nil {
+			x.reason = err.Error()
+			p.Refuse(x, msg.Errorf(msg.CodeDenied, "%v", err))
+			return
+		}
+		p.Serve(x, r.WithContext(context.WithValue(r.Context(), exchangeKey{}, x)), parsed)
+	})
+}
+
 // serveExchange moves the parsed request to the heap, which requests without an exchange are spared.
 func (p *Port[R]) serveExchange(x *exchange, parsed R) {
 	x.plain = func() *url.URL { return p.Plain(*x.request.URL, parsed) }

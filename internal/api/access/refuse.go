@@ -34,9 +34,8 @@ func Deny(ctx context.Context, format string, args ...any) *msg.Error {
 // Failure returns the error that a port writes for a failed request: e, or that of [Pass.Ended]. It also tells
 // the audit log whether e comes from Deny, because a request may go on after one of its reads was denied.
 func Failure(w http.ResponseWriter, e *msg.Error) *msg.Error {
-	pass := PassOf(w)
-	if x := pass.upgrade; x != nil && x.denial.Load() == e {
+	if x, ok := w.(*exchange); ok && x.denial.Load() == e {
 		x.reason = e.Message
 	}
-	return cmp.Or(pass.Ended(), e)
+	return cmp.Or(PassOf(w).Ended(), e)
 }
