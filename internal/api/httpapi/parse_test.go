@@ -3,12 +3,14 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,7 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Goal: the spelling of a request changes neither who may make it nor its line in the audit log. Method: respell
+// Goal: the spelling of a request changes neither who may make it, nor its audit line, nor its effect. Method: respell
 // each segment and each parameter of each route in many ways. The answer to an operator shows which spellings
 // are accepted, so a parser that becomes more lenient is tested without a change here.
 
@@ -50,8 +52,16 @@ func newCheckpoint(t *testing.T) checkpoint {
 	return c
 }
 
-// send returns the status of a request, and its line in the audit log without the time.
-func (c checkpoint) send(token string, s sampleRequest) (status int, line string) {
+// treatment is all that a checkpoint observes of a request.
+type treatment struct {
+	status  int
+	line    string        // in the audit log, without the time
+	asked   []msg.Request // of the door, without their random parts
+	changes []string
+}
+
+// send returns the treatment of a request, and the body of its answer.
+func (c checkpoint) send(token string, s sampleRequest) (treatment, string) {
 	var p probed
 	h := p.newHandler(nil)
 	for i := range p.parts.description.Kinds {
@@ -66,27 +76,46 @@ func (c checkpoint) send(token string, s sampleRequest) (status int, line string
 	defer guard.Flush()
 	r := httptest.NewRequest(s.method, s.path+"?"+s.query, strings.NewReader(s.body))
 	r.Header.Set("Authorization", "Bearer "+token)
-	status = record(h.Port(h).Behind(guard), r).Code
-	_, line, _ = strings.Cut(log.String(), " ")
-	return status, line
+	w := record(h.Port(h).Behind(guard), r)
+	_, line, _ := strings.Cut(log.String(), " ")
+	asked := slices.Clone(p.parts.asked())
+	for i := range asked {
+		asked[i].Handler = strings.TrimPrefix(asked[i].Handler, former) // the real door resolves aliases
+		asked[i].Identity = msg.Request{}.Identity
+		if r.URL.Path == "/v1/workflows/order" { // the server chooses the id
+			asked[i].Target.Key = ""
+		}
+	}
+	return treatment{w.Code, line, asked, p.parts.changes}, w.Body.String()
 }
 
-// verdicts returns the status and the audit line for each caller.
-func (c checkpoint) verdicts(s sampleRequest) (all []string) {
+// verdicts returns the treatment of each caller.
+func (c checkpoint) verdicts(s sampleRequest) (all []treatment) {
 	for _, token := range c.tokens {
-		all = append(all, fmt.Sprintln(c.send(token, s)))
+		got, _ := c.send(token, s)
+		all = append(all, got)
 	}
 	return all
 }
 
-// accepts reports whether the parsers take a request. The fakes may still lack its object, as they do for the plain one.
-func (c checkpoint) accepts(s sampleRequest) bool {
+// accepts reports whether the parsers take a request. It may still fail with the same answer as the plain one.
+func (c checkpoint) accepts(s sampleRequest, plainAnswer string) bool {
 	if parseRequest(newRequest(s.method, s.path)).route == nil {
 		return false
 	}
-	status, _ := c.send(c.tokens[0], s)
-	return status != http.StatusBadRequest
+	got, body := c.send(c.tokens[0], s)
+	return got.status != http.StatusBadRequest || body == plainAnswer
 }
+
+// beyondTheFakes matches the plain requests that may get the status 400: they need a value from an earlier answer,
+// or a service, broker or event that the samples lack. Their spellings are compared up to that refusal.
+var beyondTheFakes = regexp.MustCompile(`&(after|cause)=|^/v1/(feeds/news/k\?&wait=|(queues/1/remove|sources/1/seek|(topics|sinks|sources)/1)\?$)`)
+
+// plainValues has a value for the parameters that list no words and do not take 1.
+var plainValues = map[string]string{"at": "1h", "since": "1h", "until": "0s"}
+
+// companions has the parameters without which a route refuses some of its others, by the end of its path.
+var companions = map[string]string{"/requests/approve": "start=true", "/locks/cart/k/release": "workflow=order&id=1&run=1"}
 
 type sampleRequest struct{ method, path, query, body string }
 
@@ -101,6 +130,14 @@ func sampleOf(e *endpoint) sampleRequest {
 			pairs = append(pairs, sample.query)
 			s.body += sample.body
 		}
+	}
+	for end, query := range companions {
+		if strings.HasSuffix(s.path, end) {
+			pairs = append(pairs, query)
+		}
+	}
+	if strings.HasSuffix(s.path, "/requests/approve") {
+		s.body = `{"start":{},"input":{}}`
 	}
 	if e.filter != "" {
 		pairs = append(pairs, e.filter+"="+map[string]string{"kind": "cart", "name": "order", "prefix": "k"}[e.filter])
@@ -175,12 +212,18 @@ func spellingsOf(e *endpoint) map[sampleRequest][]sampleRequest {
 			words = slices.Collect(maps.Keys(conditionWords(name)))
 		case given.Has(name):
 			add(name, given.Get(name), pairSpellings(name, given.Get(name))...)
-		default:
+		case schema["type"] == "integer":
 			add(name, "1", pairSpellings(name, "1")...)
+		case words == nil || schema["anyOf"] != nil:
+			value := cmp.Or(plainValues[name], "1")
+			add(name, value, pairSpellings(name, value)...)
 		}
 		for _, word := range words {
 			add(name, word, pairSpellings(name, word)...)
 			for _, other := range wordSpellings(word) {
+				if name == "deployment" && !strings.EqualFold(strings.TrimSpace(other), word) {
+					continue // that is an id
+				}
 				add(name, word, name+"="+url.QueryEscape(other))
 			}
 		}
@@ -196,20 +239,27 @@ func TestEachSpellingHasTheRightAndTheAuditLineOfThePlainOne(t *testing.T) {
 		for _, e := range m.endpoints {
 			for plain, others := range spellingsOf(e) {
 				want := c.verdicts(plain)
+				first, body := c.send(c.tokens[0], plain)
+				if first.status == http.StatusBadRequest && !beyondTheFakes.MatchString(plain.path+"?"+plain.query) {
+					t.Errorf("%v: got %s, want a sample that its route accepts", plain, body)
+				}
 				for _, other := range others {
-					if !c.accepts(other) {
+					if !c.accepts(other, body) {
 						continue
 					}
 					accepted = append(accepted, other.path+"?"+other.query)
-					if got := c.verdicts(other); !slices.Equal(got, want) {
-						t.Errorf("%.200v: got\n%s\nwant as for %v:\n%s", other, got, plain, want)
+					if got := c.verdicts(other); !reflect.DeepEqual(got, want) {
+						t.Errorf("%.200v: got\n%v\nwant as for %v:\n%v", other, got, plain, want)
 					}
 				}
 			}
 		}
 	}
 	t.Log(len(accepted), "spellings were accepted")
-	for _, text := range []string{"on_conflict=Replace", "children=T", "is=canceled", "from=FAILED", former + "add", escapeAll("cart")} {
+	for _, text := range []string{
+		"on_conflict=Replace", "start=true&on_conflict=Renew", "deployment=LATEST",
+		"children=T", "is=canceled", "from=FAILED", former + "add", escapeAll("cart"),
+	} {
 		if !slices.ContainsFunc(accepted, func(target string) bool { return strings.Contains(target, text) }) {
 			t.Errorf("no request with %s was accepted", text)
 		}

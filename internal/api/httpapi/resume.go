@@ -8,7 +8,10 @@ import (
 
 // This file resumes invocations of services on another deployment.
 
-var deploymentParameter = described(queryParameter("deployment", object{"type": "string", "minLength": 1}),
+// deploymentSchema lists the words beside the ids, so that parseRequest gives them their plain spelling.
+var deploymentSchema = object{"type": "string", "minLength": 1, "anyOf": []object{{"enum": []string{"latest", "keep"}}, {"type": "string"}}}
+
+var deploymentParameter = described(queryParameter("deployment", deploymentSchema),
 	"Move a paused invocation of a service to the deployment with this id, or to latest")
 
 var errNoDeployments = msg.NotFound("this server has no deployments: start it with --services, or resume without one")

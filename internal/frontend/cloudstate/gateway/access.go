@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
@@ -24,12 +25,20 @@ type target struct {
 // into UNAUTHENTICATED and PERMISSION_DENIED.
 func (g *Gateway) guarded() http.Handler {
 	if g.config.Guard != nil {
-		return access.Port[target]{Parse: g.parse, Serve: g.serveTarget}.Behind(g.config.Guard)
+		return access.Port[target]{Parse: g.parse, Serve: g.serveTarget, Plain: plainURL}.Behind(g.config.Guard)
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		to, _ := g.parse(r)
 		g.serveTarget(w, r, to)
 	})
+}
+
+// plainURL returns the URL for the audit log. Only the routes with JSON tell %2F from a slash.
+func plainURL(sent url.URL, to target) *url.URL {
+	if to.isGRPC {
+		sent.RawPath = ""
+	}
+	return &sent
 }
 
 // parse returns the target of a request, and its need. A service is a kind, and a method a handler.

@@ -90,3 +90,16 @@ func TestDiscoveryDuringACallDoesNotWidenALimit(t *testing.T) {
 		}
 	}
 }
+
+func TestAuditLogHasOneSpellingOfAMethod(t *testing.T) {
+	site := accesstest.NewSite(t)
+	guard := access.New(site.Config, slog.New(slog.DiscardHandler))
+	defer guard.Flush()
+	g := &Gateway{config: Config{Guard: guard}}
+	r := httptest.NewRequest("POST", "/shop.Shop%2FOne", nil)
+	r.Header.Set("Content-Type", typeGRPC)
+	g.guarded().ServeHTTP(httptest.NewRecorder(), r)
+	if got, want := site.Audit(), `"path":"/shop.Shop/One"`; !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -30,8 +30,21 @@ func adminPort(c *Config, serve func(x exchange, path string) *msg.Error) access
 	p := newPort(c, parse, serve, func(w http.ResponseWriter, e *msg.Error) {
 		writeJSON(w, e.HTTPStatus(), members{"code": e.Code, "message": e.Message})
 	})
-	p.Plain = func(sent url.URL, path string) *url.URL { return &url.URL{Path: path, RawQuery: sent.RawQuery} }
+	p.Plain = func(sent url.URL, path string) *url.URL {
+		return &url.URL{Path: path, RawQuery: plainQuery(&sent).Encode()}
+	}
 	return p
+}
+
+// plainQuery returns a query with its words in their plain spelling, for both the handler and the audit log.
+func plainQuery(u *url.URL) url.Values {
+	values := u.Query()
+	for _, word := range []string{deploymentKeep, deploymentLatest} {
+		if strings.EqualFold(values.Get("deployment"), word) {
+			values["deployment"][0] = word
+		}
+	}
+	return values
 }
 
 // IsAdmin reports whether Admin serves a path.
@@ -94,11 +107,11 @@ func (x exchange) control(path string) *msg.Error {
 	if err := cmp.Or(x.allow(http.MethodPatch), err, x.checkQuery("deployment"), x.checkNoBody()); err != nil {
 		return err
 	}
-	deployment := x.r.URL.Query().Get("deployment")
+	deployment := plainQuery(x.r.URL).Get("deployment")
 	if operation == msg.OperationResume {
 		return x.Resume(x.r.Context(), *x.signed(x.request(operation, id)), deployment, false)
 	}
-	if deployment != "" && !strings.EqualFold(deployment, deploymentKeep) {
+	if deployment != "" && deployment != deploymentKeep {
 		return msg.Invalid("%s cannot move an invocation to the deployment %.100q: use resume", action, deployment)
 	}
 	if err := x.do(x.request(operation, id)).Err; err != nil {

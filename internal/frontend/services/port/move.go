@@ -3,7 +3,6 @@ package port
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/services/fold"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
@@ -32,7 +31,7 @@ func (c Config) Resume(ctx context.Context, resume msg.Request, deployment strin
 	}
 	var move *msg.Request
 	var err *msg.Error
-	if deployment != "" && !strings.EqualFold(deployment, deploymentKeep) {
+	if deployment != "" && deployment != deploymentKeep {
 		move, err = c.planMove(ctx, id, deployment)
 	}
 	if err != nil || dry {
@@ -87,7 +86,7 @@ func (c Config) planMove(ctx context.Context, id invoke.ID, deployment string) (
 // destination returns the deployment that an operator has named, if it can serve an invocation.
 func destination(t *registry.Table, from fold.Placement, name string) (*registry.Deployment, *msg.Error) {
 	id := name
-	if strings.EqualFold(name, deploymentLatest) {
+	if name == deploymentLatest {
 		id = ""
 	}
 	d, h := t.Find(id, from.Service, from.Handler)

@@ -93,8 +93,8 @@ func TestRepeatedCallIsNoStoredCaller(t *testing.T) {
 
 func TestAuditLogHasOneSpellingOfAnAdministrativePath(t *testing.T) {
 	id := "inv_1" + strings.Repeat("a", 32)
-	want := "status=200 path=/invocations/" + id + "/kill"
-	for _, path := range []string{"/invocations/" + id + "/kill", "/invocations%2F" + id + "%2f%6Bill"} {
+	want := "status=200 path=/invocations/" + id + `/kill query="deployment=keep"`
+	for _, path := range []string{"/invocations/" + id + "/kill?deployment=keep", "/invocations%2F" + id + "%2f%6Bill?deployment=KEEP"} {
 		var log strings.Builder
 		guard := access.New(access.Config{}, slog.New(slog.NewTextHandler(&log, nil)))
 		Admin(Config{Door: registryDoor{}}).Behind(guard).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPatch, path, nil))
