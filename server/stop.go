@@ -21,6 +21,7 @@ import (
 func (s *Server) shutdown(n running, data *storage, failed bool) error {
 	logger := s.config.Logger
 	began := time.Now()
+	n.Work().Unmark()
 	logger.Info("shutting down")
 	ctx, cancel := context.WithTimeout(context.Background(), s.config.ShutdownTimeout)
 	defer cancel()

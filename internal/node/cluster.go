@@ -158,6 +158,7 @@ func (n *ClusterNode) assemble() {
 	n.ledger = newLedger(n.config.Program, newSearch(n.config.Program, nil))
 	n.gate = n.config.newGate()
 	pool := n.config.activityConfig(n.ledger)
+	pool.Survived = n.ledger.survive
 	pool.Gate = n.gate
 	pool.Deposed = func() bool { return n.lease.age() >= watch.Permits }
 	n.activities = activity.New(pool)

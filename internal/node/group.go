@@ -109,6 +109,7 @@ type group struct {
 	release    func() error // closes the host and the archive of a cluster's group
 	unlisten   func()       // ends the announcements of Config.Memory
 	unhold     func()       // ends those of Config.Hold
+	unmark     func()       // see Work.Unmark; set before run
 	loops      []*partition.Loop
 	buffer     *driver.Buffer
 	driver     *driver.Driver

@@ -25,13 +25,18 @@ type ledger struct {
 	active  atomic.Bool   // a copy of runs.Active
 	changed chan struct{} // wakes store
 
+	stopping       context.Context // ends with the marks of attempts
+	unmarkAttempts context.CancelFunc
+
 	mu      sync.Mutex
 	runs    suspects.Ledger
 	waiting map[suspects.Ticket]chan struct{} // closed when the run may start
 }
 
 func newLedger(p program.Program, s *search) *ledger {
-	return &ledger{Program: p, search: s, changed: make(chan struct{}, 1), waiting: map[suspects.Ticket]chan struct{}{}}
+	l := &ledger{Program: p, search: s, changed: make(chan struct{}, 1), waiting: map[suspects.Ticket]chan struct{}{}}
+	l.stopping, l.unmarkAttempts = context.WithCancel(context.Background())
+	return l
 }
 
 // takeOver notes the crashes of a log group that the node is about to acquire.
@@ -52,10 +57,19 @@ func (l *ledger) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 
 // Perform implements program.Program.
 func (l *ledger) Perform(ctx context.Context, r *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
-	if l.active.Load() && !l.search.remote[r.Task.Activity] {
-		defer l.end(l.beginRun(ctx, r.Partition, r.Fingerprint(), r.Trial))
+	if l.active.Load() && !l.search.remote[r.Task.Activity] && l.stopping.Err() == nil {
+		ticket := l.beginRun(ctx, r.Partition, r.Fingerprint(), r.Trial)
+		defer l.end(ticket)
+		defer context.AfterFunc(l.stopping, func() { l.end(ticket) })()
 	}
 	return l.Program.Perform(ctx, r, heartbeat)
+}
+
+// survive is activity.Config.Survived.
+func (l *ledger) survive(r *msg.TaskRun) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.runs.Survive(r.Fingerprint())
 }
 
 // beginRun notes a run, and waits until it may start.

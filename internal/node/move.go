@@ -57,6 +57,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	g.search, g.pooled = n.ledger.search, timed{n.ledger, g.busy}
 	g.scope = n.activities.NewScope(g.taskEnded, g.heartbeat)
 	g.activities = g.scope
+	g.unmark = n.ledger.unmarkAttempts
 	g.search.inherit(g)
 	g.run(func() {
 		n.relay.Open(a.Group, g.epoch, g.command) // before stopGroup can find the group, and close the route

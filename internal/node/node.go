@@ -45,6 +45,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	if c.Program.Describe().Keys != nil {
 		pool.Marks = marks.NewHashing(memory)
 	}
+	n.unmark = pool.Marks.Erase
 	n.pool = activity.New(pool)
 	n.activities = n.pool
 	n.scope = n.pool.Scope()

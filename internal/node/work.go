@@ -32,6 +32,14 @@ func (w Work) Attempts(chosen func(*msg.TaskRun) bool) (count int) {
 	return count
 }
 
+// Unmark removes the marks of the node's attempts, now and later. A stop waits for attempts, and it is not their fault if a
+// supervisor kills the process meanwhile.
+func (w Work) Unmark() {
+	for _, g := range w.groups {
+		g.unmark()
+	}
+}
+
 // Settle waits until no held run has a turn, and the outcomes so far are durable, or until ctx ends. The hold of
 // the process must have begun.
 func (w Work) Settle(ctx context.Context) {
@@ -83,6 +91,7 @@ func (g *group) askPartitions(ctx context.Context) (hasTurn bool) {
 
 // announceHold tells the partitions that the process holds their runs.
 func (g *group) announceHold(drain bool) {
+	g.unmark() // A drain waits for attempts, too.
 	for _, p := range g.config.Host.Identity().Owned() {
 		g.driver.Command(p, msg.Command{Kind: msg.CommandHold, Drain: drain})
 	}

@@ -33,6 +33,10 @@ type Config struct {
 	Marks         *marks.Memory    // nil: attempts are not marked
 	Logger        *slog.Logger     // default slog.Default
 
+	// Survived is called, like Heartbeat, when an attempt that resumes has advanced after msg.SurviveAfter. It is for
+	// marks that are not in Marks, and may be nil.
+	Survived func(*msg.TaskRun)
+
 	// StopWait returns the time for which a stop waits for an attempt, or 0 if none does. A long attempt that can resume
 	// then ends at its next heartbeat, without an outcome. StopWait must not block, and may be nil.
 	StopWait func(*msg.TaskRun) time.Duration

@@ -65,8 +65,10 @@ type attempt struct {
 	// for it. The pool's lock is not taken under it.
 	mu       sync.Mutex
 	silenced silenced
-	beats    *beats // nil: it has sent no heartbeat
-	calls    *calls // nil: its function has made no request
+	survived bool        // see noteProgress
+	place    *marks.Mark // see keepMark
+	beats    *beats      // nil: it has sent no heartbeat
+	calls    *calls      // nil: its function has made no request
 }
 
 // beginAttempt gives an attempt that is about to run its time limits. The caller holds
@@ -121,7 +123,7 @@ func (a *attempt) perform() *msg.TaskOutcome {
 	a.called = a.pool.config.Now()
 	defer a.unmark(a.mark())
 	if a.run.Ticket != nil && !a.beginUse() {
-		return &msg.TaskOutcome{Target: a.run.Target, Stopped: true}
+		return &msg.TaskOutcome{Target: a.run.Target, Fault: "the attempt has lost its permit", Stopped: true}
 	}
 	return a.pool.config.Program.Perform(a.programContext(), a.run, a.heartbeat)
 }
@@ -133,10 +135,12 @@ func (a *attempt) mark() *marks.Mark {
 	}
 	place := a.pool.config.Marks.TakeLatest()
 	place.SetTask(a.run, msg.TimeOf(a.called))
+	a.keepMark(place)
 	return place
 }
 
 func (a *attempt) unmark(place *marks.Mark) {
+	a.keepMark(nil)
 	place.Clear()
 	a.pool.config.Marks.Put(place)
 }

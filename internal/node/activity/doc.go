@@ -23,6 +23,7 @@
 //  7. Until Close, the end of each attempt with a permit is reported once (msg.Use), and never
 //     before its function has returned.
 //  8. The function of a task with msg.Once begins only with the engine's consent, which the attempt awaits in its slot.
+//  9. A blamed attempt reports its survival when its function returns, or resumes and advances after msg.SurviveAfter.
 //
 // The engine bounds the tasks, and so the attempts that wait here. It also decides
 // about retries and late outcomes, and asks for attempts without an outcome again

@@ -73,4 +73,5 @@ func (a *attempt) passOnHeartbeat() {
 	b.fresh, b.passed, b.known = false, time.Now(), b.detail
 	a.scope.heartbeat(a.run.Partition, &msg.TaskOutcome{
 		Target: a.run.Target, Name: a.run.Task.Name(), Attempt: a.run.Task.Attempt, Output: b.detail})
+	a.noteProgress()
 }

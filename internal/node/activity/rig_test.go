@@ -138,6 +138,10 @@ func (r *rig) done(p msg.Partition, o *msg.TaskOutcome) {
 
 func (r *rig) beat(p msg.Partition, o *msg.TaskOutcome) {
 	r.check(p, o)
+	if o.Survived {
+		r.note("survived %d", o.Name.Step)
+		return
+	}
 	r.note("heartbeat %d: %s", o.Name.Step, o.Output.Body)
 }
 

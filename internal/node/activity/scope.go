@@ -83,7 +83,7 @@ func (s *Scope) Close(ctx context.Context) error {
 	if left == 0 {
 		return nil
 	}
-	s.interrupt(func(*attempt) bool { return true })
+	s.interruptAll()
 	return fmt.Errorf("stop with %d unfinished activities: the next owner runs them again", left)
 }
 

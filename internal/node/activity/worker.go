@@ -84,6 +84,7 @@ func (p *Pool) endAttempt(a *attempt, outcome *msg.TaskOutcome) {
 	outcome = a.judge(outcome)
 	outcome.Use = a.endUse()
 	a.ctx.cancel()
+	a.reportReturn(outcome)
 	passed := a.passOnOutcome(outcome)
 	if passed && !a.interrupted {
 		p.logFailure(a.run, outcome)

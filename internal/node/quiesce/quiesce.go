@@ -197,7 +197,7 @@ func (h *Hold) Perform(ctx context.Context, p program.Performer, r *msg.TaskRun,
 	h.running.Add(1)
 	defer h.leave()
 	if h.turnsAway(r) {
-		return &msg.TaskOutcome{Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Stopped: true}
+		return &msg.TaskOutcome{Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Fault: "the server is draining", Stopped: true}
 	}
 	return p.Perform(ctx, r, heartbeat)
 }

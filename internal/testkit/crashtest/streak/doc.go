@@ -1,0 +1,7 @@
+// Package streak tests with real processes that crashes count against an activity only in a row: on a single server,
+// on replicas and in a cluster. It has only tests.
+//
+// Invariants:
+//
+//  1. A test ends only the processes that it has started.
+package streak
