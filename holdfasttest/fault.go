@@ -74,9 +74,9 @@ const (
 	// all local steps and the pauses between their attempts pass in virtual time.
 	SlowStep = Fault(fault.SlowStep)
 
-	// GracefulStop sends SIGTERM to a server, and starts it again when it has ended. The server refuses new requests
-	// and waits for its work as a real one does. It then ends the contexts of unfinished steps, and discards
-	// their turns. A node of a cluster gives its log groups away, as with Leave.
+	// GracefulStop sends SIGTERM to a server, and starts it again when it has ended. As a real one does, the server
+	// finishes its activities with AtMostOnce, then holds its workflows and waits for the other running work, and only
+	// then refuses requests. A node of a cluster first gives its log groups away.
 	GracefulStop = Fault(fault.GracefulStop)
 
 	// Split cuts a node of a cluster from one or all others for a while, in one direction or both. All nodes still

@@ -86,13 +86,14 @@ func TestTimeoutOfAScopeEndsTheContextOfASlowStep(t *testing.T) {
 	}
 }
 
-func TestGracefulStopEndsTheContextOfAStepAndFailsNoRun(t *testing.T) {
+// A single server waits for its steps. A move gives them only two seconds.
+func TestGracefulStopCancelsAStepOnlyInAMoveAndFailsNoRun(t *testing.T) {
 	for name, place := range map[string]holdfasttest.Option{"alone": holdfasttest.InMemory(), "in a cluster": holdfasttest.Nodes(2)} {
 		seen := contextEnds{}
 		holdfasttest.Run(t, climbing(func(ctx *holdfast.WorkflowContext) error { return seen.step(ctx) }), climbs, place,
 			holdfasttest.Rate(holdfasttest.SlowStep, 1), holdfasttest.Rate(holdfasttest.GracefulStop, 0.02))
-		if seen[context.Canceled] == 0 {
-			t.Errorf("%s: got contexts with %v, want some cancelled ones", name, seen)
+		if cancels := seen[context.Canceled] > 0; cancels != (name == "in a cluster") {
+			t.Errorf("%s: got contexts with %v, want cancelled ones in a cluster, and only there", name, seen)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/marks"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
@@ -19,7 +20,8 @@ type activities struct {
 	group   *group
 	current map[msg.TaskID]*attempt // whose outcome counts
 	running int
-	closed  bool // the process stops, and begins no further attempt
+	closed  bool                    // the process stops, and begins no further attempt
+	held    func(*msg.TaskRun) bool // chooses attempts that do not begin; may be nil
 }
 
 // attempt is an attempt of an activity.
@@ -33,6 +35,15 @@ type attempt struct {
 	refusal *msg.TaskOutcome // of the consent to begin; may be nil
 	unused  bool             // it has asked for that consent, and its function has not begun
 	start   *start           // nil: it has no permit, or has not begun
+
+	cancel    context.CancelFunc // ends the context of its code
+	cancelled bool               // a stop drops its failure
+	stopped   bool               // a stop drops any outcome
+
+	resumption program.Resumption
+	place      *marks.Mark // nil in a cluster
+	detail     string      // of its last heartbeat
+	survived   bool        // see noteProgress
 }
 
 const (
@@ -54,14 +65,14 @@ func (a *activities) submit(r *msg.TaskRun) {
 		return
 	}
 	a.interrupt(r)
-	if a.closed {
+	if a.holds(r) {
 		return
 	}
-	one := &attempt{run: r}
+	one := &attempt{run: r, detail: string(r.Task.Detail.Body)}
 	a.current[r.ID()] = one
 	a.running++
 	a.group.after(a.group.world.brief(time.Millisecond), func() {
-		a.group.process.markTask(a.group, r, func(clear func()) {
+		a.group.process.markTask(a.group, one, func(clear func()) {
 			one.clear = clear
 			a.begin(r, one)
 		})
@@ -117,18 +128,22 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 	}
 	var outcome *msg.TaskOutcome
 	one.code = newGuest(g, "activity "+r.Task.Activity+" of "+r.Target.String(), deadline, func(ctx context.Context) {
+		ctx, one.cancel = context.WithCancel(context.WithValue(ctx, program.ResumptionKey{}, &one.resumption))
 		if r.Task.Once != 0 {
 			ctx = program.WithConsent(ctx, one.useConsent)
 		}
 		outcome = g.process.program.Perform(ctx, r, func(detail msg.Payload) {
 			g.command(r.Partition, msg.Command{Kind: msg.CommandHeartbeat, Task: &msg.TaskOutcome{
 				Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Output: detail}})
+			a.noteProgress(one, detail)
+			a.endIfLong(one)
 		})
 	}, func() { a.planOutcome(r, one, outcome) })
 	one.code.reportCalls = func(calls msg.Calls) {
 		g.command(r.Partition, msg.Command{Kind: msg.CommandHeartbeat, Task: &msg.TaskOutcome{
 			Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Calls: &calls}})
 	}
+	one.code.attempt = one
 	one.code.start()
 }
 
@@ -152,6 +167,10 @@ func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.Task
 	g.after(took, func() {
 		one.clear()
 		a.running--
+		if !one.silent && one.drops(outcome) {
+			a.reportSurvival(r)
+			a.interrupt(r)
+		}
 		if one.silent {
 			a.tellEnd(r, one.start)
 			return

@@ -187,6 +187,9 @@ func (c *call) end(r msg.Reply) {
 	if c.ended {
 		return
 	}
+	if r.Err == msg.ErrHeld {
+		r.Err = c.turnAway()
+	}
 	if c.bare && r.Err != nil && r.Err.Retryable() {
 		r.Err = errGone
 	}

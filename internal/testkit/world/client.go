@@ -32,6 +32,8 @@ type Client struct {
 	ended    func()       // called when the function has returned; may be nil
 	frontend bool         // its requests are for hidden kinds
 	passes   int          // calls of Pass
+
+	attempt *attempt // whose code it runs inside a server; may be nil
 }
 
 // Go adds a client. Its function begins with the world, or soon if that has begun.

@@ -95,7 +95,7 @@ func (s *diskStorage) lastByte(name string) int64 {
 // write, and the rest of the log is cut off.
 func (f *flipped) checkStart(last host.Frame) {
 	w := f.world
-	found, err := w.recover(f.storage)
+	found, err := w.recover(f.storage, nil)
 	outcome := ""
 	switch {
 	case errors.Is(err, host.ErrCorrupt), errors.Is(err, host.ErrIncompatible):

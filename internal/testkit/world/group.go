@@ -38,6 +38,7 @@ type group struct {
 	failed     bool              // the log has failed
 	halted     bool              // its loops have not started, or have stopped
 	flushing   int               // loops whose last checkpoints are not complete
+	settling   *settling         // nil before the first call of settle
 }
 
 func (g *group) now() msg.Time { return g.process.now() }

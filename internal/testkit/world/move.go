@@ -74,7 +74,7 @@ func (o *opening) fail(err error) {
 
 func (o *opening) load(last msg.FrameNumber) {
 	var err error
-	if o.follower, err = o.node.world.load(o.node.process.program, &o.recovered, last); err != nil {
+	if o.follower, err = o.node.world.load(o.node.process.program, o.node.process, &o.recovered, last); err != nil {
 		o.node.world.fail(ByStart, "log group %d cannot be loaded: %v", o.Group, err)
 	}
 }
@@ -182,7 +182,7 @@ func (n *node) yield(number uint16, epoch msg.Epoch, stopped func()) {
 	if !n.member.Yield(number, epoch) {
 		return
 	}
-	n.publish(n.open[number], func() {
+	n.prepareMove(n.open[number], func() {
 		n.stopGroup(number, func() {
 			n.member.Yielded(number, n.clock())
 			stopped()

@@ -160,14 +160,19 @@ func (n *node) tick() {
 	if len(n.Missing()) == 0 || n.clock()-n.joined > ownersWait {
 		n.process.ingress.Open()
 	}
-	if n.left > 0 && n.mayEnd() {
-		for _, g := range n.process.groups {
-			g.executors.interruptSteps()
-		}
-		n.line("has left")
-		n.session.Quit()
-		n.process.machine.endProcess(fault.Leave)
+	if n.left > 0 && !n.process.stopping && n.mayEnd() {
+		n.quit()
 	}
+}
+
+// quit ends the process of a node that has left.
+func (n *node) quit() {
+	for _, g := range n.process.groups {
+		g.executors.interruptSteps()
+	}
+	n.line("has left")
+	n.session.Quit()
+	n.process.machine.endProcess(fault.Leave)
 }
 
 // beat beats, unless a beat is under way.
@@ -268,11 +273,15 @@ func (n *node) disturb() {
 	}
 }
 
-// leaveCluster lets other nodes take over the log groups, as SIGTERM does.
+// leaveCluster refuses new requests, and lets other nodes take over the log groups.
 func (n *node) leaveCluster() {
+	n.process.ingress.Stop()
+	n.announceLeave()
+}
+
+func (n *node) announceLeave() {
 	n.line("leaves")
 	n.left = n.clock()
-	n.process.ingress.Stop()
 	n.session.Commit(n.after, func() { _ = n.session.Leave(endless{}) }, n.beat)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
+	"github.com/holdfast-io/holdfast/internal/node/quiesce"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
@@ -39,6 +40,7 @@ type process struct {
 	hub      *hub          // nil: it has had no log group, or its program has no pools
 	paused   time.Duration // end of the current pause
 	stopping bool          // fault.GracefulStop has happened
+	hold     *quiesce.Hold // nil until then
 	stopped  string        // the entity that was parked last, and why
 }
 
@@ -109,7 +111,7 @@ func (p *process) newIngress(room func() error, command func(msg.Partition, msg.
 func (p *process) boot() error {
 	w := p.world
 	flipped := w.flip()
-	found, err := w.recover(w.storage)
+	found, err := w.recover(w.storage, p)
 	if err != nil {
 		return err
 	}
@@ -148,7 +150,7 @@ type recovered struct {
 const retainedBytes = 20_000
 
 // recover acquires the log of a process that is alone, and recovers its partitions.
-func (w *World) recover(s storage) (_ *recovered, err error) {
+func (w *World) recover(s storage, p *process) (_ *recovered, err error) {
 	found := &recovered{}
 	if found.host, err = s.open(); err != nil {
 		return nil, err
@@ -159,7 +161,7 @@ func (w *World) recover(s storage) (_ *recovered, err error) {
 	if err := w.convert(w.program, found); err != nil {
 		return nil, err
 	}
-	f, err := w.load(w.program, found, found.last.Number)
+	f, err := w.load(w.program, p, found, found.last.Number)
 	if err == nil {
 		found.engines, err = f.DoneAt(&found.last)
 	}
@@ -180,9 +182,15 @@ func underOneName(code program.Program) program.Description {
 	return d
 }
 
-// load loads checkpoints and reads the log as a node does, but one partition after the other.
-func (w *World) load(code program.Program, found *recovered, last msg.FrameNumber) (*recovery.Follower, error) {
-	r, err := recovery.Begin(w.recoveryOf(code, found.host, found.epoch))
+// load loads checkpoints and reads the log as a node does, but one partition after the other. The owner is nil
+// if the partitions will not run.
+func (w *World) load(code program.Program, owner *process, found *recovered, last msg.FrameNumber) (*recovery.Follower, error) {
+	config := w.recoveryOf(code, found.host, found.epoch)
+	if owner != nil {
+		config.Holds = owner.holds
+		config.IsElsewhere = owner.isElsewhere
+	}
+	r, err := recovery.Begin(config)
 	if err != nil {
 		return nil, err
 	}

@@ -125,12 +125,18 @@ func (p *process) markTurn(g *group, t *msg.Turn, run func(clear func())) {
 }
 
 // markTask is markTurn for an attempt of an activity.
-func (p *process) markTask(g *group, r *msg.TaskRun, run func(clear func())) {
-	if p.node != nil {
+func (p *process) markTask(g *group, one *attempt, run func(clear func())) {
+	switch r := one.run; {
+	case p.stopping:
+		run(func() {})
+	case p.node != nil:
 		p.ledger.beginRun(g, r.Partition, r.Fingerprint, r.Trial, run)
-		return
+	default:
+		run(p.mark(func(m *marks.Mark) {
+			one.place = m
+			m.SetTask(r, p.now())
+		}))
 	}
-	run(p.mark(func(m *marks.Mark) { m.SetTask(r, p.now()) }))
 }
 
 // mark marks a run in memory, until clear is called.

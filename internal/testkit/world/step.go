@@ -16,7 +16,7 @@ import (
 // This file carries out fault.SlowStep: the turn of a workflow waits in a local step, while the world goes on.
 
 const (
-	// slowStepMax is half of the default limit of a local step, and more than a stop waits for a turn.
+	// slowStepMax is half of the default limit of a local step, and more than a move waits for a turn.
 	slowStepMax = 5 * time.Second
 	// slowStepHalvings takes the bound of some steps down to 0.3 ms, so that they also race with the log.
 	slowStepHalvings = 14
@@ -110,7 +110,6 @@ func (t *timedTurn) resume() (d time.Duration, waits bool) {
 func (t *timedTurn) interrupt() {
 	w := t.group.world
 	w.trace.Line(w.clock, "run %d is interrupted in a local step", t.turn.Run)
-	w.result.Discarded++
 	t.cancel()
 	t.resume()
 	w.exits(t.group.process, 0)

@@ -211,8 +211,8 @@ var (
 
 func TestCrashesAndStopsInStepsRepeatNoUsedWork(t *testing.T) {
 	sum := stoppedRelays.passAtLeast(t, 12)
-	t.Logf("%d stops and %d crashes fell inside steps", sum.Discarded, sum.Killed)
-	wantSome(t, "stops inside steps", sum.Discarded)
+	t.Logf("%d stops and %d crashes fell inside steps", sum.Awaited, sum.Killed)
+	wantSome(t, "stops inside steps", sum.Awaited)
 	wantSome(t, "crashes inside steps", sum.Killed)
 }
 

@@ -70,6 +70,7 @@ type Result struct {
 	Occasions  [fault.Count]int // how often each kind of fault could have happened
 	CrashPoint int              // events before which the process could have crashed
 	Crashes    int
+	Stops      int // graceful ones
 	Starts     int
 	Events     int
 	Records    int
@@ -92,7 +93,7 @@ type Result struct {
 	Buried     int            // nodes that were declared dead
 	Unfit      int            // times that a node has found a new reason to own no log group
 	Overlaps   int            // attempts that began on a worker while the context of another one of their task had not ended
-	Discarded  int            // turns that a stop or a time limit has interrupted in a local step
+	Awaited    int            // turns that were in a local step when a graceful stop began
 	Killed     int            // turns whose log group has ended in a local step
 	Fates      [FateCount]int // how often accepted work has ended in each way
 	Virtual    time.Duration

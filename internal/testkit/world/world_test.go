@@ -232,7 +232,7 @@ func (s *tally) add(r *world.Result) {
 	s.Deleted += r.Deleted
 	s.Moved += r.Moved
 	s.Buried += r.Buried
-	s.Discarded += r.Discarded
+	s.Awaited += r.Awaited
 	s.Killed += r.Killed
 }
 
