@@ -14,7 +14,7 @@ import (
 // Goal: no wait for a commit keeps a leader from stopping.
 
 // leadWithoutCommits starts a leader that can commit nothing until resume is called. One follower is down, and the
-// other has to copy the data first. That one answers heartbeats, so the leader never steps down.
+// other has to copy the data first. The latter answers heartbeats, so the leader never steps down.
 func (r *rig) leadWithoutCommits() (resume func()) {
 	r.start(1, 2, 3)
 	late := r.lead()%3 + 1

@@ -19,7 +19,7 @@ func (a *attempt) keepMark(place *marks.Mark) {
 	a.place = place
 }
 
-// noteProgress follows a new detail. That of a function which starts over proves nothing, because it may end its process
+// noteProgress follows a new detail. It proves nothing if the function starts over, which may end its process
 // at the same point each time. The caller holds the attempt's lock.
 func (a *attempt) noteProgress() {
 	c := &a.pool.config
