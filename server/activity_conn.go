@@ -62,7 +62,7 @@ func (g *gate) turnAway(ctx context.Context) {
 	case caller == nil:
 		g.unattributed.Add(1)
 	case !caller.Interrupt():
-		g.turnedAway.Store(caller.TaskRun("").ID(), true)
+		program.ResumptionOf(ctx).NoteRefusal()
 	}
 }
 
@@ -98,7 +98,6 @@ func (p excusing) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(ms
 	if !p.gate.isStopping() {
 		return o
 	}
-	_, turnedAway := p.gate.turnedAway.LoadAndDelete(t.ID())
 	// It cannot run again, so there will be no better outcome. But a failure that the end of the stop has caused must
 	// not pass for the function's own, which would say that it has had no effect.
 	if t.Task.Once != 0 && (o.Err == nil || !p.gate.overdue.Load()) {
@@ -107,7 +106,7 @@ func (p excusing) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(ms
 	mayBeRefused := o.Err != nil && p.gate.unattributed.Load() != before
 	// Entities work during a drain, and would wait for a dropped attempt until the server stops.
 	canWait := p.gate.hold.CoversAttempt(t) || phase(p.gate.phase.Load()) >= phaseClosing
-	if turnedAway || mayBeRefused && canWait {
+	if program.ResumptionOf(ctx).IsRefused() || mayBeRefused && canWait {
 		o.Stopped = true
 	}
 	return o

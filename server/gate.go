@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -63,8 +62,7 @@ type gate struct {
 	cancelOwnWaits context.CancelFunc
 	overdue        atomic.Bool // the stop has given up the attempts that run at most once
 
-	turnedAway   sync.Map      // has the msg.TaskID of each running attempt whose request a stop or a drain has ended
-	unattributed atomic.Uint64 // counts such requests whose context names no attempt
+	unattributed atomic.Uint64 // counts the requests that a stop or a drain has ended, and whose context names no attempt
 }
 
 var _ publicDoor = (*gate)(nil)

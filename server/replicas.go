@@ -205,7 +205,7 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	}
 	ending, end := context.WithTimeout(h.Context(), min(termEndMax, config.ShutdownTimeout))
 	defer end()
-	if hold := n.server.gate.hold; hold.HasBegun() && started.Work().Attempts(hold.CoversAttempt) > 0 {
+	if hold := n.server.gate.hold; hold.HasBegun() && len(started.Work().Attempts(hold.CoversAttempt)) > 0 {
 		ending = node.WithWorkEnd(ending, time.Now()) // they have had their time
 	}
 	if unfinished := started.Close(ending); unfinished != nil && !errors.Is(unfinished, err) {

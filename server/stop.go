@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 )
@@ -28,17 +29,22 @@ func (s *Server) shutdown(n running, data *storage, failed bool) error {
 	work, endWork := node.WorkContext(ctx)
 	defer endWork()
 	workEnd, _ := work.Deadline()
+	// Requests are accepted for as long as attempts run, so the last ones need a part of the time that is left.
+	end, _ := ctx.Deadline()
+	requests, endRequests := context.WithDeadline(ctx, workEnd.Add(end.Sub(workEnd)/2))
+	defer endRequests()
 
 	s.backend.handOver(ctx)
 	if !failed {
 		s.finishUnrepeatable(work, n)
 		s.finishHeld(work, n, workEnd.Sub(began))
+		s.finishInitialisers(requests, n)
 	}
 
 	for _, f := range s.config.Frontends {
 		f.Close()
 	}
-	if inside := s.gate.close(work); inside > 0 {
+	if inside := s.gate.close(requests); inside > 0 {
 		logger.Info("closing with open requests", "requests", inside)
 	}
 	s.metrics.node.unwatch()
@@ -64,7 +70,13 @@ func (s *Server) finishUnrepeatable(ctx context.Context, n running) {
 	hold := s.gate.hold
 	hold.HoldUnrepeatable()
 	workers.BeginStop()
-	begun := func() int { return n.Work().Attempts(hold.CoversUnrepeatable) + workers.Unrepeatable() }
+	// Initialisers are not held yet. A wait for their later attempts might never end.
+	first := map[*msg.TaskRun]bool{}
+	for _, r := range n.Work().Attempts(hold.IsUnrepeatable) {
+		first[r] = true
+	}
+	isFirst := func(r *msg.TaskRun) bool { return first[r] }
+	begun := func() int { return len(n.Work().Attempts(isFirst)) + workers.Unrepeatable() }
 	if count := begun(); count > 0 {
 		s.config.Logger.Info("waiting for activities with AtMostOnce", "attempts", count)
 	}
@@ -87,12 +99,16 @@ func (s *Server) finishHeld(ctx context.Context, n running, wait time.Duration) 
 	hold.Stop(wait)
 	s.gate.cancelRunWaits()
 	s.gate.cancelOwnWaits()
-	if left := node.AwaitNone(held, n.Failed(), func() int { return n.Work().Attempts(hold.CoversAttempt) }); left > 0 {
+	if left := node.AwaitNone(held, n.Failed(), func() int { return len(n.Work().Attempts(hold.CoversAttempt)) }); left > 0 {
 		s.config.Logger.Warn("activities have not finished in time: they are cancelled", "attempts", left)
 	}
 	n.Work().Settle(held)
+}
 
-	// New entities come last, because all other work may need them.
+// finishInitialisers ends the second phase with the attempts of new entities that run at most once. They are held last,
+// because all other work may need those entities.
+func (s *Server) finishInitialisers(ctx context.Context, n running) {
+	hold := s.gate.hold
 	hold.HoldInitialisers()
-	node.AwaitNone(ctx, n.Failed(), func() int { return n.Work().Attempts(hold.IsUnrepeatable) })
+	node.AwaitNone(ctx, n.Failed(), func() int { return len(n.Work().Attempts(hold.IsUnrepeatable)) })
 }

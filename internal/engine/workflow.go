@@ -404,6 +404,7 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		p.parkRun(g.i, o.Fault, true)
 	case o.Passing && (g.i.workflow().Paused || p.standstill.holds(g.i) && !g.i.workflow().Queued): // the turn was withdrawn, or is needed only after the pause
 		g.putBackInputs()
+		g.i.live.passed = 0 // a query may have waited for this turn
 		p.acceptOutcomes(g.i)
 	case o.Fault != "":
 		p.excuse(g.i, o)

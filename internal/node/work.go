@@ -22,14 +22,14 @@ func (n *Node) Work() Work { return Work{[]*group{n.group}} }
 // Work returns the work of the log groups that the node still owns.
 func (n *ClusterNode) Work() Work { return Work{n.local()} }
 
-// Attempts counts the chosen attempts that run in this process, and whose outcomes can be stored.
-func (w Work) Attempts(chosen func(*msg.TaskRun) bool) (count int) {
+// Attempts returns the chosen attempts that run in this process, and whose outcomes can be stored.
+func (w Work) Attempts(chosen func(*msg.TaskRun) bool) (runs []*msg.TaskRun) {
 	for _, g := range w.groups {
 		if !g.hasFailed() {
-			count += g.scope.Running(chosen)
+			runs = append(runs, g.scope.Running(chosen)...)
 		}
 	}
-	return count
+	return runs
 }
 
 // Unmark removes the marks of the node's attempts, now and later. A stop waits for attempts, and it is not their fault if a
@@ -107,22 +107,29 @@ func (g *group) holdAttempts() time.Time {
 	return g.heldUntil
 }
 
-// prepareMove lets the running attempts of a group finish, and then its turns. Workflows continue until the attempts
-// have ended, because those may need them.
+// prepareMove lets the running work of a group finish within Patience: its attempts, its turns, and then the attempts of
+// new entities. Each kind is held only when those that may need it have ended.
 func (g *group) prepareMove(ctx context.Context) {
+	hold := g.config.Hold
+	ctx, cancel := context.WithTimeout(ctx, Patience+leaveHandlers)
+	defer cancel()
 	end := g.holdAttempts()
 	if g.store != nil {
-		g.awaitAttempts(ctx, end.Add(-publishWait)) // the later it publishes, the less the next owner replays
+		g.awaitCovered(ctx, end.Add(-publishWait)) // the later it publishes, the less the next owner replays
 		g.publish(publishWait)
 	}
-	g.awaitAttempts(ctx, end)
-	ctx, cancel := context.WithTimeout(ctx, max(time.Until(end), leaveHandlers))
-	defer cancel()
+	g.awaitCovered(ctx, end)
 	g.settle(ctx)
+	g.scope.Hold(hold.IsOfApplication, Patience)
+	g.awaitAttempts(ctx, func(r *msg.TaskRun) bool { return hold.IsOfApplication(r) && !hold.CoversAttempt(r) })
 }
 
-func (g *group) awaitAttempts(ctx context.Context, end time.Time) {
+func (g *group) awaitCovered(ctx context.Context, end time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
-	waitUntil(ctx, func() bool { return g.hasFailed() || g.scope.Running(g.config.Hold.CoversAttempt) == 0 })
+	g.awaitAttempts(ctx, g.config.Hold.CoversAttempt)
+}
+
+func (g *group) awaitAttempts(ctx context.Context, chosen func(*msg.TaskRun) bool) {
+	waitUntil(ctx, func() bool { return g.hasFailed() || len(g.scope.Running(chosen)) == 0 })
 }

@@ -35,12 +35,15 @@ func (a *attempt) heartbeat(detail msg.Payload) {
 	}
 	now := time.Now()
 	a.sign.Store(int64(now.Sub(a.began)))
+	defer a.endIfLong()
+	if a.silenced != nothing || a.ctx.resumption.IsRefused() { // the detail may lie beyond work that a stop has made fail
+		return
+	}
 	if a.beats == nil {
 		a.beats = &beats{known: a.run.Task.Detail}
 	}
 	b := a.beats
 	b.detail, b.fresh = detail, !samePayload(detail, b.known)
-	a.endIfLong()
 	if !b.fresh {
 		return
 	}

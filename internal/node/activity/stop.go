@@ -29,20 +29,20 @@ func (s *Scope) holds(r *msg.TaskRun) bool {
 	return h != nil && h.covers(r)
 }
 
-// Running counts the chosen attempts that have begun, and whose outcomes are still to be passed on. It leaves out
+// Running returns the chosen attempts that have begun, and whose outcomes are still to be passed on. It leaves out
 // those that were interrupted or left behind.
-func (s *Scope) Running(chosen func(*msg.TaskRun) bool) (count int) {
+func (s *Scope) Running(chosen func(*msg.TaskRun) bool) (runs []*msg.TaskRun) {
 	p := s.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.lines {
 		for a := range l.running.All() {
 			if a.known && a.scope == s && chosen(a.run) {
-				count++
+				runs = append(runs, a.run)
 			}
 		}
 	}
-	return count
+	return runs
 }
 
 // Scope returns the scope of the attempts from Submit.

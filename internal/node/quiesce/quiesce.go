@@ -140,7 +140,12 @@ func (h *Hold) Holds(kind string) bool { return h.HasBegun() && h.Covers(kind) }
 
 // CoversAttempt reports whether the hold applies to an attempt.
 func (h *Hold) CoversAttempt(r *msg.TaskRun) bool {
-	return h.activities[r.Task.Activity] && !strings.HasPrefix(r.Target.Kind, `\`) && (r.Task.Silent || !h.initialised[r.Target.Kind])
+	return h.IsOfApplication(r) && (r.Task.Silent || !h.initialised[r.Target.Kind])
+}
+
+// IsOfApplication reports whether an attempt is covered, or belongs to the initialiser of an entity.
+func (h *Hold) IsOfApplication(r *msg.TaskRun) bool {
+	return h.activities[r.Task.Activity] && !strings.HasPrefix(r.Target.Kind, `\`)
 }
 
 // IsUnrepeatable reports whether an attempt runs at most once.

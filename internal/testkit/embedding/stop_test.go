@@ -89,10 +89,10 @@ func TestPaymentThatWaitsBeyondTheTimeoutIsUnknown(t *testing.T) {
 func TestStopServesThePaymentOfANewEntity(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) {
 		pays := func(ctx *holdfast.InitContext) (string, error) { return work.Call(ctx, "paid") }
-		app := appOf(appends, locksBox, boxes.Options(holdfast.EntityOptions[string]{OnCreate: pays}),
+		app := appOf(appends, child.Handle(func(_ flow, in string) (string, error) { return in, nil }), boxes.Options(holdfast.EntityOptions[string]{OnCreate: pays}),
 			work.Handle(func(ctx context.Context, in string) (string, error) {
 				time.Sleep(3 * time.Second)
-				return in, errorOf(child.Submit(holdfast.ClientFrom(ctx), "receipt", "other"))
+				return child.Call(holdfast.ClientFrom(ctx), "receipt", in)
 			}, holdfast.AtMostOnce()))
 		must(touch.Submit(r.start(app).c, "a", "!"))
 		synctest.Wait()
@@ -244,6 +244,33 @@ func TestStopCancelsOnlyALongAttemptThatResumes(t *testing.T) {
 				equal(t, r.beginStop()(), 0) // one that has resumed is long at any age
 				equal(t, codeOf(job.Result(r.start(app).c, items)), items)
 				equal(t, fmt.Sprint(f.items.Load()), items)
+			})
+		})
+	}
+}
+
+// Goal: an activity that goes on after a failed item skips none because of a stop.
+func TestHeartbeatAfterACancellationOrARefusalIsNotStored(t *testing.T) {
+	for name, age := range map[string]time.Duration{"cancelled": 30500 * time.Millisecond, "refused": 3500 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, r *rig) {
+				done := map[int]bool{}
+				app := appOf(callsWork, child.Handle(func(ctx flow, in string) (string, error) { return in, ctx.Sleep(time.Second) }),
+					work.Handle(func(ctx context.Context, _ string) (string, error) {
+						for at, _ := holdfast.HeartbeatDetail[int](ctx); at < 40; at++ {
+							if name == "cancelled" && retry.Sleep(ctx, time.Second) ||
+								name == "refused" && errorOf(child.Call(holdfast.ClientFrom(ctx), strconv.Itoa(at), "")) == nil {
+								done[at] = true
+							}
+							_ = holdfast.Heartbeat(ctx, at+1)
+						}
+						return "", nil
+					}))
+				r.start(app).submitEach("a")
+				time.Sleep(age)
+				equal(t, r.beginStop()(), 0)
+				must(job.Result(r.start(app).c, "a"))
+				equal(t, len(done), 40)
 			})
 		})
 	}
