@@ -151,11 +151,6 @@ func (h *Hold) IsOfApplication(r *msg.TaskRun) bool {
 // IsUnrepeatable reports whether an attempt runs at most once.
 func (*Hold) IsUnrepeatable(r *msg.TaskRun) bool { return r.Task.Once != 0 }
 
-// CoversUnrepeatable reports whether HoldUnrepeatable applies to an attempt.
-func (h *Hold) CoversUnrepeatable(r *msg.TaskRun) bool {
-	return h.IsUnrepeatable(r) && h.CoversAttempt(r)
-}
-
 // turnsAway reports whether a covered attempt must not begin now.
 func (h *Hold) turnsAway(r *msg.TaskRun) bool {
 	return h.held.Load() || r.Task.Once != 0 && h.unrepeatableHeld.Load()

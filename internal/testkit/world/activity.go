@@ -133,10 +133,13 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 			ctx = program.WithConsent(ctx, one.useConsent)
 		}
 		outcome = g.process.program.Perform(ctx, r, func(detail msg.Payload) {
+			defer a.endIfLong(one)
+			if one.stopped || one.cancelled { // the detail may lie beyond work that the stop has made fail
+				return
+			}
 			g.command(r.Partition, msg.Command{Kind: msg.CommandHeartbeat, Task: &msg.TaskOutcome{
 				Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Output: detail}})
 			a.noteProgress(one, detail)
-			a.endIfLong(one)
 		})
 	}, func() { a.planOutcome(r, one, outcome) })
 	one.code.reportCalls = func(calls msg.Calls) {

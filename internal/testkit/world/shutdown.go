@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
-// This file carries out fault.GracefulStop, in the three phases of a server (docs/adr/0206). Other faults go on meanwhile.
+// This file carries out fault.GracefulStop, in the three phases of a server (docs/adr/0205). Other faults go on meanwhile.
 
 // The times of a server with the default shutdown timeout of 30 seconds.
 const (
@@ -83,8 +83,15 @@ func (s shutdown) finishUnrepeatable() {
 	if workers != nil {
 		workers.step(workers.table.BeginStop)
 	}
+	// Initialisers are not held yet, so only the present attempts count.
+	first := map[*msg.TaskRun]bool{}
+	for _, g := range s.groups {
+		for _, one := range g.activities.current {
+			first[one.run] = s.hold.IsUnrepeatable(one.run)
+		}
+	}
 	s.await(s.left(), func() bool {
-		return !s.runs(s.hold.CoversUnrepeatable) && (workers == nil || workers.table.Unrepeatable() == 0)
+		return !s.runs(func(r *msg.TaskRun) bool { return first[r] }) && (workers == nil || workers.table.Unrepeatable() == 0)
 	}, s.finishHeld)
 }
 
