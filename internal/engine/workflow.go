@@ -105,7 +105,13 @@ func (p *Partition) startTurn(i *instance) bool {
 		p.startNextAt(i, i.live.retryAt)
 		return false
 	}
-	g, held := p.newGroup(i, w), w.Paused || w.Due > 0 || w.Queued || p.standstill.holds(i)
+	return p.newGroup(i, w).gather(w)
+}
+
+// gather is startTurn for an open run that may have work. It fills the group, and requests its turn or frees it.
+func (g *group) gather(w *msg.Workflow) bool {
+	p, i := g.p, g.i
+	held := w.Paused || w.Due > 0 || w.Queued || p.standstill.holds(i)
 	if i.needsClaim() {
 		g.requestClaim()
 		return true
