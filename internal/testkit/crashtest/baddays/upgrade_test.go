@@ -29,6 +29,7 @@ var releases = []struct {
 	{name: "0.3.0", commit: "8d2f1f78", readsOurs: true},
 	{name: "0.4.0", commit: "6d94381b", readsOurs: true},
 	{name: "0.5.0", commit: "3e7209de", readsOurs: true},
+	{name: "0.6.0", commit: "bdaed869", readsOurs: true, knowsFormat: true},
 }
 
 const root = "../../../.."
@@ -203,6 +204,17 @@ type trio struct {
 	nodes                     [3]*node
 }
 
+func newTrio(t *testing.T, program string) *trio {
+	r := &trio{t: t}
+	for i := range r.nodes {
+		r.addresses[i], r.dirs[i] = livetest.FreeAddress(t), t.TempDir()
+	}
+	for i := range r.nodes {
+		r.start(i, program)
+	}
+	return r
+}
+
 func (r *trio) start(i int, program string) {
 	r.programs[i] = program
 	r.nodes[i] = startCommand(r.t, []string{program, "serve", "--data", r.dirs[i], "--partitions", "4",
@@ -234,13 +246,7 @@ func (r *trio) replace(b *books, i int, program string) {
 }
 
 func (u upgrade) testReplicas(t *testing.T) {
-	r := &trio{t: t}
-	for i := range r.nodes {
-		r.addresses[i], r.dirs[i] = livetest.FreeAddress(t), t.TempDir()
-	}
-	for i := range r.nodes {
-		r.start(i, u.old)
-	}
+	r := newTrio(t, u.old)
 	b := openBooks(r.nodes[0])
 	r.replace(b, 0, u.ours)
 	for kills := 0; !strings.Contains(r.nodes[0].log.String(), `"msg":"new leader","leader":1,`); kills++ {
