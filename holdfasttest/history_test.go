@@ -3,7 +3,6 @@
 package holdfasttest_test
 
 import (
-	"context"
 	"io"
 	"log/slog"
 	"net/http"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -56,14 +56,11 @@ func record(t *testing.T, dir string, runs map[string][]string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	<-s.Ready()
+	stop := livetest.Serve(t, s)
 	for id, in := range runs {
-		run, err := route.Submit(s.Client().With(ctx), id, in)
+		run, err := route.Submit(s.Client().With(t.Context()), id, in)
 		if err == nil && in[len(in)-1] != "wait" {
-			_, err = run.Await(s.Client().With(ctx))
+			_, err = run.Await(s.Client().With(t.Context()))
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -83,8 +80,7 @@ func record(t *testing.T, dir string, runs map[string][]string) {
 			t.Fatal(err)
 		}
 	}
-	stop()
-	if err := <-ended; err != nil {
+	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -142,14 +142,7 @@ func start(t *testing.T, settings ...string) rig {
 	}
 	s, err := server.New(c)
 	r.ok(err)
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { <-ended })
+	livetest.Serve(t, s)
 	r.client, err = kgo.NewClient(kgo.SeedBrokers(k.Address), kgo.DisableClientMetrics(), kgo.MetadataMinAge(50*time.Millisecond), kgo.UnknownTopicRetries(-1),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(8<<20))
 	r.ok(err)

@@ -1,7 +1,6 @@
 package outbox_test
 
 import (
-	"context"
 	"database/sql"
 	"encoding/json"
 	"errors"
@@ -133,23 +132,9 @@ func (r *rig) start() {
 	outbox.Brokers()(&config)
 	s, err := server.New(config)
 	must(r.T, err)
-	ctx, cancel := context.WithCancel(r.Context())
-	ended := make(chan error, 1)
-	go func() {
-		defer close(ended)
-		ended <- s.Run(ctx)
-	}()
 	r.server = s
-	r.stop = func() {
-		cancel()
-		<-ended // after a crash it is an error
-	}
-	r.Cleanup(r.stop)
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		r.Fatal(err)
-	}
+	stop := livetest.Serve(r, s)
+	r.stop = func() { _ = stop() } // after a crash it is an error
 }
 
 func (r *rig) crash() {

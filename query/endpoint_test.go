@@ -31,10 +31,7 @@ func TestNoTableHasTheSecretsOfAnEndpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	livetest.Serve(t, s)
 	c := s.Client().With(t.Context())
 	events.SetEndpoint(c, "acme", holdfast.Endpoint{URL: receiver.URL + "/MARK", Secret: "whsec_" + strings.Repeat("MARK", 8)})
 	events.Submit(c, "acme", 1)

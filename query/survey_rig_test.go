@@ -103,14 +103,7 @@ func start(t testing.TB, c server.Config, more ...holdfast.Part) *shop {
 	if s.Server, err = server.New(c); err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan struct{})
-	go func() { err = s.Run(t.Context()); close(ended) }()
-	t.Cleanup(func() { <-ended })
-	select {
-	case <-s.Ready():
-	case <-ended:
-		t.Fatal(err)
-	}
+	livetest.Serve(t, s.Server)
 	return s
 }
 

@@ -58,14 +58,7 @@ func TestSingleServerHasNoClaimAndNoMetricsOfABucket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	select {
-	case <-s.Ready():
-		t.Cleanup(func() { <-ended })
-	case err := <-ended:
-		t.Fatal(err)
-	}
+	livetest.Serve(t, s)
 	for request, want := range map[[2]string]int{{"POST", claimPath}: 404, {"GET", claimPath}: 405, {"GET", "/metrics"}: 200} {
 		w := httptest.NewRecorder()
 		s.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), request[0], "http://"+s.Addr()+request[1], nil))

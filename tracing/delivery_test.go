@@ -414,7 +414,6 @@ func newDepot(t *testing.T) *depot {
 func TestEveryDeliveryBelongsToTheTraceOfItsCause(t *testing.T) {
 	spans, d := newCollector(t), newDepot(t)
 	serve(t, t.TempDir(), func(s *server.Server, c *holdfast.ClientContext) error {
-		<-s.Ready()
 		d.server = s
 		if err := d.connect(); err != nil {
 			return err
@@ -450,7 +449,6 @@ func TestServerWithoutTracingPostsNoTrace(t *testing.T) {
 	t.Setenv("OTEL_SDK_DISABLED", "true")
 	d := newDepot(t)
 	serve(t, t.TempDir(), func(s *server.Server, c *holdfast.ClientContext) error {
-		<-s.Ready()
 		d.server = s
 		err := d.connect()
 		for index, name := range []string{"news", "append", "orders"} {

@@ -76,7 +76,6 @@ func serveKAR(t *testing.T, use func(context.Context, *actors)) []sdk.ReadOnlySp
 	web := httptest.NewServer(a)
 	defer web.Close()
 	return serve(t, t.TempDir(), func(s *server.Server, c *holdfast.ClientContext) error {
-		<-s.Ready()
 		exited, ended := make(chan struct{}), make(chan error)
 		side, err := sidecar.New(sidecar.Config{App: "app", Types: []string{"A"}, Server: s.Addr(), Listen: "127.0.0.1:0", Application: web.Listener.Addr().String(),
 			BusyTimeout: time.Minute, StartWithin: time.Minute, Logger: slog.New(slog.DiscardHandler), Exited: exited})

@@ -25,7 +25,6 @@ func TestInvocationContinuesTheTraceOfItsCaller(t *testing.T) {
 	service.Start()
 	defer service.Close()
 	spans := serve(t, t.TempDir(), func(s *server.Server, c *holdfast.ClientContext) error {
-		<-s.Ready()
 		body := strings.NewReader(`{"uri":"` + service.URL + `","use_http_11":true}`)
 		s.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/deployments", body))
 		_, err := nested.Call(c, "o-1", 0)

@@ -19,7 +19,6 @@ import (
 
 func serveDepot(t *testing.T, d *depot, app *holdfast.App, use func(*holdfast.ClientContext) error) []sdk.ReadOnlySpan {
 	return serve(t, t.TempDir(), func(s *server.Server, c *holdfast.ClientContext) error {
-		<-s.Ready()
 		d.server = s
 		return use(c)
 	}, func(c *server.Config) { c.App = app })

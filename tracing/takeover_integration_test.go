@@ -60,7 +60,9 @@ func TestNextLeaderReportsAnAttemptWhoseOutcomeIsUnknown(t *testing.T) {
 			t.Fatal(err)
 		}
 		servers = append(servers, s)
-		running.Go(func() { _ = s.Run(life) }) // the first leader abandons its activity
+		replica := livetest.Start(s) // none is ready before a second one runs
+		context.AfterFunc(life, replica.Cancel)
+		running.Go(func() { _ = replica.Wait() }) // the first leader abandons its activity
 	}
 	_, err := orders.Submit(servers[0].Client().With(all), "o-1", 0) // the answer may be lost with the leader
 	select {

@@ -23,6 +23,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -90,12 +91,11 @@ func serve(t *testing.T, dir string, use func(*server.Server, *holdfast.ClientCo
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-	ended := make(chan error)
-	go func() { ended <- s.Run(ctx) }()
+	stop := livetest.Serve(t, s)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	err = use(s, s.Client().With(ctx))
-	stop()
-	if err = errors.Join(err, <-ended); err != nil {
+	cancel()
+	if err = errors.Join(err, stop()); err != nil {
 		t.Fatal(err)
 	}
 	return recorder.Ended()

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"go/ast"
 	"go/types"
 	"log/slog"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -95,16 +95,8 @@ func serverMetrics(t *testing.T) map[string]metric {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	defer func() { stop(); <-ended }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		close(ended)
-		t.Fatal(err)
-	}
+	stop := livetest.Serve(t, s)
+	defer stop()
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

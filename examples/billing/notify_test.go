@@ -35,14 +35,7 @@ func TestNoticeReachesTheBrowserAndTheServerOfItsCustomer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error)
-	go func() { ended <- s.Run(t.Context()) }()
-	select {
-	case <-s.Ready():
-		t.Cleanup(func() { <-ended })
-	case err := <-ended:
-		t.Fatal(err)
-	}
+	livetest.Serve(t, s)
 	asAda := func(path string, want int) io.Reader {
 		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+s.SiteAddr()+"/v1/feeds/inbox/"+path, nil)
 		r.Header.Set("X-Customer", "ada")

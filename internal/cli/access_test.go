@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -19,10 +20,7 @@ func TestTokensOfTheCommandLineLogInAtARunningServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	livetest.Serve(t, s)
 	want := func(code int, text, line string) string {
 		t.Helper()
 		if strings.HasPrefix(line, "token") {

@@ -407,16 +407,13 @@ func writeLog(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
+	stop := livetest.Serve(t, s)
 	for _, key := range []string{"a", "b", "b"} {
-		if _, err := add.Call(s.Client().With(ctx), key, 4); err != nil {
+		if _, err := add.Call(s.Client().With(t.Context()), key, 4); err != nil {
 			t.Fatal(err)
 		}
 	}
-	stop()
-	if err := <-ended; err != nil {
+	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -50,14 +50,7 @@ func serveConnected(t *testing.T) *connected {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { <-ended })
+	livetest.Serve(t, s)
 	c.address = s.Addr()
 	return c
 }

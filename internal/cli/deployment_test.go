@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -66,13 +67,11 @@ func (f *fleet) deploy(parts ...holdfast.Part) {
 		if err != nil {
 			f.Fatal(err)
 		}
-		ended := make(chan error, 1)
-		running.Go(func() { ended <- s.Run(ctx) })
-		select {
-		case <-s.Ready():
-		case err := <-ended:
-			f.Fatal(err)
-		}
+		stop := livetest.Serve(f, s)
+		running.Go(func() { // all nodes stop at once
+			<-ctx.Done()
+			_ = stop()
+		})
 		f.address = s.Addr()
 		f.client = s.Client().With(ctx)
 	}

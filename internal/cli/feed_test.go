@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -26,7 +25,7 @@ func serveFeed(t *testing.T, allowed ...string) (c *connected, restart func(...h
 		App:     holdfast.NewApp("shop", holdfast.NewFeed[string]("inbox").Options(holdfast.FeedOptions{Keep: 3})),
 		DataDir: t.TempDir(), Partitions: 2, Listen: c.address, Logger: slog.New(slog.DiscardHandler), AllowedURLs: allowed,
 	}
-	stop := func() {}
+	stop := func() error { return nil }
 	restart = func(other ...holdfast.Part) {
 		stop()
 		if other != nil {
@@ -36,17 +35,8 @@ func serveFeed(t *testing.T, allowed ...string) (c *connected, restart func(...h
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithCancel(t.Context())
-		ended := make(chan error, 1)
-		go func() { ended <- s.Run(ctx); close(ended) }()
-		stop = func() { cancel(); <-ended }
-		select {
-		case <-s.Ready():
-		case err := <-ended:
-			t.Fatal(err)
-		}
+		stop = livetest.Serve(t, s)
 	}
-	t.Cleanup(func() { stop() })
 	restart()
 	return c, restart
 }

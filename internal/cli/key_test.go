@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -63,14 +64,10 @@ func visitVault(t *testing.T, c server.Config, id string, during func()) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	ended := make(chan error)
-	go func() { ended <- s.Run(ctx) }()
-	select {
-	case err := <-ended:
+	running := livetest.Start(s)
+	defer running.Cancel()
+	if err := running.AwaitReady(); err != nil {
 		return err
-	case <-s.Ready():
 	}
 	var answer *httptest.ResponseRecorder
 	for _, path := range []string{id + "/signals/word", id + "?wait=1m", "first?wait=1s"} {
@@ -87,8 +84,7 @@ func visitVault(t *testing.T, c server.Config, id string, during func()) error {
 		t.Errorf("after the visit %s, a call returns %s", id, answer.Body)
 	}
 	during()
-	stop()
-	return <-ended
+	return running.Stop()
 }
 
 func hasPlainText(t *testing.T, dir string) (found bool) {

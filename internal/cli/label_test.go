@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -33,10 +34,7 @@ func TestLabelIsShownAsTextAndOnlyToReadersOfTheHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	livetest.Serve(t, s)
 	output := func(line string) string {
 		t.Helper()
 		got := runAt(t, s.Addr(), "", strings.Fields("--tls-ca "+site.TLSClientCA+" "+line)...)

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -224,17 +223,9 @@ func serve(t *testing.T, dir string, app *holdfast.App) (s *server.Server, stop 
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		t.Fatalf("Run: %v", err)
-	}
+	end := livetest.Serve(t, s)
 	return s, func() {
-		cancel()
-		if err := <-ended; err != nil {
+		if err := end(); err != nil {
 			t.Errorf("Run: %v", err)
 		}
 	}

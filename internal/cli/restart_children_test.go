@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -60,10 +61,7 @@ func TestRestartJudgesButDoesNotNameChildrenOutsideTheCallersLimits(t *testing.T
 	if err != nil || token.code != 0 {
 		t.Fatal(err, token.stderr)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	livetest.Serve(t, s)
 	r := &repairRig{T: t, address: s.Addr()}
 	workflow := "--tls-ca " + site.TLSClientCA + " --token " + token.stdout + " workflow "
 	r.want(workflow+"start order 7 0 --wait", "", 0)

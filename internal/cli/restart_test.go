@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -55,10 +56,7 @@ func TestCommandsTellTheStoryOfARestartedRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	livetest.Serve(t, s)
 	as := func(name, line string) (string, int) {
 		got := runAt(t, s.Addr(), "", strings.Fields("--tls-ca "+site.TLSClientCA+" --token "+tokens[name]+" "+line)...)
 		return got.stdout + got.stderr, got.code

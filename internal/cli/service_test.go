@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"io"
 	"log/slog"
 	"net/http"
@@ -9,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg/frames"
@@ -91,18 +89,8 @@ func newServiceRig(t *testing.T, c server.Config) *serviceRig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	t.Cleanup(cancel)
-	done := make(chan error, 1)
-	go func() { done <- s.Run(ctx) }()
-	select {
-	case <-s.Ready():
-	case err := <-done:
-		t.Fatal(err)
-	}
-	r := &serviceRig{Server: s, t: t, stop: sync.OnceFunc(func() { cancel(); <-done })}
-	t.Cleanup(r.stop)
-	return r
+	stop := livetest.Serve(t, s)
+	return &serviceRig{Server: s, t: t, stop: func() { _ = stop() }}
 }
 
 // run runs a command that succeeds with a text, and shows neither frames nor the value of a header.

@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -103,14 +104,7 @@ func TestSecretsAreReadAsWindowsSavesThem(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ended := make(chan error, 1)
-		go func() { ended <- s.Run(t.Context()) }()
-		select {
-		case <-s.Ready():
-			t.Cleanup(func() { <-ended })
-		case err := <-ended:
-			t.Fatalf("%s: %v", name, err)
-		}
+		livetest.Serve(t, s)
 		for want, login := range map[string][]string{
 			"ada has the role": {"--token-file", token}, "w1 has the role": {"--client-cert", cert, "--client-key", key}, "several lines": {"--token-file", cert},
 		} {

@@ -112,16 +112,16 @@ func serveChat(t *testing.T, config server.Config) *chat {
 	if err = errors.Join(err, prototext.Unmarshal([]byte(chatFile), file)); err != nil {
 		t.Fatal(err)
 	}
+	stop := livetest.Serve(t, s)
 	ctx, cancel := context.WithCancel(t.Context())
 	function, listener, running := grpc.NewServer(), livetest.Listen(t), new(sync.WaitGroup)
-	c := &chat{connected: &connected{T: t}, stop: func() { cancel(); function.Stop(); running.Wait() }}
+	c := &chat{connected: &connected{T: t}, stop: func() {
+		cancel()
+		function.Stop()
+		_ = stop()
+		running.Wait()
+	}}
 	t.Cleanup(c.stop)
-	running.Go(func() { err = s.Run(ctx); cancel() })
-	select {
-	case <-s.Ready():
-	case <-ctx.Done():
-		t.Fatal(err)
-	}
 	wire.RegisterEntityDiscoveryServer(function, chatDiscovery{file: file})
 	wire.RegisterValueEntityServer(function, chatRooms{})
 	wire.RegisterEventSourcedServer(function, chatSeating{})

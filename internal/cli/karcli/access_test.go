@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -19,10 +20,7 @@ func TestCommandsLogInAsWorkers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	livetest.Serve(t, s)
 	flags := " -app a -tls-ca " + site.TLSClientCA
 	for line, want := range map[string]string{
 		"get" + flags: "needs a login",

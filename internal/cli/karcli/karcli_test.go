@@ -31,16 +31,12 @@ func serveWith(t *testing.T, c server.KARConfig) (address string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
+	stop := livetest.Serve(t, s)
 	t.Cleanup(func() {
-		cancel()
-		if err := <-ended; err != nil {
+		if err := stop(); err != nil {
 			t.Error(err)
 		}
 	})
-	<-s.Ready()
 	return s.Addr()
 }
 

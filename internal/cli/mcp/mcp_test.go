@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/examples/tour/shop"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -34,10 +35,7 @@ func connect(t *testing.T, allow ...string) (expect func(tool, arguments, want s
 		return word.Receive(ctx).Await(ctx)
 	}))
 	s, _ := server.New(server.Config{App: app, DataDir: t.TempDir(), Partitions: 1, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
-	ended := make(chan error)
-	go func() { ended <- s.Run(t.Context()) }()
-	t.Cleanup(func() { <-ended })
-	<-s.Ready()
+	livetest.Serve(t, s)
 	tools, _ := Config{Servers: s.Addr(), Client: http.DefaultClient, Allow: allow}.newServer()
 	near, far := sdk.NewInMemoryTransports()
 	_, _ = tools.Connect(t.Context(), far, nil)

@@ -3,7 +3,6 @@
 package nats
 
 import (
-	"context"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -23,15 +22,7 @@ func (x *trial) publishFrom(dir, value string) {
 	s, err := server.New(server.Config{WithoutApp: true, DataDir: dir, Partitions: 1, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
 		Brokers: []string{"main=nats://" + x.address}, Drivers: map[string]broker.Driver{"nats": Open}})
 	check(x.t, err)
-	ctx, stop := context.WithCancel(x.ctx)
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		x.t.Fatal(err)
-	}
+	stop := livetest.Serve(x.t, s)
 	do := func(method, path, body string) string {
 		w := httptest.NewRecorder()
 		r := httptest.NewRequest(method, "http://"+s.Addr()+"/v1/"+path, strings.NewReader(body))
@@ -47,8 +38,7 @@ func (x *trial) publishFrom(dir, value string) {
 	do(http.MethodPut, "sinks/out", `{"from":"topic/t","to":"main/s.a"}`)
 	do(http.MethodPost, "topics/t", `{"specversion":"1.0","source":"/s","type":"t","id":"`+value+`","data":`+value+"}")
 	livetest.Eventually(x.t, "the write", func() bool { return strings.Contains(do(http.MethodGet, "sinks/out", ""), `"lag":0`) })
-	stop()
-	check(x.t, <-ended)
+	check(x.t, stop())
 }
 
 // The copy gives its second event the number that the original has given to its own.

@@ -40,14 +40,7 @@ func (x *trial) serve(changes ...func(*server.Config)) func(request, want string
 	}
 	s, err := server.New(config)
 	check(x.t, err)
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(x.t.Context()) }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		x.t.Fatal(err)
-	}
-	x.t.Cleanup(func() { <-ended })
+	livetest.Serve(x.t, s)
 	return func(request, want string) (got string) {
 		x.t.Helper()
 		parts := append(strings.SplitN(request, " ", 3), "")

@@ -3,7 +3,6 @@
 package books
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -21,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/broker/brokertest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -85,22 +85,9 @@ func (s *site) start(app *holdfast.App) {
 	s.must(err)
 	made, err := server.New(s.config)
 	s.must(err)
-	life, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() {
-		defer close(ended)
-		ended <- made.Run(life)
-	}()
 	s.server = made
-	s.stop = func() {
-		cancel()
-		<-ended // after a crash it is an error
-	}
-	select {
-	case <-made.Ready():
-	case err := <-ended:
-		s.Fatal(err)
-	}
+	stop := livetest.Serve(s, made)
+	s.stop = func() { _ = stop() } // after a crash it is an error
 }
 
 func (s *site) deploy(app *holdfast.App) {

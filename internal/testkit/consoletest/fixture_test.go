@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/examples/tour/shop"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -91,15 +92,9 @@ func serve(t testing.TB, options ...server.Option) *site {
 		option(&config)
 	}
 	running := must(server.New(config))
-	ended := make(chan error, 1)
-	go func() { ended <- running.Run(t.Context()) }()
-	select {
-	case <-running.Ready():
-	case err := <-ended:
-		t.Fatal(err)
-	}
+	stop := livetest.Serve(t, running)
 	t.Cleanup(func() {
-		if err := <-ended; err != nil {
+		if err := stop(); err != nil {
 			t.Error(err)
 		}
 	})

@@ -126,18 +126,8 @@ func (r *rig) prepare(app *holdfast.App, options ...server.Option) *rig {
 }
 
 func (r *rig) run() *rig {
-	ctx, cancel := context.WithCancel(r.t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- r.Run(ctx) }()
-	select {
-	case <-r.Ready():
-	case err := <-ended:
-		r.t.Fatal(err)
-	}
-	r.stop = sync.OnceFunc(func() {
-		cancel()
-		is(r.t, <-ended, nil)
-	})
+	stop := livetest.Serve(r.t, r.Server)
+	r.stop = sync.OnceFunc(func() { is(r.t, stop(), nil) })
 	r.t.Cleanup(r.stop)
 	return r
 }

@@ -44,8 +44,7 @@ func (s *site) serveReviews(dir string, asked chan<- holdfast.PromiseRef[string]
 	var err error
 	s.server, err = server.New(server.Config{App: app, DataDir: dir, Partitions: 1, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff, Logger: s.logger()})
 	s.must(err)
-	s.stop = inBackground(s.server.Run)
-	<-s.server.Ready()
+	s.stop = livetest.Serve(s.T, s.server)
 	s.c = s.server.Client().With(s.Context())
 }
 

@@ -100,8 +100,7 @@ func (s *site) start() {
 	s.server, err = server.New(server.Config{App: s.app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
 		ShutdownTimeout: cmp.Or(s.patience, time.Second), Logger: s.logger()})
 	s.must(err)
-	s.stop = inBackground(s.server.Run)
-	<-s.server.Ready()
+	s.stop = livetest.Serve(s.T, s.server)
 	s.c = s.server.Client().With(context.Background())
 	time.Sleep(time.Second)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -79,23 +80,16 @@ func (s *site) start(app *holdfast.App) {
 	made, err := server.New(server.Config{App: app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
 		Console: server.ConsoleOff, Executors: 2, ShutdownTimeout: shutdownTimeout, Logger: logger})
 	s.must(err)
-	life, stop := context.WithCancel(context.Background())
 	requests, cut := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- made.Run(life) }()
+	running := livetest.Start(made)
 	s.server = made
 	s.client = made.Client().With(requests)
 	s.shutDown = func() error {
 		defer s.requests.Wait()
 		defer cut()
-		stop()
-		return <-ended
+		return running.Stop()
 	}
-	select {
-	case <-made.Ready():
-	case err := <-ended:
-		s.must(fmt.Errorf("start the server: %w", err))
-	}
+	s.must(running.AwaitReady())
 }
 
 // stop ends the server. Its error does not count: the store may have crashed, and requests that wait for a

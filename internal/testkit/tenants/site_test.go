@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -69,15 +70,9 @@ func serve(t *testing.T, verbose bool) *site {
 	}
 	query.SQL()(&config)
 	s.server = must(server.New(config))
-	ended := make(chan error, 1)
-	go func() { ended <- s.server.Run(t.Context()) }()
-	select {
-	case <-s.server.Ready():
-	case err := <-ended:
-		t.Fatal(err)
-	}
+	stop := livetest.Serve(t, s.server)
 	t.Cleanup(func() {
-		if err := <-ended; err != nil {
+		if err := stop(); err != nil {
 			t.Error(err)
 		}
 	})

@@ -67,8 +67,7 @@ func TestApplicationScalesToZeroAndBackOnKubernetes(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	inBackground(t, func(ctx context.Context) { _ = s.Run(ctx) })
-	<-s.Ready()
+	livetest.Serve(t, s)
 	checkStaleVersionIsRefused(t, client)
 	inBackground(t, func(ctx context.Context) {
 		scale.Run(ctx, scale.Config{Client: client, Server: s.Addr(), HTTP: http.DefaultClient, Log: logger, Metrics: scale.NewMetrics(prometheus.NewRegistry())})

@@ -252,12 +252,13 @@ func (r *rig) start() {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	r.stop = background(r.t, s.Run)
-	select {
-	case <-s.Ready():
-	case <-time.After(time.Minute):
-		r.t.Fatal("the server has not started")
+	stop := livetest.Serve(r.t, s)
+	r.stop = func() {
+		if err := stop(); err != nil {
+			r.t.Errorf("run: %v", err)
+		}
 	}
+	r.t.Cleanup(r.stop)
 	r.direct = s.Addr()
 	r.switchTo(r.direct)
 }

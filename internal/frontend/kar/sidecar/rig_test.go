@@ -69,19 +69,13 @@ func (r *rig) start(address string) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
+	running := livetest.Start(s) // the rig stops it, so that even a restarted server outlasts the sidecars
 	r.stop = func() {
-		cancel()
-		if err := <-ended; err != nil {
+		if err := running.Stop(); err != nil {
 			r.t.Errorf("the server ended: %v", err)
 		}
-		ended <- nil
 	}
-	select {
-	case <-s.Ready():
-	case err := <-ended:
+	if err := running.AwaitReady(); err != nil {
 		r.t.Fatal(err)
 	}
 	r.address = s.Addr()

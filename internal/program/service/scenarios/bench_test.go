@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -107,17 +108,13 @@ func BenchmarkLongText(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
+	stop := livetest.Serve(b, s)
 	defer func() {
-		stop()
-		if err := <-ended; err != nil {
+		if err := stop(); err != nil {
 			b.Error(err)
 		}
 	}()
-	<-s.Ready()
-	c := s.Client().With(ctx)
+	c := s.Client().With(b.Context())
 	for _, t := range texts {
 		b.Run("string/"+t.name, func(b *testing.B) {
 			b.ReportAllocs()

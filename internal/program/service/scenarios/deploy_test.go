@@ -3,7 +3,6 @@
 package scenarios
 
 import (
-	"context"
 	"encoding/json"
 	"log/slog"
 	"net/http"
@@ -16,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -53,18 +53,7 @@ func (d *deployment) deploy(app *holdfast.App) {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended, running := make(chan error, 1), d.server
-	go func() { ended <- running.Run(ctx) }()
-	select {
-	case <-running.Ready():
-	case err := <-ended:
-		d.t.Fatalf("the server has ended at its start: %v", err)
-	}
-	d.end = func() error {
-		cancel()
-		return <-ended
-	}
+	d.end = livetest.Serve(d.t, d.server)
 	d.pass(time.Millisecond)
 }
 

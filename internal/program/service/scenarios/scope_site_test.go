@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -88,14 +89,12 @@ func (s *scopeSite) serve(parts ...holdfast.Part) {
 	s.server, err = server.New(server.Config{App: app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
 		Executors: 2, ShutdownTimeout: 100 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)})
 	s.must(err)
+	stop := livetest.Serve(s.t, s.server)
 	life, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func(made *server.Server) { ended <- made.Run(life) }(s.server)
-	s.stop = sync.OnceFunc(func() {
+	s.stop = func() {
 		cancel()
-		<-ended // the store may have crashed, and deaf activities outlast the shutdown
-	})
-	<-s.server.Ready()
+		_ = stop() // the store may have crashed, and deaf activities outlast the shutdown
+	}
 	s.client = s.server.Client().With(life)
 }
 

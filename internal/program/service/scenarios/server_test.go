@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -85,21 +86,12 @@ func serveOnBoth(t *testing.T, app *holdfast.App, test func(t *testing.T, c *hol
 			if err != nil {
 				t.Fatal(err)
 			}
-			ctx, stop := context.WithCancel(context.Background())
-			ended := make(chan error, 1)
-			go func() { ended <- s.Run(ctx) }()
+			stop := livetest.Serve(t, s)
 			defer func() {
-				stop()
-				if err := <-ended; err != nil {
+				if err := stop(); err != nil {
 					t.Errorf("server: %v", err)
 				}
 			}()
-			select {
-			case <-s.Ready():
-			case err := <-ended:
-				ended <- err
-				t.Fatal(err)
-			}
 			client := s.Client()
 			if kind == "http" {
 				client = holdfast.Dial("http://" + s.Addr())

@@ -3,7 +3,6 @@
 package scenarios
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -51,17 +50,8 @@ func startRig(t *testing.T, app *holdfast.App, dir string, allowed []string) *ri
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		t.Error(err)
-		close(ended)
-	}
-	r.stop = sync.OnceFunc(func() { cancel(); <-ended })
-	t.Cleanup(r.stop)
+	stop := livetest.Serve(t, s)
+	r.stop = func() { _ = stop() }
 	r.url = "http://" + s.Addr() + "/v1/"
 	return r
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -99,19 +100,15 @@ func writeAll(t testing.TB, dir string, count, bytes, round int) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	select {
-	case err := <-ended:
+	running := livetest.Start(s)
+	defer running.Cancel()
+	if err := running.AwaitReady(); err != nil {
 		return err
-	case <-s.Ready():
 	}
 	var writing sync.WaitGroup
 	for first := range clients {
 		writing.Go(func() {
-			c := s.Client().With(ctx)
+			c := s.Client().With(t.Context())
 			for n := first; n < count && !t.Failed(); n += clients {
 				if got, err := write.Call(c, fmt.Sprint(n), bytes, holdfast.IdempotencyKey(fmt.Sprint(round))); got != round {
 					t.Errorf("note %d: got %d and %v, want %d", n, got, err, round)
@@ -120,8 +117,7 @@ func writeAll(t testing.TB, dir string, count, bytes, round int) error {
 		})
 	}
 	writing.Wait()
-	stop()
-	return <-ended
+	return running.Stop()
 }
 
 // filled returns a new directory after the first round of writeAll.

@@ -50,14 +50,7 @@ func (b *Broker) startNode(t *testing.T, c server.Config) *node {
 	c.Drivers = map[string]broker.Driver{b.Scheme: b.Driver}
 	s, err := server.New(c)
 	n.must(err)
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(t.Context()) }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { <-ended })
+	livetest.Serve(t, s)
 	return n
 }
 

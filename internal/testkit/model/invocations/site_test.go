@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -121,18 +122,9 @@ func (s *site) start() {
 		AllowedURLs: []string{serviceURL}, Console: server.ConsoleOff, Executors: 2, ShutdownTimeout: 200 * time.Millisecond,
 		Logger: slog.New(slog.DiscardHandler)})
 	s.must(err)
-	life, stop := context.WithCancel(context.Background())
-	made, ended := s.server, make(chan error, 1)
-	go func() { ended <- made.Run(life) }()
-	s.shutDown = func() {
-		stop()
-		<-ended // the store may have crashed
-	}
-	select {
-	case <-made.Ready():
-	case err := <-ended:
-		s.must(fmt.Errorf("start the server: %w", err))
-	}
+	running := livetest.Start(s.server)
+	s.shutDown = func() { _ = running.Stop() } // the store may have crashed
+	s.must(running.AwaitReady())
 }
 
 // request sends a request such as "GET /v1/queues", and decodes the answer unless into is nil.

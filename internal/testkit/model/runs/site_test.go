@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -63,20 +64,12 @@ func (s *site) start(app func(process context.Context) *holdfast.App) {
 		MemoryBytesMax: server.MemoryOff, Console: server.ConsoleOff, Executors: 8, Logger: logger,
 		ShutdownTimeout: 3 * time.Second}) // so that a stop interrupts some steps, and waits for others
 	s.must(err)
-	life, stop := context.WithCancel(s.t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- made.Run(life) }()
+	running := livetest.Start(made)
+	s.t.Cleanup(running.Cancel)
 	s.server = made
 	s.client = made.Client().With(process)
-	s.shutDown = func() {
-		stop()
-		<-ended // a crashed store and unfinished work are both errors here
-	}
-	select {
-	case <-made.Ready():
-	case err := <-ended:
-		s.t.Fatalf("start the server: %v, in the case\n%v", err, s.root)
-	}
+	s.shutDown = func() { _ = running.Stop() } // a crashed store and unfinished work are both errors here
+	s.must(running.AwaitReady())
 	pass(100 * time.Millisecond)
 }
 

@@ -129,14 +129,7 @@ func newRigWith(t *testing.T, services server.Services, changes ...func(*server.
 	if r.server, err = server.New(config); err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- r.server.Run(t.Context()) }()
-	select {
-	case <-r.server.Ready():
-		t.Cleanup(func() { <-ended })
-	case err := <-ended:
-		t.Fatal(err)
-	}
+	livetest.Serve(t, r.server)
 	r.deployment = r.want(r.registration("", ""), `^201 .*"id":"(dp_\w+)"`)
 	return r
 }

@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -207,18 +206,9 @@ func (s *site) start() {
 	if s.server, err = server.New(s.config); err != nil {
 		s.t.Fatal(err)
 	}
-	life, stop := context.WithCancel(context.Background())
-	ended, made := make(chan error, 1), s.server
-	go func() { ended <- made.Run(life) }()
-	s.handler, s.stop = made.Handler(), sync.OnceFunc(func() {
-		stop()
-		<-ended // it has an error after a crash
-	})
-	select {
-	case <-made.Ready():
-	case err := <-ended:
-		s.t.Fatal(err)
-	}
+	s.handler = s.server.Handler()
+	stop := livetest.Serve(s.t, s.server)
+	s.stop = func() { _ = stop() } // it has an error after a crash
 }
 
 // crash loses all records that are not durable, and starts another server.
