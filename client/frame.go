@@ -104,6 +104,7 @@ func (c *httpConn) attemptFrame(ctx context.Context, o *outgoing, used uint32, t
 		}
 	}
 	if err != nil {
+		o.last.noteBreak(err)
 		return Reply{}, connectionError(err), true
 	}
 	reply, failure := o.decode(&answer)

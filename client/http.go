@@ -33,7 +33,7 @@ const (
 type HTTPOption func(*httpConn)
 
 // RetryFor limits retries without success if the context has no deadline. The default
-// is a minute.
+// is a minute. The time starts again when a server stops that has kept the request for over ten seconds.
 func RetryFor(d time.Duration) HTTPOption { return func(c *httpConn) { c.retry.Limit = d } }
 
 // WithHTTPClient sends requests through h, each over HTTP.
@@ -219,6 +219,7 @@ func (c *httpConn) attemptHTTP(ctx context.Context, o *outgoing, base string, us
 		return Reply{}, failure
 	}
 	if err != nil {
+		o.last.noteBreak(err)
 		c.servers.useNext(used)
 		return Reply{}, connectionError(err)
 	}

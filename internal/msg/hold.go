@@ -1,8 +1,11 @@
 package msg
 
+// CodeServerLeft is a further code of CodeUnavailable: the server that had the request is stopping, or is gone.
+const CodeServerLeft = "server_left"
+
 // ErrHeld ends a request that needs a run, at a server that holds its runs until it stops. The callers in that
 // process compare it by identity and do not retry. All others get a copy, and retry.
-var ErrHeld = Errorf(CodeUnavailable, "the server is draining: its runs continue after its next start, or on another node")
+var ErrHeld = Errorf(CodeUnavailable, "the server is draining: its runs continue after its next start, or on another node").With(CodeServerLeft)
 
 // IsHoldable reports whether a stop, a drain or a move holds the runs of the kind.
 func (k *Kind) IsHoldable() bool { return k.Form == FormWorkflow && !k.Foreign && !k.Hidden() }

@@ -243,7 +243,7 @@ func resultOf(failed *msg.Error, deadline msg.Time) retry.Result {
 		}
 		return result
 	}
-	return retry.Result{Retryable: failed.Retryable(), Unknown: failed.Unknown()}
+	return retry.Result{Retryable: failed.Retryable(), Unknown: failed.Unknown(), Left: failed.Has(msg.CodeServerLeft)}
 }
 
 // failure returns the error of a request. The error in the reply to some operations may be

@@ -5,7 +5,7 @@
 //  1. A request is repeated only after an error that may pass.
 //  2. Repeat reports a known result only if no attempt may still be in progress.
 //  3. Every repetition ends: with the context or, if that has no deadline, after
-//     [Policy.Limit].
+//     failures for [Policy.Limit] in a row.
 //
 // The package does not know what a request is. It needs a caller that makes a repeat
 // safe, with an idempotency key or a session.
@@ -25,6 +25,10 @@ const (
 
 	// limitDefault is far longer than the restart of a server.
 	limitDefault = time.Minute
+
+	// servedAfter is the time for which a server must have kept a request to count as working, as with a call behind a
+	// lock. One that ends again and again soon after its start does not.
+	servedAfter = 10 * time.Second
 )
 
 // Policy configures Repeat.
@@ -57,6 +61,7 @@ type Result struct {
 	Retryable bool // the same request may succeed later
 	Unknown   bool // the attempt may have been processed, or be in progress
 	Refused   bool // the attempt was not processed, and no later one will be
+	Left      bool // the server had the request, and has gone away; after servedAfter, that begins a new row of failures
 
 	Pause    time.Duration // the least time until the next attempt
 	Deadline time.Time     // ends the pause, and with it the repetition; zero means none
@@ -67,7 +72,7 @@ type Result struct {
 // is, regardless of earlier attempts. The policy must have its defaults.
 func (p *Policy) Repeat(ctx context.Context, attempt func() Result) (known bool) {
 	known = true
-	var firstFailure time.Time
+	var firstFailure, repeated time.Time
 	for pause := PauseFirst; ; pause = min(2*pause, pauseMax) {
 		result := attempt()
 		if result.Refused {
@@ -80,8 +85,9 @@ func (p *Policy) Repeat(ctx context.Context, attempt func() Result) (known bool)
 		if !result.Retryable || ctx.Err() != nil {
 			return known
 		}
-		if firstFailure.IsZero() {
+		if firstFailure.IsZero() || result.Left && p.Now().Sub(repeated) > servedAfter {
 			firstFailure = p.Now()
+			pause = PauseFirst
 		}
 		left := p.Limit - p.Now().Sub(firstFailure)
 		if _, limited := ctx.Deadline(); !limited && left < result.Pause {
@@ -93,6 +99,7 @@ func (p *Policy) Repeat(ctx context.Context, attempt func() Result) (known bool)
 		if !p.sleepBefore(ctx, result.Pause+pause/2+p.Jitter(pause/2), result.Deadline) {
 			return known
 		}
+		repeated = p.Now()
 	}
 }
 

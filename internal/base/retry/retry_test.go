@@ -53,3 +53,28 @@ func TestRepeatEndsWithTheLimitOrTheDeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestLongWaitAtAServerOutlastsManyDeployments(t *testing.T) {
+	for name, c := range map[string]struct {
+		left     bool
+		each     time.Duration
+		attempts int
+	}{
+		"a call behind a lock":         {true, time.Hour, 20},
+		"a server that keeps crashing": {true, 9 * time.Second, 8},
+		"a handler that hangs":         {false, time.Hour, 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			policy := Policy{}.WithDefaults()
+			attempts := 0
+			policy.Repeat(t.Context(), func() Result {
+				Sleep(t.Context(), c.each)
+				attempts++
+				return Result{Retryable: attempts < 20, Left: c.left}
+			})
+			if attempts != c.attempts {
+				t.Errorf("%s: got %d attempts, want %d", name, attempts, c.attempts)
+			}
+		})
+	}
+}

@@ -143,7 +143,7 @@ func (i *Ingress) Stop() { i.state.Store(stopping) }
 // this process sends no more replies. The caller calls it once.
 func (i *Ingress) Fail(cause error) {
 	i.Stop()
-	i.failure = msg.Errorf(msg.CodeUnavailable, "%v; the request may have been processed", cause)
+	i.failure = msg.Errorf(msg.CodeUnavailable, "%v; the request may have been processed", cause).With(msg.CodeServerLeft)
 	close(i.broken)
 	for n := range i.lobbies {
 		i.lobbies[n].close()

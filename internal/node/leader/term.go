@@ -50,7 +50,7 @@ func (t *Term) confirm(reply msg.Reply) msg.Reply {
 }
 
 func interrupted(cause error) msg.Reply {
-	return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%v; the request may have been processed", cause)}
+	return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%v; the request may have been processed", cause).With(msg.CodeServerLeft)}
 }
 
 // Ready implements pool.Door.
