@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node"
@@ -132,7 +133,17 @@ func (*replicaBackend) explain(err error) error {
 	return explain("", err)
 }
 
-func (*replicaBackend) handOver(context.Context) {}
+// fetchWait lets followers, which look five times a second, fetch the files that their leader has just published.
+const fetchWait = 400 * time.Millisecond
+
+// handOver publishes the state of a leader while it still serves, so that its successor has little to replay.
+func (b *replicaBackend) handOver(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, b.server.config.ShutdownTimeout/10)
+	defer cancel()
+	if b.node.Load().Work().PublishLast(ctx) {
+		retry.Sleep(ctx, fetchWait)
+	}
+}
 
 // keepLeading serves one term after the other, until ctx ends or something fails.
 func (n *replicaNode) keepLeading(ctx context.Context) error {

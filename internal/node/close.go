@@ -21,7 +21,9 @@ func (g *group) close(ctx, work context.Context) error {
 	g.workers.Close()
 	g.executors.FinishTurns(work)
 	unfinished = errors.Join(unfinished, g.executors.Close(ctx))
-	if err := g.flush(ctx); unfinished == nil {
+	if g.publishedLast.Load() {
+		g.askPartitions(ctx)
+	} else if err := g.flush(ctx); unfinished == nil {
 		unfinished = err
 	}
 	g.stop()
@@ -171,6 +173,8 @@ func (g *group) flush(ctx context.Context) error {
 		select {
 		case <-g.flushed:
 		case <-g.broken:
+			return nil
+		case <-g.stopped: // a leader was deposed meanwhile
 			return nil
 		case <-ctx.Done():
 			return fmt.Errorf("stop without the last checkpoints, the next start takes longer: %w", ctx.Err())

@@ -151,6 +151,8 @@ type group struct {
 	ask          func(context.Context, *msg.Request) msg.Reply // reaches all log groups; nil: there is no other
 	observers    []Observer                                    // of a ClusterNode
 
+	publishedLast atomic.Bool // see Work.PublishLast
+
 	// These are set in a cluster.
 	busy   *driver.Busy // time in steps and handlers since the last report
 	moved  msg.Time

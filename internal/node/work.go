@@ -40,6 +40,17 @@ func (w Work) Unmark() {
 	}
 }
 
+// PublishLast publishes the rows while the node still serves, in place of Close. It reports whether it has.
+func (w Work) PublishLast(ctx context.Context) (published bool) {
+	for _, g := range w.groups {
+		if g.store != nil {
+			g.publishedLast.Store(true)
+			published = g.flush(ctx) == nil
+		}
+	}
+	return published
+}
+
 // Settle waits until no held run has a turn, and the outcomes so far are durable, or until ctx ends. The hold of
 // the process must have begun.
 func (w Work) Settle(ctx context.Context) {

@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"errors"
+	"io/fs"
 	"log/slog"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -130,7 +132,7 @@ func (p *Publisher) publish() {
 	err := p.Store.Publish(p.checkpoints)
 	if err == nil || invariant.Mutated(invariant.TrimUnpublished) {
 		p.trim()
-	} else {
+	} else if !errors.Is(err, fs.ErrClosed) { // after a hand-over, the next owner reads the log instead
 		p.Logger.Error("the state was not published: it is repeated when the log has grown", "error", err)
 	}
 	if p.Published != nil {
