@@ -12,6 +12,9 @@ import (
 // Scope is the part of a pool that one log group uses. All scopes share the limits of their
 // pool. It is safe for concurrent use.
 type Scope struct {
+	// Unrepeatable keeps a stop from ending attempts at a heartbeat, although their tasks lack msg.Once. Set it before Submit.
+	Unrepeatable bool
+
 	pool            *Pool
 	done, heartbeat func(msg.Partition, *msg.TaskOutcome)
 	empty           chan struct{} // closed when the scope is closed and has no attempts

@@ -63,7 +63,8 @@ func (a *attempt) stopWait() time.Duration {
 // because a function that returns early may report a part of its work as the result. The caller holds the attempt's lock.
 func (a *attempt) endIfLong() {
 	wait := a.stopWait()
-	if wait == 0 || a.run.Task.Once != 0 || !a.ctx.resumption.IsLong(a.pool.config.Now().Sub(a.called), wait) {
+	unrepeatable := a.run.Task.Once != 0 || a.scope.Unrepeatable
+	if wait == 0 || unrepeatable || !a.ctx.resumption.IsLong(a.pool.config.Now().Sub(a.called), wait) {
 		return
 	}
 	a.silenceLocked(outcomes)

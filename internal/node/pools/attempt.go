@@ -256,6 +256,7 @@ func (a *attempt) task() *Task {
 	if t.Task.Detail, t.Task.Deadline = a.detail, 0; a.deadline != 0 {
 		t.Within = max(time.Duration(a.deadline-a.group.table.now), 1)
 	}
+	t.Repeatable = t.Task.Once == 0
 	t.Task.Once = 0 // the owner has the consent
 	if t.Task.Nonce != 0 {
 		t.RealRun, t.Task.Run = t.Task.Run, msg.Index(t.Task.Nonce)

@@ -46,6 +46,8 @@ type Task struct {
 	Suspect   bool          // earlier attempts may have ended their workers
 	Rank      Rank          // if its activity has a Concurrency
 	RealRun   msg.Index     // if not 0, Task.Run is the task's nonce, so that an older worker computes the right id
+
+	Repeatable bool // it does not run at most once; an older owner does not tell
 }
 
 // Fields implements codec.Noun. The numbers are on the wire between versions, as those of the next nouns.
@@ -68,6 +70,7 @@ func (t *Task) Fields(v *codec.Visitor) {
 	v.Bool(16, &t.Suspect)
 	v.Sub(17, &t.Rank)
 	codec.Number(v, 18, 64, &t.RealRun)
+	v.Bool(19, &t.Repeatable)
 }
 
 // Progress has news of an attempt. Repeats are harmless.

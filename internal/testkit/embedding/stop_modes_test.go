@@ -94,3 +94,26 @@ func TestStoppingWorkerHandsALongAttemptOnAtItsHeartbeat(t *testing.T) {
 		}
 	}
 }
+
+func TestStoppingWorkerLetsALongPaymentFinish(t *testing.T) {
+	fulltest.Drill(t)
+	t.Parallel()
+	const timeout = 5 * time.Second
+	var log livetest.Buffer
+	working, stop := context.WithCancel(t.Context())
+	defer stop()
+	app := appOf(callsWork, work.Handle(func(ctx context.Context, in string) (string, error) {
+		holdfast.HeartbeatDetail[int](ctx)
+		retry.Sleep(ctx, timeout+time.Millisecond) // an attempt is long once it is older than the timeout
+		stop()
+		for ctx.Err() == nil && !strings.Contains(log.String(), "draining") {
+			retry.Sleep(ctx, time.Millisecond)
+		}
+		return in, holdfast.Heartbeat(ctx, 1)
+	}, holdfast.Pool("p"), holdfast.AtMostOnce()))
+	r := newRig(t).start(app, onLoopback)
+	must(job.Submit(r.c, "a", "paid"))
+	config := server.WorkConfig{App: app, Pool: "p", Server: r.Addr(), ShutdownTimeout: timeout, Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	is(t, server.Work(working, config), nil)
+	equal(t, codeOf(job.Result(r.c, "a")), "paid")
+}

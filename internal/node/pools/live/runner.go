@@ -119,7 +119,9 @@ func (r *Runner) step(do func()) {
 		if j := e.start; j != nil {
 			done := func(_ msg.Partition, o *msg.TaskOutcome) { r.note(func() { r.done(j, o) }) }
 			heartbeat := func(_ msg.Partition, o *msg.TaskOutcome) { r.note(func() { r.heartbeat(j, o) }) }
-			r.local.NewScope(done, heartbeat).Submit([]*msg.TaskRun{e.run})
+			scope := r.local.NewScope(done, heartbeat)
+			scope.Unrepeatable = !j.Repeatable
+			scope.Submit([]*msg.TaskRun{e.run})
 		} else if e.refusal != nil {
 			r.local.RefuseCalls(e.run.Party(), e.refusal)
 		} else {
@@ -277,10 +279,8 @@ func (r *Runner) work(ctx context.Context) error {
 }
 
 // stopWait is activity.Config.StopWait.
-func (r *Runner) stopWait(run *msg.TaskRun) time.Duration {
-	// A worker is not told which tasks run at most once. Each of those has one attempt, and never a detail.
-	mayRunOnce := run.Task.Retry.Attempts == 1 && len(run.Task.Detail.Body) == 0
-	if !r.draining.Load() || mayRunOnce {
+func (r *Runner) stopWait(*msg.TaskRun) time.Duration {
+	if !r.draining.Load() {
 		return 0
 	}
 	return r.config.DrainMax
