@@ -30,10 +30,10 @@ func (g *gate) doInProcess(ctx context.Context, r *msg.Request, reply *msg.Reply
 }
 
 // awaitForAttempt is doWaiting for an attempt of this server, for which a stop waits in turn. The hold ends a watch
-// at once. The wait for a submitted update gets quietMax, because only a few are behind the lock of a held run.
+// at once. The wait for a submitted update or an event gets quietMax, because only a few are behind the lock of a held run.
 func (g *gate) awaitForAttempt(ctx context.Context, r *msg.Request) msg.Reply {
 	waiting := g.ownWaits
-	if r.Operation.HasAnswer() {
+	if r.Operation.HasAnswer() || r.Operation == msg.OperationRaise {
 		var cancel context.CancelFunc
 		waiting, cancel = context.WithCancel(g.waiting)
 		defer cancel()

@@ -233,9 +233,9 @@ func (g *gate) open(d httpapi.Door) {
 // quietMax is how long a stop waits for requests of which none is answered. They may wait for a run that is held.
 const quietMax = 2 * time.Second
 
-// close stops admission and waits until all requests have ended, none has ended for quietMax, or ctx ends. It returns
-// the number of requests that are still in progress.
-func (g *gate) close(ctx context.Context) (inside int64) {
+// close stops admission and waits until all requests have ended, or ctx ends. If none has ended for quietMax, it waits
+// on only while isAnswering holds. It returns the number of requests that are still in progress.
+func (g *gate) close(ctx context.Context, isAnswering func(context.Context) bool) (inside int64) {
 	g.phase.Store(int32(phaseClosing))
 	g.cancelWaiting()
 	quiet := time.NewTimer(quietMax)
@@ -244,7 +244,10 @@ func (g *gate) close(ctx context.Context) (inside int64) {
 		select {
 		case <-g.left:
 		case <-quiet.C:
-			return inside
+			if !isAnswering(ctx) {
+				return g.inside.Load()
+			}
+			quiet.Reset(quietMax / 10)
 		case <-ctx.Done():
 			return inside
 		}

@@ -44,7 +44,7 @@ func (s *Server) shutdown(n running, data *storage, failed bool) error {
 	for _, f := range s.config.Frontends {
 		f.Close()
 	}
-	if inside := s.gate.close(requests); inside > 0 {
+	if inside := s.gate.close(requests, n.Work().IsAnswering); inside > 0 {
 		logger.Info("closing with open requests", "requests", inside)
 	}
 	s.metrics.node.unwatch()

@@ -40,7 +40,8 @@ func stepHold(p *Partition, c *msg.Command) {
 	}
 }
 
-// stepSettle holds all runs, and tells the waiter whether one still has a turn.
+// stepSettle holds all runs, and tells the waiter whether one still has a turn, and whether a handler works towards the
+// answer to a call.
 func stepSettle(p *Partition, c *msg.Command) {
 	p.standstill.moving = true
 	var reply msg.Reply
@@ -49,8 +50,21 @@ func stepSettle(p *Partition, c *msg.Command) {
 		if w := r.target.workflow(); r.group != nil && p.standstill.holds(r.target) && w != nil && !w.Queued {
 			reply.Found = true
 		}
+		if r.input != nil && (r.input.external || r.target.live.hasQueuedCall()) {
+			reply.Status = msg.StatusPending
+		}
 	}
 	p.out.reply(c.Waiter, p.index, reply)
+}
+
+// hasQueuedCall reports whether a request from outside waits in the queue.
+func (l *live) hasQueuedCall() bool {
+	for n := range l.queue.Len() {
+		if (*l.queue.At(n)).external {
+			return true
+		}
+	}
+	return false
 }
 
 // refuseLockedOut refuses the calls at an entity whose inputs all wait, if a held run has its lock.

@@ -881,7 +881,7 @@ const (
 	CommandResend                       // Partition: messages to it may be lost
 	CommandShortage                     // Short; it is repeated during a shortage
 	CommandHold                         // Drain: the process has begun to hold its runs, so refuse the calls that wait for them
-	CommandSettle                       // Waiter: hold the runs, and reply when all records are durable; Found means that one still has a turn
+	CommandSettle                       // Waiter: hold the runs, and reply once all is durable: Found if one has a turn, StatusPending if a call advances
 	CommandCount                        // number of kinds
 )
 

@@ -17,7 +17,7 @@ func (g *group) close(ctx, work context.Context) error {
 	g.check.close()
 	g.builds.close()
 	unfinished := g.activities.Close(work)
-	g.waitForRest(ctx) // the result of an activity becomes durable when its workflow receives it
+	g.waitForRest(ctx, work) // the result of an activity becomes durable when its workflow receives it
 	g.workers.Close()
 	g.executors.FinishTurns(work)
 	unfinished = errors.Join(unfinished, g.executors.Close(ctx))
@@ -126,9 +126,14 @@ func WorkContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithDeadline(ctx, deadline.Add(-min(time.Until(deadline)/endPart, endMax)))
 }
 
-// waitForRest waits up to restMax until all messages and due timers are processed.
-func (g *group) waitForRest(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, restMax)
+// waitForRest waits up to restMax until all messages and due timers are processed. After the end of work, it
+// leaves nearly all time for saving.
+func (g *group) waitForRest(ctx, work context.Context) {
+	most := restMax
+	if work.Err() != nil {
+		most = leaveHandlers
+	}
+	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	waitUntil(ctx, func() bool { return g.hasFailed() || g.idle(ctx, g.now()) })
 }

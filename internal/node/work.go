@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -62,9 +63,14 @@ func (w Work) Settle(ctx context.Context) {
 	all.Wait()
 }
 
+// IsAnswering reports whether a handler runs for a call, or for an input before one. It holds the runs, as Settle does.
+func (w Work) IsAnswering(ctx context.Context) bool {
+	return slices.ContainsFunc(w.groups, func(g *group) bool { return g.askPartitions(ctx).isAnswering })
+}
+
 // settle holds the runs of the group for good, and is then like Work.Settle.
 func (g *group) settle(ctx context.Context) {
-	waitUntil(ctx, func() bool { return !g.askPartitions(ctx) })
+	waitUntil(ctx, func() bool { return !g.askPartitions(ctx).hasTurn })
 	if g.workers != nil {
 		// The last turns may have asked for attempts that run at most once, which reach their workers after one more
 		// record. The next owner would wait a lease for each one that it cannot find.
@@ -72,14 +78,22 @@ func (g *group) settle(ctx context.Context) {
 	}
 }
 
+// remainder describes the handlers that still run.
+type remainder struct {
+	hasTurn     bool // of a held run
+	isAnswering bool // for a call, or for an input before one
+}
+
 // settling gets the replies to msg.CommandSettle. It has room for all.
-type settling chan bool
+type settling chan remainder
 
 // Answer implements msg.Waiter.
-func (s settling) Answer(reply msg.Reply) { s <- reply.Found }
+func (s settling) Answer(reply msg.Reply) {
+	s <- remainder{hasTurn: reply.Found, isAnswering: reply.Status == msg.StatusPending}
+}
 
-// askPartitions waits until the records of all earlier commands are durable, and reports whether a held run had a turn then.
-func (g *group) askPartitions(ctx context.Context) (hasTurn bool) {
+// askPartitions waits until the records of all earlier commands are durable, and returns the work that was left then.
+func (g *group) askPartitions(ctx context.Context) (all remainder) {
 	owned := g.config.Host.Identity().Owned()
 	replies := make(settling, len(owned))
 	for _, p := range owned {
@@ -87,17 +101,18 @@ func (g *group) askPartitions(ctx context.Context) (hasTurn bool) {
 	}
 	for range owned {
 		select {
-		case found := <-replies:
-			hasTurn = hasTurn || found
+		case one := <-replies:
+			all.hasTurn = all.hasTurn || one.hasTurn
+			all.isAnswering = all.isAnswering || one.isAnswering
 		case <-g.broken:
-			return false
+			return remainder{}
 		case <-g.stopped:
-			return false
+			return remainder{}
 		case <-ctx.Done():
-			return false
+			return remainder{}
 		}
 	}
-	return hasTurn
+	return all
 }
 
 // announceHold tells the partitions that the process holds their runs.

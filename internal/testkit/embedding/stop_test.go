@@ -182,6 +182,29 @@ func TestStopEndsTheWaitsOfItsAttemptsAndUsesNoRetry(t *testing.T) {
 	}
 }
 
+func TestAttemptRaisesAndAwaitsDuringTheHold(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		var calls atomic.Int32
+		filled := holdfast.NewEvent("filled", func(key string) []holdfast.Ref { return []holdfast.Ref{boxes.Ref(key)} })
+		app := appOf(appends, callsWork, holdfast.On(boxes, filled, func(ctx *holdfast.EventContext[string], _ string) error {
+			ctx.State += "raised;"
+			return errorOf(sleeps(ctx.Context(), "100ms"))
+		}), work.Handle(func(ctx context.Context, in string) (string, error) {
+			calls.Add(1)
+			time.Sleep(5 * time.Second)
+			c := holdfast.ClientFrom(ctx)
+			if err := filled.Raise(c, in); err != nil {
+				return "", err
+			}
+			return must(touch.Submit(c, in, "submitted;")).Await(c)
+		}))
+		r.start(app).submitEach("a")
+		equal(t, r.beginStop()(), 5)
+		equal(t, codeOf(job.Result(r.start(app).c, "a")), "raised;submitted;")
+		equal(t, calls.Load(), 1)
+	})
+}
+
 func TestRefusedWaitOverHTTPRepeatsNoFailedAttempt(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) {
 		var calls atomic.Int32
@@ -287,14 +310,21 @@ func TestDrainCancelsNoLongAttempt(t *testing.T) {
 }
 
 func TestSlowHandlerAnswersDuringAStop(t *testing.T) {
-	inBubble(t, func(t *testing.T, r *rig) {
-		r.start(appOf(touch.Handle(func(ctx *holdfast.UpdateContext[string], in string) (string, error) { return sleeps(ctx.Context(), in) })))
-		answer := make(chan string, 1)
-		go func() { answer <- codeOf(touch.Call(r.c, "a", "8s")) }()
-		synctest.Wait()
-		equal(t, r.beginStop()(), 8)
-		equal(t, <-answer, "8s")
-	})
+	for backlog := range 3 {
+		inBubble(t, func(t *testing.T, r *rig) {
+			r.start(appOf(touch.Handle(func(ctx *holdfast.UpdateContext[string], in string) (string, error) {
+				return sleeps(ctx.Context(), in)
+			})))
+			for range backlog {
+				must(touch.Submit(r.c, "a", "5s"))
+			}
+			answer := make(chan string, 1)
+			go func() { answer <- codeOf(touch.Call(r.c, "a", "8s")) }()
+			synctest.Wait()
+			equal(t, r.beginStop()(), 8+5*backlog)
+			equal(t, <-answer, "8s")
+		})
+	}
 }
 
 func TestQueryThatNeedsATurnOfAHeldRunIsUnavailable(t *testing.T) {

@@ -33,7 +33,7 @@ func (p *process) calls() []*call {
 func (p *process) keepRefusingWaits() {
 	for _, c := range p.calls() {
 		r := c.request
-		mayEndSoon := r.Operation.HasAnswer() && p.world.clock-c.sent < stopQuietMax
+		mayEndSoon := (r.Operation.HasAnswer() || r.Operation == msg.OperationRaise) && p.world.clock-c.sent < stopQuietMax
 		if r.Wait && (p.holds(r.Target.Kind) || c.ownAttempt() != nil && !mayEndSoon) {
 			c.giveUp(msg.ErrHeld)
 		}
