@@ -104,7 +104,7 @@ func (c *httpConn) attemptFrame(ctx context.Context, o *outgoing, used uint32, t
 		}
 	}
 	if err != nil {
-		o.last.noteBreak(err)
+		o.last.broken = true
 		return Reply{}, connectionError(err), true
 	}
 	reply, failure := o.decode(&answer)

@@ -219,7 +219,7 @@ func (c *httpConn) attemptHTTP(ctx context.Context, o *outgoing, base string, us
 		return Reply{}, failure
 	}
 	if err != nil {
-		o.last.noteBreak(err)
+		o.last.broken = errors.Is(err, errUnready)
 		c.servers.useNext(used)
 		return Reply{}, connectionError(err)
 	}

@@ -2,9 +2,7 @@ package client
 
 import (
 	"encoding/json"
-	"errors"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -19,18 +17,15 @@ import (
 type attempted struct {
 	byProxy   bool          // the error is not a server's
 	abandoned bool          // the attempt has left a request without an answer
-	broken    bool          // the connection has ended, and not for lack of an answer
+	broken    bool          // a server, and not only a proxy, had the connection that has ended
 	pause     time.Duration // that the proxy has asked for
 	deadline  time.Time     // of the request
 }
 
-// noteBreak notes the error of a connection.
-func (a *attempted) noteBreak(err error) { a.broken = !os.IsTimeout(err) && !errors.Is(err, errSilent) }
-
 // result returns the consequences of the attempt's error.
 func (a attempted) result(failure *Error) retry.Result {
 	result := retry.Result{Retryable: failure.Retryable, Unknown: failure.Unknown, Pause: a.pause}
-	result.Left = a.broken && failure.Unknown || slices.Contains(failure.Also, msg.CodeServerLeft)
+	result.Left = a.broken || slices.Contains(failure.Also, msg.CodeServerLeft)
 	if slices.Contains(failure.Also, msg.CodeOverloaded) {
 		result.Pause, result.Deadline = msg.OverloadPause, a.deadline
 	}
