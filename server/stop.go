@@ -18,6 +18,9 @@ import (
 //  2. All phases share one deadline, and reserve the time for saving once.
 //  3. A stop uses no retry, and stores the last heartbeat.
 
+// leaderCloseMax bounds the wait of a replica for its last requests, during which a leader holds the runs of all.
+const leaderCloseMax = 3 * node.Patience
+
 // shutdown stops everything but the HTTP interface.
 func (s *Server) shutdown(n running, data *storage, failed bool) error {
 	logger := s.config.Logger
@@ -43,6 +46,10 @@ func (s *Server) shutdown(n running, data *storage, failed bool) error {
 
 	for _, f := range s.config.Frontends {
 		f.Close()
+	}
+	if s.hasSuccessor() {
+		requests, endRequests = context.WithTimeout(requests, leaderCloseMax)
+		defer endRequests()
 	}
 	if inside := s.gate.close(requests, n.Work().IsAnswering); inside > 0 {
 		logger.Info("closing with open requests", "requests", inside)

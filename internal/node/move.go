@@ -398,7 +398,8 @@ func (n *ClusterNode) HandOver(ctx context.Context) error {
 	n.mu.Unlock()
 	n.hurryBeat()
 	if deadline, ok := ctx.Deadline(); ok {
-		defer time.AfterFunc(time.Until(deadline)*2/3, n.holdAllAttempts).Stop()
+		owned := len(n.local())
+		defer time.AfterFunc(time.Until(deadline)*2/3, func() { n.holdAllAttempts(owned) }).Stop()
 	}
 	waitUntil(ctx, func() bool {
 		n.mu.Lock()
@@ -409,9 +410,13 @@ func (n *ClusterNode) HandOver(ctx context.Context) error {
 }
 
 // holdAllAttempts lets the remaining log groups wait for their attempts together, when the time is too short for one
-// after the other.
-func (n *ClusterNode) holdAllAttempts() {
-	for _, g := range n.local() {
+// after the other. If none of those that the node owned has moved, they will probably stay, and need all phases of its stop.
+func (n *ClusterNode) holdAllAttempts(owned int) {
+	rest := n.local()
+	if len(rest) >= owned {
+		return
+	}
+	for _, g := range rest {
 		g.holdAttempts()
 	}
 }

@@ -36,7 +36,7 @@ func (a *attempt) heartbeat(detail msg.Payload) {
 	now := time.Now()
 	a.sign.Store(int64(now.Sub(a.began)))
 	defer a.endIfLong()
-	if a.silenced != nothing || a.ctx.resumption.IsRefused() { // the detail may lie beyond work that a stop has made fail
+	if a.silenced == outcomes || a.ctx.resumption.IsRefused() { // the detail may lie beyond work that a stop has made fail
 		return
 	}
 	if a.beats == nil {

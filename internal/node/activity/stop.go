@@ -64,7 +64,11 @@ func (a *attempt) stopWait() time.Duration {
 func (a *attempt) endIfLong() {
 	wait := a.stopWait()
 	unrepeatable := a.run.Task.Once != 0 || a.scope.Unrepeatable
-	if wait == 0 || unrepeatable || !a.ctx.resumption.IsLong(a.pool.config.Now().Sub(a.called), wait) {
+	if wait == 0 || unrepeatable {
+		return
+	}
+	// All work of a refused attempt is repeated from here on, so it might as well end.
+	if r := &a.ctx.resumption; !r.IsRefused() && !r.IsLong(a.pool.config.Now().Sub(a.called), wait) {
 		return
 	}
 	a.silenceLocked(outcomes)

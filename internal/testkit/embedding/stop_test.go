@@ -299,6 +299,21 @@ func TestHeartbeatAfterACancellationOrARefusalIsNotStored(t *testing.T) {
 	}
 }
 
+func TestHeartbeatAtTheEndOfTheTimeoutIsStored(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		app := appOf(callsWork, work.Handle(func(ctx context.Context, _ string) (string, error) {
+			if at, ok := holdfast.HeartbeatDetail[string](ctx); ok {
+				return at, nil
+			}
+			<-ctx.Done()
+			return "", holdfast.Heartbeat(ctx, "saved")
+		}, oneAttempt, holdfast.Timeout(time.Hour)))
+		r.start(app).submitEach("a")
+		equal(t, r.beginStop()(), 25)
+		equal(t, codeOf(job.Result(r.start(app).c, "a")), "saved")
+	})
+}
+
 func TestDrainCancelsNoLongAttempt(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) {
 		var f follower

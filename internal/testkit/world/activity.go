@@ -134,7 +134,7 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 		}
 		outcome = g.process.program.Perform(ctx, r, func(detail msg.Payload) {
 			defer a.endIfLong(one)
-			if one.stopped || one.cancelled { // the detail may lie beyond work that the stop has made fail
+			if one.stopped { // the detail may lie beyond work that the stop has made fail
 				return
 			}
 			g.command(r.Partition, msg.Command{Kind: msg.CommandHeartbeat, Task: &msg.TaskOutcome{
