@@ -255,7 +255,7 @@ func (n *replicaNode) Work() node.Work {
 	if t := n.term.Load(); t != nil {
 		return t.node.Work()
 	}
-	return node.Work{}
+	return node.NoWork
 }
 
 func (n *replicaNode) room() error {

@@ -215,7 +215,7 @@ func newFakeNode() *fakeNode {
 var _ running = (*fakeNode)(nil)
 
 func (n *fakeNode) Door() httpapi.Door               { return n.door }
-func (*fakeNode) Work() node.Work                    { return node.Work{} }
+func (*fakeNode) Work() node.Work                    { return node.NoWork }
 func (n *fakeNode) Failed() <-chan error             { return n.failed }
 func (n *fakeNode) Stats(context.Context) node.Stats { return node.Stats{} }
 

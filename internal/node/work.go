@@ -14,17 +14,29 @@ import (
 // Patience is the time that running attempts get while another server waits to take over.
 const Patience = 2 * time.Second
 
-// Work is the work of the log groups that a node runs at one moment. The zero value has none.
-type Work struct{ groups []*group }
+// Work is the work of the log groups that a node runs at one moment. It is an interface, so that the types of package
+// server do not lead to the engine (docs/adr/0042). The methods of groupWork have the contracts.
+type Work interface {
+	Attempts(chosen func(*msg.TaskRun) bool) []*msg.TaskRun
+	Unmark()
+	PublishLast(context.Context) bool
+	Settle(context.Context)
+	IsAnswering(context.Context) bool
+}
+
+// NoWork is the work of a server that runs no log group.
+var NoWork Work = groupWork{}
+
+type groupWork struct{ groups []*group }
 
 // Work returns the work of the node.
-func (n *Node) Work() Work { return Work{[]*group{n.group}} }
+func (n *Node) Work() Work { return groupWork{[]*group{n.group}} }
 
 // Work returns the work of the log groups that the node still owns.
-func (n *ClusterNode) Work() Work { return Work{n.local()} }
+func (n *ClusterNode) Work() Work { return groupWork{n.local()} }
 
 // Attempts returns the chosen attempts that run in this process, and whose outcomes can be stored.
-func (w Work) Attempts(chosen func(*msg.TaskRun) bool) (runs []*msg.TaskRun) {
+func (w groupWork) Attempts(chosen func(*msg.TaskRun) bool) (runs []*msg.TaskRun) {
 	for _, g := range w.groups {
 		if !g.hasFailed() {
 			runs = append(runs, g.scope.Running(chosen)...)
@@ -35,14 +47,14 @@ func (w Work) Attempts(chosen func(*msg.TaskRun) bool) (runs []*msg.TaskRun) {
 
 // Unmark removes the marks of the node's attempts, now and later. A stop waits for attempts, and it is not their fault if a
 // supervisor kills the process meanwhile.
-func (w Work) Unmark() {
+func (w groupWork) Unmark() {
 	for _, g := range w.groups {
 		g.unmark()
 	}
 }
 
 // PublishLast publishes the rows while the node still serves, in place of Close. It reports whether it has.
-func (w Work) PublishLast(ctx context.Context) (published bool) {
+func (w groupWork) PublishLast(ctx context.Context) (published bool) {
 	for _, g := range w.groups {
 		if g.store != nil {
 			g.publishedLast.Store(true)
@@ -54,7 +66,7 @@ func (w Work) PublishLast(ctx context.Context) (published bool) {
 
 // Settle waits until no held run has a turn, and the outcomes so far are durable, or until ctx ends. The hold of
 // the process must have begun.
-func (w Work) Settle(ctx context.Context) {
+func (w groupWork) Settle(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, g := range w.groups {
 		g.gate.Stop() // the turns that it holds back end at once
@@ -64,7 +76,7 @@ func (w Work) Settle(ctx context.Context) {
 }
 
 // IsAnswering reports whether a handler runs for a call, or for an input before one. It holds the runs, as Settle does.
-func (w Work) IsAnswering(ctx context.Context) bool {
+func (w groupWork) IsAnswering(ctx context.Context) bool {
 	return slices.ContainsFunc(w.groups, func(g *group) bool { return g.askPartitions(ctx).isAnswering })
 }
 
