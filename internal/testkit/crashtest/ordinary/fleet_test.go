@@ -115,6 +115,8 @@ type pair struct {
 type cluster struct{ *pair }
 
 func newCluster(s *site) fleet {
+	// As the guide says, a step that begins while its log group waits to move gets only the rest of that wait.
+	s.partner.AllowRepeatedSteps()
 	s.addresses = s.freeAddresses(3)
 	address := database.ForTest(s.t).URL()
 	return cluster{&pair{site: s, role: "node", free: slices.Clone(s.addresses), arguments: func() []string {
@@ -136,7 +138,7 @@ func (c cluster) open() error {
 
 const (
 	pool  = "shop"
-	slots = "256" // One worker can take all attempts at the full rate, also those that have waited.
+	slots = "512" // One worker can take all attempts at the full rate, also those that have waited.
 )
 
 func newWorkers(s *site) fleet {

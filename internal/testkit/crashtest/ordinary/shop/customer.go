@@ -3,6 +3,7 @@ package shop
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -54,4 +55,22 @@ func finish[In, Out any](d *Day, w holdfast.Workflow[In, Out], id string, began 
 		d.Tally.Add(tally.FailedRequest, began, "result of %s, which is %s: %v", id, status.Status, err)
 	}
 	return out, false
+}
+
+// runAndCheck completes a run, and checks that the partner has got an action for each key.
+func runAndCheck[In any](d *Day, w holdfast.Workflow[In, holdfast.Void], id string, in In, action string, keys ...string) {
+	began := time.Now()
+	if !start(d, w, id, in) {
+		return
+	}
+	if _, ok := finish(d, w, id, began, nil); !ok {
+		return
+	}
+	kind, _, _ := strings.Cut(id, "-")
+	d.Tally.Measure("run: "+kind, began)
+	for _, key := range keys {
+		if !d.Partner.has(action, key) {
+			d.Tally.Add(tally.WrongBooks, began, "%s has completed without %s %s", id, action, key)
+		}
+	}
 }

@@ -28,7 +28,7 @@ const (
 // Config describes the traffic of a day.
 type Config struct {
 	Addresses []string // at which a server may listen
-	Rate      float64  // multiplies the visits of customers and the size of a batch
+	Rate      float64  // multiplies the visits of customers, the sizes of batches and surveys, and the time that a service is busy
 	Partner   *Partner
 	Tally     *tally.Tally
 }

@@ -20,8 +20,9 @@ import (
 type Partner struct {
 	tally *tally.Tally
 
-	mu    sync.Mutex
-	calls map[string]map[string]call // the first one, by action and key
+	mu             sync.Mutex
+	calls          map[string]map[string]call // the first one, by action and key
+	stepsMayRepeat bool
 }
 
 var _ http.Handler = (*Partner)(nil)
@@ -34,6 +35,13 @@ type call struct {
 // NewPartner returns a partner that reports to a tally.
 func NewPartner(t *tally.Tally) *Partner {
 	return &Partner{tally: t, calls: map[string]map[string]call{}}
+}
+
+// AllowRepeatedSteps counts a repeated step as a warning. Repeated activities remain harm.
+func (p *Partner) AllowRepeatedSteps() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stepsMayRepeat = true
 }
 
 // ServeHTTP notes a call, and answers after the time that it asks for.
@@ -55,6 +63,10 @@ func (p *Partner) note(action, key, caller string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if first, ok := p.calls[action][key]; ok {
+		if action == lookupAction && p.stepsMayRepeat {
+			p.tally.Warn("a step was repeated")
+			return
+		}
 		p.tally.Add(tally.RepeatedActivity, first.at, "%s %s: first by %s, again by %s", action, key, first.caller, caller)
 		return
 	}

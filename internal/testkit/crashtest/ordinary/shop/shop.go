@@ -36,16 +36,20 @@ var kinds = []struct {
 	{watchParts, watchTraffic},
 	{endlessParts, endlessTraffic},
 	{batchParts, batchTraffic},
+	{statementParts, statementTraffic},
+	{surveyParts, surveyTraffic},
+	{lookupParts, lookupTraffic},
 }
 
 // process has the dependencies of the activities in one server or worker.
 type process struct {
 	name, partner, pool string
 	web                 *http.Client
+	service             busyService
 }
 
 // partnerConnections exceeds the concurrent calls at the full rate, so that a long day does not use up the ports.
-const partnerConnections = 256
+const partnerConnections = 512
 
 // App returns the application for a process with an environment.
 func App(getenv func(string) string) *holdfast.App {
@@ -54,6 +58,7 @@ func App(getenv func(string) string) *holdfast.App {
 		partner: getenv(PartnerVariable),
 		pool:    getenv(PoolVariable),
 		web:     &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: partnerConnections}},
+		service: newBusyService(),
 	}
 	var parts []holdfast.Part
 	for _, kind := range kinds {
