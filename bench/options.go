@@ -55,7 +55,7 @@ type Options struct {
 	FilesUnverified bool  // compare with a bucket whose uploads are not read back
 	FilesCacheBytes int64 // of each node, for copies of such files; 0: the default of servers
 
-	ServerCPUs string // processors for the servers of rush* and bulk-*, as a list for taskset; empty: those of the callers
+	ServerCPUs string // processors for the servers of rush*, bulk-* and beside-*, as a list for taskset; empty: those of the callers
 
 	Instructions bool // count instructions with valgrind instead of measuring time
 	Operations   int  // in such a count; 0: the default of the workload
@@ -67,10 +67,10 @@ type Options struct {
 // Register defines the flags, except for that of JSON, which all commands of holdfast have.
 func (o *Options) Register(set *flag.FlagSet) {
 	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except order-mixed, order-history, order-expiry, sleep, entities, large, finished, schedules, request, and those of overload, views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters")
-	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for order-history, order-expiry, sleep, entities, feed-post, backlog and saturated 64; for cloudstate, feed, request and queued1 1,64; for order-mixed, large, finished, view, wal-* and the sends beside source 256; for view-page 1; for stream 300; for rush* and bulk-* 32)", fanOutMany))
-	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities, large and schedules %d, for order-* %d, but for order-large %d and for order-mixed %d); for sleep the number of workflows (default %d); for finished and view-page that of runs (default %d), and for order-history too (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity; for rush-* the keys, and for bulk-* the runs or attempts",
+	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for order-history, order-expiry, sleep, entities, feed-post, backlog and saturated 64; for cloudstate, feed, request and queued1 1,64; for order-mixed, large, finished, view, wal-* and the sends beside source 256; for view-page 1; for stream 300; for rush*, bulk-* and beside-* 32)", fanOutMany))
+	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities, large and schedules %d, for order-* %d, but for order-large %d and for order-mixed %d); for sleep the number of workflows (default %d); for finished and view-page that of runs (default %d), and for order-history too (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity; for rush-* the keys, and for bulk-*, beside-batch and beside-fanout the runs or attempts",
 		keysDefault, keysDefaultMany, ordersDefault, ordersDefaultLarge, keysDefaultMixed, sleepers, keysDefaultMany, historyDefault, ticketsPerKey, deepKeys, backlogPerKey, backlogPerKey*backlogFactor))
-	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement; a rush takes three times as long; order-expiry makes ten, and keeps its runs for one")
+	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement; a rush takes three times as long, and beside-batch and beside-step 1.6 times; order-expiry makes ten, and keeps its runs for one")
 	set.IntVar(&o.History, "history", 0, "for the workloads of all: first give each server this `number` of finished runs of order-workflow5")
 	set.IntVar(&o.Rate, "rate", 0, fmt.Sprintf("`number` of requests a second, for order-mixed (default %d)", rateDefault))
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
@@ -78,9 +78,9 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.StringVar(&o.Keep, "keep", "", "`directory` for the data of large, which stays: the next run only repeats the measurements")
 	set.BoolVar(&o.Checkpoints, "checkpoints", false, "for the workloads of all, and sleep: also measure a server that has all state in memory and takes checkpoints")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
-	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, on one disk and, except for rush* and bulk-*, in this process; callers use the leader")
-	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, in this process except for rush* and bulk-*; callers use the first (default 1)")
-	set.StringVar(&o.ServerCPUs, "server-cpus", "", "`LIST` of the processors for the servers of rush* and bulk-*, such as 0 or 0-3; it needs the program taskset (default those of the callers)")
+	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, on one disk and, except for rush*, bulk-* and beside-*, in this process; callers use the leader")
+	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, in this process except for rush*, bulk-* and beside-*; callers use the first (default 1)")
+	set.StringVar(&o.ServerCPUs, "server-cpus", "", "`LIST` of the processors for the servers of rush*, bulk-* and beside-*, such as 0 or 0-3; it needs the program taskset (default those of the callers)")
 	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16, for wal-* 1)")
 	set.BoolVar(&o.Files, "files", false, fmt.Sprintf("for move, takeover and wal-*: compare files in the database with files in a bucket that takes %v; it starts SeaweedFS, whose program weed must be in PATH", bucketDelay))
 	set.BoolVar(&o.FilesUnverified, "files-unverified", false, "with --files, for wal-*: compare with a bucket whose uploads are not read back, in place of the database")

@@ -22,6 +22,7 @@ const (
 	workRemote   = "remote"
 	workSilent   = "silent"
 	workFail     = "fail"
+	workReport   = "report"
 )
 
 const (
@@ -67,12 +68,14 @@ var (
 		workRemote:   holdfast.NewActivity[void, void](workRemote),
 		workSilent:   holdfast.NewActivity[void, void](workSilent),
 		workFail:     holdfast.NewActivity[void, void](workFail),
+		workReport:   holdfast.NewActivity[void, void](workReport),
 	}
 )
 
 // shop is the measured application.
 type shop struct {
 	hashTime time.Duration
+	partner  string       // URL
 	done     atomic.Int64 // runs of bulk work
 }
 
@@ -113,7 +116,7 @@ func (s *shop) chore(wait, compute time.Duration) func(context.Context, void) (v
 }
 
 func (s *shop) app() *holdfast.App {
-	return holdfast.NewApp("overload",
+	return holdfast.NewApp("overload", append(s.besideParts(),
 		place.Handle(func(ctx *holdfast.UpdateContext[order.Order], o order.Order) (void, error) {
 			ctx.State = o
 			return holdfast.None, nil
@@ -135,7 +138,7 @@ func (s *shop) app() *holdfast.App {
 		chores[workRemote].Handle(s.chore(0, computeTime), holdfast.Pool(pool)),
 		chores[workSilent].Handle(s.chore(silentTime, 0)),
 		chores[workFail].Handle(func(_ context.Context, none void) (void, error) { return none, errors.New("the partner is down") }),
-		checkout.Handle(ship), payment.Handle(pay), jobs.Handle(s.runJob))
+		checkout.Handle(ship), payment.Handle(pay), jobs.Handle(s.runJob))...)
 }
 
 func ship(ctx *holdfast.WorkflowContext, o order.Order) (_ order.Order, err error) {
@@ -164,14 +167,19 @@ func (s *shop) runJob(ctx *holdfast.WorkflowContext, j job) (none void, err erro
 	case workStep:
 		_, err = holdfast.Step(ctx, workStep, func(ctx context.Context) (void, error) { return s.chore(0, computeTime)(ctx, none) })
 	default:
-		futures := make([]*holdfast.Future[void], j.Each)
-		for n := range futures {
-			futures[n] = chores[j.Work].Start(ctx, none)
-		}
-		_, err = holdfast.All(ctx, futures...)
+		err = fanOut(ctx, chores[j.Work], j.Each)
 	}
 	if err == nil {
 		s.done.Add(1)
 	}
 	return none, err
+}
+
+func fanOut(ctx *holdfast.WorkflowContext, a holdfast.Activity[void, void], count int, options ...holdfast.ActivityOption) error {
+	futures := make([]*holdfast.Future[void], count)
+	for n := range futures {
+		futures[n] = a.Start(ctx, holdfast.None, options...)
+	}
+	_, err := holdfast.All(ctx, futures...)
+	return err
 }

@@ -61,8 +61,10 @@ func (c *callers) checkout() request {
 	return request{path: "/v1/workflows/checkout/" + c.id() + "?wait=60s", body: c.order(), want: `"shipped"`}
 }
 
-func (c *callers) payment() request {
-	return request{path: "/v1/workflows/payment/" + c.id() + "?wait=60s", want: `"completed"`}
+func (c *callers) payment() request { return c.run("payment") }
+
+func (c *callers) run(workflow string) request {
+	return request{path: "/v1/workflows/" + workflow + "/" + c.id() + "?wait=60s", want: `"completed"`}
 }
 
 func (c *callers) update() request {

@@ -31,13 +31,14 @@ type Config struct {
 	Stderr    io.Writer
 }
 
-// Day is a workload. It has either a rush or bulk work.
+// Day is a workload. It has one of rush, bulk and beside.
 type Day struct {
 	Name   string
-	size   int   // keys of a rush; runs or attempts of bulk work
+	size   int   // keys of a rush; runs or attempts of other work
 	memory int64 // 0: the default of servers
 	rush   *rush
 	bulk   *bulk
+	beside beside
 }
 
 // Days returns all workloads.
@@ -57,6 +58,9 @@ func Days() []Day {
 		{Name: "bulk-step", size: 500, bulk: &bulk{work: workStep, each: 1}},
 		{Name: "bulk-silent", size: 12_000, bulk: &bulk{work: workSilent, each: 100, endless: true}},
 		{Name: "bulk-retry", size: 20_000, bulk: &bulk{work: workFail, each: 10, endless: true}},
+		{Name: "beside-batch", size: 400, beside: besideBatch},
+		{Name: "beside-fanout", size: 200, beside: besideFanOut},
+		{Name: "beside-step", beside: besideStep},
 	}
 }
 
@@ -71,6 +75,7 @@ type Result struct {
 	ResidentMiB int64   `json:"resident_mib_max"` // of the largest process
 	*RushResult
 	*BulkResult
+	*BesideResult
 }
 
 // String returns the result for people.
@@ -78,6 +83,9 @@ func (r *Result) String() string {
 	head := fmt.Sprintf("%s: an idle checkout takes %.1f ms; %d elections or moves; at most %d MiB resident\n", r.Workload, r.IdleMS, r.Elections, r.ResidentMiB)
 	if r.RushResult != nil {
 		return head + r.RushResult.text()
+	}
+	if r.BesideResult != nil {
+		return head + r.BesideResult.text()
 	}
 	return head + r.BulkResult.text()
 }
@@ -95,7 +103,12 @@ func (d Day) Run(ctx context.Context, config Config) (*Result, error) {
 		return nil, err
 	}
 	defer c.web.close()
-	s := &site{callers: c}
+	p, err := newPartner(config.Servers)
+	if err != nil {
+		return nil, err
+	}
+	defer p.close()
+	s := &site{callers: c, partner: p}
 	defer s.close()
 	if err := s.start(ctx, d.bulk != nil && d.bulk.work == workRemote); err != nil {
 		return nil, err
@@ -113,9 +126,13 @@ func (d Day) measure(ctx context.Context, s *site) (*Result, error) {
 		return nil, err
 	}
 	r := &Result{Workload: d.Name, Concurrency: s.Callers, Keys: s.Size, Servers: s.Servers, IdleMS: milliseconds(idle)}
-	if d.rush != nil {
+	switch {
+	case d.rush != nil:
 		r.RushResult, err = d.rush.measure(ctx, s.callers, idle)
-	} else {
+	case d.beside != nil:
+		r.BesideResult = new(BesideResult)
+		r.Calls, err = d.beside(ctx, s)
+	default:
 		r.BulkResult, err = d.bulk.measure(ctx, s, idle)
 	}
 	if err := errors.Join(err, context.Cause(ctx), s.failure()); err != nil {

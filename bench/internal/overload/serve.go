@@ -22,6 +22,7 @@ type role struct {
 	Cluster             string
 	Groups              int
 	Memory              int64
+	Partner             string // URL; empty for a worker
 	WorksFor            string // URL of a server; empty: the process is one
 }
 
@@ -37,10 +38,13 @@ func Serve(ctx context.Context, stdout, stderr io.Writer, resident func() int64)
 	if err := json.Unmarshal([]byte(os.Getenv(roleVariable)), &r); err != nil {
 		return fmt.Errorf("only other workloads start this one: read %s: %w", roleVariable, err)
 	}
-	s := &shop{hashTime: hashTime()}
+	s := &shop{hashTime: hashTime(), partner: r.Partner}
 	logger := slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelError}))
-	ended := make(chan error, 1)
+	ended := make(chan error, 2)
 	go func() { ended <- r.play(context.WithoutCancel(ctx), s, logger) }()
+	if r.Partner != "" {
+		go func() { ended <- s.stayBusy(context.WithoutCancel(ctx)) }()
+	}
 	for lines := json.NewEncoder(stdout); ; {
 		select {
 		case err := <-ended:

@@ -21,6 +21,7 @@ import (
 // site has the measured processes. Its callers use the leader of replicas, or the first node of a cluster.
 type site struct {
 	*callers
+	partner   *partner
 	ports     []ports.Port // of each server for HTTP, and then for replicas
 	processes []*process
 }
@@ -41,7 +42,7 @@ func (s *site) start(ctx context.Context, withWorker bool) error {
 		addresses = append(addresses, port.Address())
 	}
 	for n := range s.Servers {
-		r := role{Listen: addresses[n], Cluster: s.Cluster, Groups: s.Groups, Memory: s.Memory}
+		r := role{Listen: addresses[n], Cluster: s.Cluster, Groups: s.Groups, Memory: s.Memory, Partner: s.partner.urls[n]}
 		if s.Cluster == "" {
 			r.Directory = filepath.Join(s.Directory, strconv.Itoa(n+1))
 		}
