@@ -35,6 +35,10 @@ func (n *needs) of(c *msg.Command) {
 		if entry := n.p.runs.get(c.Outcome.Run); entry != nil && c.Outcome.Fault == "" {
 			n.outcome(entry, c.Outcome)
 		}
+	case msg.CommandHeartbeat:
+		if isAboutStray(c.Task) {
+			n.instance(c.Task.Target)
+		}
 	case msg.CommandProbe:
 		n.instance(probedRef(c.Probe))
 	default:

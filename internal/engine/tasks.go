@@ -253,6 +253,10 @@ func (p *Partition) stepHeartbeat(c *msg.Command) {
 		p.stepConsent(c.Task)
 		return
 	}
+	if isAboutStray(c.Task) {
+		answerStray(p, c.Task)
+		return
+	}
 	switch a, ok := p.runningTask(c.Task); {
 	case !ok:
 	case c.Task.Survived:

@@ -13,7 +13,8 @@ func (g *group) openWorkers() {
 		done := func(p msg.Partition, o *msg.TaskOutcome) {
 			g.driver.Command(p, msg.Command{Kind: msg.CommandTask, Task: o})
 		}
-		g.workers = hub.Open(remote.Claim{Group: g.config.Host.Identity().Group, Epoch: uint64(g.epoch)}, g.now, done, g.heartbeat)
+		identity := g.config.Host.Identity()
+		g.workers = hub.Open(remote.Claim{Group: identity.Group, Epoch: uint64(g.epoch)}, g.now, done, g.heartbeat, identity)
 	}
 }
 

@@ -93,6 +93,9 @@ type Progress struct {
 	// With Calling, the frame has only Calls. The owner may send it back with the Err that ends them.
 	Calling bool
 	Calls   []msg.Party
+
+	// Of names an attempt that was in a report, because a token does not lead to its task. An older worker leaves it out.
+	Of *msg.Party
 }
 
 // Fields implements codec.Noun.
@@ -112,6 +115,7 @@ func (p *Progress) Fields(v *codec.Visitor) {
 	v.Bool(13, &p.Calling)
 	codec.RepeatedAs(v, 14, &p.Calls, codec.Party)
 	codec.RepeatedAs(v, 15, &p.Streams, func(o *msg.Opened) codec.Noun { return (*opened)(o) })
+	codec.OptionalAs(v, 16, &p.Of, codec.Party)
 }
 
 type opened msg.Opened

@@ -21,6 +21,21 @@ type GroupConfig struct {
 	Done, Heartbeat func(msg.Partition, *msg.TaskOutcome)
 	// Waiter returns the waiter of an outcome or a consent. Its answer calls durable in a step of the table.
 	Waiter func(durable func(msg.Reply)) msg.Waiter
+	// Place returns the partition of an instance. It reports false unless that is certainly one of the group.
+	Place func(msg.Ref) (msg.Partition, bool)
+}
+
+// Placing returns GroupConfig.Place for a group that owns some of all partitions.
+func Placing(kinds []msg.Kind, partitions int, owns func(msg.Partition) bool) func(msg.Ref) (msg.Partition, bool) {
+	return func(ref msg.Ref) (msg.Partition, bool) {
+		for n := range kinds {
+			if kinds[n].Name == ref.Kind {
+				p := msg.PartitionOf(ref, kinds[n].Affinity, partitions)
+				return p, owns(p)
+			}
+		}
+		return 0, false
+	}
 }
 
 // Group has the attempts of a log group while the node owns it.

@@ -49,6 +49,7 @@ func newRig(groups, slots int) *rig {
 
 func (r *rig) open(number, groups int) *Group {
 	return r.table.Open(GroupConfig{Claim: remote.Claim{Group: uint16(number)}, Groups: groups, Heartbeat: r.noteConsent,
+		Place:  func(msg.Ref) (msg.Partition, bool) { return 0, true },
 		Waiter: func(durable func(msg.Reply)) msg.Waiter { r.durable = append(r.durable, durable); return nil },
 		Done: func(_ msg.Partition, o *msg.TaskOutcome) {
 			if o.Err != nil {

@@ -189,6 +189,23 @@ func (h *holding) place() {
 	}
 }
 
+// askIfNeeded dismisses an ended stray unless the engine may still ask for it. The last owner may have stored its
+// outcome and gone before Taken, and a worker cannot stop while it keeps one.
+func (h *holding) askIfNeeded(attempt msg.Party) {
+	g := h.seat.group
+	task := attempt.TaskID()
+	partition, known := g.Place(task.Target)
+	if !known {
+		return
+	}
+	waiter := g.Waiter(func(reply msg.Reply) {
+		if reply.Err == nil && !reply.Found && g.strays[h.token] == h {
+			h.dismiss()
+		}
+	})
+	g.Heartbeat(partition, &msg.TaskOutcome{Target: task.Target, Name: task.Name, Attempt: attempt.Attempt, Waiter: waiter})
+}
+
 // adopt joins the holding and its attempt.
 func (h *holding) adopt(a *attempt) {
 	a.move(stageHeld)
@@ -286,6 +303,9 @@ func (h *holding) progress(p *Progress) {
 		h.returned(p.Later)
 	case g.strays[h.token] == h:
 		h.early = append(slices.DeleteFunc(h.early, func(old *Progress) bool { return old.Beat == p.Beat }), p)
+		if p.Ended && p.Of != nil {
+			h.askIfNeeded(*p.Of)
+		}
 	case a == nil:
 		if h.ended && !h.unsafe {
 			h.take()

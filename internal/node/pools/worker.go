@@ -151,6 +151,7 @@ func (w *Worker) Reached(k remote.Claim, groups int, lease time.Duration) {
 	w.timers.Disarm(o.expiry)
 	o.reached, o.lease, o.told = true, lease, Room{}
 	for _, j := range jobs {
+		j.state.Of = new(j.Run(0).Party())
 		report.Live = append(report.Live, remote.Attempt{Token: j.Token})
 	}
 	w.send(k.Group, report)

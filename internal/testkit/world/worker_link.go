@@ -51,6 +51,8 @@ func (g *group) openWorkers() {
 	c.Heartbeat = func(n msg.Partition, o *msg.TaskOutcome) {
 		g.command(n, msg.Command{Kind: msg.CommandHeartbeat, Task: o})
 	}
+	identity := g.host.Identity()
+	c.Place = pools.Placing(p.program.Describe().Kinds, identity.Partitions, identity.Owns)
 	c.Waiter = func(durable func(msg.Reply)) msg.Waiter {
 		return &answerFunc{func(r msg.Reply) { h.step(func() { durable(r) }) }}
 	}

@@ -3,6 +3,7 @@ package live
 import (
 	"slices"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/pools"
@@ -17,10 +18,11 @@ type Scope struct {
 }
 
 // Open adds a log group whose engine has a clock. The callbacks are as those of an activity.Config.
-func (h *Hub) Open(k remote.Claim, now func() msg.Time, done, heartbeat func(msg.Partition, *msg.TaskOutcome)) *Scope {
+func (h *Hub) Open(k remote.Claim, now func() msg.Time, done, heartbeat func(msg.Partition, *msg.TaskOutcome), identity host.Identity) *Scope {
 	h.lock()
 	defer h.unlock()
 	c := pools.GroupConfig{Groups: 1, Done: done, Heartbeat: heartbeat, Waiter: func(durable func(msg.Reply)) msg.Waiter { return &waiter{h, durable} }}
+	c.Place = pools.Placing(h.config.Description.Kinds, identity.Partitions, identity.Owns)
 	if h.view != nil { // the claim of a single server is empty
 		c.Claim, c.Groups = k, int(h.view.Groups)
 	}
