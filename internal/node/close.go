@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// close waits for running activities until work ends, and for handlers until ctx ends. Then it
+// close waits for running activities until work ends, and then for handlers. Last, it
 // takes a checkpoint of every partition, so that the next start is fast.
 func (g *group) close(ctx, work context.Context) error {
 	g.check.close()
@@ -20,7 +20,7 @@ func (g *group) close(ctx, work context.Context) error {
 	g.waitForRest(ctx, work) // the result of an activity becomes durable when its workflow receives it
 	g.workers.Close()
 	g.executors.FinishTurns(work)
-	unfinished = errors.Join(unfinished, g.executors.Close(ctx))
+	unfinished = errors.Join(unfinished, g.closeExecutors(ctx))
 	if g.publishedLast.Load() {
 		g.askPartitions(ctx)
 	} else if err := g.flush(ctx); unfinished == nil {
@@ -31,6 +31,16 @@ func (g *group) close(ctx, work context.Context) error {
 		g.saver.Last(g.loops)
 	}
 	return unfinished
+}
+
+// closeExecutors gives the last handlers half of the remaining time, so that one that hangs leaves the rest for saving.
+func (g *group) closeExecutors(ctx context.Context) error {
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	return g.executors.Close(ctx)
 }
 
 // stop ends the loops and the committer.

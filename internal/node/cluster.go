@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -119,7 +118,8 @@ type ClusterNode struct {
 }
 
 // Join starts a node of a cluster and waits until each log group has an owner. The caller must
-// close the cluster after ClusterNode.Close, or if Join returns an error.
+// close the cluster after ClusterNode.Close, or if Join returns an error. A member may already run work, so the end of
+// ctx then only ends the wait, and the caller stops the node in order.
 func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	n := &ClusterNode{
 		config: c, failed: make(chan error, 1), hurry: make(chan struct{}, 1), groups: map[uint16]*group{}, yields: map[uint16]chan msg.Epoch{},
@@ -143,9 +143,7 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	if c.Entered != nil {
 		c.Entered(n)
 	}
-	if err := n.waitForOwners(ctx); err != nil {
-		return nil, errors.Join(err, n.Close(ctx))
-	}
+	n.waitForOwners(ctx)
 	n.ingress.Open()
 	return n, nil
 }
@@ -295,16 +293,12 @@ const ownersWait = 30 * time.Second
 
 // waitForOwners waits until each log group has a route. After ownersWait, the node serves
 // without the missing ones, and requests for them wait.
-func (n *ClusterNode) waitForOwners(ctx context.Context) error {
+func (n *ClusterNode) waitForOwners(ctx context.Context) {
 	limit, cancel := context.WithTimeout(ctx, ownersWait)
 	defer cancel()
-	if !waitUntil(limit, func() bool { return len(n.relay.Missing()) == 0 || len(n.failed) > 0 }) {
-		if ctx.Err() != nil {
-			return fmt.Errorf("wait for the owners of all log groups: %w", ctx.Err())
-		}
+	if !waitUntil(limit, func() bool { return len(n.relay.Missing()) == 0 || len(n.failed) > 0 }) && ctx.Err() == nil {
 		n.config.Logger.Warn("log groups without an owner: requests for them wait", "groups", n.relay.Missing())
 	}
-	return nil
 }
 
 // Door returns the ingress, which accepts requests.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/node/activity"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
@@ -24,7 +25,8 @@ type Node struct {
 }
 
 // Start recovers the partitions and starts a node. The caller must close the host after
-// Node.Close, or if Start returns an error.
+// Node.Close, or if Start returns an error. Once recovered work may run, the end of ctx is no error: the caller gets
+// the node, so that it can stop it in order.
 func Start(ctx context.Context, c Config) (*Node, error) {
 	c = c.withDefaults()
 	n := &Node{group: newGroup(c), failed: make(chan error, 1)}
@@ -51,11 +53,23 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	n.scope = n.pool.Scope()
 	c.Workers.Watch(n.pool)
 	n.run(func() {})
-	if err := n.ingress.RunStartup(ctx, c.Host.Identity().Owns); err != nil {
+	if err := n.runStartup(ctx); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
 	}
 	n.ingress.Open()
 	return n, nil
+}
+
+// runStartup makes the startup requests. It gives them up Patience after the end of ctx, since each start repeats them.
+func (n *Node) runStartup(ctx context.Context) error {
+	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(Patience, cancel) })()
+	err := n.ingress.RunStartup(patient, n.config.Host.Identity().Owns)
+	if patient.Err() == nil {
+		return err
+	}
+	return nil
 }
 
 func nonce() uint64 {
