@@ -233,27 +233,33 @@ func (g *gate) open(d httpapi.Door) {
 // quietMax is how long a stop waits for requests of which none is answered. They may wait for a run that is held.
 const quietMax = 2 * time.Second
 
+// answerTravel is the last part of that time, in which the reply of a handler that has just returned arrives.
+const answerTravel = quietMax / 10
+
 // close stops admission and waits until all requests have ended, or ctx ends. If none has ended for quietMax, it waits
 // on only while isAnswering holds. It returns the number of requests that are still in progress.
 func (g *gate) close(ctx context.Context, isAnswering func(context.Context) bool) (inside int64) {
 	g.phase.Store(int32(phaseClosing))
 	g.cancelWaiting()
-	quiet := time.NewTimer(quietMax)
+	quiet := time.NewTimer(quietMax - answerTravel)
 	defer quiet.Stop()
+	wasAnswering := true
 	for inside = g.inside.Load(); inside > 0; {
 		select {
 		case <-g.left:
 		case <-quiet.C:
-			if !isAnswering(ctx) {
+			if !wasAnswering {
 				return g.inside.Load()
 			}
-			quiet.Reset(quietMax / 10)
+			wasAnswering = isAnswering(ctx)
+			quiet.Reset(answerTravel)
 		case <-ctx.Done():
 			return inside
 		}
 		if now := g.inside.Load(); now < inside { // a refused request comes and goes, and is no progress
 			inside = now
-			quiet.Reset(quietMax)
+			wasAnswering = true
+			quiet.Reset(quietMax - answerTravel)
 		}
 	}
 	return 0

@@ -58,6 +58,8 @@ type running interface {
 	Failed() <-chan error
 	// Work returns the work that a stop waits for.
 	Work() node.Work
+	// Forwarded returns the targets of the requests that wait for another server.
+	Forwarded() map[msg.Ref]bool
 	// Close waits for handlers until ctx ends, writes a last checkpoint and stops the
 	// node.
 	Close(ctx context.Context) error
@@ -74,6 +76,9 @@ var _ running = liveNode{}
 
 // Door implements running.
 func (n liveNode) Door() httpapi.Door { return n.Node.Door() }
+
+// Forwarded implements running.
+func (liveNode) Forwarded() map[msg.Ref]bool { return nil }
 
 // Close implements running.
 func (n liveNode) Close(ctx context.Context) error {

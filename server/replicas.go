@@ -192,6 +192,8 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	asFollower := c.Members.Swap(h.CheckRaise) // the leader of new data does not wait for replicas that have never run
 	defer c.Members.Swap(asFollower)
 	convertible := n.postponeConversion(ctx, h, &c)
+	n.server.opening.Store(true)
+	defer n.server.opening.Store(false)
 	started, err := n.server.startNode(ctx, fed, c)
 	if err != nil {
 		return err
@@ -200,6 +202,7 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	n.server.meter.Restart()
 	n.server.openFrontends(config.Frontends, t, config.Logger)
 	n.term.Store(&term{started, h})
+	n.server.opening.Store(false)
 	n.door.Open(t)
 	n.leading.Go(func() { n.reportDamage(ctx, t) })
 	config.Logger.Info("leading")
@@ -257,6 +260,9 @@ func (n *replicaNode) Work() node.Work {
 	}
 	return node.NoWork
 }
+
+// Forwarded implements running.
+func (n *replicaNode) Forwarded() map[msg.Ref]bool { return n.door.Forwarded() }
 
 func (n *replicaNode) room() error {
 	if t := n.term.Load(); t != nil {

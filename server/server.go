@@ -52,6 +52,7 @@ type Server struct {
 	address atomic.Pointer[string]
 	ready   chan struct{}
 	ran     atomic.Bool
+	opening atomic.Bool // a replica is starting the node of a term
 
 	siteAddress, servicesAddress atomic.Pointer[string]
 

@@ -216,6 +216,7 @@ var _ running = (*fakeNode)(nil)
 
 func (n *fakeNode) Door() httpapi.Door               { return n.door }
 func (*fakeNode) Work() node.Work                    { return node.NoWork }
+func (*fakeNode) Forwarded() map[msg.Ref]bool        { return nil }
 func (n *fakeNode) Failed() <-chan error             { return n.failed }
 func (n *fakeNode) Stats(context.Context) node.Stats { return node.Stats{} }
 

@@ -18,7 +18,7 @@ import (
 //  2. All phases share one deadline, and reserve the time for saving once.
 //  3. A stop uses no retry, and stores the last heartbeat.
 
-// leaderCloseMax bounds the wait of a replica for its last requests, during which a leader holds the runs of all.
+// leaderCloseMax bounds the wait of a leader for its last requests, during which it holds the runs of all.
 const leaderCloseMax = 3 * node.Patience
 
 // shutdown stops everything but the HTTP interface.
@@ -47,11 +47,12 @@ func (s *Server) shutdown(n running, data *storage, failed bool) error {
 	for _, f := range s.config.Frontends {
 		f.Close()
 	}
-	if s.hasSuccessor() {
+	if s.hasSuccessor() && !n.Work().IsEmpty() {
 		requests, endRequests = context.WithTimeout(requests, leaderCloseMax)
 		defer endRequests()
 	}
-	if inside := s.gate.close(requests, n.Work().IsAnswering); inside > 0 {
+	isAnswering := func(ctx context.Context) bool { return n.Work().IsAnswering(ctx) || isAnsweredElsewhere(ctx, n) }
+	if inside := s.gate.close(requests, isAnswering); inside > 0 {
 		logger.Info("closing with open requests", "requests", inside)
 	}
 	s.metrics.node.unwatch()
@@ -77,6 +78,7 @@ func (s *Server) finishUnrepeatable(ctx context.Context, n running) {
 	hold := s.gate.hold
 	hold.HoldUnrepeatable()
 	workers.BeginStop()
+	s.awaitOpening(ctx, n)
 	// Initialisers are not held yet. A wait for their later attempts might never end.
 	first := map[*msg.TaskRun]bool{}
 	for _, r := range n.Work().Attempts(hold.IsUnrepeatable) {
@@ -87,11 +89,30 @@ func (s *Server) finishUnrepeatable(ctx context.Context, n running) {
 	if count := begun(); count > 0 {
 		s.config.Logger.Info("waiting for activities with AtMostOnce", "attempts", count)
 	}
-	if left := node.AwaitNone(ctx, n.Failed(), begun); left > 0 {
+	// Begun attempts may need the permits of held ones. Most end soon, and the order of no queue changes for them.
+	lendFrom := time.Now().Add(node.Patience)
+	left := node.AwaitNone(ctx, n.Failed(), func() int {
+		if time.Now().After(lendFrom) {
+			n.Work().LendPermits(append(hold.TakeHeld(), workers.TakeHeld()...), s.config.ShutdownTimeout)
+		}
+		return begun()
+	})
+	if left > 0 {
 		s.gate.overdue.Store(true)
 		s.config.Logger.Warn("activities with AtMostOnce have not finished: their outcomes may become unknown; allow more time with --shutdown-timeout",
 			"attempts", left)
 	}
+}
+
+// awaitOpening waits for a new leader whose recovered work already runs, because Work does not show that yet.
+func (s *Server) awaitOpening(ctx context.Context, n running) {
+	node.AwaitNone(ctx, n.Failed(), func() int {
+		if !s.opening.Load() {
+			return 0
+		}
+		return s.gate.hold.Running()
+	})
+	n.Work().Unmark()
 }
 
 // finishHeld is the second phase. It begins no attempt and no turn of a workflow, and waits for the running ones.

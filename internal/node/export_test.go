@@ -14,3 +14,14 @@ func (n *ClusterNode) BlockLoops() (release func()) {
 		}
 	}
 }
+
+// HoldAllAttempts is holdAllAttempts, and returns the number of log groups that are then held.
+func (n *ClusterNode) HoldAllAttempts(owned int) (held int) {
+	n.holdAllAttempts(owned)
+	for _, g := range n.local() {
+		if !g.heldUntil.IsZero() {
+			held++
+		}
+	}
+	return held
+}

@@ -330,7 +330,7 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 	if !g.gate.IsOpen() && g.gate.Take(g.driver, p, &c, g.now()) {
 		return
 	}
-	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationDetails {
+	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationDetails && !c.Request.Bare {
 		c.Waiter = &lookup{g.revisions, p, c.Request.Target, c.Waiter}
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationPending {

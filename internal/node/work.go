@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/quiesce"
 )
 
 // This file lets a stop or a move wait for the work of log groups while they still serve (docs/adr/0205).
@@ -18,6 +19,8 @@ const Patience = 2 * time.Second
 // server do not lead to the engine (docs/adr/0042). The methods of groupWork have the contracts.
 type Work interface {
 	Attempts(chosen func(*msg.TaskRun) bool) []*msg.TaskRun
+	IsEmpty() bool
+	LendPermits(held []*msg.TaskRun, most time.Duration)
 	Unmark()
 	PublishLast(context.Context) bool
 	Settle(context.Context)
@@ -35,6 +38,9 @@ func (n *Node) Work() Work { return groupWork{[]*group{n.group}} }
 // Work returns the work of the log groups that the node still owns.
 func (n *ClusterNode) Work() Work { return groupWork{n.local()} }
 
+// Forwarded returns the targets of the requests that wait for another node.
+func (n *ClusterNode) Forwarded() map[msg.Ref]bool { return n.relay.Forwarded() }
+
 // Attempts returns the chosen attempts that run in this process, and whose outcomes can be stored.
 func (w groupWork) Attempts(chosen func(*msg.TaskRun) bool) (runs []*msg.TaskRun) {
 	for _, g := range w.groups {
@@ -43,6 +49,20 @@ func (w groupWork) Attempts(chosen func(*msg.TaskRun) bool) (runs []*msg.TaskRun
 		}
 	}
 	return runs
+}
+
+// IsEmpty reports whether the node runs no log group.
+func (w groupWork) IsEmpty() bool { return len(w.groups) == 0 }
+
+// LendPermits gives the permits of held attempts to other work; see quiesce.Lending.
+func (w groupWork) LendPermits(held []*msg.TaskRun, most time.Duration) {
+	for _, g := range w.groups {
+		for _, r := range held {
+			if g.config.Host.Identity().Owns(r.Partition) {
+				g.driver.Command(r.Partition, quiesce.Lending(r, most))
+			}
+		}
+	}
 }
 
 // Unmark removes the marks of the node's attempts, now and later. A stop waits for attempts, and it is not their fault if a

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
@@ -60,4 +61,50 @@ func TestMoveLetsAnAttemptFinishAndALongOneResume(t *testing.T) {
 	if got := len(flows.tried("pay")); got != 1 {
 		t.Errorf("got %d payments, want 1", got)
 	}
+}
+
+func TestNodeHoldsAllLogGroupsOnlyAfterOneHasMoved(t *testing.T) {
+	t.Parallel()
+	n := newClusterRig(t).join()
+	livetest.Eventually(t, "all log groups", func() bool { return len(n.Groups()) == clusterGroups })
+	if got := n.HoldAllAttempts(clusterGroups); got != 0 {
+		t.Errorf("got %d held log groups without a move, want none", got)
+	}
+	if got := n.HoldAllAttempts(clusterGroups + 1); got != clusterGroups {
+		t.Errorf("got %d held log groups after a move, want %d", got, clusterGroups)
+	}
+}
+
+func TestNextStartReplaysOnlyTheWritesAfterPublishLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := startHindered(t)
+		defer time.Sleep(time.Second) // for the last look of the budget
+		for range 10 {
+			r.must(r.do("b", order{Write: "early"}))
+		}
+		if !r.Work().PublishLast(t.Context()) {
+			t.Error("the rows were not published")
+		}
+		r.must(r.do("b", order{Write: "late"}))
+		r.stop()
+		defer r.start().stop()
+		if records, words := r.Recovery().Records, len(r.look("b")); records != 1 || words != 11 {
+			t.Errorf("got %d replayed records and %d words, want 1 and 11", records, words)
+		}
+	})
+}
+
+func TestPublishLastLeavesCheckpointsToClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t).start()
+		if r.Work().PublishLast(t.Context()) {
+			t.Error("a node without rows has published")
+		}
+		r.must(r.do("a", order{Write: "late"}))
+		r.stop()
+		defer r.start().stop()
+		if got := r.Recovery().Records; got != 0 {
+			t.Errorf("got %d replayed records, want none", got)
+		}
+	})
 }

@@ -44,7 +44,7 @@ func wantRefusalAfter(t *testing.T, d *Door, deadline, want time.Duration) {
 func TestReplicaThatIsCutOffStopsHoldingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := cutReplica{conns: make(chan net.Conn)}
-		d := &Door{replica: r, life: t.Context()}
+		d := &Door{forwarded: map[*msg.Request]bool{}, replica: r, life: t.Context()}
 		d.opening.Store(new(opening))
 		for range holdMax / time.Second {
 			wantRefusalAfter(t, d, time.Second, time.Second)
@@ -64,7 +64,7 @@ func TestReplicaThatIsCutOffStopsHoldingRequests(t *testing.T) {
 func TestLeaderThatStandsStillRefusesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stall := errors.New("the disk hangs")
-		d := &Door{replica: cutReplica{stall: stall}}
+		d := &Door{forwarded: map[*msg.Request]bool{}, replica: cutReplica{stall: stall}}
 		d.opening.Store(&opening{term: &Term{Host: endlessHost{}}})
 		wantRefusalAfter(t, d, time.Hour, 0)
 		if err := d.Ready(); !errors.Is(err, stall) {
@@ -89,7 +89,7 @@ func (r slowReplica) LeaderDelay() time.Duration {
 func TestForwardedCallWaitsForTheDelayOfItsLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := slowReplica{cutReplica{conns: make(chan net.Conn, 1)}, time.Now().Add(2 * pingAfter)}
-		d := &Door{replica: r, life: t.Context()}
+		d := &Door{forwarded: map[*msg.Request]bool{}, replica: r, life: t.Context()}
 		d.opening.Store(new(opening))
 		near, silent := net.Pipe()
 		go func() { _, _ = io.Copy(io.Discard, silent) }()

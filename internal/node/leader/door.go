@@ -64,6 +64,9 @@ type Door struct {
 	end    context.CancelFunc
 	mu     sync.Mutex
 	search *search // the last one; nil: there was none
+
+	forwarding sync.Mutex
+	forwarded  map[*msg.Request]bool // each has a caller that waits
 }
 
 // opening is a call of Open.
@@ -74,7 +77,7 @@ type opening struct {
 
 // New returns the Door of a replica, which must be closed.
 func New(r Replica, description program.Description, logger *slog.Logger) *Door {
-	d := &Door{replica: r, description: description}
+	d := &Door{replica: r, description: description, forwarded: map[*msg.Request]bool{}}
 	d.life, d.end = context.WithCancel(context.Background())
 	d.opening.Store(&opening{replaced: make(chan struct{})})
 	debug := slog.NewLogLogger(logger.Handler(), slog.LevelDebug)
@@ -192,11 +195,36 @@ func (d *Door) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if err != nil {
 		return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%v", errNoLeader)}
 	}
+	d.beginForward(r)
+	defer d.endForward(r)
 	reply, err := forward(ctx, conn, r)
 	if err != nil {
 		return interrupted(fmt.Errorf("forward the request to the leader of the replicas: %w", err))
 	}
 	return *reply
+}
+
+func (d *Door) beginForward(r *msg.Request) {
+	d.forwarding.Lock()
+	defer d.forwarding.Unlock()
+	d.forwarded[r] = true
+}
+
+func (d *Door) endForward(r *msg.Request) {
+	d.forwarding.Lock()
+	defer d.forwarding.Unlock()
+	delete(d.forwarded, r)
+}
+
+// Forwarded returns the targets of the requests that are at the leader.
+func (d *Door) Forwarded() map[msg.Ref]bool {
+	d.forwarding.Lock()
+	defer d.forwarding.Unlock()
+	targets := map[msg.Ref]bool{}
+	for r := range d.forwarded {
+		targets[r.Target] = true
+	}
+	return targets
 }
 
 // ServeHTTP passes a request for a frontend to the leader's.

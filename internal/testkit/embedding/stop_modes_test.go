@@ -22,8 +22,8 @@ import (
 
 // Goal: the rules of a stop also hold for a leader and for a worker. Method: real servers on loopback.
 
-func TestStoppingLeaderServesABegunPayment(t *testing.T) {
-	fulltest.Drill(t)
+// startReplicas starts three replicas, each with its own application.
+func startReplicas(t *testing.T, appFor func(*rig) *holdfast.App) []*rig {
 	var listeners []net.Listener
 	var addresses []string
 	for range 3 {
@@ -31,23 +31,30 @@ func TestStoppingLeaderServesABegunPayment(t *testing.T) {
 		listeners = append(listeners, l)
 		addresses = append(addresses, l.Addr().String())
 	}
-	wiring := make(chan *rig, len(listeners))
-	wired := make(chan struct{})
 	var replicas []*rig
 	for n, l := range listeners {
 		r := newRig(t)
-		app := appOf(appends, callsWork, work.Handle(func(ctx context.Context, in string) (string, error) {
-			wiring <- r
-			<-wired
-			return touch.Call(holdfast.ClientFrom(ctx), "books", in)
-		}, holdfast.AtMostOnce()))
-		replicas = append(replicas, r.start(app, inDirectory(t.TempDir()), func(c *server.Config) {
+		replicas = append(replicas, r.start(appFor(r), patiently, inDirectory(t.TempDir()), func(c *server.Config) {
 			c.Replicas = strings.Join(addresses, ",")
 			c.Advertise = addresses[n]
 			c.Heartbeat = 500 * time.Millisecond // a busy machine must not cause an election
 			c.ListenForReplicas = func(context.Context, string, string) (net.Listener, error) { return l, nil }
 		}))
 	}
+	return replicas
+}
+
+func TestStoppingLeaderServesABegunPayment(t *testing.T) {
+	fulltest.Drill(t)
+	wiring := make(chan *rig, 3)
+	wired := make(chan struct{})
+	replicas := startReplicas(t, func(r *rig) *holdfast.App {
+		return appOf(appends, callsWork, work.Handle(func(ctx context.Context, in string) (string, error) {
+			wiring <- r
+			<-wired
+			return touch.Call(holdfast.ClientFrom(ctx), "books", in)
+		}, holdfast.AtMostOnce()))
+	})
 	must(job.Submit(replicas[0].c, "a", "a"))
 	leader := <-wiring
 	follower := replicas[(slices.Index(replicas, leader)+1)%len(replicas)]

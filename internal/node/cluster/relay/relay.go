@@ -222,6 +222,21 @@ func (r *Relay) Missing() (list []uint16) {
 	return list
 }
 
+// Forwarded returns the targets of the requests that are at other nodes, except for those that wait on purpose.
+func (r *Relay) Forwarded() map[msg.Ref]bool {
+	targets := map[msg.Ref]bool{}
+	for _, g := range r.groups {
+		g.mu.Lock()
+		for _, k := range g.sent {
+			if !k.request.Wait {
+				targets[k.request.Target] = true
+			}
+		}
+		g.mu.Unlock()
+	}
+	return targets
+}
+
 // Lost returns the time at which a log group lost its route. It is 0 if the group has one, or never had.
 func (r *Relay) Lost(group uint16) msg.Time {
 	g := r.groups[group]
