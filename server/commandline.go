@@ -221,6 +221,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.StringVar(&c.Console, "console", ConsoleFull, "`mode` of the web console at /ui/: off, read or full")
 	set.BoolVar(&c.OnlyHTTP, "only-http", false, "refuse the binary connection of Go clients, which then use HTTP")
 	set.IntVar(&c.Executors, "executors", 0, "`number` of handlers that run at the same time (default the number of processors)")
+	set.BoolVar(&c.NoOverloadControl, "no-overload-control", false, "hold back no work and shed no call while the processors are busy")
 	set.Func("pool", "`name` of a pool whose activities this server runs itself, instead of workers; may be repeated", func(name string) error {
 		c.Pools = append(c.Pools, name)
 		return nil

@@ -198,6 +198,11 @@ type Config struct {
 	// their executors.
 	Executors int
 
+	// NoOverloadControl lets all work begin at once, however busy the processors are: the server holds back no call,
+	// run or attempt for them, and sheds no call. A rush then makes all requests slow. The limits of memory and
+	// those of the application, such as holdfast.Concurrency, still apply.
+	NoOverloadControl bool
+
 	// Pools are the pools whose activities this server runs itself; see holdfast.Pool. It refuses
 	// their workers.
 	Pools []string

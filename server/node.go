@@ -93,10 +93,11 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 		Program: excusing{withClient{renamed{s.wrap(p), s.config.RenamedFrom}, s.gate.newConn()}, s.gate}, Logger: logger, Memory: s.memory, Rows: s.stores.rows, Workers: s.newHub(logger),
 		Limits: engine.Limits{
 			Retention: s.config.Retention, RetentionMin: s.config.RetentionMin, ForgetEarly: s.config.RetentionMin > 0, SignalRetention: s.config.SignalRetention,
+			NeverShed: s.config.NoOverloadControl,
 		},
 		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax), CompactAfter: s.config.CompactAfter,
 		KeepsOldFiles: s.config.Files.Address != "", KeepFormat: s.config.KeepFormat, FormatMax: s.config.formatMax, RebuildView: s.rebuildView,
-		Members: &s.config.connections.members, Hold: s.gate.hold,
+		Members: &s.config.connections.members, Hold: s.gate.hold, Scheduler: schedulerUnless(s.config.NoOverloadControl),
 	}
 }
 

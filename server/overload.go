@@ -9,6 +9,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/pace"
 )
 
+// schedulerUnless returns the scheduler by which work is held back, or nil if that is turned off.
+func schedulerUnless(off bool) pace.Scheduler {
+	if off {
+		return nil
+	}
+	return pace.Runtime{}
+}
+
 // kindRow is a metric with a value for each kind.
 type kindRow struct {
 	desc  *prometheus.Desc

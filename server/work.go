@@ -42,6 +42,8 @@ type WorkConfig struct {
 	Pool string
 	// Slots is the number of attempts that run at the same time; default 16, at most 10,000.
 	Slots int
+	// NoOverloadControl lets attempts fill all slots, however busy the processors are.
+	NoOverloadControl bool
 
 	// Server is the address or URL of the server; default 127.0.0.1:7070. For replicas or a cluster it
 	// has several, with commas. A worker connects to each node of a cluster.
@@ -109,7 +111,7 @@ func Work(ctx context.Context, c WorkConfig, options ...Option) error {
 	runner := live.NewRunner(live.RunnerConfig{
 		Session: session.ClientConfig{Server: c.Server, Login: login.Login{Token: c.Token, TLS: c.TLS}, Logger: c.Logger},
 		Program: code, WithClient: func(conn client.Conn) program.Program { return withClient{code, conn} },
-		Name: workerName(), Pool: c.Pool, Slots: c.Slots, DrainMax: c.ShutdownTimeout,
+		Name: workerName(), Pool: c.Pool, Slots: c.Slots, DrainMax: c.ShutdownTimeout, Scheduler: schedulerUnless(c.NoOverloadControl),
 	})
 	registry.MustRegister(workerCollector{newNodeCollector(), runner})
 	interfaces, err := c.serveHealth(ctx, runner, registry)
@@ -198,6 +200,7 @@ func (c *WorkConfig) Register(set *flag.FlagSet) {
 	set.StringVar(&c.Server, "server", ListenDefault, "`address` of the server, or comma-separated addresses of replicas or nodes (environment: HOLDFAST_SERVER)")
 	set.StringVar(&c.Pool, "pool", "", "`name` of the pool whose activities this process runs")
 	set.IntVar(&c.Slots, "slots", SlotsDefault, "`number` of attempts that run at the same time")
+	set.BoolVar(&c.NoOverloadControl, "no-overload-control", false, "hold back no attempt while the processors are busy")
 	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` that attempts get to finish after SIGINT or SIGTERM")
 	set.StringVar(&c.Listen, "listen", "", "`address` of /healthz, /readyz and /metrics, without authentication (default none)")
 }

@@ -36,7 +36,7 @@ func (q request) isTooLateFor(i *instance) bool {
 	if now >= l.shedUntil || l.queue.Len() < hotQueue || q.Deadline == 0 || q.Operation != msg.OperationCall || i.isWorkflow() {
 		return false
 	}
-	return time.Duration(l.queue.Len())*l.turnTime > time.Duration(q.Deadline-now)/2
+	return !q.p.config.Limits.NeverShed && time.Duration(l.queue.Len())*l.turnTime > time.Duration(q.Deadline-now)/2
 }
 
 // hasExpired reports whether the executors have left out a turn because its deadline had passed.

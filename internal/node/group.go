@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/byname"
-	"github.com/holdfast-io/holdfast/internal/base/strain"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
@@ -60,6 +59,7 @@ type Config struct {
 	FormatMax       uint8           // where that raise ends; 0 means msg.ReaderNewest
 	Memory          *shortage.Watch // announces shortages of memory; may be nil
 	Workers         *live.Hub       // runs the activities of pools; nil: the node runs all
+	Scheduler       pace.Scheduler  // nil: no work is held back for the processors
 	Now             func() time.Time
 
 	// Members tells whether the other nodes have a feature. It may be nil on a single server.
@@ -185,12 +185,9 @@ func (c *Config) activityConfig(p program.Program) activity.Config {
 	return activity.Config{Program: p, RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Now, Logger: c.Logger, StopWait: c.Hold.StopWait}
 }
 
-// newGate returns the gate of a node, or nil in virtual time.
+// newGate returns the gate of a node, or nil.
 func (c *Config) newGate() *pace.Gate {
-	if strain.InVirtualTime() {
-		return nil
-	}
-	return pace.NewGate(c.Program.Describe().Kinds, runtime.GOMAXPROCS(0), c.Logger)
+	return pace.NewGate(c.Program.Describe().Kinds, c.Scheduler, c.Logger)
 }
 
 // Recovery holds the counters of a recovery.

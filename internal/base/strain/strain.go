@@ -48,10 +48,6 @@ const (
 // The calls come from several goroutines, one at a time. Changed should send the news itself, and wait for nothing:
 // another goroutine may not get a processor for seconds.
 func Watch(ctx context.Context, changed func(silence time.Duration)) {
-	if InVirtualTime() {
-		<-ctx.Done()
-		return
-	}
 	defer latest.Store(0)
 	p := &prediction{changed: func(silence time.Duration) {
 		latest.Store(int64(silence))
@@ -181,11 +177,4 @@ func silenceAfter(wait time.Duration, ahead, attempts int) time.Duration {
 		silence += silenceBehind(attempts)
 	}
 	return min(silence, Max)
-}
-
-// InVirtualTime reports whether the caller is in a bubble of testing/synctest, whose clock has no monotonic reading.
-// Computing takes no time there, so there is nothing to measure.
-func InVirtualTime() bool {
-	now := time.Now()
-	return now == now.Round(0) //nolint:staticcheck // Equal would ignore the monotonic reading
 }

@@ -92,15 +92,6 @@ func TestOnlyARecentRiseOfAttemptsPredictsASilence(t *testing.T) {
 	}
 }
 
-func TestVirtualTimeIsRecognised(t *testing.T) {
-	outside := InVirtualTime()
-	synctest.Test(t, func(t *testing.T) {
-		if inside := InVirtualTime(); outside || !inside {
-			t.Errorf("got %v outside of a bubble and %v inside", outside, inside)
-		}
-	})
-}
-
 func TestBurstOfAttemptsIsAnnouncedBeforeItComputes(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

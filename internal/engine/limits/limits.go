@@ -21,6 +21,7 @@ type Limits struct {
 	AnswerBytesMax     int           // of remembered answers, with ForgetEarly
 	OutboxBytesMax     int           // of messages to deliver; above it, requests from outside are refused
 	QueueMax           int           // of inputs from outside that wait at one key
+	NeverShed          bool          // a key with a long queue accepts even the calls that will miss their deadlines
 	DeadLettersMax     int           // in memory, if there are rows; above it they are only in those
 	DeadLetterBytesMax int
 	WaitersMax         int           // of requests that wait for one invocation

@@ -15,7 +15,7 @@ import (
 func TestWithdrawnTurnDoesNotBeginWhereverItWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const running, queued, held = 1, 3, 100
-		gate := pace.NewGate([]msg.Kind{{Name: "job", Form: msg.FormWorkflow}}, 1, slog.New(slog.DiscardHandler))
+		gate := pace.NewGate([]msg.Kind{{Name: "job", Form: msg.FormWorkflow}}, pace.Runtime{}, slog.New(slog.DiscardHandler))
 		r := newRig(executor.Config{Executors: 1, Gate: gate}, working(time.Millisecond))
 		turns := turnsOf("job", msg.MessageTimer, 1, held)
 		for _, one := range turns {

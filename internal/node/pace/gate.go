@@ -22,7 +22,8 @@ type Gate struct {
 	processors int
 	logger     *slog.Logger
 	origin     time.Time
-	lag        func(sleep time.Duration) time.Duration
+	scheduler  Scheduler
+	ledger     ledger
 	inlets     byname.Table[*Inlet]
 	all        []*Inlet
 	closed     atomic.Int32 // inlets that hold calls
@@ -36,9 +37,12 @@ type Gate struct {
 	stopped bool
 }
 
-// NewGate returns an open gate. The server's own kinds have limits of their own, and always pass.
-func NewGate(kinds []msg.Kind, processors int, logger *slog.Logger) *Gate {
-	g := &Gate{processors: processors, logger: logger, origin: time.Now(), lag: Lag, calls: map[msg.Waiter]*call{}}
+// NewGate returns an open gate, or nil without a scheduler. The server's own kinds have limits of their own, and always pass.
+func NewGate(kinds []msg.Kind, scheduler Scheduler, logger *slog.Logger) *Gate {
+	if scheduler == nil {
+		return nil
+	}
+	g := &Gate{processors: scheduler.Processors(), logger: logger, origin: time.Now(), scheduler: scheduler, calls: map[msg.Waiter]*call{}}
 	for _, k := range kinds {
 		if !k.Hidden() && !k.Foreign && !k.Prompt {
 			l := newInlet(g, &k)
@@ -54,6 +58,17 @@ func NewGate(kinds []msg.Kind, processors int, logger *slog.Logger) *Gate {
 }
 
 func (g *Gate) now() time.Duration { return time.Since(g.origin) }
+
+// Processors returns the number of processors, or 0 for a nil gate.
+func (g *Gate) Processors() int {
+	if g == nil {
+		return 0
+	}
+	return g.processors
+}
+
+// Lag is that of the gate's Scheduler.
+func (g *Gate) Lag(sleep time.Duration) time.Duration { return g.scheduler.Lag(sleep) }
 
 // Inlet returns the inlet of a kind, or nil.
 func (g *Gate) Inlet(kind string) *Inlet {
@@ -163,16 +178,20 @@ func (g *Gate) activate(l *Inlet) bool {
 func (g *Gate) release() {
 	for more := true; more; {
 		var out released
-		more = g.look(g.lag(lookEvery) < QuietLag, &out)
+		more = g.look(g.Lag(lookEvery) < QuietLag, &out)
 		for _, t := range out.turns {
 			t.to.Release(t.turn)
 		}
 		for _, w := range out.refused {
 			w.Answer(msg.Reply{Err: msg.Overloaded()})
 		}
+		if out.needsCensus {
+			g.Judge()
+		}
 		for _, s := range out.warnings {
 			g.logger.Warn("overloaded: new work waits, and calls that would miss their deadlines may be refused",
-				"kind", s.Kind, "held_calls", s.Calls, "held_runs", s.Runs, "shedding", s.Shedding)
+				"kind", s.Kind, "held_calls", s.Calls, "held_runs", s.Runs, "shedding", s.Shedding,
+				"cure", "add processors; if this work does not keep them busy, set --no-overload-control (Config.NoOverloadControl)")
 		}
 	}
 }
@@ -182,6 +201,8 @@ type released struct {
 	turns    []heldTurn
 	refused  []msg.Waiter // of reads
 	warnings []Stats
+
+	needsCensus bool // the look has relied on the last one, which must not grow old
 }
 
 func (g *Gate) look(quiet bool, out *released) (more bool) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/pace"
+	"github.com/holdfast-io/holdfast/internal/node/pace/pacetest"
 )
 
 // Goal: the invariants of a gate. Method: callers and a node that does a turn in each millisecond, in virtual time.
@@ -41,7 +42,7 @@ func (c caller) Answer(r msg.Reply) { c <- r }
 func withNode(t *testing.T, test func(*testing.T, *node)) {
 	synctest.Test(t, func(t *testing.T) {
 		kind := msg.Kind{Name: "order", Handlers: []msg.Handler{{Name: "add", Mode: msg.ModeUpdate}, {Name: "get", Mode: msg.ModeRead}}}
-		n := &node{Gate: pace.NewGate([]msg.Kind{kind}, 1, slog.New(slog.DiscardHandler)), turns: make(chan queuedTurn, 1<<16), counts: map[string]int{}}
+		n := &node{Gate: pace.NewGate([]msg.Kind{kind}, pacetest.New(1), slog.New(slog.DiscardHandler)), turns: make(chan queuedTurn, 1<<16), counts: map[string]int{}}
 		n.inlet, n.handler = n.Inlet(kind.Name), "add"
 		var working sync.WaitGroup
 		working.Go(n.work)

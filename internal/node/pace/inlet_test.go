@@ -12,11 +12,7 @@ import (
 func TestManyRunsDuringALongLagCloseTheGate(t *testing.T) {
 	for lag, closes := range map[time.Duration]bool{20 * time.Millisecond: false, 200 * time.Millisecond: true} {
 		synctest.Test(t, func(t *testing.T) {
-			g := NewGate([]msg.Kind{{Name: "order", Form: msg.FormWorkflow}}, 1, slog.New(slog.DiscardHandler))
-			g.lag = func(time.Duration) time.Duration {
-				time.Sleep(lag)
-				return lag
-			}
+			g := NewGate([]msg.Kind{{Name: "order", Form: msg.FormWorkflow}}, &script{lag: lag}, slog.New(slog.DiscardHandler))
 			for range 3000 { // executors take each turn at once
 				g.Inlet("order").Queued(&msg.Turn{Awaited: true})
 				g.Inlet("order").Taken()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/census"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/ids"
 )
 
@@ -11,6 +12,7 @@ import (
 // creation. This order is stored format, because it numbers the steps.
 type scheduler struct {
 	stacks     *stacks
+	label      *census.Label // of its kind
 	coroutines []*coroutine
 	current    *coroutine // the one that runs, or nil
 	ready      int        // the number of coroutines with a reason to resume

@@ -18,7 +18,7 @@ type stack struct {
 func (s *stack) serve(yield func(bool) bool) {
 	s.yield = yield
 	for {
-		s.coroutine.main()
+		s.coroutine.scheduler.label.Run(s.coroutine.main)
 		if s.coroutine.held || !yield(true) {
 			return
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/activity"
+	"github.com/holdfast-io/holdfast/internal/node/pace"
 	"github.com/holdfast-io/holdfast/internal/node/pools"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -29,6 +30,7 @@ type RunnerConfig struct {
 	Pool       string
 	Slots      int
 	DrainMax   time.Duration
+	Scheduler  pace.Scheduler // nil: attempts are not paced
 }
 
 // Runner is a worker. It is safe for concurrent use.
@@ -69,7 +71,10 @@ func NewRunner(c RunnerConfig) *Runner {
 	c.Session.Path, c.Session.Handler, c.Session.Follower = Path, greeter{config: &r.config}, r
 	r.client = session.NewClient(c.Session)
 	conn := client.HTTP("http://localhost", client.WithHTTPClient(&http.Client{Transport: transport{r.client}}))
-	r.local = activity.New(activity.Config{Program: c.WithClient(conn), RunningMax: c.Slots, LeftBehindMax: c.Slots + 1, Logger: r.logger, StopWait: r.stopWait})
+	r.local = activity.New(activity.Config{
+		Program: c.WithClient(conn), RunningMax: c.Slots, LeftBehindMax: c.Slots + 1, Logger: r.logger, StopWait: r.stopWait,
+		Gate: pace.NewGate(nil, c.Scheduler, r.logger),
+	})
 	r.worker = pools.NewWorker(pools.WorkerConfig{
 		Slots: c.Slots, Activities: c.Program.Describe().Activities, Exit: r.fail,
 		Send: func(group uint16, f pools.Frame) { send(r.owners[group], f) },

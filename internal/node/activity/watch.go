@@ -1,0 +1,84 @@
+package activity
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/node/pace"
+)
+
+// This file gathers the evidence for pace.go. The lag decides when to take a census, and never who is held back.
+
+const (
+	// watchFor is the time for which the looks go on after the last attempt has asked for room.
+	watchFor = time.Second
+	// behindRuns is the number of waiting runs, for each attempt of a limit, above which the gate holds further ones.
+	behindRuns = 10
+)
+
+// watcher is the state of the looks, under the pool's lock.
+type watcher struct {
+	watching bool
+	neededAt time.Duration
+}
+
+// beginWatch begins or prolongs the looks. The caller holds the lock.
+func (p *Pool) beginWatch() {
+	p.neededAt = p.elapsed()
+	if !p.watching {
+		p.watching = true
+		go p.watch()
+	}
+}
+
+func (p *Pool) watch() {
+	for more := true; more; more = p.followLimits() {
+		if p.needsCensus(p.config.Gate.Lag(pace.Slice)) {
+			p.config.Gate.Judge()
+		}
+	}
+}
+
+// needsCensus reports whether an activity may have caused a lag, or a limit holds attempts back.
+func (p *Pool) needsCensus(lag time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range p.lines {
+		if l.account != nil && lag > pace.LongLag && l.running.Len() > p.processors || l.waiting.Len() > 0 && p.isAtLimit(l) {
+			return true
+		}
+	}
+	return false
+}
+
+// followLimits begins the attempts that have room now, and tells the gate of the others.
+func (p *Pool) followLimits() (more bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.wake()
+	var behind []string
+	for _, l := range p.lines {
+		held, limit, first := p.countPaced(l), l.account.Limit(), l.waiting.First()
+		if held == 0 {
+			continue
+		}
+		p.neededAt = p.elapsed()
+		if limit > 0 && min(held, l.runs-first.runNumber) > behindRuns*limit && first.holdsUpRun() {
+			behind = append(behind, first.run.Target.Kind)
+		}
+	}
+	p.config.Gate.SetPaced(behind)
+	p.watching = !p.closed && p.elapsed()-p.neededAt < watchFor
+	return p.watching
+}
+
+// noteRun numbers the run of an attempt that is queued. The attempts of a fan-out come in a row.
+func (l *line) noteRun(a *attempt) {
+	if l.lastRun != a.run.Target.Key {
+		l.lastRun = a.run.Target.Key
+		l.runs++
+	}
+	a.runNumber = l.runs
+}
+
+// holdsUpRun reports whether the attempt is a step of a workflow. The callers of an entity do not wait for its activities.
+func (a *attempt) holdsUpRun() bool { return !a.run.Task.Silent && a.run.Task.Handler == "" }

@@ -1,0 +1,73 @@
+package executor
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/node/pace"
+)
+
+// This file keeps slow handlers that compute from filling the queues of Go's scheduler. Each is written off, so that
+// other kinds go on. Its own kind pauses while such handlers fill the limit of its account. See pace/DESIGN.md.
+
+// stuckAge is the age from which a handler takes no room: one that never returns holds up only its own entity.
+const stuckAge = time.Second
+
+// setSlow notes whether an executor takes room in the limit of its kind. The caller holds the lock.
+func (p *Pool) setSlow(e *executor, slow bool) {
+	by := 0
+	switch {
+	case slow && !e.slow:
+		by = 1
+	case !slow && e.slow:
+		by = -1
+	}
+	k := e.kind
+	e.slow = slow
+	k.slow += by
+	// A pool without a slow handler of the kind goes on, or other log groups could starve it.
+	if paused := k.account.CountSlow(by) && k.slow > 0; paused != k.paused {
+		p.queue.setPaused(k, paused)
+		p.waiting.Store(int32(p.queue.Len()))
+		p.wakeNext()
+	}
+}
+
+// askWhy finds out whether a slow handler waits or computes, if turns depend on that. The watchdog does not wait for the
+// answer. The caller holds the lock.
+func (p *Pool) askWhy(k *kindQueue) {
+	if k.account.Waits() {
+		p.queue.blockedAt = p.queue.now()
+	}
+	if k.account == nil || p.asking || p.queue.length+p.queue.held == 0 && k.slow <= p.config.Executors {
+		return
+	}
+	p.asking = true
+	go func(paused bool) {
+		lag := p.config.Gate.Lag(0)
+		if paused || lag > pace.LongLag {
+			p.config.Gate.Judge()
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.asking = false
+		if lag < pace.QuietLag && !paused {
+			p.queue.blockedAt = p.queue.now()
+		}
+	}(k.paused)
+}
+
+// setPaused takes the turns of a kind out of the order, or puts them back.
+func (q *queue) setPaused(k *kindQueue, paused bool) {
+	k.paused = paused
+	switch {
+	case k.length == 0:
+	case paused:
+		q.unlist(k)
+		q.length -= k.length
+		q.held += k.length
+	default:
+		q.list(k)
+		q.length += k.length
+		q.held -= k.length
+	}
+}
