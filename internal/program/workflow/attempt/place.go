@@ -16,7 +16,7 @@ import (
 var notUserCode = []string{
 	"github.com/holdfast-io/holdfast.", "github.com/holdfast-io/holdfast/internal/program/service.",
 	"github.com/holdfast-io/holdfast/internal/program/workflow.", "github.com/holdfast-io/holdfast/internal/program/workflow/attempt.",
-	"github.com/holdfast-io/holdfast/internal/base/value.", "iter.", "runtime.", "internal/",
+	"github.com/holdfast-io/holdfast/internal/base/value.", "github.com/holdfast-io/holdfast/internal/base/census.", "iter.", "runtime.", "internal/",
 }
 
 // mainModule returns prefixes of the functions in the program's own module.
