@@ -110,7 +110,7 @@ func (c *cache) postpone(i *instance) bool {
 	switch o := i.owned; {
 	case o.postponed != nil:
 		return o.postponed.Due > c.now && i.entries() == 0
-	case c == nil || c.runs.len() < c.backlogShare() || i.woken || i.live.awaited || i.row == nil:
+	case c == nil || i.woken || i.live.awaited || i.row == nil:
 		return false
 	case i.entries() > 0 || !i.kind.isWorkflow() || i.kind.isForeign() || i.kind.isQueued() || o.workflow.Due > 0:
 		return false
