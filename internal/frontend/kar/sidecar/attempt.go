@@ -68,6 +68,9 @@ func (a *attempt) run() {
 		return // the server assigns it again when the session has ended
 	}
 	defer a.s.wake(context.Background())()
+	if a.Invocation.IsAwaited() {
+		defer a.s.window.NoteCall(time.Now())
+	}
 	c := a.admit()
 	switch {
 	case c != nil:

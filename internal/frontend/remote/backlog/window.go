@@ -3,6 +3,7 @@ package backlog
 import (
 	"context"
 	"maps"
+	"math"
 	"sync"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 )
 
 const (
-	// placesMin is the number of commands behind which a client waits at an application that computes.
+	// placesMin keeps an application busy while its replies and the next commands are on their way.
 	placesMin = 4
 	// placesMax lets 6,400 handlers a second begin to wait, with a question after each askPause.
 	placesMax = 64
@@ -32,12 +33,17 @@ type Window struct {
 	taken  map[*Place]struct{}
 	line   []*Place // one for each caller that waits in Enter
 	asking bool     // keepAsking runs
+	usual  baseline
+
+	round     time.Time // when the open question was asked, or last overtaken; zero: none is open
+	overtaken bool      // a call has been faster than that question
 }
 
 // Place is the place of a command in a Window.
 type Place struct {
 	window   *Window
 	admitted chan struct{}
+	wide     bool // the window had more than placesMin then
 }
 
 // NewWindow returns an open Window. While commands wait, it calls ask, which makes a request that runs no code of the
@@ -45,6 +51,13 @@ type Place struct {
 func NewWindow(ask func(context.Context)) *Window {
 	w := &Window{ask: ask, places: placesMin, taken: map[*Place]struct{}{}}
 	w.open, w.close = context.WithCancel(context.Background())
+	return w
+}
+
+// NewUnbounded returns an open Window in which no command waits.
+func NewUnbounded() *Window {
+	w := NewWindow(nil)
+	w.places = math.MaxInt
 	return w
 }
 
@@ -58,6 +71,10 @@ func (w *Window) Enter() *Place {
 	}
 	p := &Place{window: w, admitted: make(chan struct{})}
 	w.mu.Lock()
+	if w.ask != nil && !w.asking && w.usual.value() <= promptMax {
+		// A new backlog may have slower commands, and a prompt application soon gives the places back.
+		w.places = placesMin
+	}
 	w.line = append(w.line, p)
 	w.admit()
 	if len(w.line) > 0 && !w.asking {
@@ -82,6 +99,10 @@ func (p *Place) Leave() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.taken, p)
+	if p.wide {
+		p.wide = false
+		w.usual.restart()
+	}
 	w.admit()
 }
 
@@ -89,6 +110,7 @@ func (p *Place) Leave() {
 func (w *Window) admit() {
 	for len(w.line) > 0 && len(w.taken) < w.places && w.open.Err() == nil {
 		w.taken[w.line[0]] = struct{}{}
+		w.line[0].wide = w.places > placesMin
 		close(w.line[0].admitted)
 		w.line = w.line[1:]
 	}
@@ -100,7 +122,7 @@ func (w *Window) keepAsking() {
 		w.mu.Lock()
 		earlier := maps.Clone(w.taken)
 		w.mu.Unlock()
-		if !retry.Sleep(w.open, askPause) || w.rests() {
+		if !retry.Sleep(w.open, askPause) || !w.openQuestion() {
 			return
 		}
 		asked := time.Now()
@@ -109,15 +131,15 @@ func (w *Window) keepAsking() {
 	}
 }
 
-// rests reports whether the backlog has ended. The next one starts with few places, because its commands may be slower.
-func (w *Window) rests() bool {
+// openQuestion reports false if the backlog has ended.
+func (w *Window) openQuestion() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.line) == 0 {
-		w.asking = false
-		w.places = placesMin
+	w.asking = len(w.line) > 0
+	if w.asking {
+		w.round = time.Now()
 	}
-	return !w.asking
+	return w.asking
 }
 
 // answered frees the places of the commands that came before a question.
@@ -127,10 +149,45 @@ func (w *Window) answered(earlier map[*Place]struct{}, took time.Duration) {
 	for p := range earlier {
 		delete(w.taken, p)
 	}
-	if took <= promptMax {
-		w.places = min(2*w.places, placesMax)
-	} else {
-		w.places = placesMin
+	if !w.overtaken {
+		w.resize(took)
 	}
+	w.round = time.Time{}
+	w.overtaken = false
 	w.admit()
+}
+
+// NoteCall notes the reply to a client's call. If a slow call has overtaken the question, its time counts instead: Node
+// accepts one connection in each round of its loop, so a question on a new one waits for many rounds of calls.
+func (w *Window) NoteCall(sent time.Time) {
+	took := time.Since(sent)
+	if took <= promptMax {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.round.IsZero() || sent.Before(w.round) {
+		return
+	}
+	w.round = time.Now()
+	w.overtaken = true
+	w.resize(took)
+	w.admit()
+}
+
+// resize takes the time of an answer. A slow one alone is no evidence against the commands, since calls or the network
+// may be its cause. So the places grow until answers take half as long again as with the fewest places.
+func (w *Window) resize(took time.Duration) {
+	if w.places == placesMin {
+		w.usual.add(took)
+	} else {
+		w.usual.restart()
+	}
+	places := 2 * w.places
+	if took > promptMax {
+		allowed := w.usual.value() * 3 / 2
+		places = int(time.Duration(w.places) * allowed / took)
+		places = min(places, w.places+placesMin) // a command that reads before it computes shows its cost some answers later
+	}
+	w.places = min(max(places, placesMin), placesMax)
 }
