@@ -77,6 +77,7 @@ func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
 	f.DurationVar(&p.AwayMax, "server-away-limit", time.Minute, "end after this time without a server; 0: never")
 	f.DurationVar(&l.drain, "drain", 0, runner.PauseHelp)
 	f.IntVar(&p.QueueMax, "queue", proxy.QueueMaxDefault, "`number` of commands in progress for one entity")
+	f.BoolVar(&p.NoOverloadControl, "no-overload-control", false, "send side effects and events at once, even to a busy user function; with --data, also applies to the server")
 	f.StringSliceVar(&l.gateway.Hosts, "host", nil, "`names` for the public port in addition to localhost")
 	f.StringSliceVar(&l.gateway.Origins, "allow-origin", nil, "`origins` of web pages that may call, such as https://shop.example, or *")
 	f.TextVar(&l.level, "log-level", slog.LevelInfo, "`level` of the log: debug, info, warn or error")
@@ -130,6 +131,7 @@ func (c *commands) runProxy(ctx context.Context, l *proxyLine, command []string)
 		Environment: []string{"HOST=" + host, "PORT=" + port, "USER_FUNCTION_PORT=" + port}}
 	l.proxy.Login = c.login
 	l.server.Address, l.server.Options, l.server.Guard, l.server.Logger = c.server, c.process.Options, l.access, l.proxy.Logger
+	l.server.NoOverloadControl = l.proxy.NoOverloadControl
 	code, err := l.server.With(ctx, l.serve)
 	if err == nil && code != 0 {
 		return fmt.Errorf("the user function has ended with exit code %d", code)

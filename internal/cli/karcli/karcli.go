@@ -69,6 +69,7 @@ type settings struct {
 	hosts                                web.Hosts
 	appPort, runtimePort                 int
 	kubernetes, h2c, sidecarMode, cancel bool
+	noOverloadControl                    bool
 	busy, missing, collect, retryLimit   time.Duration
 	probes, openMetrics, trustClosed     bool
 	away, silence, idle, drain, stopTime time.Duration

@@ -41,6 +41,7 @@ func runFlags(s *settings) {
 	f.BoolVar(&s.probes, "app_probes", false, "serve the probes with which Kubernetes restarts an application that has outlived its sidecar")
 	f.DurationVar(&s.silence, "app_silence_limit", 2*time.Minute, "with -app_probes: fail the liveness of an application that does not respond for this time; 0: never")
 	f.BoolVar(&s.openMetrics, "open_metrics", false, "with -kubernetes_mode: other hosts get /metrics without authentication")
+	f.BoolVar(&s.noOverloadControl, "no_overload_control", false, "send tells, reminders and events at once, even to a busy application; with -data, also applies to the server")
 	f.BoolVar(&s.trustClosed, "trust_closed_connections", false, "retry a callback whose connection has closed without ending the application; only if its code has ended by then")
 	f.DurationVar(&s.idle, "idle", 0, "stop the application after this time without work, and start it for the next; 0: never")
 }
@@ -100,6 +101,7 @@ func run(ctx context.Context, s *settings) int {
 		fmt.Fprintln(s.process.Stderr, "kar: warning: with -insecure, ports beyond loopback need neither TLS nor a login")
 	}
 	s.own.Address, s.own.Options, s.own.Guard, s.own.Logger = s.server, s.process.Options, s.access, s.logger()
+	s.own.NoOverloadControl = s.noOverloadControl
 	code, err := s.own.With(ctx, s.runSidecar)
 	if err != nil {
 		return s.fail("kar: %v", err)
@@ -126,7 +128,7 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 		Hosts: s.hosts, Application: application, H2C: s.h2c, Cancel: s.cancel, BusyTimeout: max(s.busy, 0), StartWithin: max(s.missing, 0),
 		CollectInterval: s.collect, AwayMax: s.away, Logger: s.logger(), Exited: exited, Login: s.login, Local: to.Sidecars, Access: s.access, Gate: gate,
 		Detached: s.set.NArg() == 0, Probes: s.probes, SilenceMax: s.silence, OpenMetrics: s.openMetrics, TrustClosed: s.trustClosed,
-		StopTime: s.stopTime,
+		StopTime: s.stopTime, NoOverloadControl: s.noOverloadControl,
 	})
 	if err != nil {
 		return 0, fmt.Errorf("listen on port %d (-runtime_port): %w", s.runtimePort, err)

@@ -33,6 +33,8 @@ type Server struct {
 	Memory         int64           // with Data: see server.Config
 	Options        []server.Option // with Data
 	Guard          access.Config   // with Data: of the port of the server
+
+	NoOverloadControl bool // with Data: see server.Config
 }
 
 // Register defines the flags for a server in this process.
@@ -68,7 +70,8 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 	}
 	sidecars, proxies := server.KAR(server.KARConfig{}), server.Cloudstate(server.CloudstateConfig{})
 	config := server.Config{WithoutApp: true, DataDir: s.Data, Listen: s.listen(), Logger: s.Logger, AllowedURLs: s.AllowedURLs,
-		EncryptionKeys: s.EncryptionKeys, Memory: s.Memory, Access: server.Access(s.Guard), Frontends: []server.Frontend{sidecars, proxies}}
+		EncryptionKeys: s.EncryptionKeys, Memory: s.Memory, Access: server.Access(s.Guard), Frontends: []server.Frontend{sidecars, proxies},
+		NoOverloadControl: s.NoOverloadControl}
 	for _, option := range s.Options {
 		option(&config)
 	}

@@ -13,6 +13,9 @@ import (
 
 // newWindow returns the window of a function. Any answer to a health check shows that the function has time.
 func (p *Proxy) newWindow(f *function) *backlog.Window {
+	if p.config.NoOverloadControl {
+		return backlog.NewUnbounded()
+	}
 	return backlog.NewWindow(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, p.config.CommandTimeout)
 		defer cancel()

@@ -106,6 +106,31 @@ func TestBlockedFunctionGetsFewOfABacklog(t *testing.T) {
 	r.wantApplied(effects)
 }
 
+func TestBlockedFunctionGetsAWholeBacklogWithoutOverloadControl(t *testing.T) {
+	const effects = 50
+	r := newRig(t)
+	blocked, unblock := context.WithCancel(t.Context())
+	defer unblock()
+	var sent atomic.Int64
+	var blocks atomic.Bool
+	f := newFunction(t, grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error {
+		if blocks.Load() {
+			<-blocked.Done()
+		}
+		return nil
+	}))
+	p := startProxy(t, r.address, f, proxy.Config{NoOverloadControl: true, CommandTimeout: time.Hour})
+	blocks.Store(true)
+	f.onTargets(func(context.Context) {
+		sent.Add(1)
+		<-blocked.Done()
+	})
+	p.fanOut(effects)
+	livetest.Eventually(t, "all side effects are sent", func() bool { return sent.Load() == effects })
+	unblock()
+	r.wantApplied(effects)
+}
+
 func TestSideEffectThatHangsByItselfIsGivenUp(t *testing.T) {
 	r := newRig(t)
 	p := r.join(proxy.Config{CommandTimeout: 3 * time.Second})

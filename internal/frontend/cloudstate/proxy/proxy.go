@@ -45,6 +45,8 @@ type Config struct {
 	Logger           *slog.Logger
 	Discovered       func(*spec.Spec) // called with each new spec; may be nil
 
+	NoOverloadControl bool // send a backlog at once, however busy the user function is
+
 	Idle time.Duration // time without commands after which the proxy releases the user function; 0: never
 	// Gate is for a caller that stops the user function after Idle. It closes the gate, calls Release, and opens
 	// the gate at the next start. Nil: the user function runs elsewhere, and follows the demand at the server.

@@ -11,6 +11,13 @@ import (
 // This file paces the invocations for which no caller waits: tells, reminders and events (docs/adr/0180). All at once, they
 // would block an event loop for so long that its web server drops requests, and its liveness fails.
 
+func (s *Sidecar) newWindow() *backlog.Window {
+	if s.config.NoOverloadControl {
+		return backlog.NewUnbounded()
+	}
+	return backlog.NewWindow(s.awaitAnswer)
+}
+
 // awaitPlace waits until the application has time for the attempt. A stop during that wait makes the attempt a late one.
 func (a *attempt) awaitPlace() *backlog.Place {
 	s := a.s

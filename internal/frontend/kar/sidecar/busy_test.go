@@ -92,6 +92,15 @@ func TestCommandIsEndedIfItsPortStaysClosedButNotBeforeItOpens(t *testing.T) {
 
 func TestTellsWaitWhileTheApplicationIsBlockedButNotWhileItsMethodsWait(t *testing.T) {
 	t.Parallel()
+	tellBlockedApplication(t, true)
+}
+
+func TestNoTellWaitsWithoutOverloadControl(t *testing.T) {
+	t.Parallel()
+	tellBlockedApplication(t, false)
+}
+
+func tellBlockedApplication(t *testing.T, controlled bool) {
 	const tells = 50
 	blocked, unblock := context.WithCancel(t.Context())
 	defer unblock()
@@ -110,7 +119,10 @@ func TestTellsWaitWhileTheApplicationIsBlockedButNotWhileItsMethodsWait(t *testi
 		questions.Add(1)
 		behind.ServeHTTP(w, r)
 	})
-	p := newRig(t, server.KARConfig{}).join(behind.app, func(c *sidecar.Config) { c.Application = web.address })
+	p := newRig(t, server.KARConfig{}).join(behind.app, func(c *sidecar.Config) {
+		c.Application = web.address
+		c.NoOverloadControl = !controlled
+	})
 	livetest.Eventually(t, "the type is confirmed", func() bool { return questions.Load() > 0 })
 	blocks.Store(true)
 	for i := range tells {
@@ -118,9 +130,11 @@ func TestTellsWaitWhileTheApplicationIsBlockedButNotWhileItsMethodsWait(t *testi
 	}
 	livetest.Eventually(t, "the sidecar has all tells", func() bool { return p.side.InProgress() == tells })
 	want(t, p.invoke("x", "one", "[]"), 200, actorJSON, value(1))
-	if begun.Load() > 4 {
-		t.Errorf("got %d tells, want at most 4", begun.Load())
+	if controlled {
+		if begun.Load() > 4 {
+			t.Errorf("got %d tells, want at most 4", begun.Load())
+		}
+		unblock()
 	}
-	unblock()
 	livetest.Eventually(t, "all tells run together", func() bool { return begun.Load() == tells })
 }

@@ -50,6 +50,8 @@ type Config struct {
 	TrustClosed     bool            // the code of a callback has ended when its connection closes
 	OpenMetrics     bool            // other hosts need no login for /metrics
 
+	NoOverloadControl bool // send a backlog at once, however busy the application is
+
 	Login  login.Login   // at the server
 	Local  http.Handler  // see session.ClientConfig
 	Access access.Config // of other hosts to the REST interface
@@ -171,7 +173,7 @@ func (p *process) newSession() *Sidecar {
 	s.client = worker.New(worker.Config{Server: c.Server, Login: c.Login, Local: c.Local, Application: s, Logger: c.Logger, AwayMax: c.AwayMax,
 		OnlyCalls: len(c.Types) == 0 && c.Service == ""})
 	s.handler = s.routes()
-	s.window = backlog.NewWindow(s.awaitAnswer)
+	s.window = s.newWindow()
 	if last := p.current.Load(); last != nil {
 		s.withdrawn.Store(last.crashed.Load()) // suspects that waited here for the application would start together
 	}
