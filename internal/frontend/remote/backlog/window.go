@@ -43,7 +43,6 @@ type Window struct {
 type Place struct {
 	window   *Window
 	admitted chan struct{}
-	wide     bool // the window had more than placesMin then
 }
 
 // NewWindow returns an open Window. While commands wait, it calls ask, which makes a request that runs no code of the
@@ -99,10 +98,6 @@ func (p *Place) Leave() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.taken, p)
-	if p.wide {
-		p.wide = false
-		w.usual.restart()
-	}
 	w.admit()
 }
 
@@ -110,7 +105,6 @@ func (p *Place) Leave() {
 func (w *Window) admit() {
 	for len(w.line) > 0 && len(w.taken) < w.places && w.open.Err() == nil {
 		w.taken[w.line[0]] = struct{}{}
-		w.line[0].wide = w.places > placesMin
 		close(w.line[0].admitted)
 		w.line = w.line[1:]
 	}
