@@ -89,15 +89,7 @@ func (s *Server) finishUnrepeatable(ctx context.Context, n running) {
 	if count := begun(); count > 0 {
 		s.config.Logger.Info("waiting for activities with AtMostOnce", "attempts", count)
 	}
-	// Begun attempts may need the permits of held ones. Most end soon, and the order of no queue changes for them.
-	lendFrom := time.Now().Add(node.Patience)
-	left := node.AwaitNone(ctx, n.Failed(), func() int {
-		if time.Now().After(lendFrom) {
-			n.Work().LendPermits(append(hold.TakeHeld(), workers.TakeHeld()...), s.config.ShutdownTimeout)
-		}
-		return begun()
-	})
-	if left > 0 {
+	if left := node.AwaitNone(ctx, n.Failed(), begun); left > 0 {
 		s.gate.overdue.Store(true)
 		s.config.Logger.Warn("activities with AtMostOnce have not finished: their outcomes may become unknown; allow more time with --shutdown-timeout",
 			"attempts", left)

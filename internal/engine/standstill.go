@@ -2,7 +2,6 @@ package engine
 
 import (
 	"slices"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -11,7 +10,7 @@ import (
 //
 // Invariants:
 //
-//  1. It never ends, and records nothing but the outcomes and tickets of activities. The next owner continues as after a crash.
+//  1. It never ends, and records nothing but the outcomes of activities. The next owner continues as after a crash.
 //  2. It refuses only requests from outside that have had no effect, and that cannot be answered by this owner.
 //  3. A move refuses nothing: its requests go to the next owner.
 type standstill struct {
@@ -19,36 +18,6 @@ type standstill struct {
 	announced bool // by msg.CommandHold
 	draining  bool // msg.Command.Drain of the last such command
 	moving    bool // since msg.CommandSettle
-
-	lenders []lender // at most one for each task
-}
-
-// lender is a held task that has given its permit to other work.
-type lender struct {
-	activity
-	pause *timer
-}
-
-// askAgain lets a task ask for a new permit after a pause. The hold ends that pause, so that the next owner finds the
-// ticket in its old place in the queue.
-func (s *standstill) askAgain(a activity, pause time.Duration) {
-	if pause == 0 || s.announced {
-		a.scheduleAt(atOnce)
-		return
-	}
-	a.scheduleAt(earlier(a.Deadline, s.p.now.Add(pause)))
-	s.lenders = append(s.lenders, lender{a, a.timer})
-}
-
-// endLending ends the pauses of askAgain.
-func (s *standstill) endLending() {
-	for _, l := range s.lenders {
-		if l.timer == l.pause && l.i.task(l.Name()) == l.task {
-			s.p.timers.Disarm(l.timer)
-			l.scheduleAt(atOnce)
-		}
-	}
-	s.lenders = nil
 }
 
 // holds reports whether a run gets no turn.
@@ -66,7 +35,6 @@ func stepHold(p *Partition, c *msg.Command) {
 	s := &p.standstill
 	s.announced = true
 	s.draining = c.Drain
-	s.endLending()
 	for _, key := range p.locks.Locks("", 0) {
 		p.resumeInputsAt(key.Ref)
 	}

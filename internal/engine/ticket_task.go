@@ -101,12 +101,6 @@ func (q permits) answerAttempt(t *ticket, m *msg.Message, note *msg.Note) {
 // inherit hands a granted attempt of an earlier owner to a runner, which adopts it or reports its end.
 func (q permits) inherit(t *ticket) {
 	p, i := q.p, q.i
-	if x := t.task; x != nil && x.Once == msg.OnceReady && !(activity{x, i, p}).isFromBackup() {
-		// No function runs without a consent. The task asks again before the release, and so keeps its place.
-		t.task = nil
-		p.tickets.releaseAt(i, t, p.now.Add(releaseWait))
-		return
-	}
 	t.inUse, t.hold = true, p.now.Add(inheritedHold)
 	if t.task != nil {
 		t.task.inherited = !invariant.Mutated(invariant.RepeatUnderPermit)
@@ -150,7 +144,7 @@ func (q permits) noteUse(o *msg.TaskOutcome) {
 	if x != nil && x.running && i.task(t.Task) == x { // the attempt is gone without an outcome
 		x.noteReturn(&p.timers)
 		x.lost = x.lost || use.Began
-		p.standstill.askAgain(activity{x, i, p}, o.Pause)
+		activity{x, i, p}.scheduleAt(atOnce)
 	}
 }
 

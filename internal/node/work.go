@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/quiesce"
 )
 
 // This file lets a stop or a move wait for the work of log groups while they still serve (docs/adr/0205).
@@ -20,7 +19,6 @@ const Patience = 2 * time.Second
 type Work interface {
 	Attempts(chosen func(*msg.TaskRun) bool) []*msg.TaskRun
 	IsEmpty() bool
-	LendPermits(held []*msg.TaskRun, most time.Duration)
 	Unmark()
 	PublishLast(context.Context) bool
 	Settle(context.Context)
@@ -53,17 +51,6 @@ func (w groupWork) Attempts(chosen func(*msg.TaskRun) bool) (runs []*msg.TaskRun
 
 // IsEmpty reports whether the node runs no log group.
 func (w groupWork) IsEmpty() bool { return len(w.groups) == 0 }
-
-// LendPermits gives the permits of held attempts to other work; see quiesce.Lending.
-func (w groupWork) LendPermits(held []*msg.TaskRun, most time.Duration) {
-	for _, g := range w.groups {
-		for _, r := range held {
-			if g.config.Host.Identity().Owns(r.Partition) {
-				g.driver.Command(r.Partition, quiesce.Lending(r, most))
-			}
-		}
-	}
-}
 
 // Unmark removes the marks of the node's attempts, now and later. A stop waits for attempts, and it is not their fault if a
 // supervisor kills the process meanwhile.

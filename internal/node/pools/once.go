@@ -71,19 +71,6 @@ func (t *Table) Unrepeatable() int {
 	return len(t.unrepeatable)
 }
 
-// TakeHeld forgets and returns the attempts with permits that BeginStop keeps waiting. The caller reports their ends.
-func (t *Table) TakeHeld() (runs []*msg.TaskRun) {
-	for g := range t.Groups {
-		for _, a := range g.oldestFirst() {
-			if a.stage == stageWaiting && a.run.Ticket != nil && a.run.Task.Once == msg.OnceReady {
-				a.remove()
-				runs = append(runs, a.run)
-			}
-		}
-	}
-	return runs
-}
-
 // endWith is end with a final error as the outcome.
 func (a *attempt) endWith(err *msg.Error, began bool, ago time.Duration) {
 	o := a.run.Failed(err)

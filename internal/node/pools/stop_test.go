@@ -32,19 +32,3 @@ func TestNextOwnerTakesOnlyAStoredOutcome(t *testing.T) {
 		}
 	}
 }
-
-func TestStopTakesOnlyTheHeldAttemptsWithPermits(t *testing.T) {
-	r := newRig(1, 1)
-	begun, held := permitted("begun"), permitted("held")
-	plain := attemptOf("a", "plain")
-	for _, run := range []*msg.TaskRun{begun, held, plain} {
-		run.Task.Once = msg.OnceReady
-	}
-	r.submit(0, begun)
-	r.consent()
-	r.table.BeginStop()
-	r.submit(0, held, plain, permitted("repeatable"))
-	if got := append(r.table.TakeHeld(), r.table.TakeHeld()...); len(got) != 1 || got[0] != held {
-		t.Errorf("got %+v, want the held attempt once", got)
-	}
-}

@@ -33,9 +33,6 @@ type Hold struct {
 	mu        sync.Mutex // keeps announcements in order
 	listeners []*func(drain bool)
 
-	keeping   sync.Mutex
-	permitted []*msg.TaskRun // see TakeHeld; at most one for each permit
-
 	held    atomic.Bool
 	running atomic.Int64
 	idle    context.Context // ends when nothing runs during the hold
@@ -166,30 +163,8 @@ func (h *Hold) Admit(runs []*msg.TaskRun) []*msg.TaskRun {
 		return runs
 	}
 	return slices.DeleteFunc(runs, func(r *msg.TaskRun) bool {
-		isHeld := h.turnsAway(r) && h.CoversAttempt(r) && !r.NeverBegins() && r.Task.Once != msg.OnceBegun
-		if isHeld && r.Ticket != nil && !h.held.Load() {
-			h.keeping.Lock()
-			defer h.keeping.Unlock()
-			h.permitted = append(h.permitted, r)
-		}
-		return isHeld
+		return h.turnsAway(r) && h.CoversAttempt(r) && !r.NeverBegins() && r.Task.Once != msg.OnceBegun
 	})
-}
-
-// TakeHeld forgets and returns the attempts with permits that Admit has removed because of HoldUnrepeatable.
-func (h *Hold) TakeHeld() []*msg.TaskRun {
-	h.keeping.Lock()
-	defer h.keeping.Unlock()
-	runs := h.permitted
-	h.permitted = nil
-	return runs
-}
-
-// Lending returns the report with which a held attempt gives up its permit. Its task asks again when the runs are held,
-// or after a time.
-func Lending(r *msg.TaskRun, most time.Duration) msg.Command {
-	use := &msg.Use{Ticket: r.Ticket.Name, Ended: true, Alone: true}
-	return msg.Command{Kind: msg.CommandTask, Task: &msg.TaskOutcome{Target: r.Target, Use: use, Pause: most}}
 }
 
 // Running returns the number of covered attempts and turns that run in the process.

@@ -90,28 +90,9 @@ func (s shutdown) finishUnrepeatable() {
 			first[one.run] = s.hold.IsUnrepeatable(one.run)
 		}
 	}
-	lendFrom := s.world.clock + movePatience
 	s.await(s.left(), func() bool {
-		if s.world.clock > lendFrom {
-			s.lendPermits()
-		}
 		return !s.runs(func(r *msg.TaskRun) bool { return first[r] }) && (workers == nil || workers.table.Unrepeatable() == 0)
 	}, s.finishHeld)
-}
-
-// lendPermits gives the permits of held attempts to other work.
-func (s shutdown) lendPermits() {
-	held := s.hold.TakeHeld()
-	if workers := s.hub; workers != nil {
-		workers.step(func() { held = append(held, workers.table.TakeHeld()...) })
-	}
-	for _, g := range s.groups {
-		for _, r := range held {
-			if g.host.Identity().Owns(r.Partition) {
-				g.command(r.Partition, quiesce.Lending(r, stopWorkMax))
-			}
-		}
-	}
 }
 
 // finishHeld is the second phase.

@@ -129,16 +129,6 @@ func (h *Hub) Unrepeatable() int {
 	return h.table.Unrepeatable()
 }
 
-// TakeHeld is pools.Table.TakeHeld.
-func (h *Hub) TakeHeld() []*msg.TaskRun {
-	if h == nil {
-		return nil
-	}
-	h.lock()
-	defer h.unlock()
-	return h.table.TakeHeld()
-}
-
 // Close ends the sessions. Attempts continue on their workers, and the next owner adopts them.
 func (h *Hub) Close() {
 	if h == nil {
