@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/node/pace"
@@ -9,6 +10,8 @@ import (
 // This file gathers the evidence for pace.go. The lag decides when to take a census, and never who is held back.
 
 const (
+	// longLag is the lag above which a census is worth its cost. One goroutine on each processor causes less.
+	longLag = 2 * pace.Slice
 	// watchFor is the time for which the looks go on after the last attempt has asked for room.
 	watchFor = time.Second
 	// behindRuns is the number of waiting runs, for each attempt of a limit, above which the gate holds further ones.
@@ -18,6 +21,7 @@ const (
 // watcher is the state of the looks, under the pool's lock.
 type watcher struct {
 	watching bool
+	looks    sync.WaitGroup
 	neededAt time.Duration
 }
 
@@ -26,7 +30,7 @@ func (p *Pool) beginWatch() {
 	p.neededAt = p.elapsed()
 	if !p.watching {
 		p.watching = true
-		go p.watch()
+		p.looks.Go(p.watch)
 	}
 }
 
@@ -43,7 +47,7 @@ func (p *Pool) needsCensus(lag time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.lines {
-		if l.account != nil && lag > pace.LongLag && l.running.Len() > p.processors || l.waiting.Len() > 0 && p.isAtLimit(l) {
+		if l.account != nil && lag > longLag && l.running.Len() > p.processors || l.waiting.Len() > 0 && p.isAtLimit(l) {
 			return true
 		}
 	}

@@ -9,8 +9,18 @@ import (
 // This file keeps slow handlers that compute from filling the queues of Go's scheduler. Each is written off, so that
 // other kinds go on. Its own kind pauses while such handlers fill the limit of its account. See pace/DESIGN.md.
 
-// stuckAge is the age from which a handler takes no room: one that never returns holds up only its own entity.
-const stuckAge = time.Second
+// stuckAfter is about the time on a processor after which a handler takes no room: one that never returns must hold up
+// only its own entity.
+const stuckAfter = time.Second
+
+// followSlow looks at an executor that was written off. The caller holds the lock.
+func (p *Pool) followSlow(e *executor, age time.Duration) {
+	sharers := max(1, e.kind.written/p.config.Executors)
+	p.setSlow(e, e.slow && age < min(stuckAfter*time.Duration(sharers), stepWait))
+	if e.kind.paused {
+		p.askWhy(e.kind)
+	}
+}
 
 // setSlow notes whether an executor takes room in the limit of its kind. The caller holds the lock.
 func (p *Pool) setSlow(e *executor, slow bool) {
@@ -36,7 +46,7 @@ func (p *Pool) setSlow(e *executor, slow bool) {
 // answer. The caller holds the lock.
 func (p *Pool) askWhy(k *kindQueue) {
 	if k.account.Waits() {
-		p.queue.blockedAt = p.queue.now()
+		k.blockedAt = p.queue.now()
 	}
 	if k.account == nil || p.asking || p.queue.length+p.queue.held == 0 && k.slow <= p.config.Executors {
 		return
@@ -44,7 +54,7 @@ func (p *Pool) askWhy(k *kindQueue) {
 	p.asking = true
 	go func(paused bool) {
 		lag := p.config.Gate.Lag(0)
-		if paused || lag > pace.LongLag {
+		if paused || lag >= pace.QuietLag {
 			p.config.Gate.Judge()
 		}
 		p.mu.Lock()

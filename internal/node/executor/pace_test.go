@@ -56,30 +56,32 @@ func (r *rig) wantQuickTurnWithin(t *testing.T, kind string, limit time.Duration
 }
 
 func TestHandlersThatWaitAreNotHeldBesideOtherWork(t *testing.T) {
-	withGroups(t, time.Second, 0, func(t *testing.T, g *groups) {
-		defer g.machine.Occupy(4)()
-		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 200))
-		closed := false
-		for range 200 { // a write-off takes this long
-			time.Sleep(15 * time.Millisecond)
-			closed = closed || !g.gate.IsOpen()
-		}
-		if got := len(g.first.began()); got != 200 || closed {
-			t.Errorf("%d turns have begun, and closed is %v; want 200 and an open gate", got, closed)
-		}
-	})
+	for _, foreign := range []int{0, 1, 4} {
+		withGroups(t, time.Second, 0, func(t *testing.T, g *groups) {
+			defer g.machine.Occupy(foreign)()
+			g.first.Submit(turnsOf("report", msg.MessageCall, 1, 200))
+			closed := false
+			for range 200 { // a write-off takes this long
+				time.Sleep(15 * time.Millisecond)
+				closed = closed || !g.gate.IsOpen()
+			}
+			if got := len(g.first.began()); got != 200 || closed {
+				t.Errorf("%d turns have begun, and closed is %v; want 200 and an open gate beside %d goroutines", got, closed, foreign)
+			}
+		})
+	}
 }
 
 func TestHandlersThatComputePauseOnlyTheirKindInTheirLogGroup(t *testing.T) {
 	withGroups(t, 0, 200*time.Millisecond, func(t *testing.T, g *groups) {
 		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 100))
 		time.Sleep(5 * time.Second)
-		if got := g.first.Stats(); got.WrittenOff > 1 || got.Queued < 70 {
-			t.Errorf("got %+v, want one slow handler at a time", got)
+		if got := g.first.Stats(); got.WrittenOff > 2 || got.Queued < 70 {
+			t.Errorf("got %+v, want two slow handlers at a time", got)
 		}
 		g.first.wantQuickTurnWithin(t, "order", 20*time.Millisecond)
 		g.second.Submit(turnsOf("report", msg.MessageCall, 1, 3))
-		time.Sleep(1500 * time.Millisecond)
+		time.Sleep(2 * time.Second)
 		if got := len(g.second.began()); got != 3 {
 			t.Errorf("the other log group has begun %d turns, want 3", got)
 		}
@@ -91,11 +93,37 @@ func TestHandlersThatComputePauseOnlyTheirKindInTheirLogGroup(t *testing.T) {
 }
 
 func TestStuckHandlersDoNotPauseTheirKindForLong(t *testing.T) {
-	withGroups(t, 0, 5*time.Second, func(t *testing.T, g *groups) {
+	withGroups(t, 0, 12*time.Second, func(t *testing.T, g *groups) {
 		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 4))
 		time.Sleep(100 * time.Millisecond)
 		g.gate.Judge()
-		time.Sleep(3 * time.Second)
+		time.Sleep(6 * time.Second)
 		g.first.wantQuickTurnWithin(t, "report", time.Millisecond)
+	})
+}
+
+func TestLongHandlersDoNotPileUp(t *testing.T) {
+	withGroups(t, 0, 2*time.Second, func(t *testing.T, g *groups) {
+		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 50))
+		time.Sleep(time.Minute)
+		if got := g.first.Stats().WrittenOff; got > 8 {
+			t.Errorf("%d handlers compute at once, want at most 8", got)
+		}
+	})
+}
+
+func TestKindThatHasComputedIsFreeOnceItWaits(t *testing.T) {
+	withGroups(t, 900*time.Millisecond, 0, func(t *testing.T, g *groups) {
+		for range 2 {
+			go g.machine.Work(census.OfKind("report"), 0, 100*time.Millisecond)
+		}
+		time.Sleep(50 * time.Millisecond)
+		g.gate.Judge()
+		time.Sleep(time.Second)
+		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 50))
+		time.Sleep(1500 * time.Millisecond)
+		if got := len(g.first.began()); got != 50 {
+			t.Errorf("%d turns have begun, want 50", got)
+		}
 	})
 }

@@ -42,13 +42,14 @@ func (a *Account) Limit() int {
 // they take is then no sign of overload.
 func (a *Account) Waits() bool { return a != nil && a.waits.Load() }
 
-// CountSlow adds to the number of a kind's slow handlers in all log groups, and reports whether they fill its limit.
+// CountSlow adds to the number of a kind's slow handlers in all log groups, and reports whether they fill its room.
+// It has twice its limit, because a full one also holds up its quick handlers.
 func (a *Account) CountSlow(by int) (full bool) {
 	if a == nil {
 		return false
 	}
 	slow, limit := a.slow.Add(int32(by)), a.limit.Load()
-	return limit > 0 && slow >= limit
+	return limit > 0 && slow >= 2*limit
 }
 
 // judge sets the limit. A count stands for the time of a pause.

@@ -202,7 +202,7 @@ type released struct {
 	refused  []msg.Waiter // of reads
 	warnings []Stats
 
-	needsCensus bool // the look has relied on the last one, which must not grow old
+	needsCensus bool // the room of an inlet depends on whether its turns wait
 }
 
 func (g *Gate) look(quiet bool, out *released) (more bool) {

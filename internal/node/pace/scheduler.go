@@ -14,8 +14,6 @@ const (
 	QuietLag = 2 * time.Millisecond
 	// Slice is the time after which Go preempts a goroutine: 10 to 20 ms.
 	Slice = 15 * time.Millisecond
-	// LongLag is the lag above which a census is worth its cost. One goroutine on each processor causes less.
-	LongLag = 2 * Slice
 )
 
 // Scheduler tells how busy the processors are, and with whose code.
