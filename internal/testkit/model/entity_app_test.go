@@ -56,6 +56,7 @@ type entityProgram interface {
 	app() *holdfast.App
 	request(c *holdfast.ClientContext, n *script.Node) (string, error)
 	body(n *script.Node) any
+	jostle(c *holdfast.ClientContext, key string)
 }
 
 func (r release) program(s *entitySite) entityProgram {
@@ -87,6 +88,7 @@ type entityApp[S any, In input, P viewable[S]] struct {
 	states   []holdfast.State[S]
 	messages map[string]holdfast.Message[string, S, In]
 
+	crowd holdfast.Update[string, S, holdfast.Void, holdfast.Void]
 	event holdfast.Event[In]
 	hold  holdfast.Workflow[order, holdfast.Void]
 	rate  holdfast.Activity[holdfast.Void, int]
@@ -105,6 +107,7 @@ func newEntityApp[S any, In input, P viewable[S]](s *entitySite, r release) *ent
 		k.read = holdfast.NewRead[holdfast.Void, string](k.Entity, "read")
 		a.kinds[name] = k
 	}
+	a.crowd = holdfast.NewUpdate[holdfast.Void, holdfast.Void](a.kinds["box"].Entity, "crowd")
 	a.bot = holdfast.NewMachine[S]("bot")
 	for state := range script.States + 1 { // the last one is never entered: Validate wants a state that handles each message
 		a.states = append(a.states, a.bot.State(fmt.Sprint(state)))
@@ -144,6 +147,7 @@ func (a *entityApp[S, In, P]) app() *holdfast.App {
 		a.hold.Handle(holdfast.NoResult(func(ctx *holdfast.WorkflowContext, in order) error {
 			return ctx.Sleep(s.lines[in.Line].Time("for"))
 		})).Locks(func(in order) []holdfast.Ref { return a.refs(s.lines[in.Line].List("to")) }),
+		a.crowd.Handle(serveCrowd[S]),
 		a.rate.Handle(holdfast.NoInput(func(context.Context) (int, error) { return exact.Initial().N, nil })),
 	}
 	for _, name := range []string{"box", "tag"} {
@@ -353,7 +357,7 @@ func (a *entityApp[S, In, P]) request(c *holdfast.ClientContext, n *script.Node)
 		return exact.Done, err
 	case "call":
 		update, _ := a.handler(n, kind)
-		number, err := update.Call(c, key, inputOf[In](n))
+		number, err := update.Call(c, key, inputOf[In](n), callOptions(n)...)
 		return fmt.Sprint(number), err
 	case "submit":
 		return exact.Done, a.submit(c, n, kind, key)

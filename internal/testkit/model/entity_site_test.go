@@ -3,6 +3,7 @@
 package model
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -30,7 +31,8 @@ type entitySite struct {
 	root    *script.Node
 	release release
 	program entityProgram
-	unfit   bool // entities may be parked, so no work has to end
+	unfit   bool          // entities may be parked, so no work has to end
+	calmAt  time.Duration // until then, a rush may hold calls
 
 	mu        sync.Mutex
 	trace     []exact.Entry
@@ -71,6 +73,7 @@ func (s *entitySite) see(ctx turnContext, n *script.Node, text string) {
 	}
 	target := ctx.Info().Target
 	e := exact.Entry{Kind: exact.Turn, At: ctx.Now().Sub(s.began), Target: target.Kind + "/" + target.Key, Text: text, Unsure: s.crashedAt > 0}
+	e.Waited = s.now() - e.At
 	if n.Has("keys") {
 		e.Node = n
 	}
@@ -89,7 +92,7 @@ func (s *entitySite) crash() {
 	}
 	s.store.Crash()
 	s.crashedAt = s.now()
-	for i := len(s.trace) - 1; i >= 0 && s.trace[i].At >= s.crashedAt-pace; i-- {
+	for i := len(s.trace) - 1; i >= 0 && s.trace[i].SeenAt() >= s.crashedAt-pace; i-- {
 		s.trace[i].Unsure = s.trace[i].Kind == exact.Turn
 	}
 }
@@ -134,6 +137,10 @@ func (s *entitySite) do(n *script.Node) {
 		if _, err := s.program.request(s.client, n); !s.hasCrashed() {
 			s.must(err)
 		}
+	case "rush":
+		s.rush(n)
+	case "call":
+		s.call(n)
 	case "redeliver":
 		s.redeliver()
 	default:
@@ -206,18 +213,21 @@ func (s *entitySite) ask(n *script.Node) {
 		s.expectDelay(retriesTime)
 	}
 	s.requests.Go(func() {
-		ask := func() (string, error) { return s.program.request(s.client, n) }
-		if n.Has("http") && !n.Has("deadline") {
+		c := s.client
+		if n.Has("leave") {
+			ctx, leave := context.WithTimeout(c, n.Time("leave"))
+			defer leave()
+			c = s.server.Client().With(ctx)
+		}
+		ask := func() (string, error) { return s.program.request(c, n) }
+		if n.Has("http") && !slices.ContainsFunc([]string{"deadline", "leave", "again"}, n.Has) {
 			ask = func() (string, error) { return s.askOverHTTP(n) }
 		}
 		answer, err := ask()
-		if err != nil {
-			answer = codeOf(err)
+		s.record(exact.Entry{Kind: exact.Answer, Node: n, Text: answerOf(c, answer, err)})
+		if err == nil && n.Has("again") {
+			s.repeat(n)
 		}
-		if err != nil && s.client.Err() != nil {
-			answer = exact.Unknown
-		}
-		s.record(exact.Entry{Kind: exact.Answer, Node: n, Text: answer})
 	})
 }
 

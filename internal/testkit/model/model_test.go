@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -116,7 +117,7 @@ func (f finding) covers(law string, features []string) bool {
 	return f.law == law && !slices.ContainsFunc(f.features, func(needed string) bool { return !slices.Contains(features, needed) })
 }
 
-func search(t *testing.T, family string, seed uint64, count int) {
+func search(t *testing.T, family string, seed uint64, count int) (calls fates) {
 	t.Logf("%d cases from the seed %d", count, seed)
 	lacking := excluded(t, family)
 	var findings []finding
@@ -128,6 +129,7 @@ func search(t *testing.T, family string, seed uint64, count int) {
 		}
 		root := script.Generate(family, seed+n, lacking)
 		r := check(t, root)
+		calls.add(r.trace)
 		if r.Failure == nil {
 			continue
 		}
@@ -157,6 +159,7 @@ func search(t *testing.T, family string, seed uint64, count int) {
 	for _, law := range slices.Sorted(maps.Keys(failures)) {
 		t.Errorf("%d of %d cases fail at: %s", failures[law], count, law)
 	}
+	return calls
 }
 
 // shrink makes a case as small as it can be while it breaks the same law, and returns its last failure.
@@ -176,8 +179,9 @@ func shrink(t *testing.T, root *script.Node, last result) result {
 
 // result is the verdict on a case.
 type result struct {
-	*script.Failure        // nil: it has passed
-	observations    string // of a failure
+	*script.Failure               // nil: it has passed
+	observations    string        // of a failure
+	trace           []exact.Entry // of a case about entities
 }
 
 func (r result) report(root *script.Node) string {
@@ -194,10 +198,13 @@ func check(t *testing.T, root *script.Node) (r result) {
 	if root.Op == script.Streams {
 		return checkStreams(t, root)
 	}
+	if root.Contains("rush") { // so that the crowd is too large on any machine; no parallel test has such a case
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	}
 	if root.Op == script.Entities {
-		trace := inBubble(t, root, runEntities)
-		if r.Failure = exact.Judge(root, trace); r.Failure != nil {
-			r.observations = linesOf(slices.DeleteFunc(trace, func(e exact.Entry) bool { return e.Kind == exact.Quiet }))
+		r.trace = inBubble(t, root, runEntities)
+		if r.Failure = exact.Judge(root, r.trace); r.Failure != nil {
+			r.observations = linesOf(slices.DeleteFunc(slices.Clone(r.trace), func(e exact.Entry) bool { return e.Kind == exact.Quiet }))
 		}
 		return r
 	}

@@ -67,7 +67,7 @@ func TestGeneratedCasesAboutRequestsKeepThePromisesOfTheGuide(t *testing.T) {
 		}
 		if failure := history.JudgeRequests(observed); failure != nil && !failed[failure.Law] {
 			failed[failure.Law] = true
-			r := shrinkRequests(t, root, result{failure, linesOf(observed)})
+			r := shrinkRequests(t, root, result{Failure: failure, observations: linesOf(observed)})
 			t.Errorf("-first=%d -cases=1: %s%s", seed+n, r.report(root), r.observations)
 		}
 	}
@@ -82,7 +82,7 @@ func shrinkRequests(t *testing.T, root *script.Node, last result) result {
 		if failure == nil || failure.Law != last.Law {
 			return false
 		}
-		last = result{failure, linesOf(observed)}
+		last = result{Failure: failure, observations: linesOf(observed)}
 		return true
 	})
 	return last

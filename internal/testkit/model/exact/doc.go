@@ -9,6 +9,8 @@
 //	Machine     state, with the reactions to m0 to m2, and the statements of its entry and exit
 //	Requests    call, submit, raise, announce (Event.Submit), read, peek, inspect, exists, reminders, list, delete
 //	Operations  sleep, restart, crash, trip (a crash in the nth next turn), hold (a lock), redeliver
+//	Overload    rush (a crowd calls other keys of box); a call may have a deadline, leave after some time,
+//	            or be sent again with its idempotency key once it has succeeded
 //	deploy      root and move change the migration, layout the Go type; lazy uses MigrateEntry;
 //	            deaf loses the On of tag; rename renames a field without a migration
 //	Data        add, put, remove, clear, fill, reset, swap, look, append, truncate

@@ -21,6 +21,7 @@ const (
 	Done       = "done"
 	Unknown    = "unavailable" // the request may or may not take effect
 	Unreadable = "unreadable"  // Inspect has refused a state of another version
+	Overloaded = "overloaded"  // the server has shed the call
 )
 
 // Kind is the sort of an entry in a trace.
@@ -30,6 +31,8 @@ type Kind string
 const (
 	Request   Kind = "request"   // a client sends Node
 	Answer    Kind = "answer"    // the request Node has the answer Text
+	Held      Kind = "held"      // the call Node waits outside of its queue, at most Until
+	Repeat    Kind = "repeat"    // the repeat of the call Node has the answer Text
 	Turn      Kind = "turn"      // a handler of Target has seen Text; Node is set for an event
 	Deploy    Kind = "deploy"    // the code of Node replaces the former one
 	Unfit     Kind = "unfit"     // from now on the code may be unable to read the data, and entities may be parked
@@ -48,9 +51,14 @@ type Entry struct {
 	Target string
 	Text   string
 	Since  time.Duration
+	Until  time.Duration
+	Waited time.Duration // of a turn: for an executor, from At until its handler ran
 	Lines  []int
 	Unsure bool // a crash may have undone the turn
 }
+
+// SeenAt returns the time of the observation, by which a trace is sorted.
+func (e Entry) SeenAt() time.Duration { return e.At + e.Waited }
 
 // String returns the entry as one line.
 func (e Entry) String() string {
@@ -176,7 +184,7 @@ func (j *judge) takes(position int, w *world) bool {
 	j.worlds++
 	for _, target := range concerned(&j.trace[position], w) {
 		j.position = position
-		for _, next := range j.unseenSteps(w, target, j.trace[position].At) {
+		for _, next := range j.unseenSteps(w, target, j.trace[position].SeenAt()) {
 			if !j.isVisited(position, next) && j.takes(position, next) {
 				return true
 			}
@@ -213,6 +221,10 @@ func (j *judge) after(position int, w *world) []*world {
 	switch e.Kind {
 	case Request:
 		w = j.admit(w, e)
+	case Held:
+		w = w.holding(e)
+	case Repeat:
+		holds = e.Text == Unknown || e.Text == j.answers[e.Node.Line]
 	case Turn:
 		return j.afterTurn(position, w)
 	case Deploy, Unfit:
@@ -239,6 +251,9 @@ func (j *judge) after(position int, w *world) []*world {
 func (j *judge) admit(w *world, e *Entry) *world {
 	in := newInput(j.root, e.Node, outside, e.At)
 	answer := j.answers[e.Node.Line]
+	if answer == Overloaded && e.Node.Op == "call" && e.Node.Has("deadline") { // only such a call may be shed, and it changes nothing
+		return w
+	}
 	in.unsure = answer == Unknown
 	if e.Node.Op != "submit" && e.Node.Op != "announce" || answer != Done && !in.unsure {
 		in.caller = e.Node.Line
@@ -248,6 +263,17 @@ func (j *judge) admit(w *world, e *Entry) *world {
 	}
 	next := w.clone()
 	next.pending = append(next.pending, in)
+	return next
+}
+
+// holding returns the world in which a call joins its queue later. It keeps its place among the requests of clients.
+func (w *world) holding(e *Entry) *world {
+	next := w.clone()
+	for i := range next.pending {
+		if in := &next.pending[i]; in.node == e.Node {
+			in.queued = e.Until
+		}
+	}
 	return next
 }
 

@@ -53,7 +53,7 @@ func (g *entityGenerator) root() *Node {
 		}
 	}
 	for range g.between(4, 24) {
-		root.Body = append(root.Body, g.action())
+		root.Body = append(root.Body, g.actionOf(entityActions))
 		if root.Has("ttl") && g.on("call") && g.chance(8) {
 			root.Body = append(root.Body, g.heartbeats()...)
 		}
@@ -102,8 +102,8 @@ func (g *entityGenerator) entity() string { return strings.Replace(g.target(), "
 
 func isMachine(target string) bool { return strings.HasPrefix(target, "bot/") }
 
-func (g *entityGenerator) action() *Node {
-	n := g.pick(entityActions)
+func (g *entityGenerator) actionOf(choices []choice) *Node {
+	n := g.pick(choices)
 	switch n.Op {
 	case "call":
 		g.message(n, g.entity(), 0)
