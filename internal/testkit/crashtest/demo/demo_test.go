@@ -69,6 +69,11 @@ func TestFailureIsReportedWithItsReason(t *testing.T) {
 			d.Start("the quitter", []string{"sh", "-c", "echo last words >&2; exit 3"})
 			d.Await("the impossible", func() error { return errors.New("not yet") })
 		},
+		"demo: FAILED: the victim ended with exit code 143 after SIGTERM\n": func(d *Demo) {
+			victim := d.Start("the victim", sleeper)
+			d.Kill(victim)
+			d.Deploy(victim)
+		},
 		"demo: FAILED: refused\n": func(d *Demo) {
 			d.KillDuring(Work{Unit: "calls", Clients: 2, Each: 1, Do: func(int) error { return errors.New("refused") }})
 		},

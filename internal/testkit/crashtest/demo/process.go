@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/base/ports"
@@ -18,8 +19,32 @@ const logLinesMax = 15
 type Process struct {
 	name   string
 	config child.Config
-	kill   func() // kills the latest process, and waits for its end
+	kill   func()            // kills the latest process, and waits for its end
+	stop   func() (code int) // like kill, with SIGTERM
 	pid    int
+}
+
+// Pid returns the id of the latest process.
+func (p *Process) Pid() int { return p.pid }
+
+// Kill kills a process with SIGKILL, and starts it again.
+func (d *Demo) Kill(p *Process) {
+	p.kill()
+	d.Say("kill -9 of %s (process %d). Starting it again.", p.name, p.pid)
+	d.start(p)
+}
+
+// Deploy stops a process with SIGTERM, and starts it again. The demonstration fails unless the exit code is 0.
+func (d *Demo) Deploy(p *Process) {
+	if !d.ok(nil) {
+		return
+	}
+	began := time.Now()
+	if code := p.stop(); code != 0 {
+		d.fail(fmt.Errorf("%s ended with exit code %d after SIGTERM", p.name, code))
+	}
+	d.Say("Deployment: SIGTERM stopped %s (process %d) in %.1f s. Starting it again.", p.name, p.pid, time.Since(began).Seconds())
+	d.start(p)
 }
 
 // Port reserves a port of 127.0.0.1, and returns its number.
@@ -79,11 +104,19 @@ func (d *Demo) start(p *Process) {
 		}
 	}()
 	p.pid = process.Pid()
-	p.kill = func() {
+	unwatch := func() {
 		close(killing)
 		<-unwatched
-		process.Kill()
 		p.kill = func() {}
+	}
+	p.kill = func() {
+		unwatch()
+		process.Kill()
+	}
+	p.stop = func() int {
+		unwatch()
+		process.Stop(patience)
+		return process.Code()
 	}
 }
 
