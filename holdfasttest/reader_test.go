@@ -124,7 +124,7 @@ func TestCodeThatBlocksIsNamedWithItsLine(t *testing.T) {
 		t.Errorf("it takes %v to say so", took)
 	}
 	r = recorded(t, counting(func(*holdfast.UpdateContext[tally], holdfast.Void) (int, error) { return <-never, nil }), counts)
-	wants(t, r.failure, "tally/one count blocks for 1s of real time at ", "reader_test.go:")
+	wants(t, r.failure, "tally/one count blocks for 1s of real time at ", "reader_test.go:", "even through ctx.Done", "RetryAfter")
 }
 
 // TestFailureIsPrintedAtOnce reads stderr: a test that times out prints no log.

@@ -77,8 +77,9 @@ func (g *guard) look(now time.Time) string {
 	if place == "" || g.looks < blockedLooks {
 		return ""
 	}
-	return fmt.Sprintf("%v blocks for %v of real time at %s (%s): a world runs one thing at a time, so nothing can wake it; "+
-		"wait with the context that it is given, or replace the activity with Fakes", current, current.patience(), place, state)
+	return fmt.Sprintf("%v blocks for %v of real time at %s (%s): a world runs one thing at a time, so no timer, signal or stop can wake it, "+
+		"even through ctx.Done; wait with the Sleep of the workflow or the World, and replace a slow activity with Fakes that return RetryAfter",
+		current, current.patience(), place, state)
 }
 
 // goroutineHeader is the first line of a goroutine in a dump of stacks.
