@@ -123,9 +123,12 @@ func sameExample(a, b string) bool {
 // copiedExample is the example with which users begin a service in their own module.
 const copiedExample = "examples/service"
 
+// copiedPipeline is the package with which they begin a pipeline.
+const copiedPipeline = "examples/mirror/mirror"
+
 func checkCopiedExample(m *module) (found []violation) {
 	for _, s := range m.sources {
-		if !within(s.dir, copiedExample) {
+		if !within(s.dir, copiedExample) && !within(s.dir, copiedPipeline) {
 			continue
 		}
 		for _, spec := range s.file.Imports {
