@@ -3,8 +3,8 @@
 //
 // Invariants:
 //
-//  1. The prediction is zero, unless goroutines of this process have kept another one waiting, or many attempts have
-//     begun in the last seconds. A pause of the whole process predicts nothing.
+//  1. The prediction is zero, unless goroutines of this process have kept another one waiting.
+//     A pause of the whole process predicts nothing.
 //  2. It is at most Max, and ends a few seconds after the last long wait.
 //  3. It is announced before a long wait has ended.
 package strain
@@ -13,7 +13,6 @@ import (
 	"context"
 	"runtime"
 	"runtime/metrics"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -35,10 +34,6 @@ const (
 	harmless = 3 * sliceMax
 	// margin allows for those hops, and for a wait that grows several times before the next look has ended.
 	margin = 6 * hops
-	// A burst is so many additional attempts for each processor within burstLooks. They may end their waits together, and
-	// compute. A steady number predicts nothing, or each busy server would have a slow failover.
-	burstAttempts = 32
-	burstLooks    = int(10 * time.Second / lookEvery)
 	// memory bridges the gaps between the waves of work that begins in steps.
 	memory = 2 * time.Second
 )
@@ -48,27 +43,25 @@ const (
 // The calls come from several goroutines, one at a time. Changed should send the news itself, and wait for nothing:
 // another goroutine may not get a processor for seconds.
 func Watch(ctx context.Context, changed func(silence time.Duration)) {
-	defer latest.Store(0)
+	defer Predict(0)
 	p := &prediction{changed: func(silence time.Duration) {
-		latest.Store(int64(silence))
+		Predict(silence)
 		changed(silence)
 	}}
 	defer p.end()
 	overdue := newAlarm(p.offer)
 	defer overdue.stop()
-	var b bursts
 	for retry.Sleep(ctx, lookEvery) {
-		ahead := b.silence(attemptsEach())
-		if ahead > Predicted() { // the look itself may already end too late
-			p.offer(ahead)
-		}
-		p.offer(max(ahead, look()))
+		p.offer(look())
 		overdue.postpone()
 	}
 }
 
 // latest belongs to the process, as its scheduler does.
 var latest atomic.Int64
+
+// Predict sets the prediction of the process.
+func Predict(silence time.Duration) { latest.Store(int64(silence)) }
 
 // Predicted returns the prediction of a running Watch, or zero. A timeout that adds it does not blame a partner for
 // the delays of this process.
@@ -101,23 +94,6 @@ func (p *prediction) end() {
 	p.changed = nil
 }
 
-// bursts has the numbers of running attempts at the last looks, for each processor.
-type bursts struct {
-	running [burstLooks]int
-	looks   int
-}
-
-// silence takes the number of a look, and returns the silence that the attempts of a burst could cause.
-func (b *bursts) silence(running int) time.Duration {
-	b.running[b.looks%burstLooks] = running
-	b.looks++
-	before := slices.Min(b.running[:])
-	if running-before < max(burstAttempts, before/4) { // a large number varies by itself
-		return 0
-	}
-	return silenceBehind(running - before)
-}
-
 // silenceBehind returns the silence if so many goroutines compute on each processor.
 func silenceBehind(goroutines int) time.Duration {
 	return min(hops*sliceMax*time.Duration(goroutines), Max)
@@ -146,21 +122,21 @@ func runnableEach() int {
 	return int(samples[0].Value.Uint64()) / runtime.GOMAXPROCS(0)
 }
 
-// moment is a reading of the clock and of ProcessorTime.
+// moment is a reading of the clock and of processorTime.
 type moment struct {
 	at   time.Time
 	used time.Duration
 }
 
-func now() moment { return moment{time.Now(), ProcessorTime()} }
+func now() moment { return moment{time.Now(), processorTime()} }
 
 // busySince returns the time since a moment, as far as the work of this process explains it. Other processes may have taken half.
 func (m moment) busySince() time.Duration {
-	return min(time.Since(m.at), 2*(ProcessorTime()-m.used)/time.Duration(runtime.GOMAXPROCS(0)))
+	return min(time.Since(m.at), 2*(processorTime()-m.used)/time.Duration(runtime.GOMAXPROCS(0)))
 }
 
-// ProcessorTime returns the time that this process has used on all processors.
-func ProcessorTime() time.Duration {
+// processorTime returns the time that this process has used on all processors.
+func processorTime() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for wrong arguments
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())

@@ -78,31 +78,12 @@ func TestLastingPredictionIsRepeated(t *testing.T) {
 	})
 }
 
-func TestOnlyARecentRiseOfAttemptsPredictsASilence(t *testing.T) {
-	var b bursts
-	for _, c := range []struct {
-		running, looks int
-		want           time.Duration
-	}{{31, 1, 0}, {100, 1, 8 * time.Second}, {1000, burstLooks - 1, Max}, {1000, burstLooks, 0}, {1200, 1, 0}, {1500, 1, Max}, {0, 1, 0}} {
-		for range c.looks {
-			if got := b.silence(c.running); got != c.want {
-				t.Fatalf("%+v: got %v", c, got)
-			}
-		}
-	}
-}
-
-func TestBurstOfAttemptsIsAnnouncedBeforeItComputes(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	defer attempts.Store(0)
-	CountAttempts(100 * runtime.GOMAXPROCS(0))
-	var got time.Duration
-	Watch(ctx, func(silence time.Duration) {
-		got = silence
-		cancel()
+func TestAttemptsThatOnlyWaitPredictNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		defer attempts.Store(0)
+		CountAttempts(1000 * runtime.GOMAXPROCS(0))
+		Watch(ctx, func(silence time.Duration) { t.Errorf("got %v, want no prediction", silence) })
 	})
-	if want := silenceBehind(100); got != want {
-		t.Errorf("got %v, want %v", got, want)
-	}
 }
