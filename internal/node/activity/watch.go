@@ -42,12 +42,15 @@ func (p *Pool) watch() {
 	}
 }
 
-// needsCensus reports whether an activity may have caused a lag, or a limit holds attempts back.
+// needsCensus reports whether an activity may have caused a lag, or a limit holds attempts back. Attempts that compute
+// pile up, so a steady number that was found waiting needs no further census on a busy node.
 func (p *Pool) needsCensus(lag time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.lines {
-		if l.account != nil && lag > longLag && l.running.Len() > p.processors || l.waiting.Len() > 0 && p.isAtLimit(l) {
+		isHeld, running := p.countPaced(l) > 0, l.running.Len()
+		isSuspect := l.account != nil && running > p.processors && (isHeld || !l.account.Explains(running))
+		if lag > longLag && isSuspect || isHeld && l.account.Limit() > 0 {
 			return true
 		}
 	}

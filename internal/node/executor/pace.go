@@ -54,7 +54,7 @@ func (p *Pool) askWhy(k *kindQueue) {
 	p.asking = true
 	go func(paused bool) {
 		lag := p.config.Gate.Lag(0)
-		if paused || lag >= pace.QuietLag {
+		if paused || lag >= pace.QuietLag && k.account.Slow() > p.config.Gate.Processors() { // one that was only preempted has returned by now
 			p.config.Gate.Judge()
 		}
 		p.mu.Lock()

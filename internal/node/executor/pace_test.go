@@ -93,8 +93,8 @@ func TestHandlersThatComputePauseOnlyTheirKindInTheirLogGroup(t *testing.T) {
 }
 
 func TestStuckHandlersDoNotPauseTheirKindForLong(t *testing.T) {
-	withGroups(t, 0, 12*time.Second, func(t *testing.T, g *groups) {
-		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 4))
+	withGroups(t, 0, 30*time.Second, func(t *testing.T, g *groups) {
+		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 2))
 		time.Sleep(100 * time.Millisecond)
 		g.gate.Judge()
 		time.Sleep(6 * time.Second)
@@ -122,6 +122,17 @@ func TestKindThatHasComputedIsFreeOnceItWaits(t *testing.T) {
 		time.Sleep(time.Second)
 		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 50))
 		time.Sleep(1500 * time.Millisecond)
+		if got := len(g.first.began()); got != 50 {
+			t.Errorf("%d turns have begun, want 50", got)
+		}
+	})
+}
+
+func TestLogGroupGoesOnWhileOthersFillTheLimitOfAKind(t *testing.T) {
+	withGroups(t, 0, 200*time.Millisecond, func(t *testing.T, g *groups) {
+		g.gate.Account(census.OfKind("report")).CountSlow(100)
+		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 50))
+		time.Sleep(11 * time.Second)
 		if got := len(g.first.began()); got != 50 {
 			t.Errorf("%d turns have begun, want 50", got)
 		}

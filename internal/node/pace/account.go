@@ -21,9 +21,9 @@ const (
 
 // Account has the evidence against one activity or kind. It is safe for concurrent use, and a nil Account has none.
 type Account struct {
-	limit atomic.Int32
-	waits atomic.Bool
-	slow  atomic.Int32
+	limit   atomic.Int32
+	waiting atomic.Int32 // at the last census; 0 unless Waits
+	slow    atomic.Int32
 
 	// Under the lock of the ledger's census.
 	share float64       // of its goroutines that compute; 0: it has no limit
@@ -40,7 +40,16 @@ func (a *Account) Limit() int {
 
 // Waits reports whether the last census has found goroutines that wait, and no reason for a limit. The time that
 // they take is then no sign of overload.
-func (a *Account) Waits() bool { return a != nil && a.waits.Load() }
+func (a *Account) Waits() bool { return a != nil && a.waiting.Load() > 0 }
+
+// Explains reports whether the last census has found about so many goroutines waiting.
+func (a *Account) Explains(goroutines int) bool {
+	waiting := int(a.waiting.Load())
+	return waiting/2 <= goroutines && goroutines <= 2*waiting
+}
+
+// Slow returns the number of CountSlow.
+func (a *Account) Slow() int { return int(a.slow.Load()) }
 
 // CountSlow adds to the number of a kind's slow handlers in all log groups, and reports whether they fill its room.
 // It has twice its limit, because a full one also holds up its quick handlers.
@@ -56,7 +65,7 @@ func (a *Account) CountSlow(by int) (full bool) {
 func (a *Account) judge(c census.Count, processors int, pause time.Duration) {
 	all := c.Computing + c.Waiting
 	if all == 0 { // the limit stays, for the next burst
-		a.waits.Store(false)
+		a.waiting.Store(0)
 		return
 	}
 	a.calm += pause
@@ -76,7 +85,10 @@ func (a *Account) judge(c census.Count, processors int, pause time.Duration) {
 		limit = math.Round(float64(processors) * (1 + margin*(1-a.share)/a.share))
 	}
 	a.limit.Store(int32(limit))
-	a.waits.Store(limit == 0 && c.Waiting > c.Computing)
+	if limit > 0 || c.Waiting <= c.Computing {
+		c.Waiting = 0
+	}
+	a.waiting.Store(int32(c.Waiting))
 }
 
 // ledger has the accounts of a node.
