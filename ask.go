@@ -85,6 +85,7 @@ func (r *takenRequest) reply(ctx *WorkflowContext, out any, err error) {
 	}
 	output, err := d.Output.Encode(out)
 	if err != nil {
+		ctx.run.RepeatIfOutage(err)
 		ctx.run.Reply(d.Name, r.taken, msg.Payload{}, msg.Errorf(msg.CodeFailed, "encode the reply of %v, a %v: %v", d, d.Output.TypeName(), err))
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"reflect"
 
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/service/entries"
 	"github.com/holdfast-io/holdfast/internal/program/service/loss"
@@ -21,6 +22,9 @@ var voidType = reflect.TypeFor[Void]()
 
 // Codec encodes values as bytes; see [WithCodec]. It must be safe for concurrent
 // use. An empty content type and that of JSON are reserved.
+//
+// Marshal should write the same bytes for equal values, because retries with an [IdempotencyKey] are compared by their bytes.
+// An [*Error] of the class [Unavailable] makes a workflow wait, and an activity retry. Other errors are final.
 type Codec interface {
 	ContentType() string
 	Marshal(v any) ([]byte, error)
@@ -60,8 +64,30 @@ func fieldOf(pointer any) (f entries.Field, ok bool) {
 	return f, ok
 }
 
+// watchedCodec marks the errors with which a codec reports that it is unavailable.
+type watchedCodec struct{ shape.Codec }
+
+func (c watchedCodec) Marshal(v any) ([]byte, error) {
+	body, err := c.Codec.Marshal(v)
+	return body, markOutage(err)
+}
+
+func (c watchedCodec) Unmarshal(body []byte, v any) error {
+	return markOutage(c.Codec.Unmarshal(body, v))
+}
+
+func markOutage(err error) error {
+	if e := declared(err); e != nil && e.Class == Unavailable {
+		return &program.Outage{Err: err}
+	}
+	return err
+}
+
 // newShape prepares the encoding of a type, as JSON if codec is nil.
 func newShape(t reflect.Type, codec shape.Codec) shape.Shape {
+	if codec != nil && !service.IsAppCodec(codec) { // Validate has to recognise such a codec, and refuses it
+		codec = watchedCodec{codec}
+	}
 	return shape.New(t, codec, t == voidType, service.FieldOf(fieldOf).Element)
 }
 
@@ -78,9 +104,14 @@ func encodeEntry[V any](v *V) ([]byte, error) {
 }
 
 // unlessRecorded returns the error of encoding or decoding a value in a context. It returns nil
-// for a loss that the journal of a workflow has accepted.
+// for a loss that the journal of a workflow has accepted. If a codec is unavailable, it discards the turn of a workflow.
 func unlessRecorded(ctx any, err error) error {
-	if w, ok := ctx.(*WorkflowContext); ok && err != nil && loss.Is(err) && !w.run.RefuseValue() {
+	w, ok := ctx.(*WorkflowContext)
+	if !ok || err == nil {
+		return err
+	}
+	w.run.RepeatIfOutage(err)
+	if loss.Is(err) && !w.run.RefuseValue() {
 		return nil
 	}
 	return err

@@ -113,8 +113,8 @@ func NewDerivedAttribute[In, Out, T any](w Workflow[In, Out], name string, of fu
 	if of != nil && w.declaration != nil {
 		a.Derive = func(input msg.Payload) (value []byte, readable bool, err error) {
 			var in In
-			if readable = w.declaration.Input.Decode(input, &in) == nil; !readable {
-				return nil, false, nil
+			if err := w.declaration.Input.Decode(input, &in); err != nil {
+				return nil, false, err
 			}
 			encoded, err := a.Value.Encode(new(of(in)))
 			return encoded.Body, true, err

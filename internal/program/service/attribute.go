@@ -26,6 +26,7 @@ func (p *Program) addDerived(k *servedKind) {
 func (k *servedKind) setDerived(x *workflow.Context, input msg.Payload) {
 	for _, a := range k.derived {
 		value, readable, err := a.Derive(input)
+		x.RepeatIfOutage(err)
 		if readable && !view.IsZero(string(value)) {
 			x.SetAttribute(k.declaration.Name, msg.Header{Name: a.Name, Value: string(value)}, err)
 		}

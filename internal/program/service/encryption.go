@@ -31,3 +31,9 @@ func (v *validation) checkPlain(at, name string, c shape.Codec) {
 		v.mistake(at, "%s: an EncryptingCodec covers the whole app; pass WithCodec to NewApp instead", name)
 	}
 }
+
+// IsAppCodec reports whether a codec is a part of an app, and not an option of a handle.
+func IsAppCodec(c shape.Codec) bool {
+	_, encrypts := c.(*keyring.Ring)
+	return encrypts
+}

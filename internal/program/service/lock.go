@@ -12,7 +12,7 @@ type Keys func(input msg.Payload) ([]msg.Ref, error)
 
 // lockKeys returns the keys of a run with this input: those that it takes, and those
 // that its parent has to hold.
-func (p *Program) lockKeys(w *Workflow, input msg.Payload) (takes, needs []msg.LockKey, failure *msg.Error) {
+func (r *Run) lockKeys(w *Workflow, input msg.Payload) (takes, needs []msg.LockKey, failure *msg.Error) {
 	for _, named := range []struct {
 		keys   Keys
 		to     *[]msg.LockKey
@@ -23,10 +23,11 @@ func (p *Program) lockKeys(w *Workflow, input msg.Payload) (takes, needs []msg.L
 		}
 		refs, err := named.keys(input)
 		if err != nil {
+			r.RepeatIfOutage(err)
 			return nil, nil, msg.Invalid("lock keys of the workflow: %v", err)
 		}
 		for _, ref := range refs {
-			*named.to = append(*named.to, msg.LockKey{Ref: p.spaceOf(ref), Shared: named.shared})
+			*named.to = append(*named.to, msg.LockKey{Ref: r.program.spaceOf(ref), Shared: named.shared})
 		}
 	}
 	return takes, needs, nil
@@ -88,7 +89,7 @@ func (r *Run) child(out msg.Outgoing, policy workflow.ParentClose) *workflow.Fut
 	if !r.Locked() || k == nil || k.workflow() == nil {
 		return r.Child(out, policy)
 	}
-	takes, needs, failure := r.program.lockKeys(k.workflow(), out.Payload)
+	takes, needs, failure := r.lockKeys(k.workflow(), out.Payload)
 	if failure != nil {
 		return workflow.Failed(failure)
 	}
@@ -110,7 +111,7 @@ func (r *Run) tail(out msg.Outgoing) {
 	case k.workflow() == nil:
 		out.Hold = r.Holds([]msg.LockKey{{Ref: r.program.spaceOf(out.Target)}})
 	default:
-		takes, needs, failure := r.program.lockKeys(k.workflow(), out.Payload)
+		takes, needs, failure := r.lockKeys(k.workflow(), out.Payload)
 		out.Hold = failure == nil && r.PassesLocks(takes, needs)
 	}
 	r.Tail(out)

@@ -35,7 +35,7 @@ type InQueue struct {
 	At       string
 	Activity *Activity
 	Workflow *Handler
-	Ticket   func(input msg.Payload) (key string, priority int) // runs user code
+	Ticket   func(input msg.Payload) (key string, priority int, unread error) // runs user code
 }
 
 // AddTo implements Part.
@@ -50,12 +50,16 @@ func (q *InQueue) work() string {
 }
 
 // claim returns the claim for an input, or nil if q is nil. A panic of the user's function passes.
-func (q *InQueue) claim(input msg.Payload) *msg.Claim {
+// The claim of an unreadable input has no key, and comes with an error only if the codec is unavailable.
+func (q *InQueue) claim(input msg.Payload) (*msg.Claim, error) {
 	if q == nil {
-		return nil
+		return nil, nil
 	}
-	key, priority := q.Ticket(input)
-	return &msg.Claim{Queue: q.Queue.Name, Key: TicketKey(key), Priority: int64(priority)}
+	key, priority, err := q.Ticket(input)
+	if !program.IsOutage(err) {
+		err = nil // the activity or the run reports such an input
+	}
+	return &msg.Claim{Queue: q.Queue.Name, Key: TicketKey(key), Priority: int64(priority)}, err
 }
 
 // tryClaim is claim with an error for a panic.
@@ -66,7 +70,7 @@ func (q *InQueue) tryClaim(ctx context.Context, input msg.Payload) (_ *msg.Claim
 			program.Logger(ctx).ErrorContext(ctx, "ticket function panicked", "queue", q.Queue.Name, "error", err.Error(), "stack", string(debug.Stack()))
 		}
 	}()
-	return q.claim(input), nil
+	return q.claim(input)
 }
 
 // keyShownMax is the number of bytes that stay readable of a key that is replaced.
@@ -111,6 +115,9 @@ func (p *Program) claimOfActivity(ctx context.Context, activity string, input ms
 // claimTurn runs the turn of a run that has no ticket yet. Its only delivery is the start.
 func (p *Program) claimTurn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	claim, err := p.queuedWorkflows[t.Message.Target.Kind].tryClaim(ctx, t.Deliveries[0].Payload)
+	if program.IsOutage(err) {
+		return p.runtime.Postpone(ctx, t, err)
+	}
 	if err != nil {
 		return &msg.Outcome{Run: t.Run, Fault: err.Error(), Park: true}
 	}

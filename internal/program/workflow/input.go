@@ -1,8 +1,8 @@
 package workflow
 
 import (
-	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
@@ -27,8 +28,8 @@ type Receiver struct {
 type InputType interface {
 	// Type returns the type by which its JSON is compared.
 	Type() *value.Type
-	// JSON returns an input that has another encoding as JSON, or false if it cannot.
-	JSON(msg.Payload) ([]byte, bool)
+	// JSON returns an input that has another encoding as JSON.
+	JSON(msg.Payload) ([]byte, error)
 	// Varies returns the parts that are not compared.
 	Varies() value.Mask
 	// ForOtherGo returns the JSON of an input as a build with the other release of Go writes it.
@@ -38,10 +39,10 @@ type InputType interface {
 // untyped is the InputType of a receiver that the program does not know.
 type untyped struct{}
 
-func (untyped) Type() *value.Type               { return nil }
-func (untyped) JSON(msg.Payload) ([]byte, bool) { return nil, false }
-func (untyped) Varies() value.Mask              { return nil }
-func (untyped) ForOtherGo(body []byte) []byte   { return body }
+func (untyped) Type() *value.Type                { return nil }
+func (untyped) JSON(msg.Payload) ([]byte, error) { return nil, errors.ErrUnsupported }
+func (untyped) Varies() value.Mask               { return nil }
+func (untyped) ForOtherGo(body []byte) []byte    { return body }
 
 // hasher returns the hash of a step's request with an input.
 type hasher func(input msg.Payload) msg.Fingerprint
@@ -82,15 +83,13 @@ func (r *run) keepInput(step *msg.Step, to Receiver, input msg.Payload, hash has
 	if r.keepsWhole(input) {
 		step.Input = input
 	} else if typ := r.runtime.inputType(to); len(typ.Varies()) > 0 {
-		keepVarying(step, typ, input, hash)
+		r.keepVarying(step, typ, input, hash)
 	} else if input.ContentType == "" {
 		if outline, canonical, ok := value.Summary(withoutAffinities(input.Body), typ.Type(), msg.StepInputMax); ok {
 			step.Input.Body, step.ValueHash = outline, hash(msg.Payload{Body: canonical})
 		}
-	} else if bytes.Contains(input.Body, []byte("Handler")) { // it may have an address, whose affinity a move can change
-		if v, ok := (&comparison{typ: typ}).read(input); ok {
-			step.ValueHash = hash(msg.Payload{Body: v.Bytes()})
-		}
+	} else if v, ok := r.readInput(typ, input); ok { // a codec may write other bytes for the same value
+		step.ValueHash = hash(msg.Payload{Body: v.Bytes()})
 	}
 }
 
@@ -113,8 +112,8 @@ type comparison struct {
 
 func (c *comparison) inputs(input msg.Payload, hash hasher) {
 	step := c.step
-	now, readable := c.read(input)
-	old, kept := c.read(step.Input)
+	now, readable := c.run.readInput(c.typ, input)
+	old, kept := c.run.readInput(c.typ, step.Input)
 	whole := step.Hash == hash(step.Input) // and the rest of the request is the same
 	varies := c.typ.Varies()
 	switch {
@@ -142,13 +141,19 @@ func (c *comparison) inputs(input msg.Payload, hash hasher) {
 	}
 }
 
-func (c *comparison) read(p msg.Payload) (v value.Value, ok bool) {
+// readInput returns the value of an input. It discards the turn if the codec is unavailable.
+func (r *run) readInput(typ InputType, p msg.Payload) (v value.Value, ok bool) {
 	if p.ContentType != "" {
-		if p.Body, ok = c.typ.JSON(p); !ok {
+		text, err := typ.JSON(p)
+		if program.IsOutage(err) {
+			r.fail(err)
+		}
+		if err != nil {
 			return v, false
 		}
+		p.Body = text
 	}
-	return value.Of(withoutAffinities(p.Body), c.typ.Type())
+	return value.Of(withoutAffinities(p.Body), typ.Type())
 }
 
 // fitsEarlierPlacement reports whether an input has the hashes of the step if its addresses name other

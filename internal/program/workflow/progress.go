@@ -16,6 +16,7 @@ func (x *Context) SetProgress(workflow string, value msg.Payload, err error) {
 	case workflow != r.target.Kind:
 		err = fmt.Errorf("the progress belongs to workflow %q: declare one for this workflow", workflow)
 	case err != nil:
+		x.RepeatIfOutage(err) // even in a replay, which would go on with an older value
 		err = fmt.Errorf("encode the progress: %w", err)
 	case len(value.Body) > msg.ProgressBytesMax:
 		err = fmt.Errorf("the progress has %d bytes, the limit is %d: shorten it, or use a query", len(value.Body), msg.ProgressBytesMax)

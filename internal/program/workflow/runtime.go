@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/ids"
 )
@@ -202,7 +203,11 @@ func (r *run) executeFor(t *msg.Turn) {
 		return
 	}
 	ended := isPast(t.Workflow)
-	if r.execute(t.State.Fields, ended); r.failure != nil || !ended || t.Checks() {
+	r.execute(t.State.Fields, ended)
+	if r.failure != nil && program.IsOutage(r.failure) { // the replay is incomplete, and shows nothing about the code
+		return
+	}
+	if r.failure != nil || !ended || t.Checks() {
 		r.failure = r.mismatch(t.Workflow.Begin)
 	}
 	if !ended && r.definition.CheckInput != nil {
@@ -276,10 +281,13 @@ func (r *Runtime) warnOfReplays(ctx context.Context, run *run, now msg.Time) {
 	}
 }
 
-// parkRun returns the outcome that parks a run, unless the log is at fault.
+// parkRun returns the outcome that parks a run, unless the log or a codec is at fault.
 func (r *Runtime) parkRun(ctx context.Context, run *run, t *msg.Turn) *msg.Outcome {
 	if errors.Is(run.failure, errNotDurable) {
 		return &msg.Outcome{Run: t.Run, Fault: run.failure.Error(), Passing: true}
+	}
+	if program.IsOutage(run.failure) {
+		return r.Postpone(ctx, t, run.failure)
 	}
 	if run.past && !t.Checks() {
 		return run.refuseQuery(t)

@@ -10,8 +10,8 @@ import (
 
 // keepVarying is keepInput for a large input with varying fields. Its outline has them all the same,
 // because an erasure recognises a child by it.
-func keepVarying(step *msg.Step, typ InputType, input msg.Payload, hash hasher) {
-	v, readable := (&comparison{typ: typ}).read(input)
+func (r *run) keepVarying(step *msg.Step, typ InputType, input msg.Payload, hash hasher) {
+	v, readable := r.readInput(typ, input)
 	if readable && input.ContentType == "" {
 		step.Input.Body = value.Outline(v, msg.StepInputMax)
 	}

@@ -60,14 +60,13 @@ func (in *Input) Type() *value.Type {
 	return in.typ()
 }
 
-// JSON returns an input of a codec as JSON, for comparisons. It reports false if it cannot.
-func (in *Input) JSON(p msg.Payload) ([]byte, bool) {
+// JSON returns an input of a codec as JSON, for comparisons.
+func (in *Input) JSON(p msg.Payload) ([]byte, error) {
 	pointer := reflect.New(in.shape.Value).Interface()
-	if in.shape.Decode(p, pointer) != nil {
-		return nil, false
+	if err := in.shape.Decode(p, pointer); err != nil {
+		return nil, err
 	}
-	text, err := json.Marshal(pointer)
-	return text, err == nil
+	return json.Marshal(pointer)
 }
 
 // IsGeneric reports whether the input has interfaces, in which decoding rounds long numbers.
