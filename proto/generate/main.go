@@ -1,6 +1,6 @@
 //go:build generate
 
-// Generate writes the Go code of the schemas in proto/cloudstate and examples/cloudstate-cart:
+// Generate writes the Go code of the schemas in proto/cloudstate, proto/testkit and examples/cloudstate-cart:
 //
 //	go run -C proto/generate main.go
 //
@@ -45,6 +45,7 @@ var jobs = []job{
 	{"protoc-gen-go", "proto", "cloudstate/*.proto", ""},
 	{"protoc-gen-go-grpc", "proto", "cloudstate/*.proto", ""},
 	{"protoc-gen-go", "proto", "cloudstate/tck/*.proto", ""},
+	{"protoc-gen-go", "proto", "testkit/*.proto", ""},
 	{"protoc-gen-go", "examples/cloudstate-cart", "cart.proto", ",Mcloudstate/entity_key.proto=github.com/cloudstateio/go-support/cloudstate"},
 }
 

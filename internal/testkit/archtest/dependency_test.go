@@ -30,7 +30,7 @@ var budget = []struct {
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/cli/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
 	{"github.com/jackc/pgservicefile", []string{"internal/base/pgclient"}},                // pgx needs it too
 	{"github.com/jackc/pgx/v5", []string{"internal/base/pgclient", "host/postgres", "internal/frontend/table", "internal/frontend/outbox", "outbox", "internal/testkit/crashtest/database"}},
-	{"google.golang.org/protobuf", []string{"internal/frontend/cloudstate", "replica/raft"}},
+	{"google.golang.org/protobuf", []string{"internal/frontend/cloudstate", "internal/testkit/pipelinepb", "protobuf", "replica/raft"}},
 	{"modernc.org/sqlite", []string{"query"}},
 	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite
 	{"github.com/minio/minio-go/v7", []string{"internal/store/backup/s3"}},
