@@ -39,6 +39,7 @@ type App struct{ app service.App }
 func NewApp(name string, parts ...Part) *App {
 	a := &App{service.App{Name: name, At: position(), Errors: userErrors}}
 	Parts(parts).addTo(&a.app)
+	a.app.EncodeScheduledMessages()
 	return a
 }
 

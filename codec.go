@@ -35,14 +35,14 @@ type Codec interface {
 type CodecOption struct{ codec Codec }
 
 // WithCodec encodes the input and output of a handler, or the state of an entity, with
-// c instead of JSON. Handlers accept JSON as well.
+// c instead of JSON. Handlers accept JSON as well, as package encoding/json reads it.
 //
 // With an [EncryptingCodec] it is a part of an app instead, and encrypts everything that the app
-// stores: states, messages, journals, keys and errors.
+// stores: states, messages, journals, keys and errors. The codec of package protobuf is a part of an app, too. An app may have both.
 func WithCodec(c Codec) CodecOption { return CodecOption{c} }
 
 func (o CodecOption) declare(to *service.Contract) { to.Codec = o.codec }
-func (o CodecOption) addTo(a *service.App)         { a.Codecs = append(a.Codecs, o.codec) }
+func (o CodecOption) addTo(a *service.App)         { a.AddCodec(o.codec) }
 
 // EncryptingCodec returns a codec that encrypts with AES-256-GCM. Keys is the content of a file of the
 // command "holdfast key": lines with an id and 32 bytes in base64. The last key encrypts, and all

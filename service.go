@@ -65,7 +65,7 @@ func NewServiceWorkflow[In, Out any](service, handler string) KeyedService[In, O
 }
 
 func newKeyedService[In, Out any](name, handler string, sort invoke.Sort) KeyedService[In, Out] {
-	input, output := shapeOf[In](), shapeOf[Out]()
+	input, output := shapeOf[In]().WithoutMessages(), shapeOf[Out]()
 	output.Optional = true
 	return KeyedService[In, Out]{invoke.Target{Service: name, Handler: handler, Sort: sort}, &input, &output}
 }

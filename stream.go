@@ -33,7 +33,7 @@ type piece[T any] struct {
 
 // NewStream declares a stream whose values are a T in JSON. Streams and feeds share their names. [Stream.Options] binds it.
 func NewStream[T any](name string) Stream[T] {
-	return Stream[T]{feed: NewFeed[piece[T]](name), value: new(shapeOf[T]())}
+	return Stream[T]{feed: NewFeed[piece[T]](name), value: new(shapeOf[T]().WithoutMessages())}
 }
 
 // Name returns the name of the stream.

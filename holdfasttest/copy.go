@@ -37,3 +37,9 @@ func recode(from, to any) bool {
 	body, err := shape.EncodeAny(reflect.ValueOf(from).Elem().Interface(), false)
 	return err == nil && shape.Decode(nil, body, to) == nil
 }
+
+// decoded reads a part of a JSON text as a whole value, which may be a protobuf message.
+type decoded[T any] struct{ value T }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (d *decoded[T]) UnmarshalJSON(text []byte) error { return shape.Decode(nil, text, &d.value) }

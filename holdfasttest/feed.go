@@ -19,7 +19,9 @@ import (
 // A world dials no URL: each endpoint accepts all entries.
 func Appended[T any](s State, f holdfast.Feed[T], key string) (entries []holdfast.FeedEntry[T]) {
 	for r := (client.Request{Operation: client.ReadFeed, Kind: f.Name(), Key: key}); ; r.After = entries[len(entries)-1].ID {
-		var page struct{ Entries []holdfast.FeedEntry[T] }
+		var page struct {
+			Entries []holdfast.FeedEntry[decoded[T]]
+		}
 		reply, err := s.state.Conn().Invoke(s.Context, r)
 		if err == nil {
 			err = json.Unmarshal(reply.Body, &page)
@@ -27,7 +29,10 @@ func Appended[T any](s State, f holdfast.Feed[T], key string) (entries []holdfas
 		if err != nil {
 			panic(fmt.Sprintf("holdfasttest: key %s of feed %s: %v", key, f.Name(), err))
 		}
-		if entries = append(entries, page.Entries...); len(page.Entries) == 0 {
+		for _, e := range page.Entries {
+			entries = append(entries, holdfast.FeedEntry[T]{ID: e.ID, Value: e.Value.value})
+		}
+		if len(page.Entries) == 0 {
 			return entries
 		}
 	}

@@ -31,11 +31,11 @@ func Published[T any](s State, topic holdfast.Topic[T]) (events []Event[T]) {
 		return nil
 	}
 	fields.Entries(eventsField, func(_ string, text []byte) bool {
-		var e Event[T]
+		var e Event[decoded[T]]
 		if err := json.Unmarshal(text, &e); err != nil {
 			panic(fmt.Sprintf("holdfasttest: event %d of topic %s: %v", len(events), topic.Name(), err))
 		}
-		events = append(events, e)
+		events = append(events, Event[T]{ID: e.ID, Source: e.Source, Type: e.Type, Key: e.Key, Time: e.Time, Value: e.Value.value})
 		return true
 	})
 	return events

@@ -25,6 +25,9 @@ func parse(text []byte, t *Type, r reading) (Value, bool) {
 	if len(text) == 0 || !plain.Valid(text) { // which also bounds the depth
 		return Value{}, len(text) == 0
 	}
+	if t != nil && t.Respell != nil {
+		text = t.Respell(text)
+	}
 	p := parser{text: text, reading: r, stack: make([]Value, 1, 1+min(len(text)/bytesPerItem, stackItems))}
 	p.stack[0].typ = t
 	p.value()

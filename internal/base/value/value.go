@@ -26,6 +26,10 @@ type Type struct {
 	Fields  []Field // of a struct
 	Element *Type   // of a list or a map
 	Time    bool
+
+	// Respell returns one spelling of a valid text whose type has several, as protobuf's JSON has. It is a pure
+	// function, and nil unless the type is that of a whole input.
+	Respell func(text []byte) []byte
 }
 
 // Field is a field of a struct.

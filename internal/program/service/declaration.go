@@ -48,6 +48,9 @@ type Kind struct {
 	members *members.Form // nil: the type knows all members
 	fieldOf FieldOf
 
+	message bool // a shape.MessageCodec writes the state; see adoptMessage
+	adopted sync.Once
+
 	mu       sync.Mutex
 	handlers []*Handler
 	states   []*State    // of a machine
@@ -79,12 +82,16 @@ func NewKind(c Contract, name, at string, t reflect.Type, fieldOf FieldOf) *Kind
 		k.loss = loss.Of(cmp.Or(k.plan.View, t))
 		k.members = members.Of(t, fieldOf.Element)
 	}
-	for _, path := range c.Drops {
-		if err := k.members.Drop(path); err != nil && members.Open(t, fieldOf.Element).Drop(path) != nil {
-			k.plan.Problems = append(k.plan.Problems, fmt.Sprintf("%v: Drops(%q): %v", t, path, err))
+	k.applyDrops()
+	return k
+}
+
+func (k *Kind) applyDrops() {
+	for _, path := range k.Drops {
+		if err := k.members.Drop(path); err != nil && members.Open(k.state, k.fieldOf.Element).Drop(path) != nil {
+			k.plan.Problems = append(k.plan.Problems, fmt.Sprintf("%v: Drops(%q): %v", k.state, path, err))
 		}
 	}
-	return k
 }
 
 // PlaceIn puts the kind into an affinity.

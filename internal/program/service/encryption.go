@@ -16,7 +16,7 @@ func (a *App) keys() (ring *keyring.Ring) {
 func (v *validation) checkEncryption() {
 	a := v.app
 	if len(a.Codecs) > 0 && a.keys() == nil {
-		v.mistake(a.At, "app %s: WithCodec is a part at most once, with an EncryptingCodec; other codecs belong to handles", a.Name)
+		v.mistake(a.At, "app %s: WithCodec is a part at most once, with an EncryptingCodec; other codecs belong to handles, except that of package protobuf", a.Name)
 	}
 	for _, k := range a.kinds() {
 		if k.declaration != nil {
@@ -29,11 +29,7 @@ func (v *validation) checkEncryption() {
 func (v *validation) checkPlain(at, name string, c shape.Codec) {
 	if _, encrypts := c.(*keyring.Ring); encrypts {
 		v.mistake(at, "%s: an EncryptingCodec covers the whole app; pass WithCodec to NewApp instead", name)
+	} else if IsAppCodec(c) {
+		v.mistake(at, "%s: the codec of package protobuf covers the whole app; pass WithCodec to NewApp instead", name)
 	}
-}
-
-// IsAppCodec reports whether a codec is a part of an app, and not an option of a handle.
-func IsAppCodec(c shape.Codec) bool {
-	_, encrypts := c.(*keyring.Ring)
-	return encrypts
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -27,6 +28,7 @@ type Program struct {
 	activities     map[string]*ActivityBinding
 	inputs         map[[2]string]*shape.Input // by kind and handler; of an event the kind is empty
 	activityInputs map[string]*shape.Input
+	warned         map[*shape.Input]*atomic.Bool // see warnOfSurplus; nil: no input has a codec
 	exact          bool
 	generic        bool // an input has interfaces
 	interceptors   []*Interceptor
@@ -98,6 +100,7 @@ func (a *App) Program() *Program {
 	}
 	for _, in := range p.inputs {
 		p.generic = p.generic || in.IsGeneric()
+		p.watchSurplus(in)
 	}
 	p.description.Events = a.describeEvents()
 	for n := range p.description.Events {
@@ -223,6 +226,9 @@ func (p *Program) Describe() program.Description { return p.description }
 
 // Turn implements program.Program.
 func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	if p.warned != nil {
+		p.warnOfSurplus(ctx, t)
+	}
 	o := p.turn(ctx, t)
 	if len(o.Sends) > 0 && !t.Rules.Unified() {
 		o = awaitingFormat(o)

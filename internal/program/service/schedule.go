@@ -21,6 +21,7 @@ type RunSchedule struct {
 	When   *Schedule // nil: Validate reports it
 	Input  msg.Payload
 	Err    error // of encoding the input; a *loss.Error is a warning, and fails each start
+	Value  any   // points to the input
 }
 
 var errNoTime = errors.New("it has no time; use After, At, Every or Cron")

@@ -30,6 +30,7 @@ func newStateCodec(k *Kind, o *Options) *stateCodec {
 	if o == nil {
 		o = &Options{}
 	}
+	k.adoptMessage()
 	c := &stateCodec{Kind: k, options: o, held: k.heldFields(), layout: msg.LayoutSlot(k.Name, o.Version), slotName: msg.StateSlot(k.Name)}
 	c.slot = sync.OnceValue(func() *stateSlot { return newStateSlot(k) })
 	for n, f := range k.plan.Fields {
@@ -165,6 +166,10 @@ func (c *stateCodec) encodeRoot(t *Turn, state any) (msg.Payload, error) {
 }
 
 func (c *stateCodec) encode(state any) (root msg.Payload, err error) {
+	if c.message {
+		root.Body, err = shape.EncodeMessage(state)
+		return root, err
+	}
 	if c.Codec == nil {
 		root.Body, err = shape.EncodeState(c.plain, c.loss, c.view(state))
 		return root, err
@@ -209,6 +214,7 @@ func (k *Kind) view(state any) any {
 // DecodeInspected stores a state as the HTTP interface shows it at the pointer: JSON
 // with its maps and lists in it, or the bytes of the kind's codec.
 func (k *Kind) DecodeInspected(body []byte, state any) error {
+	k.adoptMessage()
 	if k.Codec == nil {
 		return shape.Decode(k.plain, body, k.view(state))
 	}

@@ -94,6 +94,7 @@ func (v *validation) checkKind(k *boundKind) {
 	if err := msg.ValidName(d.Name); err != nil {
 		v.mistake(d.At, "kind %q: %s", d.Name, messageOf(err))
 	}
+	d.adoptMessage()
 	if d.plan != nil {
 		for _, problem := range d.plan.Problems {
 			v.mistake(d.At, "kind %s: state %s", d.Name, problem)

@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -121,6 +122,7 @@ func (c *comparison) inputs(input msg.Payload, hash hasher) {
 	case readable && step.ValueHash == hash(msg.Payload{Body: now.Bytes()}):
 	case readable && len(varies) > 0 && step.ValueHash == hash(msg.Payload{Body: varies.Rest(now)}):
 	case input.ContentType == "" && step.Hash == hash(msg.Payload{Body: c.typ.ForOtherGo(input.Body)}):
+	case c.fitsFormerInput(input, hash):
 	case !whole && c.fitsEarlierPlacement(input, hash):
 	case step.InputBytes == 0 && len(input.Body) == 0:
 		c.options()
@@ -154,6 +156,29 @@ func (r *run) readInput(typ InputType, p msg.Payload) (v value.Value, ok bool) {
 		p.Body = text
 	}
 	return value.Of(withoutAffinities(p.Body), typ.Type())
+}
+
+// formerInput is an input, with the function that encodes its value as earlier code may have.
+type formerInput struct {
+	body   []byte
+	encode func() ([]byte, error)
+}
+
+// OfferFormerInput lets the next step with an input fit a journal that has another encoding of it. This is for
+// receivers without an InputType, such as topics.
+func (x *Context) OfferFormerInput(body []byte, encode func() ([]byte, error)) {
+	if r := x.live(); r.cursor.Replaying() {
+		r.former = &formerInput{body, encode}
+	}
+}
+
+func (c *comparison) fitsFormerInput(input msg.Payload, hash hasher) bool {
+	former := c.run.former
+	if former == nil || !bytes.Equal(former.body, input.Body) {
+		return false
+	}
+	body, err := former.encode()
+	return err == nil && c.step.Hash == hash(msg.Payload{Body: body})
 }
 
 // fitsEarlierPlacement reports whether an input has the hashes of the step if its addresses name other

@@ -158,7 +158,7 @@ func (c *checker) check(t reflect.Type, path string) {
 		c.problem("%s: %v cannot be stored or sent%s", path, t, c.cure())
 	case reflect.Interface:
 		if t.NumMethod() > 0 {
-			c.problem("%s: interface %v cannot be decoded: its type is not stored; use a concrete type%s", path, t, c.cure())
+			c.problem("%s: interface %v cannot be decoded: its type is not stored; %s%s", path, t, InterfaceAdvice(t), c.cure())
 		}
 	case reflect.Pointer:
 		if c.state && c.depth == 0 {

@@ -107,3 +107,11 @@ func sketch(schema map[string]any) string {
 // Nearest returns the known name that a misspelt name is closest to, or "" if none is
 // close.
 func Nearest(name string, known []string) string { return spelling.Nearest(name, known) }
+
+// InterfaceAdvice returns the fix for an interface with methods, which JSON cannot decode.
+func InterfaceAdvice(t reflect.Type) string {
+	if strings.HasPrefix(t.Name(), "is") && strings.Contains(t.Name(), "_") { // protoc-gen-go names a oneof isMessage_Field
+		return "pass the protobuf message as the whole value, in an app with WithCodec(protobuf.Codec()), or pass its bytes from proto.Marshal"
+	}
+	return "use a concrete type"
+}

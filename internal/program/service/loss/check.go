@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/internal/program/service/form"
 )
 
 // depthMax bounds the nesting of a text. encoding/json reads 10,000 levels, and machines and
@@ -221,7 +223,7 @@ func (w walker) dynamic(v reflect.Value) *Error {
 		return nil
 	}
 	if w.generic = w.mode != reply; w.generic && v.NumMethod() > 0 {
-		return lost("interface %v cannot be decoded; use a concrete type", v.Type())
+		return lost("interface %v cannot be decoded; %s", v.Type(), form.InterfaceAdvice(v.Type()))
 	}
 	return w.walk(Of(v.Elem().Type()), v.Elem())
 }

@@ -16,11 +16,7 @@ type OpenForm struct {
 }
 
 // Open returns the open form of a type.
-func Open(t reflect.Type, stored Stored) OpenForm {
-	m := maker{stored: stored, made: map[reflect.Type]*Form{}, opaque: map[reflect.Type]bool{}, open: true}
-	f := m.form(t)
-	return OpenForm{f, m.custom, t}
-}
+func Open(t reflect.Type, stored Stored) OpenForm { return Layout(nil).Open(t, stored) }
 
 // isClosed reports whether the fields of a type are left out, because it has its own methods.
 func (m *maker) isClosed(t reflect.Type) bool {

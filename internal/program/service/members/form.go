@@ -50,11 +50,7 @@ type Stored func(t reflect.Type) (element reflect.Type, list, ok bool)
 
 // Of returns the form of a type. Fields tagged `holdfast:"volatile"` are known
 // and not stored.
-func Of(t reflect.Type, stored Stored) *Form {
-	m := maker{stored: stored, made: map[reflect.Type]*Form{}, opaque: map[reflect.Type]bool{}}
-	m.findOpaque(t)
-	return m.form(t).detached()
-}
+func Of(t reflect.Type, stored Stored) *Form { return Layout(nil).Of(t, stored) }
 
 // detached returns a copy of a form, which may be nil. All uses of a type share its form, so only a copy may change.
 func (f *Form) detached() *Form {
@@ -72,6 +68,7 @@ func detach(part **Form) *Form {
 
 // maker makes the forms of a type and the types in it.
 type maker struct {
+	layout Layout // may be nil
 	stored Stored
 	made   map[reflect.Type]*Form
 	opaque map[reflect.Type]bool // by type: it contains no struct
@@ -132,7 +129,7 @@ func (m *maker) form(t reflect.Type) *Form {
 	m.made[t] = f
 	switch t.Kind() {
 	case reflect.Struct:
-		f.fields = m.fields(t)
+		f.fields = m.fields(m.layout.apply(t))
 		for n := range f.fields {
 			if !f.fields[n].optional {
 				f.required++

@@ -11,8 +11,9 @@ import (
 )
 
 // ValueType returns the type by which package value compares the JSON of a Go type.
-func ValueType(t reflect.Type, stored Stored) *value.Type {
-	m := typeMaker{maker{stored: stored, made: map[reflect.Type]*Form{}, opaque: map[reflect.Type]bool{}}, map[reflect.Type]*value.Type{}, nil}
+func ValueType(t reflect.Type, stored Stored) *value.Type { return Layout(nil).ValueType(t, stored) }
+
+func (m *typeMaker) wholeType(t reflect.Type) *value.Type {
 	made := m.valueType(t)
 	for _, setZero := range m.zeros {
 		setZero()
@@ -54,7 +55,7 @@ func (m *typeMaker) valueType(t reflect.Type) *value.Type {
 }
 
 func (m *typeMaker) addFields(to *value.Type, t reflect.Type) {
-	fields := m.fields(t)
+	fields := m.fields(m.layout.apply(t))
 	to.Fields = make([]value.Field, len(fields))
 	for n, f := range fields {
 		to.Fields[n] = value.Field{Name: f.name, Key: strings.ToLower(f.name), Type: m.valueType(f.source.Type)}

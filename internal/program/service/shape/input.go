@@ -29,7 +29,7 @@ func (s *Shape) TypeName() string { return gojson.TypeName(s.Value) }
 // Misfit returns the error of an input that Decode has refused. The name is that of
 // the handler.
 func (s *Shape) Misfit(name string, p msg.Payload, err error) *msg.Error {
-	if !s.Void {
+	if !s.Void && !s.IsMessage() {
 		err = errors.New(form.Explain(err, p.Body, s.Value, s.stored))
 	}
 	return msg.Invalid("%s expects %s as input: %v", name, s, err)
@@ -45,8 +45,7 @@ type Input struct {
 
 // NewInput names the input of a handler.
 func NewInput(name string, s *Shape) *Input {
-	return &Input{name, s, sync.OnceValue(func() *members.Form { return members.Of(s.Value, members.Stored(s.stored)) }),
-		sync.OnceValue(func() *value.Type { return members.ValueType(s.Value, members.Stored(s.stored)) })}
+	return &Input{name, s, sync.OnceValue(s.Members), sync.OnceValue(s.valueType)}
 }
 
 // ForOtherGo returns the JSON of an input as a build with the other release of Go writes it.
@@ -70,7 +69,9 @@ func (in *Input) JSON(p msg.Payload) ([]byte, error) {
 }
 
 // IsGeneric reports whether the input has interfaces, in which decoding rounds long numbers.
-func (in *Input) IsGeneric() bool { return in.shape.loss != nil && in.shape.loss.IsGeneric() }
+func (in *Input) IsGeneric() bool {
+	return in.shape.loss != nil && in.shape.loss.IsGeneric() && !in.shape.IsMessage()
+}
 
 // MayRound reports whether Refuse may find such a number in a payload. It is cheap.
 func (in *Input) MayRound(p msg.Payload) bool {
@@ -93,21 +94,41 @@ func (in *Input) Refuse(p msg.Payload, exact bool) (failure *msg.Error) {
 			return msg.Invalid("the input of %s: %v", in.name, err)
 		}
 	}
-	if exact && IsJSON(p.ContentType) {
-		in.members().Unknown(p.Body, func(path string, known []string) {
-			if failure == nil {
-				failure = in.unknown(path, known)
-			}
-		})
+	if exact {
+		return in.Surplus(p)
+	}
+	return nil
+}
+
+// HasCodec reports whether a codec writes the inputs, be it that of the declaration or a MessageCodec.
+func (in *Input) HasCodec() bool { return in.shape.Codec != nil || in.shape.IsMessage() }
+
+// Surplus describes the first member of an input in JSON that the type does not have, or returns nil.
+func (in *Input) Surplus(p msg.Payload) (failure *msg.Error) {
+	note := func(path string, known []string) {
+		if failure == nil {
+			failure = in.unknown(path, known)
+		}
+	}
+	switch {
+	case !IsJSON(p.ContentType):
+	case !in.shape.IsMessage():
+		in.members().Unknown(p.Body, note)
+	case !in.members().Knows(p.Body): // the form has only one of the two names of a field
+		messageCodec().Unknown(p.Body, structOf(in.shape.Value), note)
 	}
 	return failure
 }
 
 // unknown returns the error of a field that the type does not have.
 func (in *Input) unknown(path string, known []string) *msg.Error {
-	hint := "; the whole is " + form.Sketch(in.shape.Value, in.shape.stored)
+	var hint string
 	if near := form.Nearest(path[strings.LastIndexByte(path, '.')+1:], known); near != "" {
 		hint = fmt.Sprintf("; do you mean %q?", near)
+	} else if in.shape.IsMessage() {
+		hint = fmt.Sprintf("; its message has the fields %q", known)
+	} else {
+		hint = "; the whole is " + form.Sketch(in.shape.Value, in.shape.stored)
 	}
 	return msg.Invalid("%s has no field %q%s", in.name, path, hint)
 }

@@ -20,7 +20,7 @@ type Probe struct {
 }
 
 // NewProbe returns the probe of a shape.
-func NewProbe(s *Shape) *Probe { return &Probe{s, members.Open(s.Value, members.Stored(s.stored))} }
+func NewProbe(s *Shape) *Probe { return &Probe{s, s.layout().Open(s.Value, members.Stored(s.stored))} }
 
 // Paths returns the paths of the type's fields, with those that its own methods write for the zero value.
 func (p *Probe) Paths() []string {
@@ -82,10 +82,13 @@ func (p *Probe) Read(stored msg.Payload) (r Reading, err error) {
 	decoded, err := p.decode(stored)
 	coded := p.shape.Codec != nil && !IsJSON(stored.ContentType)
 	switch {
-	case err != nil && !coded:
+	case err != nil && !coded && !p.shape.IsMessage():
 		return r, errors.New(form.Explain(err, stored.Body, p.shape.Value, p.shape.stored))
 	case err != nil:
 		return r, err
+	case p.shape.IsMessage():
+		text := messageCodec().Respell(stored.Body, structOf(p.shape.Value))
+		return Reading{Unread: p.form.Extras(text), form: p.form.Form, text: text}, nil
 	case coded && !json.Valid(stored.Body):
 		r.Opaque = byteCounts(p.encode(decoded)) != byteCounts(stored.Body)
 		return r, nil

@@ -2,7 +2,7 @@
 //
 // Invariants:
 //
-//  1. JSON from Encode is byte for byte that of encoding/json.
+//  1. JSON from Encode is byte for byte that of encoding/json, except for the types of an installed MessageCodec.
 //  2. Decode skips fields that the type does not have. Any other mismatch is an
 //     error.
 //  3. A value that would not come back from its JSON is a *loss.Error. The JSON is returned
@@ -51,6 +51,7 @@ type Shape struct {
 	Optional bool        // an empty reply leaves the zero value, and a void type ignores each reply
 	Flat     bool        // the body is empty or valid JSON of one level; no code of the user sees it, and no value shares it
 	lossless bool        // an integer or a bool: each value comes back from its JSON
+	message  bool        // the type is a protobuf message without a codec of its own; see IsMessage
 	nullable bool        // null is a valid value of the type
 	plain    *plain.Plan // the fast path for JSON, or nil
 	loss     *loss.Plan  // nil: the type has a codec, or no body
@@ -66,6 +67,10 @@ func New(t reflect.Type, codec Codec, void bool, stored form.Stored) Shape {
 	if codec == nil && !void {
 		s.loss = loss.Of(t)
 	}
+	if codec == nil && isGenerated(t) {
+		s.message = true
+		s.plain = nil // so that Decode looks for a MessageCodec, which is installed after the declaration
+	}
 	s.Flat = codec == nil && (void || s.plain.IsFlat() || plain.IsScalar(t))
 	s.lossless = s.Flat && plain.IsScalar(t) && t.Kind() != reflect.String
 	return s
@@ -80,12 +85,15 @@ func (s *Shape) Schema() []byte {
 	if s.Codec != nil {
 		return []byte("{}")
 	}
+	if s.IsMessage() {
+		return messageCodec().Schema(structOf(s.Value))
+	}
 	return form.Schema(s.Value, s.stored)
 }
 
 // Problems returns the reasons why values of the type do not survive JSON.
 func (s *Shape) Problems() []string {
-	if s.Void || s.Codec != nil {
+	if s.Void || s.Codec != nil || s.IsMessage() {
 		return nil
 	}
 	return form.Check(s.Value, s.stored)
@@ -93,7 +101,7 @@ func (s *Shape) Problems() []string {
 
 // Warnings returns the fields whose values Encode may refuse.
 func (s *Shape) Warnings() []*loss.Error {
-	if s.loss == nil {
+	if s.loss == nil || s.IsMessage() {
 		return nil
 	}
 	return s.loss.Warnings(s.Reply)
@@ -106,6 +114,8 @@ func (s *Shape) Encode(pointer any) (p msg.Payload, err error) {
 		return p, nil
 	case s.lossless:
 		p.Body, err = Encode(nil, pointer)
+	case s.IsMessage():
+		p.Body, err = EncodeMessage(pointer)
 	case s.Codec == nil && s.Reply:
 		if p.Body, err = Encode(s.plain, pointer); err != nil {
 			return p, s.loss.Explain(pointer, err)
@@ -146,7 +156,7 @@ func (s *Shape) DecodeReply(p msg.Payload, pointer any) error {
 	if s.Optional && (s.Void || len(p.Body) == 0) {
 		return nil
 	}
-	if err := s.Decode(p, pointer); err != nil || s.lossless || s.loss == nil || !s.Reply {
+	if err := s.Decode(p, pointer); err != nil || s.lossless || s.loss == nil || !s.Reply || s.IsMessage() {
 		return err
 	}
 	return s.loss.Misread(pointer, p.Body)
@@ -205,7 +215,7 @@ func EncodeAny(v any, reply bool) ([]byte, error) {
 	t := reflect.TypeOf(v)
 	pointer := reflect.New(t)
 	pointer.Elem().Set(reflect.ValueOf(v))
-	p, err := (&Shape{Reply: reply, loss: loss.Of(t)}).Encode(pointer.Interface())
+	p, err := (&Shape{Reply: reply, loss: loss.Of(t), message: IsMessage(t)}).Encode(pointer.Interface())
 	return p.Body, err
 }
 
@@ -229,6 +239,9 @@ func Decode(short *plain.Plan, body []byte, pointer any) error {
 		if plain.DecodeString(body, v) {
 			return nil
 		}
+	}
+	if short == nil && pointsToMessage(pointer) {
+		return decodeMessage(body, pointer)
 	}
 	if missingPlan(short, pointer).Decode(body, pointer) {
 		return nil

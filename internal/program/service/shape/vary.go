@@ -5,14 +5,13 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/base/value"
-	"github.com/holdfast-io/holdfast/internal/program/service/members"
 )
 
 // Varying returns the shape of an input in which fields are not compared with the journal of a workflow; see value.Mask.
 func (s Shape) Varying(paths []string) Shape {
 	if len(paths) > 0 {
 		s.varies = sync.OnceValues(func() (value.Mask, error) {
-			return value.NewMask(members.ValueType(s.Value, members.Stored(s.stored)), paths)
+			return value.NewMask(s.valueType(), paths)
 		})
 	}
 	return s
