@@ -19,7 +19,7 @@ var layers = []string{
 	"internal/node",
 	"internal/api",
 	"internal/frontend",
-	"server", "kafka", "nats", "outbox", "s3", "query", "tracing",
+	"server", "kafka", "nats", "outbox", "protobuf", "s3", "query", "tracing",
 	"internal/testkit",
 	"holdfasttest",
 	"internal/cli",

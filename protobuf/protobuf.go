@@ -1,0 +1,131 @@
+// Package protobuf lets an app use protobuf messages as its values:
+//
+//	app := holdfast.NewApp("mirror", holdfast.WithCodec(protobuf.Codec()), parts)
+//
+// Messages are stored and sent as protobuf's JSON, with the field names of their schema, so HTTP, the command line and the
+// console show their fields. Other types stay with encoding/json. See docs/guide/how-to/protobuf.md.
+//
+// Invariants:
+//
+//  1. Equal messages have the same bytes, in every build with the same schema.
+//  2. A message comes back equal, or is refused when it is written.
+//  3. A message that encoding/json has written is read, and counts as the same input as its new text.
+//  4. The text of an error is the same in every build, because a workflow may pass it to a step.
+package protobuf
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+	"regexp"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/program/service/loss"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+)
+
+// Codec returns the codec for messages from protoc-gen-go. Pass it to [holdfast.NewApp] with [holdfast.WithCodec].
+//
+// Apps and clients share their declarations, so it then applies to the whole process. A declaration with a codec of its own keeps that.
+func Codec() holdfast.Codec { return codec{} }
+
+// Install applies [Codec] to a process that makes no app, such as a client. Call it before the first request.
+func Install() { shape.Install(codec{}) }
+
+type codec struct{}
+
+var _ shape.MessageCodec = codec{}
+
+// ContentType implements holdfast.Codec.
+func (codec) ContentType() string { return "application/json" }
+
+// Marshal implements holdfast.Codec.
+func (codec) Marshal(v any) ([]byte, error) {
+	m, ok := v.(proto.Message)
+	if !ok {
+		return json.Marshal(v)
+	}
+	text, err := protojson.MarshalOptions{UseProtoNames: true, AllowPartial: true}.Marshal(m)
+	if err != nil {
+		return nil, &loss.Error{Reason: reasonOf(err)}
+	}
+	var compact bytes.Buffer // package protojson adds spaces that depend on the build
+	if err := json.Compact(&compact, text); err != nil {
+		return nil, err
+	}
+	if !isDeclared(m.ProtoReflect()) {
+		err = &loss.Error{Reason: "the message has unknown fields or extensions; read it with DiscardUnknown, or pass its bytes"}
+	}
+	return compact.Bytes(), err
+}
+
+// Unmarshal implements holdfast.Codec. It takes a message, or a pointer to one as other codecs get it.
+func (codec) Unmarshal(text []byte, v any) error {
+	if p := reflect.ValueOf(v); p.Kind() == reflect.Pointer && p.Elem().Kind() == reflect.Pointer && p.Elem().Type().Implements(reflect.TypeFor[proto.Message]()) {
+		p.Elem().Set(reflect.New(p.Type().Elem().Elem()))
+		v = p.Elem().Interface()
+	}
+	m, ok := v.(proto.Message)
+	if !ok {
+		return json.Unmarshal(text, v)
+	}
+	if strict.Unmarshal(text, m) == nil {
+		return nil
+	}
+	tree, err := parse(text)
+	if err != nil {
+		return err
+	}
+	return read(tree, m)
+}
+
+// strict refuses unknown members. DiscardUnknown would also read a misspelt enum value as zero.
+var strict = protojson.UnmarshalOptions{AllowPartial: true}
+
+// unstable matches the parts of protobuf's errors that depend on the build, or on a text that the caller has not sent.
+var unstable = regexp.MustCompile(`proto:[ \x{a0}]|(syntax error )?\(line \d+:\d+\): `)
+
+func reasonOf(err error) string { return unstable.ReplaceAllString(err.Error(), "") }
+
+// isDeclared reports whether a message, and each one in it, has only the fields of its schema.
+func isDeclared(m protoreflect.Message) bool {
+	if len(m.GetUnknown()) > 0 {
+		return false
+	}
+	if packed, ok := m.Interface().(*anypb.Any); ok {
+		inner, err := packed.UnmarshalNew()
+		return err != nil || isDeclared(inner.ProtoReflect()) // it may be empty
+	}
+	for f, v := range m.Range {
+		if f.IsExtension() || !isFieldDeclared(f, v) {
+			return false
+		}
+	}
+	return true
+}
+
+func isFieldDeclared(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+	switch {
+	case elementOf(f).Message() == nil:
+	case f.IsMap():
+		for _, entry := range v.Map().Range {
+			if !isDeclared(entry.Message()) {
+				return false
+			}
+		}
+	case f.IsList():
+		for n := range v.List().Len() {
+			if !isDeclared(v.List().Get(n).Message()) {
+				return false
+			}
+		}
+	default:
+		return isDeclared(v.Message())
+	}
+	return true
+}

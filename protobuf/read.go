@@ -1,0 +1,151 @@
+package protobuf
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+)
+
+// This file reads the texts that package protojson refuses: those of another version of the schema, and those of encoding/json.
+
+// read stores a tree in a message, or names the field that does not fit.
+func read(tree any, m proto.Message) error {
+	d := m.ProtoReflect().Descriptor()
+	err := strict.Unmarshal(textOf(new(reader).message(tree, d)), m)
+	if err == nil {
+		return nil
+	}
+	search := reader{checks: true}
+	search.message(tree, d)
+	search.refuse("", err)
+	return search.misfit
+}
+
+// Unknown implements shape.MessageCodec.
+func (codec) Unknown(text []byte, t reflect.Type, yield func(path string, known []string)) {
+	if tree, err := parse(text); err == nil {
+		(&reader{unknown: yield}).message(tree, descriptorOf(t))
+	}
+}
+
+// reader turns a tree into one that package protojson reads.
+type reader struct {
+	path    []string
+	unknown func(path string, known []string) // may be nil
+	checks  bool                              // it looks for the misfit, and its result is of no use
+	misfit  error                             // the first one
+}
+
+func (r *reader) pathTo(name string) string {
+	return strings.Trim(strings.Join(r.path, ".")+"."+name, ".")
+}
+
+func (r *reader) message(v any, d protoreflect.MessageDescriptor) any {
+	members, isObject := v.(object)
+	switch style := styleOf(d); {
+	case style == ordinary && (isObject || v == nil): // encoding/json writes a nil element of a list as null
+		return r.fields(members, d)
+	case !isObject || style == free:
+		return v
+	case style == packed && members["@type"] != nil:
+		return r.unpack(members)
+	}
+	return fromGo(members, d)
+}
+
+func (r *reader) fields(members object, d protoreflect.MessageDescriptor) object {
+	known := make(object, len(members))
+	for _, name := range namesOf(members) {
+		f := fieldOf(d, name)
+		switch {
+		case f != nil && name == f.JSONName(): // it keeps that name, so that a field with both of its names is refused
+			known[name] = r.field(members[name], name, f)
+		case f != nil:
+			known[f.TextName()] = r.field(members[name], name, f)
+		case r.unknown != nil:
+			r.unknown(r.pathTo(name), fieldNames(d))
+			r.unknown = nil
+		}
+	}
+	if !r.checks {
+		return known
+	}
+	r.check(known, d)
+	return object{} // so that the outer messages do not check it again
+}
+
+func (r *reader) field(v any, name string, f protoreflect.FieldDescriptor) any {
+	d := elementOf(f).Message()
+	if d == nil {
+		return v
+	}
+	return mapElements(v, f, func(element any, place string) any {
+		r.path = append(r.path, name+place)
+		element = r.message(element, d)
+		r.path = r.path[:len(r.path)-1]
+		return element
+	})
+}
+
+// unpack reads the message in an Any.
+func (r *reader) unpack(members object) object {
+	url, _ := members["@type"].(string)
+	t, err := protoregistry.GlobalTypes.FindMessageByURL(url)
+	if err != nil || styleOf(t.Descriptor()) != ordinary {
+		return members
+	}
+	members = maps.Clone(members)
+	delete(members, "@type")
+	members = r.fields(members, t.Descriptor())
+	members["@type"] = url
+	return members
+}
+
+// fromGo converts a well-known type that encoding/json has written. Any other object stays as it is.
+func fromGo(members object, d protoreflect.MessageDescriptor) any {
+	m := newMessage(d)
+	decoder := json.NewDecoder(bytes.NewReader(textOf(members)))
+	decoder.DisallowUnknownFields()
+	unread := decoder.Decode(m)
+	text, unwritten := protojson.Marshal(m)
+	if cmp.Or(unread, unwritten) != nil {
+		return members
+	}
+	return json.RawMessage(text)
+}
+
+// check blames the first member that does not fit by itself, or else the whole message, as for two members of a oneof.
+func (r *reader) check(members object, d protoreflect.MessageDescriptor) {
+	whole := strict.Unmarshal(textOf(members), newMessage(d))
+	if whole == nil {
+		return
+	}
+	for _, name := range namesOf(members) {
+		if err := strict.Unmarshal(textOf(object{name: members[name]}), newMessage(d)); err != nil {
+			r.refuse(name, err)
+		}
+	}
+	r.refuse("", whole)
+}
+
+// shownMax bounds the characters of a path and of a reason in an error, since both quote the input.
+const shownMax = 200
+
+func (r *reader) refuse(name string, err error) {
+	if r.misfit != nil {
+		return
+	}
+	r.misfit = fmt.Errorf("%.*s", shownMax, reasonOf(err))
+	if path := r.pathTo(name); path != "" {
+		r.misfit = fmt.Errorf("field %.*q: %w", shownMax, path, r.misfit)
+	}
+}
