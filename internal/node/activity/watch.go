@@ -35,10 +35,12 @@ func (p *Pool) beginWatch() {
 }
 
 func (p *Pool) watch() {
-	for more := true; more; more = p.followLimits() {
-		if p.needsCensus(p.config.Gate.Lag(pace.Slice)) {
+	for more := true; more; {
+		lag := p.config.Gate.Lag(pace.Slice)
+		if p.needsCensus(lag) {
 			p.config.Gate.Judge()
 		}
+		more = p.followLimits(lag)
 	}
 }
 
@@ -58,12 +60,12 @@ func (p *Pool) needsCensus(lag time.Duration) bool {
 }
 
 // followLimits begins the attempts that have room now, and tells the gate of the others.
-func (p *Pool) followLimits() (more bool) {
+func (p *Pool) followLimits(lag time.Duration) (more bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.wake()
 	var behind []string
 	for _, l := range p.lines {
+		l.leavesIdle = lag < pace.QuietLag && l.resting == 0 && l.waiting.Len() > 0
 		held, limit, first := p.countPaced(l), l.account.Limit(), l.waiting.First()
 		if held == 0 {
 			continue
@@ -73,6 +75,7 @@ func (p *Pool) followLimits() (more bool) {
 			behind = append(behind, first.run.Target.Kind)
 		}
 	}
+	p.wake()
 	p.config.Gate.SetPaced(behind)
 	p.watching = !p.closed && p.elapsed()-p.neededAt < watchFor
 	return p.watching

@@ -16,7 +16,7 @@ const stuckAfter = time.Second
 // followSlow looks at an executor that was written off. The caller holds the lock.
 func (p *Pool) followSlow(e *executor, age time.Duration) {
 	sharers := max(1, e.kind.written/p.config.Executors)
-	p.setSlow(e, e.slow && age < min(stuckAfter*time.Duration(sharers), stepWait))
+	p.setSlow(e, e.slow && age < min(stuckAfter*time.Duration(sharers), p.config.AbandonAfter))
 	if e.kind.paused {
 		p.askWhy(e.kind)
 	}
@@ -80,4 +80,14 @@ func (q *queue) setPaused(k *kindQueue, paused bool) {
 		q.length += k.length
 		q.held -= k.length
 	}
+}
+
+// readsOf returns the queue for the reads of a paused kind. It pauses only if they are slow themselves.
+func (q *queue) readsOf(kind string) *kindQueue {
+	name := kind + " reads" // no kind has a space
+	if q.kinds.Get(name) == nil {
+		k := q.of(kind)
+		q.kinds.Set(name, &kindQueue{label: k.label, account: k.account})
+	}
+	return q.kinds.Get(name)
 }

@@ -76,17 +76,24 @@ func TestHandlersThatComputePauseOnlyTheirKindInTheirLogGroup(t *testing.T) {
 	withGroups(t, 0, 200*time.Millisecond, func(t *testing.T, g *groups) {
 		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 100))
 		time.Sleep(5 * time.Second)
-		if got := g.first.Stats(); got.WrittenOff > 2 || got.Queued < 70 {
-			t.Errorf("got %+v, want two slow handlers at a time", got)
+		if got := g.first.Stats(); got.WrittenOff > 5 || got.Queued < 65 {
+			t.Errorf("got %+v, want five slow handlers at a time", got)
 		}
 		g.first.wantQuickTurnWithin(t, "order", 20*time.Millisecond)
+		read := turnsOf("report", msg.MessageCall, quickTurn+1, 1)
+		read[0].Mode = msg.ModeRead
+		g.first.Submit(read)
+		time.Sleep(20 * time.Millisecond)
+		if !slices.Contains(g.first.began(), quickTurn+1) {
+			t.Error("a read waits for the updates")
+		}
 		g.second.Submit(turnsOf("report", msg.MessageCall, 1, 3))
-		time.Sleep(2 * time.Second)
+		time.Sleep(3 * time.Second)
 		if got := len(g.second.began()); got != 3 {
 			t.Errorf("the other log group has begun %d turns, want 3", got)
 		}
 		time.Sleep(15 * time.Second)
-		if got := len(g.first.began()); got != 101 {
+		if got := len(g.first.began()); got != 102 {
 			t.Errorf("%d turns have begun, want all in about the time of their work", got)
 		}
 	})
@@ -94,7 +101,7 @@ func TestHandlersThatComputePauseOnlyTheirKindInTheirLogGroup(t *testing.T) {
 
 func TestStuckHandlersDoNotPauseTheirKindForLong(t *testing.T) {
 	withGroups(t, 0, 30*time.Second, func(t *testing.T, g *groups) {
-		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 2))
+		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 5))
 		time.Sleep(100 * time.Millisecond)
 		g.gate.Judge()
 		time.Sleep(6 * time.Second)
@@ -106,8 +113,8 @@ func TestLongHandlersDoNotPileUp(t *testing.T) {
 	withGroups(t, 0, 2*time.Second, func(t *testing.T, g *groups) {
 		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 50))
 		time.Sleep(time.Minute)
-		if got := g.first.Stats().WrittenOff; got > 8 {
-			t.Errorf("%d handlers compute at once, want at most 8", got)
+		if got := g.first.Stats().WrittenOff; got > 12 {
+			t.Errorf("%d handlers compute at once, want at most 12", got)
 		}
 	})
 }
@@ -136,5 +143,13 @@ func TestLogGroupGoesOnWhileOthersFillTheLimitOfAKind(t *testing.T) {
 		if got := len(g.first.began()); got != 50 {
 			t.Errorf("%d turns have begun, want 50", got)
 		}
+	})
+}
+
+func TestAFewLongHandlersDoNotPauseTheirKind(t *testing.T) {
+	withGroups(t, 0, 2*time.Second, func(t *testing.T, g *groups) {
+		g.first.Submit(turnsOf("report", msg.MessageCall, 1, 4))
+		time.Sleep(time.Second / 2)
+		g.first.wantQuickTurnWithin(t, "report", time.Millisecond)
 	})
 }

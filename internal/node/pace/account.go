@@ -17,6 +17,8 @@ const (
 	memory = 700 * time.Millisecond
 	// margin multiplies the room for goroutines that wait. They tend to wait together, and processors would be idle.
 	margin = 3
+	// slowRoom multiplies the limit of a kind; see CountSlow.
+	slowRoom = 4
 )
 
 // Account has the evidence against one activity or kind. It is safe for concurrent use, and a nil Account has none.
@@ -52,13 +54,13 @@ func (a *Account) Explains(goroutines int) bool {
 func (a *Account) Slow() int { return int(a.slow.Load()) }
 
 // CountSlow adds to the number of a kind's slow handlers in all log groups, and reports whether they fill its room.
-// It has twice its limit, because a full one also holds up its quick handlers.
+// That is several times its limit, because a full room also holds up its quick updates.
 func (a *Account) CountSlow(by int) (full bool) {
 	if a == nil {
 		return false
 	}
 	slow, limit := a.slow.Add(int32(by)), a.limit.Load()
-	return limit > 0 && slow >= 2*limit
+	return limit > 0 && slow > slowRoom*limit
 }
 
 // judge sets the limit. A count stands for the time of a pause.

@@ -219,3 +219,10 @@ func TestOnlyCallersThatGiveUpInARowAreAFlood(t *testing.T) {
 		}
 	}
 }
+
+func TestTurnsThatWaitCauseNoWarning(t *testing.T) {
+	s := newStepped(msg.FormEntity, time.Second)
+	if s.serve(10, time.Second, true); s.warnings > 0 {
+		t.Errorf("got %d warnings", s.warnings)
+	}
+}

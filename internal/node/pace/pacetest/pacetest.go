@@ -77,7 +77,7 @@ func (m *Machine) Processors() int { return cap(m.places) }
 func (m *Machine) Lag(sleep time.Duration) time.Duration {
 	m.Looks.Add(1)
 	began := time.Now()
-	m.Work(nil, sleep, 0)
+	m.Work(nil, sleep+time.Microsecond, 0) // it must not wake in the instant between two slices
 	return time.Since(began) - sleep
 }
 
