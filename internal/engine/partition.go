@@ -71,6 +71,8 @@ type Partition struct {
 	present
 
 	hasStreams bool // a task has opened a stream; until then no record needs settleStreams
+
+	heavy heavyRuns
 }
 
 // present is the position of a partition, which its parts read.

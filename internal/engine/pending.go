@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
@@ -33,11 +34,29 @@ func (q request) listPending() {
 			reply.Pending = append(reply.Pending, msg.Pending{Step: step, At: at.Ref})
 		}
 	}
+	if r.Bare {
+		dropValues(reply.Pending)
+	}
 	seen := p.replyIndex(i)
 	if !p.locks.IsIdle() { // locks belong to other instances
 		seen = p.index
 	}
 	q.reply(seen, reply)
+}
+
+// dropValues leaves only the states and times of steps, so that a reply about many stays small.
+func dropValues(steps []msg.Pending) {
+	for n := range steps {
+		x := &steps[n]
+		x.Err = nil
+		x.Outcome = nil
+		if x.Task != nil {
+			*x.Task = msg.Task{}
+		}
+		if x.Beat != nil {
+			x.Beat.Detail = msg.Payload{}
+		}
+	}
 }
 
 // answeredSteps returns the replies and accepted outcomes of a run that wait in the queue of an instance, which may be nil.
@@ -87,6 +106,7 @@ func (i *instance) showOwn(x *msg.Pending, run msg.Index) bool {
 	if len(t.Input.Body) <= scan.InputBytesShown {
 		x.Task.Input = t.Input
 	}
+	x.Beat = t.shownBeat()
 	switch x.Attempt, x.Err = t.Attempt, t.Err; {
 	case t.Once == msg.OnceHeld && !t.Silent:
 		x.Obstacle, x.Reason = msg.ObstacleParked, reasonRestored
@@ -102,6 +122,22 @@ func (i *instance) showOwn(x *msg.Pending, run msg.Index) bool {
 		x.Obstacle = msg.ObstacleTold
 	}
 	return true
+}
+
+// detailHeadBytes is the part of a large detail that is shown: about ten lines.
+const detailHeadBytes = 512
+
+// shownBeat returns the last detail of a task, or nil.
+func (t *task) shownBeat() *msg.Beat {
+	if len(t.Detail.Body) == 0 {
+		return nil
+	}
+	b := &msg.Beat{Detail: t.Detail, Bytes: len(t.Detail.Body), Changed: t.changed}
+	b.Detail.ContentType, _, _ = strings.Cut(t.Detail.ContentType, ";") // The rest counts the requests of the attempt.
+	if b.Bytes > scan.InputBytesShown {
+		b.Detail.Body = b.Detail.Body[:detailHeadBytes]
+	}
+	return b
 }
 
 // repliesTo reports whether the reply to a message goes to a step of a run.

@@ -14,6 +14,9 @@ var errShort = msg.MemoryShort()
 
 // stepShortage begins, continues or ends a shortage of memory.
 func (p *Partition) stepShortage(c *msg.Command) {
+	if c.Short && !p.short {
+		p.reportHeavy(p.listHeavy(), true)
+	}
 	if p.short = c.Short; p.short {
 		p.pruneAnswers()
 	}

@@ -34,6 +34,9 @@ func (q request) survey() {
 	if f.Partitions = p.config.Partitions; f.Next.Kind == "" {
 		f.Turns, f.Reads, f.Activities, f.Records = p.stats.Turns, p.stats.Reads, p.stats.TasksAsked, uint64(p.index)
 		f.Unfit, f.Checking, f.Short = p.checks.unfit, !p.checks.done, p.short
+		if s.Subject == msg.SubjectOverview {
+			f.Heavy = p.listHeavy()
+		}
 	}
 	if f.FromIndex = s.Survey.FromIndex; f.FromIndex && s.From.Kind == "" {
 		q.reply(p.index, p.cache.replyFromIndex(s))

@@ -22,6 +22,7 @@ type task struct {
 	ticket    *ticket    // the last one of the attempt; may be nil or released
 	waiter    msg.Waiter // of the outcome
 	streamed  *streamed  // of the outcome; may be nil
+	changed   msg.Time   // of Detail; see msg.Beat
 	running   bool       // an attempt was requested and has no outcome
 	inherited bool       // see msg.TaskRun; until an attempt is requested
 	hastened  bool       // a cancellation has come during the attempt, which may miss it; no pause follows
@@ -54,7 +55,9 @@ const failuresKept = 16
 // setTask stores a task. It replaces the one with the same name. IsNew is false if only the
 // heartbeat of the current attempt has changed.
 func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
-	p.hasStreams = p.hasStreams || len(t.Streams) > 0
+	if len(t.Streams) > 0 {
+		p.hasStreams = true
+	}
 	known := i.task(t.Name())
 	switch {
 	case known == nil:
@@ -68,6 +71,10 @@ func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
 	}
 	entry = &task{Task: t}
 	i.ensureOwned().tasks.Put(t.Name(), entry)
+	p.heavy.untilSample -= len(t.Input.Body)
+	if p.heavy.untilSample < 0 {
+		p.sampleInputs(i)
+	}
 	return entry, true
 }
 
@@ -217,6 +224,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 		next.FailedAt = append(slices.Clip(a.FailedAt[max(len(a.FailedAt)-failuresKept+1, 0):]), p.now)
 		next.Streams = a.streams()
 		a.recordTask(next)
+		a.i.task(next.Name()).changed = a.changed
 		if isReported(a.Attempt) {
 			p.out.report(msg.Reply{Failing: []msg.Failing{{Target: a.i.ref, Activity: a.Activity, Attempt: a.Attempt, Err: o.Err, Next: next.Due}}})
 		}
@@ -266,6 +274,7 @@ func (p *Partition) stepHeartbeat(c *msg.Command) {
 	case !a.refuseDetail(c.Task.Output):
 		next := a.Task
 		next.Detail = c.Task.Output
+		a.changed = p.now
 		a.recordTask(next)
 	}
 }

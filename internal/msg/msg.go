@@ -225,7 +225,7 @@ type Request struct {
 	Exact       bool           // refuse an input with unknown fields
 	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
 	Hidden      bool           // a node has chosen Target, whose kind is hidden from callers
-	Bare        bool           // OperationWatch: the reply needs only Version; a node of 0.3.0 adds the state
+	Bare        bool           // OperationWatch: the reply needs only Version; a node of 0.3.0 adds the state. OperationPending: activities need no values and errors
 	IfStarted   bool           // OperationSubmit of a signal: refuse it unless the id has a run or an accepted start
 }
 
@@ -914,7 +914,7 @@ const (
 	EffectDeliver                     // Message to Message.ID.Destination; after append
 	EffectAck                         // Ack to Ack.Source; after append
 	EffectReply                       // Reply to Waiter; when the partition is durable at Index
-	EffectReport                      // a new entry of Reply.Parked, DeadLetters, Failing or Unheard, for operators; after append
+	EffectReport                      // a new entry of Reply.Parked, DeadLetters, Failing, Unheard or Findings.Heavy, for operators; after append
 	EffectPerform                     // Task; when the partition is durable at Index
 	EffectInterrupt                   // Task: stop its attempt; after append
 	EffectProbe                       // Probe to Probe.To; after append

@@ -131,6 +131,15 @@ type Findings struct {
 	Unfit                             int    // in the last slice: runs that are parked because their journals do not fit the code
 	Checking                          bool   // in the last slice: OperationCheck has not seen all open runs yet
 	Short                             bool   // in the last slice: the process of the partition is short of memory
+
+	Heavy []HeavyRun // in the last slice, and in an EffectReport
+}
+
+// HeavyRun is a run whose open activities keep a large part of the memory, with their inputs.
+type HeavyRun struct {
+	Ref        Ref
+	Activities int
+	Bytes      int
 }
 
 // Doubt is a run that a filter by attribute can neither select nor rule out.

@@ -363,6 +363,15 @@ type Pending struct {
 	Ticket   *Ticket      // ObstaclePermit; nil until a run has asked
 	At       Ref          // of a step that waits at another instance, if it has reported its place
 	Outcome  *Delivery    // ObstacleTold, while the run is parked or paused; without a large result
+	Began    Time         // ObstacleRuns: when the attempt got its room in the node or at a worker; 0 if that is unknown
+	Beat     *Beat        // of an activity that has reported a detail
+}
+
+// Beat is the last heartbeat detail of an activity, for operators.
+type Beat struct {
+	Detail  Payload // only the beginning of a large one
+	Bytes   int     // of the whole detail
+	Changed Time    // 0 if the detail was read from storage, which has no time for it
 }
 
 // Journal holds the encoded entries of a journal. It implements Fields for an instance

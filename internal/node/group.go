@@ -175,6 +175,7 @@ type activities interface {
 	Interrupt(msg.TaskID)
 	Recall(msg.TaskID)
 	LacksRoom(msg.TaskID) bool
+	RunningFor(msg.TaskID) (time.Duration, bool)
 	deadlock.Runner
 	Idle() bool
 	Close(context.Context) error

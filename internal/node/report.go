@@ -38,6 +38,10 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 		return // the pool of activities logs one line for all runs
 	}
 	logger := g.config.Logger
+	if r.Findings != nil { // These are rare, and other problems must not hide the cause of a shortage.
+		logHeavy(logger, r.Findings)
+		return
+	}
 	ok, last := g.problems[loop].allow(g.now())
 	if !ok {
 		return

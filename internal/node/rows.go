@@ -55,6 +55,7 @@ func (g *group) recoveryConfig(epoch msg.Epoch) recovery.Config {
 	c := &g.config
 	r := recovery.Config{Host: c.Host, Description: c.Program.Describe(), Limits: c.Limits, Archive: c.Archive}
 	r.Facts = g.newFacts()
+	r.Limits.HeavyRunBytes = c.heavyRunBytes()
 	r.Holds = c.Hold.Holds
 	r.IsElsewhere = g.isElsewhere
 	r.Description.Index = GuardIndexes(r.Description.Index, c.Logger)

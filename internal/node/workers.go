@@ -32,7 +32,13 @@ func (e *explaining) Answer(reply msg.Reply) {
 	e.group.workers.Explain(e.target, e.run, reply.Pending)
 	for n := range reply.Pending {
 		x := &reply.Pending[n]
-		if x.Obstacle == msg.ObstacleRuns && x.Task != nil && e.group.activities.LacksRoom(msg.TaskID{Target: e.target, Name: msg.TaskName{Run: e.run, Step: x.Step}}) {
+		if x.Obstacle != msg.ObstacleRuns || x.Task == nil {
+			continue
+		}
+		task := msg.TaskID{Target: e.target, Name: msg.TaskName{Run: e.run, Step: x.Step}}
+		if age, runs := e.group.activities.RunningFor(task); runs {
+			x.Began = e.group.now().Add(-age)
+		} else if e.group.activities.LacksRoom(task) {
 			x.Obstacle = msg.ObstacleQueue
 		}
 	}

@@ -39,6 +39,7 @@ func (s *Sum) Add(f *msg.Findings) {
 	s.Records += f.Records
 	s.Unfit += f.Unfit
 	s.Omitted += f.Untallied
+	s.Heavy = append(s.Heavy, f.Heavy...)
 	s.Checking, s.Short = s.Checking || f.Checking, s.Short || f.Short
 	s.noteWaiting(&f.Oldest)
 	for n := range f.Rows {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -59,6 +60,9 @@ func (s *Scope) Interrupt(task msg.TaskID) { s.pool.Interrupt(task) }
 
 // LacksRoom is Pool.LacksRoom.
 func (s *Scope) LacksRoom(task msg.TaskID) bool { return s.pool.LacksRoom(task) }
+
+// RunningFor is Pool.RunningFor.
+func (s *Scope) RunningFor(task msg.TaskID) (time.Duration, bool) { return s.pool.RunningFor(task) }
 
 // Idle reports whether no attempt of the scope waits or runs.
 func (s *Scope) Idle() bool {

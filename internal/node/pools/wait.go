@@ -23,7 +23,11 @@ func (g *Group) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
 	for n := range steps {
 		x := &steps[n]
 		a := g.byTask[msg.TaskID{Target: of, Name: msg.TaskName{Run: run, Step: x.Step}}]
-		if a != nil && x.Obstacle == msg.ObstacleRuns && x.Task != nil && (a.at == nil || !a.at.seat.current) {
+		switch {
+		case a == nil || x.Obstacle != msg.ObstacleRuns || x.Task == nil:
+		case a.at != nil && a.at.seat.current:
+			x.Began = a.at.since + g.offset
+		default:
 			x.Obstacle, x.Reason = msg.ObstacleWorker, a.line.Pool
 			if _, known := holders[a.waitsIn()]; !known {
 				holders[a.waitsIn()] = g.oldestHolder(a)

@@ -87,6 +87,16 @@ func (p *pending) Fields(v *codec.Visitor) {
 		}
 		return msg.AppendDeliveryField(b, field, *d)
 	}, func(d *msg.Decoder) *msg.Delivery { return new(d.Delivery()) })
+	v.Time(2090, &p.Began)
+	codec.OptionalAs(v, 2091, &p.Beat, func(b *msg.Beat) codec.Noun { return (*beat)(b) })
+}
+
+type beat msg.Beat
+
+func (b *beat) Fields(v *codec.Visitor) {
+	codec.Stored(v, 1, &b.Detail, msg.AppendPayloadField, (*msg.Decoder).Payload)
+	codec.Number(v, 2, 64, &b.Bytes)
+	v.Time(3, &b.Changed)
 }
 
 func ticketField(v *codec.Visitor, field msg.FieldNumber, t **msg.Ticket) {

@@ -65,6 +65,15 @@ func (f *findings) Fields(v *codec.Visitor) {
 	v.Bool(1200, &f.FromIndex)
 	codec.Number(v, 1201, 64, &f.Untallied)
 	codec.Number(v, 1300, 64, &f.WaitingHidden)
+	codec.RepeatedAs(v, 2090, &f.Heavy, func(h *msg.HeavyRun) codec.Noun { return (*heavyRun)(h) })
+}
+
+type heavyRun msg.HeavyRun
+
+func (h *heavyRun) Fields(v *codec.Visitor) {
+	codec.Stored(v, 1, &h.Ref, msg.AppendRefField, (*msg.Decoder).Ref)
+	codec.Number(v, 2, 64, &h.Activities)
+	codec.Number(v, 3, 64, &h.Bytes)
 }
 
 type doubt msg.Doubt
