@@ -1,6 +1,9 @@
 package client
 
-import "time"
+import (
+	"encoding/json"
+	"time"
+)
 
 // PendingStep is a step of a workflow run that has no result yet. The answers to
 // [Describe] and [History] have a page of them.
@@ -23,6 +26,18 @@ type PendingStep struct {
 	Calls     *Ref         `json:"calls,omitempty"`      // entity or run for which the function of an activity waits without a deadline
 	Unawaited bool         `json:"unawaited,omitempty"`  // the run does not wait for this timer or promise now, as after it has lost a Select
 	Request   bool         `json:"request,omitempty"`    // with the kind signal: the run waits for a request, which has a reply
+
+	Heartbeat *StepHeartbeat `json:"heartbeat,omitempty"` // of an activity that has sent one, for callers that may read the history
+}
+
+// StepHeartbeat is the last detail that an activity has reported, in this attempt or an earlier one.
+type StepHeartbeat struct {
+	Detail      json.RawMessage `json:"detail"`                 // above 4 KiB, a string with its beginning
+	DetailBytes uint64          `json:"detail_bytes,omitempty"` // of the whole detail, if Detail has only its beginning
+
+	// ChangedAt is the time at which the server got this detail. Heartbeats that repeat the detail do not move it.
+	// It is zero if the server has read the detail from storage, as after a restart.
+	ChangedAt time.Time `json:"changed_at,omitzero"`
 }
 
 // StepError is the error of an attempt of a step.

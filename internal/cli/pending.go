@@ -88,8 +88,23 @@ func stateOf(s *client.PendingStep) string {
 	if s.Calls != nil {
 		add("its function waits for %s/%s", s.Calls.Kind, s.Calls.Key)
 	}
+	if s.Heartbeat != nil {
+		add("%s", heartbeatText(s.Heartbeat))
+	}
 	if s.LastError != nil {
 		add("last error: %s", errorText(s.LastError.Code, s.LastError.Message))
 	}
 	return strings.Join(words, "; ")
+}
+
+// heartbeatText returns the beginning of a heartbeat's detail, with its age if that is known.
+func heartbeatText(h *client.StepHeartbeat) string {
+	text := "heartbeat " + cell(compact(h.Detail))
+	if h.DetailBytes > 0 {
+		text += fmt.Sprintf(" (%d bytes)", h.DetailBytes)
+	}
+	if !h.ChangedAt.IsZero() {
+		text += fmt.Sprintf(", changed %v ago", ageOf(h.ChangedAt))
+	}
+	return text
 }

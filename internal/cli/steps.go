@@ -138,6 +138,7 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 	if page.Queued != nil {
 		fmt.Fprintf(to, "\nthe run %s\n", queuedText((*client.Queued)(page.Queued)))
 	}
+	printNotable(func(name, value string) { fmt.Fprintf(to, "\n%s: %s\n", name, value) }, page.Notable)
 	printLogs(to, page)
 	printLineage(to, &page.Lineage)
 	fmt.Fprintf(to, "\ntrace %s\n", page.TraceID)

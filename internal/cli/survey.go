@@ -220,6 +220,21 @@ func (c *commands) overview() *cobra.Command {
 	return cmd
 }
 
+// printShortage prints a shortage of memory, and the runs that have caused one or soon may.
+func printShortage(w io.Writer, o *answer.Overview) {
+	advice := "delete data"
+	if len(o.HeavyRuns) > 0 {
+		advice = "let the heavy runs finish, cancel them"
+	}
+	if o.MemoryShort {
+		fmt.Fprintf(w, "short of memory\tnew work is refused: %s, or raise --memory or --memory-bytes, whichever the log names\n", advice)
+	}
+	for _, run := range o.HeavyRuns {
+		fmt.Fprintf(w, "heavy run\t%s/%s keeps %d MiB in memory, as the inputs of %d open activities: start a few at a time, in a loop with holdfast.When\n",
+			run.Name, printable(run.ID), run.InputBytes>>20, run.Activities)
+	}
+}
+
 func printOverview(w io.Writer, o *answer.Overview) {
 	for _, g := range o.Unavailable {
 		fmt.Fprintf(w, "left out\tlog group %d, %s", g.Group, g.State)
@@ -244,9 +259,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 		fmt.Fprintf(w, "memory bytes\t%d of %d\n", o.MemoryBytes, o.MemoryLimitBytes)
 	}
 	printStore(w, o)
-	if o.MemoryShort {
-		fmt.Fprintln(w, "short of memory\tnew work is refused: delete data, or raise --memory or --memory-bytes, whichever the log names")
-	}
+	printShortage(w, o)
 	for _, held := range o.Overload {
 		fmt.Fprintf(w, "held back\t%s\n", held)
 	}

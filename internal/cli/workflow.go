@@ -234,6 +234,7 @@ func (c *commands) printRun(r *history) error {
 	if len(r.Cause) > 0 {
 		row("cause", printable(r.Cause.String()))
 	}
+	printNotable(row, r.Notable)
 	if len(r.PendingSteps) == 0 {
 		for _, promise := range r.Promises {
 			row("promise", fmt.Sprintf("%s of step %d", promise.ID, promise.Step))

@@ -12,7 +12,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-const stepsPerPage = 100
+const (
+	stepsPerPage = 100
+	// stepsAbove is the number of rows above the step at which a page opens, so that it is seen without scrolling.
+	stepsAbove = 8
+)
 
 type (
 	stepPage = answer.StepPage[client.PendingStep]
@@ -27,7 +31,7 @@ type run struct {
 	Target   string           `json:"-"` // of actions
 	Axis     *timeline.Axis   `json:"-"`
 	Rows     []*row           `json:"-"`
-	Notable  *row             `json:"-"` // the step that explains the run's condition; may be nil
+	Telling  *row             `json:"-"` // the step that explains the run's condition; may be nil
 	Chosen   *row             `json:"-"`
 	Handlers []handlerForm    `json:"-"`
 }
@@ -53,14 +57,15 @@ func (v *visit) workflow(p *page, path []string) (err error) {
 		return err
 	}
 	chosen = cmp.Or(chosen, unfitStep(r.Parked))
-	if wanted := cmp.Or(chosen, r.FailedStep); wanted > 0 && wanted < r.Before && !p.Query.Has("before") {
+	suspect := r.suspect(v.config.Now())
+	if wanted := cmp.Or(chosen, r.FailedStep, suspect); wanted > 0 && wanted < r.Before && !p.Query.Has("before") {
 		r.stepPage = stepPage{}
-		if err := v.api.get(set(address, "before", wanted+stepsPerPage/2), &r.stepPage); err != nil {
+		if err := v.api.get(set(address, "before", wanted+stepsPerPage-stepsAbove), &r.stepPage); err != nil {
 			return err
 		}
 	}
 	r.layOut(v.config.Now(), p.Query.Get("scale") == "even")
-	r.choose(chosen)
+	r.choose(chosen, suspect)
 	if r.Earlier || r.RunCount > 1 && !r.Tombstone {
 		var kept answer.KeptRuns
 		if err := v.api.get(v1("workflows", name, id, "runs"), &kept); err != nil {
@@ -227,23 +232,60 @@ func (r *row) Attempts() (list []attempt) {
 // urgency has the conditions of pending steps, the most urgent last.
 var urgency = []string{answer.IsSleeping, answer.IsRunning, awaitsPermit, awaitsWorker, answer.IsAwaiting, answer.IsPaused, answer.IsRetrying, answer.IsParked}
 
-// choose sets the notable step, and the chosen one, which is the notable one by default.
-func (r *run) choose(number uint64) {
+// urgencyOf returns the place of a step in urgency, or -1 if the run does not wait for it.
+func urgencyOf(s step) int {
+	switch {
+	case s.Outcome != nil && s.Outcome.Unprocessed: // the probable cause of a panic
+		return len(urgency)
+	case s.Pending == nil || s.Pending.Unawaited:
+		return -1
+	}
+	condition, _ := pendingCondition(s)
+	return slices.Index(urgency, condition)
+}
+
+// quietAfter is the time without a new detail after which an activity is preferred to other running ones.
+// Healthy ones take turns at being the quietest, and a live page must not jump between them.
+const quietAfter = time.Minute
+
+// suspect returns the notable step at which the screen of a wide run opens. It returns 0 if the steps of the
+// page explain the run at least as well.
+func (r *run) suspect(now time.Time) uint64 {
+	shows := func(condition string) bool {
+		return slices.ContainsFunc(r.Steps, func(s step) bool { return urgencyOf(s) >= slices.Index(urgency, condition) })
+	}
+	runs := slices.ContainsFunc(r.Steps, func(s step) bool { return s.Pending != nil && s.Pending.State == answer.IsRunning })
+	switch n := r.Notable; {
+	case n == nil || shows(answer.IsParked):
+		return 0
+	case n.Failing != nil:
+		return n.Failing.Step
+	case n.Quietest == nil || shows(answer.IsAwaiting):
+		return 0
+	case runs && (n.QuietSince.IsZero() || now.Sub(n.QuietSince) < quietAfter):
+		return 0
+	default:
+		return n.Quietest.Step
+	}
+}
+
+// choose sets the telling step, and the chosen one, which is the telling one by default.
+func (r *run) choose(number, suspect uint64) {
 	highest := -1
 	for _, row := range r.Rows {
 		if row.Event != nil || row.Wait != nil {
 			continue
 		}
-		rank := slices.Index(urgency, row.Condition)
-		if row.Outcome != nil && row.Outcome.Unprocessed { // the probable cause of a panic
+		rank := urgencyOf(row.step)
+		if row.Number == suspect && row.Pending != nil {
 			rank = len(urgency)
 		}
 		if rank > highest || row.Number == r.FailedStep {
-			r.Notable, highest = row, rank
+			r.Telling, highest = row, rank
 		}
 		if row.Number == number {
 			r.Chosen = row
 		}
 	}
-	r.Chosen = cmp.Or(r.Chosen, r.Notable)
+	r.Chosen = cmp.Or(r.Chosen, r.Telling)
 }

@@ -117,6 +117,10 @@ var schemaNotes = map[string]object{
 	"PendingStep.reason": described(object{}, "Why the target is parked"),
 	"PendingStep.ahead":  described(object{}, "Inputs that the target processes first"),
 	"PendingStep.due_at": described(object{}, "When the timer fires or the next attempt begins"),
+
+	"StepHeartbeat.detail":     described(object{}, "With detail_bytes, a string with the beginning of the detail"),
+	"StepHeartbeat.changed_at": described(object{}, "When the server got this detail; absent if it has read it from storage"),
+	"Notable.quiet_since":      described(object{}, "The last new detail of quietest, or the beginning of its attempt; absent if unknown"),
 }
 
 // answerSchemas returns the schemas of all answers by their names.

@@ -60,6 +60,9 @@ func (d *Door) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 	if asked.operation == msg.OperationDescribe && caller != nil && !caller.HasWhole(asked.target.Kind) {
 		reply.State = withoutLabels(reply.State) // they belong to the history, as inputs do
 	}
+	if asked.operation == msg.OperationPending && caller != nil && !caller.HasWhole(asked.target.Kind) {
+		dropHeartbeats(reply.Pending)
+	}
 	if d.conceals(caller) && !translate.ReadsHistory(ctx, asked.target) {
 		d.concealer.reply(asked, &reply)
 	}

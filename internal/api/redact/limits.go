@@ -74,6 +74,15 @@ func (l limits) limitRun(r *msg.Request, reply *msg.Reply) {
 	}
 }
 
+// dropHeartbeats removes the heartbeats of steps, which belong to the history. It also removes the beginnings of
+// their attempts, because an activity would seem to have been quiet since then.
+func dropHeartbeats(list []msg.Pending) {
+	for n := range list { // no other reply shares the list
+		list[n].Beat = nil
+		list[n].Began = 0
+	}
+}
+
 // limitPermits returns a page of permits without those of other callers. A page that it cannot read becomes empty.
 func (l limits) limitPermits(body []byte) []byte {
 	var all, own answer.PermitPage

@@ -28,6 +28,7 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 		MemoryShort: c.Short, Census: c.described(), WaitingInternal: c.WaitingHidden,
 	}
 	addEndpoints(o, c.Tallies)
+	o.HeavyRuns = heavyRuns(c.Heavy)
 	if c.Oldest.Time > 0 {
 		o.OldestWaiting = &answer.OldestInput{Kind: c.Oldest.Ref.Kind, Key: c.Oldest.Ref.Key, Handler: c.Oldest.Name, Since: c.Oldest.Time.Std()}
 	}
@@ -46,6 +47,16 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 	o.Expected = r.largest(o, c.Tallies, expected)
 	r.addInvocations(ctx, c, o)
 	return o, nil
+}
+
+func heavyRuns(found []msg.HeavyRun) (runs []answer.HeavyRun) {
+	for _, h := range found {
+		runs = append(runs, answer.HeavyRun{Name: h.Ref.Kind, ID: h.Ref.Key, Activities: h.Activities, InputBytes: int64(h.Bytes)})
+	}
+	slices.SortFunc(runs, func(a, b answer.HeavyRun) int {
+		return cmp.Or(cmp.Compare(b.InputBytes, a.InputBytes), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
+	return runs
 }
 
 // largest returns the largest of the selected causes, and counts the others as omitted.

@@ -49,10 +49,13 @@ func pendingSteps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply,
 	if err != nil {
 		return steps, err
 	}
+	page.Notable = page.After == 0
 	list := pending.Of(ctx, d, target, reply.Workflow, journal, page)
 	if len(list.Steps) == 0 && list.Next == 0 {
 		return steps, nil
 	}
+	addHeartbeats(&list)
+	steps.Notable = list.Notable
 	steps.PendingSteps, steps.PendingTotal = append([]client.PendingStep{}, list.Steps...), list.Total // [] rather than null
 	if list.Next > 0 {
 		steps.PendingNext = strconv.FormatUint(uint64(list.Next), 10)

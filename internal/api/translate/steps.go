@@ -65,10 +65,30 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	if len(journal) > 0 && !w.Status.Ended() {
 		page.AwaitsSignals = journal[len(journal)-1].AwaitsSignals
 	}
-	waits := pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit})
+	waits := pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit, Notable: true})
+	addHeartbeats(&waits)
 	addPending(page, from, waits)
+	if pending.IsWide(journal) {
+		page.Notable = withFailed(waits.Notable, all)
+	}
 	page.Cause = pending.Cause(ctx, d, target, pending.Waits{Reply: new(*reply), Queued: page.Queued, Steps: waits.Steps})
 	return page, nil
+}
+
+// withFailed adds the steps that have ended with an error to the notable ones, which may be nil. A step that the
+// run has stopped itself has not failed.
+func withFailed(notable *pending.Notable, steps []recordedStep) *pending.Notable {
+	for _, s := range steps {
+		if s.outcome == nil || s.outcome.Err == nil || s.stoppedBy > 0 {
+			continue
+		}
+		if notable == nil {
+			notable = new(pending.Notable)
+		}
+		notable.LastFailed = s.number
+		notable.FailedTotal++
+	}
+	return notable
 }
 
 // fill adds the last of some steps to a page, with their events. It halves the limit until their values fit into

@@ -32,6 +32,21 @@ type StepPage[Pending any] struct {
 
 	Headers map[string]string `json:"headers,omitempty"` // the carried ones
 	Log     string            `json:"log,omitempty"`     // the place of the panic with which the run has failed
+
+	Notable *Notable[Pending] `json:"notable,omitempty"`
+}
+
+// Notable has the steps of a wide run at which an operator should look first, on whichever page they are.
+// Step is always client.PendingStep.
+type Notable[Step any] struct {
+	Failing      *Step     `json:"failing,omitempty"`       // an open activity that has failed, or cannot run
+	FailingTotal int       `json:"failing_total,omitempty"` // of such activities
+	Quietest     *Step     `json:"quietest,omitempty"`      // the running activity that has gone longest without a new detail
+	QuietSince   time.Time `json:"quiet_since,omitzero"`    // zero if no such time is known: Quietest is then the oldest open work
+
+	// Only a StepPage has these, because they belong to the history.
+	LastFailed  uint64 `json:"last_failed,omitempty"`  // the last step that has ended with an error
+	FailedTotal int    `json:"failed_total,omitempty"` // of such steps
 }
 
 // RequestNames has the names of the requests of a workflow. A journal records a request as it does a signal.

@@ -76,6 +76,14 @@ type RunCount struct {
 	Oldest    time.Time `json:"oldest,omitzero"` // the earliest start
 }
 
+// HeavyRun is a run whose open activities take more than a quarter of a node's memory with their inputs.
+type HeavyRun struct {
+	Name       string `json:"name"`
+	ID         string `json:"id"`
+	Activities int    `json:"activities"`
+	InputBytes int64  `json:"input_bytes"`
+}
+
 // Overview is the summary of a deployment.
 type Overview struct {
 	Coverage
@@ -89,6 +97,8 @@ type Overview struct {
 
 	MemoryLimitBytes int64 `json:"memory_limit_bytes,omitempty"` // of that node; 0 if it has none
 	MemoryShort      bool  `json:"memory_short,omitempty"`       // some node refuses new work because it is short of memory
+
+	HeavyRuns []HeavyRun `json:"heavy_runs,omitempty"` // the largest first
 
 	Writes            uint64    `json:"writes"`            // frames that that node has written and synced since its start
 	WriteMicroseconds uint64    `json:"write_us"`          // that they took together

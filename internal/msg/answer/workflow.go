@@ -71,6 +71,8 @@ type Pending[Step any] struct {
 	PendingTotal int    `json:"pending_total,omitempty"` // on all pages
 	PendingNext  string `json:"pending_next,omitempty"`  // the last step; empty on the last page
 	Cause        Cause  `json:"cause,omitempty"`         // on the first page, if the run waits for another instance
+
+	Notable *Notable[Step] `json:"notable,omitempty"` // on the first page
 }
 
 // Cause is a chain of waits, from a run to the reason why it does not continue.

@@ -14,6 +14,8 @@ import (
 type Page struct {
 	After msg.StepNumber // steps with a higher number
 	Limit int            // maximum number of steps
+
+	Notable bool // also look for the notable steps of all pages
 }
 
 // List is a page of steps that have no outcome yet.
@@ -22,6 +24,8 @@ type List struct {
 	Tasks map[msg.StepNumber]msg.Pending // of the activities and timers in Steps, and of steps whose replies wait
 	Total int                            // on all pages
 	Next  msg.StepNumber                 // Page.After of the next page; 0 on the last page
+
+	Notable *Notable // may be nil; Tasks has its steps, too
 }
 
 // Server answers requests about the steps.
@@ -52,6 +56,9 @@ func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, jou
 	list.Tasks = q.tasks(open[from:to])
 	list.Steps = q.describe(open[from:to], list.Tasks)
 	list.Total -= to - from - len(list.Steps)
+	if page.Notable && IsWide(journal) {
+		list.Notable = q.notable(open, list.Tasks)
+	}
 	if len(journal) == 0 {
 		return list
 	}
@@ -186,10 +193,10 @@ func (q *query) tasks(open []step) map[msg.StepNumber]msg.Pending {
 	for n := range open {
 		steps = append(steps, open[n].number)
 	}
-	if len(steps) == 0 {
-		return nil
-	}
 	known := map[msg.StepNumber]msg.Pending{}
+	if len(steps) == 0 {
+		return known
+	}
 	for _, x := range q.statesAt(q.run.Workflow, steps...) {
 		known[x.Step] = x
 	}
