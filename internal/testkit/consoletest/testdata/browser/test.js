@@ -79,6 +79,24 @@ async function panic() {
   await page.close();
 }
 
+async function wide() {
+  const page = await newPage();
+  await page.goto('./');
+  await page.getByRole('link', { name: 'Look into it' }).click();
+  await see(page, 'activity, step 314');
+  await see(page, 'the table is locked');
+  await page.goto('workflows/snapshot/s?step=311');
+  const position = await page.locator('#heartbeat .json').textContent();
+  await page.locator('#heartbeat .json').filter({ hasNotText: new RegExp(`^${position}$`) }).waitFor(); // without a reload
+  await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; });
+  await page.goto('workflows/snapshot/s');
+  await page.getByRole('link', { name: 'Step 312', exact: true }).click();
+  await see(page, 'activity, step 312');
+  assert.match(await page.locator('#heartbeat').textContent(), /1200.*<script>alert.*Changed/s);
+  await inspect(page, 'wide');
+  await page.close();
+}
+
 async function keyboard() {
   const page = await newPage(), keys = async (...list) => { for (const key of list) await page.keyboard.press(key); };
   const focused = () => page.evaluate(() => document.activeElement.textContent);
@@ -235,7 +253,7 @@ async function actions() {
 }
 
 try {
-  for (const test of part === 'panic' ? [panic] : [screens, keyboard, numbers, override, withoutScript, live, actions]) {
+  for (const test of { panic: [panic], wide: [wide] }[part] ?? [screens, keyboard, numbers, override, withoutScript, live, actions]) {
     console.log(test.name);
     await test();
   }
