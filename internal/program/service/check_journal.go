@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // ResultOf describes the result of a step. It has no slot if only the code of the run knows its type.
@@ -64,7 +65,10 @@ func (p *Program) checkRenamed(log *msg.FieldLog, v Value) error {
 	if s == nil || len(v.Payload.Body) == 0 || !s.hasLostFields(log) {
 		return nil
 	}
-	reading, _ := s.probe().Read(v.Payload) // the run itself reports a value that it cannot decode
+	reading, err := s.probe().Read(v.Payload)
+	if program.IsOutage(err) { // the run itself reports other errors
+		return err
+	}
 	for _, l := range s.losses(reading, log, v.Time) {
 		if l.renamed && !l.doubt && !p.drops(s, v.Of, l.path) {
 			return fmt.Errorf("%s in workflow %v has lost a field: %s", v.Subject, v.Of, s.explain(l.path))

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service/members"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
@@ -167,7 +168,10 @@ func (p *Program) inputCheck(kind string) func(*msg.Turn, msg.Payload, string, b
 			return p.checkJournal(t)
 		}
 		s := p.slots[name]
-		reading, _ := s.probe().Read(input) // the run itself reports an input that it cannot decode
+		reading, err := s.probe().Read(input)
+		if program.IsOutage(err) { // the run itself reports other errors
+			return err
+		}
 		var lost []string
 		for _, l := range s.losses(reading, t.FieldLog, t.Workflow.InputTime()) {
 			if !l.doubt && (l.renamed || !underWay) { // the rollback of an added field stops no run that is under way

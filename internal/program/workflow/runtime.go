@@ -216,7 +216,7 @@ func (r *run) executeFor(t *msg.Turn) {
 	if t.FieldLog.HasChanges() && r.definition.DeliveryCheck != nil {
 		r.checkDeliveries = r.definition.DeliveryCheck(r.cursor.Steps())
 	}
-	r.unfit = r.failure != nil
+	r.unfit = r.failure != nil && !program.IsOutage(r.failure)
 }
 
 // checkInput checks the input in the journal, or that with which the run will begin.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service/form"
 	"github.com/holdfast-io/holdfast/internal/program/service/members"
 )
@@ -90,7 +91,11 @@ func (p *Probe) Read(stored msg.Payload) (r Reading, err error) {
 		text := messageCodec().Respell(stored.Body, structOf(p.shape.Value))
 		return Reading{Unread: p.form.Extras(text), form: p.form.Form, text: text}, nil
 	case coded && !json.Valid(stored.Body):
-		r.Opaque = byteCounts(p.encode(decoded)) != byteCounts(stored.Body)
+		again, err := p.tryEncode(decoded)
+		if program.IsOutage(err) {
+			return r, err
+		}
+		r.Opaque = byteCounts(again) != byteCounts(stored.Body)
 		return r, nil
 	}
 	r = Reading{Unread: p.form.Extras(stored.Body), form: p.form.Form, text: stored.Body}
@@ -139,7 +144,13 @@ func (p *Probe) decode(stored msg.Payload) (pointer any, err error) {
 
 // encode returns nil if the value cannot be encoded.
 func (p *Probe) encode(pointer any) []byte {
+	body, _ := p.tryEncode(pointer)
+	return body
+}
+
+// tryEncode returns neither a body nor an error if the type's own code panics.
+func (p *Probe) tryEncode(pointer any) ([]byte, error) {
 	defer func() { _ = recover() }()
-	payload, _ := p.shape.Encode(pointer)
-	return payload.Body
+	payload, err := p.shape.Encode(pointer)
+	return payload.Body, err
 }
