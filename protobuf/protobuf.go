@@ -25,6 +25,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 	"github.com/holdfast-io/holdfast/internal/program/service/loss"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
@@ -52,7 +53,8 @@ func (codec) Marshal(v any) ([]byte, error) {
 	}
 	text, err := protojson.MarshalOptions{UseProtoNames: true, AllowPartial: true}.Marshal(m)
 	if err != nil {
-		return nil, &loss.Error{Reason: reasonOf(err)}
+		former, _ := gojson.Marshal(m) // a journal from before the codec may have recorded it
+		return former, &loss.Error{Reason: reasonOf(err)}
 	}
 	var compact bytes.Buffer // package protojson adds spaces that depend on the build
 	if err := json.Compact(&compact, text); err != nil {
@@ -80,6 +82,9 @@ func (codec) Unmarshal(text []byte, v any) error {
 	tree, err := parse(text)
 	if err != nil {
 		return err
+	}
+	if readGo(text, m) == nil { // protobuf's JSON cannot express all that it has, such as an Any of an unknown type
+		return nil
 	}
 	return read(tree, m)
 }

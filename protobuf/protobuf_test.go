@@ -86,6 +86,31 @@ func TestEachSpellingOfAMessageIsReadAndHasTheHashOfGoJSON(t *testing.T) {
 	})
 }
 
+func TestGoJSONWithoutAProtobufFormIsReadAndReplayed(t *testing.T) {
+	for _, job := range []*pb.Job{
+		{Extra: &anypb.Any{TypeUrl: "example.com/not.Linked", Value: []byte{8, 1}}},
+		{Parts: []*pb.Job{{StartedAt: &timestamppb.Timestamp{Seconds: 1 << 50}}}},
+	} {
+		old := must(json.Marshal(job))
+		read := new(pb.Job)
+		if err := Codec().Unmarshal(old, read); err != nil || !proto.Equal(read, job) {
+			t.Errorf("%s: got %v and %v, want %v", old, read, err, job)
+		}
+		if text, err := Codec().Marshal(job); !loss.Is(err) || string(text) != string(old) {
+			t.Errorf("got %s and %v, want %s and a loss", text, err, old)
+		}
+	}
+}
+
+func TestAnyInGoJSONKeepsItsNewerFields(t *testing.T) {
+	job := &pb.Job{Extra: must(anypb.New(cell(1)))}
+	job.Extra.Value = must(proto.Marshal(&pb.WiderCell{Note: "new"}))
+	read := new(pb.Job)
+	if err := Codec().Unmarshal(must(json.Marshal(job)), read); err != nil || !proto.Equal(read, job) {
+		t.Errorf("got %v and %v, want %v", read, err, job)
+	}
+}
+
 func TestBytesAreStable(t *testing.T) {
 	row := &pb.Row{
 		Values:   []*pb.Cell{cell(0), {Value: &pb.Cell_FloatValue{FloatValue: math.NaN()}}},

@@ -110,12 +110,18 @@ func (r *reader) unpack(members object) object {
 	return members
 }
 
+// readGo reads a text that encoding/json has written for the same schema.
+func readGo(text []byte, m proto.Message) error {
+	proto.Reset(m)
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(m)
+}
+
 // fromGo converts a well-known type that encoding/json has written. Any other object stays as it is.
 func fromGo(members object, d protoreflect.MessageDescriptor) any {
 	m := newMessage(d)
-	decoder := json.NewDecoder(bytes.NewReader(textOf(members)))
-	decoder.DisallowUnknownFields()
-	unread := decoder.Decode(m)
+	unread := readGo(textOf(members), m)
 	text, unwritten := protojson.Marshal(m)
 	if cmp.Or(unread, unwritten) != nil {
 		return members
