@@ -252,6 +252,8 @@ func (c *Checker) readState(of msg.Ref, codec *stateCodec, stored msg.Snapshot) 
 	case codec.Codec != nil:
 		stored.Root.ContentType = codec.Codec.ContentType()
 		c.Value(Value{Of: of, Subject: "the state", Slot: msg.StateSlot(of.Kind), Payload: stored.Root, Time: msg.AnyTime, Writer: ByProgram})
+	case codec.message:
+		err = c.readPart(of, codec.Kind, codec.state, shape.Settle(r.root, codec.state), "")
 	default:
 		err = c.readPart(of, codec.Kind, codec.state, r.root, "")
 	}

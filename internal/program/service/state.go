@@ -192,6 +192,9 @@ func (c *stateCodec) decode(body []byte, state any) (partial bool, err error) {
 	if c.Codec != nil {
 		return false, c.Codec.Unmarshal(body, state)
 	}
+	if c.message {
+		return c.members != nil, shape.DecodeMessageState(body, state)
+	}
 	view := c.view(state)
 	if c.plain.Decode(body, view) {
 		return c.members != nil && c.plain.Delegates(), nil
@@ -215,6 +218,9 @@ func (k *Kind) view(state any) any {
 // with its maps and lists in it, or the bytes of the kind's codec.
 func (k *Kind) DecodeInspected(body []byte, state any) error {
 	k.adoptMessage()
+	if k.message {
+		return shape.DecodeMessageState(body, state)
+	}
 	if k.Codec == nil {
 		return shape.Decode(k.plain, body, k.view(state))
 	}

@@ -22,6 +22,8 @@ type MessageCodec interface {
 	Layout(t reflect.Type) reflect.Type
 	// Respell is value.Type.Respell. The result fits the layout, and keeps unknown members.
 	Respell(text []byte, t reflect.Type) []byte
+	// Settle returns a text with only the last member of each oneof.
+	Settle(text []byte, t reflect.Type) []byte
 	// Schema returns the JSON schema of a type.
 	Schema(t reflect.Type) []byte
 }
@@ -95,6 +97,17 @@ func decodeMessage(body []byte, pointer any) error {
 	}
 	return messageCodec().Unmarshal(body, pointer)
 }
+
+// DecodeMessageState is Decode for a state that is a message. Code with different schemas may have set two members of a oneof in it.
+func DecodeMessageState(body []byte, state any) error {
+	if decodeMessage(body, state) == nil {
+		return nil
+	}
+	return decodeMessage(Settle(body, reflect.TypeOf(state).Elem()), state)
+}
+
+// Settle calls that method of the installed MessageCodec.
+func Settle(text []byte, t reflect.Type) []byte { return messageCodec().Settle(text, t) }
 
 func (s *Shape) layout() members.Layout {
 	if s.IsMessage() {
