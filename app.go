@@ -77,7 +77,8 @@ func Version(v string) Part { return part{&service.Version{Version: v, At: posit
 
 // Exact refuses requests whose input has fields that its type does not have. By
 // default such fields are ignored, because clients and servers are upgraded at
-// different times. The command line always refuses them.
+// different times. The command line always refuses them. With the codec of package
+// protobuf, plain HTTP requests do so for messages by default.
 func Exact() Part { return exactPart{} }
 
 type exactPart struct{}

@@ -203,6 +203,8 @@ func (to *call) setHeaders(r Request) error {
 	}
 	if r.Exact {
 		to.header.Set("Holdfast-Exact", "true")
+	} else if len(to.body) > 0 { // a protobuf message may have a newer schema than the server's
+		to.header.Set("Holdfast-Exact", "false")
 	}
 	for name, value := range r.Header {
 		if !isToken(name) || !isHeaderValue(value) {

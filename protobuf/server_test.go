@@ -91,9 +91,9 @@ func TestDroppedFieldIsReportedOnceForEachHandler(t *testing.T) {
 	pass := func(_ *holdfast.WorkflowContext, row *pb.Row) (*pb.Row, error) { return row, nil }
 	l := serve(t, holdfast.NewApp("drops", holdfast.WithCodec(Codec()), holdfast.NewWorkflow[*pb.Row, *pb.Row]("shared").Handle(pass),
 		holdfast.NewWorkflow[*pb.Row, *pb.Row]("own", holdfast.WithCodec(new(binary))).Handle(pass)), t.TempDir())
-	for range 2 {
+	for _, id := range []string{"a", "b"} {
 		l.request("POST", "/v1/workflows/own?wait=1m", `{"values":[{"intValue":"7"}]}`, "base64")
-		l.request("POST", "/v1/workflows/shared?wait=1m", `{"surplus":1}`, "completed")
+		must(holdfast.NewWorkflow[object, *pb.Row]("shared").Call(l.client, id, object{"surplus": 1}))
 	}
 	for _, field := range []string{"values.intValue", "surplus"} {
 		if got := strings.Count(l.log.String(), field); got != 1 {

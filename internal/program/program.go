@@ -109,6 +109,10 @@ type Description struct {
 	// Nil: inputs have no types.
 	Refuse func(r *msg.Request) *msg.Error
 
+	// TakesMessage reports whether the input of a handler, or of an event without a kind, is in protobuf's JSON.
+	// Nil: no input is.
+	TakesMessage func(kind, handler string) bool
+
 	// Unreadable returns an error if the input of a request has a field that looks renamed. Only the partition of the
 	// target has the field log, and calls it within a step. It does not panic. Nil: inputs have no types.
 	Unreadable func(r *msg.Request, log *msg.FieldLog) *msg.Error

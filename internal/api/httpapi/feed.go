@@ -141,7 +141,7 @@ func (f *feedRequest) plain() (any, *msg.Error) { return f.invoke(nil) }
 func (f *feedRequest) append() (any, *msg.Error) {
 	body, unread := f.readBody()
 	value, malformed := translate.Input(f.r.Header.Get(headerContentType), body)
-	checked := &msg.Request{Target: msg.Ref{Kind: f.asked.Kind}, Handler: f.asked.Handler, Payload: value, Exact: f.asked.Exact}
+	checked := &msg.Request{Target: msg.Ref{Kind: f.asked.Kind}, Handler: f.asked.Handler, Payload: value, Exact: f.asked.IsExact(f.asked.Kind, f.asked.Handler)}
 	if err := cmp.Or(unread, malformed, f.door.Describe().Refuse(checked)); err != nil {
 		return nil, err
 	}

@@ -280,7 +280,7 @@ func components() object {
 				"description": "If true, the answer leaves out the log groups without a node, and names them in unavailable",
 				"schema":      object{"type": "boolean"}},
 			"Exact": object{"name": headerExact, "in": "header",
-				"description": "If true, an input with unknown fields is refused; by default they are ignored",
+				"description": "If true, an input with unknown fields is refused; by default they are ignored, except in protobuf messages",
 				"schema":      object{"type": "boolean"}},
 		},
 		"schemas":         answerSchemas(),

@@ -101,6 +101,9 @@ func timed(serve func(context.Context, call) (any, *msg.Error)) serveFunc {
 // headers is faster than one lookup for each name.
 func (h *Handler) readHeader(r *http.Request, asked *translate.Parsed) (err *msg.Error) {
 	asked.Caller = callerName(r)
+	if h.door != nil {
+		asked.ExactFor = h.door.Describe().TakesMessage // as protobuf's own parsers do, unless the header decides
+	}
 	for name, values := range r.Header {
 		switch name {
 		case headerContentType:
@@ -119,6 +122,7 @@ func (h *Handler) readHeader(r *http.Request, asked *translate.Parsed) (err *msg
 			asked.Reason = reasonOf(values[0])
 		case headerExact:
 			asked.Exact, err = booleanHeader(name, values)
+			asked.ExactFor = nil
 		default:
 			addHeader(&asked.Request, name, values)
 		}

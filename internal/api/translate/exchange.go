@@ -20,6 +20,13 @@ type Parsed struct {
 	Holder        msg.Holder    // of ReleaseLock; zero means all holders
 	WaitMax       time.Duration // for an end or a change; after it the answer shows the current state
 	Journal       bool          // a history includes the entries in their stored form
+
+	ExactFor func(kind, handler string) bool // selects inputs that are exact without Exact; may be nil
+}
+
+// IsExact reports whether the request refuses unknown fields in the input of a handler.
+func (p *Parsed) IsExact(kind, handler string) bool {
+	return p.Exact || p.ExactFor != nil && p.ExactFor(kind, handler)
 }
 
 // Result is the answer to a Parsed request, with the facts that decide its status. The
@@ -89,6 +96,7 @@ func (p *Parsed) translate(now func() time.Time) (*msg.Request, *msg.Error) {
 		return nil, err
 	}
 	request.Identity.Session, request.Identity.SessionNumber, request.Traceparent = p.Session, p.SessionNumber, p.Traceparent
+	request.Exact = p.IsExact(request.Target.Kind, request.Handler)
 	if p.Operation == ReleaseLock {
 		request.Holder = p.Holder
 	}

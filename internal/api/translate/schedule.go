@@ -136,7 +136,7 @@ func (s *schedules) put(ctx context.Context, r *msg.Request, p *Parsed, now msg.
 		_, err = invoke.FindLatest(ctx, s.code.Services, p.Kind)
 	}
 	if err == nil {
-		err = s.refuse(p.Kind, input, p.Exact)
+		err = s.refuse(p.Kind, input, p.IsExact(p.Kind, msg.HandlerRun))
 	}
 	if err != nil {
 		return client.Reply{}, err

@@ -101,6 +101,9 @@ func (a *App) Program() *Program {
 	for _, in := range p.inputs {
 		p.generic = p.generic || in.IsGeneric()
 		p.watchSurplus(in)
+		if in.IsMessage() {
+			p.description.TakesMessage = p.takesMessage
+		}
 	}
 	p.description.Events = a.describeEvents()
 	for n := range p.description.Events {

@@ -32,6 +32,12 @@ func (p *Program) refuse(r *msg.Request) *msg.Error {
 	return in.Refuse(r.Payload, exact)
 }
 
+// takesMessage is program.Description.TakesMessage.
+func (p *Program) takesMessage(kind, handler string) bool {
+	in := p.inputs[[2]string{kind, handler}]
+	return in != nil && in.IsMessage()
+}
+
 // unknown is program.Description.Unknown. Of the entries of a Map or List it looks at
 // the first.
 func (p *Program) unknown(of msg.Ref, s *msg.Snapshot, yield func(what program.Unknown, name string)) {

@@ -100,6 +100,9 @@ func (in *Input) Refuse(p msg.Payload, exact bool) (failure *msg.Error) {
 	return nil
 }
 
+// IsMessage reports whether a MessageCodec writes the inputs.
+func (in *Input) IsMessage() bool { return in.shape.IsMessage() }
+
 // HasCodec reports whether a codec writes the inputs, be it that of the declaration or a MessageCodec.
 func (in *Input) HasCodec() bool { return in.shape.Codec != nil || in.shape.IsMessage() }
 
