@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"encoding/json"
+	"maps"
 	"reflect"
 	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/views"
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
@@ -171,27 +173,17 @@ func schemaOf(t reflect.Type) object {
 // out are not required.
 func structSchema(t reflect.Type) object {
 	required, members := []string{}, object{}
-	addMembers(t, members, &required)
-	return object{"type": "object", "required": required, "properties": members}
-}
-
-// addMembers adds the members of a struct, and those of the structs that it embeds.
-func addMembers(t reflect.Type, members object, required *[]string) {
-	declaring, _, _ := strings.Cut(t.Name(), "[") // without type arguments
-	for i := range t.NumField() {
-		field := t.Field(i)
-		if field.Anonymous {
-			addMembers(field.Type, members, required)
+	for _, f := range gojson.Fields(t) {
+		if f.Role != gojson.Written {
 			continue
 		}
-		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
-		schema := schemaOf(field.Type)
-		for keyword, value := range schemaNotes[declaring+"."+name] {
-			schema[keyword] = value
-		}
-		members[name] = schema
-		if !strings.HasPrefix(options, "omit") {
-			*required = append(*required, name)
+		declaring, _, _ := strings.Cut(f.Owner.Name(), "[") // without type arguments
+		schema := schemaOf(f.Type)
+		maps.Copy(schema, schemaNotes[declaring+"."+f.Member])
+		members[f.Member] = schema
+		if !f.HasOption("omitempty") && !f.HasOption("omitzero") {
+			required = append(required, f.Member)
 		}
 	}
+	return object{"type": "object", "required": required, "properties": members}
 }

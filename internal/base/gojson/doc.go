@@ -10,4 +10,6 @@
 //     place differently is refused in the other place.
 //  3. The package asks encoding/json how it behaves, and never looks at the version of Go:
 //     GOEXPERIMENT can give each release the other implementation.
+//  4. The fields to which Fields gives the role Written are those that encoding/json writes, apart from the option
+//     "embed". The result of DeclaredFields is the same with each release.
 package gojson

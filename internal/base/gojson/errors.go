@@ -116,10 +116,10 @@ func locate(misfit *json.UnmarshalTypeError, text []byte, t reflect.Type) (value
 			break
 		}
 		f := parts[i].field
-		isQuoted = f != nil && hasOption(f.StructField, "string")
+		isQuoted = f != nil && f.HasOption("string")
 		if f != nil {
 			misfit.Struct = pointee(t).Name()
-			path = append(append(path, f.through...), f.member)
+			path = append(path, strings.TrimSuffix(f.Selector(), f.Name)+f.member)
 		}
 		text, t = parts[i].text, parts[i].into
 	}
@@ -154,8 +154,7 @@ func (p part) has(misfit *json.UnmarshalTypeError) bool {
 	// A struct around the part keeps the options of its tag, such as "string".
 	holder := reflect.StructField{Name: "V", Type: p.into}
 	if p.field != nil {
-		_, options, _ := strings.Cut(p.field.Tag.Get("json"), ",")
-		holder.Tag = reflect.StructTag(fmt.Sprintf("json:%q", "V,"+options))
+		holder.Tag = reflect.StructTag(fmt.Sprintf("json:%q", "V,"+p.field.Options))
 	}
 	err := json.Unmarshal(fmt.Appendf(nil, `{"V":%s}`, []byte(p.text)), reflect.New(reflect.StructOf([]reflect.StructField{holder})).Interface())
 	own, ok := errors.AsType[*json.UnmarshalTypeError](err)

@@ -57,7 +57,7 @@ func DependsOnRelease(t reflect.Type) bool {
 		return has.(bool)
 	}
 	has := slices.ContainsFunc(typesIn(t), func(t reflect.Type) bool {
-		return slices.ContainsFunc(fieldsOf(t, nil), func(f field) bool { return f.member != f.other || f.embeds })
+		return slices.ContainsFunc(fieldsOf(t), func(f field) bool { return f.member != f.other || f.embeds })
 	})
 	dependent.Store(t, has)
 	return has

@@ -27,7 +27,7 @@ func partsOf(text []byte, t reflect.Type) (parts []part) {
 	if !hasParts(t, opening) {
 		return nil
 	}
-	fields := fieldsOf(t, nil)
+	fields := fieldsOf(t)
 	for decoder.More() {
 		var p part
 		if opening == json.Delim('{') {
@@ -60,39 +60,24 @@ func decodesItself(t reflect.Type) bool {
 		HasNewUnmarshaler(pointer)
 }
 
-// field is a field of a struct, or of a struct that is embedded in it.
+// field is a field that one of the releases may read.
 type field struct {
-	reflect.StructField
-	through []string // the embedded structs that it is promoted from
-	member  string   // its name in JSON
-	other   string   // its name with the other release of Go
-	embeds  bool     // it has the option "embed"
+	Field
+	member string // its name with this release of Go
+	other  string // its name with the other one
+	embeds bool   // it has the option "embed"
 }
 
-func hasOption(f reflect.StructField, option string) bool {
-	return slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], option)
-}
-
-// fieldsOf returns the fields of a struct that JSON has, the least nested ones first.
-func fieldsOf(t reflect.Type, within []reflect.Type) (fields []field) {
-	if t.Kind() != reflect.Struct || slices.Contains(within, t) {
-		return nil
-	}
-	for f := range t.Fields() {
-		tag := f.Tag.Get("json")
-		switch name, _, _ := strings.Cut(tag, ","); {
-		case tag == "-":
-		case f.Anonymous && name == "" && pointee(f.Type).Kind() == reflect.Struct:
-			for _, inner := range fieldsOf(pointee(f.Type), append(within, t)) {
-				inner.through = slices.Insert(inner.through, 0, f.Name)
-				fields = append(fields, inner)
-			}
-		case f.IsExported() || f.Anonymous:
-			member, other := Names(f)
-			fields = append(fields, field{StructField: f, member: member, other: other, embeds: name == "" && hasOption(f, "embed")})
+// fieldsOf returns the least nested fields first. It keeps shadowed ones, which may have no rival in the other release.
+func fieldsOf(t reflect.Type) (fields []field) {
+	all := DeclaredFields(t, nil)
+	slices.SortStableFunc(all, ByDepth)
+	for _, f := range all {
+		if f.ClaimsName() {
+			member, other := Names(f.StructField)
+			fields = append(fields, field{Field: f, member: member, other: other, embeds: !f.tagged && f.HasOption("embed")})
 		}
 	}
-	slices.SortStableFunc(fields, func(a, b field) int { return len(a.through) - len(b.through) })
 	return fields
 }
 
@@ -131,7 +116,7 @@ func typesIn(t reflect.Type) []reflect.Type {
 		case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 			add(t.Elem())
 		case reflect.Struct:
-			for _, f := range fieldsOf(t, nil) {
+			for _, f := range fieldsOf(t) {
 				add(f.Type)
 			}
 		}

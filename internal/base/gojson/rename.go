@@ -48,7 +48,7 @@ func (r *renamer) value(t reflect.Type) error {
 		return r.decoder.Decode(new(json.RawMessage))
 	}
 	t = pointee(t)
-	fields := fieldsOf(t, nil)
+	fields := fieldsOf(t)
 	_, err := r.decoder.Token()
 	for err == nil && r.decoder.More() {
 		switch t.Kind() {
@@ -92,7 +92,7 @@ func (f field) isMisplaced(member string, isKnown bool) bool {
 	if !f.embeds {
 		return false
 	}
-	isInner := find(fieldsOf(pointee(f.Type), nil), member) != nil
+	isInner := find(fieldsOf(pointee(f.Type)), member) != nil
 	if hasNewTags() {
 		return member == f.Name && !isInner
 	}

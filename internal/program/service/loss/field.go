@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"unicode"
+
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 )
 
 // role says what encoding/json does with a field.
@@ -27,9 +28,6 @@ type field struct {
 	role role
 	plan *Plan // if it is written
 
-	member    string // its name in JSON
-	tagged    bool   // the tag has that name
-	exempt    bool
 	omitEmpty bool
 	omitZero  bool
 	asksZero  bool         // its method IsZero decides whether it is omitted
@@ -50,45 +48,20 @@ func fieldsOf(t reflect.Type, s style) (fields []field) {
 		}
 		return fields
 	}
-	all := flatten(t, &field{}, nil)
-	for i, f := range all {
-		if f.role == written && isShadowed(all, i) {
-			f.role = shadowed
-		}
-		if !f.exempt {
-			fields = append(fields, f)
+	for _, f := range gojson.Fields(t) {
+		if hasData(&f) {
+			fields = append(fields, newField(&f))
 		}
 	}
 	return fields
 }
 
-// flatten returns the fields of a struct that is embedded as outer, within other structs.
-func flatten(t reflect.Type, outer *field, within []reflect.Type) (fields []field) {
-	within = append(slices.Clip(within), t)
-	for i := range t.NumField() {
-		f := field{StructField: t.Field(i)}
-		if f.Tag.Get("json") == "-" {
-			continue
-		}
-		f.exempt = outer.exempt || isExempt(t, f.StructField)
-		f.readTag()
-		f.Index, f.Name = append(slices.Clip(outer.Index), i), strings.TrimPrefix(outer.Name+"."+f.Name, ".")
-		inner := pointee(f.Type)
-		embeds := f.Anonymous && inner.Kind() == reflect.Struct
-		switch {
-		case embeds && !f.tagged && slices.Contains(within, inner):
-			f.role = shadowed
-		case embeds && !f.tagged:
-			fields = append(fields, flatten(inner, &f, within)...)
-			if f.role = flattened; inner == f.Type {
-				continue
-			}
-		case !f.IsExported() && !embeds:
-			f.role = unexported
-		}
-		fields = append(fields, f)
+// hasData reports whether a field has data of its own. A struct that is embedded as a value has only that of its fields.
+func hasData(f *gojson.Field) bool {
+	if f.Role == gojson.Embedded && f.Type.Kind() == reflect.Struct {
+		return false
 	}
-	return fields
+	return !slices.ContainsFunc(f.Path(), func(step *gojson.Field) bool { return isExempt(step.Owner, step.StructField) })
 }
 
 func pointee(t reflect.Type) reflect.Type {
@@ -100,37 +73,23 @@ func pointee(t reflect.Type) reflect.Type {
 
 type zeroer interface{ IsZero() bool }
 
-func (f *field) readTag() {
-	parts := strings.Split(f.Tag.Get("json"), ",")
-	name, options := parts[0], parts[1:]
-	f.tagged = name != "" && !strings.ContainsFunc(name, func(r rune) bool { // encoding/json ignores other names
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", r)
-	})
-	if f.member = f.Name; f.tagged {
-		f.member = name
+func newField(of *gojson.Field) field {
+	f := field{StructField: of.StructField, omitEmpty: of.HasOption("omitempty"), omitZero: of.HasOption("omitzero")}
+	f.Name = of.Selector()
+	switch of.Role {
+	case gojson.Unexported:
+		f.role = unexported
+	case gojson.Shadowed, gojson.Repeated:
+		f.role = shadowed
+	case gojson.Embedded:
+		f.role = flattened
 	}
-	f.omitEmpty, f.omitZero = slices.Contains(options, "omitempty"), slices.Contains(options, "omitzero")
 	methods := reflect.PointerTo(pointee(f.Type))
 	f.asksZero = f.omitZero && f.Type != timeType && methods.Implements(reflect.TypeFor[zeroer]())
-	if slices.Contains(options, "string") && (writes(methods) || reads(methods)) {
+	if of.HasOption("string") && (writes(methods) || reads(methods)) {
 		f.quoted = reflect.StructOf([]reflect.StructField{{Name: "Value", Type: f.Type, Tag: `json:",string"`}})
 	}
-}
-
-// isShadowed reports whether a field loses its name. The least nested field has it, then the
-// tagged one; if several remain, none has it.
-func isShadowed(all []field, i int) bool {
-	f := &all[i]
-	for j := range all {
-		other := &all[j]
-		if j == i || other.role != written || other.member != f.member {
-			continue
-		}
-		if len(other.Index) < len(f.Index) || len(other.Index) == len(f.Index) && (other.tagged || !f.tagged) {
-			return true
-		}
-	}
-	return false
+	return f
 }
 
 // isExempt reports whether a field of a struct has no data, by its tag or by its type.

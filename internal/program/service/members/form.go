@@ -143,85 +143,43 @@ func (m *maker) form(t reflect.Type) *Form {
 	return f
 }
 
-// candidate is a field of a struct or of an embedded struct.
-type candidate struct {
-	field
-	tagged bool
-}
-
-// fields returns the members of a struct. If several fields have one name, encoding/json
-// takes the least nested one, then the tagged one; if several remain, it takes none.
+// fields returns the members of a struct, the least nested ones first. Each has the place of the first claim to its name.
 func (m *maker) fields(t reflect.Type) (known []field) {
-	visited, hidden := map[reflect.Type]bool{}, map[string]bool{}
-	for level := []reflect.Type{t}; len(level) > 0; {
-		var next []reflect.Type
-		var found []candidate
-		for _, t := range level { // one that is embedded twice hides its own fields
-			visited[t] = true
-			for i := range t.NumField() {
-				f := t.Field(i)
-				if inner := embedded(f); inner != nil && !visited[inner] {
-					next = append(next, inner)
-				} else if inner != nil {
-					continue
-				} else if c, ok := m.candidate(f); ok {
-					found = append(found, c)
-				}
-			}
+	all := gojson.DeclaredFields(t, adjustRole)
+	slices.SortStableFunc(all, gojson.ByDepth)
+	unlisted := map[string]*gojson.Field{}
+	for i, f := range all {
+		if f.Role == gojson.Written {
+			unlisted[f.Member] = &all[i]
 		}
-		for _, c := range found {
-			if f, ok := dominant(found, c.name); !hidden[c.name] && ok {
-				known = append(known, f)
-			}
-			hidden[c.name] = true
+	}
+	for _, f := range all {
+		if written := unlisted[f.Member]; written != nil && f.ClaimsName() {
+			known = append(known, m.member(written))
+			delete(unlisted, f.Member)
 		}
-		level = next
 	}
 	return known
 }
 
-// dominant returns the field that has a name, among the fields of one level.
-func dominant(found []candidate, name string) (f field, ok bool) {
-	count, tagged := 0, 0
-	for _, c := range found {
-		switch {
-		case c.name != name:
-		case c.tagged:
-			f, tagged = c.field, tagged+1
-		case tagged == 0:
-			f, count = c.field, count+1
-		}
+// adjustRole makes a volatile field one member, even if it is skipped or embedded, and leaves out the fields that no
+// decoder can set. The paths of the members are stored, so this rule must not change.
+func adjustRole(f *gojson.Field) {
+	if isVolatile(f.StructField) {
+		f.Role = gojson.Written
 	}
-	return f, tagged == 1 || tagged == 0 && count == 1
-}
-
-// embedded returns the type of an embedded struct whose fields are promoted, or nil.
-func embedded(f reflect.StructField) reflect.Type {
-	t := f.Type
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
+	isSettable := f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct
+	if f.Role == gojson.Written && !isSettable {
+		f.Role = gojson.Unexported
 	}
-	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	if !f.Anonymous || t.Kind() != reflect.Struct || name != "" || isVolatile(f) {
-		return nil
-	}
-	return t
 }
 
 func isVolatile(f reflect.StructField) bool { return f.Tag.Get("holdfast") == "volatile" }
 
-func (m *maker) candidate(f reflect.StructField) (c candidate, ok bool) {
-	tag := f.Tag.Get("json")
-	if !f.IsExported() && !(f.Anonymous && f.Type.Kind() == reflect.Struct) || tag == "-" && !isVolatile(f) {
-		return c, false
-	}
-	name, options, _ := strings.Cut(tag, ",")
-	if c.tagged = name != "" && tag != "-"; !c.tagged {
-		name = f.Name
-	}
-	c.name, c.source, c.lead, c.dropped = name, f, lead(name), isVolatile(f)
-	c.optional = c.dropped || strings.Contains(options, "omit")
-	if here, other := gojson.Names(f); here != other {
+func (m *maker) member(f *gojson.Field) field {
+	c := field{name: f.Member, source: f.StructField, lead: lead(f.Member), dropped: isVolatile(f.StructField)}
+	c.optional = c.dropped || strings.Contains(f.Options, "omit")
+	if here, other := gojson.Names(f.StructField); here != other {
 		c.aliases = []string{here, other}
 	}
 	element, isList, stored := m.stored(f.Type)
@@ -233,10 +191,10 @@ func (m *maker) candidate(f reflect.StructField) (c candidate, ok bool) {
 				c.entries.kind = list
 			}
 		}
-	case !c.dropped && !strings.Contains(options, "string"):
+	case !c.dropped && !strings.Contains(f.Options, "string"):
 		c.form, c.value = m.form(f.Type), f.Type.Kind() == reflect.Struct
 	}
-	return c, true
+	return c
 }
 
 // lead returns a name and its colon as encoding/json writes them.
