@@ -37,7 +37,7 @@ const schemaMark = `\`
 func newSlot(name msg.Slot, of *shape.Shape, drops []string) *slot {
 	s := &slot{name: name, shape: of, drops: drops, probe: sync.OnceValue(func() *shape.Probe { return shape.NewProbe(of) })}
 	s.paths = sync.OnceValue(func() []string {
-		schema := msg.FingerprintOf(append(s.probe().Widths(), of.Schema()...))
+		schema := msg.FingerprintOf(append(s.probe().Widths(), of.FrozenSchema()...))
 		paths := append(s.probe().Paths(), fmt.Sprintf("%s%x", schemaMark, schema[:4]))
 		slices.Sort(paths)
 		return slices.Compact(paths)

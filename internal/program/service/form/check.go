@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 )
 
 var (
@@ -199,20 +201,22 @@ func (c *checker) checkKey(key reflect.Type, path string) {
 
 func (c *checker) checkStruct(t reflect.Type, path string) {
 	names := map[string]string{}
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for _, f := range gojson.DeclaredFields(t, nil) {
+		if f.Outer != nil { // it is checked with the type of the embedded field
+			continue
+		}
 		at := path + "." + f.Name
-		if c.state && !c.checkTags(f, at) || jsonName(f) == "" {
+		if c.state && !c.checkTags(f.StructField, at) || f.Role == gojson.Skipped {
 			continue
 		}
-		if !f.IsExported() && !embedsStruct(f) {
+		if !f.IsExported() && !embedsStruct(f.StructField) {
 			continue
 		}
-		if name := jsonName(f); !f.Anonymous || f.Tag.Get("json") != "" {
-			if other := names[name]; other != "" {
-				c.problem("%s: the JSON name %q is that of field %s, too; encoding/json drops both", at, name, other)
+		if f.ClaimsName() {
+			if other := names[f.Member]; other != "" {
+				c.problem("%s: the JSON name %q is that of field %s, too; encoding/json drops both", at, f.Member, other)
 			}
-			names[name] = f.Name
+			names[f.Member] = f.Name
 		}
 		if element, _, ok := c.stored(f.Type); ok && c.depth == 1 {
 			c.check(element, at+"[]")

@@ -44,10 +44,10 @@ func culprit(body []byte, t reflect.Type) string {
 	if t.Kind() != reflect.Struct || json.Unmarshal(body, &members) != nil {
 		return ""
 	}
-	for _, f := range reflect.VisibleFields(t) {
-		value, ok := members[jsonName(f)]
-		if ok && f.IsExported() && json.Unmarshal(value, reflect.New(f.Type).Interface()) != nil {
-			return fmt.Sprintf("field %q: ", jsonName(f)) + culprit(value, f.Type)
+	for _, f := range gojson.Fields(t) {
+		value, ok := members[f.Member]
+		if ok && f.Role == gojson.Written && json.Unmarshal(value, reflect.New(f.Type).Interface()) != nil {
+			return fmt.Sprintf("field %q: ", f.Member) + culprit(value, f.Type)
 		}
 	}
 	return ""
@@ -68,7 +68,7 @@ func article(sort string) string {
 
 // Sketch returns a short description of a type, such as {"Cents": integer}.
 func Sketch(t reflect.Type, stored Stored) string {
-	return shorten(sketch(describer{stored}.describe(t, nil)), sketchBytesMax)
+	return shorten(sketch(describer{stored: stored}.describe(t, nil)), sketchBytesMax)
 }
 
 func shorten(text string, bytesMax int) string {

@@ -4,8 +4,9 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 )
 
 var (
@@ -15,12 +16,15 @@ var (
 
 // Schema returns the JSON schema of a type.
 func Schema(t reflect.Type, stored Stored) []byte {
-	text, _ := json.Marshal(describer{stored}.describe(t, nil)) // maps of strings always have a JSON form
+	text, _ := json.Marshal(describer{stored: stored}.describe(t, nil)) // maps of strings always have a JSON form
 	return text
 }
 
 // describer makes schemas.
-type describer struct{ stored Stored }
+type describer struct {
+	stored Stored
+	frozen bool // see FrozenSchema
+}
 
 // describe returns the schema of a type as encoding/json encodes it. A recursive use of
 // a type accepts any value.
@@ -61,7 +65,11 @@ func (d describer) describe(t reflect.Type, above []reflect.Type) map[string]any
 		return map[string]any{"type": "object", "additionalProperties": d.describe(t.Elem(), above)}
 	case reflect.Struct:
 		properties := map[string]any{}
-		d.addProperties(properties, t, above)
+		if d.frozen {
+			d.addFrozenProperties(properties, t, above)
+		} else {
+			d.addProperties(properties, t, above)
+		}
 		return map[string]any{"type": "object", "properties": properties}
 	}
 	return map[string]any{}
@@ -76,22 +84,26 @@ func (d describer) collection(element reflect.Type, list bool, above []reflect.T
 
 // addProperties adds the fields of a struct, and those of its embedded structs.
 func (d describer) addProperties(properties map[string]any, t reflect.Type, above []reflect.Type) {
-	for i := range t.NumField() {
-		f := t.Field(i)
-		name := jsonName(f)
-		embedded := f.Type
-		if embedded.Kind() == reflect.Pointer {
-			embedded = embedded.Elem()
+	for _, f := range gojson.Fields(t) {
+		if f.Role != gojson.Written || slices.ContainsFunc(f.Path(), func(step *gojson.Field) bool { return isVolatile(step.StructField) }) {
+			continue
 		}
-		switch {
-		case name == "" || isVolatile(f):
-		case f.Anonymous && embedded.Kind() == reflect.Struct && f.Tag.Get("json") == "" && !slices.Contains(above, embedded):
-			d.addProperties(properties, embedded, append(slices.Clip(above), embedded))
-		case !f.IsExported():
-		case strings.Contains(f.Tag.Get("json"), ",string"):
-			properties[name] = map[string]any{"type": "string"}
-		default:
-			properties[name] = d.describe(f.Type, above)
+		within := slices.Clone(above)
+		for _, step := range f.Path() {
+			within = append(within, step.Owner)
 		}
+		schema := d.describe(f.Type, within)
+		if f.HasOption("string") && isQuotable(f.Type, schema) {
+			schema = map[string]any{"type": "string"}
+		}
+		properties[f.Member] = schema
 	}
+}
+
+// isQuotable reports whether the option "string" makes a string of a type with a schema. It reaches through one pointer.
+func isQuotable(t reflect.Type, schema map[string]any) bool {
+	if t.Kind() == reflect.Pointer && t.Name() == "" {
+		t = t.Elem()
+	}
+	return t.Kind() != reflect.Pointer && slices.Contains([]any{"boolean", "integer", "number"}, schema["type"])
 }

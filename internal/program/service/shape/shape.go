@@ -91,6 +91,14 @@ func (s *Shape) Schema() []byte {
 	return form.Schema(s.Value, s.stored)
 }
 
+// FrozenSchema is Schema for hashes that are stored. Its result must never change.
+func (s *Shape) FrozenSchema() []byte {
+	if s.Void || s.Codec != nil || s.IsMessage() { // encoding/json does not write these
+		return s.Schema()
+	}
+	return form.FrozenSchema(s.Value, s.stored)
+}
+
 // Problems returns the reasons why values of the type do not survive JSON.
 func (s *Shape) Problems() []string {
 	if s.Void || s.Codec != nil || s.IsMessage() {
