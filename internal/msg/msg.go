@@ -744,6 +744,11 @@ func (t *Turn) GivenUp() Command {
 	return Command{Kind: CommandAbandon, Run: t.Run}
 }
 
+// Withdrawn returns the outcome of a turn that has not begun: see EffectWithdraw.
+func (t *Turn) Withdrawn() *Outcome {
+	return &Outcome{Run: t.Run, Fault: "the turn was withdrawn", Passing: true}
+}
+
 // Answer returns the reply to a read with an outcome.
 func (t *Turn) Answer(o *Outcome) Reply {
 	return Reply{Invocation: t.Message.Invocation, Payload: o.Output, Err: o.Err, Found: true}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/executor"
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -28,18 +27,11 @@ type search struct {
 	timer *time.Timer
 
 	mu   sync.Mutex
-	gate *suspects.Gate[localRun]
+	gate suspects.Router[*group]
 }
 
 // localRun is a turn or an attempt of an activity with its log group.
-type localRun struct {
-	suspects.Local
-	group *group
-}
-
-func (g *group) runOf(r suspects.Run[suspects.Local]) suspects.Run[localRun] {
-	return suspects.Run[localRun]{Input: r.Input, Task: r.Task, Value: localRun{r.Value, g}}
-}
+type localRun = suspects.Local[*group]
 
 // gateView is a copy of the state of the gate, so that most runs can pass it without a lock.
 type gateView struct {
@@ -59,7 +51,7 @@ func (v *gateView) passes(input func() msg.Fingerprint) bool {
 
 func newSearch(p program.Program, found []suspects.Suspect) *search {
 	s := &search{began: time.Now(), remote: map[string]bool{}}
-	s.gate = suspects.NewGate[localRun](s.now(), found)
+	s.gate = suspects.NewRouter[*group](s.now(), found)
 	for _, a := range p.Describe().Activities {
 		s.remote[a.Name] = a.Remote
 	}
@@ -91,7 +83,7 @@ func (s *search) submitTurns(g *group, list []*msg.Turn) {
 			t.Trial = v.trial
 			passed = append(passed, t)
 		} else {
-			held = append(held, g.runOf(suspects.OfTurn(t)))
+			held = append(held, suspects.OfTurn(g, t))
 		}
 	}
 	g.executors.Submit(passed)
@@ -108,7 +100,7 @@ func (s *search) submitTasks(g *group, list []*msg.TaskRun) {
 			r.Trial = v.trial
 			passed = append(passed, r)
 		} else {
-			held = append(held, g.runOf(suspects.OfTask(r)))
+			held = append(held, suspects.OfTask(g, r))
 		}
 	}
 	g.activities.Submit(passed)
@@ -129,40 +121,23 @@ func (s *search) submitToGate(held []suspects.Run[localRun]) {
 	s.startRuns()
 }
 
-// interrupt stops an attempt of an activity.
+// interrupt stops an attempt of an activity. A recalled one still has an outcome.
 func (s *search) interrupt(g *group, r *msg.TaskRun) {
-	if r.Recalled {
-		s.recall(g, r)
-		return
-	}
 	if !s.view.Load().open {
 		s.order.Lock()
 		defer s.order.Unlock()
 		s.mu.Lock()
-		waiting := s.gate.Withdraw(r.Fingerprint())
-		s.mu.Unlock()
-		if waiting != nil && waiting.Value.Task.Ticket != nil { // the pool reports that it has not used its permit
-			waiting.Value.Task.Unwanted = true
-			g.activities.Submit([]*msg.TaskRun{waiting.Value.Task})
-		}
-	}
-	g.activities.Interrupt(r.ID())
-}
-
-// recall ends the context of an attempt, which still has an outcome. One that the gate holds back does not begin.
-func (s *search) recall(g *group, r *msg.TaskRun) {
-	if !s.view.Load().open {
-		s.order.Lock()
-		defer s.order.Unlock()
-		s.mu.Lock()
-		waiting := s.gate.TakeBack(r.Fingerprint())
+		waiting := s.gate.Interrupt(r)
 		s.mu.Unlock()
 		if waiting != nil {
-			waiting.Value.Task.Recalled = true
-			g.activities.Submit([]*msg.TaskRun{waiting.Value.Task})
+			g.activities.Submit([]*msg.TaskRun{waiting})
 		}
 	}
-	g.activities.Recall(r.ID())
+	if r.Recalled {
+		g.activities.Recall(r.ID())
+	} else {
+		g.activities.Interrupt(r.ID())
+	}
 }
 
 // withdrawTurn ends a turn that the gate still holds back, so that a paused or terminated run does nothing later.
@@ -172,7 +147,7 @@ func (s *search) withdrawTurn(turn msg.Fingerprint) {
 	s.mu.Unlock()
 	if waiting != nil {
 		t := waiting.Value.Turn
-		waiting.Value.group.driver.Command(t.Partition, t.Ended(executor.Withdrawn(t)))
+		waiting.Value.Group.driver.Command(t.Partition, t.Ended(t.Withdrawn()))
 	}
 }
 
@@ -213,11 +188,9 @@ func (s *search) startRuns() {
 	for _, r := range begun {
 		s.logSuspect(&r)
 		if r.Task {
-			r.Value.Task.Trial = r.Trial
-			r.Value.group.activities.Submit([]*msg.TaskRun{r.Value.Task})
+			r.Value.Group.activities.Submit([]*msg.TaskRun{r.Value.Task})
 		} else {
-			r.Value.Turn.Trial = r.Trial
-			r.Value.group.executors.Submit([]*msg.Turn{r.Value.Turn})
+			r.Value.Group.executors.Submit([]*msg.Turn{r.Value.Turn})
 		}
 	}
 	s.mu.Lock()
@@ -240,7 +213,7 @@ func (s *search) logSuspect(r *suspects.Run[localRun]) {
 		m := r.Value.Turn.Message
 		target, what = m.Target, slog.String("handler", m.Handler)
 	}
-	r.Value.group.config.Logger.Warn("starting an input that may have crashed the last processes",
+	r.Value.Group.config.Logger.Warn("starting an input that may have crashed the last processes",
 		"kind", target.Kind, "key", target.Key, what, "processes", r.Trial.Deaths)
 }
 

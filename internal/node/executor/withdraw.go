@@ -8,7 +8,7 @@ type turnID struct {
 }
 
 // Withdraw keeps a waiting turn from beginning, so that a paused or terminated run does nothing later. The turn keeps
-// its place, and then gets the outcome of Withdrawn.
+// its place, and then gets the outcome of msg.Turn.Withdrawn.
 func (p *Pool) Withdraw(partition msg.Partition, run uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -16,11 +16,6 @@ func (p *Pool) Withdraw(partition msg.Partition, run uint64) {
 		p.queue.withdrawn = map[turnID]bool{}
 	}
 	p.queue.withdrawn[turnID{partition, run}] = true
-}
-
-// Withdrawn returns the outcome of a turn that has not begun.
-func Withdrawn(t *msg.Turn) *msg.Outcome {
-	return &msg.Outcome{Run: t.Run, Fault: "the turn was withdrawn", Passing: true}
 }
 
 // hasExpired reports whether a turn with a deadline is a call that has waited beyond it. The calls that come
@@ -33,7 +28,7 @@ func (p *Pool) hasExpired(t *msg.Turn) bool {
 
 // expired returns the outcome with which a partition refuses a call as too late.
 func expired(t *msg.Turn) *msg.Outcome {
-	o := Withdrawn(t)
+	o := t.Withdrawn()
 	o.Err = msg.Errorf(msg.CodeDeadlineExceeded, "the deadline passed before an executor was free")
 	return o
 }

@@ -13,24 +13,13 @@ import (
 // ended the last process, other inputs wait.
 type search struct {
 	process *process
-	gate    *suspects.Gate[localRun]
+	gate    suspects.Router[*group]
 	lookAt  msg.Time // when begin is planned; 0: it is not
-}
-
-// localRun is a turn or an attempt of an activity with its log group.
-type localRun struct {
-	suspects.Local
-	group *group
-}
-
-func (s *search) submit(g *group, r suspects.Run[suspects.Local]) {
-	s.gate.Submit(suspects.Run[localRun]{Input: r.Input, Task: r.Task, Value: localRun{r.Value, g}})
-	s.startRuns()
 }
 
 func (s *search) init(p *process, found []suspects.Suspect) {
 	s.process = p
-	s.gate = suspects.NewGate[localRun](s.now(), found)
+	s.gate = suspects.NewRouter[*group](s.now(), found)
 }
 
 // now is never 0, which has a meaning of its own for a gate.
@@ -42,7 +31,8 @@ func (s *search) submitTurn(g *group, t *msg.Turn) {
 		g.executors.submit(t)
 		return
 	}
-	s.submit(g, suspects.OfTurn(t))
+	s.gate.Submit(suspects.OfTurn(g, t))
+	s.startRuns()
 }
 
 func (s *search) submitTask(g *group, r *msg.TaskRun) {
@@ -51,21 +41,19 @@ func (s *search) submitTask(g *group, r *msg.TaskRun) {
 		g.activities.submit(r)
 		return
 	}
-	s.submit(g, suspects.OfTask(r))
+	s.gate.Submit(suspects.OfTask(g, r))
+	s.startRuns()
 }
 
 func (s *search) interrupt(g *group, r *msg.TaskRun) {
+	if waiting := s.gate.Interrupt(r); waiting != nil {
+		g.activities.submit(waiting)
+	}
 	if r.Recalled {
-		if waiting := s.gate.TakeBack(r.Fingerprint()); waiting != nil {
-			g.activities.submit(waiting.Value.Task)
-		}
 		g.activities.recall(r)
-		return
+	} else {
+		g.activities.interrupt(r)
 	}
-	if waiting := s.gate.Withdraw(r.Fingerprint()); waiting != nil {
-		g.activities.tellEnd(waiting.Value.Task, nil)
-	}
-	g.activities.interrupt(r)
 }
 
 func (s *search) ended(input msg.Fingerprint) {
@@ -78,11 +66,9 @@ func (s *search) ended(input msg.Fingerprint) {
 func (s *search) startRuns() {
 	for _, r := range s.gate.Begin(s.now()) {
 		if r.Task {
-			r.Value.Task.Trial = r.Trial
-			r.Value.group.activities.submit(r.Value.Task)
+			r.Value.Group.activities.submit(r.Value.Task)
 		} else {
-			r.Value.Turn.Trial = r.Trial
-			r.Value.group.executors.submit(r.Value.Turn)
+			r.Value.Group.executors.submit(r.Value.Turn)
 		}
 	}
 	next := s.gate.Next()

@@ -63,23 +63,6 @@ type Run[R any] struct {
 	Trial msg.Trial // set by Gate.Begin
 }
 
-// Local is a turn or an attempt of an activity that runs in this process: one of
-// its fields is set.
-type Local struct {
-	Turn *msg.Turn
-	Task *msg.TaskRun
-}
-
-// OfTurn returns a turn as a run.
-func OfTurn(t *msg.Turn) Run[Local] {
-	return Run[Local]{Input: t.Fingerprint(), Value: Local{Turn: t}}
-}
-
-// OfTask returns an attempt of an activity as a run.
-func OfTask(r *msg.TaskRun) Run[Local] {
-	return Run[Local]{Input: r.Fingerprint(), Task: true, Value: Local{Task: r}}
-}
-
 // entry is a run that has not started.
 type entry[R any] struct {
 	Run[R]
