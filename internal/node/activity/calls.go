@@ -36,7 +36,7 @@ type call struct {
 func (p *Pool) WatchCall(ctx context.Context, attempt, party msg.Party, invoke func(context.Context)) (refusal *msg.Error) {
 	p.mu.Lock()
 	a := p.attemptOf(attempt)
-	watched := a != nil && a.state == stateRunning && a.deadline.IsZero()
+	watched := a != nil && a.state == stateRunning && !a.limits.HasDeadline()
 	p.mu.Unlock()
 	if !watched {
 		invoke(ctx)

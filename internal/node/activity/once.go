@@ -40,7 +40,7 @@ func (a *attempt) awaitConsent() *msg.TaskOutcome {
 	}
 	a.tellEngine(a.run.ReturnConsent())
 	if errors.Is(a.ctx.Err(), context.DeadlineExceeded) {
-		return a.timedOut("it could not begin before its deadline")
+		return a.run.TimedOut("it could not begin before its deadline")
 	}
 	return a.fault(msg.CodeCancelled, "activity %s was stopped before it began", a.run.Task.Activity)
 }

@@ -26,11 +26,10 @@ type activities struct {
 
 // attempt is an attempt of an activity.
 type attempt struct {
-	silent  bool          // it was interrupted
-	code    *guest        // nil: it has not begun
-	clear   func()        // clears its mark
-	begun   time.Duration // on the world's clock
-	most    time.Duration // that it may take
+	silent  bool   // it was interrupted
+	code    *guest // nil: it has not begun
+	clear   func() // clears its mark
+	time    stopwatch
 	run     *msg.TaskRun
 	refusal *msg.TaskOutcome // of the consent to begin; may be nil
 	unused  bool             // it has asked for that consent, and its function has not begun
@@ -46,13 +45,8 @@ type attempt struct {
 	survived   bool        // see noteProgress
 }
 
-const (
-	// attemptMax bounds the time of an attempt that nothing delays.
-	attemptMax = 50 * time.Millisecond
-	// leaveAfter is how long after its deadline an attempt is left behind, as in
-	// package activity.
-	leaveAfter = time.Second
-)
+// attemptMax bounds the time of an attempt that nothing delays.
+const attemptMax = 50 * time.Millisecond
 
 func (a *activities) init(g *group) {
 	a.group, a.current = g, map[msg.TaskID]*attempt{}
@@ -110,7 +104,7 @@ func (a *activities) returnConsent(one *attempt) {
 
 // run runs the code of an attempt, unless the attempt was interrupted.
 func (a *activities) run(r *msg.TaskRun, one *attempt) {
-	w, g := a.group.world, a.group
+	g := a.group
 	if r.Ticket != nil && !one.silent && g.process.node.overdue() {
 		a.interrupt(r)
 	}
@@ -121,13 +115,9 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 		return
 	}
 	a.beginUse(one)
-	one.begun, one.most = w.clock, a.timeLimit(&r.Task)
-	deadline := time.Duration(0)
-	if one.most < forever {
-		deadline = w.clockAfter(max(one.most, 1))
-	}
+	one.time = g.startStopwatch(r)
 	var outcome *msg.TaskOutcome
-	one.code = newGuest(g, "activity "+r.Task.Activity+" of "+r.Target.String(), deadline, func(ctx context.Context) {
+	one.code = newGuest(g, "activity "+r.Task.Activity+" of "+r.Target.String(), one.time.deadline(), func(ctx context.Context) {
 		ctx, one.cancel = context.WithCancel(context.WithValue(ctx, program.ResumptionKey{}, &one.resumption))
 		if r.Task.Once != 0 {
 			ctx = program.WithConsent(ctx, one.useConsent)
@@ -154,17 +144,17 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.TaskOutcome) {
 	w, g := a.group.world, a.group
 	a.returnConsent(one)
-	took, most := w.brief(attemptMax), max(one.most-(w.clock-one.begun), 0)
+	took := w.brief(attemptMax)
+	most, late := one.time.remaining()
 	if w.exits(g.process, took) {
 		return
 	}
 	if took = min(took, max(most-1, 1)); w.faults.Happen(fault.Executor) {
 		took = w.faults.Time(delayMax)
 	}
-	if took >= most && (outcome.Err != nil || took > most+leaveAfter) {
-		took = min(took, most+leaveAfter)
-		outcome = &msg.TaskOutcome{Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Retryable: true,
-			Err: msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: it had %v", r.Task.Activity, one.most)}
+	if took >= most && (outcome.Err != nil || took > most+msg.LeaveAfter) {
+		took = min(took, most+msg.LeaveAfter)
+		outcome = late
 	}
 	w.trace.Line(w.clock, "attempt %d of activity %s for %s takes %v: %s", r.Task.Attempt, r.Task.Activity, r.Target, took, result(outcome))
 	g.after(took, func() {
@@ -184,25 +174,6 @@ func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.Task
 		g.command(r.Partition, msg.Command{Kind: msg.CommandTask, Task: outcome})
 	})
 }
-
-// timeLimit returns how long an attempt may take that begins now: until its own
-// deadline, that of all attempts, or that of its first heartbeat after the beginning.
-func (a *activities) timeLimit(t *msg.Task) time.Duration {
-	most := forever
-	if t.Timeout > 0 {
-		most = t.Timeout
-	}
-	if t.Heartbeat > 0 {
-		most = min(most, t.Heartbeat)
-	}
-	if t.Deadline > 0 {
-		most = min(most, time.Duration(t.Deadline-a.group.now()))
-	}
-	return max(most, 0)
-}
-
-// forever is the limit of an attempt without a deadline.
-const forever = time.Duration(1<<63 - 1)
 
 // result describes the outcome of an attempt.
 func result(o *msg.TaskOutcome) string {

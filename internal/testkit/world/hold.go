@@ -134,7 +134,7 @@ func (a *activities) endIfLong(one *attempt) {
 	if a.held != nil && a.held(one.run) {
 		wait = movePatience
 	}
-	if wait > 0 && one.run.Task.Once == 0 && (one.stopped || one.resumption.IsLong(a.group.world.clock-one.begun, wait)) {
+	if wait > 0 && one.run.Task.Once == 0 && (one.stopped || one.resumption.IsLong(one.time.elapsed(), wait)) {
 		one.stopped = true
 		one.cancel()
 		one.code.interrupt()

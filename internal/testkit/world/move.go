@@ -131,7 +131,7 @@ func (o *opening) run() {
 	if err != nil {
 		n.world.fail(ByStart, "log group %d cannot start: %v", o.Group, err)
 	}
-	n.quiet.poll(forever, func() bool { return len(blamed) == 0 || g.writeBuffer() }, func() {
+	n.quiet.poll(math.MaxInt64, func() bool { return len(blamed) == 0 || g.writeBuffer() }, func() {
 		if g.failed {
 			n.endGroup(g)
 			o.fail(host.ErrPoisoned)

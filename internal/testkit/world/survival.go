@@ -8,7 +8,7 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 func (a *activities) noteProgress(one *attempt, detail msg.Payload) {
 	isNew := string(detail.Body) != one.detail
 	one.detail = string(detail.Body)
-	if !isNew || one.survived || !one.resumption.Resumes() || a.group.world.clock-one.begun < msg.SurviveAfter {
+	if !isNew || one.survived || !one.resumption.Resumes() || one.time.elapsed() < msg.SurviveAfter {
 		return
 	}
 	one.survived = true

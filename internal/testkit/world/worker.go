@@ -52,11 +52,10 @@ type workerJob struct {
 	run      *msg.TaskRun
 	code     *guest // nil: it has not begun
 	start    *start // nil: it has no permit, or has not begun
-	begun    time.Duration
-	most     time.Duration // that it may take
-	stopped  bool          // its context has ended
-	stubborn bool          // its function does not notice that
-	waits    bool          // its code has returned, and its end is planned
+	time     stopwatch
+	stopped  bool // its context has ended
+	stubborn bool // its function does not notice that
+	waits    bool // its code has returned, and its end is planned
 }
 
 // alarm plans the ticks of a stepped value.
@@ -158,7 +157,7 @@ func (k *worker) drain(timeout time.Duration) {
 	k.draining = true
 	k.step(k.stepped.Drain)
 	k.after(timeout, func() { k.step(k.stepped.Abort) })
-	k.after(timeout+leaveAfter, func() { k.exit("its time is over") })
+	k.after(timeout+msg.LeaveAfter, func() { k.exit("its time is over") })
 }
 
 // disturb makes the faults of workers happen, and reports whether the process has died.
@@ -192,18 +191,15 @@ func (k *worker) startJob(job *pools.Job) {
 func (k *worker) runJob(j *workerJob) {
 	w, r := k.world, j.run
 	w.countOverlaps(r.ID())
-	j.begun, j.most, j.start = w.clock, k.activities.timeLimit(&r.Task), w.permits.begin(w.fleet.runs[j.Token], &k.life)
+	j.time = k.startStopwatch(r)
+	j.start = w.permits.begin(w.fleet.runs[j.Token], &k.life)
 	if j.TellAfter > 0 {
 		k.after(j.TellAfter, func() {
 			k.done(j, &msg.TaskOutcome{Use: &msg.Use{Began: true, Ago: j.TellAfter, Alone: true}})
 		})
 	}
-	deadline := time.Duration(0)
-	if j.most < forever {
-		deadline = w.clockAfter(max(j.most, 1))
-	}
 	var outcome *msg.TaskOutcome
-	j.code = newGuest(k.group, "activity "+r.Task.Activity+" of "+r.Target.String(), deadline, func(ctx context.Context) {
+	j.code = newGuest(k.group, "activity "+r.Task.Activity+" of "+r.Target.String(), j.time.deadline(), func(ctx context.Context) {
 		outcome = k.program.Perform(ctx, r, func(detail msg.Payload) {
 			if !j.stopped {
 				k.step(func() { k.stepped.Heartbeat(j.Job, detail) })
@@ -228,7 +224,8 @@ func (w *World) countOverlaps(task msg.TaskID) {
 // planEnd plans the end of a job whose code has returned.
 func (k *worker) planEnd(j *workerJob, outcome *msg.TaskOutcome) {
 	w, t := k.world, &j.run.Task
-	took, most := w.brief(attemptMax), max(j.most-(w.clock-j.begun), 0)
+	took := w.brief(attemptMax)
+	most, late := j.time.remaining()
 	if w.exiting {
 		w.exiting = false
 		k.after(took, func() { k.exit("the program ends its process") })
@@ -237,10 +234,9 @@ func (k *worker) planEnd(j *workerJob, outcome *msg.TaskOutcome) {
 	if took, j.waits = min(took, max(most-1, 1)), true; !j.stopped && w.faults.Happen(fault.Executor) {
 		took, j.stubborn = w.faults.Time(delayMax), w.faults.Details().IntN(4) == 0
 	}
-	late := &msg.TaskOutcome{Retryable: true, Err: msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: it had %v", t.Activity, j.most)}
 	switch {
-	case took-leaveAfter > most:
-		k.after(most+leaveAfter, func() { // it is left behind
+	case took-msg.LeaveAfter > most:
+		k.after(most+msg.LeaveAfter, func() { // it is left behind
 			if !j.stopped {
 				j.stopped = true
 				k.done(j, late)
@@ -274,7 +270,7 @@ func (k *worker) endJob(j *workerJob, outcome *msg.TaskOutcome) {
 	}
 	k.jobs = slices.Delete(k.jobs, at, at+1)
 	j.start.end()
-	use := &msg.Use{Ended: true, Began: j.code != nil, Ago: k.world.clock - j.begun, Alone: j.stopped}
+	use := &msg.Use{Ended: true, Began: j.code != nil, Ago: k.world.clock - j.time.begun, Alone: j.stopped}
 	if use.Alone {
 		outcome = new(msg.TaskOutcome)
 	}

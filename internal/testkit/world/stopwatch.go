@@ -1,0 +1,37 @@
+package world
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// stopwatch applies the time limits of an attempt on the world's clock, at a node or at a worker.
+type stopwatch struct {
+	world  *World
+	run    *msg.TaskRun
+	limits msg.TimeLimits
+	begun  time.Duration
+}
+
+func (g *group) startStopwatch(r *msg.TaskRun) stopwatch {
+	return stopwatch{world: g.world, run: r, limits: r.Task.TimeLimits(g.now), begun: g.world.clock}
+}
+
+func (s *stopwatch) elapsed() time.Duration { return s.world.clock - s.begun }
+
+// deadline returns the time at which the requests of the attempt end; 0: never.
+func (s *stopwatch) deadline() time.Duration {
+	due := s.limits.Due(0)
+	if due == msg.NeverDue {
+		return 0
+	}
+	return s.world.clockAfter(max(due, 1) - s.elapsed())
+}
+
+// remaining returns the time for which the outcome of code that has returned may be delayed, and the outcome after that.
+// Users keep traces, so all limits have the same words.
+func (s *stopwatch) remaining() (time.Duration, *msg.TaskOutcome) {
+	first := s.limits.Due(0)
+	return max(first-s.elapsed(), 0), s.run.TimedOut("it had " + first.String())
+}
