@@ -123,6 +123,7 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 			ctx = program.WithConsent(ctx, one.useConsent)
 		}
 		outcome = g.process.program.Perform(ctx, r, func(detail msg.Payload) {
+			one.time.noteHeartbeat(one.code)
 			defer a.endIfLong(one)
 			if one.stopped { // the detail may lie beyond work that the stop has made fail
 				return

@@ -12,6 +12,7 @@ type stopwatch struct {
 	run    *msg.TaskRun
 	limits msg.TimeLimits
 	begun  time.Duration
+	beat   time.Duration // the last heartbeat, from begun
 }
 
 func (g *group) startStopwatch(r *msg.TaskRun) stopwatch {
@@ -20,9 +21,19 @@ func (g *group) startStopwatch(r *msg.TaskRun) stopwatch {
 
 func (s *stopwatch) elapsed() time.Duration { return s.world.clock - s.begun }
 
+func (s *stopwatch) hasTimedOut() bool { return s.elapsed() >= s.limits.Due(s.beat) }
+
+// noteHeartbeat gives the code of the attempt more time, unless it has timed out.
+func (s *stopwatch) noteHeartbeat(code *guest) {
+	if !s.hasTimedOut() {
+		s.beat = s.elapsed()
+		code.deadline = s.deadline()
+	}
+}
+
 // deadline returns the time at which the requests of the attempt end; 0: never.
 func (s *stopwatch) deadline() time.Duration {
-	due := s.limits.Due(0)
+	due := s.limits.Due(s.beat)
 	if due == msg.NeverDue {
 		return 0
 	}
@@ -30,8 +41,11 @@ func (s *stopwatch) deadline() time.Duration {
 }
 
 // remaining returns the time for which the outcome of code that has returned may be delayed, and the outcome after that.
-// Users keep traces, so all limits have the same words.
+// Users keep traces, so the first limit and its words apply unless heartbeats have carried the code beyond it.
 func (s *stopwatch) remaining() (time.Duration, *msg.TaskOutcome) {
 	first := s.limits.Due(0)
+	if due := s.limits.Due(s.beat); due > first && s.elapsed() >= first {
+		return max(due-s.elapsed(), 0), s.run.TimedOut(s.limits.Reason(due))
+	}
 	return max(first-s.elapsed(), 0), s.run.TimedOut("it had " + first.String())
 }
