@@ -37,11 +37,18 @@ type executors struct {
 	closed      bool // the process stops, and begins no further turn
 	interrupted bool // it has ended the contexts of the running ones
 
-	faulty map[msg.Ref]string // see noteFault
+	faulty    map[msg.Ref]string // see noteFault
+	withdrawn map[turnID]bool    // see withdraw
+}
+
+type turnID struct {
+	partition msg.Partition
+	run       uint64
 }
 
 func (e *executors) init(g *group) {
 	e.group, e.free = g, g.world.config.Executors
+	e.withdrawn = map[turnID]bool{}
 	e.context = program.WithLogger(program.WithAdvice(context.Background(), slog.Default()), slog.New(slog.DiscardHandler))
 	e.context = program.WithRandom(e.context, randomBytes{rand.New(rand.NewPCG(g.world.config.Seed, 1<<37+uint64(g.process.number)+uint64(g.process.openings-1)<<40))})
 }
@@ -51,12 +58,30 @@ func (e *executors) submit(t *msg.Turn) {
 	e.dispatch()
 }
 
+// withdraw keeps a turn from beginning. It may arrive before its turn, which then still waits for a record.
+func (e *executors) withdraw(partition msg.Partition, run uint64) {
+	e.withdrawn[turnID{partition, run}] = true
+}
+
+// takeWithdrawal reports whether a turn that has left the queue was withdrawn.
+func (e *executors) takeWithdrawal(t *msg.Turn) bool {
+	found := e.withdrawn[turnID{t.Partition, t.Run}]
+	if e.queue.Len() == 0 { // package executor forgets the others, too
+		clear(e.withdrawn)
+	}
+	return found
+}
+
 // dispatch gives queued turns to free executors.
 func (e *executors) dispatch() {
 	for !e.closed && e.free > 0 && e.queue.Len() > 0 {
 		t := e.queue.Pop()
-		e.free--
 		e.running++
+		if e.takeWithdrawal(t) {
+			e.end(t, t.Withdrawn(), false)
+			continue
+		}
+		e.free--
 		e.group.after(e.group.world.brief(50*time.Microsecond), func() {
 			e.group.process.markTurn(e.group, t, func(clear func()) { e.run(t, clear) })
 		})

@@ -231,6 +231,10 @@ func (g *group) carryOut(i int, out *partition.Output) {
 			g.process.search.interrupt(g, r)
 		}
 	}
+	for _, turn := range out.Withdrawn {
+		g.process.search.withdrawTurn(turn.Input)
+		g.executors.withdraw(turn.Partition, turn.Run)
+	}
 	g.askRunners(out.Probes)
 	for n := range out.Slices {
 		slice := out.Slices[n]

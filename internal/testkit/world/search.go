@@ -56,6 +56,14 @@ func (s *search) interrupt(g *group, r *msg.TaskRun) {
 	}
 }
 
+// withdrawTurn ends a turn that the gate still holds back.
+func (s *search) withdrawTurn(turn msg.Fingerprint) {
+	if waiting := s.gate.TakeBack(turn); waiting != nil {
+		t := waiting.Value.Turn
+		waiting.Value.Group.command(t.Partition, t.Ended(t.Withdrawn()))
+	}
+}
+
 func (s *search) ended(input msg.Fingerprint) {
 	if s.gate.Ended(input) {
 		s.startRuns()
