@@ -212,6 +212,22 @@ func described(r *msg.Reply) string {
 	return trace.Value(r.Payload.Body)
 }
 
+// giveUpAfter plans the timeout of a request. It looks at the client's first deadline before a later one: even an idle event
+// ends a lull, so heartbeats would otherwise change the trace of an attempt that has not needed them.
+func (c *call) giveUpAfter(d time.Duration) {
+	w := c.world
+	first := c.client.firstDeadline - w.clock
+	if first <= 0 || first >= d {
+		w.after(d, nil, func() { c.giveUp(errLate) })
+		return
+	}
+	w.after(first, nil, func() {
+		if !c.ended {
+			c.giveUpAfter(d - first)
+		}
+	})
+}
+
 // giveUp ends the client's wait with an error, and tells the node.
 func (c *call) giveUp(err *msg.Error) {
 	if c.ended {

@@ -34,6 +34,8 @@ type Client struct {
 	passes   int          // calls of Pass
 
 	attempt *attempt // whose code it runs inside a server; may be nil
+
+	firstDeadline time.Duration // of a guest, before heartbeats have moved it
 }
 
 // Go adds a client. Its function begins with the world, or soon if that has begun.
@@ -234,7 +236,7 @@ func (d door) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	call.strip()
 	w.send(call)
 	if deadline, ok := ctx.Deadline(); ok {
-		w.after(max(deadline.Sub(w.Now()), 1), nil, func() { call.giveUp(errLate) })
+		call.giveUpAfter(max(deadline.Sub(w.Now()), 1))
 	}
 	for !call.ended {
 		d.client.park()

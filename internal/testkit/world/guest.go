@@ -35,6 +35,7 @@ func newGuest(in *group, name string, deadline time.Duration, run func(context.C
 	g := &guest{group: in, deadline: deadline, returned: returned}
 	g.Client = w.newClient(name, firstGuest+w.guests, func(*Client) { run(program.WithCallWatcher(client.NewContext(in.executors.context, g), g)) })
 	g.Stays = true
+	g.firstDeadline = deadline
 	in.guests = append(in.guests, g)
 	return g
 }
