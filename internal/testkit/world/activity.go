@@ -153,7 +153,7 @@ func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.Task
 	if took = min(took, max(most-1, 1)); w.faults.Happen(fault.Executor) {
 		took = w.faults.Time(delayMax)
 	}
-	if took >= most && (outcome.Err != nil || took > most+msg.LeaveAfter) {
+	if took >= most && (!one.time.countsWhenLate(outcome) || took > most+msg.LeaveAfter) {
 		took = min(took, most+msg.LeaveAfter)
 		outcome = late
 	}

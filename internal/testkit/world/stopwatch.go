@@ -40,6 +40,12 @@ func (s *stopwatch) deadline() time.Duration {
 	return s.world.clockAfter(max(due, 1) - s.elapsed())
 }
 
+// countsWhenLate reports whether the outcome of code that has just returned stands after the limit. If only a fault makes
+// it late, the code has not seen its context end, and any failure stands for the one that it would then return.
+func (s *stopwatch) countsWhenLate(o *msg.TaskOutcome) bool {
+	return o.Err == nil || s.hasTimedOut() && o.CountsWhenLate()
+}
+
 // remaining returns the time for which the outcome of code that has returned may be delayed, and the outcome after that.
 // Users keep traces, so the first limit and its words apply unless heartbeats have carried the code beyond it.
 func (s *stopwatch) remaining() (time.Duration, *msg.TaskOutcome) {

@@ -243,7 +243,7 @@ func (k *worker) planEnd(j *workerJob, outcome *msg.TaskOutcome) {
 				k.done(j, late)
 			}
 		})
-	case took >= most && outcome.Err != nil:
+	case took >= most && !j.time.countsWhenLate(outcome):
 		outcome = late
 	}
 	w.trace.Line(w.clock, "attempt %d of activity %s for %s takes %v at %s: %s", t.Attempt, t.Activity, j.Target, took, k.name, result(outcome))
