@@ -17,6 +17,7 @@ type Config struct {
 	Kinds       []msg.Kind
 	Events      []msg.Event
 	Activities  map[string]bool // names of the bound activities; nil: not known, and none is refused
+	AtMostOnce  map[string]bool // names of the activities with that option
 	CodeVersion string
 	Indexes     []view.Index // of the code; they need Rows
 	Index       view.Func    // computes the rows of those and of declared ones

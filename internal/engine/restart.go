@@ -160,6 +160,9 @@ func (q request) beginning(i *instance) (cut rewind.Cut, err *msg.Error) {
 	case i.kind.isForeign() && len(q.Steps)+len(q.Payload.Body) > 0:
 		return cut, msg.Invalid("%s restarts only from its beginning: give no step and no input", q.Target)
 	case len(q.Steps) > 0:
+		if err := rewind.CheckRepair(q.Request, q.p.config.AtMostOnce, i.workflow(), i.journal(), i.undelivered()); err != nil {
+			return cut, err
+		}
 		cut, err = rewind.Before(q.Steps[0], q.Restart, i.workflow(), i.journalForRestart(), i.undelivered())
 		if err == nil {
 			cut.Begin[len(cut.Begin)-1].By = q.origin()

@@ -200,12 +200,24 @@ func (d *Description) EngineActivities() map[string]bool {
 	return names
 }
 
+// Unrepeatable returns the names of the activities with AtMostOnce.
+func (d *Description) Unrepeatable() map[string]bool {
+	names := map[string]bool{}
+	for _, a := range d.Activities {
+		if a.AtMostOnce {
+			names[a.Name] = true
+		}
+	}
+	return names
+}
+
 // Activity describes an activity that is served.
 type Activity struct {
 	Name        string
 	Doc         string
 	Concurrency int    // attempts at once on a node or a worker; 0: no limit of its own
 	Pool        string // of the workers that run it; empty: the node does
+	AtMostOnce  bool
 
 	// Remote means that attempts run in another process, for which Perform waits. They
 	// do not count for the limit of this process, and are not suspected if it dies.

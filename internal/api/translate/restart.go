@@ -73,6 +73,10 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 		return answer.Bulk{}, msg.Errorf(msg.CodeConflict, "run %d of %s was replaced: look at run %d first", restart.Holder.Run, target, w.Run)
 	}
 	stored, _ := storedEntries(reply.State)
+	description := d.Describe()
+	if err := rewind.CheckRepair(restart, description.Unrepeatable(), w, stored, w.Begin); err != nil {
+		return answer.Bulk{}, err
+	}
 	r, err := repeatsOf(restart, w, stored)
 	if err == nil && !w.Paused { // the journal of a paused run may lack the end of a child
 		err = rewind.RefuseOpenChild(restart.Restart, w, stored, nil)

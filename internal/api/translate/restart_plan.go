@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind/family"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -75,10 +76,18 @@ func storedRun(reply *msg.Reply) family.History {
 func planRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request, reply *msg.Reply) (*family.Plan, []answer.CompletedChild, *msg.Error) {
 	old := storedRun(reply)
 	reader := descendants{door: d, denied: map[msg.Ref]bool{}}
-	plan, err := family.Decide(family.Restart{
-		Target: target, Old: old, From: firstStep(restart, old), Options: restart.Restart, Kinds: d.Describe().Kinds,
+	description := d.Describe()
+	asked := family.Restart{
+		Target: target, Old: old, From: firstStep(restart, old), Options: restart.Restart, Kinds: description.Kinds,
 		Read: func(run msg.Holder) (family.History, *msg.Error) { return reader.read(ctx, run) },
-	})
+	}
+	if rewind.IsRepair(restart) {
+		asked.AtMostOnce = description.Unrepeatable()
+	}
+	plan, err := family.Decide(asked)
+	if err == nil {
+		err = rewind.RefuseRepeats(reader.showRepeats(plan.Repeaters), asked.From)
+	}
 	return &plan, each(plan.Children, reader.show), err
 }
 
@@ -110,6 +119,19 @@ func (r descendants) show(c *family.Child) answer.CompletedChild {
 		shown.Run = uint64(c.Run.Run)
 	}
 	return shown
+}
+
+func (r descendants) showRepeats(children []family.Repeater) (list []rewind.Unrepeatable) {
+	for _, child := range children {
+		for _, step := range child.Steps {
+			step.Child = child.Run.String()
+			if r.denied[child.Run] {
+				step.Child, step.Activity = "a child", "an activity"
+			}
+			list = append(list, step)
+		}
+	}
+	return list
 }
 
 // refuseUndecided returns the refusal of a restart with undecided children, or nil.

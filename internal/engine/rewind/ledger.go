@@ -57,6 +57,8 @@ type ledgerStep struct {
 	endedAfter msg.StepNumber // number of steps before its outcome was delivered
 	stoppedBy  msg.StepNumber // the step that has stopped its scope; 0 means none
 	answered   bool           // it is a stopped activity, and has got an outcome since
+
+	succeededLate bool // that outcome is a success
 }
 
 // Read returns the ledger of a run. Waiting has the deliveries that are not in the journal yet.

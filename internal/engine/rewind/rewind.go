@@ -14,6 +14,7 @@
 //     and repeats no tail call.
 //  6. Only a forced restart from a step's number lets the run's function go on with an id that a compensation may have voided.
 //  7. Without force, no restart keeps a stopped activity that may have taken effect, or a stopped step without its stop.
+//  8. Even with force, CheckRepair lets no restart from msg.FailedStep repeat a successful activity with AtMostOnce that was not undone.
 //
 // See docs/adr/0036-restart-from-a-step.md.
 package rewind

@@ -34,6 +34,7 @@ func (s *ledgerStep) isStoppedActivity() bool { return s.stoppedBy > 0 && s.kind
 // noteLateOutcome notes the outcome of a stopped activity, which the run's code has not seen.
 func (s *ledgerStep) noteLateOutcome(d *msg.Delivery) {
 	s.answered = true
+	s.succeededLate = d.Err == nil
 	if d.Err != nil && !d.Err.HidesEffect() {
 		s.err = s.err.WithImpact(msg.ImpactNone)
 	}

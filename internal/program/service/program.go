@@ -84,7 +84,7 @@ func (a *App) Program() *Program {
 		if d := b.Activity; p.activities[d.Name] == nil {
 			p.activities[d.Name], p.activityInputs[d.Name] = b, shape.NewInput("activity "+d.Name, &d.Input)
 			p.description.Activities = append(p.description.Activities,
-				program.Activity{Name: d.Name, Doc: d.Doc, Concurrency: b.Options.Concurrency, Pool: b.Options.Pool})
+				program.Activity{Name: d.Name, Doc: d.Doc, Concurrency: b.Options.Concurrency, Pool: b.Options.Pool, AtMostOnce: b.Options.AtMostOnce})
 		}
 	}
 	for _, k := range a.kinds() {

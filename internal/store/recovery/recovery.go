@@ -65,6 +65,7 @@ func Begin(c Config) (*Recovery, error) {
 	config := engine.Config{
 		Partitions: r.identity.Partitions, Kinds: c.Description.Kinds, Events: c.Description.EngineEvents(),
 		Activities:  c.Description.EngineActivities(), // shared: engines only read it
+		AtMostOnce:  c.Description.Unrepeatable(),
 		CodeVersion: c.Description.CodeVersion, Limits: c.Limits, Archive: c.Archive,
 		Indexes: c.Description.Indexes, Index: c.Description.Index, Unreadable: c.Description.Unreadable, Facts: c.Facts, Holds: c.Holds,
 		IsElsewhere: c.IsElsewhere,

@@ -30,6 +30,8 @@ type Restart struct {
 	Options msg.RestartOptions
 	Kinds   []msg.Kind
 
+	AtMostOnce map[string]bool // the activities that descendants must not repeat; may be nil
+
 	// Read returns a run of an id. The number 0 stands for the present one.
 	Read func(run msg.Holder) (History, *msg.Error)
 }
@@ -54,11 +56,19 @@ type Child struct {
 	Reason   string
 }
 
+// Repeater is a descendant that would start over, and repeat activities of Restart.AtMostOnce.
+type Repeater struct {
+	Run   msg.Ref
+	Steps []rewind.Unrepeatable
+}
+
 // Plan is the result of Decide. It must not be sent while a child is undecided.
 type Plan struct {
 	msg.RestartPlan
 	LooseBasis msg.Fingerprint // takes the place of Basis for a busy run
 	Children   []Child         // in the order of their first calls
+
+	Repeaters []Repeater // the plan must not be sent if it has any
 }
 
 // Decide reads the descendants that would start over, and decides about their completed children.

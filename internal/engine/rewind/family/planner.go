@@ -65,6 +65,10 @@ func (p *planner) walk(by caller) {
 		return
 	}
 	p.walked[by] = true
+	if len(by.run.once) > 0 && by.cover != rewind.Compensated && by.run.id.Workflow != p.root { // its partition checks the root
+		p.plan.Repeaters = append(p.plan.Repeaters, Repeater{by.run.id.Workflow, by.run.once})
+		by.run.once = nil
+	}
 	for _, c := range by.run.calls {
 		if p.workflows[c.Target.Kind] != nil && c.Target != p.root {
 			p.visit(by, p.calleeOf(by, c))

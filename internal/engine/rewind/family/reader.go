@@ -19,6 +19,7 @@ type run struct {
 	lineage    msg.Lineage
 	starter    msg.Starter
 	calls      []rewind.Call
+	once       []rewind.Unrepeatable // that the plan does not have yet
 	entries    int
 	kept       []msg.Index // the runs of its id
 	tombstone  bool
@@ -38,6 +39,7 @@ func (r *run) wasRestarted() bool { return r.lineage.Earlier > 0 && !r.lineage.R
 type reader struct {
 	source    func(msg.Holder) (History, *msg.Error)
 	workflows map[string]*msg.Kind // without services, whose invocations never start over
+	once      map[string]bool      // see Restart.AtMostOnce
 	runs      map[msg.Holder]*run
 	fresh     rewind.FreshIDs // of all runs so far, since a parent may pass an id on
 	lasting   rewind.FreshIDs // the ids that a restart from a step keeps, and that earlier runs have too
@@ -48,7 +50,7 @@ type reader struct {
 func newReader(restart Restart) *reader {
 	r := &reader{
 		source: restart.Read, workflows: map[string]*msg.Kind{}, runs: map[msg.Holder]*run{},
-		fresh: rewind.FreshIDs{}, former: map[*run]map[msg.Starter]bool{},
+		fresh: rewind.FreshIDs{}, former: map[*run]map[msg.Starter]bool{}, once: restart.AtMostOnce,
 	}
 	for n := range restart.Kinds {
 		if k := &restart.Kinds[n]; k.Form == msg.FormWorkflow && !k.Foreign {
@@ -88,7 +90,7 @@ func (r *reader) digest(ref msg.Ref, h History, from msg.StepNumber) *run {
 	found := &run{
 		id: msg.Holder{Workflow: ref, Run: w.Run}, status: w.Status, lineage: w.LineageOrZero(), starter: w.Starter,
 		calls: ledger.Calls(from), entries: len(journal), tombstone: w.Tombstone, cancelling: w.Cancelling,
-		handedOver: w.HandedOver(), hidesIDs: rewind.MayHideIDs(w, journal),
+		handedOver: w.HandedOver(), hidesIDs: rewind.MayHideIDs(w, journal), once: ledger.Unrepeatables(from, 0, r.once),
 	}
 	found.hidesCalls = err != nil || mayFollowPass(found, h, journal)
 	for _, kept := range h.Kept {
