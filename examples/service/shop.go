@@ -68,7 +68,7 @@ func order(ctx *holdfast.WorkflowContext, p Purchase) (parcel string, err error)
 	if _, err := Confirm.Receive(waiting).Await(waiting); err != nil {
 		return "", err
 	}
-	return Ship.Call(ctx, ctx.ID(), p.Item)
+	return Ship.Call(ctx, "", p.Item) // a generated ID gives each run its own shipment
 }
 
 func ship(ctx *holdfast.WorkflowContext, item string) (parcel string, err error) {

@@ -27,6 +27,7 @@ func (f runRecord) addLineage(m *msg.Message) {
 	}
 	if starts {
 		addUndone(m, l)
+		f.addRenewedAt(m)
 	}
 }
 

@@ -41,16 +41,18 @@ func (q request) refusalOfCondition(i *instance) *msg.Error {
 	case !q.p.config.Facts.rules().Unified():
 		return msg.RenewTooEarly()
 	case !q.hasRoomToJoin(i):
-		return msg.Errorf(msg.CodeResourceExhausted, "%s is running, and %d starts wait for it already: send it a signal or a request, or try again after its end",
-			q.Target, q.p.config.Limits.WaitersMax)
+		return msg.NoPlace(q.Target, q.p.config.Limits.WaitersMax)
 	}
 	return q.p.kinds[q.Target.Kind].refusalOfStart(q.OnConflict, q.Headers)
 }
 
-// hasRoomToJoin reports whether a run has room for a renewing start, and for the starts in its inbox. The answer of an
-// accepted start stands for the end of its run, so no limit may refuse it later. The instance may be nil.
+// hasRoomToJoin reports whether a run has room for a renewing start, and for the starts in its inbox. No limit refuses
+// an accepted start whose sender waits. Others can do without a place. The instance may be nil.
 func (q request) hasRoomToJoin(i *instance) bool {
 	if i == nil || i.workflow() == nil || i.workflow().Status.Ended() || needsNoPlace(&msg.Message{OnConflict: q.OnConflict, Headers: q.Headers}, i.workflow()) {
+		return true
+	}
+	if !needsPlace(q.Headers) && !i.workflow().Scheduled() && !i.awaitsQueue() {
 		return true
 	}
 	room := q.p.config.Limits.WaitersMax - len(i.workflow().Callers)
@@ -71,18 +73,33 @@ func needsNoPlace(start *msg.Message, w *msg.Workflow) bool {
 	return prelude.Is(start) && !w.Queued && !w.Scheduled()
 }
 
-// hasPlace reports whether hasRoomToJoin has admitted a start.
+// hasPlace reports whether hasRoomToJoin has kept a place for a start.
 func (p *Partition) hasPlace(start *input) bool {
-	return start.message.OnConflict == msg.ConflictRenew && p.isPending(start)
+	return needsPlace(start.message.Headers) && p.isPending(start)
+}
+
+func needsPlace(start []msg.Header) bool { return msg.HeaderOf(start, msg.HeaderNeedsPlace) != "" }
+
+// endWithoutPlace ends a start whose run has too many callers. A renewing one has joined the run all the same, so it is no
+// failure. Its stored answer keeps a retry from starting a later run, and refuses a wait.
+func (in *input) endWithoutPlace(p *Partition, callers int) {
+	if in.message.OnConflict != msg.ConflictRenew {
+		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeResourceExhausted, "%d callers wait for %s already", callers, in.target.ref)})
+		return
+	}
+	o := &msg.Outcome{Err: msg.NoPlace(in.target.ref, callers)}
+	r := p.recordOf(in.target)
+	p.consumeInput(r, in, o)
+	p.commitAndReply(r, in, o)
 }
 
 // otherRun reports whether the present run may not be that of a renewing start. It then returns the end of the
-// start's own run, or nil if the start still waits in the queue.
+// start's own run, or nil if the start still waits in the queue, or has joined without a place.
 func (q request) otherRun(start msg.InvocationID) (own *msg.Workflow, isOther bool) {
 	if q.OnConflict != msg.ConflictRenew {
 		return nil, false
 	}
-	if known := q.p.answers.Invocation(start); known != nil && !known.Pending() {
+	if known := q.p.answers.Invocation(start); known != nil && !known.Pending() && !msg.IsNoPlace(known.Err, q.Target) {
 		return msg.EndedWith(known.Payload, known.Err), true
 	}
 	i := q.p.findInstance(q.Target)

@@ -47,10 +47,12 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	case same && m.OnConflict == msg.ConflictRenew && needsOwnRun(m):
 		p.completeInput(in, &msg.Outcome{Err: msg.StartConflict(m.Target, "and is "+w.ShownStatus())})
 	case m.OnConflict == msg.ConflictReject || !same || w.Tombstone:
+		in.reportOldChild(p.out, w)
 		p.completeInput(in, &msg.Outcome{Err: conflictErrorFor(m, in.target)})
 	case in.lacksResult(w):
 		p.completeInput(in, &msg.Outcome{Err: handedOverError(in.target)})
 	case w.Status.Ended():
+		in.reportOldChild(p.out, w)
 		p.completeInput(in, &msg.Outcome{Output: w.Output, Err: w.Err})
 	case in.target.isResultFor(&m.ReplyTo):
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeConflict, "the tail calls of %s have led back to it: use another id", m.Target)})
@@ -59,8 +61,7 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	case needsNoPlace(m, w):
 		p.completeInput(in, &msg.Outcome{})
 	case len(w.Callers) >= p.config.Limits.WaitersMax && !ofObject && !p.hasPlace(in):
-		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeResourceExhausted,
-			"%d callers wait for %s already", len(w.Callers), in.target.ref)})
+		in.endWithoutPlace(p, len(w.Callers))
 	default:
 		p.joinRun(in, w)
 	}

@@ -152,6 +152,7 @@ type group struct {
 	observers    []Observer                                    // of a ClusterNode
 
 	publishedLast atomic.Bool // see Work.PublishLast
+	oldChildren   *sync.Map   // the workflows of which the node has warned; see warnOfOldChild
 
 	// These are set in a cluster.
 	busy   *driver.Busy // time in steps and handlers since the last report
@@ -215,6 +216,7 @@ func newGroup(c Config) *group {
 		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}),
 		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program, checking: make(chan struct{}, 1),
 		compacting: make(chan struct{}, 1), started: make(chan struct{}), transient: !c.Host.Capabilities().Durable,
+		oldChildren: new(sync.Map),
 	}
 	if g.raiser = newRaiser(&g.config); c.Rows.Budget != nil {
 		g.account = &account{budget: c.Rows.Budget, partitions: int64(len(c.Host.Identity().Owned()))}

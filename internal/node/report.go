@@ -37,6 +37,10 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 	if f := r.Failing; len(f) > 0 && f[0].Activity != "" && f[0].Next != 0 && !(&msg.Kind{Name: f[0].Target.Kind}).Hidden() {
 		return // the pool of activities logs one line for all runs
 	}
+	if u := r.Unheard; u != nil && strings.HasPrefix(u.Reason, msg.OldChildPrefix) {
+		g.warnOfOldChild(u)
+		return
+	}
 	logger := g.config.Logger
 	if r.Findings != nil { // These are rare, and other problems must not hide the cause of a shortage.
 		logHeavy(logger, r.Findings)
@@ -82,6 +86,14 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 	}
 	if last {
 		logger.Warn("too many problems, more are not logged for a minute: see /v1/parked, /v1/dead-letters and /metrics")
+	}
+}
+
+// warnOfOldChild logs once for each workflow, because a program may want the old result in each run.
+func (g *group) warnOfOldChild(u *msg.Unheard) {
+	if _, known := g.oldChildren.LoadOrStore(u.Target.Kind, true); !known {
+		g.config.Logger.Warn("a run has called an ended child of an earlier run, which does not run again: give the child an empty id if it should",
+			"kind", u.Target.Kind, "key", u.Target.Key, "child", strings.TrimPrefix(u.Reason, msg.OldChildPrefix))
 	}
 }
 

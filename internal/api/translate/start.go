@@ -23,6 +23,9 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 			return first
 		}
 	}
+	if start.OnConflict == msg.ConflictRenew && waiting.Err() == nil {
+		start.Headers = msg.Inherit(start.Headers, []msg.Header{{Name: msg.HeaderNeedsPlace, Value: "true"}})
+	}
 	reply := send(ctx, start)
 	if ingress.IsUnsent(reply.Err) && reply.Err != ingress.ErrStopped && mayHaveBegun(first.Err) {
 		return first // the deadline has passed during that wait, and the run may go on
@@ -62,6 +65,9 @@ func awaitOwnRun(ctx, waiting context.Context, send sender, start *msg.Request, 
 		return result
 	case msg.StatusPending:
 		return accepted
+	}
+	if msg.IsNoPlace(result.Err, start.Target) {
+		return msg.Reply{Err: result.Err}
 	}
 	return msg.Reply{Found: true, Invocation: accepted.Invocation, Workflow: cmp.Or(result.Workflow, msg.EndedWith(result.Payload, result.Err))}
 }

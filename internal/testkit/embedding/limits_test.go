@@ -36,21 +36,6 @@ func TestRenewingRequestsLeaveRoomForCallers(t *testing.T) {
 	})
 }
 
-func TestRenewingStartBeyondTheCallersIsRefusedAndCanBeRetried(t *testing.T) {
-	inBubble(t, func(t *testing.T, r *rig) {
-		r.start(appOf(job.Handle(func(ctx flow, in string) (string, error) { return in, ctx.Sleep(time.Hour) })))
-		const start = "POST /v1/workflows/job/1?wait=0&on_conflict=renew"
-		for range 1000 {
-			matches(t, r.send(start, `"a"`), `^202 .*"running"`)
-		}
-		matches(t, r.send(start, `"b"`), "^429 .*is running")
-		_, err := job.Submit(r.c, "1", "b", renew, holdfast.IdempotencyKey("late"))
-		is(t, err, holdfast.ErrResourceExhausted)
-		time.Sleep(time.Hour)
-		equal(t, must(job.Call(r.c, "1", "b", renew, holdfast.IdempotencyKey("late"))), "b")
-	})
-}
-
 // Goal: a value is either refused at the start, or valid in each request that inherits it.
 func TestAcceptedHeaderFailsNoLaterRequest(t *testing.T) {
 	app := appOf(callsWork, showsTenant, work.Handle(func(ctx context.Context, _ string) (string, error) {

@@ -1,0 +1,45 @@
+package engine
+
+import (
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file reports a run that calls an ended child of an earlier run of its id, and so gets an old result. It only
+// reports, because a program may use a fixed id to do something once.
+
+// addRenewedAt adds msg.HeaderRenewedAt to the start of a child, if the run has such a time.
+func (f runRecord) addRenewedAt(start *msg.Message) {
+	if f.p.config.Facts.rules().Unified() && !f.p.kinds[start.Target.Kind].isForeign() && f.isStartedAnew() {
+		start.Headers = withHeader(start.Headers, msg.HeaderRenewedAt, strconv.FormatInt(int64(f.w.StartedAt), 10))
+	}
+}
+
+// isStartedAnew reports whether a run with a lineage follows another one, but not because it or an ancestor was restarted.
+func (f runRecord) isStartedAnew() bool {
+	if l := f.w.Lineage; !l.Replaced || l.Renewal != "" || l.Redoes != 0 {
+		return false
+	}
+	if f.w.Starter == msg.StarterOutside {
+		return true
+	}
+	earlier := f.i.earlierRuns()
+	if len(earlier) == 0 {
+		return false
+	}
+	last := earlierHeader(earlier[len(earlier)-1]).LineageOrZero()
+	return !last.Superseded && !last.Verdict.Repeats
+}
+
+// reportOldChild reports a start that meets such a child.
+func (in *input) reportOldChild(out *Output, child *msg.Workflow) {
+	m := in.message
+	header := msg.HeaderOf(m.Headers, msg.HeaderRenewedAt)
+	if header == "" || !child.Status.Ended() || child.Starter != msg.StarterOf(m.Sender) {
+		return
+	}
+	if renewedAt, err := strconv.ParseInt(header, 10, 64); err == nil && child.StartedAt < msg.Time(renewedAt) {
+		out.report(msg.Reply{Unheard: &msg.Unheard{Target: m.Sender, Handler: msg.HandlerRun, Reason: msg.OldChildPrefix + m.Target.String()}})
+	}
+}
