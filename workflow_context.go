@@ -42,7 +42,7 @@ func (c *WorkflowContext) ID() string { return c.run.Target().Key }
 func (c *WorkflowContext) Caller() string { return c.run.Caller() }
 
 // Now returns the time of the latest recorded event, such as the end of a wait or of a [Step].
-func (c *WorkflowContext) Now() time.Time { return c.run.Now().Std() }
+func (c *WorkflowContext) Now() time.Time { return c.run.ShowTime().Std() }
 
 // NewID returns a unique id of 32 hexadecimal digits, which cannot be guessed. It is recorded: if new code could give it
 // to another call, the run is parked, so put a further call between the same steps behind [WorkflowContext.Patch].

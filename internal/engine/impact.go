@@ -1,6 +1,10 @@
 package engine
 
-import "github.com/holdfast-io/holdfast/internal/msg"
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
 
 // This file records whether a step may have taken effect although it has failed (docs/adr/0120).
 
@@ -19,6 +23,33 @@ func (a activity) withImpact(err *msg.Error) *msg.Error {
 		return err.WithImpact(msg.ImpactNone)
 	}
 	return err.AfterAttempts(a.lost || a.mayRunElsewhere() || a.Err.HidesEffect())
+}
+
+// markRepeatedSteps gives an impact to the failed local steps of a turn that may have been interrupted before. No record
+// precedes a local step, so each turn counts that was due at the recovery.
+func (g *group) markRepeatedSteps(o *msg.Outcome) {
+	own, w := g.i.owned, g.i.workflow()
+	isFirst := own.previous == 0
+	wasDue := len(w.Begin) > 0 || w.Unfinished && !w.Yielded
+	own.repeats = own.repeats || wasDue && (isFirst || g.turn.Attempt > 1)
+	mayRepeat := own.repeats || g.turn.Attempt > 1 || isFirst && slices.ContainsFunc(g.inputs, g.wasDueAtRecovery)
+	if !mayRepeat {
+		return
+	}
+	for n := range o.Steps {
+		if s := &o.Steps[n]; s.Kind == msg.StepLocal && s.Hash != msg.ReplyHash {
+			s.Err = s.Err.WithImpact(msg.ImpactPossible)
+			own.repeats = false
+		}
+	}
+	own.repeats = own.repeats && o.Unfinished // with new inputs, the repeat of a turn ends before its step
+}
+
+func (g *group) wasDueAtRecovery(in *input) bool {
+	if in.message.Kind == msg.MessageTimer && in.isReminderSet() {
+		return g.i.reminder(in.message.Reminder).Due < g.p.started
+	}
+	return in.since() < g.p.started
 }
 
 // failedByOperator returns the error with which an operator ends an activity.

@@ -61,6 +61,7 @@ type owned struct {
 	asleep    bool      // the inbox is not queued yet after a start
 	unasked   bool      // no request has waited for endOf since the run began; false: unknown
 	awaitsLog bool      // see msg.Outcome
+	repeats   bool      // the next local code of the workflow may have run before; see markRepeatedSteps
 	starts    int32     // delayed starts in the inbox
 	held      int       // bytes of an ended run, as runArchive counts them
 	previous  uint64    // the run that made the last entry of the journal; 0: none in this process

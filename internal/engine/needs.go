@@ -170,8 +170,14 @@ func (n *needs) outcome(entry *run, o *msg.Outcome) {
 	for _, in := range entry.group.inputs {
 		n.input(in)
 	}
-	if o.Ended {
-		n.ending(i)
+	if !o.Ended {
+		return
+	}
+	n.ending(i)
+	if queries := entry.group.turn.Queries; queries != nil {
+		for place := range min(len(*queries), i.live.queue.Len()) {
+			n.input(*i.live.queue.At(place))
+		}
 	}
 }
 

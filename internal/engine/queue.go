@@ -47,6 +47,7 @@ type input struct {
 
 	// Of a query that waits for local steps; see group.putsOff.
 	holdsSignals bool
+	passedBy     uint8 // see msg.WaitingQuery
 	firstRest    uint64
 
 	aging chain.Link[*input] // in Partition.aging

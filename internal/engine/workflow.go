@@ -340,6 +340,9 @@ func (g *group) requestRun() {
 	turn.BytesMax, turn.ResultBytesMax = p.config.Limits.RecordBytesMax, p.resultBytesMax(i)
 	turn.HasPermit, turn.Seen = i.runTicket() != nil, i.owned.results
 	i.setSnapshot(&turn.State)
+	if w.Unfinished {
+		turn.Queries = g.waitingQueries()
+	}
 	if i.owned.awaitsLog {
 		p.out.runWhenDurable(turn)
 	} else {
@@ -431,6 +434,9 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		p.acceptOutcomes(g.i)
 	default:
 		g.i.live.faults = 0
+		if g.turn.Attempt > 1 || g.i.owned.repeats || g.i.workflow().StartedAt < p.started {
+			g.markRepeatedSteps(o)
+		}
 		g.completeTurn(o)
 		g.free()
 	}

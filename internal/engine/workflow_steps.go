@@ -27,6 +27,9 @@ func (g *group) prepareNext(o *msg.Outcome, record msg.Index) {
 	if o.HasResults {
 		i.owned.results = record
 	}
+	if g.turn.Queries != nil {
+		g.settleQueries(o.Ended)
+	}
 	if o.Yielded {
 		backlog{g.p, i}.catchUp()
 	}
@@ -38,7 +41,7 @@ func (g *group) prepareNext(o *msg.Outcome, record msg.Index) {
 
 // putsOff reports whether an input has to wait although the next turn of a run with Yielded takes inputs.
 //
-// A query waits until the run does: between two steps it could precede Answer, or see half a change. If the run has put
+// A query waits until the run does, or a pass ends: between two steps it could precede Answer, or see half a change. If the run has put
 // off a wait, the query lets one more stretch pass, so that it sees the signals that came before it.
 //
 // Signals pass such a query, unless a tail call has carried some past it. A busy loop would never wait otherwise.

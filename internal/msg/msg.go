@@ -675,6 +675,8 @@ type Turn struct {
 	ResultBytesMax int        // of the result of the run, or the first state of the entity
 	Senders        []string   // Traceparent of each input after Message that has one; ModeWorkflow
 
+	Queries *WaitingQueries // ModeWorkflow; may be nil
+
 	// Only for reads, except as Unsettled says. The outcome of an update is a CommandOutcome instead.
 	Waiter Waiter // gets the reply
 	Seen   Index  // index of the last change in State, which must be durable before the reply

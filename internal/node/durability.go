@@ -37,18 +37,32 @@ func (d *durability) AwaitRun(ctx context.Context, workflow msg.Ref, run msg.Ind
 	if run > 0 && d.advance(p, 0) >= run {
 		return nil
 	}
+	if _, err := d.describe(ctx, p, workflow); err != nil {
+		return err
+	}
+	d.advance(p, run)
+	return nil
+}
+
+// HasEnded implements program.Durability.
+func (d *durability) HasEnded(ctx context.Context, workflow msg.Ref, run msg.Index) bool {
+	w, err := d.describe(ctx, msg.PartitionOf(workflow, d.affinities[workflow.Kind], d.partitions), workflow)
+	return err == nil && (w == nil || w.Run != run || w.Status.Ended())
+}
+
+// describe returns the durable header of a workflow, or nil if it has none.
+func (d *durability) describe(ctx context.Context, p msg.Partition, workflow msg.Ref) (*msg.Workflow, error) {
 	described := make(describedRun, 1)
 	request := &msg.Request{Operation: msg.OperationDescribe, Target: workflow}
 	d.group.driver.Command(p, msg.Command{Kind: msg.CommandRequest, Request: request, Waiter: described})
 	select {
-	case failure := <-described:
-		if failure != nil {
-			return failure
+	case reply := <-described:
+		if reply.Err != nil {
+			return nil, reply.Err
 		}
-		d.advance(p, run)
-		return nil
+		return reply.Workflow, nil
 	case <-ctx.Done():
-		return ctx.Err()
+		return nil, ctx.Err()
 	}
 }
 
@@ -60,8 +74,8 @@ func (d *durability) advance(p msg.Partition, to msg.Index) msg.Index {
 	return d.durable[p]
 }
 
-// describedRun gets the error of a description, or nil.
-type describedRun chan *msg.Error
+// describedRun gets the description of a run.
+type describedRun chan msg.Reply
 
 // Answer implements msg.Waiter.
-func (w describedRun) Answer(r msg.Reply) { w <- r.Err }
+func (w describedRun) Answer(r msg.Reply) { w <- r }

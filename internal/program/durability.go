@@ -11,6 +11,9 @@ type Durability interface {
 	// AwaitRun returns nil when that record is durable, and an error when the log has failed or ctx has ended.
 	// Run 0 stands for all records that the workflow has now.
 	AwaitRun(ctx context.Context, workflow msg.Ref, run msg.Index) error
+
+	// HasEnded reports whether a run is known to have ended, or to have been replaced.
+	HasEnded(ctx context.Context, workflow msg.Ref, run msg.Index) bool
 }
 
 type durabilityKey struct{}
@@ -30,3 +33,9 @@ func AwaitRun(ctx context.Context, workflow msg.Ref, run msg.Index) error {
 
 // AwaitJournal is AwaitRun for all earlier turns of a workflow.
 func AwaitJournal(ctx context.Context, workflow msg.Ref) error { return AwaitRun(ctx, workflow, 0) }
+
+// HasEnded calls the Durability of a context, if it has one.
+func HasEnded(ctx context.Context, workflow msg.Ref, run msg.Index) bool {
+	d, ok := ctx.Value(durabilityKey{}).(Durability)
+	return ok && d.HasEnded(ctx, workflow, run)
+}

@@ -35,6 +35,9 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	}
 	r.stopAtCut()
 	r.stopBeforeEnd()
+	if r.end.encodeState != nil && err == nil && !r.cursor.Replaying() {
+		output = r.lastState()
+	}
 	r.finish(output, err)
 }
 
@@ -47,6 +50,7 @@ func (r *run) concludeUnified(output msg.Payload, err *msg.Error) *msg.Error {
 		// 1. After an error or a cancellation, stop the work.
 		e.phase, e.wasCancelled = phaseUndoing, r.cancelled
 		if e.failed || r.cancelled {
+			r.warnOfKeptChildren(err)
 			r.stopBeforeFunctions()
 		}
 
@@ -55,7 +59,10 @@ func (r *run) concludeUnified(output msg.Payload, err *msg.Error) *msg.Error {
 
 		// 3. Await the work that the program wants to finish.
 		e.phase = phaseAwaiting
-		r.awaitKept()
+		if len(r.work.children) > 0 || r.held != nil {
+			r.warnOfKeptChildren(err)
+			r.awaitKept()
+		}
 		if err == nil { // the first compensation may be new
 			err = r.checkResult(output)
 			e.failed = err != nil
@@ -109,7 +116,7 @@ func (r *run) stopBeforeFunctions() {
 	if !goesOn && !e.failed || !hasStrands && !r.hasStoppable() {
 		return
 	}
-	if r.takesStop(goesOn || r.isFollowed()) {
+	if r.takesStop(!r.leavesReads() && (goesOn || r.isFollowed())) {
 		r.stop(!r.cancelled)
 	}
 }
@@ -171,15 +178,14 @@ func (r *run) awaitStoppedAttempts() {
 // awaitKept waits for the children with CloseWait, and under locks for all work. The strands then start no further
 // step, or they could keep the run open for ever. Work that the code has given up gets only msg.LeftoverTime.
 func (r *run) awaitKept() {
-	if len(r.work.children) == 0 && r.held == nil {
-		return
-	}
 	r.leaveStoppedChildren()
 	r.awaitWanted()
 	r.strands.haltStrands()
 	r.awaitWanted()
 	if r.held != nil && !r.isNewlyCancelled() {
-		r.awaitWithin(slices.DeleteFunc(r.openWork(), isDraining), msg.LeftoverTime)
+		leftovers := slices.DeleteFunc(r.openWork(), isDraining)
+		r.awaitWithin(leftovers, msg.LeftoverTime)
+		r.warnOfLeftovers(leftovers)
 	}
 }
 
@@ -232,7 +238,7 @@ func (r *run) stopRest(tails bool) {
 		r.strands.freezeStrands()
 		r.markUnawaited(false)
 	}
-	if r.hasStoppable() && r.takesStop(tails || r.held != nil || r.isFollowed() || r.strands.others() > 0) {
+	if r.hasStoppable() && r.takesStop(!r.leavesReads() && (tails || r.held != nil || r.isFollowed() || r.strands.others() > 0)) {
 		r.stop(false)
 	} else if r.end.failed {
 		r.letStrandsRun()

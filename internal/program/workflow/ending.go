@@ -27,6 +27,7 @@ type ending struct {
 	failed        bool       // the compensations are due; an error of a cleanup does not count
 	wasCancelled  bool       // when phaseUndoing began
 	waitsOnUse    bool       // the next use of a context waits for the stopped attempts; see runLast
+	leftReads     bool       // see leavesReads
 	rules         msg.Rules  // of the entry in which the function has returned
 	coroutine     *coroutine // that ends the run
 	compensations undoStack
@@ -38,6 +39,9 @@ type ending struct {
 	lastFailed    msg.StepNumber
 	sent          []sentUpdate
 	orphans       []sentUpdate // those of sent that no code can read any more
+
+	encodeState  func() (msg.Payload, error) // see EncodeAtEnd; may be nil
+	lastReported msg.StepNumber              // see warnOfKeptChildren
 }
 
 // hasDueFunction reports whether a compensation or a cleanup has to run.

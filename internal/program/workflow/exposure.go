@@ -38,7 +38,7 @@ func (r *run) recordInputs(o *Options) {
 
 // needsLog reports whether local code would act on something that a crash can still change: the result of earlier work,
 // or the beginning of a compensation, of which a restart has to know. A Step also needs the inputs that have led to it,
-// or the repeat of its turn could take another branch. Only the plain beginning of a run has no such inputs.
+// or the repeat of its turn could take another branch. The time is such an input. Only the plain beginning of a run has none.
 func (r *run) needsLog(o *Options) bool {
 	c := r.strands.current
 	switch {
@@ -47,7 +47,7 @@ func (r *run) needsLog(o *Options) bool {
 	case r.pace.unsettled || r.writer.Outcome().HasResults || c.undo.From > 0 && c.undo != r.pace.undoing:
 		return true
 	}
-	isPlainStart := r.cursor.Entries() == 0 && r.pace.inputs == 1 && len(r.end.undos) == 0 && len(r.inbox.signals) == 0
+	isPlainStart := r.cursor.Entries() == 0 && r.pace.inputs == 1 && len(r.end.undos) == 0 && len(r.inbox.signals) == 0 && !r.showedTime
 	return !o.Local && r.pace.inputs > 0 && !isPlainStart
 }
 

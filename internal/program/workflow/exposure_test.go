@@ -259,3 +259,5 @@ func TestDividedFirstTurnAnswersQueries(t *testing.T) {
 		t.Errorf("got %q and %v, want the answer", o.Output.Body, o.Err)
 	}
 }
+
+func (*syncing) HasEnded(context.Context, msg.Ref, msg.Index) bool { return false }

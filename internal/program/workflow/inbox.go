@@ -99,6 +99,16 @@ func (in *inbox) countSince(others uint64) (count int) {
 	return count
 }
 
+// hasReceivedAllBut reports whether the code has received all signals and requests before the last few.
+func (in *inbox) hasReceivedAllBut(last int) bool {
+	for _, s := range in.signals {
+		if len(s.queue) > 0 && s.queue[0].order+uint64(last) < in.arrived {
+			return false
+		}
+	}
+	return true
+}
+
 // unreceived returns the signals that the run has not received, in the order of their
 // arrival.
 func (in *inbox) unreceived() (list []msg.Delivery) {

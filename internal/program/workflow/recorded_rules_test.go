@@ -45,7 +45,9 @@ func TestUnifiedRulesGiveTheRecordedOutcomes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for seed, want := range strings.Split(string(file), "\n")[:fulltest.Count(1000, programsQuick)] {
-		if w := newUnifiedRecording(seed).play(); fmt.Sprint(seed, " ", w.hash()) != want {
+		w := newUnifiedRecording(seed)
+		w.runtime.AwaitReads()
+		if fmt.Sprint(seed, " ", w.play().hash()) != want {
 			t.Fatalf("program %d has other outcomes:\n%s\n%s", seed, describe(w.code), w.portableTrace())
 		}
 	}

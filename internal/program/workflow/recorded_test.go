@@ -70,12 +70,14 @@ var sourceLine = regexp.MustCompile(`HERE/\w+_test\.go:\d+`)
 func (w *recording) portableTrace() string {
 	_, file, _, _ := runtime.Caller(0)
 	trace := sourceLine.ReplaceAllString(strings.ReplaceAll(w.trace.String(), path.Dir(file), "HERE"), "LINE")
+	trace = laterWarnings.ReplaceAllString(trace, "")
 	return recordedWording.Replace(placeOfPanic.ReplaceAllString(trace, "$1"))
 }
 
 // The recordings are older than these texts for operators, and have to stay as they are.
 var (
 	placeOfPanic    = regexp.MustCompile(`(panic in workflow [^']*), at LINE| Log:'panic at LINE[^']*'`)
+	laterWarnings   = regexp.MustCompile(`level=WARN msg="(a failed workflow waits|a workflow with locks stops|a strand has received) .*\n`)
 	recordedWording = strings.NewReplacer("and then make the change in a new edition, or behind Patch", "or keep the old way with Patch")
 )
 

@@ -115,6 +115,9 @@ func (w *recording) AwaitRun(_ context.Context, _ msg.Ref, run msg.Index) error 
 	return nil
 }
 
+// HasEnded implements program.Durability.
+func (*recording) HasEnded(context.Context, msg.Ref, msg.Index) bool { return false }
+
 // withRequests is a journal together with the open requests of its run.
 type withRequests struct {
 	msg.Journal

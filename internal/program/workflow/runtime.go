@@ -7,6 +7,7 @@ import (
 	"errors"
 	"log/slog"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -90,6 +91,9 @@ type Runtime struct {
 
 	serving  atomic.Bool // between Bound and Evict
 	restored msg.Time    // see NoteRestore
+	warned   sync.Map    // by workflow and text; see warnOnce
+
+	awaitsReads bool // as release 0.6.0 does; only the test that writes its journals sets this
 }
 
 type counts struct {
@@ -180,8 +184,11 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 		run.turn(t, outcome)
 		outcome.Received = run.ids.TakeReceipts()
 	}
-	if outcome != nil && outcome.Tail != nil && !t.Facts {
-		outcome.Tail.Hold = false // an earlier release could not continue a tail call under locks
+	if outcome != nil && outcome.Tail != nil {
+		outcome.Tail.Hold = outcome.Tail.Hold && t.Facts // an earlier release could not continue a tail call under locks
+		if t.Queries != nil && outcome.Tail.Target == run.target {
+			run.answerWaiting(*t.Queries)
+		}
 	}
 	run.context = context.Background()
 	run.writer.End()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // Bounds of all attempts of code that runs within a turn: the node gives up a turn after a minute.
@@ -46,7 +47,7 @@ type inline struct {
 
 // Inline runs code within a turn. It retries after a retryable error as the policy says, if the
 // next attempt can begin within the limit. Without a policy it runs the code once.
-// It returns an error if LastingID or Interrupt has cancelled the code.
+// It returns an error if LastingID or Interrupt has cancelled the code, or if the run was ended from outside.
 func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (result Result, err error) {
 	timer := timerOf(turn)
 	end := timer.Now().Add(o.localLimit())
@@ -73,6 +74,12 @@ func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input
 			return result, nil
 		}
 		if pause := cmp.Or(v.Pause, policy.Pause(n)); pause >= end.Sub(timer.Now()) || !timer.Sleep(ctx, pause) {
+			return result, nil
+		}
+		if program.HasEnded(ctx, attempt.target, attempt.task.Run) {
+			return result, context.Canceled
+		}
+		if ctx.Err() != nil { // that question waits for the log
 			return result, nil
 		}
 		result.Retries = &msg.Retries{Count: n, Err: v.Err.AfterAttempts(n > 1 && result.Retries.Err.HidesEffect())}

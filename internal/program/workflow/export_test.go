@@ -1,0 +1,4 @@
+package workflow
+
+// AwaitReads lets the end of a run wait for open reads, so that a test gets the journals of release 0.6.0. No replay asks for it.
+func (r *Runtime) AwaitReads() { r.awaitsReads = true }
