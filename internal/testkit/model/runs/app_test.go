@@ -66,7 +66,7 @@ func (p *program) app() *holdfast.App {
 	if p.root.Op == script.Carriers {
 		carried = append(carried, holdfast.Carry("tenant"))
 	}
-	return holdfast.NewApp("runs", carried,
+	return holdfast.NewApp("runs", carried, p.passParts(), p.repairParts(),
 		vault.Options(holdfast.EntityOptions[int]{}),
 		work.Handle(p.attempt, p.bindingOptions()...),
 		plainFlow.Handle(p.run),

@@ -1,4 +1,4 @@
-// Package runs consists of tests that judge generated programs by ten laws. Each case runs on a real server in
+// Package runs consists of tests that judge generated programs by twelve laws. Each case runs on a real server in
 // virtual time, where local steps take time, partners stay down, and stops and crashes fall inside turns.
 // See docs/testing.md.
 //
@@ -31,6 +31,11 @@
 //
 //	Requests  say (with OrStart; last: it ends the run), open (a start) and nudge (a signal with IfStarted); retry (the nth of them)
 //	Others    terminate, crash and stop
+//
+// The root of passes is a loop with three passes. Its actions are crash, stop and change (a signal; with asks, a request), each
+// after its time. Repairs have the action repair, which is a restart from the failed step, and these statements:
+//
+//	Payrolls  wire (AtMostOnce; with refunds at the root, it has a compensation), batch (awaits each member), sweep (a cleanup)
 //
 // Invariants:
 //

@@ -27,6 +27,8 @@ const (
 	lawRenewal    = "9: an ID has one run at a time, and a retry gets its first response"
 	lawOnce       = "10: an activity with AtMostOnce begins once at most"
 	lawOutcome    = "10: its outcome is true, and unknown only after an interruption"
+	lawPass       = "11: a pass hands on all that it has received"
+	lawRepair     = "12: no repair repeats a successful activity with AtMostOnce that was not undone"
 )
 
 // precision is the few milliseconds to within which the laws state times.
@@ -53,6 +55,8 @@ var laws = []law{
 	{lawRenewal, script.Renewals, judgeValues},
 	{lawOnce, script.Wires, judgeBeginnings},
 	{lawOutcome, script.Wires, judgeOutcomes},
+	{lawPass, script.Passes, judgePasses},
+	{lawRepair, script.Repairs, judgeRepairs},
 }
 
 // history is all that a law sees of one execution of a case.
@@ -236,6 +240,18 @@ func judgeDrains(t *trial) error {
 	calm := t.variant(func(root *script.Node) { root.Args = append(root.Args, "calm") })
 	if t.endedAt.IsZero() || t.status != calm.status || !slices.Equal(t.effects(), calm.effects()) {
 		return fmt.Errorf("drained: %s with %v; undisturbed: %s with %v", t.status, t.effects(), calm.status, calm.effects())
+	}
+	return nil
+}
+
+func judgePasses(t *trial) error {
+	if t.err != nil {
+		return fmt.Errorf("the loop has no result: %w", t.err)
+	}
+	for _, want := range t.all(sent) {
+		if got := slices.DeleteFunc(t.all(received), func(r record) bool { return r.Key != want.Key }); len(got) != 1 {
+			return fmt.Errorf("%s was confirmed at %v, and the last state has it %d times", want.Key, want.at, len(got))
+		}
 	}
 	return nil
 }

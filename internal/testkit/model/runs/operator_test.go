@@ -59,7 +59,7 @@ func operate(s *site) history {
 			if !s.root.Has("calm") {
 				o.interrupt(n)
 			}
-		case "restart":
+		case "restart", "repair":
 			o.restart(n)
 		}
 	}
@@ -142,7 +142,7 @@ func (o *operator) restartInner(action, order *script.Node, path string) {
 func (o *operator) restartRun(n *script.Node, w workflow, id string) {
 	pass(n.Time("pause"))
 	options := holdfast.RestartOptions{From: uint64(n.Int("from")), RestartChildren: n.Has("children")}
-	if n.Has("failed") {
+	if n.Has("failed") || n.Op == "repair" {
 		options.From = holdfast.FailedStep
 		options.Force = n.Has("force") || n.Has("upwards")
 	}

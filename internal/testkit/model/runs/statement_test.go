@@ -63,11 +63,17 @@ func (s *strand) statement(ctx flow, n *script.Node) error {
 		return s.race(ctx, n)
 	case "pay", "prepay":
 		return s.pay(ctx, n)
+	case "wire":
+		return s.wire(ctx, n)
+	case "batch":
+		return s.batch(ctx, n)
+	case "sweep":
+		ctx.Cleanup(func(ctx flow) error { return s.call(ctx, n, s.request(ctx, n)) })
 	case "undo":
 		ctx.OnFailure(s.atEnd(n))
 	case "cleanup":
 		ctx.Cleanup(s.atEnd(n))
-	case "crash", "stop", "drain", "restart": // the operator does these
+	case "crash", "stop", "drain", "restart", "repair", "change": // the operator does these
 	default:
 		panic("unknown statement " + n.Op)
 	}

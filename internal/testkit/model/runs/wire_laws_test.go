@@ -44,3 +44,25 @@ func judgeOutcomes(t *trial) error {
 	}
 	return nil
 }
+
+func judgeRepairs(t *trial) error {
+	successes := map[string]bool{}
+	for _, r := range t.all(succeeded) {
+		successes[r.id] = true
+	}
+	paid := map[string]bool{}
+	for _, r := range t.records {
+		switch {
+		case r.event == attempted && r.Effect == charged && paid[r.Key]:
+			return fmt.Errorf("%s is wired again at %v", r.Key, r.at)
+		case r.event == charged:
+			paid[r.Key] = successes[r.id]
+		case r.event == refunded:
+			paid[r.Key] = false
+		}
+	}
+	if t.endedAt.IsZero() {
+		return fmt.Errorf("the run is still %s", t.status)
+	}
+	return nil
+}

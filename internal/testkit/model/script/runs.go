@@ -17,6 +17,8 @@ const (
 	Drains      = "drains"
 	Renewals    = "renewals"
 	Wires       = "wires"
+	Passes      = "passes"
+	Repairs     = "repairs"
 )
 
 var runFamilies = map[string]func(*runGenerator, *Node){
@@ -30,6 +32,8 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Drains:      (*runGenerator).drain,
 	Renewals:    (*runGenerator).renewal,
 	Wires:       (*runGenerator).wire,
+	Passes:      (*runGenerator).pass,
+	Repairs:     (*runGenerator).repair,
 }
 
 var (
