@@ -149,7 +149,11 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 		fmt.Fprintf(to, "\nfor earlier steps: --before %d\n", page.Before)
 	}
 	if page.FailedStep > 0 && !page.Earlier && page.RestartMax > 0 {
-		fmt.Fprintf(to, "\nstep %d has failed; to do it again, restart with --from %d\n", page.FailedStep, cmp.Or(page.RestartFailed, restartStep(page)))
+		from := "failed" // A number would also repeat the successful steps.
+		if page.RestartFailed == 0 {
+			from = fmt.Sprint(restartStep(page))
+		}
+		fmt.Fprintf(to, "\nstep %d has failed; to do it again, restart with --from %s\n", page.FailedStep, from)
 	}
 	if page.RestartFailed > 0 {
 		fmt.Fprintf(to, "--from failed begins at step %d, and is refused if a successful step would run again\n", page.RestartFailed)

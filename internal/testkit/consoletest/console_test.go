@@ -35,12 +35,12 @@ func TestNewUserMendsAFailedOrderAndFindsItAgain(t *testing.T) {
 	s.until("/ui/workflows/order/o-3", "which has failed")
 	paid := must(shop.Count.Call(s.client, "front", holdfast.None))
 	order.follow("printer/labels").press("Call refill", "handler=refill&in.sheets=").confirm("").has("Called refill").has("Sheets 0 500")
-	order.press("Restart from step 3", "").has("Restart order/o-2 from step 3?").confirm("reason=paper is back")
+	order.press("Restart where it failed", "").has("Restart order/o-2 from the failed step?").confirm("reason=paper is back")
 	s.until(order.address, "shipped with label 2").has("restarted here")
 	if got := must(shop.Count.Call(s.client, "front", holdfast.None)); got != paid {
 		t.Errorf("the till has %v after the restart, want %v", got, paid)
 	}
-	order.press("Restart from step 3", "").confirm("").has("was replaced") // the page is stale
+	order.press("Restart where it failed", "").confirm("").has("was replaced") // the page is stale
 	s.open("/ui/goto?q=o-2").has("It completed")
 	s.open("/ui/query?sql=" + url.QueryEscape("SELECT name, id FROM workflows")).follow("o-2").has("It completed")
 	s.open("/ui/query.csv?sql=" + url.QueryEscape("SELECT '=1' AS a, -2 AS b")).has("a,b '=1,-2")

@@ -55,3 +55,29 @@ func TestRunThatFailedInItsCodeIsRestartedThere(t *testing.T) {
 	run.press("Restart where it failed", "").confirm("")
 	s.until(run.address, "2nd run from step 1")
 }
+
+func TestOfferedRepairRepeatsNoSuccessfulWire(t *testing.T) {
+	t.Parallel()
+	wire := holdfast.NewActivity[string, int]("wire")
+	payroll := holdfast.NewWorkflow[int, int]("payroll")
+	send := func(_ context.Context, to string) (int, error) {
+		if to == "nobody" {
+			return 0, errMail
+		}
+		return 1, nil
+	}
+	pay := func(ctx *holdfast.WorkflowContext, _ int) (int, error) {
+		missing := wire.Start(ctx, "nobody")
+		if _, err := wire.Call(ctx, "ann"); err != nil {
+			return 0, err
+		}
+		return missing.Await(ctx)
+	}
+	s := serve(t, func(c *server.Config) {
+		c.App = holdfast.NewApp("bank", wire.Handle(send, holdfast.AtMostOnce()), payroll.Handle(pay))
+	})
+	must(payroll.Submit(s.client, "p", 0))
+	run := s.until("/ui/workflows/payroll/p", "It failed")
+	s.command("workflow steps payroll p").has("restart with --from failed").lacks("--from 1")
+	run.press("Restart where it failed", "").confirm("force=true").has("AtMostOnce would run again: step 2 (wire)")
+}

@@ -67,7 +67,7 @@ func TestRestartStartsAFailedChildAnewIfAsked(t *testing.T) {
 	const child = "/ui/workflows/errand/child"
 	parent := s.errand("parent", "errand/child")
 	s.until(child, "waits for the signal agree").press("Send agree", "handler=agree").confirm("")
-	s.until(parent.address, "It failed").press("Restart from step 1", "").confirm("restart_children=true")
+	s.until(parent.address, "It failed").press("Restart from here", "").confirm("restart_children=true")
 	s.until(child, "Run2ndTrace")
 	s.open(parent.address).has("with failed children rerun")
 }

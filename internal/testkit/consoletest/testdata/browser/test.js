@@ -213,7 +213,7 @@ async function actions() {
   const chooseAll = () => page.locator('[data-all]').check();
   for (const [address, label, result, before, within] of [
     ['entities/printer/labels', 'Call refill…', 'Sheets: 500', () => page.locator('summary code:text-is("refill")').click()],
-    ['workflows/order/o-2', 'Restart from step 3…', 'shipped with label 2'],
+    ['workflows/order/o-2', 'Restart where it failed…', 'shipped with label 2'],
     ['workflows/order/o-4', 'Resume', 'It waits for an answer'],
     ['workflows/order/o-4', 'Reject…', 'It failed'],
     ['workflows/order/o-4', 'Run again…', 'It waits for an answer'],
