@@ -75,10 +75,11 @@ func needsNoPlace(start *msg.Message, w *msg.Workflow) bool {
 
 // hasPlace reports whether hasRoomToJoin has kept a place for a start.
 func (p *Partition) hasPlace(start *input) bool {
-	return needsPlace(start.message.Headers) && p.isPending(start)
+	return start.message.OnConflict == msg.ConflictRenew && needsPlace(start.message.Headers) && p.isPending(start)
 }
 
-func needsPlace(start []msg.Header) bool { return msg.HeaderOf(start, msg.HeaderNeedsPlace) != "" }
+// needsPlace reports whether the sender of a renewing start may wait for its result. A node of 0.6.0 marks no start.
+func needsPlace(start []msg.Header) bool { return msg.HeaderOf(start, msg.HeaderNoWait) == "" }
 
 // endWithoutPlace ends a start whose run has too many callers. A renewing one has joined the run all the same, so it is no
 // failure. Its stored answer keeps a retry from starting a later run, and refuses a wait.

@@ -10,8 +10,8 @@ import (
 // HeaderOwnRun marks a renewing start whose input must not be dropped, so that an open run is a conflict.
 const HeaderOwnRun = ":own-run"
 
-// HeaderNeedsPlace marks a renewing start whose sender waits for the result, so that it is refused if the run has too many callers.
-const HeaderNeedsPlace = ":needs-place"
+// HeaderNoWait marks a renewing start whose sender does not wait for the result, so that it may join a run with too many callers.
+const HeaderNoWait = ":no-wait"
 
 // HeaderRenewedAt of the start of a child has the time at which a start has given the parent's id another run. It only serves a warning.
 const HeaderRenewedAt = ":renewed-at"

@@ -23,9 +23,6 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 			return first
 		}
 	}
-	if start.OnConflict == msg.ConflictRenew && waiting.Err() == nil {
-		start.Headers = msg.Inherit(start.Headers, []msg.Header{{Name: msg.HeaderNeedsPlace, Value: "true"}})
-	}
 	reply := send(ctx, start)
 	if ingress.IsUnsent(reply.Err) && reply.Err != ingress.ErrStopped && mayHaveBegun(first.Err) {
 		return first // the deadline has passed during that wait, and the run may go on

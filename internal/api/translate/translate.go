@@ -183,6 +183,9 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 		if isStart(request) {
 			err = setStart(request, r)
 		}
+		if request.OnConflict == msg.ConflictRenew && !r.Wait {
+			request.Headers = msg.Inherit(request.Headers, []msg.Header{{Name: msg.HeaderNoWait, Value: "true"}})
+		}
 		request.IfStarted = r.IfStarted && r.Operation == client.Signal
 		if (request.IfStarted || request.OnConflict == msg.ConflictRenew) && (r.Delay != 0 || !r.NotBefore.IsZero()) {
 			err = service.ErrDelayedCondition

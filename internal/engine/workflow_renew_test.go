@@ -1,0 +1,28 @@
+package engine
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// A node of 0.6.0 forwards a waiting start without any header.
+func TestOnlyAMarkedStartJoinsWithoutAPlace(t *testing.T) {
+	r := newFlowRig(t, Limits{WaitersMax: 2})
+	r.config.Facts.Allowed = func() bool { return true }
+	r.config.Facts.HasRules = func() bool { return true }
+	r.restart(nil)
+	start := msg.Request{
+		Operation: msg.OperationSubmit, Target: flowRef("w"), Handler: msg.HandlerRun,
+		OnConflict: msg.ConflictRenew, Payload: script(action{Do: "await"}),
+	}
+	for range 2 {
+		want(t, r.call(start), "")
+	}
+	want(t, r.call(start), msg.CodeResourceExhausted)
+	start.Headers = []msg.Header{{Name: msg.HeaderNoWait, Value: "true"}}
+	want(t, r.call(start), "")
+	if got := len(r.describe("w").Callers); got != 2 {
+		t.Errorf("got %d callers, want 2", got)
+	}
+}
