@@ -39,7 +39,7 @@ func (g *group) markRepeatedSteps(o *msg.Outcome) {
 	for n := range o.Steps {
 		if s := &o.Steps[n]; s.Kind == msg.StepLocal && s.Hash != msg.ReplyHash {
 			s.Err = s.Err.WithImpact(msg.ImpactPossible)
-			own.repeats = false
+			own.repeats = !o.HasResults // The next step may have begun unless it had to wait for this record.
 		}
 	}
 	own.repeats = own.repeats && o.Unfinished // with new inputs, the repeat of a turn ends before its step

@@ -19,6 +19,7 @@ func TestRestartKnowsOfAnInterruptedStep(t *testing.T) {
 		before              int // steps of a second
 		sleep, crashAfter   time.Duration
 		signals, needsForce bool
+		local               bool // a fast check precedes the charge, and both have Local
 	}{
 		"the first step":        {crashAfter: time.Second, needsForce: true},
 		"with a new input":      {crashAfter: time.Second, signals: true, needsForce: true},
@@ -26,6 +27,10 @@ func TestRestartKnowsOfAnInterruptedStep(t *testing.T) {
 		"a step after a sleep":  {sleep: time.Minute, crashAfter: 61 * time.Second, needsForce: true},
 		"a crash in the sleep":  {sleep: time.Minute, crashAfter: time.Second},
 		"a crash in other work": {before: 1, crashAfter: time.Second / 2},
+
+		"after a fast first check": {local: true, crashAfter: time.Second, needsForce: true},
+		"after a fast later check": {local: true, before: 2, crashAfter: 3 * time.Second, needsForce: true},
+		"a crash before the check": {local: true, before: 1, crashAfter: time.Second / 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSite(t, func(s *site) {
@@ -33,10 +38,17 @@ func TestRestartKnowsOfAnInterruptedStep(t *testing.T) {
 					if err := errors.Join(s.steps(ctx, test.before), ctx.Sleep(test.sleep)); err != nil {
 						return void{}, err
 					}
+					var options []holdfast.ActivityOption
+					if test.local {
+						options = append(options, holdfast.Local())
+						if err := s.step(ctx, "", 0, options...); err != nil {
+							return void{}, err
+						}
+					}
 					return holdfast.Step(ctx, "charge", func(context.Context) (void, error) {
 						time.Sleep(1500 * time.Millisecond)
 						return void{}, errRefused
-					})
+					}, options...)
 				}))
 				s.submit(order, "1", test.crashAfter)
 				if test.signals {
