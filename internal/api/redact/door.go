@@ -60,7 +60,7 @@ func (d *Door) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 	if asked.operation == msg.OperationDescribe && caller != nil && !caller.HasWhole(asked.target.Kind) {
 		reply.State = withoutLabels(reply.State) // they belong to the history, as inputs do
 	}
-	if asked.operation == msg.OperationPending && caller != nil && !caller.HasWhole(asked.target.Kind) {
+	if asked.operation == msg.OperationPending && !d.showsHeartbeats(ctx, caller, asked.target) {
 		dropHeartbeats(reply.Pending)
 	}
 	if d.conceals(caller) && !translate.ReadsHistory(ctx, asked.target) {
@@ -82,6 +82,15 @@ type question struct {
 // conceals reports whether private texts are concealed from a caller, which is nil without a login.
 func (d *Door) conceals(caller *access.Caller) bool {
 	return !d.verbose && (caller == nil || caller.Role != access.Operate)
+}
+
+// showsHeartbeats reports whether a caller, which is nil without a login, gets the heartbeats of a run. A site may
+// offer its visitors the status without the history.
+func (d *Door) showsHeartbeats(ctx context.Context, caller *access.Caller, run msg.Ref) bool {
+	if caller != nil {
+		return caller.HasWhole(run.Kind)
+	}
+	return !d.visitors || translate.ShowsHistory(ctx, run)
 }
 
 // End redacts the reply to a call of a handler that has not passed Do.

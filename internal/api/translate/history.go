@@ -247,3 +247,15 @@ func withHistory(ctx context.Context, run msg.Ref) context.Context {
 
 // ReadsHistory reports whether a request completes the history of a run, which its caller was allowed to read.
 func ReadsHistory(ctx context.Context, run msg.Ref) bool { return ctx.Value(historyKey{}) == run }
+
+type shownHistoryKey struct{}
+
+// withShownHistory marks the requests for an answer that has the history of a run. Unlike withHistory, it reveals no private texts.
+func withShownHistory(ctx context.Context, run msg.Ref) context.Context {
+	return context.WithValue(ctx, shownHistoryKey{}, run)
+}
+
+// ShowsHistory reports whether a request serves an answer that has the history of a run, and not only its status.
+func ShowsHistory(ctx context.Context, run msg.Ref) bool {
+	return ReadsHistory(ctx, run) || ctx.Value(shownHistoryKey{}) == run
+}

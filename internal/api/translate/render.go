@@ -64,6 +64,9 @@ func render(ctx context.Context, d Door, asked *client.Request, r *msg.Request, 
 	case client.Progress, client.NextProgress:
 		return progressOf(r.Target, reply, asked.Operation == client.NextProgress)
 	case client.Describe, client.History:
+		if asked.Operation == client.History {
+			ctx = withShownHistory(ctx, r.Target)
+		}
 		page, err := pendingPage(asked.After, asked.Limit)
 		if err == nil {
 			details.Queued = pending.Place(ctx, d, r.Target, reply.Ticket)

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -153,5 +154,31 @@ func TestOnlyReadersOfTheHistorySeeHeartbeats(t *testing.T) {
 	for _, query := range []string{"", "?watch&wait=1s"} {
 		get(history, query).has(`"row":1200`).has("quiet_since")
 		get(status, query).has(`"state":"running"`).lacksHTML("heartbeat").lacksHTML("quiet_since")
+	}
+}
+
+func TestVisitorSeesHeartbeatsOnlyInTheHistory(t *testing.T) {
+	t.Parallel()
+	calls := make(chan http.Handler, 1)
+	s := serve(t, withSnapshots(), func(c *server.Config) {
+		c.SiteListen = "127.0.0.1:0"
+		c.Site = func(_ *holdfast.Client, api http.Handler) http.Handler {
+			calls <- api
+			return api
+		}
+	})
+	api := <-calls
+	visit := func(path string) *view {
+		w := httptest.NewRecorder()
+		api.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/workflows/snapshot/s"+path, nil))
+		return &view{site: s, address: path, html: w.Body.String()}
+	}
+	defer s.snapshot(tablePlan{Parts: 30, Hanging: 5})()
+	s.until("/v1/workflows/snapshot/s", `"row":1200`)
+	for _, path := range []string{"", "?limit=100"} {
+		visit(path).has(`"state":"running"`).lacksHTML("heartbeat").lacksHTML("quiet_since")
+	}
+	for _, path := range []string{"/steps", "/history", "?watch&wait=1s"} {
+		visit(path).has(`"row":1200`)
 	}
 }
