@@ -169,6 +169,9 @@ func (c *commands) invokeRun(cmd *cobra.Command, r client.Request) (reply client
 	return reply, run, err
 }
 
+// describedSteps is the default limit of workflow describe. A server names the notable steps only if it gets a limit.
+const describedSteps = 100
+
 func (c *commands) workflowDescribe() *cobra.Command {
 	var wait bool
 	var limit int
@@ -183,6 +186,9 @@ func (c *commands) workflowDescribe() *cobra.Command {
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			if limit < 0 {
 				return usagef("--limit is %d, it must not be negative", limit)
+			}
+			if limit == 0 {
+				limit = describedSteps
 			}
 			r := client.Request{Operation: client.Describe, Kind: arguments[0], Key: arguments[1], Wait: wait, Limit: limit, After: after}
 			reply, run, err := c.invokeRun(cmd, r)

@@ -59,7 +59,7 @@ func (v *visit) workflow(p *page, path []string) (err error) {
 	chosen = cmp.Or(chosen, unfitStep(r.Parked))
 	suspect := r.suspect(v.config.Now())
 	if wanted := cmp.Or(chosen, r.FailedStep, suspect); wanted > 0 && wanted < r.Before && !p.Query.Has("before") {
-		r.stepPage = stepPage{}
+		r.stepPage = stepPage{Notable: r.Notable} // Only the last page has them.
 		if err := v.api.get(set(address, "before", wanted+stepsPerPage-stepsAbove), &r.stepPage); err != nil {
 			return err
 		}

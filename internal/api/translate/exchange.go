@@ -75,7 +75,7 @@ func Steps(ctx context.Context, d Door, p *Parsed, now func() time.Time, before 
 	if reply.Err != nil {
 		return nil, reply.Err
 	}
-	return stepsOf(withHistory(ctx, target), d, target, &reply, before, cmp.Or(p.Limit, ListLimitDefault))
+	return stepsOf(withHistory(ctx, target), d, target, &reply, before, cmp.Or(p.Limit, ListLimitDefault), before == 0)
 }
 
 // CallHidden is Exchange for a call of a hidden kind. The input and the output are in the

@@ -49,7 +49,6 @@ func pendingSteps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply,
 	if err != nil {
 		return steps, err
 	}
-	page.Notable = page.After == 0
 	list := pending.Of(ctx, d, target, reply.Workflow, journal, page)
 	if len(list.Steps) == 0 && list.Next == 0 {
 		return steps, nil

@@ -69,6 +69,8 @@ func render(ctx context.Context, d Door, asked *client.Request, r *msg.Request, 
 		}
 		page, err := pendingPage(asked.After, asked.Limit)
 		if err == nil {
+			// A poll of the status names no limit, and must not pay for the search.
+			page.Notable = page.After == 0 && (asked.Limit > 0 || asked.Operation == client.History)
 			details.Queued = pending.Place(ctx, d, r.Target, reply.Ticket)
 			details.Pending, err = pendingSteps(ctx, d, r.Target, reply, page)
 		}

@@ -22,8 +22,8 @@ type (
 )
 
 // stepsOf returns the last steps of a run that come before a step; 0 stands for the end. The reply is
-// that to a History request.
-func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before uint64, limit int) (*stepPage, *msg.Error) {
+// that to a History request. The search for notable steps asks for the states of thousands of activities.
+func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before uint64, limit int, notable bool) (*stepPage, *msg.Error) {
 	w := reply.Workflow
 	if w == nil {
 		return nil, NeverBegun(target)
@@ -65,10 +65,10 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	if len(journal) > 0 && !w.Status.Ended() {
 		page.AwaitsSignals = journal[len(journal)-1].AwaitsSignals
 	}
-	waits := pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit, Notable: true})
+	waits := pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit, Notable: notable})
 	addHeartbeats(&waits)
 	addPending(page, from, waits)
-	if pending.IsWide(journal) {
+	if notable && pending.IsWide(journal) {
 		page.Notable = withFailed(waits.Notable, all)
 	}
 	page.Cause = pending.Cause(ctx, d, target, pending.Waits{Reply: new(*reply), Queued: page.Queued, Steps: waits.Steps})

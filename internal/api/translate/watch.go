@@ -23,7 +23,7 @@ func watched(ctx context.Context, d Door, r *msg.Request, reply *msg.Reply) (cli
 	case r.Mode != msg.ModeWorkflow:
 		return entityOf(r.Target, reply, presentOf(ctx, d))
 	}
-	page, err := stepsOf(withShownHistory(ctx, r.Target), d, r.Target, reply, 0, ListLimitDefault)
+	page, err := stepsOf(withShownHistory(ctx, r.Target), d, r.Target, reply, 0, ListLimitDefault, false)
 	if err != nil {
 		return client.Reply{}, err
 	}

@@ -151,8 +151,9 @@ func TestOnlyReadersOfTheHistorySeeHeartbeats(t *testing.T) {
 	}
 	defer s.snapshot(tablePlan{Parts: 30, Hanging: 5})()
 	livetest.Eventually(t, "the heartbeat", func() bool { return strings.Contains(get(history, "").html, `"row":1200`) })
-	for _, query := range []string{"", "?watch&wait=1s"} {
-		get(history, query).has(`"row":1200`).has("quiet_since")
+	get(history, "?limit=100").has("quiet_since")
+	for _, query := range []string{"", "?limit=100", "?watch&wait=1s"} {
+		get(history, query).has(`"row":1200`)
 		get(status, query).has(`"state":"running"`).lacksHTML("heartbeat").lacksHTML("quiet_since")
 	}
 }

@@ -92,7 +92,12 @@ func TestWideRunOpensAtItsFailingStep(t *testing.T) {
 	s.until("/v1/workflows/snapshot/s", `"pending_total":1,`)
 	page := s.until("/ui/", "cannot get past copy").follow("Look into it")
 	page.has("activity, step 777").has("the table is locked").has("It waits for copy, which has failed 1 time")
-	page.follow("Later").lacks("the table is locked").follow("Step 777").has("the table is locked")
+	page.follow("Later").lacks("the table is locked")
+	page.follow("Step 777").has("the table is locked")
+	for _, path := range []string{"", "?watch&wait=1s", "?limit=1&after=1", "/steps?before=900"} {
+		s.open("/v1/workflows/snapshot/s" + path).has(`"status":"running"`).lacksHTML("notable")
+	}
+	s.command("workflow describe snapshot s").has("failing #777")
 	s.open("/ui/workflows/snapshot/s?step=1999").has("activity, step 1999").has("Step 777, copy, is being retried.")
 	s.open("/v1/workflows/snapshot/s/steps").has(`"notable":{"failing":{"step":777,`).lacks("quietest")
 	s.command("workflow steps snapshot s").has("failing: #777 activity copy: attempt 2 starts at").has("the table is locked")
@@ -122,7 +127,7 @@ var troubledTable = tablePlan{Parts: 1000, Refused: 7, SlowFrom: 310, Hanging: 3
 func (s *site) findsTroubledParts() {
 	s.Helper()
 	s.until("/v1/workflows/snapshot/s", `"pending_total":691,`)
-	s.until("/v1/workflows/snapshot/s", `"failing":{"step":314,`)
+	s.until("/v1/workflows/snapshot/s?limit=1", `"failing":{"step":314,`)
 	// The last page has that detail once each healthy part has reported a later one.
 	s.until("/v1/workflows/snapshot/s/steps", `"row":1200`).has(`"quietest":{"step":312,`).has("quiet_since").has(`"last_failed":7,`)
 	s.command("workflow describe snapshot s --limit 1").has("failing #314").has("quietest #312").has(`heartbeat {"row":1200,`)
