@@ -1,9 +1,6 @@
 package msg
 
-import (
-	"encoding/hex"
-	"strings"
-)
+import "encoding/hex"
 
 // This file has the nouns of starts with ConflictRenew (docs/adr/0189).
 
@@ -18,16 +15,6 @@ const HeaderRenewedAt = ":renewed-at"
 
 // OldChildPrefix begins the Unheard.Reason of a run that has called an ended child of an earlier run. The child follows.
 const OldChildPrefix = "old child: "
-
-// NoPlace returns the error of a wait for a renewing start whose run has too many callers.
-func NoPlace(run Ref, callers int) *Error {
-	return Errorf(CodeResourceExhausted, "%s is running, and %d starts wait for it already: send it a signal or a request, or wait for it by its id", run, callers)
-}
-
-// IsNoPlace reports whether the answer of a start, which may be nil, is NoPlace and not the error of its run.
-func IsNoPlace(answer *Error, run Ref) bool {
-	return answer != nil && answer.Code == CodeResourceExhausted && strings.HasPrefix(answer.Message, run.String()+" is running, and ")
-}
 
 // StartKey returns the idempotency key of the start that precedes a request, or "" if that has none.
 func StartKey(request, key string) string {

@@ -54,7 +54,7 @@ func (a *Account) Explains(goroutines int) bool {
 func (a *Account) Slow() int { return int(a.slow.Load()) }
 
 // CountSlow adds to the number of a kind's slow handlers in all log groups, and reports whether they fill its room.
-// That is several times its limit, because a full room also holds up its quick updates.
+// The room is several times its limit, because a full one also holds up its quick updates.
 func (a *Account) CountSlow(by int) (full bool) {
 	if a == nil {
 		return false

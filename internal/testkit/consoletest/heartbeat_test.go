@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
-// Goal: the readers of a history see an activity's last detail, and nobody else does.
+// Goal: only the readers of a history see an activity's last detail.
 // Method: a real server, whose activity reports the positions that the test passes to it.
 
 var trails = holdfast.NewWorkflow[int, int]("trail")
