@@ -37,6 +37,8 @@ func TestPredicatesKnowTheirErrorsAndTheGoldenWords(t *testing.T) {
 		{"compaction", CompactionPending(1, errors.New("down")),
 			"log group 1 is not compacted yet: down; the server keeps trying, and holdfast compact --resume waits for it", IsCompactionPending},
 		{"name", UnknownName("queue", "q", "holdfast queues lists them"), `there is no queue "q": holdfast queues lists them`, func(e *Error) bool { return IsUnknownName(e, "q") }},
+		{"no place", NoPlace(run, 3), "bill/a is running, and 3 starts wait for it already: send it a signal or a request, or wait for it by its id",
+			func(e *Error) bool { return IsNoPlace(e, run) }},
 		{"memory", MemoryShort(), "the server is short of memory and has refused new work: delete data, or raise its limit", NamesNoLimit},
 	}
 	for _, c := range cases {
