@@ -200,7 +200,10 @@ func (c *WorkConfig) Register(set *flag.FlagSet) {
 	set.StringVar(&c.Server, "server", ListenDefault, "`address` of the server, or comma-separated addresses of replicas or nodes (environment: HOLDFAST_SERVER)")
 	set.StringVar(&c.Pool, "pool", "", "`name` of the pool whose activities this process runs")
 	set.IntVar(&c.Slots, "slots", SlotsDefault, "`number` of attempts that run at the same time")
-	set.BoolVar(&c.NoOverloadControl, "no-overload-control", false, "hold back no attempt while the processors are busy")
+	set.BoolFunc("no-overload-control", "hold back no attempt while the processors are busy", func(text string) (err error) {
+		c.NoOverloadControl, err = spelling.Bool(text)
+		return err
+	})
 	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` that attempts get to finish after SIGINT or SIGTERM")
 	set.StringVar(&c.Listen, "listen", "", "`address` of /healthz, /readyz and /metrics, without authentication (default none)")
 }

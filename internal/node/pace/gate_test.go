@@ -250,7 +250,7 @@ func TestPacedKindTricklesWhileReadsPassAndStopReleasesAll(t *testing.T) {
 		if got := n.send(read, 10*time.Millisecond, false)(); got != "served" {
 			t.Errorf("the read is %s, want it served", got)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second + 100*time.Millisecond) // between the fourth release and the fifth
 		if got, want := n.Stats(), []pace.Stats{{Kind: "order", Calls: 96}}; !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
