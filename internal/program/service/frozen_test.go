@@ -20,13 +20,13 @@ func TestCorrectedSchemaKeepsTheHashesOfViewsAndSlots(t *testing.T) {
 		flow.Handle(func(*holdfast.WorkflowContext, order) (int, error) { return 0, nil }),
 		holdfast.IndexRuns(flow, holdfast.NewView[int, order]("orders"), 1, func(holdfast.RunInfo, order, *holdfast.Rows[int, order]) {}),
 	).Program().Describe()
-	got := d.Indexes[0].Version
+	parts := []string{d.Indexes[0].Version}
 	for _, slot := range d.Fields() {
 		if slot.Slot == msg.InputSlot("flow", msg.HandlerRun) {
-			got += fmt.Sprint(" ", slot.Paths)
+			parts = append(parts, fmt.Sprint(slot.Paths))
 		}
 	}
-	if want := `1-dee885fbb069 [ID \28ea9882]`; got != want {
+	if got, want := strings.Join(parts, " "), `1-dee885fbb069 [ID \28ea9882]`; got != want {
 		t.Errorf("got the version and paths %s, want %s", got, want)
 	}
 	if shown := string(d.Indexes[0].Schema); !strings.HasPrefix(shown, `{"properties":{"ID":`) {

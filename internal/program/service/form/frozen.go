@@ -16,8 +16,7 @@ func FrozenSchema(t reflect.Type, stored Stored) []byte {
 
 // addFrozenProperties adds the fields of a struct, and those of its embedded structs.
 func (d describer) addFrozenProperties(properties map[string]any, t reflect.Type, above []reflect.Type) {
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		name := jsonName(f)
 		embedded := f.Type
 		if embedded.Kind() == reflect.Pointer {
