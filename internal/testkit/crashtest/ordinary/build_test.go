@@ -18,10 +18,13 @@ const (
 )
 
 // build is the shop with one version of Holdfast. The customers always use the client of this tree.
-type build struct{ name, program string }
+type build struct {
+	name, program string
+	flags         []string // of its servers and workers
+}
 
 func buildShop(t *testing.T, name, tree string) build {
-	b := build{name, filepath.Join(t.TempDir(), "shop")}
+	b := build{name: name, program: filepath.Join(t.TempDir(), "shop")}
 	runIn(t, tree, "go", "build", "-trimpath", "-buildvcs=false", "-o", b.program, "./"+home+"/shop/program")
 	return b
 }

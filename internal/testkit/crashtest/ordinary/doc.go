@@ -7,11 +7,17 @@
 // machine, use -parallel 6 -rate 0.05 -gap 1s. The machine must have time to spare, or replicas lose their leader,
 // and short activities take longer than a stop waits. Package shop has the application and its traffic.
 //
+// Two more drills have the same subtests. With -upgrade, the day begins with the last release, upgrades, rolls back and
+// upgrades again. With -soak, it lasts for a given time with a short retention, and package trend judges the use of
+// memory, disk and goroutines. The commands are in docs/testing.md.
+//
 // Invariants:
 //
-//  1. The drill sees only what customers, a partner and an operator see: answers, calls, logs and exit codes.
+//  1. The drill sees only what customers, a partner and an operator see: answers, calls, logs, exit codes,
+//     metrics, and the sizes of files and tables.
 //  2. Counts decide whether it passes. Times are only printed, and so are the counts of warnings, because a
 //     process rightly warns while its peer restarts.
 //  3. The seed chooses the time of each deployment, and whether workers or servers go first.
 //  4. At the end of a test, none of its processes is left.
+//  5. Harm passes only if it is a known fault of the last release, and it is printed even then.
 package ordinary

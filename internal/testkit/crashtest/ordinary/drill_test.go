@@ -4,12 +4,11 @@ package ordinary
 
 import (
 	"flag"
-	"math/rand/v2"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/shop"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/tally"
 )
 
 var (
@@ -17,6 +16,7 @@ var (
 	seed        = flag.Uint64("seed", 1, "the seed of the times and the order of the deployments")
 	gap         = flag.Duration("gap", 5*time.Second, "the mean `time` between two deployments")
 	rate        = flag.Float64("rate", 1, "the `factor` of the traffic: 1 is 200 updates, 20 sagas and 20 payments a second")
+	heartbeat   = flag.Duration("heartbeat", 0, "the `time` for --heartbeat of replicas, which a busy machine must raise; 0 is their default")
 	compare     = flag.Bool("last-release", false, "repeat each day with release "+lastRelease+", and print its figures too")
 	logs        = flag.String("logs", "", "the `directory` that keeps the logs and all findings")
 )
@@ -46,52 +46,46 @@ func TestDeploymentsCostNothing(t *testing.T) {
 	if *deployments == 0 {
 		t.Skip("a drill of several minutes: -deployments 5 runs it")
 	}
-	if *deployments < 0 || *gap <= 0 || *rate <= 0 {
-		t.Fatal("-deployments, -gap and -rate must be positive")
-	}
-	t.Logf("-seed %d -deployments %d -gap %v -rate %v", *seed, *deployments, *gap, *rate)
 	builds := []build{buildShop(t, "tree", root)}
 	if *compare {
 		builds = append(builds, buildShop(t, lastRelease, checkOutLastRelease(t)))
 	}
+	inEachMode(t, func(t *testing.T, m mode) {
+		var days []*site
+		for _, b := range builds {
+			days = append(days, spendDay(t, m, b))
+		}
+		printTables(t, days...)
+		judge(t, days[0].tally)
+	})
+}
+
+// spendDay deploys one build again and again. It leaves out the guide's "workflow check", since the code stays the same.
+func spendDay(t *testing.T, m mode, b build) *site {
+	s := newSite(t, m, b.name, b)
+	s.spend(func(day *shop.Day) error {
+		for number := 1; number <= *deployments; number++ {
+			time.Sleep(s.nextGap())
+			if err := s.deploy(day, fmt.Sprint("deployment ", number), fleet.replace); err != nil {
+				return err
+			}
+		}
+		time.Sleep(*gap) // The last processes get traffic too.
+		return nil
+	})
+	return s
+}
+
+// inEachMode runs a drill as parallel subtests.
+func inEachMode(t *testing.T, drill func(*testing.T, mode)) {
+	if *deployments < 0 || *gap <= 0 || *rate <= 0 {
+		t.Fatal("-deployments, -gap and -rate must be positive")
+	}
+	t.Logf("-seed %d -gap %v -rate %v -heartbeat %v", *seed, *gap, *rate, *heartbeat)
 	for _, m := range modes {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
-			var days []*site
-			for _, b := range builds {
-				days = append(days, spendDay(t, m, b))
-			}
-			t.Logf("%s\n%s\n%s", m.name, countTable(days), timeTable(days))
-			judge(t, days[0].tally)
+			drill(t, m)
 		})
 	}
-}
-
-// spendDay runs the shop from its first start to the check of its books. A step that cannot finish ends the deployments.
-func spendDay(t *testing.T, m mode, b build) *site {
-	s := newSite(t, m, b)
-	defer s.close()
-	fleets := []fleet{m.servers(s)}
-	if m.workers {
-		fleets = append(fleets, newWorkers(s))
-	}
-	for _, f := range fleets {
-		s.must(f.open())
-	}
-	s.tally.Begin("before the first deployment")
-	day := shop.Open(t.Context(), shop.Config{Addresses: s.addresses, Rate: *rate, Partner: s.partner, Tally: s.tally})
-	defer day.Close()
-	time.Sleep(warmUp)
-	random := rand.New(rand.NewPCG(*seed, 0))
-	for number := 1; number <= *deployments; number++ {
-		time.Sleep(*gap/2 + time.Duration(random.Int64N(int64(*gap))))
-		random.Shuffle(len(fleets), func(i, j int) { fleets[i], fleets[j] = fleets[j], fleets[i] })
-		if err := s.deploy(number, fleets); err != nil {
-			s.tally.Add(tally.FailedStep, time.Now(), "%v", err)
-			break
-		}
-		day.Deployed()
-	}
-	time.Sleep(*gap) // The last processes get traffic too.
-	return s
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
@@ -18,6 +19,8 @@ import (
 type fleet interface {
 	open() error
 	replace() error
+	rollBack() error // is replace for an older version
+	measureDisk(sample) error
 }
 
 // single is one server, which is stopped and started.
@@ -33,7 +36,7 @@ func newSingle(s *site) fleet {
 }
 
 func (s *single) open() (err error) {
-	s.running, err = s.start("server", s.addresses[0], "serve", "--data", s.dir)
+	s.running, err = s.start("server", s.addresses[0], s.serve("--data", s.dir)...)
 	return err
 }
 
@@ -41,6 +44,8 @@ func (s *single) replace() error {
 	s.stop("server", s.running)
 	return s.open()
 }
+
+func (s *single) rollBack() error { return s.replace() }
 
 // replicas are restarted one after another, and the leader last.
 type replicas struct {
@@ -52,11 +57,14 @@ type replicas struct {
 
 func newReplicas(s *site) fleet {
 	s.addresses = s.freeAddresses(3)
+	if *heartbeat != 0 {
+		s.serveFlags = append(s.serveFlags, "--heartbeat", heartbeat.String())
+	}
 	return &replicas{site: s, dir: s.t.TempDir(), peers: s.freeAddresses(3)}
 }
 
 func (r *replicas) arguments(i int) []string {
-	return []string{"serve", "--data", filepath.Join(r.dir, fmt.Sprint(i)), "--replicas", strings.Join(r.peers, ","), "--advertise", r.peers[i]}
+	return r.serve("--data", filepath.Join(r.dir, fmt.Sprint(i)), "--replicas", strings.Join(r.peers, ","), "--advertise", r.peers[i])
 }
 
 func (r *replicas) open() error {
@@ -102,6 +110,8 @@ func (r *replicas) replace() error {
 	return nil
 }
 
+func (r *replicas) rollBack() error { return r.replace() }
+
 // pair is two nodes or workers. A new one is ready before an old one stops.
 type pair struct {
 	*site
@@ -112,15 +122,18 @@ type pair struct {
 }
 
 // cluster is a pair of nodes on PostgreSQL.
-type cluster struct{ *pair }
+type cluster struct {
+	database *database.Server
+	*pair
+}
 
 func newCluster(s *site) fleet {
 	// As the guide says, a step that begins while its log group waits to move gets only the rest of that wait.
 	s.partner.AllowRepeatedSteps()
-	s.addresses = s.freeAddresses(3)
-	address := database.ForTest(s.t).URL()
-	return cluster{&pair{site: s, role: "node", free: slices.Clone(s.addresses), arguments: func() []string {
-		return []string{"serve", "--cluster", address, "--advertise", livetest.FreeAddress(s.t)}
+	s.addresses = s.freeAddresses(4)
+	server := database.ForTest(s.t)
+	return cluster{server, &pair{site: s, role: "node", free: slices.Clone(s.addresses), arguments: func() []string {
+		return s.serve("--cluster", server.URL(), "--advertise", livetest.FreeAddress(s.t))
 	}}}
 }
 
@@ -134,6 +147,22 @@ func (c cluster) open() error {
 		return json.Unmarshal(body, &status) == nil && len(status.Moves) == 0 && len(status.Nodes) == 2 &&
 			status.Nodes[0].Groups == status.Nodes[1].Groups
 	})
+}
+
+// rollBack starts both older nodes, and then stops the newer ones together, because log groups prefer those.
+func (c cluster) rollBack() error {
+	newer := c.running
+	c.running = nil
+	if err := c.pair.open(); err != nil {
+		return err
+	}
+	var stops sync.WaitGroup
+	for _, p := range newer {
+		stops.Go(func() { c.stop(c.role, p) })
+		c.free = append(c.free, p.address)
+	}
+	stops.Wait()
+	return nil
 }
 
 const (
@@ -172,3 +201,5 @@ func (p *pair) replace() error {
 	}
 	return nil
 }
+
+func (p *pair) rollBack() error { return p.replace() }

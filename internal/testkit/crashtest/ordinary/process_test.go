@@ -33,23 +33,28 @@ type process struct {
 	*child.Server
 	name    string // no other process of the day has it
 	address string
+	build   build
 	log     child.Log
 	stopped bool
 }
 
 // launch starts a process, and does not wait for it.
 func (s *site) launch(role, address string, arguments ...string) *process {
-	p := &process{name: s.nextName(role), address: address}
+	p := &process{name: s.nextName(role), address: address, build: s.build}
 	var err error
 	p.Server, err = child.Start(child.Config{
-		Command:     slices.Concat([]string{s.build.program}, arguments, []string{"--listen", address}),
-		Environment: append([]string{shop.ProcessVariable + "=" + p.name}, s.environment...),
+		Command:     slices.Concat([]string{s.build.program}, arguments, s.build.flags, []string{"--listen", address}),
+		Environment: s.environmentOf(p.name),
 		Log:         &p.log,
-		Line:        func(line string) { s.readLine(p.name, line) },
+		Line:        func(line string) { s.readLine(p, line) },
 	})
 	s.must(err)
 	s.processes = append(s.processes, p)
 	return p
+}
+
+func (s *site) environmentOf(name string) []string {
+	return append([]string{shop.ProcessVariable + "=" + name, shop.VersionVariable + "=" + s.build.name}, s.environment...)
 }
 
 func (s *site) nextName(role string) string { return fmt.Sprint(role, "-", len(s.processes)+1) }
@@ -72,20 +77,30 @@ func (s *site) stop(role string, p *process) {
 	if !p.Stop(grace) || p.Err() != nil {
 		s.tally.Add(tally.FailedStep, began, "stop %s: %s", p.name, p.ending())
 	}
+	s.noteHandover(p, began)
+}
+
+// noteHandover notes that a process has given up work, from a time until now.
+func (s *site) noteHandover(p *process, began time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.handovers = append(s.handovers, handover{p.name, p.build.name, began, time.Now()})
 }
 
 // readLine counts a line of a log. A line without a level, such as that of a panic, is an error.
-func (s *site) readLine(name, line string) {
+func (s *site) readLine(p *process, line string) {
 	if s.closing.Load() {
 		return
 	}
-	s.write(name, line)
+	s.write(p.name, line)
 	var entry struct{ Level, Msg string }
 	switch err := json.Unmarshal([]byte(line), &entry); {
 	case err != nil || entry.Level == "ERROR":
-		s.tally.Add(tally.LoggedError, time.Now(), "%s: %s", name, line)
+		s.tally.Add(tally.LoggedError, time.Now(), "%s: %s", p.name, line)
 	case entry.Level == "WARN":
 		s.tally.Warn(entry.Msg)
+	case entry.Msg == "log group yielded":
+		s.noteHandover(p, time.Now())
 	case entry.Msg == "stopped leading":
 		s.tally.Warn("stopped leading: a failover cuts attempts, and an overloaded machine can cause one")
 	}

@@ -19,22 +19,36 @@ const findingsShown = 8
 // judge fails the test for each kind of harm that a day has done.
 func judge(t *testing.T, day *tally.Tally) {
 	for _, harm := range tally.Harms {
-		if found := day.Findings(harm); len(found) > 0 {
-			t.Errorf("got %d %s, want none:\n%s", len(found), harm, strings.Join(found[:min(len(found), findingsShown)], "\n"))
-		}
+		wantNone(t, harm, day.Findings(harm))
 	}
 }
+
+func wantNone(t *testing.T, harm tally.Harm, found []tally.Finding) {
+	if len(found) > 0 {
+		t.Errorf("got %d %s, want none:%s", len(found), harm, firstOf(found))
+	}
+}
+
+func firstOf(found []tally.Finding) string {
+	var text strings.Builder
+	for _, finding := range found[:min(len(found), findingsShown)] {
+		fmt.Fprint(&text, "\n", finding)
+	}
+	return text.String()
+}
+
+func printTables(t *testing.T, days ...*site) { t.Logf("\n%s\n%s", countTable(days), timeTable(days)) }
 
 // countTable has a column for each build.
 func countTable(days []*site) string {
 	var text strings.Builder
 	row := func(name string, cell func(*site) any) {
 		for _, day := range days {
-			fmt.Fprintf(&text, "%6v  ", cell(day))
+			fmt.Fprintf(&text, "%7v  ", cell(day))
 		}
 		fmt.Fprintln(&text, name)
 	}
-	row("", func(day *site) any { return day.build.name })
+	row("", func(day *site) any { return day.name })
 	for _, harm := range tally.Harms {
 		row(string(harm), func(day *site) any { return len(day.tally.Findings(harm)) })
 	}
@@ -52,12 +66,10 @@ func countTable(days []*site) string {
 func timeTable(days []*site) string {
 	rows := map[string]string{}
 	for _, day := range days {
-		for name, samples := range day.tally.Samples() {
-			count := len(samples)
-			longest := samples[count-1]
-			rows[name] += fmt.Sprintf("%s\t%s\t%d\t%.3f\t%.3f\t%.3f\t%s\n", name, day.build.name, count,
-				samples[count/2].Took.Seconds(), samples[count*99/100].Took.Seconds(), longest.Took.Seconds(),
-				day.tally.During(longest.Began, longest.Began.Add(longest.Took)))
+		for name, times := range day.tally.Times() {
+			rows[name] += fmt.Sprintf("%s\t%s\t%d\t%.3f\t%.3f\t%.3f\t%s\n", name, day.name, times.Count,
+				times.Median.Seconds(), times.P99.Seconds(), times.Longest.Seconds(),
+				day.tally.During(times.LongestBegan, times.LongestBegan.Add(times.Longest)))
 		}
 	}
 	var text strings.Builder

@@ -21,7 +21,8 @@ var (
 
 func approvalParts(p *process) []holdfast.Part {
 	return []holdfast.Part{
-		review.Handle(runReview).Locks(func(key string) []holdfast.Ref { return []holdfast.Ref{accounts.Ref(key)} }),
+		review.Handle(runReview).Locks(func(key string) []holdfast.Ref { return []holdfast.Ref{accounts.Ref(key)} }).
+			Retain(p.retention),
 		notify.Handle(p.calling("notify", 0), p.options()...),
 	}
 }

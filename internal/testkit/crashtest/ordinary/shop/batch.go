@@ -33,7 +33,7 @@ func batchParts(p *process) []holdfast.Part {
 				pieces = append(pieces, compute.Start(ctx, fmt.Sprint(i, " of ", ctx.ID())))
 			}
 			return holdfast.All(ctx, pieces...)
-		}),
+		}).Retain(p.retention),
 		// The limit keeps each piece short, and leaves a stop with attempts that have not begun.
 		compute.Handle(p.compute, p.options(holdfast.Concurrency(2))...),
 	}

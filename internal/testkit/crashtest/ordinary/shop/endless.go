@@ -25,7 +25,7 @@ func endlessParts(p *process) []holdfast.Part {
 	return []holdfast.Part{
 		export.Handle(func(ctx *holdfast.WorkflowContext, in holdfast.Void) (holdfast.Void, error) {
 			return sendItems.Call(ctx, in)
-		}),
+		}).Retain(p.retention),
 		sendItems.Handle(holdfast.Plain(p.sendItems), p.options(holdfast.Retry{Attempts: 1})...),
 	}
 }

@@ -22,7 +22,7 @@ func lookupParts(p *process) []holdfast.Part {
 		return holdfast.Step(ctx, "fetch", func(ctx context.Context) (holdfast.Void, error) {
 			return holdfast.None, p.call(ctx, lookupAction, id, fetchTime)
 		})
-	}))}
+	})).Retain(p.retention)}
 }
 
 func lookupTraffic(d *Day) {

@@ -28,7 +28,7 @@ var (
 
 const receiptsPerSecond = 20
 
-func loopParts(*process) []holdfast.Part {
+func loopParts(p *process) []holdfast.Part {
 	return []holdfast.Part{till.Handle(func(ctx *holdfast.WorkflowContext, state *tillState) (bool, error) {
 		r, err := ring.Receive(ctx).Await(ctx)
 		if err != nil {
@@ -39,7 +39,7 @@ func loopParts(*process) []holdfast.Part {
 		}
 		state.Last = r.Number
 		return r.Final, nil
-	})}
+	}).Retain(p.retention)}
 }
 
 func loopTraffic(d *Day) {

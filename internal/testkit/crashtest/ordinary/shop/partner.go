@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"hash/maphash"
 	"net/http"
 	"net/url"
-	"slices"
 	"sync"
 	"time"
+	"unique"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/tally"
@@ -17,11 +17,14 @@ import (
 
 // Partner is the outside service that the activities call. A call has its effect when it arrives, even if the caller
 // does not wait for the answer. A second call with the same action and key counts as a repeated activity.
+// The partner forgets no call, because a repeat may come after its run has expired. It keeps only a hash of the key.
 type Partner struct {
 	tally *tally.Tally
+	seed  maphash.Seed
 
 	mu             sync.Mutex
-	calls          map[string]map[string]call // the first one, by action and key
+	calls          map[uint64]call   // the first one, by the hash of action and key
+	lowestKeys     map[string]string // by action
 	stepsMayRepeat bool
 }
 
@@ -29,12 +32,12 @@ var _ http.Handler = (*Partner)(nil)
 
 type call struct {
 	at     time.Time
-	caller string
+	caller unique.Handle[string]
 }
 
 // NewPartner returns a partner that reports to a tally.
 func NewPartner(t *tally.Tally) *Partner {
-	return &Partner{tally: t, calls: map[string]map[string]call{}}
+	return &Partner{tally: t, seed: maphash.MakeSeed(), calls: map[uint64]call{}, lowestKeys: map[string]string{}}
 }
 
 // AllowRepeatedSteps counts a repeated step as a warning. Repeated activities remain harm.
@@ -62,24 +65,28 @@ func (p *Partner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (p *Partner) note(action, key, caller string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if first, ok := p.calls[action][key]; ok {
+	if first, ok := p.calls[p.hash(action, key)]; ok {
 		if action == lookupAction && p.stepsMayRepeat {
 			p.tally.Warn("a step was repeated")
 			return
 		}
-		p.tally.Add(tally.RepeatedActivity, first.at, "%s %s: first by %s, again by %s", action, key, first.caller, caller)
+		p.tally.Add(tally.RepeatedActivity, first.at, "%s %s: first by %s, again by %s", action, key, first.caller.Value(), caller)
 		return
 	}
-	if p.calls[action] == nil {
-		p.calls[action] = map[string]call{}
+	if lowest, ok := p.lowestKeys[action]; !ok || key < lowest {
+		p.lowestKeys[action] = key
 	}
-	p.calls[action][key] = call{time.Now(), caller}
+	p.calls[p.hash(action, key)] = call{time.Now(), unique.Make(caller)}
+}
+
+func (p *Partner) hash(action, key string) uint64 {
+	return maphash.Comparable(p.seed, [2]string{action, key})
 }
 
 func (p *Partner) find(action, key string) (call, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	first, ok := p.calls[action][key]
+	first, ok := p.calls[p.hash(action, key)]
 	return first, ok
 }
 
@@ -88,10 +95,10 @@ func (p *Partner) has(action, key string) bool {
 	return ok
 }
 
-func (p *Partner) keys(action string) []string {
+func (p *Partner) lowestKey(action string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Sorted(maps.Keys(p.calls[action]))
+	return p.lowestKeys[action]
 }
 
 // call calls the partner from an activity.

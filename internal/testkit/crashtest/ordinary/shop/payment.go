@@ -3,6 +3,7 @@ package shop
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -23,7 +24,8 @@ const (
 
 func paymentParts(p *process) []holdfast.Part {
 	return []holdfast.Part{
-		payment.Handle(holdfast.NoInput(func(ctx *holdfast.WorkflowContext) (holdfast.Void, error) { return wire.Call(ctx, ctx.ID()) })),
+		payment.Handle(holdfast.NoInput(func(ctx *holdfast.WorkflowContext) (holdfast.Void, error) { return wire.Call(ctx, ctx.ID()) })).
+			Retain(p.retention),
 		wire.Handle(holdfast.NoResult(p.wire), p.options(holdfast.AtMostOnce())...),
 	}
 }
@@ -33,6 +35,15 @@ func (p *process) wire(ctx context.Context, id string) error {
 		return err
 	}
 	return depositOne(holdfast.ClientFrom(ctx), id)
+}
+
+// Wired returns the process that has wired a payment, and the time.
+func (p *Partner) Wired(id string) (process string, at time.Time, ok bool) {
+	first, ok := p.find("wire", id)
+	if ok {
+		process, _, _ = strings.Cut(first.caller.Value(), " ")
+	}
+	return process, first.at, ok
 }
 
 func paymentTraffic(d *Day) {
@@ -52,8 +63,10 @@ func paymentTraffic(d *Day) {
 		}
 		first, wired := d.Partner.find("wire", id)
 		switch {
+		case completed && booked != 1:
+			d.Tally.Add(tally.WrongBooks, began, "%s has completed, but is booked %d times", id, booked)
 		case wired && booked != 1:
-			d.Tally.Add(tally.WrongBooks, began, "%s was wired at %s by %s, and booked %d times", id, tally.Clock(first.at), first.caller, booked)
+			d.Tally.Add(tally.WrongBooks, began, "%s was wired at %s by %s, and booked %d times", id, tally.Clock(first.at), first.caller.Value(), booked)
 		case !wired && (completed || booked != 0):
 			d.Tally.Add(tally.WrongBooks, began, "%s was not wired, but has completed or was booked", id)
 		}

@@ -27,7 +27,7 @@ const ordersPerSecond = 20
 func sagaParts(p *process) []holdfast.Part {
 	return []holdfast.Part{
 		holdfast.Expected(errSoldOut),
-		order.Handle(holdfast.NoResult(runOrder)),
+		order.Handle(holdfast.NoResult(runOrder)).Retain(p.retention),
 		charge.Handle(p.calling("charge", 800*time.Millisecond), p.options()...),
 		refund.Handle(p.calling("refund", 200*time.Millisecond), p.options()...),
 		ship.Handle(p.calling("ship", 200*time.Millisecond), p.options()...),

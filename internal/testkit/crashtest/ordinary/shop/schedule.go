@@ -19,7 +19,8 @@ const reportPeriod = time.Second
 
 func scheduleParts(p *process) []holdfast.Part {
 	return []holdfast.Part{
-		report.Handle(holdfast.NoInput(func(ctx *holdfast.WorkflowContext) (holdfast.Void, error) { return file.Call(ctx, ctx.ID()) })),
+		report.Handle(holdfast.NoInput(func(ctx *holdfast.WorkflowContext) (holdfast.Void, error) { return file.Call(ctx, ctx.ID()) })).
+			Retain(p.retention),
 		file.Handle(p.calling("file", 100*time.Millisecond), p.options()...),
 	}
 }
@@ -30,10 +31,10 @@ func scheduleTraffic(d *Day) {
 	if !d.request("schedule", name, func() error { return report.PutSchedule(d.client, name, plan, holdfast.Void{}) }) {
 		return
 	}
-	if !d.await("the first report", func() bool { return len(d.Partner.keys("file")) > 0 }) {
+	if !d.await("the first report", func() bool { return d.Partner.lowestKey("file") != "" }) {
 		return
 	}
-	due, err := time.Parse(time.RFC3339Nano, strings.TrimPrefix(d.Partner.keys("file")[0], name+"@"))
+	due, err := time.Parse(time.RFC3339Nano, strings.TrimPrefix(d.Partner.lowestKey("file"), name+"@"))
 	if err != nil {
 		d.Tally.Add(tally.WrongBooks, time.Now(), "the ID of the first report: %v", err)
 		return

@@ -25,7 +25,8 @@ const (
 
 func statementParts(p *process) []holdfast.Part {
 	return []holdfast.Part{
-		statement.Handle(holdfast.NoInput(func(ctx *holdfast.WorkflowContext) (holdfast.Void, error) { return render.Call(ctx, ctx.ID()) })),
+		statement.Handle(holdfast.NoInput(func(ctx *holdfast.WorkflowContext) (holdfast.Void, error) { return render.Call(ctx, ctx.ID()) })).
+			Retain(p.retention),
 		render.Handle(holdfast.NoResult(p.render), p.options(holdfast.Concurrency(4))...),
 	}
 }

@@ -31,7 +31,7 @@ const (
 
 func surveyParts(p *process) []holdfast.Part {
 	return []holdfast.Part{
-		survey.Handle(holdfast.NoResult(p.runSurvey)),
+		survey.Handle(holdfast.NoResult(p.runSurvey)).Retain(p.retention),
 		occupy.Handle(holdfast.NoResult(p.occupy), p.options()...),
 		fetch.Handle(p.calling("fetch", fetchTime), p.options()...),
 	}

@@ -25,11 +25,21 @@ const (
 	accountCount     = 128 // enough to reach each log group of a cluster
 )
 
-func updateParts(*process) []holdfast.Part {
-	return []holdfast.Part{deposit.Handle(func(ctx *holdfast.UpdateContext[account], amount int64) (int64, error) {
-		ctx.State.Balance += amount
-		return ctx.State.Balance, nil
-	})}
+func updateParts(p *process) []holdfast.Part {
+	return []holdfast.Part{
+		// Each order, payment and review leaves an account behind. Those of the customers stay in use.
+		accounts.Options(holdfast.EntityOptions[account]{IdleTTL: p.retention}),
+		deposit.Handle(func(ctx *holdfast.UpdateContext[account], amount int64) (int64, error) {
+			ctx.State.Balance += amount
+			return ctx.State.Balance, nil
+		}),
+	}
+}
+
+// RetentionMin returns the shortest retention with which the books can be checked at a rate. It covers the pause
+// between two deposits of a customer, and a delay by a deployment.
+func RetentionMin(rate float64) time.Duration {
+	return backlogMax + time.Duration(float64(accountCount*time.Second)/(updatesPerSecond*rate))
 }
 
 func updateTraffic(d *Day) {

@@ -3,10 +3,10 @@
 // Invariants:
 //
 //  1. Each finding has a time, and the steps that were under way since its work began.
+//  2. A tally grows with its steps and findings, and not with the number of measured times.
 package tally
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,32 +35,40 @@ var Harms = []Harm{FailedRequest, FailedRun, UnknownOutcome, RepeatedActivity, W
 // Clock formats a time so that it can be found in the logs.
 func Clock(at time.Time) string { return at.Format("15:04:05.000") }
 
-// Sample is one measured time.
-type Sample struct {
-	Began time.Time
-	Took  time.Duration
+// Finding is one case of harm.
+type Finding struct {
+	Harm   Harm
+	Began  time.Time // of the harmed work
+	Period string    // from then until the finding, with its steps
+	Text   string
 }
+
+// String returns the period and the text.
+func (f Finding) String() string { return f.Period + " " + f.Text }
 
 type step struct {
 	began time.Time
 	name  string
 }
 
-// Tally is the record of one day, and grows with its length. It is safe for concurrent use.
+// Tally is the record of one day. It is safe for concurrent use.
 type Tally struct {
+	report func(Finding)
+
 	mu       sync.Mutex
 	steps    []step
-	findings map[Harm][]string
-	samples  map[string][]Sample
+	findings map[Harm][]Finding
+	times    map[string]*histogram
 	warnings map[string]int
 }
 
-// New returns an empty tally.
-func New() *Tally {
+// New returns an empty tally, which reports each finding at once, on the goroutine that adds it.
+func New(report func(Finding)) *Tally {
 	return &Tally{
+		report:   report,
 		steps:    []step{{name: "before the first deployment"}},
-		findings: map[Harm][]string{},
-		samples:  map[string][]Sample{},
+		findings: map[Harm][]Finding{},
+		times:    map[string]*histogram{},
 		warnings: map[string]int{},
 	}
 }
@@ -91,14 +99,15 @@ func (t *Tally) During(from, until time.Time) string {
 
 // Add counts harm to work that began at a time.
 func (t *Tally) Add(harm Harm, began time.Time, format string, arguments ...any) {
-	finding := t.During(began, time.Now()) + " " + fmt.Sprintf(format, arguments...)
+	finding := Finding{Harm: harm, Began: began, Period: t.During(began, time.Now()), Text: fmt.Sprintf(format, arguments...)}
+	t.report(finding)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.findings[harm] = append(t.findings[harm], finding)
 }
 
 // Findings returns the findings of a kind, in the order in which they were made.
-func (t *Tally) Findings(harm Harm) []string {
+func (t *Tally) Findings(harm Harm) []Finding {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Clone(t.findings[harm])
@@ -116,23 +125,4 @@ func (t *Tally) Warnings() map[string]int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return maps.Clone(t.warnings)
-}
-
-// Measure notes the time of something that ends now.
-func (t *Tally) Measure(name string, began time.Time) {
-	sample := Sample{began, time.Since(began)}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.samples[name] = append(t.samples[name], sample)
-}
-
-// Samples returns the times for each name, the shortest first.
-func (t *Tally) Samples() map[string][]Sample {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	sorted := map[string][]Sample{}
-	for name, samples := range t.samples {
-		sorted[name] = slices.SortedFunc(slices.Values(samples), func(a, b Sample) int { return cmp.Compare(a.Took, b.Took) })
-	}
-	return sorted
 }

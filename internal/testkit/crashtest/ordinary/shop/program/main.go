@@ -2,10 +2,17 @@
 package main
 
 import (
+	"log"
 	"os"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/shop"
 	"github.com/holdfast-io/holdfast/server"
 )
 
-func main() { server.Main(shop.App(os.Getenv)) }
+func main() {
+	app, err := shop.App(os.Getenv)
+	if err != nil {
+		log.Fatal(err)
+	}
+	server.Main(app)
+}

@@ -1,0 +1,105 @@
+//go:build integration
+
+package ordinary
+
+import (
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/tally"
+)
+
+// knownFault is harm that the last release does by itself, when one of its processes stops or gives up a log group.
+type knownFault struct {
+	name string
+	harm tally.Harm
+	text *regexp.Regexp // captures the process at fault, or the payment that leads to it
+}
+
+var knownFaults = []knownFault{
+	{"a call behind a lock fails the stop", tally.FailedStep, regexp.MustCompile(`^stop (\S+): exit code 1 after (?:shop: stop: |stop with )`)},
+	{"a failed stop prints its reason", tally.LoggedError, regexp.MustCompile(`^(\S+): (?:shop: stop: |stop with )`)},
+	{"a cut activity runs again", tally.RepeatedActivity, regexp.MustCompile(`^(?:charge|compute|fetch|file|item|lookup|occupy|refund|render|ship|notify) .*: first by (\S+) `)},
+	{"a cut payment has no outcome", tally.UnknownOutcome, regexp.MustCompile(`^(payment-\d+): `)},
+	{"a stopping server refuses its own activity", tally.FailedRun, regexp.MustCompile(`^(payment-\d+) ended at \S+ got unavailable: `)},
+	{"a cut or refused payment is not booked", tally.WrongBooks, regexp.MustCompile(`^(payment-\d+) was wired .* booked 0 times$`)},
+}
+
+// attemptAgeMax bounds the age of an attempt that a handover can cut: twice the longest activity, and a second until
+// a heartbeat is stored. A repeat of an older one means that its result was lost.
+const attemptAgeMax = 5 * time.Second
+
+// handover is a period in which a process gives up work.
+type handover struct {
+	process, build string
+	from, until    time.Time
+}
+
+// evidence tells the faults of the last release from all others.
+type evidence struct {
+	handovers []handover
+	wired     func(payment string) (process string, at time.Time, ok bool)
+}
+
+// explain returns the known fault of a finding, or "". The harmed work must have run in a process of the last release,
+// at a handover of that process.
+func (e evidence) explain(f tally.Finding) string {
+	for _, fault := range knownFaults {
+		match := fault.text.FindStringSubmatch(f.Text)
+		if match == nil || fault.harm != f.Harm {
+			continue
+		}
+		process, at, wired := e.wired(match[1])
+		if !wired {
+			process = match[1]
+			at = f.Began
+		}
+		// A payment that was cut before it reached the partner has left no trace of its process.
+		untraced := f.Harm == tally.UnknownOutcome && !wired
+		if slices.ContainsFunc(e.handovers, func(h handover) bool {
+			return h.build == lastRelease && (h.process == process || untraced) && h.from.Sub(at) <= attemptAgeMax && !at.After(h.until)
+		}) {
+			return fault.name
+		}
+	}
+	return ""
+}
+
+func TestKnownFaultsExplainOnlyTheHandoversOfTheLastRelease(t *testing.T) {
+	stop := time.Unix(1000, 0)
+	e := evidence{
+		handovers: []handover{{"old", lastRelease, stop, stop.Add(time.Second)}, {"new", "tree", stop, stop.Add(time.Hour)}},
+		wired: func(payment string) (string, time.Time, bool) {
+			process, ok := map[string]string{"payment-1": "old", "payment-2": "new"}[payment]
+			return process, stop, ok
+		},
+	}
+	for _, c := range []struct {
+		harm  tally.Harm
+		text  string
+		after time.Duration
+		known bool
+	}{
+		{tally.RepeatedActivity, "ship order-1: first by old (attempt 1), again by new", -time.Second, true},
+		{tally.RepeatedActivity, "ship order-1: first by old (attempt 1), again by new", -time.Minute, false},
+		{tally.RepeatedActivity, "ship order-1: first by new (attempt 1), again by old", 0, false},
+		{tally.RepeatedActivity, "wire payment-1: first by old (attempt 1), again by new", 0, false},
+		{tally.WrongBooks, "payment-1 was wired by old, and booked 0 times", 0, true},
+		{tally.WrongBooks, "payment-1 was wired by old, and booked 2 times", 0, false},
+		{tally.WrongBooks, "payment-1 has completed, but is booked 0 times", 0, false},
+		{tally.UnknownOutcome, "payment-1: outcome_unknown", 0, true},
+		{tally.UnknownOutcome, "payment-2: outcome_unknown", 0, false},
+		{tally.UnknownOutcome, "payment-3: outcome_unknown", 0, true},
+		{tally.UnknownOutcome, "payment-3: outcome_unknown", time.Minute, false},
+		{tally.LoggedError, "old: stop with 2 unfinished handlers", 0, true},
+		{tally.LoggedError, "new: stop with 2 unfinished handlers", 0, false},
+		{tally.LoggedError, "old: panic", 0, false},
+		{tally.FailedRequest, "payment-1: unavailable", 0, false},
+	} {
+		if got := e.explain(tally.Finding{Harm: c.harm, Text: c.text, Began: stop.Add(c.after)}); (got != "") != c.known {
+			t.Errorf("%q, %v after the stop: got the fault %q, want one: %v", c.text, c.after, got, c.known)
+		}
+	}
+}
