@@ -11,7 +11,7 @@ import (
 const (
 	historyMax     = 100_000_000 // days of work
 	historyCallers = 64
-	historyStep    = 10_000 // runs between two lines of progress, which each system ends within patience
+	historyStep    = 2_000 // runs between two lines of progress, which each system ends within patience
 )
 
 // fillHistory lets a system finish a number of runs of order-workflow5, which it keeps for its default retention.

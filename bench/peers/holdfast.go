@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"path/filepath"
 
 	"github.com/holdfast-io/holdfast"
@@ -15,6 +16,11 @@ import (
 var (
 	holdfastDial = system{name: "holdfast", orders: true, note: "this checkout, through holdfast.Dial", start: startHoldfast, connect: dialHoldfast, serve: serveHoldfast}
 	holdfastHTTP = system{name: "holdfast-http", orders: true, note: "this checkout, through net/http and JSON", start: startHoldfast, connect: postHoldfast, serve: serveHoldfast}
+
+	holdfastCluster = system{name: "holdfast-cluster", orders: true, cluster: true, note: "this checkout as one node on PostgreSQL, through holdfast.Dial",
+		install: installPostgres, start: startHoldfastCluster, connect: dialHoldfast, serve: serveHoldfast}
+	holdfastClusterHTTP = system{name: "holdfast-cluster-http", orders: true, cluster: true, note: "the same through net/http and JSON; its ratios are to holdfast-cluster",
+		install: installPostgres, start: startHoldfastCluster, connect: postHoldfast, serve: serveHoldfast}
 
 	counters  = holdfast.NewEntity[int64]("counter")
 	add       = holdfast.NewUpdate[int64, int64](counters, "add")
@@ -55,6 +61,13 @@ func startHoldfast(_ context.Context, s *site) error {
 	return s.startSelf("serve", "--data", filepath.Join(s.directory, "data"), "--listen", s.addresses[0])
 }
 
+func startHoldfastCluster(ctx context.Context, s *site) error {
+	if err := startPostgres(ctx, s, s.addresses[1]); err != nil {
+		return err
+	}
+	return s.startSelf("serve", "--cluster", postgresURL(s.database), "--listen", s.addresses[0])
+}
+
 func dialHoldfast(_ context.Context, s *site) (*connection, error) {
 	c := holdfast.Dial("http://" + s.addresses[0])
 	return &connection{
@@ -74,20 +87,13 @@ func dialHoldfast(_ context.Context, s *site) (*connection, error) {
 }
 
 func postHoldfast(_ context.Context, s *site) (*connection, error) {
-	c, base := newHTTPClient(s), "http://"+s.addresses[0]+"/v1/"
+	c, base := newHTTPClient(), "http://"+s.addresses[0]+"/v1/"
 	return &connection{
 		add: func(ctx context.Context, key string, n int64) (int64, error) {
 			return post[int64](ctx, c, base+"entities/counter/"+key+"/add", n)
 		},
 		workflow: func(ctx context.Context, id string, n int64) (int64, error) {
-			run, err := post[struct {
-				Status string
-				Result int64
-			}](ctx, c, base+"workflows/five/"+id+"?wait=5m", n)
-			if err == nil && run.Status != "completed" {
-				err = fmt.Errorf("workflow %s is %s", id, run.Status)
-			}
-			return run.Result, err
+			return postRun(ctx, c, base+"workflows/five/"+id, n)
 		},
 		chain: func(ctx context.Context, name string) (int64, error) {
 			first := hop{Chain: name}
@@ -96,4 +102,16 @@ func postHoldfast(_ context.Context, s *site) (*connection, error) {
 		orders: postHoldfastOrders(c, base),
 		close:  c.CloseIdleConnections,
 	}, nil
+}
+
+// postRun starts a workflow, and waits for its result.
+func postRun[T any](ctx context.Context, c *http.Client, url string, in T) (T, error) {
+	run, err := post[struct {
+		Status string
+		Result T
+	}](ctx, c, url+"?wait=5m", in)
+	if err == nil && run.Status != "completed" {
+		err = fmt.Errorf("workflow %s is %s", url, run.Status)
+	}
+	return run.Result, err
 }

@@ -54,6 +54,9 @@ func dialHoldfastOrders(c *holdfast.Client) *orderClient {
 			return touchOrder.Call(c.With(ctx), key, now)
 		},
 		fulfil: func(ctx context.Context, id string, o order.Order) (order.Order, error) {
+			if deadline, ok := ctx.Deadline(); ok {
+				return fulfilOrder.Call(c.With(ctx), id, o, holdfast.Deadline(deadline))
+			}
 			return fulfilOrder.Call(c.With(ctx), id, o)
 		},
 	}
@@ -71,8 +74,7 @@ func postHoldfastOrders(c *http.Client, base string) *orderClient {
 			return post[int64](ctx, c, base+"entities/order/"+key+"/touch", now)
 		},
 		fulfil: func(ctx context.Context, id string, o order.Order) (order.Order, error) {
-			run, err := post[struct{ Result order.Order }](ctx, c, base+"workflows/fulfil/"+id+"?wait=5m", o)
-			return run.Result, err // that of a run that has not completed is wrong
+			return postRun(ctx, c, base+"workflows/fulfil/"+id, o)
 		},
 	}
 }

@@ -9,11 +9,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 )
 
-// newHTTPClient returns a client that keeps a connection for each caller.
-func newHTTPClient(s *site) *http.Client {
-	return &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: s.callers}}
+// newHTTPClient returns a client that keeps a connection for each caller, and for the requests of a rush.
+func newHTTPClient() *http.Client {
+	return &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: callersMax}}
 }
 
 func post[Out any](ctx context.Context, c *http.Client, url string, in any) (out Out, err error) {
@@ -26,6 +27,9 @@ func post[Out any](ctx context.Context, c *http.Client, url string, in any) (out
 		return out, err
 	}
 	request.Header.Set("Content-Type", "application/json")
+	if deadline, ok := ctx.Deadline(); ok {
+		request.Header.Set("Request-Timeout", fmt.Sprintf("%dns", max(1, time.Until(deadline))))
+	}
 	response, err := c.Do(request)
 	if err != nil {
 		return out, err
@@ -61,7 +65,7 @@ func handle[In, Out any](name string, do func(key string, in In) (Out, error)) {
 
 // connectHandlers is the client of handle.
 func connectHandlers(_ context.Context, s *site) (*connection, error) {
-	c, base := newHTTPClient(s), "http://"+s.addresses[0]
+	c, base := newHTTPClient(), "http://"+s.addresses[0]
 	return &connection{
 		add: func(ctx context.Context, key string, n int64) (int64, error) {
 			return post[int64](ctx, c, base+"/add/"+key, n)

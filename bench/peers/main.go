@@ -24,6 +24,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/spf13/pflag"
 )
 
@@ -34,12 +35,17 @@ type system struct {
 	updatesOnly bool   // it has no workflows, and no calls between entities
 	node        bool   // it runs node/service.js, and is compared with holdfast-node
 	orders      bool   // it has the workloads of orders
+	cluster     bool   // it is compared with holdfast-cluster, and has no kill: another node would take over
+	optional    bool   // it runs only if --systems names it
+	only        string // if not empty, its one workload
 	callsOut    bool   // it would use the internet, so it runs only in a network namespace
 	note        string // a caveat that the report repeats
 	chainsMax   int    // if not 0, chain runs with more callers only if --workloads names it
 	modules     []string
 	// install returns the server's program. It is nil if this program is the only one.
 	install func(ctx context.Context, cache string) (program string, err error)
+	// build adds a second program to the cache. It may be nil.
+	build func(ctx context.Context, cache string) (version string, err error)
 	// start starts all processes, on new data or after a kill. Callers connect to s.addresses[0].
 	start   func(ctx context.Context, s *site) error
 	connect func(ctx context.Context, s *site) (*connection, error)
@@ -61,10 +67,12 @@ type connection struct {
 	warmAlone bool
 	// server is the process whose CPU is also reported alone, or 0.
 	server int
+	// database reads the position of the WAL. It is nil without PostgreSQL.
+	database *pgx.Conn
 }
 
-var systems = []*system{&holdfastDial, &holdfastHTTP, &restateSystem, &dbosSystem, &temporalSystem, &redisSystem, &redisPipelined, &postgresSystem, &limitSystem,
-	&holdfastNode, &restateNode}
+var systems = []*system{&holdfastDial, &holdfastHTTP, &restateSystem, &dbosSystem, &holdfastCluster, &holdfastClusterHTTP, &temporalPostgres, &temporalLocal,
+	&temporalSystem, &redisSystem, &redisPipelined, &postgresSystem, &limitSystem, &holdfastNode, &restateNode}
 
 // Bounds of the flags.
 const (
@@ -123,13 +131,14 @@ func parse(arguments []string) (o options, err error) {
 	for _, s := range systems {
 		names = append(names, s.name)
 	}
+	usual := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return find(name).optional })
 	flags := pflag.NewFlagSet("peers", pflag.ContinueOnError)
 	flags.SortFlags = false
-	flags.StringSliceVar(&o.systems, "systems", names, "systems to measure")
+	flags.StringSliceVar(&o.systems, "systems", usual, "systems to measure")
 	flags.StringSliceVar(&o.workloads, "workloads", workloads, "workloads to run")
 	flags.IntSliceVar(&o.callers, "callers", []int{1, 64}, "numbers of callers")
 	flags.IntVar(&o.rounds, "rounds", 3, "number of turns of each system")
-	flags.DurationVar(&o.duration, "duration", 1500*time.Millisecond, "time of one measurement")
+	flags.DurationVar(&o.duration, "duration", 1500*time.Millisecond, "least time of one measurement")
 	flags.IntVar(&o.history, "history", 0, "number of finished runs of order-workflow5 that each system gets before each turn")
 	flags.StringVar(&o.data, "data", "", "directory on the disk to measure (default: that of --cache)")
 	flags.StringVar(&o.cache, "cache", defaultCache(), "directory for the installed peers")
@@ -170,7 +179,7 @@ func parse(arguments []string) (o options, err error) {
 		return o, err
 	}
 	if !slices.ContainsFunc(o.systems, func(name string) bool { return len(find(name).runs(o.workloads)) > 0 }) {
-		return o, fmt.Errorf("none of %v runs %v: choose update, hot or kill", o.systems, o.workloads)
+		return o, fmt.Errorf("none of %v runs %v: README.md lists the workloads of each system", o.systems, o.workloads)
 	}
 	if o.cache, err = filepath.Abs(o.cache); o.data == "" {
 		o.data = o.cache

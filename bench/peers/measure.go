@@ -10,28 +10,37 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/bench/internal/order"
 )
 
-var workloads = []string{"order-read", "order-update", "order-large", "order-workflow5", "update", "hot", "workflow5", "chain", "kill"}
+var workloads = []string{"order-read", "order-update", "order-large", "order-workflow5", "update", "hot", "workflow5", "chain", "kill", "rush"}
 
 const (
 	activities = 5
 	chainLinks = 10
-	warmUp     = 300 * time.Millisecond // opens the connections
+	warmUp     = 300 * time.Millisecond // at least; opens the connections
 	killAfter  = 500 * time.Millisecond // of updates
 	patience   = 5 * time.Minute        // for a start or for pending answers; Temporal needs minutes for 1,024 chains
+
+	// A slow system is measured for longer, or its figure would be mostly the start and the end of the load.
+	operationsMin = 4 // for each caller
+	extensionMax  = 30 * time.Second
 )
 
 // runs returns the workloads that a system has. Kills come first: later, a faster system would have more to recover.
+// The rush is last, because it may leave a backlog.
 func (s *system) runs(chosen []string) (list []string) {
 	for _, w := range chosen {
 		switch {
+		case s.only != "" && w != s.only, w == "kill" && s.cluster:
 		case w == "kill":
 			list = slices.Insert(list, 0, w)
-		case hasOrders(w) && !s.orders:
+		case (hasOrders(w) || w == "rush") && !s.orders:
 		case !s.updatesOnly || w == "update" || w == "hot":
 			list = append(list, w)
 		}
@@ -49,7 +58,7 @@ func (h hop) key() string { return h.Chain + "-" + strconv.Itoa(h.Link) }
 
 func (h hop) next() (_ hop, ok bool) { return hop{h.Chain, h.Link + 1}, h.Link+1 < chainLinks }
 
-// sample has the figures of one measurement. A kill has only Restart and Operations.
+// sample has the figures of one measurement. A kill has only Restart and Operations, and a rush only Rush and Operations.
 type sample struct {
 	Operations int     `json:"operations"`
 	Rate       float64 `json:"ops_per_second,omitempty"`
@@ -59,6 +68,9 @@ type sample struct {
 	ServerCPU  float64 `json:"server_cpu_us_per_op,omitempty"`
 	Memory     float64 `json:"memory_mib,omitempty"`
 	Restart    float64 `json:"kill_to_answer_ms,omitempty"`
+
+	WAL  *float64    `json:"wal_bytes_per_op,omitempty"` // nil without PostgreSQL
+	Rush *rushResult `json:"rush,omitempty"`
 }
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1e3 }
@@ -81,17 +93,23 @@ func (s *site) turn(ctx context.Context, o options, r *report) (err error) {
 		return fmt.Errorf("fill the history: %w", err)
 	}
 	for _, workload := range s.system.runs(o.workloads) {
-		for _, callers := range o.callers {
+		numbers := o.callers
+		if workload == "rush" {
+			numbers = []int{rushCallers}
+		}
+		for _, callers := range numbers {
 			if most := s.system.chainsMax; workload == "chain" && !o.named && most > 0 && callers > most {
 				progress("  %-15s at %4d: NOT RUN, unless --workloads names it", workload, callers)
 				continue
 			}
-			l := newLoad(workload, callers)
 			var result sample
-			if workload == "kill" {
-				result, err = s.crash(ctx, l)
-			} else {
-				result, err = l.measure(ctx, s.connection, o.duration)
+			switch workload {
+			case "kill":
+				result, err = s.crash(ctx, newLoad(workload, callers))
+			case "rush":
+				result, err = rushOrders(ctx, s.connection, r.latestRate(s.system.name, rushWorkload, callers), o.duration)
+			default:
+				result, err = s.measure(ctx, newLoad(workload, callers), o.duration)
 			}
 			if err != nil {
 				return fmt.Errorf("%s at %d callers: %w", workload, callers, err)
@@ -124,9 +142,19 @@ func (s *site) open(ctx context.Context, key string) error {
 	return s.await(ctx, func() error { _, err := s.connection.add(ctx, key, n); return err })
 }
 
+// measure connects to the database only now, so that the time of a restart does not include that.
+func (s *site) measure(ctx context.Context, l *load, duration time.Duration) (_ sample, err error) {
+	if s.database != "" && s.connection.database == nil {
+		if s.connection.database, err = pgx.Connect(ctx, postgresURL(s.database)); err != nil {
+			return sample{}, err
+		}
+	}
+	return l.measure(ctx, s.connection, duration)
+}
+
 // crash kills all processes while callers update, and measures the time to the next answer.
 func (s *site) crash(ctx context.Context, l *load) (sample, error) {
-	if err := l.warm(ctx, s.connection); err != nil {
+	if err := l.warm(ctx, s.connection, warmUp); err != nil {
 		return sample{}, err
 	}
 	idle := l.name + "-idle"
@@ -136,7 +164,7 @@ func (s *site) crash(ctx context.Context, l *load) (sample, error) {
 	calling, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- l.run(calling, s.connection, patience) }()
+	go func() { ended <- l.run(calling, s.connection, patience, 0) }()
 	select {
 	case err := <-ended:
 		return sample{}, fmt.Errorf("before the kill: %w", err)
@@ -240,8 +268,11 @@ func (l *load) call(ctx context.Context, to *connection, c *caller) (err error) 
 	return nil
 }
 
-// run lets each caller make requests for a time, and at least one. It waits for all answers.
-func (l *load) run(ctx context.Context, to *connection, duration time.Duration) error {
+// run lets each caller make requests for a time, and at least one. All go on for up to extensionMax,
+// until they have made a number of requests each, on average. It waits for all answers.
+func (l *load) run(ctx context.Context, to *connection, duration time.Duration, least int) error {
+	var missing atomic.Int64
+	missing.Store(int64((least - 1) * len(l.callers))) // each caller has one more under way
 	end := time.Now().Add(duration)
 	return l.each(ctx, duration+patience, func(ctx context.Context, c *caller) error {
 		c.latencies = c.latencies[:0]
@@ -251,7 +282,8 @@ func (l *load) run(ctx context.Context, to *connection, duration time.Duration) 
 			}
 			now := time.Now()
 			c.latencies = append(c.latencies, now.Sub(began))
-			if began = now; now.After(end) {
+			enough := missing.Load() < 0 || missing.Add(-1) < 0 // fast callers only read the shared counter
+			if began = now; now.After(end) && (enough || now.Sub(end) > extensionMax) {
 				break
 			}
 		}
@@ -297,7 +329,7 @@ func (l *load) counters(c *caller) (keys []string) {
 }
 
 // warm creates the counters or orders, and runs the workload for a moment.
-func (l *load) warm(ctx context.Context, to *connection) error {
+func (l *load) warm(ctx context.Context, to *connection, duration time.Duration) error {
 	if hasOrders(l.workload) {
 		if err := l.placeOrders(ctx, to.orders); err != nil {
 			return err
@@ -310,35 +342,45 @@ func (l *load) warm(ctx context.Context, to *connection) error {
 	if to.warmAlone {
 		warming.callers = l.callers[:1]
 	}
-	return warming.run(ctx, to, warmUp)
+	return warming.run(ctx, to, duration, 0)
 }
 
 func (l *load) measure(ctx context.Context, to *connection, duration time.Duration) (sample, error) {
 	debug.FreeOSMemory() // of earlier callers
-	if err := l.warm(ctx, to); err != nil {
+	if err := l.warm(ctx, to, max(warmUp, duration/5)); err != nil {
 		return sample{}, err
 	}
-	all := family()
-	cpu, serverCPU, began := cpuTime(all), readProcess(to.server).cpu, time.Now()
-	if err := l.run(ctx, to, duration); err != nil {
-		return sample{}, err
-	}
-	elapsed := time.Since(began)
-	all = family()
-	cpu, serverCPU = cpuTime(all)-cpu, readProcess(to.server).cpu-serverCPU
-	memory, err := memoryBytes(all)
+	before, err := settledCost(ctx, to)
 	if err != nil {
 		return sample{}, err
 	}
+	began := time.Now()
+	if err := l.run(ctx, to, duration, operationsMin); err != nil {
+		return sample{}, err
+	}
+	elapsed := time.Since(began)
+	after, err := settledCost(ctx, to)
+	if err != nil {
+		return sample{}, err
+	}
+	memory, err := memoryBytes(family())
+	if err != nil {
+		return sample{}, err
+	}
+	cpu, serverCPU := after.cpu-before.cpu, after.serverCPU-before.serverCPU
 	var latencies []time.Duration
 	for _, c := range l.callers {
 		latencies = append(latencies, c.latencies...)
 	}
 	slices.Sort(latencies)
 	n := len(latencies)
-	return sample{
+	result := sample{
 		Operations: n, Rate: float64(n) / elapsed.Seconds(),
 		P50: milliseconds(latencies[n/2]), P99: milliseconds(latencies[n*99/100]),
 		CPU: cpu.Seconds() * 1e6 / float64(n), ServerCPU: serverCPU.Seconds() * 1e6 / float64(n), Memory: float64(memory) / (1 << 20),
-	}, l.check(ctx, to, 0)
+	}
+	if to.database != nil {
+		result.WAL = new(float64(after.walBytes-before.walBytes) / float64(n))
+	}
+	return result, l.check(ctx, to, 0)
 }

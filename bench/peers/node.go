@@ -63,7 +63,7 @@ func startHoldfastNode(ctx context.Context, s *site) error {
 }
 
 func connectNode(_ context.Context, s *site) (*connection, error) {
-	c, base := newHTTPClient(s), "http://"+s.addresses[0]
+	c, base := newHTTPClient(), "http://"+s.addresses[0]
 	return &connection{
 		add: func(ctx context.Context, key string, n int64) (int64, error) {
 			return post[int64](ctx, c, base+"/tally/"+key+"/add", n)

@@ -56,17 +56,22 @@ func (l *load) callOrder(ctx context.Context, to *orderClient, c *caller) error 
 	case "order-read":
 		return c.checkRevision(to.revision(ctx, c.key))
 	case "order-workflow5":
-		shipped, err := to.fulfil(ctx, c.key+"-"+strconv.FormatInt(c.acknowledged, 10), c.order)
-		if err != nil {
-			return err
-		}
-		if err := shipped.CheckShipped(&c.order); err != nil {
-			return fmt.Errorf("%w: %w", errWrong, err)
-		}
-		return nil
+		return to.ship(ctx, c.key+"-"+strconv.FormatInt(c.acknowledged, 10), &c.order)
 	}
 	c.order.Revision++
 	return c.checkRevision(to.touch(ctx, c.key, time.Now()))
+}
+
+// ship runs the workflow of an order, and checks its result.
+func (c *orderClient) ship(ctx context.Context, id string, placed *order.Order) error {
+	shipped, err := c.fulfil(ctx, id, *placed)
+	if err != nil {
+		return err
+	}
+	if err := shipped.CheckShipped(placed); err != nil {
+		return fmt.Errorf("%w: %w", errWrong, err)
+	}
+	return nil
 }
 
 func (c *caller) checkRevision(got int64, err error) error {

@@ -57,6 +57,7 @@ func startPostgres(ctx context.Context, s *site, address string) error {
 	if err != nil {
 		return err
 	}
+	s.database = address
 	data := filepath.Join(s.directory, "data")
 	if !s.restarted {
 		if owner != nil {

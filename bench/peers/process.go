@@ -41,8 +41,9 @@ type site struct {
 	directory string
 	cache     string
 	callers   int       // the largest number
-	addresses [4]string // free ports on loopback; Restate needs four
-	reserved  [4]ports.Port
+	addresses [9]string // free ports on loopback; Temporal and its database need nine
+	reserved  [9]ports.Port
+	database  string // the address of PostgreSQL, if the system has one
 	restarted bool
 
 	output     *os.File
@@ -153,6 +154,9 @@ func (s *site) kill() {
 func (s *site) disconnect() {
 	if s.connection != nil {
 		s.connection.close()
+		if database := s.connection.database; database != nil {
+			_ = database.Close(context.Background()) // the server may have been killed
+		}
 		s.connection = nil
 	}
 }
@@ -259,6 +263,12 @@ func (s *system) prepare(ctx context.Context, cache string) (program, version st
 		}
 		short, _, _ := strings.Cut(strings.TrimSpace(string(text)), " sha=") // Redis adds the details of its build
 		versions = append(versions, short)
+	}
+	if s.build != nil {
+		if version, err = s.build(ctx, cache); err != nil {
+			return "", "", err
+		}
+		versions = append(versions, version)
 	}
 	if s.node {
 		if version, err = installNodeSDK(ctx, cache); err != nil {

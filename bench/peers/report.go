@@ -93,11 +93,22 @@ func (r *report) add(system, workload string, callers int, s sample) {
 		r.Rows = append(r.Rows, w)
 	}
 	w.Samples = append(w.Samples, s)
-	if workload == "kill" {
+	switch workload {
+	case "kill":
 		progress("  %-15s at %4d: %8s ms", workload, callers, number(s.Restart))
-	} else {
+	case "rush":
+		progress("  rush: %v", s.Rush)
+	default:
 		progress("  %-15s at %4d: %8s a second", workload, callers, number(s.Rate))
 	}
+}
+
+// latestRate returns 0 if the work has not been measured.
+func (r *report) latestRate(system, workload string, callers int) float64 {
+	if w := r.row(system, workload, callers); w != nil {
+		return w.Samples[len(w.Samples)-1].Rate
+	}
+	return 0
 }
 
 // fail drops the figures of a system.
@@ -107,26 +118,47 @@ func (r *report) fail(system string, err error) {
 	r.Rows = slices.DeleteFunc(r.Rows, func(w *row) bool { return w.System == system })
 }
 
-// compare sets the ratios, from the pairs of samples of the same round.
+// baseline returns the name of the Holdfast with which a system is compared.
+func (s *system) baseline() string {
+	switch {
+	case s.node:
+		return holdfastNode.name
+	case s.cluster && s.name != holdfastCluster.name:
+		return holdfastCluster.name
+	}
+	return holdfastDial.name
+}
+
+// compare sets the ratios.
 func (r *report) compare() {
 	for _, w := range r.Rows {
-		ours := r.row(holdfastDial.name, w.Workload, w.Callers)
-		if find(w.System).node {
-			ours = r.row(holdfastNode.name, w.Workload, w.Callers)
-		}
-		if ours == nil || ours == w {
-			continue
-		}
-		var ratios []float64
-		for i, theirs := range w.Samples {
-			if w.Workload == "kill" {
-				ratios = append(ratios, theirs.Restart/ours.Samples[i].Restart)
-			} else {
-				ratios = append(ratios, ours.Samples[i].Rate/theirs.Rate)
-			}
-		}
-		w.Ratio = spreadOf(ratios)
+		w.Ratio = r.ratio(find(w.System).baseline(), w)
 	}
+}
+
+// ratio returns the speed of a system as a multiple of a row's, from the pairs of samples of the same round, or nil.
+func (r *report) ratio(system string, w *row) *spread {
+	ours := r.row(system, w.Workload, w.Callers)
+	if ours == nil || ours == w || w.Workload == "rush" {
+		return nil
+	}
+	var ratios []float64
+	for i, theirs := range w.Samples {
+		if w.Workload == "kill" {
+			ratios = append(ratios, theirs.Restart/ours.Samples[i].Restart)
+		} else {
+			ratios = append(ratios, ours.Samples[i].Rate/theirs.Rate)
+		}
+	}
+	return spreadOf(ratios)
+}
+
+// judged returns a ratio with its verdict, or a dash for nil.
+func (s *spread) judged() string {
+	if s == nil {
+		return "-"
+	}
+	return s.String() + s.verdict()
 }
 
 // verdict marks a ratio that is no win in every round.
@@ -157,7 +189,10 @@ func (r *report) print(out io.Writer, o options) error {
 		r.header(&text, o)
 		r.table(&text)
 		r.nodeTable(&text)
-		r.headlines(&text, o)
+		r.postgresTable(&text)
+		r.rushTable(&text)
+		r.headlines(&text, o, "", "")
+		r.headlines(&text, o, "-http", " over HTTP")
 	}
 	if _, err := io.WriteString(out, text.String()); err != nil || len(r.Failures) == 0 {
 		return err
@@ -173,13 +208,16 @@ func (r *report) header(out *strings.Builder, o options) {
 		if failure := r.Failures[name]; failure != "" {
 			about = "FAILED: " + failure
 		}
-		fmt.Fprintf(out, "  %-16s%s\n", name, about)
+		fmt.Fprintf(out, "  %-23s%s\n", name, about)
 	}
 }
 
 func (r *report) table(out *strings.Builder) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for i, w := range r.Rows {
+		if w.Workload == "rush" {
+			continue
+		}
 		median := func(figure func(sample) float64) string { return number(w.of(figure).Median) }
 		columns, figures := "ms to an answer", w.of(func(s sample) float64 { return s.Restart }).String()
 		if w.Workload != "kill" {
@@ -193,11 +231,7 @@ func (r *report) table(out *strings.Builder) {
 		if i == 0 || w.Workload != r.Rows[i-1].Workload {
 			fmt.Fprintf(table, "\n%s\tcallers\t%s\tratio\n", strings.ToUpper(w.Workload), columns)
 		}
-		ratio := "-"
-		if w.Ratio != nil {
-			ratio = w.Ratio.String() + w.Ratio.verdict()
-		}
-		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", w.System, w.Callers, figures, ratio)
+		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", w.System, w.Callers, figures, w.Ratio.judged())
 	}
 	_ = table.Flush() // a Builder has no errors
 }
@@ -236,21 +270,44 @@ func (r *report) nodeTable(out *strings.Builder) {
 	_ = table.Flush() // a Builder has no errors
 }
 
-func (r *report) headlines(out *strings.Builder, o options) {
+// postgresTable compares the cluster with all systems on an equal database.
+func (r *report) postgresTable(out *strings.Builder) {
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	title := "\nOn PostgreSQL. A ratio above 1 means that holdfast-cluster is faster.\n" +
+		"WORK\tcallers\tsystem\tper second\tp99 ms\tCPU µs/op\tWAL bytes/op\tratio\n"
+	for _, w := range r.Rows {
+		if w.Samples[0].WAL == nil {
+			continue
+		}
+		median := func(figure func(sample) float64) string { return number(w.of(figure).Median) }
+		fmt.Fprintf(table, "%s%s\t%d\t%s\t%s\t%s\t%s\t%.0f\t%s\n", title, w.Workload, w.Callers, w.System,
+			median(func(s sample) float64 { return s.Rate }), median(func(s sample) float64 { return s.P99 }),
+			median(func(s sample) float64 { return s.CPU }), w.of(func(s sample) float64 { return *s.WAL }).Median,
+			r.ratio(holdfastCluster.name, w).judged())
+		title = ""
+	}
+	_ = table.Flush() // a Builder has no errors
+}
+
+// headlines compares each peer with the system whose name is that of its baseline and a suffix.
+func (r *report) headlines(out *strings.Builder, o options, suffix, protocol string) {
 	for _, callers := range o.callers {
-		title := fmt.Sprintf("\nHoldfast's speed as a multiple of each peer's, callers = %d:\n", callers)
+		title := fmt.Sprintf("\nHoldfast's speed%s as a multiple of each peer's, callers = %d:\n", protocol, callers)
 		for _, name := range o.systems {
 			var ratios []string
 			for _, w := range r.Rows {
-				if w.System == name && w.Callers == callers && w.Ratio != nil && find(name).peer {
-					ratios = append(ratios, w.Workload+" "+number(w.Ratio.Median)+w.Ratio.verdict())
+				if w.System != name || w.Callers != callers || !find(name).peer {
+					continue
+				}
+				if ratio := r.ratio(find(name).baseline()+suffix, w); ratio != nil {
+					ratios = append(ratios, w.Workload+" "+number(ratio.Median)+ratio.verdict())
 				}
 			}
-			if r.Failures[name] != "" {
+			if r.Failures[name] != "" && suffix == "" {
 				ratios = []string{"FAILED"}
 			}
 			if len(ratios) > 0 {
-				fmt.Fprintf(out, "%s  %-16s%s\n", title, name, strings.Join(ratios, ", "))
+				fmt.Fprintf(out, "%s  %-23s%s\n", title, name, strings.Join(ratios, ", "))
 				title = ""
 			}
 		}

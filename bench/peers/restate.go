@@ -70,7 +70,7 @@ func startRestate(ctx context.Context, s *site) error {
 
 // register posts the deployment of a service, as soon as both processes answer.
 func (s *site) register(ctx context.Context, admin, service string) error {
-	c := newHTTPClient(s)
+	c := newHTTPClient()
 	defer c.CloseIdleConnections()
 	return s.await(ctx, func() error {
 		_, err := post[any](ctx, c, "http://"+admin+"/deployments", map[string]string{"uri": "http://" + service})
@@ -113,7 +113,7 @@ func restateFive(ctx restate.WorkflowContext, n int64) (_ int64, err error) {
 }
 
 func connectRestate(_ context.Context, s *site) (*connection, error) {
-	h := newHTTPClient(s)
+	h := newHTTPClient()
 	c := ingress.NewClient("http://"+s.addresses[0], ingress.WithHttpClient(h))
 	return &connection{
 		add: func(ctx context.Context, key string, n int64) (int64, error) {

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
+	"runtime/debug"
+	"sync"
 	"time"
 
 	"go.temporal.io/api/serviceerror"
@@ -20,10 +22,24 @@ import (
 )
 
 var temporalSystem = system{
-	name: "temporal", peer: true, chainsMax: 16,
+	name: "temporal", peer: true, optional: true, chainsMax: 16,
 	note:    "STAND-IN: the development server on a synced SQLite file, not a production cluster; chain above 16 callers runs only if --workloads names it",
 	modules: []string{"go.temporal.io/sdk"},
 	install: fromConda("temporalio-cli", "1.7.0", "temporal"), start: startTemporal, connect: connectTemporal, serve: serveTemporal,
+}
+
+var temporalPostgres = system{
+	name: "temporal-postgres", peer: true, orders: true, cluster: true,
+	note:    "the real server; its ratios are to holdfast-cluster",
+	modules: []string{"go.temporal.io/sdk"},
+	install: installPostgres, build: installTemporalServer, start: startTemporalServer, connect: connectTemporalWorker(temporalFulfil),
+}
+
+var temporalLocal = system{
+	name: "temporal-local", peer: true, orders: true, cluster: true, only: "order-workflow5",
+	note:    "LESS DURABLE: local activities, whose results are stored together at the end; its ratios are to holdfast-cluster",
+	modules: []string{"go.temporal.io/sdk"},
+	install: installPostgres, build: installTemporalServer, start: startTemporalServer, connect: connectTemporalWorker(temporalFulfilLocally),
 }
 
 const temporalQueue = "peers"
@@ -74,14 +90,25 @@ func serveTemporal(arguments []string) error {
 	if err != nil {
 		return err
 	}
-	worker.SetStickyWorkflowCacheSize(2 * callersMax * chainLinks) // no counter is replayed
+	return newTemporalWorker(c).Run(nil)
+}
+
+// sizeTemporalCache makes room for all entities, so that none is replayed. The workers of a process share the cache.
+var sizeTemporalCache = sync.OnceFunc(func() { worker.SetStickyWorkflowCacheSize(2 * callersMax * chainLinks) })
+
+func newTemporalWorker(c client.Client) worker.Worker {
+	sizeTemporalCache()
 	pollers := worker.NewPollerBehaviorAutoscaling(worker.PollerBehaviorAutoscalingOptions{InitialNumberOfPollers: 16})
 	w := worker.New(c, temporalQueue, worker.Options{WorkflowTaskPollerBehavior: pollers, ActivityTaskPollerBehavior: pollers, DeadlockDetectionTimeout: time.Minute})
 	w.RegisterWorkflow(temporalCounter)
 	w.RegisterWorkflow(temporalFive)
 	w.RegisterWorkflow(temporalChain)
+	w.RegisterWorkflow(temporalOrder)
+	w.RegisterWorkflow(temporalFulfil)
+	w.RegisterWorkflow(temporalFulfilLocally)
 	w.RegisterActivity(plusOne)
-	return w.Run(nil)
+	w.RegisterActivity(advance)
+	return w
 }
 
 // baton is the signal that passes along a chain.
@@ -141,29 +168,71 @@ func connectTemporal(ctx context.Context, s *site) (*connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	execute := func(ctx context.Context, id string, function, input any) (value int64, err error) {
-		run, err := c.ExecuteWorkflow(ctx, client.StartWorkflowOptions{ID: id, TaskQueue: temporalQueue}, function, input)
-		if err == nil {
-			err = run.Get(ctx, &value)
+	to := temporalCounters(c)
+	to.warmAlone = true
+	return to, nil
+}
+
+// connectTemporalWorker returns a function connect whose worker shares the callers' client, as an eager start requires.
+func connectTemporalWorker(fulfil any) func(context.Context, *site) (*connection, error) {
+	return func(ctx context.Context, s *site) (*connection, error) {
+		c, err := dialTemporal(ctx, s.addresses[0], slog.New(slog.NewTextHandler(s.output, &slog.HandlerOptions{Level: slog.LevelWarn})))
+		if err != nil {
+			return nil, err
 		}
-		return value, err
+		w := newTemporalWorker(c)
+		if err := w.Start(); err != nil {
+			c.Close()
+			return nil, err
+		}
+		percent := debug.SetGCPercent(temporalGCPercent)
+		to := temporalCounters(c)
+		to.orders = connectTemporalOrders(c, fulfil)
+		to.close = func() {
+			w.Stop()
+			c.Close()
+			worker.PurgeStickyWorkflowCache() // the next system does not pay for this memory
+			debug.SetGCPercent(percent)
+		}
+		return to, nil
 	}
+}
+
+func temporalCounters(c client.Client) *connection {
 	return &connection{
-		add:      func(ctx context.Context, key string, n int64) (int64, error) { return temporalAdd(ctx, c, key, n) },
-		workflow: func(ctx context.Context, id string, n int64) (int64, error) { return execute(ctx, id, temporalFive, n) },
-		chain: func(ctx context.Context, name string) (int64, error) {
-			return execute(ctx, "", temporalChain, hop{Chain: name})
+		add: func(ctx context.Context, key string, n int64) (int64, error) { return temporalAdd(ctx, c, key, n) },
+		workflow: func(ctx context.Context, id string, n int64) (int64, error) {
+			return temporalRun[int64](ctx, c, id, temporalFive, n)
 		},
-		close: c.Close, warmAlone: true,
-	}, nil
+		chain: func(ctx context.Context, name string) (int64, error) {
+			return temporalRun[int64](ctx, c, "", temporalChain, hop{Chain: name})
+		},
+		close: c.Close,
+	}
+}
+
+func temporalStart(id string) client.StartWorkflowOptions {
+	return client.StartWorkflowOptions{ID: id, TaskQueue: temporalQueue, EnableEagerStart: true}
+}
+
+func temporalRun[Out any](ctx context.Context, c client.Client, id string, function, input any) (out Out, err error) {
+	run, err := c.ExecuteWorkflow(ctx, temporalStart(id), function, input)
+	if err == nil {
+		err = run.Get(ctx, &out)
+	}
+	return out, err
 }
 
 func temporalAdd(ctx context.Context, c client.Client, key string, n int64) (value int64, err error) {
 	if n == 0 {
 		return temporalRead(ctx, c, key)
 	}
+	return temporalUpdate(ctx, c, key, "add", n)
+}
+
+func temporalUpdate(ctx context.Context, c client.Client, key, name string, input any) (value int64, err error) {
 	handle, err := c.UpdateWorkflow(ctx, client.UpdateWorkflowOptions{
-		WorkflowID: key, UpdateName: "add", Args: []any{n}, WaitForStage: client.WorkflowUpdateStageCompleted,
+		WorkflowID: key, UpdateName: name, Args: []any{input}, WaitForStage: client.WorkflowUpdateStageCompleted,
 	})
 	if err == nil {
 		err = handle.Get(ctx, &value)
