@@ -55,6 +55,7 @@ func measureCount(ctx context.Context, log meter, operations []operation, count 
 // historyResult is a line of order-history or order-expiry. The figures for each run are those since the last line.
 type historyResult struct {
 	Workload         string  `json:"workload"`
+	Files            string  `json:"files,omitempty"` // their place in a cluster
 	Concurrency      int     `json:"concurrency"`
 	Runs             uint64  `json:"runs"`    // so far
 	Seconds          float64 `json:"seconds"` // so far
@@ -63,6 +64,8 @@ type historyResult struct {
 	CPUPerOp         float64 `json:"cpu_us_per_op"`
 	LogBytesPerOp    float64 `json:"log_bytes_per_op"`
 	DeviceBytesPerOp float64 `json:"device_bytes_per_op,omitempty"`
+	WALPerOp         float64 `json:"wal_bytes_per_op,omitempty"`
+	FileBytesPerOp   float64 `json:"file_bytes_per_op,omitempty"`
 	DataBytes        int64   `json:"data_bytes"`
 	ResidentMiB      float64 `json:"resident_mib_max"`
 }
@@ -93,20 +96,36 @@ func runExpiry(ctx context.Context, b *bench, callers int) error {
 	return a.run(ctx, b, callers)
 }
 
-func (a *ageing) run(ctx context.Context, b *bench, callers int) (err error) {
-	directory, err := makeDirectory(b.options.Data)
+func (a *ageing) run(ctx context.Context, b *bench, callers int) error {
+	defer shortage.Confine(b.options.Memory)() // as the command serve
+	for _, place := range b.places() {
+		site, err := a.start(ctx, b, place, callers)
+		if err != nil {
+			return err
+		}
+		// The profile shows a running server.
+		if err := errors.Join(a.age(ctx, b, site, callers), b.profiles.close(), site.remove()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *ageing) start(ctx context.Context, b *bench, place string, callers int) (*ageingSite, error) {
+	app := &application{app: holdfast.NewApp("bench", orderParts(a.retention))}
+	if b.options.Cluster == "" {
+		return b.startOnDirectory(ctx, app, callers)
+	}
+	return b.startOnCluster(ctx, app, place, callers)
+}
+
+func (a *ageing) age(ctx context.Context, b *bench, site *ageingSite, callers int) error {
+	before, err := site.stored(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, removeDirectory(directory)) }()
-	e := b.newEnvironment(&application{app: holdfast.NewApp("bench", orderParts(a.retention))}, 0, callers)
-	defer shortage.Confine(e.memory)() // as the command serve
-	if err := e.startIn(ctx, directory, warnings(b.stderr)); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, b.profiles.close(), e.close()) }() // the profile shows a running server
-	operations := newFulfillers(ctx, e, callers)
-	r, began := &historyResult{Workload: a.name, Concurrency: callers}, time.Now()
+	operations := newFulfillers(ctx, site.environment, callers)
+	r, began := &historyResult{Workload: a.name, Files: site.files, Concurrency: callers}, time.Now()
 	for line := range historyLines {
 		if line == historyLines-2 { // the profile is that of the old server
 			if err := b.profiles.startCPU(); err != nil {
@@ -114,16 +133,14 @@ func (a *ageing) run(ctx context.Context, b *bench, callers int) (err error) {
 			}
 		}
 		b.progress.show("%s, %d callers: %d of %d", a.name, callers, line+1, historyLines)
-		written := deviceBytes(directory)
-		m := a.measure(e.log, operations, line)
-		if err := cmp.Or(context.Cause(ctx), m.failure); err != nil {
+		m := a.measure(site.log, operations, line)
+		after, err := site.stored(ctx)
+		if err = cmp.Or(context.Cause(ctx), m.failure, err); err != nil {
 			return err
 		}
 		r.note(m, time.Since(began))
-		r.DeviceBytesPerOp = round(per(float64(deviceBytes(directory)-written), m.operations), 0)
-		if r.DataBytes, err = sizeOf(directory); err != nil {
-			return err
-		}
+		r.noteStored(before, after, m.operations)
+		before = after
 		b.progress.clear()
 		if err := b.print(r, func() error { return b.historyRow(r, line == 0) }); err != nil {
 			return err
@@ -142,13 +159,25 @@ func (r *historyResult) note(m *measured, age time.Duration) {
 	r.ResidentMiB = round(float64(usageNow().memory)/(1<<20), 0)
 }
 
+func (r *historyResult) noteStored(before, after stored, runs uint64) {
+	r.DeviceBytesPerOp = round(per(float64(after.device-before.device), runs), 0)
+	r.WALPerOp = round(per(float64(after.wal-before.wal), runs), 0)
+	r.FileBytesPerOp = round(per(float64(after.files-before.files), runs), 0)
+	r.DataBytes = int64(after.kept)
+}
+
 func (b *bench) historyRow(r *historyResult, headed bool) error {
-	var head string
+	var title, head string
+	column, written := "disk B/run", r.DeviceBytesPerOp
+	if r.Files != "" {
+		title = "files in the " + r.Files + ":\n"
+		column, written = "WAL B/run", r.WALPerOp
+	}
 	if headed {
-		head = fmt.Sprintf("%9s %8s %7s %7s %10s %9s %10s %8s %12s\n",
-			"runs", "seconds", "runs/s", "p99 ms", "CPU µs/run", "log B/run", "disk B/run", "data MiB", "resident MiB")
+		head = title + fmt.Sprintf("%9s %8s %7s %7s %10s %9s %10s %8s %12s\n",
+			"runs", "seconds", "runs/s", "p99 ms", "CPU µs/run", "log B/run", column, "data MiB", "resident MiB")
 	}
 	_, err := fmt.Fprintf(b.stdout, "%s%9d %8.0f %7.0f %7.0f %10.0f %9.0f %10.0f %8d %12.0f\n", head,
-		r.Runs, r.Seconds, r.OpsPerSecond, r.P99/1e3, r.CPUPerOp, r.LogBytesPerOp, r.DeviceBytesPerOp, r.DataBytes>>20, r.ResidentMiB)
+		r.Runs, r.Seconds, r.OpsPerSecond, r.P99/1e3, r.CPUPerOp, r.LogBytesPerOp, written, r.DataBytes>>20, r.ResidentMiB)
 	return err
 }

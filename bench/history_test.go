@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 )
 
 func TestAgeingServerPrintsTenLines(t *testing.T) {
@@ -41,5 +43,26 @@ func TestHistoryComesBeforeTheMeasurement(t *testing.T) {
 	}
 	if err := e.close(); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAgeingClusterReportsItsWAL(t *testing.T) {
+	db := database.ForTest(t)
+	stdout, stderr, err := runBench(t, t.Context(), "--workload", workloadHistory, "--cluster", db.URL(), "--groups", "2", "--keys", "50", "--json")
+	lines := strings.Split(strings.TrimSpace(stdout), "\n")
+	if err != nil || len(lines) != historyLines {
+		t.Fatalf("got %d lines and %v, want 10\n%s", len(lines), err, stderr)
+	}
+	var wal, log float64
+	for _, line := range lines {
+		var r historyResult
+		if err := json.Unmarshal([]byte(line), &r); err != nil || r.Files != inDatabase {
+			t.Errorf("got %s and %v, want files in the database", line, err)
+		}
+		wal += r.WALPerOp
+		log += r.LogBytesPerOp
+	}
+	if log <= 0 || wal < log {
+		t.Errorf("got %.0f bytes of WAL for %.0f of log, want more", wal, log)
 	}
 }

@@ -82,7 +82,7 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, in this process except for rush*, bulk-* and beside-*; callers use the first (default 1)")
 	set.StringVar(&o.ServerCPUs, "server-cpus", "", "`LIST` of the processors for the servers of rush*, bulk-* and beside-*, such as 0 or 0-3; it needs the program taskset (default those of the callers)")
 	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16, for wal-* 1)")
-	set.BoolVar(&o.Files, "files", false, fmt.Sprintf("for move, takeover and wal-*: compare files in the database with files in a bucket that takes %v; it starts SeaweedFS, whose program weed must be in PATH", bucketDelay))
+	set.BoolVar(&o.Files, "files", false, fmt.Sprintf("for move, takeover, order-history, order-expiry and wal-*: compare files in the database with files in a bucket that takes %v; it starts SeaweedFS, whose program weed must be in PATH", bucketDelay))
 	set.BoolVar(&o.FilesUnverified, "files-unverified", false, "with --files, for wal-*: compare with a bucket whose uploads are not read back, in place of the database")
 	set.Func("files-cache-bytes", "with --files: `size` of each node's copies of files (default that of serve)", spelling.SetSize(&o.FilesCacheBytes))
 	set.StringVar(&o.Kafka, "kafka", "", "`HOST:PORT` of a Kafka broker without TLS or authentication, for source, source-service, source-memory, outbox, sink and sink-once, which use temporary topics")
@@ -147,9 +147,9 @@ func (o *Options) Validate() error {
 		mistake(!o.Files || w.files, "the workload %s has no comparison with a bucket: remove --files", w.name)
 		mistake(o.Kafka != "" || !w.kafka, "the workload %s needs --kafka", w.name)
 		mistake(o.Outbox != "" || w.name != workloadOutbox, "the workload %s needs --outbox", w.name)
-		mistake(o.Cluster != "" || !w.cluster, "the workload %s needs --cluster", w.name)
+		mistake(o.Cluster != "" || !w.cluster && (!o.Files || !w.files), "the workload %s needs --cluster", w.name)
 		mistake(o.Replicas == 0 || w.special == nil || w.overload, "the workload %s does not measure replicas: remove --replicas", w.name)
-		mistake(o.Cluster == "" || w.cluster || w.special == nil || w.overload, "the workload %s measures a data directory: remove --cluster", w.name)
+		mistake(o.Cluster == "" || w.cluster || w.files || w.special == nil || w.overload, "the workload %s measures a data directory: remove --cluster", w.name)
 	}
 	return errors.Join(mistakes...)
 }

@@ -83,7 +83,7 @@ func (b *bench) measureWAL(ctx context.Context, c *cluster, load walLoad, sum *w
 		return func() error { return c.update(client, e.keys[random.IntN(len(e.keys))]) }
 	})
 	warm := measure(ctx, c, operations, min(warmUpMax, howLong), nil)
-	walBefore, filesBefore, err := c.bytesWritten(ctx)
+	before, err := c.stored(ctx)
 	if err = cmp.Or(err, warm.failure, b.profiles.startCPU()); err != nil {
 		return err
 	}
@@ -92,23 +92,27 @@ func (b *bench) measureWAL(ctx context.Context, c *cluster, load walLoad, sum *w
 	requests, traffic := c.bucket.sent()
 	sum.requests += requests - requestsBefore
 	sum.traffic += traffic - trafficBefore
-	wal, files, err := c.bytesWritten(ctx)
-	sum.wal, sum.files = sum.wal+wal-walBefore, sum.files+files-filesBefore
+	after, err := c.stored(ctx)
+	sum.wal += after.wal - before.wal
+	sum.files += after.files - before.files
 	return cmp.Or(context.Cause(ctx), err, sum.work.failure)
 }
 
-// bytesWritten returns the position in the WAL of the whole database server, and the bytes that the first node has written to files.
-func (c *cluster) bytesWritten(ctx context.Context) (wal, files uint64, err error) {
+// stored returns the position in the WAL of the whole database server, and the figures of all nodes' files.
+func (c *cluster) stored(ctx context.Context) (s stored, err error) {
 	conn, err := c.schema.Connect(ctx)
 	if err == nil {
 		defer conn.Close(ctx)
-		err = conn.QueryRow(ctx, `SELECT (pg_current_wal_insert_lsn() - '0/0')::bigint`).Scan(&wal)
+		err = conn.QueryRow(ctx, `SELECT (pg_current_wal_insert_lsn() - '0/0')::bigint`).Scan(&s.wal)
 	}
 	if err != nil {
-		return 0, 0, fmt.Errorf("read the position in the WAL: %w", err)
+		return s, fmt.Errorf("read the position in the WAL: %w", err)
 	}
-	err = c.nodes[0].addMetrics(ctx, map[string]*uint64{"holdfast_store_written_bytes_total": &files})
-	return wal, files, err
+	sums := map[string]*uint64{"holdfast_store_written_bytes_total": &s.files, "holdfast_store_disk_bytes": &s.kept}
+	for _, e := range c.nodes {
+		err = errors.Join(err, e.addMetrics(ctx, sums))
+	}
+	return s, err
 }
 
 func (b *bench) printWAL(r walResult, sums map[string]*walSum) (err error) {
