@@ -108,7 +108,11 @@ func (d *disk) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 	if t == nil {
 		return d.FS.Open(name, options...)
 	}
-	return &reader{disk: d, table: t, size: d.fileOf(t).size, sequential: slices.Contains(options, vfs.SequentialReadsOption)}, nil
+	return &reader{
+		disk: d, table: t, size: d.fileOf(t).size,
+		sequential: slices.Contains(options, vfs.SequentialReadsOption),
+		values:     isValueFile(name) && !d.pool.local,
+	}, nil
 }
 
 // Stat implements vfs.FS.

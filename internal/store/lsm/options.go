@@ -42,11 +42,13 @@ const (
 type sizes struct {
 	cacheBytes    int // blocks and memtables
 	memtableBytes int
+	baseBytes     int // of the level below level 0
 	filterBytes   int // of one store, that stay in the cache
 	readers       int // open files
 	compactions   int // at one time
 	aheadSlices   int // that a compaction reads from a file at once
 	prefetches    int // files for which scans keep up to 256 KiB
+	valueReaders  int // files of values for which they keep valueReaderBytes
 }
 
 // sizesFor leaves a fifth of the memory for open files, read-ahead, and the buffers of flushes and compactions.
@@ -57,11 +59,14 @@ func sizesFor(c Config) sizes {
 	return sizes{
 		cacheBytes:    max(cache, memtables*memtable+blockCacheMin),
 		memtableBytes: memtable,
-		filterBytes:   max(cache, blockCacheMin) / 3 / max(c.Stores, 1),
-		readers:       clamp(c.Bytes/8/readerBytes, 64, 1<<14),
-		compactions:   clamp(min(runtime.GOMAXPROCS(0)/2, c.Bytes/(32<<20)), 1, 4),
-		aheadSlices:   clamp(c.Bytes/(640*sliceBytes), 2, 32),
-		prefetches:    clamp(c.Bytes/(16<<20), 1, 16),
+		// A few flushes rewrite that whole level, and stores that share a log's budget flush long before a memtable is full.
+		baseBytes:    max(4*memtable/max(c.Stores, 1), 4<<20),
+		filterBytes:  max(cache, blockCacheMin) / 3 / max(c.Stores, 1),
+		readers:      clamp(c.Bytes/8/readerBytes, 64, 1<<14),
+		compactions:  clamp(min(runtime.GOMAXPROCS(0)/2, c.Bytes/(32<<20)), 1, 4),
+		aheadSlices:  clamp(c.Bytes/(640*sliceBytes), 2, 32),
+		prefetches:   clamp(c.Bytes/(16<<20), 1, 16),
+		valueReaders: max(c.Bytes/12/valueReaderBytes, 1),
 	}
 }
 
@@ -92,7 +97,7 @@ func (s *store) options() *pebble.Options {
 		MemTableSize:               uint64(sizes.memtableBytes),
 		L0CompactionThreshold:      level0DepthCompact,
 		L0CompactionFileThreshold:  level0FilesCompact,
-		LBaseMaxBytes:              int64(max(4*sizes.memtableBytes, 4<<20)),
+		LBaseMaxBytes:              int64(sizes.baseBytes),
 		CompactionConcurrencyRange: func() (int, int) { return 1, sizes.compactions },
 	}
 	o.Experimental.CompactionScheduler = &s.scheduler

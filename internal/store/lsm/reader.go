@@ -21,7 +21,9 @@ type reader struct {
 	table      *table
 	size       int64
 	sequential bool // it belongs to one compaction or long scan
+	values     bool // it uses loadValues
 	ahead      atomic.Pointer[window]
+	index      atomic.Pointer[window] // only with values
 }
 
 // window has the checked parts of consecutive slices.
@@ -115,6 +117,9 @@ func (r *reader) readSlices(p []byte, offset int64) (n int, err error) {
 // may lie in the buffer.
 func (r *reader) load(into []byte, first, count int) (*window, error) {
 	const countMax = 128 // 1 MiB: a large value is not in memory twice
+	if r.values && !r.sequential && count <= valueSlices {
+		return r.loadValues(first, count)
+	}
 	if r.sequential {
 		count = max(count, r.disk.pool.sizes.aheadSlices)
 	}
@@ -129,19 +134,19 @@ func (r *reader) load(into []byte, first, count int) (*window, error) {
 	case r.sequential:
 		r.ahead.Store(w)
 	case isEnd:
-		r.disk.pool.prefetched.keep(r, w)
+		r.disk.pool.prefetched.keep(r, &r.ahead, w)
 	}
 	return w, nil
 }
 
 // Prefetch implements vfs.File.
 func (r *reader) Prefetch(offset, length int64) error {
-	if offset >= r.size {
+	if offset >= r.size || r.values {
 		return nil
 	}
 	w, err := r.disk.read(nil, r.table, int(offset/sliceBytes), int(length/sliceBytes)+2)
 	if err == nil {
-		r.disk.pool.prefetched.keep(r, w)
+		r.disk.pool.prefetched.keep(r, &r.ahead, w)
 	}
 	return err
 }
@@ -151,8 +156,13 @@ func (r *reader) Stat() (vfs.FileInfo, error) { return tableInfo{size: r.size}, 
 
 // Close implements vfs.File.
 func (r *reader) Close() error {
-	r.ahead.Store(nil)
+	r.dropWindows()
 	return nil
+}
+
+func (r *reader) dropWindows() {
+	r.ahead.Store(nil)
+	r.index.Store(nil)
 }
 
 // tableInfo describes a table.
@@ -171,15 +181,15 @@ type prefetched struct {
 	next  int
 }
 
-func (p *prefetched) keep(r *reader, w *window) {
+func (p *prefetched) keep(r *reader, in *atomic.Pointer[window], w *window) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	r.ahead.Store(w)
+	in.Store(w)
 	if slices.Contains(p.list, r) {
 		return
 	}
 	if oldest := p.list[p.next]; oldest != nil {
-		oldest.ahead.Store(nil)
+		oldest.dropWindows()
 	}
 	p.list[p.next], p.next = r, (p.next+1)%len(p.list)
 }

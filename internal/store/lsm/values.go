@@ -32,7 +32,7 @@ func isValueFile(name string) bool { return strings.HasSuffix(name, ".blob") }
 // separation decides whether flushes and compactions keep large values apart. While they do not, they move the values
 // that they meet back into the tables.
 type separation struct {
-	allowed bool // see Config.Local
+	allowed bool // a scan needs no request to another machine for each value
 	// lead is the size of the large values of history that were written lately, less that of other large values.
 	// Pebble goes by size alone, and values that are soon replaced would fill the files with garbage.
 	lead     atomic.Int64

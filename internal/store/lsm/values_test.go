@@ -24,10 +24,12 @@ const (
 )
 
 // age writes the rows below a number in a random order, with many flushes.
-func (r *rig) age(count int, history bool) {
+func (r *rig) age(count int, history bool) { r.ageInFlushes(count, history, runsPerFlush) }
+
+func (r *rig) ageInFlushes(count int, history bool, perFlush int) {
 	for n, i := range r.random.Perm(count) {
 		r.write(rows.Change{Key: key(i), Value: r.noise(runBytes), History: history})
-		if n%runsPerFlush == runsPerFlush-1 {
+		if n%perFlush == perFlush-1 {
 			r.must(r.publish())
 			synctest.Wait()
 		}
@@ -48,7 +50,7 @@ func (r *rig) hostBytes() (all []byte) {
 	return all
 }
 
-func TestCompactionsLeaveOnlyLocalHistoryAlone(t *testing.T) {
+func TestWithLittleMemoryCompactionsLeaveOnlyLocalHistoryAlone(t *testing.T) {
 	const count = 600
 	for _, c := range []struct{ local, history bool }{{true, true}, {true, false}, {false, true}} {
 		inBubble(t, nil, func(r *rig) {
