@@ -146,7 +146,12 @@ func (w *wires) do(r *http.Request, begins func()) (status int, header http.Head
 		_ = c.conn.SetDeadline(until) // the request reports a failure
 	}
 	status, header, body, keep, err := w.exchange(c, r)
-	if err != nil || !keep || limited || mayCloseAfter(status, body) {
+	if limited {
+		// A question may get a body that it has not asked for, but not from Node, which announces its timeout. And a busy
+		// Node accepts connections no faster than questions would use them up.
+		keep = keep && c.kept != "" && c.conn.SetDeadline(time.Time{}) == nil
+	}
+	if err != nil || !keep || mayCloseAfter(status, body) {
 		_ = c.conn.Close()
 		return status, header, body, err
 	}

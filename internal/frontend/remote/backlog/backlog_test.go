@@ -29,14 +29,15 @@ func TestEventLoopHasAShortQueueAndNoIdleTime(t *testing.T) {
 				defer w.Enter().Leave()
 				sent := time.Now()
 				compute(cost)
-				if took := time.Since(sent); took > placesMin*cost*3/2 {
-					t.Errorf("a command took %v, want at most %v", took, placesMin*cost*3/2)
+				if took := time.Since(sent); took > placesMin*cost {
+					t.Errorf("a command took %v, want at most %v", took, placesMin*cost)
 				}
 			})
 		}
 		all.Wait()
-		if took := time.Since(began); took != commands*cost {
-			t.Errorf("the backlog took %v, want %v", took, commands*cost)
+		const pauses = commands * cost / promptFor
+		if took, want := time.Since(began), commands*cost+pauses*askPause; took > want {
+			t.Errorf("the backlog took %v, want at most %v", took, want)
 		}
 	})
 }

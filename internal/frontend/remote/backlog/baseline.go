@@ -6,34 +6,53 @@ import (
 )
 
 const (
-	// baselineAnswers has a median that ignores two outliers.
-	baselineAnswers = 5
+	// drainAnswers is the number of answers after which a command without a reply is taken to wait for something else.
+	drainAnswers = 4
+	// sampleAnswers are measured, and the longest counts, because a single one may fall between two calls.
+	sampleAnswers = 3
+	// promptFor bounds the time for which a backlog is blamed for a delay that has begun since.
+	promptFor = 10 * time.Second
 	// baselineFor bounds the time for which a delay that has ended can hide the delay of a backlog.
 	baselineFor = time.Minute
+	// baselineAnswers extends that time for a very slow application, which would otherwise mostly pause.
+	baselineAnswers = 20
 )
 
-// baseline is the usual time of a question while a Window has its fewest places.
+// baseline is the time of an answer while the application works on no command. To measure it, a Window pauses.
 type baseline struct {
-	answers  []time.Duration // for the next median
-	median   time.Duration
-	measured time.Time
+	took    time.Duration
+	expires time.Time
+
+	pause   int             // the slow answers since the pause began; 0: there is no pause
+	answers []time.Duration // those that no command has delayed
 }
 
-func (b *baseline) add(took time.Duration) {
-	b.answers = append(b.answers, took)
-	if len(b.answers) == baselineAnswers {
-		slices.Sort(b.answers)
-		*b = baseline{median: b.answers[baselineAnswers/2], measured: time.Now()}
+// note takes the time of an answer, and whether the application had no command meanwhile.
+func (b *baseline) note(took time.Duration, alone bool) {
+	if time.Now().Before(b.expires) {
+		return
+	}
+	if took <= promptMax {
+		*b = baseline{expires: time.Now().Add(promptFor)}
+		return
+	}
+	b.pause++
+	if alone || b.pause > drainAnswers {
+		b.answers = append(b.answers, took)
+	}
+	if len(b.answers) == sampleAnswers {
+		took = slices.Max(b.answers)
+		*b = baseline{took: took, expires: time.Now().Add(max(baselineFor, baselineAnswers*took))}
 	}
 }
 
-// restart discards the answers for the next median, because the commands of a wider window may have delayed them.
-func (b *baseline) restart() { b.answers = nil }
+// resume ends a pause without a result.
+func (b *baseline) resume() { b.pause, b.answers = 0, nil }
 
-// value returns 0 if the time has to be measured again.
+// value returns 0 if the application is prompt by itself, or if the time has to be measured again.
 func (b *baseline) value() time.Duration {
-	if time.Since(b.measured) > baselineFor {
+	if time.Now().After(b.expires) {
 		return 0
 	}
-	return b.median
+	return b.took
 }

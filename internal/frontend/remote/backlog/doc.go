@@ -7,7 +7,7 @@
 //  2. Commands that wait inside an application which answers questions hold no other command back.
 //  3. A Clock charges a command only for its share of the time since the last reply to an earlier command.
 //  4. Each command without a reply expires.
-//  5. Commands get more places as long as that hardly delays the answers, however slow those are for other reasons.
+//  5. Commands get more places until they delay the answers as much as all other work does.
 //
 // The package knows no protocol. KAR's sidecar and the proxy for Cloudstate supply the question.
 package backlog

@@ -35,6 +35,9 @@ type Window struct {
 	asking bool     // keepAsking runs
 	usual  baseline
 
+	running int       // commands that were sent and have no reply
+	replied time.Time // the time of the last reply
+
 	round     time.Time // when the open question was asked, or last overtaken; zero: none is open
 	overtaken bool      // a call has been faster than that question
 }
@@ -43,6 +46,7 @@ type Window struct {
 type Place struct {
 	window   *Window
 	admitted chan struct{}
+	left     bool
 }
 
 // NewWindow returns an open Window. While commands wait, it calls ask, which makes a request that runs no code of the
@@ -70,7 +74,7 @@ func (w *Window) Enter() *Place {
 	}
 	p := &Place{window: w, admitted: make(chan struct{})}
 	w.mu.Lock()
-	if w.ask != nil && !w.asking && w.usual.value() <= promptMax {
+	if w.ask != nil && !w.asking && w.usual.value() == 0 {
 		// A new backlog may have slower commands, and a prompt application soon gives the places back.
 		w.places = placesMin
 	}
@@ -97,14 +101,21 @@ func (p *Place) Leave() {
 	w := p.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if p.left {
+		return
+	}
+	p.left = true
+	w.running--
+	w.replied = time.Now()
 	delete(w.taken, p)
 	w.admit()
 }
 
 // admit fills the free places. It is called with mu held.
 func (w *Window) admit() {
-	for len(w.line) > 0 && len(w.taken) < w.places && w.open.Err() == nil {
+	for len(w.line) > 0 && len(w.taken) < w.places && w.usual.pause == 0 && w.open.Err() == nil {
 		w.taken[w.line[0]] = struct{}{}
+		w.running++
 		close(w.line[0].admitted)
 		w.line = w.line[1:]
 	}
@@ -132,6 +143,8 @@ func (w *Window) openQuestion() bool {
 	w.asking = len(w.line) > 0
 	if w.asking {
 		w.round = time.Now()
+	} else {
+		w.usual.resume()
 	}
 	return w.asking
 }
@@ -163,25 +176,34 @@ func (w *Window) NoteCall(sent time.Time) {
 	if w.round.IsZero() || sent.Before(w.round) {
 		return
 	}
+	if w.usual.pause > 0 && !w.wasAlone(took) {
+		return // the call may have overtaken commands, too
+	}
 	w.round = time.Now()
 	w.overtaken = true
 	w.resize(took)
 	w.admit()
 }
 
+// wasAlone reports whether the application has had no command for a time.
+func (w *Window) wasAlone(took time.Duration) bool {
+	return w.running == 0 && time.Since(w.replied) >= took
+}
+
 // resize takes the time of an answer. A slow one alone is no evidence against the commands, since calls or the network
-// may be its cause. So the places grow until answers take half as long again as with the fewest places.
+// may be its cause. So the places grow until the commands add as much delay as there is without them.
 func (w *Window) resize(took time.Duration) {
-	if w.places == placesMin {
-		w.usual.add(took)
-	} else {
-		w.usual.restart()
+	paused := w.usual.pause > 0
+	w.usual.note(took, w.wasAlone(took))
+	switch {
+	case w.usual.pause > 0:
+	case took > promptMax:
+		// A command that reads before it computes shows its cost some answers later.
+		most := min(w.places+placesMin, placesMax)
+		w.places = min(max(int(time.Duration(2*w.places)*w.usual.value()/took), placesMin), most)
+	case paused:
+		w.places = placesMin
+	default:
+		w.places = min(2*w.places, placesMax)
 	}
-	places := 2 * w.places
-	if took > promptMax {
-		allowed := w.usual.value() * 3 / 2
-		places = int(time.Duration(w.places) * allowed / took)
-		places = min(places, w.places+placesMin) // a command that reads before it computes shows its cost some answers later
-	}
-	w.places = min(max(places, placesMin), placesMax)
 }

@@ -115,7 +115,7 @@ func TestCommandsThatComputeInALaterStepKeepTheQueueShort(t *testing.T) {
 	for _, steps := range [][]time.Duration{{cost, 0}, {0, cost, 0}, {0, 0, cost}, {0, 0, 0, 0, cost}} {
 		simulate(t, func(t *testing.T, a *application) {
 			// Nothing shows the cost of the first commands, and each step lets the places grow once more.
-			want := placesMax / 2 * cost
+			want := 4 * placesMin * cost
 			if got := slices.Max(a.workOff(1500, steps...)[500:]); got > want {
 				t.Errorf("steps %v: got a queue of %v, want at most %v", steps, got, want)
 			}
@@ -146,9 +146,8 @@ func TestSlowBacklogDoesNotInheritThePlacesOfAFastOne(t *testing.T) {
 func TestPlacesFollowTheTimesOfTheAnswers(t *testing.T) {
 	for name, c := range map[string]struct{ milliseconds, want []int }{
 		"prompt, then blocked": {[]int{1, 1, 1, 1, 1, 900}, []int{8, 16, 32, 64, 64, 4}},
-		"always slow":          {[]int{800, 800, 800, 800, 800, 800, 800}, []int{4, 4, 4, 4, 6, 9, 13}},
-		"outliers":             {[]int{9000, 200, 9000, 200, 800, 120, 1600}, []int{4, 4, 4, 4, 6, 10, 7}},
-		"interrupted":          {[]int{800, 800, 800, 1, 800, 800, 800}, []int{4, 4, 4, 8, 4, 4, 4}},
+		"always slow":          {[]int{200, 800, 800, 800, 800}, []int{4, 4, 8, 12, 16}},
+		"slower with commands": {[]int{800, 200, 200, 800, 1600, 2400, 9000}, []int{4, 4, 8, 12, 12, 8, 4}},
 	} {
 		simulate(t, func(t *testing.T, a *application) {
 			var got []int
@@ -188,7 +187,7 @@ func TestOneSlowCallInEachRoundStandsInForTheQuestionThatItOvertakes(t *testing.
 		answer := make(chan struct{})
 		w := NewWindow(func(context.Context) { <-answer })
 		defer w.Close()
-		w.usual = baseline{median: time.Second, measured: time.Now()}
+		w.usual = baseline{took: 750 * time.Millisecond, expires: time.Now().Add(baselineFor)}
 		wantPlaces := func(when string, want int) {
 			synctest.Wait()
 			w.mu.Lock()
@@ -227,14 +226,58 @@ func TestAnswerFreesNoPlaceOfALaterCommand(t *testing.T) {
 	})
 }
 
-func TestCommandsOfAWiderWindowDoNotRaiseTheBaseline(t *testing.T) {
+func TestCommandsThatWaitEndAPauseBesideSlowCalls(t *testing.T) {
 	simulate(t, func(t *testing.T, a *application) {
-		const cost = 300 * time.Millisecond
-		a.workOff(1000, append(make([]time.Duration, 8), cost)...)
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if got := a.usual.median; got > 2*placesMin*cost {
-			t.Errorf("got a baseline of %v, want at most %v", got, 2*placesMin*cost)
+		defer a.keepCalling(200 * time.Millisecond)()
+		began := time.Now()
+		var all sync.WaitGroup
+		for range 400 {
+			all.Go(func() { a.Enter() })
+		}
+		time.AfterFunc(time.Minute, a.Close)
+		all.Wait()
+		if took := time.Since(began); took > 40*time.Second { // four places need 80 s
+			t.Errorf("the commands were sent after %v", took)
+		}
+	})
+}
+
+func TestPauseEndsWithItsBacklog(t *testing.T) {
+	simulate(t, func(t *testing.T, a *application) {
+		a.Enter()
+		a.answered(nil, time.Second)
+		a.openQuestion()
+		began := time.Now()
+		if a.Enter(); time.Since(began) > 0 {
+			t.Errorf("a single command has waited for %v", time.Since(began))
+		}
+	})
+}
+
+func TestCallsAmongCommandsEndNoPause(t *testing.T) {
+	simulate(t, func(t *testing.T, a *application) {
+		a.Enter()
+		a.round = time.Now()
+		for range drainAnswers + sampleAnswers {
+			sent := time.Now()
+			time.Sleep(time.Second)
+			a.NoteCall(sent)
+		}
+		if got := a.usual.value(); got != 0 {
+			t.Errorf("got a baseline of %v, which the command may have caused", got)
+		}
+	})
+}
+
+func TestVerySlowApplicationSeldomPauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b baseline
+		for range sampleAnswers {
+			b.note(baselineFor, true)
+		}
+		time.Sleep(2 * baselineFor)
+		if b.note(baselineFor, false); b.pause > 0 {
+			t.Error("the next answer has begun another pause")
 		}
 	})
 }
