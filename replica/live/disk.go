@@ -18,6 +18,8 @@ const (
 	slackBytes = 16 << 20
 	// frameCostBytes is about the size of a frame without its payload.
 	frameCostBytes = 64
+	// startCostBytes counts for each epoch, which begins new files. Otherwise a quiet node would keep those of all its starts.
+	startCostBytes = slackBytes / 2
 	// entryCostBytes is about the size of an entry without its path and record.
 	entryCostBytes = 4
 )
@@ -83,6 +85,7 @@ func openDisk(log host.Log) (*disk, error) {
 func (d *disk) read() error {
 	var batch []byte
 	var start place
+	var epoch msg.Epoch
 	for f, err := range d.log.Frames(d.log.Oldest()) {
 		if err != nil {
 			return err
@@ -90,6 +93,10 @@ func (d *disk) read() error {
 		if f.Count != 0 || len(f.Payload) == 0 || f.Payload[0] > frameFirst|frameLast {
 			return fmt.Errorf("read frame %d: %w: it is not from a replica's log", f.Number, host.ErrIncompatible)
 		}
+		if epoch != 0 && f.Epoch != epoch {
+			d.written += startCostBytes
+		}
+		epoch = f.Epoch
 		if f.Payload[0]&frameFirst != 0 {
 			batch, start = batch[:0], place{f.Number, d.written}
 		}

@@ -96,6 +96,22 @@ func TestCompactionBoundsTheLogAndItsWrites(t *testing.T) {
 	}
 }
 
+func TestQuietNodeKeepsTheLogOfFewStarts(t *testing.T) {
+	store := memory.New(memory.Config{})
+	for start := range 20 {
+		store.Crash()
+		d := must(openDisk(must(store.Open()).Log()))
+		if got := len(d.records()["terms"]); got != start {
+			t.Fatalf("start %d has %d records", start, got)
+		}
+		d.add(entryAppend, "terms", []byte("x"))
+		must(0, d.sync())
+		if starts := d.next.Number - d.log.Oldest(); starts > 4 {
+			t.Fatalf("the log has the frames of %d starts, want at most 4", starts)
+		}
+	}
+}
+
 // TestStoredFormatStaysReadable has the frames of the first version. They never change.
 func TestStoredFormatStaysReadable(t *testing.T) {
 	read := func(payloads ...string) (*disk, error) {
