@@ -66,7 +66,7 @@ func sizesFor(c Config) sizes {
 		compactions:  clamp(min(runtime.GOMAXPROCS(0)/2, c.Bytes/(32<<20)), 1, 4),
 		aheadSlices:  clamp(c.Bytes/(640*sliceBytes), 2, 32),
 		prefetches:   clamp(c.Bytes/(16<<20), 1, 16),
-		valueReaders: max(c.Bytes/12/valueReaderBytes, 1),
+		valueReaders: max(c.Bytes/12/valueReaderBytes, apartDepthMax), // a command with little memory reads such files, too
 	}
 }
 

@@ -6,10 +6,12 @@ package lsm
 const (
 	// valueSlices are read at once: about 30 finished runs.
 	valueSlices = 8
-	// indexSlices are the end of a file, in which its index ends.
-	indexSlices = 2
+	// indexSlices are the end of a file, which has its index.
+	indexSlices = 3
 	// valueReaderBytes is about the memory of both windows of a reader.
 	valueReaderBytes = (valueSlices + indexSlices) * sliceBytes
+	// valueReadersMin lets a scan run beside a compaction. A node with fewer writes no files of values.
+	valueReadersMin = 2 * apartDepthMax
 )
 
 // loadValues is load for such a file. Only a read that continues the last one fetches more than it needs.
@@ -20,7 +22,7 @@ func (r *reader) loadValues(first, count int) (*window, error) {
 	kept := &r.ahead
 	left := int((r.size-1)/sliceBytes) + 1 - first
 	switch last := kept.Load(); {
-	case left-count < indexSlices:
+	case left <= indexSlices:
 		kept, count = &r.index, left
 	case last.has(first - 1):
 		count = valueSlices

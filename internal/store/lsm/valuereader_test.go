@@ -8,7 +8,7 @@ import (
 
 // ageRemotely fills a store of a node with enough memory, and opens it with an empty cache.
 func (r *rig) ageRemotely(count int) {
-	r.config = Config{Bytes: 128 << 20, Stores: 16}
+	r.config = Config{Bytes: 256 << 20, Stores: 16}
 	r.must(r.open())
 	r.ageInFlushes(count, true, 100)
 	if stats := r.shared.Stats(); stats.CompactedBytes > int64(count*runBytes/4) {

@@ -14,8 +14,8 @@ const (
 	promptFor = 10 * time.Second
 	// baselineFor bounds the time for which a delay that has ended can hide the delay of a backlog.
 	baselineFor = time.Minute
-	// baselineAnswers extends that time for a very slow application, which would otherwise mostly pause.
-	baselineAnswers = 20
+	// pauseMax ends the pause of a very slow application at its next answer.
+	pauseMax = 20 * time.Second
 )
 
 // baseline is the time of an answer while the application works on no command. To measure it, a Window pauses.
@@ -23,7 +23,8 @@ type baseline struct {
 	took    time.Duration
 	expires time.Time
 
-	pause   int             // the slow answers since the pause began; 0: there is no pause
+	pause   int // the slow answers since the pause began; 0: there is no pause
+	began   time.Time
 	answers []time.Duration // those that no command has delayed
 }
 
@@ -36,14 +37,27 @@ func (b *baseline) note(took time.Duration, alone bool) {
 		*b = baseline{expires: time.Now().Add(promptFor)}
 		return
 	}
+	if b.pause == 0 {
+		b.began = time.Now()
+	}
 	b.pause++
-	if alone || b.pause > drainAnswers {
+	if (alone || b.pause > drainAnswers) && took < pauseMax {
 		b.answers = append(b.answers, took)
 	}
-	if len(b.answers) == sampleAnswers {
-		took = slices.Max(b.answers)
-		*b = baseline{took: took, expires: time.Now().Add(max(baselineFor, baselineAnswers*took))}
+	if len(b.answers) == sampleAnswers || b.isOverdue() {
+		*b = baseline{took: longest(b.answers), expires: time.Now().Add(baselineFor)}
 	}
+}
+
+func (b *baseline) isOverdue() bool { return time.Since(b.began) >= pauseMax }
+
+// longest returns the longest answer, but no more than twice the median. It returns 0 if there is none.
+func longest(answers []time.Duration) time.Duration {
+	if len(answers) == 0 {
+		return 0
+	}
+	slices.Sort(answers)
+	return min(answers[len(answers)-1], 2*answers[(len(answers)-1)/2])
 }
 
 // resume ends a pause without a result.

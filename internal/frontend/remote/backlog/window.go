@@ -176,7 +176,7 @@ func (w *Window) NoteCall(sent time.Time) {
 	if w.round.IsZero() || sent.Before(w.round) {
 		return
 	}
-	if w.usual.pause > 0 && !w.wasAlone(took) {
+	if w.usual.pause > 0 && !w.usual.isOverdue() && !w.wasAlone(took) {
 		return // the call may have overtaken commands, too
 	}
 	w.round = time.Now()

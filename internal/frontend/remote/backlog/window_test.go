@@ -147,7 +147,7 @@ func TestPlacesFollowTheTimesOfTheAnswers(t *testing.T) {
 	for name, c := range map[string]struct{ milliseconds, want []int }{
 		"prompt, then blocked": {[]int{1, 1, 1, 1, 1, 900}, []int{8, 16, 32, 64, 64, 4}},
 		"always slow":          {[]int{200, 800, 800, 800, 800}, []int{4, 4, 8, 12, 16}},
-		"slower with commands": {[]int{800, 200, 200, 800, 1600, 2400, 9000}, []int{4, 4, 8, 12, 12, 8, 4}},
+		"slower with commands": {[]int{9000, 400, 200, 800, 1600, 2400, 9000}, []int{4, 4, 8, 12, 12, 8, 4}},
 	} {
 		simulate(t, func(t *testing.T, a *application) {
 			var got []int
@@ -254,17 +254,17 @@ func TestPauseEndsWithItsBacklog(t *testing.T) {
 	})
 }
 
-func TestCallsAmongCommandsEndNoPause(t *testing.T) {
+func TestCallsAmongCommandsEndOnlyAnOverduePause(t *testing.T) {
 	simulate(t, func(t *testing.T, a *application) {
 		a.Enter()
 		a.round = time.Now()
-		for range drainAnswers + sampleAnswers {
+		for range pauseMax/time.Second + 1 {
 			sent := time.Now()
 			time.Sleep(time.Second)
 			a.NoteCall(sent)
 		}
-		if got := a.usual.value(); got != 0 {
-			t.Errorf("got a baseline of %v, which the command may have caused", got)
+		if got := a.usual; got.value() != 0 || got.pause > 0 {
+			t.Errorf("got %+v, want no pause, and no baseline that the command may have caused", got)
 		}
 	})
 }
@@ -272,12 +272,11 @@ func TestCallsAmongCommandsEndNoPause(t *testing.T) {
 func TestVerySlowApplicationSeldomPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b baseline
-		for range sampleAnswers {
-			b.note(baselineFor, true)
-		}
-		time.Sleep(2 * baselineFor)
-		if b.note(baselineFor, false); b.pause > 0 {
-			t.Error("the next answer has begun another pause")
+		for answer := range 3 {
+			time.Sleep(pauseMax)
+			if b.note(pauseMax, true); (b.pause > 0) != (answer == 0) || b.value() != 0 {
+				t.Errorf("answer %d: got %+v, want a pause only after the first, and no baseline", answer, b)
+			}
 		}
 	})
 }
