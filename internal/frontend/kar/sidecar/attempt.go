@@ -297,7 +297,7 @@ func (a *attempt) headers() []msg.Header {
 func (a *attempt) runService() *remote.Completion {
 	i := &a.Invocation
 	began := time.Now()
-	c := a.s.callBack(callback{method: i.Method, path: i.Path, headers: append(a.headers(), i.Headers...), contentType: i.ContentType, body: i.Body, all: true})
+	c := a.callBack(callback{method: i.Method, path: i.Path, headers: append(a.headers(), i.Headers...), contentType: i.ContentType, body: i.Body, all: true})
 	a.s.metrics.observe(i.Target.Type+":"+strings.SplitN(i.Path, "?", 2)[0], time.Since(began))
 	return c
 }
@@ -340,7 +340,7 @@ func (a *attempt) runMethod() *remote.Completion {
 func (a *attempt) callMethod() *remote.Completion {
 	i := &a.Invocation
 	began := time.Now()
-	c := a.s.callBack(callback{method: http.MethodPost, path: actorPath(i.Target) + escapePath(i.Path) + "?session=" + a.sessionText(),
+	c := a.callBack(callback{method: http.MethodPost, path: actorPath(i.Target) + escapePath(i.Path) + "?session=" + a.sessionText(),
 		contentType: kar.ContentType, body: i.Body, headers: a.headers(), begins: a.begins, instance: &i.Target,
 		obsolete: func() bool { return a.s.config.Detached && !a.s.isActive(a.actor) }})
 	a.s.metrics.observe(i.Target.Type+":"+i.Path, time.Since(began))
@@ -391,7 +391,7 @@ func (a *attempt) activate() *remote.Completion {
 			return &remote.Completion{Lost: errSpoiled.Error(), Unsent: true}
 		}
 		began := time.Now()
-		c := s.callBack(callback{method: http.MethodGet, path: actorPath(t) + "?session=" + a.sessionText(), begins: a.begins, instance: &a.Invocation.Target})
+		c := a.callBack(callback{method: http.MethodGet, path: actorPath(t) + "?session=" + a.sessionText(), begins: a.begins, instance: &a.Invocation.Target})
 		s.metrics.observe(t.Type+":activate", time.Since(began))
 		switch {
 		case c != nil && keepsInstance(&c.Result):

@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/backlog"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // This file paces the invocations for which no caller waits: tells, reminders and events (docs/adr/0180). All at once, they
@@ -36,6 +37,7 @@ func (s *Sidecar) awaitAnswer(ctx context.Context) {
 	if len(s.config.Types) > 0 {
 		question = s.typeQuestion()
 	}
+	question.stored = true
 	for ctx.Err() == nil {
 		answers := s.confirmed.Load() || s.knownSDK() != sdkNone
 		if answers {
@@ -48,4 +50,10 @@ func (s *Sidecar) awaitAnswer(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// callBack is Sidecar.callBack for a request of the attempt.
+func (a *attempt) callBack(c callback) *remote.Completion {
+	c.stored = !a.Invocation.IsAwaited()
+	return a.s.callBack(c)
 }

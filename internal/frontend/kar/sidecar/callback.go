@@ -49,6 +49,8 @@ type callback struct {
 	contentType  string
 	body         []byte
 	all          bool          // return the headers of the response, too
+	stored       bool          // see ticket
+	valid        func() bool   // likewise
 	begins       func()        // see exchange
 	within       time.Duration // 0: no time limit
 
@@ -78,6 +80,9 @@ func (s *Sidecar) callBack(c callback) *remote.Completion {
 	var port portWatch
 	for began, pause := time.Now(), refusedFirst; !s.isStale() && !s.outlasts.Load(); pause = min(2*pause, refusedMax) {
 		stops := s.stops.Load()
+		c.valid = func() bool {
+			return !s.isStale() && !s.outlasts.Load() && s.stops.Load() == stops && (c.obsolete == nil || !c.obsolete())
+		}
 		sent := time.Now()
 		r, err := s.callBackWithCare(c)
 		switch {
@@ -130,6 +135,9 @@ func notSent(err error) bool {
 
 func (s *Sidecar) callBackOnce(c callback) (*remote.Result, error) {
 	ctx := context.Background()
+	if c.stored || c.valid != nil {
+		ctx = context.WithValue(ctx, ticketKey{}, &ticket{c.stored, c.valid})
+	}
 	if c.within > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.within)

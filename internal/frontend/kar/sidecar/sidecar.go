@@ -154,6 +154,7 @@ func New(c Config) (*Sidecar, error) {
 	}
 	s.wires.address = c.Application
 	s.wires.pauseMin = nodePauseMin
+	s.wires.crowded = func() bool { return s.knownSDK() == sdkNode && s.current.Load().window.IsCrowded() }
 	if c.H2C {
 		s.shared = newSharedWires(c.Application)
 	}

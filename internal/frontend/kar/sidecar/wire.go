@@ -3,6 +3,7 @@ package sidecar
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,9 +25,12 @@ import (
 type wires struct {
 	address  string
 	pauseMin time.Duration // a 408 that comes sooner is the answer of a handler
+	crowded  func() bool   // reports that Node has a backlog beside other slow work
 
-	mu   sync.Mutex
-	idle []*wire // the last one was used last
+	mu      sync.Mutex
+	idle    []*wire // the last one was used last
+	line    []*waiter
+	opening []*context.CancelFunc // of the calls of open; at least one for each waiter
 }
 
 // wire is one connection.
@@ -47,13 +51,20 @@ const (
 )
 
 // get returns an idle connection that still works, or a new one.
-func (w *wires) get() (c *wire, err error) {
+func (w *wires) get(ctx context.Context) (c *wire, err error) {
 	for c := w.pop(); c != nil; c = w.pop() {
-		if time.Since(c.used) < wireIdleTime && c.quiet() {
+		if w.isFresh(c) && c.quiet() {
 			return c, nil
 		}
 		_ = c.conn.Close()
 	}
+	if t, ok := ctx.Value(ticketKey{}).(*ticket); ok && w.crowded() {
+		return w.await(ctx, t)
+	}
+	return w.dial()
+}
+
+func (w *wires) dial() (c *wire, err error) {
 	d := net.Dialer{Timeout: dialTime}
 	conn, err := d.Dial("tcp", w.address)
 	if err != nil {
@@ -75,20 +86,28 @@ func (w *wires) pop() (c *wire) {
 
 // put keeps a connection for the next request.
 func (w *wires) put(c *wire) {
-	c.used = time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.idle) >= wiresMax {
+	w.pass(c)
+}
+
+// pass gives a connection to a waiter, or keeps it. It is called with mu held.
+func (w *wires) pass(c *wire) {
+	c.used = time.Now()
+	switch {
+	case len(w.line) > 0:
+		w.serve(w.next(), c, nil)
+	case len(w.idle) >= wiresMax:
 		_ = c.conn.Close()
-		return
+	default:
+		w.idle = append(w.idle, c)
 	}
-	w.idle = append(w.idle, c)
 }
 
 // staysOpen reports whether a connection lasts for a time without a request. The next request takes it, because a simple
 // server may fail on a connection that ends unused.
 func (w *wires) staysOpen(wait time.Duration) bool {
-	c, err := w.get()
+	c, err := w.get(context.Background())
 	if err != nil {
 		return false
 	}
@@ -102,7 +121,7 @@ func (w *wires) staysOpen(wait time.Duration) bool {
 	return true
 }
 
-// close closes the idle connections.
+// close closes the idle connections, and those that are being opened.
 func (w *wires) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -110,6 +129,9 @@ func (w *wires) close() {
 		_ = c.conn.Close()
 	}
 	w.idle = nil
+	for _, cancel := range w.opening {
+		(*cancel)()
+	}
 }
 
 // quiet reports whether an idle connection is open and has nothing to read.
@@ -134,7 +156,7 @@ var (
 // do makes a request. It calls begins, if that is not nil, between connecting and
 // sending.
 func (w *wires) do(r *http.Request, begins func()) (status int, header http.Header, body []byte, err error) {
-	c, err := w.get()
+	c, err := w.get(r.Context())
 	if err != nil {
 		return 0, nil, nil, errNotSent{err}
 	}
@@ -164,15 +186,22 @@ func mayCloseAfter(status int, body []byte) bool {
 	return status >= http.StatusInternalServerError || bytes.HasPrefix(body, []byte(`{"error":true`))
 }
 
+// timeout returns the time for which the server has promised to keep the idle connection, or 0.
+func (c *wire) timeout() time.Duration {
+	var seconds int
+	_, _ = fmt.Sscanf(c.kept, "timeout=%d", &seconds) // any other header promises nothing
+	return time.Duration(seconds) * time.Second
+}
+
 // hasExpired reports whether the server has closed the connection as an idle one, with the request unread. Node does so
 // when its event loop was busy beyond the timeout that it had announced. Had it read the request, its close would be no reset.
 func (c *wire) hasExpired(err error) bool {
-	var seconds int
-	if _, unknown := fmt.Sscanf(c.kept, "timeout=%d", &seconds); unknown != nil || seconds < 1 {
+	timeout := c.timeout()
+	if timeout <= 0 {
 		return false
 	}
 	isReset := errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
-	return isReset && time.Since(c.used).Seconds() >= float64(seconds) && login.IsLoopback(c.conn.RemoteAddr().String())
+	return isReset && time.Since(c.used) >= timeout && login.IsLoopback(c.conn.RemoteAddr().String())
 }
 
 // isReadTimeout reports whether a response is the web server's own notice that it has not received the request (RFC 9110,

@@ -185,6 +185,13 @@ func (w *Window) NoteCall(sent time.Time) {
 	w.admit()
 }
 
+// IsCrowded reports whether a backlog has lately found the application slow for other reasons.
+func (w *Window) IsCrowded() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.usual.took > 0 && time.Since(w.usual.expires) < pauseMax // also during the next measurement
+}
+
 // wasAlone reports whether the application has had no command for a time.
 func (w *Window) wasAlone(took time.Duration) bool {
 	return w.running == 0 && time.Since(w.replied) >= took

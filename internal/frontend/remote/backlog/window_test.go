@@ -310,3 +310,19 @@ func TestReplyAfterCloseAdmitsNoCommand(t *testing.T) {
 		}
 	})
 }
+
+func TestApplicationIsCrowdedUntilTheNextMeasurementCanEnd(t *testing.T) {
+	simulate(t, func(t *testing.T, a *application) {
+		got := []bool{a.IsCrowded()}
+		for range sampleAnswers {
+			a.answered(nil, time.Second)
+		}
+		for _, wait := range []time.Duration{0, baselineFor + time.Second, pauseMax} {
+			time.Sleep(wait)
+			got = append(got, a.IsCrowded())
+		}
+		if want := []bool{false, true, true, false}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}
