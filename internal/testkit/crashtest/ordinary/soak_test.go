@@ -146,8 +146,8 @@ func (s *soak) room(r resource) float64 {
 }
 
 func (s *soak) copies() float64 {
-	if r, ok := s.fleets[0].(*replicas); ok {
-		return float64(len(r.running))
+	if _, ok := s.fleets[0].(*replicas); ok {
+		return float64(len(replicas{}.running))
 	}
 	return 1
 }
