@@ -48,10 +48,12 @@ func TestHistoryComesBeforeTheMeasurement(t *testing.T) {
 
 func TestAgeingClusterReportsItsWAL(t *testing.T) {
 	db := database.ForTest(t)
-	stdout, stderr, err := runBench(t, t.Context(), "--workload", workloadHistory, "--cluster", db.URL(), "--groups", "2", "--keys", "50", "--json")
-	lines := strings.Split(strings.TrimSpace(stdout), "\n")
+	var out strings.Builder
+	arguments := strings.Fields("--workload order-history --groups 2 --keys 50 --json")
+	err := command(t.Context(), append(arguments, "--cluster", db.URL(), "--data", diskDirectory(t)), &out, t.Output())
+	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if err != nil || len(lines) != historyLines {
-		t.Fatalf("got %d lines and %v, want 10\n%s", len(lines), err, stderr)
+		t.Fatalf("got %d lines and %v, want 10", len(lines), err)
 	}
 	var wal, log float64
 	for _, line := range lines {
