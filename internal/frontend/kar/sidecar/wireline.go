@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/login"
 )
 
 // This file lets requests wait for a connection that the application has accepted. Node accepts one in each round of its
@@ -35,9 +37,10 @@ type waiter struct {
 }
 
 // isFresh reports whether an idle connection may be used. While new ones are scarce, it may last from one burst to the next.
+// It then expires more often, which hasExpired can tell from a crash only on loopback.
 func (w *wires) isFresh(c *wire) bool {
 	idle := time.Since(c.used)
-	return idle < wireIdleTime || idle < c.timeout()*2/3 && w.crowded()
+	return idle < wireIdleTime || idle < c.timeout()*2/3 && login.IsLoopback(w.address) && w.crowded()
 }
 
 // await returns the next free connection. One is being opened for each waiter, so none depends on the end of another request.

@@ -101,9 +101,13 @@ func TestOnlyScarceConnectionsLastLonger(t *testing.T) {
 		kept           string
 		crowded, fresh bool
 	}{{"timeout=3600", true, true}, {"timeout=3600", false, false}, {"timeout=3", true, false}, {"", true, false}} {
-		w := &wires{crowded: func() bool { return c.crowded }}
+		w := &wires{address: "127.0.0.1:8080", crowded: func() bool { return c.crowded }}
 		if got := w.isFresh(&wire{kept: c.kept, used: time.Now().Add(-2 * time.Second)}); got != c.fresh {
 			t.Errorf("%+v: got %v", c, got)
+		}
+		w.address = "192.0.2.1:8080"
+		if w.isFresh(&wire{kept: c.kept, used: time.Now().Add(-2 * time.Second)}) {
+			t.Errorf("%+v: a connection to another machine lasts longer", c)
 		}
 	}
 }
