@@ -30,6 +30,19 @@ func TestSawtoothLevelsOffUnlessItRidesOnALeak(t *testing.T) {
 	}
 }
 
+func TestPulsesLevelOffAtAnyWidth(t *testing.T) {
+	for period := 30; period <= samples/3; period += 35 {
+		for width := 1; width < period; width += 3 {
+			for phase := 0; phase < period; phase += 11 {
+				pulse := func(i int) int { return 1 + min((i+phase)%period/width, 1) }
+				if grows(t, 0, pulse) {
+					t.Fatalf("period %d, width %d, phase %d: got growth, want none", period, width, phase)
+				}
+			}
+		}
+	}
+}
+
 func TestOnlyLastingGrowthCounts(t *testing.T) {
 	for _, c := range []struct {
 		name  string
