@@ -50,6 +50,7 @@ type callback struct {
 	body         []byte
 	all          bool          // return the headers of the response, too
 	stored       bool          // see ticket
+	unread       bool          // likewise
 	valid        func() bool   // likewise
 	begins       func()        // see exchange
 	within       time.Duration // 0: no time limit
@@ -98,6 +99,7 @@ func (s *Sidecar) callBack(c callback) *remote.Completion {
 			if unread++; unread == unreadMax {
 				return &remote.Completion{Lost: err.Error()}
 			}
+			c.unread = true
 			began = time.Now() // the application was busy, and not away
 		case time.Since(began) >= waitQuietMax && !s.awaited.Swap(true):
 			s.errorf("callbacks wait for the application at %s: %v", s.config.Application, err)
@@ -136,7 +138,7 @@ func notSent(err error) bool {
 func (s *Sidecar) callBackOnce(c callback) (*remote.Result, error) {
 	ctx := context.Background()
 	if c.stored || c.valid != nil {
-		ctx = context.WithValue(ctx, ticketKey{}, &ticket{c.stored, c.valid})
+		ctx = context.WithValue(ctx, ticketKey{}, &ticket{c.stored, c.unread, c.valid})
 	}
 	if c.within > 0 {
 		var cancel context.CancelFunc

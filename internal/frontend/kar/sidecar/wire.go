@@ -52,13 +52,17 @@ const (
 
 // get returns an idle connection that still works, or a new one.
 func (w *wires) get(ctx context.Context) (c *wire, err error) {
+	t, _ := ctx.Value(ticketKey{}).(*ticket)
+	if t != nil && t.unread {
+		return w.dial() // A used connection might expire again, whereas Node keeps a new one for a minute.
+	}
 	for c := w.pop(); c != nil; c = w.pop() {
 		if w.isFresh(c) && c.quiet() {
 			return c, nil
 		}
 		_ = c.conn.Close()
 	}
-	if t, ok := ctx.Value(ticketKey{}).(*ticket); ok && w.crowded() {
+	if t != nil && w.isScarce() {
 		return w.await(ctx, t)
 	}
 	return w.dial()
@@ -171,7 +175,7 @@ func (w *wires) do(r *http.Request, begins func()) (status int, header http.Head
 	if limited {
 		// A question may get a body that it has not asked for, but not from Node, which announces its timeout. And a busy
 		// Node accepts connections no faster than questions would use them up.
-		keep = keep && c.kept != "" && c.conn.SetDeadline(time.Time{}) == nil
+		keep = keep && c.kept != "" && w.detectsExpiry() && c.conn.SetDeadline(time.Time{}) == nil
 	}
 	if err != nil || !keep || mayCloseAfter(status, body) {
 		_ = c.conn.Close()

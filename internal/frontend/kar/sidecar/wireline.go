@@ -21,6 +21,7 @@ var errOutdated = errors.New("the application or its session has changed while t
 // ticket lets a request wait in the line. Without one, as for a question of liveness, it connects by itself.
 type ticket struct {
 	stored bool        // it has passed the window, or is the window's question
+	unread bool        // it repeats a request that the application has not read in time
 	valid  func() bool // reports whether the request may still be sent; may be nil
 }
 
@@ -36,11 +37,16 @@ type waiter struct {
 	err    error
 }
 
+// detectsExpiry reports whether hasExpired can tell the expiry of a used connection from a crash.
+func (w *wires) detectsExpiry() bool { return login.IsLoopback(w.address) }
+
+// isScarce reports whether requests prefer used connections, although those expire during a long computation.
+func (w *wires) isScarce() bool { return w.crowded() && w.detectsExpiry() }
+
 // isFresh reports whether an idle connection may be used. While new ones are scarce, it may last from one burst to the next.
-// It then expires more often, which hasExpired can tell from a crash only on loopback.
 func (w *wires) isFresh(c *wire) bool {
 	idle := time.Since(c.used)
-	return idle < wireIdleTime || idle < c.timeout()*2/3 && login.IsLoopback(w.address) && w.crowded()
+	return idle < wireIdleTime || idle < c.timeout()*2/3 && w.isScarce()
 }
 
 // await returns the next free connection. One is being opened for each waiter, so none depends on the end of another request.

@@ -96,6 +96,23 @@ func TestWaitForAConnectionEndsWithoutOne(t *testing.T) {
 	}
 }
 
+func TestRepeatOfAnUnreadRequestGetsAnUnusedConnection(t *testing.T) {
+	r := newCrowdedRig(t)
+	used, err := r.dial()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.put(used)
+	c, err := r.get(context.WithValue(t.Context(), ticketKey{}, &ticket{unread: true}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.conn.Close()
+	if !c.used.IsZero() {
+		t.Error("got a used connection")
+	}
+}
+
 func TestOnlyScarceConnectionsLastLonger(t *testing.T) {
 	for _, c := range []struct {
 		kept           string
