@@ -32,7 +32,9 @@ func (f *function) use(j *job, paced bool, try func(*function) error) error {
 	defer f.commands.Add(-1)
 	j.needsPlace = paced
 	err := try(f)
-	if !errors.Is(err, errBroken) { // or the whole backlog would follow into a crash, and be blamed for it
+	if errors.Is(err, errBroken) {
+		j.place.Abandon() // With a free place, the whole backlog would follow into a crash, and be blamed for it.
+	} else {
 		j.place.Leave()
 	}
 	return err

@@ -94,7 +94,12 @@ func (w *Window) Enter() *Place {
 }
 
 // Leave notes that the application has worked the command off. It does nothing for nil, or a second time.
-func (p *Place) Leave() {
+func (p *Place) Leave() { p.end(true) }
+
+// Abandon notes that no reply will come. The place stays taken until the application has answered a question.
+func (p *Place) Abandon() { p.end(false) }
+
+func (p *Place) end(frees bool) {
 	if p == nil {
 		return
 	}
@@ -107,8 +112,10 @@ func (p *Place) Leave() {
 	p.left = true
 	w.running--
 	w.replied = time.Now()
-	delete(w.taken, p)
-	w.admit()
+	if frees {
+		delete(w.taken, p)
+		w.admit()
+	}
 }
 
 // admit fills the free places. It is called with mu held.
