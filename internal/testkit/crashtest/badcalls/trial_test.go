@@ -5,6 +5,7 @@ package badcalls
 import (
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -95,6 +96,26 @@ func (t trial) complete(operation func() error) {
 
 // failEach runs a trial for each call. A quick run takes a sample, and the calls that match one of the patterns.
 func failEach(t *testing.T, run func(trial), always ...string) {
+	failSome(t, run, always, func(string) bool { return false })
+}
+
+// failInParts divides the calls of a full run among subtests, so that each fits into one turn of the gate. The name of
+// a call selects its part, because their order varies.
+func failInParts(t *testing.T, parts uint32, run func(trial)) {
+	if !failsAll() {
+		failEach(t, run)
+		return
+	}
+	for part := range parts {
+		t.Run(fmt.Sprint("part", part+1), func(t *testing.T) {
+			failSome(t, run, nil, func(call string) bool { return crc32.ChecksumIEEE([]byte(call))%parts != part })
+		})
+	}
+}
+
+func failsAll() bool { return fulltest.On() && !testing.Short() }
+
+func failSome(t *testing.T, run func(trial), always []string, omits func(call string) bool) {
 	if errIntercept != nil {
 		t.Skipf("it needs the seccomp notifications of Linux 5.19: %v", errIntercept)
 	}
@@ -112,7 +133,7 @@ func failEach(t *testing.T, run func(trial), always ...string) {
 	if t.Failed() || len(calls) == 0 {
 		t.Fatalf("the healthy run has failed, or has not run: it has made %d calls", len(calls))
 	}
-	chosen := choose(t, calls, always)
+	chosen := slices.DeleteFunc(choose(t, calls, always), omits)
 	reached := 0
 	for _, call := range chosen {
 		if slices.Contains(try(call), call) { // work in the background differs a little
@@ -135,7 +156,7 @@ func choose(t *testing.T, calls, always []string) (chosen []string) {
 	if *selected != "" {
 		return matching(*selected)
 	}
-	if fulltest.On() && !testing.Short() {
+	if failsAll() {
 		return calls
 	}
 	for _, pattern := range always {
