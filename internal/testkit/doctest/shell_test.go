@@ -317,6 +317,8 @@ func (s *shell) checkPackages(words []string) error {
 		case words[i] == "-scale", strings.HasPrefix(words[i], "-nodes="): // of simulated clusters
 		case words[i] == "-write-data", words[i] == "-read-data": // each takes a directory
 			i++
+		case slices.Contains([]string{"-soak", "-gap", "-rate", "-logs"}, words[i]): // of the soak, each with a value
+			i++
 		case isFlagOfModel(words[i]):
 		case words[i] == "-run" && i+1 < len(words):
 			i++
