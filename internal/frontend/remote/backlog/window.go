@@ -112,7 +112,7 @@ func (p *Place) end(frees bool) {
 	p.left = true
 	w.running--
 	w.replied = time.Now()
-	if frees {
+	if frees || w.ask == nil { // An unbounded window asks no question that would free the place.
 		delete(w.taken, p)
 		w.admit()
 	}

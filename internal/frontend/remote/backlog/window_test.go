@@ -326,3 +326,13 @@ func TestApplicationIsCrowdedUntilTheNextMeasurementCanEnd(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyAWindowThatAsksKeepsAnAbandonedPlace(t *testing.T) {
+	for w, want := range map[*Window]int{NewUnbounded(): 0, NewWindow(func(context.Context) {}): 1} {
+		w.Enter().Abandon()
+		if got := len(w.taken); got != want {
+			t.Errorf("got %d of %d places taken, want %d", got, w.places, want)
+		}
+		w.Close()
+	}
+}
