@@ -7,7 +7,8 @@
 //
 //  1. A periodic series levels off, in any shape and phase, if its period is at most a third of the series.
 //  2. A series grows if its floor or its peak rises, from one third to the next, by more than a tenth of the peak and
-//     more than its noise. A slower leak needs a longer series.
+//     more than its noise. The rise of a sawtooth is understated by about a twentieth of a tooth. A slower leak needs
+//     a longer series.
 //  3. Outliers in less than a tenth of a third are no growth.
 package trend
 
