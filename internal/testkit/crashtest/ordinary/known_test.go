@@ -11,17 +11,22 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/tally"
 )
 
-// knownFault is harm that the last release does by itself, when one of its processes stops or gives up a log group.
+// knownFault is harm that the last release does by itself, when a process stops or gives up a log group.
 type knownFault struct {
 	name string
 	harm tally.Harm
 	text *regexp.Regexp // captures the process at fault, or the payment that leads to it
 }
 
+// unmarkedAttempt is the only fault that a newer process can inherit. Without the mark, a worker must assume AtMostOnce,
+// so it lets the endless activity run until its timeout (docs/adr/0205).
+const unmarkedAttempt = "a server does not mark attempts as repeatable"
+
 var knownFaults = []knownFault{
 	{"a call behind a lock fails the stop", tally.FailedStep, regexp.MustCompile(`^stop (\S+): exit code 1 after (?:shop: stop: |stop with )`)},
 	{"a failed stop prints its reason", tally.LoggedError, regexp.MustCompile(`^(\S+): (?:shop: stop: |stop with )`)},
 	{"a cut activity runs again", tally.RepeatedActivity, regexp.MustCompile(`^(?:charge|compute|fetch|file|item|lookup|occupy|refund|render|ship|notify) .*: first by (\S+) `)},
+	{unmarkedAttempt, tally.RepeatedActivity, regexp.MustCompile(`^item .*: first by (\S+) `)},
 	{"a cut payment has no outcome", tally.UnknownOutcome, regexp.MustCompile(`^(payment-\d+): `)},
 	{"a stopping server refuses its own activity", tally.FailedRun, regexp.MustCompile(`^(payment-\d+) ended at \S+ got unavailable: `)},
 	{"a cut or refused payment is not booked", tally.WrongBooks, regexp.MustCompile(`^(payment-\d+) was wired .* booked 0 times$`)},
@@ -35,6 +40,12 @@ const attemptAgeMax = 5 * time.Second
 type handover struct {
 	process, build string
 	from, until    time.Time
+
+	servedLastRelease bool // see process
+}
+
+func (h handover) canHave(fault knownFault) bool {
+	return h.build == lastRelease || h.servedLastRelease && fault.name == unmarkedAttempt
 }
 
 // evidence tells the faults of the last release from all others.
@@ -43,7 +54,7 @@ type evidence struct {
 	wired     func(payment string) (process string, at time.Time, ok bool)
 }
 
-// explain returns the known fault of a finding, or "". The harmed work must have run in a process of the last release,
+// explain returns the known fault of a finding, or "". The harmed work must have run in a process that can have the fault,
 // at a handover of that process.
 func (e evidence) explain(f tally.Finding) string {
 	for _, fault := range knownFaults {
@@ -59,7 +70,7 @@ func (e evidence) explain(f tally.Finding) string {
 		// A payment that was cut before it reached the partner has left no trace of its process.
 		untraced := f.Harm == tally.UnknownOutcome && !wired
 		if slices.ContainsFunc(e.handovers, func(h handover) bool {
-			return h.build == lastRelease && (h.process == process || untraced) && h.from.Sub(at) <= attemptAgeMax && !at.After(h.until)
+			return h.canHave(fault) && (h.process == process || untraced) && h.from.Sub(at) <= attemptAgeMax && !at.After(h.until)
 		}) {
 			return fault.name
 		}
@@ -70,7 +81,11 @@ func (e evidence) explain(f tally.Finding) string {
 func TestKnownFaultsExplainOnlyTheHandoversOfTheLastRelease(t *testing.T) {
 	stop := time.Unix(1000, 0)
 	e := evidence{
-		handovers: []handover{{"old", lastRelease, stop, stop.Add(time.Second)}, {"new", "tree", stop, stop.Add(time.Hour)}},
+		handovers: []handover{
+			{"old", lastRelease, stop, stop.Add(time.Second), false},
+			{"new", "tree", stop, stop.Add(time.Hour), false},
+			{"mixed", "tree", stop, stop.Add(time.Second), true},
+		},
 		wired: func(payment string) (string, time.Time, bool) {
 			process, ok := map[string]string{"payment-1": "old", "payment-2": "new"}[payment]
 			return process, stop, ok
@@ -85,6 +100,10 @@ func TestKnownFaultsExplainOnlyTheHandoversOfTheLastRelease(t *testing.T) {
 		{tally.RepeatedActivity, "ship order-1: first by old (attempt 1), again by new", -time.Second, true},
 		{tally.RepeatedActivity, "ship order-1: first by old (attempt 1), again by new", -time.Minute, false},
 		{tally.RepeatedActivity, "ship order-1: first by new (attempt 1), again by old", 0, false},
+		{tally.RepeatedActivity, "item 7 of export-1: first by mixed (attempt 1), again by old", 0, true},
+		{tally.RepeatedActivity, "item 7 of export-1: first by mixed (attempt 1), again by old", -time.Minute, false},
+		{tally.RepeatedActivity, "item 7 of export-1: first by new (attempt 1), again by old", 0, false},
+		{tally.RepeatedActivity, "ship order-1: first by mixed (attempt 1), again by old", 0, false},
 		{tally.RepeatedActivity, "wire payment-1: first by old (attempt 1), again by new", 0, false},
 		{tally.WrongBooks, "payment-1 was wired by old, and booked 0 times", 0, true},
 		{tally.WrongBooks, "payment-1 was wired by old, and booked 2 times", 0, false},

@@ -36,6 +36,8 @@ type process struct {
 	build   build
 	log     child.Log
 	stopped bool
+
+	servedLastRelease bool // it is a worker that has run beside a server of that release
 }
 
 // launch starts a process, and does not wait for it.
@@ -50,7 +52,25 @@ func (s *site) launch(role, address string, arguments ...string) *process {
 	})
 	s.must(err)
 	s.processes = append(s.processes, p)
+	s.noteWorkersOfLastRelease()
 	return p
+}
+
+// isServing reports whether a process is a server that has not been stopped.
+func (s *site) isServing(p *process) bool {
+	return !p.stopped && slices.Contains(s.addresses, p.address)
+}
+
+// noteWorkersOfLastRelease marks the workers that can now get attempts from a server of that release.
+func (s *site) noteWorkersOfLastRelease() {
+	if !slices.ContainsFunc(s.processes, func(p *process) bool { return s.isServing(p) && p.build.name == lastRelease }) {
+		return
+	}
+	for _, p := range s.processes {
+		if !p.stopped && !s.isServing(p) {
+			p.servedLastRelease = true
+		}
+	}
 }
 
 func (s *site) environmentOf(name string) []string {
@@ -84,7 +104,7 @@ func (s *site) stop(role string, p *process) {
 func (s *site) noteHandover(p *process, began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.handovers = append(s.handovers, handover{p.name, p.build.name, began, time.Now()})
+	s.handovers = append(s.handovers, handover{p.name, p.build.name, began, time.Now(), p.servedLastRelease})
 }
 
 // readLine counts a line of a log. A line without a level, such as that of a panic, is an error.

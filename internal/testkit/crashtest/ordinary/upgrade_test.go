@@ -68,7 +68,7 @@ func spendUpgrade(s *site, next build) *site {
 
 // checkWorkflows asks the build that is about to start whether it can continue the work of the running servers.
 func (s *site) checkWorkflows() error {
-	i := slices.IndexFunc(s.processes, func(p *process) bool { return !p.stopped && slices.Contains(s.addresses, p.address) })
+	i := slices.IndexFunc(s.processes, s.isServing)
 	command := exec.CommandContext(s.t.Context(), s.build.program, "workflow", "check", "--server", "http://"+s.processes[i].address)
 	command.Env = slices.Concat(command.Environ(), s.environmentOf("check"))
 	output, err := command.CombinedOutput()
