@@ -44,8 +44,15 @@ type handover struct {
 	servedLastRelease bool // see process
 }
 
-func (h handover) canHave(fault knownFault) bool {
-	return h.build == lastRelease || h.servedLastRelease && fault.name == unmarkedAttempt
+// cutAfter is the time into a worker's stop from which its timeout of 30 seconds may cut an item, on a busy machine.
+const cutAfter = 28 * time.Second
+
+// canHave reports whether a fault can harm work that the process has begun at a time.
+func (h handover) canHave(fault knownFault, at time.Time) bool {
+	if fault.name == unmarkedAttempt {
+		return h.servedLastRelease && at.Sub(h.from) >= cutAfter
+	}
+	return h.build == lastRelease && h.from.Sub(at) <= attemptAgeMax
 }
 
 // evidence tells the faults of the last release from all others.
@@ -70,7 +77,7 @@ func (e evidence) explain(f tally.Finding) string {
 		// A payment that was cut before it reached the partner has left no trace of its process.
 		untraced := f.Harm == tally.UnknownOutcome && !wired
 		if slices.ContainsFunc(e.handovers, func(h handover) bool {
-			return h.canHave(fault) && (h.process == process || untraced) && h.from.Sub(at) <= attemptAgeMax && !at.After(h.until)
+			return h.canHave(fault, at) && (h.process == process || untraced) && !at.After(h.until)
 		}) {
 			return fault.name
 		}
@@ -84,7 +91,7 @@ func TestKnownFaultsExplainOnlyTheHandoversOfTheLastRelease(t *testing.T) {
 		handovers: []handover{
 			{"old", lastRelease, stop, stop.Add(time.Second), false},
 			{"new", "tree", stop, stop.Add(time.Hour), false},
-			{"mixed", "tree", stop, stop.Add(time.Second), true},
+			{"mixed", "tree", stop, stop.Add(30 * time.Second), true},
 		},
 		wired: func(payment string) (string, time.Time, bool) {
 			process, ok := map[string]string{"payment-1": "old", "payment-2": "new"}[payment]
@@ -100,10 +107,10 @@ func TestKnownFaultsExplainOnlyTheHandoversOfTheLastRelease(t *testing.T) {
 		{tally.RepeatedActivity, "ship order-1: first by old (attempt 1), again by new", -time.Second, true},
 		{tally.RepeatedActivity, "ship order-1: first by old (attempt 1), again by new", -time.Minute, false},
 		{tally.RepeatedActivity, "ship order-1: first by new (attempt 1), again by old", 0, false},
-		{tally.RepeatedActivity, "item 7 of export-1: first by mixed (attempt 1), again by old", 0, true},
-		{tally.RepeatedActivity, "item 7 of export-1: first by mixed (attempt 1), again by old", -time.Minute, false},
-		{tally.RepeatedActivity, "item 7 of export-1: first by new (attempt 1), again by old", 0, false},
-		{tally.RepeatedActivity, "ship order-1: first by mixed (attempt 1), again by old", 0, false},
+		{tally.RepeatedActivity, "item 7 of export-1: first by mixed (attempt 1), again by old", cutAfter, true},
+		{tally.RepeatedActivity, "item 7 of export-1: first by mixed (attempt 1), again by old", time.Second, false},
+		{tally.RepeatedActivity, "item 7 of export-1: first by new (attempt 1), again by old", cutAfter, false},
+		{tally.RepeatedActivity, "ship order-1: first by mixed (attempt 1), again by old", cutAfter, false},
 		{tally.RepeatedActivity, "wire payment-1: first by old (attempt 1), again by new", 0, false},
 		{tally.WrongBooks, "payment-1 was wired by old, and booked 0 times", 0, true},
 		{tally.WrongBooks, "payment-1 was wired by old, and booked 2 times", 0, false},
