@@ -23,8 +23,8 @@ type knownFault struct {
 const unmarkedAttempt = "a server does not mark attempts as repeatable"
 
 var knownFaults = []knownFault{
-	{"a call behind a lock fails the stop", tally.FailedStep, regexp.MustCompile(`^stop (\S+): exit code 1 after (?:shop: stop: |stop with )`)},
-	{"a failed stop prints its reason", tally.LoggedError, regexp.MustCompile(`^(\S+): (?:shop: stop: |stop with )`)},
+	{"a call behind a lock fails the stop", tally.FailedStep, regexp.MustCompile(`^stop (\S+): exit code 1 after (?:shop: stop: |stop with(?:out)? )`)},
+	{"a failed stop prints its reason", tally.LoggedError, regexp.MustCompile(`^(\S+): (?:shop: stop: |stop with(?:out)? )`)},
 	{"a cut activity runs again", tally.RepeatedActivity, regexp.MustCompile(`^(?:charge|compute|fetch|file|item|lookup|occupy|refund|render|ship|notify) .*: first by (\S+) `)},
 	{unmarkedAttempt, tally.RepeatedActivity, regexp.MustCompile(`^item .*: first by (\S+) `)},
 	{"a cut payment has no outcome", tally.UnknownOutcome, regexp.MustCompile(`^(payment-\d+): `)},
@@ -121,6 +121,9 @@ func TestKnownFaultsExplainOnlyTheHandoversOfTheLastRelease(t *testing.T) {
 		{tally.UnknownOutcome, "payment-3: outcome_unknown", time.Minute, false},
 		{tally.LoggedError, "old: stop with 2 unfinished handlers", 0, true},
 		{tally.LoggedError, "new: stop with 2 unfinished handlers", 0, false},
+		{tally.LoggedError, "old: stop without the last checkpoints", 0, true},
+		{tally.FailedStep, "stop old: exit code 1 after stop without the last checkpoints", 0, true},
+		{tally.FailedStep, "stop new: exit code 1 after stop without the last checkpoints", 0, false},
 		{tally.LoggedError, "old: panic", 0, false},
 		{tally.FailedRequest, "payment-1: unavailable", 0, false},
 	} {
