@@ -15,21 +15,23 @@ import (
 type knownFault struct {
 	name string
 	harm tally.Harm
+	when func(h handover, began time.Time) bool
 	text *regexp.Regexp // captures the process at fault, or the payment that leads to it
 }
 
-// unmarkedAttempt is the only fault that a newer process can inherit. Without the mark, a worker must assume AtMostOnce,
-// so it lets the endless activity run until its timeout (docs/adr/0205).
-const unmarkedAttempt = "a server does not mark attempts as repeatable"
+// repeatable matches the calls that may reach the partner twice after a cut.
+const repeatable = `^(?:charge|compute|fetch|file|item|lookup|occupy|refund|render|ship|notify) .*`
 
+// A stop of the last release that times out closes its parts under running work, and any of them may complain.
 var knownFaults = []knownFault{
-	{"a call behind a lock fails the stop", tally.FailedStep, regexp.MustCompile(`^stop (\S+): exit code 1 after (?:shop: stop: |stop with(?:out)? )`)},
-	{"a failed stop prints its reason", tally.LoggedError, regexp.MustCompile(`^(\S+): (?:shop: stop: |stop with(?:out)? )`)},
-	{"a cut activity runs again", tally.RepeatedActivity, regexp.MustCompile(`^(?:charge|compute|fetch|file|item|lookup|occupy|refund|render|ship|notify) .*: first by (\S+) `)},
-	{unmarkedAttempt, tally.RepeatedActivity, regexp.MustCompile(`^item .*: first by (\S+) `)},
-	{"a cut payment has no outcome", tally.UnknownOutcome, regexp.MustCompile(`^(payment-\d+): `)},
-	{"a stopping server refuses its own activity", tally.FailedRun, regexp.MustCompile(`^(payment-\d+) ended at \S+ got unavailable: `)},
-	{"a cut or refused payment is not booked", tally.WrongBooks, regexp.MustCompile(`^(payment-\d+) was wired .* booked 0 times$`)},
+	{"a call behind a lock fails the stop", tally.FailedStep, duringOld, regexp.MustCompile(`^stop (\S+): exit code 1 after `)},
+	{"a failed stop logs errors", tally.LoggedError, duringOld, regexp.MustCompile(`^(\S+): (?:shop: stop: |stop with|\{"time":)`)},
+	{"a cut activity runs again", tally.RepeatedActivity, cutByOld, regexp.MustCompile(repeatable + `: first by (\S+) `)},
+	{"a cut call may arrive after its repeat", tally.RepeatedActivity, duringOld, regexp.MustCompile(repeatable + `, again by (\S+)`)},
+	{"a server does not mark attempts as repeatable", tally.RepeatedActivity, cutUnmarked, regexp.MustCompile(`^item .*: first by (\S+) `)},
+	{"a cut payment has no outcome", tally.UnknownOutcome, cutByOld, regexp.MustCompile(`^(payment-\d+): `)},
+	{"a stopping server refuses its own activity", tally.FailedRun, cutByOld, regexp.MustCompile(`^(payment-\d+) ended at \S+ got unavailable: `)},
+	{"a cut or refused payment is not booked", tally.WrongBooks, cutByOld, regexp.MustCompile(`^(payment-\d+) was wired .* booked 0 times$`)},
 }
 
 // attemptAgeMax bounds the age of an attempt that a handover can cut: twice the longest activity, and a second until
@@ -47,12 +49,16 @@ type handover struct {
 // cutAfter is the time into a worker's stop from which its timeout of 30 seconds may cut an item, on a busy machine.
 const cutAfter = 28 * time.Second
 
-// canHave reports whether a fault can harm work that the process has begun at a time.
-func (h handover) canHave(fault knownFault, at time.Time) bool {
-	if fault.name == unmarkedAttempt {
-		return h.servedLastRelease && at.Sub(h.from) >= cutAfter
-	}
-	return h.build == lastRelease && h.from.Sub(at) <= attemptAgeMax
+func duringOld(h handover, began time.Time) bool {
+	return h.build == lastRelease && !began.Before(h.from)
+}
+
+func cutByOld(h handover, began time.Time) bool { return duringOld(h, began.Add(attemptAgeMax)) }
+
+// cutUnmarked is the only case in which a newer process inherits a fault. Without the mark, a worker must assume
+// AtMostOnce, so it lets the endless activity run until its timeout (docs/adr/0205).
+func cutUnmarked(h handover, began time.Time) bool {
+	return h.servedLastRelease && began.Sub(h.from) >= cutAfter
 }
 
 // evidence tells the faults of the last release from all others.
@@ -77,7 +83,7 @@ func (e evidence) explain(f tally.Finding) string {
 		// A payment that was cut before it reached the partner has left no trace of its process.
 		untraced := f.Harm == tally.UnknownOutcome && !wired
 		if slices.ContainsFunc(e.handovers, func(h handover) bool {
-			return h.canHave(fault, at) && (h.process == process || untraced) && !at.After(h.until)
+			return fault.when(h, at) && (h.process == process || untraced) && !at.After(h.until)
 		}) {
 			return fault.name
 		}
@@ -106,9 +112,11 @@ func TestKnownFaultsExplainOnlyTheHandoversOfTheLastRelease(t *testing.T) {
 	}{
 		{tally.RepeatedActivity, "ship order-1: first by old (attempt 1), again by new", -time.Second, true},
 		{tally.RepeatedActivity, "ship order-1: first by old (attempt 1), again by new", -time.Minute, false},
-		{tally.RepeatedActivity, "ship order-1: first by new (attempt 1), again by old", 0, false},
+		{tally.RepeatedActivity, "ship order-1: first by new (attempt 1), again by old", -time.Millisecond, false},
+		{tally.RepeatedActivity, "ship order-1: first by new (attempt 1), again by old", 0, true},
+		{tally.RepeatedActivity, "wire payment-1: first by new (attempt 1), again by old", 0, false},
 		{tally.RepeatedActivity, "item 7 of export-1: first by mixed (attempt 1), again by old", cutAfter, true},
-		{tally.RepeatedActivity, "item 7 of export-1: first by mixed (attempt 1), again by old", time.Second, false},
+		{tally.RepeatedActivity, "item 7 of export-1: first by mixed (attempt 1), again by old", 2 * time.Second, false},
 		{tally.RepeatedActivity, "item 7 of export-1: first by new (attempt 1), again by old", cutAfter, false},
 		{tally.RepeatedActivity, "ship order-1: first by mixed (attempt 1), again by old", cutAfter, false},
 		{tally.RepeatedActivity, "wire payment-1: first by old (attempt 1), again by new", 0, false},
@@ -124,6 +132,10 @@ func TestKnownFaultsExplainOnlyTheHandoversOfTheLastRelease(t *testing.T) {
 		{tally.LoggedError, "old: stop without the last checkpoints", 0, true},
 		{tally.FailedStep, "stop old: exit code 1 after stop without the last checkpoints", 0, true},
 		{tally.FailedStep, "stop new: exit code 1 after stop without the last checkpoints", 0, false},
+		{tally.FailedStep, "stop old: exit code 2 after panic", 0, false},
+		{tally.LoggedError, `old: {"time":"","level":"ERROR"}`, 0, true},
+		{tally.LoggedError, `old: {"time":"","level":"ERROR"}`, -time.Millisecond, false},
+		{tally.LoggedError, `new: {"time":"","level":"ERROR"}`, 0, false},
 		{tally.LoggedError, "old: panic", 0, false},
 		{tally.FailedRequest, "payment-1: unavailable", 0, false},
 	} {
