@@ -22,10 +22,13 @@ type knownFault struct {
 // repeatable matches the calls that may reach the partner twice after a cut.
 const repeatable = `^(?:charge|compute|fetch|file|item|lookup|occupy|refund|render|ship|notify) .*`
 
-// A stop of the last release that times out closes its parts under running work, and any of them may complain.
+// timedOut matches the complaints of a stop that times out, and so closes its parts under running work. Other errors
+// might come from the data of the newer build.
+const timedOut = `(?:shop: stop: |stop with|\{.*"error":".*(?:closed|canceled|deadline exceeded))`
+
 var knownFaults = []knownFault{
-	{"a call behind a lock fails the stop", tally.FailedStep, duringOld, regexp.MustCompile(`^stop (\S+): exit code 1 after `)},
-	{"a failed stop logs errors", tally.LoggedError, duringOld, regexp.MustCompile(`^(\S+): (?:shop: stop: |stop with|\{"time":)`)},
+	{"a call behind a lock fails the stop", tally.FailedStep, duringOld, regexp.MustCompile(`^stop (\S+): exit code 1 after ` + timedOut)},
+	{"a failed stop logs errors", tally.LoggedError, duringOld, regexp.MustCompile(`^(\S+): ` + timedOut)},
 	{"a cut activity runs again", tally.RepeatedActivity, cutByOld, regexp.MustCompile(repeatable + `: first by (\S+) `)},
 	{"a cut call may arrive after its repeat", tally.RepeatedActivity, duringOld, regexp.MustCompile(repeatable + `, again by (\S+)`)},
 	{"a server does not mark attempts as repeatable", tally.RepeatedActivity, cutUnmarked, regexp.MustCompile(`^item .*: first by (\S+) `)},
@@ -133,9 +136,11 @@ func TestKnownFaultsExplainOnlyTheHandoversOfTheLastRelease(t *testing.T) {
 		{tally.FailedStep, "stop old: exit code 1 after stop without the last checkpoints", 0, true},
 		{tally.FailedStep, "stop new: exit code 1 after stop without the last checkpoints", 0, false},
 		{tally.FailedStep, "stop old: exit code 2 after panic", 0, false},
-		{tally.LoggedError, `old: {"time":"","level":"ERROR"}`, 0, true},
-		{tally.LoggedError, `old: {"time":"","level":"ERROR"}`, -time.Millisecond, false},
-		{tally.LoggedError, `new: {"time":"","level":"ERROR"}`, 0, false},
+		{tally.LoggedError, `old: {"error":"file already closed"}`, 0, true},
+		{tally.LoggedError, `old: {"error":"file already closed"}`, -time.Millisecond, false},
+		{tally.LoggedError, `new: {"error":"file already closed"}`, 0, false},
+		{tally.LoggedError, `old: {"error":"unknown record"}`, 0, false},
+		{tally.FailedStep, "stop old: exit code 1 after unknown record", 0, false},
 		{tally.LoggedError, "old: panic", 0, false},
 		{tally.FailedRequest, "payment-1: unavailable", 0, false},
 	} {
