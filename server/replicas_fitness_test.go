@@ -50,7 +50,12 @@ func TestLeaderWithADamagedFileHandsOverToASoundReplica(t *testing.T) {
 	}
 	flipByte(t, filepath.Join(configs[0].DataDir, raft.CopyName))
 	flipByte(t, filepath.Join(configs[1].DataDir, raft.CopyName))
-	servers := append(startAll(t, configs[:2]), startServer(t, configs[2]).waitReady())
+	servers := startAll(t, configs[:2])
+	// A replica serves before the first election, which the sound one must not win.
+	livetest.Eventually(t, "a leader with a damaged file", func() bool {
+		return slices.ContainsFunc(servers, func(s *runningServer) bool { return s.replica().term.Load() != nil })
+	})
+	servers = append(servers, startServer(t, configs[2]).waitReady())
 	addToAll(servers[2], 14)
 
 	var damaged int
