@@ -39,7 +39,7 @@ import (
 )
 
 // Goal: every version opens the data of every release whole. Method: each release writes the depot in
-// each format into testdata/releases/VERSION. The data is taken from running
+// its storages into testdata/releases/VERSION. The data is taken from running
 // servers, so that it has checkpoints and a log after them. Never change these files.
 
 var addRelease = flag.String("add-release", "", "write the golden data of this `version`")
@@ -72,8 +72,7 @@ const (
 	formatSuffix    = "-format" // with a digit: the data has that format, and the wharf
 )
 
-// releaseFiles are the files that a new release writes, and that some release has: each storage for the newest format and
-// for format 2, and a directory for the others. Add another pair of storage and format when its writer changes.
+// releaseFiles are the files of which each must be in the data of some release.
 var releaseFiles = []string{
 	"directory-format1", "directory-format3", "directory-format6",
 	"directory-format2", "replicas-format2", "postgres-format2", "archive-format2", "export-format2",
@@ -81,8 +80,9 @@ var releaseFiles = []string{
 	"bucket-format7", "directory-format7" + encryptedSuffix, "postgres" + encryptedSuffix,
 }
 
-// newFormatFiles are the files that the next release is the first to write. They then belong to releaseFiles.
-var newFormatFiles []string
+// nextReleaseFiles are the files that the next release writes. Every clone carries them for good, so they are only the
+// four promised storages in the newest format. Add another file for one release if its format is new or its writer has changed.
+var nextReleaseFiles = []string{"directory-format7", "replicas-format7", "postgres-format7", "archive-format7"}
 
 // depotKeys name the two parts of the data. A restart lies between them. New data has format 3 or more, so a release
 // writes the older formats by adding the parts laterKeys to the data of release 0.2.0.
@@ -125,12 +125,11 @@ func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 			t.Errorf("no release has the file %s", name)
 		}
 	}
-	latest := latestRelease(files)
 	for _, file := range files {
 		dir, name := filepath.Base(filepath.Dir(file)), strings.TrimSuffix(filepath.Base(file), ".txt")
 		release := cmp.Or(releaseNumbers[dir], dir)
 		t.Run(release+"/"+name, func(t *testing.T) {
-			if release != latest {
+			if release != latestRelease(files, name) {
 				skipUnderRace(t, "opens the data of an older release")
 			}
 			continueRelease(t, release, file, patience, false)
@@ -150,11 +149,14 @@ func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 // convertedUnderRace is the only file that is converted under the race detector.
 const convertedUnderRace = "testdata/releases/2a95a3a/directory.txt"
 
-// latestRelease returns the highest version among the directories of golden files.
-func latestRelease(files []string) (latest string) {
+// latestRelease returns the highest version that has one of the releaseFiles, and "" for any other name.
+func latestRelease(files []string, name string) (latest string) {
+	if !slices.Contains(releaseFiles, name) {
+		return ""
+	}
 	for _, file := range files {
 		dir := filepath.Base(filepath.Dir(file))
-		if strings.Contains(dir, ".") && isLaterRelease(dir, latest) {
+		if filepath.Base(file) == name+".txt" && strings.Contains(dir, ".") && isLaterRelease(dir, latest) {
 			latest = dir
 		}
 	}
@@ -293,7 +295,7 @@ func writeFormats(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range slices.Concat(releaseFiles, newFormatFiles) {
+	for _, name := range nextReleaseFiles {
 		file := filepath.Join(dir, name+".txt")
 		if _, err := os.Stat(file); err == nil {
 			continue
