@@ -31,6 +31,7 @@ var releases = []struct {
 	{name: "0.5.0", commit: "3e7209de", readsOurs: true},
 	{name: "0.6.0", commit: "bdaed869", readsOurs: true, knowsFormat: true},
 	{name: "0.7.0", commit: "d85be921", readsOurs: true, knowsFormat: true},
+	{name: "0.8.0", commit: "c5a5d308", readsOurs: true, knowsFormat: true},
 }
 
 const root = "../../../.."

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	lastRelease       = "0.7.0"
-	lastReleaseCommit = "d85be921"
+	lastRelease       = "0.8.0"
+	lastReleaseCommit = "c5a5d308"
 
 	root = "../../../.."
 	home = "internal/testkit/crashtest/ordinary"

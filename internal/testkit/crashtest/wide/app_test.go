@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
 	"testing"
 	"time"
 
@@ -229,9 +228,9 @@ func (b board) finish(ctx context.Context, _ holdfast.Void) (holdfast.Void, erro
 	return b.waitFor(ctx, "release")
 }
 
-// locate returns the name of its worker. It uses reflection because the last release lacks the field.
+// locate returns the name of its worker.
 func (b board) locate(ctx context.Context, _ holdfast.Void) (string, error) {
-	name := reflect.ValueOf(holdfast.AttemptFrom(ctx)).FieldByName("Worker").String()
+	name := holdfast.AttemptFrom(ctx).Worker
 	return name, b.add("located", name)
 }
 

@@ -87,15 +87,7 @@ func TestRestartKeepsALongJournalThroughAKill(t *testing.T) {
 				s.failLong(c.batch)
 				executions := len(s.lines("produced"))
 
-				// On a busy machine the follower may have become the leader, and the last release refuses this restart.
-				err := s.restartLong()
-				for c.mode == replicas && next != thisTree && errors.Is(err, holdfast.ErrTooLarge) {
-					s.kill()
-					s.start(thisTree)
-					s.replaceFollower(next)
-					err = s.restartLong()
-				}
-				s.must(err)
+				s.must(s.restartLong())
 				if c.mode == replicas {
 					s.awaitFollowers()
 				}

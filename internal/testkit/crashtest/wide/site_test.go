@@ -27,8 +27,8 @@ import (
 )
 
 const (
-	lastRelease       = "0.7.0"
-	lastReleaseCommit = "d85be921"
+	lastRelease       = "0.8.0"
+	lastReleaseCommit = "c5a5d308"
 
 	// siteTimeMax bounds the requests and waits of a test. It is far more than a busy machine needs.
 	siteTimeMax = 10 * time.Minute

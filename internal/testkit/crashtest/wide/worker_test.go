@@ -70,8 +70,7 @@ func (g growth) test(t *testing.T, m mode, next release) {
 		r, err := publishFlow.Result(s.client, fmt.Sprint(n))
 		s.must(err)
 
-		// The last release takes a name for an ordinary key.
-		mayMove := next != thisTree || (g.stopsWorker && r.First == firstName)
+		mayMove := g.stopsWorker && r.First == firstName
 		switch {
 		case !slices.Contains(names, r.First) || !slices.Contains(names, r.Second):
 			t.Errorf("run %d has the workers %v, want two of %v", n, r, names)
