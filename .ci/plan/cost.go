@@ -9,6 +9,11 @@ import (
 	"time"
 )
 
+const (
+	unknownSeconds = 5 * 60 // for the sign ?, which usually marks a long job
+	linkSeconds    = 4      // a cost that is only the time of tests leaves out their link
+)
+
 // cost is a line of .ci/costs, whose header explains the columns and signs.
 type cost struct {
 	seconds          int
@@ -25,7 +30,7 @@ func parseCosts(rows [][]string) (map[[2]string]cost, error) {
 			return nil, fmt.Errorf("read the cost %q: want 3 or 5 columns", row)
 		}
 		if row[2] == "?" {
-			costs[[2]string(row)] = cost{seconds: queueSecondsMin}
+			costs[[2]string(row)] = cost{seconds: unknownSeconds}
 			continue
 		}
 

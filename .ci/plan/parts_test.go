@@ -34,7 +34,7 @@ func withParts(t *testing.T) (names []string) {
 	steps := output(t, "cat", "../steps")
 	small(t)
 	files := map[string]string{
-		".ci/table": "full queue front - -\n", ".ci/steps": steps,
+		".ci/table": "full all front -\n", ".ci/steps": steps,
 		".ci/costs":   "# costs\nfull ./b:TestB ~99\nfull ./b:TestB1 ~99\nfull ./b:TestGone 99\nfull ./b:rest ?\n",
 		"a/a_test.go": notingTest, "b/b_test.go": notingTest,
 	}
@@ -77,7 +77,7 @@ func TestPartRunsAloneAndHasItsOwnCost(t *testing.T) {
 	if ran, _ := filepath.Glob("ran/*"); !slices.Equal(ran, []string{"ran/TestB"}) {
 		t.Errorf("got the tests %v, want TestB", ran)
 	}
-	output(t, ".ci/run", "record")
+	output(t, ".ci/run", "record", "full")
 	want := regexp.MustCompile(`^# costs\nfull ./b:TestB \d+ \d+ [1-9]\d+\nfull ./b:TestB1 ~99\nfull ./b:rest \?\n$`)
 	if costs := output(t, "cat", ".ci/costs"); !want.MatchString(costs) {
 		t.Errorf("got the costs %q, want %s", costs, want)
@@ -89,7 +89,7 @@ func TestRecordMakesPartsOfTheLongTestsOfTheRest(t *testing.T) {
 	report := output(t, "cat", ".ci/report/main.go")
 	write(t, map[string]string{".ci/report/main.go": regexp.MustCompile(`longTest = \d+`).ReplaceAllString(report, "longTest = 0")})
 	output(t, ".ci/run", "full", "./a", "./b")
-	output(t, ".ci/run", "record")
+	output(t, ".ci/run", "record", "full")
 	want := "run full ./a ./b:TestB ./b:TestB1 ./b:TestB10 ./b:TestB2 ./b:rest\n"
 	if got := output(t, ".ci/run", "plan", "full"); got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -1,6 +1,6 @@
 package main
 
-// Goal: the plan leaves nothing out, and edits select the right jobs. Method: the tests read the real
+// Goal: the plan leaves nothing out. Method: the tests read the real
 // table, with the packages that the real script lists.
 
 import (
@@ -52,7 +52,7 @@ func printed(plan, word string) (rows [][]string) {
 func TestEachStepHasOneRowAndOneFunction(t *testing.T) {
 	t.Chdir("../..")
 	var table [][]string
-	check(t, read(".ci/table", 5, &table))
+	check(t, read(".ci/table", 4, &table))
 	steps, err := os.ReadFile(".ci/steps")
 	check(t, err)
 	var rows, functions []string
@@ -62,11 +62,6 @@ func TestEachStepHasOneRowAndOneFunction(t *testing.T) {
 	files := "\n" + output(t, "git", "ls-files", "--cached", "--others", "--exclude-standard")
 	for _, row := range table {
 		rows = append(rows, row[0])
-		for prefix := range strings.SplitSeq(row[4], ",") {
-			if prefix != "-" && !strings.Contains(files, "\n"+prefix) {
-				t.Errorf("step %s waits for edits of %s, which matches no file", row[0], prefix)
-			}
-		}
 	}
 	var readers [][]string
 	check(t, read(".ci/readers", 2, &readers))
@@ -86,7 +81,7 @@ func TestPlanHasEachStepAndEachPackageOnce(t *testing.T) {
 	t.Chdir("../..")
 	withEmptyLedger(t)
 	var table [][]string
-	check(t, read(".ci/table", 5, &table))
+	check(t, read(".ci/table", 4, &table))
 	plan := output(t, ".ci/run", "plan", "all")
 	got := map[[2]string]int{}
 	steps := map[string]bool{}
@@ -132,33 +127,16 @@ func TestEachTestFileIsInSomeJobOfAll(t *testing.T) {
 	}
 }
 
-func TestEditsSelectJobs(t *testing.T) {
-	in := input{
-		table: [][]string{{"drill", "queue", "front", "-", "x/,go.mod,docs/"}, {"full", "queue", "front", "-", "-"}},
-		costs: [][]string{{"drill", "-", "400"}},
-		jobs:  [][]string{{"drill", "-", ""}, {"full", ".", ""}, {"full", "./a:TestA", ""}, {"full", "./a:rest", ""}, {"full", "./a/b", ""}},
-	}
-	for _, c := range []struct{ claim, path, want string }{
-		{"a document selects no package", "a/DESIGN.md", ""},
-		{"a document beside code selects no step", "x/README.md", ""},
-		{"a step can ask for documents", "docs/x.md", "drill"},
-		{"a path selects its step", "go.mod", "drill"},
-		{"the root has only its Go files", "app.go", "full."},
-		{"a file selects the nearest package", "a/b/testdata/c/golden", "full./a/b"},
-		{"a package has all its parts", "a/a.go", "full./a:TestA full./a:rest"},
-	} {
-		in.edits = [][]string{{"0", c.path}}
-		all, err := in.allJobs()
-		check(t, err)
-		if got := joined(slices.DeleteFunc(all, func(j job) bool { return j.edited == 0 })); got != c.want {
-			t.Errorf("%s: got %q, want %q", c.claim, got, c.want)
-		}
+func TestRaceHasTheSimulator(t *testing.T) {
+	t.Chdir("../..")
+	if got := strings.Fields(output(t, ".ci/run", "plan", "race")); !slices.Contains(got, "./holdfasttest") {
+		t.Errorf("got %v, want also ./holdfasttest", got)
 	}
 }
 
 func TestStepWithoutAPartOrACostIsRefused(t *testing.T) {
-	for part, want := range map[string]string{"-": "want core, queue", "queue": "has no cost"} {
-		_, err := input{table: [][]string{{"drill", part, "front", "-", "-"}}, jobs: [][]string{{"drill", "-", ""}}}.allJobs()
+	for part, want := range map[string]string{"-": "want core, plain", "all": "has no cost"} {
+		_, err := input{table: [][]string{{"drill", part, "front", "-"}}, jobs: [][]string{{"drill", "-", ""}}}.allJobs()
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("part %s: got %v, want %q", part, err, want)
 		}

@@ -7,7 +7,6 @@ import (
 	"bufio"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -62,7 +61,7 @@ func TestAllResumesAfterEachInterruption(t *testing.T) {
 	steps := output(t, "cat", "../steps")
 	small(t)
 	write(t, map[string]string{
-		".ci/table":   "once core front - -\ndrill queue front,alone,early - -\nfull queue front - -\n",
+		".ci/table":   "once core front -\ndrill all front,alone,early -\nfull all front -\n",
 		".ci/costs":   "drill - 1\n",
 		".ci/steps":   steps + hangingStep + "step_once() { mkdir ran; }\n",
 		"a/a_test.go": notingTest + "func TestA(t *testing.T) { note(t) }\n",
@@ -90,12 +89,12 @@ func TestB(*testing.T) { if os.Getenv("HANG") == "b" { time.Sleep(10 * time.Minu
 func TestChangeRepeatsOnlyTheJobsThatReadIt(t *testing.T) {
 	small(t)
 	write(t, map[string]string{
-		".ci/table": "late core front - -\nparts queue front - -\n", ".ci/readers": "late .md\n",
+		".ci/table": "late core front -\nparts all front -\n", ".ci/readers": "late .md\n",
 		"a/a.go": "package a\n", "b/b_test.go": "package b\nconst guide = \"../docs/guide.md\"\n",
 	})
 	output(t, ".ci/run", "all", "1/2")
 	output(t, ".ci/run", "all", "2/2")
-	output(t, ".ci/run", "record")
+	output(t, ".ci/run", "record", "parts")
 	output(t, "git", "add", ".")
 	wantPending(t, "recording costs", "")
 	for name, want := range map[string]string{
@@ -114,7 +113,7 @@ func TestChangeRepeatsOnlyTheJobsThatReadIt(t *testing.T) {
 func TestSkippedJobsStayPendingAndFailAll(t *testing.T) {
 	small(t)
 	write(t, map[string]string{
-		".ci/table": "needy core front history -\nparts queue front history? -\nidle core front - -\nlate core front - -\n",
+		".ci/table": "needy core front history\nparts all front history?\nidle core front -\nlate core front -\n",
 		".ci/steps": smallSteps + "step_idle() { counts_itself; count 0 0 1; }\n",
 	})
 	out, err := watched(t, "", 0, "all")
@@ -124,62 +123,44 @@ func TestSkippedJobsStayPendingAndFailAll(t *testing.T) {
 	wantPending(t, out, "needy parts ./a ./b idle")
 }
 
-// withoutTime changes to a module whose runs stop their first job at once. The seed makes that the drill.
-func withoutTime(t *testing.T) {
+func TestPlainRunIgnoresTheLedger(t *testing.T) {
 	small(t)
-	limits := regexp.MustCompile(`(?m)^\t(stopSeconds|queueSecondsMin|turnSeconds) +=.*`)
-	write(t, map[string]string{
-		".ci/table": "early queue front - -\ndrill queue front - -\n", ".ci/costs": "early - 1\ndrill - 1\n",
-		".ci/steps":         smallSteps + "step_drill() { sleep 600; }\n",
-		".ci/plan/queue.go": limits.ReplaceAllString(output(t, "cat", ".ci/plan/queue.go"), "$1 = 0"),
-	})
-}
-
-func TestJobIsStoppedAtTheLimitAndGivesUpItsPlace(t *testing.T) {
-	withoutTime(t)
-	out, err := watched(t, "", 0)
-	if err != nil || !strings.HasSuffix(out, "\n0 passed, 0 failed, 1 skipped\n") {
-		t.Errorf("got %v and\n%s\nwant one skipped job", err, out)
+	write(t, map[string]string{".ci/table": "late core front -\nearly all front -\nbeside named back -\n"})
+	if out, err := watched(t, "", 0, "late", "early"); err == nil {
+		t.Fatalf("got\n%s\nwant the failure of early", out)
 	}
-	if got, want := output(t, ".ci/run", "plan"), "queue early\nqueue drill\n"; !strings.HasSuffix(got, want) {
-		t.Errorf("got the plan %q, want %q", got, want)
+
+	if out := output(t, ".ci/run"); !strings.Contains(out, "late has 7") || strings.Contains(out, "early") {
+		t.Errorf("got\n%s\nwant only late, although it has passed before", out)
 	}
 }
 
-func TestRunWithoutTimeForAKnownFailureFails(t *testing.T) {
-	withoutTime(t)
-	for _, words := range [][]string{{"early"}, nil} {
-		if out, err := watched(t, "", 0, words...); err == nil || !strings.Contains(out, "FAILED: early;") {
-			t.Errorf("%v: got %v and\n%s\nwant the failure of early", words, err, out)
-		}
-	}
-}
-
-// stoppingSteps end their own time as the guard would, once their output has arrived.
-const stoppingSteps = `stop_at() {
-	until grep -qs "$1" "$scratch/output" "$work"/part.*; do sleep 0.1; done
-	touch "$scratch/late"
-	kill -TERM 0
-}
-reported() { echo '--- FAIL: TestA'; stop_at TestA; }
-step_plain() { reported; }
-step_part() { test_each ./a:rest; }
-step_parts() { echo 'pass small/a 1s' | noting; stop_at small/a; }
+// limitedSteps have a job that hangs and then exits with 0, one that is only slow, and a package that hangs.
+const limitedSteps = `spare_seconds=1
+step_polite() { trap 'exit 0' TERM; sleep 600 & wait; }
+step_slow() { sleep 3; }
+test_job() { [[ $2 == ./b ]] || sleep 600; echo 'pass small/b 1s'; }
+step_parts() { test_each "$*"; }
 `
 
-func TestStoppedJobsKeepTheirResultsAndLoseTheirPlace(t *testing.T) {
-	small(t)
-	t.Setenv("CI_SEED", "0")
-	write(t, map[string]string{
-		".ci/table": "plain queue front - -\npart queue front - -\nparts queue front - -\n",
-		".ci/costs": "plain - 1\npart - 1\n", ".ci/steps": smallSteps + stoppingSteps,
-	})
-	out, err := watched(t, "", 0)
-	if err == nil || !strings.Contains(out, "\nedited, but not passed: parts ./b\n") {
-		t.Errorf("got %v and\n%s\nwant a failure, and ./b among the edited jobs", err, out)
-	}
-	got := output(t, "cut", "-d", " ", "-f", "1,2,4", os.Getenv("XDG_CACHE_HOME")+"/holdfast/ledger")
-	if want := "plain - failed\nparts ./a passed\nparts ./b stopped\npart - failed\n"; got != want {
-		t.Errorf("got the ledger %q, want %q", got, want)
+func TestJobThatHangsFailsAndItsNeighboursPass(t *testing.T) {
+	for part, words := range map[string][]string{"core": nil, "all": {"all"}} {
+		t.Run(part, func(t *testing.T) {
+			small(t)
+			t.Setenv("HANG", "drill")
+			table := "drill PART front -\npolite PART back -\nslow PART front -\nparts PART front -\n"
+			write(t, map[string]string{
+				".ci/table": strings.ReplaceAll(table, "PART", part),
+				".ci/costs": "drill - 1\npolite - 0\nslow - ~100\nparts ./b 100\n",
+				".ci/steps": smallSteps + hangingStep + limitedSteps,
+			})
+
+			out, err := watched(t, "", 0, words...)
+
+			if err == nil || strings.Count(out, "was stopped at its limit") != 3 || !strings.HasSuffix(out, " 3 failed, 0 skipped\n") {
+				t.Errorf("got %v and\n%s\nwant three jobs that fail at their limits", err, out)
+			}
+			wantPending(t, out, "drill polite parts ./a")
+		})
 	}
 }

@@ -82,7 +82,7 @@ const (
 )
 
 func (j job) stage() int {
-	isNew := j.lastTurn == 0 && !j.timed
+	isNew := !j.hasRun && !j.timed
 	switch {
 	case j.failed:
 		return stageFailed

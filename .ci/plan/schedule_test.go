@@ -118,7 +118,7 @@ renice() { job_shell=$BASHPID; }
 func TestAllOverlapsJobsAndLosesNoFailure(t *testing.T) {
 	small(t)
 	write(t, map[string]string{
-		".ci/table": "left queue front - -\nright all front - -\nsignal queue front - -\nearly queue front - -\nkilled queue back - -\n",
+		".ci/table": "left all front -\nright all front -\nsignal all front -\nearly all front -\nkilled all back -\n",
 		".ci/costs": "left - 9\nright - 9\nsignal - 1\nearly - 1\nkilled - 1\n",
 		".ci/steps": smallSteps + meetingSteps,
 	})
@@ -132,7 +132,7 @@ func TestAllOverlapsJobsAndLosesNoFailure(t *testing.T) {
 
 func TestAllReportsInheritedPassesUntilItForgetsThem(t *testing.T) {
 	small(t)
-	write(t, map[string]string{".ci/table": "parts queue front - -\n"})
+	write(t, map[string]string{".ci/table": "parts all front -\n"})
 	output(t, ".ci/run", "parts", "./a")
 
 	if out := output(t, ".ci/run", "all"); !strings.Contains(out, "\n1 of 2 jobs keep their pass") || strings.Contains(out, "parts has ./a") {
@@ -143,7 +143,7 @@ func TestAllReportsInheritedPassesUntilItForgetsThem(t *testing.T) {
 
 func TestEachRunLeavesOutTheStepsOfTheOther(t *testing.T) {
 	small(t)
-	write(t, map[string]string{".ci/table": "early all front - -\nlate plain front - -\n", ".ci/costs": "early - 1\nlate - 1\n"})
+	write(t, map[string]string{".ci/table": "early all front -\nlate plain front -\n", ".ci/costs": "early - 1\nlate - 1\n"})
 
 	if out, err := watched(t, "", 0, "all"); err == nil || strings.Contains(out, "== late") {
 		t.Errorf("got %v and\n%s\nwant only early, which fails", err, out)

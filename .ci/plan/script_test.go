@@ -11,11 +11,11 @@ import (
 	"testing"
 )
 
-const smallTable = `early core front - -
-beside core back - -
-needy core front history -
-late core front - -
-parts queue front - -
+const smallTable = `early core front -
+beside core back -
+needy core front history
+late core front -
+parts core front -
 `
 
 const smallSteps = `baseline=none
@@ -46,11 +46,10 @@ func withEmptyLedger(t *testing.T) {
 func small(t *testing.T) {
 	root := t.TempDir()
 	check(t, os.CopyFS(filepath.Join(root, ".ci", "plan"), os.DirFS(".")))
-	output(t, "cp", "-R", "../run", "../ledger", "../measure", "../overlap", "../processes", "../queue", "../readers", "../parts",
+	output(t, "cp", "-R", "../run", "../ledger", "../measure", "../overlap", "../processes", "../pending", "../readers", "../parts",
 		"../tagged", "../tools", "../report", "../kafka", filepath.Join(root, ".ci"))
 	withEmptyLedger(t)
 	t.Setenv("CI_SEED", "7")
-	t.Setenv("CI_BASE", "")
 	t.Setenv("CI_MEMORY", "8192")
 	t.Setenv("GOMAXPROCS", "2")
 	t.Chdir(root)
@@ -70,12 +69,12 @@ func TestRunGoesOnAfterFailuresAndNamesThem(t *testing.T) {
 	small(t)
 	bytes, err := exec.CommandContext(t.Context(), ".ci/run").CombinedOutput()
 	out := string(bytes)
-	if err == nil || !strings.HasSuffix(out, "\n3 passed, 2 failed, 1 skipped\n") {
-		t.Errorf("got %v, want a failure with 3 passed, 2 failed, 1 skipped", err)
+	if err == nil || !strings.HasSuffix(out, "\n2 passed, 2 failed, 1 skipped\n") {
+		t.Errorf("got %v, want a failure with 2 passed, 2 failed, 1 skipped", err)
 	}
 	for text, want := range map[string]bool{
 		"CI_SEED=7 .ci/run early\n": true, "CI_SEED=7 .ci/run beside\n": true, "skipped: needy: this clone lacks": true,
-		"late has 7\n": true, "parts has ./a\n": true, "parts has ./b\n": true, "after a failed command": false, "without its tool": false,
+		"late has 7\n": true, "parts has ./a ./b\n": true, "after a failed command": false, "without its tool": false,
 	} {
 		if strings.Contains(out, text) != want {
 			t.Errorf("the output has %q: got %v, want %v", text, !want, want)
@@ -90,11 +89,12 @@ func TestStepRunsAloneAndItsCostIsRecorded(t *testing.T) {
 	if !strings.Contains(out, "parts has ./a\n") || !strings.HasSuffix(out, "\n1 passed, 0 failed, 0 skipped\n") {
 		t.Errorf("got\n%s\nwant only parts, with ./a", out)
 	}
-	output(t, ".ci/run", "record")
+	output(t, ".ci/run", "late")
+	output(t, ".ci/run", "record", "parts")
 	if got, want := output(t, "cat", ".ci/costs"), "# costs\nparts ./a 3\nparts ./b 9\n"; got != want {
 		t.Errorf("got the costs %q, want %q", got, want)
 	}
-	for _, words := range [][]string{{"lat"}, {"late", "./a"}, {"plan", "all", "9/8"}, {"plan", "all", "1/2", "late"}} {
+	for _, words := range [][]string{{"lat"}, {"record"}, {"late", "./a"}, {"plan", "all", "9/8"}, {"plan", "all", "1/2", "late"}} {
 		if exec.CommandContext(t.Context(), ".ci/run", words...).Run() == nil {
 			t.Errorf("%v: got no error, want one", words)
 		}
@@ -147,7 +147,7 @@ func TestSeed(t *testing.T) { t.Fatal("drawn", os.Getenv("RAPID_SEED")) }`
 func TestUntrackedBinaryFileIsFound(t *testing.T) {
 	steps := output(t, "cat", "../steps")
 	small(t)
-	write(t, map[string]string{".ci/table": "binaries core front - -\n", ".ci/steps": steps, "a/x": "\x00", "a/__pycache__/x": "\x00"})
+	write(t, map[string]string{".ci/table": "binaries core front -\n", ".ci/steps": steps, "a/x": "\x00", "a/__pycache__/x": "\x00"})
 	if out, err := watched(t, "", 0, "binaries"); err == nil || !strings.Contains(out, ":\na/x\nFAILED") {
 		t.Errorf("got %v and\n%s\nwant a failure for a/x alone", err, out)
 	}

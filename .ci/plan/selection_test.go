@@ -19,7 +19,7 @@ func withTags(t *testing.T) {
 	steps := output(t, "cat", "../steps")
 	small(t)
 	write(t, map[string]string{
-		".ci/table":        "readme-tests core front - -\nintegration core front - -\nsome core front - -\nfull queue front - -\n",
+		".ci/table":        "readme-tests core front -\nintegration core front -\nsome core front -\nfull all front -\n",
 		".ci/steps":        steps + "step_some() { untagged tests $ARGUMENTS; }\n",
 		"a/a_test.go":      notingTest + `func TestA(t *testing.T) { note(t); t.Run("case", func(*testing.T) {}) }`,
 		"b/b_test.go":      notingTest + "func TestB(t *testing.T) { note(t) }\nfunc TestC(*testing.T) {}\n",
@@ -52,7 +52,7 @@ func %s(t *testing.T) { os.MkdirTemp("../ran", t.Name()+"-full"+os.Getenv("HOLDF
 `
 	tagged := func(tags, name string) string { return "//go:build " + tags + "\n\n" + fmt.Sprintf(noteBuild, name) }
 	write(t, map[string]string{
-		".ci/table":        "integration plain front - -\nno-invariants all front - -\nfull queue front - -\n",
+		".ci/table":        "integration plain front -\nno-invariants all front -\nfull all front -\n",
 		".ci/costs":        "# costs\nintegration - 1\nfull ./b:TestB 9\nfull ./b:rest 9\n",
 		"server/x_test.go": tagged("integration", "TestServer"),
 		"e/e_test.go":      tagged("integration", "TestReads") + "// invariant.Enabled\n",
@@ -68,7 +68,7 @@ func %s(t *testing.T) { os.MkdirTemp("../ran", t.Name()+"-full"+os.Getenv("HOLDF
 		t.Errorf("got the tests %v, want %v", got, want)
 	}
 
-	output(t, ".ci/run", "record")
+	output(t, ".ci/run", "record", "full")
 	if costs := output(t, "cat", ".ci/costs"); !strings.Contains(costs, "\nfull build ") {
 		t.Errorf("got the costs\n%s\nwant one for the build", costs)
 	}

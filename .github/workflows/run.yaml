@@ -3,7 +3,7 @@ on:
   workflow_call:
     inputs:
       shard:
-        description: A shard of all jobs, such as 3/8. Without one, the core and a part of the queue run.
+        description: A shard of all jobs, such as 3/8. Without one, this is a plain run.
         type: string
         default: ""
 permissions:
@@ -11,7 +11,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.shard && 150 || 60 }}
+    timeout-minutes: ${{ inputs.shard && 240 || 120 }}
     # As root on Debian 12, .ci/run installs the servers that it needs. The image has Node, Git and a C compiler.
     container:
       image: node:20-bookworm
@@ -21,25 +21,25 @@ jobs:
       XDG_CACHE_HOME: /var/cache/gate
       GOMODCACHE: /var/cache/gate/modules
       # A shard resumes only its own earlier attempts, so each night and each release runs every job.
-      LEDGER: ledger-${{ inputs.shard && format('{0}-{1}', github.run_id, inputs.shard) || 'gate' }}
+      LEDGER: ledger-${{ github.run_id }}-${{ inputs.shard }}
     steps:
       - name: Prepare the container
         run: |
           apt-get update --quiet
           apt-get install --yes --quiet --no-install-recommends procps python3-venv zstd
           git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # Linters and upgrade tests need earlier releases.
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: {go-version: "1.26", check-latest: true, cache: false}
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with: {init-shell: none}
       - id: week
         run: date +number=%G-%V >>"$GITHUB_OUTPUT"
       - name: Cache builds, modules and tools
-        uses: actions/cache@v4
+        uses: actions/cache@v5
         with:
           path: |
             /var/cache/gate/go-build
@@ -51,17 +51,19 @@ jobs:
           key: builds-${{ inputs.shard && 'all' || 'gate' }}-${{ steps.week.outputs.number }}-${{ hashFiles('go.sum', '.ci/tools') }}
           restore-keys: builds-gate-
       # The ledger changes with each run, also with a failed one, so it has a small cache of its own.
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
+        if: ${{ inputs.shard }}
         with:
           path: /var/cache/gate/holdfast/ledger
-          key: ${{ env.LEDGER }}-${{ github.run_id }}-${{ github.run_attempt }}
+          key: ${{ env.LEDGER }}-${{ github.run_attempt }}
           restore-keys: ${{ env.LEDGER }}-
       - run: .ci/run ${SHARD:+all "$SHARD"}
         env:
           SHARD: ${{ inputs.shard }}
-          CI_BASE: ${{ github.event.pull_request.base.sha }}
-      - uses: actions/cache/save@v4
-        if: ${{ always() }}
+          # An unchanged tree would otherwise try the same seeds every night. A run takes consecutive ones, hence the zeros.
+          CI_SEED: ${{ github.event_name == 'schedule' && format('{0}000000', github.run_number) || '' }}
+      - uses: actions/cache/save@v5
+        if: ${{ always() && inputs.shard }}
         with:
           path: /var/cache/gate/holdfast/ledger
-          key: ${{ env.LEDGER }}-${{ github.run_id }}-${{ github.run_attempt }}
+          key: ${{ env.LEDGER }}-${{ github.run_attempt }}
