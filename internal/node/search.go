@@ -36,6 +36,7 @@ type localRun = suspects.Local[*group]
 // gateView is a copy of the state of the gate, so that most runs can pass it without a lock.
 type gateView struct {
 	open   bool
+	idle   bool                         // it is open, and no run waits in it
 	absent map[msg.Fingerprint]struct{} // suspects that have not arrived
 	trial  msg.Trial
 }
@@ -123,7 +124,7 @@ func (s *search) submitToGate(held []suspects.Run[localRun]) {
 
 // interrupt stops an attempt of an activity. A recalled one still has an outcome.
 func (s *search) interrupt(g *group, r *msg.TaskRun) {
-	if !s.view.Load().open {
+	if !s.view.Load().idle {
 		s.order.Lock()
 		defer s.order.Unlock()
 		s.mu.Lock()
@@ -167,7 +168,7 @@ func (s *search) turnEnded(t *msg.Turn) {
 }
 
 func (s *search) taskEnded(o *msg.TaskOutcome) {
-	if !s.view.Load().open {
+	if !s.view.Load().idle {
 		run := msg.TaskRun{Target: o.Target, Task: msg.Task{Run: o.Name.Run, Step: o.Name.Step}}
 		s.ended(run.Fingerprint())
 	}
@@ -220,6 +221,7 @@ func (s *search) logSuspect(r *suspects.Run[localRun]) {
 // update publishes a new view of the gate and sets the timer for its next step.
 func (s *search) update() {
 	v := &gateView{open: s.gate.Open(), absent: map[msg.Fingerprint]struct{}{}, trial: s.gate.Trial()}
+	v.idle = v.open && s.gate.Idle()
 	for input := range s.gate.Absent() {
 		v.absent[input] = struct{}{}
 	}
