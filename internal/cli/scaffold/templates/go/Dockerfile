@@ -10,6 +10,9 @@ RUN mkdir /empty
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+# The zones for time.LoadLocation. In /usr/share/zoneinfo, they would let TZ change time.Local under open runs.
+COPY --from=build /usr/local/go/lib/time/zoneinfo.zip /zoneinfo.zip
+ENV ZONEINFO=/zoneinfo.zip
 COPY --from=build --chown=65532:65532 /empty /data
 COPY --from=build --chown=65532:65532 /empty /tmp
 COPY --from=build /src/image/program /program
