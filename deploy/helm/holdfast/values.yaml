@@ -1,5 +1,5 @@
 # The image of your program, or the command holdfast for KAR and Cloudstate.
-image: ghcr.io/holdfast-io/holdfast:0.7.0
+image: ghcr.io/holdfast-io/holdfast:0.8.0
 imagePullSecrets: []  # such as [{name: registry}]
 
 # Names of Secrets.
@@ -24,6 +24,9 @@ trustFirstKeys: false
 replicaIDs: []
 # Let replicas share a machine, for a trial. Nodes and replicas always prefer different machines and zones.
 shareMachines: false
+# The time for which a rollout of replicas waits after each pod is ready. We advise 35, so that DNS has the pod's new
+# address before the next one stops; give helm a longer --timeout then. Kubernetes 1.34.3 waits, but 1.32.3 does not.
+minReadySeconds: 0
 
 # As in a Pod.
 nodeSelector: {}
@@ -43,6 +46,10 @@ podSecurityContext:
 # A pod that is to stop serves for this time, until no Service or load balancer sends it requests: that of a node,
 # a replica or the operator, and each with a sidecar. More than 0 needs Kubernetes 1.30.
 drainSeconds: 5
+
+# After every fourth crash in a row, a single node or a replica serves until its process has this age, and only then goes
+# on with earlier activities. The kubelet forgets crashes after 600 s. 0 turns the pause off.
+crashPauseSeconds: 660
 
 # The volume of a single node, and of each replica.
 storage:

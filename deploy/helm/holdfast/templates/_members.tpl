@@ -29,7 +29,8 @@
 {{- fail (printf "%s is %q: want true or false, without quotes" $name (toString $value)) }}
 {{- end }}
 {{- end }}
-{{- $seconds := dict "drainSeconds" .Values.drainSeconds "workers.shutdownSeconds" (.Values.workers).shutdownSeconds }}
+{{- $seconds := dict "drainSeconds" .Values.drainSeconds "workers.shutdownSeconds" (.Values.workers).shutdownSeconds
+  "crashPauseSeconds" .Values.crashPauseSeconds "minReadySeconds" .Values.minReadySeconds }}
 {{- $resources := dict "resources" .Values.resources "workers.resources" (.Values.workers).resources "operator.resources" (.Values.operator).resources }}
 {{- range $name, $pool := .Values.pools }}
 {{- $_ := set $seconds (printf "pools.%s.shutdownSeconds" $name) ($pool).shutdownSeconds }}
@@ -47,7 +48,7 @@
 {{- include "holdfast.checkMembers" (list "values" (omit .Values "global" "enabled") (print
   "image imagePullSecrets tlsSecret tokensSecret encryptionSecret databaseSecret insecure nodes replicas trustFirstKeys replicaIDs "
   "shareMachines nodeSelector tolerations podAnnotations priorityClassName serviceAccountName podSecurityContext drainSeconds "
-  "storage files memory resources args env volumes volumeMounts pools workers operator serviceMonitor")) }}
+  "crashPauseSeconds minReadySeconds storage files memory resources args env volumes volumeMounts pools workers operator serviceMonitor")) }}
 {{- include "holdfast.checkMembers" (list "storage" .Values.storage "size class") }}
 {{- include "holdfast.checkResources" (list "operator.sidecarResources" (.Values.operator).sidecarResources "requests limits") }}
 {{- include "holdfast.checkMembers" (list "workers" .Values.workers

@@ -10,3 +10,16 @@
 {{- end }}
 {{- toJson $context }}
 {{- end }}
+
+{{- /* The variable for the crash pause, as a list. An older image would refuse a flag. The argument has the values. */}}
+{{- define "holdfast.crashPauseEnv" }}
+{{- /* With --reuse-values, an upgrade from an older chart lacks the default. */}}
+{{- $seconds := ternary 660 (int .crashPauseSeconds) (kindIs "invalid" .crashPauseSeconds) }}
+{{- $isInEnv := false }}
+{{- range .env }}
+{{- $isInEnv = or $isInEnv (eq .name "HOLDFAST_CRASH_PAUSE") }}
+{{- end }}
+{{- if and $seconds (not $isInEnv) }}
+- {name: HOLDFAST_CRASH_PAUSE, value: {{ $seconds }}s}
+{{- end }}
+{{- end }}

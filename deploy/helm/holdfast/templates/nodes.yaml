@@ -36,6 +36,9 @@ spec:
   {{- if $replicas }}
   serviceName: {{ .Release.Name }}-all
   podManagementPolicy: Parallel {{- /* none is ready before a majority runs */}}
+  {{- with int .Values.minReadySeconds }}
+  minReadySeconds: {{ . }}
+  {{- end }}
   {{- else }}
   serviceName: {{ .Release.Name }}
   {{- end }}
@@ -134,6 +137,9 @@ spec:
           {{- $env := concat (include "holdfast.filesEnv" $files | fromYamlArray) (.Values.env | default list) }}
           {{- if $replicas }}
           {{- $env = prepend $env (fromYaml "{name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}") }}
+          {{- end }}
+          {{- if not $cluster }}
+          {{- $env = concat $env (include "holdfast.crashPauseEnv" .Values | fromYamlArray) }}
           {{- end }}
           {{- with $env }}
           env: {{ toJson . }}

@@ -15,3 +15,7 @@ resources:
 # To survive the loss of a machine, set these before the first installation:
 # replicas: 3
 # trustFirstKeys: true
+
+# With replicas, let a rollout wait until DNS has each pod's new address, and give helm --timeout 10m.
+# Kubernetes 1.34.3 waits, but 1.32.3 does not.
+# minReadySeconds: 35
