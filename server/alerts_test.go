@@ -57,6 +57,7 @@ var alertCases = []struct {
 	{"all restart", courses{"all holdfast_entities": "5x9 stale _ 5x30"}, ""},
 	{"the disk is full", courses{"holdfast_log_full": "0x9 1x30"}, "HoldfastLogFull"},
 	{"memory is short", courses{"holdfast_memory_short": "0x9 1x30"}, "HoldfastMemoryShort"},
+	{"activities wait after crashes", courses{`holdfast_crash_pause_attempts`: "0x9 4x30"}, "HoldfastCrashPause"},
 	{"calls keep being shed", courses{`holdfast_overload_shed_calls_total{kind="order"}`: "0x9 100+100x30"}, "HoldfastOverloaded"},
 	{"a rush passes", courses{`holdfast_overload_shed_calls_total{kind="order"}`: "0x9 900x30"}, ""},
 	{"memory fills", courses{"holdfast_memory_used_bytes": "40+1x40", "holdfast_memory_limit_bytes": "100x40"}, "HoldfastMemoryFills"},

@@ -75,6 +75,7 @@ func newNodeCollector() *nodeCollector {
 	c.addActivities()
 	c.addCluster()
 	c.addOverload()
+	c.addCrashPause()
 	return c
 }
 

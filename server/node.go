@@ -101,6 +101,7 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax), CompactAfter: s.config.CompactAfter,
 		KeepsOldFiles: s.config.Files.Address != "", KeepFormat: s.config.KeepFormat, FormatMax: s.config.formatMax, RebuildView: s.rebuildView,
 		Members: &s.config.connections.members, Hold: s.gate.hold, Clock: s.clock, Scheduler: schedulerUnless(s.config.NoOverloadControl),
+		CrashPauseEnd: processBegan.Add(s.crashPause),
 	}
 }
 

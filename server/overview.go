@@ -43,6 +43,7 @@ func (c *nodeCollector) describeWrites(o *answer.Overview) {
 			o.Store = c.stores.describe(&s)
 		}
 		o.Overload = describeOverload(&s)
+		o.CrashPause = s.CrashPause
 		log := s.Totals().Log
 		o.Writes, o.WriteMicroseconds = log.Frames, uint64(log.SyncSeconds*1e6)
 	}

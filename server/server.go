@@ -60,14 +60,20 @@ type Server struct {
 
 	restored restoredGauge
 
+	crashPause time.Duration // see crashPauseVariable
+
 	workflows atomic.Pointer[program.WorkflowCache] // of the latest node, whose program may be its own
 }
 
 // New returns a server. If the configuration is invalid, New returns an ErrInvalid with all
 // mistakes. It opens no port, and no file but those of keys, brokers and webhooks.
+//
+// New reads HOLDFAST_CRASH_PAUSE, a time such as 11m, from the environment. After every fourth crash in a row, a single
+// server or a replica then begins no activity from before its start until the process has that age.
 func New(c Config) (*Server, error) {
 	keys, err := keyring.Read(c.EncryptionKeys)
-	if err := errors.Join(c.Validate(), err); err != nil {
+	crashPause, pauseErr := readCrashPause()
+	if err := errors.Join(c.Validate(), err, pauseErr); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	if c.connections, err = c.openConnections(); err != nil {
@@ -83,6 +89,8 @@ func New(c Config) (*Server, error) {
 		metrics: newMetrics(),
 		meter:   demand.NewMeter(),
 		ready:   make(chan struct{}),
+
+		crashPause: crashPause,
 	}
 	if c.KeepFormat && s.program.Describe().Reader >= msg.ReaderRules {
 		c.connections.close()

@@ -12,6 +12,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: No server of the job runs, or none has recovered. Read the end of its log.
+      - alert: HoldfastCrashPause
+        expr: holdfast_crash_pause_attempts > 0
+        for: 0m
+        labels: {severity: page}
+        annotations:
+          summary: Activities wait after several crashes in a row. Run holdfast overview, and terminate the run that causes them.
       - alert: HoldfastLogFull
         expr: holdfast_log_full > 0
         for: 1m

@@ -22,3 +22,15 @@ func TestOverviewNamesFeedsAsTheGuideDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestOverviewNamesTheSuspectsOfACrashPause(t *testing.T) {
+	var out strings.Builder
+	printOverview(&out, &answer.Overview{CrashPause: &answer.CrashPause{
+		Attempts: 7, Suspects: []answer.Suspect{{Kind: "report", Key: "may", Activity: "render"}}, SuspectsOmitted: 2,
+	}})
+	for _, want := range []string{"crash pause\t", ": 7; terminate", "suspect\tactivity render of report/may\n", "more suspects\t2,"} {
+		if got := out.String(); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %q", got, want)
+		}
+	}
+}

@@ -235,6 +235,20 @@ func printShortage(w io.Writer, o *answer.Overview) {
 	}
 }
 
+func printCrashPause(w io.Writer, pause *answer.CrashPause) {
+	if pause == nil {
+		return
+	}
+	fmt.Fprintf(w, "crash pause\tactivities that wait until %s: %d; terminate the run that causes the crashes, and restart the server to end the pause\n",
+		clock(pause.Until), pause.Attempts)
+	for _, s := range pause.Suspects {
+		fmt.Fprintf(w, "suspect\tactivity %s of %s/%s\n", printable(s.Activity), msg.ShownKind(s.Kind), printable(s.Key))
+	}
+	if pause.SuspectsOmitted > 0 {
+		fmt.Fprintf(w, "more suspects\t%d, which the server's log names\n", pause.SuspectsOmitted)
+	}
+}
+
 func printOverview(w io.Writer, o *answer.Overview) {
 	for _, g := range o.Unavailable {
 		fmt.Fprintf(w, "left out\tlog group %d, %s", g.Group, g.State)
@@ -260,6 +274,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	}
 	printStore(w, o)
 	printShortage(w, o)
+	printCrashPause(w, o.CrashPause)
 	for _, held := range o.Overload {
 		fmt.Fprintf(w, "held back\t%s\n", held)
 	}

@@ -52,6 +52,7 @@ type Config struct {
 	LeaveAfter      time.Duration   // time in which an activity must return after its context has ended; default 1 s
 	StuckAfter      time.Duration   // wait for storage after which the node is not ready; default 5 s
 	CompactAfter    time.Duration   // from an erasure to its purge, and between two such purges; default 1 h
+	CrashPauseEnd   time.Time       // of a crash pause, if the last crashes call for one; a ClusterNode has none
 	KeepsOldFiles   bool            // a bucket keeps the files that a purge has replaced
 	CheckpointBytes int64           // largest part of the log between two checkpoints of a partition; default 128 MiB
 	BodyBytesMax    int             // default 8 MiB

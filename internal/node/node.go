@@ -44,6 +44,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	pool := c.activityConfig(c.Program)
 	pool.Gate = n.gate
 	_, memory := divide(c.Host.Marks())
+	n.search.pause(n.group, marks.Read(memory))
 	pool.Marks, pool.Done, pool.Heartbeat = marks.New(memory), n.taskEnded, n.heartbeat
 	if c.Program.Describe().Keys != nil {
 		pool.Marks = marks.NewHashing(memory)
@@ -100,6 +101,7 @@ func (n *Node) Stats(ctx context.Context) Stats {
 	s := n.stats(ctx)
 	s.Inflight, s.Activities = n.ingress.Inflight(), n.pool.Stats()
 	s.Gate = n.gate.Stats()
+	s.CrashPause = n.search.describePause(n.group)
 	return s
 }
 

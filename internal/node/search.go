@@ -20,6 +20,8 @@ type search struct {
 	began  time.Time
 	view   atomic.Pointer[gateView]
 
+	crashPause crashPause
+
 	// order is held from the moment at which the gate starts runs until the pools have them,
 	// so that an activity cannot end before it was submitted. Meanwhile, a pool may wait for
 	// a run that is ending, which needs only mu.
@@ -36,6 +38,7 @@ type localRun = suspects.Local[*group]
 // gateView is a copy of the state of the gate, so that most runs can pass it without a lock.
 type gateView struct {
 	open   bool
+	paused bool                         // see suspects.Gate.Pause
 	idle   bool                         // it is open, and no run waits in it
 	absent map[msg.Fingerprint]struct{} // suspects that have not arrived
 	trial  msg.Trial
@@ -96,11 +99,15 @@ func (s *search) submitTasks(g *group, list []*msg.TaskRun) {
 	v, passed := s.view.Load(), list[:0]
 	var held []suspects.Run[localRun]
 	for _, r := range list {
+		paused := v.paused && s.crashPause.holds(r)
 		r.Inherited = r.Inherited && (g.seized || r.Ticket != nil)
-		if s.remote[r.Task.Activity] || r.NeverBegins() || v.passes(r.Fingerprint) {
+		switch {
+		case s.remote[r.Task.Activity], r.NeverBegins(), !paused && v.passes(r.Fingerprint):
 			r.Trial = v.trial
 			passed = append(passed, r)
-		} else {
+		case paused:
+			held = append(held, v.pausedRun(g, r))
+		default:
 			held = append(held, suspects.OfTask(g, r))
 		}
 	}
@@ -139,6 +146,17 @@ func (s *search) interrupt(g *group, r *msg.TaskRun) {
 	} else {
 		g.activities.Interrupt(r.ID())
 	}
+}
+
+// holds reports whether the attempt of a task waits in the gate.
+func (s *search) holds(task msg.TaskID) bool {
+	if s.view.Load().idle {
+		return false
+	}
+	run := msg.TaskRun{Target: task.Target, Task: msg.Task{Run: task.Name.Run, Step: task.Name.Step}}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.gate.Holds(run.Fingerprint())
 }
 
 // withdrawTurn ends a turn that the gate still holds back, so that a paused or terminated run does nothing later.
@@ -222,6 +240,7 @@ func (s *search) logSuspect(r *suspects.Run[localRun]) {
 func (s *search) update() {
 	v := &gateView{open: s.gate.Open(), absent: map[msg.Fingerprint]struct{}{}, trial: s.gate.Trial()}
 	v.idle = v.open && s.gate.Idle()
+	v.paused = s.gate.IsPaused()
 	for input := range s.gate.Absent() {
 		v.absent[input] = struct{}{}
 	}

@@ -31,6 +31,8 @@ type Stats struct {
 
 	PendingErasure time.Duration // age of the oldest erasure whose data may still be in a file
 
+	CrashPause *answer.CrashPause // nil unless attempts wait in one
+
 	// Of a ClusterNode.
 	Cluster answer.Cluster
 	Past    *Stats // sum of the log groups that have left, at their end

@@ -19,7 +19,7 @@ func (g *group) openWorkers() {
 }
 
 // explaining is the waiter of a request for pending steps. The engine takes each attempt that it has asked for
-// as running, also one that waits for a worker or for room in this process.
+// as running, also one that waits for a worker, for room in this process, or in the search.
 type explaining struct {
 	group  *group
 	target msg.Ref
@@ -38,7 +38,7 @@ func (e *explaining) Answer(reply msg.Reply) {
 		task := msg.TaskID{Target: e.target, Name: msg.TaskName{Run: e.run, Step: x.Step}}
 		if age, runs := e.group.activities.RunningFor(task); runs {
 			x.Began = e.group.now().Add(-age)
-		} else if e.group.activities.LacksRoom(task) {
+		} else if e.group.activities.LacksRoom(task) || e.group.search.holds(task) {
 			x.Obstacle = msg.ObstacleQueue
 		}
 	}

@@ -106,6 +106,8 @@ type Overview struct {
 
 	Overload []Overload `json:"overload,omitempty"` // of the node that answers
 
+	CrashPause *CrashPause `json:"crash_pause,omitempty"` // nil unless attempts wait in one
+
 	Invocations *Invocations `json:"invocations,omitempty"` // of services, if any is open
 
 	Format int     `json:"format,omitempty"` // of the data; 0 if that node has none

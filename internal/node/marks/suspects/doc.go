@@ -12,7 +12,7 @@
 //     if it was in progress at the end of CompanyMax processes in a row.
 //  2. A gate is closed for at most 10 s at a time, and then open for at least as long.
 //  3. Every submitted run starts once, unless it is withdrawn. An open gate delays a suspect for
-//     at most 10 s, or for a minute while another suspect runs.
+//     at most 10 s, or for a minute while another suspect runs. Only Gate.Pause delays runs for longer.
 //  4. The package has no clock, goroutine or lock.
 //
 // The package does not count the attempts of an input. The engine does, and gives up the

@@ -39,6 +39,10 @@ const (
 	// the first steps of the loops; other callers may repeat their requests later or never.
 	arriveMax = 20 * time.Millisecond
 
+	// arriveAgainMax replaces arriveMax, within half of the closed time, for a suspect of several
+	// deaths. If other work began just before it each time, it would be blamed for that work's crashes.
+	arriveAgainMax = time.Second
+
 	// knownMax is how long the gate remembers a suspect that does not arrive. It is longer
 	// than the period of an hourly job. Until then, each run must be compared with it.
 	knownMax = 2 * time.Hour
@@ -61,6 +65,8 @@ type Run[R any] struct {
 	Task  bool // an attempt of an activity
 	Value R
 	Trial msg.Trial // set by Gate.Begin
+
+	Pausable bool // see Gate.Pause
 }
 
 // entry is a run that has not started.
@@ -82,9 +88,13 @@ type Gate[R any] struct {
 	waiting []*entry[R]                   // suspects
 	late    []*entry[R]                   // suspects that arrived during a search; they wait for the next one
 	held    []*entry[R]                   // other runs
-	tasks   map[msg.Fingerprint]*entry[R] // the attempts and turns in waiting, late and held
+	tasks   map[msg.Fingerprint]*entry[R] // the attempts and turns in waiting, late, held and crashPause
 	begun   []Run[R]                      // to be returned by Begin
 	group   map[msg.Fingerprint]struct{}  // suspects on trial that have not ended
+
+	deaths     int // the most of any suspect
+	awaited    int // absent suspects of several deaths; it counts only while the gate is fresh
+	crashPause crashPause[R]
 
 	series    uint32
 	fresh     bool     // no run has started in this process
@@ -102,19 +112,32 @@ type place struct {
 }
 
 // NewGate returns the gate for a new process. It is closed until the suspects have arrived,
-// but at most until arriveMax after now, which may lie ahead.
+// but at most until arriveMax or arriveAgainMax after now, which may lie ahead.
 func NewGate[R any](now msg.Time, suspects []Suspect) *Gate[R] {
 	g := &Gate[R]{tasks: map[msg.Fingerprint]*entry[R]{}}
 	if g.Accuse(now, suspects); len(suspects) > 0 {
-		g.fresh, g.closedAt, g.quietAt = true, now, after(now, arriveMax)
+		g.fresh, g.closedAt = true, now
+		g.awaitSuspects()
 	}
 	return g
+}
+
+// awaitSuspects sets the time until which a new gate waits for the absent suspects.
+func (g *Gate[R]) awaitSuspects() {
+	if !g.fresh || tried(g.series) {
+		return
+	}
+	g.quietAt = after(g.closedAt, arriveMax)
+	if g.awaited > 0 {
+		g.quietAt = after(g.closedAt, min(g.closed/2, arriveAgainMax))
+	}
 }
 
 // Accuse replaces the suspects that have not arrived. It is for a running process that takes
 // over the work of one that has ended.
 func (g *Gate[R]) Accuse(now msg.Time, suspects []Suspect) {
 	g.suspects, g.forgetAt = map[msg.Fingerprint]place{}, after(now, knownMax)
+	g.awaited = 0
 	if len(suspects) == 0 {
 		return
 	}
@@ -122,7 +145,11 @@ func (g *Gate[R]) Accuse(now msg.Time, suspects []Suspect) {
 	for n, s := range suspects {
 		g.suspects[s.Input] = place{n, s.Deaths}
 		most = max(most, int(s.Deaths))
+		if s.Deaths > 1 {
+			g.awaited++
+		}
 	}
+	g.deaths = most
 	g.size = (len(suspects) + groups - 1) / groups
 	if g.slow = isSlow(most); g.slow {
 		g.closed, g.turn = closedMax, closedMax
@@ -169,8 +196,14 @@ func (g *Gate[R]) Passes(input func() msg.Fingerprint) bool {
 	return !suspect
 }
 
-// Forget removes a suspect that has arrived at another process.
-func (g *Gate[R]) Forget(input msg.Fingerprint) { delete(g.suspects, input) }
+// Forget removes a suspect that has arrived, here or at another process.
+func (g *Gate[R]) Forget(input msg.Fingerprint) {
+	if g.suspects[input].deaths > 1 {
+		g.awaited--
+		g.awaitSuspects()
+	}
+	delete(g.suspects, input)
+}
 
 // Trial returns the circumstances of a run that is not a suspect.
 func (g *Gate[R]) Trial() msg.Trial { return msg.Trial{Series: g.series} }
@@ -179,10 +212,15 @@ func (g *Gate[R]) Trial() msg.Trial { return msg.Trial{Series: g.series} }
 func (g *Gate[R]) Submit(r Run[R]) {
 	e := &entry[R]{Run: r}
 	known, suspect := g.suspects[r.Input]
-	switch {
-	case suspect:
-		delete(g.suspects, r.Input)
+	if suspect {
+		g.Forget(r.Input)
 		e.place, e.Trial.Deaths = known.number, known.deaths
+	}
+
+	switch {
+	case r.Pausable && g.IsPaused():
+		g.crashPause.attempts = append(g.crashPause.attempts, e)
+	case suspect:
 		if tried(g.series) {
 			g.late = append(g.late, e)
 		} else {
@@ -237,7 +275,12 @@ func (g *Gate[R]) TakeBack(task msg.Fingerprint) *Run[R] {
 }
 
 // Idle reports whether no run waits.
-func (g *Gate[R]) Idle() bool { return len(g.waiting)+len(g.late)+len(g.held) == 0 }
+func (g *Gate[R]) Idle() bool {
+	return len(g.waiting)+len(g.late)+len(g.held)+len(g.crashPause.attempts) == 0
+}
+
+// Holds reports whether a run waits.
+func (g *Gate[R]) Holds(input msg.Fingerprint) bool { return g.tasks[input] != nil }
 
 // Begin returns the runs that may start now.
 func (g *Gate[R]) Begin(now msg.Time) (begun []Run[R]) {
@@ -253,6 +296,8 @@ func (g *Gate[R]) Begin(now msg.Time) (begun []Run[R]) {
 // decide performs the next step of the search and reports whether there was one.
 func (g *Gate[R]) decide(now msg.Time) bool {
 	switch {
+	case g.closedAt == 0 && g.IsPaused() && now >= g.resumeAt():
+		g.resume(now)
 	case g.closedAt == 0 && (len(g.waiting) == 0 || now < g.nextSearch()):
 		return false
 	case g.closedAt == 0:
@@ -320,6 +365,8 @@ func (g *Gate[R]) Next() msg.Time {
 	switch {
 	case g.closedAt > 0:
 		return g.quietAt
+	case g.IsPaused() && (len(g.waiting) == 0 || g.resumeAt() < g.nextSearch()):
+		return g.resumeAt()
 	case len(g.waiting) > 0:
 		return g.nextSearch()
 	}

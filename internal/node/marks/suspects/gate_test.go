@@ -39,6 +39,17 @@ func TestAbsentSuspectDelaysOtherRunsOnlyShortly(t *testing.T) {
 	}
 }
 
+func TestNewGateWaitsLongerOnlyWhileASuspectOfSeveralDeathsIsAbsent(t *testing.T) {
+	for deaths, want := range map[uint8]time.Duration{1: arriveMax, 2: 200 * time.Millisecond, 4: 800 * time.Millisecond, 5: time.Second} {
+		g := NewGate[string](1, []Suspect{{Input: msg.Fingerprint{1}, Deaths: deaths}, {Input: msg.Fingerprint{2}, Deaths: 1}})
+		absent := time.Duration(g.Next() - 1)
+		g.Submit(Run[string]{Input: msg.Fingerprint{1}})
+		if arrived := time.Duration(g.Next() - 1); absent != want || arrived != arriveMax {
+			t.Errorf("%d deaths: the gate waits for %v, and after the arrival for %v; want %v and %v", deaths, absent, arrived, want, arriveMax)
+		}
+	}
+}
+
 // A suspect arrives after the gate of a new process has stopped waiting for it.
 func TestLateSuspectStartsSoonInAnIdleProcess(t *testing.T) {
 	for _, idle := range []time.Duration{arriveMax, time.Hour} {

@@ -3,6 +3,7 @@ package suspects
 import (
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -19,6 +20,7 @@ type job struct {
 	kills bool
 	late  time.Duration // from the start of a process to the request; 0: the input is durable
 	task  bool
+	lag   time.Duration // of a durable input on a slow machine
 
 	blamed int
 	done   bool // returned or given up
@@ -32,7 +34,9 @@ func (j *job) input() (f msg.Fingerprint) {
 	return f
 }
 
-func (j *job) run() Run[*job] { return Run[*job]{Input: j.input(), Task: j.task, Value: j} }
+func (j *job) run() Run[*job] {
+	return Run[*job]{Input: j.input(), Task: j.task, Pausable: j.task && j.late == 0, Value: j}
+}
 
 const attemptsMax = 5
 
@@ -45,6 +49,9 @@ type model struct {
 	found  []marks.Found
 	waited time.Duration // longest wait of an innocent job with late > 0
 
+	crashPause time.Duration   // 0: none
+	crashAges  []time.Duration // of the processes that have crashed
+
 	gate    *Gate[*job]
 	coming  []*job
 	running []*job
@@ -55,12 +62,27 @@ func (m *model) now() msg.Time { return 1 + msg.Time(m.clock) }
 // run starts processes until all jobs are done, and returns the number of processes.
 func (m *model) run(startsMax int) (starts int) {
 	for m.clock = 1; starts < startsMax && slices.ContainsFunc(m.jobs, func(j *job) bool { return !j.done }); starts++ {
+		began := m.clock
 		m.start()
 		for m.found = nil; m.step(); {
+		}
+		if m.found != nil {
+			m.crashAges = append(m.crashAges, m.clock-began)
 		}
 		m.clock += 300 * time.Millisecond
 	}
 	return starts
+}
+
+func (m *model) jobOf(input msg.Fingerprint) *job { return m.jobs[binary.BigEndian.Uint32(input[:])-1] }
+
+// checkVerdicts checks that the culprits were given up, and that all other jobs have returned.
+func (m *model) checkVerdicts(seed uint64) {
+	for _, j := range m.jobs {
+		if givenUp := j.blamed >= attemptsMax; !j.done || givenUp != j.kills {
+			m.t.Errorf("seed %d: job %+v has the wrong verdict", seed, *j)
+		}
+	}
 }
 
 // start starts a process, which judges the runs that were in progress in the last one.
@@ -68,19 +90,22 @@ func (m *model) start() {
 	suspects, blamed := Judge(m.found)
 	for _, inputs := range blamed {
 		for _, input := range inputs {
-			j := m.jobs[binary.BigEndian.Uint32(input[:])-1]
+			j := m.jobOf(input)
 			j.blamed++
 			j.done = j.blamed >= attemptsMax
 		}
 	}
 	m.gate, m.coming, m.running = NewGate[*job](m.now(), suspects), nil, nil
+	if slices.ContainsFunc(suspects, func(s Suspect) bool { return m.jobOf(s.Input).task }) {
+		m.gate.Pause(after(m.now(), m.crashPause))
+	}
 	for _, j := range m.jobs {
 		if !j.done {
-			j.asked, j.began = m.clock+j.late, 0
+			j.asked, j.began = m.clock+j.late+j.lag, 0
 			m.coming = append(m.coming, j)
 		}
 	}
-	slices.SortStableFunc(m.coming, func(a, b *job) int { return cmp.Compare(a.late, b.late) })
+	slices.SortStableFunc(m.coming, func(a, b *job) int { return cmp.Compare(a.asked, b.asked) })
 }
 
 // step starts jobs and advances the clock to the next event. It returns false at the end of the
@@ -169,17 +194,44 @@ func TestCulpritIsFound(t *testing.T) {
 		"one from outside, and 100 of an hour":      {[][]job{many(100, hours), {kills(quick, time.Second/2)}}, 7},
 		"ten from outside, and 20 of an hour":       {[][]job{many(20, hours), spread(10, kills(quick, 5*time.Second))}, 100},
 	} {
+		jobs := slices.Concat(c.jobs...)
+		t.Run(name, func(t *testing.T) { checkSearches(t, jobs, c.starts) })
+	}
+
+	// On a slow machine, the neighbours reach the gate after the culprit.
+	for _, lag := range []time.Duration{10 * quick, 30 * quick, 100 * quick} {
+		for _, takes := range []time.Duration{quick, 100 * quick, 250 * quick, 500 * quick, time.Second, 3 * time.Second} {
+			for _, neighbours := range []int{1, 3} {
+				jobs := append(many(neighbours, job{takes: time.Hour, task: true, lag: lag}), job{kills: true, takes: takes, lag: quick})
+				t.Run(fmt.Sprintf("one that takes %v, and %d that come %v late", takes, neighbours, lag), func(t *testing.T) { checkSearches(t, jobs, 13) })
+			}
+		}
+	}
+}
+
+// checkSearches makes the checks of TestCulpritIsFound with and without a crash pause.
+func checkSearches(t *testing.T, jobs []job, startsMax int) {
+	activities := slices.Clone(jobs)
+	for n := range activities {
+		activities[n].task = true
+	}
+
+	for name, c := range map[string]struct {
+		jobs  []job
+		pause time.Duration
+	}{
+		"no pause":                        {jobs, 0},
+		"a pause that holds no culprit":   {jobs, chartPause},
+		"a pause, and all are activities": {activities, chartPause},
+	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(10) {
-				m := newModel(t, seed, slices.Concat(append(c.jobs, callers())...))
-				starts := m.run(c.starts + 1)
-				for _, j := range m.jobs {
-					if !j.kills && j.blamed >= attemptsMax {
-						t.Errorf("seed %d: innocent job %+v was given up", seed, *j)
-					}
-				}
-				if starts > c.starts || m.waited > closedMax {
-					t.Errorf("seed %d: %d processes, want at most %d; a caller waited for %v, want at most %v", seed, starts, c.starts, m.waited, closedMax)
+				m := newModel(t, seed, slices.Concat(c.jobs, callers()))
+				m.crashPause = c.pause
+				starts := m.run(startsMax + 1)
+				m.checkVerdicts(seed)
+				if starts > startsMax || m.waited > closedMax {
+					t.Errorf("seed %d: %d processes, want at most %d; a caller waited for %v, want at most %v", seed, starts, startsMax, m.waited, closedMax)
 				}
 			}
 		})

@@ -1,5 +1,5 @@
 // Package streak tests with real processes that crashes count against an activity only in a row: on a single server,
-// on replicas and in a cluster. It has only tests.
+// on replicas and in a cluster. It also tests the pause after four such crashes. It has only tests.
 //
 // Invariants:
 //

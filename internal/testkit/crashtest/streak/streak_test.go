@@ -41,6 +41,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(childVariable) == "" {
 		os.Exit(m.Run())
 	}
+	if os.Getenv(childVariable) == "jobs" {
+		server.Main(jobsApp())
+	}
 	server.Main(holdfast.NewApp("streak", follow.Handle(followStream),
 		following.Handle(func(ctx *holdfast.WorkflowContext, v holdfast.Void) (holdfast.Void, error) {
 			return follow.Call(ctx, v)
