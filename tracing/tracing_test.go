@@ -23,6 +23,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -44,7 +45,7 @@ func app() *holdfast.App {
 		pay.Handle(func(*holdfast.UpdateContext[int], int) (int, error) { return 0, nil }),
 		ship.Handle(func(ctx context.Context, _ int) (int, error) {
 			if os.Getenv(dieIn) != "" {
-				_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+				_ = launcher.Signal(os.Getpid(), syscall.SIGKILL)
 				<-ctx.Done()
 			}
 			if holdfast.AttemptFrom(ctx).Number == 1 {

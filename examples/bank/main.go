@@ -36,6 +36,9 @@ func main() {
 	case "help", "-h", "-help", "--help":
 		usage(filepath.Base(os.Args[0]))
 	default:
+		if drill.IsPiped() {
+			os.Exit(drill.ServePiped(bank.App()))
+		}
 		server.Main(bank.App())
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -52,6 +53,9 @@ func ClusterMain(ctx context.Context, arguments []string, stdout, stderr io.Writ
 		return 0
 	case err != nil:
 		fmt.Fprintf(stderr, "drill: %v; --help lists the flags\n", err)
+		return 2
+	case runtime.GOOS == "windows":
+		fmt.Fprintln(stderr, "drill: a cluster does not run on Windows: use WSL 2")
 		return 2
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

@@ -32,7 +32,11 @@ func TestMain(m *testing.M) {
 	if os.Getenv(serverVariable) == "" {
 		os.Exit(m.Run())
 	}
-	server.Main(bankWith(os.Getenv(faultVariable)))
+	app := bankWith(os.Getenv(faultVariable))
+	if IsPiped() {
+		os.Exit(ServePiped(app))
+	}
+	server.Main(app)
 }
 
 // bankWith returns a bank that sometimes makes a mistake.

@@ -32,7 +32,7 @@ type drill struct {
 	door     *door
 	counts   counts
 	log      child.Log
-	server   *child.Server
+	server   *process
 	abort    context.CancelCauseFunc
 	unwatch  func() // called before the drill ends the server
 	clients  []*client
@@ -129,7 +129,7 @@ func (d *drill) start(ctx context.Context, directory string) (err error) {
 
 // watchServer aborts the drill if the server ends before a call of unwatch. Clients would
 // repeat their requests in vain.
-func (d *drill) watchServer(ctx context.Context, server *child.Server) (unwatch func()) {
+func (d *drill) watchServer(ctx context.Context, server *process) (unwatch func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {

@@ -8,7 +8,7 @@
 //  2. On Linux the kernel kills the process when this one dies, even of a signal
 //     that cannot be caught.
 //  3. With Config.WholeGroup the children of the process end with it, if they stay in its
-//     group. After the death of this process, that needs /bin/sh.
+//     group. After the death of this process, that needs /bin/sh. On Windows, Start refuses it.
 //
 // The package restarts nothing.
 package launcher

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/openfiles"
+	"github.com/holdfast-io/holdfast/internal/base/platform"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 )
 
@@ -143,7 +144,7 @@ func (d directory) finish(data embedded.Copy) error {
 	if err := errors.Join(data.Close(), os.RemoveAll(d.path(finishedName))); err != nil {
 		return err
 	}
-	if err := os.Rename(d.path(unfinishedName), d.path(finishedName)); err != nil {
+	if err := platform.Rename(d.path(unfinishedName), d.path(finishedName)); err != nil {
 		return err
 	}
 	if err := d.moveUp(); err != nil {
@@ -183,7 +184,7 @@ func (d directory) moveUp() error {
 func (d directory) moves() (steps []func() error, err error) {
 	remove := func(name string) { steps = append(steps, func() error { return os.RemoveAll(d.path(name)) }) }
 	move := func(name string) {
-		steps = append(steps, func() error { return os.Rename(d.path(finishedName, name), d.path(name)) })
+		steps = append(steps, func() error { return platform.Rename(d.path(finishedName, name), d.path(name)) })
 	}
 	if finished, err := openfiles.Exists(d.path(finishedName), formatName); !finished {
 		return nil, err
@@ -206,11 +207,11 @@ func (d directory) moves() (steps []func() error, err error) {
 // of a restore refuses a complete directory.
 func (d directory) moveFormat() error {
 	below, above := d.path(finishedName, formatName), d.path(formatName)
-	if err := os.Rename(below, above); err != nil {
+	if err := platform.Rename(below, above); err != nil {
 		return err
 	}
 	if err := feed.SyncDir(d.Name()); err != nil {
-		return errors.Join(err, os.Rename(above, below))
+		return errors.Join(err, platform.Rename(above, below))
 	}
 	return nil
 }
