@@ -20,6 +20,7 @@ import (
 type Try struct {
 	Trip   string
 	Number int
+	Token  string // names one reservation; book sets it
 }
 
 var (
@@ -36,7 +37,7 @@ const triesMax = 20
 
 func insist(ctx *holdfast.WorkflowContext, try Try) (string, error) {
 	try.Number++
-	seat, err := Book.Call(ctx, ctx.ID(), try, holdfast.OnConflict(holdfast.Replace))
+	seat, err := Book.Call(ctx.WithoutCancel(), ctx.ID(), try, holdfast.OnConflict(holdfast.Replace))
 
 	mayHaveEffects := errors.Is(err, holdfast.ErrOutcomeUnknown) || errors.Is(err, ErrNotUndone)
 	if !errors.Is(err, ErrNoSeat) || mayHaveEffects || try.Number >= triesMax {
@@ -49,6 +50,7 @@ func insist(ctx *holdfast.WorkflowContext, try Try) (string, error) {
 }
 
 func book(ctx *holdfast.WorkflowContext, try Try) (string, error) {
+	try.Token = ctx.NewID()
 	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error {
 		if _, err := Release.Call(ctx, try); err != nil {
 			return ErrNotUndone.Withf("release: %v", err)
@@ -141,15 +143,20 @@ func TestWorkflowIsRetriedUnderOneID(t *testing.T) {
 }
 
 func TestStepsOfAnEarlierTryAreReadable(t *testing.T) {
+	tokens := map[int]string{}
+	release := Release.Handle(func(_ context.Context, try Try) (holdfast.Void, error) {
+		tokens[try.Number] = try.Token
+		return holdfast.None, nil
+	})
 	holdfasttest.Once(t, bookings(12, ErrNoSeat, nil), func(_ *holdfasttest.World, c *holdfast.ClientContext) {
 		_, err := Insist.Call(c, "rome", Try{Trip: "Rome"})
 		must(t, err)
 		runs, err := Book.Runs(c, "rome")
 		must(t, err)
 
-		const third = ` {"Trip":"Rome","Number":3}`
+		third := ` {"Trip":"Rome","Number":3,"Token":"` + tokens[3] + `"}`
 		wantSteps(t, c, Book.Ref("rome"), runs[0].Run, "reserve"+third, "release"+third)
-	})
+	}, holdfasttest.Fakes(release))
 }
 
 func TestRetriesEndUnlessAnotherTryIsSafe(t *testing.T) {
