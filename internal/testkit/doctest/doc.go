@@ -1,6 +1,6 @@
 // Package doctest tests the documents against the code. It builds every Go snippet of
 // README and docs/guide, checks that every shell command uses existing names, and runs
-// the sessions.
+// the sessions and the recipes.
 //
 // Invariants:
 //
@@ -17,6 +17,12 @@
 //
 // The tutorial grows the project of "holdfast new". Each of its Go blocks is a whole file or
 // replaces one function, and belongs to the Go file that the text above it has named last.
+//
+// The full run also runs the tests that a page prints, and the page's companion: a file such as
+// testdata/guide/how-to/sagas_test.go for docs/guide/how-to/sagas.md. A companion joins the page's
+// first program with its package name, or the tutorial's project at the end of that page. It may
+// import public packages, and testdata/check as "snippets/check". Write one for each recipe with
+// money, goods or a migration, and check a sum after a refusal, a cancellation or a restart.
 //
 // The page on SDKs imports a module that Holdfast does not require. Its Go blocks together
 // equal a file of the module internal/testkit/libraries, which builds and runs them.

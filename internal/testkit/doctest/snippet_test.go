@@ -35,8 +35,9 @@ var wellKnown = map[string]string{
 
 // snippets is a program made of the Go blocks of a document.
 type snippets struct {
-	dir   string            // its package in the module of the snippets
-	files map[string]string // name → text
+	document string
+	dir      string            // its package in the module of the snippets, and an identifier
+	files    map[string]string // name → text
 }
 
 // programs returns the programs of Go blocks, with complete files.
@@ -56,8 +57,8 @@ func programs(list []block) ([]snippets, error) {
 			if clause == "" {
 				clause = "snippet"
 			}
-			base := strings.ReplaceAll(strings.TrimSuffix(b.document, ".md"), "/", "_")
-			made = append(made, snippets{fmt.Sprintf("%s_%d", base, b.line), map[string]string{}})
+			base := strings.NewReplacer("/", "_", "-", "_", ".", "_").Replace(strings.TrimSuffix(b.document, ".md"))
+			made = append(made, snippets{b.document, fmt.Sprintf("%s_%d", base, b.line), map[string]string{}})
 		}
 		text, err := complete(b, clause)
 		if err != nil {

@@ -46,7 +46,7 @@ func stages(t *testing.T) map[block]snippets {
 			t.Fatalf("%s:%d: edit %s: %v", b.document, b.line, name, err)
 		}
 		files[name] = text
-		made[b] = snippets{fmt.Sprintf("tutorial_%d", len(made)), maps.Clone(files)}
+		made[b] = snippets{b.document, fmt.Sprintf("tutorial_%d", len(made)), maps.Clone(files)}
 	}
 	return made
 }

@@ -1,0 +1,62 @@
+package shop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/holdfasttest"
+
+	"snippets/check"
+)
+
+func TestCancelledOrderIsNeitherPaidNorShipped(t *testing.T) {
+	bank := check.Provider[string]{}
+	parcels := check.Provider[string]{}
+	app := holdfast.NewApp("shop", part, Refund.Handle(bank.Void),
+		Charge.Handle(func(ctx context.Context, p Payment) (string, error) {
+			_, err := bank.Do(ctx, p.Token)
+			return "receipt", err
+		}),
+		Ship.Handle(func(ctx *holdfast.WorkflowContext, _ Order) (string, error) {
+			parcels[ctx.ID()] = true
+			return "parcel", ctx.WithoutCancel().Sleep(5 * time.Millisecond) // the parcel has left
+		}))
+
+	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		for n := range check.Runs {
+			check.NoError(t, Approve.Submit(c, fmt.Sprint(n), true))
+		}
+		completed := check.CancelEverywhere(t, w, c, Fulfil, Order{"alice", 500})
+		if bank.Count() != completed || parcels.Count() != completed {
+			t.Errorf("got %d payments and %d parcels for %d completed orders", bank.Count(), parcels.Count(), completed)
+		}
+	})
+}
+
+// refuseAll runs a function of the page, while each withdrawal and each shipment is refused.
+func refuseAll[Out any](t *testing.T, function func(*holdfast.WorkflowContext, Order) (Out, error)) {
+	workflow := holdfast.NewWorkflow[Order, Out]("tested")
+	app := holdfast.NewApp("shop", workflow.Handle(function),
+		Ship.Handle(func(*holdfast.WorkflowContext, Order) (string, error) { return "", ErrDeclined }),
+		Withdraw.Handle(func(*holdfast.UpdateContext[int64], int64) (int64, error) { return 0, ErrDeclined }),
+		Deposit.Handle(func(ctx *holdfast.UpdateContext[int64], cents int64) (int64, error) {
+			t.Errorf("%s got %d cents that nobody has paid", ctx.Key(), cents)
+			return cents, nil
+		}))
+
+	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		if _, err := workflow.Call(c, "", Order{"alice", 500}); !errors.Is(err, ErrDeclined) {
+			t.Errorf("got %v, want %v", err, ErrDeclined)
+		}
+		w.Sleep(c, time.Minute)
+	})
+}
+
+func TestRefusalMakesNoMoney(t *testing.T) {
+	refuseAll(t, both)
+	refuseAll(t, pay)
+}
