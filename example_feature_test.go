@@ -94,7 +94,8 @@ func ExampleQuery() {
 	// accepted <nil>
 }
 
-// A saga undoes its steps in reverse order.
+// A saga undoes its steps in reverse order. A compensation also runs if its own step has failed, so the partner
+// must ignore the cancellation of a booking that it does not have.
 func ExampleWorkflowContext_OnFailure() {
 	trip := holdfast.NewWorkflow[[]string, bool]("trip")
 	tell := holdfast.NewActivity[string, int]("tell")
@@ -206,6 +207,7 @@ func ExampleWorkflowBinding_Locks() {
 			return ctx.State, nil
 		}),
 		move.Handle(func(ctx *holdfast.WorkflowContext, m Move) (int, error) {
+			ctx = ctx.WithoutCancel() // a lock undoes nothing, so the run must not stop between its updates
 			if _, err := add.Call(ctx, m.From, -5); err != nil {
 				return 0, err
 			}

@@ -101,9 +101,13 @@ func ExampleUpdate_Send() {
 
 	// The withdrawal and the message commit together, or not at all.
 	giveToBob := func(ctx *holdfast.UpdateContext[Account], amount int) (int, error) {
+		if amount <= 0 || amount > ctx.State.Balance {
+			return 0, holdfast.ErrInvalidArgument
+		}
+		tax := amount / 10
 		ctx.State.Balance -= amount
-		deposit.Send(ctx, "bob", amount)
-		deposit.Send(ctx, "tax-office", amount/10, holdfast.After(24*time.Hour))
+		deposit.Send(ctx, "bob", amount-tax)
+		deposit.Send(ctx, "tax-office", tax, holdfast.After(24*time.Hour))
 		return ctx.State.Balance, nil
 	}
 
@@ -114,7 +118,7 @@ func ExampleUpdate_Send() {
 	}
 	// Output:
 	// 70 <nil>
-	// account bob deposit 30
+	// account bob deposit 27
 	// account tax-office deposit 3
 }
 
@@ -133,25 +137,28 @@ func ExampleEvent() {
 		holdfast.On(accounts, moved, func(ctx *holdfast.EventContext[Account], m Move) error {
 			if ctx.Key() == m.To {
 				ctx.State.Balance += m.Amount
-				return nil
 			}
-			if m.Amount > 100 {
-				return errors.New("too much") // refuses the event for both accounts
+			if ctx.Key() == m.From {
+				if m.Amount < 1 || m.Amount > 100 {
+					return errors.New("move 1 to 100") // refuses the event for both accounts
+				}
+				ctx.State.Balance -= m.Amount
 			}
-			ctx.State.Balance -= m.Amount
 			return nil
 		}))
 
 	serve(app, func(c *holdfast.ClientContext) {
 		fmt.Println(moved.Raise(c, Move{"ann", "bob", 30}))
 		fmt.Println(moved.Raise(c, Move{"ann", "bob", 300}))
+		fmt.Println(moved.Raise(c, Move{"ann", "ann", 30})) // the handler runs once for each account
 		ann, _, _ := accounts.Inspect(c, "ann")
 		bob, _, _ := accounts.Inspect(c, "bob")
 		fmt.Println(ann.Balance, bob.Balance)
 	})
 	// Output:
 	// <nil>
-	// failed: too much
+	// failed: move 1 to 100
+	// <nil>
 	// -30 30
 }
 
@@ -190,19 +197,29 @@ func ExampleWorkflow() {
 	stocks := holdfast.NewEntity[Stock]("stock")
 	reserve := holdfast.NewUpdate[int, int](stocks, "reserve")
 	order := holdfast.NewWorkflow[int, string]("order")
-	paid := holdfast.NewSignal[bool](order, "paid")
+	paid := holdfast.NewSignal[holdfast.Void](order, "paid")
 
 	app := holdfast.NewApp("example",
 		reserve.Handle(func(ctx *holdfast.UpdateContext[Stock], n int) (int, error) {
+			if n > 10-ctx.State.Reserved {
+				return 0, errors.New("sold out")
+			}
 			ctx.State.Reserved += n
 			return ctx.State.Reserved, nil
 		}),
 		order.Handle(func(ctx *holdfast.WorkflowContext, count int) (string, error) {
+			if count < 1 {
+				return "", holdfast.ErrInvalidArgument
+			}
+			reservation := reserve.Start(ctx, "anvils", count)
 			ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error { // a compensation
+				if _, err := reservation.Await(ctx); err != nil {
+					return nil // it was refused, so there is nothing to give back
+				}
 				_, err := reserve.Call(ctx, "anvils", -count)
 				return err
 			})
-			if _, err := reserve.Call(ctx, "anvils", count); err != nil {
+			if _, err := reservation.Await(ctx); err != nil {
 				return "", err
 			}
 			// The workflow may wait for days, and survives restarts meanwhile.
@@ -216,12 +233,17 @@ func ExampleWorkflow() {
 	serve(app, func(c *holdfast.ClientContext) {
 		run, err := order.Submit(c, "order-1", 3)
 		fmt.Println(run.ID, err)
-		paid.Submit(c, "order-1", true)
+		paid.Submit(c, "order-1", holdfast.None)
 		fmt.Println(run.Await(c))
+
+		_, err = order.Call(c, "order-2", 8)
+		stock, _, _ := stocks.Inspect(c, "anvils")
+		fmt.Println(err, stock.Reserved)
 	})
 	// Output:
 	// order-1 <nil>
 	// 3 anvils are on their way <nil>
+	// failed: sold out 3
 }
 
 func ExampleActivity() {

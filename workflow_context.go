@@ -108,7 +108,9 @@ func (c *WorkflowContext) Patch(name string) bool { return c.run.Patch(name) }
 // OnFailure registers a compensation. If the workflow ends with an error, compensations
 // run in reverse order, and cancellation does not interrupt them. Register it before the
 // step that it undoes: a step may be done although [ErrCancelled] has ended the wait for
-// it.
+// it. It then also runs if the step was refused, so it must undo only what has happened.
+// For an update, use Start, register the compensation, and let it await that future first,
+// as the example of [Workflow] does. For an activity, undo by a token from NewID.
 //
 // Before the first one, the run stops the work of its function: activities get no further
 // attempt, strands start no step, and children are cancelled. It waits up to 40 seconds for
