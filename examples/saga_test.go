@@ -120,7 +120,7 @@ func orderOf(kind string) shop.Order {
 	switch kind {
 	case "soldout":
 		return shop.Order{Article: "unicorn", Count: 1, Address: "Elm Street"}
-	case "small":
+	case "small", "moved":
 		return shop.Order{Article: "rope", Count: 2, Address: "Elm Street"}
 	case "unknown":
 		return shop.Order{Article: "phoenix", Count: 1, Address: "Elm Street"}
@@ -131,7 +131,7 @@ func orderOf(kind string) shop.Order {
 // TestOrdersAreFulfilledOrUndoneThroughCrashes has a shop that waits for a day, so that no
 // answer is late on a busy machine.
 func TestOrdersAreFulfilledOrUndoneThroughCrashes(t *testing.T) {
-	orderThroughCrashes(t, 2, "approved", "declined", "cancelled", "soldout", "small", "unknown")
+	orderThroughCrashes(t, 2, "approved", "declined", "cancelled", "soldout", "small", "moved", "unknown")
 }
 
 func TestUnansweredOrdersAreUndoneThroughCrashes(t *testing.T) {
@@ -177,7 +177,7 @@ func orderThroughCrashes(t *testing.T, rounds int, kinds ...string) {
 // begin sends a change of the address before it starts an order: the signal is kept.
 func begin(t *testing.T, c *holdfast.ClientContext, order string) {
 	t.Helper()
-	if kind(order) == "approved" {
+	if kind(order) == "approved" || kind(order) == "moved" {
 		if err := shop.Address.Submit(c, order, "Oak Street"); err != nil {
 			t.Fatal(err)
 		}
@@ -249,6 +249,7 @@ func checkOrder(t *testing.T, c *holdfast.ClientContext, order string, done map[
 	}{
 		"approved":   {deeds{charged: 1, shipped: 1, address: "Oak Street"}, nil, "shipped"},
 		"small":      {deeds{charged: 1, shipped: 1, address: "Elm Street"}, nil, "shipped"},
+		"moved":      {deeds{charged: 1, shipped: 1, address: "Oak Street"}, nil, "shipped"},
 		"declined":   {refunded, shop.ErrDeclined, "undoing"},
 		"unanswered": {refunded, shop.ErrDeclined, "undoing"},
 		"cancelled":  {refunded, holdfast.ErrCancelled, "undoing"},

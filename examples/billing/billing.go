@@ -19,6 +19,7 @@ type Terms struct {
 // Sub is the state of a subscription. Its key names the customer.
 type Sub struct {
 	Terms
+	Active bool             `json:"active"`
 	Billed string           `json:"billed"`        // the month of the last invoice
 	Due    map[string]int64 `json:"due,omitempty"` // the cents of the invoices that are past due, by id
 }
@@ -36,6 +37,11 @@ type Notice struct {
 	Status string `json:"status"`
 }
 
+// PartnerEvent is a delivery of the partner's webhook.
+type PartnerEvent struct {
+	Type string `json:"type"`
+}
+
 // Partner charges a card once for each Invoice.ID. After an error it is called again.
 type Partner func(ctx context.Context, in Invoice) (accepted bool, err error)
 
@@ -51,13 +57,14 @@ const (
 // The contract of the service.
 var (
 	Subs      = holdfast.NewEntity[Sub]("sub")
-	Subscribe = holdfast.NewUpdate[Terms, holdfast.Void](Subs, "subscribe", holdfast.Doc("Bills now, and on this day of each month."))
+	Subscribe = holdfast.NewUpdate[Terms, holdfast.Void](Subs, "subscribe", holdfast.Doc("Bills now, and on this day of each month. For an active subscription, it only changes the terms."))
 	Cancel    = holdfast.NewUpdate[holdfast.Void, holdfast.Void](Subs, "cancel", holdfast.Doc("Bills no further month."))
 	Renew     = holdfast.NewUpdate[holdfast.Void, holdfast.Void](Subs, "renew")
 	Mark      = holdfast.NewUpdate[Notice, holdfast.Void](Subs, "mark")
 
 	Bill     = holdfast.NewWorkflow[Invoice, string]("bill", holdfast.Doc("Collects an invoice, and returns its status."))
 	Paid     = holdfast.NewSignal[holdfast.Void](Bill, "paid")
+	Reported = holdfast.NewSignal[PartnerEvent](Bill, "reported")
 	Customer = holdfast.NewDerivedAttribute(Bill, "customer", func(in Invoice) string { return in.Customer })
 	Charge   = holdfast.NewActivity[Invoice, bool]("charge")
 
@@ -70,11 +77,16 @@ func subscribe(ctx *holdfast.UpdateContext[Sub], terms Terms) error {
 		return holdfast.ErrInvalidArgument.Withf("got tenant %q and %d cents, want a tenant and a price", terms.Tenant, terms.Cents)
 	}
 	ctx.State.Terms = terms
+	if ctx.State.Active {
+		return nil // it keeps its day, and the next invoice has the new terms
+	}
+	ctx.State.Active = true
 	Renew.Remind(ctx, "month", holdfast.MonthlyIn("UTC", ctx.Now().UTC().Day(), "09:00"), holdfast.None)
 	return renew(ctx)
 }
 
 func cancel(ctx *holdfast.UpdateContext[Sub]) error {
+	ctx.State.Active = false
 	ctx.CancelReminder("month")
 	return nil
 }
@@ -116,8 +128,9 @@ func listPastDue(_ string, s Sub, rows *holdfast.Rows[int64, string]) {
 	}
 }
 
+// bill can be cancelled only during dunning, so that each payment is marked.
 func bill(ctx *holdfast.WorkflowContext, in Invoice) (string, error) {
-	paid, err := Charge.Call(ctx, in)
+	paid, err := Charge.Call(ctx.WithoutCancel(), in)
 	if err == nil && !paid {
 		paid, err = dun(ctx, in)
 	}
@@ -128,25 +141,37 @@ func bill(ctx *holdfast.WorkflowContext, in Invoice) (string, error) {
 	if paid {
 		status = statusPaid
 	}
-	_, err = Mark.Call(ctx, in.Customer, Notice{in, status})
+	_, err = Mark.Call(ctx.WithoutCancel(), in.Customer, Notice{in, status})
 	return status, err
 }
 
 // dun reminds the customer of an invoice, and reports whether a payment has arrived.
 func dun(ctx *holdfast.WorkflowContext, in Invoice) (bool, error) {
-	payment := Paid.Receive(ctx)
 	for range noticesMax {
 		if _, err := Mark.Call(ctx, in.Customer, Notice{in, statusPastDue}); err != nil {
 			return false, err
 		}
-		if first, err := holdfast.Select(ctx, payment, ctx.Timer(grace)); err != nil {
-			return false, err
-		} else if first == payment {
-			_, err = payment.Await(ctx)
-			return true, err
+		if paid, err := awaitPayment(ctx); paid || err != nil {
+			return paid, err
 		}
 	}
 	return false, nil
+}
+
+// awaitPayment reports whether an operator or the partner confirms a payment within the grace period.
+func awaitPayment(ctx *holdfast.WorkflowContext) (bool, error) {
+	payment := Paid.Receive(ctx)
+	late := ctx.Timer(grace)
+	for {
+		report := Reported.Receive(ctx)
+		if first, err := holdfast.Select(ctx, payment, report, late); first != report {
+			return first == payment, err
+		}
+		// The partner also reports payments that have failed.
+		if event, err := report.Await(ctx); err != nil || event.Type == "invoice.paid" {
+			return err == nil, err
+		}
+	}
 }
 
 // Forget erases a customer. It first cancels the reminder, which could start another run, and then

@@ -125,3 +125,36 @@ func TestCustomerIsErasedDuringDunning(t *testing.T) {
 	holdfasttest.Run(t, service, world, holdfasttest.StartAt(start), holdfasttest.AllFaults())
 	holdfasttest.Run(t, service, world, holdfasttest.StartAt(start), holdfasttest.AllFaults(), holdfasttest.Nodes(3), holdfasttest.Seeds(3))
 }
+
+func TestOnlyACancelledSubscriptionGetsANewDay(t *testing.T) {
+	holdfasttest.Run(t, service, func(w *holdfasttest.World) {
+		w.Do(func(c *holdfast.ClientContext) {
+			signUp(w, c, "ada", "visa")
+			signUp(w, c, "bob", "visa")
+			if _, err := Cancel.Call(c, "bob", holdfast.None); err != nil {
+				w.Fatalf("cancel: %v", err)
+			}
+			w.Sleep(c, 2*day)
+			signUp(w, c, "ada", "amex")
+			signUp(w, c, "bob", "amex")
+			w.Sleep(c, 40*day)
+		})
+		expectNotices(w, "ada", statusPaid, "Jan30 Feb28")
+		expectNotices(w, "bob", statusPaid, "Jan30 Feb1 Mar1")
+	}, holdfasttest.StartAt(start), holdfasttest.Seeds(1))
+}
+
+func TestFailedPaymentSettlesNoInvoice(t *testing.T) {
+	holdfasttest.Once(t, service, func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		signUp(w, c, "bob", "expired")
+		report := func(eventType string, owed int64) {
+			if err := Reported.Submit(c, "bob-2027-01", PartnerEvent{eventType}); err != nil {
+				t.Fatal(err)
+			}
+			w.Sleep(c, day)
+			expectPastDue(w, c, owed)
+		}
+		report("invoice.payment_failed", 900)
+		report("invoice.paid", 0)
+	}, holdfasttest.StartAt(start))
+}

@@ -13,5 +13,5 @@ func withPayments(billing *holdfast.App) *holdfast.App {
 	}
 	return holdfast.NewApp(billing.Name(), billing,
 		holdfast.Webhook("partner", "stripe", "env:PARTNER_SECRET"),
-		holdfast.Source("payments", holdfast.SourceRule{From: "hook/partner", To: Paid, Key: "data.invoice"}))
+		holdfast.Source("payments", holdfast.SourceRule{From: "hook/partner", To: Reported, Key: "data.invoice"}))
 }

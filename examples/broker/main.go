@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -85,6 +86,11 @@ func apply(ctx *holdfast.UpdateContext[Account], c Change) (holdfast.Void, error
 type context = holdfast.MachineContext[Broker]
 
 func begin(m *context, o Order) error {
+	// A negative amount would rob the receiver, and an invalid key could not even refuse its change.
+	if o.Amount < 0 || client.CheckKey(o.From) != nil || client.CheckKey(o.To) != nil {
+		m.Data.Refused++
+		return nil
+	}
 	m.Data.Order = o
 	m.Goto(Withdrawing)
 	return nil

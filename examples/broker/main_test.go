@@ -101,3 +101,11 @@ func checkEnd(t *testing.T, s *crashtest.Server, c *holdfast.ClientContext, sum 
 		t.Errorf("dead letters: %s", letters)
 	}
 }
+
+func TestBadOrderIsRefusedBeforeTheWithdrawal(t *testing.T) {
+	for _, o := range []Order{{"ann", "bob", -5}, {"ann", "", 5}, {"", "bob", 5}} {
+		if r := holdfasttest.React(begin, Broker{}, o); r.Err != nil || r.To != "" || r.Data.Refused != 1 {
+			t.Errorf("%v: got %+v, want a refusal", o, r)
+		}
+	}
+}

@@ -143,6 +143,8 @@ func order(ctx *holdfast.WorkflowContext, o Order) (documents []string, err erro
 	kinds := []string{"invoice", "delivery note"}
 	show := func(done int, doing string) { tracking.Set(ctx, Stage{o.Article, doing, done, 1 + len(kinds)}) }
 
+	// The carrier takes no parcel back, so a cancellation must not leave one without documents, or uncounted.
+	ctx = ctx.WithoutCancel()
 	show(0, "waiting for the carrier")
 	label, err := book.Call(ctx, o)
 	if err != nil {
@@ -165,6 +167,7 @@ func order(ctx *holdfast.WorkflowContext, o Order) (documents []string, err erro
 }
 
 func report(ctx *holdfast.WorkflowContext, tenant string) (r Report, err error) {
+	ctx = ctx.WithoutCancel() // closeDay resets the count, which then exists only in this run
 	r.Shipped, err = closeDay.Call(ctx, tenant, holdfast.None)
 	if err == nil {
 		r.Document, err = render.Call(ctx, fmt.Sprintf("report %s with %d orders", ctx.ID(), r.Shipped))

@@ -179,3 +179,19 @@ func TestBadInputIsRefused(t *testing.T) {
 		}
 	}, holdfasttest.Seeds(1))
 }
+
+func TestCancellationLeavesNoParcelUncounted(t *testing.T) {
+	simulate(t, func(w *holdfasttest.World, c *holdfast.ClientContext, _ *depot) {
+		joined := join(c, "acme", "UTC")
+		_, placed := orders.Submit(c, "1", Order{Tenant: "acme", Article: "glass"})
+		w.Sleep(c, pause/2)
+		if err := errors.Join(joined, placed, orders.Cancel(c, "1")); err != nil {
+			w.Fatalf("place and cancel: %v", err)
+		}
+
+		w.Sleep(c, time.Minute)
+		if got, err := reports.Call(c, "", "acme"); got.Shipped != 1 {
+			w.Fatalf("got %+v, %v; want the order that the carrier has seen", got, err)
+		}
+	}, holdfasttest.Seeds(1))
+}

@@ -46,7 +46,7 @@ func (c billingClient) Refund(ctx context.Context, key string, p Payment) error 
 }
 
 func (c billingClient) post(ctx context.Context, action, key string, p Payment) error {
-	body, _ := json.Marshal(p) // a text and a number have a JSON form
+	body, _ := json.Marshal(p) // texts and a number have a JSON form
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url+"/billing/"+action, bytes.NewReader(body))
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ type Purchase struct {
 
 // Payment names the money of one order.
 type Payment struct {
+	Token string `json:"token"` // names one charge, since a restarted order pays again after its refund
 	Order string `json:"order"`
 	Cents int    `json:"cents"`
 }
@@ -33,7 +34,8 @@ var (
 // confirmWithin is the time for which a paid order waits for its confirmation.
 const confirmWithin = 48 * time.Hour
 
-// Payments moves money, once for each key. A refund without a charge does nothing.
+// Payments moves money, once for each key. A refund returns the charge with its token, if there is one, and
+// makes the provider refuse that token from then on.
 type Payments interface {
 	Charge(ctx context.Context, key string, p Payment) error
 	Refund(ctx context.Context, key string, p Payment) error
@@ -55,7 +57,11 @@ func (s *Shop) App() *holdfast.App {
 
 // order is a saga: if any step fails, the customer gets the money back.
 func order(ctx *holdfast.WorkflowContext, p Purchase) (parcel string, err error) {
-	payment := Payment{Order: ctx.ID(), Cents: p.Cents}
+	if p.Cents <= 0 {
+		return "", holdfast.ErrInvalidArgument.Withf("the price is %d cents, want a positive one", p.Cents)
+	}
+
+	payment := Payment{Token: ctx.NewID(), Order: ctx.ID(), Cents: p.Cents}
 	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error { // first, since a charge that timed out may have worked
 		_, err := Refund.Call(ctx, payment)
 		return err
@@ -68,7 +74,9 @@ func order(ctx *holdfast.WorkflowContext, p Purchase) (parcel string, err error)
 	if _, err := Confirm.Receive(waiting).Await(waiting); err != nil {
 		return "", err
 	}
-	return Ship.Call(ctx, "", p.Item) // a generated ID gives each run its own shipment
+
+	// From here on, a cancellation could refund a parcel that has left.
+	return Ship.Call(ctx.WithoutCancel(), "", p.Item) // a generated ID gives each run its own shipment
 }
 
 func ship(ctx *holdfast.WorkflowContext, item string) (parcel string, err error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
@@ -72,4 +73,38 @@ func TestRetriedChargeHasTheSameKey(t *testing.T) {
 	if keys := payments.keys; keys[0] == "" || keys[0] != keys[1] {
 		t.Errorf("got the keys %q, want one key twice", keys)
 	}
+}
+
+func TestRestartedOrderPaysAgainAndKeepsItsShipment(t *testing.T) {
+	var charges []Payment
+	charge := Charge.Handle(func(_ context.Context, p Payment) (holdfast.Void, error) {
+		charges = append(charges, p)
+		return holdfast.Void{}, nil
+	})
+	slowShip := Ship.Handle(func(ctx *holdfast.WorkflowContext, _ string) (string, error) { return "parcel", ctx.Sleep(time.Hour) })
+
+	shop := &Shop{Payments: new(mockPayments)}
+	holdfasttest.Once(t, shop.App(), func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		_, placed := Order.Submit(c, "1", Purchase{Item: "tea", Cents: 500})
+		w.Sleep(c, confirmWithin+time.Hour)
+		restarted := Order.Restart(c, "1")
+		confirmed := Confirm.Submit(c, "1", holdfast.Void{})
+		w.Sleep(c, time.Minute)
+		if err := errors.Join(placed, restarted, confirmed, Order.Cancel(c, "1")); err != nil {
+			t.Fatal(err)
+		}
+
+		if _, err := Order.Result(c, "1"); err != nil || len(charges) != 2 || charges[0] == charges[1] {
+			t.Errorf("got %v after the charges %v, want a parcel and two different charges", err, charges)
+		}
+	}, holdfasttest.Fakes(charge, slowShip))
+}
+
+func TestNegativePriceIsRefused(t *testing.T) {
+	payments := new(mockPayments)
+	holdfasttest.Once(t, (&Shop{Payments: payments}).App(), func(_ *holdfasttest.World, c *holdfast.ClientContext) {
+		if _, err := Order.Call(c, "1", Purchase{Item: "tea", Cents: -500}); !errors.Is(err, holdfast.ErrInvalidArgument) || payments.calls != nil {
+			t.Errorf("got %v after %q, want a refusal", err, payments.calls)
+		}
+	})
 }

@@ -98,7 +98,7 @@ func fulfil(ctx *holdfast.WorkflowContext, in Order) (courier string, err error)
 	if err := o.pay(ctx); err != nil {
 		return "", err
 	}
-	return courier, o.deliver(ctx)
+	return courier, o.deliver(ctx.WithoutCancel()) // no compensation brings a parcel back
 }
 
 func (o *order) screen(ctx *holdfast.WorkflowContext) error {

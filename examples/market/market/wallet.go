@@ -70,6 +70,9 @@ func payIn(ctx *holdfast.UpdateContext[Wallet], amount int64) (int64, error) {
 }
 
 func (w *Wallet) take(amount int64) error {
+	if amount < 0 {
+		return holdfast.ErrInvalidArgument.Withf("the amount %d is negative", amount)
+	}
 	if w.Balance-amount < -w.Limit {
 		return ErrInsufficient.Withf("balance is %d, limit %d, amount %d", w.Balance, w.Limit, amount)
 	}
@@ -78,6 +81,9 @@ func (w *Wallet) take(amount int64) error {
 }
 
 func hold(ctx *holdfast.UpdateContext[Wallet], c Claim) error {
+	// A restarted order holds its amount again, which replaces the earlier one.
+	earlier, _ := ctx.State.Held.Get(c.Order)
+	ctx.State.Balance += earlier
 	if err := ctx.State.take(c.Amount); err != nil {
 		return err
 	}
@@ -120,10 +126,12 @@ func worth(ctx *holdfast.ReadContext[Wallet]) (int64, error) {
 // exchanged runs at both wallets. If one refuses, neither changes.
 func exchanged(ctx *holdfast.EventContext[Wallet], e Exchange) error {
 	ctx.State.Exchanges.Append(e.Name)
+	if ctx.Key() == e.To {
+		ctx.State.Balance += e.Amount
+	}
 	if ctx.Key() == e.From {
 		return ctx.State.take(e.Amount)
 	}
-	ctx.State.Balance += e.Amount
 	return nil
 }
 

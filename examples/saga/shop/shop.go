@@ -63,7 +63,7 @@ type World interface {
 var (
 	Fulfil  = holdfast.NewWorkflow[Order, Parcel]("order", holdfast.Doc("Fulfils an order, and returns the parcel."))
 	Stage   = holdfast.NewQuery[holdfast.Void, string](Fulfil, "stage", holdfast.Doc("Returns the stage of the order."))
-	Address = holdfast.NewSignal[string](Fulfil, "address", holdfast.Doc("Changes the address of the parcel."))
+	Address = holdfast.NewSignal[string](Fulfil, "address", holdfast.Doc("Changes the address of the parcel, until its shipment begins."))
 
 	Charge = holdfast.NewActivity[Payment, holdfast.Void]("charge", holdfast.Doc("Charges a card."))
 	Refund = holdfast.NewActivity[string, holdfast.Void]("refund", holdfast.Doc("Refunds the payment of a token."))
@@ -186,6 +186,15 @@ func (o *order) move(ctx *holdfast.WorkflowContext) (err error) {
 }
 
 func (o *order) ship(ctx *holdfast.WorkflowContext) (Parcel, error) {
+	// A new address may have arrived during the charge, or together with the approval.
+	if ctx.Patch("latest-address") {
+		for o.address.Ready(ctx) {
+			if err := o.move(ctx); err != nil {
+				return Parcel{}, err
+			}
+		}
+	}
+
 	o.stage = "shipping to " + o.Address
 	parcel := Parcel{Token: ctx.NewID(), Order: o.id, Article: o.Article, Count: o.Count, Address: o.Address}
 	o.onFailure(ctx, Recall, parcel.Token)

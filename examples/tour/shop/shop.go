@@ -5,6 +5,8 @@
 //
 //  1. An order is paid once, also if it is restarted from the step that has failed.
 //  2. Each failure can be mended in the console, and its error says how.
+//
+// The shop refunds nothing, so a cancelled order stays paid. See examples/saga for refunds.
 package shop
 
 import (
