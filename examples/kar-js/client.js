@@ -19,6 +19,8 @@ async function main () {
   }
   await actor.call(account(names[0]), 'transfer', names[1], 1000000)
     .then(() => { throw new Error('a transfer without cover was made') }, () => console.log('refused: not enough money'))
+  await actor.call(account(names[0]), 'transfer', names[1], -50)
+    .then(() => { throw new Error('a negative transfer was made') }, () => console.log('refused: a negative amount'))
 
   const balances = await Promise.all(names.map(name => actor.call(account(name), 'balance')))
   console.log('balances', balances.join(' '), 'total', balances.reduce((a, b) => a + b))

@@ -1,5 +1,5 @@
 // Command kar-js runs bank.js, an application written with KAR's SDK for Node. It kills the
-// application and the server during transfers, and checks every balance.
+// application and the server during transfers, and checks every balance and the ledger.
 //
 //	go run ./examples/kar-js
 //
@@ -9,6 +9,7 @@ package main
 import (
 	"context"
 	"embed"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -50,19 +51,22 @@ func demonstrate(d *demo.Demo) error {
 	project := d.InstallNodeApp(application, ".")
 	server, address := d.Serve()
 	bank := d.Start("bank.js with its sidecar", launcher.Self("kar", "run", "-server", address, "-app", "bank",
-		"-actors", "Account", "-runtime_port", d.Port(), "-app_port", d.Port(), "--", "node", filepath.Join(project, "bank.js")))
+		"-actors", "Account,Ledger", "-runtime_port", d.Port(), "-app_port", d.Port(), "--", "node", filepath.Join(project, "bank.js")))
 	port := d.Port()
 	d.Start("the sidecar of the clients", launcher.Self("kar", "run", "-server", address, "-app", "bank", "-runtime_port", port))
 	d.AwaitReady("127.0.0.1:" + port)
 
-	call := func(account, method string, result any, arguments ...any) error {
-		url := "http://127.0.0.1:" + port + "/kar/v1/actor/Account/" + account + "/call/" + method
+	call := func(actor, method string, result any, arguments ...any) error {
+		url := "http://127.0.0.1:" + port + "/kar/v1/actor/" + actor + "/call/" + method
 		return d.Request(http.MethodPost, url, http.Header{"Content-Type": {"application/kar+json"}}, append([]any{}, arguments...), result)
 	}
 
+	if err := call("Ledger/main", "start", nil); err != nil {
+		return err
+	}
 	want := map[string]int{}
 	for _, account := range accounts {
-		if err := call(account, "deposit", nil, openingBalance); err != nil {
+		if err := call("Account/"+account, "deposit", nil, openingBalance); err != nil {
 			return err
 		}
 		want[account] = openingBalance
@@ -70,25 +74,56 @@ func demonstrate(d *demo.Demo) error {
 
 	transfer := func(n int) error {
 		from, to, amount := transferOf(n)
-		return call(from, "transfer", nil, to, amount)
+		return call("Account/"+from, "transfer", nil, to, amount)
 	}
 	transfers := d.KillDuring(demo.Work{Unit: "transfers", Clients: 4, Each: 50, Do: transfer}, bank, server)
+	moved := 0
 	for n := range transfers {
 		from, to, amount := transferOf(n)
 		want[from] -= amount
 		want[to] += amount
+		moved += amount
 	}
 
 	d.Say("\nComparing the actors with the sums of all %d transfers:", transfers)
 	total := 0
 	for _, account := range accounts {
 		var balance struct{ Value int }
-		if err := call(account, "balance", &balance); err != nil {
+		if err := call("Account/"+account, "balance", &balance); err != nil {
 			return err
 		}
 		demo.Check(d, "balance of "+account, balance.Value, want[account])
 		total += balance.Value
 	}
 	demo.Check(d, "money in the bank", total, len(accounts)*openingBalance)
+	return checkLedger(d, call, moved)
+}
+
+// checkLedger compares the ledger with the money that the accounts have moved.
+func checkLedger(d *demo.Demo, call func(actor, method string, result any, arguments ...any) error, moved int) error {
+	// One more transfer marks the end of the events. With a duplicate, the sum alone would be reached too early.
+	if err := call("Account/auditor", "deposit", nil, 1); err != nil {
+		return err
+	}
+	if err := call("Account/auditor", "transfer", nil, "auditor", 1); err != nil {
+		return err
+	}
+
+	noted := 0
+	d.Await("the ledger", func() error {
+		var paid struct{ Value map[string]int }
+		if err := call("Ledger/main", "paid", &paid); err != nil {
+			return err
+		}
+		noted = 0
+		for _, account := range accounts {
+			noted += paid.Value[account]
+		}
+		if noted < moved || paid.Value["auditor"] == 0 {
+			return fmt.Errorf("transfers are missing from %v", paid.Value)
+		}
+		return nil
+	})
+	demo.Check(d, "money in the ledger", noted, moved)
 	return nil
 }
