@@ -86,7 +86,7 @@ func (s *Sidecar) serveAlive(w http.ResponseWriter, r *http.Request) {
 	s.extendFence()
 	s.probed.Store(true)
 	s.signs.Add(1)
-	if err := s.needsRestart(); err != nil {
+	if err := s.needsRestart(r.Context()); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
@@ -111,12 +111,13 @@ func (s *Sidecar) serveOwnProbe(w http.ResponseWriter, r *http.Request) {
 }
 
 // needsRestart returns why only a restart of the application helps, or nil.
-func (s *Sidecar) needsRestart() error {
+func (s *Sidecar) needsRestart(ctx context.Context) error {
 	kind := s.sdk.Load()
 	switch {
 	case !s.started.Load():
 		return errOutlived
-	case kind != nil && *kind == sdkNode && !s.spoken.Load():
+	case kind != nil && *kind == sdkNode && !s.spoken.Load() && s.listens(ctx):
+		// The SDK may be known from the previous application. One that does not listen yet may still load it.
 		return errOrphaned
 	case s.isStale() && s.callbacks.Load() > 0:
 		return fmt.Errorf("the application still runs %d methods of an ended session: restart it", s.callbacks.Load())

@@ -3,6 +3,10 @@
 package sidecar_test
 
 import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
@@ -75,4 +79,32 @@ func TestStartupProbeOfTheSameProcessIsNoRestart(t *testing.T) {
 	b.probe(sidecar.StartedPath, 200) // the port has stayed open, as behind a forwarder
 	want(t, <-b.answer, 200, actorJSON, value(1))
 	b.probe(sidecar.AlivePath, 200)
+}
+
+func TestNodeApplicationWithoutAConnectionFailsItsProbeOnlyWhileItListens(t *testing.T) {
+	t.Parallel()
+	web := newPort(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Powered-By", "Express")
+		_, _ = io.WriteString(w, "Peachy Keen!")
+	})
+	b := &broken{process: newRig(t, server.KARConfig{}).join(&app{}, func(c *sidecar.Config) {
+		web.use(c)
+		c.Probes = true
+	})}
+	livetest.Eventually(t, "the sidecar has met the old application", func() bool {
+		return strings.Contains(fmt.Sprint(b.side.Ready()), "kar-sdk has not connected")
+	})
+	b.probe(sidecar.AlivePath, 503)
+
+	// The kubelet starts a new application, which takes long to load its SDK.
+	if err := web.listener.Close(); err != nil {
+		t.Fatal(err)
+	}
+	b.probe(sidecar.AlivePath, 503)
+	b.probe(sidecar.StartedPath, 200)
+	b.probe(sidecar.AlivePath, 200)
+	b.probe("/readyz", 503)
+
+	web.open()
+	b.probe(sidecar.AlivePath, 503)
 }
