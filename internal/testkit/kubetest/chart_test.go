@@ -27,6 +27,9 @@ const secure = "tlsSecret=tls,tokensSecret=tokens"
 // bucket has the values of a cluster with its files in a bucket.
 const bucket = secure + ",databaseSecret=d,files.address=s3://state/shop,files.keep=7d"
 
+// defaultCrashPause is in the manifest of a single server and of replicas.
+const defaultCrashPause = `{"name":"HOLDFAST_CRASH_PAUSE","value":"660s"}`
+
 // suite has what the tests share.
 type suite struct {
 	*kubetest.Cluster
@@ -42,6 +45,7 @@ func TestChartOnKubernetes(t *testing.T) {
 	t.Run("each variant gets its pods", s.testVariants)
 	t.Run("wrong values are refused", s.testRefusals)
 	t.Run("a release of the first chart is upgraded", s.testUpgrade)
+	t.Run("a release of 0.8.0 is upgraded and keeps its image", s.testUpgradeWithOldImage)
 	t.Run("the values of a new project are installed", s.testProject)
 	t.Run("replicas", s.testReplicas)
 	t.Run("operator", s.testOperator)
@@ -65,7 +69,7 @@ var variants = []struct {
 	pods         int
 	has, lacks   []string // in the manifest
 }{
-	{"open", "insecure=true,pools.mailers.slots=1", 2, []string{"kind: StatefulSet", "--server=http://shop:7070"},
+	{"open", "insecure=true,pools.mailers.slots=1", 2, []string{"kind: StatefulSet", "--server=http://shop:7070", defaultCrashPause},
 		[]string{"PodDisruptionBudget", "affinity", "CustomResourceDefinition", "Role", "ServiceMonitor", "$("}},
 	{"single", secure + ",encryptionSecret=keys,memory=256MiB,storage.class=fast,nodeSelector.disk=ssd,tolerations[0].operator=Exists", 1,
 		[]string{"kind: StatefulSet", `nodeSelector: {"disk":"ssd"}`, `tolerations: [{"operator":"Exists"}]`}, []string{"--insecure", "$("}},
@@ -74,7 +78,7 @@ var variants = []struct {
 		[]string{
 			"kind: Deployment", "--cluster-file=/secrets/database/url", "mountPath: /secrets/database", "preStop: {sleep: {seconds: 20 ", "GracePeriodSeconds: 65",
 			`imagePullSecrets: [{"name":"pull"}]`, `"mountPath":"/ca"`, `"secretName":"e"`, "publishNotReadyAddresses: true", "PodDisruptionBudget", "preferredDuring",
-		}, []string{"requiredDuring", "$(", "files", "AWS_"}}, // others can see an argument with a variable
+		}, []string{"requiredDuring", "$(", "files", "AWS_", "CRASH_PAUSE"}}, // others can see an argument with a variable
 	{"bucket", bucket + ",files.keysSecret=keys,files.endpoint=https://s3.example.com,files.region=north,env[0].name=A,env[0].value=b", 1,
 		[]string{
 			"--files=s3://state/shop", "--files-keep=7d", "--files-cache=/cache", "mountPath: /cache", "--files-cache-bytes=9216MiB", "sizeLimit: 10Gi",
@@ -85,6 +89,8 @@ var variants = []struct {
 		[]string{`serviceAccountName: "default"`, "--files-cache-bytes=943718MiB", `storageClassName: "fast"`, "storage: 1Ti"}, []string{"sizeLimit", "AWS_", "other"}},
 	{"five", "insecure=true,replicas=5,shareMachines=true,env[0].name=A,env[0].value=b", 5,
 		[]string{"5=shop-4.shop-all:7071", "PodDisruptionBudget", "preferredDuring", `"name":"A"`}, []string{"requiredDuring"}},
+	{"short-pause", "insecure=true,crashPauseSeconds=90,minReadySeconds=35", 1, []string{`"value":"90s"`}, []string{"minReadySeconds"}},
+	{"own-pause", "insecure=true,env[0].name=HOLDFAST_CRASH_PAUSE,env[0].value=5m", 1, []string{`"value":"5m"`}, []string{"660s"}},
 	{"pools", secure + ",workers.tokenSecret=t,workers.caSecret=a,pools.mailers.replicas=0,pools.mailers.shutdownSeconds=600,pools.Big_PDFs.replicas=null,pools.Big_PDFs.slots=2", 2,
 		[]string{
 			"name: shop-mailers", "name: shop-big-pdfs", "--pool=Big_PDFs", "--server=https://shop:7070", "--slots=2", "--slots=16", "replicas: 0",
@@ -152,6 +158,8 @@ func (s suite) testRefusals(t *testing.T) {
 		{bucket + ",files.endpoint=s3.example.com", "files.endpoint is invalid"},
 		{"insecure=no", `insecure is "no"`},
 		{open + "drainSeconds=5s", "drainSeconds is 5s"},
+		{open + "crashPauseSeconds=11m", "crashPauseSeconds is 11m"},
+		{open + "replicas=3,minReadySeconds=-1", "minReadySeconds is -1"},
 		{open + "pools.a.resources.limit.cpu=1", "pools.a.resources.limit is unknown"},
 		{open + "workers.resources.limits.memroy=1Gi", "limits.memroy is unknown"},
 		{operator + "operator.sidecarResources.limits.memory=1GB", "memory is 1GB"},
@@ -206,7 +214,7 @@ func (s suite) testProject(t *testing.T) {
 	text, err := os.ReadFile(values)
 	must(t, err)
 	must(t, os.WriteFile(values, regexp.MustCompile(`(?m)^# (\w+: )`).ReplaceAll(text, []byte("$1")), 0o600))
-	checkTexts(t, s.helm(t, "template", "shop", s.chart, "--values", values), []string{"--replicas="}, nil)
+	checkTexts(t, s.helm(t, "template", "shop", s.chart, "--values", values), []string{"--replicas=", "minReadySeconds: 35"}, nil)
 }
 
 // install installs or upgrades the release shop in a namespace, and returns its manifest.
@@ -245,6 +253,7 @@ type pod struct {
 			Args []string
 			Env  []struct {
 				Name      string
+				Value     string
 				ValueFrom struct{ FieldRef struct{ FieldPath string } }
 			}
 		}

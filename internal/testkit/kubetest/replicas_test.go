@@ -48,11 +48,8 @@ func (s suite) testReplicas(t *testing.T) {
 		if service.Spec.ClusterIP != "None" || !service.Spec.PublishNotReadyAddresses {
 			t.Fatalf("%s has no name in DNS before it is ready: %+v", p.Metadata.Name, service)
 		}
-		g.peers = append(g.peers, p.Spec.Hostname+"."+p.Spec.Subdomain+":7071", livetest.FreeAddress(t))
 	}
-	for i, p := range pods {
-		g.start(i, p)
-	}
+	g.startAll(pods)
 	for i := range pods {
 		g.count(i, i+1)
 	}
@@ -95,6 +92,16 @@ func newGroup(t *testing.T, s suite) *group {
 	return g
 }
 
+// startAll gives each pod an address for its peers, and starts it.
+func (g *group) startAll(pods []pod) {
+	for _, p := range pods {
+		g.peers = append(g.peers, p.Spec.Hostname+"."+p.Spec.Subdomain+":7071", livetest.FreeAddress(g.t))
+	}
+	for i, p := range pods {
+		g.start(i, p)
+	}
+}
+
 func (g *group) start(i int, p pod) {
 	listen := livetest.FreeAddress(g.t)
 	places := strings.NewReplacer(append([]string{"=:7070", "=" + listen, "=/data/", "=" + filepath.Join(g.directory, p.Metadata.Name) + "/", "=/secrets/", "=" + g.directory + "/"}, g.peers...)...)
@@ -112,6 +119,9 @@ func (g *group) start(i int, p pod) {
 	}
 	command, output := exec.Command(g.program, arguments...), &livetest.Buffer{}
 	command.Env, command.Stderr = []string{}, output
+	for _, variable := range p.Spec.Containers[0].Env {
+		command.Env = append(command.Env, variable.Name+"="+variable.Value)
+	}
 	_, kill, err := livetest.Spawn(command)
 	must(g.t, err)
 	g.urls[i], g.kills[i] = "https://"+listen, kill
