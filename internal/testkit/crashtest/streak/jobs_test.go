@@ -72,7 +72,7 @@ func runJob(ctx context.Context, j job) (holdfast.Void, error) {
 	return holdfast.None, nil
 }
 
-// supervisor restarts each server that has crashed while the test waits for something. It does not delay a restart.
+// supervisor restarts each server that has crashed while the test waits for something.
 type supervisor struct {
 	*testing.T
 	pause    string // of the next processes
@@ -147,6 +147,10 @@ func (s *supervisor) await(what string, holds func() bool) {
 			}
 			s.crashes++
 			s.note(crashLine)
+			if len(s.servers) > 1 {
+				// As under the kubelet, another replica takes over meanwhile, and begins its own count.
+				time.Sleep(3 * time.Second)
+			}
 			s.start(n)
 		}
 	}
