@@ -26,7 +26,7 @@ func Carry(headers ...string) Part {
 // context have it, unless they have their own [Header]. In a request to a mounted handler of package server, a
 // carried header replaces that of the caller, even if it is empty. Case does not matter in the name.
 func WithHeader(ctx context.Context, name, value string) context.Context {
-	return program.WithHeaders(ctx, []msg.Header{{Name: strings.ToLower(name), Value: value}})
+	return program.WithHeaders(ctx, []msg.Header{{Name: strings.Clone(strings.ToLower(name)), Value: strings.Clone(value)}})
 }
 
 // HeaderFrom returns a carried header, or one of [WithHeader], or "". Workflows and handlers pass ctx.Context().

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -103,7 +104,7 @@ func (c *ClientContext) WithReason(reason string) *ClientContext {
 		return c // its requests fail
 	}
 	with := *c
-	with.conn = reasoned{c.conn, reason}
+	with.conn = reasoned{c.conn, strings.Clone(reason)}
 	return &with
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
+	"strings"
 	"sync"
 	"unicode/utf8"
 
@@ -67,6 +68,7 @@ func (s Stream[T]) Open(ctx context.Context, key string) *StreamWriter[T] {
 		w.refused = ErrUnavailable.Withf("stream %s is opened outside of an activity, or in a Step or Local one: "+
 			"open it in an activity without Local", s.Name())
 	default:
+		key = strings.Clone(key)
 		c := &ClientContext{Context: ctx, conn: conn} // not ClientFrom: writes have numbers of their own
 		w.writer = service.OpenStream(ctx, s.Name(), key, conn, func(write []byte) error {
 			_, err := c.invoke(client.Request{Operation: client.WriteStream, Kind: s.Name(), Key: key, Body: write})
@@ -143,7 +145,7 @@ func (w *StreamWriter[T]) wholeCharacters(piece string) (whole string, isCut boo
 	for end < len(text) && utf8.FullRuneInString(text[end:]) {
 		end++
 	}
-	w.cut = text[end:]
+	w.cut = strings.Clone(text[end:])
 	return text[:end], w.cut != ""
 }
 

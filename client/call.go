@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -233,16 +234,17 @@ func isToken(name string) bool {
 	})
 }
 
-// request returns the HTTP request of one attempt.
+// request returns the HTTP request of one attempt. It shares no memory with the caller, because a transport may
+// still be writing after an early answer or a cancellation, and HTTP/2 keeps headers to compress later ones.
 func (to *call) request(ctx context.Context, base string) (*http.Request, error) {
-	request, err := http.NewRequestWithContext(ctx, to.method, base+to.path, bytes.NewReader(to.body))
+	request, err := http.NewRequestWithContext(ctx, to.method, base+to.path, bytes.NewReader(bytes.Clone(to.body)))
 	if err != nil {
 		return nil, err
 	}
 	if len(to.body) == 0 {
 		request.Body = http.NoBody
 	}
-	request.Header = to.headerNow()
+	request.Header = web.CloneValues(to.headerNow())
 	return request, nil
 }
 

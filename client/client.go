@@ -161,5 +161,7 @@ type Conn interface {
 	// Invoke sends the request and waits for the reply until ctx is done. The request
 	// may still be processed after that. Errors of the server, and of the connection to
 	// it, are of type *Error.
+	//
+	// The connections of Holdfast keep no memory of the request after Invoke has returned, not even that of a string.
 	Invoke(ctx context.Context, r Request) (Reply, error)
 }

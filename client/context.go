@@ -1,6 +1,9 @@
 package client
 
-import "context"
+import (
+	"context"
+	"strings"
+)
 
 type contextKey struct{}
 
@@ -19,7 +22,7 @@ type traceparentKey struct{}
 
 // WithTraceparent returns a context whose requests carry a W3C traceparent.
 func WithTraceparent(ctx context.Context, traceparent string) context.Context {
-	return context.WithValue(ctx, traceparentKey{}, traceparent)
+	return context.WithValue(ctx, traceparentKey{}, strings.Clone(traceparent))
 }
 
 // Traceparent returns the traceparent of a context, or the empty string.
@@ -32,7 +35,7 @@ type tracestateKey struct{}
 
 // WithTracestate returns a context whose requests carry a W3C tracestate, if they have a traceparent.
 func WithTracestate(ctx context.Context, tracestate string) context.Context {
-	return context.WithValue(ctx, tracestateKey{}, tracestate)
+	return context.WithValue(ctx, tracestateKey{}, strings.Clone(tracestate))
 }
 
 // Tracestate returns the tracestate of a context, or the empty string.

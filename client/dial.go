@@ -91,7 +91,9 @@ func (p *peer) ready(token string) (l *link, settled <-chan struct{}) {
 
 	if p.settled == nil && !time.Now().Before(p.earliest) {
 		p.settled = make(chan struct{})
-		go p.connect(token, p.settled, p.closes)
+		// The connection keeps its token. If a source's string were overwritten with the next caller's token,
+		// the two would be equal, and that caller would get this login.
+		go p.connect(strings.Clone(token), p.settled, p.closes)
 	}
 	if p.refused {
 		return nil, nil

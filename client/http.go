@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
@@ -79,7 +80,7 @@ func newHTTPConn(address string, options []HTTPOption) *httpConn {
 	for _, o := range options {
 		o(c)
 	}
-	c.invalid = c.servers.set(c.login.Addresses(address))
+	c.invalid = c.servers.set(c.login.Addresses(strings.Clone(address)))
 	c.retry = c.retry.WithDefaults()
 	if c.http == nil {
 		c.transport = newTransport(c.login.TLS)

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"strings"
 )
 
 // WithToken logs in with a token of "holdfast token add" or of an OpenID Connect provider. An
@@ -11,6 +12,7 @@ func WithToken(token string) HTTPOption {
 	if token == "" {
 		return func(*httpConn) {}
 	}
+	token = strings.Clone(token)
 	return WithTokenSource(func(context.Context) (string, error) { return token, nil })
 }
 

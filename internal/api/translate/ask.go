@@ -48,7 +48,6 @@ func (c *conn) invokeAsk(ctx context.Context, r client.Request) (client.Reply, e
 	if r.IdempotencyKey == "" && r.Operation == client.Ask {
 		r.IdempotencyKey = program.NewID(ctx)
 	}
-	r.Body = cloneBody(r.Body) // the caller may write to it while the request is processed
 	r.Deadline = time.Time{}
 	request := &msg.Request{Traceparent: traceOf(ctx), Wait: true}
 	if err := Translate(request, &r, c.retry.Now); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/views"
+	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
@@ -57,6 +58,7 @@ func NewConnWith(c ConnConfig) client.Conn {
 	}
 	to := &conn{
 		door: c.Door, doInto: c.DoInto, sessions: sessions, affinities: affinities, changes: ingress.Changes(c.Door.Describe()),
+		names: declaredNames(c.Door.Describe()),
 		retry: retry.Policy{Now: c.Now, Sleep: c.Sleep, Jitter: c.Jitter}.WithDefaults(),
 	}
 	to.views = views.New(to.ask)
@@ -74,6 +76,7 @@ type conn struct {
 	doInto     func(context.Context, *msg.Request, *msg.Reply)
 	sessions   [sessionPools]*client.Sessions
 	affinities map[string]string // by kind
+	names      byname.Table[string]
 	changes    func(*msg.Request) bool
 	retry      retry.Policy
 	views      *views.Views
@@ -83,6 +86,7 @@ var _ client.Conn = (*conn)(nil)
 
 // Invoke implements client.Conn.
 func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
+	c.detach(&r)
 	if !r.Deadline.IsZero() { // the caller has it from the machine's clock, and the rest keeps its length, as over HTTP
 		r.Deadline = r.Deadline.Add(ClockOffset(c.door)).Round(0)
 	}
@@ -115,7 +119,6 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	}
 	t := newTrip()
 	defer t.free()
-	r.Body = cloneBody(r.Body) // the caller may write to it while the request is processed
 	if err := Translate(&t.request, &r, c.retry.Now); err != nil {
 		return client.Reply{}, clientError(err, false)
 	}

@@ -57,7 +57,6 @@ func (c *conn) setFeed(ctx context.Context, request *msg.Request, r client.Reque
 
 // invokeFeed is Invoke for an operation on a feed.
 func (c *conn) invokeFeed(ctx context.Context, r client.Request) (client.Reply, error) {
-	r.Body = cloneBody(r.Body) // the caller may write to it while the request is processed
 	request := &msg.Request{Traceparent: traceOf(ctx)}
 	if err := c.setFeed(ctx, request, r); err != nil {
 		return client.Reply{}, clientError(err, false)

@@ -64,7 +64,6 @@ func ScheduleProblems(d Door) func(key string, root []byte) string {
 
 // invokeSchedule is Invoke for the operations on schedules.
 func (c *conn) invokeSchedule(ctx context.Context, p *Parsed) (client.Reply, error) {
-	p.Body = slices.Clone(p.Body) // the caller may write to it while the request is processed
 	var unknown bool
 	s := schedules{c.door.Describe(), func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 		reply, unknown = c.send(ctx, r)

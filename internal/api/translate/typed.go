@@ -2,6 +2,7 @@ package translate
 
 import (
 	"context"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
@@ -25,7 +26,7 @@ func (c *conn) CallHandler(ctx context.Context, h *service.Handler, operation ms
 	fill := func(r *msg.Request) *msg.Request {
 		r.Operation = operation
 		r.Target.Kind = h.Kind.Name
-		r.Target.Key = key
+		r.Target.Key = strings.Clone(key) // see detach
 		r.Handler = h.Name
 		r.Payload = input
 		r.Traceparent = traceOf(ctx)

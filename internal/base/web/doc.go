@@ -13,6 +13,7 @@
 //     loopback address and for the names in its configuration.
 //  3. Handlers get no requests from web pages of another origin, except from those in
 //     the configuration, and links if GET changes nothing.
+//  4. A handler behind [Detached] may keep the strings and the context of a request, in any server.
 //
 // The package knows neither routes nor formats: Config.Refuse writes the answers to
 // refused requests.

@@ -351,6 +351,10 @@ func (k *Keys) unique(scope Scope, key string) string {
 		k.repeated = map[scopedKey]int{}
 	}
 
+	// The caller of a request may reuse the memory of its strings.
+	for i, part := range scope {
+		scope[i] = strings.Clone(part)
+	}
 	scoped := scopedKey{scope, key}
 	k.repeated[scoped]++
 	if k.repeated[scoped] > 1 {

@@ -1,0 +1,69 @@
+package web_test
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/web"
+	"github.com/holdfast-io/holdfast/internal/testkit/reusetest"
+)
+
+type userKey struct{}
+
+func TestDetachedRequestSurvivesTheReuseOfItsMemory(t *testing.T) {
+	var reused, stable reusetest.Memory
+	var original, want http.Request
+	reused.Fill(&original, "TLS", "Response")
+	stable.Fill(&want, "TLS", "Response", "User", "Trailer", "MultipartForm")
+
+	var got *http.Request
+	var user any
+	web.Detached(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		got = r
+		user = r.Context().Value(userKey{})
+	})).ServeHTTP(httptest.NewRecorder(), original.WithContext(context.WithValue(t.Context(), userKey{}, "ada")))
+	reused.Overwrite()
+
+	if !reflect.DeepEqual(got, want.WithContext(got.Context())) {
+		t.Errorf("got  %+v\nwant %+v", got, &want)
+	}
+	if later := got.Context().Value(userKey{}); user != "ada" || later != nil {
+		t.Errorf("the context has %v during the request and %v after it, want ada and nil", user, later)
+	}
+}
+
+// connContext tells its address as the context of fasthttp does.
+type connContext struct {
+	context.Context
+	address net.Addr
+}
+
+func (c connContext) LocalAddr() net.Addr { return c.address }
+
+func TestLocalAddrLooksThroughDerivedContexts(t *testing.T) {
+	address := &net.TCPAddr{IP: net.IPv6loopback, Port: 80}
+	conn := connContext{t.Context(), address}
+	cancellable, cancel := context.WithCancel(conn)
+	defer cancel()
+	timed, stop := context.WithTimeout(context.WithValue(cancellable, userKey{}, "ada"), time.Hour)
+	defer stop()
+
+	for ctx, want := range map[context.Context]net.Addr{
+		context.WithValue(t.Context(), http.LocalAddrContextKey, address): address,
+
+		conn:        address,
+		timed:       address,
+		t.Context(): nil,
+
+		connContext{t.Context(), new(net.TCPAddr)}: nil,
+	} {
+		if got := web.LocalAddr(ctx); got != want {
+			t.Errorf("%T: got %v, want %v", ctx, got, want)
+		}
+	}
+}
