@@ -159,28 +159,52 @@ var errExposed = errors.New("a request beyond loopback needs TLS and a login: se
 // refuses requests that arrive at an address beyond loopback without TLS or while there is no
 // login, unless Access.Insecure is set. The default of Config.VerboseErrors is false. Clients of
 // holdfast.Dial use HTTP with it, so that the program's middleware sees each request.
+//
+// In a server other than that of net/http, such as Fiber, a login without TLS only gets a warning. So does a
+// missing login if the server does not tell its address. See docs/guide/how-to/embedding.md.
 func (s *Server) Handler() http.Handler {
 	config, _ := s.webConfig(false, false)
 	config.Address = &net.TCPAddr{IP: net.IPv6loopback}
 	local := web.NewHandler(config)
 	config.Address = new(net.TCPAddr)
 	other := web.NewHandler(config)
-	warn := sync.OnceFunc(func() {
-		s.config.Logger.Warn("Access.Insecure: the handler serves the network without TLS or authentication")
-	})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch address, isTCP := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); {
-		case isTCP && web.IsLoopback(address):
-			local.ServeHTTP(w, r)
-		case !isTCP, r.TLS != nil && s.config.Access.config().HasLogin():
-			other.ServeHTTP(w, r)
-		case s.config.Access.Insecure:
-			warn()
-			other.ServeHTTP(w, r)
-		default:
+
+	warning := func(text string) func() {
+		return sync.OnceFunc(func() { s.config.Logger.Warn(text) })
+	}
+	warnInsecure := warning("Access.Insecure: the handler serves the network without TLS or authentication")
+	warnPlain := warning("the handler accepts logins from the network without TLS: if a proxy ends TLS, set Access.Insecure")
+	warnUnknown := warning("the handler has no login, and cannot tell whether it serves the network: set Config.Access, or its field Insecure")
+
+	hasLogin := s.config.Access.config().HasLogin()
+	insecure := s.config.Access.Insecure
+	return web.Detached(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Other servers than that of net/http are refused only if nothing protects them. With a login or
+		// Insecure, programs rely on being served there behind a proxy (docs/adr/0223).
+		_, isStandard := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+		strict := isStandard || (!hasLogin && !insecure)
+
+		handler := other
+		switch address := web.LocalAddr(r.Context()); {
+		case address == nil:
+			if strict {
+				warnUnknown()
+			}
+		case web.IsLoopback(address):
+			if strict {
+				handler = local
+			}
+		case !web.IsIP(address), r.TLS != nil && hasLogin:
+		case insecure:
+			warnInsecure()
+		case strict:
 			config.Refuse(w, r, errExposed)
+			return
+		default:
+			warnPlain()
 		}
-	})
+		handler.ServeHTTP(w, r)
+	}))
 }
 
 // checkKeys returns an error if a replica beyond loopback has no key in a list of addresses. The

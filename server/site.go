@@ -59,7 +59,7 @@ func (s *Server) serveSite(ctx context.Context) (*interfaces, error) {
 	if c.Site == nil || c.SiteListen == ListenOff {
 		return new(interfaces), nil
 	}
-	routes := c.Site(s.client, s.callsOf(partSite))
+	routes := c.Site(s.client, web.Detached(s.callsOf(partSite)))
 	if routes == nil {
 		return nil, fmt.Errorf("%w: Config.Site has returned nil: it must return a handler", ErrInvalid)
 	}
