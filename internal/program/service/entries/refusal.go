@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/internal/program/service/form"
 	"github.com/holdfast-io/holdfast/internal/program/service/loss"
 )
 
@@ -48,7 +47,7 @@ func (s *Site) refuse(t Turn, err error) bool {
 	}
 
 	if curable {
-		err = fmt.Errorf("%w%s", err, form.PlainAdvice)
+		err = fmt.Errorf("%w%s", err, loss.PlainAdvice(err))
 	}
 	t.Fail(err)
 	return true

@@ -289,7 +289,7 @@ func (c *checker) checkStruct(t reflect.Type, path string) {
 				c.problem("%s: a Map or List must be exported, and have a JSON name of its own", at)
 			}
 		}
-		if c.state && !c.checkTags(f.StructField, at) || f.Role == gojson.Skipped {
+		if c.state && !c.checkTags(t, f.StructField, at) || f.Role == gojson.Skipped {
 			continue
 		}
 		if !f.IsExported() && !embedsStruct(f.StructField) {
@@ -317,12 +317,7 @@ func embedsStruct(f reflect.StructField) bool {
 
 // checkTags checks the tags of a state's field. It reports whether the type of the field
 // needs a check, too.
-func (c *checker) checkTags(f reflect.StructField, at string) bool {
-	cured := always
-	if _, _, isStored := c.stored(f.Type); isStored {
-		cured = never
-	}
-
+func (c *checker) checkTags(owner reflect.Type, f reflect.StructField, at string) bool {
 	tag, tagged := f.Tag.Lookup("holdfast")
 	switch {
 	case tagged && tag != "volatile":
@@ -331,13 +326,21 @@ func (c *checker) checkTags(f reflect.StructField, at string) bool {
 		c.problem("%s: a volatile field below the state struct itself must be unexported, or also tagged `json:\"-\"`", at)
 	case isVolatile(f), f.Name == "_":
 	case !f.IsExported() && !embedsStruct(f):
-		c.loss(cured, "%s: unexported fields are not stored; export it, or tag it `holdfast:\"volatile\"` and rebuild it in Activate", at)
+		c.loss(c.conditionOf(owner, f), "%s: unexported fields are not stored; export it, or tag it `holdfast:\"volatile\"` and rebuild it in Activate", at)
 	case jsonName(f) == "":
-		c.loss(cured, "%s: `json:\"-\"` fields are not stored; tag it `holdfast:\"volatile\"`, too, and rebuild it in Activate", at)
+		c.loss(c.conditionOf(owner, f), "%s: `json:\"-\"` fields are not stored; tag it `holdfast:\"volatile\"`, too, and rebuild it in Activate", at)
 	default:
 		return true
 	}
 	return false
+}
+
+// conditionOf returns the condition under which PlainJSON cures the loss of a field that is not written.
+func (c *checker) conditionOf(owner reflect.Type, f reflect.StructField) string {
+	if _, _, isStored := c.stored(f.Type); isStored {
+		return never
+	}
+	return PlainCaveat(owner)
 }
 
 // viewProblem returns the reason why a state type can have no view, or "".

@@ -32,6 +32,7 @@ type Error struct {
 	unsupported reflect.Type
 
 	advice   string // follows the reason
+	caveat   string // see form.PlainCaveat
 	recorded string // the text of the literal check; "": this is its error
 	curable  bool   // see IsCurable
 	waived   bool   // see IsWaived
@@ -141,6 +142,7 @@ type walker struct {
 	steps    int
 
 	dropsUnknown bool // the unknown fields of protobuf messages are no loss
+	seeksCaveat  bool // a field that is not written is a loss only if its struct writes no field at all
 }
 
 func (w walker) skips(p *Plan) bool { return p.risks&riskValue == 0 && !w.thorough && !w.generic }
@@ -268,7 +270,7 @@ func (w walker) field(f *field, of reflect.Value) *Error {
 		if isEmpty(v) || (w.dropsUnknown && f.holdsUnknown(of.Type())) {
 			return nil
 		}
-		return lost("%s", f.dropped())
+		return w.unwritten(f, of.Type())
 	case f.isOmitted(v):
 		return nil
 	case w.mode != stored || !v.CanInterface():
@@ -289,6 +291,17 @@ func (w walker) field(f *field, of reflect.Value) *Error {
 		}
 	}
 	return w.walk(f.plan, v)
+}
+
+// unwritten returns the loss of a field that has data and is not written.
+func (w walker) unwritten(f *field, of reflect.Type) *Error {
+	if !w.seeksCaveat {
+		return lost("%s", f.dropped())
+	}
+	if caveat := form.PlainCaveat(f.ownerIn(of)); caveat != "" {
+		return &Error{caveat: caveat}
+	}
+	return nil
 }
 
 // fieldAt returns a field, unless it is behind an embedded pointer that is nil.
@@ -344,5 +357,7 @@ func (w walker) collection(v reflect.Value) *Error {
 	if err == nil {
 		return nil
 	}
-	return lost("%v", err)
+	e := lost("%v", err)
+	e.caveat = caveatOf(err)
+	return e
 }

@@ -64,6 +64,14 @@ func hasData(f *gojson.Field) bool {
 	return !slices.ContainsFunc(f.Path(), func(step *gojson.Field) bool { return isExempt(step.Owner, step.StructField) })
 }
 
+// ownerIn returns the struct that declares a field, which is the outer struct or is embedded in it.
+func (f *field) ownerIn(outer reflect.Type) reflect.Type {
+	if len(f.Index) > 1 {
+		outer = outer.FieldByIndex(f.Index[:len(f.Index)-1]).Type
+	}
+	return pointee(outer)
+}
+
 func pointee(t reflect.Type) reflect.Type {
 	if t.Kind() == reflect.Pointer {
 		return t.Elem()

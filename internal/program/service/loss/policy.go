@@ -78,6 +78,11 @@ func (p *Plan) Judge(pointer any, text []byte, policy Policy) error {
 	if e.Reason != notText && !strings.HasSuffix(e.Reason, form.CopyAdvice) {
 		e.advice = form.CopyAdvice
 	}
+
+	// The codec would waive all losses of the value, and a harmless one may come before the worst.
+	if whole := p.find(walker{mode: reply, seeksCaveat: true}, pointer, text); whole != nil {
+		e.caveat = whole.caveat
+	}
 	return p.markUnknown(policy.advise(e), w, pointer, text)
 }
 
@@ -128,9 +133,19 @@ func (policy Policy) waive(e *Error) error {
 
 func (policy Policy) advise(e *Error) error {
 	if policy.Declared && e.curable {
-		e.advice += form.PlainAdvice
+		e.advice += PlainAdvice(e)
 	}
 	return e
+}
+
+// PlainAdvice returns the advice to waive a refusal with PlainJSON.
+func PlainAdvice(err error) string { return form.PlainAdvice + caveatOf(err) }
+
+func caveatOf(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.caveat
+	}
+	return ""
 }
 
 // IsWaived reports whether an error is a refusal that holds only where a journal has recorded it.

@@ -25,12 +25,7 @@ func (p *Plan) markUnknown(err error, w walker, pointer any, text []byte) error 
 }
 
 // holdsUnknown reports whether a field has the unknown fields of a message, which is a struct or is embedded in it.
-func (f *field) holdsUnknown(owner reflect.Type) bool {
-	if len(f.Index) > 1 {
-		owner = owner.FieldByIndex(f.Index[:len(f.Index)-1]).Type
-	}
-	if owner.Kind() == reflect.Pointer {
-		owner = owner.Elem()
-	}
+func (f *field) holdsUnknown(outer reflect.Type) bool {
+	owner := f.ownerIn(outer)
 	return owner.Field(f.Index[len(f.Index)-1]).Name == "unknownFields" && isProtobuf(owner)
 }

@@ -109,3 +109,22 @@ func TestPlainJSONDoesNotExcuseAMapThatCannotBeStored(t *testing.T) {
 	wantLoss(t, keeperApp(hidden{notes: holdfast.Map[string, int]{}}, plainJSON).Validate(), "hidden.notes: a Map or List")
 	wantLoss(t, keeperApp(&binder{}, plainJSON).Validate(), "must not be a pointer")
 }
+
+func TestRefusalOfAStateSaysWhenPlainJSONLosesAWholeValue(t *testing.T) {
+	type amount struct{ cents int }
+	const caveat = "amount as {}, so its whole value would be lost"
+
+	wantLoss(t, keeperApp(struct{ Total amount }{}).Validate(), caveat)
+	if err := keeperApp(secretMemo).Validate(); strings.Contains(err.Error(), "whole value") {
+		t.Errorf("got %v, want no such warning for a struct that keeps a field", err)
+	}
+
+	note := holdfast.NewUpdate[int, int](holdfast.NewEntity[binder]("binder"), "note")
+	deployed(t, func(d *deployment) {
+		d.deploy(holdfast.NewApp("a", note.Handle(func(ctx *holdfast.UpdateContext[binder], cents int) (int, error) {
+			ctx.State.Notes.Put("total", amount{cents})
+			return cents, nil
+		})))
+		d.want("POST entities/binder/a/note 1050", http.StatusInternalServerError, caveat)
+	})
+}
