@@ -1,5 +1,5 @@
-// Package libraries tests Holdfast with the values and errors of real libraries. It is a module of its own, so that
-// users do not depend on them. Run these commands in its directory:
+// Package libraries tests Holdfast with the values and errors of real libraries, and inside Fiber. It is a module of its
+// own, so that users do not depend on them. Run these commands in its directory:
 //
 //	go test ./...
 //	go test -run '^$' -bench Start -benchtime 3x

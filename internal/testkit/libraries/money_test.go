@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/Rhymond/go-money"
+	govalues "github.com/govalues/money"
 	"github.com/shopspring/decimal"
 	"golang.org/x/text/currency"
 )
@@ -15,6 +16,9 @@ func moneySamples() []sample {
 		kept("go-money-shares", from(splitBill, `{"amount":1000,"currency":"EUR"}`)),
 		refused("currency-unit", from(readCurrency, "EUR"), (*currency.Unit).String,
 			refusal{allRoles, "index", "its only field is unexported, so EUR would come back as XXX"}),
+		refused("govalues-amount", from(readAmount, "10.50"), govalues.Amount.String,
+			refusal{allBut(stepResult), "stores money.Amount as {}", "EUR 10.50 would come back as XXX 0, also with PlainJSON"},
+			refusal{[]role{stepResult}, "not exported", "EUR 10.50 would come back as XXX 0"}),
 	}
 }
 
@@ -35,4 +39,8 @@ func splitBill(ctx context.Context, m mock) ([]*money.Money, error) {
 func readCurrency(ctx context.Context, m mock) (*currency.Unit, error) {
 	unit, err := currency.ParseISO(string(must(download(ctx, m))))
 	return &unit, err
+}
+
+func readAmount(ctx context.Context, m mock) (govalues.Amount, error) {
+	return govalues.ParseAmount("EUR", string(must(download(ctx, m))))
 }
