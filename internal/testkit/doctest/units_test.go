@@ -17,3 +17,14 @@ func TestSystemdUnitsSignalOnlyTheServer(t *testing.T) {
 		}
 	}
 }
+
+// By default systemd stops a service whose child has run out of memory, and may stop the network before the service.
+func TestSystemdUnitsOutliveAChildAndKeepTheNetwork(t *testing.T) {
+	for _, name := range []string{"deploy/debian/holdfast.service", "docs/guide/tutorial/4-deploy.md"} {
+		for _, setting := range []string{"OOMPolicy=continue", "After=network"} {
+			if !strings.Contains(contents(t, name), "\n"+setting) {
+				t.Errorf("%s lacks a line that begins with %s", name, setting)
+			}
+		}
+	}
+}
