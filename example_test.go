@@ -213,11 +213,11 @@ func ExampleWorkflow() {
 			}
 			reservation := reserve.Start(ctx, "anvils", count)
 			ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error { // a compensation
-				if _, err := reservation.Await(ctx); err != nil {
-					return nil // it was refused, so there is nothing to give back
+				if _, err := reservation.Await(ctx); err == nil {
+					_, err := reserve.Call(ctx, "anvils", -count)
+					return err
 				}
-				_, err := reserve.Call(ctx, "anvils", -count)
-				return err
+				return nil // it was refused, so there is nothing to give back
 			})
 			if _, err := reservation.Await(ctx); err != nil {
 				return "", err

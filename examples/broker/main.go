@@ -40,6 +40,12 @@ type Order struct {
 	Amount   int64
 }
 
+// valid reports whether an order may begin. A negative amount would rob the receiver, and an
+// invalid key could not even refuse its change.
+func (o Order) valid() bool {
+	return o.Amount >= 0 && client.CheckKey(o.From) == nil && client.CheckKey(o.To) == nil
+}
+
 // Broker is the data of the machine.
 type Broker struct {
 	Order                     Order
@@ -86,8 +92,7 @@ func apply(ctx *holdfast.UpdateContext[Account], c Change) (holdfast.Void, error
 type context = holdfast.MachineContext[Broker]
 
 func begin(m *context, o Order) error {
-	// A negative amount would rob the receiver, and an invalid key could not even refuse its change.
-	if o.Amount < 0 || client.CheckKey(o.From) != nil || client.CheckKey(o.To) != nil {
+	if !o.valid() {
 		m.Data.Refused++
 		return nil
 	}
