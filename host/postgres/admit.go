@@ -20,6 +20,8 @@ import (
 type Lineage struct {
 	cluster  [sha256.Size]byte // hash of its certificate
 	timeline int64
+	systems  systems
+	upgraded branch // may be joined despite its lower timeline; zero: none
 	restored int64
 	loss     *answer.LostCommits // that the node has noticed
 }
@@ -27,7 +29,18 @@ type Lineage struct {
 // Lineage returns Config.Lineage for the next node of this process. Call it when this node has ended: the next
 // one reports the commits that it has missed.
 func (c *Cluster) Lineage() Lineage {
-	return Lineage{sha256.Sum256(c.authority.Certificate), c.history.timeline, c.restored, c.history.loss.Load()}
+	h := &c.history
+	lineage := Lineage{
+		cluster:  sha256.Sum256(c.authority.Certificate),
+		timeline: h.timeline,
+		systems:  *h.systems.Load(),
+		restored: c.restored,
+		loss:     h.loss.Load(),
+	}
+	if upgraded := h.upgraded.Load(); upgraded != nil {
+		lineage.upgraded = *upgraded
+	}
+	return lineage
 }
 
 // admit adds this node to the cluster, unless it does not fit. The tables are locked.
@@ -85,7 +98,7 @@ func (c *Cluster) checkLineage(context.Context, pgx.Tx) error {
 	case before == Lineage{}:
 	case before.cluster != now.cluster:
 		return fmt.Errorf("%w: the database has another cluster than before, or none: restore it, or restart this node", host.ErrIncompatible)
-	case before.timeline > now.timeline:
+	case before.timeline > now.timeline && !before.upgraded.isContinuedBy(branch{now.systems.current, now.timeline}):
 		return replacedError(now.timeline, before.timeline)
 	}
 	return nil

@@ -93,7 +93,12 @@ func newCluster(ctx context.Context, config Config) (*Cluster, error) {
 	c.format.cluster = c
 	c.readQueue.cluster = c
 	_, _ = rand.Read(c.self[:]) // never fails
-	if c.history.timeline, err = c.findPrimary(ctx, config.Lineage.timeline); err == nil {
+
+	c.history.systems.Store(new(config.Lineage.systems))
+	primary, err := c.findPrimary(ctx, config.Lineage.timeline)
+	if err == nil {
+		c.history.timeline = primary.timeline
+		c.history.systems.Store(new(config.Lineage.systems.movedTo(primary.system)))
 		err = c.openConnections(ctx)
 	}
 	if err != nil {

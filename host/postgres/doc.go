@@ -38,6 +38,8 @@
 //  17. A node that finds a confirmed beat or frame missing logs that, and its process stores it when it joins again (docs/adr/0136).
 //  18. Once a node has seen a later timeline, none of its connections waits for the old primary (docs/adr/0177).
 //  19. Reads of files that wait for a connection share a round trip. Each keeps its own error, and ends with its own host (docs/adr/0214).
+//  20. A process follows a lower timeline only to another database system that is shown to have its last commits. It never
+//     returns to a system that it has left (docs/adr/0224).
 //
 // The package does not decide who owns a group.
 package postgres

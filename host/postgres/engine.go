@@ -17,8 +17,8 @@ type commandTag = pgconn.CommandTag
 
 // engine is a kind of database.
 type engine interface {
-	// timeline returns a number that grows when a copy of the database takes its place.
-	timeline(ctx context.Context, conn *pgx.Conn) (int64, error)
+	// origin describes a session. Its timeline grows when a physical copy of the database takes its place.
+	origin(ctx context.Context, conn *pgx.Conn) (origin, error)
 	// lockSession tries to take a lock that ends with the connection.
 	lockSession(ctx context.Context, conn *pgx.Conn, key int64) (bool, error)
 	// lockTables waits until no other transaction creates tables or adds a node.
@@ -42,18 +42,6 @@ const (
 	// that of the recovery. So the recovery is read first.
 	controlTimelineSQL = `SELECT greatest((pg_control_recovery()).min_recovery_end_timeline, (pg_control_checkpoint()).timeline_id)::bigint`
 )
-
-// timeline prepares no statement, because the connection may end at a pooler of transactions.
-func (postgreSQL) timeline(ctx context.Context, conn *pgx.Conn) (timeline int64, err error) {
-	err = queryUntimed(ctx, conn.PgConn(), walTimelineSQL, &timeline)
-	if err == nil || isTransient(err) {
-		return timeline, err
-	}
-	if second := queryUntimed(ctx, conn.PgConn(), controlTimelineSQL, &timeline); second != nil {
-		return 0, fmt.Errorf("read the timeline with pg_walfile_name (%s) or from the control file: %w", err.Error(), second)
-	}
-	return timeline, nil
-}
 
 func (postgreSQL) lockSession(ctx context.Context, conn *pgx.Conn, key int64) (locked bool, err error) {
 	err = conn.QueryRow(ctx, `SELECT pg_try_advisory_lock($1)`, key).Scan(&locked)

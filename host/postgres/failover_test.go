@@ -76,8 +76,8 @@ func TestControlFileHasTheTimelineOfAPromotedServer(t *testing.T) {
 	must(t, err)
 	wantTimeline := func(s *database.Server, want int64) {
 		t.Helper()
-		if got, err := (postgreSQL{}).timeline(t.Context(), connectTo(t, s.URL()+"?user=plain")); got != want || err != nil {
-			t.Errorf("got timeline %d and %v, want %d", got, err, want)
+		if got, err := (postgreSQL{}).origin(t.Context(), connectTo(t, s.URL()+"?user=plain")); got.timeline != want || err != nil {
+			t.Errorf("got timeline %d and %v, want %d", got.timeline, err, want)
 		}
 	}
 	wantTimeline(primary, 1)

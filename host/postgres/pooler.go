@@ -22,11 +22,16 @@ const unknownStatement = "26000"
 var errNoProcess = errors.New("the login has succeeded, but no statement is answered: a pooler such as PgBouncer may have no free server connection, or no database")
 
 // greet is the first statement of each connection. It refuses a standby, and notes the server
-// process. It changes nothing, because the process may serve other clients of a pooler, too.
+// process and the rights. It changes nothing, because the process may serve other clients of a pooler, too.
 func greet(ctx context.Context, conn *pgconn.PgConn) error {
 	var process uint32
 	var readOnly string
-	err := queryUntimed(ctx, conn, `SELECT pg_backend_pid(), current_setting('transaction_read_only')`, &process, &readOnly)
+	var granted rights
+	const greetSQL = `SELECT pg_backend_pid(), current_setting('transaction_read_only')`
+	err := queryUntimed(ctx, conn, greetSQL+`, `+rightsColumns, &process, &readOnly, &granted.system, &granted.started)
+	if err != nil && !isTransient(err) && !conn.IsClosed() { // the role may not even ask for its rights
+		err = queryUntimed(ctx, conn, greetSQL, &process, &readOnly)
+	}
 	switch {
 	case pgconn.Timeout(err):
 		return errNoProcess // pgx would drop the text around a timeout
@@ -36,6 +41,7 @@ func greet(ctx context.Context, conn *pgconn.PgConn) error {
 		return errors.New("the server is a standby, or default_transaction_read_only is on")
 	}
 	conn.CustomData()[processKey] = process
+	conn.CustomData()[rightsKey] = granted
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,47 +24,93 @@ type history struct {
 	beat     atomic.Int64             // the last confirmed one
 	broken   atomic.Pointer[error]    // why this node must not use the database any more
 
+	systems  atomic.Pointer[systems] // never nil; changed under judging
+	upgraded atomic.Pointer[branch]  // has ended this node despite its lower timeline; nil: none has
+
 	witness witness
-	judging sync.Mutex                         // held while a server with a later timeline is searched for a loss
+	judging sync.Mutex                         // held while a server with another timeline is searched for a loss
 	loss    atomic.Pointer[answer.LostCommits] // nil: none is known
 }
 
 // stragglerWait is the time that the other servers still get when one has shown a failover. The old primary is probably gone.
 const stragglerWait = 250 * time.Millisecond
 
-// findPrimary asks all servers at once, and chooses the one with the newest timeline among
+// findPrimary asks all servers at once, and chooses the one with the best priority and the newest timeline among
 // those that accept writes: a replaced primary may have been started again. Known is the
 // timeline that this process has used so far, or 0.
-func (c *Cluster) findPrimary(ctx context.Context, known int64) (timeline int64, err error) {
+func (c *Cluster) findPrimary(ctx context.Context, known int64) (origin, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
 	servers := c.target.servers
-	timelines, errs := make([]int64, len(servers)), make([]error, len(servers))
+	candidates, errs := make([]candidate, len(servers)), make([]error, len(servers))
 	var asking sync.WaitGroup
 	for n, server := range servers {
 		asking.Go(func() {
-			timelines[n], errs[n] = c.askTimeline(ctx, server)
-			if known != 0 && timelines[n] > known {
+			candidates[n], errs[n] = c.askServer(ctx, server, known)
+			hasFailedOver := known != 0 && candidates[n].timeline > known
+			joinsAfterUpgrade := candidates[n].priority == priorityUpgraded && c.history.beat.Load() == 0
+			if hasFailedOver || joinsAfterUpgrade {
 				time.AfterFunc(stragglerWait, cancel)
 			}
 		})
 	}
 	asking.Wait()
-	if timeline = slices.Max(timelines); timeline == 0 {
-		return 0, errors.Join(errs...)
+
+	best := slices.MaxFunc(candidates, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.timeline, b.timeline))
+	})
+	if best.server == nil {
+		return origin{}, errors.Join(errs...)
 	}
-	c.history.primary.Store(servers[slices.Index(timelines, timeline)])
-	return timeline, nil
+	c.history.primary.Store(best.server)
+	return best.origin, nil
 }
 
-// askTimeline returns the timeline of a server that accepts writes.
-func (c *Cluster) askTimeline(ctx context.Context, server *endpoint) (int64, error) {
+// candidate is a server that accepts writes. The zero value is none.
+type candidate struct {
+	origin
+	server   *endpoint
+	priority priority
+}
+
+// priority orders candidates before their timelines do, because those compare only within one system.
+type priority int
+
+const (
+	priorityReplaced priority = iota // it has a lower timeline, and a connection will refuse it
+	priorityForeign                  // it has the known timeline, but is another system
+	priorityUpgraded                 // it has a lower timeline, but is another system with the last commits
+	priorityCurrent                  // it has the known timeline, or a later one
+)
+
+// askServer returns an error if a server accepts no writes, or this process has left its system. Known is as in findPrimary.
+func (c *Cluster) askServer(ctx context.Context, server *endpoint, known int64) (candidate, error) {
 	conn, err := server.login(ctx, nil)
 	if err != nil {
-		return 0, err
+		return candidate{}, err
 	}
 	defer conn.Close(ctx)
-	return c.engine.timeline(ctx, conn)
+	found, err := c.readOrigin(ctx, conn)
+	if err != nil {
+		return candidate{}, err
+	}
+	return candidate{found, server, c.priorityOf(ctx, conn, found.branch, known)}, nil
+}
+
+func (c *Cluster) priorityOf(ctx context.Context, conn *pgx.Conn, server branch, known int64) priority {
+	isOther := c.history.isOtherSystem(server)
+	isRunning := c.history.beat.Load() > 0
+	switch {
+	case server.timeline == known && isOther:
+		return priorityForeign
+	case server.timeline >= known:
+		return priorityCurrent
+	case !isRunning && c.config.Lineage.upgraded.isContinuedBy(server):
+		return priorityUpgraded
+	case isRunning && isOther && configure(ctx, conn, c.target.settings) == nil && c.checkEvidence(ctx, conn) == nil:
+		return priorityUpgraded
+	}
+	return priorityReplaced
 }
 
 // connect opens a session with the primary. If that fails, it searches the primary for the next
@@ -91,15 +138,21 @@ func (c *Cluster) checkHistory(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
 	h := &c.history
-	switch timeline, err := c.engine.timeline(ctx, conn); {
+	server, err := c.readOrigin(ctx, conn)
+	switch {
 	case err != nil:
 		return err
-	case timeline < h.timeline:
-		return replacedError(timeline, h.timeline)
-	case timeline > h.timeline:
-		return c.leaveTimeline(ctx, conn, timeline)
+	case server.timeline < h.timeline:
+		return c.followUpgrade(ctx, conn, server.branch)
+	case server.timeline > h.timeline:
+		return c.leaveTimeline(ctx, conn, server.branch)
 	}
-	loss, err := c.findLoss(ctx, conn, false) // a copy of the files or a dump has the same timeline
+
+	isOther := h.isOtherSystem(server.branch)
+	if isOther && c.checkEvidence(ctx, conn) == nil {
+		return cmp.Or(h.err(), h.moveTo(server.system))
+	}
+	loss, err := c.findLoss(ctx, conn, isOther) // a copy of the files or a dump has the same timeline
 	if err != nil {
 		return err
 	}
@@ -110,8 +163,8 @@ func (c *Cluster) checkHistory(ctx context.Context, conn *pgx.Conn) error {
 	return h.err()
 }
 
-// leaveTimeline ends this node after a failover. It first searches for a loss, while the node's row is still there.
-func (c *Cluster) leaveTimeline(ctx context.Context, conn *pgx.Conn, timeline int64) error {
+// leaveTimeline ends this node after a failover or an upgrade. It first searches for a loss, while the node's row is still there.
+func (c *Cluster) leaveTimeline(ctx context.Context, conn *pgx.Conn, next branch) error {
 	h := &c.history
 	h.judging.Lock()
 	defer h.judging.Unlock()
@@ -128,7 +181,12 @@ func (c *Cluster) leaveTimeline(ctx context.Context, conn *pgx.Conn, timeline in
 	for _, server := range c.target.servers {
 		server.sockets.closeAll() // before the node ends, because it then opens a connection to remove itself
 	}
-	return c.breakHistory(fmt.Sprintf("its timeline has changed from %d to %d", h.timeline, timeline))
+	if next.timeline < h.timeline {
+		h.systems.Store(new(h.systems.Load().movedTo(next.system)))
+		h.upgraded.Store(&next)
+		return c.breakHistory("it is another database system, as after a major upgrade")
+	}
+	return c.breakHistory(fmt.Sprintf("its timeline has changed from %d to %d", h.timeline, next.timeline))
 }
 
 func replacedError(timeline, known int64) error {

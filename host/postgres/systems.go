@@ -1,0 +1,142 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/holdfast-io/holdfast/host"
+)
+
+// This file decides whether a process follows its cluster to another database system, as after a major upgrade (docs/adr/0224).
+
+// leftMax bounds the remembered systems. A database gets about one major upgrade a year.
+const leftMax = 16
+
+// systems lists the database systems that a process has used. It is a value, so that Lineage stays comparable.
+type systems struct {
+	current int64          // 0: unknown
+	left    [leftMax]int64 // the latest first
+}
+
+// movedTo returns the list with another current system.
+func (s systems) movedTo(system int64) systems {
+	if areKnownToDiffer(s.current, system) {
+		copy(s.left[1:], s.left[:])
+		s.left[0] = s.current
+	}
+	s.current = system
+	return s
+}
+
+func (s systems) hasLeft(system int64) bool {
+	return system != 0 && slices.Contains(s.left[:], system)
+}
+
+// moveTo makes a system the current one, unless a concurrent connection has left it.
+func (h *history) moveTo(system int64) error {
+	h.judging.Lock()
+	defer h.judging.Unlock()
+	used := h.systems.Load()
+	if used.hasLeft(system) {
+		return errLeftSystem
+	}
+	h.systems.Store(new(used.movedTo(system)))
+	return nil
+}
+
+var errLeftSystem = errors.New("the cluster has left this database system: it is a replaced primary; to go back on purpose, restart all nodes")
+
+// readOrigin returns errLeftSystem for a server that this process must not return to, even if its timeline is higher.
+func (c *Cluster) readOrigin(ctx context.Context, conn *pgx.Conn) (origin, error) {
+	found, err := c.engine.origin(ctx, conn)
+	if err == nil && c.history.systems.Load().hasLeft(found.system) {
+		return origin{}, errLeftSystem
+	}
+	return found, err
+}
+
+// isOtherSystem reports whether a server is known to belong to another system than the current one.
+func (h *history) isOtherSystem(server branch) bool {
+	return areKnownToDiffer(h.systems.Load().current, server.system)
+}
+
+// isContinuedBy reports whether a server is on this branch, or on a later one of its system.
+func (b branch) isContinuedBy(server branch) bool {
+	return b.system != 0 && server.system == b.system && server.timeline >= b.timeline
+}
+
+// followUpgrade judges a server with a lower timeline. It ends this node with host.ErrDead if the process may join
+// there, and refuses the server otherwise.
+func (c *Cluster) followUpgrade(ctx context.Context, conn *pgx.Conn, server branch) error {
+	h := &c.history
+	if err := h.err(); err != nil {
+		return err
+	}
+	refusal := replacedError(server.timeline, h.timeline)
+	if !h.isOtherSystem(server) {
+		return refusal
+	}
+	if err := c.checkEvidence(ctx, conn); err != nil {
+		// The reason is only text, because callers would take some errors of the database as final.
+		return fmt.Errorf("%w; it does not count as an upgrade: %s", refusal, err.Error())
+	}
+	return c.leaveTimeline(ctx, conn, server)
+}
+
+// evidenceSQL takes the arguments of lostFramesSQL, the node's id, and the cluster's certificate. A restore adds the
+// primary keys after the rows.
+const evidenceSQL = `
+SELECT to_regclass('node_pkey') IS NOT NULL, EXISTS (SELECT FROM cluster WHERE certificate = $5), (SELECT beat FROM node WHERE id = $4),
+	count(f.number), count(*) FILTER (WHERE f.number IS NULL AND seen.number >= coalesce(g.oldest, 0)), coalesce(bool_or(g.epoch > f.epoch), false)
+FROM unnest($1::integer[], $2::bigint[], $3::bytea[]) AS seen (grp, number, hash)
+LEFT JOIN log_group g ON g.id = seen.grp
+LEFT JOIN frame f ON (f.grp, f.number, f.hash) = (seen.grp, seen.number, seen.hash)`
+
+// checkEvidence returns nil only if a server is shown to have this node's last commits. Unlike in findLoss, doubt
+// counts against the server.
+func (c *Cluster) checkEvidence(ctx context.Context, conn *pgx.Conn) error {
+	confirmed := c.history.beat.Load()
+	if confirmed == 0 {
+		return errors.New("this node has no heartbeat to look for")
+	}
+
+	var isComplete, isSameCluster, wasTakenOver, hasRunningNode bool
+	var beat *int64 // nil: faster nodes have removed this one, or the copy is older than it
+	var framesFound, framesMissing int
+	groups, numbers, hashes := c.history.witness.lastFrames()
+	batch := &pgx.Batch{}
+	batch.Queue(evidenceSQL, groups, numbers, hashes, c.self[:], c.authority.Certificate).QueryRow(func(row pgx.Row) error {
+		return row.Scan(&isComplete, &isSameCluster, &beat, &framesFound, &framesMissing, &wasTakenOver)
+	})
+	batch.Queue(c.engine.nodesSQL()).Query(func(rows pgx.Rows) error {
+		nodes, err := pgx.CollectRows(rows, scanNode)
+		hasRunningNode = slices.ContainsFunc(nodes, func(n host.Node) bool { return n.Connected || n.Beat == 0 })
+		return err
+	})
+	stored := queueNotes(batch)
+	if err := conn.SendBatch(ctx, batch).Close(); err != nil {
+		return err
+	}
+
+	// The next join would also refuse another cluster and a mark. But that ends the process, whose restart accepts both.
+	switch {
+	case !isComplete:
+		return errors.New("its restore has not finished")
+	case !isSameCluster:
+		return errors.New("it has another cluster")
+	case stored.restored > c.restored:
+		return errors.New("it is marked as restored")
+	case framesMissing > 0, beat != nil && *beat < confirmed:
+		return errors.New("it lacks this node's last commits")
+	case beat == nil && framesFound == 0:
+		return errors.New("it has neither a heartbeat nor a frame of this node")
+	case beat == nil && wasTakenOver && !hasRunningNode:
+		// An old copy has the last frames of an idle node too. Faster nodes of this cluster would still be running.
+		return errors.New("other nodes have used it and stopped, as in a rehearsal")
+	}
+	return nil
+}

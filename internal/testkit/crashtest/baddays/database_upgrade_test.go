@@ -1,0 +1,94 @@
+//go:build integration
+
+package baddays_test
+
+// Goal: running nodes follow a major upgrade, and nothing that only resembles one. Method: three processes use one
+// address, at which real servers take turns. The first has had a switchover, so pg_upgrade lowers the timeline.
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+)
+
+// startAfterSwitchover returns a server with timeline 2 and its nodes, each of which has written frames. All tallies are 1.
+func startAfterSwitchover(t *testing.T) (*database.Server, []*node) {
+	fulltest.Slow(t, "runs pg_upgrade")
+	t.Parallel()
+	server := newDatabase(t)
+	must(t, server.SwitchTimeline(t.Context()))
+
+	nodes := []*node{startNode(t, server.URL()), startNode(t, server.URL()), startNode(t, server.URL())}
+	awaitText(t, "SELECT 3", func() string {
+		return run(t, server.URL(), `SELECT DISTINCT owner FROM holdfast.log_group WHERE owner IS NOT NULL`)
+	})
+	nodes[0].addToAll(1)
+	return server, nodes
+}
+
+// replaceServer stops a server, and starts another one at its address.
+func replaceServer(t *testing.T, old, next *database.Server) {
+	t.Helper()
+	old.Stop()
+	next.Stop()
+	old.SwapAddresses(next)
+	must(t, next.Start(t.Context()))
+}
+
+// awaitRefusal waits until each node has logged a reason, and is not ready.
+func awaitRefusal(nodes []*node, reason string) {
+	for _, n := range nodes {
+		awaitText(n.t, reason, n.log.String)
+		n.await("GET", "/readyz", "", "status 503")
+	}
+}
+
+// addAtEach waits until all nodes serve, and lets each one add to all tallies.
+func addAtEach(nodes []*node, before int) {
+	for _, n := range nodes {
+		n.await("GET", "/readyz", "", "status 200")
+	}
+	for i, n := range nodes {
+		n.addToAll(before + 1 + i)
+		if strings.Contains(n.log.String(), "has lost") {
+			n.t.Error("a node has reported lost commits")
+		}
+	}
+}
+
+func TestNodesRefuseAnOlderDumpAndThenFollowPgUpgrade(t *testing.T) {
+	old, nodes := startAfterSwitchover(t)
+	rehearsal, upgraded := newDatabase(t), newDatabase(t)
+	must(t, old.CopyTo(rehearsal))
+	nodes[0].addToAll(2)
+
+	replaceServer(t, old, rehearsal)
+	awaitRefusal(nodes, "it is a replaced primary")
+
+	must(t, old.Upgrade(upgraded))
+	replaceServer(t, rehearsal, upgraded)
+	addAtEach(nodes, 2)
+}
+
+func TestNodesRefuseTheOldServerAfterPgUpgrade(t *testing.T) {
+	old, nodes := startAfterSwitchover(t)
+	upgraded := newDatabase(t)
+	must(t, old.Upgrade(upgraded))
+
+	// One node is so slow that the others remove its row.
+	must(t, syscall.Kill(nodes[2].Pid(), syscall.SIGSTOP))
+	replaceServer(t, old, upgraded)
+	addAtEach(nodes[:2], 1)
+	awaitText(t, "SELECT 2", func() string { return run(t, upgraded.URL(), `SELECT FROM holdfast.node`) })
+	must(t, syscall.Kill(nodes[2].Pid(), syscall.SIGCONT))
+	addAtEach(nodes, 3)
+
+	replaceServer(t, upgraded, old)
+	awaitRefusal(nodes, "has left this database system")
+
+	replaceServer(t, old, upgraded)
+	addAtEach(nodes, 6)
+}
