@@ -52,6 +52,8 @@ type Cluster struct {
 	report  atomic.Pointer[string] // nil before SetReport
 	notices notices
 
+	beatOrigin atomic.Pointer[origin] // of the last session of the beat; at first, of the search for the primary
+
 	mu           sync.Mutex // of Beat
 	session      *session   // has the lock of this node; nil: not connected
 	locked       bool
@@ -97,6 +99,7 @@ func newCluster(ctx context.Context, config Config) (*Cluster, error) {
 	c.history.systems.Store(new(config.Lineage.systems))
 	primary, err := c.findPrimary(ctx, config.Lineage.timeline)
 	if err == nil {
+		c.beatOrigin.Store(&primary)
 		c.history.timeline = primary.timeline
 		c.history.systems.Store(new(config.Lineage.systems.movedTo(primary.system)))
 		err = c.openConnections(ctx)

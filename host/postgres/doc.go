@@ -40,6 +40,7 @@
 //  19. Reads of files that wait for a connection share a round trip. Each keeps its own error, and ends with its own host (docs/adr/0214).
 //  20. A process follows a lower timeline only to another database system that is shown to have its last commits. It never
 //     returns to a system that it has left (docs/adr/0224).
+//  21. When the beat gets a session with another user or server, each other session ends after its present statement.
 //
 // The package does not decide who owns a group.
 package postgres

@@ -127,6 +127,7 @@ func (c *Cluster) attend(ctx context.Context) (err error) {
 			return err
 		}
 		c.locked = false
+		c.followBeat()
 	}
 	if !c.locked {
 		c.locked, err = c.engine.lockSession(ctx, c.session.Conn, lockKey(c.self))

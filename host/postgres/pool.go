@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/holdfast-io/holdfast/internal/base/pgclient"
@@ -30,6 +31,9 @@ func (c *Cluster) openPool(ctx context.Context, size int) error {
 		}
 		*config = *current
 		config.OnNotice = c.warnings.notice
+		config.OnPgError = func(conn *pgconn.PgConn, failure *pgconn.PgError) (staysOpen bool) {
+			return current.OnPgError(conn, failure) && !c.differsFromBeat(conn)
+		}
 		return nil
 	}
 	pool.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {

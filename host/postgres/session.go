@@ -24,6 +24,7 @@ type session struct {
 	*pgx.Conn
 	names, values []string // of the settings
 	unconfirmed   error    // a commit was confirmed before a synchronous standby had it
+	generation    int64    // of the writers, before this one logged in
 }
 
 // login opens a connection without the settings.

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/strain"
@@ -14,7 +17,8 @@ import (
 // writers are the sessions for Acquire and Append, at most one for each open log group. The last
 // one is used first, because its server process has warm caches.
 type writers struct {
-	slots chan struct{} // has an element for each session in use; its capacity bounds the sessions
+	slots      chan struct{} // has an element for each session in use; its capacity bounds the sessions
+	generation atomic.Int64  // counts the calls of reset
 
 	mu       sync.Mutex
 	idle     []*session
@@ -58,6 +62,9 @@ func (w *writers) add() {
 func (w *writers) put(s *session) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if s.generation != w.generation.Load() {
+		s.hangUp()
+	}
 	if w.busy--; !s.IsClosed() {
 		w.idle = append(w.idle, s)
 		w.keep(w.groups)
@@ -92,6 +99,12 @@ func (w *writers) closeIdle() {
 	w.keep(0)
 }
 
+// reset closes the idle sessions now, and the busy ones when they are returned.
+func (w *writers) reset() {
+	w.generation.Add(1)
+	w.closeIdle()
+}
+
 // keep closes all but the last n sessions. The caller holds the lock.
 func (w *writers) keep(n int) {
 	for ; len(w.idle) > n; w.idle = w.idle[1:] {
@@ -110,8 +123,10 @@ func (c *Cluster) borrow(ctx context.Context) (*session, error) {
 		if s := c.writers.take(); s != nil {
 			return s, nil
 		}
+		generation := c.writers.generation.Load()
 		s, err := c.connect(ctx)
 		if err == nil {
+			s.generation = generation
 			c.writers.add()
 			return s, nil
 		}
@@ -158,6 +173,9 @@ func (c *Cluster) write(ctx context.Context, run func(context.Context, *session)
 	if err = errors.Join(run(ctx, s), s.confirmed()); err != nil && isTransient(err) {
 		s.hangUp()
 		c.writers.closeIdle() // each would take another attempt to find its server gone
+	}
+	if _, isAnswer := errors.AsType[*pgconn.PgError](err); isAnswer && c.differsFromBeat(s.PgConn()) {
+		s.hangUp()
 	}
 	if errors.Is(err, errShared) {
 		return c.die(err)

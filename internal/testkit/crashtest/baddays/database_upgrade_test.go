@@ -92,3 +92,47 @@ func TestNodesRefuseTheOldServerAfterPgUpgrade(t *testing.T) {
 	replaceServer(t, old, upgraded)
 	addAtEach(nodes, 6)
 }
+
+// The steps are those of the guide, except that the old sessions stay open.
+func TestNodesFollowALogicalReplica(t *testing.T) {
+	fulltest.Slow(t, "starts two real databases")
+	for name, hasSwitched := range map[string]bool{"equal timeline": false, "lower timeline": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			blue, green := database.ForTest(t, "wal_level=logical"), newDatabase(t)
+			if hasSwitched {
+				must(t, blue.SwitchTimeline(t.Context()))
+			}
+			run(t, blue.URL(), `CREATE ROLE shop LOGIN; CREATE SCHEMA holdfast AUTHORIZATION shop`)
+			run(t, green.URL(), `CREATE ROLE shop NOLOGIN`)
+			_, second, _ := strings.Cut(green.URL(), "@")
+			url := strings.TrimSuffix(blue.URL(), "/postgres") + "," + second + "?user=shop"
+			nodes := []*node{startNode(t, url), startNode(t, url)}
+			awaitShares(t, blue.URL())
+			subscribe(t, blue, green)
+			nodes[0].addToAll(1)
+
+			run(t, blue.URL(), `ALTER SYSTEM SET default_transaction_read_only = on`)
+			run(t, blue.URL(), `SELECT pg_reload_conf()`)
+			awaitRefusal(nodes, "read-only")
+			awaitText(t, "SELECT 1", func() string {
+				return run(t, blue.URL(), `SELECT FROM pg_replication_slots WHERE confirmed_flush_lsn >= pg_current_wal_lsn()`)
+			})
+			run(t, green.URL(), `DROP SUBSCRIPTION green`)
+			run(t, green.URL(), `ALTER ROLE shop LOGIN`)
+
+			addAtEach(nodes, 1)
+			nodes[1].Kill()
+			addAtEach(nodes[:1], 3)
+		})
+	}
+}
+
+// subscribe makes green a logical replica of blue, and waits for the first copy of the rows.
+func subscribe(t *testing.T, blue, green *database.Server) {
+	t.Helper()
+	must(t, blue.CopyTo(green, "--schema-only"))
+	run(t, blue.URL(), `CREATE PUBLICATION blue FOR ALL TABLES`)
+	run(t, green.URL(), `CREATE SUBSCRIPTION green CONNECTION '`+blue.URL()+`' PUBLICATION blue`)
+	awaitText(t, "SELECT 0", func() string { return run(t, green.URL(), `SELECT FROM pg_subscription_rel WHERE srsubstate <> 'r'`) })
+}
