@@ -111,9 +111,12 @@ const deletedAtOnce = 256
 // The statements check again that nothing needs the rows: the group may have another owner, and
 // an answer that was lost may have published slices that were aborted.
 const (
-	deleteFramesSQL = `DELETE FROM frame WHERE grp = $1 AND number IN (
-		SELECT number FROM frame WHERE grp = $1 AND number < least($2, (SELECT oldest FROM log_group WHERE id = $1))
-		ORDER BY number LIMIT $3)`
+	deleteFramesSQL = `WITH gone AS (
+		DELETE FROM frame WHERE grp = $1 AND number >= $4 AND number = ANY (ARRAY(
+			SELECT number FROM frame WHERE grp = $1 AND number >= $4 AND number < least($2, (SELECT oldest FROM log_group WHERE id = $1))
+			ORDER BY number LIMIT $3))
+		RETURNING number)
+		SELECT count(*), coalesce(max(number) + 1, $4) FROM gone`
 	deleteSlicesSQL = `DELETE FROM slice WHERE grp = $1 AND (epoch, id, n) IN (
 		SELECT s.epoch, s.id, s.n FROM slice s WHERE s.grp = $1 AND s.epoch = $2 AND s.id = $4
 			AND NOT EXISTS (SELECT FROM checkpoint c WHERE c.grp = s.grp AND c.epoch = s.epoch AND c.id = s.id) LIMIT $3)`
@@ -143,7 +146,7 @@ func (g *group) sweep() error {
 	g.mu.Unlock()
 	var err error
 	if before > 0 {
-		err = g.delete(deleteFramesSQL, int64(before))
+		err = g.deleteFrames(before)
 	}
 	for _, n := range names {
 		err = errors.Join(err, g.delete(deleteSlicesSQL, int64(n.epoch), n.id))
@@ -157,6 +160,24 @@ func (g *group) sweep() error {
 		g.garbage.putBack(before, names, earlier)
 	}
 	return err
+}
+
+// deleteFrames deletes the trimmed frames below a number. It begins where the last deletion has ended, because an old
+// snapshot, such as that of a dump, keeps deleted rows in the index, and each statement would read them all again.
+func (g *group) deleteFrames(before msg.FrameNumber) error {
+	g.deleting.Lock()
+	defer g.deleting.Unlock()
+	for rows := deletedAtOnce; rows == deletedAtOnce; {
+		var next int64 // the statement may stop below before, so only its result is a safe bound
+		err := g.repeat(func(ctx context.Context) error {
+			return g.cluster.pool.QueryRow(ctx, deleteFramesSQL, int(g.number), int64(before), deletedAtOnce, g.deletedBelow).Scan(&rows, &next)
+		})
+		if err != nil {
+			return fmt.Errorf("delete old data of log group %d: %w", g.number, err)
+		}
+		g.deletedBelow = next
+	}
+	return nil
 }
 
 // delete runs a statement until it finds no more rows.

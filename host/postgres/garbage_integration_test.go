@@ -5,6 +5,7 @@ package postgres
 import (
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -57,4 +58,32 @@ func TestIdleOwnerDeletesTheGarbageOfEarlierOwnersButNotItsOwnWork(t *testing.T)
 		return next.number(t, `SELECT min(number) FROM frame`) == 2 && next.number(t, `SELECT count(*) FROM slice`) == 4
 	})
 	must(t, next.group().Publish(unfinished))
+}
+
+func TestTrimmingBesideAnOldSnapshotReadsFewIndexEntries(t *testing.T) {
+	const earlier, later, entriesMax = 5000, 1000, 8
+	d := newTenant(t)
+	w := own(t, d.url)
+	w.run(t, fmt.Sprintf(`INSERT INTO frame SELECT 0, n, 1, n, 1, '', '', '' FROM generate_series(2, %d) n`, earlier+later))
+	_, err := connectTo(t, d.url+"user=holdfast").Exec(t.Context(), `BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM holdfast.cluster`)
+	must(t, err)
+
+	// trim returns the number of entries that all statements so far have read.
+	trim := func(before int) int {
+		w.run(t, fmt.Sprint(`UPDATE log_group SET oldest = `, before))
+		must(t, w.group().deleteFrames(earlier+later)) // the first call stops below its argument
+		w.cluster.pool.Reset()                         // a session reports its statistics when it ends
+		livetest.Eventually(t, "the statistics have all deletions", func() bool {
+			return d.text(t, `SELECT count(*) FROM pg_stat_activity WHERE usename = 'NAME' AND query LIKE '%gone%'`) == "0" &&
+				d.text(t, `SELECT n_tup_del FROM pg_stat_user_tables WHERE relname = 'frame'`) == fmt.Sprint(before-1)
+		})
+		return w.number(t, `SELECT pg_stat_get_tuples_returned('frame_pkey'::regclass)`)
+	}
+	first := trim(earlier)
+	entries := trim(earlier+later) - first
+
+	t.Logf("%d index entries for %d frames", entries, later)
+	if entries < later || entries > entriesMax*later {
+		t.Errorf("want 1 to %d entries for each frame", entriesMax)
+	}
 }

@@ -25,6 +25,9 @@ type group struct {
 	full    bool // Append waits for space
 	sweeper sync.WaitGroup
 
+	deleting     sync.Mutex // held by deleteFrames
+	deletedBelow int64      // no frame has a lower number
+
 	mu      sync.Mutex
 	epoch   msg.Epoch // the newest that this node knows, and its owner
 	owner   []byte

@@ -107,7 +107,7 @@ func (w *writer) work(ctx context.Context) error {
 	g.files.discard(0)
 	return errors.Join(beat, bury, shared, written, w.read(file), g.files.sweep(), w.append(1), slices.Write([]byte("slice")), slices.Sync(),
 		g.Publish([]host.Published{{Writer: slices}}), g.Trim(2), g.Confirm(w.epoch),
-		g.delete(deleteFramesSQL, 2), g.delete(deleteSlicesSQL, 1, 0), g.delete(deleteEarlierSQL, 1, []int64{}),
+		g.deleteFrames(2), g.delete(deleteSlicesSQL, 1, 0), g.delete(deleteEarlierSQL, 1, []int64{}),
 		c.Mark(ctx, []byte("mark")), c.Calm(ctx), c.Pin(ctx, 0, c.self), c.Drain(ctx, c.self, true), c.Leave(ctx))
 }
 
@@ -406,7 +406,7 @@ func TestStatementThatWaitsForAConnectionLogsTheCause(t *testing.T) {
 	w := own(t, d.url, log.set)
 	d.run(t, `ALTER ROLE NAME CONNECTION LIMIT 0`)
 	w.cluster.pool.Reset()
-	deleted := start(func() error { return w.group().delete(deleteFramesSQL, 1) })
+	deleted := start(func() error { return w.group().deleteFrames(1) })
 	livetest.Eventually(t, "the log names the limit", func() bool { return strings.Contains(log.String(), "too many connections") })
 	d.run(t, `ALTER ROLE NAME CONNECTION LIMIT -1`)
 	must(t, <-deleted)

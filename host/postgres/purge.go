@@ -20,7 +20,7 @@ func (g *group) Purge(ctx context.Context, before msg.FrameNumber) error {
 	}
 	epoch, _ := g.known()
 	held := g.files.expireGarbage()
-	err := cmp.Or(g.delete(deleteFramesSQL, int64(before)), g.delete(deleteEarlierSQL, epoch+1, []int64{}), g.files.sweep(), g.cluster.bucket.prune(ctx))
+	err := cmp.Or(g.deleteFrames(before), g.delete(deleteEarlierSQL, epoch+1, []int64{}), g.files.sweep(), g.cluster.bucket.prune(ctx))
 	if err == nil && held {
 		return fmt.Errorf("%w: a copy is reading some", host.ErrPurging)
 	}
