@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 )
 
 // This file stores a changed report without the goroutine of the beat, which may have no processor (docs/adr/0195).
@@ -49,6 +51,9 @@ func queueStatement(f *pgproto3.Frontend, sql string, arguments ...[]byte) {
 
 // allowNotices follows the last write of a beat. The caller holds c.mu.
 func (c *Cluster) allowNotices() {
+	if c.session.IsClosed() {
+		return // the socket may still be open, and a notice would begin after the cancel request
+	}
 	c.notices.mu.Lock()
 	c.notices.conn = c.session.PgConn().Conn()
 	c.notices.written = c.reportStored
@@ -65,19 +70,40 @@ func (n *notices) forbid() (unanswered int) {
 	return unanswered
 }
 
-// endNotices gives the session back to pgx. The caller holds c.mu, and hangs up after an error.
+// endNotices gives the session back to pgx. The caller holds c.mu. After an error, there is no session.
 func (c *Cluster) endNotices(ctx context.Context) error {
-	for left := c.notices.forbid(); left > 0; {
-		message, err := c.session.PgConn().ReceiveMessage(ctx)
-		if err != nil {
+	for left := c.notices.forbid(); left > 0; left-- {
+		c.reportStored = reportUnknown
+		if err := c.session.skipAnswer(ctx); err != nil {
+			go c.session.cancelNotices(context.WithoutCancel(ctx), left)
+			c.session = nil
 			return err
 		}
-		if _, isLast := message.(*pgproto3.ReadyForQuery); isLast {
-			left--
-		}
-		c.reportStored = reportUnknown
 	}
 	return nil
+}
+
+// cancelNotices ends unanswered notices in the database, and hangs up within pgclient.CancelWait. pgx cancels only
+// statements that it has sent itself.
+func (s *session) cancelNotices(ctx context.Context, unanswered int) {
+	defer s.hangUp()
+	ctx, cancel := context.WithTimeout(ctx, pgclient.CancelWait)
+	defer cancel()
+	for range unanswered {
+		if s.IsClosed() || s.PgConn().CancelRequest(ctx) != nil || s.skipAnswer(ctx) != nil {
+			return
+		}
+	}
+}
+
+// skipAnswer reads the answer to one notice.
+func (s *session) skipAnswer(ctx context.Context) error {
+	for {
+		message, err := s.PgConn().ReceiveMessage(ctx)
+		if _, isLast := message.(*pgproto3.ReadyForQuery); isLast || err != nil {
+			return err
+		}
+	}
 }
 
 // reportUnknown differs from each report, so the next beat stores its own.

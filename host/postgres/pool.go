@@ -13,7 +13,7 @@ import (
 )
 
 // pingTimeout is the wait for a connection that was idle. If all pooledMax have gone silent, the statement still has time
-// for a new one.
+// for a new one. Behind a pooler, the first of them frees its place pgclient.CancelWait later, while the others are tried.
 const pingTimeout = 500 * time.Millisecond
 
 // openPool opens the connections for all but beats, Acquire and Append.
@@ -24,6 +24,7 @@ func (c *Cluster) openPool(ctx context.Context, size int) error {
 	}
 	pool.MaxConns = int32(size)
 	pool.PingTimeout = pingTimeout
+	pool.BeforeClose = dropIfBroken
 	pool.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
 		current, err := c.history.primary.Load().config()
 		if err != nil {

@@ -158,8 +158,18 @@ func (s *session) hangUp() {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	pgclient.DropIfBroken(s.Conn)
+	dropIfBroken(s.Conn)
 	_ = s.Close(ctx) // the connection may be broken
+}
+
+// dropIfBroken closes the socket of a connection that pgx has given up. It does not wait. Only a pooler needs the socket
+// for a cancel request, so a direct connection frees its place at once.
+func dropIfBroken(conn *pgx.Conn) {
+	if isPooled(conn) {
+		pgclient.DropIfBroken(conn)
+	} else if conn.IsClosed() {
+		_ = conn.PgConn().Conn().Close() // pgx may have closed it
+	}
 }
 
 // transient are classes and codes of errors after which the same request may succeed: the

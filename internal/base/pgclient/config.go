@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -18,7 +19,7 @@ func Config(parameters map[string]string) (*pgx.ConnConfig, error) {
 	return config, withoutAddress(err)
 }
 
-// PoolConfig is Config for a pool, in which a broken connection frees its place at once.
+// PoolConfig is Config for a pool, in which a broken connection frees its place within CancelWait.
 func PoolConfig(parameters map[string]string) (*pgxpool.Config, error) {
 	config, err := pgxpool.ParseConfig(Pairs(withDefaults(parameters, accountHome())))
 	if err != nil {
@@ -28,11 +29,18 @@ func PoolConfig(parameters map[string]string) (*pgxpool.Config, error) {
 	return config, nil
 }
 
-// DropIfBroken closes the socket of a connection that pgx has given up. pgx would wait 15 seconds for the server to close
-// it, which a server does not do if the connection is silent, or if half of a message is missing.
+// CancelWait is the time that a cancel request gets. It needs four round trips with TLS.
+const CancelWait = time.Second
+
+// DropIfBroken closes the socket of a connection that pgx has given up, after at most CancelWait. It does not wait.
+//
+// pgx sends a cancel request, and would then wait 15 seconds for the server to close the socket, which a server does not
+// do if the connection is silent, or if half of a message is missing. Closing it at once is too early: PgBouncer ignores
+// the cancel request of a client that has gone, and the statement keeps its server process for as long as it is blocked.
 func DropIfBroken(conn *pgx.Conn) {
 	if conn.IsClosed() {
-		_ = conn.PgConn().Conn().Close() // pgx may have closed it
+		socket := conn.PgConn().Conn()
+		time.AfterFunc(CancelWait, func() { _ = socket.Close() }) // pgx has usually closed it
 	}
 }
 
