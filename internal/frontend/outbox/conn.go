@@ -47,6 +47,7 @@ const selectBounds = `SELECT id, next_position, checked_position, EXISTS (SELECT
 
 var (
 	errOnlySources = errors.New("an outbox can only be read: write to a table with a sink from view/NAME")
+	errReadOnly    = errors.New("the server is a standby, or default_transaction_read_only is on: an outbox needs the primary")
 	errIncomplete  = errors.New("a table of the outbox has no primary key: wait for the end of its restore, or add the key of outbox.Schema")
 )
 
@@ -100,6 +101,7 @@ func (c *conn) transact(ctx context.Context, queue func(*pgx.Batch)) error {
 	for _, statement := range begin {
 		batch.Queue(statement)
 	}
+	batch.Queue(`SHOW transaction_read_only`).QueryRow(refuseReadOnly)
 	checksPolicies := c.hasPolicies.Load()
 	if checksPolicies {
 		batch.Queue(allowPolicies)
@@ -117,6 +119,8 @@ func (c *conn) transact(ctx context.Context, queue func(*pgx.Batch)) error {
 		return ctx.Err()
 	case bounded.Err() != nil:
 		return fmt.Errorf("PostgreSQL has not answered within %v", answerWithin)
+	case errors.Is(err, errReadOnly):
+		c.pool.Reset() // the name may lead to another server by now
 	case refused && failure.Code == undefinedTable:
 		return fmt.Errorf("%w: %s; create the tables with outbox.Schema", broker.ErrNoTopic, failure.Message)
 	case refused && failure.Code == noUniqueIndex:
@@ -130,6 +134,19 @@ func (c *conn) transact(ctx context.Context, queue func(*pgx.Batch)) error {
 		return c.transact(ctx, queue)
 	}
 	return err
+}
+
+// refuseReadOnly fails even a transaction that only reads. A server that was made read-only for a switch keeps its
+// sessions, and its stale rows would look like an idle outbox, or like a restored one.
+func refuseReadOnly(row pgx.Row) error {
+	var readOnly string
+	if err := row.Scan(&readOnly); err != nil {
+		return err
+	}
+	if readOnly == "on" {
+		return errReadOnly
+	}
+	return nil
 }
 
 // Traits implements broker.Conn.
