@@ -365,7 +365,7 @@ func TestEachRightOfTheGuideIsNeededOrNot(t *testing.T) {
 	guide, err := os.ReadFile("../../docs/guide/how-to/postgresql.md")
 	must(t, err)
 	d.run(t, `REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn FROM PUBLIC`)
-	for row, needed := range map[string]bool{"| needed |": true, "| optional |": false} {
+	for row, needed := range map[string]bool{"| needed |": true, "| optional |": false, "| for a change of servers |": false} {
 		_, line, _ := strings.Cut(string(guide), row)
 		line, _, _ = strings.Cut(line, "|")
 		for name := range strings.SplitSeq(line, ",") {
