@@ -41,6 +41,20 @@ func TestAllSessionsFollowARotatedRole(t *testing.T) {
 	must(t, w.work(t.Context()))
 }
 
+func TestSessionsWithSetRoleOutliveTheirUser(t *testing.T) {
+	d := newTenant(t)
+	service, rotate := d.rotating(t)
+	rotate("a")
+	d.run(t, `ALTER ROLE NAMEa SET ROLE NAME`)
+	w := own(t, service)
+	beat(t, w.cluster)
+
+	rotate("b")
+	d.run(t, `DROP ROLE NAMEa`)
+
+	must(t, w.work(t.Context()))
+}
+
 func TestBusySessionsFinishBeforeTheyAreReplaced(t *testing.T) {
 	d := newTenant(t)
 	service, rotate := d.rotating(t)
