@@ -33,7 +33,7 @@ func NewRequest[In, Out any](w Runnable, name string, opts ...HandleOption) Requ
 }
 
 // Receive returns a future of the next request. The future takes a request when it is awaited or
-// selected, not before; each request goes to one future.
+// selected, not before; each request goes to one future. Call Receive once for each request: see [Signal.Receive].
 func (r Request[In, Out]) Receive(ctx *WorkflowContext) *Future[*Asked[In, Out]] {
 	input := Signal[In](r).Receive(ctx)
 	asked := &Asked[In, Out]{request: takenRequest{declaration: r.declaration, taken: input.step.inner}}
