@@ -39,7 +39,7 @@ type localRun = suspects.Local[*group]
 type gateView struct {
 	open   bool
 	paused bool                         // see suspects.Gate.Pause
-	idle   bool                         // it is open, and no run waits in it
+	idle   bool                         // it is open, no run waits in it, and it needs to know of no end
 	absent map[msg.Fingerprint]struct{} // suspects that have not arrived
 	trial  msg.Trial
 }
@@ -239,7 +239,7 @@ func (s *search) logSuspect(r *suspects.Run[localRun]) {
 // update publishes a new view of the gate and sets the timer for its next step.
 func (s *search) update() {
 	v := &gateView{open: s.gate.Open(), absent: map[msg.Fingerprint]struct{}{}, trial: s.gate.Trial()}
-	v.idle = v.open && s.gate.Idle()
+	v.idle = v.open && s.gate.Idle() && !s.gate.MayDelayAbsent()
 	v.paused = s.gate.IsPaused()
 	for input := range s.gate.Absent() {
 		v.absent[input] = struct{}{}

@@ -104,3 +104,17 @@ func TestSuspectThatEndsBehindAnOpenGateDoesNotDelayTheNext(t *testing.T) {
 		r.wantBegun(10*time.Second, "first", "second")
 	})
 }
+
+func TestSuspectThatHasEndedDoesNotDelayOneThatArrivesLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newSearchRig(t, 5, "first", "second")
+		r.request(attemptOf("first"))
+		r.wantBegun(15*time.Second, "first")
+
+		// The second one has waited for the permit of the first.
+		r.group.search.taskEnded(&msg.TaskOutcome{Target: attemptOf("first").Target})
+		r.request(attemptOf("second"))
+
+		r.wantBegun(10*time.Second, "first", "second")
+	})
+}

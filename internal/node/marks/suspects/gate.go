@@ -279,6 +279,10 @@ func (g *Gate[R]) Idle() bool {
 	return len(g.waiting)+len(g.late)+len(g.held)+len(g.crashPause.attempts) == 0
 }
 
+// MayDelayAbsent reports whether a suspect that has not arrived would wait for one that runs. The caller must then call
+// Ended even if the gate is open and idle.
+func (g *Gate[R]) MayDelayAbsent() bool { return g.slow && len(g.group) > 0 && len(g.suspects) > 0 }
+
 // Holds reports whether a run waits.
 func (g *Gate[R]) Holds(input msg.Fingerprint) bool { return g.tasks[input] != nil }
 
