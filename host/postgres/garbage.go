@@ -110,19 +110,23 @@ const deletedAtOnce = 256
 
 // The statements check again that nothing needs the rows: the group may have another owner, and
 // an answer that was lost may have published slices that were aborted.
+//
+// They return the number of rows that they have chosen, and not of those that they have deleted. An earlier owner or an
+// abandoned statement may delete some of them first, and the caller would take the rest for the last ones.
 const (
-	deleteFramesSQL = `WITH gone AS (
-		DELETE FROM frame WHERE grp = $1 AND number >= $4 AND number = ANY (ARRAY(
-			SELECT number FROM frame WHERE grp = $1 AND number >= $4 AND number < least($2, (SELECT oldest FROM log_group WHERE id = $1))
-			ORDER BY number LIMIT $3))
-		RETURNING number)
-		SELECT count(*), coalesce(max(number) + 1, $4) FROM gone`
-	deleteSlicesSQL = `DELETE FROM slice WHERE grp = $1 AND (epoch, id, n) IN (
-		SELECT s.epoch, s.id, s.n FROM slice s WHERE s.grp = $1 AND s.epoch = $2 AND s.id = $4
-			AND NOT EXISTS (SELECT FROM checkpoint c WHERE c.grp = s.grp AND c.epoch = s.epoch AND c.id = s.id) LIMIT $3)`
-	deleteEarlierSQL = `DELETE FROM slice WHERE grp = $1 AND (epoch, id, n) IN (
-		SELECT s.epoch, s.id, s.n FROM slice s WHERE s.grp = $1 AND s.epoch < $2 AND s.id <> ALL ($4)
-			AND NOT EXISTS (SELECT FROM checkpoint c WHERE c.grp = s.grp AND c.epoch = s.epoch AND c.id = s.id) LIMIT $3)`
+	deleteFramesSQL = `WITH chosen AS (
+		SELECT number FROM frame WHERE grp = $1 AND number >= $4 AND number < least($2, (SELECT oldest FROM log_group WHERE id = $1))
+		ORDER BY number LIMIT $3
+	), gone AS (DELETE FROM frame WHERE grp = $1 AND number >= $4 AND number = ANY (ARRAY(SELECT number FROM chosen)))
+	SELECT count(*), coalesce(max(number) + 1, $4) FROM chosen`
+
+	deleteSlicesSQL  = chooseSlicesSQL + `s.epoch = $2 AND s.id = $4` + deleteChosenSQL
+	deleteEarlierSQL = chooseSlicesSQL + `s.epoch < $2 AND s.id <> ALL ($4)` + deleteChosenSQL
+
+	chooseSlicesSQL = `WITH chosen AS (SELECT s.epoch, s.id, s.n FROM slice s WHERE s.grp = $1 AND `
+	deleteChosenSQL = ` AND NOT EXISTS (SELECT FROM checkpoint c WHERE c.grp = s.grp AND c.epoch = s.epoch AND c.id = s.id) LIMIT $3
+	), gone AS (DELETE FROM slice WHERE grp = $1 AND (epoch, id, n) IN (SELECT * FROM chosen))
+	SELECT count(*) FROM chosen`
 )
 
 // sweepRegularly deletes garbage until Close, also while the log does not grow.
@@ -185,9 +189,7 @@ func (g *group) delete(sql string, below int64, rest ...any) error {
 	arguments := append([]any{int(g.number), below, deletedAtOnce}, rest...)
 	for rows := int64(deletedAtOnce); rows == deletedAtOnce; {
 		err := g.repeat(func(ctx context.Context) error {
-			tag, err := g.cluster.pool.Exec(ctx, sql, arguments...)
-			rows = tag.RowsAffected()
-			return err
+			return g.cluster.pool.QueryRow(ctx, sql, arguments...).Scan(&rows)
 		})
 		if err != nil {
 			return fmt.Errorf("delete old data of log group %d: %w", g.number, err)

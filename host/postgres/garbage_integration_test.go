@@ -87,3 +87,36 @@ func TestTrimmingBesideAnOldSnapshotReadsFewIndexEntries(t *testing.T) {
 		t.Errorf("want 1 to %d entries for each frame", entriesMax)
 	}
 }
+
+// An earlier owner, or a statement that has timed out, may be deleting the same rows. An erasure must not take the few
+// that are left to its own statement for the last ones.
+func TestPurgeGoesOnAfterRowsThatAnotherSessionHasDeleted(t *testing.T) {
+	const rows = 3 * deletedAtOnce
+	for table, c := range map[string]struct{ fill, first string }{
+		"frame": {`INSERT INTO frame SELECT 0, n, 1, n, 1, '', '', '' FROM generate_series(2, %d) n`, `number = 2`},
+		"slice": {`INSERT INTO slice SELECT 0, 1, 7, n, '' FROM generate_series(1, %d) n`, `n = 1`},
+	} {
+		t.Run(table, func(t *testing.T) {
+			d := newTenant(t)
+			w := own(t, d.url)
+			w.run(t, fmt.Sprintf(c.fill, rows))
+			w.run(t, fmt.Sprint(`UPDATE log_group SET oldest = `, rows+1))
+			w.group().oldest = rows + 1
+			other := connectTo(t, d.url+"user=holdfast")
+			_, err := other.Exec(t.Context(), `BEGIN; DELETE FROM holdfast.`+table+` WHERE `+c.first)
+			must(t, err)
+
+			purged := make(chan error, 1)
+			go func() { purged <- w.group().Purge(t.Context(), rows+1) }()
+			livetest.Eventually(t, "the purge waits for the other session", func() bool {
+				return w.number(t, `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`) > 0
+			})
+			_, err = other.Exec(t.Context(), `COMMIT`)
+			must(t, errors.Join(err, <-purged))
+
+			if left := w.number(t, `SELECT count(*) FROM `+table); left != 0 {
+				t.Errorf("got %d rows after the purge, want none", left)
+			}
+		})
+	}
+}
