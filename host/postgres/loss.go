@@ -3,12 +3,14 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -26,6 +28,8 @@ type witness struct {
 	mu      sync.Mutex
 	samples []sample         // oldest first
 	frames  map[uint16]place // the last one of each log group
+
+	addresses []string // of the nodes at the last beat
 }
 
 // sample is a beat with the time of the database.
@@ -76,6 +80,29 @@ func (w *witness) noteFrame(group uint16, last place) {
 		w.frames = map[uint16]place{}
 	}
 	w.frames[group] = last
+}
+
+func (w *witness) noteNodes(nodes []host.Node) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.addresses = w.addresses[:0]
+	for _, n := range nodes {
+		w.addresses = append(w.addresses, n.Address)
+	}
+}
+
+// knowsMachineOf reports whether a node runs where one did at the last beat. A process that joins again may get another port.
+func (w *witness) knowsMachineOf(n host.Node) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.addresses, func(address string) bool { return machineOf(address) == machineOf(n.Address) })
+}
+
+func machineOf(address string) string {
+	if name, _, err := net.SplitHostPort(address); err == nil {
+		return name
+	}
+	return address
 }
 
 // lastFrames returns the arguments of lostFramesSQL.

@@ -87,10 +87,15 @@ func (c *Cluster) followUpgrade(ctx context.Context, conn *pgx.Conn, server bran
 	return c.leaveTimeline(ctx, conn, server)
 }
 
-// evidenceSQL takes the arguments of lostFramesSQL, the node's id, and the cluster's certificate. A restore adds the
-// primary keys after the rows.
+// isCompleteSQL is false during a restore, which adds the primary key of a table after its rows. With several jobs, some
+// tables have their keys while others are still empty.
+const isCompleteSQL = `NOT EXISTS (
+	SELECT FROM unnest('{cluster,kind,program,node,log_group,frame,checkpoint,slice,bucket,bucket_node,store_object,` + fileTables + `}'::text[]) name
+	WHERE to_regclass(name) IS NOT NULL AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = to_regclass(name) AND indisprimary))`
+
+// evidenceSQL takes the arguments of lostFramesSQL, the node's id, and the cluster's certificate.
 const evidenceSQL = `
-SELECT to_regclass('node_pkey') IS NOT NULL, EXISTS (SELECT FROM cluster WHERE certificate = $5), (SELECT beat FROM node WHERE id = $4),
+SELECT ` + isCompleteSQL + `, EXISTS (SELECT FROM cluster WHERE certificate = $5), (SELECT beat FROM node WHERE id = $4),
 	count(f.number), count(*) FILTER (WHERE f.number IS NULL AND seen.number >= coalesce(g.oldest, 0)), coalesce(bool_or(g.epoch > f.epoch), false)
 FROM unnest($1::integer[], $2::bigint[], $3::bytea[]) AS seen (grp, number, hash)
 LEFT JOIN log_group g ON g.id = seen.grp
@@ -104,7 +109,7 @@ func (c *Cluster) checkEvidence(ctx context.Context, conn *pgx.Conn) error {
 		return errors.New("this node has no heartbeat to look for")
 	}
 
-	var isComplete, isSameCluster, wasTakenOver, hasRunningNode bool
+	var isComplete, isSameCluster, wasTakenOver, hasRunningPeer bool
 	var beat *int64 // nil: faster nodes have removed this one, or the copy is older than it
 	var framesFound, framesMissing int
 	groups, numbers, hashes := c.history.witness.lastFrames()
@@ -114,7 +119,9 @@ func (c *Cluster) checkEvidence(ctx context.Context, conn *pgx.Conn) error {
 	})
 	batch.Queue(c.engine.nodesSQL()).Query(func(rows pgx.Rows) error {
 		nodes, err := pgx.CollectRows(rows, scanNode)
-		hasRunningNode = slices.ContainsFunc(nodes, func(n host.Node) bool { return n.Connected || n.Beat == 0 })
+		hasRunningPeer = slices.ContainsFunc(nodes, func(n host.Node) bool {
+			return (n.Connected || n.Beat == 0) && c.history.witness.knowsMachineOf(n)
+		})
 		return err
 	})
 	stored := queueNotes(batch)
@@ -134,9 +141,9 @@ func (c *Cluster) checkEvidence(ctx context.Context, conn *pgx.Conn) error {
 		return errors.New("it lacks this node's last commits")
 	case beat == nil && framesFound == 0:
 		return errors.New("it has neither a heartbeat nor a frame of this node")
-	case beat == nil && wasTakenOver && !hasRunningNode:
-		// An old copy has the last frames of an idle node too. Faster nodes of this cluster would still be running.
-		return errors.New("other nodes have used it and stopped, as in a rehearsal")
+	case beat == nil && wasTakenOver && !hasRunningPeer:
+		// An old copy has the last frames of an idle node too. Faster nodes of this cluster would be running where they were.
+		return errors.New("unknown or stopped nodes have used it, as in a rehearsal")
 	}
 	return nil
 }

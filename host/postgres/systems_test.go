@@ -81,6 +81,7 @@ func TestLowerTimelineIsFollowedOnlyOnEvidence(t *testing.T) {
 		{name: "another cluster", change: `UPDATE cluster SET certificate = 'other'`, want: refuses},
 		{name: "marked as restored", change: noRow + `INSERT INTO program VALUES ('\restored 1', '', -1)`, want: refuses},
 		{name: "unfinished restore", change: `ALTER TABLE node DROP CONSTRAINT node_pkey`, want: refuses},
+		{name: "unfinished parallel restore", change: `ALTER TABLE store_slice DROP CONSTRAINT store_slice_pkey`, want: refuses},
 		{name: "no tables", change: `DROP SCHEMA holdfast CASCADE`, want: refuses},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -105,6 +106,32 @@ func TestLowerTimelineIsFollowedOnlyOnEvidence(t *testing.T) {
 			if joins := err == nil; joins != (c.want == follows) || w.cluster.LostCommits() != nil {
 				t.Errorf("joining again: got %v, and the loss %v", err, w.cluster.LostCommits())
 			}
+		})
+	}
+}
+
+// The copy has the last frame of an idle node either way. Only the nodes that run on it tell an upgrade from a rehearsal.
+func TestRemovedNodeFollowsOnlyNodesOnMachinesThatItKnows(t *testing.T) {
+	old, next := twoSystems(t, 2)
+	at := func(address string) func(*Config) { return func(c *Config) { c.Address = address } }
+	for name, c := range map[string]struct{ faster, want string }{
+		"a peer that has joined again": {"peer.example:7072", "a copy has replaced the database"},
+		"a running rehearsal":          {"rehearsal.example:7071", "as in a rehearsal"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, name := newProxy(t, old.URL())
+			idle := own(t, name, at("idle.example:7071"))
+			peer := join(t, old.URL(), at("peer.example:7071"))
+			beat(t, idle.cluster)
+			must(t, errors.Join(peer.group().Close(), peer.cluster.Close(), old.CopyTo(next)))
+			execute(t, old.URL(), `DROP SCHEMA holdfast CASCADE`)
+			execute(t, next.URL(), `DELETE FROM node; UPDATE log_group SET epoch = epoch + 1`)
+			beat(t, join(t, next.URL(), at(c.faster)).cluster)
+
+			p.moveTo(address(t, next))
+			p.cut()
+
+			awaitBeat(t, idle.cluster, c.want)
 		})
 	}
 }
