@@ -51,13 +51,35 @@ func (l *List[V]) All() iter.Seq[V] {
 		}
 		l.items.Each(func(index int, body []byte) bool {
 			var v V
-			if err := shape.Decode(nil, body, &v); err != nil {
-				l.items.Unreadable(index, err)
-			}
-			l.items.Read(body, func() ([]byte, error) { return shape.Encode(nil, &v) })
+			decodeItem(l.items, index, body, &v)
 			return yield(v)
 		})
 	}
+}
+
+// Range yields the part of [List.All] that begins at the index from and ends before the index before, with the index
+// of each item. The first item has the index 0, and both bounds may lie outside of the list.
+//
+// Range reads only the items that it yields, so Range(l.Len()-5, l.Len()) costs the same for a list of any length.
+func (l *List[V]) Range(from, before int) iter.Seq2[int, V] {
+	return func(yield func(int, V) bool) {
+		if l.items == nil {
+			return
+		}
+		l.items.Range(from, before, func(index int, body []byte) bool {
+			var v V
+			decodeItem(l.items, index, body, &v)
+			return yield(index, v)
+		})
+	}
+}
+
+// decodeItem decodes an item into a pointer. It panics if the item does not fit the type.
+func decodeItem(items *entries.List, index int, body []byte, into any) {
+	if err := shape.Decode(nil, body, into); err != nil {
+		items.Unreadable(index, err)
+	}
+	items.Read(body, func() ([]byte, error) { return shape.Encode(nil, into) })
 }
 
 // MarshalJSON implements [json.Marshaler]. In a stored state a list is null: its items

@@ -209,14 +209,23 @@ func (v *View) EntriesIn(name, from, before string, reverse bool, yield func(str
 }
 
 // Items yields a list in order.
-func (v *View) Items(name string, yield func(int, []byte) bool) {
+func (v *View) Items(name string, yield func(int, []byte) bool) { v.ItemsFrom(name, 0, yield) }
+
+// ItemsFrom is Items from an index on. It reads no earlier row.
+func (v *View) ItemsFrom(name string, from int, yield func(int, []byte) bool) {
 	f := v.find(name)
-	if f == nil || f.List && f.IsPartial() && !v.stored.items(f, yield) {
+	if f == nil || !f.List {
 		return
 	}
+
+	// The items before first are only in rows.
 	first := f.Len() - len(f.Items)
-	for i, item := range f.Items {
-		if !yield(first+i, item) {
+	if from < first && !v.stored.items(f, from, yield) {
+		return
+	}
+
+	for i := max(from-first, 0); i < len(f.Items); i++ {
+		if !yield(first+i, f.Items[i]) {
 			return
 		}
 	}

@@ -255,10 +255,10 @@ func (s *stored) merge(f *Field, from, before string, reverse bool, yield func(s
 	return more
 }
 
-// items yields the items of a list that are not in memory, and reports whether yield wants more.
-func (s *stored) items(f *Field, yield func(int, []byte) bool) bool {
-	index := -1
-	return s.scan(f.Rows.Prefix, f.Rows.itemKey(f.Rows.first), false, func(_, item []byte) bool {
+// items yields the items of a list that are not in memory, from an index on. It reports whether yield wants more.
+func (s *stored) items(f *Field, from int, yield func(int, []byte) bool) bool {
+	index := from - 1
+	return s.scan(f.Rows.itemKey(from), f.Rows.itemKey(f.Rows.first), false, func(_, item []byte) bool {
 		index++
 		return yield(index, item)
 	})

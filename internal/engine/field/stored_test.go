@@ -149,6 +149,9 @@ func (m *model) view() func() error {
 		wanted, exists := entries[key]
 		got = append(got, fmt.Sprint(string(value), found, v.Len("m"), v.Fields[1].Bytes, v.Len("l")))
 		want = append(want, fmt.Sprint(wanted, exists, len(entries), bytes, len(items)))
+		if err := m.checkItems(v, items); err != nil {
+			return err
+		}
 		if n := m.IntN(8 * (len(items) + 1)); n < len(items) {
 			shown := WithRows(msg.Reply{State: &msg.Snapshot{Fields: v}}).State.Fields
 			shown.Items("l", func(_ int, item []byte) bool { got = append(got, string(item)); return true })
@@ -160,6 +163,27 @@ func (m *model) view() func() error {
 		}
 		return nil
 	}
+}
+
+// checkItems compares some items of a view with the twin of its list, and counts the rows that they cost.
+func (m *model) checkItems(v *View, items []string) error {
+	from, count := m.IntN(len(items)+3), 1+m.IntN(9)
+	var got, want []string
+	for n := from; n < min(from+count, len(items)); n++ {
+		want = append(want, fmt.Sprint(n, "=", items[n]))
+	}
+
+	before := m.touched
+	v.ItemsFrom("l", from, func(index int, item []byte) bool {
+		got = append(got, fmt.Sprint(index, "=", string(item)))
+		return len(got) < count
+	})
+
+	// A scan that ends by itself also touches the row after its range.
+	if read := m.touched - before; !slices.Equal(got, want) || read > len(want)+1 {
+		return fmt.Errorf("items from %d: got %q for %d rows, want %q", from, got, read, want)
+	}
+	return nil
 }
 
 // checkRange compares the beginning of a random range of a view with the twin of its map.

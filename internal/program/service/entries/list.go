@@ -3,6 +3,7 @@ package entries
 import (
 	"bytes"
 	"fmt"
+	"math"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/loss"
@@ -133,21 +134,28 @@ func (l *List) Len() int {
 }
 
 // Each yields the items in order, also those that are appended meanwhile.
-func (l *List) Each(yield func(index int, item []byte) bool) {
+func (l *List) Each(yield func(index int, item []byte) bool) { l.Range(0, math.MaxInt, yield) }
+
+// Range is Each from one index up to another, which is left out. The bounds may lie outside of the list.
+func (l *List) Range(from, before int, yield func(index int, item []byte) bool) {
 	l.live()
-	stored, more := l.stored(), true
-	if l.source != nil {
-		l.source.Items(l.site.Field, func(index int, body []byte) bool {
+	from = max(from, 0)
+	stored := l.stored()
+	more := from < before
+
+	// The loops end with the last item of the range, because the next one may cost a read or be unreadable.
+	if more && from < stored {
+		msg.ItemsFrom(l.source, l.site.Field, from, func(index int, body []byte) bool {
 			item, _, err := l.site.present(body)
 			if err != nil {
 				l.Unreadable(index, err)
 			}
-			more = yield(index, item)
+			more = yield(index, item) && index+1 < before
 			return more
 		})
 	}
-	for i := 0; more && i < len(l.added); i++ {
-		more = yield(stored+i, l.added[i])
+	for i := max(from-stored, 0); more && i < len(l.added); i++ {
+		more = yield(stored+i, l.added[i]) && stored+i+1 < before
 	}
 }
 

@@ -61,6 +61,11 @@ func (r *Respelled) Items(field string, yield func(int, []byte) bool) {
 	r.Source.Items(r.Stored(field), yield)
 }
 
+// ItemsFrom implements msg.ItemSeeker.
+func (r *Respelled) ItemsFrom(field string, from int, yield func(int, []byte) bool) {
+	msg.ItemsFrom(r.Source, r.Stored(field), from, yield)
+}
+
 // Len implements msg.Fields.
 func (r *Respelled) Len(field string) int { return r.Source.Len(r.Stored(field)) }
 
