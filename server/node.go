@@ -88,7 +88,8 @@ func (n liveNode) Close(ctx context.Context) error {
 // nodeConfig returns the part of a node's configuration that all backends share. Workers connect to
 // that node from now on.
 func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config {
-	if cache := program.WorkflowCacheOf(p); cache != nil {
+	cache := program.WorkflowCacheOf(p)
+	if cache != nil {
 		cache.BoundWorkflows(s.stores.runsBytes)
 		s.workflows.Store(&cache)
 	}
@@ -101,7 +102,7 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax), CompactAfter: s.config.CompactAfter,
 		KeepsOldFiles: s.config.Files.Address != "", KeepFormat: s.config.KeepFormat, FormatMax: s.config.formatMax, RebuildView: s.rebuildView,
 		Members: &s.config.connections.members, Hold: s.gate.hold, Clock: s.clock, Scheduler: schedulerUnless(s.config.NoOverloadControl),
-		CrashPauseEnd: processBegan.Add(s.crashPause),
+		CrashPauseEnd: processBegan.Add(s.crashPause), Workflows: cache,
 	}
 }
 

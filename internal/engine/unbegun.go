@@ -31,10 +31,17 @@ func (i *instance) joinQueue(p *Partition) {
 
 // outdatedPass returns the deliveries of an idle pass whose edition is not the newest, or nil.
 func (i *instance) outdatedPass() []msg.Delivery {
-	if i.kind == nil || i.kind.Edition == 0 || i.workflow().Edition(msg.Journal(i.journal())) == i.kind.Edition {
+	if i.kind == nil || i.kind.Edition == 0 {
 		return nil
 	}
-	return rewind.IdlePass(i.workflow(), i.snapshot().Fields)
+
+	// Each query comes here until the run has had a turn in this process. IdlePass goes first because it stops at
+	// the first entry with work, while Edition reads the whole journal.
+	deliveries := rewind.IdlePass(i.workflow(), i.snapshot().Fields)
+	if deliveries == nil || i.workflow().Edition(msg.Journal(i.journal())) == i.kind.Edition {
+		return nil
+	}
+	return deliveries
 }
 
 // renewPass takes an idle pass back to its beginning. The record is that of a tail call with the same input, so

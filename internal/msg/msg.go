@@ -582,6 +582,9 @@ const (
 	FormMachine // its handlers are messages, which have no reply
 )
 
+// StateBytesDefault bounds the root of a state whose kind has no StateBytesMax.
+const StateBytesDefault = 1 << 20
+
 // Kind describes a kind of entities, or a workflow, of a program.
 type Kind struct {
 	Name          string
@@ -589,7 +592,7 @@ type Kind struct {
 	Affinity      string
 	Doc           string
 	StateVersion  uint32
-	StateBytesMax int           // of the root; 0 means the default
+	StateBytesMax int           // of the root; 0 means StateBytesDefault
 	IdleTTL       time.Duration // 0 means no limit
 	Strict        bool          // only handlers with Creates create entities
 	Initialised   bool          // HandlerCreate creates entities, in turns of ModeWorkflow

@@ -58,6 +58,7 @@ func (g *group) stop() {
 	late := time.AfterFunc(leaveHandlers, g.closeStore) // ends a read for which a loop waits
 	g.driver.Stop()
 	late.Stop()
+	g.evictRuns()
 	g.closeStore()
 	g.compactor.wait()
 	g.account.close()

@@ -67,6 +67,9 @@ type Config struct {
 	// Members tells whether the other nodes have a feature. It may be nil on a single server.
 	Members *members.Gate
 
+	// Workflows is the part of Program that keeps runs in memory. It may be nil.
+	Workflows program.WorkflowCache
+
 	// Hold keeps workflows and activities back before a stop. It may be nil.
 	Hold *quiesce.Hold
 	// RebuildView begins the rebuild of a view in all partitions, also in those of other nodes. If it is nil, an index
@@ -433,6 +436,7 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 	}
 	if o.Erased {
 		g.noteErasure()
+		g.evictErasedRuns(o.ErasedRuns)
 	}
 	if g.store != nil {
 		g.handleRows(loop, o)

@@ -133,6 +133,10 @@ type WorkflowCache interface {
 	BoundWorkflows(bytes int)
 	// EvictIdleWorkflows discards the runs that have had no turn since its last call.
 	EvictIdleWorkflows()
+	// EvictErasedWorkflow discards the runs of an erased ID up to a number, also at the end of a late turn.
+	EvictErasedWorkflow(target msg.Ref, last msg.Index)
+	// EvictWorkflowsOf discards the runs of some partitions.
+	EvictWorkflowsOf(partitions []msg.Partition)
 }
 
 // WorkflowCacheOf returns the part of a program that keeps workflows, or nil.

@@ -4,7 +4,11 @@
 // constant at its definition.
 package limits
 
-import "time"
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
 
 // Limits bounds the memory of a partition, and the number and the pauses of its attempts.
 type Limits struct {
@@ -34,7 +38,7 @@ type Limits struct {
 
 // WithDefaults returns the limits with defaults in place of zero values.
 func (l Limits) WithDefaults() Limits {
-	set(&l.StateBytesMax, 1<<20)
+	set(&l.StateBytesMax, msg.StateBytesDefault)
 	set(&l.RecordBytesMax, 8<<20)
 	set(&l.AttemptsMax, 5)
 	set(&l.RetryDelay, 100*time.Millisecond)

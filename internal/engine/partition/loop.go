@@ -118,12 +118,19 @@ type Output struct {
 	Flushed    bool              // InputFlush is done
 	Swept      bool              // InputSweep is done
 	Erased     bool              // a new record has Erases
+	ErasedRuns []ErasedRuns      // of those records
 
 	// Of partitions with rows.
 	Loads   []Load
 	Batches []Batch
 	Publish Reason
 	Failed  error // the store has failed, and the loop has stopped
+}
+
+// ErasedRuns names the erased runs of an ID, or the initialiser of an erased entity. The program may have one in memory.
+type ErasedRuns struct {
+	Target msg.Ref
+	Last   msg.Index // no such run has a higher number
 }
 
 func (o *Output) reset() {
@@ -138,6 +145,9 @@ func (o *Output) reset() {
 	fifo.Clear(&o.Loads)
 	fifo.Clear(&o.Batches)
 	o.Probes, o.Withdrawn, o.Published = nil, nil, o.Published[:0]
+	if o.Erased {
+		o.ErasedRuns = nil
+	}
 	o.Appended, o.Flushed, o.Swept, o.Erased, o.Publish, o.Failed = false, false, false, false, 0, nil
 }
 
@@ -470,9 +480,19 @@ func (l *Loop) appendRecord(m *member, r *msg.Record, now msg.Time, cause msg.Po
 		invariant.Check(false, "record at position %d is not after its cause at %d", l.position, cause)
 	}
 	l.pending.Push(appended{l.position, m, r.Index})
-	l.out.Appended, l.out.Erased = true, l.out.Erased || r.Erases
+	l.out.Appended = true
+	if r.Erases {
+		l.out.noteErasure(r)
+	}
 	l.stats.Records++
 	l.stats.RecordBytes += uint64(len(l.scratch))
+}
+
+func (o *Output) noteErasure(r *msg.Record) {
+	o.Erased = true
+	if r.Workflow != nil {
+		o.ErasedRuns = append(o.ErasedRuns, ErasedRuns{Target: r.Instance, Last: max(r.Index, r.Workflow.Run)})
+	}
 }
 
 // compressRecord replaces the record in scratch if it has a shorter form.

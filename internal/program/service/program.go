@@ -58,6 +58,8 @@ type servedKind struct {
 	derived    []*Attribute
 	reader     *boundHandler // shows states; nil for a workflow
 	fake       Function      // replaces all editions of a workflow; nil outside of tests
+
+	warnedOfRoot atomic.Bool // see warnOfLargeRoot
 }
 
 // Program returns the program of an app that Validate accepts.
@@ -292,10 +294,14 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 
 // run runs a handler of an entity or machine, and then the indexes.
 func (k *servedKind) run(ctx context.Context, h *boundHandler, t *msg.Turn) *msg.Outcome {
-	if k.indexes != nil && t.Mode == msg.ModeUpdate {
-		return k.withRows(ctx, t, h.run(ctx, h, t))
+	o := h.run(ctx, h, t)
+	if o.Root != nil {
+		k.warnOfLargeRoot(ctx, t.Message.Target, len(o.Root.Body))
 	}
-	return h.run(ctx, h, t)
+	if k.indexes != nil && t.Mode == msg.ModeUpdate {
+		return k.withRows(ctx, t, o)
+	}
+	return o
 }
 
 // Perform implements program.Program.
@@ -332,6 +338,14 @@ func (p *Program) BoundWorkflows(bytes int) { p.runtime.Bound(bytes) }
 
 // EvictIdleWorkflows implements program.WorkflowCache.
 func (p *Program) EvictIdleWorkflows() { p.runtime.EvictIdle() }
+
+// EvictErasedWorkflow implements program.WorkflowCache.
+func (p *Program) EvictErasedWorkflow(target msg.Ref, last msg.Index) {
+	p.runtime.EvictErased(target, last)
+}
+
+// EvictWorkflowsOf implements program.WorkflowCache.
+func (p *Program) EvictWorkflowsOf(partitions []msg.Partition) { p.runtime.EvictPartitions(partitions) }
 
 var _ program.WorkflowCache = (*Program)(nil)
 

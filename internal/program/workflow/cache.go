@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,6 +22,7 @@ type cache struct {
 	short, long shelf
 	of          map[msg.Ref]*run // also those that turns have taken, since most return at once
 	warnAt      msg.Time         // no warning is due earlier
+	erased      erasures
 }
 
 // shelf has the short or the long runs of a cache.
@@ -110,6 +112,11 @@ func (c *cache) put(r *run) (kept bool, evicted []*run) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
+	// A turn may end after the erasure that has abandoned it.
+	if c.erased.has(r) {
+		return false, nil
+	}
+
 	// The map does not have r yet, but it may have another copy of the same run.
 	if !r.named {
 		switch known := c.of[r.target]; {
@@ -172,6 +179,37 @@ func (c *cache) takeIdle() (idle []*run) {
 		}
 	}
 	return idle
+}
+
+// takeErased notes the erasure of the runs of an ID up to a number. It removes and returns such a run, or nil.
+func (c *cache) takeErased(target msg.Ref, last msg.Index) *run {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.erased.add(target, last)
+
+	r := c.of[target]
+	if r == nil || !r.link.Listed() || !c.erased.has(r) {
+		return nil
+	}
+	return c.remove(r)
+}
+
+// takePartitions removes the runs of some partitions and returns them.
+func (c *cache) takePartitions(partitions []msg.Partition) (taken []*run) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	// The last erasures may not have become durable, and their runs must be kept again if the partitions return.
+	c.erased = erasures{}
+
+	for _, s := range []*shelf{&c.short, &c.long} {
+		for r := range s.All() {
+			if slices.Contains(partitions, r.partition) {
+				taken = append(taken, c.remove(r))
+			}
+		}
+	}
+	return taken
 }
 
 // drain removes all runs and returns them.

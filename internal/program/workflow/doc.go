@@ -4,7 +4,7 @@
 // A workflow is a function that waits. Each of its strands is a coroutine. A turn
 // delivers events to the run, runs its coroutines until all of them wait, and returns
 // their requests as an outcome. A run that waits stays in memory while there is room,
-// unless it waits only for a distant time. A run that is not in memory is executed again
+// unless it waits only for a distant time (see keep.go). A run that is not in memory is executed again
 // from its journal, entry by entry: deliver the events of the entry, run until all
 // coroutines wait, and compare their requests with those of the entry.
 //
@@ -23,7 +23,7 @@
 //  5. A discarded run makes no requests. Its coroutines end by runtime.Goexit, which
 //     deferred user code cannot stop, on a goroutine that no turn waits for.
 //  6. The number of runs in memory and their estimated size are bounded. A runtime
-//     without runs keeps no goroutine, except for idle stacks between Bound and Evict.
+//     without runs keeps no goroutine, except for idle stacks between Bound and Evict. An erased run leaves memory.
 //  7. An outcome and its lists belong to the caller of Turn until it has recorded them and
 //     calls Turn again for the run. Their memory then holds the next outcome.
 //  8. Inputs of steps are compared by value. A run whose code differs from its journal, or ends before

@@ -156,6 +156,21 @@ func (r *Runtime) EvictIdle() {
 	}
 }
 
+// EvictErased discards the run of an ID that was erased. If a turn of that run is still under way or has yet to begin,
+// its end discards the run. Runs with a number above last belong to a later start, and are kept as usual.
+func (r *Runtime) EvictErased(target msg.Ref, last msg.Index) {
+	if run := r.hot.takeErased(target, last); run != nil {
+		r.unwind(run)
+	}
+}
+
+// EvictPartitions discards the runs of partitions that the node has given up. It would not learn of their erasure.
+func (r *Runtime) EvictPartitions(partitions []msg.Partition) {
+	for _, run := range r.hot.takePartitions(partitions) {
+		r.unwind(run)
+	}
+}
+
 // Turn runs one turn of a workflow, answers a query, or checks a journal. A check neither uses nor
 // keeps a run in memory.
 func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Outcome {
@@ -208,7 +223,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	if run.failure != nil {
 		return r.parkRun(ctx, run, t)
 	}
-	if run.end.phase != phaseEnded && !t.Checks() && (t.Mode == msg.ModeQuery || run.resumesSoon()) {
+	if run.isWorthKeeping(t) {
 		kept = r.keepRun(ctx, run)
 	}
 	return outcome
@@ -271,6 +286,7 @@ func (r *Runtime) takeRun(ctx context.Context, d *Definition, t *msg.Turn) (foun
 func (r *Runtime) freshRun(ctx context.Context, d *Definition, t *msg.Turn) *run {
 	r.counts.executed.Add(1)
 	run := newRun(r, d, t.Message.Target, t.Workflow.Run, r.config.Logger(ctx))
+	run.partition = t.Partition
 	run.ids = ids.NewSource(t.Workflow.Seed, t.Workflow.Run)
 	run.inherits, run.past = inheritsLocks(t), isPast(t.Workflow)
 	return run

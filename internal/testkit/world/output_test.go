@@ -20,7 +20,8 @@ import (
 
 // ignoredOutput has the fields of partition.Output that a world does not carry out, with the reasons.
 var ignoredOutput = map[string]string{
-	"Erased": "it only schedules the compaction that removes erased bytes from files, which changes no state",
+	"ErasedRuns": "it only frees the memory of runs that get no further turn",
+	"Erased":     "it only schedules the compaction that removes erased bytes from files, which changes no state",
 }
 
 func TestWorldCarriesOutEachFieldOfALoopsOutput(t *testing.T) {
