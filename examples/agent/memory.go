@@ -22,8 +22,9 @@ type Memory struct{ Messages holdfast.Map[string, Message] }
 func keyOf(index int) string { return fmt.Sprintf("%010d", max(index, 0)) }
 
 func (m *Memory) add(messages []Message) {
-	for _, message := range messages {
-		m.Messages.Put(keyOf(m.Messages.Len()), message)
+	first := m.Messages.Len() // outside of the loop, because Len visits all changes of the turn
+	for n, message := range messages {
+		m.Messages.Put(keyOf(first+n), message)
 	}
 }
 
