@@ -19,7 +19,8 @@ Workflow code must do the same whenever it is executed: the clock, randomness,
 I/O, goroutines, channels, locks, the order of maps and package variables are
 reported, each with its replacement. In handlers of entities and machines, and in the
 function of InQueue, only operations that wait are reported. A Tail to another
-target is reported if it drops compensations.
+target is reported if it drops compensations. So are a When or Receive that nothing
+awaits, a Ready that loses a signal, and a cleanup that expects ctx.Context() to end.
 //holdfast:allow with a reason silences one finding.`,
 	Run:       run,
 	FactTypes: []analysis.Fact{(*behaviour)(nil)},
@@ -44,6 +45,8 @@ func run(pass *analysis.Pass) (any, error) {
 	}
 	b.diagnostics = append(b.diagnostics, s.misfitEditions()...)
 	b.diagnostics = append(b.diagnostics, s.droppedCompensations(allowed)...)
+	b.diagnostics = append(b.diagnostics, s.misusedFutures(allowed)...)
+	b.diagnostics = append(b.diagnostics, s.blindCleanups(allowed)...)
 	slices.SortStableFunc(b.diagnostics, func(a, b analysis.Diagnostic) int { return cmp.Compare(a.Pos, b.Pos) })
 	for _, d := range b.diagnostics {
 		pass.Report(d)

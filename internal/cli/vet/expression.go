@@ -3,6 +3,7 @@ package vet
 import (
 	"go/ast"
 	"go/types"
+	"iter"
 	"slices"
 )
 
@@ -49,6 +50,32 @@ func (s *survey) variableOf(e ast.Expr) types.Object {
 		return s.pass.TypesInfo.ObjectOf(e.Sel)
 	}
 	return nil
+}
+
+// assigned yields the variables that a node assigns or declares. A value is nil if the variable has no expression of its own.
+func (s *survey) assigned(node ast.Node) iter.Seq2[types.Object, ast.Expr] {
+	var targets, values []ast.Expr
+	switch node := node.(type) {
+	case *ast.AssignStmt:
+		targets, values = node.Lhs, node.Rhs
+	case *ast.ValueSpec:
+		for _, name := range node.Names {
+			targets = append(targets, name)
+		}
+		values = node.Values
+	}
+
+	return func(yield func(types.Object, ast.Expr) bool) {
+		for i, target := range targets {
+			var value ast.Expr
+			if len(values) == len(targets) {
+				value = values[i]
+			}
+			if variable := s.variableOf(target); variable != nil && !yield(variable, value) {
+				return
+			}
+		}
+	}
 }
 
 // base returns the variable at the start of an expression: m in m.a[i].b.

@@ -38,6 +38,8 @@ type call struct {
 type survey struct {
 	pass  *analysis.Pass
 	units []*unit
+	// bodies has the declared functions.
+	bodies map[*types.Func]ast.Node
 	// aliases has the package variables that hold a function or variable of
 	// the tables, such as var now = time.Now.
 	aliases map[types.Object]types.Object
@@ -45,7 +47,7 @@ type survey struct {
 
 // newSurvey finds the functions of a package outside of its tests.
 func newSurvey(pass *analysis.Pass) *survey {
-	s := &survey{pass: pass, aliases: map[types.Object]types.Object{}}
+	s := &survey{pass: pass, bodies: map[*types.Func]ast.Node{}, aliases: map[types.Object]types.Object{}}
 	s.recordAliases()
 	for _, file := range s.files() {
 		for _, declaration := range file.Decls {
@@ -78,7 +80,16 @@ func (s *survey) declare(declaration ast.Decl) {
 	object, _ := s.pass.TypesInfo.Defs[f.Name].(*types.Func)
 	if f.Body != nil && object != nil {
 		s.units = append(s.units, &unit{object: object, body: f.Body, role: roleOf(object.Signature())})
+		s.bodies[object] = f.Body
 	}
+}
+
+// bodyOf returns the body of a function of the package, or nil. The function may be nil.
+func (s *survey) bodyOf(f *types.Func) ast.Node {
+	if f == nil {
+		return nil
+	}
+	return s.bodies[f.Origin()]
 }
 
 // recordAliases notes package variables that begin as another name for
