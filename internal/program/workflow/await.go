@@ -72,9 +72,9 @@ func (r *run) awaitFutures(futures []*Future, limit time.Duration) {
 	x := &Context{run: r, shielded: true}
 	timer := x.Timer(x.Now().Add(limit))
 	for _, f := range futures {
-		_, _ = x.Select([]*Future{f, timer})                                       // shielded, so it has no error
+		_, _ = x.selectFirst([]*Future{f, timer})                                  // shielded, so it has no error
 		if attempt := r.work.open[f.step]; f.state.isStopped() && attempt != nil { // a scope has stopped meanwhile
-			_, _ = x.Select([]*Future{attempt, timer})
+			_, _ = x.selectFirst([]*Future{attempt, timer})
 		}
 	}
 	if !timer.done {

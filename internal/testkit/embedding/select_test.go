@@ -1,0 +1,167 @@
+//go:build integration
+
+package embedding
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// Goal: a loop that takes Select for a selector gets one warning, and keeps its result. A right loop gets none. Method: the
+// activity sleeps for as many seconds as its input says, and returns that number.
+
+var (
+	Quote = holdfast.NewActivity[int, int]("quote")
+
+	quoting = Quote.Handle(func(_ context.Context, seconds int) (int, error) {
+		time.Sleep(time.Duration(seconds) * time.Second)
+		return seconds, nil
+	})
+)
+
+func sumAsReady(ctx *holdfast.WorkflowContext, parts []*holdfast.Future[int]) (sum int, err error) {
+	var open []holdfast.Awaitable
+	for _, part := range parts {
+		open = append(open, part)
+	}
+	for len(open) > 0 {
+		first, err := holdfast.Select(ctx, open...)
+		if err != nil {
+			return 0, err
+		}
+		open = slices.DeleteFunc(open, func(part holdfast.Awaitable) bool { return part == first })
+
+		n, err := first.(*holdfast.Future[int]).Await(ctx)
+		if err != nil {
+			return 0, err
+		}
+		sum += n
+	}
+	return sum, nil
+}
+
+func sumInStrands(ctx *holdfast.WorkflowContext, parts []*holdfast.Future[int]) (sum int, err error) {
+	var strands []*holdfast.Future[holdfast.Void]
+	for _, part := range parts {
+		strands = append(strands, holdfast.Go(ctx, func(ctx *holdfast.WorkflowContext) (holdfast.Void, error) {
+			n, err := part.Await(ctx)
+			sum += n // This runs as soon as the part is ready.
+			return holdfast.None, err
+		}))
+	}
+	_, err = holdfast.All(ctx, strands...)
+	return sum, err
+}
+
+func startQuotes(ctx flow) []*holdfast.Future[int] {
+	return []*holdfast.Future[int]{Quote.Start(ctx, 1), Quote.Start(ctx, 20), Quote.Start(ctx, 30)}
+}
+
+// firstOf returns the result of the quote that Select returns.
+func firstOf(ctx flow, of ...holdfast.Awaitable) int {
+	return must(must(holdfast.Select(ctx, of...)).(*holdfast.Future[int]).Await(ctx))
+}
+
+// thrice adds the results of three rounds.
+func thrice(round func(n int) int) int { return round(0) + round(1) + round(2) }
+
+// lateIn returns 1 if a timer wins against other futures, and otherwise 0.
+func lateIn(ctx flow, late holdfast.Awaitable, others ...holdfast.Awaitable) int {
+	if must(holdfast.Select(ctx, append(others, late)...)) == late {
+		return 1
+	}
+	return 0
+}
+
+var selections = map[string]struct {
+	warns  string // the function that the warning names
+	result int
+	run    func(ctx flow) int
+}{
+	"same arguments": {"Select", 3, func(ctx flow) int {
+		p := startQuotes(ctx)
+		return thrice(func(int) int { return firstOf(ctx, p[0], p[1], p[2]) })
+	}},
+	"another order": {"Select", 3, func(ctx flow) int {
+		p := startQuotes(ctx)
+		return thrice(func(n int) int { return firstOf(ctx, p[n], p[(n+1)%3], p[(n+2)%3]) })
+	}},
+	"two in each round": {"Select", 6, func(ctx flow) int {
+		p := startQuotes(ctx)
+		return thrice(func(int) int { return firstOf(ctx, p[0], p[1]) + firstOf(ctx, Quote.Start(ctx, 1), p[2]) })
+	}},
+	"a list that only grows": {"Select", 3, func(ctx flow) int {
+		open := []holdfast.Awaitable{Quote.Start(ctx, 1)}
+		return thrice(func(int) int {
+			open = append(open, Quote.Start(ctx, 20))
+			return firstOf(ctx, open...)
+		})
+	}},
+	"any": {"Any", 3, func(ctx flow) int {
+		p := startQuotes(ctx)
+		return thrice(func(int) int { return must(holdfast.Any(ctx, p...)) })
+	}},
+	"a reminder": {"Select", 3, func(ctx flow) int {
+		slow, late := Quote.Start(ctx, 20), ctx.Timer(time.Second)
+		return thrice(func(int) int { return lateIn(ctx, late, slow) })
+	}},
+	"a reminder beside a new Receive, in a strand": {"Select", 3, func(ctx flow) int {
+		slow, late := Quote.Start(ctx, 20), ctx.Timer(time.Second)
+		return must(holdfast.Go(ctx, func(ctx flow) (int, error) {
+			return thrice(func(int) int { return lateIn(ctx, late, slow, next.Receive(ctx)) }), nil
+		}).Await(ctx))
+	}},
+
+	"the winner is removed": {"", 51, func(ctx flow) int { return must(sumAsReady(ctx, startQuotes(ctx))) }},
+	"a strand for each":     {"", 51, func(ctx flow) int { return must(sumInStrands(ctx, startQuotes(ctx))) }},
+	"a new timer in each round": {"", 3, func(ctx flow) int {
+		slow := Quote.Start(ctx, 20)
+		return thrice(func(int) int { return lateIn(ctx, ctx.Timer(time.Second), slow) })
+	}},
+	"one deadline for new work": {"", 3, func(ctx flow) int {
+		late, stop := ctx.Timer(time.Second), next.Receive(ctx)
+		return thrice(func(int) int { return lateIn(ctx, late, Quote.Start(ctx, 20), stop) })
+	}},
+	"one deadline for each signal": {"", 3, func(ctx flow) int {
+		late := ctx.Timer(time.Second)
+		return thrice(func(int) int { return lateIn(ctx, late, next.Receive(ctx)) })
+	}},
+	"one deadline for all work, and then for each": {"", 4, func(ctx flow) int {
+		p, late := startQuotes(ctx), ctx.Timer(time.Millisecond)
+		return lateIn(ctx, late, p[0], p[1], p[2]) + thrice(func(n int) int { return lateIn(ctx, late, p[n]) })
+	}},
+	"one race in each strand": {"", 3, func(ctx flow) int {
+		p := startQuotes(ctx)
+		return thrice(func(int) int {
+			return must(holdfast.Go(ctx, func(ctx flow) (int, error) { return firstOf(ctx, p[0], p[1]), nil }).Await(ctx))
+		})
+	}},
+}
+
+func TestSelectWarnsOnceOfALoopThatKeepsItsWinner(t *testing.T) {
+	for name, c := range selections {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, r *rig) {
+				r.start(appOf(quoting, job.Handle(func(ctx flow, _ string) (string, error) { return strconv.Itoa(c.run(ctx)), nil })))
+
+				for _, id := range []string{"a", "b"} {
+					equal(t, codeOf(job.Call(r.c, id, "")), strconv.Itoa(c.result))
+				}
+				time.Sleep(time.Minute) // The activities that have lost must end within the bubble.
+
+				if log := r.log.String(); c.warns == "" {
+					lacks(t, log, "same future again")
+				} else {
+					equal(t, strings.Count(log, "same future again"), 1)
+					matches(t, log, c.warns+" has returned .*remove a ready future.* kind=job ")
+				}
+			})
+		})
+	}
+}
