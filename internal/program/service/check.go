@@ -31,7 +31,7 @@ type Checker struct {
 
 	program  *Program
 	report   func(msg.Ref, Flaw)
-	types    map[reflect.Type]*slot // for values without a declaration
+	types    map[undeclared]*slot // for values without a declaration
 	declared map[*shape.Shape]bool
 
 	deployed, deployedFrom *msg.FieldLog // the log after a deployment of the program, and the Log before it
@@ -39,7 +39,7 @@ type Checker struct {
 
 // NewChecker returns the checker of a program that serves no requests.
 func NewChecker(p *Program, report func(msg.Ref, Flaw)) *Checker {
-	p.checker = &Checker{Notes: NewNotes(), program: p, report: report, types: map[reflect.Type]*slot{}, declared: map[*shape.Shape]bool{}}
+	p.checker = &Checker{Notes: NewNotes(), program: p, report: report, types: map[undeclared]*slot{}, declared: map[*shape.Shape]bool{}}
 	for _, s := range p.slots {
 		p.checker.declared[s.shape] = true
 	}
@@ -83,8 +83,8 @@ func (c *Checker) read(s *slot, v Value) {
 		}
 		return
 	}
-	if path, found := s.probe().Narrowed(v.Payload); found && !c.program.drops(s, v.Of, path) {
-		c.reportNarrowed(v.Of, v.Subject, path, s.probe().IsCustom() || (v.Writer != ByProgram && !c.hasChanged(s, v)))
+	if n, found := worstNarrowing(s, v.Payload, func(path string) bool { return c.program.drops(s, v.Of, path) }); found {
+		c.reportNarrowed(v.Of, v.Subject, n, s.probe().IsCustom() || (v.Writer != ByProgram && !c.hasChanged(s, v)))
 	}
 	switch {
 	case len(reading.Unread) == 0 && !reading.Opaque:
@@ -106,9 +106,29 @@ func (c *Checker) hasChanged(s *slot, v Value) bool {
 	return c.Log.Has(s.name) && !slices.Equal(c.Log.At(s.name, v.Time), s.paths())
 }
 
-func (c *Checker) reportNarrowed(of msg.Ref, subject, path string, doubt bool) {
-	c.report(of, Flaw{Field: path, Doubt: doubt,
-		Problem: fmt.Sprintf("%s would lose digits or items: the type of %s is too small; use a wider type", subject, cmp.Or(path, "the value"))})
+// worstNarrowing returns the first loss in a field that is not dropped, or else the first rounding that PlainJSON accepts.
+func worstNarrowing(s *slot, stored msg.Payload, drops func(path string) bool) (worst shape.Narrowing, found bool) {
+	for n := range s.probe().Narrowings(stored) {
+		switch {
+		case drops(n.Path):
+		case !n.Accepted:
+			return n, true
+		case !found:
+			worst, found = n, true
+		}
+	}
+	return worst, found
+}
+
+func (c *Checker) reportNarrowed(of msg.Ref, subject string, n shape.Narrowing, doubt bool) {
+	field := cmp.Or(n.Path, "the value")
+	if n.Accepted {
+		c.report(of, Flaw{Field: n.Path, Doubt: true,
+			Problem: fmt.Sprintf("%s has a long number in %s, which PlainJSON rounds in an interface; use an integer type to keep its digits", subject, field)})
+		return
+	}
+	c.report(of, Flaw{Field: n.Path, Doubt: doubt,
+		Problem: fmt.Sprintf("%s would lose digits or items: the type of %s is too small; use a wider type", subject, field)})
 }
 
 // reportField reports a field that is not read, unless its declaration or its workflow drops it.
@@ -123,10 +143,18 @@ func (c *Checker) reportField(s *slot, v Value, path string, doubt bool) {
 	}
 }
 
-// slotOf returns a slot for the JSON of a type that has no declaration.
-func (c *Checker) slotOf(t reflect.Type, newShape func() shape.Shape) *slot {
+// undeclared is a type that has no declaration. It may be used both with and without PlainJSON.
+type undeclared struct {
+	value     reflect.Type
+	plainJSON bool
+}
+
+// slotOf returns a slot for the JSON of such a type.
+func (c *Checker) slotOf(t undeclared, newShape func() shape.Shape) *slot {
 	if c.types[t] == nil {
-		c.types[t] = newSlot("", new(newShape()), nil)
+		of := newShape()
+		of.PlainJSON = t.plainJSON
+		c.types[t] = newSlot("", &of, nil)
 	}
 	return c.types[t]
 }
@@ -192,7 +220,7 @@ func (c *Checker) readAs(of *shape.Shape, v Value) {
 		c.read(newSlot("", of, nil), v)
 		return
 	}
-	c.read(c.slotOf(of.Value, func() shape.Shape { return *of }), v)
+	c.read(c.slotOf(undeclared{of.Value, of.PlainJSON}, func() shape.Shape { return *of }), v)
 }
 
 // State checks the state of an entity or machine whose kind the program serves. It runs Migrate and MigrateEntry.
@@ -277,13 +305,14 @@ func (c *Checker) readPart(of msg.Ref, k *Kind, t reflect.Type, body []byte, pre
 	if string(body) == "null" {
 		return nil
 	}
-	s := c.slotOf(t, func() shape.Shape { return shape.New(t, nil, false, k.fieldOf.Element) })
+	s := c.slotOf(undeclared{t, k.PlainJSON}, func() shape.Shape { return shape.New(t, nil, false, k.fieldOf.Element) })
 	reading, err := s.probe().Read(msg.Payload{Body: body})
 	for _, e := range reading.Unread {
 		c.reportStateField(of, k, prefix+e.Path)
 	}
-	if path, found := s.probe().Narrowed(msg.Payload{Body: body}); found && !isDropped(k.Drops, prefix+path) {
-		c.reportNarrowed(of, "the state", strings.TrimSuffix(prefix+path, "."), s.probe().IsCustom())
+	if n, found := worstNarrowing(s, msg.Payload{Body: body}, func(path string) bool { return isDropped(k.Drops, prefix+path) }); found {
+		n.Path = strings.TrimSuffix(prefix+n.Path, ".")
+		c.reportNarrowed(of, "the state", n, s.probe().IsCustom())
 	}
 	return err
 }

@@ -4,26 +4,35 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/gojson"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/members"
 )
 
-// Narrowed finds a number of a stored JSON value that the type rounds, or an array that it cuts.
-func (p *Probe) Narrowed(stored msg.Payload) (path string, found bool) {
-	decoded, err := p.decode(stored)
-	if err != nil {
-		return "", false
+// Narrowing is a number of a stored JSON value that the type rounds, or an array that it cuts.
+type Narrowing struct {
+	Path     string
+	Accepted bool // the number lands in an interface, where PlainJSON accepts that it becomes a float64
+}
+
+// Narrowings yields the parts of a stored value that the type narrows.
+func (p *Probe) Narrowings(stored msg.Payload) iter.Seq[Narrowing] {
+	return func(yield func(Narrowing) bool) {
+		decoded, err := p.decode(stored)
+		if err != nil {
+			return
+		}
+		if again := p.encode(decoded); !bytes.Equal(again, stored.Body) {
+			c := comparison{shape: p.shape, yield: yield}
+			c.compare(treeOf(stored.Body), treeOf(again), p.shape.Value)
+		}
 	}
-	again := p.encode(decoded)
-	if bytes.Equal(again, stored.Body) {
-		return "", false
-	}
-	path, found = narrowed(treeOf(stored.Body), treeOf(again))
-	return strings.TrimPrefix(path, "."), found
 }
 
 // IsCustom reports whether a part of the type decodes itself, and so may change a value on purpose.
@@ -63,31 +72,54 @@ func treeOf(text []byte) (tree any) {
 	return tree
 }
 
-func narrowed(stored, read any) (path string, found bool) {
+// comparison walks through the tree of a stored value, and that of the value that the type has read.
+type comparison struct {
+	shape *Shape
+	yield func(Narrowing) bool
+	path  []string
+}
+
+// compare reports whether to go on. The type of the part is nil if it is unknown.
+func (c *comparison) compare(stored, read any, t reflect.Type) bool {
 	if reflect.TypeOf(stored) != reflect.TypeOf(read) {
-		return "", false
+		return true
 	}
 	switch stored := stored.(type) {
 	case json.Number:
-		return "", isRounded(stored, read.(json.Number))
+		inInterface := t != nil && gojson.Indirect(t).Kind() == reflect.Interface
+		return !isRounded(stored, read.(json.Number)) || c.report(inInterface && c.shape.PlainJSON)
 	case []any:
-		items := read.([]any)
-		for n := 0; n < len(stored) && !found; n++ {
-			if n < len(items) {
-				path, found = narrowed(stored[n], items[n])
-			} else {
-				path, found = "", !slices.Contains([]any{nil, false, "", json.Number("0")}, stored[n])
-			}
-		}
+		return c.compareItems(stored, read.([]any), c.typeOf(t, ""))
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(stored)) {
-			path, found = narrowed(stored[name], memberOf(read.(map[string]any), name))
-			if found {
-				return "." + name + path, true
+			c.path = append(c.path, name)
+			if !c.compare(stored[name], memberOf(read.(map[string]any), name), c.typeOf(t, name)) {
+				return false
 			}
+			c.path = c.path[:len(c.path)-1]
 		}
 	}
-	return path, found
+	return true
+}
+
+func (c *comparison) compareItems(stored, read []any, item reflect.Type) bool {
+	kept := min(len(stored), len(read))
+	for n := range kept {
+		if !c.compare(stored[n], read[n], item) {
+			return false
+		}
+	}
+
+	hasValue := func(cut any) bool { return !slices.Contains([]any{nil, false, "", json.Number("0")}, cut) }
+	return !slices.ContainsFunc(stored[kept:], hasValue) || c.report(false)
+}
+
+func (c *comparison) typeOf(whole reflect.Type, member string) reflect.Type {
+	return members.TypeOf(whole, member, members.Stored(c.shape.stored))
+}
+
+func (c *comparison) report(accepted bool) bool {
+	return c.yield(Narrowing{Path: strings.Join(c.path, "."), Accepted: accepted})
 }
 
 // isRounded compares integers exactly, and other numbers as float64.
