@@ -66,9 +66,7 @@ func (c *ClientContext) invokeAt(r *client.Request) (client.Reply, error) {
 // invokeWithKey makes a request, and also returns its idempotency key, which the connection of an attempt may have added.
 func (c *ClientContext) invokeWithKey(r *client.Request) (client.Reply, string, error) {
 	if attempt, addsKeys := c.conn.(*attemptConn); addsKeys {
-		sent := *r
-		reply, err := attempt.invoke(c.Context, &sent)
-		return reply, sent.IdempotencyKey, err
+		return attempt.invokeWatched(c.Context, r)
 	}
 	reply, err := c.conn.Invoke(c.Context, *r)
 	return reply, r.IdempotencyKey, err

@@ -147,6 +147,10 @@ type Error struct {
 	// Final reports that the error is the stored answer, which the same idempotency key gets again. Servers set it for the
 	// classes Unavailable and Exhausted, and for any answer of a run to a request.
 	Final bool
+
+	// RetryAfter is the delay that an update has asked for with holdfast.RetryAfter, rounded up to seconds. It is 0 for all
+	// other errors, and from a server before release 0.9.0. It only informs: no client or activity waits that long by itself.
+	RetryAfter time.Duration
 }
 
 func (e *Error) Error() string {

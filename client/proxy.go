@@ -73,6 +73,7 @@ func serverError(status int, body []byte) *Error {
 	}
 	e := &failure.Error
 	found := errorOf(&msg.Error{Code: e.Code, Class: msg.ClassOfStatus(status), Message: e.Message, Detail: e.DetailBytes(), Also: e.Also})
+	found.RetryAfter = time.Duration(failure.RetryAfter) * time.Second
 	if failure.Final {
 		found.Retryable, found.Unknown = false, false
 		found.Final = true

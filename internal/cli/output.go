@@ -147,6 +147,9 @@ func (c *commands) reportJSON(err error) {
 	switch {
 	case errors.As(err, &failed):
 		failure = msg.Error{Code: failed.Code, Message: failed.Message, Detail: failed.Detail, Advice: msg.Advice{Final: failed.Final}}
+		if failed.RetryAfter > 0 {
+			failure.Advice = msg.RetryIn(failed.RetryAfter)
+		}
 	case c.isInvalid(err):
 		failure.Code = msg.CodeInvalidArgument
 	}

@@ -106,7 +106,8 @@ func (g *group) warnOfStoredAnswer(f *msg.Failing) {
 	type activityName string // A workflow in the same map may have the same name.
 	if _, known := g.warned.LoadOrStore(activityName(f.Activity), true); !known {
 		g.config.Logger.Warn("an activity is retried for a stored error, and its idempotency key will get the same answer: "+
-			"let the update return holdfast.RetryAfter, use a new key or run id for each attempt, or call from the workflow",
+			"let the update return holdfast.RetryAfter, if the activity returns that error and neither calls again nor turns to another entity; "+
+			"or use a new key or run id for each attempt; or call from the workflow",
 			"activity", f.Activity, "kind", f.Target.Kind, "key", f.Target.Key, "error", f.Err)
 	}
 }

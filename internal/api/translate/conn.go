@@ -291,6 +291,7 @@ func clientError(e *msg.Error, unknown bool) *client.Error {
 	return &client.Error{
 		Code: e.Code, Class: uint8(e.Class), Message: e.Message, Detail: e.Detail, Also: e.Also,
 		Retryable: e.Retryable(), Unknown: unknown, Final: e.Advice.Final,
+		RetryAfter: time.Duration(e.Advice.PauseSeconds) * time.Second,
 	}
 }
 

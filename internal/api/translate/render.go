@@ -172,7 +172,7 @@ func dataOf(data answer.Data) json.RawMessage {
 
 // Failure returns the answer to a request that has failed.
 func Failure(e *msg.Error) *answer.Failure {
-	return &answer.Failure{Error: errorOf(e), Final: e.Advice.Final}
+	return &answer.Failure{Error: errorOf(e), Final: e.Advice.Final, RetryAfter: e.Advice.PauseSeconds}
 }
 
 // errorOf returns an error without its class.

@@ -9,6 +9,8 @@ import (
 type Failure struct {
 	Error Error `json:"error"`
 	Final bool  `json:"final,omitempty"` // it is the stored answer of the request, so a retry gets it again
+
+	RetryAfter uint32 `json:"retry_after,omitempty"` // in seconds, if an update has asked for a later retry
 }
 
 // Error is the error of a request or of an invocation.

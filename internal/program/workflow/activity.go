@@ -38,4 +38,6 @@ func (r *Runtime) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartb
 	return r.runner().Perform(ctx, t, code, heartbeat)
 }
 
-func (r *Runtime) runner() attempt.Runner { return attempt.Runner{Logger: r.config.Logger} }
+func (r *Runtime) runner() attempt.Runner {
+	return attempt.Runner{Logger: r.config.Logger, Warned: &r.warned}
+}

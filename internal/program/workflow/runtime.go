@@ -95,7 +95,7 @@ type Runtime struct {
 
 	serving  atomic.Bool // between Bound and Evict
 	restored msg.Time    // see NoteRestore
-	warned   sync.Map    // by workflow and text; see warnOnce
+	warned   sync.Map    // by workflow and text, or by activity; see warnOnce and attempt.Keys
 
 	awaitsReads bool // as release 0.6.0 does; only the test that writes its journals sets this
 }

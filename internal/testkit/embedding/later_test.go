@@ -113,7 +113,7 @@ func (r *rig) post(path, input, key string) string {
 
 // checkAnswersOverHTTP sends each request twice. The name makes the keys of the entities unique.
 func checkAnswersOverHTTP(t *testing.T, r *rig, name string) {
-	const paused, usual, once, conflict = `^(429|503) \[7\] .*}}$`, `^429 \[1\] .*}}$`, `^200 \[\] 1$`, `^409 \[\] .*}}$`
+	const paused, usual, once, conflict = `^(429|503) \[7\] .*},"retry_after":7}$`, `^429 \[1\] .*}}$`, `^200 \[\] 1$`, `^409 \[\] .*}}$`
 	must(job.Submit(r.c, "open-"+name, ""))
 	must(spend.Submit(r.c, "later-submitted-"+name, "", holdfast.IdempotencyKey("k")))
 	for _, c := range []struct{ path, key, first, second string }{
@@ -169,6 +169,8 @@ func checkAnswersOfClient(t *testing.T, c *holdfast.ClientContext, name string) 
 
 		// The client repeats Holdfast's own codes, and returns a declared error.
 		equal(t, flagsOf(spend.Call(c, "later"+identity+name, "", options...)), "final false, retryable false, unknown false")
+		equal(t, delayOf(errorOf(spend.Call(c, "later-delay"+identity+name, "", options...))), 7*time.Second)
+		equal(t, delayOf(errorOf(spend.Call(c, "kept-delay"+identity+name, "", options...))), 0)
 		for _, way := range []string{"later", "laterOwn", "laterAway"} {
 			equal(t, must(spend.Call(c, way+identity+name, "", options...)), 1)
 		}

@@ -38,6 +38,7 @@ const (
 type Keys struct {
 	Activity string
 	Logger   func(context.Context) *slog.Logger
+	Warned   *sync.Map // the warnings that all attempts of the process share; nil means that none is wanted
 
 	mu       sync.Mutex
 	counts   map[uint64]*requestCount // by the hash of the scope
@@ -46,6 +47,7 @@ type Keys struct {
 	saved    msg.Payload              // the last detail, with its counts
 	changed  bool                     // a request has ended since the counts were encoded
 	repeated map[scopedKey]int        // see Unique
+	refused  []uint64                 // see NoteRefusal
 }
 
 // requestCount counts the requests of a scope.
@@ -109,7 +111,7 @@ func (k *Keys) Begin(ctx context.Context, scope Scope, position uint64, body []b
 		hash = sharedScope
 	}
 	count := k.countOf(hash)
-	prefix := "-" + strconv.FormatUint(hash, 36) + "-"
+	prefix := prefixOf(hash)
 
 	request := k.describe(scope, position, body)
 	number, guessed := k.match(request, count)
@@ -134,6 +136,12 @@ func (k *Keys) Begin(ctx context.Context, scope Scope, position uint64, body []b
 	}
 }
 
+// prefixOf returns the part of a key that precedes the number of a request in its scope.
+func prefixOf(scope uint64) string { return "-" + strconv.FormatUint(scope, 36) + "-" }
+
+// contentOf returns a hash that is the same for equal requests.
+func contentOf(scope Scope, body []byte) uint64 { return hashOf(append(scope[:], string(body))...) }
+
 func hashOf(parts ...string) uint64 {
 	sum := msg.FingerprintOf(parts...)
 	return binary.BigEndian.Uint64(sum[:])
@@ -156,7 +164,7 @@ func (k *Keys) describe(scope Scope, position uint64, body []byte) firstRequest 
 	if r == nil {
 		return firstRequest{}
 	}
-	request := firstRequest{content: hashOf(append(scope[:], string(body))...), sentAt: r.details + 1}
+	request := firstRequest{content: contentOf(scope, body), sentAt: r.details + 1}
 	r.requests++
 	if r.requests <= firstRequestsMax {
 		request.place = hashOf(append(scope[:], k.unique(scope, strconv.FormatUint(position, 10)))...)
