@@ -194,6 +194,10 @@ func (a *attempt) again(began bool, ago time.Duration) {
 		a.endWith(a.run.Task.Interrupted(), began, ago)
 		return
 	}
+
+	if began && !a.silent && a.group.Repeated != nil {
+		a.group.Repeated(a.run)
+	}
 	if a.silent || (a.run.Ticket != nil && (began || a.run.Inherited)) {
 		a.end(began, ago)
 		return

@@ -68,6 +68,7 @@ func (x *Context) perform(name string, input msg.Payload, options *Options, code
 	began := now()
 	result := attempt.Result{Last: attempt.Verdict{Retryable: true}}
 	if began < deadline {
+		r.warnOfOneAttempt(name, options)
 		result = r.attemptUntil(deadline, name, input, options, code)
 	}
 	ended := now()

@@ -27,6 +27,7 @@ type pacing struct {
 	spent     time.Duration // by local code
 	lag       time.Duration // see lagMax
 	unsettled bool          // earlier results are not durable, or a repeat of the turn could get more inputs between two steps
+	repeats   bool          // a process has ended while it ran this turn
 
 	// The current stretch.
 	yielded bool      // a local step has ended the last turn, and the next one has not delivered its inputs yet
@@ -43,6 +44,7 @@ func (p *pacing) beginTurn(t *msg.Turn, now msg.Time) {
 	takesInputs := p.yielded && t.Workflow.Yielded
 	p.began, p.unsettled = t.Now, t.Unsettled || takesInputs
 	p.inputs = len(t.Deliveries)
+	p.repeats = t.Trial.Deaths > 0
 	p.spent, p.lag = 0, time.Duration(t.Now-now)
 }
 

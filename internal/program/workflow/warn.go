@@ -20,6 +20,15 @@ func (r *run) warnOnce(text string, attributes ...any) {
 	}
 }
 
+// warnOfOneAttempt logs local code that a crash may have interrupted, if its Retry allows only one attempt. Code without
+// a Retry has one attempt, too, but has not asked for that.
+func (r *run) warnOfOneAttempt(name string, options *Options) {
+	if r.pace.repeats && options.Retry != nil && options.Retry.Attempts == 1 {
+		r.warnOnce("a Step or local activity with one attempt may be running again: "+
+			"if it must not, make it an activity with AtMostOnce, and without Local and Retry", "activity", name)
+	}
+}
+
 func (r *run) warn(text string, attributes ...any) {
 	r.logger().Warn(text, append([]any{"kind", r.target.Kind, "key", r.target.Key}, attributes...)...)
 }

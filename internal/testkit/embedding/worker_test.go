@@ -34,6 +34,10 @@ func TestMain(m *testing.M) {
 		server.Main(keyedApp())
 		return
 	}
+	if os.Getenv(mortalVariable) != "" {
+		server.Main(mortalApp())
+		return
+	}
 	m.Run()
 }
 

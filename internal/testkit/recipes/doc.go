@@ -2,5 +2,5 @@
 //
 // Invariants:
 //
-//  1. The code of a recipe is the same here and on its page.
+//  1. The code of a recipe is the same here and on its page. Recipes that need a real server are in package embedding.
 package recipes

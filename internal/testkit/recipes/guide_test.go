@@ -27,6 +27,11 @@ func TestPagesShowTheCodeThatIsTested(t *testing.T) {
 		{"how-to/repeat.md", "Keep the history of passes", "repeat_test.go"},
 		{"how-to/schedules.md", "End a schedule", "schedule_test.go"},
 		{"how-to/workers.md", "Keep related activities on one worker", "worker_test.go"},
+		{"how-to/workers.md", "Reserve a worker for a run", "../embedding/reserved_test.go"},
+		{"concepts/workflows.md", "Handle results as they arrive", "../embedding/select_test.go"},
+		{"concepts/workflows.md", "A strand for each future", "../embedding/select_test.go"},
+		{"concepts/activities.md", "Wait and call again", "../embedding/later_repeat_test.go"},
+		{"reference/errors.md", "A workflow with its own key", "../embedding/later_repeat_test.go"},
 		{"concepts/coming-from-actors.md", "A rate limiter", "actor_test.go"},
 	} {
 		_, section, _ := strings.Cut(read("../../../docs/guide/"+c.page), "## "+c.heading+"\n")
