@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
-// invokeWatched is invoke with a warning if the attempt repeats a request that was told "later". It returns the
+// invokeWatched is invoke with a warning if the attempt repeats a refused request. It returns the
 // idempotency key that the request has got.
 func (c *attemptConn) invokeWatched(ctx context.Context, r *client.Request) (client.Reply, string, error) {
 	if c.keys.HasRefusals() && r.Operation.Changes() {
@@ -26,8 +26,8 @@ func (c *attemptConn) invokeWatched(ctx context.Context, r *client.Request) (cli
 	return reply, sent.IdempotencyKey, err
 }
 
-// leavesKeyFree reports whether an error invites a retry, and is no stored answer. That holds for the "later" of an
-// update, and for the server's own refusals, such as that of a full backlog.
+// leavesKeyFree reports whether an error invites a retry, and is no stored answer. Examples are the "later" of an
+// update, and the server's own refusals, such as that of a full backlog.
 func leavesKeyFree(err error) bool {
 	failure, ok := errors.AsType[*client.Error](err)
 	return ok && msg.Class(failure.Class).InvitesRetry() && !failure.Final

@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 )
 
-// Goal: a caller that is told "later" learns how to call again. Method: a ledger refuses each item within 250 ms of the last
+// Goal: a caller that gets "later" learns how to call again. Method: a ledger refuses each item within 250 ms of the last
 // one. The first attempt of an activity fails after its work, so that a second one repeats the requests.
 
-const refusedWarning = "has repeated a request that was told to try later"
+const refusedWarning = "has repeated a request that was refused for now"
 
 var (
 	Ledgers = holdfast.NewEntity[[]string]("ledger")

@@ -46,7 +46,7 @@ func (k *Keys) WarnIfRefused(ctx context.Context, scope Scope, body []byte) {
 	}
 
 	if _, known := k.Warned.LoadOrStore(refusedActivity(strings.Clone(k.Activity)), true); !known {
-		k.Logger(ctx).WarnContext(ctx, "an activity has repeated a request that was told to try later, so another attempt can have its effect twice: "+
+		k.Logger(ctx).WarnContext(ctx, "an activity has repeated a request that was refused for now, so another attempt can repeat its effect: "+
 			"return the error, or pass an IdempotencyKey made from AttemptFrom(ctx).ID and the item's place",
 			"activity", k.Activity, "kind", strings.Clone(scope[0]), "key", strings.Clone(scope[1]), "handler", strings.Clone(scope[2]))
 	}
