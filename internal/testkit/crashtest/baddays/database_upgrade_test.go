@@ -6,6 +6,7 @@ package baddays_test
 // address, at which real servers take turns. The first has had a switchover, so pg_upgrade lowers the timeline.
 
 import (
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -50,6 +51,11 @@ func awaitRefusal(nodes []*node, reason string) {
 func addAtEach(nodes []*node, before int) {
 	for _, n := range nodes {
 		n.await("GET", "/readyz", "", "status 200")
+
+		// After an outage of 30 seconds, even a ready node refuses the requests for a partition until that has an owner.
+		for key := range 12 {
+			n.await("GET", fmt.Sprint("entities/tally/k", key), "", "status 200")
+		}
 	}
 	for i, n := range nodes {
 		n.addToAll(before + 1 + i)
