@@ -6,9 +6,11 @@ import (
 	"time"
 )
 
-// Resumption records whether the function of an attempt continues from its heartbeats. It is safe for concurrent use.
+// Resumption records whether the function of an attempt continues from its heartbeats, and whether no attempt will follow it.
+// It is safe for concurrent use.
 type Resumption struct {
 	asked, found, refused atomic.Bool
+	cancelRequested       atomic.Bool
 }
 
 // ResumptionKey is the key of the *Resumption in a context for Perform.
@@ -45,4 +47,18 @@ func (r *Resumption) IsRefused() bool { return r.refused.Load() }
 // A young first attempt may finish, because a cancellation could make it abort an upload or repeat an item.
 func (r *Resumption) IsLong(age, wait time.Duration) bool {
 	return r.found.Load() || (r.asked.Load() && age > wait)
+}
+
+// NoteCancelRequest notes that the engine has given up the step of an attempt. Its runner then ends ctx, the context of
+// that attempt. One that has ended already, as by a timeout or a shutdown, keeps its first reason.
+func (r *Resumption) NoteCancelRequest(ctx context.Context) {
+	if ctx.Err() == nil {
+		r.cancelRequested.Store(true)
+	}
+}
+
+// CancelRequested reports whether ctx has ended because the engine has given up the step of its attempt. It is false
+// between the note and the end, so that a function which then returns ctx.Err() does not succeed.
+func CancelRequested(ctx context.Context) bool {
+	return ctx.Err() != nil && ResumptionOf(ctx).cancelRequested.Load()
 }

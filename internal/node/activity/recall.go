@@ -7,6 +7,7 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 func (p *Pool) Recall(task msg.TaskID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.attempts[task].noteCancelRequest()
 	p.recall(task)
 }
 

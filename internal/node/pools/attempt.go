@@ -50,6 +50,7 @@ type attempt struct {
 	expiry   *timer
 	silent   bool // it has had its outcome, or none is wanted
 	recalled bool // its context ends, and it does not run anew
+	givenUp  bool // by the engine, with its step
 	lost     bool // it may have run on a worker, without an outcome
 	asked    bool // for the consent to begin, which it has not returned
 	told     bool // the engine knows that it began

@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
-// Frame is a *Task, *Progress or *Room, a *remote.Report or *remote.Taken, or a *remote.Attempt, which
-// cancels an attempt. A frame does not change after it was sent.
+// Frame is a *Task, *Progress, *Room or *Cancel, a *remote.Report or a *remote.Taken. A frame does not change after it was sent.
 type Frame = codec.Noun
 
 const (
@@ -71,6 +70,18 @@ func (t *Task) Fields(v *codec.Visitor) {
 	v.Sub(17, &t.Rank)
 	codec.Number(v, 18, 64, &t.RealRun)
 	v.Bool(19, &t.Repeatable)
+}
+
+// Cancel ends the context of an attempt. Older releases have it as a remote.Attempt, so the numbers 2 and 3 are taken.
+type Cancel struct {
+	Token     uint64
+	Requested bool // the engine has given up the step; an older owner does not tell
+}
+
+// Fields implements codec.Noun.
+func (c *Cancel) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 64, &c.Token)
+	v.Bool(2290, &c.Requested) // not below msg.CriticalBelow, so that an older worker skips it
 }
 
 // Progress has news of an attempt. Repeats are harmless.
@@ -186,7 +197,7 @@ func GroupOf(f Frame, groups int) uint16 {
 		token = uint64(f.Group)
 	case *remote.Report:
 		token = uint64(f.Claim.Group)
-	case *remote.Attempt:
+	case *Cancel:
 		token = f.Token
 	case *remote.Taken:
 		if len(f.Tokens) > 0 {

@@ -84,7 +84,7 @@ func (r *rig) cut() {
 
 // frames returns an empty frame of each type.
 func frames() []Frame {
-	return []Frame{new(Task), new(Progress), new(Room), new(remote.Report), new(remote.Taken), new(remote.Attempt)}
+	return []Frame{new(Task), new(Progress), new(Room), new(remote.Report), new(remote.Taken), new(Cancel)}
 }
 
 func copyOf(f Frame) Frame {
@@ -318,7 +318,7 @@ func TestWaitForAConcurrencyNamesAHolderOfTheSameActivity(t *testing.T) {
 func FuzzFrames(f *testing.F) {
 	token := Token(permitted("x"), 0, 2)
 	for n, frame := range []Frame{&Task{Token: token + 1, Suspect: true}, &Progress{Token: token, Answered: true, Ended: true, Err: msg.Invalid("x")},
-		&Room{Group: 1, Slots: 9, Shared: true, Ranks: []Rank{{"q", -1}}}, &remote.Report{Live: []remote.Attempt{{Token: 7}}}, &remote.Taken{Tokens: []uint64{token}}, &remote.Attempt{Token: token}} {
+		&Room{Group: 1, Slots: 9, Shared: true, Ranks: []Rank{{"q", -1}}}, &remote.Report{Live: []remote.Attempt{{Token: 7}}}, &remote.Taken{Tokens: []uint64{token}}, &Cancel{Token: token, Requested: true}} {
 		f.Add(uint8(n), codec.Append(nil, frame))
 	}
 	f.Fuzz(func(_ *testing.T, kind uint8, body []byte) {

@@ -5,7 +5,12 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 // Stop is Interrupt for the request of an engine. A recalled attempt still has an outcome, once no function can run for it.
 func (g *Group) Stop(r *msg.TaskRun) {
 	a := g.byTask[r.ID()]
-	if a == nil || !r.Recalled {
+	if a == nil {
+		return
+	}
+
+	a.givenUp = true
+	if !r.Recalled {
 		g.Interrupt(r.ID())
 		return
 	}

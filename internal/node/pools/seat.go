@@ -267,7 +267,7 @@ func (h *holding) dismiss() {
 
 func (h *holding) cancel() {
 	if !h.ended {
-		h.seat.send(&remote.Attempt{Token: h.token})
+		h.seat.send(&Cancel{Token: h.token, Requested: h.attempt != nil && h.attempt.givenUp})
 	}
 }
 

@@ -67,6 +67,8 @@ type owner struct {
 // Job is an attempt at a worker.
 type Job struct {
 	*Task
+	CancelRequested bool // for WorkerConfig.Interrupt: the engine has given up the step
+
 	group    uint16
 	received msg.Time
 	began    msg.Time  // if state.Began
@@ -212,8 +214,9 @@ func (w *Worker) Receive(f Frame) {
 		if j := w.jobs[f.Token]; j != nil && j.isCalling() && f.Err != nil {
 			w.config.Refuse(j, f.Err)
 		}
-	case *remote.Attempt:
+	case *Cancel:
 		if j := w.jobs[f.Token]; j != nil {
+			j.CancelRequested = f.Requested
 			w.stop(j)
 		}
 	case *remote.Taken:

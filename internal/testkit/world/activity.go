@@ -35,7 +35,8 @@ type attempt struct {
 	unused  bool             // it has asked for that consent, and its function has not begun
 	start   *start           // nil: it has no permit, or has not begun
 
-	cancel    context.CancelFunc // ends the context of its code
+	context   context.Context    // of its code
+	cancel    context.CancelFunc // ends that context
 	cancelled bool               // a stop drops its failure
 	stopped   bool               // a stop drops any outcome
 
@@ -119,6 +120,7 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 	var outcome *msg.TaskOutcome
 	one.code = newGuest(g, "activity "+r.Task.Activity+" of "+r.Target.String(), one.time.deadline(), func(ctx context.Context) {
 		ctx, one.cancel = context.WithCancel(context.WithValue(ctx, program.ResumptionKey{}, &one.resumption))
+		one.context = ctx
 		if r.Task.Once != 0 {
 			ctx = program.WithConsent(ctx, one.useConsent)
 		}
@@ -185,6 +187,13 @@ func result(o *msg.TaskOutcome) string {
 		return o.Err.Error() + " (retryable)"
 	}
 	return o.Err.Error()
+}
+
+// requestCancel ends the context of a task's attempt whose step the engine has given up.
+func (a *activities) requestCancel(r *msg.TaskRun) {
+	if one := a.current[r.ID()]; one != nil && one.code != nil {
+		one.code.requestCancel(one.context, one.cancel)
+	}
 }
 
 // interrupt silences the attempt of a task, if there is one.

@@ -57,6 +57,13 @@ func (g *guest) Invoke(ctx context.Context, r client.Request) (client.Reply, err
 	return g.Conn().Invoke(&until{Context: ctx, world: g.world, deadline: g.deadline, left: &g.left}, r)
 }
 
+// requestCancel ends the context of the guest's attempt, because the engine has given up its step. A deadline
+// that has passed on the world's clock stays the reason, although the context itself does not show it.
+func (g *guest) requestCancel(ctx context.Context, cancel context.CancelFunc) {
+	program.ResumptionOf(ctx).NoteCancelRequest(&until{Context: ctx, world: g.world, deadline: g.deadline, left: &g.left})
+	cancel()
+}
+
 // interrupt ends every request that the guest waits for.
 func (g *guest) interrupt() {
 	g.call = nil

@@ -56,6 +56,9 @@ type workerJob struct {
 	stopped  bool // its context has ended
 	stubborn bool // its function does not notice that
 	waits    bool // its code has returned, and its end is planned
+
+	context context.Context // of its code
+	cancel  context.CancelFunc
 }
 
 // alarm plans the ticks of a stepped value.
@@ -204,7 +207,8 @@ func (k *worker) runJob(j *workerJob) {
 	}
 	var outcome *msg.TaskOutcome
 	j.code = newGuest(k.group, "activity "+r.Task.Activity+" of "+r.Target.String(), j.time.deadline(), func(ctx context.Context) {
-		outcome = program.OnWorker(k.program, k.name).Perform(ctx, r, func(detail msg.Payload) {
+		j.context, j.cancel = context.WithCancel(context.WithValue(ctx, program.ResumptionKey{}, new(program.Resumption)))
+		outcome = program.OnWorker(k.program, k.name).Perform(j.context, r, func(detail msg.Payload) {
 			j.time.noteHeartbeat(j.code)
 			if !j.stopped {
 				k.step(func() { k.stepped.Heartbeat(j.Job, detail) })
@@ -262,6 +266,9 @@ func (k *worker) planEnd(j *workerJob, outcome *msg.TaskOutcome) {
 func (k *worker) interruptJob(job *pools.Job) {
 	j := k.jobs[slices.IndexFunc(k.jobs, func(j *workerJob) bool { return j.Job == job })]
 	j.stopped = true
+	if job.CancelRequested && j.code != nil {
+		j.code.requestCancel(j.context, j.cancel)
+	}
 	k.after(0, func() { // not within the step
 		switch {
 		case j.waits && !j.stubborn:

@@ -25,7 +25,7 @@ func send(to *session.Conn, f pools.Frame) {
 		t = session.FrameProgress
 	case *pools.Room:
 		t = session.FrameRoom
-	case *remote.Attempt:
+	case *pools.Cancel:
 		t = session.FrameCancel
 	case *remote.Taken:
 		t = session.FrameTaken
@@ -47,7 +47,7 @@ func decode(t session.FrameType, body []byte) (f pools.Frame, err error) {
 	case session.FrameRoom:
 		f = new(pools.Room)
 	case session.FrameCancel:
-		f = new(remote.Attempt)
+		f = new(pools.Cancel)
 	case session.FrameTaken:
 		f = new(remote.Taken)
 	case session.FrameReport:

@@ -63,6 +63,8 @@ type effect struct {
 	start   *pools.Job // nil: interrupt
 	refusal *msg.Error // not nil: only its calls end
 	run     *msg.TaskRun
+
+	requested bool // of an interrupt: see pools.Job.CancelRequested
 }
 
 // NewRunner returns a Runner, which does nothing before Run.
@@ -89,7 +91,9 @@ func NewRunner(c RunnerConfig) *Runner {
 		Refuse: func(j *pools.Job, err *msg.Error) {
 			r.effects = append(r.effects, effect{run: r.runs[j], refusal: err})
 		},
-		Interrupt: func(j *pools.Job) { r.effects = append(r.effects, effect{run: r.runs[j]}) },
+		Interrupt: func(j *pools.Job) {
+			r.effects = append(r.effects, effect{run: r.runs[j], requested: j.CancelRequested})
+		},
 	})
 
 	r.clock.start(func() {
@@ -135,7 +139,7 @@ func (r *Runner) step(do func()) {
 		} else if e.refusal != nil {
 			r.local.RefuseCalls(e.run.Party(), e.refusal)
 		} else {
-			r.local.InterruptRun(e.run)
+			r.local.InterruptRun(e.run, e.requested)
 		}
 	}
 	clear(r.effects)

@@ -25,6 +25,9 @@ type Attempt struct {
 	inline *inline // of a local step; otherwise nil
 }
 
+// Target returns the run or entity that has started the attempt.
+func (a *Attempt) Target() msg.Ref { return a.target }
+
 // HasNonce reports whether the task began with msg.ReaderFacts, so that no attempt has run in an older release.
 func (a *Attempt) HasNonce() bool { return a.nonce != 0 }
 
