@@ -59,6 +59,13 @@ func (c *WorkflowContext) Log() *slog.Logger {
 	return program.LoggerWith(c.run.Log().With("kind", target.Kind, "key", target.Key), c.run.Headers())
 }
 
+// UnlessReplaying calls fn when [WorkflowContext.Log] would write, at any level: not while the workflow is executed again
+// from its journal. It is for metrics. It is no step, so a turn that is repeated, as after a crash, calls fn again.
+//
+// fn may read the variables of the workflow, but must not change them, because a replay would not. It should return quickly.
+// Using a workflow's context in fn parks the run. So does a panic, even with PanicFails.
+func (c *WorkflowContext) UnlessReplaying(fn func()) { c.run.UnlessReplaying(fn) }
+
 // Context returns a context for libraries that need one. It has the values of the turn
 // and the carried headers of the run, and never ends.
 func (c *WorkflowContext) Context() context.Context { return c.run.ForLibraries() }
