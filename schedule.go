@@ -146,3 +146,37 @@ func backfill(c *ClientContext, h *service.Handler, id string, from, until time.
 func (w Workflow[In, Out]) DropTimes(c *ClientContext, id string) error {
 	return control(c, w.declaration, client.DropTimes, id)
 }
+
+// PauseSchedule lets a schedule skip its due times until [Workflow.ResumeSchedule], and holds those that wait. Runs that have
+// started continue. The pause is durable when PauseSchedule returns without an error, and outlasts [Workflow.PutSchedule] and deployments.
+//
+// Errors: [ErrNotFound] if there is no such schedule.
+func (w Workflow[In, Out]) PauseSchedule(c *ClientContext, id string) error {
+	return control(c, w.declaration, client.PauseSchedule, id)
+}
+
+// ResumeSchedule ends the pause of a schedule, if it has one. The times that wait start, but not those that the pause has skipped.
+//
+// Errors: [ErrNotFound] if there is no such schedule.
+func (w Workflow[In, Out]) ResumeSchedule(c *ClientContext, id string) error {
+	return control(c, w.declaration, client.ResumeSchedule, id)
+}
+
+// RunSchedule adds a run that is due now, also during a pause, and moves no other time. The overlap policy never skips or cancels
+// that run: unless runs may overlap, it waits for the earlier ones. So five calls make five runs; see [Workflow.RunScheduleIfIdle].
+// The request is durable when RunSchedule returns without an error.
+//
+// Errors: [ErrNotFound] if there is no such schedule; [ErrConflict] if 100 such runs wait already;
+// [ErrInvalidArgument] if the code cannot start the workflow with the schedule's input.
+func (w Workflow[In, Out]) RunSchedule(c *ClientContext, id string) error {
+	return control(c, w.declaration, client.RunSchedule, id)
+}
+
+// RunScheduleIfIdle is [Workflow.RunSchedule], unless the schedule is busy. Of several concurrent calls, only one starts a run.
+// A schedule learns of a run's end a moment after the callers of [Workflow.Result] do.
+//
+// Errors: [ErrConflict] if a run of the schedule is open, or a time waits that no pause holds; [ErrInvalidArgument] with
+// [AllowOverlap], because such a schedule does not track its runs; and those of RunSchedule.
+func (w Workflow[In, Out]) RunScheduleIfIdle(c *ClientContext, id string) error {
+	return control(c, w.declaration, client.RunScheduleIfIdle, id)
+}

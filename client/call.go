@@ -46,6 +46,9 @@ func translate(r Request) (*call, error) {
 	if translate := workflowCalls[operation]; translate != nil {
 		return to, translate(to, r)
 	}
+	if scheduleActions[operation] != "" {
+		return to, to.schedule(r)
+	}
 	if method := queueMethods[operation]; method != "" {
 		return to, to.queue(r, method)
 	}

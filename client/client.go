@@ -64,6 +64,11 @@ const (
 	DeleteSchedule   Operation = "delete_schedule"   // removes a stored schedule; no body
 	Backfill         Operation = "backfill"          // starts the past times in Body, {"from","until"}; returns {"times":N}
 	DropTimes        Operation = "drop_times"        // drops the times that wait; returns as DescribeSchedule
+
+	PauseSchedule     Operation = "pause_schedule"       // skips due times until ResumeSchedule; returns as DescribeSchedule
+	ResumeSchedule    Operation = "resume_schedule"      // ends a pause; returns as DescribeSchedule
+	RunSchedule       Operation = "run_schedule"         // adds a run that is due now; returns as DescribeSchedule
+	RunScheduleIfIdle Operation = "run_schedule_if_idle" // as RunSchedule, but conflict if a run is open or waits to start
 )
 
 // Changes reports whether the operation may change something. A repeat of such a request
@@ -71,7 +76,7 @@ const (
 func (o Operation) Changes() bool {
 	switch o {
 	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject,
-		PutSchedule, DeleteSchedule, Backfill, DropTimes:
+		PutSchedule, DeleteSchedule, Backfill, DropTimes, PauseSchedule, ResumeSchedule, RunSchedule, RunScheduleIfIdle:
 		return true
 	case SetQueueLimits, ResetQueueLimits, Publish, Ask, Erase, EraseRuns, EraseEvents, SetTopic,
 		AppendFeed, DeleteFeed, SetEndpoint, ReplayEndpoint, RemoveEndpoint:
@@ -97,8 +102,8 @@ type Request struct {
 	Header         map[string]string
 	OneWay         bool   // Call: same as Submit; Raise: do not wait for the entities
 	InvocationID   string // Result
-	After          string // List: keys after this one; ListRuns, Describe: next or pending_next of the previous page
-	Limit          int    // List, ListRuns: maximum number of entries; Describe: of pending steps
+	After          string // List: keys after this one; ListRuns, FindRuns, Describe: next or pending_next of the previous page
+	Limit          int    // List, ListRuns, FindRuns: maximum number of entries; Describe: of pending steps
 	Wait           bool   // Result, Start, Describe: return after the end of the invocation or run
 	OnConflict     string // Start, if a run with the id exists: "attach" (default), "reject", "replace" or "renew"
 	Status         string // ListRuns: only runs with this status; default all

@@ -10,6 +10,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
+// scheduleActions has the last segment of the path of each operation that changes a schedule without an input.
+var scheduleActions = map[Operation]string{
+	DropTimes:         "drop",
+	PauseSchedule:     "pause",
+	ResumeSchedule:    "resume",
+	RunSchedule:       "run",
+	RunScheduleIfIdle: "run-if-idle",
+}
+
 // schedule translates the operations on schedules.
 func (to *call) schedule(r Request) error {
 	if err := checkSegment("workflow", r.Kind); err != nil {
@@ -28,12 +37,12 @@ func (to *call) schedule(r Request) error {
 		return err
 	case DeleteSchedule:
 		to.method = http.MethodDelete
-	case DropTimes:
-		to.method, to.path = http.MethodPost, to.path+"/drop"
 	case Backfill:
 		return to.backfill(r)
-	default:
+	case DescribeSchedule:
 		to.method = http.MethodGet
+	default:
+		to.method, to.path = http.MethodPost, to.path+"/"+scheduleActions[r.Operation]
 	}
 	return to.setHeaders(r)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 )
 
@@ -47,23 +48,48 @@ func (c *commands) schedules() *cobra.Command {
 	}
 
 	cmd.AddCommand(c.showSchedule(), c.putSchedule(), c.deleteSchedule(), c.backfill())
-	for action, short := range map[string]string{
-		"run": "Start a run of a schedule now", "pause": "Let a schedule start no runs", "resume": "End the pause of a schedule",
-		"drop": "Drop the times of a schedule that wait, such as those of a backfill",
-	} {
-		cmd.AddCommand(&cobra.Command{
-			Use: action + " NAME ID", Short: short, Example: "  holdfast schedules " + action + " report nightly",
-			Args: positional(2, "NAME", "ID"),
-			RunE: func(cmd *cobra.Command, arguments []string) error {
-				request := httpRequest{method: http.MethodPost, path: pathOf("schedules", arguments[0], arguments[1], action), repeatable: action != "run"}
-				_, err := printTable(c, cmd, request, func(to io.Writer, s *answer.Schedule) {
-					fmt.Fprintf(to, "%s\n%s\n", scheduleList.header, scheduleRow(s))
-				})
-				return err
-			},
-		})
+	cmd.AddCommand(c.runSchedule(),
+		c.scheduleAction("pause", "Let a schedule start no runs"),
+		c.scheduleAction("resume", "End the pause of a schedule"),
+		c.scheduleAction("drop", "Drop the times of a schedule that wait, such as those of a backfill"))
+	return cmd
+}
+
+// scheduleAction returns the command of a route that has no input, and is safe to repeat.
+func (c *commands) scheduleAction(action, short string) *cobra.Command {
+	return &cobra.Command{
+		Use: action + " NAME ID", Short: short, Example: "  holdfast schedules " + action + " report nightly",
+		Args: positional(2, "NAME", "ID"),
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			return c.changeSchedule(cmd, httpRequest{method: http.MethodPost, path: pathOf("schedules", arguments[0], arguments[1], action), repeatable: true})
+		},
+	}
+}
+
+func (c *commands) runSchedule() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "run NAME ID", Short: "Start a run of a schedule now",
+		Example: "  holdfast schedules run report nightly\n  holdfast schedules run sync acme --if-idle",
+		Args:    positional(2, "NAME", "ID"),
+	}
+	ifIdle := cmd.Flags().Bool("if-idle", false, "fail if a run of the schedule is open or waits to start; needs an overlap policy other than allow")
+
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		action := program.ScheduleRun
+		if *ifIdle {
+			action = program.ScheduleRunIfIdle
+		}
+		return c.changeSchedule(cmd, httpRequest{method: http.MethodPost, path: pathOf("schedules", arguments[0], arguments[1], action)})
 	}
 	return cmd
+}
+
+// changeSchedule sends a request whose answer is a schedule, and prints that as a row of the list.
+func (c *commands) changeSchedule(cmd *cobra.Command, request httpRequest) error {
+	_, err := printTable(c, cmd, request, func(to io.Writer, s *answer.Schedule) {
+		fmt.Fprintf(to, "%s\n%s\n", scheduleList.header, scheduleRow(s))
+	})
+	return err
 }
 
 func scheduleRow(s *answer.Schedule) string {

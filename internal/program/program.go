@@ -235,6 +235,9 @@ const (
 	ScheduleResume = "resume"
 	ScheduleDrop   = "drop"
 
+	// ScheduleRunIfIdle is no input of ScheduleRun, because release 0.8.0 would ignore that, and add a run.
+	ScheduleRunIfIdle = "run-if-idle"
+
 	SchedulePut      = "put"
 	ScheduleDelete   = "delete"
 	ScheduleBackfill = "backfill"

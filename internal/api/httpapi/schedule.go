@@ -18,9 +18,9 @@ import (
 func scheduleRoutes() []route {
 	const path = "schedules/{workflow:kind}/{id}"
 	shown, once := returns("The schedule", "Schedule"), []object{onceHeader}
-	action := func(handler, summary string) route {
+	action := func(operation client.Operation, handler, summary string) route {
 		return route{pattern: "POST " + path + "/" + handler, id: "schedule." + handler, summary: summary,
-			need: needOperate, takes: once, gives: shown, serve: onSchedule(client.Call, handler)}
+			need: needOperate, takes: once, gives: shown, serve: onSchedule(operation)}
 	}
 	all := list("schedules?name", "schedules", "List the schedules by workflow and id; the default limit is the largest", "Schedules",
 		listSchedules, []string{"name", "limit", "after"})
@@ -30,16 +30,17 @@ func scheduleRoutes() []route {
 	return labelled(RouteOperator, []route{
 		all,
 		{pattern: "GET " + path, id: "schedule", summary: "Return a schedule with its next times",
-			need: needOperate, gives: shown, serve: onSchedule(client.DescribeSchedule, "")},
+			need: needOperate, gives: shown, serve: onSchedule(client.DescribeSchedule)},
 		{pattern: "PUT " + path, id: "schedule.put", summary: "Store a schedule, or replace the stored one",
 			need: needOperate, takes: once, body: requiredBody("One of cron, monthly, every, at and after, with the input of the workflow", planSchema()),
-			gives: shown, serve: onSchedule(client.PutSchedule, "")},
+			gives: shown, serve: onSchedule(client.PutSchedule)},
 		{pattern: "DELETE " + path, id: "schedule.delete", summary: "Delete a stored schedule",
-			need: needOperate, takes: once, gives: changed, serve: onSchedule(client.DeleteSchedule, "")},
-		action(program.ScheduleRun, "Start a run of a schedule now"),
-		action(program.SchedulePause, "Let a schedule start no runs"),
-		action(program.ScheduleResume, "End the pause of a schedule"),
-		action(program.ScheduleDrop, "Drop the times of a schedule that wait, such as those of a backfill"),
+			need: needOperate, takes: once, gives: changed, serve: onSchedule(client.DeleteSchedule)},
+		action(client.RunSchedule, program.ScheduleRun, "Start a run of a schedule now"),
+		action(client.RunScheduleIfIdle, program.ScheduleRunIfIdle, "Start a run of a schedule now, unless one is open or waits to start"),
+		action(client.PauseSchedule, program.SchedulePause, "Let a schedule start no runs"),
+		action(client.ResumeSchedule, program.ScheduleResume, "End the pause of a schedule"),
+		action(client.DropTimes, program.ScheduleDrop, "Drop the times of a schedule that wait, such as those of a backfill"),
 		{pattern: "POST " + path + "/backfill", id: "schedule.backfill", summary: "Start the past times of a schedule, both ends included",
 			need: needOperate, takes: []object{onceHeader, from, filterParameter("until"), flagParameter("dry_run", "Only count the times")},
 			gives: returns("The times wait or have started", "Backfilled"), serve: backfill},
@@ -54,10 +55,9 @@ func listSchedules(c call, q msg.Survey) (any, *msg.Error) {
 	return c.survey.Schedules(c.r.Context(), q)
 }
 
-func onSchedule(operation client.Operation, handler string) serveFunc {
+func onSchedule(operation client.Operation) serveFunc {
 	return func(c call) (any, *msg.Error) {
 		p := c.request(operation)
-		p.Handler = handler
 		return c.askSchedule(&p)
 	}
 }

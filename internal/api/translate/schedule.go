@@ -16,10 +16,21 @@ import (
 
 func isAboutSchedule(o client.Operation) bool {
 	switch o {
-	case client.PutSchedule, client.DescribeSchedule, client.DeleteSchedule, client.Backfill, client.DropTimes:
+	case client.PutSchedule, client.DescribeSchedule, client.DeleteSchedule, client.Backfill:
 		return true
+	case client.Call: // most requests are calls, and need no lookup
+		return false
 	}
-	return false
+	return scheduleActions[o] != ""
+}
+
+// scheduleActions has the handler of each operation that changes a schedule without an input.
+var scheduleActions = map[client.Operation]string{
+	client.DropTimes:         program.ScheduleDrop,
+	client.PauseSchedule:     program.SchedulePause,
+	client.ResumeSchedule:    program.ScheduleResume,
+	client.RunSchedule:       program.ScheduleRun,
+	client.RunScheduleIfIdle: program.ScheduleRunIfIdle,
 }
 
 // schedules sends requests about schedules.
@@ -32,8 +43,7 @@ func schedulesAt(d Door) *schedules {
 	return &schedules{d.Describe(), func(ctx context.Context, r *msg.Request) msg.Reply { return do(ctx, d, r) }}
 }
 
-// ExchangeSchedule is Exchange for the operations on schedules. With client.Call it calls a handler
-// without an input, and returns the schedule.
+// ExchangeSchedule is Exchange for the operations on schedules.
 func ExchangeSchedule(ctx context.Context, d Door, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
 	return schedulesAt(d).exchange(ctx, p, now)
 }
@@ -106,10 +116,9 @@ func (s *schedules) exchange(ctx context.Context, p *Parsed, now func() time.Tim
 		return s.backfill(ctx, r, msg.TimeOf(now()))
 	case client.DeleteSchedule:
 		return client.Reply{}, s.delete(ctx, r)
-	case client.DropTimes:
-		r.Handler = program.ScheduleDrop
-		fallthrough
-	case client.Call:
+	case client.DescribeSchedule:
+	default:
+		r.Handler = scheduleActions[p.Operation]
 		if _, err := s.state(ctx, call.Key); err != nil { // the kind may not be served
 			return client.Reply{}, err
 		}

@@ -47,6 +47,7 @@ var functions = map[string][]entry{
 
 	root: {{client, "ClientFrom Dial NewClient Client.*"},
 		{clientOnly, "Queue.Status Queue.SetLimits Queue.ResetLimits Workflow.PutSchedule Workflow.DeleteSchedule Workflow.Backfill Workflow.DropTimes Progress.Get Progress.Watch"},
+		{clientOnly, "Workflow.PauseSchedule Workflow.ResumeSchedule Workflow.RunSchedule Workflow.RunScheduleIfIdle Workflow.ScheduleStatus Workflow.FindRuns"},
 		{clientOnly, "View.Find View.Page View.Count"},
 		{clientOnly, "Stream.Follow Stream.Delete Stream.Erase"}, {activityOnly, "Stream.Open StreamWriter.*"}},
 	root + "/outbox": {{network, "Outbox.Add"}},

@@ -140,6 +140,29 @@ func TestOverlapPoliciesDecideAboutTimesDuringARun(t *testing.T) {
 	during(cancel).until("18:10").wants("11:00, cancel 11:00, cancel 11:00, cancel 11:00", 1, 6) // at 12:00, 13:00 and 15:00
 }
 
+func TestRunIfIdleAddsATimeOnlyIfItCanStartAtOnce(t *testing.T) {
+	refuses := func(r *rig, code string) *rig {
+		t.Helper()
+		if err := r.try(program.ScheduleRunIfIdle, ""); err == nil || err.Code != code {
+			t.Errorf("got %v, want %s", err, code)
+		}
+		return r
+	}
+
+	for _, policy := range []string{skip, wait, cancel} {
+		r := newRig(t, hourly(`"overlap":"`+policy+`"`)).do(program.ScheduleRunIfIdle, "").wants("10:30", 0, 0)
+		refuses(r.until("10:31"), msg.CodeConflict).wants("", 0, 0).end(nil).do(program.ScheduleRunIfIdle, "").wants("10:31", 0, 0)
+	}
+	refuses(newRig(t, hourly(`"overlap":"allow"`)), msg.CodeInvalidArgument).wants("", 0, 0)
+
+	// A time that a full queue has refused waits, although no run is open.
+	refuses(newRig(t, hourly(`"overlap":"wait"`)).until("11:00").refuse(), msg.CodeConflict).wants("11:00, report", 1, 0)
+
+	// A time that a pause holds would not start before the new one.
+	newRig(t, hourly(`"overlap":"wait"`)).until("12:10").do(program.SchedulePause, "").end(nil).
+		do(program.ScheduleRunIfIdle, "").wants("11:00, 12:10", 1, 0)
+}
+
 // refuse lets a full queue refuse the last run that was called.
 func (r *rig) refuse() *rig {
 	r.turn(&msg.Message{Handler: msg.HandlerReplied, Sender: msg.Ref{Kind: msg.QueueKind, Key: "q"},

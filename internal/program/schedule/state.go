@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
@@ -131,9 +130,7 @@ func (s *State) Show(key string) *answer.Schedule {
 		shown.Zone, shown.Rule = name, "cron "+rest
 	}
 	shown.Monthly, shown.Time = repeat.Monthly()
-	if day := repeat.MissingDay(); day > 0 {
-		shown.Note = fmt.Sprintf("day %d is skipped in shorter months: for their last day, use --monthly %[1]d, MonthlyIn, or %[1]dL in cron", day)
-	}
+	shown.Note = noteOn(repeat)
 
 	if s.hasLostTimes() {
 		shown.Problem = "an older release could not read its rule, and has stopped it: put it again, and backfill the missed times"

@@ -41,7 +41,7 @@ func Kind() msg.Kind {
 	k := msg.Kind{Name: program.ScheduleKind}
 	for _, name := range []string{
 		msg.HandlerReplied, program.ScheduleBackfill, program.ScheduleDelete, program.ScheduleDrop, handlerErase, handlerKeep, handlerMore,
-		program.SchedulePause, program.SchedulePut, program.ScheduleResume, program.ScheduleRun, handlerTick,
+		program.SchedulePause, program.SchedulePut, program.ScheduleResume, program.ScheduleRun, program.ScheduleRunIfIdle, handlerTick,
 	} {
 		k.Handlers = append(k.Handlers, msg.Handler{Name: name, Mode: msg.ModeUpdate, Steers: !addsWork(name)})
 	}
@@ -50,7 +50,11 @@ func Kind() msg.Kind {
 
 // addsWork reports whether a handler may be refused for lack of room. The start of a server waits for handlerKeep.
 func addsWork(handler string) bool {
-	return handler == program.ScheduleRun || handler == program.SchedulePut || handler == program.ScheduleBackfill
+	switch handler {
+	case program.ScheduleRun, program.ScheduleRunIfIdle, program.SchedulePut, program.ScheduleBackfill:
+		return true
+	}
+	return false
 }
 
 // Startup returns the request that a schedule of the code needs at every start.
@@ -154,7 +158,9 @@ func (t *turn) handle() *msg.Error {
 	case msg.HandlerReplied:
 		t.noteEnd()
 	case program.ScheduleRun:
-		return t.ask(span{First: t.now, Last: t.now, Count: 1})
+		return t.runNow()
+	case program.ScheduleRunIfIdle:
+		return t.runIfIdle()
 	case program.ScheduleBackfill:
 		return t.backfill()
 	case program.SchedulePause:
@@ -255,6 +261,21 @@ func (t *turn) backfill() *msg.Error {
 		return nil
 	}
 	return t.ask(times)
+}
+
+func (t *turn) runNow() *msg.Error { return t.ask(span{First: t.now, Last: t.now, Count: 1}) }
+
+// runIfIdle is runNow, unless the new time would have to wait for another run. Times that a pause holds do not count.
+func (t *turn) runIfIdle() *msg.Error {
+	switch {
+	case t.Overlap == "":
+		return msg.Invalid("schedule %.100q allows overlaps, so it does not track its runs: give it the overlap policy skip, wait or cancel", t.id)
+	case t.Running != nil:
+		return msg.Errorf(msg.CodeConflict, "schedule %.100q is not idle: its run %s is open", t.id, t.Running.shownID())
+	case t.oldest() != nil:
+		return msg.Errorf(msg.CodeConflict, "schedule %.100q is not idle: an earlier time waits to start", t.id)
+	}
+	return t.runNow()
 }
 
 // ask lets the times wait that an operator has asked for.

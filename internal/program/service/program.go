@@ -44,6 +44,8 @@ type Program struct {
 
 	queues                            queue.Program
 	queuedActivities, queuedWorkflows map[string]*InQueue // by name
+
+	scheduleAdviser schedule.Adviser
 }
 
 var _ program.Program = (*Program)(nil)
@@ -251,7 +253,7 @@ func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	m := t.Message
 	if m.Target.Kind == program.ScheduleKind && p.schedules != nil {
-		return p.scheduleTurn(t)
+		return p.scheduleTurn(ctx, t)
 	}
 	k := p.kinds.Get(m.Target.Kind)
 	if k == nil && m.Target.Kind == msg.QueueKind {

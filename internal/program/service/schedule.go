@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -71,12 +72,15 @@ func (p *Program) addSchedules(workflow string, list []*RunSchedule) {
 // UseServices lets schedules start the handlers of services. It must precede the first turn.
 func (p *Program) UseServices(d invoke.Directory) { p.services = d }
 
-func (p *Program) scheduleTurn(t *msg.Turn) *msg.Outcome {
+func (p *Program) scheduleTurn(ctx context.Context, t *msg.Turn) (o *msg.Outcome) {
 	key := t.Message.Target.Key
 	if schedule.IsOfService(key) {
-		return schedule.ServiceTurn(t, p.services)
+		o = schedule.ServiceTurn(t, p.services)
+	} else {
+		o = schedule.Turn(t, p.schedules[key], p.refuseStart)
 	}
-	return schedule.Turn(t, p.schedules[key], p.refuseStart)
+	p.scheduleAdviser.Review(ctx, t, o)
+	return o
 }
 
 // refuseStart returns why the code cannot start a workflow with an input, or nil.

@@ -234,6 +234,21 @@ func (s *slot) explain(paths ...string) string {
 		s.shape.Value, strings.Join(paths, " and "), cmp.Or(s.dropper, "holdfast.Drops"), strings.Join(quoted, ", "))
 }
 
+// LooksRenamed returns an error if a stored input of a workflow has a member that its type does not read, while the type has a
+// field that the input lacks. A protobuf message gives no such evidence, because it lacks each field that is not set.
+func (h *Handler) LooksRenamed(input msg.Payload) error {
+	if h.Input.IsMessage() {
+		return nil
+	}
+	reading, _ := shape.NewProbe(&h.Input).Read(input) // an input that does not decode has no unread members
+	for _, unread := range reading.Unread {
+		if len(unread.Absent) > 0 && !isDropped(h.Drops, unread.Path) && !isDropped(h.Kind.Drops, unread.Path) {
+			return fmt.Errorf("field %s looks renamed to %s", unread.Path, unread.Absent[0])
+		}
+	}
+	return nil
+}
+
 // stepDrops returns workflow.Definition.Drops.
 func (p *Program) stepDrops(k *Kind) func(workflow.Receiver, string) bool {
 	return func(to workflow.Receiver, field string) bool {
