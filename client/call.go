@@ -58,6 +58,9 @@ func translate(r Request) (*call, error) {
 	if operation == Find || operation == Count {
 		return to, to.search(r)
 	}
+	if operation == FindRuns {
+		return to, to.findRuns(r)
+	}
 	if operation == SQL {
 		to.method, to.path, to.body = http.MethodPost, "/v1/query", r.Body
 		return to, nil

@@ -125,7 +125,7 @@ func (h *Handler) scheduleRows(ctx context.Context, only survey.Selection, yield
 		if list.Next == "" {
 			return nil
 		}
-		q.After, _ = survey.ParseCursor(list.Next) // the list has made it
+		q.After, _ = translate.ParsePlace(list.Next) // the list has made it
 	}
 }
 

@@ -167,7 +167,7 @@ func (h *Handler) setFilter(q *msg.Survey, name, value string) (err error) {
 			return fmt.Errorf("want a number from 1 to %d", int(msg.LastEdition))
 		}
 	case "after":
-		if q.After, ok = survey.ParseCursor(value); !ok {
+		if q.After, ok = translate.ParsePlace(value); !ok {
 			return errors.New("want the next of the previous page, unchanged")
 		}
 	case "order":
@@ -193,7 +193,7 @@ func conditionWords(parameter string) map[string]uint32 {
 	first := msg.ConditionReminder
 	last := msg.ConditionMessage
 	if parameter == "is" {
-		words[answer.IsActive], words[answer.IsEnded] = survey.Active, survey.Ended
+		words[answer.IsActive], words[answer.IsEnded] = scan.Active, scan.Ended
 		words[msg.WorkflowScheduled.String()] = scan.Scheduled
 		first, last = msg.ConditionRunning, msg.ConditionSleeping
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -23,8 +22,6 @@ import (
 )
 
 const (
-	// pageBytesMax ends a page of dead letters early: it has their whole inputs.
-	pageBytesMax = 16 << 20
 	// The longest texts in a row. The description of a run or entity has the whole ones.
 	inputBytesMax   = 200
 	messageBytesMax = 1000
@@ -34,50 +31,22 @@ const (
 
 // page is a page of a list.
 type page struct {
-	*scan.Sum
+	translate.SurveyPage
 	asOf time.Time
-	last msg.Place // zero on the last page
 }
 
 // page returns the first Limit rows of a survey, with their details unless Depth is DepthPlace.
 func (r *Reader) page(ctx context.Context, q msg.Survey) (p page, err *msg.Error) {
-	places := q
-	places.Depth = msg.DepthPlace
-	places.Limit++ // shows whether another page follows
-	if p.asOf = r.config.Now().UTC(); q.Until > 0 {
+	p.asOf = r.config.Now().UTC()
+	if q.Until > 0 {
 		p.asOf = min(q.Until, msg.TimeOf(p.asOf)).Std()
 	}
-	if p.Sum, err = r.gather(ctx, places); err != nil {
-		return p, err
-	}
-	for n, size := 0, 0; n < len(p.Rows); n++ {
-		if size += p.Rows[n].Bytes; n == q.Limit || n > 0 && size > pageBytesMax && q.Subject == msg.SubjectDeadLetters {
-			p.Rows, p.last = p.Rows[:n], p.Rows[n-1].Place
-		}
-	}
-	if q.Depth != msg.DepthPlace {
+
+	p.SurveyPage, err = translate.GatherPage(ctx, q, r.gather)
+	if err == nil && q.Depth != msg.DepthPlace {
 		p.Rows, err = r.describe(ctx, q, p.Rows)
 	}
 	return p, err
-}
-
-// next returns the cursor of the next page, or an empty one.
-func (p *page) next() string {
-	if p.last.Ref.Kind == "" {
-		return ""
-	}
-	return base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, cursorFormat, p.last.Time, p.last.Ref.Kind, p.last.Ref.Key, p.last.Name))
-}
-
-const cursorFormat = "%d %q %q %q"
-
-// ParseCursor returns the place after which a page begins, and reports whether the text is a cursor.
-func ParseCursor(text string) (p msg.Place, ok bool) {
-	raw, err := base64.RawURLEncoding.DecodeString(text)
-	if err == nil && text != "" {
-		_, err = fmt.Sscanf(string(raw), cursorFormat, &p.Time, &p.Ref.Kind, &p.Ref.Key, &p.Name)
-	}
-	return p, err == nil
 }
 
 // Runs returns a page of the runs of all workflows.
@@ -93,7 +62,7 @@ func (r *Reader) Runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg.
 		runs[n] = r.runOf(ctx, &p.Rows[n])
 		return nil
 	})
-	return &answer.RunPage{Coverage: r.Coverage(), Workflows: runs, Total: p.Total, Counts: runCounts(p.Tallies), AsOf: p.asOf, Next: p.next()}, err
+	return &answer.RunPage{Coverage: r.Coverage(), Workflows: runs, Total: p.Total, Counts: runCounts(p.Tallies), AsOf: p.asOf, Next: p.Cursor()}, err
 }
 
 func (r *Reader) runOf(ctx context.Context, row *msg.Row) answer.Run {
@@ -158,7 +127,7 @@ func (r *Reader) Parked(ctx context.Context, q msg.Survey) (*answer.ParkedPage, 
 	if err != nil {
 		return nil, err
 	}
-	return &answer.ParkedPage{Coverage: r.Coverage(), Total: p.Total, AsOf: p.asOf, Next: p.next(), Parked: each(p.Rows, func(row *msg.Row) answer.ParkedEntity {
+	return &answer.ParkedPage{Coverage: r.Coverage(), Total: p.Total, AsOf: p.asOf, Next: p.Cursor(), Parked: each(p.Rows, func(row *msg.Row) answer.ParkedEntity {
 		e := answer.ParkedEntity{
 			Kind: row.Ref.Kind, Key: row.Ref.Key, Workflow: r.isWorkflow(row.Ref.Kind), Cause: causeText(row.Cause), Attempts: int(row.Faults),
 			Parked: answer.Parked{Reason: row.Parked.Reason, Since: row.Time.Std(), Waiting: row.Waiting, Unfit: row.Parked.Unfit},
@@ -177,7 +146,7 @@ func (r *Reader) DeadLetters(ctx context.Context, q msg.Survey) (*answer.DeadLet
 	if err != nil {
 		return nil, err
 	}
-	return &answer.DeadLetterPage{Coverage: r.Coverage(), Total: p.Total, AsOf: p.asOf, Next: p.next(), DeadLetters: each(p.Rows, func(row *msg.Row) answer.DeadLetter {
+	return &answer.DeadLetterPage{Coverage: r.Coverage(), Total: p.Total, AsOf: p.asOf, Next: p.Cursor(), DeadLetters: each(p.Rows, func(row *msg.Row) answer.DeadLetter {
 		d, m := row.DeadLetter, &row.DeadLetter.Message
 		letter := answer.DeadLetter{
 			ID: d.ID.String(), Kind: row.Ref.Kind, Key: row.Ref.Key, Handler: m.Handler, Input: r.value(translate.InputOf(row.Ref, m.Handler, m.Payload)),
@@ -197,7 +166,7 @@ func (r *Reader) Timers(ctx context.Context, q msg.Survey) (*answer.TimerPage, *
 	if err != nil {
 		return nil, err
 	}
-	return &answer.TimerPage{Coverage: r.Coverage(), Total: p.Total, Next: p.next(), Timers: each(p.Rows, func(row *msg.Row) answer.Timer {
+	return &answer.TimerPage{Coverage: r.Coverage(), Total: p.Total, Next: p.Cursor(), Timers: each(p.Rows, func(row *msg.Row) answer.Timer {
 		reminder := &row.Reminders[0]
 		t := answer.Timer{
 			Type: row.Condition.String(), Kind: row.Ref.Kind, Key: row.Ref.Key, Workflow: r.isWorkflow(row.Ref.Kind),
@@ -228,7 +197,7 @@ func (r *Reader) Entities(ctx context.Context, kind, prefix, after string, limit
 	if err != nil {
 		return nil, err
 	}
-	keys := &answer.KeyPage{Coverage: r.Coverage(), Entities: each(p.Rows, func(row *msg.Row) string { return row.Ref.Key }), Next: p.last.Ref.Key}
+	keys := &answer.KeyPage{Coverage: r.Coverage(), Entities: each(p.Rows, func(row *msg.Row) string { return row.Ref.Key }), Next: p.Last.Ref.Key}
 	if details {
 		keys.Details = each(p.Rows, r.summaryOf)
 	}

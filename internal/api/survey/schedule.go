@@ -37,7 +37,7 @@ func (r *Reader) Schedules(ctx context.Context, q msg.Survey) (*answer.Schedules
 		return err
 	})
 
-	list := &answer.Schedules{Coverage: r.Coverage(), Schedules: []answer.Schedule{}, Next: p.next()}
+	list := &answer.Schedules{Coverage: r.Coverage(), Schedules: []answer.Schedule{}, Next: p.Cursor()}
 	for _, s := range found {
 		if s != nil {
 			list.Schedules = append(list.Schedules, *s)

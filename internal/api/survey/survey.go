@@ -47,21 +47,11 @@ func New(c Config) *Reader {
 
 // slices yields the findings of one partition, until yield returns false. It advances q.From.
 func (r *Reader) slices(ctx context.Context, q *msg.Survey, yield func(*msg.Findings) bool) *msg.Error {
-	for { // each slice begins at a later instance
-		reply := r.Do(ctx, q.Request())
-		switch f := reply.Findings; {
-		case reply.Err != nil && r.outage.leavesOut(q.Partition):
-			return nil
-		case reply.Err != nil:
-			return reply.Err
-		case f == nil:
-			return msg.Errorf(msg.CodeUnavailable, "partition %d cannot be surveyed: deploy the version to all nodes", q.Partition)
-		case !yield(f) || f.Next.Kind == "":
-			return nil
-		default:
-			q.From, q.FromIndex = f.Next, f.FromIndex
-		}
+	err := translate.SlicesOfPartition(ctx, r.Do, q, yield)
+	if err != nil && r.outage.leavesOut(q.Partition) {
+		return nil
 	}
+	return err
 }
 
 // gather returns the sum of the findings of all partitions. The first one reports their number.
@@ -120,17 +110,11 @@ func inParallel(count, goroutines int, do func(n int) *msg.Error) *msg.Error {
 // page are described, because the partitions together offer many more.
 func (r *Reader) describe(ctx context.Context, q msg.Survey, rows []msg.Row) ([]msg.Row, *msg.Error) {
 	err := inParallel(len(rows), requestsMax, func(n int) *msg.Error {
-		row := &rows[n]
-		one := msg.Survey{
-			Partition: row.Partition, Subject: q.Subject, Depth: q.Depth,
-			Kind: row.Ref.Kind, Key: row.Ref.Key, Name: row.Name, Conditions: q.Conditions, Cause: q.Cause, Until: q.Until,
+		err := translate.DescribeRow(ctx, r.Do, &q, &rows[n])
+		if err != nil && r.outage.leavesOut(rows[n].Partition) {
+			return nil
 		}
-		return r.slices(ctx, &one, func(f *msg.Findings) bool {
-			if len(f.Rows) > 0 {
-				*row = f.Rows[0]
-			}
-			return false
-		})
+		return err
 	})
 	return slices.DeleteFunc(rows, func(row msg.Row) bool { return row.Detail == nil }), err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -208,7 +209,7 @@ func (s *step) status(w *msg.Workflow) string {
 }
 
 func (r *Reader) promiseRows(ctx context.Context, s Selection, y Yield) *msg.Error {
-	return r.walkJournals(ctx, s, Active, func(row *msg.Row, steps []step) (err *msg.Error) {
+	return r.walkJournals(ctx, s, scan.Active, func(row *msg.Row, steps []step) (err *msg.Error) {
 		for _, number := range row.Workflow.Promises {
 			if id := row.Workflow.Promise(row.Ref, number); err == nil && int(number) <= len(steps) {
 				id = id.WithTag(steps[number-1].Output.Body)
@@ -218,13 +219,6 @@ func (r *Reader) promiseRows(ctx context.Context, s Selection, y Yield) *msg.Err
 		return err
 	})
 }
-
-// Sets of conditions, as in msg.Survey.
-const (
-	Ended  = 1<<msg.ConditionCompleted | 1<<msg.ConditionFailed | 1<<msg.ConditionCancelled | 1<<msg.ConditionTerminated
-	Active = 1<<msg.ConditionRunning | 1<<msg.ConditionParked | 1<<msg.ConditionPaused | 1<<msg.ConditionRetrying |
-		1<<msg.ConditionAwaiting | 1<<msg.ConditionSleeping
-)
 
 func (r *Reader) activityRows(ctx context.Context, s Selection, y Yield) *msg.Error {
 	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectActivities, Depth: msg.DepthHeader}, func(row *msg.Row) (err *msg.Error) {

@@ -21,7 +21,7 @@ func (r *Reader) Waiting(ctx context.Context, q msg.Survey) (*answer.WaitingPage
 		items[n] = r.itemOf(ctx, &p.Rows[n])
 		return nil
 	})
-	return &answer.WaitingPage{Coverage: r.Coverage(), Waiting: items, Total: p.Total, AsOf: p.asOf, Next: p.next()}, err
+	return &answer.WaitingPage{Coverage: r.Coverage(), Waiting: items, Total: p.Total, AsOf: p.asOf, Next: p.Cursor()}, err
 }
 
 func (r *Reader) itemOf(ctx context.Context, row *msg.Row) answer.Item {

@@ -111,6 +111,9 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	if r.Operation == client.EraseRuns {
 		return c.invokeEraseRuns(ctx, r)
 	}
+	if r.Operation == client.FindRuns {
+		return c.invokeFindRuns(ctx, r)
+	}
 	if r.Operation == client.SQL {
 		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)
 	}

@@ -144,23 +144,3 @@ func findRuns(ctx context.Context, d Door, q msg.Survey) (*scan.Sum, *msg.Error)
 	sum.Cut()
 	return sum, err
 }
-
-// eachSlice yields the findings of all partitions, one request at a time.
-func eachSlice(ctx context.Context, d Door, q msg.Survey, yield func(*msg.Findings) *msg.Error) *msg.Error {
-	for partitions := 1; int(q.Partition) < partitions; { // each slice begins at a later instance
-		reply := d.Do(ctx, q.Request())
-		f := reply.Findings
-		if f == nil {
-			return cmp.Or(reply.Err, msg.Errorf(msg.CodeUnavailable, "partition %d cannot be surveyed: deploy the version to all nodes", q.Partition))
-		}
-		if err := yield(f); err != nil {
-			return err
-		}
-		partitions = f.Partitions
-		q.From = f.Next
-		if q.From.Kind == "" {
-			q.Partition++
-		}
-	}
-	return nil
-}

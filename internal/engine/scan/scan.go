@@ -133,6 +133,13 @@ func (s *Scan) finds(key string, input msg.Payload, err *msg.Error) bool {
 // belong to the page.
 func (s *Scan) count(r *msg.Row) bool { return s.countAs(r, 1<<r.Condition) }
 
+// Sets of conditions, as in msg.Survey.
+const (
+	Ended  = 1<<msg.ConditionCompleted | 1<<msg.ConditionFailed | 1<<msg.ConditionCancelled | 1<<msg.ConditionTerminated
+	Active = 1<<msg.ConditionRunning | 1<<msg.ConditionParked | 1<<msg.ConditionPaused | 1<<msg.ConditionRetrying |
+		1<<msg.ConditionAwaiting | 1<<msg.ConditionSleeping
+)
+
 // Scheduled is the bit of Survey.Conditions for the runs whose start is delayed. Each also has a condition.
 const Scheduled = 1 << 31
 
