@@ -1,0 +1,8 @@
+// Package steering consists of tests of the methods with which a program controls its schedules and finds its runs, and of
+// the functions that tell its code about its own run. See docs/adr/0229.
+//
+// Invariants:
+//
+//  1. One script gives the same transcript with each kind of client, in each kind of deployment, and in the simulator.
+//  2. Beside a node or a worker of the last release, a request works or is refused.
+package steering
