@@ -15,3 +15,12 @@ release:
 		tar -czf dist/holdfast_$$platform.tar.gz LICENSE README.md CHANGELOG.md SECURITY.md -C dist LICENSES.txt -C $$platform holdfast; \
 	done
 	cd dist && $$(command -v sha256sum || echo shasum -a 256) *.tar.gz >checksums.txt
+
+# "make site" builds the manual as a site in dist/site, with Python 3.11 and npm. A broken link fails it.
+# SITE_URL is the address at which the site will be published.
+SITE_URL ?=
+
+.PHONY: site
+site:
+	npm ci --silent --no-audit --no-fund --ignore-scripts --prefix docs/site
+	python=$$(.ci/venv docs/site/requirements.txt) && "$$python/python" -B docs/site/build.py --url '$(SITE_URL)'
