@@ -11,7 +11,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -95,34 +94,6 @@ func cutCommand(arguments []string) (name, command string, rest []string) {
 	return name, rest[0], rest[1:]
 }
 
-func isHelp(argument string) bool {
-	return argument == "-h" || argument == "--help" || argument == "-help"
-}
-
-// printHelp prints the usage and the flags of a command if its first or second argument asks for
-// them, and reports whether it did.
-func printHelp(to io.Writer, set *flag.FlagSet, usage string, arguments []string) bool {
-	if !slices.ContainsFunc(arguments[:min(2, len(arguments))], isHelp) {
-		return false
-	}
-	fmt.Fprintf(to, "Usage:\n  %s %s\n\nFlags:\n", set.Name(), usage)
-	set.SetOutput(to)
-	set.PrintDefaults()
-	return true
-}
-
-func usage(to io.Writer, app *holdfast.App, name string, set *flag.FlagSet) {
-	fmt.Fprintf(to, "%s serves the application %s over HTTP until SIGINT or SIGTERM.\n\n"+
-		"Usage:\n  %s [serve] [flags]\n  %s "+workUsage+"\n  %s "+checkUsage+"\n  %s "+transferUsage+"\n  %s "+repartitionUsage+"\n  %s version\n  %s help\n\n"+
-		"work runs the activities of a pool for a server; work --help lists its flags.\n"+
-		"workflow check prints the running workflows that could not continue with this program.\n"+
-		"cluster import, cluster export and repartition move the data, and place it by the affinities of this program.\n\n"+
-		"Exit codes: 0 success, 1 failure, 2 invalid command line or application.\n\nFlags:\n",
-		name, app.Name(), name, name, name, name, name, name, name)
-	set.SetOutput(to)
-	set.PrintDefaults()
-}
-
 // serveFlags returns the flags of the command serve. Only a program with a site has those for it.
 func serveFlags(name string, options []Option) (*CommandLine, *flag.FlagSet, error) {
 	line, set := new(CommandLine), flag.NewFlagSet(name, flag.ContinueOnError)
@@ -150,7 +121,7 @@ func runServe(ctx context.Context, app *holdfast.App, name string, arguments []s
 		err = fmt.Errorf("%q is not a flag", set.Arg(0))
 	}
 	if errors.Is(err, flag.ErrHelp) {
-		usage(stdout, app, name, set)
+		printServeHelp(stdout, app, set, &line.Config)
 		return 0
 	}
 	if err == nil {
@@ -198,7 +169,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.DurationVar(&c.Heartbeat, "heartbeat", 0, "`time` between the leader's heartbeats; the replicas replace it after 7 to 10 missed ones (default 50ms)")
 	set.StringVar(&c.Cluster, "cluster", "", "`URL` of the PostgreSQL database of a cluster, such as postgres://holdfast@db1,db2/prod; used instead of --data")
 	set.StringVar(&l.clusterFile, "cluster-file", "", clusterFileHelp)
-	set.DurationVar(&c.DatabaseWait, "database-wait", 0, "with --cluster: how long to wait at startup for the database; negative: do not wait (default 1m)")
+	set.DurationVar(&c.DatabaseWait, "database-wait", 0, "with --cluster: `time` to wait at startup for the database; negative: do not wait (default 1m)")
 	set.IntVar(&c.Groups, "groups", 0, "`number` of log groups, fixed when the cluster is created (default 16)")
 	set.StringVar(&c.Advertise, "advertise", "", "`address` at which other nodes or replicas reach this one (default detected, port 7071)")
 	set.BoolVar(&c.ConfirmReplies, "confirm-replies", false, "make each response of a cluster wait for a commit, for virtual machines that may be frozen with their clocks")

@@ -25,7 +25,7 @@ func flagNamed(name string, check func() error) Option {
 }
 
 func TestFlagsOfAnApplicationAreListedSetAndChecked(t *testing.T) {
-	const listed = "-model name\n    \tname of the model (default \"small\")"
+	const listed = "--model name              name of the model (default small)"
 	accept := func() error { return nil }
 	defer slog.SetDefault(slog.Default())
 	for _, c := range []struct {

@@ -124,7 +124,7 @@ func TestFlagOfASiteExistsOnlyWithOneAndRefusesBadInput(t *testing.T) {
 		code   int
 		want   string
 	}{
-		{site, "--help", 0, `own pages, or off; port 0 selects a free port (default "` + taken},
+		{site, "--help", 0, "(default " + taken + ")"},
 		{site, "--site 8080", 2, `(--site) is "8080": it must be host:port, or off`},
 		{site, "", 1, "use another address (--site)"},
 		{site, "--site-allow-origin *", 2, `(--site-allow-origin): "*" is no origin`},

@@ -242,7 +242,7 @@ func runWork(ctx context.Context, app *holdfast.App, name string, arguments []st
 	err := set.Parse(arguments)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
-		printHelp(stdout, set, workUsage, []string{"--help"})
+		printWorkHelp(stdout, set, &own)
 		return 0
 	case err == nil && set.NArg() > 0:
 		err = fmt.Errorf("%q is not a flag", set.Arg(0))

@@ -52,6 +52,8 @@ var (
 	// flagHelp matches a flag in the help of package pflag, and in that of package flag.
 	flagHelp    = regexp.MustCompile(`(?m)^ +(?:-\w, )?--?([\w-]+)(?: (\S+))?(?:  +|\n? *\t)(.*)$`)
 	flagDefault = regexp.MustCompile(` \(default:? "?([^()]*?)"?\)$`)
+	// continuedLine matches the break in a wrapped text of package flaghelp.
+	continuedLine = regexp.MustCompile(`\n {20,}`)
 	// listedCommand matches a command with its purpose in the help of KAR or of a lab.
 	listedCommand = regexp.MustCompile(`(?m)^  (\w+) +(.*)$`)
 )
@@ -198,7 +200,7 @@ func (p *commandPage) App(command string) string {
 	}
 	var help strings.Builder
 	server.CheckWorkflows(p.t.Context(), holdfast.NewApp("app"), []string{"--help"}, &help, &help)
-	return p.flags("", "--", help.String())
+	return p.flags("", "--", continuedLine.ReplaceAllString(help.String(), " "))
 }
 
 func (p *commandPage) karHelp(arguments ...string) string {

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/holdfast-io/holdfast/internal/base/flaghelp"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -34,12 +36,46 @@ func (c *commands) serve() *cobra.Command {
 	set := flag.NewFlagSet("serve", flag.ContinueOnError)
 	line.Register(set)
 	cmd.Flags().AddGoFlagSet(set)
-	cmd.Flags().DurationVar(&remote.Lease, "kar-lease", 3*time.Second, "time after which other processes take over the work of an unreachable one")
-	cmd.Flags().Uint32Var(&remote.AttemptsMax, "kar-attempts", 5, "number of processes that an invocation may crash before it is quarantined")
-	cmd.Flags().DurationVar(&remote.PromiseRetention, "kar-promise-retention", 24*time.Hour, "time to keep the outcomes of promises")
+	cmd.Flags().DurationVar(&remote.Lease, "kar-lease", 3*time.Second, "`time` after which other processes take over the work of an unreachable one")
+	cmd.Flags().Uint32Var(&remote.AttemptsMax, "kar-attempts", 5, "`number` of processes that an invocation may crash before it is quarantined")
+	cmd.Flags().DurationVar(&remote.PromiseRetention, "kar-promise-retention", 24*time.Hour, "`time` to keep the outcomes of promises")
 	cmd.Flags().StringVar(&remote.Broker, "kar-broker", "", "`name` of a Kafka of --broker that has the topics of KAR")
 	cmd.Flags().StringVar(&eventing, "cloudstate-broker", "", "`name` of a --broker that has the topics of Cloudstate's eventing")
+	cmd.SetUsageFunc(printServeUsage)
 	return cmd
+}
+
+// printServeUsage prints the flags in the groups that the help of an application has.
+func printServeUsage(cmd *cobra.Command) error {
+	to := cmd.OutOrStderr()
+	fmt.Fprintf(to, "Usage:\n  %s\n", cmd.UseLine())
+	flaghelp.Print(to, visibleFlags(cmd.LocalFlags()), flaghelp.Serve())
+
+	inherited := visibleFlags(cmd.InheritedFlags())
+	global := flaghelp.Group{Title: "Global Flags"}
+	for _, f := range inherited {
+		global.Names = append(global.Names, f.Name)
+	}
+	flaghelp.Print(to, inherited, []flaghelp.Group{global})
+	return nil
+}
+
+// visibleFlags returns the flags of a set that are not hidden.
+func visibleFlags(set *pflag.FlagSet) (flags []flaghelp.Flag) {
+	set.VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
+		placeholder, usage := pflag.UnquoteUsage(f)
+		if f.NoOptDefVal != "" { // a switch
+			placeholder = ""
+		}
+		if f.Shorthand != "" {
+			usage += "; also -" + f.Shorthand
+		}
+		flags = append(flags, flaghelp.Flag{Name: f.Name, Placeholder: placeholder, Usage: usage, Default: flaghelp.Default(f.DefValue, f.Value.Type())})
+	})
+	return flags
 }
 
 func (c *commands) version() *cobra.Command {

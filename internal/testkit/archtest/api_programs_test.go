@@ -31,9 +31,9 @@ func buildPrograms(t *testing.T, root string) (tool, program string) {
 
 var (
 	commandInHelp = regexp.MustCompile(`(?m)^  ([a-z][a-z0-9-]*) +\S`)
-	// flagInHelp matches the help of cobra and of package flag. Its groups are the short form, the
-	// name, and the beginning of a placeholder for the value.
-	flagInHelp = regexp.MustCompile(`(?m)^(?:  -(\w), --|      --|  -)(\w[\w-]*)( \S)?`)
+	// flagInHelp matches the help of cobra and of the packages flag and flaghelp. Its groups are the short form,
+	// the name, and the beginning of a placeholder for the value.
+	flagInHelp = regexp.MustCompile(`(?m)^(?:  -(\w), --|      --|  --?)(\w[\w-]*)( \S)?`)
 )
 
 // helpOf returns the help of a command, and reports whether the command exists.

@@ -1,0 +1,94 @@
+package server
+
+import (
+	"flag"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// listedFlag matches the name in a flag's row of a help.
+var listedFlag = regexp.MustCompile(`(?m)^  --(\S+)`)
+
+// helpFor returns the help that a command line prints, which must succeed and use only stdout.
+func helpFor(t *testing.T, line string, options ...Option) string {
+	t.Helper()
+	var stdout, stderr strings.Builder
+	if code := run(t.Context(), tallyApp(), strings.Fields("shop "+line), &stdout, &stderr, options...); code != 0 || stderr.Len() > 0 {
+		t.Fatalf("%q: got exit code %d and %q on stderr, want 0 and nothing", line, code, &stderr)
+	}
+	return stdout.String()
+}
+
+func flagsInHelp(help string) (names []string) {
+	for _, match := range listedFlag.FindAllStringSubmatch(help, -1) {
+		names = append(names, match[1])
+	}
+	return names
+}
+
+func TestHelpListsEachFlagOnceAlsoWithoutAGroup(t *testing.T) {
+	line, set, err := serveFlags("shop", []Option{modelFlags(), Site("off", pressSite)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	set.Bool("added-later", false, "has no group")
+	var want []string
+	set.VisitAll(func(f *flag.Flag) { want = append(want, f.Name) })
+
+	var help strings.Builder
+	printServeHelp(&help, tallyApp(), set, &line.Config)
+
+	if got := slices.Sorted(slices.Values(flagsInHelp(help.String()))); !slices.Equal(got, want) {
+		t.Errorf("got the flags %q, want %q", got, want)
+	}
+}
+
+func TestHelpIsGroupedAndNarrowAndBeginsWithTheProgramsFlags(t *testing.T) {
+	for line, first := range map[string][]string{
+		"help":        {"loud", "model", "data", "listen"},
+		"work --help": {"loud", "model", "pool", "server"},
+	} {
+		help := helpFor(t, line, modelFlags(), Site("off", pressSite))
+
+		if got := flagsInHelp(help)[:len(first)]; !slices.Equal(got, first) {
+			t.Errorf("%q: got the first flags %q, want %q", line, got, first)
+		}
+		if _, rest, found := strings.Cut(help, "Other flags:"); found {
+			t.Errorf("%q: give these flags a group in package flaghelp:%s", line, rest)
+		}
+		for text := range strings.SplitSeq(help, "\n") {
+			if len(text) > 80 {
+				t.Errorf("%q: got a line of %d characters, want at most 80: %s", line, len(text), text)
+			}
+		}
+	}
+}
+
+func TestEachSpellingAsksForTheSameHelp(t *testing.T) {
+	for want, lines := range map[string][]string{
+		helpFor(t, "help"):        {"-h", "-help", "--help", "serve -h", "serve --help", "-data x -help", "--data x --help", "-data=x --h"},
+		helpFor(t, "work --help"): {"work -h", "work -help", "work -pool p --help"},
+	} {
+		for _, line := range lines {
+			if got := helpFor(t, line); got != want {
+				t.Errorf("%q: got\n%s\nwant\n%s", line, got, want)
+			}
+		}
+	}
+}
+
+func TestProgramWithItsOwnSetKeepsItsUsage(t *testing.T) {
+	set := flag.NewFlagSet("own", flag.ContinueOnError)
+	calls := 0
+	set.Usage = func() { calls++ }
+	var line CommandLine
+	line.Register(set)
+
+	_ = set.Parse([]string{"-data", "a", "--listen", "b", "-h"}) // The error is ErrHelp.
+
+	if calls != 1 || line.Config.DataDir != "a" || line.Config.Listen != "b" {
+		t.Errorf("got %d calls of Usage, %q and %q; want 1, a and b", calls, line.Config.DataDir, line.Config.Listen)
+	}
+}
