@@ -54,7 +54,7 @@ async function inspect(page, name) {
 async function search(page) {
   await page.goto('./');
   await inspect(page, 'home');
-  await page.locator('.md-search__button, .md-header__button[for=__search]').filter({ visible: true }).first().click();
+  await page.locator('.md-search__button, [data-md-component=search-toggle]').filter({ visible: true }).first().click();
   await page.getByRole('combobox').fill('compensation');
 
   const result = page.locator('a[href*="how-to/sagas/"][href*="h=compensation"]').first();
@@ -82,7 +82,7 @@ async function diagrams(page) {
 async function menu(page) {
   await page.goto('guide/reference/limits/');
   await inspect(page, 'limits');
-  await page.locator('.md-header [for=__drawer]').click();
+  await page.locator('.md-header [data-md-component=drawer]').click();
   const link = page.locator('.md-nav--primary').getByRole('link', { name: 'Commands', exact: true });
   await link.scrollIntoViewIfNeeded();
   await inspect(page, 'menu');
