@@ -59,7 +59,8 @@ func TestHelpIsGroupedAndNarrowAndBeginsWithTheProgramsFlags(t *testing.T) {
 			t.Errorf("%q: give these flags a group in package flaghelp:%s", line, rest)
 		}
 		for text := range strings.SplitSeq(help, "\n") {
-			if len(text) > 80 {
+			// One word, such as the default of --services-retry, stays whole so that it can be copied.
+			if len(text) > 80 && len(strings.Fields(text)) > 1 {
 				t.Errorf("%q: got a line of %d characters, want at most 80: %s", line, len(text), text)
 			}
 		}
