@@ -99,7 +99,7 @@ async function main() {
 
   // The browser resolves no names, so that even its own services reach no other host.
   const args = ['--disable-gpu', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'];
-  const browser = await chromium.launch({ executablePath: process.argv[2], chromiumSandbox: process.getuid() !== 0, args });
+  const browser = await chromium.launch({ executablePath: process.argv[2], chromiumSandbox: process.getuid?.() !== 0, args });
   try {
     const wide = await newPage(browser, baseURL, { viewport: desktop, colorScheme: 'light' });
     await search(wide);
