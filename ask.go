@@ -134,6 +134,9 @@ func ask(c *ClientContext, h *service.Handler, id string, input, output any, sta
 	if !asked.Deadline.IsZero() {
 		return ErrInvalidArgument.Withf("request %s takes no Deadline: limit the wait with the context", asked.Handler)
 	}
+	if err := service.CheckAskPolicy(asked.OnConflict); err != nil {
+		return ErrInvalidArgument.Withf("%s", err.Message)
+	}
 	if start != nil {
 		if err := start.submit(c, &asked); err != nil {
 			return err

@@ -95,7 +95,7 @@ type Invocation[Out any] struct {
 	workflow string       // "": an update
 	output   *shape.Shape `holdfast:"volatile"` // nil: JSON
 	answer   []byte       `holdfast:"volatile"` // the reply to Submit, or nil
-	start    string       `holdfast:"volatile"` // the invocation of a start with Renew, whose id may get a later run
+	start    string       `holdfast:"volatile"` // the invocation of a start whose policy renews, so that its id may get a later run
 }
 
 // invocation has the fields of every Invocation, and the code that does not depend on the type of the result.

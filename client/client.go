@@ -105,7 +105,7 @@ type Request struct {
 	After          string // List: keys after this one; ListRuns, FindRuns, Describe: next or pending_next of the previous page
 	Limit          int    // List, ListRuns, FindRuns: maximum number of entries; Describe: of pending steps
 	Wait           bool   // Result, Start, Describe: return after the end of the invocation or run
-	OnConflict     string // Start, if a run with the id exists: "attach" (default), "reject", "replace" or "renew"
+	OnConflict     string // Start, if a run with the id exists: "attach" (default), "reject", "replace", "renew", "reject_if_open" or "renew_if_failed"
 	Status         string // ListRuns: only runs with this status; default all
 	ParentClose    string // Start by a workflow, when that ends: "cancel" (default), "abandon" or "wait"
 	Step           uint64 // Restart: keep the results of the steps before this one

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -233,7 +234,8 @@ func (c *httpConn) awaitRun(ctx context.Context, r Request) (Reply, error) {
 		r.Key = RunID(r.Kind, r.IdempotencyKey)
 	}
 	again := Request{Operation: Describe, Kind: r.Kind, Key: r.Key, Wait: true}
-	if r.Operation == Start && strings.EqualFold(r.OnConflict, "renew") { // only its key tells its run from a later one
+	policy, _ := msg.ConflictPolicyNamed(strings.ToLower(r.OnConflict))
+	if r.Operation == Start && policy.Renews() { // only its key tells its run from a later one
 		r.IdempotencyKey = cmp.Or(r.IdempotencyKey, RunID(r.Kind, ""))
 		again = r
 		again.Deadline = time.Time{}

@@ -159,6 +159,9 @@ func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 		"GET /v1/demand":                                 "call extra",
 		"GET /metrics":                                   "call extra",
 		"GET /healthz/../metrics":                        "",
+
+		"POST /v1/workflows/visit/a?on_conflict=reject_if_open":  "call keeper kind handler",
+		"POST /v1/workflows/visit/a?on_conflict=renew_if_failed": "call keeper kind handler",
 	} {
 		for name, token := range tokens {
 			got := statusAs(h, token, line)

@@ -70,10 +70,11 @@ func (f *startFlags) register(cmd *cobra.Command) {
 	f.requestFlags.register(cmd)
 	set := cmd.Flags()
 	set.BoolVar(&f.wait, "wait", false, "wait until the run has ended, and print its result")
-	set.StringVar(&f.onConflict, "on-conflict", "", "`policy` for an ID that has a run: attach (if the input is the same), reject, replace, or renew, which joins an open run or else starts a new one (default attach)")
+	set.StringVar(&f.onConflict, "on-conflict", "", "`policy` for an ID that has a run: attach (if the input is the same), reject, replace, renew (join an open run, or else start a new one), "+
+		"reject_if_open (start a new run after any ended one) or renew_if_failed (start a new run after a failed one, or else attach) (default attach)")
 	set.DurationVar(&f.delay, "delay", 0, "start no earlier than after this time")
 	set.StringVar(&f.at, "at", "", "start no earlier than at this `time`, such as 2030-01-31T09:00 (UTC)")
-	complete(cmd, "on-conflict", "attach", "reject", "replace", "renew")
+	complete(cmd, "on-conflict", msg.ConflictPolicyNames()...)
 }
 
 // complete registers the values of a flag for completion by the shell.

@@ -353,7 +353,7 @@ func TestShellCompletesCommandsAndValuesOfFlags(t *testing.T) {
 		"workflow s":                       {"set-edition", "signal", "start", "steps"},
 		"promise ":                         {"reject", "resolve"},
 		"workflow list transfer --status ": {"scheduled", "running", "parked", "completed", "failed", "cancelled", "terminated"},
-		"workflow start transfer 7 --on-conflict ": {"attach", "reject", "replace", "renew"},
+		"workflow start transfer 7 --on-conflict ": {"attach", "reject", "replace", "renew", "reject_if_open", "renew_if_failed"},
 	} {
 		arguments := strings.Split("__complete "+typed, " ")
 		got := runCommand(t, always(msg.Reply{}), "", arguments...)

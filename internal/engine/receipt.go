@@ -57,5 +57,5 @@ func needsOwnRun(m *msg.Message) bool {
 	if m.OnConflict == msg.ConflictRenew {
 		return msg.HeaderOf(m.Headers, msg.HeaderOwnRun) != ""
 	}
-	return m.OnConflict == msg.ConflictReject && (&msg.Kind{Name: m.Sender.Kind}).Hidden()
+	return m.Policy() == msg.ConflictReject && (&msg.Kind{Name: m.Sender.Kind}).Hidden()
 }

@@ -120,8 +120,12 @@ func isTailOfRun(m *msg.Message) bool {
 
 // lacksResult reports whether a start waits for the result of an ended run that has handed its caller on.
 func (in *input) lacksResult(w *msg.Workflow) bool {
-	return w.Status == msg.WorkflowCompleted && w.HandedOver() && len(w.Output.Body) == 0 && w.Output.ContentType == "" &&
-		in.handler.Output != nil && (in.hasCaller() || isTailOfRun(in.message))
+	return hasNoResult(w, in.handler) && (in.hasCaller() || isTailOfRun(in.message))
+}
+
+// hasNoResult reports whether a run has completed by handing its caller on, although its function has a result.
+func hasNoResult(w *msg.Workflow, function *handler) bool {
+	return w.Status == msg.WorkflowCompleted && w.HandedOver() && len(w.Output.Body) == 0 && w.Output.ContentType == "" && function.Output != nil
 }
 
 // sendSignals writes signals for another run of the workflow into the record.

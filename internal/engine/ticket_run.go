@@ -77,7 +77,7 @@ func (in *input) awaitsOwnQueue(w *msg.Workflow, same bool) bool {
 	if w == nil || w.AwaitsPermit() {
 		return true
 	}
-	return (w.Status.Ended() && renews(m, w)) || (succeeds(m.OnConflict, w) && !same)
+	return (w.Status.Ended() && renews(m, w)) || (succeeds(m.Policy(), w) && !same)
 }
 
 // admitRun writes into a record that a run waits no longer.

@@ -7,20 +7,28 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 )
 
-// This file serves an id that has one run at a time: starts with msg.ConflictRenew, and signals that need their
+// This file serves an id that has one run at a time: starts whose policy renews, and signals that need their
 // run. The answer of a start's invocation ties it to its run, which the id does not. See docs/adr/0189.
 
 // refusalOfStart returns the error of a start that the workflow takes in no state, or nil.
 func (k *kind) refusalOfStart(policy msg.ConflictPolicy, headers []msg.Header) *msg.Error {
-	if policy == msg.ConflictRenew && (k.Tombstones || k.Foreign) {
-		return msg.Invalid("workflow %s uses each id once: remove Tombstones or the policy renew", k.Name)
+	if policy.Renews() && (k.Tombstones || k.Foreign) {
+		return msg.Invalid("workflow %s uses each id once: remove Tombstones or the policy %s", k.Name, policy.Name())
 	}
 	return k.Carried.Check(headers)
 }
 
+// policyAt returns the policy that a start has at a run, which may be nil.
+func policyAt(policy msg.ConflictPolicy, w *msg.Workflow) msg.ConflictPolicy {
+	if w == nil {
+		return policy
+	}
+	return policy.At(w.Status)
+}
+
 // isJoinedBy reports whether a start is one for the present run.
 func (i *instance) isJoinedBy(policy msg.ConflictPolicy, input msg.Payload) bool {
-	if policy == msg.ConflictRenew {
+	if policy.At(i.workflow().Status) == msg.ConflictRenew {
 		return !i.workflow().Status.Ended()
 	}
 	return i.wasStartedWith(input)
@@ -28,22 +36,77 @@ func (i *instance) isJoinedBy(policy msg.ConflictPolicy, input msg.Payload) bool
 
 // succeeds reports whether a start that does not join a run takes its place.
 func succeeds(policy msg.ConflictPolicy, w *msg.Workflow) bool {
-	return policy == msg.ConflictReplace || (policy == msg.ConflictRenew && !w.Tombstone)
+	return policy == msg.ConflictReplace || (policy.At(w.Status) == msg.ConflictRenew && !w.Tombstone)
 }
 
 // refusalOfCondition returns the error of a submission whose condition does not hold, or nil. The instance may be nil.
 func (q request) refusalOfCondition(i *instance) *msg.Error {
+	policy := q.Policy()
 	switch {
 	case q.IfStarted && (i == nil || (i.workflow() == nil && !i.hasDueStart(q.p.now))):
 		return notBegunError(q.Target)
-	case q.OnConflict != msg.ConflictRenew:
+	case !policy.Renews():
 		return nil
 	case !q.p.config.Facts.rules().Unified():
-		return msg.RenewTooEarly()
-	case !q.hasRoomToJoin(i):
+		return msg.RenewTooEarly(policy)
+	case !q.hasRoomToJoin(i) && q.joinsOpenRun(i):
 		return msg.NoPlace(q.Target, q.p.config.Limits.WaitersMax)
 	}
-	return q.p.kinds[q.Target.Kind].refusalOfStart(q.OnConflict, q.Headers)
+	if err := q.p.kinds[q.Target.Kind].refusalOfStart(policy, q.Headers); err != nil {
+		return err
+	}
+	return q.conflictWithNextRun(i)
+}
+
+// joinsOpenRun reports whether a renewing start would join the open run of an instance, and not conflict with it.
+func (q request) joinsOpenRun(i *instance) bool {
+	return q.Policy() != msg.ConflictRejectIfOpen && i.isJoinedBy(q.Policy(), q.Payload)
+}
+
+// conflictWithNextRun returns the conflict of a conditional start with a run that an earlier message is about to begin,
+// or nil. The start gets its turn only after its acknowledgement, which would be too late to refuse it. The instance may be nil.
+func (q request) conflictWithNextRun(i *instance) *msg.Error {
+	if i == nil || !q.Policy().IsConditional() {
+		return nil
+	}
+	switch next := i.nextStart(q.p.now); {
+	case next == nil:
+		return nil
+	case i.valueFingerprint(next.Payload) != i.valueFingerprint(q.Payload):
+		return msg.StartConflict(q.Target, "with another input and is about to begin; use another id")
+	case q.Policy() == msg.ConflictRejectIfOpen:
+		return msg.StartConflict(q.Target, "and is about to begin").With(msg.CodeAlreadyExists)
+	}
+	return nil
+}
+
+// nextStart returns the first waiting message that will begin a run of an id without an open one, or nil. Such a message
+// waits behind a query, for example, or until the partition has queued its inboxes after a restart.
+func (i *instance) nextStart(now msg.Time) *msg.Message {
+	w := i.workflow()
+	if w != nil && !w.Status.Ended() {
+		return nil
+	}
+	begins := func(m *msg.Message) bool {
+		if !i.isStart(m) || (m.Deadline > 0 && now > m.Deadline) {
+			return false
+		}
+		return w == nil || (m.NotBefore <= now && (renews(m, w) || (succeeds(m.Policy(), w) && !i.isJoinedBy(m.Policy(), m.Payload))))
+	}
+
+	for n := 0; i.live != nil && n < i.live.queue.Len(); n++ {
+		if m := (*i.live.queue.At(n)).message; begins(m) {
+			return m
+		}
+	}
+	if i.owned != nil && i.owned.asleep {
+		for a := range i.owned.inbox.All() {
+			if begins(a.message) {
+				return a.message
+			}
+		}
+	}
+	return nil
 }
 
 // hasRoomToJoin reports whether a run has room for a renewing start, and for the starts in its inbox. No limit refuses
@@ -75,7 +138,7 @@ func needsNoPlace(start *msg.Message, w *msg.Workflow) bool {
 
 // hasPlace reports whether hasRoomToJoin has kept a place for a start.
 func (p *Partition) hasPlace(start *input) bool {
-	return start.message.OnConflict == msg.ConflictRenew && needsPlace(start.message.Headers) && p.isPending(start)
+	return start.message.Policy().Renews() && needsPlace(start.message.Headers) && p.isPending(start)
 }
 
 // needsPlace reports whether the sender of a renewing start may wait for its result. A node of 0.6.0 marks no start.
@@ -84,7 +147,7 @@ func needsPlace(start []msg.Header) bool { return msg.HeaderOf(start, msg.Header
 // endWithoutPlace ends a start whose run has too many callers. A renewing one has joined the run all the same, so it is no
 // failure. Its stored answer keeps a retry from starting a later run, and refuses a wait.
 func (in *input) endWithoutPlace(p *Partition, callers int) {
-	if in.message.OnConflict != msg.ConflictRenew {
+	if !in.message.Policy().Renews() {
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeResourceExhausted, "%d callers wait for %s already", callers, in.target.ref)})
 		return
 	}
@@ -97,7 +160,7 @@ func (in *input) endWithoutPlace(p *Partition, callers int) {
 // otherRun reports whether the present run may not be that of a renewing start. It then returns the end of the
 // start's own run, or nil if the start still waits in the queue, or has joined without a place.
 func (q request) otherRun(start msg.InvocationID) (own *msg.Workflow, isOther bool) {
-	if q.OnConflict != msg.ConflictRenew {
+	if !q.Policy().Renews() {
 		return nil, false
 	}
 	if known := q.p.answers.Invocation(start); known != nil && !known.Pending() && !msg.IsNoPlace(known.Err, q.Target) {

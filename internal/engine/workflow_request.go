@@ -59,9 +59,12 @@ func (q request) refuseForWorkflow(h *handler) bool {
 	case h.Mode == msg.ModeSignal && known.Status.Ended():
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict,
 			"%s has ended; it is %s and takes no signals", q.Target, known.Status)})
+	case h.Mode == msg.ModeWorkflow && q.Policy() == msg.ConflictRenewIfFailed && hasNoResult(known, h): // its answer could not name the target
+		q.reply(i.index, msg.Reply{Err: handedOverError(i)})
 	case h.Mode == msg.ModeWorkflow:
 		same := i.wasStartedWith(q.Payload)
-		if succeeds(q.OnConflict, known) || q.OnConflict == msg.ConflictAttach && same && !known.Tombstone {
+		policy := q.Policy().At(known.Status)
+		if succeeds(policy, known) || policy == msg.ConflictAttach && same && !known.Tombstone {
 			return false
 		}
 		q.reply(i.index, msg.Reply{Err: conflictError(i, &q.Payload)})
@@ -88,6 +91,9 @@ func (q request) replaceRun(h *handler) {
 // workflow, unless the start replaces the present run later.
 func (q request) startReply(id msg.InvocationID) msg.Reply {
 	if own, isOther := q.otherRun(id); isOther {
+		if own != nil && q.Policy().IsConditional() && msg.IsStartConflict(own.Err, q.Target) { // a restart has overtaken the start
+			return msg.Reply{Err: own.Err}
+		}
 		return msg.Reply{Invocation: id, Workflow: own}
 	}
 	reply := msg.Reply{Invocation: id}

@@ -19,11 +19,12 @@ import (
 // conflict policy of the message decides.
 func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	m := in.message
-	if err := in.target.kind.refusalOfStart(m.OnConflict, m.Headers); err != nil {
+	if err := in.target.kind.refusalOfStart(m.Policy(), m.Headers); err != nil {
 		p.completeInput(in, &msg.Outcome{Err: err})
 		return
 	}
-	same := w != nil && in.target.isJoinedBy(m.OnConflict, m.Payload)
+	policy := policyAt(m.Policy(), w)
+	same := w != nil && in.target.isJoinedBy(policy, m.Payload)
 	foreign := in.target.kind.isForeign()
 	ofObject := foreign && m.ReplyTo.Target.Kind == objectKind // any reply frees the run's place in the queue of the object
 	switch in.repeats = same && !needsOwnRun(m); {
@@ -38,15 +39,15 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.beginRun(in)
 	case w.Status.Ended() && !foreign && renews(m, w):
 		verdicts{p}.renew(in)
-	case succeeds(m.OnConflict, w) && !same:
+	case succeeds(policy, w) && !same:
 		if !w.Status.Ended() {
 			p.dropCancellations(in)
 			p.terminateRun(in.target, msg.OriginOf(m.Sender, m.Headers), replaced, nil)
 		}
 		p.beginRun(in)
-	case same && m.OnConflict == msg.ConflictRenew && needsOwnRun(m):
+	case same && policy == msg.ConflictRenew && needsOwnRun(m):
 		p.completeInput(in, &msg.Outcome{Err: msg.StartConflict(m.Target, "and is "+w.ShownStatus())})
-	case m.OnConflict == msg.ConflictReject || !same || w.Tombstone:
+	case policy == msg.ConflictReject || !same || w.Tombstone:
 		in.reportOldChild(p.out, w)
 		p.completeInput(in, &msg.Outcome{Err: conflictErrorFor(m, in.target)})
 	case in.lacksResult(w):
@@ -86,7 +87,9 @@ func conflictError(i *instance, input *msg.Payload) *msg.Error {
 func conflictErrorFor(m *msg.Message, i *instance) *msg.Error {
 	w := i.workflow()
 	switch {
-	case m.Sender.Kind == "" || w.Tombstone || i.wasStartedWith(m.Payload):
+	case w.Tombstone || i.wasStartedWith(m.Payload):
+		return conflictError(i, &m.Payload)
+	case m.Sender.Kind == "" && !m.Policy().IsConditional(): // The caller of a conditional start reads this stored answer as it is.
 		return conflictError(i, &m.Payload)
 	case w.Starter != msg.StarterOf(m.Sender):
 		return msg.StartConflict(i.ref, "with another input and is "+w.ShownStatus()+"; use another id")

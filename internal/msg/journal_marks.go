@@ -29,6 +29,15 @@ var (
 	MarkPostponement = JournalMark{"wait for earlier requests", FingerprintOf("postponement")}
 )
 
+// PolicyMark returns the mark that precedes a child with a conditional policy. It changes no replay, but tells a restart
+// that the child may run again. The hash names the child, because a restart may put other steps between the two.
+func PolicyMark(p ConflictPolicy, child string) JournalMark {
+	return JournalMark{PolicyMarkPrefix + p.Name(), FingerprintOf("policy", p.Name(), child)}
+}
+
+// PolicyMarkPrefix begins the name of each PolicyMark.
+const PolicyMarkPrefix = "policy "
+
 // The marks at the end of a run. RulesUnified use only the first three. A new behaviour gets a number of Rules, and no mark.
 var (
 	// MarkDropped records that the run ends as cancelled, because its function has not awaited a start that the

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// This file has the nouns of starts with ConflictRenew (docs/adr/0189).
+// This file has the nouns of starts whose policy renews (docs/adr/0189).
 
 // HeaderOwnRun marks a renewing start whose input must not be dropped, so that an open run is a conflict.
 const HeaderOwnRun = ":own-run"
@@ -13,7 +13,8 @@ const HeaderOwnRun = ":own-run"
 // HeaderNoWait marks a renewing start whose sender does not wait for the result, so that it may join a run with too many callers.
 const HeaderNoWait = ":no-wait"
 
-// HeaderRenewedAt of the start of a child has the time at which a start has given the parent's id another run. It only serves a warning.
+// HeaderRenewedAt of the start of a child has a time before which an earlier run or pass of the parent's id may have started
+// that child. It only serves a warning.
 const HeaderRenewedAt = ":renewed-at"
 
 // OldChildPrefix begins the Unheard.Reason of a run that has called an ended child of an earlier run. The child follows.
@@ -40,9 +41,9 @@ func EndedWith(output Payload, err *Error) *Workflow {
 	return &Workflow{Status: WorkflowFailed, Err: err}
 }
 
-// RenewTooEarly returns the refusal of ConflictRenew before ReaderRules.
-func RenewTooEarly() *Error {
-	return Errorf(CodeUnavailable, "the policy renew needs data of %s: upgrade all nodes, or convert the data", ReaderName(ReaderRules))
+// RenewTooEarly returns the refusal of a policy that renews before ReaderRules.
+func RenewTooEarly(p ConflictPolicy) *Error {
+	return Errorf(CodeUnavailable, "the policy %s needs data of %s: upgrade all nodes, or convert the data", p.Name(), ReaderName(ReaderRules))
 }
 
 // CodeTooManyCallers is a special case of CodeResourceExhausted, which the system adds to Error.Also.

@@ -54,7 +54,7 @@ func control(operation client.Operation, summary string) route {
 // workflowHandlerRoutes returns the routes of a workflow's function, signals and queries.
 func workflowHandlerRoutes() []route {
 	input := optionalBody("The handler's input")
-	onConflict := queryParameter("on_conflict", object{"enum": []string{"attach", "reject", "replace", "renew"}, "default": "attach"})
+	onConflict := queryParameter("on_conflict", object{"enum": msg.ConflictPolicyNames(), "default": "attach"})
 	ifStarted := flagParameter("if_started", "Return 404, and store nothing, if the id has no run")
 	start := func(pattern, id string) route {
 		return route{pattern: pattern, id: id, label: RouteStart, need: needRun, refine: needOfStart, body: input,

@@ -30,7 +30,7 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 	if reply.Err != nil || hasEnded(&reply) || waiting.Err() != nil && ctx.Err() == nil {
 		return reply
 	}
-	if start.OnConflict == msg.ConflictRenew {
+	if start.Policy().Renews() {
 		return awaitOwnRun(ctx, waiting, send, start, reply)
 	}
 	if start.OnConflict == msg.ConflictReplace {
@@ -63,7 +63,10 @@ func awaitOwnRun(ctx, waiting context.Context, send sender, start *msg.Request, 
 	case msg.StatusPending:
 		return accepted
 	}
-	if msg.IsNoPlace(result.Err, start.Target) {
+
+	// Some answers are refusals of the start, and no result of a run. A retry with the same key gets them again.
+	conflicts := start.Policy().IsConditional() && msg.IsStartConflict(result.Err, start.Target)
+	if conflicts || msg.IsNoPlace(result.Err, start.Target) {
 		if !start.Identity.IsZero() {
 			result.Err = final(result.Err)
 		}

@@ -183,12 +183,13 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 		if isStart(request) {
 			err = setStart(request, r)
 		}
-		if request.OnConflict == msg.ConflictRenew && !r.Wait {
+		policy := request.Policy()
+		if policy.Renews() && !r.Wait {
 			request.Headers = msg.Inherit(request.Headers, []msg.Header{{Name: msg.HeaderNoWait, Value: "true"}})
 		}
 		request.IfStarted = r.IfStarted && r.Operation == client.Signal
-		if (request.IfStarted || request.OnConflict == msg.ConflictRenew) && (r.Delay != 0 || !r.NotBefore.IsZero()) {
-			err = service.ErrDelayedCondition
+		if (request.IfStarted || policy.Renews()) && (r.Delay != 0 || !r.NotBefore.IsZero()) {
+			err = service.DelayedCondition(policy.Name())
 		}
 	}
 	if err != nil {
@@ -253,7 +254,7 @@ func pageLimit(limit int) (int, *msg.Error) {
 }
 
 // setStart sets the fields of a start.
-func setStart(request *msg.Request, r *client.Request) (err *msg.Error) {
+func setStart(request *msg.Request, r *client.Request) *msg.Error {
 	request.Handler = msg.HandlerRun
 	if request.Target.Key == "" {
 		request.Target.Key = client.RunID(r.Kind, r.IdempotencyKey)
@@ -261,7 +262,8 @@ func setStart(request *msg.Request, r *client.Request) (err *msg.Error) {
 	if r.Wait && request.NotBefore > 0 {
 		return msg.Invalid("a delayed start cannot wait for the end: describe the workflow later")
 	}
-	request.OnConflict, err = ConflictPolicy(r.OnConflict)
+	policy, err := ConflictPolicy(r.OnConflict)
+	request.OnConflict, request.Headers = policy.Stored(request.Headers)
 	return err
 }
 

@@ -12,25 +12,16 @@ import (
 
 // This file parses the parameters of requests for workflows.
 
-// conflictPolicies lists the names of the policies.
-var conflictPolicies = [...]string{
-	msg.ConflictAttach:  "attach",
-	msg.ConflictReject:  "reject",
-	msg.ConflictReplace: "replace",
-	msg.ConflictRenew:   "renew",
-}
-
-// ConflictPolicy returns the policy with a name. The default is attach.
+// ConflictPolicy returns the policy with a name, which may be conditional. The default is attach.
 func ConflictPolicy(name string) (msg.ConflictPolicy, *msg.Error) {
-	for policy, known := range conflictPolicies {
-		if spelling.Fold(name) == known {
-			return msg.ConflictPolicy(policy), nil
-		}
-	}
 	if name == "" {
 		return msg.ConflictAttach, nil
 	}
-	return 0, msg.Invalid("unknown conflict policy %.100q, want one of %s", name, strings.Join(conflictPolicies[:], ", "))
+	word := spelling.Fold(name)
+	if policy, known := msg.ConflictPolicyNamed(word); known && word != "" {
+		return policy, nil
+	}
+	return 0, msg.Invalid("unknown conflict policy %.100q, want one of %s", name, strings.Join(msg.ConflictPolicyNames(), ", "))
 }
 
 // Parked is the status that selects parked runs in a list. Running selects them, too.

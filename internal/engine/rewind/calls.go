@@ -60,6 +60,43 @@ func (l *Ledger) Calls(from msg.StepNumber) (calls []Call) {
 	return calls
 }
 
+// Policies returns the conditional policy of each of the Calls that has one, by its place among them. Call cannot have
+// such a field, because nodes of all releases must compute the same BasisOf.
+func (l *Ledger) Policies(from msg.StepNumber) map[int]msg.ConflictPolicy {
+	if l.policyMarks == nil {
+		return nil
+	}
+
+	policies := map[int]msg.ConflictPolicy{}
+	place := 0
+	for n := max(from, 1); int(n) <= len(l.steps); n++ {
+		if s := &l.steps[n-1]; s.kind == msg.StepChild {
+			policies[place] = s.policy
+			place++
+		}
+	}
+	return policies
+}
+
+// notePolicy remembers a step that may be a msg.PolicyMark, and gives the last step the policy of its mark.
+func (l *Ledger) notePolicy(s *msg.Step) {
+	switch {
+	case s.Kind == msg.StepPatch && strings.HasPrefix(s.Name, msg.PolicyMarkPrefix):
+		if l.policyMarks == nil {
+			l.policyMarks = map[msg.Fingerprint]bool{}
+		}
+		l.policyMarks[s.Hash] = true
+	case s.Kind == msg.StepChild && len(l.policyMarks) > 0:
+		// If a restart has kept the mark of other code beside the new one, the policy that repeats more counts.
+		for _, policy := range []msg.ConflictPolicy{msg.ConflictRenewIfFailed, msg.ConflictRejectIfOpen} {
+			if hash := msg.PolicyMark(policy, s.Name).Hash; l.policyMarks[hash] {
+				l.steps[len(l.steps)-1].policy = policy
+				delete(l.policyMarks, hash)
+			}
+		}
+	}
+}
+
 // BasisOf returns msg.RestartPlan.Basis for the calls of a run.
 func BasisOf(w *msg.Workflow, calls []Call) msg.Fingerprint {
 	return msg.FingerprintOf(fmt.Sprint(w.Run, w.Status, calls))

@@ -38,6 +38,8 @@ type Ledger struct {
 
 	journal []msg.Entry
 	voiding *voiding // see voids; nil until it is needed
+
+	policyMarks map[msg.Fingerprint]bool // those whose child has not followed yet; nil if the journal has none
 }
 
 type ledgerStep struct {
@@ -58,7 +60,8 @@ type ledgerStep struct {
 	stoppedBy  msg.StepNumber // the step that has stopped its scope; 0 means none
 	answered   bool           // it is a stopped activity, and has got an outcome since
 
-	succeededLate bool // that outcome is a success
+	succeededLate bool               // that outcome is a success
+	policy        msg.ConflictPolicy // of a child, if that is conditional
 }
 
 // Read returns the ledger of a run. Waiting has the deliveries that are not in the journal yet.
@@ -130,6 +133,8 @@ func (l *Ledger) add(s *msg.Step) {
 		kind: s.Kind, undo: s.Undo, ended: ended, name: s.Name, err: s.Err, retries: s.Retries,
 		input: s.Input.Body, opaque: opaque, reads: s.IsRead(), underLock: s.IsUnderLock(), abandoned: s.IsAbandoned(),
 	})
+
+	l.notePolicy(s)
 
 	number := msg.StepNumber(len(l.steps))
 	if s.Undo.From > 0 {

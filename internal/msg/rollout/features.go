@@ -43,6 +43,6 @@ var (
 
 	// Receipts can be required from the receivers of webhooks. Fallback: the setting is refused.
 	Receipts = Feature{Release: release050}
-	// RunConditions are requests with msg.ConflictRenew or IfStarted. Fallback: they get msg.CodeUnavailable.
+	// RunConditions are requests with IfStarted or a policy that renews. Fallback: they get msg.CodeUnavailable.
 	RunConditions = Feature{Release: release060, Trust: time.Second}
 )

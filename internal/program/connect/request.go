@@ -15,7 +15,7 @@ import (
 // handleSet makes a source, or changes its rule and keeps its position.
 func (t *turn) handleSet(r *request) (any, *msg.Error) {
 	if r.Rule.OnConflict == conflictRenew && !t.Rules.Unified() && !r.Startup {
-		return nil, msg.RenewTooEarly()
+		return nil, msg.RenewTooEarly(msg.ConflictRenew)
 	}
 	own := t.own()
 	if t.State.Exists && r.Rule.From != own.rule.From && (r.Rule.IsLog() || own.rule.IsLog()) {

@@ -14,7 +14,7 @@ import (
 // checkSending returns the reason why records have to wait, or nil. It has no text while the first check runs.
 func (t *turn) checkSending(rule *SourceRule) *msg.Error {
 	if rule.OnConflict == conflictRenew && !t.Rules.Unified() {
-		return msg.RenewTooEarly()
+		return msg.RenewTooEarly(msg.ConflictRenew)
 	}
 	if rule.target().sort == toService {
 		return t.findCallee(rule)

@@ -47,7 +47,7 @@ func outgoing(now msg.Time, r client.Request) (out msg.Outgoing, err error) {
 		}
 	}
 	out.Headers = headersOf(r.Header)
-	if out.OnConflict, err = conflictPolicy(r.OnConflict); err == nil && (r.Delay != 0 || !r.NotBefore.IsZero()) {
+	if err = setPolicy(&out, &r); err == nil && (r.Delay != 0 || !r.NotBefore.IsZero()) {
 		out.NotBefore, err = dueAt(now, r.Delay, r.NotBefore)
 	}
 	return out, err
@@ -97,7 +97,7 @@ func headersOf(from map[string]string) (headers []msg.Header) {
 func headerMap(headers []msg.Header) map[string]string {
 	m := make(map[string]string, len(headers))
 	for _, h := range headers {
-		if h.Name != msg.HeaderFields {
+		if h.Name != msg.HeaderFields && h.Name != msg.HeaderOnConflict {
 			m[strings.ToLower(h.Name)] = h.Value
 		}
 	}
@@ -110,18 +110,20 @@ const (
 	Reject  = "reject"
 	Replace = "replace"
 	Renew   = "renew"
+
+	RejectIfOpen  = "reject_if_open"
+	RenewIfFailed = "renew_if_failed"
 )
 
-func conflictPolicy(name string) (msg.ConflictPolicy, error) {
-	switch name {
-	case "", Attach:
-		return msg.ConflictAttach, nil
-	case Reject:
-		return msg.ConflictReject, nil
-	case Replace:
-		return msg.ConflictReplace, nil
-	case Renew:
-		return msg.ConflictRenew, nil
+// setPolicy gives a message, which has its headers, the conflict policy of its request.
+func setPolicy(out *msg.Outgoing, r *client.Request) error {
+	if r.OnConflict == "" {
+		return nil
 	}
-	return 0, msg.Invalid("unknown conflict policy %q; use attach, reject, replace or renew", name)
+	policy, known := msg.ConflictPolicyNamed(r.OnConflict)
+	if !known {
+		return msg.Invalid("unknown conflict policy %q; use attach, reject, replace, renew, reject_if_open or renew_if_failed", r.OnConflict)
+	}
+	out.OnConflict, out.Headers = policy.Stored(out.Headers)
+	return nil
 }

@@ -6,16 +6,30 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 )
 
-// CheckConditions returns an error if a request has Renew or IfStarted where that cannot work. The request comes from a
-// handler or workflow if inTurn is set, and from a client otherwise.
+// Renews reports whether the policy with a name may start a new run after an ended one; see msg.ConflictPolicy.Renews.
+func Renews(name string) bool {
+	policy, _ := msg.ConflictPolicyNamed(name)
+	return policy.Renews()
+}
+
+// CheckConditions returns an error if a request has IfStarted, or a policy that renews, where that cannot work. The request
+// comes from a handler or workflow if inTurn is set, and from a client otherwise.
 func CheckConditions(r *client.Request, inTurn bool) *msg.Error {
 	switch {
-	case !r.IfStarted && r.OnConflict != Renew:
+	case !r.IfStarted && !Renews(r.OnConflict):
 		return nil
 	case r.IfStarted && (inTurn || r.Operation != client.Signal):
 		return msg.Invalid("IfStarted is an option of a signal's Submit: remove it")
 	case r.Delay != 0 || !r.NotBefore.IsZero():
-		return ErrDelayedCondition
+		return DelayedCondition(r.OnConflict)
+	}
+	return nil
+}
+
+// CheckAskPolicy returns an error if a request to a run has a policy that the start before it cannot have.
+func CheckAskPolicy(name string) *msg.Error {
+	if policy, _ := msg.ConflictPolicyNamed(name); policy.IsConditional() {
+		return msg.Invalid("the start of a request cannot have the policy %s: use attach or renew", name)
 	}
 	return nil
 }
@@ -31,14 +45,19 @@ func MoveRenew(asked, start *client.Request) {
 	start.Header = prelude.Mark(start.Header)
 }
 
-// ErrDelayedCondition refuses a delayed request with Renew or IfStarted.
-var ErrDelayedCondition = msg.Invalid("a delayed request cannot depend on the present run: remove the delay, or Renew and IfStarted")
+// DelayedCondition returns the refusal of a delayed request with IfStarted, or with the named policy if that renews.
+func DelayedCondition(name string) *msg.Error {
+	if policy, _ := msg.ConflictPolicyNamed(name); policy.IsConditional() {
+		return msg.Invalid("a delayed request cannot depend on the present run: remove the delay, or the policy %s", name)
+	}
+	return msg.Invalid("a delayed request cannot depend on the present run: remove the delay, or Renew and IfStarted")
+}
 
 // awaitingFormat returns the outcome of a turn before msg.ReaderRules. One with a renewing start has to wait.
 func awaitingFormat(o *msg.Outcome) *msg.Outcome {
 	for n := range o.Sends {
-		if o.Sends[n].OnConflict == msg.ConflictRenew {
-			return &msg.Outcome{Run: o.Run, Fault: msg.RenewTooEarly().Message, Passing: true}
+		if policy := o.Sends[n].Policy(); policy.Renews() {
+			return &msg.Outcome{Run: o.Run, Fault: msg.RenewTooEarly(policy).Message, Passing: true}
 		}
 	}
 	return o

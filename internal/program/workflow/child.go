@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
 // This file starts children, and asks them to stop.
@@ -25,10 +26,22 @@ func (x *Context) Child(o msg.Outgoing, policy ParentClose) *Future {
 	if x.isCancelled(r) {
 		return x.refuse(msg.StepChild, o.Target.String(), policy != CloseCancel)
 	}
+	if o.Policy().IsConditional() {
+		r.markPolicy(&o)
+	}
 	o.Kept = policy != CloseCancel
 	f := x.message(msg.StepChild, o)
 	r.addChild(&child{target: o.Target, affinity: o.Affinity, policy: policy})
 	return f
+}
+
+// markPolicy records the policy of the child that the run starts next. It leaves a start alone that the journal has without
+// this mark: the step's hash reports that difference.
+func (r *run) markPolicy(start *msg.Outgoing) {
+	mark := msg.PolicyMark(start.Policy(), start.Target.String())
+	if r.cursor.Peek() == nil || r.cursor.HasPatch(mark.Hash) {
+		r.addStep(journal.Request{Kind: msg.StepPatch, Name: [3]string{mark.Name}, Hash: mark.Hash})
+	}
 }
 
 // addChild notes the child of the step that was just added.

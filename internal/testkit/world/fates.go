@@ -126,6 +126,7 @@ func (v verdict) ofStart(m *msg.Message) Fate {
 		return followed
 	case header.Run == v.Index:
 		return TookEffect
+	case known != nil && followsRun(m, known.Workflow): // the old result is no effect of such a start
 	case err == nil, bytes.Equal(m.Payload.Body, known.input), err.Has(msg.CodeAlreadyExists), header.HandedOver(),
 		header.Err != nil && header.Err.Message == err.Message:
 		return Repeated
@@ -134,6 +135,18 @@ func (v verdict) ofStart(m *msg.Message) Fate {
 		return v.refuse(m)
 	}
 	return vanished
+}
+
+// followsRun reports whether the policy of a start asks for a new run after this one.
+func followsRun(start *msg.Message, w *msg.Workflow) bool {
+	switch policy := start.Policy(); {
+	case w.Tombstone:
+		return false
+	case policy == msg.ConflictRejectIfOpen:
+		return w.Status.Ended()
+	default:
+		return policy == msg.ConflictRenewIfFailed && w.Status == msg.WorkflowFailed
+	}
 }
 
 // judgeStarts follows the starts of a run that waits in a queue. A refusal erases the run, so that each start needs a

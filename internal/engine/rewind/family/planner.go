@@ -20,6 +20,7 @@ const (
 	reasonExpired    = "it has expired, so it runs again in any case, but its own children may have been undone"
 	reasonHidden     = "its journal may lack earlier passes, whose children may have been undone"
 	reasonOverlaps   = "its parent has a generated id, and may yet undo it"
+	reasonPolicy     = "its conflict policy starts it again"
 )
 
 var coverReasons = [...]string{
@@ -58,6 +59,8 @@ type callee struct {
 	direct      bool // the restarted run has made the call
 	joined      bool
 	superseded  bool // the restart cancels it
+
+	policy msg.ConflictPolicy // of the call, if that is conditional
 }
 
 func (p *planner) walk(by caller) {
@@ -69,15 +72,21 @@ func (p *planner) walk(by caller) {
 		p.plan.Repeaters = append(p.plan.Repeaters, Repeater{by.run.id.Workflow, by.run.once})
 		by.run.once = nil
 	}
-	for _, c := range by.run.calls {
-		if p.workflows[c.Target.Kind] != nil && c.Target != p.root {
-			p.visit(by, p.calleeOf(by, c))
+	for n, call := range by.run.calls {
+		if p.workflows[call.Target.Kind] == nil || call.Target == p.root {
+			continue
+		}
+		c := p.calleeOf(by, call, p.read(call.Target, 0))
+		c.policy = by.run.policies[n]
+		p.visit(by, c)
+		if p.isRenewedByPolicy(c) {
+			p.visitEarlierRun(by, call, c.present)
 		}
 	}
 }
 
-func (p *planner) calleeOf(by caller, call rewind.Call) callee {
-	c := callee{Call: call, present: p.read(call.Target, 0), direct: by.run.id.Workflow == p.root}
+func (p *planner) calleeOf(by caller, call rewind.Call, present *run) callee {
+	c := callee{Call: call, present: present, direct: by.run.id.Workflow == p.root}
 	c.Cover = max(c.Cover, by.cover)
 	if c.Tail {
 		c.Run = by.replier
@@ -111,6 +120,8 @@ func (p *planner) visit(by caller, c callee) {
 		}
 		p.addVerdict(child, p.renewalOf(c))
 		p.startOver(c, child)
+	case p.isRenewedByPolicy(c):
+		p.visitRenewed(c)
 	case child.status == msg.WorkflowCompleted:
 		p.visitCompleted(c)
 	case !child.status.Ended():

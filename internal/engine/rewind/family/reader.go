@@ -19,7 +19,8 @@ type run struct {
 	lineage    msg.Lineage
 	starter    msg.Starter
 	calls      []rewind.Call
-	once       []rewind.Unrepeatable // that the plan does not have yet
+	policies   map[int]msg.ConflictPolicy // the conditional ones, by the place of the call
+	once       []rewind.Unrepeatable      // that the plan does not have yet
 	entries    int
 	kept       []msg.Index // the runs of its id
 	tombstone  bool
@@ -93,6 +94,7 @@ func (r *reader) digest(ref msg.Ref, h History, from msg.StepNumber) *run {
 		calls: ledger.Calls(from), entries: len(journal), tombstone: w.Tombstone, cancelling: w.Cancelling,
 		handedOver: w.HandedOver(), hidesIDs: rewind.MayHideIDs(w, journal), once: ledger.Unrepeatables(from, 0, r.once),
 	}
+	found.policies = ledger.Policies(from)
 	found.hidesCalls = err != nil || mayFollowPass(found, h, journal)
 	for _, kept := range h.Kept {
 		found.kept = append(found.kept, kept.Run)

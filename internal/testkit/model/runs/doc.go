@@ -1,11 +1,11 @@
-// Package runs consists of tests that judge generated programs by twelve laws. Each case runs on a real server in
+// Package runs consists of tests that judge generated programs by thirteen laws. Each case runs on a real server in
 // virtual time, where local steps take time, partners stay down, and stops and crashes fall inside turns.
 // See docs/testing.md.
 //
 // The root of a case names its family, and thereby its law. It is also the first run, so its body has statements
 // as well as the operator's actions. The argument "for" is the time of a statement.
 //
-//	Runs     the root, and child (wait, abandon, anonymous), which first sleeps. Their wrappers are tidy (an empty
+//	Runs     the root, and child (wait, abandon, anonymous, policy), which first sleeps. Their wrappers are tidy (an empty
 //	         Cleanup), guarded (an empty OnFailure), limited (a year's timeout), locks, tail (to another workflow),
 //	         again (a Tail to itself) and pass (of a loop); with twice, the second pass has the body too
 //	Root     also nested (in a parent), inline (all activities are Local), disk (the time of a sync), recovers (losers succeed)
@@ -31,6 +31,11 @@
 //
 //	Requests  say (with OrStart; last: it ends the run), open (a start) and nudge (a signal with IfStarted); retry (the nth of them)
 //	Others    terminate, crash and stop
+//
+// Reuses also have only actions on one ID. Each start has a policy and an input:
+//
+//	Starts  open (by a client), call (by a new parent), post (by a handler); retry (the nth open)
+//	Ends    finish (fails), cancel, terminate, leave (cancels the nth parent); crash and stop
 //
 // The root of passes is a loop with three passes. Its actions are crash, stop and change (a signal; with asks, a request), each
 // after its time. Repairs have the action repair, which is a restart from the failed step, and these statements:

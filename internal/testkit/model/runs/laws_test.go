@@ -29,6 +29,7 @@ const (
 	lawOutcome    = "10: its outcome is true, and unknown only after an interruption"
 	lawPass       = "11: a pass hands on all that it has received"
 	lawRepair     = "12: no repair repeats a successful activity with AtMostOnce that was not undone"
+	lawReuse      = "13: a start joins the run, begins one or conflicts, as the table of policies says"
 )
 
 // precision is the few milliseconds to within which the laws state times.
@@ -57,6 +58,7 @@ var laws = []law{
 	{lawOutcome, script.Wires, judgeOutcomes},
 	{lawPass, script.Passes, judgePasses},
 	{lawRepair, script.Repairs, judgeRepairs},
+	{lawReuse, script.Reuses, judgeValues},
 }
 
 // history is all that a law sees of one execution of a case.

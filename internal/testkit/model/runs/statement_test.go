@@ -185,7 +185,7 @@ func (s *strand) begin(ctx flow, n *script.Node) future {
 		if n.Has("anonymous") {
 			id = ""
 		}
-		return workflowOf(n).Start(ctx, id, task{Line: n.Line, Path: s.key(n)}, holdfast.OnParentClose(closePolicy(n)))
+		return workflowOf(n).Start(ctx, id, task{Line: n.Line, Path: s.key(n)}, holdfast.OnParentClose(closePolicy(n)), policyOf(n))
 	}
 	forked := s.fork()
 	return holdfast.Go(ctx, func(ctx flow) (task, error) { return task{}, forked.statement(ctx, n) })

@@ -43,6 +43,8 @@ func execute(t *testing.T, root *script.Node) (h history) {
 			h = deploy(newSite(t, root))
 		case script.Renewals:
 			h = converse(newSite(t, root))
+		case script.Reuses:
+			h = reuse(newSite(t, root))
 		case script.Passes:
 			h = subscribe(newSite(t, root))
 		default:

@@ -2,7 +2,7 @@ package script
 
 // repair generates a payroll whose wires run at most once, and restarts from its failed step.
 func (g *runGenerator) repair(root *Node) {
-	g.need("wire", "ship", "batch", "force", "mend", "anonymous")
+	g.need("wire", "ship", "batch", "force", "mend", "anonymous", "policy")
 	g.maybe(root, 20, "locks")
 	if g.maybe(root, 30, "refunds") { // a compensation covers all later steps, so it must not precede a wire that stays
 		g.forbid("child")
@@ -34,7 +34,10 @@ func (g *runGenerator) payroll(depth int) []*Node {
 		switch {
 		case n == nil:
 		case n.Op == "batch" || n.Op == "child":
-			_ = n.Op == "child" && g.maybe(n, 50, "anonymous")
+			if n.Op == "child" {
+				g.maybe(n, 40, "anonymous")
+				g.policy(n, 60)
+			}
 			n.Body = g.payroll(depth + 1)
 		default:
 			n.set("for", g.between(100, 3000))

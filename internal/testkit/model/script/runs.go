@@ -19,6 +19,7 @@ const (
 	Wires       = "wires"
 	Passes      = "passes"
 	Repairs     = "repairs"
+	Reuses      = "reuses"
 )
 
 var runFamilies = map[string]func(*runGenerator, *Node){
@@ -34,6 +35,7 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Wires:       (*runGenerator).wire,
 	Passes:      (*runGenerator).pass,
 	Repairs:     (*runGenerator).repair,
+	Reuses:      (*runGenerator).reuse,
 }
 
 var (
@@ -241,6 +243,7 @@ func (g *runGenerator) fillTimed(n *Node, depth int) {
 		n.Body = g.block(depth)
 	case "child":
 		_ = g.maybe(n, 25, "wait") || g.maybe(n, 25, "abandon")
+		g.policy(n, 30)
 		g.runOptions(n)
 		n.Body = g.block(depth)
 	case "outwait", "outrun", "expire", "abort", "outfail":

@@ -36,6 +36,7 @@ func TestEachOperationIsGeneratedUnlessItIsExcluded(t *testing.T) {
 
 		Wrappings:   slices.Concat(awaitedWork, localWork, endings, childRuns, overlapping),
 		Races:       lostRaces,
+		Reuses:      reuseActions,
 		Deployments: slices.Concat(harmlessChanges, storedValues),
 	} {
 		generated := map[string]bool{}

@@ -26,6 +26,31 @@ func newAirline(first error) (*holdfast.App, check.Provider[Try]) {
 	return holdfast.NewApp("trips", Insist.Handle(insist), Book.Handle(book), Reserve.Handle(reserve), Release.Handle(seats.Void)), seats
 }
 
+func TestSecondTryBooksOneSeat(t *testing.T) {
+	app, seats := newAirline(ErrNoSeat)
+	holdfasttest.Once(t, app, func(_ *holdfasttest.World, c *holdfast.ClientContext) {
+		seat, err := Insist.Call(c, "rome", Try{Trip: "Rome"})
+		check.NoError(t, err)
+		again, err := Book.Call(c, "rome", Try{Trip: "Rome"}, holdfast.OnConflict(holdfast.RenewIfFailed))
+		check.NoError(t, err)
+		runs, err := Book.Runs(c, "rome")
+		if err != nil || len(runs) != 2 || seat != again || seats.Count() != 1 {
+			t.Errorf("got %v, %d runs and %d seats, want two runs and one seat", err, len(runs), seats.Count())
+		}
+	})
+}
+
+func TestEachPassMakesAReport(t *testing.T) {
+	report := Report.Handle(func(*holdfast.WorkflowContext, int) (holdfast.Void, error) { return holdfast.None, nil })
+	holdfasttest.Once(t, holdfast.NewApp("reports", Hourly.Handle(hourly), report), func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		_, err := Hourly.Call(c, "sales", Series{Next: w.Now(), Count: 7})
+		check.NoError(t, err)
+		if runs, err := Report.Runs(c, "sales"); err != nil || len(runs) != 7 {
+			t.Errorf("got %v and %d reports, want 7", err, len(runs))
+		}
+	})
+}
+
 func TestRestartedBookingHasASeat(t *testing.T) {
 	app, seats := newAirline(ErrNoSeat)
 	holdfasttest.Once(t, app, func(_ *holdfasttest.World, c *holdfast.ClientContext) {
