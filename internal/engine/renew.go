@@ -15,6 +15,9 @@ import (
 // restarts.
 func (f runRecord) addLineage(m *msg.Message) {
 	l := f.w.Lineage
+	if l != nil || f.w.Follows {
+		f.addRenewedAt(m)
+	}
 	if l == nil {
 		return
 	}
@@ -28,7 +31,6 @@ func (f runRecord) addLineage(m *msg.Message) {
 	}
 	if starts {
 		addUndone(m, l)
-		f.addRenewedAt(m)
 	}
 }
 

@@ -6,14 +6,26 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file reports a run that calls an ended child of an earlier run of its id, and so gets an old result. It only
-// reports, because a program may use a fixed id to do something once.
+// This file reports a run that calls an ended child of an earlier run or pass of its id, and so gets an old result. It
+// only reports, because a program may use a fixed id to do something once.
 
-// addRenewedAt adds msg.HeaderRenewedAt to the start of a child, if the run has such a time.
-func (f runRecord) addRenewedAt(start *msg.Message) {
-	if f.p.config.Facts.rules().Unified() && !f.p.kinds[start.Target.Kind].isForeign() && f.isStartedAnew() {
-		start.Headers = withHeader(start.Headers, msg.HeaderRenewedAt, strconv.FormatInt(int64(f.w.StartedAt), 10))
+// addRenewedAt adds msg.HeaderRenewedAt to a message, if it starts a workflow and the run has such a time.
+func (f runRecord) addRenewedAt(m *msg.Message) {
+	k := f.p.kinds[m.Target.Kind]
+	if m.Handler != msg.HandlerRun || !k.isWorkflow() || k.isForeign() || m.Policy().Renews() || !f.p.config.Facts.rules().Unified() {
+		return
 	}
+
+	var at msg.Time
+	switch {
+	case f.w.Follows: // No header has the time at which a pass has begun, so each child that has begun by now counts.
+		at = f.p.now + 1
+	case f.isStartedAnew():
+		at = f.w.StartedAt
+	default:
+		return
+	}
+	m.Headers = withHeader(m.Headers, msg.HeaderRenewedAt, strconv.FormatInt(int64(at), 10))
 }
 
 // isStartedAnew reports whether a run with a lineage follows another one, but not because it or an ancestor was restarted.

@@ -96,7 +96,8 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 // warnOfOldChild logs once for each workflow, because a program may want the old result in each run.
 func (g *group) warnOfOldChild(u *msg.Unheard) {
 	if _, known := g.warned.LoadOrStore(u.Target.Kind, true); !known {
-		g.config.Logger.Warn("a run has called an ended child of an earlier run, which does not run again: give the child an empty id if it should",
+		g.config.Logger.Warn("a run has called an ended child of an earlier run or pass, which does not run again: "+
+			"if it should, give the child an empty id or OnConflict(RejectIfOpen)",
 			"kind", u.Target.Kind, "key", u.Target.Key, "child", strings.TrimPrefix(u.Reason, msg.OldChildPrefix))
 	}
 }
