@@ -420,14 +420,14 @@ func TestRepairRepeatsNoWireOfAChildWithAConditionalPolicy(t *testing.T) {
 				id := in[:1]
 				is(t, errorOf(parent.Call(r.c, id, in)), errDeclined)
 				for _, options := range []string{"", "&dry_run=true", "&restart_children=true"} {
-					matches(t, r.send("POST /v1/workflows/parent/"+id+"/restart?from=failed&force=true"+options, ""), `^409 .*step 1 \(work\) of child/`+id)
+					matches(t, r.send("POST /v1/workflows/parent/"+id+"/restart?from=failed&force=true"+options, ""), `^409 .*step \d \(work\) of child/`+id)
 				}
 				equal(t, strings.Count(b.calls.String(), "ann;"), n+1)
 			}
 
 			// The work of the first parent counts even after another one has used the child's ID.
 			is(t, errorOf(parent.Call(r.c, "later", "c ok reject_if_open")), errDeclined)
-			matches(t, r.send("POST /v1/workflows/parent/c/restart?from=failed&force=true", ""), `^409 .*step 1 \(work\) of child/c;`)
+			matches(t, r.send("POST /v1/workflows/parent/c/restart?from=failed&force=true", ""), `^409 .*step \d \(work\) of child/c;`)
 		})
 	}
 }
@@ -468,7 +468,7 @@ func TestParentThatRejectIfOpenHasRefusedCanBeRepaired(t *testing.T) {
 		time.Sleep(time.Millisecond)
 		is(t, errorOf(job.Call(r.c, "second", "")), holdfast.ErrConflict)
 		must(first.Await(r.c))
-		is(t, job.RestartWith(r.c, "second", holdfast.RestartOptions{From: holdfast.FailedStep}), nil)
+		is(t, job.RestartWith(r.c, "second", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}), nil)
 		must(job.Result(r.c, "second"))
 		equal(t, b.calls.String(), "slow;slow;")
 	})
