@@ -1,6 +1,7 @@
 package holdfast_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -58,4 +59,33 @@ func ExampleOnConflict_rejectIfOpen() {
 	// imported may.csv <nil>
 	// conflict: import/acme already exists and is running
 	// imported june.csv <nil>
+}
+
+// Each change finds a run, whether the last one is still at work, is ending, or has ended.
+func ExampleStartsRun() {
+	reconcile := holdfast.NewWorkflow[holdfast.Void, holdfast.Void]("reconcile")
+	changed := holdfast.NewSignal[int](reconcile, "changed", holdfast.StartsRun())
+	apply := holdfast.NewActivity[string, int]("apply")
+	app := holdfast.NewApp("example",
+		apply.Handle(func(_ context.Context, order string) (int, error) { return fmt.Println(order) }),
+		reconcile.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (holdfast.Void, error) {
+			nodes, err := changed.Receive(ctx).Await(ctx)
+			if err == nil {
+				_, err = apply.Call(ctx, fmt.Sprint("resize ", ctx.ID(), " to ", nodes))
+			}
+			return holdfast.None, err // after a success, the next signal gets another pass
+		}))
+
+	serve(app, func(c *holdfast.ClientContext) {
+		for _, burst := range [][]int{{3, 5}, {4}} {
+			for _, nodes := range burst {
+				_ = changed.Submit(c, "east", nodes)
+			}
+			_, _ = reconcile.Result(c, "east")
+		}
+	})
+	// Output:
+	// resize east to 3
+	// resize east to 5
+	// resize east to 4
 }

@@ -126,6 +126,17 @@ func Creates() HandleOption {
 	return handleOption(func(to *service.Contract) { to.Creates = true })
 }
 
+// StartsRun lets a signal start a run if its id has no open one, as signal-with-start does in other systems.
+// The workflow has [Void] as its input and result, and has no Tombstones, locks or queue.
+//
+// A run that succeeds continues with a new pass, as by Tail, if such a signal is left and the code has looked for one
+// of that name with Await, Select or Ready. Other signals do not reach that pass. Starting signals that a run leaves
+// in any other way become dead letters, up to 100 or 1 MiB. The rest is lost, and so are those that a terminated or
+// restarted run has got. So handle the error of each signal inside the run.
+func StartsRun() HandleOption {
+	return handleOption(func(to *service.Contract) { to.StartsRun = true })
+}
+
 // Alias adds a former name of a handler, a signal, a request or a machine's state, for callers,
 // messages, journals and machines that still use it.
 func Alias(name string) HandleOption {

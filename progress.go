@@ -17,7 +17,8 @@ type Progress[T any] struct{ declaration *service.Progress }
 
 // NewProgress declares the progress of a workflow, which has at most one. It needs no binding.
 func NewProgress[T any](w Runnable, opts ...HandleOption) Progress[T] {
-	p := &service.Progress{Kind: w.runnable(), At: position(), Value: declaredShape(reflect.TypeFor[T](), contractOf(opts))}
+	c := contractOf(opts)
+	p := &service.Progress{Kind: w.runnable(), At: position(), Value: declaredShape(reflect.TypeFor[T](), c), StartsRun: c.StartsRun}
 	p.Value.Reply = true
 	return Progress[T]{p.Declare()}
 }

@@ -114,13 +114,13 @@ func (i *instance) runsFunction() bool {
 
 func (i *instance) hasRequests() bool { return i.fieldNamed(msg.RequestsField) != nil }
 
-// hasDueStart reports whether the inbox has a start that would precede a new input.
+// hasDueStart reports whether the inbox has a start or a starting signal that would precede a new input.
 func (i *instance) hasDueStart(now msg.Time) bool {
 	if i.owned == nil {
 		return false
 	}
 	for a := range i.owned.inbox.All() {
-		if i.isStart(a.message) && a.message.NotBefore <= now {
+		if (i.isStart(a.message) || i.kind.startsRun(a.message.Handler)) && a.message.NotBefore <= now {
 			return true
 		}
 	}

@@ -78,6 +78,28 @@ func (g *group) addCarried() {
 	})
 }
 
+// eachUndelivered visits the carried signals that the group lacks, in their order, until visit returns false.
+func (g *group) eachUndelivered(visit func(key string, signal *msg.Delivery) bool) {
+	if !g.i.carries() {
+		return
+	}
+	g.i.fieldNamed(msg.CarriedField).Entries.Scan(func(key string, value []byte) bool {
+		_, delivered := slices.BinarySearch(g.carried, key)
+		return delivered || visit(key, decodeCarried(value))
+	})
+}
+
+// carriedSignal returns the carried signal with a key, which must exist.
+func (i *instance) carriedSignal(key string) *msg.Delivery {
+	value, _ := i.fieldNamed(msg.CarriedField).Entries.Get(key)
+	return decodeCarried(value)
+}
+
+func decodeCarried(value []byte) *msg.Delivery {
+	entry, _ := msg.DecodeEntry(value) // written by carrySignals
+	return &entry.Deliveries[0]
+}
+
 // consumeCarried writes into a record that the carried signals of the group are delivered.
 func (g *group) consumeCarried(r *msg.Record) {
 	for _, key := range g.carried {

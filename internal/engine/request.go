@@ -281,7 +281,7 @@ func (q request) refuseAt(i *instance) *msg.Error {
 }
 
 // endsBacklog reports whether the request lets a workflow take the signals that wait for it, so that limits
-// on those must not refuse it: it is a start of a run that has not begun, or a restart. Likewise for the
+// on those must not refuse it: it starts a run that has not begun, or is a restart. Likewise for the
 // deferred messages of a machine.
 func (q request) endsBacklog() bool {
 	i := q.p.findInstance(q.Target)
@@ -294,6 +294,9 @@ func (q request) endsBacklog() bool {
 		return true
 	}
 	w := i.workflow()
+	if w == nil && i.kind.startsRun(q.Handler) {
+		return q.NotBefore <= q.p.now
+	}
 	return q.Handler == msg.HandlerRun && (w == nil || w.Scheduled() && q.NotBefore <= q.p.now)
 }
 

@@ -31,36 +31,52 @@ func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
 	}
 }
 
-// reportUnread reports the signals that end with a run and become no dead letters, once for each name.
+// reportUnread ends the signals of a last turn, of which some have come late, and the carried ones that no turn has got.
 func (g *group) reportUnread(f runRecord, signals []msg.Delivery, late int) {
-	counts := map[string]int{}
-	buried, bytes := 0, 0
-	note := func(signal *msg.Delivery, isLate bool) {
-		size := len(signal.Payload.Body)
-		if (!g.i.kind.BuriesSignals && !isLate) || buried == buriedSignalsMax || bytes+size > buriedBytesMax {
-			counts[signal.Name]++
-			return
-		}
-		f.burySignal(signal, buried)
-		buried++
-		bytes += size
-	}
-
+	unread := unreadSignals{f: f}
 	for n := range signals {
-		note(&signals[n], n >= len(signals)-late)
+		unread.note(&signals[n], n >= len(signals)-late)
 	}
-	if g.i.carries() {
-		g.i.fieldNamed(msg.CarriedField).Entries.Scan(func(key string, value []byte) bool {
-			if _, delivered := slices.BinarySearch(g.carried, key); !delivered {
-				entry, _ := msg.DecodeEntry(value) // written by carrySignals
-				note(&entry.Deliveries[0], false)
-			}
-			return true
-		})
-	}
+	g.eachUndelivered(func(_ string, signal *msg.Delivery) bool {
+		unread.note(signal, false)
+		return true
+	})
+	unread.report()
+}
 
-	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		g.p.reportUnheard(&msg.Message{Target: g.i.ref, Handler: name}, fmt.Sprint(msg.UnreadPrefix, counts[name]))
+// unreadSignals collects the signals that end with a run or pass.
+type unreadSignals struct {
+	f             runRecord
+	counts        map[string]int // of those that become no dead letters, by name
+	buried, bytes int
+}
+
+// note makes a dead letter of a signal that needs one, while there is room. It counts any other.
+func (u *unreadSignals) note(signal *msg.Delivery, isLate bool) {
+	k, size := u.f.i.kind, len(signal.Payload.Body)
+	needsLetter := k.BuriesSignals || isLate || k.startsRun(signal.Name)
+	if !needsLetter || u.buried == buriedSignalsMax || u.bytes+size > buriedBytesMax {
+		if u.counts == nil {
+			u.counts = map[string]int{}
+		}
+		u.counts[signal.Name]++
+		return
+	}
+	u.f.burySignal(signal, u.buried)
+	u.buried++
+	u.bytes += size
+}
+
+// report reports the signals that have become no dead letters, once for each name.
+func (u *unreadSignals) report() {
+	p, i := u.f.p, u.f.i
+	for _, name := range slices.Sorted(maps.Keys(u.counts)) {
+		prefix := msg.UnreadPrefix
+		if i.kind.startsRun(name) {
+			prefix = msg.DroppedPrefix
+			p.stats.SignalsDropped += uint64(u.counts[name])
+		}
+		p.reportUnheard(&msg.Message{Target: i.ref, Handler: name}, fmt.Sprint(prefix, u.counts[name]))
 	}
 }
 

@@ -197,10 +197,15 @@ func (g *group) free() {
 }
 
 // processWithoutRun processes the first input of a workflow that has not begun, has ended or has
-// handed over, and reports whether there was one. Signals wait for a workflow that has not begun.
+// handed over, and reports whether there was one. Plain signals wait for a workflow that has not begun.
 func (p *Partition) processWithoutRun(i *instance, w *msg.Workflow) bool {
 	for l := i.live; l.passed < l.queue.Len(); l.passed++ {
-		if in := *l.queue.At(l.passed); w == nil && (in.mode() != msg.ModeSignal || in.message.IsRequest()) || w != nil && (w.Status.Ended() || !i.awaitsEnd(l.passed, w)) {
+		in := *l.queue.At(l.passed)
+		if in.mode() == msg.ModeSignal && in.handler.StartsRun && isFree(w) {
+			p.startForSignal(i, l.passed)
+			return true
+		}
+		if w == nil && (in.mode() != msg.ModeSignal || in.message.IsRequest()) || w != nil && (w.Status.Ended() || !i.awaitsEnd(l.passed, w)) {
 			p.processWithoutTurn(p.queues.removeBehind(i, l.passed))
 			return true
 		}
@@ -484,6 +489,9 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	g.consumeCarried(r)
 	openPromises(r, o)
 	p.limitEnd(i, o)
+	if o.Sought != nil {
+		g.continueForSignals(r, o)
+	}
 	if o.Yielded && o.Unfinished {
 		g.chooseNext(o)
 	}

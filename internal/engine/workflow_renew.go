@@ -72,7 +72,7 @@ func (q request) conflictWithNextRun(i *instance) *msg.Error {
 	switch next := i.nextStart(q.p.now); {
 	case next == nil:
 		return nil
-	case i.valueFingerprint(next.Payload) != i.valueFingerprint(q.Payload):
+	case i.isStart(next) && i.valueFingerprint(next.Payload) != i.valueFingerprint(q.Payload):
 		return msg.StartConflict(q.Target, "with another input and is about to begin; use another id")
 	case q.Policy() == msg.ConflictRejectIfOpen:
 		return msg.StartConflict(q.Target, "and is about to begin").With(msg.CodeAlreadyExists)
@@ -88,6 +88,9 @@ func (i *instance) nextStart(now msg.Time) *msg.Message {
 		return nil
 	}
 	begins := func(m *msg.Message) bool {
+		if i.kind.startsRun(m.Handler) {
+			return isFree(w) && m.NotBefore <= now
+		}
 		if !i.isStart(m) || (m.Deadline > 0 && now > m.Deadline) {
 			return false
 		}

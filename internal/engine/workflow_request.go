@@ -54,6 +54,8 @@ func (q request) refuseForWorkflow(h *handler) bool {
 	switch known := i.workflow(); {
 	case known.IsErased():
 		q.reply(i.index, msg.Reply{Err: known.Err})
+	case h.StartsRun && isFree(known) && !q.IfStarted:
+		return false
 	case h.Mode == msg.ModeSignal && known.HandedOver() && (known.Status.Ended() || !i.passesSignals()):
 		q.reply(i.index, msg.Reply{Err: handedOverError(i)})
 	case h.Mode == msg.ModeSignal && known.Status.Ended():

@@ -103,3 +103,12 @@ const StoppedPrefix = "stopped work: "
 
 // UnreadPrefix begins the Unheard.Reason of signals that an ended run has not received.
 const UnreadPrefix = "unread signals: "
+
+// DroppedPrefix is UnreadPrefix for signals with StartsRun, which are reported only beyond the limits of dead letters.
+const DroppedPrefix = "dropped signals: "
+
+// Sought tells the engine whether a run that has ended wants the signals with StartsRun that it has not received.
+type Sought struct {
+	Names       []string // the present names of those for which the pass has looked, even in vain
+	HasReceived bool     // the pass has received a signal or request of any name
+}

@@ -615,16 +615,17 @@ func (k *Kind) Hidden() bool { return strings.HasPrefix(k.Name, `\`) }
 
 // Handler describes a handler of a kind.
 type Handler struct {
-	Name    string
-	Aliases []string
-	Mode    Mode
-	Creates bool
-	Replies bool // with ModeSignal: it is a request, to which the run replies
-	Steers  bool // a start, or an operator who reduces work, needs its calls: waiting work does not refuse them
-	Doc     string
-	Input   []byte      // JSON schema; nil means no input
-	Output  []byte      // JSON schema; nil means no output
-	Type    *value.Type // of the input, to compare inputs by value; may be nil
+	Name      string
+	Aliases   []string
+	Mode      Mode
+	Creates   bool
+	Replies   bool // with ModeSignal: it is a request, to which the run replies
+	StartsRun bool // with ModeSignal: it begins a run if its id has no open one
+	Steers    bool // a start, or an operator who reduces work, needs its calls: waiting work does not refuse them
+	Doc       string
+	Input     []byte      // JSON schema; nil means no input
+	Output    []byte      // JSON schema; nil means no output
+	Type      *value.Type // of the input, to compare inputs by value; may be nil
 }
 
 // Snapshot is the state of an instance at one index. It does not change when the instance
@@ -781,6 +782,7 @@ type Outgoing struct {
 	Kept       bool // it starts a child that is not cancelled when the run ends
 	Reads      bool // it is a call that changes nothing
 	Unawaited  bool // see Message
+	StartsRun  bool // it is a signal that may begin a run, and so inherits carried headers
 	// The deadline in the hash of the step: its nanoseconds since 1970, modulo 2^64. Journals
 	// have this number also for a deadline outside the range of Time.
 	HashedDeadline uint64
@@ -822,6 +824,7 @@ type Outcome struct {
 	Unawaited     []StepNumber // see Entry
 	Begin         []Delivery   // with Ended: the signals that the run has not received; a Tail to the same workflow passes them on
 	LateSignals   int          // the last so many of those have come after the last wait, and count as sent to an ended run
+	Sought        *Sought      // with Ended, if the workflow has signals with StartsRun
 	Drain         []StepNumber // activities of earlier turns to stop, as a scope does
 	Progress      *Payload     // the last value that the code has set, also in an earlier turn; may be nil
 	Attributes    []Header     // that the code has set, also in an earlier turn; sorted

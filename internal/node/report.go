@@ -46,6 +46,11 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 		return
 	}
 	logger := g.config.Logger
+	if u := r.Unheard; u != nil && strings.HasPrefix(u.Reason, msg.DroppedPrefix) { // The run's dead letters have used up the limit below.
+		logger.Warn("a run has left more starting signals than fit into its dead letters, and the rest is lost: handle each signal's error inside the run",
+			"kind", u.Target.Kind, "key", u.Target.Key, "signal", u.Handler, "count", strings.TrimPrefix(u.Reason, msg.DroppedPrefix))
+		return
+	}
 	if r.Findings != nil { // These are rare, and other problems must not hide the cause of a shortage.
 		logHeavy(logger, r.Findings)
 		return

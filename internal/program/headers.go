@@ -39,7 +39,7 @@ func Headers(ctx context.Context) []msg.Header {
 func Bequeath(to *msg.Outgoing, headers []msg.Header) {
 	switch {
 	case len(headers) == 0:
-	case to.Kind == msg.MessageSignal, to.Kind == msg.MessageCancel: // a run keeps the headers of its start
+	case to.Kind == msg.MessageSignal && !to.StartsRun, to.Kind == msg.MessageCancel: // a run keeps the headers of its start
 	case strings.HasPrefix(to.Target.Kind, `\`), to.Payload.ContentType == invoke.ContentInput:
 	default:
 		to.Headers = msg.Inherit(to.Headers, headers)

@@ -78,10 +78,13 @@ func (v *visit) workflow(p *page, path []string) (err error) {
 		return err
 	}
 	modes := []string{"query"}
-	if r.Active() {
+	if r.Active() || r.TailCall == nil {
 		modes = append(modes, "signal", "request")
 	}
 	r.Handlers = v.handlerForms(p, r.Kinds.named(name), func(query string) string { return v1("workflows", name, id, "queries", query) }, modes...)
+	if !r.Active() { // an ended run takes only the signals that start the next one
+		r.Handlers = slices.DeleteFunc(r.Handlers, func(f handlerForm) bool { return !f.ReadOnly && !f.StartsRun })
+	}
 	return nil
 }
 

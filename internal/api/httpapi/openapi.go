@@ -98,6 +98,9 @@ var handlerOutput = result{status: http.StatusOK}
 // withHandler returns the route with the input, the output and the doc of a handler.
 func (x route) withHandler(handler *msg.Handler) route {
 	x.doc, x.body = handler.Doc, nil
+	if handler.StartsRun {
+		x.summary = "Send the signal, and start a run if the id has no open one"
+	}
 	if handler.Input != nil {
 		x.body = requiredBody("", json.RawMessage(handler.Input))
 	}

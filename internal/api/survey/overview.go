@@ -125,5 +125,6 @@ func handlerOf(h *msg.Handler) answer.Handler {
 	}
 	return answer.Handler{
 		Name: h.Name, Mode: mode, ReadOnly: h.Mode == msg.ModeRead || h.Mode == msg.ModeQuery, Doc: h.Doc, Input: h.Input, Output: h.Output,
+		StartsRun: h.StartsRun,
 	}
 }

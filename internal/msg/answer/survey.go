@@ -293,12 +293,13 @@ type Kind struct {
 
 // Handler describes a handler of a kind.
 type Handler struct {
-	Name     string          `json:"name"`
-	Mode     string          `json:"mode"` // update, read, event, run, signal or query
-	ReadOnly bool            `json:"read_only"`
-	Doc      string          `json:"doc,omitempty"`
-	Input    json.RawMessage `json:"input,omitempty"`  // a JSON schema
-	Output   json.RawMessage `json:"output,omitempty"` // a JSON schema
+	Name      string          `json:"name"`
+	Mode      string          `json:"mode"` // update, read, event, run, signal or query
+	ReadOnly  bool            `json:"read_only"`
+	StartsRun bool            `json:"starts_run,omitempty"` // the signal starts a run if none is open
+	Doc       string          `json:"doc,omitempty"`
+	Input     json.RawMessage `json:"input,omitempty"`  // a JSON schema
+	Output    json.RawMessage `json:"output,omitempty"` // a JSON schema
 }
 
 // EntitySummary is the summary of an entity.

@@ -160,6 +160,7 @@ type boundHandler struct {
 	interceptors []*Interceptor
 	errors       Errors
 	carried      msg.Carried
+	startsRun    func(kind, signal string) bool // see Program.startsRun; only needed with carried headers
 	run          runFunc
 }
 

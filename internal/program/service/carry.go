@@ -71,9 +71,14 @@ func carrying(names msg.Carried, run runFunc) runFunc {
 func AddHeaders(ctx context.Context, r *client.Request) {
 	switch r.Operation {
 	case client.Call, client.Submit, client.Peek, client.Raise, client.Start:
-		if inherited := program.Headers(ctx); len(inherited) > 0 {
-			r.Header = headerMap(msg.Inherit(headersOf(r.Header), inherited))
-		}
+		InheritHeaders(ctx, r)
+	}
+}
+
+// InheritHeaders adds the headers of a context to a client's request, except those that the request has.
+func InheritHeaders(ctx context.Context, r *client.Request) {
+	if inherited := program.Headers(ctx); len(inherited) > 0 {
+		r.Header = headerMap(msg.Inherit(headersOf(r.Header), inherited))
 	}
 }
 

@@ -27,6 +27,8 @@ type Contract struct {
 	Varies  []string    // parts of the input that a replay does not compare; see value.Mask
 	Creates bool        // the update creates entities of a Strict kind
 
+	StartsRun bool // the signal starts a run if its id has no open one
+
 	// PlainJSON accepts the losses of encoding/json. Codec is then nil, because the values have the usual bytes.
 	PlainJSON bool
 }

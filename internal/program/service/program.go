@@ -177,7 +177,7 @@ func (p *Program) addHandlers(k *servedKind) {
 	ready := func(b *Binding) *boundHandler {
 		return &boundHandler{name: b.Handler.String(), declaration: b.Handler, state: state,
 			activities: p.activities, queued: p.queuedActivities, interceptors: p.interceptors, errors: p.errors,
-			carried: p.description.Carried, run: carrying(p.description.Carried, b.runner())}
+			carried: p.description.Carried, startsRun: p.startsRun, run: carrying(p.description.Carried, b.runner())}
 	}
 	k.events = map[string]*boundHandler{}
 	k.reader = newReader("the inspection of "+k.declaration.Name, k.boundKind)
@@ -223,7 +223,7 @@ func (k *boundKind) describe() msg.Kind {
 	}
 	for _, h := range handlers {
 		kind.Handlers = append(kind.Handlers, msg.Handler{
-			Name: h.Name, Aliases: h.Aliases, Mode: h.Mode, Replies: h.Replies, Creates: h.Creates, Doc: h.Doc,
+			Name: h.Name, Aliases: h.Aliases, Mode: h.Mode, Replies: h.Replies, Creates: h.Creates, StartsRun: h.StartsRun, Doc: h.Doc,
 			Input: h.Input.Schema(), Output: h.Output.ResultSchema(),
 		})
 	}

@@ -8,6 +8,8 @@ import (
 
 // Progress is the declared progress of a workflow.
 type Progress struct {
+	StartsRun bool // Validate reports it
+
 	Kind  *Kind
 	At    string
 	Value shape.Shape

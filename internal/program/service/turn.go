@@ -181,6 +181,9 @@ func (t *Turn) Send(r client.Request) {
 		t.Fail(fmt.Errorf("send to %s/%s %s: %w", r.Kind, r.Key, r.Handler, err))
 		return
 	}
+	if out.Kind == msg.MessageSignal && len(t.handler.carried) > 0 {
+		out.StartsRun = t.handler.startsRun(r.Kind, r.Handler)
+	}
 	t.outcome.Sends = append(t.outcome.Sends, out)
 }
 

@@ -104,6 +104,7 @@ func (v *validation) checkKind(k *boundKind) {
 		v.mistake(d.At, "kind %s: Creates and Alias are options of handlers, not of entities and workflows", d.Name)
 	}
 	v.refuseVaries(d)
+	v.checkStarting(d)
 	v.checkAffinity(d)
 	v.checkOptions(k)
 	if d.Form == msg.FormMachine {
@@ -217,6 +218,7 @@ func (v *validation) checkBindings(k *boundKind) {
 		if b.Workflow != nil {
 			v.checkSchedules(d, b.Workflow.Schedules)
 			v.checkEditions(d, b.Workflow)
+			v.checkStartedBySignals(d, b.Workflow)
 		}
 	}
 	for _, d := range k.declaration.declared() {
@@ -279,6 +281,7 @@ func (v *validation) checkActivities() {
 		if d.Creates || len(d.Aliases) > 0 {
 			v.mistake(d.At, "activity %s: Creates and Alias are options of an entity's handlers", d.Name)
 		}
+		v.refuseStartsRun(d.StartsRun, d.At, "activity "+d.Name)
 		if b.Options.Local && b.Options.Pool != "" {
 			v.mistake(b.At, "activity %s is Local and has the Pool %s; remove one of the options", d.Name, b.Options.Pool)
 		}
@@ -351,6 +354,7 @@ func (v *validation) checkEvent(d *Event) {
 	if len(d.Aliases) > 0 {
 		v.mistake(d.At, "event %s: Alias is an option of an entity's handlers", d.Name)
 	}
+	v.refuseStartsRun(d.StartsRun, d.At, "event "+d.Name)
 	v.checkShapes(d.At, "event "+d.Name, &d.Shape, &shape.Shape{Void: true})
 }
 

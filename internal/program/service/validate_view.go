@@ -48,7 +48,7 @@ func (v *validation) checkView(d *View) {
 	if err := msg.ValidName(d.Name); err != nil {
 		v.mistake(d.At, "view %q: %s", d.Name, messageOf(err))
 	}
-	if d.Codec != nil || d.Creates || len(d.Aliases)+len(d.Drops)+len(d.Varies) > 0 {
+	if d.Codec != nil || d.Creates || d.StartsRun || len(d.Aliases)+len(d.Drops)+len(d.Varies) > 0 {
 		v.mistake(d.At, "view %s: Doc is the only option of a view, apart from the codec PlainJSON", d.Name)
 	}
 	for _, problem := range d.Value.Problems() {

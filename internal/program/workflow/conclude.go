@@ -301,6 +301,9 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 		if r.pace.yields > 0 {
 			o.LateSignals = r.inbox.countSince(r.pace.signals)
 		}
+		if starting := r.definition.Starting; len(starting) > 0 {
+			o.Sought = r.inbox.sought(starting)
+		}
 	}
 
 	switch {

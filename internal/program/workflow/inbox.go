@@ -28,6 +28,7 @@ type queued struct {
 type signal struct {
 	queue   []queued
 	waiters []*coroutine
+	sought  bool // the code would have taken one at some point of this pass
 }
 
 func (s *signal) dequeue() queued {

@@ -81,6 +81,9 @@ type Definition struct {
 	// Signals is the same for the signals and requests that have aliases.
 	Signals map[string]string
 
+	// Starting has the present names of the signals that start runs.
+	Starting []string
+
 	// Edition is that of Run, which new runs take; 0 means the first. Earlier has the others that a journal may name.
 	Edition msg.Edition
 	Earlier map[msg.Edition]*Definition

@@ -1,4 +1,4 @@
-// Package runs consists of tests that judge generated programs by thirteen laws. Each case runs on a real server in
+// Package runs consists of tests that judge generated programs by fourteen laws. Each case runs on a real server in
 // virtual time, where local steps take time, partners stay down, and stops and crashes fall inside turns.
 // See docs/testing.md.
 //
@@ -36,6 +36,14 @@
 //
 //	Starts  open (by a client), call (by a new parent), post (by a handler); retry (the nth open)
 //	Ends    finish (fails), cancel, terminate, leave (cancels the nth parent); crash and stop
+//
+// The root of mailboxes is a workflow that its signals start. Each action comes after its time:
+//
+//	Root     takes (one signal, all that are ready, or all until it is quiet), work, cleanup, deaf (it never looks), again (it
+//	         ends a pass that had work with Tail)
+//	Signals  signal (by: a workflow or an entity; burst, flood and heavy: several; delayed; fails: the run; unsought: it has
+//	         another name); retry (the nth of them); approve (a plain signal)
+//	Others   cancel, crash and stop
 //
 // The root of passes is a loop with three passes. Its actions are crash, stop and change (a signal; with asks, a request), each
 // after its time. Repairs have the action repair, which is a restart from the failed step, and these statements:

@@ -12,7 +12,7 @@ import (
 
 // This file is the judge. If a law fails for a program to which it does not apply, change the generator.
 
-// The laws. The second, the fifth and the tenth have two halves.
+// The laws. The second, the fifth and the tenth have two halves, and the last has three parts.
 const (
 	lawWrapping   = "1: wrapping changes neither status nor effects"
 	lawCrash      = "2: a crash repeats no work whose result was used"
@@ -30,6 +30,9 @@ const (
 	lawPass       = "11: a pass hands on all that it has received"
 	lawRepair     = "12: no repair repeats a successful activity with AtMostOnce that was not undone"
 	lawReuse      = "13: a start joins the run, begins one or conflicts, as the table of policies says"
+	lawMail       = "14: a starting signal is received once and in order, or is a dead letter for a reason"
+	lawIdleness   = "14: no run or pass begins without a signal, and none stays open"
+	lawApproval   = "14: a plain signal reaches no later pass"
 )
 
 // precision is the few milliseconds to within which the laws state times.
@@ -59,6 +62,9 @@ var laws = []law{
 	{lawPass, script.Passes, judgePasses},
 	{lawRepair, script.Repairs, judgeRepairs},
 	{lawReuse, script.Reuses, judgeValues},
+	{lawMail, script.Mailboxes, judgeMail},
+	{lawIdleness, script.Mailboxes, judgeIdleness},
+	{lawApproval, script.Mailboxes, judgeApprovals},
 }
 
 // history is all that a law sees of one execution of a case.

@@ -45,6 +45,8 @@ func execute(t *testing.T, root *script.Node) (h history) {
 			h = converse(newSite(t, root))
 		case script.Reuses:
 			h = reuse(newSite(t, root))
+		case script.Mailboxes:
+			h = deliver(newSite(t, root))
 		case script.Passes:
 			h = subscribe(newSite(t, root))
 		default:

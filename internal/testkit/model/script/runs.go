@@ -20,6 +20,7 @@ const (
 	Passes      = "passes"
 	Repairs     = "repairs"
 	Reuses      = "reuses"
+	Mailboxes   = "mailboxes"
 )
 
 var runFamilies = map[string]func(*runGenerator, *Node){
@@ -36,6 +37,7 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Passes:      (*runGenerator).pass,
 	Repairs:     (*runGenerator).repair,
 	Reuses:      (*runGenerator).reuse,
+	Mailboxes:   (*runGenerator).mailbox,
 }
 
 var (

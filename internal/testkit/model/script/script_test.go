@@ -37,6 +37,7 @@ func TestEachOperationIsGeneratedUnlessItIsExcluded(t *testing.T) {
 		Wrappings:   slices.Concat(awaitedWork, localWork, endings, childRuns, overlapping),
 		Races:       lostRaces,
 		Reuses:      reuseActions,
+		Mailboxes:   mailboxActions,
 		Deployments: slices.Concat(harmlessChanges, storedValues),
 	} {
 		generated := map[string]bool{}

@@ -1,0 +1,158 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file serves starting signals, whose handlers have StartsRun (docs/adr/0228). All of its records are those of an
+// ordinary start or tail call.
+//
+// Invariants:
+//
+//  1. A starting signal whose turn comes at a free id begins a run, and stays in the queue for that run.
+//  2. A run that succeeds continues with another pass if it has looked for a starting signal that it has not received.
+//  3. Only those signals, and requests, reach that pass. So no run continues for ever without receiving one.
+//  4. A function that ends otherwise leaves its starting signals as dead letters, or they are counted.
+
+const (
+	// siftedSignalsMax bounds the carried signals that one record removes for invariant 3. Their keys take about 400 KiB.
+	// A run with more ends, as if it had not looked.
+	siftedSignalsMax = 10_000
+
+	// siftedPassesMax bounds Partition.sifted. A pass that is forgotten costs one more search.
+	siftedPassesMax = 1024
+)
+
+// startsRun reports whether a name, which may be an alias, is that of a starting signal. The kind may be nil.
+func (k *kind) startsRun(name string) bool {
+	if k == nil {
+		return false
+	}
+	h := k.handlers[name]
+	return h != nil && h.StartsRun
+}
+
+// isFree reports whether a signal may start a run after this one, which may be nil. The signals of a run that has
+// handed over belong to its target.
+func isFree(w *msg.Workflow) bool {
+	return w == nil || (w.Status.Ended() && !w.Tombstone && !w.HandedOver())
+}
+
+// startOfSignal returns the start that a signal stands for. It has no sender, so that the run has no parent.
+func startOfSignal(signal *msg.Message) *msg.Message {
+	return &msg.Message{Kind: msg.MessageSend, Target: signal.Target, Handler: msg.HandlerRun, Headers: signal.Headers, Traceparent: signal.Traceparent}
+}
+
+// startForSignal processes the starting signal at a place in the queue of a free id.
+func (p *Partition) startForSignal(i *instance, place int) {
+	signal := *i.live.queue.At(place)
+	if known := p.earlierAnswer(signal); known != nil { // it would leave the run without work
+		p.answerRepeat(p.queues.removeBehind(i, place), known)
+		return
+	}
+	if err := i.kind.Carried.Check(signal.message.Headers); err != nil {
+		p.giveUpInput(p.queues.removeBehind(i, place), err.Code, err.Message)
+		return
+	}
+	p.beginRun(&input{target: i, handler: i.kind.handlers[msg.HandlerRun], message: startOfSignal(signal.message), arrived: p.now})
+}
+
+// continueForSignals turns the successful end of a run into a tail call to itself, if invariant 2 asks for that. It
+// then ends the signals that the next pass must not get.
+func (g *group) continueForSignals(r *msg.Record, o *msg.Outcome) {
+	p, i, w := g.p, g.i, g.i.workflow()
+	isSifted := p.sifted[w.Run]
+	delete(p.sifted, w.Run)
+	if o.Err != nil || o.Tail != nil || w.Cancelling || g.cancels() {
+		return
+	}
+
+	// A search of the carried signals in each pass would make a backlog cost the square of its length. The signals
+	// that this function carries need none, so only a Tail of the code leads to one.
+	var strays []string
+	if !isSifted {
+		strays = g.carriedStrays()
+	}
+	if len(strays) > siftedSignalsMax || !g.needsPass(o, len(strays) > 0) {
+		return
+	}
+
+	unread := unreadSignals{f: runRecord{r, p, i, w}}
+	o.Begin = g.sift(o, &unread)
+	for _, key := range strays {
+		unread.note(i.carriedSignal(key), false)
+		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeRemove, Field: msg.CarriedField, Key: key})
+	}
+	unread.report()
+	o.Tail = &msg.Outgoing{Target: i.ref, Handler: msg.HandlerRun}
+
+	if p.sifted == nil || len(p.sifted) == siftedPassesMax {
+		p.sifted = map[msg.Index]bool{}
+	}
+	p.sifted[p.index+1] = true
+}
+
+// isSought reports whether the last turn of a run has looked for signals like this one, which may have a former name.
+func (g *group) isSought(o *msg.Outcome, signal *msg.Delivery) bool {
+	h := g.i.kind.handlers[signal.Name]
+	return h != nil && slices.Contains(o.Sought.Names, h.Name)
+}
+
+// needsPass reports whether a sought signal is left, and another pass would come nearer to it.
+func (g *group) needsPass(o *msg.Outcome, dropsCarried bool) bool {
+	advances := o.Sought.HasReceived || dropsCarried
+	for n := range o.Begin {
+		if g.isSought(o, &o.Begin[n]) {
+			return true
+		}
+		advances = advances || o.Begin[n].By.RequestID().IsZero()
+	}
+
+	// Requests that no pass receives would fill each first turn, and hide the carried signals behind them for ever.
+	if !advances {
+		return false
+	}
+	found := false
+	g.eachUndelivered(func(_ string, signal *msg.Delivery) bool {
+		found = g.isSought(o, signal)
+		return !found
+	})
+	return found
+}
+
+// carriedStrays returns the keys of the undelivered carried signals that are neither starting signals nor requests.
+func (g *group) carriedStrays() (keys []string) {
+	g.eachUndelivered(func(key string, signal *msg.Delivery) bool {
+		if signal.By.RequestID().IsZero() && !g.i.kind.startsRun(signal.Name) {
+			keys = append(keys, key)
+		}
+		return len(keys) <= siftedSignalsMax
+	})
+	return keys
+}
+
+// sift returns the unreceived signals and requests of a last turn that the next pass gets, and notes the others as unread.
+func (g *group) sift(o *msg.Outcome, unread *unreadSignals) (kept []msg.Delivery) {
+	early := -o.LateSignals // that number leaves out the requests
+	for n := range o.Begin {
+		if o.Begin[n].By.RequestID().IsZero() {
+			early++
+		}
+	}
+
+	for n := range o.Begin {
+		signal := &o.Begin[n]
+		isRequest := !signal.By.RequestID().IsZero()
+		if isRequest || g.isSought(o, signal) {
+			kept = append(kept, *signal)
+		} else {
+			unread.note(signal, early <= 0)
+		}
+		if !isRequest {
+			early--
+		}
+	}
+	return kept
+}
