@@ -11,7 +11,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -87,14 +89,24 @@ func TestOpenFileCanBeRenamed(t *testing.T) {
 	wantText(t, keepOpen(t, moved), "later")
 }
 
-func TestOpenFileCanBeReplaced(t *testing.T) {
-	name := newFile(t, "old")
-	old := keepOpen(t, name)
-	must(t, os.WriteFile(name+".new", []byte("new"), 0o600))
+// Unix and NTFS replace the file at once. On FAT and under Wine, Rename has to wait for the reader.
+func TestFileCanBeReplacedBesideABriefReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		name := newFile(t, "old")
+		reader := keepOpen(t, name)
+		must(t, os.WriteFile(name+".new", []byte("new"), 0o600))
 
-	must(t, Rename(name+".new", name))
-	wantText(t, old, "old")
-	wantText(t, keepOpen(t, name), "new")
+		var reading sync.WaitGroup
+		defer reading.Wait()
+		reading.Go(func() {
+			time.Sleep(100 * time.Millisecond)
+			wantText(t, reader, "old")
+			reader.Close()
+		})
+
+		must(t, Rename(name+".new", name))
+		wantText(t, keepOpen(t, name), "new")
+	})
 }
 
 func TestOpenFileCanBeRemoved(t *testing.T) {

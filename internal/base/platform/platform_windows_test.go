@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -15,6 +16,9 @@ func TestCallsWaitForAScannerButNotForever(t *testing.T) {
 		"remove": Remove,
 		"rename": func(name string) error { return Rename(name, name+".next") },
 		"move":   func(name string) error { return Rename(name, elsewhere) },
+		"replace": func(name string) error {
+			return errors.Join(os.WriteFile(name+".new", nil, 0o600), Rename(name+".new", name))
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			name := newFile(t, "")
