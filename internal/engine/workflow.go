@@ -488,13 +488,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	g.appendEntry(r, o)
 	g.consumeCarried(r)
 	openPromises(r, o)
-	p.limitEnd(i, o)
-	if o.Sought != nil {
-		g.continueForSignals(r, o)
-	}
-	if o.Yielded && o.Unfinished {
-		g.chooseNext(o)
-	}
+	g.decideNext(r, o)
 	w, changed := g.nextHeader(o)
 	f := runRecord{r, p, i, w}
 	signals = g.settleRequests(f, o, signals)
@@ -542,6 +536,18 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	g.prepareNext(o, r.Index)
 	replyAnswered(p, signals, r.Index)
 	p.replyEnd(i, end, r.Index)
+}
+
+// decideNext changes the outcome of a turn where the engine decides how the run goes on. The limit comes first,
+// because a run that fails at it gets no further pass.
+func (g *group) decideNext(r *msg.Record, o *msg.Outcome) {
+	g.p.limitEnd(g.i, o)
+	if o.Sought != nil {
+		g.continueForSignals(r, o)
+	}
+	if o.Yielded && o.Unfinished {
+		g.chooseNext(o)
+	}
 }
 
 // appendEntry writes the journal entry of a turn into its record.
