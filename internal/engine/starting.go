@@ -101,16 +101,16 @@ func (g *group) isSought(o *msg.Outcome, signal *msg.Delivery) bool {
 }
 
 // needsPass reports whether a sought signal is left, and another pass would come nearer to it.
+// Requests that no pass receives would otherwise fill each first turn, and hide the signals behind them for ever.
 func (g *group) needsPass(o *msg.Outcome, dropsCarried bool) bool {
 	advances := o.Sought.HasReceived || dropsCarried
 	for n := range o.Begin {
 		if g.isSought(o, &o.Begin[n]) {
-			return true
+			return advances || g.firstTurnHasRoomAfter(o.Begin[:n])
 		}
 		advances = advances || o.Begin[n].By.RequestID().IsZero()
 	}
 
-	// Requests that no pass receives would fill each first turn, and hide the carried signals behind them for ever.
 	if !advances {
 		return false
 	}
@@ -120,6 +120,12 @@ func (g *group) needsPass(o *msg.Outcome, dropsCarried bool) bool {
 		return !found
 	})
 	return found
+}
+
+// firstTurnHasRoomAfter reports whether the first turn of the next pass gets one more signal after these requests.
+func (g *group) firstTurnHasRoomAfter(requests []msg.Delivery) bool {
+	start, _ := g.i.firstDelivery()
+	return start.Size()+msg.SizeOf(requests) < g.p.batchBytes()
 }
 
 // carriedStrays returns the keys of the undelivered carried signals that are neither starting signals nor requests.

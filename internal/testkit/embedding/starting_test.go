@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -202,27 +203,38 @@ func TestRunContinuesForSignalsThatNoTurnHasGot(t *testing.T) {
 }
 
 func TestUnreceivedRequestsKeepNoRunGoingForEver(t *testing.T) {
-	inBubble(t, func(t *testing.T, r *rig) {
-		r.start(mailApp(func(ctx flow) error {
-			return takeReady(ctx, func(string) error {
-				is(t, ctx.Sleep(time.Second), nil)
-				return errorOf(mailbox.Tail(ctx, ctx.ID(), holdfast.None))
-			})
-		}))
-		r.mailAll("first")
-		var callers sync.WaitGroup
-		for range 30 {
-			callers.Go(func() { // a request that no turn of the last pass has got is unanswered
-				matches(t, codeOf(inquire.Call(r.c, "1", strings.Repeat("x", 100_000))), "^(unhandled|unanswered)$")
-			})
-		}
-		time.Sleep(100 * time.Millisecond)
-		r.mailAll("behind them")
+	for _, hasCleanup := range []bool{false, true} { // during a cleanup, the run gets the signal too late to look at it
+		inBubble(t, func(t *testing.T, r *rig) {
+			var passes atomic.Int32
+			r.start(mailApp(func(ctx flow) error {
+				if hasCleanup {
+					lingers(ctx, time.Second)
+				}
+				ctx.UnlessReplaying(func() { passes.Add(1) })
+				if passes.Load() > 10 {
+					return errDeclined
+				}
+				return takeReady(ctx, func(string) error {
+					is(t, ctx.Sleep(time.Second), nil)
+					return errorOf(mailbox.Tail(ctx, ctx.ID(), holdfast.None))
+				})
+			}))
+			r.mailAll("first")
+			var callers sync.WaitGroup
+			for range 30 {
+				callers.Go(func() { // a request that no turn of the last pass has got is unanswered
+					matches(t, codeOf(inquire.Call(r.c, "1", strings.Repeat("x", 100_000))), "^(unhandled|unanswered)$")
+				})
+			}
+			time.Sleep(100 * time.Millisecond)
+			r.mailAll("behind them")
 
-		callers.Wait()
-		r.wantDiary("first")
-		equal(t, r.deadLetters(), 1)
-	})
+			callers.Wait()
+			r.wantDiary("first")
+			equal(t, r.deadLetters(), 1)
+			equal(t, passes.Load(), 2)
+		})
+	}
 }
 
 func TestRepeatedKeyStartsNoRun(t *testing.T) {
