@@ -383,11 +383,14 @@ func TestChangedPolicyParksTheParent(t *testing.T) {
 	}
 }
 
-// wiresInAChild has a child that wires money, and then fails if its input says so. Its parent fails until it is mended.
+// wiresInAChild has a child that wires money, and then fails or waits if its input says so. Its parent fails until it is mended.
 func (b *bank) wiresInAChild(mended *atomic.Bool, locks bool) *holdfast.App {
 	inner := child.Handle(func(ctx flow, in string) (string, error) {
 		if must(work.Call(ctx, "ann")); in == "fail" {
 			return "", errDeclined
+		}
+		if in == "wait" {
+			return in, errorOf(release.Receive(ctx).Await(ctx))
 		}
 		return in, nil
 	})
@@ -400,7 +403,11 @@ func (b *bank) wiresInAChild(mended *atomic.Bool, locks bool) *holdfast.App {
 			return "", nil
 		})
 		touch.Send(ctx, "key", "") // under locks, the child has to wait for this message
-		result, err := child.Call(ctx, words[0], words[1], holdfast.OnConflict(holdfast.ConflictPolicy(words[2])))
+		started := child.Start(ctx, words[0], words[1], holdfast.OnConflict(holdfast.ConflictPolicy(words[2])))
+		if words[1] == "wait" { // the parent ends without the reply
+			return "", errors.Join(failure, ctx.Sleep(time.Second))
+		}
+		result, err := started.Await(ctx)
 		return result, errors.Join(failure, err)
 	})
 	if locks {
@@ -430,6 +437,19 @@ func TestRepairRepeatsNoWireOfAChildWithAConditionalPolicy(t *testing.T) {
 			matches(t, r.send("POST /v1/workflows/parent/c/restart?from=failed&force=true", ""), `^409 .*step \d \(work\) of child/c;`)
 		})
 	}
+}
+
+func TestRepairKnowsTheWireOfAChildThatHasNeverReplied(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		var b bank
+		r.start(b.wiresInAChild(new(atomic.Bool), false))
+		is(t, errorOf(parent.Call(r.c, "first", "c wait reject_if_open")), errDeclined)
+		time.Sleep(time.Minute) // the child ends as cancelled
+		is(t, errorOf(parent.Call(r.c, "later", "c ok reject_if_open")), errDeclined)
+
+		matches(t, r.send("POST /v1/workflows/parent/first/restart?from=failed&force=true", ""), `^409 .*step \d \(work\) of child/c;`)
+		equal(t, b.calls.String(), "ann;ann;")
+	})
 }
 
 func TestRestartKnowsWhichCompletedChildRunsAgain(t *testing.T) {

@@ -36,6 +36,9 @@ func (p *planner) visitRenewed(c callee) {
 // visitEarlierRun visits the run that such a call has reached, if the id has got another one since.
 func (p *planner) visitEarlierRun(by caller, call rewind.Call, present *run) {
 	called := p.calledBy(call, present)
+	if call.Run == 0 && called == nil && !p.isOwn(by, present) { // the caller has ended before the reply
+		called = p.lastOwnRun(by, present)
+	}
 	if call.Refused || called == nil || called == present {
 		return
 	}
@@ -43,6 +46,19 @@ func (p *planner) visitEarlierRun(by caller, call rewind.Call, present *run) {
 		p.noteRepeated(called)
 	}
 	p.startOver(p.calleeOf(by, call, called), called)
+}
+
+// lastOwnRun returns the latest kept run of an id that a caller has started, or nil.
+func (p *planner) lastOwnRun(by caller, present *run) (last *run) {
+	for _, number := range present.kept {
+		if number == present.id.Run || (last != nil && number < last.id.Run) {
+			continue
+		}
+		if earlier := p.read(present.id.Workflow, number); earlier != nil && p.isOwn(by, earlier) {
+			last = earlier
+		}
+	}
+	return last
 }
 
 // noteRepeated notes a completed run whose work the policy repeats. It refuses the restart if the operator wants to keep it.
