@@ -9,7 +9,7 @@ import (
 )
 
 // harmless are methods of the context that give the same in every order.
-var harmless = []string{"Header", "ID", "Info", "Key", "Log", "Now"}
+var harmless = []string{"Header", "ID", "Info", "Key", "Log", "Now", "UnlessReplaying"}
 
 // effectOf returns a verb for the effect of a range's order on the code outside of
 // it, or "" if the order has no effect.

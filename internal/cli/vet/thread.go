@@ -10,7 +10,7 @@ import (
 // immediate are methods and functions that take the context and do not wait.
 var immediate = []string{
 	"Answer", "Buffered", "Cleanup", "Go", "Header", "ID", "Info", "Log", "NewID", "NewPromise", "Now", "OnFailure",
-	"Patch", "Publish", "Rand", "Receive", "Reply", "Send", "Start", "Timer",
+	"Patch", "Publish", "Rand", "Receive", "Reply", "Send", "Start", "Timer", "UnlessReplaying",
 }
 
 // threads notes a thread that a function locks and keeps locked during a wait, or

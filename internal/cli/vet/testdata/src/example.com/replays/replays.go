@@ -41,6 +41,12 @@ func (m *metrics) shared(ctx *holdfast.WorkflowContext) {
 	ctx.UnlessReplaying(func() { m.runs++ })
 }
 
+func eachMetric(ctx *holdfast.WorkflowContext, counts map[string]int) {
+	for name, count := range counts {
+		ctx.UnlessReplaying(func() { fmt.Println(name, count) })
+	}
+}
+
 func build(m *metrics) func(*holdfast.WorkflowContext) {
 	return func(ctx *holdfast.WorkflowContext) {
 		ctx.UnlessReplaying(func() { m.runs++ })
