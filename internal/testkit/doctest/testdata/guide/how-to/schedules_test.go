@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -22,6 +23,25 @@ func TestSlowBillCostsNoNight(t *testing.T) {
 		w.Sleep(c, 7*24*time.Hour)
 		if len(billed) != 7 {
 			t.Errorf("got %d bills in seven nights", len(billed))
+		}
+	}, holdfasttest.StartAt(start))
+}
+
+// The first copy outlasts four more due times, which then cause one copy together.
+func TestOneRunWaitsBehindASlowOne(t *testing.T) {
+	start := time.Date(2027, 3, 1, 0, 30, 0, 0, time.UTC)
+	copies := 0
+	slowAtFirst := func(context.Context, string) (holdfast.Void, error) {
+		if copies++; copies == 1 {
+			return holdfast.None, holdfast.RetryAfter(holdfast.ErrUnavailable, 255*time.Minute)
+		}
+		return holdfast.None, nil
+	}
+	app := holdfast.NewApp("sync", Tick.Handle(tick).Schedule("acme", holdfast.Cron("0 * * * *"), "acme"), Sync.Handle(syncOnce), Copy.Handle(slowAtFirst))
+	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		w.Sleep(c, 5*time.Hour)
+		if copies != 3 {
+			t.Errorf("got %d attempts, want two of the slow copy and one for the times behind it", copies)
 		}
 	}, holdfasttest.StartAt(start))
 }
