@@ -69,7 +69,8 @@ func (e *endpoint) probePooler(ctx context.Context, first *pgx.Conn, need int) e
 	for len(conns) < need {
 		conn, err := e.login(ctx, nil)
 		if errors.Is(err, errNoProcess) {
-			return fmt.Errorf("the pooler has %d free connections, a node needs %d: raise default_pool_size of PgBouncer", len(conns), need)
+			return fmt.Errorf("the pooler has %d free connections, a node needs %d: raise default_pool_size of PgBouncer, "+
+				"or connect_timeout in the address if the pooler is slow to connect", len(conns), need)
 		}
 		if err != nil {
 			return fmt.Errorf("open connection %d of %d to the pooler: %w", len(conns)+1, need, err)
