@@ -4,7 +4,6 @@ package steering
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"testing"
 	"time"
@@ -189,15 +188,35 @@ func TestActivityOfAnEntityIsStartedByThatEntity(t *testing.T) {
 	}
 }
 
-// A run may have recorded an Attempt as a result, and passed it to a later step, whose hash must not change.
-func TestAttemptThatWasRecordedEarlierKeepsItsJSON(t *testing.T) {
-	const stored = `{"ID":"a","Number":1,"Execution":"e","Worker":""}`
-	var a holdfast.Attempt
-	must(t, json.Unmarshal([]byte(stored), &a))
+// A run may record an Attempt as a result, and pass it to a later step, whose hash must be the same in every release.
+func TestAttemptKeepsTheJSONOfEarlierReleases(t *testing.T) {
+	const want = `{"ID":"a","Number":1,"Execution":"e","Worker":""}`
+	a := holdfast.Attempt{ID: "a", Number: 1, Execution: "e", Activity: "tell", StartedBy: holdfast.Ref{Kind: "box", Key: "b"}}
 
 	got, err := shape.Encode(nil, &a)
 
-	if string(got) != stored || a != (holdfast.Attempt{ID: "a", Number: 1, Execution: "e"}) {
-		t.Errorf("got %s, %v, want %s", got, err, stored)
+	if string(got) != want {
+		t.Errorf("got %s, %v, want %s", got, err, want)
 	}
+}
+
+func TestResultMayEmbedAnAttemptBesideFieldsOfTheSameNames(t *testing.T) {
+	type audit struct {
+		holdfast.Attempt
+		Activity, StartedBy string
+	}
+	note := holdfast.NewActivity[holdfast.Void, audit]("note")
+	audited := holdfast.NewWorkflow[holdfast.Void, audit]("audited")
+	app := holdfast.NewApp("audits",
+		note.Handle(func(ctx context.Context, _ holdfast.Void) (audit, error) {
+			return audit{Attempt: holdfast.AttemptFrom(ctx), Activity: "login", StartedBy: "ada"}, nil
+		}),
+		audited.Handle(func(ctx *holdfast.WorkflowContext, none holdfast.Void) (audit, error) { return note.Call(ctx, none) }))
+
+	holdfasttest.Once(t, app, func(_ *holdfasttest.World, c *holdfast.ClientContext) {
+		got, err := audited.Call(c, "a", holdfast.None)
+		if err != nil || got.Number != 1 || got.Activity != "login" || got.StartedBy != "ada" {
+			t.Errorf("got %+v, %v, want the first attempt with login and ada", got, err)
+		}
+	})
 }
