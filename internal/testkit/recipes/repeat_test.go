@@ -18,9 +18,8 @@ import (
 )
 
 type Try struct {
-	Trip   string
-	Number int
-	Token  string // names one reservation; book sets it
+	Trip  string
+	Token string // names one reservation; book sets it
 }
 
 var (
@@ -36,17 +35,17 @@ var (
 const triesMax = 20
 
 func insist(ctx *holdfast.WorkflowContext, try Try) (string, error) {
-	try.Number++
-	seat, err := Book.Call(ctx.WithoutCancel(), ctx.ID(), try, holdfast.OnConflict(holdfast.Replace))
+	for tries := 1; ; tries++ {
+		seat, err := Book.Call(ctx.WithoutCancel(), ctx.ID(), try, holdfast.OnConflict(holdfast.RenewIfFailed))
 
-	mayHaveEffects := errors.Is(err, holdfast.ErrOutcomeUnknown) || errors.Is(err, ErrNotUndone)
-	if !errors.Is(err, ErrNoSeat) || mayHaveEffects || try.Number >= triesMax {
-		return seat, err
+		mayHaveEffects := errors.Is(err, holdfast.ErrOutcomeUnknown) || errors.Is(err, ErrNotUndone)
+		if !errors.Is(err, ErrNoSeat) || mayHaveEffects || tries == triesMax {
+			return seat, err
+		}
+		if err := ctx.Sleep(time.Minute); err != nil {
+			return "", err
+		}
 	}
-	if err := ctx.Sleep(time.Minute); err != nil {
-		return "", err
-	}
-	return Insist.Tail(ctx, ctx.ID(), try)
 }
 
 func book(ctx *holdfast.WorkflowContext, try Try) (string, error) {
@@ -71,23 +70,27 @@ var (
 )
 
 func hourly(ctx *holdfast.WorkflowContext, s *Series) (done bool, err error) {
+	if s.Count <= 0 {
+		return true, nil
+	}
 	if err := ctx.Until(s.Next); err != nil {
 		return false, err
 	}
 	s.Pass++
 	s.Next = s.Next.Add(time.Hour)
-	_, err = Report.Call(ctx, ctx.ID(), s.Pass, holdfast.OnConflict(holdfast.Replace))
+	_, err = Report.Call(ctx, ctx.ID(), s.Pass, holdfast.OnConflict(holdfast.RejectIfOpen))
 	return s.Pass >= s.Count, err
 }
 
 // bookings returns an app whose first reservations fail with an error.
 func bookings(failures int, reserveErr, releaseErr error) *holdfast.App {
 	return holdfast.NewApp("trips", Insist.Handle(insist), Book.Handle(book), counting,
-		Reserve.Handle(func(ctx context.Context, try Try) (string, error) {
-			if _, err := increment.Call(holdfast.ClientFrom(ctx), "reserved", holdfast.None); err != nil {
+		Reserve.Handle(func(ctx context.Context, _ Try) (string, error) {
+			tries, err := increment.Call(holdfast.ClientFrom(ctx), "reserved", holdfast.None)
+			if err != nil {
 				return "", err
 			}
-			if try.Number <= failures {
+			if tries <= failures {
 				return "", reserveErr
 			}
 			return "12A", nil
@@ -143,9 +146,9 @@ func TestWorkflowIsRetriedUnderOneID(t *testing.T) {
 }
 
 func TestStepsOfAnEarlierTryAreReadable(t *testing.T) {
-	tokens := map[int]string{}
+	var tokens []string
 	release := Release.Handle(func(_ context.Context, try Try) (holdfast.Void, error) {
-		tokens[try.Number] = try.Token
+		tokens = append(tokens, try.Token)
 		return holdfast.None, nil
 	})
 	holdfasttest.Once(t, bookings(12, ErrNoSeat, nil), func(_ *holdfasttest.World, c *holdfast.ClientContext) {
@@ -154,7 +157,7 @@ func TestStepsOfAnEarlierTryAreReadable(t *testing.T) {
 		runs, err := Book.Runs(c, "rome")
 		must(t, err)
 
-		third := ` {"Trip":"Rome","Number":3,"Token":"` + tokens[3] + `"}`
+		third := ` {"Trip":"Rome","Token":"` + tokens[2] + `"}`
 		wantSteps(t, c, Book.Ref("rome"), runs[0].Run, "reserve"+third, "release"+third)
 	}, holdfasttest.Fakes(release))
 }

@@ -39,7 +39,7 @@ func rent(ctx *holdfast.WorkflowContext, in Contract) (string, error) {
 		_, err := Unschedule.Call(ctx, ctx.ID()[:at])
 		return "ended", err
 	}
-	return Bill.Call(ctx, ctx.ID(), Invoice{Customer: in.Customer})
+	return Bill.Call(ctx, "rent/"+ctx.ID(), Invoice{Customer: in.Customer}) // a schedule of Bill may have the same ID
 }
 
 func unschedule(ctx context.Context, id string) (holdfast.Void, error) {

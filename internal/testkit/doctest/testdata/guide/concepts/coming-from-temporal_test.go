@@ -36,13 +36,14 @@ func (b bank) total() (cents int) {
 
 func TestInvoiceIsPaidOnceAfterADecline(t *testing.T) {
 	charges := bank{}
-	holdfasttest.Once(t, app(Partners{Charge: charges.charge}), func(_ *holdfasttest.World, c *holdfast.ClientContext) {
+	holdfasttest.Once(t, app(Partners{Charge: charges.charge}), func(w *holdfasttest.World, c *holdfast.ClientContext) {
 		if _, err := payInvoice(c, "i-1", Payment{"expired", 500}); !errors.Is(err, ErrDeclined) {
 			t.Fatalf("got %v, want a decline", err)
 		}
 		for range 2 {
 			_, err := payInvoice(c, "i-1", Payment{"visa", 500})
 			check.NoError(t, err)
+			w.Sleep(c, 30*24*time.Hour)
 		}
 		if _, err := payInvoice(c, "i-1", Payment{"another", 500}); !errors.Is(err, holdfast.ErrConflict) {
 			t.Errorf("a second card: got %v, want a conflict", err)

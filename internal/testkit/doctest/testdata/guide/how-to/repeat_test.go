@@ -48,6 +48,9 @@ func TestEachPassMakesAReport(t *testing.T) {
 		if runs, err := Report.Runs(c, "sales"); err != nil || len(runs) != 7 {
 			t.Errorf("got %v and %d reports, want 7", err, len(runs))
 		}
+		if series, err := Hourly.Call(c, "none", Series{Next: w.Now()}); err != nil || series.Pass != 0 {
+			t.Errorf("got %v and %d reports of an empty series", err, series.Pass)
+		}
 	})
 }
 

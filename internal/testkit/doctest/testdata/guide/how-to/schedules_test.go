@@ -45,3 +45,20 @@ func TestOneRunWaitsBehindASlowOne(t *testing.T) {
 		}
 	}, holdfasttest.StartAt(start))
 }
+
+func TestRentAndNightlyBillDoNotShareARun(t *testing.T) {
+	billed := map[string]bool{}
+	billing := Bill.Handle(func(ctx *holdfast.WorkflowContext, _ Invoice) (string, error) {
+		billed[ctx.ID()] = true
+		return "billed", nil
+	})
+	start := time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
+	holdfasttest.Once(t, holdfast.NewApp("billing", billing, Rent.Handle(rent), Unschedule.Handle(unschedule)), func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		check.NoError(t, subscribe(c, "acme", "UTC"))
+		check.NoError(t, Rent.PutSchedule(c, "acme", holdfast.Cron("0 2 * * *"), Contract{Customer: "acme", End: start.AddDate(1, 0, 0)}))
+		w.Sleep(c, 3*24*time.Hour)
+		if len(billed) != 6 {
+			t.Errorf("got %d bills in three nights, want 6", len(billed))
+		}
+	}, holdfasttest.StartAt(start))
+}
