@@ -1,12 +1,13 @@
 // Package kubetest runs a real control plane of Kubernetes for tests: etcd, the API server with RBAC, and the
-// controller manager. There is no kubelet, so pods are created but never run.
+// controller manager. There is no kubelet, so pods are created but never run, unless a test brings one to
+// StartForKubelet.
 //
 // It needs HOLDFAST_KUBERNETES=1, and etcd, kube-apiserver, kube-controller-manager and helm on the PATH.
 // The names of tests that use it contain "OnKubernetes", by which .ci/run selects them.
 //
 // Invariants:
 //
-//  1. The processes listen only on 127.0.0.1. A webhook behind a Service is down, because it has no endpoints;
+//  1. The processes of Start listen only on 127.0.0.1. A webhook behind a Service is down, because it has no endpoints;
 //     register one by its URL.
 //  2. They, and helm, get nothing from the environment of the test, so they never find another cluster.
 //  3. They end with their test and, on Linux, with the process of the test.
@@ -66,20 +67,34 @@ func Need(t testing.TB) {
 // owner of such a kind: the garbage collector looks for new kinds only twice a minute.
 func Start(t testing.TB, manifests ...string) *Cluster {
 	t.Helper()
+	c := startAPIServer(t, "127.0.0.1", "--endpoint-reconciler-type=none", "--disable-admission-plugins=ServiceAccount", "--service-cluster-ip-range=10.0.0.0/24")
+	for _, manifest := range manifests {
+		c.must(c.Apply(manifest))
+	}
+	c.startControllers("--controllers=" + workloadControllers)
+	return c
+}
+
+const workloadControllers = "deployment,replicaset,statefulset,garbagecollector"
+
+// startAPIServer returns a cluster without controllers, which listens on an IP address.
+func startAPIServer(t testing.TB, address string, flags ...string) *Cluster {
+	t.Helper()
 	Need(t)
 	port := strconv.Itoa(livetest.FreePort(t))
-	c := &Cluster{URL: "https://127.0.0.1:" + port, Token: rand.Text(), t: t, directory: t.TempDir()}
-	c.certify()
+	c := &Cluster{URL: "https://" + net.JoinHostPort(address, port), Token: rand.Text(), t: t, directory: t.TempDir()}
+	c.certify(net.ParseIP(address))
 	c.write("tokens.csv", c.Token+",test,test,system:masters\n")
 	c.Kubeconfig = c.write("kubeconfig", fmt.Sprintf(kubeconfig, c.URL, c.CAFile, c.Token))
+
 	store, peer := fmt.Sprint("http://127.0.0.1:", livetest.FreePort(t)), fmt.Sprint("http://127.0.0.1:", livetest.FreePort(t))
 	storing := c.spawn("etcd", "--data-dir=etcd", "--unsafe-no-fsync", "--log-level=error", "--listen-client-urls="+store, "--advertise-client-urls="+store,
 		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer, "--initial-cluster=default="+peer)
-	serving := c.spawn("kube-apiserver", "--etcd-servers="+store, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port="+port,
-		"--endpoint-reconciler-type=none", "--enable-aggregator-routing", "--enable-priority-and-fairness=false",
+	serving := c.spawn("kube-apiserver", append(flags, "--etcd-servers="+store, "--bind-address="+address, "--advertise-address="+address, "--secure-port="+port,
+		"--enable-aggregator-routing", "--enable-priority-and-fairness=false",
 		"--tls-cert-file=cert.pem", "--tls-private-key-file=key.pem", "--token-auth-file=tokens.csv", "--authorization-mode=RBAC",
-		"--service-account-issuer=test", "--service-account-key-file=key.pem", "--service-account-signing-key-file=key.pem",
-		"--disable-admission-plugins=ServiceAccount", "--service-cluster-ip-range=10.0.0.0/24")
+		"--service-account-issuer=test", "--service-account-key-file=key.pem", "--service-account-signing-key-file=key.pem")...)
+
 	livetest.Eventually(t, "the API server is ready", func() bool {
 		time.Sleep(100 * time.Millisecond) // the server needs the processors
 		if storing.Err() != nil || serving.Err() != nil {
@@ -87,12 +102,11 @@ func Start(t testing.TB, manifests ...string) *Cluster {
 		}
 		return c.Get("/readyz", nil) == nil && c.Get("/api/v1/namespaces/default", nil) == nil
 	})
-	for _, manifest := range manifests {
-		c.must(c.Apply(manifest))
-	}
-	c.spawn("kube-controller-manager", "--kubeconfig="+c.Kubeconfig, "--secure-port=0", "--leader-elect=false", "--kube-api-qps=500", "--kube-api-burst=500",
-		"--controllers=deployment,replicaset,statefulset,garbagecollector")
 	return c
+}
+
+func (c *Cluster) startControllers(flags ...string) {
+	c.spawn("kube-controller-manager", append(flags, "--kubeconfig="+c.Kubeconfig, "--secure-port=0", "--leader-elect=false", "--kube-api-qps=500", "--kube-api-burst=500")...)
 }
 
 // kubeconfig has the URL, the file of the authority and the token as its arguments.
@@ -126,11 +140,11 @@ func (c *Cluster) spawn(program string, arguments ...string) context.Context {
 }
 
 // certify makes the API server's certificate, whose key also signs the tokens of service accounts.
-func (c *Cluster) certify() {
+func (c *Cluster) certify(address net.IP) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	c.must(err)
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "kubetest"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		Subject: pkix.Name{CommonName: "kubetest"}, IPAddresses: []net.IP{address, net.ParseIP(apiServiceIP)},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
 	}
