@@ -67,7 +67,10 @@ func visibleFlags(set *pflag.FlagSet) (flags []flaghelp.Flag) {
 			return
 		}
 		placeholder, usage := pflag.UnquoteUsage(f)
-		if f.NoOptDefVal != "" { // a switch
+		switch isSwitch := f.NoOptDefVal != ""; {
+		case isSwitch && f.DefValue == "": // it has no fixed default, so a user may have to turn it off
+			placeholder = "[=false]"
+		case isSwitch:
 			placeholder = ""
 		}
 		if f.Shorthand != "" {
