@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -70,6 +72,15 @@ func (p *Partition) rememberKey(r *msg.Record, in *input, a msg.Answer, passedOn
 	p.answers.Remember(r, a, q.identity(in.handler))
 }
 
+// rememberKeys does so for the signals of a workflow's turn.
+func (g *group) rememberKeys(r *msg.Record) {
+	for _, in := range g.inputs {
+		if in.isKeyed() {
+			g.p.rememberKey(r, in, answerOf(msg.InvocationID{}, msg.Payload{}, nil), false)
+		}
+	}
+}
+
 // refuseWhileRunning refuses a submission while a message with its key runs, and reports whether it has. A
 // submission is not looked up again, and the message is not remembered yet.
 func (q request) refuseWhileRunning(id answers.Identity) bool {
@@ -80,8 +91,10 @@ func (q request) refuseWhileRunning(id answers.Identity) bool {
 	if i == nil || i.live == nil || i.live.running == nil {
 		return false
 	}
-	in := i.live.running.firstInput()
-	if in == nil || !in.isKeyed() || q.p.asRequest(in).identity(in.handler) != id {
+	hasKey := func(in *input) bool { return in != nil && in.isKeyed() && q.p.asRequest(in).identity(in.handler) == id }
+	turn := i.live.running
+	isRunning := hasKey(turn.input) || (turn.group != nil && slices.ContainsFunc(turn.group.inputs, hasKey))
+	if !isRunning {
 		return false
 	}
 	q.refuse(errNoResultYet())

@@ -34,6 +34,11 @@ func (k *kind) startsRun(name string) bool {
 	return h != nil && h.StartsRun
 }
 
+// hasStartingSignal reports whether a kind, which may be nil, has a signal with StartsRun.
+func (k *kind) hasStartingSignal() bool {
+	return k != nil && slices.ContainsFunc(k.Handlers, func(h msg.Handler) bool { return h.StartsRun })
+}
+
 // isFree reports whether a signal may start a run after this one, which may be nil. The signals of a run that has
 // handed over belong to its target.
 func isFree(w *msg.Workflow) bool {
@@ -57,6 +62,22 @@ func (p *Partition) startForSignal(i *instance, place int) {
 		return
 	}
 	p.beginRun(&input{target: i, handler: i.kind.handlers[msg.HandlerRun], message: startOfSignal(signal.message), arrived: p.now})
+}
+
+// mayHaveKeyOf reports whether a group may have a signal with the key of an input, which then needs a turn of its own.
+func (g *group) mayHaveKeyOf(in *input, w *msg.Workflow) bool {
+	if len(g.inputs) == 0 {
+		return false
+	}
+	isFirstTurn := len(w.Begin) > 0
+	if !isFirstTurn || !g.i.kind.hasStartingSignal() {
+		return true
+	}
+
+	// Plain signals may have waited for this run. If the turn ended after them, the code would look in vain for
+	// the signal that has started it. So only here the keys are worth comparing.
+	key := in.message.Identity.IdempotencyKey
+	return slices.ContainsFunc(g.inputs, func(earlier *input) bool { return earlier.message.Identity.IdempotencyKey == key })
 }
 
 // continueForSignals turns the successful end of a run into a tail call to itself, if invariant 2 asks for that. It

@@ -139,7 +139,7 @@ func (g *group) gather(w *msg.Workflow) bool {
 		case i.awaitsEnd(n, w), w.Yielded && !held && g.putsOff(in, w), held && p.standstill.cannotAnswer(in, n):
 			n++
 			i.live.passed = n
-		case delivered && in.isKeyed() && len(g.inputs) > 0, // the turn may have a signal with its key
+		case delivered && in.isKeyed() && g.mayHaveKeyOf(in, w),
 			delivered && in.mode() == msg.ModeSignal && g.cancels(): // the signal would complete the wait that the cancellation ends
 			g.requestRun()
 			return true
@@ -479,9 +479,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		in.confirmSignal(p, r)
 	}
 	signals := r.Answers
-	if len(g.inputs) > 0 && g.inputs[0].isKeyed() {
-		p.rememberKey(r, g.inputs[0], answerOf(msg.InvocationID{}, msg.Payload{}, nil), false)
-	}
+	g.rememberKeys(r)
 	if p.attempts.Of(g.fingerprint, p.now) > 0 {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: g.fingerprint})
 	}

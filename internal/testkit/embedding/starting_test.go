@@ -260,6 +260,36 @@ func TestRepeatedKeyStartsNoRun(t *testing.T) {
 	})
 }
 
+// The keys of all signals in that turn must be remembered, and a repeat within it must be found.
+func TestKeyedSignalsShareTheFirstTurnWithAnEarlySignal(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		notesIdleRun := func(ctx flow) error {
+			isIdle := true
+			err := takeReady(ctx, func(string) error {
+				isIdle = false
+				return nil
+			})
+			if isIdle {
+				write.Send(ctx, ctx.ID(), "idle")
+			}
+			return err
+		}
+		r.start(mailApp(notesIdleRun, touch.Handle(func(ctx *holdfast.UpdateContext[string], _ string) (string, error) {
+			for _, text := range []string{"a", "b", "b"} {
+				mail.Send(ctx, "1", text, holdfast.IdempotencyKey(text))
+			}
+			return "", nil
+		})))
+		is(t, approve.Submit(r.c, "1", "early"), nil)
+		time.Sleep(time.Second)
+
+		for range 2 {
+			must(touch.Call(r.c, "sender", ""))
+			r.wantDiary("a", "b")
+		}
+	})
+}
+
 func TestRunThatNeverLooksLeavesADeadLetter(t *testing.T) {
 	for name, function := range map[string]func(flow) error{
 		"no future":        func(flow) error { return nil },
