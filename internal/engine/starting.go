@@ -77,7 +77,9 @@ func (g *group) mayHaveKeyOf(in *input, w *msg.Workflow) bool {
 	// Plain signals may have waited for this run. If the turn ended after them, the code would look in vain for
 	// the signal that has started it. So only here the keys are worth comparing.
 	key := in.message.Identity.IdempotencyKey
-	return slices.ContainsFunc(g.inputs, func(earlier *input) bool { return earlier.message.Identity.IdempotencyKey == key })
+	return slices.ContainsFunc(g.inputs, func(earlier *input) bool {
+		return nameOf(earlier.handler) == nameOf(in.handler) && earlier.message.Identity.IdempotencyKey == key
+	})
 }
 
 // continueForSignals turns the successful end of a run into a tail call to itself, if invariant 2 asks for that. It
@@ -96,7 +98,7 @@ func (g *group) continueForSignals(r *msg.Record, o *msg.Outcome) {
 	if !isSifted {
 		strays = g.carriedStrays()
 	}
-	if len(strays) > siftedSignalsMax || !g.needsPass(o, len(strays) > 0) {
+	if len(strays) > siftedSignalsMax || !g.needsPass(o, isSifted) {
 		return
 	}
 
@@ -123,8 +125,9 @@ func (g *group) isSought(o *msg.Outcome, signal *msg.Delivery) bool {
 
 // needsPass reports whether a sought signal is left, and another pass would come nearer to it.
 // Requests that no pass receives would otherwise fill each first turn, and hide the signals behind them for ever.
-func (g *group) needsPass(o *msg.Outcome, dropsCarried bool) bool {
-	advances := o.Sought.HasReceived || dropsCarried
+func (g *group) needsPass(o *msg.Outcome, isSifted bool) bool {
+	// Only a pass that has begun with nothing but those requests and signals shows what the next one would do.
+	advances := o.Sought.HasReceived || !isSifted
 	for n := range o.Begin {
 		if g.isSought(o, &o.Begin[n]) {
 			return advances || g.firstTurnHasRoomAfter(o.Begin[:n])

@@ -144,6 +144,10 @@ func (g *group) gather(w *msg.Workflow) bool {
 			g.requestRun()
 			return true
 		case delivered && p.earlierAnswer(in) != nil:
+			if len(g.inputs) > 0 { // they have left the queue, so their turn comes first
+				g.requestRun()
+				return true
+			}
 			g.free()
 			p.answerRepeat(p.queues.removeBehind(i, n), p.earlierAnswer(in))
 			return true

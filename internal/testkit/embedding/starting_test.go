@@ -232,7 +232,7 @@ func TestUnreceivedRequestsKeepNoRunGoingForEver(t *testing.T) {
 			callers.Wait()
 			r.wantDiary("first")
 			equal(t, r.deadLetters(), 1)
-			equal(t, passes.Load(), 2)
+			equal(t, passes.Load(), 3)
 		})
 	}
 }
@@ -287,6 +287,34 @@ func TestKeyedSignalsShareTheFirstTurnWithAnEarlySignal(t *testing.T) {
 			must(touch.Call(r.c, "sender", ""))
 			r.wantDiary("a", "b")
 		}
+	})
+}
+
+func TestRepeatBehindAStartingSignalDoesNotDropIt(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		waitsAfterA := func(ctx flow) error {
+			return takeReady(ctx, func(text string) error {
+				if text == "a" {
+					return errorOf(approve.Receive(ctx).Await(ctx))
+				}
+				return nil
+			})
+		}
+		r.start(mailApp(waitsAfterA, touch.Handle(func(ctx *holdfast.UpdateContext[string], texts string) (string, error) {
+			for text := range strings.FieldsSeq(texts) {
+				mail.Send(ctx, "1", text, holdfast.IdempotencyKey(text))
+			}
+			return "", nil
+		})))
+		must(touch.Call(r.c, "sender", "a"))
+		r.wantDiary("a")
+
+		// The signals wait together behind a paused run, and begin the next one when that is terminated.
+		is(t, mailbox.Pause(r.c, "1"), nil)
+		must(touch.Call(r.c, "sender", "b a c"))
+		time.Sleep(time.Second)
+		is(t, mailbox.Terminate(r.c, "1"), nil)
+		r.wantDiary("a", "b", "c")
 	})
 }
 
