@@ -61,6 +61,15 @@ func (p *Partition) startForSignal(i *instance, place int) {
 		p.giveUpInput(p.queues.removeBehind(i, place), err.Code, err.Message)
 		return
 	}
+
+	// After a crash, a message that is only in its sender's outbox would come after the run's first turn. So the
+	// signal enters the inbox before the run begins, behind the messages that wait before it.
+	room := acceptBytesMax
+	for n := range place + 1 {
+		if in := *i.live.queue.At(n); in.aging.Listed() {
+			p.acceptInput(in, &room)
+		}
+	}
 	p.beginRun(&input{target: i, handler: i.kind.handlers[msg.HandlerRun], message: startOfSignal(signal.message), arrived: p.now})
 }
 
