@@ -78,7 +78,7 @@ func (w *recording) portableTrace() string {
 // The recordings are older than these texts for operators, and have to stay as they are.
 var (
 	placeOfPanic    = regexp.MustCompile(`(panic in workflow [^']*), at LINE| Log:'panic at LINE[^']*'`)
-	laterWarnings   = regexp.MustCompile(`level=WARN msg="(a failed workflow waits|a workflow with locks stops|a strand has received) .*\n`)
+	laterWarnings   = regexp.MustCompile(`level=WARN msg="(a failed workflow waits|a workflow with locks stops|a strand has received|(Select|Any) has returned) .*\n`)
 	recordedWording = strings.NewReplacer("and then make the change in a new edition, or behind Patch", "or keep the old way with Patch")
 )
 
