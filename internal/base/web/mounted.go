@@ -14,14 +14,29 @@ import (
 
 // Detached returns a handler that gives next a copy of each request, so that next may keep its strings and its
 // context. fasthttp uses the memory of both for another request as soon as a handler has returned.
-//
-// It copies every request, because adaptors can be nested and pass on the context values of net/http.
 func Detached(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isOfStandardServer(w) {
+			next.ServeHTTP(w, r)
+			return
+		}
+
 		ctx := &borrowedContext{Context: r.Context()}
 		defer ctx.release()
 		next.ServeHTTP(w, cloneRequest(ctx, r))
 	})
+}
+
+// isOfStandardServer reports whether a writer is that of the server of net/http, whose requests need no copy. The
+// context cannot tell, because adaptors can be nested and pass on its values. Neither can the package of the type
+// alone, because http.TimeoutHandler wraps the writer of any server. In doubt, the request is copied.
+func isOfStandardServer(w http.ResponseWriter) bool {
+	t := reflect.TypeOf(w)
+	if t == nil || t.Kind() != reflect.Pointer || t.Elem().PkgPath() != "net/http" {
+		return false
+	}
+	name := t.Elem().Name()
+	return name == "response" || name == "http2responseWriter"
 }
 
 // cloneRequest is like Request.Clone, but also copies the bytes of strings. It leaves out the parts that no handler

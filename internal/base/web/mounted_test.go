@@ -67,3 +67,30 @@ func TestLocalAddrLooksThroughDerivedContexts(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyARequestStraightFromTheStandardServerIsNotCopied(t *testing.T) {
+	for name, wrap := range map[string]func(http.Handler) http.Handler{
+		"straight": func(h http.Handler) http.Handler { return h },
+		"wrapped":  func(h http.Handler) http.Handler { return http.TimeoutHandler(h, time.Hour, "") },
+	} {
+		isCopied := make(chan bool, 1)
+		server := httptest.NewServer(wrap(http.HandlerFunc(func(w http.ResponseWriter, original *http.Request) {
+			web.Detached(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { isCopied <- r != original })).ServeHTTP(w, original)
+		})))
+		defer server.Close()
+
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		response, err := server.Client().Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+
+		if got, want := <-isCopied, name == "wrapped"; got != want {
+			t.Errorf("%s: got a copy: %t, want %t", name, got, want)
+		}
+	}
+}
