@@ -89,9 +89,14 @@ func TestRanksEqualACountOfAllPlayers(t *testing.T) {
 
 func TestNoStaleRulesAfterAFailedTurnAClearOrADeletion(t *testing.T) {
 	s := &filtering{compiled: map[string][]*regexp.Regexp{}}
-	setAndFail := holdfast.NewUpdate[[]string, holdfast.Void](Filters, "fail")
-	setWithoutHash := holdfast.NewUpdate[string, holdfast.Void](Filters, "old")
-	app := holdfast.NewApp("large", SetPatterns.Handle(holdfast.NoResult(s.setPatterns)), Matches.Handle(s.matches),
+
+	// The kind is one of its own, because the page's app would otherwise lack the two additional updates.
+	filters := holdfast.NewEntity[Filter]("faulty-filter")
+	replace := holdfast.NewUpdate[[]string, holdfast.Void](filters, "set")
+	match := holdfast.NewRead[string, bool](filters, "matches")
+	setAndFail := holdfast.NewUpdate[[]string, holdfast.Void](filters, "fail")
+	setWithoutHash := holdfast.NewUpdate[string, holdfast.Void](filters, "old")
+	app := holdfast.NewApp("large", replace.Handle(holdfast.NoResult(s.setPatterns)), match.Handle(s.matches),
 		setAndFail.Handle(holdfast.NoResult(func(ctx *holdfast.UpdateContext[Filter], patterns []string) error {
 			return errors.Join(s.setPatterns(ctx, patterns), holdfast.ErrConflict)
 		})),
@@ -103,13 +108,13 @@ func TestNoStaleRulesAfterAFailedTurnAClearOrADeletion(t *testing.T) {
 	holdfasttest.Once(t, app, func(_ *holdfasttest.World, c *holdfast.ClientContext) {
 		set := func(patterns ...string) {
 			t.Helper()
-			_, err := SetPatterns.Call(c, "f", patterns)
+			_, err := replace.Call(c, "f", patterns)
 			check.NoError(t, err)
 		}
 		matchesOnly := func(key, want string) {
 			t.Helper()
 			for _, text := range []string{"a", "b", "c"} {
-				if got, err := Matches.Call(c, key, text); got != (text == want) || err != nil {
+				if got, err := match.Call(c, key, text); got != (text == want) || err != nil {
 					t.Fatalf("%s, text %q: got %v and %v, want a match only for %q", key, text, got, err, want)
 				}
 			}
@@ -119,7 +124,7 @@ func TestNoStaleRulesAfterAFailedTurnAClearOrADeletion(t *testing.T) {
 		if _, err := setAndFail.Call(c, "f", []string{"b"}); err == nil {
 			t.Fatal("the failing turn has succeeded")
 		}
-		if _, err := SetPatterns.Call(c, "f", []string{"b", "("}); !errors.Is(err, holdfast.ErrInvalidArgument) {
+		if _, err := replace.Call(c, "f", []string{"b", "("}); !errors.Is(err, holdfast.ErrInvalidArgument) {
 			t.Fatalf("an invalid pattern: got %v, want a refusal", err)
 		}
 		matchesOnly("f", "a")
@@ -130,7 +135,7 @@ func TestNoStaleRulesAfterAFailedTurnAClearOrADeletion(t *testing.T) {
 		matchesOnly("f", "")
 
 		set("a")
-		check.NoError(t, Filters.Delete(c, "f"))
+		check.NoError(t, filters.Delete(c, "f"))
 		matchesOnly("f", "")
 		set("b")
 		matchesOnly("f", "b")
