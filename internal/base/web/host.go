@@ -35,8 +35,7 @@ func newHosts(address net.Addr, names []string) *hosts {
 // IsLoopback reports whether the address of a listener is a loopback address, which
 // only this machine can reach.
 func IsLoopback(address net.Addr) bool {
-	at, err := netip.ParseAddrPort(address.String())
-	return err == nil && at.Addr().Unmap().IsLoopback()
+	return addrPortOf(address).Addr().Unmap().IsLoopback()
 }
 
 // check returns an error for an invalid host. DNS rebinding needs a name: a server that

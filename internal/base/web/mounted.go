@@ -151,6 +151,15 @@ func IsIP(address net.Addr) bool {
 	if _, isTCP := address.(*net.TCPAddr); isTCP {
 		return true
 	}
-	_, err := netip.ParseAddrPort(address.String())
-	return err == nil
+	return addrPortOf(address).IsValid()
+}
+
+// addrPortOf returns the IP address and the port of an address, or the zero value if it has none.
+func addrPortOf(address net.Addr) netip.AddrPort {
+	text := address.String()
+	if !strings.Contains(text, ":") { // the parser's error would cost each request of a Unix socket an allocation
+		return netip.AddrPort{}
+	}
+	parsed, _ := netip.ParseAddrPort(text) // it is zero after an error
+	return parsed
 }
