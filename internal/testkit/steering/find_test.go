@@ -110,7 +110,7 @@ func TestOperationRefusesAFilterThatCouldSelectMore(t *testing.T) {
 	n := serve(t, newWitness().app(), server.Config{})
 	for name, conn := range map[string]client.Conn{"process": n.Client().Conn(), "http": client.HTTP("http://" + n.Addr())} {
 		for _, r := range []client.Request{
-			{}, {Kind: "sync", Body: []byte(`{"atribute":"connector"}`)}, {Kind: "sync", Body: []byte(`{"attribute":"connector"}`)},
+			{}, {Kind: "sync", Body: []byte(`{"tag":"connector"}`)}, {Kind: "sync", Body: []byte(`{"attribute":"connector"}`)},
 			{Kind: "sync", Body: []byte(`[`)}, {Kind: "sync", After: "!"},
 		} {
 			r.Operation = client.FindRuns
