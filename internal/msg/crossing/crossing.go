@@ -1,0 +1,61 @@
+// Package crossing has the words that two applications exchange when one calls the other through holdfast.Remote.
+//
+// A request crosses if it has [Header]. Its connection then keeps these invariants:
+//
+//  1. It makes one attempt. The caller repeats the request, and shows why.
+//  2. It returns a reply only if the server has marked it as an answer.
+//  3. A client.Error lacks InTransit only if it is such an answer, or if the request can never be sent.
+package crossing
+
+import (
+	"encoding/json"
+
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// Header of a client.Request makes the request cross. Its value is not empty.
+const Header = ":remote"
+
+// HeaderStart of a cancellation that crosses has the idempotency key of a start. The run is cancelled only if that
+// start is pending and owns it.
+const HeaderStart = ":start"
+
+// Await is the client.Operation that waits for the end of starts. Its Kind is the workflow, its Body is a [Question],
+// and its reply is a [Report]. With Wait, the server holds it until a start has ended, or for 25 seconds.
+const Await = "await"
+
+// StartsMax is the number of starts in one [Question].
+const StartsMax = 1000
+
+// Start names a start by the id of its run and its idempotency key.
+type Start struct {
+	ID  string `json:"id"`
+	Key string `json:"key"`
+}
+
+// Question is the body of [Await].
+type Question struct {
+	Starts []Start `json:"starts"`
+}
+
+// Report is the reply to [Await].
+type Report struct {
+	Starts      []End `json:"starts"`      // only those that are not pending
+	Unavailable int   `json:"unavailable"` // the number of starts whose partition has not answered
+}
+
+// The values of End.Status.
+const (
+	Completed = "completed"
+	Failed    = "failed"  // also cancelled or terminated, as the error says
+	Unknown   = "unknown" // the server has neither the answer of the start, nor a run that it owns
+)
+
+// End is the outcome of a start.
+type End struct {
+	Start
+	Status string          `json:"status"`
+	Own    bool            `json:"own,omitempty"` // the start owns the present run of its id
+	Result json.RawMessage `json:"result,omitempty"`
+	Error  *answer.Error   `json:"error,omitempty"` // with its class
+}
