@@ -58,6 +58,10 @@ func (n *needs) request(q request) {
 		n.answer(answers.InvocationKey(q.Invocation))
 		return
 	}
+	if q.Operation == msg.OperationAwait {
+		n.starts(q)
+		return
+	}
 
 	if q.Operation != msg.OperationList {
 		n.instance(q.Target)
@@ -69,6 +73,9 @@ func (n *needs) request(q request) {
 
 	if q.Operation == msg.OperationTerminate || q.Operation == msg.OperationCancel || q.OnConflict == msg.ConflictReplace {
 		n.stopped(q.Target)
+		if key := msg.HeaderOf(q.Headers, msg.HeaderStart); key != "" {
+			n.answer(answers.KeyOf(identityOfStart(q.Target, key)))
+		}
 	}
 	if q.Operation == msg.OperationRestart { // the callers wait for the new run
 		n.openRequests(n.fetchedRun(q.Target))

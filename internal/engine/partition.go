@@ -73,7 +73,8 @@ type Partition struct {
 
 	hasStreams bool // a task has opened a stream; until then no record needs settleStreams
 
-	heavy heavyRuns
+	heavy   heavyRuns
+	awaited watch.Starts // volatile
 }
 
 // present is the position of a partition, which its parts read.
@@ -283,6 +284,9 @@ func (p *Partition) commit(r *msg.Record) {
 	}
 	if r.Workflow != nil && p.progressWatchers.Has(r.Instance) {
 		p.replyProgress(r)
+	}
+	if !p.awaited.IsEmpty() {
+		p.wakeAwaits(r)
 	}
 	for _, id := range r.Consumed {
 		p.acknowledge(id)

@@ -115,6 +115,7 @@ func (p *Partition) stepRead(c *msg.Command) {
 	switch {
 	case o.Fault != "":
 		p.stats.Faults++
+		reply.Found = false // The error is not the handler's own.
 		reply.Err = msg.Errorf(msg.CodeUnavailable, "%s: %s", c.Turn.Message.Target, msg.Private(o.Fault))
 	case o.Panicked:
 		p.stats.Panics++

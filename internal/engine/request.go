@@ -64,6 +64,7 @@ var operations = [...]func(request){
 	msg.OperationAsk:         request.ask,
 	msg.OperationAnswer:      request.findAnswer,
 	msg.OperationOpenStream:  request.openStream,
+	msg.OperationAwait:       request.await,
 }
 
 // stepRequest calls the method of the requested operation.
@@ -90,7 +91,7 @@ func (q request) handler() *handler {
 }
 
 func notServedError(handler, kind string) *msg.Error {
-	return msg.NotFound("nothing serves %s of kind %s", handler, kind)
+	return msg.NotFound("nothing serves %s of kind %s", handler, kind).AsRefusal()
 }
 
 func notCreatedError(ref msg.Ref) *msg.Error {
@@ -151,6 +152,9 @@ func (q request) submit() {
 		return
 	}
 	id, body := q.identity(h), q.body()
+	if q.Remote && q.answerRemoteRepeat(h, id, body) {
+		return
+	}
 	if q.isRepeat(id, body) || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || q.refuseUnreadable() {
 		return
 	}
@@ -160,14 +164,17 @@ func (q request) submit() {
 	q.replaceRun(h)
 	record := p.record(msg.RecordAccept)
 	m := messageOf(q.Request, h, msg.MessageSend)
+	if q.Remote && h.Mode == msg.ModeWorkflow {
+		m.Invocation = p.invocationOfStart(id)
+	}
 	record.Accepted = &m
 	record.Answers = append(record.Answers, answers.Identified(msg.Answer{
-		Invocation: q.Invocation, Status: msg.StatusPending, Submitted: true, Body: body, Verbatim: answers.VerbatimOf(q.Request, body),
+		Invocation: m.Invocation, Status: msg.StatusPending, Submitted: true, Body: body, Verbatim: answers.VerbatimOf(q.Request, body),
 		Target: q.Target}, id))
 	p.commit(record)
 	if h.Mode == msg.ModeWorkflow {
 		p.queueAccepted(record)
-		q.replyStart(q.Invocation)
+		q.replyStart(m.Invocation)
 		return
 	}
 	q.reply(record.Index, msg.Reply{Invocation: q.Invocation})
@@ -239,6 +246,7 @@ func (p *Partition) stepLeave(c *msg.Command) {
 	p.answers.RemoveWaiter(c.Request.Invocation, c.Waiter)
 	p.watchers.Remove(c.Waiter)
 	p.progressWatchers.Remove(c.Waiter)
+	p.awaited.Remove(c.Waiter)
 }
 
 // admitCall is admit for a call. Calls that steer count only against each other.

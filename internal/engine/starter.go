@@ -41,6 +41,8 @@ func (s starters) of(m *msg.Message) msg.Starter {
 	switch {
 	case !known:
 		return msg.StarterUnrecorded
+	case sender.Kind == "" && isRemoteStart(m.Invocation):
+		return starterOfStart(m.Invocation)
 	case sender.Kind == "" || !s.isWorkflow(sender.Kind):
 		return msg.StarterOutside
 	}

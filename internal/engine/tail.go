@@ -120,7 +120,7 @@ func isTailOfRun(m *msg.Message) bool {
 
 // lacksResult reports whether a start waits for the result of an ended run that has handed its caller on.
 func (in *input) lacksResult(w *msg.Workflow) bool {
-	return hasNoResult(w, in.handler) && (in.hasCaller() || isTailOfRun(in.message))
+	return hasNoResult(w, in.handler) && (in.hasCaller() || isTailOfRun(in.message) || isRemoteStart(in.message.Invocation))
 }
 
 // hasNoResult reports whether a run has completed by handing its caller on, although its function has a result.
@@ -231,6 +231,8 @@ func (p *Partition) passOn(in *input) bool {
 }
 
 // handedOverError returns the error of a request that only the next run could serve.
-func handedOverError(i *instance) *msg.Error {
-	return msg.Errorf(msg.CodeConflict, "%s has ended with a tail call: ask %s instead", i.ref, i.workflow().Next)
+func handedOverError(i *instance) *msg.Error { return handedOverTo(i.ref, i.workflow().Next) }
+
+func handedOverTo(run, next msg.Ref) *msg.Error {
+	return msg.Errorf(msg.CodeConflict, "%s has ended with a tail call: ask %s instead", run, next)
 }

@@ -193,7 +193,14 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 			done = append(done, *a)
 			continue
 		}
-		w.Sent = w.Sent || (a.Submitted && !slices.ContainsFunc(starts, func(s submitter) bool { return s.invocation == a.Invocation }))
+		isAcknowledged := a.Submitted && !slices.ContainsFunc(starts, func(s submitter) bool { return s.invocation == a.Invocation })
+		w.Sent = w.Sent || isAcknowledged
+
+		// Another application finds the outcome only by its key, and never uses that key for a second start.
+		if isRemoteStart(a.Invocation) {
+			a.Submitted = isAcknowledged
+			continue
+		}
 		answers.Unidentify(a)
 	}
 
@@ -210,7 +217,11 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 	p.instances.ensureLive(i).passed = 0 // signals wait for the next start
 
 	for _, s := range starts {
-		p.out.reply(s.waiter, r.Index, msg.Reply{Err: err})
+		refusal := msg.Reply{Err: err}
+		if isRemoteStart(s.invocation) {
+			refusal.Status = msg.StatusFailed
+		}
+		p.out.reply(s.waiter, r.Index, refusal)
 	}
 	for n := range done { // These answers stay stored, which their status tells the callers.
 		p.replyWaiting(done[n].Invocation, r.Index, answers.ReplyOf(&done[n]))

@@ -45,7 +45,7 @@ func (q request) refuseForWorkflow(h *handler) bool {
 	}
 	i := q.p.findInstance(q.Target)
 	if err := q.refusalOfCondition(i); err != nil {
-		q.reply(q.p.index, msg.Reply{Err: err})
+		q.rejectSubmission(q.p.index, err)
 		return true
 	}
 	if i == nil || i.workflow() == nil {
@@ -57,19 +57,18 @@ func (q request) refuseForWorkflow(h *handler) bool {
 	case h.StartsRun && isFree(known) && !q.IfStarted:
 		return false
 	case h.Mode == msg.ModeSignal && known.HandedOver() && (known.Status.Ended() || !i.passesSignals()):
-		q.reply(i.index, msg.Reply{Err: handedOverError(i)})
+		q.rejectSubmission(i.index, handedOverError(i))
 	case h.Mode == msg.ModeSignal && known.Status.Ended():
-		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict,
-			"%s has ended; it is %s and takes no signals", q.Target, known.Status)})
+		q.rejectSubmission(i.index, msg.Errorf(msg.CodeConflict, "%s has ended; it is %s and takes no signals", q.Target, known.Status))
 	case h.Mode == msg.ModeWorkflow && q.Policy() == msg.ConflictRenewIfFailed && hasNoResult(known, h): // its answer could not name the target
-		q.reply(i.index, msg.Reply{Err: handedOverError(i)})
+		q.rejectSubmission(i.index, handedOverError(i))
 	case h.Mode == msg.ModeWorkflow:
 		same := i.wasStartedWith(q.Payload)
 		policy := q.Policy().At(known.Status)
 		if succeeds(policy, known) || policy == msg.ConflictAttach && same && !known.Tombstone {
 			return false
 		}
-		q.reply(i.index, msg.Reply{Err: conflictError(i, &q.Payload)})
+		q.rejectSubmission(i.index, q.conflictWith(i))
 	default:
 		return false
 	}
@@ -188,7 +187,7 @@ func (q request) commitIfAny(record *msg.Record, i *instance) msg.Index {
 // or waits for its permit ends at once.
 func (q request) cancel() {
 	id := q.identityOf(" cancel")
-	if q.isRepeat(id, msg.Fingerprint{}) {
+	if q.isRepeat(id, msg.Fingerprint{}) || q.sparesRun() {
 		return
 	}
 	i := q.runningWorkflow(msg.WorkflowCancelled)

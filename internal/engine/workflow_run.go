@@ -89,12 +89,17 @@ func conflictErrorFor(m *msg.Message, i *instance) *msg.Error {
 	switch {
 	case w.Tombstone || i.wasStartedWith(m.Payload):
 		return conflictError(i, &m.Payload)
-	case m.Sender.Kind == "" && !m.Policy().IsConditional(): // The caller of a conditional start reads this stored answer as it is.
+	case m.Sender.Kind == "" && !m.Policy().IsConditional() && !isRemoteStart(m.Invocation): // Other callers read this stored answer as it is.
 		return conflictError(i, &m.Payload)
 	case w.Starter != msg.StarterOf(m.Sender):
-		return msg.StartConflict(i.ref, "with another input and is "+w.ShownStatus()+"; use another id")
+		return strangerConflict(i)
 	}
 	return conflictError(i, &m.Payload).MarkQuotes(i.inputDifference(m.Payload))
+}
+
+// strangerConflict returns the conflict of a start with another input, for a caller that may not read the present run.
+func strangerConflict(i *instance) *msg.Error {
+	return msg.StartConflict(i.ref, "with another input and is "+i.workflow().ShownStatus()+"; use another id")
 }
 
 // shownMax bounds the part of a value that an error shows: a line has room for two.
@@ -155,7 +160,7 @@ func (p *Partition) beginRun(in *input) {
 		i.live.awaited = in.external
 	}
 	i.owned.unasked = true
-	if r.Workflow.Starter != msg.StarterOutside { // the input may be the result of another run's work
+	if r.Workflow.Starter != msg.StarterOutside && m.Sender.Kind != "" { // the input may be the result of another run's work
 		i.owned.results = r.Index
 	}
 	p.deadlocks.watchCallers(i)

@@ -8,6 +8,7 @@ import "time"
 // would be wrong for the next receiver of the error.
 type Advice struct {
 	Final        bool   // the error is stored under the request's identity, so a retry gets it again
+	Refusal      bool   // the server has refused the login, or lacks the kind, handler or path, so an operator can mend the cause
 	PauseSeconds uint32 // if not 0, an update has asked for a retry after this time
 }
 
@@ -24,6 +25,14 @@ func (e *Error) WithAdvice(a Advice) *Error {
 	with := *e
 	with.Advice = a
 	return &with
+}
+
+// AsRefusal returns a copy of the error with Advice.Refusal. The error may be nil.
+func (e *Error) AsRefusal() *Error {
+	if e == nil {
+		return nil
+	}
+	return e.WithAdvice(Advice{Refusal: true})
 }
 
 // InvitesRetry reports whether the class says that a request may succeed later.

@@ -9,7 +9,8 @@ import (
 // This file defines the facts that cancellations, restarts and erasures rely on: the starter of a run, the
 // impact of a failed step, and the steps that have failed a run. See docs/adr/0120.
 
-// Starter identifies the workflow id that has started a run. It is a hash, so that an erased id leaves no copy.
+// Starter identifies the workflow id that has started a run, or the start of another application that owns it. It is a
+// hash, so that an erased id leaves no copy.
 type Starter uint64
 
 // The starters that are no workflows. The numbers are stored.

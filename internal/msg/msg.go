@@ -191,6 +191,7 @@ const (
 	OperationTryEdition                   // the dry run of OperationSetEdition
 	OperationFrontend                     // ask the frontend of the kind of Target, at the node that owns the partition in Survey
 	OperationOpenStream                   // store a key of a stream in a task of Target; see OpeningRequest
+	OperationAwait                        // return the ends of the starts in Headers; with Wait, when one may have ended; see StartEnd
 	OperationCount                        // number of operations
 )
 
@@ -228,6 +229,7 @@ type Request struct {
 	Hidden      bool           // a node has chosen Target, whose kind is hidden from callers
 	Bare        bool           // OperationWatch: the reply needs only Version; a node of 0.3.0 adds the state. OperationPending: activities need no values and errors
 	IfStarted   bool           // OperationSubmit of a signal: refuse it unless the id has a run or an accepted start
+	Remote      bool           // another application sends it: a start owns the run that it begins, and a refused submission is remembered
 }
 
 // Reply is the reply to a request. The operation determines the fields that are set.

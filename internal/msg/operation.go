@@ -16,6 +16,7 @@ const (
 	ScopeLock                        // the lock on Target, whose kind may be an affinity
 	ScopeSteps                       // the steps of a run that Target knows
 	ScopeSurvey                      // the partition that Survey names
+	ScopeStarts                      // the runs of the workflow Target.Kind that Headers names, each in its partition
 	ScopeNone                        // no client sends it: only nodes do
 )
 
@@ -83,6 +84,7 @@ var operations = [OperationCount]struct {
 	OperationOpenStream:  {"open_stream", ScopeInstance, 0},
 	OperationRebuild:     {"rebuild", ScopeNone, 0},
 	OperationFrontend:    {"frontend", ScopeNone, 0},
+	OperationAwait:       {"await", ScopeStarts, 0},
 }
 
 // Name returns the name of the operation. Like the other methods, it panics unless o is below

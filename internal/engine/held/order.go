@@ -49,7 +49,7 @@ func isWide(c *msg.Command) bool {
 		return c.Kind == msg.CommandLeave
 	}
 	scope := c.Request.Operation.Scope()
-	return scope != msg.ScopeEntity && scope != msg.ScopeWorkflow && scope != msg.ScopeEvent
+	return scope != msg.ScopeEntity && scope != msg.ScopeWorkflow && scope != msg.ScopeEvent && scope != msg.ScopeStarts
 }
 
 // IsBehind reports whether a new command has to wait for a held one.

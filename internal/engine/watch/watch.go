@@ -1,10 +1,10 @@
-// Package watch keeps the requests that wait for a change of an instance, and the last changes of a
-// partition.
+// Package watch keeps the requests that wait for a change of an instance or for the end of a start, and
+// the last changes of a partition.
 //
 // Invariants:
 //
 //  1. A watcher gets one reply, after the first record about its instance that changes the version.
-//  2. Both tables are volatile and bounded, and decide nothing that is recorded.
+//  2. All tables are volatile and bounded, and decide nothing that is recorded.
 package watch
 
 import (

@@ -15,7 +15,7 @@ type Failure struct {
 
 // Error is the error of a request or of an invocation.
 type Error struct {
-	Class        *uint8          `json:"class,omitempty"` // only of an invocation; for a request, the HTTP status shows it
+	Class        *uint8          `json:"class,omitempty"` // of an invocation, or with ?remote=true; otherwise the HTTP status shows it
 	Code         string          `json:"code"`
 	Message      string          `json:"message"`
 	Detail       json.RawMessage `json:"detail,omitempty"`

@@ -16,6 +16,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 const (
@@ -59,7 +60,7 @@ type Kind uint8
 // The kinds of frames, with the fields that they use.
 const (
 	KindCall     Kind = 3  // to the server: Number, and Operation to Identity
-	KindReply    Kind = 4  // to the client: Number, Status, Payload
+	KindReply    Kind = 4  // to the client: Number, Status, Outcome, Payload
 	KindLeave    Kind = 5  // to the server: Number, whose caller has stopped waiting
 	KindExchange Kind = 30 // to the server: Number, Method, Path, Headers, Payload.Body
 	KindDeclined Kind = 31 // to the client: Number, which was not processed and needs HTTP
@@ -190,11 +191,15 @@ func shared(text []byte, last string) string {
 // Answer is a frame from a server.
 type Answer struct {
 	Kind    Kind
+	Outcome crossing.Outcome
 	Number  uint64
 	Status  int         // of HTTP
 	Payload msg.Payload // the body of HTTP; that of a call does not end with the added newline
 	Owners  Owners
 }
+
+// fieldOutcome is not below msg.CriticalBelow, so that older clients skip it.
+const fieldOutcome = 1000
 
 // Owners says where the partitions of a cluster are.
 type Owners struct {
@@ -212,6 +217,9 @@ func (a *Answer) Append(b []byte) []byte {
 	b = msg.AppendUvarintField(b, 34, uint64(a.Owners.Partitions))
 	for _, n := range a.Owners.Groups {
 		b = appendPair(b, 35, n.ID, n.URL)
+	}
+	if a.Outcome != crossing.Unmarked {
+		b = msg.AppendUvarintField(b, fieldOutcome, uint64(a.Outcome))
 	}
 	return b
 }
@@ -250,6 +258,8 @@ func (a *Answer) decodeAny(b []byte) error {
 		case 35:
 			id, url := decodePair(&d)
 			a.Owners.Groups = append(a.Owners.Groups, Node{id, url})
+		case fieldOutcome:
+			a.Outcome = crossing.Outcome(d.Uint8())
 		default:
 			d.Unknown()
 		}

@@ -9,6 +9,7 @@ package crossing
 
 import (
 	"encoding/json"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -26,6 +27,9 @@ const Await = "await"
 
 // StartsMax is the number of starts in one [Question].
 const StartsMax = 1000
+
+// WaitMax is the time for which a server holds [Await]. It is below the timeouts of usual proxies.
+const WaitMax = 25 * time.Second
 
 // Start names a start by the id of its run and its idempotency key.
 type Start struct {

@@ -48,13 +48,16 @@ func (i *Ingress) admitTo(to receiver, r *msg.Request) *msg.Error {
 		return i.admitRaise(r)
 	case msg.ScopeLock:
 		return i.admitRelease(r)
+	case msg.ScopeStarts:
+		_, err := i.findKind(to.served, r)
+		return err.AsRefusal()
 	}
 	if i.hasUnknownPlace(r) {
 		return CheckKey(r)
 	}
 	kind, err := i.findKind(to.served, r)
 	if err != nil {
-		return err
+		return err.AsRefusal()
 	}
 	if r.Operation.Scope() == msg.ScopeKind {
 		if r.Limit < 1 {
@@ -202,11 +205,11 @@ func (i *Ingress) admitHandler(kind *served, h *msg.Handler, r *msg.Request) *ms
 	if r.Operation.RunsHandler() {
 		if r.Mode == msg.ModeSignal {
 			if err := confusedRequest(&kind.kind, h, r); err != nil {
-				return err
+				return err.AsRefusal()
 			}
 		}
 		if h == nil || r.Mode != 0 && h.Mode != r.Mode {
-			return kind.unknownHandler(r)
+			return kind.unknownHandler(r).AsRefusal()
 		}
 		if kind.kind.Form == msg.FormMachine && r.Operation != msg.OperationSubmit {
 			return msg.Invalid("%s is a message of machine %s, which has no reply: send it, over HTTP with POST …/%[1]s/send",

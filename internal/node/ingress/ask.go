@@ -19,7 +19,7 @@ func CheckAsk(d program.Description, r *msg.Request) *msg.Error {
 		return h.Replies && (h.Name == r.Handler || slices.Contains(h.Aliases, r.Handler))
 	}
 	if !slices.ContainsFunc(d.Kinds[at].Handlers, isNamed) {
-		return unknownRequest(&d.Kinds[at], r.Handler)
+		return unknownRequest(&d.Kinds[at], r.Handler).AsRefusal()
 	}
 	if d.Refuse == nil {
 		return nil

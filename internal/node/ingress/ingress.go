@@ -282,6 +282,9 @@ func (i *Ingress) doOther(ctx context.Context, r *msg.Request) msg.Reply {
 	if namesInvocation(r) {
 		return i.findInvocation(ctx, r)
 	}
+	if r.Operation == msg.OperationAwait {
+		return i.await(ctx, r)
+	}
 	if !i.isForAll(r) {
 		return i.sendAndWait(ctx, r)
 	}
@@ -348,6 +351,9 @@ func (i *Ingress) sendAdmitted(r *msg.Request, w msg.Waiter, refused *msg.Error)
 	if refused != nil {
 		w.Answer(msg.Reply{Err: refused})
 		return func() {}
+	}
+	if r.Operation == msg.OperationAwait {
+		return i.beginAwait(r, w, ageUnknown).abandon
 	}
 	all := i.route(r, w)
 	return func() { i.abandonAll(all) }

@@ -15,7 +15,7 @@ import (
 func (i *Ingress) admitRaise(r *msg.Request) *msg.Error {
 	event := i.events[r.Handler]
 	if event == nil {
-		return msg.NotFound("unknown event %q; events: %s", r.Handler, i.eventNames(r.Handler))
+		return msg.NotFound("unknown event %q; events: %s", r.Handler, i.eventNames(r.Handler)).AsRefusal()
 	}
 	if err := i.checkBody(r); err != nil {
 		return err
@@ -49,7 +49,7 @@ func (i *Ingress) checkRefs(r *msg.Request) *msg.Error {
 	}
 	for _, ref := range r.Refs {
 		if i.kinds.Get(ref.Kind) == nil && !i.spaces[ref.Kind] {
-			return msg.NotFound("unknown kind %q; kinds: %s", ref.Kind, i.names(false, ref.Kind))
+			return msg.NotFound("unknown kind %q; kinds: %s", ref.Kind, i.names(false, ref.Kind)).AsRefusal()
 		}
 		if err := msg.ValidKey(ref.Key); err != nil {
 			return asError(err)

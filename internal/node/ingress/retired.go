@@ -35,7 +35,7 @@ func (i *Ingress) needsSearch(r *msg.Request) bool {
 		return false
 	}
 	switch r.Operation.Scope() {
-	case msg.ScopeEntity, msg.ScopeWorkflow, msg.ScopeInstance, msg.ScopeKind:
+	case msg.ScopeEntity, msg.ScopeWorkflow, msg.ScopeInstance, msg.ScopeKind, msg.ScopeStarts:
 		return msg.ValidName(r.Target.Kind) == nil && i.retiredKind(r.Target.Kind) == nil && i.checkReady() == nil &&
 			!invariant.Mutated(invariant.EndOnlyWithCode)
 	}

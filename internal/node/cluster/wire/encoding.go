@@ -18,6 +18,10 @@ const (
 // Append appends the encoding of a frame. A reply that is too large becomes an error with
 // msg.CodePayloadTooLarge.
 func Append(b []byte, f *Frame) []byte {
+	if f.Request != nil && f.Request.Remote {
+		f = withRemoteBit(f)
+	}
+
 	begin := len(b)
 	if f.Reply == nil {
 		return codec.Append(b, (*frame)(f))
@@ -34,12 +38,28 @@ func Append(b []byte, f *Frame) []byte {
 	return codec.Append(b[:begin], (*frame)(&refused))
 }
 
+// remoteBit in the operation of a request stands for Request.Remote. A node of 0.8.0 would skip a new field and serve
+// the request by its old rules, but it answers an unknown operation with msg.CodeUnavailable.
+const remoteBit msg.Operation = 0x80
+
+// withRemoteBit returns a copy of a frame, because other receivers share its request.
+func withRemoteBit(f *Frame) *Frame {
+	marked := *f
+	marked.Request = new(*f.Request)
+	marked.Request.Operation |= remoteBit
+	return &marked
+}
+
 // Decode decodes a frame, which keeps no reference to b. Kind and Request.Operation may be
 // unknown to this version.
 func Decode(b []byte) (*Frame, error) {
 	f := new(Frame)
 	if err := codec.DecodeKnown("Frame", b, (*frame)(f)); err != nil {
 		return nil, err
+	}
+	if r := f.Request; r != nil && r.Operation&remoteBit != 0 {
+		r.Operation &^= remoteBit
+		r.Remote = true
 	}
 	if f.Probe != nil && f.Probe.Search != nil {
 		f.Probe.Search.Places = placesOf(f.Probe.Search)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 // filler sets all fields of a value, each to a value of its own.
@@ -60,7 +61,7 @@ func TestEveryFieldOfAFrameIsEncoded(t *testing.T) {
 	f := &Frame{}
 	(&filler{t: t}).fill(reflect.ValueOf(f).Elem())
 	f.Probe.Runner, f.Probe.Err, f.Probe.Novel = msg.Party{}, nil, false // such a probe stays in its node
-	f.Reply.Err.Advice.PauseSeconds = 7                                  // No other advice leaves its node.
+	f.Reply.Err.Advice = msg.Advice{PauseSeconds: 7, Refusal: true}      // No other advice leaves its node.
 	f.Probe.Search.Places = placesOf(f.Probe.Search)
 	got, err := Decode(Append(nil, f))
 	if err != nil {
@@ -127,5 +128,19 @@ func TestDamagedFramesAreErrors(t *testing.T) {
 			}
 		}
 		_, _ = Decode(damaged) // does not panic
+	}
+}
+
+// Such a node skips unknown fields, and refuses an operation from its OperationCount on.
+func TestRemoteRequestHasAnOperationThatOlderNodesRefuse(t *testing.T) {
+	sent := &msg.Request{Operation: msg.OperationSubmit, Remote: true}
+	encoded := Append(nil, &Frame{Kind: KindRequest, Request: sent})
+
+	var older Frame
+	if err := codec.DecodeKnown("Frame", encoded, (*frame)(&older)); err != nil {
+		t.Fatal(err)
+	}
+	if older.Request.Operation < msg.OperationCount || sent.Operation != msg.OperationSubmit || msg.OperationCount >= remoteBit {
+		t.Errorf("an older node reads the operation %d, and the sender keeps %d", older.Request.Operation, sent.Operation)
 	}
 }

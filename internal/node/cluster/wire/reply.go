@@ -33,6 +33,7 @@ func (r *reply) Fields(v *codec.Visitor) {
 	v.Texts(1840, &r.Permits)
 	if r.Err != nil { // An older node skips the pause, and advises its usual one.
 		codec.Number(v, 2180, 32, &r.Err.Advice.PauseSeconds)
+		v.Bool(2310, &r.Err.Advice.Refusal)
 	}
 }
 

@@ -1,0 +1,152 @@
+package engine
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file serves the submissions and cancellations of other applications. Such a caller names a start by its
+// idempotency key, because the id may get a later run at any time. See docs/adr/0231.
+
+// remoteStartMark follows the partition in the invocation id of a remote start. The rest of the id is the end of the
+// start's identity. So its message and its answer tell that it is remote, without a field that older releases lack.
+const remoteStartMark = "\xfestart"
+
+// startHashAt is the place, in an identity and in such an id, of the eight bytes that they share.
+const startHashAt = 8
+
+// identityOfStart returns the identity of the start of a run with an idempotency key.
+func identityOfStart(run msg.Ref, key string) answers.Identity {
+	return answers.IdentityOf(&msg.Request{Target: run, Identity: msg.Identity{IdempotencyKey: key}}, msg.HandlerRun)
+}
+
+// invocationOfStart returns the invocation id of the remote start with an identity.
+func (p *Partition) invocationOfStart(id answers.Identity) msg.InvocationID {
+	invocation := p.derivedInvocation(id.ID)
+	copy(invocation[2:startHashAt], remoteStartMark)
+	return invocation
+}
+
+// isRemoteStart reports whether an invocation is a start of another application.
+func isRemoteStart(id msg.InvocationID) bool { return string(id[2:startHashAt]) == remoteStartMark }
+
+// starterOfStart returns the starter of the runs that a remote start owns, given its identity or its invocation id.
+func starterOfStart(id [16]byte) msg.Starter {
+	return max(msg.Starter(binary.BigEndian.Uint64(id[startHashAt:])), msg.StarterOutside+1)
+}
+
+// isOwnedBy reports whether a start has begun the present run. The instance may be nil.
+func (i *instance) isOwnedBy(start answers.Identity) bool {
+	return i != nil && i.workflow() != nil && i.workflow().Starter == starterOfStart(start.ID)
+}
+
+// latestRunOf returns the header of the latest kept run that a start owns, or nil. The instance may be nil.
+func (i *instance) latestRunOf(start answers.Identity) *msg.Workflow {
+	if i == nil {
+		return nil
+	}
+	if i.isOwnedBy(start) && !i.workflow().Tombstone {
+		return i.workflow()
+	}
+	for _, f := range slices.Backward(i.earlierRuns()) {
+		if w := earlierHeader(f); w.Starter == starterOfStart(start.ID) {
+			return w
+		}
+	}
+	return nil
+}
+
+// answerRemoteRepeat replies to a repeated submission that isRepeat would get wrong, and reports whether it has.
+func (q request) answerRemoteRepeat(h *handler, id answers.Identity, body msg.Fingerprint) bool {
+	if q.Identity.IdempotencyKey == "" {
+		return false
+	}
+
+	// An answer usually means that the submission was accepted, but not one of rejectSubmission.
+	if known := q.p.answers.Find(id); known != nil {
+		wasRejected := known.Status == msg.StatusFailed && !known.Submitted && answers.HasBody(q.Request, body, &known.Answer)
+		if wasRejected {
+			q.reply(known.Index, answers.ReplyOf(&known.Answer))
+		}
+		return wasRejected
+	}
+
+	// A run may outlast the answer of its start. A policy that renews would then begin a second one.
+	if h.Mode != msg.ModeWorkflow {
+		return false
+	}
+	i := q.p.findInstance(q.Target)
+	own := i.latestRunOf(id)
+	if own == nil {
+		return false
+	}
+	reply := msg.Reply{Invocation: q.p.invocationOfStart(id)}
+	if own.Status.Ended() {
+		reply.Workflow = own
+	}
+	q.reply(i.index, reply)
+	return true
+}
+
+// rejectSubmission replies with an error that follows from the present run, whose record has the index. For another
+// application it stores a final one. That caller has acted on the error, so a late copy of its request must not take effect.
+func (q request) rejectSubmission(index msg.Index, err *msg.Error) {
+	if !q.Remote || q.Identity.IdempotencyKey == "" || err.Retryable() {
+		q.reply(index, msg.Reply{Err: err})
+		return
+	}
+	if q.refuseIfShort() {
+		return
+	}
+
+	body := q.body()
+	answer := msg.Answer{
+		Invocation: q.Invocation, Status: msg.StatusFailed, Err: err,
+		Body: body, Verbatim: answers.VerbatimOf(q.Request, body), Target: q.Target,
+	}
+	record := q.p.record(msg.RecordStep)
+	q.p.answers.Remember(record, answer, q.identity(q.handler()))
+	q.p.commit(record)
+	q.reply(record.Index, answers.ReplyOf(&answer))
+}
+
+// conflictWith returns the error of a submitted start that conflicts with the present run.
+func (q request) conflictWith(i *instance) *msg.Error {
+	if q.Remote && !i.workflow().Tombstone && !i.wasStartedWith(q.Payload) {
+		return strangerConflict(i)
+	}
+	return conflictError(i, &q.Payload)
+}
+
+// sparesRun replies to a cancellation by a start that has no right to stop the present run, and reports whether it has.
+// Other parents may share a run that the start has only joined.
+func (q request) sparesRun() bool {
+	key := msg.HeaderOf(q.Headers, msg.HeaderStart)
+	if key == "" {
+		return false
+	}
+	p := q.p
+	start := identityOfStart(q.Target, key)
+	p.takeDelayedStart(p.findInstance(q.Target))
+	i := p.findInstance(q.Target)
+
+	// Without an answer, an open run that the start owns keeps it pending, as it does for an await.
+	known := p.answers.Find(start)
+	isPending := known == nil || known.Pending()
+	if isPending && i.isOwnedBy(start) && (!i.workflow().Status.Ended() || !i.workflow().NextCaller.IsZero()) {
+		return false
+	}
+
+	// The start may still wait in the inbox, such as just after a crash. Its run must not miss the cancellation.
+	if i != nil && known != nil && known.Pending() {
+		if next := i.nextStart(p.now); next != nil && next.Invocation == known.Invocation {
+			q.refuse(msg.Errorf(msg.CodeUnavailable, "%s is about to begin: try again", q.Target))
+			return true
+		}
+	}
+	q.reply(p.index, msg.Reply{Found: true})
+	return true
+}
