@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 // outgoing is a request on its way, in the form of a frame or of HTTP.
@@ -19,6 +20,7 @@ type outgoing struct {
 	session    *Session      // nil: it has none
 	call       *call         // nil: it is a plain call, and no attempt has needed HTTP
 	plain      bool          // it fits into the frame of a call
+	crosses    bool          // it goes to another application; see package crossing
 	does       msg.Operation // of a plain call
 	last       attempted
 	away       int // attempts over HTTP whose answer was that the server is away
@@ -155,9 +157,19 @@ func (o *outgoing) decode(a *clientwire.Answer) (Reply, *Error) {
 	case o.plain && a.Status == http.StatusAccepted:
 		return (&call{operation: Submit, method: http.MethodPost}).decodeBody(reply)
 	}
+
 	status := ""
 	if a.Status >= http.StatusMultipleChoices {
 		status = fmt.Sprint(a.Status, " ", http.StatusText(a.Status))
 	}
-	return o.overHTTP().decode(a.Status, status, reply)
+	if o.crosses {
+		header := http.Header{"Content-Type": {reply.ContentType}}
+		return o.decodeCrossing(&http.Response{StatusCode: a.Status, Status: status, Header: header}, reply.Body, a.Outcome)
+	}
+
+	reply, failure := o.overHTTP().decode(a.Status, status, reply)
+	if failure != nil {
+		failure.InTransit = a.Outcome == crossing.Refusal
+	}
+	return reply, failure
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 const (
@@ -48,6 +49,8 @@ type httpConn struct {
 	login    login.Login
 	sessions []*Sessions // see sessionsOf
 	retry    retry.Policy
+
+	retriesInTransit bool
 
 	transport *http.Transport // nil: the user has given a client
 	fresh     *http.Client    // has a new connection for each request; nil as transport is
@@ -117,6 +120,9 @@ func (c *httpConn) Close() error {
 
 // Invoke implements Conn.
 func (c *httpConn) Invoke(ctx context.Context, r Request) (Reply, error) {
+	if r.Header != nil && r.Header[crossing.Header] != "" {
+		return c.invokeCrossing(ctx, r)
+	}
 	if c.invalid != nil {
 		return Reply{}, invalid(c.invalid)
 	}
@@ -170,6 +176,9 @@ func (c *httpConn) send(ctx context.Context, o *outgoing) (reply Reply, known bo
 	known = c.retry.Repeat(ctx, func() (result retry.Result) {
 		o.last = attempted{deadline: o.request.Deadline}
 		if reply, failure = c.attempt(ctx, o); failure != nil {
+			if failure.InTransit && c.retriesInTransit {
+				failure.becomeOutage()
+			}
 			result = o.last.result(failure)
 			o.forgetVersion(failure)
 		}
@@ -241,7 +250,7 @@ func (c *httpConn) attemptHTTP(ctx context.Context, o *outgoing, base string, us
 func errorOf(e *msg.Error) *Error {
 	return &Error{
 		Code: e.Code, Class: uint8(e.Class), Message: e.Message, Detail: e.Detail, Also: e.Also,
-		Retryable: e.Retryable(), Unknown: e.Unknown(),
+		Retryable: e.Retryable(), Unknown: e.Unknown(), InTransit: e.Advice.Refusal,
 	}
 }
 
@@ -256,7 +265,7 @@ func invalid(err error) *Error {
 // failed, the server has not received the request.
 func connectionError(err error) *Error {
 	if login.IsRejected(err) {
-		return errorOf(msg.Errorf(msg.CodeUnauthenticated, "%v", err))
+		return errorOf(msg.Errorf(msg.CodeUnauthenticated, "%v", err).AsRefusal())
 	}
 	e := errorOf(msg.Errorf(msg.CodeUnavailable, "%v", err))
 	var operation *net.OpError

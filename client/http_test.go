@@ -201,8 +201,8 @@ func TestErrorsHaveTheirCodeAndClass(t *testing.T) {
 		"too large":                       {413, `{"error":{"code":"payload_too_large"}}`, Error{Code: "payload_too_large", Class: 1}},
 		"the error of a handler is final": {503, `{"error":{"code":"closed"}}`, Error{Code: "closed", Class: 6}},
 		"deadline":                        {504, `{"error":{"code":"deadline_exceeded"}}`, Error{Code: "deadline_exceeded", Class: 6, Unknown: true}},
-		"a proxy's own error":             {418, `<html>teapot`, Error{Code: "failed", Message: "HTTP 418 I'm a teapot: <html>teapot"}},
-		"JSON that is not an error":       {404, `{}`, Error{Code: "failed", Class: 2, Message: "HTTP 404 Not Found: {}"}},
+		"a proxy's own error":             {418, `<html>teapot`, Error{Code: "failed", Message: "HTTP 418 I'm a teapot: <html>teapot", InTransit: true}},
+		"JSON that is not an error":       {404, `{}`, Error{Code: "failed", Class: 2, Message: "HTTP 404 Not Found: {}", InTransit: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			calls := 0

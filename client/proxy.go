@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 // attempted has the facts about an attempt that its Error lacks.
@@ -18,6 +19,7 @@ type attempted struct {
 	byProxy   bool          // the error is not a server's
 	abandoned bool          // the attempt has left a request without an answer
 	broken    bool          // a server, and not only a proxy, had the connection that has ended
+	answered  bool          // the request crosses, and the server has marked the error as its answer
 	pause     time.Duration // that the proxy has asked for
 	deadline  time.Time     // of the request
 }
@@ -40,6 +42,9 @@ func (a attempted) result(failure *Error) retry.Result {
 
 // decodeHTTP returns the reply or the error in an answer of a server or of a proxy.
 func (o *outgoing) decodeHTTP(r *http.Response, body []byte) (Reply, *Error) {
+	if o.crosses {
+		return o.decodeCrossing(r, body, crossing.OutcomeIn(r.Header))
+	}
 	if !proxied.IsSuccess(r) && !isAbsent(r) && serverError(r.StatusCode, body) == nil {
 		o.last.byProxy, o.last.pause = true, proxied.RetryAfter(r.Header)
 		return Reply{}, proxyError(r, body)
@@ -47,6 +52,7 @@ func (o *outgoing) decodeHTTP(r *http.Response, body []byte) (Reply, *Error) {
 	reply, failure := o.call.decode(r.StatusCode, r.Status, Reply{Body: body, ContentType: r.Header.Get("Content-Type")})
 	if failure != nil {
 		failure.Message += proxied.LostLogin(r)
+		failure.InTransit = crossing.OutcomeIn(r.Header) == crossing.Refusal
 	}
 	return reply, failure
 }
@@ -73,6 +79,9 @@ func serverError(status int, body []byte) *Error {
 	}
 	e := &failure.Error
 	found := errorOf(&msg.Error{Code: e.Code, Class: msg.ClassOfStatus(status), Message: e.Message, Detail: e.DetailBytes(), Also: e.Also})
+	if e.Class != nil {
+		found.Class = *e.Class
+	}
 	found.RetryAfter = time.Duration(failure.RetryAfter) * time.Second
 	if failure.Final {
 		found.Retryable, found.Unknown = false, false
@@ -91,15 +100,29 @@ func proxyError(r *http.Response, body []byte) *Error {
 		e.Code = msg.CodeResourceExhausted
 	}
 	failure := errorOf(e)
+	failure.InTransit = !failure.Retryable && !blamesRequest(r.StatusCode)
 	if r.StatusCode < http.StatusMultipleChoices || r.StatusCode >= http.StatusInternalServerError {
 		failure.Unknown = true // the proxy may have passed the request on
 	}
 	return failure
 }
 
+// blamesRequest reports whether a proxy's status is about this one request, which would get it again.
+func blamesRequest(status int) bool {
+	switch status {
+	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
+		return true
+	}
+	return false
+}
+
 // shortenWait lets the next attempt of a wait end before any timeout of a proxy. Its answer shows that the server lives.
 func (to *call) shortenWait() {
 	if path, query, found := strings.Cut(to.path, "?"); found {
-		to.path = path + "?" + strings.Replace(query, "wait="+waitMax.String(), "wait=500ms", 1)
+		wait := waitMax
+		if to.operation == crossing.Await {
+			wait = crossing.WaitMax
+		}
+		to.path = path + "?" + strings.Replace(query, "wait="+wait.String(), "wait=500ms", 1)
 	}
 }

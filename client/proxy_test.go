@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 func TestErrorOfAProxyLeavesALostResultUnknown(t *testing.T) {
@@ -54,9 +56,15 @@ func TestWaitOutlastsTheTimeoutOfAProxy(t *testing.T) {
 			w.WriteHeader(http.StatusGatewayTimeout)
 			return
 		}
+		w.Header().Set(crossing.HeaderOutcome, crossing.Answer.String())
 		_, _ = io.WriteString(w, `{"status":"completed"}`)
 	})
-	if _, err := conn.Invoke(t.Context(), Request{Operation: Describe, Kind: "w", Key: "a", Wait: true}); err != nil {
-		t.Error(err)
+	for _, r := range []Request{
+		{Operation: Describe, Kind: "w", Key: "a", Wait: true},
+		{Operation: crossing.Await, Kind: "w", Wait: true, Header: map[string]string{crossing.Header: "true"}},
+	} {
+		if _, err := conn.Invoke(t.Context(), r); err != nil {
+			t.Error(err)
+		}
 	}
 }

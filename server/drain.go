@@ -48,6 +48,8 @@ func endsWait(r *msg.Request, reply *msg.Reply) bool {
 		return true
 	case r.Operation.HasAnswer():
 		return reply.Status != msg.StatusPending
+	case r.Operation == msg.OperationAwait:
+		return reply.HasEnds()
 	case r.Operation == msg.OperationDescribe:
 		return reply.Workflow == nil || (reply.Workflow.Status.Ended() && !reply.Workflow.Tombstone)
 	}

@@ -121,7 +121,7 @@ func (g *gate) doInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 		return
 	}
 	began := time.Since(g.made)
-	operation, watches := r.Operation, r.Operation == msg.OperationWatch || r.Operation == msg.OperationProgress && r.Wait
+	operation, watches := r.Operation, r.Operation == msg.OperationWatch || r.Wait && (r.Operation == msg.OperationProgress || r.Operation == msg.OperationAwait)
 	body := r.Payload.Body
 	isFirstTry := r.Wait && operation == msg.OperationCall // see awaitRun
 	switch {

@@ -14,7 +14,7 @@ func (g *gate) nameOlder(ctx context.Context, refusal *msg.Error) *msg.Error {
 	}
 	// The request may have used up its time, and its caller should still learn the cause.
 	if older := g.members.Admit(context.WithoutCancel(ctx), rollout.NewerRequests); older != nil && older.Code == msg.CodeConflict {
-		return older
+		return older.AsRefusal()
 	}
 	return refusal
 }

@@ -24,7 +24,7 @@ func Require(ctx context.Context, n Need) *msg.Error {
 // Deny returns the server's own refusal of a request that the Guard has admitted. If that very error becomes the
 // answer, the audit log has its text, which must therefore have no payload.
 func Deny(ctx context.Context, format string, args ...any) *msg.Error {
-	denial := msg.Errorf(msg.CodeDenied, format, args...)
+	denial := msg.Errorf(msg.CodeDenied, format, args...).AsRefusal()
 	if x, ok := ctx.Value(exchangeKey{}).(*exchange); ok {
 		x.denial.Store(denial)
 	}

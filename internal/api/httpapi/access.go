@@ -164,6 +164,9 @@ func kindSubject(name string) string {
 
 // Deny writes the answer to a request that an access.Guard has refused.
 func (h *Handler) Deny(w http.ResponseWriter, e *msg.Error) {
+	if !e.Retryable() {
+		e = e.AsRefusal()
+	}
 	h.observe(RouteOther, writeError(w, e), 0)
 }
 

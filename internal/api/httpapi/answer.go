@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 func unknownPath(path string) *msg.Error {
@@ -78,6 +79,15 @@ func writeBody(w http.ResponseWriter, status int, contentType []string, body, en
 
 func writeError(w http.ResponseWriter, e *msg.Error) int {
 	e = access.Failure(w, e)
+	return writeFailure(w, e, translate.Failure(e))
+}
+
+// writeFailure writes the answer with an error and its body.
+func writeFailure(w http.ResponseWriter, e *msg.Error, body *answer.Failure) int {
+	if e.Advice.Refusal {
+		w.Header().Set(crossing.HeaderOutcome, crossing.Refusal.String())
+	}
+
 	status := e.HTTPStatus()
 	switch {
 	case e.Advice.Final:
@@ -86,7 +96,7 @@ func writeError(w http.ResponseWriter, e *msg.Error) int {
 	case status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable:
 		w.Header()["Retry-After"] = headerRetryAfter
 	}
-	text, _ := answer.Encode(translate.Failure(e)) // Failure checks the detail, so it has a JSON form
+	text, _ := answer.Encode(body) // package translate checks the detail, so it has a JSON form
 	return writeJSON(w, status, text)
 }
 
@@ -95,7 +105,7 @@ func refuseMethod(w http.ResponseWriter, r *http.Request, allowed ...string) int
 	list := strings.Join(allowed, ", ")
 	w.Header().Set("Allow", list)
 	return writeError(w, msg.Errorf(msg.CodeMethodNotAllowed,
-		"%s does not support %s: use %s", r.URL.EscapedPath(), r.Method, list))
+		"%s does not support %s: use %s", r.URL.EscapedPath(), r.Method, list).AsRefusal())
 }
 
 // isGet reports whether the method is GET or HEAD. net/http omits the body of an

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 // Goal: no part of a request that changes something is ignored. Method: walk all such routes of the router, so that
@@ -82,7 +83,7 @@ var parameterSamples = map[string]string{
 func TestEachParameterOfAChangeHasAnEffect(t *testing.T) {
 	row := msg.Row{Place: msg.Place{Ref: msg.Ref{Kind: "order", Key: "1"}, Name: "1"}, Detail: &msg.Detail{Workflow: &msg.Workflow{}}}
 	effect := func(p probed) string {
-		texts := []string{fmt.Sprint(p.Code, p.Body, p.parts.changes)}
+		texts := []string{fmt.Sprint(p.Code, crossing.OutcomeIn(p.Header()), p.Body, p.parts.changes)}
 		for _, r := range p.parts.asked() {
 			survey := cmp.Or(r.Survey, new(msg.Survey))
 			r.Survey = nil

@@ -20,16 +20,16 @@ func entityRoutes() []route {
 
 	return []route{
 		{pattern: "POST entities/{kind}/{key}/{handler}", id: "{handler}", label: RouteCall, labelOf: callLabel,
-			need: needCall, takes: []object{timeoutHeader, exactHeader, peek}, body: input, gives: handlerOutput, serve: callHandler,
+			need: needCall, takes: []object{timeoutHeader, exactHeader, peek, remoteParameter}, body: input, gives: handlerOutput, serve: callHandler,
 			forHandler: func(x *route, kind *msg.Kind, handler *msg.Handler) bool {
 				if handler.Mode != msg.ModeRead {
-					x.takes = []object{onceHeader, timeoutHeader, exactHeader}
+					x.takes = []object{onceHeader, timeoutHeader, exactHeader, remoteParameter}
 				}
 				return handler.Mode == msg.ModeRead || kind.Form != msg.FormMachine // a message to a machine has no reply
 			}},
 		{pattern: "POST entities/{kind}/{key}/{handler}/send", id: "{handler}.send", label: RouteSubmit,
-			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter}, body: input, gives: accepted,
-			serve:      submitMessage,
+			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, remoteParameter}, body: input,
+			gives: accepted, serve: submitMessage,
 			forHandler: func(_ *route, _ *msg.Kind, handler *msg.Handler) bool { return handler.Mode != msg.ModeRead }},
 		{pattern: "GET entities/{kind}?prefix", id: "_list", summary: "List keys in order", label: RouteList,
 			need: needCall, takes: []object{limitParameter, afterParameter, queryParameter("prefix", nameSchema), flagParameter("details", ""), partialHeader},
@@ -45,7 +45,8 @@ func entityRoutes() []route {
 		{pattern: "GET entities/{kind}/{key:any}/_details", id: "_details", summary: "Return the queue, lock and last changes", label: RouteOperator,
 			need: needOperate, gives: returns("The details", "EntityDetails"), serve: onKey(translate.EntityDetails)},
 		{pattern: "POST entities/{kind}/{key}/_details", label: RouteCall, labelOf: callLabel, // a handler may have this name
-			need: access.Need{Role: access.Call, Handler: "_details"}, takes: []object{peek}, body: input, gives: handlerOutput, serve: callHandler},
+			need: access.Need{Role: access.Call, Handler: "_details"}, takes: []object{peek, remoteParameter}, body: input,
+			gives: handlerOutput, serve: callHandler},
 	}
 }
 

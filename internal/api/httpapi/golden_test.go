@@ -144,7 +144,7 @@ func samplePath(path string) string {
 			return strings.Repeat("1", 32)
 		case resource == "events":
 			return "merge"
-		case name == "{kind}" && resource != "workflows":
+		case name == "{kind}" && resource != "workflows" && resource != "await":
 			return "cart"
 		}
 		return cmp.Or(sampleSegments[name], "1")
@@ -158,6 +158,7 @@ var sampleSegments = map[string]string{
 // samples have the query or the body that a request needs, by a pattern of its method and path.
 var samples = []struct{ pattern, query, body string }{
 	{"POST /v1/bulk/", "until=0s", ""},
+	{"POST /v1/await/", "", `{"starts":[{"id":"k","key":"1"}]}`},
 	{"POST .*/set-edition", "to=2", ""},
 	{"POST .*/move$", "node=a", ""},
 	{"POST /v1/replicas/.*/add$", "address=a:1", ""},

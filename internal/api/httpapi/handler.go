@@ -147,6 +147,7 @@ const (
 	RouteView
 	RouteFeed
 	RouteRequest
+	RouteAwait
 	RouteCount // number of routes
 )
 
@@ -154,7 +155,7 @@ var routeNames = [RouteCount]string{
 	"other", "call", "peek", "submit", "inspect", "exists", "delete", "list",
 	"reminders", "invocation", "start", "describe", "history", "runs", "signal", "query",
 	"control", "promise", "event", "topic", "survey", "watch", "operator", "health", "metrics", "openapi",
-	"hook", "view", "feed", "request",
+	"hook", "view", "feed", "request", "await",
 }
 
 func (r Route) String() string { return routeNames[r] }
@@ -185,5 +186,5 @@ const statusClientClosed = 499
 
 // Refuse writes the answer to a request that package web has refused.
 func (h *Handler) Refuse(w http.ResponseWriter, _ *http.Request, reason error) {
-	h.observe(RouteOther, writeError(w, msg.Errorf(msg.CodeDenied, "%v", reason)), 0)
+	h.observe(RouteOther, writeError(w, msg.Errorf(msg.CodeDenied, "%v", reason).AsRefusal()), 0)
 }

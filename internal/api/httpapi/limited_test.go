@@ -83,6 +83,7 @@ func TestEveryPathKeepsToAPrefixOrIsRefused(t *testing.T) {
 					key = msg.PromiseID{Target: msg.Ref{Kind: "order", Key: strings.ReplaceAll(key, "%2F", "/")}, Run: 1, Step: 1}.String()
 				}
 				want := slices.Contains(withoutKeys, path) || strings.HasPrefix(path, "/v1/events/") || // the next test has events
+					strings.HasPrefix(path, "/v1/await/") || // package server tests the ids in its body
 					own && namesKey.MatchString(path) && !strings.HasSuffix(path, "/_details")
 				line := strings.ToUpper(method) + " " + placeholder.ReplaceAllString(path, key)
 				if got := send(line, "").Code; (got != http.StatusForbidden) != want {

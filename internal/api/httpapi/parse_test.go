@@ -76,6 +76,9 @@ func (c checkpoint) send(token string, s sampleRequest) (treatment, string) {
 	defer guard.Flush()
 	r := httptest.NewRequest(s.method, s.path+"?"+s.query, strings.NewReader(s.body))
 	r.Header.Set("Authorization", "Bearer "+token)
+	if strings.Contains(strings.ToLower(r.URL.Query().Encode()), "remote=") { // A start then needs a key.
+		r.Header.Set("Idempotency-Key", "1")
+	}
 	w := record(h.Port(h).Behind(guard), r)
 	_, line, _ := strings.Cut(log.String(), " ")
 	asked := slices.Clone(p.parts.asked())

@@ -59,6 +59,9 @@ func (c *call) ask(p *translate.Parsed) (translate.Result, *msg.Error) {
 	if err := c.complete(p); err != nil {
 		return translate.Result{}, err
 	}
+	if c.values != nil && c.isRemote() {
+		p.Remote = true
+	}
 	return translate.Exchange(c.r.Context(), c.door, p, c.now)
 }
 
@@ -257,13 +260,19 @@ func boolean(values url.Values, name string) (bool, *msg.Error) {
 }
 
 // readBody returns the whole body.
-func (c *call) readBody() ([]byte, *msg.Error) {
-	body, err := web.ReadBody(c.w, c.r, c.bodyBytesMax)
+func (c *call) readBody() ([]byte, *msg.Error) { return c.readUpTo(c.bodyBytesMax) }
+
+// readUpTo is readBody with another limit.
+func (c *call) readUpTo(bytesMax int64) ([]byte, *msg.Error) {
+	body, err := web.ReadBody(c.w, c.r, bytesMax)
 	if err == nil {
 		return body, nil
 	}
 	if large := (*web.TooLargeError)(nil); errors.As(err, &large) {
 		return nil, msg.Errorf(msg.CodePayloadTooLarge, "%v", err)
+	}
+	if c.isRemote() { // The connection has failed, and the input may be fine.
+		return nil, msg.Errorf(msg.CodeUnavailable, "read the body: %v", err)
 	}
 	return nil, msg.Invalid("read the body: %v", err)
 }

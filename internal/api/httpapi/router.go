@@ -142,6 +142,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request, p *Parsed) (Rout
 	if e.labelOf != nil {
 		label = e.labelOf(c.values)
 	}
+	if c.values != nil && c.values.Has(parameterRemote) {
+		return label, serveRemote(c)
+	}
 	return label, c.answer(e.serve(c))
 }
 
@@ -154,7 +157,7 @@ func refuseRoute(w http.ResponseWriter, r *http.Request, endpoints []*endpoint) 
 		}
 	}
 	if allowed == nil {
-		return RouteOther, writeError(w, unknownPath(r.URL.EscapedPath()))
+		return RouteOther, writeError(w, unknownPath(r.URL.EscapedPath()).AsRefusal())
 	}
 	return endpoints[0].label, refuseMethod(w, r, allowed...)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/views"
 	"github.com/holdfast-io/holdfast/internal/base/gojson"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -75,6 +76,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Description[client.PendingStep]](): "Workflow",
 	reflect.TypeFor[client.PendingStep]():                     "PendingStep",
 	reflect.TypeFor[answer.Progress]():                        "Progress",
+	reflect.TypeFor[crossing.Report]():                        "Awaited",
 	reflect.TypeFor[answer.KeptRuns]():                        "KeptRuns",
 	reflect.TypeFor[answer.WorkflowPage]():                    "Workflows",
 	reflect.TypeFor[answer.History[client.PendingStep]]():     "History",
@@ -83,11 +85,14 @@ var schemaNames = map[reflect.Type]string{
 // schemaNotes add to the schemas of members what their Go types do not say. A key is
 // the struct that declares the member and its name in JSON.
 var schemaNotes = map[string]object{
-	"Error.class": described(object{}, "Of a failed invocation: 0 failed, 1 invalid argument, 2 not found, 3 conflict, "+
+	"Error.class": described(object{}, "Of a failed invocation, and with ?remote=true: 0 failed, 1 invalid argument, 2 not found, 3 conflict, "+
 		"4 denied, 5 exhausted, 6 unavailable"),
-	"Error.also":        described(object{}, "Codes of the errors that this one wraps or is joined with"),
-	"Failure.final":     described(object{}, "The error is the stored answer of a request to a run: a retry with its key gets it again"),
-	"Invocation.status": {"enum": []string{"pending", "completed", "failed"}},
+	"Error.also":         described(object{}, "Codes of the errors that this one wraps or is joined with"),
+	"Failure.final":      described(object{}, "The error is the stored answer of a request to a run: a retry with its key gets it again"),
+	"Invocation.status":  {"enum": []string{"pending", "completed", "failed"}},
+	"End.status":         {"enum": []string{crossing.Completed, crossing.Failed, crossing.Unknown}},
+	"End.own":            described(object{}, "The start has begun the present run of its id"),
+	"Report.unavailable": described(object{}, "The number of starts whose partition has not answered"),
 	"Workflow.status": described(object{"enum": []string{"scheduled", "running", "completed", "failed", "cancelled", "terminated"}},
 		"A run is scheduled until the time of its delayed start"),
 	"Workflow.tombstone":    described(object{}, "Its retention is over: result, error and history are deleted"),

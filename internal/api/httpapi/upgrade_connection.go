@@ -186,7 +186,7 @@ func (r *request) leave() {
 }
 
 // spawn serves a request in a goroutine, whose context ends when the caller leaves.
-func (r *request) spawn(values context.Context, serve func(context.Context) (status int, body msg.Payload)) {
+func (r *request) spawn(values context.Context, serve func(context.Context) clientwire.Answer) {
 	c := r.connection
 	ctx, cancel := context.WithCancel(values)
 	r.cancel = cancel
@@ -194,8 +194,10 @@ func (r *request) spawn(values context.Context, serve func(context.Context) (sta
 		defer c.end()
 		defer cancel()
 		defer c.survive()
-		if status, body := serve(ctx); c.take(r) {
-			c.send(clientwire.Answer{Kind: clientwire.KindReply, Number: r.number, Status: status, Payload: body})
+		a := serve(ctx)
+		if c.take(r) {
+			a.Kind, a.Number = clientwire.KindReply, r.number
+			c.send(a)
 		}
 	}()
 }

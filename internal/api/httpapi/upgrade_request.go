@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
@@ -81,14 +82,14 @@ func (r *request) beginCall() {
 	if c.Door.Begin(&r.call) {
 		return
 	}
-	r.spawn(c.values, func(ctx context.Context) (int, msg.Payload) {
+	r.spawn(c.values, func(ctx context.Context) clientwire.Answer {
 		r.reply = c.Handler.door.Do(ctx, &r.call.Request)
 		status, body := r.render()
 		if ctx.Err() != nil {
 			status = statusClientClosed
 		}
 		c.Handler.observe(r.route, status, time.Since(r.arrived))
-		return status, body
+		return clientwire.Answer{Status: status, Outcome: r.outcome(), Payload: body}
 	})
 }
 
@@ -101,7 +102,11 @@ func (r *request) Answer(reply msg.Reply) {
 	}
 	r.reply = reply
 	if reply.Err != nil { // the partition may keep the request, so its memory is not used again
-		go func() { c.sendLate(r.finish()) }()
+		go func() {
+			a := r.finish()
+			a.Outcome = r.outcome()
+			c.sendLate(a)
+		}()
 		return
 	}
 	a := r.finish()
@@ -146,6 +151,14 @@ func (r *request) render() (status int, body msg.Payload) {
 	return status, msg.Payload{ContentType: translate.ContentTypeJSON, Body: text}
 }
 
+// outcome returns the mark of a rendered call. A call of another application arrives as an exchange.
+func (r *request) outcome() crossing.Outcome {
+	if r.reply.Err != nil && r.reply.Err.Advice.Refusal {
+		return crossing.Refusal
+	}
+	return crossing.Unmarked
+}
+
 // urlOf returns the path of a call over HTTP.
 func (h *Handler) urlOf(c *ingress.Call) *url.URL {
 	path := "/v1/entities/" + url.PathEscape(c.Target.Kind) + "/" + url.PathEscape(c.Target.Key) + "/" + url.PathEscape(h.presentName(c.Target.Kind, c.Handler))
@@ -158,7 +171,7 @@ func (h *Handler) urlOf(c *ingress.Call) *url.URL {
 
 // exchangePaths has the paths below /v1/ that package client uses. The others are for operators, and
 // some have answers without a bound.
-var exchangePaths = []string{"entities/", "workflows/", "invocations/", "promises/", "events/", "topics/", "views/", "schedules/", "queues/", "query"}
+var exchangePaths = []string{"entities/", "workflows/", "invocations/", "promises/", "events/", "topics/", "views/", "schedules/", "queues/", "query", "await/"}
 
 var exchangeMethods = []string{http.MethodPost, http.MethodGet, http.MethodHead, http.MethodPut, http.MethodDelete}
 
@@ -186,7 +199,7 @@ func (c *connection) prepareExchange(f *clientwire.Request) func(*request) {
 	c.pass.Sign(inner)
 
 	return func(r *request) {
-		r.spawn(context.Background(), func(ctx context.Context) (int, msg.Payload) {
+		r.spawn(context.Background(), func(ctx context.Context) clientwire.Answer {
 			// A GET decodes no input, and may wait for long, so it keeps its small stack.
 			if inner.Method == http.MethodPost {
 				web.GrowStack()
@@ -197,7 +210,10 @@ func (c *connection) prepareExchange(f *clientwire.Request) func(*request) {
 			if inner.Method == http.MethodHead && w.status == http.StatusOK { // an error keeps its code
 				w.body = nil
 			}
-			return w.status, msg.Payload{ContentType: w.header.Get(headerContentType), Body: w.body}
+			return clientwire.Answer{
+				Status: w.status, Outcome: crossing.OutcomeIn(w.header),
+				Payload: msg.Payload{ContentType: w.header.Get(headerContentType), Body: w.body},
+			}
 		})
 	}
 }

@@ -34,7 +34,8 @@ func workflowRoutes() []route {
 			gives: returns("The earlier runs that are kept, and the present one", "KeptRuns"), serve: onKey(client.KeptRuns)},
 		{pattern: "GET workflows/{kind}/{id:key}/history", id: "_history", summary: "Return the deliveries and steps of a run", label: RouteHistory,
 			need: needCall, takes: []object{flagParameter("journal", ""), earlierRunParameter}, gives: returns("The journal", "History"), serve: history},
-		control(client.Cancel, "Ask a run to stop"),
+		cancelRoute(),
+		awaitRoute(),
 		control(client.Terminate, "End a run at once"),
 		control(client.Pause, "Pause a run until it is resumed"),
 		resumeRoute(),
@@ -58,7 +59,7 @@ func workflowHandlerRoutes() []route {
 	ifStarted := flagParameter("if_started", "Return 404, and store nothing, if the id has no run")
 	start := func(pattern, id string) route {
 		return route{pattern: pattern, id: id, label: RouteStart, need: needRun, refine: needOfStart, body: input,
-			takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, onConflict, delayParameter, atParameter},
+			takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, onConflict, delayParameter, atParameter, remoteParameter},
 			gives: result{http.StatusAccepted, jsonResponse("The run has started", reference("Workflow"))},
 			or:    returns("The run has ended, with a result or an error", "Workflow"), serve: startRun, forHandler: inMode(msg.ModeWorkflow)}
 	}
@@ -66,7 +67,7 @@ func workflowHandlerRoutes() []route {
 		start("POST workflows/{kind}/{id:key}", "run"),
 		start("POST workflows/{kind}", "run_new"),
 		{pattern: "POST workflows/{kind}/{id:key}/signals/{handler}", id: "{handler}", label: RouteSignal,
-			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, ifStarted}, body: input,
+			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, ifStarted, remoteParameter}, body: input,
 			gives: empty(http.StatusAccepted, "The signal is durable"), forHandler: inMode(msg.ModeSignal), serve: signalRun},
 		{pattern: "POST workflows/{kind}/{id:key}/queries/{handler}", id: "{handler}", label: RouteQuery,
 			need: needCall, takes: []object{timeoutHeader, exactHeader}, body: input,

@@ -37,6 +37,9 @@ func (c *concealer) reply(q question, reply *msg.Reply) {
 	switch q.operation {
 	case msg.OperationHistory, msg.OperationParked, msg.OperationDetails:
 		return
+	case msg.OperationAwait:
+		c.ends(reply, q.target.Kind)
+		return
 	}
 	if w := reply.Workflow; w != nil && w.Err != nil {
 		shown := *w
@@ -49,6 +52,17 @@ func (c *concealer) reply(q question, reply *msg.Reply) {
 		p.Reason = c.reason(p.Reason, p.Target)
 	}
 	c.pending(reply.Pending, q.target)
+}
+
+// ends conceals the errors of the starts in the reply to an await.
+func (c *concealer) ends(reply *msg.Reply, workflow string) {
+	ends := reply.TakeEnds()
+	for _, end := range ends {
+		if end.Err != nil {
+			end.Err = c.error(end.Err, true, msg.Ref{Kind: workflow, Key: end.ID}, msg.HandlerRun)
+		}
+		reply.AddEnd(end)
+	}
 }
 
 // pending conceals the errors of steps that are retried, and the reasons of parked targets. No other

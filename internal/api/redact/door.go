@@ -49,6 +49,11 @@ func (d *Door) ClockOffset() time.Duration { return translate.ClockOffset(d.inne
 
 // Do implements translate.Door.
 func (d *Door) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
+	// The middleware of a site decides by the path, which does not name the runs of an await.
+	if d.visitors && r.Operation == msg.OperationAwait {
+		return msg.Reply{Err: access.Deny(ctx, "a site does not serve /v1/await: call the server's own port")}
+	}
+
 	caller := access.CallerFrom(ctx)
 	if len(d.carried) > 0 {
 		if err := d.settleHeaders(ctx, caller, r); err != nil {

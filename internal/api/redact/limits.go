@@ -68,7 +68,7 @@ func (d *Door) checkEvent(ctx context.Context, caller *access.Caller, r *msg.Req
 // limitRun removes the parts of a reply about a run that need more than the caller's limits on its workflow.
 func (l limits) limitRun(r *msg.Request, reply *msg.Reply) {
 	starts := r.Operation == msg.OperationSubmit && r.Mode == msg.ModeWorkflow
-	if starts && reply.Err != nil && reply.Err.Code == msg.CodeConflict && !l.HasWhole(r.Target.Kind) { // the text quotes the run's input
+	if starts && !r.Remote && reply.Err != nil && reply.Err.Code == msg.CodeConflict && !l.HasWhole(r.Target.Kind) { // the text quotes the run's input, except for another application
 		reply.Err = msg.ConcealedStartConflict(r.Target)
 	}
 	if r.Operation == msg.OperationDescribe && !l.HasWhole(r.Target.Kind) && !slices.Contains(l.Only, r.Target.Kind+"/"+msg.HandlerRun) {

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service"
@@ -33,6 +34,9 @@ type ConnConfig struct {
 	Now      func() time.Time                                 // default time.Now
 	Sleep    func(ctx context.Context, d time.Duration) bool  // reports false if ctx ended first; default retry.Sleep
 	Jitter   func(below time.Duration) (random time.Duration) // default rand.N
+
+	// WithTimeout ends a wait for starts by the clock of Now; default context.WithTimeout.
+	WithTimeout func(context.Context, time.Duration) (context.Context, context.CancelFunc)
 }
 
 // NewConn returns a connection to a Door in the same process. It has the same operations,
@@ -56,9 +60,12 @@ func NewConnWith(c ConnConfig) client.Conn {
 	if c.DoInto == nil {
 		c.DoInto = func(ctx context.Context, r *msg.Request, reply *msg.Reply) { *reply = c.Door.Do(ctx, r) }
 	}
+	if c.WithTimeout == nil {
+		c.WithTimeout = context.WithTimeout
+	}
 	to := &conn{
 		door: c.Door, doInto: c.DoInto, sessions: sessions, affinities: affinities, changes: ingress.Changes(c.Door.Describe()),
-		names: declaredNames(c.Door.Describe()),
+		names: declaredNames(c.Door.Describe()), withTimeout: c.WithTimeout,
 		retry: retry.Policy{Now: c.Now, Sleep: c.Sleep, Jitter: c.Jitter}.WithDefaults(),
 	}
 	to.views = views.New(to.ask)
@@ -80,6 +87,8 @@ type conn struct {
 	changes    func(*msg.Request) bool
 	retry      retry.Policy
 	views      *views.Views
+
+	withTimeout timeouts
 }
 
 var _ client.Conn = (*conn)(nil)
@@ -118,6 +127,9 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)
 	}
 	if len(r.Header) > 0 {
+		if r.Header[crossing.Header] != "" {
+			return c.invokeCrossing(ctx, &r)
+		}
 		service.ReportDroppedHeaders(ctx, &r, c.door.Describe().Carried)
 	}
 	t := newTrip()
@@ -294,7 +306,7 @@ func clientError(e *msg.Error, unknown bool) *client.Error {
 	return &client.Error{
 		Code: e.Code, Class: uint8(e.Class), Message: e.Message, Detail: e.Detail, Also: e.Also,
 		Retryable: e.Retryable(), Unknown: unknown, Final: e.Advice.Final,
-		RetryAfter: time.Duration(e.Advice.PauseSeconds) * time.Second,
+		RetryAfter: time.Duration(e.Advice.PauseSeconds) * time.Second, InTransit: e.Advice.Refusal,
 	}
 }
 

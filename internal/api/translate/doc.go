@@ -6,7 +6,7 @@
 //
 //  1. [Translate] makes every request that a client has sent, in process or over HTTP.
 //  2. Answers have the same bytes in process and over HTTP.
-//  3. Only a connection in process repeats a request. Over HTTP the client does.
+//  3. Only a connection in process repeats a request, and never one of another application. Over HTTP the client does.
 //  4. The Door gets no memory of a caller in the process, not even that of a string.
 //
 // The package does not know HTTP. It checks the form of a request; package ingress checks

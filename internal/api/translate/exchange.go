@@ -20,6 +20,8 @@ type Parsed struct {
 	Holder        msg.Holder    // of ReleaseLock; zero means all holders
 	WaitMax       time.Duration // for an end or a change; after it the answer shows the current state
 	Journal       bool          // a history includes the entries in their stored form
+	Remote        bool          // another application sends it
+	Start         string        // of Cancel: the idempotency key of the start that must own the run; it needs Remote
 
 	ExactFor func(kind, handler string) bool // selects inputs that are exact without Exact; may be nil
 }
@@ -110,6 +112,9 @@ func (p *Parsed) translate(now func() time.Time) (*msg.Request, *msg.Error) {
 		request.Holder = p.Holder
 	}
 	SetCaller(request, p.Caller)
+	if p.Remote {
+		return request, p.setRemote(request)
+	}
 	return request, nil
 }
 

@@ -11,6 +11,16 @@ import (
 // MarkFinal marks the error of a reply if it invites a retry, and is stored under the identity of the request. The identity must
 // be the caller's own identity, and not one that a node has added. The reply must have an error.
 func MarkFinal(d Door, r *msg.Request, reply *msg.Reply) {
+	if r.Remote {
+		markHandled(reply)
+		return
+	}
+
+	// The stored error of other work may come from a refusal, but is an answer to this request.
+	if reply.Status == msg.StatusFailed && reply.Err.Advice.Refusal {
+		reply.Err = reply.Err.WithAdvice(msg.Advice{})
+	}
+
 	// A refusal that leaves the identity free has no status.
 	if reply.Status != msg.StatusFailed || r.Identity.IsZero() {
 		return

@@ -76,7 +76,7 @@ var errStopped = errors.New("the world has ended")
 func (c *Client) Conn() client.Conn {
 	if c.conn == nil {
 		c.conn = translate.NewConnWith(translate.ConnConfig{
-			Door: door{c}, Now: c.world.Now, Sleep: c.sleep,
+			Door: door{c}, Now: c.world.Now, Sleep: c.sleep, WithTimeout: c.world.withTimeout,
 			Sessions: client.NewSessionsFrom(randomBytes{c.world.newRandom(c.number, 1<<35)}),
 			Jitter:   func(below time.Duration) time.Duration { return time.Duration(c.Random.Int64N(int64(below))) },
 		})
@@ -149,6 +149,18 @@ func (u *until) Err() error {
 		return context.DeadlineExceeded
 	}
 	return nil
+}
+
+// withTimeout is context.WithTimeout in virtual time. An earlier deadline and the interruption of an attempt still count.
+func (w *World) withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	limited := until{Context: ctx, world: w}
+	if u, ok := ctx.(*until); ok {
+		limited = *u
+	}
+	if end := w.clockAfter(d); limited.deadline == 0 || end < limited.deadline {
+		limited.deadline = end
+	}
+	return &limited, func() {}
 }
 
 // sleep lets virtual time pass, up to the deadline of the context. It reports whether

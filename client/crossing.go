@@ -1,0 +1,131 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
+)
+
+// This file sends the requests of holdfast.Remote, with the invariants of package crossing (docs/adr/0231).
+
+// invokeCrossing makes one attempt. It goes on to the other addresses only while it finds a server away.
+func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error) {
+	to, err := translateCrossing(r)
+	if err != nil {
+		return Reply{}, invalid(err)
+	}
+	if c.invalid != nil { // The next deployment can mend the address, so the request must wait for it.
+		return Reply{}, inTransit(invalid(c.invalid))
+	}
+
+	o := outgoing{request: &r, call: to, crosses: true, trace: Traceparent(ctx), traceState: Tracestate(ctx)}
+	var reply Reply
+	var failure *Error
+	for left := len(c.servers.urls); left > 0; left-- {
+		_, used := c.servers.current()
+		path := to.path
+		o.last = attempted{}
+		reply, failure = c.attempt(ctx, &o)
+		switch _, next := c.servers.current(); {
+		case failure == nil:
+			return reply, nil
+		case o.last.answered:
+			return Reply{}, failure
+		case ctx.Err() != nil:
+			return Reply{}, fmt.Errorf("wait for the answer to %s %s: %w; last attempt: %w", to.method, to.path, ctx.Err(), inTransit(failure))
+		case to.path != path: // A proxy has ended a wait, which is no trouble if a short one works. This happens once.
+			left++
+		case next == used:
+			return Reply{}, inTransit(failure)
+		}
+	}
+	return Reply{}, inTransit(failure)
+}
+
+// inTransit marks an error as one that does not end a request which crosses.
+func inTransit(e *Error) *Error {
+	e.InTransit = true
+	e.Final = false
+	return e
+}
+
+// translateCrossing is translate for a request that crosses.
+func translateCrossing(r Request) (to *call, err error) {
+	if err := crossing.Check(string(r.Operation), r.Wait); err != nil {
+		return nil, err
+	}
+
+	// A server of 0.8.0 refuses this parameter before the request has any effect.
+	query := url.Values{"remote": {"true"}}
+	if start := r.Header[crossing.HeaderStart]; start != "" && r.Operation == Cancel {
+		query.Set("start", start)
+	}
+	r.Header = crossing.Ordinary(r.Header)
+
+	if r.Operation == crossing.Await {
+		to = &call{operation: r.Operation, header: http.Header{}}
+		err = to.await(r)
+	} else {
+		to, err = translate(r)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	separator := "?"
+	if strings.Contains(to.path, "?") {
+		separator = "&"
+	}
+	to.path += separator + query.Encode()
+	return to, nil
+}
+
+func (to *call) await(r Request) error {
+	if err := checkSegment("workflow", r.Kind); err != nil {
+		return err
+	}
+	to.path = "/v1/await/" + url.PathEscape(r.Kind)
+	if r.Wait {
+		to.setQuery(url.Values{"wait": {crossing.WaitMax.String()}})
+	}
+	return to.setBody(r)
+}
+
+// decodeCrossing returns the reply or the error in a response. Only a marked one counts, because a gateway may
+// answer with any status, and with a body that looks like a result.
+func (o *outgoing) decodeCrossing(r *http.Response, body []byte, mark crossing.Outcome) (Reply, *Error) {
+	isSuccess := r.StatusCode/100 == 2
+	if isSuccess && mark == crossing.Answer {
+		return o.call.decode(r.StatusCode, r.Status, Reply{Body: body, ContentType: r.Header.Get("Content-Type")})
+	}
+
+	failure := serverError(r.StatusCode, body)
+	switch {
+	case isSuccess:
+	case failure == nil:
+		o.last.byProxy = true
+		if r.StatusCode/100 != 4 || r.StatusCode == http.StatusTooManyRequests {
+			return Reply{}, proxyError(r, body)
+		}
+	case mark == crossing.Answer:
+		o.last.answered = true
+		return Reply{}, failure
+	case mark == crossing.Refusal, failure.Retryable, failure.Unknown, failure.RetryAfter > 0:
+		failure.Message += proxied.LostLogin(r)
+		return Reply{}, failure
+	}
+	return Reply{}, unmarkedError(r, body)
+}
+
+// unmarkedError returns the error for a response that a server of this release would have marked.
+func unmarkedError(r *http.Response, body []byte) *Error {
+	quoted := strings.Join(strings.Fields(fmt.Sprintf("%.200s", body)), " ")
+	return errorOf(msg.Errorf(msg.CodeUnavailable, "HTTP %d is not marked as an answer: %s; the server needs Holdfast 0.9.0, and proxies must pass %s",
+		r.StatusCode, quoted, crossing.HeaderOutcome))
+}
