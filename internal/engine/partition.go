@@ -58,10 +58,10 @@ type Partition struct {
 	cache                      *cache // nil: the partition has no rows
 	holding                    holding
 	leftovers                  fifo.Queue[leftover]
-	checkpoint                 *checkpoint        // nil: none is being taken
-	scratch                    []byte             // for the encoding of journal entries
-	groups                     []*group           // free
-	sifted                     map[msg.Index]bool // the passes that continueForSignals has begun; may be nil
+	checkpoint                 *checkpoint   // nil: none is being taken
+	scratch                    []byte        // for the encoding of journal entries
+	groups                     []*group      // free
+	sifted                     *siftedPasses // may be nil
 	externals                  externals
 	stats                      stats.Partition
 	short                      bool      // of memory; see shortage.go

@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"encoding/binary"
 	"slices"
+	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -21,9 +23,18 @@ const (
 	// A run with more ends, as if it had not looked.
 	siftedSignalsMax = 10_000
 
-	// siftedPassesMax bounds Partition.sifted. A pass that is forgotten costs one more search.
+	// siftedPassesMax bounds siftedPasses. A pass that is forgotten costs one more search, and may cost one more pass.
 	siftedPassesMax = 1024
 )
+
+// siftedPasses remembers passes that continueForSignals has begun. Each has a place by its hash, and replaces only
+// the pass in that place. So even if many ids take turns, each is remembered before long, and invariant 3 holds.
+type siftedPasses [siftedPassesMax]msg.Index
+
+func (s *siftedPasses) placeOf(pass msg.Index) *msg.Index {
+	sum := msg.FingerprintOf(strconv.FormatUint(uint64(pass), 10))
+	return &s[binary.BigEndian.Uint16(sum[:])%siftedPassesMax]
+}
 
 // startsRun reports whether a name, which may be an alias, is that of a starting signal. The kind may be nil.
 func (k *kind) startsRun(name string) bool {
@@ -66,37 +77,41 @@ func (p *Partition) startForSignal(i *instance, place int) {
 	// signal enters the inbox before the run begins, behind the messages that wait before it.
 	room := acceptBytesMax
 	for n := range place + 1 {
-		if in := *i.live.queue.At(n); in.aging.Listed() {
-			p.acceptInput(in, &room)
+		in := *i.live.queue.At(n)
+		if !in.aging.Listed() {
+			continue
 		}
+		if p.isStepFull() { // A later step goes on with the rest.
+			return
+		}
+		p.acceptInput(in, &room)
 	}
 	p.beginRun(&input{target: i, handler: i.kind.handlers[msg.HandlerRun], message: startOfSignal(signal.message), arrived: p.now})
 }
 
-// mayHaveKeyOf reports whether a group may have a signal with the key of an input, which then needs a turn of its own.
-func (g *group) mayHaveKeyOf(in *input, w *msg.Workflow) bool {
-	if len(g.inputs) == 0 {
+// looksAhead reports whether a group is the first turn of a run that a signal may have started. Plain signals may have
+// waited for that run. If the turn ended after them, the code would look in vain for the starting one.
+func (g *group) looksAhead(w *msg.Workflow) bool {
+	return len(w.Begin) > 0 && g.i.kind.hasStartingSignal()
+}
+
+// passesRepeat reports whether such a turn leaves an input in the queue, because that repeats the key of another one.
+// It is answered after the turn, whose record remembers the keys.
+func (g *group) passesRepeat(in *input, w *msg.Workflow) bool {
+	key := in.message.Identity.IdempotencyKey
+	if key == "" || len(g.inputs) == 0 || !g.looksAhead(w) {
 		return false
 	}
-	isFirstTurn := len(w.Begin) > 0
-	if !isFirstTurn || !g.i.kind.hasStartingSignal() {
-		return true
-	}
-
-	// Plain signals may have waited for this run. If the turn ended after them, the code would look in vain for
-	// the signal that has started it. So only here the keys are worth comparing.
-	key := in.message.Identity.IdempotencyKey
-	return slices.ContainsFunc(g.inputs, func(earlier *input) bool {
+	return g.p.earlierAnswer(in) != nil || (in.isKeyed() && slices.ContainsFunc(g.inputs, func(earlier *input) bool {
 		return nameOf(earlier.handler) == nameOf(in.handler) && earlier.message.Identity.IdempotencyKey == key
-	})
+	}))
 }
 
 // continueForSignals turns the successful end of a run into a tail call to itself, if invariant 2 asks for that. It
 // then ends the signals that the next pass must not get.
 func (g *group) continueForSignals(r *msg.Record, o *msg.Outcome) {
 	p, i, w := g.p, g.i, g.i.workflow()
-	isSifted := p.sifted[w.Run]
-	delete(p.sifted, w.Run)
+	isSifted := w.Follows && p.sifted != nil && *p.sifted.placeOf(w.Run) == w.Run
 	if o.Err != nil || o.Tail != nil || w.Cancelling || g.cancels() {
 		return
 	}
@@ -120,10 +135,10 @@ func (g *group) continueForSignals(r *msg.Record, o *msg.Outcome) {
 	unread.report()
 	o.Tail = &msg.Outgoing{Target: i.ref, Handler: msg.HandlerRun}
 
-	if p.sifted == nil || len(p.sifted) == siftedPassesMax {
-		p.sifted = map[msg.Index]bool{}
+	if p.sifted == nil {
+		p.sifted = new(siftedPasses)
 	}
-	p.sifted[p.index+1] = true
+	*p.sifted.placeOf(p.index + 1) = p.index + 1
 }
 
 // isSought reports whether the last turn of a run has looked for signals like this one, which may have a former name.

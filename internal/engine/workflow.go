@@ -139,7 +139,9 @@ func (g *group) gather(w *msg.Workflow) bool {
 		case i.awaitsEnd(n, w), w.Yielded && !held && g.putsOff(in, w), held && p.standstill.cannotAnswer(in, n):
 			n++
 			i.live.passed = n
-		case delivered && in.isKeyed() && g.mayHaveKeyOf(in, w),
+		case delivered && g.passesRepeat(in, w):
+			n++
+		case delivered && in.isKeyed() && len(g.inputs) > 0 && !g.looksAhead(w), // the group may have its key
 			delivered && in.mode() == msg.ModeSignal && g.cancels(): // the signal would complete the wait that the cancellation ends
 			g.requestRun()
 			return true

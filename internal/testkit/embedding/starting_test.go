@@ -290,6 +290,30 @@ func TestKeyedSignalsShareTheFirstTurnWithAnEarlySignal(t *testing.T) {
 	})
 }
 
+func TestRepeatedEarlySignalDoesNotHideTheStartingOne(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		needsApproval := func(ctx flow) error {
+			return takeReady(ctx, func(string) error {
+				text, err := approve.Receive(ctx).Await(ctx)
+				write.Send(ctx, ctx.ID(), text)
+				return err
+			})
+		}
+		r.start(mailApp(needsApproval, touch.Handle(func(ctx *holdfast.UpdateContext[string], _ string) (string, error) {
+			for range 2 {
+				approve.Send(ctx, "1", "approved", holdfast.IdempotencyKey("once"))
+			}
+			return "", nil
+		})))
+		must(touch.Call(r.c, "sender", ""))
+		time.Sleep(time.Minute)
+
+		r.mailAll("a")
+		r.wantDiary("a", "approved")
+		equal(t, r.deadLetters(), 0)
+	})
+}
+
 func TestRepeatBehindAStartingSignalDoesNotDropIt(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) {
 		waitsAfterA := func(ctx flow) error {
