@@ -16,6 +16,11 @@ import (
 
 // serve runs an app in memory while use runs. A program calls server.Main instead.
 func serve(app *holdfast.App, use func(c *holdfast.ClientContext)) {
+	serveClient(app, func(ctx context.Context, c *holdfast.Client) { use(c.With(ctx)) })
+}
+
+// serveClient is serve for an example that needs the client itself.
+func serveClient(app *holdfast.App, use func(context.Context, *holdfast.Client)) {
 	store, err := memory.New(memory.Config{Identity: host.Identity{Partitions: 1}}).Open()
 	if err != nil {
 		fmt.Println(err)
@@ -30,7 +35,7 @@ func serve(app *holdfast.App, use func(c *holdfast.ClientContext)) {
 	ended := make(chan error)
 	go func() { ended <- s.Run(ctx) }()
 	<-s.Ready()
-	use(s.Client().With(ctx))
+	use(ctx, s.Client())
 	stop()
 	if err := <-ended; err != nil {
 		fmt.Println(err)

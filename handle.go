@@ -132,6 +132,7 @@ func (a Address[In]) Send(s Sender, in In, opts ...SendOption) {
 }
 
 func (a address) send(s Sender, input any, opts []SendOption) {
+	s.checkAddress(a.Kind)
 	shape := shapeAt(input)
 	payload, err := shape.Encode(input)
 	r := client.Request{Kind: a.Kind, Affinity: a.Affinity, Key: a.Key, Handler: a.Handler, Body: payload.Body}

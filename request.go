@@ -17,6 +17,7 @@ import (
 type Sender interface {
 	canSend(client.Request)
 	fail(error)
+	checkAddress(kind string)
 	newID() string
 	sendActivity(*service.Activity, msg.Payload, client.Request)
 	sendService(service.Invocation) error

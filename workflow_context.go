@@ -158,6 +158,7 @@ func (c *WorkflowContext) canSend(r client.Request) { c.run.SendMessage(r) }
 func (c *WorkflowContext) fail(err error)           { c.run.Park(err) }
 func (c *WorkflowContext) newID() string            { return c.run.NewKey() }
 func (c *WorkflowContext) tail(r client.Request)    { c.run.TailCall(r) }
+func (c *WorkflowContext) checkAddress(kind string) { c.run.CheckAddress(kind) }
 
 func (c *WorkflowContext) sendActivity(a *service.Activity, input msg.Payload, r client.Request) {
 	c.run.SendActivity(a, input, r)

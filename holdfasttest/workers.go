@@ -27,7 +27,7 @@ func Workers(pool string, n int) Option {
 func (r *runner) checkWorkers() error {
 	for _, pool := range slices.Sorted(maps.Keys(r.options.workers)) {
 		hasPool := func(app *holdfast.App) bool {
-			return slices.ContainsFunc(app.Program().Describe().Activities, func(a program.Activity) bool { return a.Pool == pool })
+			return slices.ContainsFunc(r.programOf(app).Describe().Activities, func(a program.Activity) bool { return a.Pool == pool })
 		}
 		if pool == "" || (!hasPool(r.app) && !slices.ContainsFunc(r.options.upgrades, hasPool)) {
 			return fmt.Errorf("workers: no activity of the app has the option Pool(%q)", pool)

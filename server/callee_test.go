@@ -302,6 +302,23 @@ func TestAwaitNeedsTheRightToEachRunAndConcealsPlainErrors(t *testing.T) {
 	tenant.want(tenant.await(true, "k", "acme/1"), tenant.report("acme/1", "k", concealed))
 	tenant.want(tenant.await(true, "k", "acme/1", "other/1"), "in transit denied")
 
+	// The stored conflict of an ordinary start quotes the input of the run, which the tenant may not read.
+	secret := starter.start("acme/2", "k", "")
+	secret.Body = []byte(`"secret"`)
+	starter.want(secret, "answer")
+	ordinary := tenant.start("acme/2", "mine", "")
+	ordinary.Wait = true
+	soon, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if reply, err := tenant.conn.Invoke(soon, ordinary); !strings.HasPrefix(fmt.Sprint(err), "conflict") {
+		t.Errorf("a start with another input got %s and %v, want a conflict", reply.Body, err)
+	}
+	for _, r := range []client.Request{tenant.start("acme/2", "mine", ""), tenant.await(false, "mine", "acme/2")} {
+		if got := tenant.send(r); strings.Contains(got, "secret") || !strings.Contains(got, "with another input") {
+			t.Errorf("%s: got %s, want a conflict without the input", r.Operation, got)
+		}
+	}
+
 	site.Revoke("starter")
 	starter.want(starter.await(true, "k", "acme/1"), "in transit unauthenticated")
 

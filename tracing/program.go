@@ -20,15 +20,16 @@ import (
 // traced is a program that makes spans around the turns and attempts of another one.
 type traced struct {
 	program.Program
-	tracer trace.Tracer
-	waits  waitCache
-	queued map[string]bool // the workflows that are in a queue
+	tracer  trace.Tracer
+	waits   waitCache
+	queued  map[string]bool // the workflows that are in a queue
+	ferries map[string]bool // the kinds that pass requests on to other applications, each in the trace of its sender
 }
 
 // Turn implements program.Program.
 func (p *traced) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	switch m := t.Message; {
-	case m.Handler == msg.HandlerPromise: // no user code; its messages keep the trace of its input
+	case m.Handler == msg.HandlerPromise, p.ferries[m.Target.Kind]: // no user code; its messages keep the trace of its input
 		return p.Program.Turn(ctx, t)
 	case isFeature(m.Target.Kind):
 		return p.turnOfFeature(ctx, t)
@@ -95,6 +96,9 @@ func setSender(o *msg.Outcome, parent string) {
 
 // Perform implements program.Program.
 func (p *traced) Perform(ctx context.Context, r *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
+	if p.ferries[r.Target.Kind] {
+		return p.Program.Perform(ctx, r, heartbeat)
+	}
 	if isFeature(r.Target.Kind) && isHidden(r.Task.Activity) {
 		return p.performOfFeature(ctx, r, heartbeat)
 	}

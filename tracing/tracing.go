@@ -81,11 +81,12 @@ func Continue(ctx context.Context) context.Context {
 }
 
 func newTraced(p program.Program, tracer trace.Tracer) *traced {
-	queued := map[string]bool{}
+	queued, ferries := map[string]bool{}, map[string]bool{}
 	for _, k := range p.Describe().Kinds {
 		queued[k.Name] = k.Queue != ""
+		ferries[k.Name] = k.Remote != nil && !k.IsDeputy()
 	}
-	return &traced{Program: p, tracer: tracer, queued: queued}
+	return &traced{Program: p, tracer: tracer, queued: queued, ferries: ferries}
 }
 
 func newProvider(s *session, d program.Description, options []sdk.TracerProviderOption) (*sdk.TracerProvider, error) {

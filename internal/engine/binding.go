@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"strings"
+
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -65,11 +67,11 @@ func (t *bindingTable) checkTarget(out *msg.Outgoing) *msg.Error {
 	case k != nil && k.handlers[out.Handler] != nil && out.Handler != msg.HandlerPromise:
 		return nil
 	case out.Handler == msg.HandlerRun && k == nil:
-		return missingBinding("workflow " + out.Target.Kind)
+		return missingKind("workflow " + out.Target.Kind)
 	case k == nil && h != nil && h.Family:
 		return msg.NotFound("%s %s is not bound: add its Options to the app and restart the server", h.Noun, h.Name(out.Target.Kind))
 	case k == nil:
-		return missingBinding("kind " + out.Target.Kind)
+		return missingKind("kind " + out.Target.Kind)
 	default:
 		return missingBinding("handler " + out.Handler + " of " + out.Target.Kind)
 	}
@@ -91,6 +93,15 @@ func missingBinding(name string) *msg.Error {
 		return msg.NotFound("%s is not bound: restart the server with --services", name)
 	}
 	return msg.NotFound("%s is not bound: add its Handle to the app and restart the server", name)
+}
+
+// missingKind is missingBinding for the target of a message, which may belong to another application.
+func missingKind(name string) *msg.Error {
+	err := missingBinding(name)
+	if !strings.HasSuffix(err.Message, "--services") {
+		err.Message += "; if another application serves it, see " + msg.RemotePage
+	}
+	return err
 }
 
 // isEntityKind reports whether the program serves a kind, and that is no workflow. Any goroutine may call it.

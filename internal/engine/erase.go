@@ -310,7 +310,9 @@ func (e erasure) checkRemoval() *msg.Error {
 	kind := msg.Kind{Name: e.Target.Kind}
 	i := e.p.findInstance(e.Target)
 	h := cmp.Or(msg.HiddenKindOf(kind.Name), new(msg.HiddenKind))
-	switch {
+	switch served := e.p.kinds[kind.Name]; {
+	case served != nil && served.Remote != nil && !served.IsDeputy():
+		return msg.Errorf(msg.CodeConflict, "%s has requests for application %s: it deletes itself when those are answered", e.Target, served.Remote.Name)
 	case !kind.Hidden() || h.Erasable == msg.ErasableAlways || i == nil:
 	case h.Erasable != msg.ErasableIdle && i.hasData():
 		return msg.Errorf(msg.CodeConflict, "the application of %s may hold a copy of its state: delete it there, and then erase it", e.Target.String()[1:])

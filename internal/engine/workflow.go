@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -142,6 +143,7 @@ func (g *group) gather(w *msg.Workflow) bool {
 		case delivered && g.passesRepeat(in, w):
 			n++
 		case delivered && in.isKeyed() && len(g.inputs) > 0 && !g.looksAhead(w), // the group may have its key
+			delivered && len(g.deliveries) > 0 && in.isForFerry(),
 			delivered && in.mode() == msg.ModeSignal && g.cancels(): // the signal would complete the wait that the cancellation ends
 			g.requestRun()
 			return true
@@ -153,7 +155,7 @@ func (g *group) gather(w *msg.Workflow) bool {
 			g.free()
 			p.answerRepeat(p.queues.removeBehind(i, n), p.earlierAnswer(in))
 			return true
-		case delivered:
+		case delivered && !in.isForFerry():
 			g.inputs = append(g.inputs, p.queues.removeBehind(i, n))
 			g.add(in.delivery())
 		case len(g.inputs) > 0 || len(w.Begin) > 0 && !held && in.mode() == msg.ModeQuery:
@@ -211,7 +213,7 @@ func (p *Partition) processWithoutRun(i *instance, w *msg.Workflow) bool {
 			p.startForSignal(i, l.passed)
 			return true
 		}
-		if w == nil && (in.mode() != msg.ModeSignal || in.message.IsRequest()) || w != nil && (w.Status.Ended() || !i.awaitsEnd(l.passed, w)) {
+		if w == nil && (in.mode() != msg.ModeSignal || in.message.IsRequest() || in.isForFerry()) || w != nil && (w.Status.Ended() || !i.awaitsEnd(l.passed, w)) {
 			p.processWithoutTurn(p.queues.removeBehind(i, l.passed))
 			return true
 		}
@@ -224,6 +226,8 @@ func (p *Partition) processWithoutRun(i *instance, w *msg.Workflow) bool {
 func (p *Partition) processWithoutTurn(in *input) {
 	m, w := in.message, in.target.workflow()
 	switch mode := in.mode(); {
+	case in.isForFerry():
+		in.passToFerry(p)
 	case w.IsErased():
 		p.eraseInput(in)
 	case m.IsRequest() && !in.target.runsFunction():
@@ -256,6 +260,9 @@ func (p *Partition) processWithoutTurn(in *input) {
 		p.buryInput(in, err, err.Message)
 	case m.Kind == msg.MessageReply && m.Unawaited && m.Err != nil:
 		p.reportUnheard(&msg.Message{Target: m.Target, Handler: msg.HandlerRun}, msg.UnreadFailure(m.ReplyTo.Step, m.Err))
+		p.dropInput(in)
+	case m.Kind == msg.MessageReply:
+		in.reportLateSuccess(p)
 		p.dropInput(in)
 	default:
 		p.dropInput(in)
@@ -351,6 +358,9 @@ func (g *group) requestRun() {
 	turn.BytesMax, turn.ResultBytesMax = p.config.Limits.RecordBytesMax, p.resultBytesMax(i)
 	turn.HasPermit, turn.Seen = i.runTicket() != nil, i.owned.results
 	i.setSnapshot(&turn.State)
+	if w.Lineage != nil && i.kind.isDeputy() { // the start of a deputy depends on its earlier runs
+		turn.State.Fields = field.ViewOf(i.fields)
+	}
 	if w.Unfinished {
 		turn.Queries = g.waitingQueries()
 	}

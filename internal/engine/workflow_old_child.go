@@ -48,7 +48,12 @@ func (f runRecord) isStartedAnew() bool {
 func (in *input) reportOldChild(out *Output, child *msg.Workflow) {
 	m := in.message
 	header := msg.HeaderOf(m.Headers, msg.HeaderRenewedAt)
-	if header == "" || !child.Status.Ended() || child.Starter != msg.StarterOf(m.Sender) {
+	if header == "" || !child.Status.Ended() {
+		return
+	}
+
+	// A deputy may outlive the run for which it stands, so it surprises any parent.
+	if child.Starter != msg.StarterOf(m.Sender) && !in.target.kind.isDeputy() {
 		return
 	}
 	if renewedAt, err := strconv.ParseInt(header, 10, 64); err == nil && child.StartedAt < msg.Time(renewedAt) {

@@ -609,6 +609,7 @@ type Kind struct {
 	Carried       Carried       // the headers that its runs keep from their starts
 	Attributes    []string      // the names of those that a workflow declares
 	Handlers      []Handler     // sorted by name
+	Remote        *Remote       // to which its instances pass requests on; nil for any other kind
 }
 
 // Hidden reports whether a kind is internal: its name begins with a backslash. Clients

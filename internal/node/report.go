@@ -51,6 +51,11 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 			"kind", u.Target.Kind, "key", u.Target.Key, "signal", u.Handler, "count", strings.TrimPrefix(u.Reason, msg.DroppedPrefix))
 		return
 	}
+	if u := r.Unheard; u != nil && strings.HasPrefix(u.Reason, msg.LateSuccessPrefix) { // Each of these may need a person, so none is left out.
+		logger.Warn("a request has succeeded in another application after its run had ended without success: check whether it must be undone",
+			"kind", u.Target.Kind, "key", u.Target.Key, "step", strings.TrimPrefix(u.Reason, msg.LateSuccessPrefix))
+		return
+	}
 	if r.Findings != nil { // These are rare, and other problems must not hide the cause of a shortage.
 		logHeavy(logger, r.Findings)
 		return
@@ -100,6 +105,15 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 
 // warnOfOldChild logs once for each workflow, because a program may want the old result in each run.
 func (g *group) warnOfOldChild(u *msg.Unheard) {
+	child := msg.ParseRef(strings.TrimPrefix(u.Reason, msg.OldChildPrefix))
+	if workflow := msg.WorkflowOfDeputy(child.Kind); workflow != child.Kind {
+		if _, known := g.warned.LoadOrStore(child.Kind, true); !known {
+			g.config.Logger.Warn("a run has called an ended child in another application, and gets the outcome that this one has kept: "+
+				"if the child should run again, give it a new id", "kind", u.Target.Kind, "key", u.Target.Key, "child", workflow+"/"+child.Key)
+		}
+		return
+	}
+
 	if _, known := g.warned.LoadOrStore(u.Target.Kind, true); !known {
 		g.config.Logger.Warn("a run has called an ended child of an earlier run or pass, which does not run again: "+
 			"if it should, give the child an empty id or OnConflict(RejectIfOpen)",

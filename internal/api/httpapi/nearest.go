@@ -61,7 +61,7 @@ func (h *Handler) withNearestSchedule(ctx context.Context, err *msg.Error, workf
 	}
 	var workflows []string
 	for _, k := range h.door.Describe().Kinds {
-		if k.Form == msg.FormWorkflow && !k.Hidden() {
+		if k.Form == msg.FormWorkflow && !k.IsClosed() {
 			workflows = append(workflows, k.Name)
 		}
 	}

@@ -30,7 +30,7 @@ func OpenAPI(d program.Description, version string) []byte {
 	tags := []object{}
 	for i := range d.Kinds {
 		kind := &d.Kinds[i]
-		if kind.Hidden() {
+		if kind.IsClosed() {
 			continue
 		}
 		tags = append(tags, described(object{"name": kind.Name}, kind.Doc))

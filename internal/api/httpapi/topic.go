@@ -234,7 +234,7 @@ func (t *topicRequest) checkReceiver(to *topic.Receiver) *msg.Error {
 		return h.Mode == msg.ModeUpdate && (h.Name == to.Handler || slices.Contains(h.Aliases, to.Handler))
 	}
 	for _, k := range t.door.Describe().Kinds {
-		if k.Name == to.Kind && !k.Hidden() && slices.ContainsFunc(k.Handlers, isReceiver) {
+		if k.Name == to.Kind && !k.IsClosed() && slices.ContainsFunc(k.Handlers, isReceiver) {
 			return nil
 		}
 	}

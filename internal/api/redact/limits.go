@@ -71,8 +71,31 @@ func (l limits) limitRun(r *msg.Request, reply *msg.Reply) {
 	if starts && !r.Remote && reply.Err != nil && reply.Err.Code == msg.CodeConflict && !l.HasWhole(r.Target.Kind) { // the text quotes the run's input, except for another application
 		reply.Err = msg.ConcealedStartConflict(r.Target)
 	}
+	if (r.Remote || r.Operation == msg.OperationAwait) && !l.HasWhole(r.Target.Kind) {
+		concealInputs(r, reply)
+	}
 	if r.Operation == msg.OperationDescribe && !l.HasWhole(r.Target.Kind) && !slices.Contains(l.Only, r.Target.Kind+"/"+msg.HandlerRun) {
 		reply.State, reply.Ticket = nil, nil // they show what the run waits for
+	}
+}
+
+// concealInputs removes the input of a present run from the conflicts in a reply to another application. Its own starts
+// never store that, but its key may name the stored answer of an ordinary start.
+func concealInputs(r *msg.Request, reply *msg.Reply) {
+	conceal := func(e *msg.Error, run msg.Ref) *msg.Error {
+		if msg.IsStartConflict(e, run) && !e.Has(msg.CodeAlreadyExists) {
+			return msg.StartConflict(run, "with another input; use another id").WithAdvice(e.Advice)
+		}
+		return e
+	}
+
+	reply.Err = conceal(reply.Err, r.Target)
+	if r.Operation != msg.OperationAwait {
+		return
+	}
+	for _, end := range reply.TakeEnds() {
+		end.Err = conceal(end.Err, msg.Ref{Kind: r.Target.Kind, Key: end.ID})
+		reply.AddEnd(end)
 	}
 }
 

@@ -94,7 +94,7 @@ func (c *conn) attemptCrossing(ctx context.Context, r *client.Request) (client.R
 		if err != nil {
 			return client.Reply{}, err
 		}
-		wait := crossing.WaitMax
+		wait := max(crossing.WaitMax, r.Delay)
 		if !r.Wait {
 			wait = 0
 		}

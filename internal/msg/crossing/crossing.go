@@ -23,6 +23,7 @@ const HeaderStart = ":start"
 
 // Await is the client.Operation that waits for the end of starts. Its Kind is the workflow, its Body is a [Question],
 // and its reply is a [Report]. With Wait, the server holds it until a start has ended, or for 25 seconds.
+// Within a process, Delay may name a longer time.
 const Await = "await"
 
 // StartsMax is the number of starts in one [Question].

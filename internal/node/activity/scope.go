@@ -3,6 +3,7 @@ package activity
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -94,10 +95,11 @@ func (s *Scope) Close(ctx context.Context) error {
 	return fmt.Errorf("stop with %d unfinished activities: the next owner runs them again", left)
 }
 
-// isEndless reports whether an attempt is the read of a source, or the stream to a service. Both stay open while
-// they are idle, and the next attempt continues from the log, so no Close waits for them.
+// isEndless reports whether an attempt is the read of a source, the stream to a service, or a request to another
+// application. These stay open while they are idle, and the next attempt continues from the log, so no Close waits for them.
 func (a *attempt) isEndless() bool {
-	return a.run.Target.Kind == msg.SourceKind || a.line.remote && a.run.Task.Activity == invoke.Activity
+	name := a.run.Task.Activity
+	return a.run.Target.Kind == msg.SourceKind || a.line.remote && (name == invoke.Activity || strings.HasPrefix(name, msg.RemotePrefix))
 }
 
 // interrupt interrupts some attempts of the scope. The caller holds the lock.

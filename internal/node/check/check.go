@@ -261,6 +261,8 @@ func (c *Check) checkInput(in inventory.Input) {
 		return
 	case (strings.HasPrefix(m.Target.Kind, `\`) && !isAppend(m)) || strings.HasPrefix(m.Handler, `\`) || c.isOfServices(m.Target.Kind):
 		return
+	case c.kinds[m.Target.Kind] != nil && c.kinds[m.Target.Kind].Remote != nil && m.Handler != msg.HandlerRun: // another application reads it
+		return
 	case in.Part == inventory.PartDeadLetter:
 		v.Subject, v.Writer = "dead letter "+m.Invocation.String(), service.ByStranger
 	case m.IsForeign():

@@ -68,6 +68,9 @@ func (i *Ingress) admitTo(to receiver, r *msg.Request) *msg.Error {
 	if err := CheckKey(r); err != nil {
 		return err
 	}
+	if r.Operation == msg.OperationDelete && kind.kind.Remote != nil {
+		return msg.ClosedKind(r.Target.Kind)
+	}
 	if r.Operation == msg.OperationDelete && to.served == nil {
 		r.Headers = append(slices.Clip(r.Headers), msg.Header{Name: headerRetired, Value: "true"})
 	}

@@ -165,7 +165,7 @@ func (c *Config) checkTarget(r *SourceRule) *msg.Error {
 		return h.Mode == mode && !h.Replies && (h.Name == to.handler || slices.Contains(h.Aliases, to.handler))
 	}
 	for n := range c.App.Kinds {
-		if k := &c.App.Kinds[n]; k.Name == to.name && !k.Hidden() && slices.ContainsFunc(k.Handlers, fits) {
+		if k := &c.App.Kinds[n]; k.Name == to.name && !k.IsClosed() && slices.ContainsFunc(k.Handlers, fits) {
 			return nil
 		}
 	}
@@ -183,7 +183,7 @@ func (c *Config) suggestTarget(to string) string {
 	for _, k := range c.App.Kinds {
 		for _, h := range k.Handlers {
 			switch {
-			case k.Hidden(), h.Replies:
+			case k.IsClosed(), h.Replies:
 			case h.Mode == msg.ModeWorkflow:
 				known = append(known, toWorkflow+"/"+k.Name)
 			case h.Mode == msg.ModeSignal:

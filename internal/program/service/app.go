@@ -36,6 +36,8 @@ type App struct {
 	queued       []*InQueue
 	indexes      []*Index
 	feeds        []*Feed
+	remotes      []*Remote
+	members      *membership // nil unless it is made of the apps of a simulation
 }
 
 // AddTo makes the app a part of another one, whose name and version count.
@@ -54,6 +56,7 @@ func (a *App) AddTo(to *App) {
 	addAll(to, a.queued)
 	addAll(to, a.indexes)
 	addAll(to, a.feeds)
+	addAll(to, a.remotes)
 	to.Codecs = append(to.Codecs, a.Codecs...)
 	to.NilParts += a.NilParts
 	to.Exact = to.Exact || a.Exact
@@ -160,7 +163,7 @@ type boundHandler struct {
 	interceptors []*Interceptor
 	errors       Errors
 	carried      msg.Carried
-	startsRun    func(kind, signal string) bool // see Program.startsRun; only needed with carried headers
+	program      *Program // nil in a reader
 	run          runFunc
 }
 

@@ -226,7 +226,7 @@ func (c *Checker) readAs(of *shape.Shape, v Value) {
 // State checks the state of an entity or machine whose kind the program serves. It runs Migrate and MigrateEntry.
 func (c *Checker) State(of msg.Ref, stored msg.Snapshot) {
 	k := c.program.kinds.Get(of.Kind)
-	if k.declaration.plan == nil || len(stored.Root.Body) == 0 {
+	if c.program.courier.Serves(of.Kind) || k.declaration.plan == nil || len(stored.Root.Body) == 0 {
 		return
 	}
 	stored.SetFieldLog(c.Log)
@@ -239,6 +239,9 @@ func (c *Checker) State(of msg.Ref, stored msg.Snapshot) {
 // ShownState is State for a state as the HTTP interface shows it: with its maps and lists, and without its version.
 // Of a kind with versions or a codec it checks only the states of a machine.
 func (c *Checker) ShownState(of msg.Ref, body []byte) {
+	if c.program.courier.Serves(of.Kind) {
+		return
+	}
 	k := c.program.kinds.Get(of.Kind)
 	shown := msg.Snapshot{Exists: true, StateVersion: uint32(k.version()), Root: msg.Payload{Body: body}}
 	if k.version() == 0 && k.declaration.Codec == nil {

@@ -44,6 +44,7 @@ func (p *Program) spaceOf(ref msg.Ref) msg.Ref {
 // call makes a call, under the locks of the run if it has any.
 func (r *Run) call(out msg.Outgoing) *workflow.Future {
 	out.Reads = r.program.reads(&out)
+	r.prepareRemoteCall(&out)
 	if !r.Locked() {
 		return r.Call(out)
 	}
@@ -86,7 +87,7 @@ func (r *Run) send(out msg.Outgoing) {
 // otherwise it would wait for the run for ever.
 func (r *Run) child(out msg.Outgoing, policy workflow.ParentClose) *workflow.Future {
 	k := r.program.kinds.Get(out.Target.Kind)
-	if !r.Locked() || k == nil || k.workflow() == nil {
+	if r.deputyFor(&out) || !r.Locked() || k == nil || k.workflow() == nil {
 		return r.Child(out, policy)
 	}
 	takes, needs, failure := r.lockKeys(k.workflow(), out.Payload)

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/courier"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
@@ -46,6 +47,10 @@ type Program struct {
 	queuedActivities, queuedWorkflows map[string]*InQueue // by name
 
 	scheduleAdviser schedule.Adviser
+
+	app     *App
+	courier *courier.Courier // nil: the app has no Remote
+	routed  bool             // it has a courier, or is made of several apps
 }
 
 var _ program.Program = (*Program)(nil)
@@ -67,7 +72,7 @@ type servedKind struct {
 // Program returns the program of an app that Validate accepts.
 func (a *App) Program() *Program {
 	p := &Program{activities: map[string]*ActivityBinding{}, inputs: map[[2]string]*shape.Input{},
-		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
+		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors, app: a}
 	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType, SameHandler: p.isSameHandler, Claim: p.claimOfActivity})
 	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown, Fields: p.slotFields}
 	p.description.Present = p.present
@@ -99,6 +104,8 @@ func (a *App) Program() *Program {
 	p.addIndexes(a)
 	p.addFeeds(a)
 	p.addSlots(a)
+	p.addRemotes(a)
+	p.routed = p.courier != nil || a.members != nil
 	for _, b := range a.events {
 		p.inputs[[2]string{"", b.Event.Name}] = shape.NewInput("event "+b.Event.Name, &b.Event.Shape)
 	}
@@ -138,7 +145,7 @@ func (p *Program) addKind(bound *boundKind) {
 		}
 	}
 	kind := k.describe()
-	kind.Carried = p.description.Carried
+	kind.Carried = p.app.ownerOf(d.Name).carried()
 	if in := p.queuedWorkflows[d.Name]; in != nil {
 		kind.Queue = in.Queue.Name
 	}
@@ -174,10 +181,11 @@ func (p *Program) addHandlers(k *servedKind) {
 	if k.initialised() {
 		k.definition = p.initialiser(state)
 	}
+	carried := p.app.ownerOf(k.declaration.Name).carried()
 	ready := func(b *Binding) *boundHandler {
 		return &boundHandler{name: b.Handler.String(), declaration: b.Handler, state: state,
 			activities: p.activities, queued: p.queuedActivities, interceptors: p.interceptors, errors: p.errors,
-			carried: p.description.Carried, startsRun: p.startsRun, run: carrying(p.description.Carried, b.runner())}
+			carried: carried, program: p, run: carrying(carried, b.runner())}
 	}
 	k.events = map[string]*boundHandler{}
 	k.reader = newReader("the inspection of "+k.declaration.Name, k.boundKind)
@@ -240,6 +248,9 @@ func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 		p.warnOfSurplus(ctx, t)
 	}
 	o := p.turn(ctx, t)
+	if p.routed {
+		o = p.route(ctx, t, o)
+	}
 	if len(o.Sends) > 0 && !t.Rules.Unified() {
 		o = awaitingFormat(o)
 	}
@@ -258,6 +269,8 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	k := p.kinds.Get(m.Target.Kind)
 	if k == nil && m.Target.Kind == msg.QueueKind {
 		return p.queues.Turn(ctx, t)
+	} else if k == nil && p.courier.Serves(m.Target.Kind) {
+		return p.courier.Turn(ctx, t)
 	} else if k == nil && p.feedInput(m.Target.Kind) != nil {
 		return p.feeds.Turn(ctx, t)
 	} else if k == nil && isFeed(m.Target.Kind) {
@@ -311,6 +324,8 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(ms
 	b := p.activities[t.Task.Activity]
 	if b == nil && isFeed(t.Target.Kind) {
 		return p.feeds.Perform(ctx, t, heartbeat)
+	} else if b == nil && p.courier.Serves(t.Target.Kind) {
+		return p.courier.Perform(ctx, t)
 	} else if b == nil {
 		return program.NotServed(t, "nothing in app "+p.description.App)
 	}

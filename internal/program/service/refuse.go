@@ -18,6 +18,12 @@ func (p *Program) refuse(r *msg.Request) *msg.Error {
 		return p.refuseEntry(r)
 	}
 	exact := r.Exact || p.exact
+	if p.routed {
+		if p.courier.Serves(r.Target.Kind) && (r.Operation.RunsHandler() || r.Operation == msg.OperationRestart) {
+			return msg.ClosedKind(r.Target.Kind)
+		}
+		exact = exact || p.app.ownerOf(r.Target.Kind).Exact
+	}
 	answered := (r.Operation == msg.OperationCall || r.Operation == msg.OperationPeek) && r.Mode != msg.ModeWorkflow
 	if answered && !exact && !p.generic {
 		return nil // the handler refuses an input that it cannot decode, and nothing is stored

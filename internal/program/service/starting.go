@@ -30,6 +30,10 @@ func namesOfHandlers(handlers []*Handler) (names []string) {
 // startsRun reports whether a name is that of a starting signal of a workflow.
 func (p *Program) startsRun(kind, signal string) bool {
 	k := p.kinds.Get(kind)
+	if k == nil && p.courier != nil {
+		_, remote := p.courier.Find("", kind)
+		return remote != nil && remote.Handler(signal).StartsRun
+	}
 	return k != nil && k.definition != nil && slices.Contains(k.definition.Starting, signal)
 }
 

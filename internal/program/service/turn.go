@@ -182,7 +182,7 @@ func (t *Turn) Send(r client.Request) {
 		return
 	}
 	if out.Kind == msg.MessageSignal && len(t.handler.carried) > 0 {
-		out.StartsRun = t.handler.startsRun(r.Kind, r.Handler)
+		out.StartsRun = t.handler.program.startsRun(r.Kind, r.Handler)
 	}
 	t.outcome.Sends = append(t.outcome.Sends, out)
 }

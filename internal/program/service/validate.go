@@ -31,6 +31,7 @@ func (a *App) Validate() error {
 		v.checkKind(k)
 	}
 	v.checkFeeds()
+	v.checkRemotes()
 	return errors.Join(v.mistakes...)
 }
 

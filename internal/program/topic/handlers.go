@@ -18,6 +18,9 @@ type Handlers struct {
 func NewHandlers(kinds []msg.Kind) Handlers {
 	all := Handlers{affinities: map[string]string{}, inputs: map[[2]string]schema{}}
 	for _, k := range kinds {
+		if k.Remote != nil { // an event would use the application's login at another one
+			continue
+		}
 		all.affinities[k.Name] = k.Affinity
 		for _, h := range k.Handlers {
 			var input schema

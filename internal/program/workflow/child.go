@@ -30,7 +30,7 @@ func (x *Context) Child(o msg.Outgoing, policy ParentClose) *Future {
 		r.markPolicy(&o)
 	}
 	o.Kept = policy != CloseCancel
-	f := x.message(msg.StepChild, o)
+	f := x.message(msg.StepChild, &o)
 	r.addChild(&child{target: o.Target, affinity: o.Affinity, policy: policy})
 	return f
 }

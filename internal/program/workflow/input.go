@@ -58,6 +58,8 @@ func (r *run) addStepWith(w *journal.Request, to Receiver, input msg.Payload, ha
 		// The request has the recorded bytes. This is the usual case of a replay.
 	case r.takeRecordedName(step, w, &to) && step.Hash == hash(input):
 		// The journal has another name of the same handler.
+	case takeRecordedKind(step, w) && step.Hash == hash(input):
+		// The child's workflow has moved to another application, or back.
 	case step.Kind != w.Kind || step.Name != w.Text() || invariant.Mutated(invariant.CompareBytes):
 		r.failMismatch(journal.StepText(step.Kind, step.Name), w)
 	case input.ContentType != "" && step.ValueHash == hash(unordered(input)):

@@ -251,7 +251,7 @@ func (x *Context) PassesLocks(takes, needs []msg.LockKey) bool {
 func (x *Context) Raise(o msg.Outgoing, keys []msg.LockKey) *Future {
 	r := x.live()
 	if r.held == nil {
-		return x.message(msg.StepEvent, o)
+		return x.message(msg.StepEvent, &o)
 	}
 	x.Recall(msg.StepEvent, o.Handler, keys...)
 	o.Hold = true
@@ -261,7 +261,7 @@ func (x *Context) Raise(o msg.Outgoing, keys []msg.LockKey) *Future {
 		}
 	}
 	r.admitRequest()
-	return r.held.noteRequest(x.message(msg.StepEvent, o))
+	return r.held.noteRequest(x.message(msg.StepEvent, &o))
 }
 
 // errUnderLocks returns the error of a request that could wait for the run itself.

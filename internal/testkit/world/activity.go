@@ -65,7 +65,7 @@ func (a *activities) submit(r *msg.TaskRun) {
 	}
 	one := &attempt{run: r, detail: string(r.Task.Detail.Body)}
 	a.current[r.ID()] = one
-	a.running++
+	a.count(r, 1)
 	a.group.after(a.group.world.brief(time.Millisecond), func() {
 		a.group.process.markTask(a.group, one, func(clear func()) {
 			one.clear = clear
@@ -111,7 +111,7 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 	}
 	if one.silent {
 		one.clear()
-		a.running--
+		a.count(r, -1)
 		a.tellEnd(r, nil)
 		return
 	}
@@ -162,7 +162,7 @@ func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.Task
 	w.trace.Line(w.clock, "attempt %d of activity %s for %s takes %v: %s", r.Task.Attempt, r.Task.Activity, r.Target, took, result(outcome))
 	g.after(took, func() {
 		one.clear()
-		a.running--
+		a.count(r, -1)
 		if !one.silent && one.drops(outcome) {
 			a.reportSurvival(r)
 			a.interrupt(r)

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -179,7 +180,7 @@ func (w *World) quiet() bool {
 		return false
 	}
 	late, kept := w.leftOver()
-	return late+kept == 0 && !w.building() && w.endlessWait() == ""
+	return late+kept == 0 && !w.building() && w.crossing() == "" && w.endlessWait() == ""
 }
 
 // hopesHold reports whether the checks of Eventually hold.
@@ -210,7 +211,7 @@ func (w *World) unfinished() string {
 	if faulty := w.Faulty(); len(faulty) > 0 {
 		return faulty[0]
 	}
-	return w.busy() + w.stopped()
+	return cmp.Or(w.crossing(), w.busy()) + w.stopped()
 }
 
 // stopped describes the entity that was parked last, as it may be the reason.

@@ -110,7 +110,7 @@ func (x *exchange) accept(f frames.Frame) error {
 // sortOf finds the target of a call or send.
 func (a *attempt) sortOf(service, handler string) (invoke.Sort, error) {
 	for i := range a.client.config.Kinds {
-		if k := &a.client.config.Kinds[i]; k.Name == service && !k.Foreign && !k.Hidden() {
+		if k := &a.client.config.Kinds[i]; k.Name == service && !k.Foreign && !k.IsClosed() {
 			return goSort(k, handler)
 		}
 	}

@@ -1,0 +1,83 @@
+package msg
+
+import (
+	"encoding/hex"
+	"strconv"
+	"strings"
+)
+
+// This file has the stored names of the kinds through which an application calls another one (docs/adr/0230).
+// Package courier has their code.
+
+// RemotePrefix begins the names of those kinds, and of their activities.
+const RemotePrefix = "remote."
+
+// HandlerRequest gives a request for the other application to a ferry. It is also a signal of each deputy, which the
+// engine passes on to the ferry.
+const HandlerRequest = "request"
+
+// RemotePage is the page of the guide that errors name.
+const RemotePage = "docs/guide/how-to/remote.md"
+
+// LateSuccessPrefix begins the Unheard.Reason of a step that has succeeded in another application, after its run had
+// ended without success. The name of the step follows.
+const LateSuccessPrefix = "late success: "
+
+// Remote describes another application.
+type Remote struct {
+	Name  string   // it has no dot
+	Kinds []string // that it serves
+}
+
+// FerryKind returns the kind of the ferries and lookouts.
+func (r *Remote) FerryKind() string { return RemotePrefix + r.Name }
+
+// DeputyKind returns the kind of the children that stand for the runs of a workflow.
+func (r *Remote) DeputyKind(workflow string) string { return r.FerryKind() + "." + workflow }
+
+// FerryOf returns the ferry for the requests of a sender to an entity or machine.
+func (r *Remote) FerryOf(sender, target Ref) Ref {
+	sum := FingerprintOf("ferry", sender.Kind, sender.Key, target.Kind, target.Key)
+	return Ref{Kind: r.FerryKind(), Key: target.Kind + "-" + hex.EncodeToString(sum[:])}
+}
+
+// FerryOfRun returns the ferry for the id of a workflow. All senders share it, so that no signal passes a start.
+func (r *Remote) FerryOfRun(run Ref) Ref { return r.FerryOf(Ref{}, run) }
+
+// lookoutsPerLevel is the number of first lookouts of a workflow, and of those to which a full one passes waits on.
+const lookoutsPerLevel = 32
+
+// LookoutDepthMax is the last depth of LookoutOf. Each takes a byte of the hash.
+const LookoutDepthMax = len(Fingerprint{}) - 1
+
+// LookoutOf returns a lookout that may wait for a run. The one of depth 0 does, unless it is full.
+func (r *Remote) LookoutOf(run Ref, depth int) Ref {
+	sum := FingerprintOf("lookout", run.Key)
+	key := []string{run.Kind, "waits"}
+	for _, b := range sum[:depth+1] {
+		key = append(key, strconv.Itoa(int(b%lookoutsPerLevel)))
+	}
+	return Ref{Kind: r.FerryKind(), Key: strings.Join(key, "-")}
+}
+
+// WorkflowOfDeputy returns the workflow for which a kind with the name of a deputy stands. It returns any other kind as it is.
+func WorkflowOfDeputy(kind string) string {
+	if rest, isRemote := strings.CutPrefix(kind, RemotePrefix); isRemote {
+		if _, workflow, isDeputy := strings.Cut(rest, "."); isDeputy {
+			return workflow
+		}
+	}
+	return kind
+}
+
+// IsDeputy reports whether the runs of a kind stand for those of another application.
+func (k *Kind) IsDeputy() bool { return k.Remote != nil && k.Form == FormWorkflow }
+
+// IsClosed reports whether only the program's own code may send messages to a kind. A message to a kind with
+// Remote would use the program's login at the other application.
+func (k *Kind) IsClosed() bool { return k.Remote != nil || k.Hidden() }
+
+// ClosedKind returns the error of a client's request to a kind with Remote.
+func ClosedKind(kind string) *Error {
+	return Errorf(CodeDenied, "%s takes requests only from the code of this application: call the other application itself", kind)
+}

@@ -1,0 +1,219 @@
+package courier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/base/tracecontext"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// This file has the activities, which speak to the other application. Each error that is not its answer is retried.
+
+const (
+	// questionTime limits a question about starts, which the other application holds for 25 seconds.
+	questionTime = 40 * time.Second
+	// questionPause is the least time between the beginnings of two such waits. A server that stops ends them early.
+	questionPause = 250 * time.Millisecond
+	// simulatedHoldMax bounds a wait in a simulation, where each is twice as long as the last. Otherwise a run that
+	// sleeps for a virtual year would cost a million questions.
+	simulatedHoldMax = 30 * 24 * time.Hour
+	// oldRetry is the age from which the log warns of a request. The other application remembers an idempotency key
+	// for a day by default.
+	oldRetry = 24 * time.Hour
+)
+
+// callee is another application.
+type callee struct {
+	*msg.Remote
+	conn     client.Conn  // see Application
+	warnedAt atomic.Int64 // the msg.Time of the last warning of an old request
+}
+
+func (c *callee) activity(verb string) string { return c.FerryKind() + "." + verb }
+
+// invoke makes one attempt of a request.
+func (c *callee) invoke(ctx context.Context, r client.Request) (client.Reply, error) {
+	if r.Header == nil {
+		r.Header = map[string]string{}
+	}
+	r.Header[crossing.Header] = "true"
+	if c.conn == nil {
+		return client.FromContext(ctx).Invoke(ctx, r)
+	}
+	return c.conn.Invoke(ctx, r)
+}
+
+// deliver is the activity of a ferry.
+func (c *callee) deliver(ctx context.Context, input msg.Payload) workflow.Verdict {
+	e, err := decode[ferryEntry](input.Body)
+	if err != nil {
+		return c.retried(err)
+	}
+	if parent, state := tracecontext.Split(e.Traceparent); parent != "" {
+		ctx = client.WithTracestate(client.WithTraceparent(ctx, parent), state)
+	}
+
+	reply, err := c.invoke(ctx, e.forClient())
+	target := msg.Ref{Kind: e.Kind, Key: e.Key}
+	refusal, isTyped := errors.AsType[*client.Error](err)
+	switch {
+	case err != nil && (!isTyped || refusal.InTransit || ctx.Err() != nil):
+		return c.retried(err)
+	case err != nil:
+		failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail, Also: refusal.Also}
+		if size := failure.Size(); size > errorBytesMax {
+			failure = tooLarge(target, failure, size, errorBytesMax)
+		}
+		return workflow.Verdict{Err: failure}
+	case e.Operation != client.Call, e.ReplyTo == nil:
+		return workflow.Verdict{}
+	case len(reply.Body) > resultBytesMax:
+		return workflow.Verdict{Err: tooLarge(target, nil, len(reply.Body), resultBytesMax)}
+	case shape.IsJSON(reply.ContentType):
+		return workflow.Verdict{Output: msg.Payload{Body: reply.Body}}
+	}
+	return workflow.Verdict{Output: msg.Payload{ContentType: reply.ContentType, Body: reply.Body}}
+}
+
+// forClient returns the request of an entry.
+func (e *ferryEntry) forClient() client.Request {
+	r := client.Request{
+		Operation: e.Operation, Kind: e.Kind, Key: e.Key, Handler: e.Handler, Body: e.body(), ContentType: e.ContentType,
+		IdempotencyKey: e.IdempotencyKey, OnConflict: e.OnConflict, Header: map[string]string{},
+	}
+	maps.Copy(r.Header, e.Headers)
+	if e.Start != "" {
+		r.Header[crossing.HeaderStart] = e.Start
+	}
+	if e.NotBefore != 0 {
+		r.NotBefore = e.NotBefore.Std()
+	}
+	return r
+}
+
+// retried returns the verdict on an attempt without an answer. Operators read its text as the cause of the wait.
+func (c *callee) retried(cause error) workflow.Verdict {
+	v := workflow.Verdict{Err: msg.Errorf(msg.CodeUnavailable, "application %s: %v", c.Name, cause), Retryable: true}
+	if e, ok := errors.AsType[*client.Error](cause); ok {
+		v.Pause = e.RetryAfter
+	}
+	return v
+}
+
+// await is the activity of a lookout. While nothing ends, it goes on without a record.
+func (c *callee) await(ctx context.Context, input msg.Payload) workflow.Verdict {
+	r, err := decode[round](input.Body)
+	if err != nil {
+		return c.retried(err)
+	}
+
+	// Nothing interrupts a look, so it must end although some partitions do not answer. The wait after it reports them.
+	mustEnd := r.Looks
+
+	// A task shows its last error until it ends, so an attempt after a failure only looks.
+	r.Looks = r.Looks || workflow.AttemptOf(ctx).Number > 1
+	for hold := crossing.WaitMax; ; hold = min(2*hold, simulatedHoldMax) {
+		began := time.Now()
+		report, err := c.ask(ctx, &r, hold)
+		switch {
+		case err != nil:
+			return c.retried(err)
+		case len(report.Starts) == 0 && report.Unavailable > 0 && !mustEnd:
+			// A short pause keeps these starts from delaying the others.
+			v := c.retried(fmt.Errorf("the partitions of %d runs of %s do not answer", report.Unavailable, r.Workflow))
+			v.Pause = questionPause
+			return v
+		case len(report.Starts) > 0 || r.Looks:
+			return workflow.Verdict{Output: encode(&report)}
+		case c.conn != nil && !retry.Sleep(ctx, questionPause-time.Since(began)):
+			return c.retried(ctx.Err())
+		}
+	}
+}
+
+// find is the activity of a deputy whose start the other application does not know. Its output is a crossing.End.
+func (c *callee) find(ctx context.Context, input msg.Payload) workflow.Verdict {
+	r, err := decode[round](input.Body)
+	if err != nil {
+		return c.retried(err)
+	}
+
+	r.Looks = true
+	report, err := c.ask(ctx, &r, 0)
+	run := msg.Ref{Kind: r.Workflow, Key: r.Starts[0].ID}
+	switch {
+	case err != nil:
+		return c.retried(err)
+	case len(report.Starts) == 0:
+		return c.retried(fmt.Errorf("%s was lost, and has not ended since", run))
+	case report.Starts[0].Status == crossing.Unknown:
+		return c.retried(fmt.Errorf("%s is lost, by a restore or at the end of its retention: restore it there, or fail this step", run))
+	}
+	return workflow.Verdict{Output: encode(&report.Starts[0])}
+}
+
+// ask asks about the starts of a round. No error is the outcome of a start, not even an answer.
+// Only a simulation heeds hold.
+func (c *callee) ask(ctx context.Context, r *round, hold time.Duration) (crossing.Report, error) {
+	question := client.Request{Operation: crossing.Await, Kind: r.Workflow, Body: encode(&r.Question).Body, Wait: !r.Looks}
+	if c.conn == nil {
+		question.Delay = hold
+	} else {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, questionTime)
+		defer cancel()
+	}
+
+	reply, err := c.invoke(ctx, question)
+	if err != nil {
+		return crossing.Report{}, err
+	}
+	report, err := decode[crossing.Report](reply.Body)
+	report.Starts = fitting(r.Workflow, report.Starts)
+	return report, err
+}
+
+// fitting returns the first ends that fit into one record. The next round gets the others again.
+func fitting(kind string, ends []crossing.End) []crossing.End {
+	room := resultBytesMax
+	for n := range ends {
+		end := &ends[n]
+		size := len(encode(end).Body)
+		if size > resultBytesMax {
+			failure := tooLarge(msg.Ref{Kind: kind, Key: end.ID}, failureOf(end), size, resultBytesMax)
+			end.Status = crossing.Failed
+			end.Result = nil
+			end.Error = &answer.Error{Code: failure.Code, Class: new(uint8(failure.Class)), Message: failure.Message}
+			size = len(encode(end).Body)
+		}
+
+		room -= size
+		if room < 0 {
+			return ends[:n]
+		}
+	}
+	return ends
+}
+
+// warnOfOldRetry logs once a day that a request has been retried for longer than a day.
+func (c *callee) warnOfOldRetry(ctx context.Context, t *msg.TaskRun) {
+	now, last := t.Task.Due, c.warnedAt.Load()
+	isDue := t.Task.Asked.Add(oldRetry) < now && msg.Time(last).Add(oldRetry) < now
+	if isDue && t.Task.Activity == c.activity(verbDeliver) && c.warnedAt.CompareAndSwap(last, int64(now)) {
+		program.Logger(ctx).WarnContext(ctx, "a request to another application has been retried for more than a day: "+
+			"if an early attempt took effect, and that application has forgotten its key, it takes effect again; check its --retention",
+			"application", c.Name, "kind", t.Target.Kind, "key", t.Target.Key, "since", t.Task.Asked.Std())
+	}
+}

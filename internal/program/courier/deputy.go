@@ -1,0 +1,161 @@
+package courier
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// deputy is the code of the children that stand for the runs of a workflow in another application.
+type deputy struct {
+	to   *callee
+	kind Kind
+}
+
+// run is the function of the deputy. Its steps are stored, so another sequence of steps needs an edition.
+// They have no policies, which deputyRequest adds, so that a replay cannot differ.
+func (d deputy) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.Error) {
+	end, err := d.startOrJoin(x, input)
+
+	// Only an operator can bring a lost run back, so a cancellation ends this wait.
+	if err == nil && end.Status == crossing.Unknown {
+		question := round{Workflow: d.kind.Name, Question: crossing.Question{Starts: []crossing.Start{end.Start}}}
+		end, err = endOf(x, x.Activity(d.to.activity(verbFind), encode(&question), new(workflow.Options)))
+	}
+	if err = cmp.Or(err, failureOf(&end)); err != nil {
+		return msg.Payload{}, err
+	}
+
+	output, unreadable := d.kind.Output(end.Result)
+	if unreadable != nil {
+		return msg.Payload{}, msg.Errorf(msg.CodeFailed, "read the result of %s/%s from application %s: %v", d.kind.Name, end.ID, d.to.Name, unreadable)
+	}
+	return output, nil
+}
+
+// startOrJoin returns the end of the deputy's start. The one after a restart is refused if another run with this input
+// is open by now, so a second start joins that run.
+func (d deputy) startOrJoin(x *workflow.Context, input msg.Payload) (crossing.End, *msg.Error) {
+	run := msg.Ref{Kind: d.kind.Name, Key: x.Target().Key}
+	key := msg.HeaderOf(x.Headers(), crossing.HeaderStart)
+	end, err := d.startAndWait(x, run, key, input)
+
+	refusal := cmp.Or(err, failureOf(&end))
+	if !end.Own && msg.IsStartConflict(refusal, run) && refusal.Has(msg.CodeAlreadyExists) {
+		return d.startAndWait(x, run, key+"-join", input)
+	}
+	return end, err
+}
+
+// startAndWait sends a start with an idempotency key, passes on a cancellation, and returns the end of the start.
+func (d deputy) startAndWait(x *workflow.Context, run msg.Ref, key string, input msg.Payload) (crossing.End, *msg.Error) {
+	ferry := d.to.FerryOfRun(run)
+	named := []msg.Header{{Name: crossing.HeaderStart, Value: key}}
+	sure := x.WithoutCancel()
+	start := sure.Call(msg.Outgoing{Target: ferry, Handler: msg.HandlerRequest, Payload: input, Headers: named})
+
+	// The other application decides how a cancelled run ends, so the deputy goes on waiting.
+	if cancelled := x.Await(start); cancelled != nil {
+		sure.Send(msg.Outgoing{Kind: msg.MessageSignal, Target: ferry, Handler: msg.HandlerRequest, Headers: named})
+	}
+	return endOf(sure, start)
+}
+
+// endOf waits for a step whose result is the end of a start.
+func endOf(x *workflow.Context, step *workflow.Future) (end crossing.End, failure *msg.Error) {
+	if cancelled := x.Await(step); cancelled != nil {
+		return end, cancelled
+	}
+	result, failure := step.Outcome()
+	if failure != nil {
+		return end, failure
+	}
+	end, err := decode[crossing.End](result.Body)
+	if err != nil {
+		x.Fail(err)
+	}
+	return end, nil
+}
+
+// failureOf returns the error of a run, or nil if it has completed.
+func failureOf(end *crossing.End) *msg.Error {
+	if end.Status == crossing.Completed {
+		return nil
+	}
+	e := end.Error
+	if e == nil {
+		return msg.Errorf(msg.CodeFailed, "the run has ended with the status %.64q", end.Status)
+	}
+	return &msg.Error{Code: e.Code, Class: msg.Class(*cmp.Or(e.Class, new(uint8))), Message: e.Message, Detail: e.DetailBytes(), Also: e.Also}
+}
+
+// deputyRequest returns the request for a message of a deputy: a start, or the cancellation of one.
+func deputyRequest(t *msg.Turn, out *msg.Outgoing) request {
+	own := t.Message.Target
+	key := msg.HeaderOf(out.Headers, crossing.HeaderStart)
+	r := request{Sender: own.String(), Kind: msg.WorkflowOfDeputy(own.Kind), Key: own.Key}
+	if out.Step == 0 {
+		r.Operation = client.Cancel
+		r.IdempotencyKey = key + "-cancel"
+		r.Start = key
+		return r
+	}
+
+	r.Operation = client.Start
+	r.IdempotencyKey = key
+	r.OfChild = true
+	r.setInput(out.Payload)
+	if out.Step == 1 {
+		r.OnConflict = policyAfter(t.State.Fields).Name()
+	}
+	return r
+}
+
+// policyAfter returns the conflict policy of a deputy's start. A deputy has earlier runs only if a restart has started it
+// over. It then does the same to the other application's run, unless that has always been a stranger's.
+func policyAfter(fields msg.Fields) msg.ConflictPolicy {
+	ends := earlierEnds(fields)
+	if !slices.ContainsFunc(ends, func(e crossing.End) bool { return e.Own }) {
+		return msg.ConflictAttach
+	}
+
+	// The other team may have mended a failed run, which must not run again then.
+	if last := ends[len(ends)-1]; last.Error != nil && last.Error.Code != msg.CodeCancelled {
+		return msg.ConflictRenewIfFailed
+	}
+
+	// ConflictRenew would join a stranger's run with any input.
+	return msg.ConflictRejectIfOpen
+}
+
+// earlierEnds returns the ends that the earlier runs of a deputy have got, oldest first. The fields may be nil.
+func earlierEnds(fields msg.Fields) (ends []crossing.End) {
+	if fields == nil {
+		return nil
+	}
+	note := func(index int, item []byte) bool {
+		if index == 0 { // This is the header of the run.
+			return true
+		}
+		entry, _ := msg.DecodeEntry(item) // An unreadable entry has no deliveries.
+		for _, d := range entry.Deliveries {
+			var end crossing.End
+			if d.Kind == msg.DeliveryOutcome && json.Unmarshal(d.Payload.Body, &end) == nil && end.Status != crossing.Unknown {
+				ends = append(ends, end)
+			}
+		}
+		return true
+	}
+
+	for _, name := range fields.Names() {
+		if msg.IsEarlierField(name) {
+			fields.Items(name, note)
+		}
+	}
+	return ends
+}

@@ -1,0 +1,25 @@
+// Package courier carries the requests of an application to the kinds that another one serves. It has no storage of
+// its own: all is in entities and runs of the calling application. See docs/adr/0230.
+//
+//	handler or workflow ──call, message───────────────────────▶ ferry ──▶ the other application
+//	workflow ──child──▶ deputy ──start, cancellation, signals─▶ ferry ──▶ the other application
+//	                      ▲                                       │ the start was accepted
+//	                      └───────────the end of the run───── lookout ──▶ the other application
+//
+// A ferry is an entity that queues requests, and delivers one at a time. A deputy is a child with the id and the input
+// of the other application's run, so the engine's rules for parents apply to it. A lookout is an entity that awaits
+// many runs with one request.
+//
+// Invariants:
+//
+//  1. A request has its bytes and its idempotency key when it enters its ferry. Each attempt sends the same.
+//  2. A request leaves its ferry only with an answer of the other application, or by an operator's command. The answer
+//     goes to the step that waits, and an error without such a step becomes a dead letter.
+//  3. The requests of one sender to one key share a ferry. Those for a workflow also share the inbox of its deputy.
+//  4. A deputy gets the outcome of its own start, which is named by its key, and can cancel only a run that this start owns.
+//  5. A ferry or lookout exists only while it has entries, and then has exactly one activity.
+//  6. No record of a ferry or lookout exceeds the limit of the engine, whatever the other application answers.
+//  7. A journal has a request as the code has made it. Only the step of a child names a deputy.
+//
+// The names, the JSON of the stored types, and the steps of a deputy are stored formats.
+package courier

@@ -1,0 +1,163 @@
+package courier
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// ferryField is the map with the entries of a ferry, by their numbers.
+const ferryField = "requests"
+
+const (
+	// deliveryTime limits one attempt. The next one joins a request that is still in progress.
+	deliveryTime = 30 * time.Second
+	// deliveryPauseMax is the longest time for which a request waits after its obstacle has gone. Each failed
+	// attempt is a record, so 10,000 ferries write about 700 in each second of a long outage.
+	deliveryPauseMax = 15 * time.Second
+)
+
+// ferryRoot has the numbers of a ferry's first entry, which is being delivered, and of the next one to arrive.
+type ferryRoot struct {
+	Head uint64 `json:"head"`
+	Tail uint64 `json:"tail"`
+}
+
+// ferryEntry is a request in a ferry, and the input of the activity that delivers it.
+type ferryEntry struct {
+	request
+	Since       msg.Time          `json:"since"`
+	Headers     map[string]string `json:"headers,omitempty"`
+	Traceparent string            `json:"traceparent,omitempty"`
+	ReplyTo     *address          `json:"reply_to,omitempty"`
+	Sent        bool              `json:"sent,omitempty"` // no code may read its error
+}
+
+// ferry is a turn of a ferry.
+type ferry struct {
+	to      *callee
+	turn    *msg.Turn
+	outcome *msg.Outcome
+}
+
+// accept adds a request behind the others.
+func (l ferry) accept(ctx context.Context) error {
+	root, err := rootOf[ferryRoot](l.turn)
+	if err != nil {
+		return err
+	}
+	entry, err := l.newEntry(ctx)
+	if err != nil {
+		return err
+	}
+
+	stored := encode(&entry)
+	if size := len(stored.Body); size > requestBytesMax {
+		l.outcome.Err = msg.Errorf(msg.CodePayloadTooLarge, "the request to %s/%s has %d bytes, and the limit between applications is %d: send less",
+			entry.Kind, entry.Key, size, requestBytesMax)
+		return nil
+	}
+
+	if root.Head == root.Tail {
+		l.deliver(stored)
+	}
+	l.outcome.Changes = []msg.Change{{Kind: msg.ChangePut, Field: ferryField, Key: entryKey(root.Tail), Value: stored.Body}}
+	root.Tail++
+	l.outcome.Root = new(encode(root))
+	l.outcome.Later = true
+	return nil
+}
+
+// newEntry returns the entry for the message of the turn.
+func (l ferry) newEntry(ctx context.Context) (ferryEntry, error) {
+	m := l.turn.Message
+	r, err := decode[request](m.Payload.Body)
+	if r.IdempotencyKey == "" && !r.Reads { // It was a dead letter.
+		r.IdempotencyKey = program.NewID(ctx)
+	}
+
+	entry := ferryEntry{request: r, Since: l.turn.Now, Traceparent: m.Traceparent, ReplyTo: addressOf(m.ReplyTo), Headers: map[string]string{}}
+	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited)
+	for _, h := range m.Headers {
+		if !strings.HasPrefix(h.Name, ":") { // The engine's own headers mean nothing in another application.
+			entry.Headers[h.Name] = h.Value
+		}
+	}
+	return entry, err
+}
+
+// settle passes on the answer to the first request, and delivers the next one.
+func (l ferry) settle() error {
+	root, err := rootOf[ferryRoot](l.turn)
+	if err != nil || root.Head == root.Tail {
+		return err
+	}
+	first, err := decode[ferryEntry](l.entry(root.Head).Body)
+	if err != nil {
+		return err
+	}
+	l.passOn(&first)
+
+	root.Head++
+	if root.Head == root.Tail {
+		l.outcome.Delete = true
+		return nil
+	}
+	l.outcome.Changes = []msg.Change{{Kind: msg.ChangeRemove, Field: ferryField, Key: entryKey(root.Head - 1)}}
+	l.outcome.Root = new(encode(root))
+	l.deliver(l.entry(root.Head))
+	return nil
+}
+
+// passOn gives the answer to a request to those who need it.
+func (l ferry) passOn(e *ferryEntry) {
+	answer, o := l.turn.Message, l.outcome
+	if e.OfChild && answer.Err == nil {
+		o.Sends = []msg.Outgoing{l.to.watchMessage(&watch{Workflow: e.Kind, Key: e.IdempotencyKey, waiter: waiter{ID: e.Key, ReplyTo: e.ReplyTo}})}
+		return
+	}
+
+	o.Replies = []msg.LateReply{{To: e.ReplyTo.replyTo(), Payload: answer.Payload, Err: answer.Err}}
+	if answer.Err == nil || !e.Sent {
+		return
+	}
+
+	// The other application remembers the error under the key, so a redelivery needs another one.
+	letter := e.request
+	letter.IdempotencyKey = ""
+	reason := fmt.Sprintf("%s of %s/%s has failed in application %s: %v", e.subject(), e.Kind, e.Key, l.to.Name, answer.Err)
+	headers := []msg.Header{{Name: msg.HeaderFailure, Value: msg.Shortened(reason, msg.ReasonBytesMax)}}
+	for name, value := range e.Headers {
+		headers = append(headers, msg.Header{Name: name, Value: value})
+	}
+	o.Sends = []msg.Outgoing{{Target: answer.Target, Handler: msg.HandlerRequest, Payload: encode(&letter), Headers: msg.Inherit(nil, headers)}}
+}
+
+// subject names a request for people.
+func (r *request) subject() string {
+	if r.Operation == client.Start || r.Operation == client.Cancel {
+		return string(r.Operation)
+	}
+	return r.Handler
+}
+
+func (l ferry) deliver(entry msg.Payload) {
+	l.outcome.Tasks = []msg.Task{{
+		Activity: l.to.activity(verbDeliver), Handler: handlerAnswered, Input: entry,
+		Timeout: deliveryTime, Retry: msg.Retry{Max: deliveryPauseMax},
+	}}
+}
+
+// entry returns a stored entry. If the read fails, the engine discards the turn.
+func (l ferry) entry(number uint64) msg.Payload {
+	body, _ := l.turn.State.Fields.Entry(ferryField, entryKey(number))
+	return msg.Payload{Body: body}
+}
+
+// entryKey pads a number, so that an inspection shows the entries in their order.
+func entryKey(number uint64) string { return fmt.Sprintf("%012d", number) }

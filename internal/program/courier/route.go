@@ -1,0 +1,202 @@
+package courier
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// This file turns the messages of an outcome to their ferries and deputies, and refuses those that cannot cross.
+
+// find returns the route on which a sender reaches a kind, or nil if that is not another application's.
+func (c *Courier) find(sender, kind string) *route {
+	for n := range c.routes[kind] {
+		if r := &c.routes[kind][n]; r.callers == nil || r.callers[sender] {
+			return r
+		}
+	}
+	return nil
+}
+
+// Find returns the application in which a sender reaches a kind, and that kind. Both are nil for any other kind.
+func (c *Courier) Find(sender, kind string) (*msg.Remote, *Kind) {
+	if r := c.find(sender, kind); r != nil {
+		return r.to.Remote, &r.Kind
+	}
+	return nil, nil
+}
+
+// Handler returns the handler with a name, or the zero value.
+func (k *Kind) Handler(name string) msg.Handler {
+	if n := slices.IndexFunc(k.Handlers, func(h msg.Handler) bool { return h.Name == name }); n >= 0 {
+		return k.Handlers[n]
+	}
+	return msg.Handler{}
+}
+
+// Refusal returns the error of something that does not work between applications.
+func Refusal(what string, to *msg.Remote) error {
+	return fmt.Errorf("%s cannot reach application %s: see %s", what, to.Name, msg.RemotePage)
+}
+
+// Refuse returns the outcome of a turn with a refusal. No code of a workflow gets the error, so that a later release
+// can allow the request without changing a journal.
+func Refuse(t *msg.Turn, err error) *msg.Outcome {
+	if t.Mode == msg.ModeWorkflow {
+		return &msg.Outcome{Run: t.Run, Fault: err.Error(), Park: true}
+	}
+	return &msg.Outcome{Run: t.Run, Err: msg.Invalid("%v", err)}
+}
+
+// Route returns the outcome of a turn with its messages to other applications on their way. It may change o.
+func (c *Courier) Route(ctx context.Context, t *msg.Turn, o *msg.Outcome) *msg.Outcome {
+	if own := c.own[t.Message.Target.Kind]; own != nil {
+		for n := 0; own.deputy != nil && n < len(o.Sends); n++ {
+			r := deputyRequest(t, &o.Sends[n])
+			enclose(&o.Sends[n], &r)
+		}
+		return o
+	}
+
+	if err := c.checkOutcome(t.Message.Target.Kind, o); err != nil {
+		return Refuse(t, err)
+	}
+	for n := range o.Sends {
+		out := &o.Sends[n]
+		if to := c.find(t.Message.Target.Kind, out.Target.Kind); to != nil && out.Kind != msg.MessageCancel {
+			to.redirect(ctx, t, out)
+		} else if c.Serves(out.Target.Kind) && out.Step > 0 {
+			markStart(t, out)
+		}
+	}
+	return o
+}
+
+// checkOutcome returns the refusal of the first part of an outcome that cannot cross, or nil.
+func (c *Courier) checkOutcome(sender string, o *msg.Outcome) (err error) {
+	refuse := func(what, kind string) {
+		if r := c.find(sender, kind); r != nil && what != "" {
+			err = cmp.Or(err, Refusal(what, r.to.Remote))
+		}
+	}
+
+	if o.Tail != nil {
+		refuse("Tail", o.Tail.Target.Kind)
+	}
+	if o.Lock != nil {
+		for _, key := range o.Lock.Keys {
+			refuse("a lock", key.Ref.Kind)
+		}
+	}
+	for n := range o.Sends {
+		out := &o.Sends[n]
+		for _, ref := range out.Refs {
+			refuse("an event", ref.Kind)
+		}
+
+		kind := out.Target.Kind
+		if c.Serves(kind) {
+			kind = msg.WorkflowOfDeputy(kind)
+		}
+		refuse(obstacleOf(out), kind)
+	}
+	return err
+}
+
+// obstacleOf names the property that keeps a message from crossing, or returns "".
+func obstacleOf(out *msg.Outgoing) string {
+	isChild := out.Kind == 0 && out.Step > 0 && out.Handler == msg.HandlerRun
+	switch policy := out.Policy(); {
+	case out.Kind == msg.MessageExists:
+		return "Exists"
+	case out.Kind == msg.MessageDelete:
+		return "Delete"
+	case out.Hold:
+		return "a call under locks"
+	case out.Deadline != 0:
+		return "a request with Deadline"
+	case policy == msg.ConflictAttach, out.Handler != msg.HandlerRun:
+		return ""
+	case isChild:
+		return "a child with the policy " + policy.Name()
+	case policy == msg.ConflictReplace:
+		return "a start with the policy replace"
+	}
+	return ""
+}
+
+// redirect turns a message to its ferry. One for a workflow goes through the inbox of the deputy, where it keeps its
+// order with the start and the cancellation of a child.
+func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
+	sender, target := t.Message.Target, out.Target
+	next := request{Sender: sender.String(), Kind: target.Kind, Key: target.Key, Handler: out.Handler, IdempotencyKey: out.Identity.IdempotencyKey}
+	next.setInput(out.Payload)
+
+	// A message for an entity is a call too, so that its error comes back, and a later read cannot pass it.
+	out.Target = r.to.FerryOf(sender, target)
+	switch mode := r.Handler(out.Handler).Mode; {
+	case mode == msg.ModeRead:
+		next.Reads = true
+	case r.Form == msg.FormMachine: // A call would hold up the ferry while the machine defers it.
+		next.Operation = client.Submit
+	case mode == msg.ModeSignal:
+		next.Operation = client.Signal
+	case mode == msg.ModeWorkflow:
+		// A delayed start takes its id at once. Its key only serves to make that id.
+		next.Operation = client.Start
+		next.OnConflict = out.Policy().Name()
+		next.IdempotencyKey = ""
+		next.NotBefore = out.NotBefore
+		out.NotBefore = 0
+	}
+	if r.Form == msg.FormWorkflow {
+		out.Target = msg.Ref{Kind: r.to.DeputyKind(target.Kind), Key: target.Key}
+	}
+
+	switch {
+	case next.IdempotencyKey != "" || next.Reads:
+	case out.Step > 0:
+		next.IdempotencyKey = stepKey(t, out.Step)
+	default:
+		next.IdempotencyKey = program.NewID(ctx)
+	}
+	enclose(out, &next)
+}
+
+// enclose makes a request the input of a message.
+func enclose(out *msg.Outgoing, r *request) {
+	out.Handler = msg.HandlerRequest
+	out.Payload = encode(r)
+	out.Affinity = ""
+	out.Identity = msg.Identity{}
+	out.OnConflict = msg.ConflictAttach
+}
+
+// markStart adds the headers to the start of a deputy.
+func markStart(t *msg.Turn, out *msg.Outgoing) {
+	// The key comes from the parent's step, because a restore may lose the deputy and repeat that step.
+	marks := []msg.Header{{Name: crossing.HeaderStart, Value: stepKey(t, out.Step)}}
+
+	// This one lets the engine warn if an ended deputy answers. The engine itself marks the starts of runs with
+	// a predecessor, because it knows which of those follow a restart.
+	if w := t.Workflow; w.Lineage == nil && !w.Follows {
+		marks = append(marks, msg.Header{Name: msg.HeaderRenewedAt, Value: strconv.FormatInt(int64(t.Now)+1, 10)})
+	}
+	out.Headers = msg.Inherit(out.Headers, marks)
+}
+
+// stepKey returns the idempotency key of a step. It follows from the run, so a turn that a restore repeats has the
+// same. Without a seed it is still unique, because the run has its time.
+func stepKey(t *msg.Turn, step msg.StepNumber) string {
+	w := t.Workflow
+	sum := msg.FingerprintOf("remote", string(w.Seed[:]), t.Message.Target.String(), fmt.Sprint(w.StartedAt, " ", w.Run, " ", step))
+	return hex.EncodeToString(sum[:])
+}
