@@ -43,6 +43,7 @@ type plan struct {
 	NewInput bool            // the question offers a field for another input
 	Options  []option        // of the question, and of each call
 	Children *answer.Bulk    // of restarts: has the decisions about their completed children
+	Refusals *refusals       // of restarts without options
 	Instead  string          // a stronger action that the question offers
 	Form     url.Values      // the hidden fields of the question
 
@@ -120,13 +121,11 @@ func (v *visit) do() error {
 
 // outcome is the result of an action.
 type outcome struct {
-	Text         string
-	Result       json.RawMessage
-	Done, Failed int
-	Failures     []failure
+	Text   string
+	Result json.RawMessage
+	Done   int
+	failures
 }
-
-type failure struct{ Subject, Code, Message string }
 
 // perform sends the requests of a plan. It continues if the browser disconnects, as it does for a
 // second click.
@@ -146,12 +145,8 @@ func (v *visit) perform(action *plan, once, reason string) *outcome {
 		if err == nil {
 			err = o.add(action, body)
 		}
-		if reason := problemOf(err); reason != nil {
-			f := failure{Code: reason.Code, Message: reason.Message}
-			if len(action.calls) > 1 {
-				f.Subject = action.Subjects[i]
-			}
-			o.Failed, o.Failures = o.Failed+1, append(o.Failures, f)
+		if err != nil {
+			o.addCall(action, i, err)
 		}
 	}
 	if o.Failed > 0 {
@@ -172,16 +167,28 @@ func (o *outcome) add(action *plan, body []byte) error {
 	}
 	var bulk answer.Bulk
 	err := json.Unmarshal(body, &bulk)
-	o.Text, o.Done, o.Failed = fmt.Sprintf(action.done, action.bulk.count(bulk.Done)), bulk.Done, bulk.Failed
+	o.Text = fmt.Sprintf(action.done, action.bulk.count(bulk.Done))
+	o.Done = bulk.Done
+	o.addBulk(&bulk)
+
+	if bulk.Skipped > 0 {
+		o.Text = describeSkipped(o.Text, &bulk)
+	}
 	if len(bulk.Left) > 0 {
 		o.Text += describeLeft(body)
 	} else if bulk.NotBegun > 0 {
 		o.Text += fmt.Sprintf(" (%d not judged: a run has no attributes before it begins)", bulk.NotBegun)
 	}
-	for _, f := range bulk.Failures {
-		o.Failures = append(o.Failures, failure{f.Kind + "/" + f.Key, f.Error.Code, f.Error.Message})
-	}
 	return err
+}
+
+// describeSkipped completes the outcome of a retry that has found runs without an activity in a pause.
+func describeSkipped(done string, bulk *answer.Bulk) string {
+	const running = "are running already, or have just ended"
+	if bulk.Done == 0 {
+		return fmt.Sprintf("The attempts of %s %s", runs.count(bulk.Skipped), running)
+	}
+	return fmt.Sprintf("%s. Those of %s more %s", done, show.Number(bulk.Skipped), running)
 }
 
 // outcomes has the outcomes of the last actions.

@@ -5,52 +5,23 @@ import (
 	"crypto/rand"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 )
 
-// tokenCookie has the user's bearer token until the browser is closed. The console stores no
-// logins, so that all nodes accept it, and a removed token ends the login at once.
-// A long token continues in holdfast-token-1 and so on.
-const tokenCookie = "holdfast-token"
-
-const (
-	// signOnCookie ties the answer of an OpenID Connect provider to the browser that has asked for it.
-	signOnCookie  = "holdfast-sign-on"
-	signOnSeconds = 600
-	// cookieBytesMax limits a value. Browsers keep 4,096 bytes with name and attributes: RFC 6265, section 6.1.
-	cookieBytesMax = 3750
-	// tokenCookiesMax keeps the head of a request well below the server's limit of 64 KiB.
-	tokenCookiesMax = 12
-)
-
-func tokenCookieName(part int) string {
-	if part == 0 {
-		return tokenCookie
-	}
-	return tokenCookie + "-" + strconv.Itoa(part)
-}
+const signOnSeconds = 600
 
 // authorizationOf returns the header Authorization for the requests on behalf of a browser.
 func authorizationOf(r *http.Request) string {
-	var token strings.Builder
-	for part := range tokenCookiesMax {
-		cookie, err := r.Cookie(tokenCookieName(part))
-		if err != nil {
-			break
-		}
-		token.WriteString(cookie.Value)
-	}
-	if token.Len() > 0 {
-		return "Bearer " + token.String()
+	if token := tokenOf(r); token != "" {
+		return "Bearer " + token
 	}
 	return r.Header.Get("Authorization")
 }
 
 // login stores a token that may use the console.
 func (v *visit) login(token, back string) error {
-	if limit := tokenCookiesMax * cookieBytesMax; len(token) > limit {
-		return refuse(http.StatusBadRequest, "the token has %d bytes, a login at most %d: let the provider send fewer groups or claims", len(token), limit)
+	if len(token) > tokenBytesMax {
+		return refuse(http.StatusBadRequest, "the token has %d bytes, a login at most %d: let the provider send fewer groups or claims", len(token), tokenBytesMax)
 	}
 	v.api.authorization = "Bearer " + token
 	if err := v.api.get(v1("overview"), new(struct{})); err != nil {
@@ -63,26 +34,6 @@ func (v *visit) login(token, back string) error {
 func (v *visit) logout() error {
 	v.storeToken("")
 	return v.redirect(root)
-}
-
-// storeToken sets the cookies of a token, and removes the further ones of an earlier token.
-func (v *visit) storeToken(token string) {
-	for part := range tokenCookiesMax {
-		name, length := tokenCookieName(part), min(len(token), cookieBytesMax)
-		if length > 0 {
-			v.setCookie(name, token[:length], 0)
-		} else if len(v.r.CookiesNamed(name)) > 0 {
-			v.setCookie(name, "", -1)
-		}
-		token = token[length:]
-	}
-}
-
-func (v *visit) setCookie(name, value string, maxAge int) {
-	http.SetCookie(v.w, &http.Cookie{
-		Name: name, Value: value, Path: v.prefix + root, MaxAge: maxAge,
-		HttpOnly: true, Secure: v.secure(), SameSite: http.SameSiteLaxMode,
-	})
 }
 
 // secure reports whether the browser uses TLS, maybe to a proxy.
@@ -113,7 +64,7 @@ func (v *visit) signOn() error {
 	if len(asked.Encode()) > cookieBytesMax { // the browser would drop the cookie; the login ends at the first page
 		asked.Del("back")
 	}
-	v.setCookie(signOnCookie, asked.Encode(), signOnSeconds)
+	v.setCookie(signOnCookie(v.r), asked.Encode(), signOnSeconds)
 	http.Redirect(v.w, v.r, address, http.StatusSeeOther)
 	return nil
 }
@@ -122,7 +73,7 @@ func (v *visit) signOn() error {
 func (v *visit) callback() error {
 	answer := v.r.URL.Query()
 	var asked url.Values
-	if cookie, err := v.r.Cookie(signOnCookie); err == nil {
+	if cookie, err := v.r.Cookie(signOnCookie(v.r)); err == nil {
 		asked, _ = url.ParseQuery(cookie.Value) // an invalid one has no state
 	}
 	switch {
@@ -131,7 +82,7 @@ func (v *visit) callback() error {
 	case answer.Has("error"):
 		return refuse(http.StatusForbidden, "the provider has refused the login: %s", cmp.Or(answer.Get("error_description"), answer.Get("error")))
 	}
-	v.setCookie(signOnCookie, "", -1)
+	v.setCookie(signOnCookie(v.r), "", -1)
 	token, err := v.config.Issuer.Exchange(v.r.Context(), v.server()+root+"callback", answer.Get("code"), asked.Get("verifier"))
 	if err != nil {
 		return refuse(http.StatusBadGateway, "%v", err)

@@ -51,9 +51,7 @@ type share struct {
 func (v *visit) now(p *page, _ []string) (err error) {
 	s := &summary{Overview: p.Overview, Failures: troublesOf(p.Overview, answer.TroubleFailed)}
 	current := p.Overview
-	current.Troubles = slices.DeleteFunc(slices.Clone(s.Troubles), func(t answer.Trouble) bool {
-		return t.Type == answer.TroubleFailed && s.AsOf.Sub(t.Last) > recent
-	})
+	current.Troubles = currentTroubles(p.Overview)
 	s.Headline, s.Shares = headline(current, s.Paused()), sharesOf(s.Workflows)
 	s.Needs, s.Failures = first(troublesShown, current.Troubles), first(troublesShown, s.Failures)
 	s.Ordinary = first(troublesShown, s.Expected)
@@ -63,6 +61,13 @@ func (v *visit) now(p *page, _ []string) (err error) {
 	p.Data, p.Live = s, p.Address
 	s.Acceptable, err = v.acceptableCauses(s.Overview, s.Needs)
 	return err
+}
+
+// currentTroubles leaves out the causes of which no run has failed recently.
+func currentTroubles(o answer.Overview) []answer.Trouble {
+	return slices.DeleteFunc(slices.Clone(o.Troubles), func(t answer.Trouble) bool {
+		return t.Type == answer.TroubleFailed && o.AsOf.Sub(t.Last) > recent
+	})
 }
 
 func first[T any](n int, items []T) []T { return items[:min(n, len(items))] }

@@ -51,7 +51,7 @@ func (p *page) Missing() (partitions int) {
 }
 
 func (v *visit) newPage(screen, title string) *page {
-	return &page{api: v.api, Screen: screen, Title: title, Address: root, Server: v.server(), LoggedIn: len(v.r.CookiesNamed(tokenCookie)) > 0}
+	return &page{api: v.api, Screen: screen, Title: title, Address: root, Server: v.server(), LoggedIn: tokenOf(v.r) != ""}
 }
 
 // server returns the URL of the server, as the browser sees it.

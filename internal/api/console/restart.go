@@ -44,21 +44,59 @@ func restartFailed(v *visit, form url.Values) (*plan, error) {
 	return p, nil
 }
 
+// refusals are the failures of a dry run.
+type refusals struct {
+	failures
+	Matched int
+}
+
+// dryRestart returns the dry run of a call of a plan with force, and notes the refusals that it would get without.
+func (v *visit) dryRestart(p *plan, index int) (dry answer.Bulk, err error) {
+	address := set(p.calls[index].address, "dry_run", true)
+	err = v.api.read(post(address, nil), &dry)
+	switch {
+	case hasStatus(err, http.StatusConflict):
+		p.Refusals.Matched++
+		p.Refusals.addCall(p, index, err)
+	case err != nil:
+		return dry, err
+	default:
+		p.Refusals.Matched += dry.Matched
+		p.Refusals.addBulk(&dry)
+		if dry.Failed == 0 {
+			return dry, nil // force would change nothing
+		}
+	}
+
+	var forced answer.Bulk
+	err = v.api.read(post(set(address, "force", true), nil), &forced)
+	if hasStatus(err, http.StatusConflict) { // a refused restart repeats nothing
+		return forced, nil
+	}
+	return forced, err
+}
+
 // warnOfRepeats adds the steps that the restarts of a plan would repeat, if they were forced, to its warning.
-// It also lists their completed children.
+// It also lists their refusals and their completed children.
 func (v *visit) warnOfRepeats(p *plan) {
 	var sum answer.Repeats
 	p.Children = new(answer.Bulk)
-	for _, c := range p.calls {
-		var dry answer.Bulk
-		err := v.api.read(post(set(c.address, "dry_run", true, "force", true), nil), &dry)
-		if err != nil && !hasStatus(err, http.StatusConflict) { // a refused restart repeats nothing
+	p.Refusals = new(refusals)
+	for i := range p.calls {
+		dry, err := v.dryRestart(p, i)
+		if err != nil {
 			p.Warning = fmt.Sprintf("The steps that would run again were not counted: %v. %s", err, p.Warning)
+			p.Refusals = nil
 			return
 		}
 		sum = sum.Add(dry.Repeats)
 		p.Children.AddChildren(dry.Children)
 		p.Children.MoreChildren += dry.MoreChildren
+	}
+
+	// The warning of such a plan has the reason, and the question cannot be answered without the option.
+	if slices.ContainsFunc(p.Options, func(o option) bool { return o.Required }) {
+		p.Refusals = nil
 	}
 
 	switch {

@@ -25,6 +25,21 @@ type group struct {
 // Until returns the time that limits an action to the rows of the group.
 func (g group) Until() time.Time { return g.Last.Add(time.Nanosecond) }
 
+// Retrying returns the number of runs that cannot get past an activity, as the first screen counts them.
+func (p *page) Retrying() int { return p.countTroubled(answer.TroubleRetrying) }
+
+// Failed returns the number of failed runs, as the first screen counts them.
+func (p *page) Failed() int { return p.countTroubled(answer.TroubleFailed) }
+
+func (p *page) countTroubled(troubleType string) (count int) {
+	for _, t := range currentTroubles(p.Overview) {
+		if t.Type == troubleType {
+			count += t.Count
+		}
+	}
+	return count
+}
+
 // stuck shows the beginning of each group, or a page of the one in the parameter "cause".
 func (v *visit) stuck(p *page, _ []string) error {
 	troubles, rows := troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter), rowsPerGroup

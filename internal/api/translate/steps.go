@@ -241,6 +241,7 @@ func addEvents(page *stepPage, journal []msg.Entry, w *msg.Workflow, from, to, l
 			switch wait := open.receive(d); {
 			case d.Kind == msg.DeliveryStart:
 				page.Input = valueOf(d.Payload)
+				page.Caller = d.Name
 				page.Headers = carriedBy(d)
 			case d.Kind != msg.DeliveryOutcome && from <= steps && steps < to:
 				event := answer.RunEvent{Delivery: deliveryOf(d), Time: at.Std(), After: uint64(steps), AwaitedSince: wait.Since}

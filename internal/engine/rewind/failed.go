@@ -111,9 +111,27 @@ func (l *Ledger) resolve(w *msg.Workflow, options msg.RestartOptions) (msg.StepN
 	case s.kind == msg.StepChild && s.err != nil:
 		return 0, msg.Errorf(msg.CodeConflict, "%s may start anew: restart the child unless it has completed; %s", repeat, adviseForce(options))
 	case s.hasSucceeded():
-		return 0, msg.Errorf(msg.CodeConflict, "%s has succeeded, and would run again: force the restart if that is safe", repeat)
+		return 0, msg.Errorf(msg.CodeConflict, "%s has succeeded, and would run again%s: force the restart if that is safe", repeat, l.undoNote(first))
 	}
-	return 0, msg.Errorf(msg.CodeConflict, "%s may have taken effect, and would run again: force the restart if that is safe", repeat)
+	return 0, msg.Errorf(msg.CodeConflict, "%s may have taken effect, and would run again%s: force the restart if that is safe", repeat, l.undoNote(first))
+}
+
+// undoNote returns the words for a step that the run may have undone, or "". Without them, the repeat of a
+// refunded charge would read as a second charge.
+func (l *Ledger) undoNote(step msg.StepNumber) string {
+	if l.steps[step-1].undo.From > 0 {
+		return ""
+	}
+
+	functions := l.functions()
+	switch functions.covering(step).cover {
+	case Uncovered:
+		return ""
+	case CleanedUp:
+		return ", but a cleanup may have undone it"
+	default:
+		return ", but a compensation may have undone it"
+	}
 }
 
 // adviseForce returns the last step of the repair of a child.

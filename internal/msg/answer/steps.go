@@ -15,6 +15,7 @@ type StepPage[Pending any] struct {
 	Version       uint64                `json:"version,omitempty"` // for a watcher
 	TraceID       string                `json:"trace_id"`
 	Input         json.RawMessage       `json:"input,omitempty"`
+	Caller        string                `json:"caller,omitempty"` // the login of the client that has started it
 	Parent        *Target               `json:"parent,omitempty"` // a run that waits for this one
 	Steps         []StepDetail[Pending] `json:"steps"`            // in their order
 	Total         uint64                `json:"total"`

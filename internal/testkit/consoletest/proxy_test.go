@@ -5,8 +5,10 @@ package consoletest
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -54,12 +56,23 @@ func serveGroups(t *testing.T, provider *accesstest.Provider) *site {
 	return s
 }
 
+// answerTo lets the browser of another site reach this one under the other's address, as a load balancer does.
+func (s *site) answerTo(other *site) {
+	address := s.server.Addr()
+	transport := &http.Transport{DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}}
+	s.Cleanup(transport.CloseIdleConnections)
+	s.url = other.url
+	s.browser = &http.Client{Jar: other.browser.Jar, Timeout: patience, Transport: transport}
+}
+
 func TestUserInManyGroupsLogsInAtAllNodes(t *testing.T) {
 	t.Parallel()
 	provider := accesstest.NewProvider(t)
 	provider.Extra = inGroups(200)
 	s, other := serveGroups(t, provider), serveGroups(t, provider)
-	other.browser = s.browser // cookies ignore ports, so this is one name for two nodes
+	other.answerTo(s)
 	s.open("/ui/schedules?" + strings.Repeat("a=%22&", 1000)).follow("Log in with OpenID Connect").has("Log out")
 	other.open("/ui/schedules").has("report/hourly")
 	for _, groups := range []int{850, 1, 200} {

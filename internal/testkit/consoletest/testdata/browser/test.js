@@ -252,8 +252,43 @@ async function actions() {
   }
 }
 
+// onCall logs in to two consoles on one host, and looks at an incident in the first.
+async function onCall() {
+  const [token, other, otherToken] = process.argv.slice(5);
+  const page = (await newPage()).removeAllListeners('console'); // the form for a login has the status 401
+  for (const [address, secret] of [[server, token], [other, otherToken]]) {
+    await page.goto(`${address}/ui/`);
+    await page.locator('[name=token]').fill(secret);
+    await page.locator('[name=token]').press('Enter');
+    await see(page, 'Log out');
+  }
+
+  await page.goto('stuck');
+  await see(page, /^Live$/);
+  for (const width of [1280, 1366, 1440, 1920]) {
+    await page.setViewportSize({ width, height: 900 });
+    assert.ok(await page.locator('.bar').evaluate((e) => e.offsetHeight < 60), `the bar has several rows at ${width} px`);
+  }
+
+  await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; });
+  await page.reload();
+  await inspect(page, 'failing');
+  await page.locator('#failing').getByRole('link', { name: '3 workflows' }).click();
+  await page.locator('[data-all]').check();
+  await button(page, 'Restart from the failed step').click();
+  await see(page, 'all 3 restarts will be refused');
+  await inspect(page, 'refusals');
+  await page.locator('#question button.main').click();
+  await page.getByText('Show these 3').click();
+  await inspect(page, 'refused');
+  await page.goto('workflows/errand/undo-1');
+  await see(page, 'Started by');
+  await inspect(page, 'caller');
+  await page.close();
+}
+
 try {
-  for (const test of { panic: [panic], wide: [wide] }[part] ?? [screens, keyboard, numbers, override, withoutScript, live, actions]) {
+  for (const test of { panic: [panic], wide: [wide], 'on-call': [onCall] }[part] ?? [screens, keyboard, numbers, override, withoutScript, live, actions]) {
     console.log(test.name);
     await test();
   }
