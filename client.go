@@ -30,20 +30,36 @@ func (c *Client) Conn() client.Conn { return c.conn }
 
 // With binds a context, which has the deadline and the trace of requests. Its end ends
 // the wait, not accepted work. An overloaded server drops a call that it has not accepted by then.
+//
+// The client repeats a request whose answer was lost, and the server processes it once. That does not cover a repeat of
+// the calling code. In an activity or a [Step], give each change an [IdempotencyKey] made from [Attempt.ID], or the next
+// attempt applies it again; the log warns of a change without one. Only [ClientFrom] adds keys by itself. To call another
+// application from a workflow, see docs/guide/how-to/remote.md.
 func (c *Client) With(ctx context.Context) *ClientContext {
-	return &ClientContext{Context: ctx, conn: c.conn}
+	with := &ClientContext{Context: ctx, conn: c.conn}
+	if ctx != nil {
+		with.dialled = workflow.DialledOf(ctx)
+	}
+	return with
 }
 
 // ClientContext is a client bound to a context.
 type ClientContext struct {
 	context.Context
 	conn client.Conn
+
+	dialled *workflow.Dialled // of the attempt in whose context With was called; nil outside of one
 }
 
 func (c *ClientContext) invoke(r client.Request) (client.Reply, error) { return c.invokeAt(&r) }
 
 // invokeAt is invoke without a copy of the request.
 func (c *ClientContext) invokeAt(r *client.Request) (client.Reply, error) {
+	return c.invokeAs(r, false)
+}
+
+// invokeAs is invokeAt for a caller that knows whether the handler is a read, which the request does not show.
+func (c *ClientContext) invokeAs(r *client.Request, reads bool) (client.Reply, error) {
 	if c == nil || c.conn == nil {
 		if c != nil && c.Context != nil && workflow.AttemptOf(c.Context) != nil {
 			return client.Reply{}, ErrUnavailable.Withf("a Step or Local activity has no client: " +
@@ -56,7 +72,7 @@ func (c *ClientContext) invokeAt(r *client.Request) (client.Reply, error) {
 	}
 	service.AddHeaders(c.Context, r)
 	service.ReportIgnored(c.Context, r, false)
-	reply, key, err := c.invokeWithKey(r)
+	reply, key, err := c.invokeWithKey(r, reads)
 	if err != nil {
 		return reply, arrived(c.noteFinal(err, r, key), c.Err())
 	}
@@ -64,12 +80,28 @@ func (c *ClientContext) invokeAt(r *client.Request) (client.Reply, error) {
 }
 
 // invokeWithKey makes a request, and also returns its idempotency key, which the connection of an attempt may have added.
-func (c *ClientContext) invokeWithKey(r *client.Request) (client.Reply, string, error) {
+func (c *ClientContext) invokeWithKey(r *client.Request, reads bool) (client.Reply, string, error) {
 	if attempt, addsKeys := c.conn.(*attemptConn); addsKeys {
 		return attempt.invokeWatched(c.Context, r)
 	}
+	if c.dialled != nil {
+		reply, err := c.invokeDialled(r, reads)
+		return reply, r.IdempotencyKey, err
+	}
 	reply, err := c.conn.Invoke(c.Context, *r)
 	return reply, r.IdempotencyKey, err
+}
+
+// invokeDialled makes the request of an attempt that uses a client of its own.
+func (c *ClientContext) invokeDialled(r *client.Request, reads bool) (client.Reply, error) {
+	changes := !reads && r.Operation.Changes()
+	if changes {
+		c.dialled.WarnIfUnkeyed(c.Context, r)
+	}
+
+	reply, err := c.conn.Invoke(c.Context, *r)
+	c.dialled.NoteResult(r, changes, err)
+	return reply, err
 }
 
 // noteFinal adds a cause to the stored error of an activity's request. The server warns if two attempts fail with the same one.

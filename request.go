@@ -78,7 +78,7 @@ func dropUnknown(c Caller, err error) error {
 // passes an interface would move it to the heap.
 func waitFor(c Caller, h *service.Handler, op client.Operation, key string, input msg.Payload, opts []CallOption) ([]byte, error) {
 	outside, _ := c.(*ClientContext)
-	if outside != nil && len(opts) == 0 && (op == client.Call || op == client.Peek) {
+	if outside != nil && outside.dialled == nil && len(opts) == 0 && (op == client.Call || op == client.Peek) {
 		if local, ok := outside.conn.(service.LocalConn); ok && program.Headers(outside.Context) == nil {
 			operation := msg.OperationCall
 			if op == client.Peek {
@@ -97,7 +97,7 @@ func waitFor(c Caller, h *service.Handler, op client.Operation, key string, inpu
 		r = withOptions(r, opts)
 	}
 	if outside != nil {
-		reply, err := outside.invokeAt(&r)
+		reply, err := outside.invokeAs(&r, h.Mode == msg.ModeRead)
 		return reply.Body, err
 	}
 	return c.canWait(r)

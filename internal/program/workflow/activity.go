@@ -22,7 +22,12 @@ type (
 	Keys = attempt.Keys
 	// Scope has the kind, key, handler and promise of an attempt's request.
 	Scope = attempt.Scope
+	// Dialled records the requests that an attempt makes with clients of its own.
+	Dialled = attempt.Dialled
 )
+
+// DialledOf returns the record of the attempt that runs in ctx, or nil.
+func DialledOf(ctx context.Context) *Dialled { return attempt.DialledOf(ctx) }
 
 // AttemptOf returns the attempt that runs in ctx, or nil.
 func AttemptOf(ctx context.Context) *Attempt { return attempt.Of(ctx) }

@@ -72,6 +72,9 @@ type attemptContext struct {
 	keys    Keys
 	streams streams
 	lines   atomic.Pointer[lastLines] // nil until the code asks for its logger
+	dialled atomic.Pointer[Dialled]   // nil until the code uses a client of its own
+
+	atMostOnce bool
 
 	named     sync.Once
 	execution string // see ExecutionOf
@@ -135,7 +138,7 @@ func (r Runner) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartbea
 	own := &attemptContext{Context: ctx, attempt: Attempt{
 		Number: int(t.Task.Attempt), Detail: t.Task.Detail, Heartbeat: heartbeat, target: t.Target, task: t.Task.Name(),
 		nonce: t.Task.Nonce,
-	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger, Warned: r.Warned}}
+	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger, Warned: r.Warned}, atMostOnce: t.Task.Once != 0}
 	ctx = own
 	if t.Task.Timeout > 0 {
 		var cancel context.CancelFunc
@@ -161,8 +164,14 @@ func (r Runner) attempt(ctx context.Context, name string, target msg.Ref, input 
 			v = Verdict{Err: msg.Errorf(msg.CodePanic, "panic in activity %s: %s", name, PanicText(p)), Retryable: true}
 			contextOf(ctx).ensureLines().add(PanicLog(stack.Place))
 		}
-		if v.Err != nil {
-			v.Err = contextOf(ctx).withLines(v.Err)
+		if v.Err == nil {
+			return
+		}
+
+		own := contextOf(ctx)
+		v.Err = own.withLines(v.Err)
+		if dialled := own.dialled.Load(); dialled != nil {
+			dialled.judge(ctx, &v)
 		}
 	}()
 	v = code(ctx, input)

@@ -139,5 +139,5 @@ func (r Runner) localAttempt(ctx context.Context, name string, attempt Attempt, 
 		ctx, end = observe(ctx, name, attempt.task.Step, uint32(attempt.Number))
 		defer func() { end(v.Err) }()
 	}
-	return r.attempt(&attemptContext{Context: ctx, attempt: attempt, keys: Keys{Activity: name}}, name, attempt.target, input, code)
+	return r.attempt(&attemptContext{Context: ctx, attempt: attempt, keys: Keys{Activity: name, Warned: r.Warned}}, name, attempt.target, input, code)
 }

@@ -1,0 +1,229 @@
+package attempt
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// This file follows the requests that an attempt makes with a client of its own, such as that of holdfast.Dial. Such a
+// client adds no idempotency keys, and its errors need not be answers. See docs/adr/0232.
+
+const (
+	// openChangesMax bounds the changes without an answer that an attempt remembers, to 2 KiB. After more, it stays in doubt.
+	openChangesMax = 256
+	// dialledWarningsMax bounds the warnings of a process. Their subjects are declared names, but a program may make those from data.
+	dialledWarningsMax = 1000
+)
+
+// Dialled records the requests that an attempt makes with clients of its own. It is safe for concurrent use.
+type Dialled struct {
+	attempt *attemptContext
+
+	mu        sync.Mutex
+	open      []uint64      // a hash of each change without an answer, which a repeat of it can still get
+	inDoubt   bool          // a change has no answer, and can get none
+	changed   bool          // a server may have accepted a change
+	inTransit *client.Error // the error of the last request or of the function, if it has arisen on the way
+	ofRead    *client.Error // the last error of a request that changes nothing
+}
+
+// DialledOf returns the record of the attempt that runs in ctx, or nil.
+func DialledOf(ctx context.Context) *Dialled {
+	c := contextOf(ctx)
+	if c == nil {
+		return nil
+	}
+	if c.dialled.Load() == nil {
+		c.dialled.CompareAndSwap(nil, &Dialled{attempt: c})
+	}
+	return c.dialled.Load()
+}
+
+// appliesAgain reports whether a request has a second effect if it is sent twice.
+func appliesAgain(r *client.Request) bool {
+	if r.IdempotencyKey != "" {
+		return false
+	}
+
+	switch r.Operation {
+	case client.Call, client.Submit, client.Raise, client.Signal, client.Ask, client.Publish, client.AppendFeed, client.Restart, client.RunSchedule:
+		return true
+	case client.Start:
+		// RenewIfFailed repeats only a run that has failed, as its caller wants.
+		policy, _ := msg.ConflictPolicyNamed(r.OnConflict)
+		beginsAnother := policy == msg.ConflictReplace || (policy.Renews() && policy != msg.ConflictRenewIfFailed)
+		return r.Key == "" || beginsAnother
+	}
+	return false
+}
+
+// WarnIfUnkeyed logs a change that another attempt would apply again, once for each activity and handler. The request must not be a read.
+func (d *Dialled) WarnIfUnkeyed(ctx context.Context, r *client.Request) {
+	if d.attempt.atMostOnce || !appliesAgain(r) {
+		return
+	}
+
+	handler := r.Handler
+	cure := "pass an IdempotencyKey made from AttemptFrom(ctx).ID, or call the other application with holdfast.Remote"
+	if r.Operation == client.Restart || r.Operation == client.RunSchedule {
+		handler = string(r.Operation)
+		cure = "it takes no IdempotencyKey, so send it from an activity with AtMostOnce"
+	}
+	d.warn(ctx, "an activity has sent a change without a key, so another attempt would apply it again: "+cure,
+		[]slog.Attr{slog.String("kind", strings.Clone(r.Kind)), slog.String("handler", strings.Clone(handler))})
+}
+
+// NoteResult records the error of a request, or nil.
+func (d *Dialled) NoteResult(r *client.Request, changes bool, err error) {
+	failure, _ := errors.AsType[*client.Error](err)
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	d.inTransit = nil
+	if isFinalInTransit(failure) {
+		d.inTransit = failure
+	}
+	if !changes {
+		d.ofRead = failure
+		return
+	}
+
+	// A request that waits for a run takes several round trips, so a refusal may have met only a later one.
+	waits := r.Wait || r.Operation == client.Ask
+	d.changed = d.changed || err == nil || (waits && d.inTransit != nil)
+
+	change := hashOf(string(r.Operation), r.Kind, r.Key, r.Handler, r.Promise, r.IdempotencyKey)
+	switch {
+	case err == nil || isAnswer(failure):
+		d.open = slices.DeleteFunc(d.open, func(other uint64) bool { return other == change })
+	case failure != nil && !failure.Unknown:
+		// The request has had no effect, which tells nothing about an earlier one with its key.
+	case appliesAgain(r) || len(d.open) == openChangesMax:
+		d.inDoubt = true
+	case !slices.Contains(d.open, change):
+		d.open = append(d.open, change)
+	}
+}
+
+// isFinalInTransit reports whether an error, which may be nil, has arisen on the way and invites no retry.
+func isFinalInTransit(e *client.Error) bool {
+	return e != nil && e.InTransit && !msg.Class(e.Class).InvitesRetry()
+}
+
+// isAnswer reports whether an error, which may be nil, settles all requests with its idempotency key.
+// A server before release 0.9.0 does not mark its refusal of a login, so those codes never count.
+func isAnswer(e *client.Error) bool {
+	if e == nil || e.Unknown || e.InTransit || e.Code == msg.CodeUnauthenticated || e.Code == msg.CodeDenied {
+		return false
+	}
+	return e.Final || !msg.Class(e.Class).InvitesRetry()
+}
+
+// NoteError records the errors of requests that the function of an attempt has returned, of whichever client or context.
+// It reports whether one of them leaves a change in doubt.
+func NoteError(ctx context.Context, err error) (inDoubt bool) {
+	failures := appendFailures(nil, err)
+	if len(failures) == 0 {
+		return false
+	}
+	d := DialledOf(ctx)
+	if d == nil {
+		return false
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	for _, failure := range failures {
+		if isFinalInTransit(failure) {
+			d.inTransit = failure
+		}
+		inDoubt = inDoubt || (failure.Unknown && failure != d.ofRead)
+	}
+	d.inDoubt = d.inDoubt || inDoubt
+	return inDoubt
+}
+
+// appendFailures appends the errors of requests in the tree of err.
+func appendFailures(failures []*client.Error, err error) []*client.Error {
+	switch node := err.(type) { //nolint:errorlint // this function walks the tree itself
+	case *client.Error:
+		if node != nil {
+			failures = append(failures, node)
+		}
+	case interface{ Unwrap() error }:
+		failures = appendFailures(failures, node.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, branch := range node.Unwrap() {
+			failures = appendFailures(failures, branch)
+		}
+	}
+	return failures
+}
+
+// judge completes the verdict of an attempt that has failed. It runs outside of the interceptors, which may replace the error.
+func (d *Dialled) judge(ctx context.Context, v *Verdict) {
+	d.mu.Lock()
+	inTransit := d.inTransit
+	mayHaveEffect := d.inDoubt || len(d.open) > 0 || (d.changed && inTransit != nil)
+	d.mu.Unlock()
+
+	// The code of the error would otherwise pass for proof that nothing has happened, and a restart would repeat the change.
+	if mayHaveEffect {
+		v.Err = v.Err.WithImpact(msg.ImpactPossible)
+	}
+
+	if inTransit != nil && (!v.Retryable || d.attempt.atMostOnce) {
+		d.warn(ctx, "an activity has failed for good after an error that is not the other application's answer: "+
+			"to retry such errors, call it with holdfast.Remote, or dial with client.RetryInTransit",
+			[]slog.Attr{slog.String("code", inTransit.Code)}, slog.String("error", inTransit.Message))
+	}
+}
+
+// dialledWarning is the key of a warning in Keys.Warned, and dialledWarnings that of their number.
+type (
+	dialledWarning  uint64
+	dialledWarnings struct{}
+)
+
+// warn logs a text once for each activity and subject. The details are those of the first occasion.
+func (d *Dialled) warn(ctx context.Context, text string, subject []slog.Attr, details ...slog.Attr) {
+	keys := &d.attempt.keys
+	if keys.Warned == nil {
+		return
+	}
+
+	// The label of a step may have an id in it, so all steps of a workflow share their warnings.
+	names := []string{text, keys.Activity}
+	if a := &d.attempt.attempt; a.inline != nil {
+		names = []string{text, "", a.target.Kind}
+	}
+	for _, attribute := range subject {
+		names = append(names, attribute.Value.String())
+	}
+	key := dialledWarning(hashOf(names...))
+	if _, known := keys.Warned.Load(key); known {
+		return
+	}
+
+	stored, _ := keys.Warned.LoadOrStore(dialledWarnings{}, new(atomic.Int64))
+	count, _ := stored.(*atomic.Int64)
+	if count.Load() >= dialledWarningsMax {
+		return
+	}
+	if _, known := keys.Warned.LoadOrStore(key, true); !known {
+		count.Add(1)
+		attributes := slices.Concat([]slog.Attr{slog.String("activity", keys.Activity)}, subject, details)
+		program.Advice(ctx).LogAttrs(ctx, slog.LevelWarn, text, attributes...)
+	}
+}

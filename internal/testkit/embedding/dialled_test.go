@@ -1,0 +1,300 @@
+//go:build integration
+
+package embedding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// Goal: an activity that calls another application with a client of its own gets a warning where that goes wrong, and no
+// restart repeats its request unasked. Method: two servers, and a proxy between them that fails on demand.
+
+const (
+	unkeyedWarning   = "has sent a change without a key"
+	inTransitWarning = "is not the other application's answer"
+)
+
+var (
+	wallets     = holdfast.NewEntity[int]("wallet")
+	debit       = holdfast.NewUpdate[string, int](wallets, "debit")
+	debits      = holdfast.NewRead[string, int](wallets, "debits")
+	parcels     = holdfast.NewWorkflow[string, string]("parcel")
+	redirect    = holdfast.NewSignal[string](parcels, "redirect")
+	errNoFunds  = holdfast.NewError("no_funds", holdfast.Conflict)
+	errNotTaken = holdfast.NewError("not_taken", holdfast.Conflict)
+)
+
+// otherApp is the called application. Its proxy loses the answers to as many requests as losses says.
+type otherApp struct {
+	*rig
+	url, token string
+	losses     atomic.Int32
+}
+
+func startOtherApp(t *testing.T) *otherApp {
+	t.Helper()
+	app := holdfast.NewApp("payments",
+		debit.Handle(func(ctx *holdfast.UpdateContext[int], in string) (int, error) {
+			switch in {
+			case "too much":
+				return 0, errNoFunds
+			case "stranger":
+				return 0, holdfast.ErrUnauthenticated
+			}
+			ctx.State++
+			return ctx.State, nil
+		}),
+		debits.Handle(func(ctx *holdfast.ReadContext[int], _ string) (int, error) { return ctx.State, nil }),
+		parcels.Handle(func(_ flow, in string) (string, error) { return in, nil }))
+	file := filepath.Join(t.TempDir(), "tokens")
+	o := &otherApp{token: must(access.AddToken(file, access.Entry{Name: "orders", Grant: access.Grant{Role: access.Operate}}))}
+	o.rig = newRig(t).start(app, func(c *server.Config) { c.Access.Tokens = file })
+
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if o.losses.Add(-1) < 0 {
+			o.Handler().ServeHTTP(w, r)
+			return
+		}
+		o.Handler().ServeHTTP(httptest.NewRecorder(), r)
+		http.Error(w, "upstream closed the connection", http.StatusInternalServerError)
+	}))
+	t.Cleanup(proxy.Close)
+	o.url = proxy.URL
+	return o
+}
+
+func (o *otherApp) dial(token string, options ...client.HTTPOption) *holdfast.Client {
+	return holdfast.NewClient(client.HTTP(o.url, append(options, client.WithToken(token))...))
+}
+
+func (o *otherApp) debited() int { return must(debits.Call(o.c, "w", "")) }
+
+func attemptKey(ctx context.Context) holdfast.Option {
+	return holdfast.IdempotencyKey(holdfast.AttemptFrom(ctx).ID)
+}
+
+func keyedDebit(c *holdfast.ClientContext) error {
+	return errorOf(debit.Call(c, "w", "", attemptKey(c)))
+}
+
+// dialling is code that uses a client, and the way in which a workflow runs it.
+type dialling struct {
+	code    func(c *holdfast.ClientContext) error
+	options []holdfast.ActivityOption
+	asStep  bool
+	part    holdfast.Part // may be nil
+}
+
+func (d dialling) start(t *testing.T, c *holdfast.Client) *rig {
+	t.Helper()
+	code := func(ctx context.Context) (string, error) { return "", d.code(c.With(ctx)) }
+	parts := holdfast.Parts{callsWork, work.Handle(func(ctx context.Context, _ string) (string, error) { return code(ctx) }, d.options...)}
+	if d.asStep {
+		parts[0] = job.Handle(func(ctx flow, _ string) (string, error) { return holdfast.Step(ctx, "work "+ctx.ID(), code) })
+	}
+	if d.part != nil {
+		parts = append(parts, d.part)
+	}
+	return newRig(t).start(appOf(parts))
+}
+
+func with(options ...holdfast.ActivityOption) []holdfast.ActivityOption { return options }
+
+// replacing is an interceptor that returns an error of its own for each failure.
+var replacing = holdfast.Intercept(func(ctx context.Context, _ holdfast.InvocationInfo, next func(context.Context) error) error {
+	if next(ctx) != nil {
+		return errNotTaken
+	}
+	return nil
+})
+
+func TestChangeThatAnAttemptWouldRepeatGetsOneWarning(t *testing.T) {
+	type code = func(c *holdfast.ClientContext) error
+	plain := func(c *holdfast.ClientContext) error { return errorOf(debit.Call(c, "w", "")) }
+	start := func(id string, options ...holdfast.SendOption) code {
+		return func(c *holdfast.ClientContext) error { return errorOf(parcels.Submit(c, id, "", options...)) }
+	}
+
+	other := startOtherApp(t)
+	must(parcels.Call(other.c, "old", ""))
+	for name, c := range map[string]struct {
+		dialling
+		warns bool
+	}{
+		"a call":                  {dialling{code: plain}, true},
+		"a call in a step":        {dialling{code: plain, asStep: true}, true},
+		"a local call":            {dialling{code: plain, options: with(holdfast.Local())}, true},
+		"a call with one attempt": {dialling{code: plain, options: with(holdfast.Retry{Attempts: 1})}, true},
+		"a call with a reason":    {dialling{code: func(c *holdfast.ClientContext) error { return plain(c.WithReason("due")) }}, true},
+		"a call in the process":   {dialling{code: func(c *holdfast.ClientContext) error { return plain(other.Client().With(c)) }}, true},
+		"a submission":            {dialling{code: func(c *holdfast.ClientContext) error { return errorOf(debit.Submit(c, "w", "")) }}, true},
+		"a signal":                {dialling{code: func(c *holdfast.ClientContext) error { return redirect.Submit(c, "later", "") }}, true},
+		"a restart":               {dialling{code: func(c *holdfast.ClientContext) error { return parcels.Restart(c, "old") }}, true},
+		"a start without an id":   {dialling{code: start("")}, true},
+		"a start that renews":     {dialling{code: start("renewed", renew)}, true},
+		"a start that replaces":   {dialling{code: start("replaced", holdfast.OnConflict(holdfast.Replace))}, true},
+
+		"a call with a key":   {dialling{code: keyedDebit}, false},
+		"a call at most once": {dialling{code: plain, options: with(holdfast.AtMostOnce())}, false},
+		"a read":              {dialling{code: func(c *holdfast.ClientContext) error { return errorOf(debits.Call(c, "w", "")) }}, false},
+		"a result":            {dialling{code: func(c *holdfast.ClientContext) error { return errorOf(parcels.Result(c, "old")) }}, false},
+		"a cancellation":      {dialling{code: func(c *holdfast.ClientContext) error { _ = parcels.Cancel(c, "old"); return nil }}, false},
+		"a start with an id":  {dialling{code: start("own")}, false},
+		"a start with a key":  {dialling{code: func(c *holdfast.ClientContext) error { return start("", attemptKey(c))(c) }}, false},
+		"ClientFrom":          {dialling{part: showsTenant, code: func(c *holdfast.ClientContext) error { return errorOf(touch.Call(holdfast.ClientFrom(c), "b", "")) }}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := c.start(t, other.dial(other.token))
+
+			must(job.Call(r.c, "first", ""))
+			must(job.Call(r.c, "second", ""))
+
+			if !c.warns {
+				lacks(t, r.log.String(), unkeyedWarning)
+				return
+			}
+			equal(t, strings.Count(r.log.String(), unkeyedWarning), 1)
+			matches(t, r.log.String(), unkeyedWarning+`.*IdempotencyKey.* activity="?work.* kind=(wallet|parcel) handler=`)
+		})
+	}
+}
+
+func TestErrorInTransitThatEndsAnActivityGetsOneWarning(t *testing.T) {
+	wrapped := func(wrap func(error) error) dialling {
+		return dialling{code: func(c *holdfast.ClientContext) error { return wrap(keyedDebit(c)) }}
+	}
+	other := startOtherApp(t)
+	answered := func(input string) dialling {
+		return dialling{code: func(c *holdfast.ClientContext) error {
+			_ = keyedDebit(c)
+			return errorOf(debit.Call(other.dial(other.token).With(c), "w", input, attemptKey(c)))
+		}}
+	}
+
+	for name, c := range map[string]struct {
+		dialling
+		want  error
+		warns bool
+	}{
+		"returned":          {dialling{code: keyedDebit}, holdfast.ErrUnauthenticated, true},
+		"wrapped":           {wrapped(func(err error) error { return fmt.Errorf("charge: %w", err) }), holdfast.ErrUnauthenticated, true},
+		"only its text":     {wrapped(func(err error) error { return errNotTaken.Withf("%s", err.Error()) }), errNotTaken, true},
+		"in a step":         {dialling{code: keyedDebit, asStep: true}, holdfast.ErrUnauthenticated, true},
+		"at most once":      {dialling{code: keyedDebit, options: with(holdfast.AtMostOnce())}, holdfast.ErrUnauthenticated, true},
+		"by an interceptor": {dialling{code: keyedDebit, part: replacing}, errNotTaken, true},
+		"another context": {dialling{code: func(*holdfast.ClientContext) error {
+			return errorOf(debit.Call(other.dial("removed").With(t.Context()), "w", ""))
+		}}, holdfast.ErrUnauthenticated, true},
+
+		"handled":                 {wrapped(func(error) error { return nil }), nil, false},
+		"then an answer":          {answered("too much"), errNoFunds, false},
+		"then a handler's denial": {answered("stranger"), holdfast.ErrUnauthenticated, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := c.start(t, other.dial("removed"))
+
+			is(t, errorOf(job.Call(r.c, "first", "")), c.want)
+			is(t, errorOf(job.Call(r.c, "second", "")), c.want)
+
+			if !c.warns {
+				lacks(t, r.log.String(), inTransitWarning)
+				return
+			}
+			equal(t, strings.Count(r.log.String(), inTransitWarning), 1)
+			matches(t, r.log.String(), inTransitWarning+`.*holdfast.Remote.*client.RetryInTransit.* activity="?work.* code=unauthenticated`)
+		})
+	}
+}
+
+func TestRestartDoesNotRepeatARequestWithoutAnAnswer(t *testing.T) {
+	type code = func(c *holdfast.ClientContext, other *otherApp) error
+	returned := func(c *holdfast.ClientContext, _ *otherApp) error { return keyedDebit(c) }
+
+	for name, c := range map[string]struct {
+		dialling
+		run     code
+		losses  int32
+		refused bool
+	}{
+		"returned":          {dialling{}, returned, 1, true},
+		"in a step":         {dialling{asStep: true}, returned, 1, true},
+		"local":             {dialling{options: with(holdfast.Local())}, returned, 1, true},
+		"by an interceptor": {dialling{part: replacing}, returned, 1, true},
+		"replaced":          {dialling{}, func(c *holdfast.ClientContext, _ *otherApp) error { _ = keyedDebit(c); return errNotTaken }, 1, true},
+		"another context": {dialling{}, func(_ *holdfast.ClientContext, o *otherApp) error {
+			return errorOf(debit.Call(o.dial(o.token).With(t.Context()), "w", ""))
+		}, 1, true},
+		"in an earlier attempt": {dialling{}, func(c *holdfast.ClientContext, _ *otherApp) error {
+			if holdfast.AttemptFrom(c).Number == 1 {
+				return errors.New(keyedDebit(c).Error())
+			}
+			return errNotTaken
+		}, 1, true},
+		"the wait for an accepted one is refused": {dialling{}, func(c *holdfast.ClientContext, o *otherApp) error {
+			return errorOf(must(debit.Submit(c, "w", "", attemptKey(c))).Await(o.dial("removed").With(c)))
+		}, 0, true},
+
+		"a read": {dialling{}, func(c *holdfast.ClientContext, _ *otherApp) error { return errorOf(debits.Call(c, "w", "")) }, 1, false},
+		"a refused login": {dialling{}, func(c *holdfast.ClientContext, o *otherApp) error {
+			return keyedDebit(o.dial("removed").With(c))
+		}, 0, false},
+		"a repeat gets the answer": {dialling{}, func(c *holdfast.ClientContext, _ *otherApp) error {
+			_, _ = debit.Call(c, "w", "too much", attemptKey(c))
+			return errorOf(debit.Call(c, "w", "too much", attemptKey(c)))
+		}, 1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			other := startOtherApp(t)
+			other.losses.Store(c.losses)
+			c.code = func(dialled *holdfast.ClientContext) error { return c.run(dialled, other) }
+			r := c.start(t, other.dial(other.token))
+			equal(t, errorOf(job.Call(r.c, "j", "")) != nil, true)
+
+			answer := r.send("POST /v1/workflows/job/j/restart?from=failed", "")
+
+			if !c.refused {
+				matches(t, answer, "^20")
+				return
+			}
+			matches(t, answer, "^409 .*may have taken effect")
+			equal(t, other.debited(), 1)
+		})
+	}
+}
+
+func TestLostAnswerIsAnUnknownOutcomeAtMostOnce(t *testing.T) {
+	other := startOtherApp(t)
+	r := dialling{code: keyedDebit, options: with(holdfast.AtMostOnce())}.start(t, other.dial(other.token))
+	other.losses.Store(1)
+
+	_, err := job.Call(r.c, "j", "")
+
+	is(t, err, holdfast.ErrFailed)
+	is(t, err, holdfast.ErrOutcomeUnknown)
+}
+
+func TestRetryInTransitDebitsOnceWithoutAWarning(t *testing.T) {
+	other := startOtherApp(t)
+	r := dialling{code: keyedDebit}.start(t, other.dial(other.token, client.RetryInTransit(), client.RetryFor(time.Millisecond)))
+	other.losses.Store(4)
+
+	must(job.Call(r.c, "j", ""))
+
+	equal(t, other.debited(), 1)
+	lacks(t, r.log.String(), inTransitWarning)
+	lacks(t, r.log.String(), unkeyedWarning)
+}
