@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
-// Goal: only a server's own answer is final, whatever stands between it and the client. Method: a server that gives
+// Goal: only a server's own answer is final, also with a proxy between it and the client. Method: a server that gives
 // each response once.
 
 type response struct {

@@ -10,7 +10,7 @@ import (
 // code in Also. So the connection retries the request, and an activity that returns the error is retried, too.
 //
 // Use it when an activity calls another server. Without it, an expired token or a proxy's 404 ends the activity for
-// good, as if the other side had rejected the request. A handler's own error stays final, whatever its code.
+// good, as if the other side had rejected the request. A handler's own error stays final with any code.
 func RetryInTransit() HTTPOption { return func(c *httpConn) { c.retriesInTransit = true } }
 
 // becomeOutage makes an error temporary.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -63,7 +64,7 @@ func calleeApp() *holdfast.App {
 
 // partner is an application that calls calleeApp. Its keys and ids begin with its name.
 type partner struct {
-	t    *testing.T
+	t    testing.TB
 	conn client.Conn
 	name string
 }
@@ -205,7 +206,7 @@ func (p partner) finishWait(result <-chan string) {
 	}
 }
 
-func serveCallee(t *testing.T, c Config) *runningServer {
+func serveCallee(t testing.TB, c Config) *runningServer {
 	c.App = calleeApp()
 	return startServer(t, c).waitReady()
 }
@@ -233,6 +234,47 @@ func TestEachConnectionGivesAnotherApplicationTheSameOutcomes(t *testing.T) {
 	}
 	s.expect("POST", "/v1/await/haulage?wait=10ms", `{"starts":[{"id":"http1","key":"many"}]}`, 200, `{"starts":[],"unavailable":0}`)
 	s.awaitAnswer("/metrics", `holdfast_http_requests_total{route="await",status="200"}`)
+}
+
+func TestStartsKeepTheirRunsAndRejectionsInOtherPartitions(t *testing.T) {
+	t.Parallel()
+	before, after := t.TempDir(), filepath.Join(t.TempDir(), "after")
+	ids := strings.Split("abcdefgh", "")
+	s := serveCallee(t, Config{DataDir: before, Partitions: 8})
+	p := partner{t, s.conn, ""}
+	for _, id := range ids {
+		p.want(p.start(id, "owner", ""), "answer")
+		p.want(p.start(id, "strict", "reject"), "final conflict")
+	}
+	if err := s.end(); err != nil {
+		t.Fatal(err)
+	}
+
+	jarApp{App: calleeApp()}.commandLine(t, 0, "partitions: 3", "repartition", "--data", before, "--to", after, "--partitions=3")
+
+	p.conn = serveCallee(t, Config{DataDir: after}).conn
+	p.want(p.await(false, "owner", ids...), `answer {"starts":[],`)
+	for _, id := range ids {
+		p.want(p.cancel(id, "owner"), "answer")
+		p.want(p.await(true, "owner", id), p.report(id, "owner", `"status":"failed","own":true,"error":{"class":3,"code":"cancelled"`))
+		p.want(p.start(id, "strict", "renew"), "final conflict")
+	}
+}
+
+// BenchmarkAwait measures what a full question costs the callee, when none of its starts has ended.
+func BenchmarkAwait(b *testing.B) {
+	p := partner{b, serveCallee(b, Config{DataDir: b.TempDir()}).conn, ""}
+	ids := make([]string, crossing.StartsMax)
+	for n := range ids {
+		ids[n] = fmt.Sprint("order-", n)
+		p.want(p.start(ids[n], "0123456789abcdef0123456789abcdef", ""), "answer")
+	}
+	question := p.await(false, "0123456789abcdef0123456789abcdef", ids...)
+
+	b.ReportAllocs()
+	for b.Loop() {
+		p.want(question, `answer {"starts":[],`)
+	}
 }
 
 func TestAwaitRefusesABadQuestion(t *testing.T) {

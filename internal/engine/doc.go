@@ -63,8 +63,8 @@
 //     once, and not while a function may use its permit (docs/adr/0062).
 //  20. With rows, no decision depends on what is in memory, and a row that cannot be read is never
 //     taken for absent (docs/adr/0071).
-//  21. A start of another application has one outcome under its idempotency key, whatever runs its id gets
-//     later. Its cancellation reaches only a run that it has begun (docs/adr/0231).
+//  21. A start of another application has one outcome under its idempotency key, even if its id gets later
+//     runs. Its cancellation reaches only a run that it has begun (docs/adr/0231).
 //
 // Under the build tag "invariants", Step compares everything that the partition keeps
 // twice (verify.go). The tests simulate partitions with crashes, and show that they find

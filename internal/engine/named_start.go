@@ -92,7 +92,7 @@ func (q request) answerRemoteRepeat(h *handler, id answers.Identity, body msg.Fi
 }
 
 // rejectSubmission replies with an error that follows from the present run, whose record has the index. For another
-// application it stores a final one. That caller has acted on the error, so a late copy of its request must not take effect.
+// application it stores a final one. The caller has acted on the error, so a late copy of its request must not take effect.
 func (q request) rejectSubmission(index msg.Index, err *msg.Error) {
 	if !q.Remote || q.Identity.IdempotencyKey == "" || err.Retryable() {
 		q.reply(index, msg.Reply{Err: err})

@@ -88,6 +88,23 @@ func (n *needs) request(q request) {
 	}
 }
 
+// starts loads the answers of the starts in an await, and then the runs of those that are not pending.
+func (n *needs) starts(q request) {
+	for _, named := range q.Headers {
+		run := msg.Ref{Kind: q.Target.Kind, Key: named.Name}
+		key := answers.KeyOf(identityOfStart(run, named.Value))
+		if n.p.answers.Lacks(key) {
+			n.answer(key)
+			if _, _, isLoaded := n.p.holding.Fetched(n.p.cache.keys.Answer(key)); !isLoaded {
+				continue
+			}
+		}
+		if known := n.p.answers.Lookup(key); known == nil || !known.Pending() {
+			n.instance(run)
+		}
+	}
+}
+
 // deadLetters loads the dead letters that a request reads from the store.
 func (n *needs) deadLetters(q request) {
 	letters := &n.p.deadLetters

@@ -124,7 +124,7 @@ func (p *awaitPart) ask(wait bool) {
 	a := p.of
 	a.ingress.sendTo(p.partition, &r, p)
 
-	// The await may have ended before the partition got this request, which would then wait for nobody.
+	// The await may have ended before the partition got this request, which would then stay there without a caller.
 	a.mu.Lock()
 	isLate := a.done && p.asked
 	a.mu.Unlock()

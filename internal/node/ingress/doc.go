@@ -12,6 +12,7 @@
 //  4. Operations on workflows reach only workflows; operations on entities reach only
 //     entities.
 //  5. A request that needs no code also reaches a kind that only the data has.
+//  6. An await reports the ends in some partitions although others are away, and leaves no request behind in any.
 //
 // The package does not know HTTP, except for the paths in the advice of some errors,
 // and does not process requests.
