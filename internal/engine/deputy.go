@@ -69,3 +69,20 @@ func stepIn(journal [][]byte, number msg.StepNumber) msg.Step {
 	}
 	return msg.Step{}
 }
+
+// wasRefused reports whether the run of an instance is that of a deputy whose start the other application has refused.
+// Such a start has begun nothing there, so it must leave the id free.
+func (i *instance) wasRefused() bool {
+	w := i.workflow()
+	if w.Status != msg.WorkflowFailed || !i.kind.isDeputy() {
+		return false
+	}
+
+	// The end of an accepted start is the result of a step, even if its run has failed.
+	hasEnd := func(item []byte) bool {
+		entry, _ := msg.DecodeEntry(item) // The deliveries of a newer version are unknown.
+		return slices.ContainsFunc(entry.Deliveries, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryOutcome && d.Err == nil })
+	}
+	run := msg.Ref{Kind: msg.WorkflowOfDeputy(i.ref.Kind), Key: i.ref.Key}
+	return msg.IsStartConflict(w.Err, run) || !slices.ContainsFunc(i.journal(), hasEnd)
+}

@@ -200,7 +200,7 @@ func (p *Partition) keepFailure(r *msg.Record, in *input, o *msg.Outcome) {
 	case in.isAwaited() && !mayBeUnread:
 	case o.Keep || in.repeats:
 		p.reportUnheard(in.message, o.Err.Error())
-	case in.wantsReceipt():
+	case in.wantsReceipt(), in.leaveFailureToSender(p, o):
 	default:
 		d := in.deadLetter(o.Err.Error())
 		if in.ran || p.earlierAnswer(in) != nil {

@@ -150,3 +150,24 @@ func (q request) sparesRun() bool {
 	q.reply(p.index, msg.Reply{Found: true})
 	return true
 }
+
+// markRemoteSubmission prepares the message of a submission by another application.
+func (q request) markRemoteSubmission(m *msg.Message, h *handler, id answers.Identity) {
+	switch {
+	case h.Mode == msg.ModeWorkflow:
+		m.Invocation = q.p.invocationOfStart(id)
+	case q.p.kinds[q.Target.Kind].Form == msg.FormEntity && q.Identity.IdempotencyKey != "":
+		m.Headers = withHeader(m.Headers, msg.HeaderRemoteMessage, "true")
+	}
+}
+
+// leaveFailureToSender marks the error of such a message if that has had no effect, and reports whether it has. A
+// redelivery or a tail call has the header too, but no sender that waits for it.
+func (in *input) leaveFailureToSender(p *Partition, o *msg.Outcome) bool {
+	m := in.message
+	if m.Kind != msg.MessageSend || msg.HeaderOf(m.Headers, msg.HeaderRemoteMessage) == "" || !p.isPending(in) {
+		return false
+	}
+	o.Err = o.Err.With(msg.CodeUnapplied)
+	return o.Err.Has(msg.CodeUnapplied) // An error has room for only so many codes.
+}

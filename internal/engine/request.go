@@ -164,8 +164,8 @@ func (q request) submit() {
 	q.replaceRun(h)
 	record := p.record(msg.RecordAccept)
 	m := messageOf(q.Request, h, msg.MessageSend)
-	if q.Remote && h.Mode == msg.ModeWorkflow {
-		m.Invocation = p.invocationOfStart(id)
+	if q.Remote {
+		q.markRemoteSubmission(&m, h, id)
 	}
 	record.Accepted = &m
 	record.Answers = append(record.Answers, answers.Identified(msg.Answer{
@@ -227,11 +227,21 @@ func (q request) isRepeat(id answers.Identity, body msg.Fingerprint) bool {
 	switch {
 	case reply == nil:
 	case reply.Err == nil && q.Operation == msg.OperationSubmit && q.handler().Mode == msg.ModeWorkflow:
-		q.replyStart(reply.Invocation)
+		q.repeatStart(id, reply.Invocation)
 	default:
 		q.reply(index, *reply)
 	}
 	return repeated
+}
+
+// repeatStart replies to a submitted start whose identity is known. That may come from a call of the workflow, which
+// has met a conflict. The present run is then a stranger's.
+func (q request) repeatStart(id answers.Identity, start msg.InvocationID) {
+	if known := q.p.answers.Find(id); known != nil && !known.Submitted && msg.IsStartConflict(known.Err, q.Target) {
+		q.reply(known.Index, msg.Reply{Err: known.Err})
+		return
+	}
+	q.replyStart(start)
 }
 
 // waitFor lets the waiter wait for the reply to a recorded invocation.

@@ -35,7 +35,7 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.completeInput(in, &msg.Outcome{})
 	case in.awaitsOwnQueue(w, same):
 		p.completeInput(in, &msg.Outcome{Err: permitDeadlock(in.target)})
-	case w == nil:
+	case w == nil, in.target.wasRefused():
 		p.beginRun(in)
 	case w.Status.Ended() && !foreign && renews(m, w):
 		verdicts{p}.renew(in)

@@ -81,3 +81,10 @@ func (k *Kind) IsClosed() bool { return k.Remote != nil || k.Hidden() }
 func ClosedKind(kind string) *Error {
 	return Errorf(CodeDenied, "%s takes requests only from the code of this application: call the other application itself", kind)
 }
+
+// HeaderRemoteMessage marks a message that another application has submitted to an entity. That application awaits
+// the result, and keeps the dead letter if the error has CodeUnapplied.
+const HeaderRemoteMessage = ":remote-message"
+
+// CodeUnapplied in Error.Also says that such a message has failed without any effect, and has no dead letter.
+const CodeUnapplied = "unapplied"

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -65,7 +66,7 @@ func (c *callee) deliver(ctx context.Context, input msg.Payload) workflow.Verdic
 		ctx = client.WithTracestate(client.WithTraceparent(ctx, parent), state)
 	}
 
-	reply, err := c.invoke(ctx, e.forClient())
+	reply, err := c.send(ctx, &e)
 	target := msg.Ref{Kind: e.Kind, Key: e.Key}
 	refusal, isTyped := errors.AsType[*client.Error](err)
 	switch {
@@ -85,6 +86,28 @@ func (c *callee) deliver(ctx context.Context, input msg.Payload) workflow.Verdic
 		return workflow.Verdict{Output: msg.Payload{Body: reply.Body}}
 	}
 	return workflow.Verdict{Output: msg.Payload{ContentType: reply.ContentType, Body: reply.Body}}
+}
+
+// send makes one attempt at the request of an entry.
+//
+// An update whose error no code reads is submitted, so that the other engine treats it as a message: it repeats a
+// panic, honours Keep, and has the dead letter of a failed tail call. A call with the same key then waits for its end.
+func (c *callee) send(ctx context.Context, e *ferryEntry) (client.Reply, error) {
+	if e.Operation != client.Call || !e.Sent {
+		return c.invoke(ctx, e.forClient())
+	}
+
+	submission := e.forClient()
+	submission.Operation = client.Submit
+	if _, err := c.invoke(ctx, submission); err != nil {
+		return client.Reply{}, err
+	}
+
+	reply, err := c.invoke(ctx, e.forClient())
+	if failure, ok := errors.AsType[*client.Error](err); ok && !failure.InTransit && !slices.Contains(failure.Also, msg.CodeUnapplied) {
+		return client.Reply{}, nil // A redelivery from here would repeat its effect.
+	}
+	return reply, err
 }
 
 // forClient returns the request of an entry.

@@ -124,7 +124,7 @@ func (c *Courier) addDeputy(to *callee, k Kind, carried msg.Carried) {
 	run := k.Handlers[slices.IndexFunc(k.Handlers, func(h msg.Handler) bool { return h.Mode == msg.ModeWorkflow })]
 	kind := msg.Kind{
 		Name: to.DeputyKind(k.Name), Form: msg.FormWorkflow, Remote: to.Remote,
-		Carried: append(msg.Carried{crossing.HeaderStart}, carried...), // see markStart
+		Carried: append(msg.Carried{headerKept, crossing.HeaderStart}, carried...), // see markStart
 
 		Doc:      fmt.Sprintf("Children that run as %s in the application %s.", k.Name, to.Name),
 		Handlers: []msg.Handler{{Name: msg.HandlerRequest, Mode: msg.ModeSignal}, run},

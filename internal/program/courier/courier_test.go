@@ -212,8 +212,11 @@ func TestFerryRepeatsARequestUntilItsAnswerAndKeepsTheOrder(t *testing.T) {
 func TestFailedMessageIsRedeliveredUnderAnotherKey(t *testing.T) {
 	var keys []string
 	ferry := newEntity(t, func(r client.Request) (client.Reply, error) {
+		if r.Operation == client.Submit {
+			return client.Reply{}, nil
+		}
 		keys = append(keys, r.IdempotencyKey)
-		return client.Reply{}, &client.Error{Code: "declined"}
+		return client.Reply{}, &client.Error{Code: "declined", Also: []string{msg.CodeUnapplied}}
 	})
 	ferry.charge(msg.MessageCall, 1, text(1))
 	o, _ := ferry.perform()

@@ -2,7 +2,6 @@ package courier
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -116,16 +115,18 @@ func deputyRequest(t *msg.Turn, out *msg.Outgoing) request {
 	return r
 }
 
-// policyAfter returns the conflict policy of a deputy's start. A deputy has earlier runs only if a restart has started it
-// over. It then does the same to the other application's run, unless that has always been a stranger's.
+// policyAfter returns the conflict policy of a deputy's start. If a restart has started the deputy over, it does the same
+// to the other application's run, unless that has always been a stranger's.
 func policyAfter(fields msg.Fields) msg.ConflictPolicy {
 	ends := earlierEnds(fields)
 	if !slices.ContainsFunc(ends, func(e crossing.End) bool { return e.Own }) {
 		return msg.ConflictAttach
 	}
 
-	// The other team may have mended a failed run, which must not run again then.
-	if last := ends[len(ends)-1]; last.Error != nil && last.Error.Code != msg.CodeCancelled {
+	switch last := ends[len(ends)-1]; {
+	case last.Status == "": // Its start was refused, so this one may come from any parent.
+		return msg.ConflictAttach
+	case last.Error != nil && last.Error.Code != msg.CodeCancelled: // The other team may have mended the run by now.
 		return msg.ConflictRenewIfFailed
 	}
 
@@ -133,20 +134,21 @@ func policyAfter(fields msg.Fields) msg.ConflictPolicy {
 	return msg.ConflictRejectIfOpen
 }
 
-// earlierEnds returns the ends that the earlier runs of a deputy have got, oldest first. The fields may be nil.
+// earlierEnds returns the last end that each earlier run of a deputy has got, or else the zero value, oldest first.
+// The fields may be nil.
 func earlierEnds(fields msg.Fields) (ends []crossing.End) {
 	if fields == nil {
 		return nil
 	}
 	note := func(index int, item []byte) bool {
 		if index == 0 { // This is the header of the run.
+			ends = append(ends, crossing.End{})
 			return true
 		}
 		entry, _ := msg.DecodeEntry(item) // An unreadable entry has no deliveries.
 		for _, d := range entry.Deliveries {
-			var end crossing.End
-			if d.Kind == msg.DeliveryOutcome && json.Unmarshal(d.Payload.Body, &end) == nil && end.Status != crossing.Unknown {
-				ends = append(ends, end)
+			if end, err := decode[crossing.End](d.Payload.Body); d.Kind == msg.DeliveryOutcome && err == nil {
+				ends[len(ends)-1] = end
 			}
 		}
 		return true

@@ -82,7 +82,7 @@ func (l ferry) newEntry(ctx context.Context) (ferryEntry, error) {
 	}
 
 	entry := ferryEntry{request: r, Since: l.turn.Now, Traceparent: m.Traceparent, ReplyTo: addressOf(m.ReplyTo), Headers: map[string]string{}}
-	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited)
+	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited || msg.HeaderOf(m.Headers, headerKept) != "")
 	for _, h := range m.Headers {
 		if !strings.HasPrefix(h.Name, ":") { // The engine's own headers mean nothing in another application.
 			entry.Headers[h.Name] = h.Value
@@ -127,9 +127,15 @@ func (l ferry) passOn(e *ferryEntry) {
 		return
 	}
 
+	// The run with this input stands for the start, as it does within one application.
+	if msg.IsStartConflict(answer.Err, msg.Ref{Kind: e.Kind, Key: e.Key}) && answer.Err.Has(msg.CodeAlreadyExists) {
+		return
+	}
+
 	// The other application remembers the error under the key, so a redelivery needs another one.
 	letter := e.request
 	letter.IdempotencyKey = ""
+	letter.OfChild = false
 	reason := fmt.Sprintf("%s of %s/%s has failed in application %s: %v", e.subject(), e.Kind, e.Key, l.to.Name, answer.Err)
 	headers := []msg.Header{{Name: msg.HeaderFailure, Value: msg.Shortened(reason, msg.ReasonBytesMax)}}
 	for name, value := range e.Headers {

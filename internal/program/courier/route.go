@@ -140,7 +140,6 @@ func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 	next := request{Sender: sender.String(), Kind: target.Kind, Key: target.Key, Handler: out.Handler, IdempotencyKey: out.Identity.IdempotencyKey}
 	next.setInput(out.Payload)
 
-	// A message for an entity is a call too, so that its error comes back, and a later read cannot pass it.
 	out.Target = r.to.FerryOf(sender, target)
 	switch mode := r.Handler(out.Handler).Mode; {
 	case mode == msg.ModeRead:
@@ -180,10 +179,16 @@ func enclose(out *msg.Outgoing, r *request) {
 	out.OnConflict = msg.ConflictAttach
 }
 
+// headerKept marks the start of a child that outlives its parent, which may never read a refusal.
+const headerKept = ":kept"
+
 // markStart adds the headers to the start of a deputy.
 func markStart(t *msg.Turn, out *msg.Outgoing) {
 	// The key comes from the parent's step, because a restore may lose the deputy and repeat that step.
 	marks := []msg.Header{{Name: crossing.HeaderStart, Value: stepKey(t, out.Step)}}
+	if out.Kept {
+		marks = append(marks, msg.Header{Name: headerKept, Value: "true"})
+	}
 
 	// This one lets the engine warn if an ended deputy answers. The engine itself marks the starts of runs with
 	// a predecessor, because it knows which of those follow a restart.

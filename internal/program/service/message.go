@@ -97,7 +97,7 @@ func headersOf(from map[string]string) (headers []msg.Header) {
 func headerMap(headers []msg.Header) map[string]string {
 	m := make(map[string]string, len(headers))
 	for _, h := range headers {
-		if h.Name != msg.HeaderFields && h.Name != msg.HeaderOnConflict {
+		if h.Name != msg.HeaderFields && h.Name != msg.HeaderOnConflict && h.Name != msg.HeaderRemoteMessage {
 			m[strings.ToLower(h.Name)] = h.Value
 		}
 	}
