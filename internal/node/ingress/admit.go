@@ -68,7 +68,7 @@ func (i *Ingress) admitTo(to receiver, r *msg.Request) *msg.Error {
 	if err := CheckKey(r); err != nil {
 		return err
 	}
-	if r.Operation == msg.OperationDelete && kind.kind.Remote != nil {
+	if kind.kind.Remote != nil && (r.Operation == msg.OperationDelete || r.Operation.RunsHandler()) {
 		return msg.ClosedKind(r.Target.Kind)
 	}
 	if r.Operation == msg.OperationDelete && to.served == nil {
@@ -146,7 +146,7 @@ func isForWorkflow(r *msg.Request) bool {
 func (i *Ingress) names(workflows bool, unknown string) string {
 	var names []string
 	for name, kind := range i.kinds.All() {
-		if workflows == (kind.kind.Form == msg.FormWorkflow) {
+		if workflows == (kind.kind.Form == msg.FormWorkflow) && !kind.kind.IsClosed() {
 			names = append(names, name)
 		}
 	}

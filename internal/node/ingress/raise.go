@@ -51,6 +51,9 @@ func (i *Ingress) checkRefs(r *msg.Request) *msg.Error {
 		if i.kinds.Get(ref.Kind) == nil && !i.spaces[ref.Kind] {
 			return msg.NotFound("unknown kind %q; kinds: %s", ref.Kind, i.names(false, ref.Kind)).AsRefusal()
 		}
+		if k := i.kinds.Get(ref.Kind); k != nil && k.kind.Remote != nil {
+			return msg.ClosedKind(ref.Kind)
+		}
 		if err := msg.ValidKey(ref.Key); err != nil {
 			return asError(err)
 		}

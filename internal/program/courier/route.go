@@ -86,6 +86,11 @@ func (c *Courier) checkOutcome(sender string, o *msg.Outcome) (err error) {
 		if r := c.find(sender, kind); r != nil && what != "" {
 			err = cmp.Or(err, Refusal(what, r.to.Remote))
 		}
+
+		// A Ref may come from a client, whose lock on a ferry would hold up the requests of others.
+		if own := c.own[kind]; own != nil && what != "" {
+			err = cmp.Or(err, Refusal(what, own.to.Remote))
+		}
 	}
 
 	if o.Tail != nil {
