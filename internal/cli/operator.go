@@ -79,8 +79,12 @@ func parkedRow(p *answer.ParkedEntity) string {
 }
 
 func deadLetterRow(d *answer.DeadLetter) string {
+	key := d.Key
+	if to := d.Remote; to != nil { // No command for a dead letter needs its stored key.
+		key = to.Kind + "/" + to.Key
+	}
 	return strings.Join([]string{
-		printable(d.ID), kindCell(d.Kind), printable(d.Key), printable(d.Handler), cell(compact(d.Input)), clock(d.Time), reason(d.Reason),
+		printable(d.ID), kindCell(d.Kind), printable(key), printable(d.Handler), cell(compact(d.Input)), clock(d.Time), reason(d.Reason),
 	}, "\t")
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // printPending prints a table of the steps for which a run waits.
@@ -53,6 +54,8 @@ func stateOf(s *client.PendingStep) string {
 	switch {
 	case s.Queued != nil:
 		add("%s", queuedText(s.Queued))
+	case s.State == answer.StateRemote:
+		add("%s", remoteText(s))
 	case s.Kind == "activity" && s.State == "running":
 		add("attempt %d is running", s.Attempt)
 	case s.Due.Equal(msg.Never.Std()):
@@ -95,6 +98,20 @@ func stateOf(s *client.PendingStep) string {
 		add("last error: %s", errorText(s.LastError.Code, s.LastError.Message))
 	}
 	return strings.Join(words, "; ")
+}
+
+// remoteText returns the state of a step that waits for another application.
+func remoteText(s *client.PendingStep) string {
+	text := "in application " + s.Reason
+	switch {
+	case s.LastError == nil && s.Due.IsZero():
+		return text
+	case s.LastError == nil:
+		return text + "; it starts at " + clock(s.Due)
+	case s.Due.IsZero():
+		return fmt.Sprintf("%s; attempt %d is running", text, s.Attempt)
+	}
+	return fmt.Sprintf("%s; attempt %d starts at %s", text, s.Attempt, clock(s.Due))
 }
 
 // heartbeatText returns the beginning of a heartbeat's detail, with its age if that is known.

@@ -99,6 +99,9 @@ func stepRows(page *answer.StepPage[client.PendingStep]) (rows []stepRow) {
 	for n := range page.Steps {
 		s := &page.Steps[n]
 		name, state := line(targetText(s.Target), s.Name, labelText(s.Label)), ""
+		if s.Application != "" {
+			name += " in application " + s.Application
+		}
 		if s.Outcome != nil {
 			state = payloadText(page.Name, s.Outcome.Result, outcomeText(s.Outcome)) + originText(s.Outcome.By) + tookText(s.Kind, s.StartedAt, s.Outcome)
 			if s.Outcome.Unprocessed {

@@ -312,7 +312,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 
 // printCauses prints the troubles of an overview, and its expected failures.
 func printCauses(w io.Writer, o *answer.Overview) {
-	failures := printNoCode(w, o.Troubles)
+	failures := printRemotes(w, printNoCode(w, o.Troubles))
 	if len(failures) > 0 {
 		fmt.Fprintln(w, "\nCAUSE\tTYPE\tCOUNT\tKIND\tHANDLER\tSINCE\tEXAMPLE")
 	}
@@ -363,6 +363,25 @@ func printNoCode(w io.Writer, all []answer.Trouble) (others []answer.Trouble) {
 	return others
 }
 
+// printRemotes prints the applications that do not answer, with their whole errors, and returns the other troubles.
+func printRemotes(w io.Writer, all []answer.Trouble) (others []answer.Trouble) {
+	header := "\nAPPLICATION\tRETRIED REQUESTS\tOPEN CHILDREN\tLAST ERROR\n"
+	for _, t := range all {
+		if t.Type != answer.TroubleRemote {
+			others = append(others, t)
+			continue
+		}
+		fmt.Fprintf(w, "%s%s\t%d\t%d\t%s\n", header, printable(t.Application), t.Count, t.Waiting, reason(t.Error.Message))
+		header = ""
+
+		// The first text is that of the row.
+		for n := 1; n < min(len(t.Texts), textsShown); n++ {
+			fmt.Fprintf(w, "\t\t\t  %d like %s\n", t.Texts[n].Count, reason(t.Texts[n].Message))
+		}
+	}
+	return others
+}
+
 // printWaits prints the queues in which tickets wait, the cause of a long wait at a lock, unreceived requests, and the pools that are stalled or lack a worker.
 func printWaits(w io.Writer, o *answer.Overview) {
 	if len(o.Queues) > 0 {
@@ -402,6 +421,9 @@ func printKinds(w io.Writer, list *answer.Kinds) {
 		var handlers []string
 		for _, h := range k.Handlers {
 			handlers = append(handlers, h.Name)
+		}
+		if k.Application != "" {
+			handlers = []string{"(children that run in application " + printable(k.Application) + ")"}
 		}
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", k.Name, k.Form, k.Keys, k.Bytes, strings.Join(handlers, " "))
 	}

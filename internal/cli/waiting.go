@@ -52,6 +52,9 @@ func itemRow(i *answer.Item) string {
 	if i.Request {
 		work = "request " + i.Name
 	}
+	if to := i.Remote; to != nil {
+		work = fmt.Sprintf("%s of %s/%s", i.Name, to.Kind, to.Key)
+	}
 	return strings.Join([]string{printable(i.Kind), printable(i.Key), printable(i.ID), cell(work), cell(cmp.Or(i.Input, "-")), since, reason(itemState(i))}, "\t")
 }
 

@@ -44,7 +44,26 @@ func (e erasure) startsOf(w *msg.Workflow, journal [][]byte) []msg.ErasureChild 
 		}
 	}
 
+	starts = append(starts, e.deputiesOf(starts)...)
 	return slices.DeleteFunc(starts, func(child msg.ErasureChild) bool { return !e.namesWorkflow(child.Ref.Kind) })
+}
+
+// deputiesOf returns the deputies through which starts have gone to other applications. The step of a sent start
+// names the workflow itself.
+func (e erasure) deputiesOf(starts []msg.ErasureChild) (deputies []msg.ErasureChild) {
+	for n := range e.p.config.Kinds {
+		k := &e.p.config.Kinds[n]
+		if !k.IsDeputy() {
+			continue
+		}
+		for _, start := range starts {
+			if start.Ref.Kind == msg.WorkflowOfDeputy(k.Name) {
+				start.Ref.Kind = k.Name
+				deputies = append(deputies, start)
+			}
+		}
+	}
+	return deputies
 }
 
 // childOf returns the start that a step has sent, or zero.

@@ -111,7 +111,7 @@ var schemaNotes = map[string]object{
 	"History.journal":       described(object{}, "The entries as they are stored, for ?journal=true"),
 	"Delivery.kind":         {"enum": []string{"start", "outcome", "signal", "cancel", "restart"}},
 	"PendingStep.kind":      {"enum": []string{"activity", "call", "child", "event", "lock", "promise", "send", "signal", "timer"}},
-	"PendingStep.state": described(object{"enum": []string{"running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker"}},
+	"PendingStep.state": described(object{"enum": []string{"running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker", answer.StateRemote}},
 		"The reason for the wait; absent if the step is on its way"),
 	"Queued.why":         {"enum": []string{"concurrency", "key_concurrency", "rate", "key_rate", "debounce", "paused", "undeclared"}},
 	"Queued.position":    described(object{}, "In its key, from 1; with farther, the true position is higher"),
@@ -121,7 +121,7 @@ var schemaNotes = map[string]object{
 	"Answer.unknown":     described(object{}, "Why the counts may be too low; absent if they are complete"),
 	"Source.lag":         described(object{}, "Offsets that are not read, and open records; absent if the broker does not answer"),
 	"Source.open":        described(object{}, "Records that are read, and whose target has not run"),
-	"PendingStep.reason": described(object{}, "Why the target is parked"),
+	"PendingStep.reason": described(object{}, "Why the target is parked; with no_worker the pool, and with remote the application that has the target"),
 	"PendingStep.ahead":  described(object{}, "Inputs that the target processes first"),
 	"PendingStep.due_at": described(object{}, "When the timer fires or the next attempt begins"),
 

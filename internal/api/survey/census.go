@@ -42,6 +42,7 @@ type lastCensus struct {
 
 	schedules search[answer.Connection]
 	requests  search[answer.UnreceivedRequests]
+	ferries   search[OldestRequest]
 }
 
 // interim is the answer to prompt Readers while a long census is taken.

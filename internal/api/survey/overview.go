@@ -21,8 +21,9 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 		return nil, err
 	}
 	d := r.config.Door.Describe()
+	own := r.ownTallies(c.Tallies)
 	o := &answer.Overview{
-		App: d.App, CodeVersion: d.CodeVersion, AsOf: c.asOf.UTC(), Waiting: c.Waiting, Workflows: runCounts(c.Tallies),
+		App: d.App, CodeVersion: d.CodeVersion, AsOf: c.asOf.UTC(), Waiting: c.Waiting, Workflows: runCounts(own),
 		Counters: answer.Counters{Turns: c.Turns, Reads: c.Reads, Activities: c.Activities, Records: c.Records},
 		Troubles: []answer.Trouble{}, Omitted: c.omitted, Coverage: c.coverage, Partitions: c.Partitions, Unfit: c.Unfit, Checking: c.Checking,
 		MemoryShort: c.Short, Census: c.described(), WaitingInternal: c.WaitingHidden,
@@ -32,7 +33,7 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 	if c.Oldest.Time > 0 {
 		o.OldestWaiting = &answer.OldestInput{Kind: c.Oldest.Ref.Kind, Key: c.Oldest.Ref.Key, Handler: c.Oldest.Name, Since: c.Oldest.Time.Std()}
 	}
-	for _, t := range c.Tallies {
+	for _, t := range own {
 		if t.Condition == msg.ConditionNone && r.shownKind(t.Kind) != "" {
 			o.Entities += t.Count
 		}
@@ -41,10 +42,13 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 		return t.Condition == msg.ConditionFailed && scan.IsExpected(d.Expected, t.Err)
 	}
 	for _, condition := range []msg.Condition{msg.ConditionParked, msg.ConditionDeadLetter, msg.ConditionRetrying, msg.ConditionFailed} {
-		o.Troubles = append(o.Troubles, r.largest(o, c.Tallies, func(t *msg.Tally) bool { return t.Condition == condition && !expected(t) })...)
+		if condition == msg.ConditionRetrying {
+			o.Troubles = append(o.Troubles, r.remoteTroubles(c)...)
+		}
+		o.Troubles = append(o.Troubles, r.largest(o, own, func(t *msg.Tally) bool { return t.Condition == condition && !expected(t) })...)
 	}
 	o.Troubles = append(o.Troubles, r.noCode(c)...)
-	o.Expected = r.largest(o, c.Tallies, expected)
+	o.Expected = r.largest(o, own, expected)
 	r.addInvocations(ctx, c, o)
 	return o, nil
 }
@@ -71,7 +75,7 @@ func (r *Reader) largest(o *answer.Overview, all []msg.Tally, selected func(*msg
 		troubles = append(troubles, answer.Trouble{
 			Cause: causeText(t.Cause), Type: t.Condition.String(), Kind: t.Kind, Workflow: t.Condition == msg.ConditionFailed || r.isWorkflow(t.Kind),
 			Handler: t.Handler, Count: t.Count, First: t.First.Std(), Last: t.Last.Std(), Key: t.Key, Error: errorOf(t.Err),
-			Waiting: t.Waiting, Attempts: t.Attempts, NextTry: timeOf(t.Due), Texts: texts[t.Cause],
+			Waiting: t.Waiting, Attempts: t.Attempts, NextTry: timeOf(t.Due), Texts: texts[t.Cause], Application: r.applicationOf(t.Kind),
 		})
 	}
 	return troubles
@@ -92,11 +96,11 @@ func (r *Reader) Kinds(ctx context.Context) (*answer.Kinds, *msg.Error) {
 	}
 	kinds := map[string]*answer.Kind{}
 	for _, k := range r.config.Door.Describe().Kinds {
-		if k.Hidden() || k.Foreign {
+		if k.IsClosed() || k.Foreign {
 			k.Handlers = nil // clients cannot call them
 		}
 		name := r.shownKind(k.Name)
-		kinds[name] = &answer.Kind{Name: name, Form: formNames[k.Form], Doc: k.Doc, Handlers: each(k.Handlers, handlerOf)}
+		kinds[name] = &answer.Kind{Name: name, Form: formNames[k.Form], Doc: k.Doc, Handlers: each(k.Handlers, handlerOf), Application: r.applicationOf(k.Name)}
 	}
 	for _, t := range c.Tallies {
 		name := r.shownKind(t.Kind)
@@ -110,6 +114,9 @@ func (r *Reader) Kinds(ctx context.Context) (*answer.Kinds, *msg.Error) {
 		}
 	}
 	delete(kinds, "")
+	for _, to := range r.remotes() {
+		delete(kinds, to.FerryKind())
+	}
 	for name, k := range kinds {
 		if form, known := r.formOf(name); known && k.Form == "unknown" {
 			k.StoredForm = formNames[form]

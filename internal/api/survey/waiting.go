@@ -37,6 +37,7 @@ func (r *Reader) itemOf(ctx context.Context, row *msg.Row) answer.Item {
 		item.Name = ""
 	}
 	item.Request = item.Type == answer.ItemSignal && (wait.Obstacle == msg.ObstacleDeferred || r.isRequest(item.Kind, item.Name))
+	r.unwrapItem(&item, from)
 
 	// For an item that waits for a run which does not exist, the time is not when it is due, but when it expires.
 	if wait.Obstacle == msg.ObstacleStart && !from.Exists {

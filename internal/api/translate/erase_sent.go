@@ -73,6 +73,8 @@ func (s *sentSearch) searchOutboxes(ctx context.Context, at msg.Partition) {
 	})
 }
 
+const orEraseKey = ", or erase this key"
+
 // searchReceiver searches one partition. An outbox also has messages that have taken effect, so the receiver decides.
 func (s *sentSearch) searchReceiver(ctx context.Context, at msg.Partition) {
 	s.eachPage(ctx, at, msg.HoldingInboxes, func(page *msg.SentPage) {
@@ -82,7 +84,7 @@ func (s *sentSearch) searchReceiver(ctx context.Context, at msg.Partition) {
 			}
 		}
 		s.leave(page.Messages, answer.LeftWaiting, "an input from the erased %s has not taken effect yet: "+
-			"end it with holdfast waiting end and discard its dead letter, or erase this key")
+			"end it with holdfast waiting end and discard its dead letter"+orEraseKey)
 	})
 	s.eachPage(ctx, at, msg.HoldingLetters, func(page *msg.SentPage) {
 		s.leave(page.Messages, answer.LeftDeadLetter, "a message from the erased %s is a dead letter: find it with holdfast dead-letters, and discard it")
@@ -93,7 +95,11 @@ func (s *sentSearch) leave(found []msg.Sent, leftType, remedyFormat string) {
 	for _, sent := range found {
 		if run, isErased := s.runs[sent.Sender]; isErased {
 			kind := strings.TrimPrefix(sent.Target.Kind, `\`)
-			s.e.leave(answer.Left{Type: leftType, Kind: kind, Key: sent.Target.Key, Remedy: fmt.Sprintf(remedyFormat, run)})
+			remedy := fmt.Sprintf(remedyFormat, run)
+			if k := kindNamed(s.e.Door.Describe().Kinds, kind); k != nil && k.Remote != nil { // A ferry cannot be erased.
+				remedy = strings.TrimSuffix(remedy, orEraseKey)
+			}
+			s.e.leave(answer.Left{Type: leftType, Kind: kind, Key: sent.Target.Key, Remedy: remedy})
 		}
 	}
 }

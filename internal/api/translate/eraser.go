@@ -93,6 +93,7 @@ func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
 	e.forgetAnswers(ctx, all)
 
 	e.leaveSent(ctx, slices.Concat(named, all))
+	e.leaveRemote(ctx, slices.Concat(named, all))
 	if len(all) > 0 && !e.Request.Identity.IsZero() {
 		e.send(ctx, msg.ErasureStep{Action: msg.ErasureEnd}, all[0])
 	}

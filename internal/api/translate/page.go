@@ -86,6 +86,7 @@ func deadLetterOf(l *msg.DeadLetter) answer.DeadLetter {
 	if len(l.State.Body) > 0 {
 		shown.State = valueOf(Redact(l.Message.Target, l.State))
 	}
+	UnwrapLetter(&shown, &l.Message)
 	return shown
 }
 

@@ -2,6 +2,7 @@ package translate
 
 import (
 	"context"
+	"maps"
 	"math"
 	"strings"
 	"time"
@@ -43,8 +44,11 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 		return nil, err
 	}
 	from := to - len(page.Steps)
-	if !page.Earlier && !isForeign(d, target.Kind) {
+	if !page.Earlier && !isForeign(d, target.Kind) && !isDeputy(d, target.Kind) {
 		addRestarts(page, ledger)
+	}
+	if isDeputy(d, target.Kind) { // It carries some headers of the engine.
+		maps.DeleteFunc(page.Headers, func(name, _ string) bool { return strings.HasPrefix(name, ":") })
 	}
 	page.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(d.Describe().Expected, w.Err)
 	page.TraceID, _ = w.Trace(target)
@@ -68,6 +72,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	waits := pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit, Notable: notable})
 	addHeartbeats(&waits)
 	addPending(page, from, waits)
+	addCrossings(page, all, target, pending.RemotesOf(d.Describe().Kinds))
 	if notable && pending.IsWide(journal) {
 		page.Notable = withFailed(waits.Notable, all)
 	}
@@ -276,6 +281,25 @@ func addPending(page *stepPage, from int, list pending.List) {
 			if x := list.Tasks[msg.StepNumber(s.Step)]; x.Task != nil {
 				addTask(shown, &x)
 			}
+		}
+	}
+}
+
+// addCrossings gives the steps of a page that go to other applications their targets there, and the failed attempts to reach them.
+func addCrossings(page *stepPage, all []recordedStep, run msg.Ref, remotes pending.Remotes) {
+	for n := range page.Steps {
+		shown := &page.Steps[n]
+		c, crosses := remotes.Crossing(run, all[shown.Number-1].Step)
+		if !crosses {
+			continue
+		}
+
+		shown.Application = c.To.Name
+		shown.Target = &answer.Target{Kind: c.Target.Kind, Key: c.Target.Key}
+		shown.Name = c.Handler
+		if s := shown.Pending; s != nil && s.LastError != nil {
+			shown.Retries = s.Attempt - 1
+			shown.LastError = &answer.Error{Code: s.LastError.Code, Message: s.LastError.Message}
 		}
 	}
 }

@@ -77,4 +77,6 @@ type DeadLetter struct {
 	State   json.RawMessage `json:"state,omitempty"`  // of a machine, at Time
 	Sender  string          `json:"sender,omitempty"` // kind/key; empty for a client
 	Cause   string          `json:"cause,omitempty"`
+
+	Remote *RemoteTarget `json:"remote,omitempty"` // of a message to another application; Kind and Key then name its place here
 }

@@ -86,6 +86,7 @@ type StepDetail[Pending any] struct {
 	AttemptsMax uint32          `json:"attempts_max,omitempty"` // of a pending activity
 	Deadline    time.Time       `json:"deadline,omitzero"`      // of all its attempts
 
+	Application   string        `json:"application,omitempty"` // that has Target, unless this one does
 	Compensation  *Compensation `json:"compensation,omitempty"`
 	RestartHazard string        `json:"restart_hazard,omitempty"` // why a restart from it needs force
 }

@@ -238,6 +238,7 @@ type OldestInput struct {
 const (
 	TroubleParked     = "parked"
 	TroubleDeadLetter = "dead_letter"
+	TroubleRemote     = "remote" // all retried requests to one application; it has no Cause and no Key, and Waiting counts the open children there
 	TroubleRetrying   = "retrying"
 	TroubleFailed     = "failed"
 	TroubleNoCode     = "no_code" // stored data uses a name that the program lacks; it has no Cause, and its times are those of the count
@@ -261,6 +262,8 @@ type Trouble struct {
 	Attempts int       `json:"attempts,omitempty"` // failed attempts of the retrying ones
 	NextTry  time.Time `json:"next_try,omitzero"`  // the earliest
 	Sampled  bool      `json:"sampled,omitempty"`  // Count is that of a sample, and so a lower bound
+
+	Application string `json:"application,omitempty"` // to which Kind passes requests on
 
 	Texts []TroubleText `json:"texts,omitempty"` // the 20 most frequent ones, if it has several
 }
@@ -289,6 +292,8 @@ type Kind struct {
 	Keys       int       `json:"keys"`
 	Bytes      int64     `json:"bytes"` // of the states or journals
 	Handlers   []Handler `json:"handlers"`
+
+	Application string `json:"application,omitempty"` // that runs the children for which the runs of this workflow stand
 }
 
 // Handler describes a handler of a kind.

@@ -34,6 +34,8 @@ type Item struct {
 	Pool    string      `json:"pool,omitempty"`
 	Attempt uint32      `json:"attempt,omitempty"`
 	Error   *Error      `json:"error,omitempty"` // of the previous attempt
+
+	Remote *RemoteTarget `json:"remote,omitempty"` // of a request to another application; Kind and Key then name its place here
 }
 
 // Types of an Item.

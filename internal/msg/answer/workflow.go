@@ -83,6 +83,8 @@ type CauseLink struct {
 	Text   string  `json:"text"`
 	Target *Target `json:"target,omitempty"` // follows the text
 	Stuck  bool    `json:"stuck,omitempty"`  // of the last link: the wait probably needs an operator
+
+	Application string `json:"application,omitempty"` // of the last link: the other application in which the wait ends
 }
 
 // IsStuck reports whether the chain ends in a cycle, or at work that needs an operator.

@@ -129,6 +129,7 @@ func (e *ferryEntry) forClient() client.Request {
 // retried returns the verdict on an attempt without an answer. Operators read its text as the cause of the wait.
 func (c *callee) retried(cause error) workflow.Verdict {
 	v := workflow.Verdict{Err: msg.Errorf(msg.CodeUnavailable, "application %s: %v", c.Name, cause), Retryable: true}
+	v.Err.MarkQuotes(cause.Error()) // It may have an internal address, or the page of a proxy.
 	if e, ok := errors.AsType[*client.Error](cause); ok {
 		v.Pause = e.RetryAfter
 	}
@@ -182,7 +183,8 @@ func (c *callee) find(ctx context.Context, input msg.Payload) workflow.Verdict {
 	case len(report.Starts) == 0:
 		return c.retried(fmt.Errorf("%s was lost, and has not ended since", run))
 	case report.Starts[0].Status == crossing.Unknown:
-		return c.retried(fmt.Errorf("%s is lost, by a restore or at the end of its retention: restore it there, or fail this step", run))
+		return c.retried(fmt.Errorf("%s is lost, by a restore or at the end of its retention: restore it there, or fail the step of %s/%s",
+			run, c.DeputyKind(run.Kind), run.Key))
 	}
 	return workflow.Verdict{Output: encode(&report.Starts[0])}
 }

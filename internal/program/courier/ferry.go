@@ -24,8 +24,9 @@ const (
 
 // ferryRoot has the numbers of a ferry's first entry, which is being delivered, and of the next one to arrive.
 type ferryRoot struct {
-	Head uint64 `json:"head"`
-	Tail uint64 `json:"tail"`
+	Head  uint64   `json:"head"`
+	Tail  uint64   `json:"tail"`
+	Since msg.Time `json:"since"` // of the first entry, so that a metric reads no entries
 }
 
 // ferryEntry is a request in a ferry, and the input of the activity that delivers it.
@@ -64,7 +65,8 @@ func (l ferry) accept(ctx context.Context) error {
 	}
 
 	if root.Head == root.Tail {
-		l.deliver(stored)
+		root.Since = entry.Since
+		l.deliver(&entry, stored)
 	}
 	l.outcome.Changes = []msg.Change{{Kind: msg.ChangePut, Field: ferryField, Key: entryKey(root.Tail), Value: stored.Body}}
 	root.Tail++
@@ -108,9 +110,16 @@ func (l ferry) settle() error {
 		l.outcome.Delete = true
 		return nil
 	}
+
+	stored := l.entry(root.Head)
+	next, err := decode[ferryEntry](stored.Body)
+	if err != nil {
+		return err
+	}
+	root.Since = next.Since
 	l.outcome.Changes = []msg.Change{{Kind: msg.ChangeRemove, Field: ferryField, Key: entryKey(root.Head - 1)}}
 	l.outcome.Root = new(encode(root))
-	l.deliver(l.entry(root.Head))
+	l.deliver(&next, stored)
 	return nil
 }
 
@@ -152,9 +161,10 @@ func (r *request) subject() string {
 	return r.Handler
 }
 
-func (l ferry) deliver(entry msg.Payload) {
+// deliver begins the activity for an entry. Its trace goes on to the reply or the dead letter.
+func (l ferry) deliver(e *ferryEntry, stored msg.Payload) {
 	l.outcome.Tasks = []msg.Task{{
-		Activity: l.to.activity(verbDeliver), Handler: handlerAnswered, Input: entry,
+		Activity: l.to.activity(verbDeliver), Handler: handlerAnswered, Input: stored, Traceparent: e.Traceparent,
 		Timeout: deliveryTime, Retry: msg.Retry{Max: deliveryPauseMax},
 	}}
 }

@@ -42,17 +42,20 @@ func Cause(ctx context.Context, server Server, target msg.Ref, waits Waits) answ
 	certain := waits
 	certain.Steps = certainSteps(&waits)
 	link, isRun := f.link(target, &certain)
-	if link.Target != nil {
+	if leadsOn(&link) {
 		return f.follow(link, isRun, target)
 	}
 	// A child or call beside a timer is worth following, although it closes no cycle.
 	waits.Steps = slices.DeleteFunc(slices.Clone(waits.Steps), isSent)
 	link, isRun = f.link(target, &waits)
-	if link.Target == nil {
+	if !leadsOn(&link) {
 		return nil
 	}
 	return f.follow(link, isRun)
 }
+
+// leadsOn reports whether a link names another instance or application.
+func leadsOn(link *answer.CauseLink) bool { return link.Target != nil || link.Application != "" }
 
 func isSent(s client.PendingStep) bool { return s.Kind == "send" }
 
@@ -229,7 +232,7 @@ func urgency(s *client.PendingStep) int {
 	switch {
 	case s.State == "parked" || s.State == "paused":
 		return 4
-	case s.Queued != nil || len(s.Holders) > 0 || s.State == "no_worker":
+	case s.Queued != nil || len(s.Holders) > 0 || s.State == "no_worker", s.State == answer.StateRemote && s.LastError != nil:
 		return 3
 	case s.Target != nil || s.Calls != nil:
 		return 2
@@ -242,6 +245,8 @@ func urgency(s *client.PendingStep) int {
 func (f follower) stepLink(s *client.PendingStep) (answer.CauseLink, bool) {
 	text := ""
 	switch {
+	case s.State == answer.StateRemote:
+		return remoteLink(s), false
 	case len(s.Holders) > 0 && s.State == "no_worker":
 		return linkTo("waits for a slot of pool "+s.Reason+", held by an activity of", s.Holders[0].Workflow, s.Holders[0].ID), false
 	case len(s.Holders) > 0:

@@ -40,7 +40,9 @@ func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, jou
 	if w.Status != msg.WorkflowRunning {
 		return List{}
 	}
+	remotes := RemotesOf(server.Describe().Kinds)
 	open := openSteps(journal, signalsOf(server.Describe().Kinds))
+	open = slices.DeleteFunc(open, func(s step) bool { return remotes.isSignal(target, s.Step) })
 	list := List{Total: len(open)}
 	from, _ := slices.BinarySearchFunc(open, page.After+1, func(s step, number msg.StepNumber) int { return cmp.Compare(s.number, number) })
 	to := min(len(open), from+page.Limit)
@@ -48,7 +50,7 @@ func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, jou
 		list.Next = open[to-1].number
 	}
 	silent := silentQueues{}
-	q := &query{run: msg.Holder{Workflow: target, Run: w.Run}, header: w, locks: w.Locks,
+	q := &query{run: msg.Holder{Workflow: target, Run: w.Run}, header: w, locks: w.Locks, remotes: remotes,
 		do: func(r *msg.Request) msg.Reply { return server.Do(ctx, r) },
 		place: func(holder msg.Ref, t *msg.Ticket) *client.Queued {
 			return (*client.Queued)(silent.place(ctx, server, holder, t))
@@ -149,6 +151,9 @@ type query struct {
 	locks  []msg.LockKey // held or requested by the run, in order
 	do     func(*msg.Request) msg.Reply
 	place  func(holder msg.Ref, t *msg.Ticket) *client.Queued
+
+	remotes Remotes
+	shared  map[msg.Ref][]msg.Pending // see sharedStatesAt
 }
 
 // describe returns the descriptions of steps. It omits activities and timers that the
@@ -174,7 +179,11 @@ func (q *query) describe(open []step, tasks map[msg.StepNumber]msg.Pending) (lis
 		case msg.StepPromise:
 			shown.Promise = q.header.Promise(q.run.Workflow, s.number).WithTag(s.PromiseTag()).String()
 		case msg.StepCall, msg.StepSend, msg.StepChild:
-			q.addMessage(&shown, s)
+			if c, crosses := q.remotes.Crossing(q.run.Workflow, s.Step); crosses {
+				q.addCrossing(&shown, s, &c)
+			} else {
+				q.addMessage(&shown, s)
+			}
 		case msg.StepLock:
 			q.addLock(&shown, s.number)
 		case msg.StepEvent:

@@ -1,0 +1,48 @@
+package translate
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/courier"
+)
+
+// This file shows the requests to other applications as their senders have made them (docs/adr/0230).
+
+// EnclosedRequest returns the request for another application in an input of a kind. The target is nil if it has none.
+func EnclosedRequest(kind, handler string, input msg.Payload) (courier.Request, *answer.RemoteTarget) {
+	application := courier.ApplicationOf(kind)
+	if application == "" || (handler != msg.HandlerRequest && !courier.IsDelivery(&msg.Remote{Name: application}, handler)) {
+		return courier.Request{}, nil
+	}
+	r, ok := courier.ReadRequest(input.Body)
+	if !ok {
+		return r, nil
+	}
+	return r, &answer.RemoteTarget{Application: application, Kind: r.Target.Kind, Key: r.Target.Key}
+}
+
+// UnwrapLetter replaces the message of a dead letter by the request that it encloses, if there is one.
+func UnwrapLetter(letter *answer.DeadLetter, m *msg.Message) {
+	if r, to := EnclosedRequest(m.Target.Kind, m.Handler, m.Payload); to != nil {
+		letter.Remote = to
+		letter.Handler = r.Subject
+		letter.Input = valueOf(r.Input)
+		letter.Sender = r.Sender.String()
+	}
+}
+
+// isDeputy reports whether the runs of a kind stand for those of another application.
+func isDeputy(d Door, kind string) bool {
+	k := kindNamed(d.Describe().Kinds, kind)
+	return k != nil && k.IsDeputy()
+}
+
+// kindNamed returns the kind with a name, or nil.
+func kindNamed(kinds []msg.Kind, name string) *msg.Kind {
+	if n := slices.IndexFunc(kinds, func(k msg.Kind) bool { return k.Name == name }); n >= 0 {
+		return &kinds[n]
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package courier
+
+import (
+	"math"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file reads the stored types for the lists, metrics, checks and erasures of operators.
+
+// Request is a stored request to another application, as its sender has made it.
+type Request struct {
+	Sender, Target msg.Ref
+	Subject        string // the handler or signal, or else start or cancel
+	Input          msg.Payload
+}
+
+// ReadRequest returns the request in the input of msg.HandlerRequest or of a ferry's activity. It reports false for
+// any other value.
+func ReadRequest(body []byte) (Request, bool) {
+	r, err := decode[request](body)
+	if err != nil || r.Sender == "" || r.Kind == "" {
+		return Request{}, false
+	}
+	return Request{
+		Sender: msg.ParseRef(r.Sender), Target: msg.Ref{Kind: r.Kind, Key: r.Key}, Subject: r.subject(),
+		Input: msg.Payload{ContentType: r.ContentType, Body: r.body()},
+	}, true
+}
+
+// EachRequest yields the requests in the fields of a ferry, which may be nil. Any other entity has none.
+func EachRequest(fields msg.Fields, yield func(Request)) {
+	if fields == nil {
+		return
+	}
+	fields.Entries(ferryField, func(_ string, body []byte) bool {
+		if r, ok := ReadRequest(body); ok {
+			yield(r)
+		}
+		return true
+	})
+}
+
+// OldestRequest returns the time at which the first request of a ferry has entered it. It returns 0 for any other root.
+func OldestRequest(root []byte) msg.Time {
+	r, _ := decode[ferryRoot](root) // The engine parks a ferry that cannot read its root, and that has its own alert.
+	return r.Since
+}
+
+// ApplicationOf returns the name in a kind that Remote may have added, even to an earlier program. It returns "" for others.
+func ApplicationOf(kind string) string {
+	rest, isRemote := strings.CutPrefix(kind, msg.RemotePrefix)
+	if !isRemote {
+		return ""
+	}
+	name, _, _ := strings.Cut(rest, ".")
+	return name
+}
+
+// IsDelivery reports whether an activity is that of the ferries to an application.
+func IsDelivery(to *msg.Remote, activity string) bool {
+	return activity == to.FerryKind()+"."+verbDeliver
+}
+
+// SurveysOfFerries returns surveys that together list the ferries to an application. They end before the lookouts,
+// so runs that are only awaited cost nothing. If the name of one kind begins with that of another, rows may repeat.
+func SurveysOfFerries(to *msg.Remote, depth msg.Depth) []msg.Survey {
+	surveys := make([]msg.Survey, len(to.Kinds))
+	for n, kind := range to.Kinds {
+		// The key of a ferry goes on with hexadecimal digits. A survey ends at Before only if it has a limit.
+		last := msg.Place{Ref: msg.Ref{Kind: to.FerryKind(), Key: kind + "-g"}}
+		surveys[n] = msg.Survey{Subject: msg.SubjectEntities, Depth: depth, Kind: to.FerryKind(), Prefix: kind + "-", Before: last, Limit: math.MaxInt32 / 2}
+	}
+	return surveys
+}
