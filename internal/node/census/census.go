@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/courier"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
@@ -72,6 +73,11 @@ func Cure(what program.Unknown, name string) string {
 	}
 	if h := msg.HiddenKindOf(name); h != nil && what == program.UnknownKind {
 		return h.Enabled
+	}
+	isBound := what == program.UnknownKind || what == program.UnknownWorkflow || what == program.UnknownActivity
+	if application := courier.ApplicationOf(name); application != "" && isBound {
+		return fmt.Sprintf("if it belongs to Remote(%q), keep that with all its kinds until its requests and children have ended; otherwise ", application) +
+			fmt.Sprintf(cures[what], name)
 	}
 	if !strings.Contains(cures[what], "%") {
 		return cures[what]

@@ -200,6 +200,7 @@ func (c *Check) checkInstance(ctx context.Context, i *inventory.Instance, fields
 	case c.isOfServices(i.Ref.Kind):
 	case i.Workflow != nil:
 		c.checkRun(ctx, i.Ref, i.Workflow, fields)
+	case c.checkFerry(i.Ref, fields):
 	case c.kinds[i.Ref.Kind] == nil:
 		c.states++
 		c.addUnknownKind(i.Ref, i.Ref.Kind)
@@ -261,7 +262,7 @@ func (c *Check) checkInput(in inventory.Input) {
 		return
 	case (strings.HasPrefix(m.Target.Kind, `\`) && !isAppend(m)) || strings.HasPrefix(m.Handler, `\`) || c.isOfServices(m.Target.Kind):
 		return
-	case c.kinds[m.Target.Kind] != nil && c.kinds[m.Target.Kind].Remote != nil && m.Handler != msg.HandlerRun: // another application reads it
+	case c.checkEnclosed(in):
 		return
 	case in.Part == inventory.PartDeadLetter:
 		v.Subject, v.Writer = "dead letter "+m.Invocation.String(), service.ByStranger

@@ -107,6 +107,9 @@ func (c *Check) checkResult(of msg.Ref, j *checkedJournal, number msg.StepNumber
 	if number == 0 || int(number) > len(j.steps) || len(result.Body) == 0 { // sent work has none
 		return
 	}
+	if c.isOwnRemote(of.Kind) { // The result is the report of another application, whose type is ours.
+		return
+	}
 	v := service.ResultOf(&j.steps[number-1])
 	v.Of = of
 	v.Payload = result
