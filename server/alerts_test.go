@@ -41,6 +41,7 @@ const (
 	packsDone   = `holdfast_activity_attempts_total{activity="pack",outcome="succeeded"}`
 	sourceLag   = `holdfast_source_lag_records{source="sales"}`
 
+	oldestRemote      = `holdfast_remote_oldest_request_seconds{application="payments"}`
 	bucketUnreachable = `holdfast_files_state{state="unreachable"}`
 )
 
@@ -95,6 +96,8 @@ var alertCases = []struct {
 	{"a partner is down", courses{packsFailed: "0x9 200+200x30", packsDone: "0+50x9 450x30"}, "HoldfastActivityFails"},
 	{"a partner restarts", courses{packsFailed: "0x9 600x30", packsDone: "0x10 200x29"}, ""},
 	{"some cards are declined", courses{packsFailed: "0+10x40", packsDone: "0+50x40"}, ""},
+	{"another application is down", courses{"all " + oldestRemote: "0x9 30+60x30"}, "HoldfastRemoteUnanswered"},
+	{"another application restarts", courses{"all " + oldestRemote: "0x9 30+60x3 0x27"}, ""},
 	{"a ticket grows old", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "3000+60x40"}, "HoldfastQueueBehind"},
 	{"a queue is long, but moves", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "600x40"}, ""},
 	{"a source has a problem", courses{`holdfast_source_problem{source="sales"}`: "0x9 1x30"}, "HoldfastConnectionProblem"},
@@ -262,7 +265,8 @@ func scrapeHealthyReplicas(t *testing.T) (scrapes []map[string]string) {
 	label := holdfast.NewActivity[int, int]("label")
 	order := holdfast.NewWorkflow[int, int]("order").Handle(func(_ *holdfast.WorkflowContext, n int) (int, error) { return n, nil })
 	parts := holdfast.Parts{pack, order, label.InQueue(holdfast.NewQueue("carrier"), nil), holdfast.NewFeed[int]("events").Options(holdfast.FeedOptions{}),
-		label.Handle(func(_ context.Context, n int) (int, error) { return n, nil }, holdfast.Pool("packers"))}
+		label.Handle(func(_ context.Context, n int) (int, error) { return n, nil }, holdfast.Pool("packers")),
+		holdfast.Remote("payments", holdfast.Dial("http://"+livetest.FreeAddress(t)), holdfast.NewEntity[int]("account"))}
 	memory, rules := new(brokertest.Memory), filepath.Join(t.TempDir(), "connect.json")
 	memory.Append("sales", broker.Record{Value: []byte("1")})
 	if err := os.WriteFile(rules, []byte(`{"brokers": {"main": "memory://127.0.0.1:1"},

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -9,11 +10,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// searchCollector reports the schedules and requests that the overview names. Every node of a cluster reports the same values.
+// searchCollector reports the schedules and requests that the overview names, and those to other applications.
+// Every node of a cluster reports the same values.
 type searchCollector struct {
 	gate                *gate
 	reader              *survey.Reader
 	problem, unreceived *prometheus.Desc
+	oldestRemote        *prometheus.Desc
 }
 
 var _ prometheus.Collector = (*searchCollector)(nil)
@@ -26,6 +29,8 @@ func newSearchCollector(g *gate) *searchCollector {
 			"1 for the first schedule with a problem of each workflow or handler, otherwise absent.", []string{"schedule"}, nil),
 		unreceived: prometheus.NewDesc("holdfast_unreceived_requests",
 			"Requests that the code of their runs has not received within a minute.", []string{"workflow"}, nil),
+		oldestRemote: prometheus.NewDesc("holdfast_remote_oldest_request_seconds",
+			"Age of the oldest request that another application has not answered, or 0. The run of an accepted start does not count.", []string{"application"}, nil),
 	}
 }
 
@@ -33,6 +38,7 @@ func newSearchCollector(g *gate) *searchCollector {
 func (c *searchCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- c.problem
 	to <- c.unreceived
+	to <- c.oldestRemote
 }
 
 // Collect implements prometheus.Collector. It ignores errors: other metrics show a partition that is away.
@@ -49,6 +55,15 @@ func (c *searchCollector) Collect(to chan<- prometheus.Metric) {
 	requests, _ := c.reader.UnreceivedRequests(ctx)
 	for _, r := range requests {
 		to <- prometheus.MustNewConstMetric(c.unreceived, prometheus.GaugeValue, float64(r.Count), r.Workflow)
+	}
+
+	oldest, _ := c.reader.OldestRequests(ctx)
+	for _, r := range oldest {
+		var age time.Duration
+		if r.Since > 0 {
+			age = max(c.gate.clock.Now().Sub(r.Since.Std()), 0)
+		}
+		to <- prometheus.MustNewConstMetric(c.oldestRemote, prometheus.GaugeValue, age.Seconds(), r.Application)
 	}
 }
 

@@ -151,6 +151,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Nearly all attempts of an activity fail. The console has the cause, and Try all now for afterwards.
+      - alert: HoldfastRemoteUnanswered
+        expr: max by (job, application) (holdfast_remote_oldest_request_seconds) > 300
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: Another application has not answered a request for five minutes. Run holdfast overview for the cause.
       - alert: HoldfastConnectionProblem
         expr: max by (job, source, sink) (holdfast_source_problem or holdfast_sink_problem) > 0
         for: 5m
