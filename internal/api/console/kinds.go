@@ -35,11 +35,18 @@ func (k kinds) IsWorkflow(name string) bool {
 	return cmp.Or(kind.StoredForm, kind.Form) == "workflow"
 }
 
-// IsForeign reports whether the runs of a workflow are invocations of services. All other workflows list their function.
+// IsForeign reports whether the runs of a workflow are invocations of services. All other workflows list their function,
+// or name the application that runs them.
 func (k kinds) IsForeign(name string) bool {
 	kind := k.named(name)
-	return kind.Form == "workflow" && len(kind.Handlers) == 0
+	return kind.Form == "workflow" && len(kind.Handlers) == 0 && kind.Application == ""
 }
+
+// ApplicationOf returns the other application for whose runs those of a workflow stand, or "".
+func (k kinds) ApplicationOf(name string) string { return k.named(name).Application }
+
+// isClosed reports whether no form can start a workflow.
+func (k kinds) isClosed(name string) bool { return k.IsForeign(name) || k.ApplicationOf(name) != "" }
 
 // where returns the workflows, or the others.
 func (k kinds) where(workflow bool) kinds {

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
 	"github.com/holdfast-io/holdfast/internal/api/console/timeline"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -200,6 +201,8 @@ func pendingCondition(s step) (condition, text string) {
 		return answer.IsSleeping, "never fires"
 	case s.Kind == "promise":
 		return answer.IsAwaiting, "waits"
+	case state == answer.StateRemote:
+		return answer.IsRunning, answer.IsRunning
 	case state == awaitsPermit:
 		return state, "in a queue"
 	case state == awaitsWorker:
@@ -208,6 +211,14 @@ func pendingCondition(s step) (condition, text string) {
 		return state, state
 	}
 	return answer.IsSleeping, cmp.Or(s.Pending.State, "waits")
+}
+
+// Copy returns the run here that stands for the step's child in another application, or nil.
+func (r *row) Copy() *answer.Target {
+	if r.Application == "" || r.Kind != "child" {
+		return nil
+	}
+	return &answer.Target{Kind: (&msg.Remote{Name: r.Application}).DeputyKind(r.Target.Kind), Key: r.Target.Key}
 }
 
 // Colour returns the class of the row's condition.

@@ -89,12 +89,12 @@ func (v *visit) start(p *page, _ []string) error {
 	if err != nil {
 		return err
 	}
-	workflows := slices.DeleteFunc(all.where(true), func(k answer.Kind) bool { return all.IsForeign(k.Name) })
+	workflows := slices.DeleteFunc(all.where(true), func(k answer.Kind) bool { return all.isClosed(k.Name) })
 	if len(workflows) == 0 {
 		return refuse(http.StatusNotFound, "the application has no workflows to start")
 	}
 	name := p.Query.Get("name")
-	if name == "" || all.IsForeign(name) { // the list of invocations leads here, too
+	if name == "" || all.isClosed(name) { // the list of invocations leads here, too
 		name = workflows[0].Name
 	}
 	kind := workflows.named(name)

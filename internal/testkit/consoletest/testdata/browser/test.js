@@ -97,6 +97,36 @@ async function wide() {
   await page.close();
 }
 
+// remote looks at the pages of a caller, during an outage of the other application and after it.
+async function remote() {
+  const page = await newPage();
+  await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; });
+  const look = async (name, pages) => {
+    for (const [address, text] of pages) {
+      await page.goto(address);
+      await see(page, text);
+      await inspect(page, `${name} ${address}`);
+    }
+  };
+  await look('outage', [
+    ['./', 'to application partner get no answer'],
+    ['stuck', 'messages for application partner'],
+    ['waiting?kind=remote.partner', 'purse/call'],
+    ['workflows/purchase/call', 'which has not answered'],
+    ['workflows/purchase/child', 'Copy here'],
+  ]);
+
+  await fetch(`${process.env.PARTNER}/mend`);
+  while ((await api('overview')).troubles.some((trouble) => trouble.type === 'remote')) await page.waitForTimeout(200);
+  await look('healthy', [
+    ['./', '1 message was given up'],
+    ['workflows/purchase/call', 'It completed'],
+    ['workflows/purchase/child', 'in application partner'],
+    ['workflows/remote.partner.crate/child', 'the copy of a child'],
+  ]);
+  await page.close();
+}
+
 async function keyboard() {
   const page = await newPage(), keys = async (...list) => { for (const key of list) await page.keyboard.press(key); };
   const focused = () => page.evaluate(() => document.activeElement.textContent);
@@ -288,7 +318,7 @@ async function onCall() {
 }
 
 try {
-  for (const test of { panic: [panic], wide: [wide], 'on-call': [onCall] }[part] ?? [screens, keyboard, numbers, override, withoutScript, live, actions]) {
+  for (const test of { panic: [panic], remote: [remote], wide: [wide], 'on-call': [onCall] }[part] ?? [screens, keyboard, numbers, override, withoutScript, live, actions]) {
     console.log(test.name);
     await test();
   }
