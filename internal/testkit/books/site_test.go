@@ -124,9 +124,14 @@ func (s *site) want(request, pattern string, headers ...string) string {
 	return match[len(match)-1]
 }
 
-func get[T any](s *site, path string) (value T) {
+func get[T any](s *site, path string) T {
 	s.Helper()
-	s.must(json.Unmarshal([]byte(s.want("GET "+path, "^200 (.*)")), &value))
+	return decode[T](s, s.want("GET "+path, "^200 (.*)"))
+}
+
+func decode[T any](s *site, text string) (value T) {
+	s.Helper()
+	s.must(json.Unmarshal([]byte(text), &value))
 	return value
 }
 
