@@ -17,6 +17,17 @@ import (
 // test. It skips the test if nginx is not installed.
 func Nginx(t testing.TB, listener net.Listener, directives string) (stop func()) {
 	t.Helper()
+	return runNginx(t, listener, "", directives)
+}
+
+// NginxWithTLS is Nginx with a certificate and its key, which are files in PEM.
+func NginxWithTLS(t testing.TB, listener net.Listener, certificate, key, directives string) (stop func()) {
+	t.Helper()
+	return runNginx(t, listener, " ssl", fmt.Sprintf("ssl_certificate %q; ssl_certificate_key %q;\n%s", certificate, key, directives))
+}
+
+func runNginx(t testing.TB, listener net.Listener, listenParameters, directives string) (stop func()) {
+	t.Helper()
 	program, err := exec.LookPath("nginx")
 	if err != nil {
 		t.Skip("nginx is not installed; Debian has it in the package nginx-light")
@@ -31,7 +42,7 @@ func Nginx(t testing.TB, listener net.Listener, directives string) (stop func())
 	defer port.Close()
 	config := "daemon off; pid pid; error_log stderr; events {} http { access_log off;" +
 		"client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;"
-	config += fmt.Sprintf("server { listen %s;\n%s}}", listener.Addr(), directives)
+	config += fmt.Sprintf("server { listen %s%s;\n%s}}", listener.Addr(), listenParameters, directives)
 	if os.Getuid() == 0 {
 		config = "user root;" + config // another user cannot write large bodies to the directory
 	}
