@@ -53,7 +53,7 @@ type release struct {
 
 // entityProgram is an entityApp without its types.
 type entityProgram interface {
-	app() *holdfast.App
+	app(of *site) *holdfast.App
 	request(c *holdfast.ClientContext, n *script.Node) (string, error)
 	body(n *script.Node) any
 	jostle(c *holdfast.ClientContext, key string)
@@ -139,29 +139,42 @@ func (a *entityApp[S, In, P]) refs(targets []string) (refs []holdfast.Ref) {
 
 func (a *entityApp[S, In, P]) body(n *script.Node) any { return inputOf[In](n) }
 
-func (a *entityApp[S, In, P]) app() *holdfast.App {
+// app returns the application of one side of the case.
+func (a *entityApp[S, In, P]) app(of *site) *holdfast.App {
+	near := holdfast.Parts{a.entityParts("box"), a.boxParts()}
+	far := holdfast.Parts{a.entityParts("tag"), a.bot.Handle(a.table(0), a.table(1), a.table(2), a.table(3)), a.bot.Options(a.options("bot"))}
+	switch {
+	case of.other == nil:
+		return holdfast.NewApp("model", near, far)
+	case of == a.site.site:
+		return holdfast.NewApp("near", near, of.remote(a.kinds["tag"].Entity, a.bot))
+	}
+	return holdfast.NewApp("far", far, of.remote(a.kinds["box"].Entity))
+}
+
+// boxParts returns the workflow that locks entities, the handler of the crowd, and the activity of OnCreate.
+func (a *entityApp[S, In, P]) boxParts() holdfast.Parts {
 	s := a.site
-	parts := holdfast.Parts{
-		a.bot.Handle(a.table(0), a.table(1), a.table(2), a.table(3)),
-		a.bot.Options(a.options("bot")),
+	return holdfast.Parts{
 		a.hold.Handle(holdfast.NoResult(func(ctx *holdfast.WorkflowContext, in order) error {
 			return ctx.Sleep(s.lines[in.Line].Time("for"))
 		})).Locks(func(in order) []holdfast.Ref { return a.refs(s.lines[in.Line].List("to")) }),
 		a.crowd.Handle(serveCrowd[S]),
 		a.rate.Handle(holdfast.NoInput(func(context.Context) (int, error) { return exact.Initial().N, nil })),
 	}
-	for _, name := range []string{"box", "tag"} {
-		k := a.kinds[name]
-		parts = append(parts, k.Options(a.options(name)), k.update.Handle(a.update), k.create.Handle(a.update),
-			k.read.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[S]) (string, error) {
-				defer spoil(&ctx.State)
-				return P(&ctx.State).view().data().String(), nil
-			})))
-		if name == "box" || !a.deaf {
-			parts = append(parts, holdfast.On(k.Entity, a.event, a.onEvent))
-		}
+}
+
+func (a *entityApp[S, In, P]) entityParts(name string) holdfast.Parts {
+	k := a.kinds[name]
+	parts := holdfast.Parts{k.Options(a.options(name)), k.update.Handle(a.update), k.create.Handle(a.update),
+		k.read.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[S]) (string, error) {
+			defer spoil(&ctx.State)
+			return P(&ctx.State).view().data().String(), nil
+		}))}
+	if name == "box" || !a.deaf {
+		parts = append(parts, holdfast.On(k.Entity, a.event, a.onEvent))
 	}
-	return holdfast.NewApp("model", parts)
+	return parts
 }
 
 func (a *entityApp[S, In, P]) options(kind string) holdfast.EntityOptions[S] {

@@ -45,16 +45,26 @@ type entitySite struct {
 // runEntities runs a case, and returns its trace.
 func runEntities(t *testing.T, root *script.Node) []exact.Entry {
 	s := &entitySite{site: newSite(t, root), root: root, turns: map[turnContext]int{}}
+	s.split()
 	s.program = s.release.program(s)
-	s.start(s.program.app())
+	s.startAll()
 	s.pass(pace)
 	for _, action := range root.Body {
 		s.do(action)
 	}
 	s.finish()
-	s.stop()
+	s.stopAll()
 	return s.trace
 }
+
+func (s *entitySite) startAll() {
+	for _, side := range s.sides() {
+		side.start(s.program.app(side))
+	}
+}
+
+// homeOf returns the site whose application has the target of a request.
+func (s *entitySite) homeOf(n *script.Node) *site { return s.side(script.IsFar(s.root, n.Word("to"))) }
 
 func (s *entitySite) record(e exact.Entry) {
 	s.mu.Lock()
@@ -90,7 +100,9 @@ func (s *entitySite) crash() {
 	if s.crashedAt > 0 {
 		return
 	}
-	s.store.Crash()
+	for _, side := range s.sides() {
+		side.crashStore()
+	}
 	s.crashedAt = s.now()
 	for i := len(s.trace) - 1; i >= 0 && s.trace[i].SeenAt() >= s.crashedAt-pace; i-- {
 		s.trace[i].Unsure = s.trace[i].Kind == exact.Turn
@@ -163,7 +175,7 @@ func (s *entitySite) settle(d time.Duration) {
 
 func (s *entitySite) restart(n *script.Node) {
 	since := s.now()
-	s.stop()
+	s.stopAll()
 	if s.delay() > 0 {
 		s.expectDelay(s.now() - since + n.Time("down"))
 	}
@@ -178,7 +190,7 @@ func (s *entitySite) restart(n *script.Node) {
 		s.deploy(n)
 	}
 	s.record(exact.Entry{Kind: exact.Start, Since: since})
-	s.start(s.program.app())
+	s.startAll()
 }
 
 // deploy changes the code. MigrateEntry serves only while the entries have never moved.
@@ -212,12 +224,13 @@ func (s *entitySite) ask(n *script.Node) {
 	if s.release.deaf {
 		s.expectDelay(retriesTime)
 	}
-	s.requests.Go(func() {
-		c := s.client
+	home := s.homeOf(n)
+	home.requests.Go(func() {
+		c := home.client
 		if n.Has("leave") {
 			ctx, leave := context.WithTimeout(c, n.Time("leave"))
 			defer leave()
-			c = s.server.Client().With(ctx)
+			c = home.server.Client().With(ctx)
 		}
 		ask := func() (string, error) { return s.program.request(c, n) }
 		if n.Has("http") && !slices.ContainsFunc([]string{"deadline", "leave", "again"}, n.Has) {
@@ -244,10 +257,10 @@ func (s *entitySite) askOverHTTP(n *script.Node) (string, error) {
 		return "", err
 	}
 	if n.Op == "submit" {
-		return exact.Done, s.request(fmt.Sprintf("%s/send?delay=%v", line, n.Time("after")), string(body), nil)
+		return exact.Done, s.homeOf(n).request(fmt.Sprintf("%s/send?delay=%v", line, n.Time("after")), string(body), nil)
 	}
 	var number int
-	err = s.request(line, string(body), &number)
+	err = s.homeOf(n).request(line, string(body), &number)
 	return fmt.Sprint(number), err
 }
 
@@ -259,7 +272,7 @@ func (s *entitySite) redeliver() {
 	}
 	l := letters[0]
 	s.record(exact.Entry{Kind: exact.Redeliver, Node: l.node, Target: l.Kind + "/" + l.Key})
-	s.must(s.request("POST /v1/dead-letters/"+l.ID+"/redeliver", "", nil))
+	s.must(l.site.request("POST /v1/dead-letters/"+l.ID+"/redeliver", "", nil))
 }
 
 // finish lets all work end, and looks at every entity that the case names.

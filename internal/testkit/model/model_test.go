@@ -59,7 +59,7 @@ func TestGeneratedCasesKeepThePromisesOfTheGuide(t *testing.T) {
 	} else if *first == 0 {
 		seed = uint64(rand.Uint32())
 	}
-	for _, family := range []string{script.Entities, script.Workflows, script.Streams, script.Retries} {
+	for _, family := range []string{script.Entities, script.Workflows, script.Streams, script.Retries, script.SplitEntities, script.SplitWorkflows} {
 		t.Run(family, func(t *testing.T) {
 			t.Parallel()
 			search(t, family, seed, count)

@@ -43,6 +43,8 @@ type site struct {
 	lines []*script.Node
 	began time.Time
 	store *memory.Store
+	port  livetest.Port
+	other *site // of the other application; nil if the case has only one
 
 	server   *server.Server
 	client   *holdfast.ClientContext // its requests end with the server
@@ -87,14 +89,31 @@ func (s *site) start(app *holdfast.App) {
 	s.shutDown = func() error {
 		defer s.requests.Wait()
 		defer cut()
+		defer s.port.Close()
 		return running.Stop()
 	}
 	s.must(running.AwaitReady())
+	if s.other != nil {
+		s.port.Open(made.Handler())
+	}
 }
 
 // stop ends the server. Its error does not count: the store may have crashed, and requests that wait for a
 // lock outlast the shutdown.
 func (s *site) stop() { _ = s.shutDown() }
+
+// stopAll ends the servers of all applications.
+func (s *site) stopAll() {
+	for _, side := range s.sides() {
+		side.stop()
+	}
+}
+
+// crashStore also cuts the other application off, which would otherwise get the answers of a server that no longer exists.
+func (s *site) crashStore() {
+	s.store.Crash()
+	s.port.Close()
+}
 
 // request sends a request such as "GET /v1/locks", and decodes the answer unless into is nil.
 func (s *site) request(line, body string, into any) error {
@@ -120,16 +139,20 @@ func (s *site) request(line, body string, into any) error {
 type letter struct {
 	answer.DeadLetter
 	node *script.Node
+	site *site
 }
 
 // letters returns the dead letters whose input names a line.
 func (s *site) letters() (letters []letter) {
-	var page answer.DeadLetterPage
-	s.must(s.request("GET /v1/dead-letters?limit=1000", "", &page))
-	for _, l := range page.DeadLetters {
-		var in struct{ Line int }
-		if json.Unmarshal(l.Input, &in) == nil && in.Line > 0 {
-			letters = append(letters, letter{l, s.lines[in.Line]})
+	for _, side := range s.sides() {
+		var page answer.DeadLetterPage
+		s.must(side.request("GET /v1/dead-letters?limit=1000", "", &page))
+		for _, l := range page.DeadLetters {
+			l = unwrapped(l)
+			var in struct{ Line int }
+			if json.Unmarshal(l.Input, &in) == nil && in.Line > 0 {
+				letters = append(letters, letter{l, s.lines[in.Line], side})
+			}
 		}
 	}
 	return letters

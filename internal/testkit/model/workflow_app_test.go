@@ -61,9 +61,13 @@ var (
 
 	plainFlow  = newFlow("plain")
 	lockedFlow = newFlow("locked")
+	farFlow    = newFlow("far") // of the second application
 )
 
-func flowOf(run *script.Node) flow {
+func (s *workflowSite) flowOf(run *script.Node) flow {
+	if s.isFar(run) {
+		return farFlow
+	}
 	if run.Has("locks") || run.Has("shares") || run.Has("requires") {
 		return lockedFlow
 	}
@@ -87,18 +91,39 @@ func (a *workflowApp) keys(arg string) func(task) []holdfast.Ref {
 	}
 }
 
-func (a *workflowApp) app() *holdfast.App {
+// app returns the application of one side of the case. Each side has its own activities.
+func (a *workflowApp) app(of *site) *holdfast.App {
 	a.event = holdfast.NewEvent("event", a.keys("keys"))
-	return holdfast.NewApp("model",
+	parts := holdfast.Parts{work.Handle(a.work, holdfast.Retry{First: time.Second})}
+	if of == a.site {
+		parts = append(parts, of.remote(a.remoteKinds(of, farFlow)...), plainFlow.Handle(a.run).PanicFails(),
+			lockedFlow.Handle(a.run).PanicFails().Locks(a.keys("locks")).Shares(a.keys("shares")).Requires(a.keys("requires")))
+	} else {
+		parts = append(parts, of.remote(a.remoteKinds(of, plainFlow)...), farFlow.Handle(a.run).PanicFails())
+	}
+	if of == a.ledgerSide() {
+		parts = append(parts, a.ledgerParts())
+	}
+	return holdfast.NewApp("model", parts)
+}
+
+// remoteKinds returns the kinds that a side lacks: the workflow of the other side, and perhaps the ledgers.
+func (a *workflowApp) remoteKinds(of *site, other flow) []holdfast.RemoteKind {
+	if of == a.ledgerSide() {
+		return []holdfast.RemoteKind{other.Workflow}
+	}
+	return []holdfast.RemoteKind{other.Workflow, ledgers}
+}
+
+func (a *workflowApp) ledgerParts() holdfast.Parts {
+	return holdfast.Parts{
 		write.Handle(a.write),
 		readLedger.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[ledger]) (int, error) { return len(ctx.State.Effects), nil })),
 		holdfast.On(ledgers, a.event, func(ctx *holdfast.EventContext[ledger], in task) error {
 			return a.enter(&ctx.State, ctx.Key(), a.lines[in.Line])
 		}),
-		work.Handle(a.work, holdfast.Retry{First: time.Second}),
 		meeting.Handle(meet),
-		plainFlow.Handle(a.run).PanicFails(),
-		lockedFlow.Handle(a.run).PanicFails().Locks(a.keys("locks")).Shares(a.keys("shares")).Requires(a.keys("requires")))
+	}
 }
 
 func (a *workflowApp) refuses(n *script.Node) bool { return n.Has("refuse") && !a.mended.Load() }
@@ -203,13 +228,13 @@ type flowContext = *holdfast.WorkflowContext
 func (a *workflowApp) run(ctx flowContext, in task) (result int, err error) {
 	n := a.lines[in.Line]
 	x := &execution{workflowApp: a, number: int(a.executions.Add(1)), stops: map[*script.Node]func(){}}
-	flowOf(n).stage.Answer(ctx, func(holdfast.Void) (int, error) { return x.stage, nil })
+	x.flowOf(n).stage.Answer(ctx, func(holdfast.Void) (int, error) { return x.stage, nil })
 	x.note(ctx, history.Entered, n, "", nil)
 	err = x.block(ctx, n)
 	if last := len(n.Body) - 1; err == nil && last >= 0 && n.Body[last].Op == "handover" {
 		next := n.Body[last]
 		x.note(ctx, history.Returned, n, "", holdfast.NewError(history.Tailed, holdfast.Failed))
-		return flowOf(next).Tail(ctx, next.Word("run"), taskOf(next))
+		return x.flowOf(next).Tail(ctx, next.Word("run"), taskOf(next))
 	}
 	x.note(ctx, history.Returned, n, "", err)
 	if codeOf(err) == holdfast.ErrPanic.Code && errors.Is(err, errGivenUp) {
@@ -335,7 +360,7 @@ func (x *execution) begin(ctx flowContext, s *script.Node) *holdfast.Future[int]
 		in, options := activityInput(s)
 		return work.Start(ctx, in, options...)
 	case "child":
-		return flowOf(s).Start(ctx, s.Word("run"), taskOf(s), closePolicy(s))
+		return x.flowOf(s).Start(ctx, s.Word("run"), taskOf(s), closePolicy(s))
 	}
 	return x.strand(ctx, s)
 }
@@ -367,10 +392,10 @@ func (x *execution) step(ctx flowContext, s *script.Node) (int, error) {
 			return x.record(history.Record{Kind: history.Effect, Node: s}), nil
 		})
 	case "child":
-		return flowOf(s).Call(ctx, s.Word("run"), taskOf(s), closePolicy(s))
+		return x.flowOf(s).Call(ctx, s.Word("run"), taskOf(s), closePolicy(s))
 	case "join":
 		run := x.named(s.Word("to"))
-		return flowOf(run).Call(ctx, s.Word("to"), taskOf(run))
+		return x.flowOf(run).Call(ctx, s.Word("to"), taskOf(run))
 	case "go":
 		return x.strand(ctx, s).Await(ctx)
 	case "all", "any", "select":
@@ -381,7 +406,7 @@ func (x *execution) step(ctx flowContext, s *script.Node) (int, error) {
 		}
 		return 0, ctx.Sleep(s.Time("for"))
 	case "receive":
-		return withTimeout(ctx, s, flowOf(x.named(ctx.ID())).signal.Receive(ctx))
+		return withTimeout(ctx, s, x.flowOf(x.named(ctx.ID())).signal.Receive(ctx))
 	case "promise":
 		promise := holdfast.NewPromise[task](ctx)
 		x.promises.Store(ctx.ID(), promise.Ref())
@@ -408,9 +433,9 @@ func (x *execution) withoutWait(ctx flowContext, s *script.Node) {
 	case "post":
 		work.Send(ctx, taskOf(s))
 	case "spawn":
-		flowOf(s).Send(ctx, s.Word("run"), taskOf(s))
+		x.flowOf(s).Send(ctx, s.Word("run"), taskOf(s))
 	case "signal":
-		flowOf(x.named(s.Word("to"))).signal.Send(ctx, s.Word("to"), taskOf(s))
+		x.flowOf(x.named(s.Word("to"))).signal.Send(ctx, s.Word("to"), taskOf(s))
 	case "greet":
 		greeting.Send(ctx, meetingID, holdfast.None)
 	case "undo":

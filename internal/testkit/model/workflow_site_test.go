@@ -33,7 +33,7 @@ var errNoRun = errors.New("no such run")
 type workflowSite struct {
 	*site
 	runs    []*script.Node
-	current *workflowApp
+	current map[*site]*workflowApp
 
 	mended     atomic.Bool
 	executions atomic.Int64
@@ -51,24 +51,40 @@ func runWorkflows(t *testing.T, root *script.Node) *history.History {
 
 func newWorkflowSite(t *testing.T, root *script.Node) *workflowSite {
 	runs := slices.DeleteFunc(root.All(), func(n *script.Node) bool { return !n.Has("run") })
-	return &workflowSite{site: newSite(t, root), runs: runs}
+	s := &workflowSite{site: newSite(t, root), runs: runs, current: map[*site]*workflowApp{}}
+	s.split()
+	return s
 }
 
+// isFar reports whether a run is in the second application. The target of a tail call is where its caller is.
+func (s *workflowSite) isFar(run *script.Node) bool {
+	if run.Op == "handover" {
+		return s.isFar(s.runs[slices.IndexFunc(s.runs, func(caller *script.Node) bool { return slices.Contains(caller.Body, run) })])
+	}
+	return run.Has(script.Far)
+}
+
+func (s *workflowSite) homeOf(run *script.Node) *site { return s.side(s.isFar(run)) }
+
+func (s *workflowSite) ledgerSide() *site { return s.side(s.lines[1].Has(script.Far)) }
+
 func (s *workflowSite) run() *history.History {
-	s.startLevel(0)
+	s.startLevel(0, s.sides())
 	s.pass(pace)
 	for _, action := range s.lines[1].Body {
 		s.do(action)
 	}
 	h := s.finish()
-	s.stop()
+	s.stopAll()
 	s.pass(lingering)
 	return h
 }
 
-func (s *workflowSite) startLevel(level int) {
-	s.current = &workflowApp{workflowSite: s, level: level}
-	s.start(s.current.app())
+func (s *workflowSite) startLevel(level int, sides []*site) {
+	for _, side := range sides {
+		s.current[side] = &workflowApp{workflowSite: s, level: level}
+		side.start(s.current[side].app(side))
+	}
 }
 
 // record adds a record, and returns its position.
@@ -128,10 +144,10 @@ func (s *workflowSite) awaitSilence() {
 func (s *workflowSite) command(n *script.Node) (err error) {
 	switch n.Op {
 	case "start":
-		_, err = flowOf(n).Submit(s.client, n.Word("run"), taskOf(n), sendOptions(n, time.Now())...)
+		_, err = s.flowOf(n).Submit(s.homeOf(n).client, n.Word("run"), taskOf(n), sendOptions(n, time.Now())...)
 		s.must(err)
 	case "write":
-		_, err = write.Submit(s.client, n.Word("key"), taskOf(n))
+		_, err = write.Submit(s.ledgerSide().client, n.Word("key"), taskOf(n))
 		s.must(err)
 	case "mend":
 		s.mended.Store(true)
@@ -144,18 +160,27 @@ func (s *workflowSite) command(n *script.Node) (err error) {
 }
 
 func (s *workflowSite) restart(n *script.Node) {
-	level := s.current.level
+	level := s.current[s.site].level
 	if n.Op == "deploy" {
 		level++
 	}
-	if n.Op == "crash" {
-		s.current.dead.Store(true)
-		s.store.Crash()
+	sides := s.sides()
+	if n.Has("only") && s.other != nil {
+		sides = []*site{s.side(n.Word("only") == script.Far)}
 	}
-	s.stop()
-	s.current.dead.Store(true)
+
+	if n.Op == "crash" {
+		for _, side := range sides {
+			s.current[side].dead.Store(true)
+			side.crashStore()
+		}
+	}
+	for _, side := range sides {
+		side.stop()
+		s.current[side].dead.Store(true)
+	}
 	s.pass(n.Time("down"))
-	s.startLevel(level)
+	s.startLevel(level, sides)
 }
 
 // control does an action on a run.
@@ -164,26 +189,27 @@ func (s *workflowSite) control(n *script.Node) error {
 	if s.named(id) == nil {
 		return errNoRun
 	}
-	f := flowOf(s.named(id))
+	f := s.flowOf(s.named(id))
+	c := s.homeOf(s.named(id)).client
 	switch n.Op {
 	case "signal":
-		return f.signal.Submit(s.client, id, taskOf(n))
+		return f.signal.Submit(c, id, taskOf(n))
 	case "cancel":
-		return f.Cancel(s.client, id)
+		return f.Cancel(c, id)
 	case "terminate":
-		return f.Terminate(s.client, id)
+		return f.Terminate(c, id)
 	case "pause":
-		return f.Pause(s.client, id)
+		return f.Pause(c, id)
 	case "resume":
-		return f.Resume(s.client, id)
+		return f.Resume(c, id)
 	case "retry":
-		return f.RestartFrom(s.client, id, holdfast.FailedStep)
+		return f.RestartFrom(c, id, holdfast.FailedStep)
 	case "query":
-		_, err := f.stage.Call(s.client, id, holdfast.None)
+		_, err := f.stage.Call(c, id, holdfast.None)
 		return err
 	case "resolve":
 		if promise, ok := s.promises.Load(id); ok {
-			return promise.(holdfast.PromiseRef[task]).Resolve(s.client, taskOf(n))
+			return promise.(holdfast.PromiseRef[task]).Resolve(c, taskOf(n))
 		}
 		return holdfast.ErrNotFound
 	case "interrupt":
@@ -194,13 +220,14 @@ func (s *workflowSite) control(n *script.Node) error {
 
 // interrupt fails the first pending activity of a run, as an operator does.
 func (s *workflowSite) interrupt(f flow, id string) error {
-	status, err := f.Status(s.client, id)
+	home := s.homeOf(s.named(id))
+	status, err := f.Status(home.client, id)
 	if err != nil {
 		return err
 	}
 	for _, step := range status.Pending {
 		if step.Kind == "activity" {
-			return s.request(fmt.Sprintf("POST /v1/workflows/%s/%s/steps/%d/fail", status.Name, id, step.Step), "", nil)
+			return home.request(fmt.Sprintf("POST /v1/workflows/%s/%s/steps/%d/fail", status.Name, id, step.Step), "", nil)
 		}
 	}
 	return holdfast.ErrNotFound
@@ -233,7 +260,7 @@ func (s *workflowSite) statuses() (statuses map[string]history.Status, open bool
 	parked := false
 	for _, run := range s.runs {
 		id := run.Word("run")
-		got, err := flowOf(run).Status(s.client, id)
+		got, err := s.flowOf(run).Status(s.homeOf(run).client, id)
 		if errors.Is(err, holdfast.ErrNotFound) {
 			continue
 		}
@@ -262,10 +289,10 @@ func (s *workflowSite) stepErrors(statuses map[string]history.Status) map[string
 			continue
 		}
 
-		status, err := flowOf(run).Status(s.client, id)
+		status, err := s.flowOf(run).Status(s.homeOf(run).client, id)
 		s.must(err)
 		var journal struct{ Entries []answer.Entry }
-		s.must(s.request(fmt.Sprintf("GET /v1/workflows/%s/%s/history", status.Name, id), "", &journal))
+		s.must(s.homeOf(run).request(fmt.Sprintf("GET /v1/workflows/%s/%s/history", status.Name, id), "", &journal))
 		for _, entry := range journal.Entries {
 			for _, step := range entry.Steps {
 				if step.Kind == "child" && step.Outcome != nil && step.Outcome.Error != nil {
@@ -282,7 +309,7 @@ func (s *workflowSite) committed() (records []history.Record) {
 	all := s.recorded()
 	kept := map[int]bool{}
 	for _, key := range []string{"a", "b", "c", freeKey} {
-		l, _, err := ledgers.Inspect(s.client, key)
+		l, _, err := ledgers.Inspect(s.ledgerSide().client, key)
 		if !errors.Is(err, holdfast.ErrNotFound) {
 			s.must(err)
 		}

@@ -18,6 +18,8 @@
 //	            poll asks whether the oldest async statement is Ready; any statement may have a label
 //	Values      id, rand, now, patch; added and removed name the deployment that changes the code
 //	Ends        undo (OnFailure), cleanup, fail (panic); a step with refuse fails, and with tolerate the run goes on
+//	Splits      a run with far is in a second application, and with far at the root so are the ledgers; a crash or restart
+//	            may hit only one side. No law reads these arguments
 //
 // Invariants:
 //

@@ -40,7 +40,7 @@
 // The root of mailboxes is a workflow that its signals start. Each action comes after its time:
 //
 //	Root     takes (one signal, all that are ready, or all until it is quiet), work, cleanup, deaf (it never looks), again (it
-//	         ends a pass that had work with Tail)
+//	         ends a pass that had work with Tail), far (the workflows and entities that send are in a second application)
 //	Signals  signal (by: a workflow or an entity; burst, flood and heavy: several; delayed; fails: the run; unsought: it has
 //	         another name); retry (the nth of them); approve (a plain signal)
 //	Others   cancel, crash and stop

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 )
 
@@ -63,11 +65,30 @@ var (
 type postman struct {
 	*site
 	signals []*script.Node
+
+	senders *site         // the site of the mailbox, unless the case is far
+	port    livetest.Port // at which far senders reach the mailbox
 }
 
 func (p *postman) app(context.Context) *holdfast.App {
+	return holdfast.NewApp("mail", mailbox.Handle(p.pass), p.officeParts())
+}
+
+func (p *postman) farApp(context.Context) *holdfast.App {
+	c := holdfast.Dial("localhost", client.WithHTTPClient(p.port.Client()))
+	return holdfast.NewApp("senders", holdfast.Remote("mail", c, mailbox), p.officeParts())
+}
+
+// open starts the server of the mailbox.
+func (p *postman) open() {
+	p.start(p.app)
+	p.port.Open(p.server.Handler())
+}
+
+// officeParts returns all but the mailbox.
+func (p *postman) officeParts() holdfast.Parts {
 	type office = *holdfast.UpdateContext[[]report]
-	return holdfast.NewApp("mail", mailbox.Handle(p.pass),
+	return holdfast.Parts{
 		mailer.Handle(func(ctx flow, m mailing) (holdfast.Void, error) { return holdfast.None, p.sendFrom(ctx, m) }),
 		mailOut.Handle(holdfast.NoResult(func(ctx office, m mailing) error { return p.sendFrom(ctx, m) })),
 		fileReport.Handle(holdfast.NoResult(func(ctx office, r report) error {
@@ -81,7 +102,8 @@ func (p *postman) app(context.Context) *holdfast.App {
 			case <-ctx.Done():
 			}
 			return holdfast.None, ctx.Err()
-		}))
+		}),
+	}
 }
 
 func (p *postman) pass(ctx flow, none holdfast.Void) (holdfast.Void, error) {
@@ -173,9 +195,15 @@ func (p *postman) sendFrom(sender holdfast.Sender, m mailing) error {
 
 // deliver notes each signal as sent, and then all that the passes have reported or have left as dead letters.
 func deliver(s *site) history {
-	p := &postman{site: s}
-	p.start(p.app)
+	p := &postman{site: s, senders: s}
+	p.open()
 	defer p.crash()
+	if s.root.Has(script.Far) {
+		p.senders = newSite(s.t, s.root)
+		p.senders.start(p.farApp)
+		defer p.senders.crash()
+	}
+
 	for _, n := range s.root.Body {
 		pass(n.Time("for"))
 		p.act(n)
@@ -188,7 +216,11 @@ func deliver(s *site) history {
 	for _, r := range reports {
 		h.records = append(h.records, record{request: request{Key: r.Key}, event: r.Event, at: r.Began.Sub(p.partner.began)})
 	}
-	for _, l := range p.deadLetters() {
+	letters := p.deadLetters()
+	if p.senders != s {
+		letters = append(letters, p.senders.deadLetters()...)
+	}
+	for _, l := range letters {
 		h.records = append(h.records, record{request: request{Key: l.Key}, event: buried})
 	}
 	return h
@@ -217,11 +249,17 @@ func (p *postman) act(n *script.Node) {
 			p.must(err)
 		}
 	case "crash":
+		p.port.Close()
 		p.crash()
-		p.start(p.app)
+		p.open()
+		if p.senders != p.site {
+			p.senders.crash()
+			p.senders.start(p.farApp)
+		}
 	case "stop":
 		p.shutDown()
-		p.start(p.app)
+		p.port.Close()
+		p.open()
 	}
 }
 
@@ -236,9 +274,9 @@ func senderOf(n *script.Node) string {
 func (p *postman) send(n *script.Node) {
 	switch n.Word("by") {
 	case "workflow":
-		p.must(errorOf(mailer.Call(p.client, "", mailing{n.Line})))
+		p.must(errorOf(mailer.Call(p.senders.client, "", mailing{n.Line})))
 	case "entity":
-		p.must(errorOf(mailOut.Call(p.client, "outgoing", mailing{n.Line})))
+		p.must(errorOf(mailOut.Call(p.senders.client, "outgoing", mailing{n.Line})))
 	default:
 		for _, l := range lettersOf(n) {
 			p.must(signalOf(n).Submit(p.client, firstID, l, holdfast.IdempotencyKey(l.Key), holdfast.After(n.Time("delayed"))))
@@ -259,13 +297,13 @@ func (p *postman) settle() (status string) {
 	return status
 }
 
-func (p *postman) deadLetters() (letters []letter) {
+func (s *site) deadLetters() (letters []letter) {
 	response := httptest.NewRecorder()
-	p.server.Handler().ServeHTTP(response, httptest.NewRequestWithContext(p.client, http.MethodGet, "http://localhost/v1/dead-letters?limit=1000", nil))
+	s.server.Handler().ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/dead-letters?limit=1000", nil))
 	var page struct {
 		Letters []struct{ Input letter } `json:"dead_letters"`
 	}
-	p.must(json.Unmarshal(response.Body.Bytes(), &page))
+	s.must(json.Unmarshal(response.Body.Bytes(), &page))
 	for _, l := range page.Letters {
 		letters = append(letters, l.Input)
 	}

@@ -39,8 +39,12 @@ type entityGenerator struct {
 }
 
 func (g *entityGenerator) root() *Node {
-	g.need("submit", "sleep", "add")
 	g.kinds = oneOf(g.generator, []string{"box"}, []string{"box", "tag"}, []string{"box", "tag"}, []string{"bot"}, []string{"box", "tag", "bot"})
+	return g.rootOfKinds()
+}
+
+func (g *entityGenerator) rootOfKinds() *Node {
+	g.need("submit", "sleep", "add")
 	root := New(Entities)
 	g.maybe(root, 50, "ttl", oneOf(g.generator, 2500, 8000))
 	for _, option := range []string{"strict", "initial", "affinity", "oncreate"} {

@@ -34,6 +34,12 @@ func Generate(family string, seed uint64, excluded []string) *Node {
 	if family == Rushes {
 		return (&entityGenerator{generator: g}).rushes()
 	}
+	if family == SplitEntities {
+		return (&entityGenerator{generator: g}).split()
+	}
+	if family == SplitWorkflows {
+		return (&workflowGenerator{generator: g}).split()
+	}
 	if family == Entities {
 		return (&entityGenerator{generator: g}).root()
 	}
@@ -73,6 +79,13 @@ func (g *generator) need(features ...string) {
 		if _, decided := g.switches[feature]; !decided {
 			g.switches[feature] = true
 		}
+	}
+}
+
+// forbid switches features off.
+func (g *generator) forbid(features ...string) {
+	for _, feature := range features {
+		g.switches[feature] = false
 	}
 }
 

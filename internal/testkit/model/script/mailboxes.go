@@ -39,4 +39,5 @@ func (g *runGenerator) mailbox(root *Node) {
 		}
 		return n
 	})
+	g.maybe(root, 60, Far)
 }

@@ -63,13 +63,6 @@ type runGenerator struct {
 	durations  int // drawn so far
 }
 
-// forbid switches off the features that the conditions of a law rule out.
-func (g *runGenerator) forbid(features ...string) {
-	for _, feature := range features {
-		g.switches[feature] = false
-	}
-}
-
 // wrapping generates a program whose effects depend on no order of goroutines, and one or two wrappers.
 func (g *runGenerator) wrapping(root *Node) {
 	wrappers := []string{"tidy", "guarded", "limited", "nested", "pass", "tail"}

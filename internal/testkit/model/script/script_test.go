@@ -6,7 +6,7 @@ import (
 )
 
 func TestSeedDeterminesACaseThatParseReadsBack(t *testing.T) {
-	for _, family := range []string{Entities, Workflows, Streams, Retries, Wrappings, Outages, Sagas, Races, Clocks, Deployments} {
+	for _, family := range []string{Entities, Workflows, Streams, Retries, SplitEntities, SplitWorkflows, Wrappings, Outages, Sagas, Races, Clocks, Deployments} {
 		for seed := range uint64(100) {
 			text := Generate(family, seed, nil).String()
 			if again := Generate(family, seed, nil).String(); again != text {
