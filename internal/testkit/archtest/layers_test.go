@@ -33,7 +33,7 @@ var testOnly = []string{
 	"internal/testkit/crashtest/baddays", "internal/testkit/crashtest/hosts", "internal/testkit/crashtest/pipeline", "internal/testkit/crashtest/replicas",
 	"internal/testkit/crashtest/moving", "internal/testkit/crashtest/badcalls",
 	"internal/testkit/books", "internal/testkit/doctest", "internal/testkit/embedding", "internal/testkit/endings", "internal/testkit/junctions", "internal/testkit/laws", "internal/frontend/services/conformance",
-	"internal/testkit/steering", "internal/testkit/transparency",
+	"internal/testkit/steering", "internal/testkit/teams", "internal/testkit/transparency",
 }
 
 func layerRules() []rule {
