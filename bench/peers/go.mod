@@ -8,6 +8,7 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/holdfast-io/holdfast v0.0.0
 	github.com/jackc/pgx/v5 v5.14.1
+	github.com/nexus-rpc/sdk-go v0.8.0
 	github.com/redis/go-redis/v9 v9.24.1
 	github.com/restatedev/sdk-go v1.2.0
 	github.com/spf13/pflag v1.1.0
@@ -55,7 +56,6 @@ require (
 	github.com/mr-tron/base58 v1.2.0 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
 	github.com/nexus-rpc/nexus-proto-annotations v0.1.0 // indirect
-	github.com/nexus-rpc/sdk-go v0.8.0 // indirect
 	github.com/pb33f/ordered-map/v2 v2.3.1 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
 	github.com/prometheus/client_golang v1.25.0 // indirect

@@ -32,8 +32,8 @@ var (
 // plusOne is the activity of all systems.
 func plusOne(_ context.Context, n int64) (int64, error) { return n + 1, nil }
 
-func serveHoldfast([]string) error {
-	server.Main(holdfast.NewApp("peers",
+func holdfastCounterParts() holdfast.Parts {
+	return holdfast.Parts{
 		add.Handle(func(ctx *holdfast.UpdateContext[int64], n int64) (int64, error) {
 			ctx.State += n
 			return ctx.State, nil
@@ -45,6 +45,12 @@ func serveHoldfast([]string) error {
 			}
 			return ctx.State, nil
 		}),
+	}
+}
+
+func serveHoldfast([]string) error {
+	server.Main(holdfast.NewApp("peers",
+		holdfastCounterParts(),
 		holdfastOrderParts(),
 		counterpartParts(),
 		increment.Handle(plusOne),
@@ -82,11 +88,13 @@ func holdfastConnection(c *holdfast.Client) *connection {
 			return pass.Call(c.With(ctx), first.key(), first)
 		},
 		orders: dialHoldfastOrders(c),
-		close: func() {
-			if closer, ok := c.Conn().(io.Closer); ok {
-				closer.Close()
-			}
-		},
+		close:  func() { closeHoldfast(c) },
+	}
+}
+
+func closeHoldfast(c *holdfast.Client) {
+	if closer, ok := c.Conn().(io.Closer); ok {
+		closer.Close()
 	}
 }
 

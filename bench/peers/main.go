@@ -38,6 +38,7 @@ type system struct {
 	cluster     bool     // it is compared with holdfast-cluster, and has no kill: another node would take over
 	optional    bool     // it runs only if --systems names it
 	distant     bool     // its database is behind a proxy with a delay
+	remote      bool     // it has two applications, and only the workload for those
 	only        []string // if not empty, its workloads
 	callsOut    bool     // it would use the internet, so it runs only in a network namespace
 	note        string   // a caveat that the report repeats
@@ -75,7 +76,7 @@ type connection struct {
 // systems is in the order of a round. The two of a pair run close together, because the machine's speed drifts.
 var systems = []*system{&holdfastDial, &holdfastHTTP, &holdfastStepHTTP, &holdfastStep, &restateSystem, &dbosSystem,
 	&holdfastClusterHTTP, &holdfastCluster, &holdfastWorker, &temporalPostgres, &temporalLocal, &holdfastDistant, &temporalDistant,
-	&temporalSystem, &redisSystem, &redisPipelined, &postgresSystem, &limitSystem, &holdfastNode, &restateNode}
+	&holdfastRemote, &temporalNexus, &temporalSystem, &redisSystem, &redisPipelined, &postgresSystem, &limitSystem, &holdfastNode, &restateNode}
 
 // Bounds of the flags.
 const (
@@ -170,7 +171,7 @@ func parse(arguments []string) (o options, err error) {
 		return o, err
 	}
 	if o.history > 0 {
-		fillable := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !find(name).orders })
+		fillable := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !find(name).orders || find(name).remote })
 		if !flags.Changed("systems") {
 			// Filling Temporal through the proxy would add hours.
 			o.systems = slices.DeleteFunc(slices.Clone(fillable), func(name string) bool { return find(name).distant })

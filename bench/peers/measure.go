@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/bench/internal/order"
 )
 
-var workloads = []string{"order-read", "order-update", "order-large", "order-workflow5", "update", "hot", "workflow5", "chain", "kill", "rush"}
+var workloads = []string{"order-read", "order-update", "order-large", "order-workflow5", remoteWorkload, "update", "hot", "workflow5", "chain", "kill", "rush"}
 
 const (
 	activities = 5
@@ -37,7 +37,7 @@ const (
 func (s *system) runs(chosen []string) (list []string) {
 	for _, w := range chosen {
 		switch {
-		case len(s.only) > 0 && !slices.Contains(s.only, w), w == "kill" && s.cluster:
+		case len(s.only) > 0 && !slices.Contains(s.only, w), w == "kill" && s.cluster, (w == remoteWorkload) != s.remote:
 		case w == "kill":
 			list = slices.Insert(list, 0, w)
 		case (hasOrders(w) || w == "rush") && !s.orders:

@@ -36,6 +36,10 @@ func inMemory(times int64, links int) *connection {
 				}
 				return o, nil
 			},
+			buy: func(ctx context.Context, _ string, p purchase) (_ order.Order, err error) {
+				p.Order.Revision, err = add(ctx, p.Key, 1)
+				return p.Order.Advance(), err
+			},
 		},
 		workflow: func(_ context.Context, _ string, n int64) (int64, error) { return n + activities*times, nil },
 		chain: func(ctx context.Context, name string) (value int64, err error) {
@@ -56,6 +60,7 @@ func TestWrongWorkGetsNoFigure(t *testing.T) {
 	}{
 		{"hot", 1, 0, nil}, {"chain", 1, chainLinks, nil},
 		{"order-read", 1, 0, nil}, {"order-large", 1, 0, nil}, {"order-workflow5", 1, 0, nil},
+		{remoteWorkload, 1, 0, nil}, {remoteWorkload, 0, 0, errWrong}, {remoteWorkload, 2, 0, errWrong},
 		{"order-read", 0, 0, errWrong}, {"order-update", 2, 0, errWrong}, {"order-workflow5", 2, 0, errWrong},
 		{"update", 0, 0, errWrong}, {"hot", 2, 0, errWrong}, {"workflow5", 0, 0, errWrong}, {"chain", 1, chainLinks - 1, errWrong},
 	} {

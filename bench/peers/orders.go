@@ -21,6 +21,8 @@ type orderClient struct {
 	touch func(ctx context.Context, key string, now time.Time) (revision int64, err error)
 	// fulfil passes an order through five activities, under a new id.
 	fulfil func(ctx context.Context, id string, o order.Order) (order.Order, error)
+	// buy touches a stored order and awaits a workflow, both in a second application. It is nil unless the system has two.
+	buy func(ctx context.Context, id string, p purchase) (order.Order, error)
 }
 
 // placedRevision is not zero, so that a missing order gives a wrong answer.
@@ -57,6 +59,8 @@ func (l *load) callOrder(ctx context.Context, to *orderClient, c *caller) error 
 		return c.checkRevision(to.revision(ctx, c.key))
 	case "order-workflow5":
 		return to.ship(ctx, c.key+"-"+strconv.FormatInt(c.acknowledged, 10), &c.order)
+	case remoteWorkload:
+		return c.callRemote(ctx, to)
 	}
 	c.order.Revision++
 	return c.checkRevision(to.touch(ctx, c.key, time.Now()))

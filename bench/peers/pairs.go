@@ -16,6 +16,7 @@ var pairs = []struct {
 }{
 	{ours: &holdfastWorker, theirs: &temporalPostgres},
 	{ours: &holdfastDistant, theirs: &temporalDistant},
+	{ours: &holdfastRemote, theirs: &temporalNexus},
 	{ours: &holdfastStep, theirs: &restateSystem},
 	{ours: &holdfastStepHTTP, theirs: &restateSystem},
 	{ours: &holdfastNode, theirs: &restateNode, only: []string{"update", "hot", "workflow5", "chain"}},

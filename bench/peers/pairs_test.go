@@ -5,6 +5,7 @@ package main
 import (
 	"io"
 	"net"
+	"slices"
 	"testing"
 	"time"
 )
@@ -26,6 +27,15 @@ func TestReportComparesEachPeerWithItsCounterpart(t *testing.T) {
 		"holdfast-worker-2ms / temporal-2ms order-workflow5 64 25.0 / 50.0 0 / 0 0.500 LOSS",
 		"holdfast-step / restate order-workflow5 64 1000 / 200 0 / 0 5.00",
 		"temporal-2ms order-workflow5 0.500 LOSS")
+}
+
+func TestOnlySystemsWithTwoApplicationsRunTheRemoteOrder(t *testing.T) {
+	for _, s := range systems {
+		got := s.runs(workloads)
+		if slices.Contains(got, remoteWorkload) != s.remote || (s.remote && len(got) != 1) {
+			t.Errorf("%s runs %v", s.name, got)
+		}
+	}
 }
 
 func TestPairLeavesOutWorkThatDiffers(t *testing.T) {

@@ -41,9 +41,9 @@ type site struct {
 	program   string
 	directory string
 	cache     string
-	callers   int       // the largest number
-	addresses [9]string // free ports on loopback; Temporal and its database need nine
-	reserved  [9]ports.Port
+	callers   int        // the largest number
+	addresses [10]string // free ports on loopback; Temporal with Nexus and its database need ten
+	reserved  [10]ports.Port
 	database  string // the address of PostgreSQL, if the system has one
 	restarted bool
 

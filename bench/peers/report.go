@@ -124,6 +124,8 @@ func (s *system) baseline() string {
 	switch {
 	case s.node:
 		return holdfastNode.name
+	case s.remote:
+		return holdfastRemote.name
 	case s.distant:
 		return holdfastDistant.name
 	case s.cluster && s.name != holdfastCluster.name:

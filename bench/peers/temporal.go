@@ -99,7 +99,9 @@ var sizeTemporalCache = sync.OnceFunc(func() { worker.SetStickyWorkflowCacheSize
 func newTemporalWorker(c client.Client) worker.Worker {
 	sizeTemporalCache()
 	pollers := worker.NewPollerBehaviorAutoscaling(worker.PollerBehaviorAutoscalingOptions{InitialNumberOfPollers: 16})
-	w := worker.New(c, temporalQueue, worker.Options{WorkflowTaskPollerBehavior: pollers, ActivityTaskPollerBehavior: pollers, DeadlockDetectionTimeout: time.Minute})
+	w := worker.New(c, temporalQueue, worker.Options{
+		WorkflowTaskPollerBehavior: pollers, ActivityTaskPollerBehavior: pollers, NexusTaskPollerBehavior: pollers, DeadlockDetectionTimeout: time.Minute,
+	})
 	w.RegisterWorkflow(temporalCounter)
 	w.RegisterWorkflow(temporalFive)
 	w.RegisterWorkflow(temporalChain)
@@ -185,16 +187,25 @@ func connectTemporalWorker(fulfil any) func(context.Context, *site) (*connection
 			c.Close()
 			return nil, err
 		}
-		percent := debug.SetGCPercent(temporalGCPercent)
+		restore := spendTemporalMemory()
 		to := temporalCounters(c)
 		to.orders = connectTemporalOrders(c, fulfil)
 		to.close = func() {
 			w.Stop()
 			c.Close()
-			worker.PurgeStickyWorkflowCache() // the next system does not pay for this memory
-			debug.SetGCPercent(percent)
+			restore()
 		}
 		return to, nil
+	}
+}
+
+// spendTemporalMemory lets the workers in this process trade memory for CPU. The next system must not pay for that, so
+// call the result when they have stopped.
+func spendTemporalMemory() (restore func()) {
+	percent := debug.SetGCPercent(temporalGCPercent)
+	return func() {
+		worker.PurgeStickyWorkflowCache()
+		debug.SetGCPercent(percent)
 	}
 }
 

@@ -126,7 +126,7 @@ func startTemporalServer(ctx context.Context, s *site) error {
 	if err := s.awaitPort(ctx, s.addresses[0]); err != nil {
 		return err
 	}
-	return s.await(ctx, func() error { return registerTemporalNamespace(ctx, s.addresses[0]) })
+	return s.await(ctx, func() error { return registerTemporalNamespace(ctx, s.addresses[0], client.DefaultNamespace) })
 }
 
 // createTemporalDatabase does the work of temporal-sql-tool, which would be a second program to build.
@@ -151,8 +151,16 @@ func createTemporalDatabase(ctx context.Context, s *site, name, version string) 
 }
 
 func writeTemporalConfig(s *site) (file string, err error) {
+	// Nexus sends its requests and callbacks to the frontend's port for HTTP.
+	chosen := slices.Concat(temporalSettings, temporalServerSettings)
+	further := map[string]string{}
+	if s.system.remote {
+		chosen = append(chosen, temporalNexusSettings...)
+		further["frontend"] = ", httpPort: " + port(s.addresses[8])
+	}
+
 	var settings []byte
-	for _, setting := range slices.Concat(temporalSettings, temporalServerSettings) {
+	for _, setting := range chosen {
 		name, value, _ := strings.Cut(setting, "=")
 		settings = fmt.Appendf(settings, "%s: [{value: %s}]\n", name, value)
 	}
@@ -160,21 +168,21 @@ func writeTemporalConfig(s *site) (file string, err error) {
 	shards := 2 * runtime.NumCPU() // each polls its own queues, which costs CPU
 	config := fmt.Appendf(nil, temporalConfig, shards, s.databaseRoute(), s.addresses[0], dynamic)
 	for i, service := range []string{"frontend", "history", "matching", "worker"} {
-		config = fmt.Appendf(config, "  %s: {rpc: {grpcPort: %s, membershipPort: %s, bindOnIP: 127.0.0.1}}\n",
-			service, port(s.addresses[2*i]), port(s.addresses[2*i+1]))
+		config = fmt.Appendf(config, "  %s: {rpc: {grpcPort: %s, membershipPort: %s, bindOnIP: 127.0.0.1%s}}\n",
+			service, port(s.addresses[2*i]), port(s.addresses[2*i+1]), further[service])
 	}
 	file = filepath.Join(s.directory, "temporal.yaml")
 	return file, errors.Join(os.WriteFile(dynamic, settings, 0o644), os.WriteFile(file, config, 0o644))
 }
 
-func registerTemporalNamespace(ctx context.Context, address string) error {
+func registerTemporalNamespace(ctx context.Context, address, namespace string) error {
 	c, err := dialTemporal(ctx, address, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	_, err = c.WorkflowService().RegisterNamespace(ctx, &workflowservice.RegisterNamespaceRequest{
-		Namespace: client.DefaultNamespace, WorkflowExecutionRetentionPeriod: durationpb.New(24 * time.Hour),
+		Namespace: namespace, WorkflowExecutionRetentionPeriod: durationpb.New(24 * time.Hour),
 	})
 	if _, exists := errors.AsType[*serviceerror.NamespaceAlreadyExists](err); exists {
 		return nil
