@@ -148,7 +148,9 @@ func (s *site) letters() (letters []letter) {
 		var page answer.DeadLetterPage
 		s.must(side.request("GET /v1/dead-letters?limit=1000", "", &page))
 		for _, l := range page.DeadLetters {
-			l = unwrapped(l)
+			if l.Remote != nil { // its own kind and key are not those of its target
+				l.Kind, l.Key = l.Remote.Kind, l.Remote.Key
+			}
 			var in struct{ Line int }
 			if json.Unmarshal(l.Input, &in) == nil && in.Line > 0 {
 				letters = append(letters, letter{l, s.lines[in.Line], side})

@@ -3,12 +3,8 @@
 package model
 
 import (
-	"encoding/json"
-	"strings"
-
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 )
 
@@ -46,16 +42,4 @@ func (s *site) remote(kinds ...holdfast.RemoteKind) holdfast.Part {
 		return holdfast.Parts{}
 	}
 	return holdfast.Remote("other", holdfast.Dial("localhost", client.WithHTTPClient(s.other.port.Client())), kinds...)
-}
-
-// unwrapped returns a dead letter with the target and the input of its message. One for the other application has them in its input.
-func unwrapped(l answer.DeadLetter) answer.DeadLetter {
-	var request struct {
-		Kind, Key string
-		Input     json.RawMessage
-	}
-	if strings.HasPrefix(l.Kind, "remote.") && json.Unmarshal(l.Input, &request) == nil {
-		l.Kind, l.Key, l.Input = request.Kind, request.Key, request.Input
-	}
-	return l
 }
