@@ -5,6 +5,7 @@ package teams
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -241,6 +242,22 @@ var callScenarios = []scenario{{
 		s.must(errorOf(shipment.Call(s.shipping(), s.id, parcel{Item: "book"})))
 		s.must(shipment.Erase(s.shipping(), s.id))
 		ends("failed: erased", "", "packed book")(s)
+	},
+}, {
+	name:  "an erasure with children erases or lists the shipment",
+	needs: realServers,
+	order: func(ctx flow, t ticket) (string, error) { return shipment.Call(ctx, t.ID, parcel{Item: "book"}) },
+	play: func(s *stage) {
+		ends("completed: book", "", "packed book")(s)
+
+		var left []holdfast.Leftover
+		s.must(order.Erase(s.orders(), s.id, holdfast.WithChildren(), holdfast.ReportLeftovers(&left)))
+
+		listed := slices.ContainsFunc(left, func(l holdfast.Leftover) bool { return strings.HasSuffix(l.Kind, "shipment") && l.Key == s.id })
+		if listed != s.isSplit {
+			s.fatalf("got the leftovers %v, want the shipment only if another application has it", left)
+		}
+		s.wantShipment(s.either("terminated", "completed: book"))
 	},
 }}
 
