@@ -164,7 +164,7 @@ func TestStoredFormsAreThoseOfTheFirstRelease(t *testing.T) {
 	ferry := newEntity(t, nil)
 	ferry.charge(msg.MessageCall, 2, msg.Payload{Body: []byte(`{"cents":5}`)})
 	ferry.charge(msg.MessageSend, 3, msg.Payload{ContentType: "application/x-protobuf", Body: []byte{8, 255}})
-	want(t, "root of a ferry", string(ferry.root), `{"head":0,"tail":2}`)
+	want(t, "root of a ferry", string(ferry.root), `{"head":0,"tail":2,"since":1000}`)
 	want(t, "activity of a ferry", ferry.task.Activity+" "+ferry.task.Handler, "remote.other.deliver answered")
 	want(t, "call", string(ferry.fields.entries["000000000000"]),
 		`{"sender":"order/1","kind":"account","key":"a","handler":"charge","input":{"cents":5},"idempotency_key":"4208e6d5a9f030c4098ab55f95bb2c07",`+
