@@ -61,7 +61,7 @@ func (i *instance) latestRunOf(start answers.Identity) *msg.Workflow {
 
 // answerRemoteRepeat replies to a repeated submission that isRepeat would get wrong, and reports whether it has.
 func (q request) answerRemoteRepeat(h *handler, id answers.Identity, body msg.Fingerprint) bool {
-	if q.Identity.IdempotencyKey == "" {
+	if q.Identity.IdempotencyKey == "" || h.Mode == msg.ModeUpdate { // No run rejects an update.
 		return false
 	}
 
@@ -169,5 +169,5 @@ func (in *input) leaveFailureToSender(p *Partition, o *msg.Outcome) bool {
 		return false
 	}
 	o.Err = o.Err.With(msg.CodeUnapplied)
-	return o.Err.Has(msg.CodeUnapplied) // An error has room for only so many codes.
+	return slices.Contains(o.Err.Also, msg.CodeUnapplied) // An error has room for only so many codes.
 }

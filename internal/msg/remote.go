@@ -87,4 +87,4 @@ func ClosedKind(kind string) *Error {
 const HeaderRemoteMessage = ":remote-message"
 
 // CodeUnapplied in Error.Also says that such a message has failed without any effect, and has no dead letter.
-const CodeUnapplied = "unapplied"
+const CodeUnapplied = ":unapplied"

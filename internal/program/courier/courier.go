@@ -124,7 +124,7 @@ func (c *Courier) addDeputy(to *callee, k Kind, carried msg.Carried) {
 	run := k.Handlers[slices.IndexFunc(k.Handlers, func(h msg.Handler) bool { return h.Mode == msg.ModeWorkflow })]
 	kind := msg.Kind{
 		Name: to.DeputyKind(k.Name), Form: msg.FormWorkflow, Remote: to.Remote,
-		Carried: append(msg.Carried{headerKept, crossing.HeaderStart}, carried...), // see markStart
+		Carried: append(msg.Carried{headerFollows, headerKept, crossing.HeaderStart}, carried...), // see markStart
 
 		Doc:      fmt.Sprintf("Children that run as %s in the application %s.", k.Name, to.Name),
 		Handlers: []msg.Handler{{Name: msg.HandlerRequest, Mode: msg.ModeSignal}, run},
@@ -153,7 +153,7 @@ func (c *Courier) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 		o.Exempt = true // Each of these turns continues work that was accepted before.
 		switch t.Message.Handler {
 		case msg.HandlerRequest:
-			return ferry{k.to, t, o}.accept(ctx)
+			return ferry{k.to, t, o}.accept()
 		case handlerAnswered:
 			return ferry{k.to, t, o}.settle()
 		case handlerWatch:

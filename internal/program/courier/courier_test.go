@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
@@ -231,8 +232,30 @@ func TestFailedMessageIsRedeliveredUnderAnotherKey(t *testing.T) {
 
 	ferry.step(msg.Message{Kind: msg.MessageSend, Handler: letter.Handler, Payload: letter.Payload})
 	ferry.perform()
-	if len(keys) != 3 || keys[2] == "" || keys[2] == keys[1] {
+	if len(keys) != 3 || len(keys[2]) != 32 || keys[2] == keys[1] {
 		t.Errorf("got the keys %q, want a new one for the redelivery", keys)
+	}
+}
+
+func TestDeputyStartsOverOnlyARunThatItHasOwned(t *testing.T) {
+	ended := func(own bool, code string) crossing.End {
+		return crossing.End{Status: crossing.Failed, Own: own, Error: &answer.Error{Code: code}}
+	}
+	var refused crossing.End
+	for name, c := range map[string]struct {
+		ends         []crossing.End
+		mayBeRestart bool
+		want         msg.ConflictPolicy
+	}{
+		"the first run":                    {nil, false, msg.ConflictAttach},
+		"a stranger's run":                 {[]crossing.End{ended(false, "lost")}, true, msg.ConflictAttach},
+		"a failed run":                     {[]crossing.End{ended(true, "lost")}, true, msg.ConflictRenewIfFailed},
+		"a mended run that failed again":   {[]crossing.End{ended(true, "lost"), ended(false, "lost")}, true, msg.ConflictRenewIfFailed},
+		"a cancelled run":                  {[]crossing.End{ended(true, msg.CodeCancelled)}, true, msg.ConflictRejectIfOpen},
+		"a restart after a refused one":    {[]crossing.End{ended(true, "lost"), refused}, true, msg.ConflictRenewIfFailed},
+		"a new parent after a refused one": {[]crossing.End{ended(true, "lost"), refused}, false, msg.ConflictAttach},
+	} {
+		want(t, name, policyAfter(c.ends, c.mayBeRestart).Name(), c.want.Name())
 	}
 }
 

@@ -110,15 +110,17 @@ func deputyRequest(t *msg.Turn, out *msg.Outgoing) request {
 	r.OfChild = true
 	r.setInput(out.Payload)
 	if out.Step == 1 {
-		r.OnConflict = policyAfter(t.State.Fields).Name()
+		r.OnConflict = policyAfter(earlierEnds(t.State.Fields), msg.HeaderOf(out.Headers, headerFollows) != "").Name()
 	}
 	return r
 }
 
 // policyAfter returns the conflict policy of a deputy's start. If a restart has started the deputy over, it does the same
 // to the other application's run, unless that has always been a stranger's.
-func policyAfter(fields msg.Fields) msg.ConflictPolicy {
-	ends := earlierEnds(fields)
+func policyAfter(ends []crossing.End, mayBeRestart bool) msg.ConflictPolicy {
+	if mayBeRestart { // An earlier restart may have been refused.
+		ends = slices.DeleteFunc(ends, func(e crossing.End) bool { return e.Status == "" })
+	}
 	if !slices.ContainsFunc(ends, func(e crossing.End) bool { return e.Own }) {
 		return msg.ConflictAttach
 	}

@@ -1,14 +1,12 @@
 package courier
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // ferryField is the map with the entries of a ferry, by their numbers.
@@ -47,12 +45,12 @@ type ferry struct {
 }
 
 // accept adds a request behind the others.
-func (l ferry) accept(ctx context.Context) error {
+func (l ferry) accept() error {
 	root, err := rootOf[ferryRoot](l.turn)
 	if err != nil {
 		return err
 	}
-	entry, err := l.newEntry(ctx)
+	entry, err := l.newEntry()
 	if err != nil {
 		return err
 	}
@@ -76,15 +74,11 @@ func (l ferry) accept(ctx context.Context) error {
 }
 
 // newEntry returns the entry for the message of the turn.
-func (l ferry) newEntry(ctx context.Context) (ferryEntry, error) {
+func (l ferry) newEntry() (ferryEntry, error) {
 	m := l.turn.Message
 	r, err := decode[request](m.Payload.Body)
-	if r.IdempotencyKey == "" && !r.Reads { // It was a dead letter.
-		r.IdempotencyKey = program.NewID(ctx)
-	}
-
 	entry := ferryEntry{request: r, Since: l.turn.Now, Traceparent: m.Traceparent, ReplyTo: addressOf(m.ReplyTo), Headers: map[string]string{}}
-	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited || msg.HeaderOf(m.Headers, headerKept) != "")
+	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited)
 	for _, h := range m.Headers {
 		if !strings.HasPrefix(h.Name, ":") { // The engine's own headers mean nothing in another application.
 			entry.Headers[h.Name] = h.Value
@@ -141,9 +135,10 @@ func (l ferry) passOn(e *ferryEntry) {
 		return
 	}
 
-	// The other application remembers the error under the key, so a redelivery needs another one.
+	// The other application remembers the error under the key, so a redelivery needs another one. Letters with one
+	// key get the same, and so still take effect once.
 	letter := e.request
-	letter.IdempotencyKey = ""
+	letter.IdempotencyKey = fmt.Sprintf("%x", msg.FingerprintOf("redelivery", e.IdempotencyKey))
 	letter.OfChild = false
 	reason := fmt.Sprintf("%s of %s/%s has failed in application %s: %v", e.subject(), e.Kind, e.Key, l.to.Name, answer.Err)
 	headers := []msg.Header{{Name: msg.HeaderFailure, Value: msg.Shortened(reason, msg.ReasonBytesMax)}}

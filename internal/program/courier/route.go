@@ -60,8 +60,9 @@ func Refuse(t *msg.Turn, err error) *msg.Outcome {
 func (c *Courier) Route(ctx context.Context, t *msg.Turn, o *msg.Outcome) *msg.Outcome {
 	if own := c.own[t.Message.Target.Kind]; own != nil {
 		for n := 0; own.deputy != nil && n < len(o.Sends); n++ {
-			r := deputyRequest(t, &o.Sends[n])
-			enclose(&o.Sends[n], &r)
+			out := &o.Sends[n]
+			out.Kept = msg.HeaderOf(out.Headers, headerKept) != ""
+			enclose(out, new(deputyRequest(t, out)))
 		}
 		return o
 	}
@@ -184,13 +185,19 @@ func enclose(out *msg.Outgoing, r *request) {
 	out.OnConflict = msg.ConflictAttach
 }
 
-// headerKept marks the start of a child that outlives its parent, which may never read a refusal.
-const headerKept = ":kept"
+// The marks of the start of a deputy, beside crossing.HeaderStart. The deputy carries them to its messages.
+const (
+	headerKept    = ":kept"    // the child outlives its parent, which may never read a refusal
+	headerFollows = ":follows" // the parent's id has had an earlier run, as after a restart
+)
 
 // markStart adds the headers to the start of a deputy.
 func markStart(t *msg.Turn, out *msg.Outgoing) {
 	// The key comes from the parent's step, because a restore may lose the deputy and repeat that step.
 	marks := []msg.Header{{Name: crossing.HeaderStart, Value: stepKey(t, out.Step)}}
+	if t.Workflow.LineageOrZero().Earlier > 0 {
+		marks = append(marks, msg.Header{Name: headerFollows, Value: "true"})
+	}
 	if out.Kept {
 		marks = append(marks, msg.Header{Name: headerKept, Value: "true"})
 	}

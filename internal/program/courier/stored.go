@@ -34,7 +34,7 @@ type request struct {
 	InputBase64 []byte          `json:"input_base64,omitempty"` // an input that is not JSON
 	ContentType string          `json:"content_type,omitempty"` // of such an input
 
-	IdempotencyKey string   `json:"idempotency_key,omitempty"` // a read and a dead letter have none
+	IdempotencyKey string   `json:"idempotency_key,omitempty"` // a read has none
 	Reads          bool     `json:"reads,omitempty"`
 	OnConflict     string   `json:"on_conflict,omitempty"`
 	NotBefore      msg.Time `json:"not_before,omitempty"`
