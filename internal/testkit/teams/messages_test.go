@@ -209,6 +209,20 @@ var messageScenarios = []scenario{{
 	},
 	play: ends("completed", "", numbers(0, 9, ", ")),
 }, {
+	name: "a failed message is a dead letter, and holds up no other",
+	order: func(ctx flow, t ticket) (string, error) {
+		fail.Send(ctx, t.ID, "detail")
+		accounts.enter.Send(ctx, t.ID, "charge")
+		return "", nil
+	},
+	play: func(s *stage) {
+		ends("completed", "charge", "")(s)
+		s.wantLetters(1)
+		if s.fleet != nil && s.fleet.letters(s.id)[0].app != orders {
+			s.fatalf("got the dead letters %+v, want one at orders", s.fleet.letters(s.id))
+		}
+	},
+}, {
 	name: "a message that a machine refuses is a dead letter",
 	order: func(ctx flow, t ticket) (string, error) {
 		unlock.Send(ctx, t.ID, holdfast.None)
