@@ -76,6 +76,8 @@ func (v verdict) ofHandled(m *msg.Message) Fate {
 	switch err := v.errorFor(m); {
 	case err != nil && isAwaited(m):
 		return v.toCaller(m)
+	case err != nil && slices.Contains(err.Also, msg.CodeUnapplied): // Another application awaits it, and makes the dead letter.
+		return Reported
 	case m.Kind == msg.MessageEventAbort:
 		return vanished
 	case v.seen.handled[m.Invocation], m.Kind == msg.MessageDelete, m.Kind == msg.MessageExists:
