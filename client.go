@@ -31,7 +31,7 @@ func (c *Client) Conn() client.Conn { return c.conn }
 // With binds a context, which has the deadline and the trace of requests. Its end ends
 // the wait, not accepted work. An overloaded server drops a call that it has not accepted by then.
 //
-// The client repeats a request whose answer was lost, and the server processes it once. That does not cover a repeat of
+// The client repeats a request whose answer was lost, and the server processes it once. This does not cover a repeat of
 // the calling code. In an activity or a [Step], give each change an [IdempotencyKey] made from [Attempt.ID], or the next
 // attempt applies it again; the log warns of a change without one. Only [ClientFrom] adds keys by itself. To call another
 // application from a workflow, see docs/guide/how-to/remote.md.

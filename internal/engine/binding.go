@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"strings"
-
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -89,16 +87,21 @@ func (t *bindingTable) refuseInput(m *msg.Message) string {
 // missingBinding returns the error for a name that is not bound. The name begins with its sort,
 // as in "activity pay".
 func missingBinding(name string) *msg.Error {
-	if name == "workflow invocation" || name == "activity invocation-attempt" || name == `kind \service-object` {
+	if isOfServices(name) {
 		return msg.NotFound("%s is not bound: restart the server with --services", name)
 	}
 	return msg.NotFound("%s is not bound: add its Handle to the app and restart the server", name)
 }
 
+// isOfServices reports whether such a name belongs to the code that runs services.
+func isOfServices(name string) bool {
+	return name == "workflow invocation" || name == "activity invocation-attempt" || name == `kind \service-object`
+}
+
 // missingKind is missingBinding for the target of a message, which may belong to another application.
 func missingKind(name string) *msg.Error {
 	err := missingBinding(name)
-	if !strings.HasSuffix(err.Message, "--services") {
+	if !isOfServices(name) {
 		err.Message += "; if another application serves it, see " + msg.RemotePage
 	}
 	return err

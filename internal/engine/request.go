@@ -234,7 +234,7 @@ func (q request) isRepeat(id answers.Identity, body msg.Fingerprint) bool {
 	return repeated
 }
 
-// repeatStart replies to a submitted start whose identity is known. That may come from a call of the workflow, which
+// repeatStart replies to a submitted start whose identity is known. The identity may be that of a call, which
 // has met a conflict. The present run is then a stranger's.
 func (q request) repeatStart(id answers.Identity, start msg.InvocationID) {
 	if known := q.p.answers.Find(id); known != nil && !known.Submitted && msg.IsStartConflict(known.Err, q.Target) {

@@ -82,7 +82,7 @@ func ClosedKind(kind string) *Error {
 	return Errorf(CodeDenied, "%s takes requests only from the code of this application: call the other application itself", kind)
 }
 
-// HeaderRemoteMessage marks a message that another application has submitted to an entity. That application awaits
+// HeaderRemoteMessage marks a message that another application has submitted to an entity. The sender awaits
 // the result, and keeps the dead letter if the error has CodeUnapplied.
 const HeaderRemoteMessage = ":remote-message"
 

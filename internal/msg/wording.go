@@ -189,3 +189,13 @@ func MemoryShort() *Error {
 
 // NamesNoLimit reports whether an error is that of MemoryShort, and no server has added the flag of the limit.
 func NamesNoLimit(e *Error) bool { return strings.HasSuffix(e.Message, limitWords) }
+
+// Unanswered returns the error of an attempt to which another application has not answered.
+func Unanswered(application string, cause error) *Error {
+	return Errorf(CodeUnavailable, "application %s: %v", application, cause)
+}
+
+// CauseOfUnanswered returns the message of such an error without the name of the application.
+func CauseOfUnanswered(message, application string) string {
+	return strings.TrimPrefix(message, "application "+application+": ")
+}

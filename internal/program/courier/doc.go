@@ -18,7 +18,7 @@
 //  3. The requests of one sender to one key share a ferry. Those for a workflow also share the inbox of its deputy.
 //  4. A deputy gets the outcome of its own start, which is named by its key, and can cancel only a run that this start owns.
 //  5. A ferry or lookout exists only while it has entries, and then has exactly one activity.
-//  6. No record of a ferry or lookout exceeds the limit of the engine, whatever the other application answers.
+//  6. No record of a ferry or lookout exceeds the limit of the engine, even with the largest answer of the other application.
 //  7. A journal has a request as the code has made it. Only the step of a child names a deputy.
 //
 // The names, the JSON of the stored types, and the steps of a deputy are stored formats.

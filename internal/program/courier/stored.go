@@ -14,7 +14,7 @@ import (
 
 // This file has the stored types that ferries and lookouts share. Operators read their JSON in states and dead letters.
 
-// The engine writes at most 8 MiB in a record. That of a ferry may have a request twice, or a result and the next
+// The engine writes at most 8 MiB in a record. A ferry's record may have a request twice, or a result and the next
 // request, or an error and two requests.
 const (
 	requestBytesMax = 3 << 20

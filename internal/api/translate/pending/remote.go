@@ -3,7 +3,6 @@ package pending
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -176,7 +175,7 @@ func remoteLink(s *client.PendingStep) answer.CauseLink {
 	}
 
 	if e := s.LastError; e != nil {
-		text += "; last error: " + cmp.Or(strings.TrimPrefix(e.Message, "application "+s.Reason+": "), e.Code)
+		text += "; last error: " + cmp.Or(msg.CauseOfUnanswered(e.Message, s.Reason), e.Code)
 	} else if !s.Due.IsZero() {
 		text += ", and the time of its start has not come"
 	}
