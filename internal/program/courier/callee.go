@@ -128,8 +128,8 @@ func (e *ferryEntry) forClient() client.Request {
 
 // retried returns the verdict on an attempt without an answer. Operators read its text as the cause of the wait.
 func (c *callee) retried(cause error) workflow.Verdict {
-	v := workflow.Verdict{Err: msg.Unanswered(c.Name, cause), Retryable: true}
-	v.Err.MarkQuotes(cause.Error()) // It may have an internal address, or the page of a proxy.
+	// The cause may have an internal address, or the page of a proxy.
+	v := workflow.Verdict{Err: msg.Unanswered(c.Name, cause).MarkQuotes(cause.Error()), Retryable: true}
 	if e, ok := errors.AsType[*client.Error](cause); ok {
 		v.Pause = e.RetryAfter
 	}

@@ -297,7 +297,7 @@ func (c carrier) ship(ctx flow, p parcel) (string, error) {
 		if scan == "lost" {
 			return "", errLost
 		}
-		result += " " + scan
+		result = fmt.Sprint(result, " ", scan)
 	}
 
 	switch {
