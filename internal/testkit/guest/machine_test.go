@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/testkit/kubetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -26,11 +27,14 @@ const (
 	podRange      = "10.244.0.0/24"
 )
 
+// kernelPatience is about ten times as long as the kernel needs to start systemd.
+const kernelPatience = 90 * time.Second
+
 // volumeDisks are the disks for the claims of two single servers and three replicas.
 var volumeDisks = []string{"vdc", "vdd", "vde", "vdf", "vdg"}
 
 var kernelFlags = []string{
-	"root=/dev/vda rw console=ttyS0 quiet net.ifnames=0 apparmor=0",
+	"root=/dev/vda rw console=ttyS0 net.ifnames=0 apparmor=0",
 	// The kernel must not distrust its clock on a busy machine: it would read a slow emulated device instead.
 	"tsc=reliable no_timer_check nowatchdog",
 	// With fixed addresses, the emulator translates a library once, and not for each process.
@@ -44,8 +48,8 @@ var kernelFlags = []string{
 // machine is the guest. Its disk vda has Debian, and vdb has the files under test, at /mnt.
 type machine struct {
 	directory string
-	console   livetest.Buffer
-	cutPower  func() // kills the emulator, and with it the guest's page cache
+	console   *livetest.Buffer // of the latest start
+	cutPower  func()           // kills the emulator, and with it the guest's page cache
 }
 
 func newMachine(t *testing.T) *machine {
@@ -81,6 +85,44 @@ func (m *machine) path(name string) string { return filepath.Join(m.directory, n
 
 // boot starts the emulator, and waits until systemd has started all services.
 func (m *machine) boot(t *testing.T) {
+	defer func() {
+		if t.Failed() {
+			t.Logf("the console:\n%s", m.console.String())
+		}
+	}()
+
+	// An emulated kernel can hang in its own start. Nothing of ours has run by then, so a second start hides no fault.
+	running := m.powerOn(t)
+	if !m.reachesSystemd(running) {
+		t.Logf("starting again, because the kernel has not reached systemd:\n%s", m.console.String())
+		m.cutPower()
+		running = m.powerOn(t)
+	}
+
+	await(t, "the guest runs scripts", func() bool {
+		if running.Err() != nil {
+			t.Fatalf("the emulator has ended: %v", context.Cause(running))
+		}
+		_, err := m.try("true")
+		return err == nil
+	})
+	m.run(t, "systemctl is-system-running --wait || systemctl --failed; mount /dev/vdb /mnt")
+}
+
+// reachesSystemd reports whether systemd writes to the console within kernelPatience.
+func (m *machine) reachesSystemd(running context.Context) bool {
+	waiting, cancel := context.WithTimeout(running, kernelPatience)
+	defer cancel()
+	for !strings.Contains(m.console.String(), "systemd[1]") {
+		if !retry.Sleep(waiting, time.Second) {
+			return false
+		}
+	}
+	return true
+}
+
+// powerOn starts the emulator, and returns a context that ends with it.
+func (m *machine) powerOn(t *testing.T) context.Context {
 	arguments := []string{
 		"-accel", "tcg", "-smp", "2", "-m", "4G", "-nodefaults", "-no-reboot", "-display", "none", "-serial", "stdio",
 		"-kernel", built("machine/kernel"), "-initrd", built("machine/initrd"),
@@ -91,26 +133,15 @@ func (m *machine) boot(t *testing.T) {
 		// Only the guest loses its power, so the emulator need not sync.
 		arguments = append(arguments, "-drive", "if=virtio,format=raw,cache=unsafe,file="+m.path(disk))
 	}
+
+	m.console = new(livetest.Buffer)
 	emulator := exec.Command("qemu-system-x86_64", arguments...)
-	emulator.Stdout = &m.console
-	emulator.Stderr = &m.console
+	emulator.Stdout = m.console
+	emulator.Stderr = m.console
 	running, kill, err := livetest.Spawn(emulator)
 	must(t, err)
 	m.cutPower = kill
-
-	defer func() {
-		if t.Failed() {
-			t.Logf("the console:\n%s", m.console.String())
-		}
-	}()
-	await(t, "the guest runs scripts", func() bool {
-		if running.Err() != nil {
-			t.Fatalf("the emulator has ended: %v", context.Cause(running))
-		}
-		_, err := m.try("true")
-		return err == nil
-	})
-	m.run(t, "systemctl is-system-running --wait || systemctl --failed; mount /dev/vdb /mnt")
+	return running
 }
 
 // try runs a script of bash in the guest, as root. The script ends at its first failed command.

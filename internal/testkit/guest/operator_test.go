@@ -63,7 +63,7 @@ func (c cluster) testKAR(t *testing.T) {
 	}
 	must(t, c.Apply(bankDeployment))
 	bank := c.awaitPod(t, "app=bank", "is ready", pod.isReady)
-	want(t, "the first balance", deposit(), "5")
+	want(t, "the first balance", deposit(), "Method result: 5")
 
 	const job = "/apis/batch/v1/namespaces/shop/jobs/client"
 	must(t, c.Apply(clientJob))
@@ -76,7 +76,7 @@ func (c cluster) testKAR(t *testing.T) {
 	// The probes must restart an application that has outlived its sidecar, and only once.
 	c.kill(t, bank.container("kar"))
 	c.awaitPod(t, "app=bank", "has restarted its application", func(p pod) bool { return p.container("bank").RestartCount > 0 && p.isReady() })
-	want(t, "the second balance", deposit(), "10")
+	want(t, "the second balance", deposit(), "Method result: 10")
 	want(t, "the restarts of the application", c.pods(t, "shop", "app=bank")[0].container("bank").RestartCount, 1)
 
 	must(t, c.Delete("/apis/apps/v1/namespaces/shop/deployments/bank"))
