@@ -112,7 +112,11 @@ func dial(t *testing.T, address string) endpoint {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(read(t, built("secrets/cert.pem"))))
 	e := endpoint{url: "https://" + address, token: strings.TrimSpace(read(t, built("secrets/ada")))}
-	e.http = &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
+
+	// A connection can get no answer if it begins while kube-proxy changes its rules.
+	dialer := &net.Dialer{Timeout: 10 * time.Second}
+	transport := &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
+	e.http = &http.Client{Timeout: time.Minute, Transport: transport}
 	e.client = holdfast.Dial(e.url, client.WithToken(e.token), client.WithTLS(&tls.Config{RootCAs: roots}))
 	return e
 }

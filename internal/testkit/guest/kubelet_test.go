@@ -57,6 +57,9 @@ func (c cluster) join(t *testing.T) {
 		must(t, c.Apply(fmt.Sprintf(volume, disk)))
 	}
 	await(t, "the node is ready", func() bool { return c.isTrue("/api/v1/nodes/guest", "Ready") })
+
+	// Without the rules of kube-proxy, a call of a Service would only time out.
+	c.guest.run(t, "until iptables --wait --table nat --list-rules KUBE-SERVICES; do systemctl is-active kube-proxy; sleep 2; done")
 }
 
 type condition struct{ Type, Status string }
