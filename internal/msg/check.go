@@ -33,15 +33,23 @@ func ValidKey(key string) error {
 // shortKeyBytes is the length from which utf8.ValidString gains by reading whole words.
 const shortKeyBytes = 24
 
+// isShortASCII reports whether a key is ASCII, and has at least one byte but fewer than shortKeyBytes.
+// Every request passes here, so it reads a few words that may overlap, and needs no loop.
 func isShortASCII(key string) bool {
-	if len(key) >= shortKeyBytes {
+	const highBits = 0x8080_8080_8080_8080
+	text := []byte(key)
+	words := binary.LittleEndian
+
+	switch n := len(text); {
+	case n == 0 || n >= shortKeyBytes:
 		return false
+	case n >= 8:
+		return (words.Uint64(text)|words.Uint64(text[(n-8)/2:])|words.Uint64(text[n-8:]))&highBits == 0
+	case n >= 4:
+		return uint64(words.Uint32(text)|words.Uint32(text[n-4:]))&highBits == 0
+	default:
+		return text[0]|text[n/2]|text[n-1] < utf8.RuneSelf
 	}
-	var all byte
-	for i := range len(key) {
-		all |= key[i]
-	}
-	return all < utf8.RuneSelf
 }
 
 // ValidName returns an *Error with CodeInvalidArgument if a kind or a handler cannot have

@@ -36,6 +36,17 @@ func TestValidKeyExplainsInvalidKeys(t *testing.T) {
 	}
 }
 
+func TestValidKeyFindsABadByteAtEachPlace(t *testing.T) {
+	for size := 1; size <= 2*shortKeyBytes; size++ {
+		for place := range size {
+			key := strings.Repeat("x", place) + "\x80" + strings.Repeat("x", size-place-1)
+			if ValidKey(key) == nil {
+				t.Errorf("%q is accepted", key)
+			}
+		}
+	}
+}
+
 func TestValidNameExplainsInvalidNames(t *testing.T) {
 	for _, name := range []string{"a", "Deposit", "com.example.Account", "_x-1", "...", ".hidden", strings.Repeat("x", NameBytesMax)} {
 		if err := ValidName(name); err != nil {
