@@ -162,9 +162,14 @@ func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 
 		"POST /v1/workflows/visit/a?on_conflict=reject_if_open":  "call keeper kind handler",
 		"POST /v1/workflows/visit/a?on_conflict=renew_if_failed": "call keeper kind handler",
-		"POST /v1/workflows/visit/a/cancel?remote=true&start=k":  "keeper",
-		"POST /v1/await/visit": "call keeper kind handler",
-		"POST /v1/await/other": "call",
+
+		"POST /v1/entities/book/a/sign?remote=true":                  "call keeper kind handler",
+		"POST /v1/workflows/visit/a?remote=true&on_conflict=replace": "keeper",
+		"POST /v1/workflows/visit/a/cancel?remote=true&start=k":      "keeper",
+		"POST /v1/workflows/visit/a/cancel?start=k":                  "keeper",
+		"POST /v1/await/visit":                                       "call keeper kind handler",
+		"POST /v1/await/other":                                       "call",
+		"POST /v1/await/event:book":                                  "call",
 	} {
 		for name, token := range tokens {
 			got := statusAs(h, token, line)

@@ -296,6 +296,13 @@ func TestAwaitRefusesABadQuestion(t *testing.T) {
 			t.Errorf("%.50s: got %d %s, want 400 with %s", body, status, got, want)
 		}
 	}
+
+	question := `{"starts":[` + start + `]}`
+	for size, want := range map[int]int{8 << 20: 200, 8<<20 + 1: 413} {
+		if status, got := s.ask("POST", "/v1/await/haulage", question+strings.Repeat(" ", size-len(question))); status != want {
+			t.Errorf("a question of %d bytes: got %d %s, want %d", size, status, got, want)
+		}
+	}
 }
 
 func TestStopAndDrainEndAnOpenAwait(t *testing.T) {
