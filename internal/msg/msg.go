@@ -780,6 +780,7 @@ type Outgoing struct {
 	// Of workflows.
 	Kind       MessageKind // 0 means MessageCall with a Step, and MessageSend without one
 	Step       StepNumber  // that gets the reply; 0 means none
+	SilentStep StepNumber  // that sends a message without a reply, such as a signal; not stored
 	OnConflict ConflictPolicy
 	Hold       bool // processed under the locks of the run, or those of its parent
 	Kept       bool // it starts a child that is not cancelled when the run ends

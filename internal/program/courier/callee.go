@@ -67,25 +67,35 @@ func (c *callee) deliver(ctx context.Context, input msg.Payload) workflow.Verdic
 	}
 
 	reply, err := c.send(ctx, &e)
-	target := msg.Ref{Kind: e.Kind, Key: e.Key}
 	refusal, isTyped := errors.AsType[*client.Error](err)
 	switch {
 	case err != nil && (!isTyped || refusal.InTransit || ctx.Err() != nil):
 		return c.retried(err)
 	case err != nil:
-		failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail, Also: refusal.Also}
-		if size := failure.Size(); size > errorBytesMax {
-			failure = tooLarge(target, failure, size, errorBytesMax)
-		}
-		return workflow.Verdict{Err: failure}
-	case e.Operation != client.Call, e.ReplyTo == nil:
+		return workflow.Verdict{Err: e.failureOf(refusal)}
+	case e.Operation != client.Call, e.ReplyTo == nil, e.Sent: // No code reads the result.
 		return workflow.Verdict{}
 	case len(reply.Body) > resultBytesMax:
-		return workflow.Verdict{Err: tooLarge(target, nil, len(reply.Body), resultBytesMax)}
+		return workflow.Verdict{Err: tooLarge(msg.Ref{Kind: e.Kind, Key: e.Key}, nil, len(reply.Body), resultBytesMax)}
 	case shape.IsJSON(reply.ContentType):
 		return workflow.Verdict{Output: msg.Payload{Body: reply.Body}}
 	}
 	return workflow.Verdict{Output: msg.Payload{ContentType: reply.ContentType, Body: reply.Body}}
+}
+
+// failureOf returns the error for the other application's answer. That of a message has CodeUnapplied if the answer
+// proves that the message has had no effect.
+func (e *ferryEntry) failureOf(refusal *client.Error) *msg.Error {
+	failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail, Also: refusal.Also}
+	if size := failure.Size(); size > errorBytesMax {
+		failure = tooLarge(msg.Ref{Kind: e.Kind, Key: e.Key}, failure, size, errorBytesMax)
+	}
+
+	// An erasure replaces the answer to an earlier attempt, which may have succeeded.
+	if e.Sent && failure.Code != msg.CodeErased {
+		return failure.With(msg.CodeUnapplied)
+	}
+	return failure
 }
 
 // send makes one attempt at the request of an entry.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
@@ -237,6 +239,69 @@ func TestFailedMessageIsRedeliveredUnderAnotherKey(t *testing.T) {
 	}
 }
 
+// letterKey returns the idempotency key in the dead letter of an outcome, or "no letter".
+func letterKey(o *msg.Outcome) string {
+	if len(o.Sends) == 0 {
+		return "no letter"
+	}
+	letter, _ := decode[request](o.Sends[0].Payload.Body)
+	return letter.IdempotencyKey
+}
+
+func TestOnlyAMessageWithoutAnEffectGetsANewKey(t *testing.T) {
+	const oldKey, newKey = "7ce29a48f97226a2835c57fc74f30fc0", "2c24403619beec0f46f502f9d082ae7d"
+	for name, c := range map[string]struct {
+		submission, call *client.Error
+		result           int
+		want             string
+	}{
+		"a refused submission":        {submission: &client.Error{Code: msg.CodePayloadTooLarge}, want: newKey},
+		"an error of the handler":     {call: &client.Error{Code: "declined", Also: []string{msg.CodeUnapplied}}, want: newKey},
+		"a handler that says erased":  {call: &client.Error{Code: msg.CodeErased, Also: []string{msg.CodeUnapplied}}, want: newKey},
+		"an error after an effect":    {call: &client.Error{Code: "declined"}, want: "no letter"},
+		"an erasure after an attempt": {submission: &client.Error{Code: msg.CodeErased}, want: "no letter"},
+		"a result beyond the limit":   {result: resultBytesMax + 1, want: "no letter"},
+	} {
+		ferry := newEntity(t, func(r client.Request) (client.Reply, error) {
+			if r.Operation == client.Submit && c.submission != nil {
+				return client.Reply{}, c.submission
+			}
+			if r.Operation == client.Call && c.call != nil {
+				return client.Reply{}, c.call
+			}
+			return client.Reply{Body: make([]byte, c.result)}, nil
+		})
+		ferry.charge(msg.MessageSend, 3, text(1))
+		o, _ := ferry.perform()
+		want(t, name, letterKey(o), c.want)
+	}
+
+	ferry := newEntity(t, nil)
+	ferry.charge(msg.MessageSend, 3, text(1))
+	ferry.task = nil
+	ended := ferry.step(msg.Message{Handler: handlerAnswered, Err: msg.Errorf(msg.CodeFailed, "on request")})
+	want(t, "a message that an operator has ended", letterKey(ended), oldKey)
+}
+
+func TestLogWarnsOnceADayOfAnOldRequest(t *testing.T) {
+	ferry := newEntity(t, func(client.Request) (client.Reply, error) {
+		return client.Reply{}, &client.Error{Code: msg.CodeUnavailable, InTransit: true}
+	})
+	ferry.charge(msg.MessageCall, 1, text(1))
+	var log strings.Builder
+	ctx := program.WithLogger(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
+
+	var counts []int
+	for _, hours := range []time.Duration{23, 25, 26, 50} {
+		task := *ferry.task
+		task.Asked = ferry.now
+		task.Due = ferry.now.Add(hours * time.Hour)
+		ferry.courier.Perform(ctx, &msg.TaskRun{Target: msg.Ref{Kind: "remote.other"}, Task: task})
+		counts = append(counts, strings.Count(log.String(), "retried for more than a day"))
+	}
+	want(t, "warnings", fmt.Sprint(counts), "[0 1 1 2]")
+}
+
 func TestDeputyStartsOverOnlyARunThatItHasOwned(t *testing.T) {
 	ended := func(own bool, code string) crossing.End {
 		return crossing.End{Status: crossing.Failed, Own: own, Error: &answer.Error{Code: code}}
@@ -278,8 +343,13 @@ func TestLargestRequestsAndAnswersFitIntoRecords(t *testing.T) {
 		return client.Reply{Body: make([]byte, answers[next].result)}, nil
 	})
 	want(t, "error of a larger request", ferry.charge(msg.MessageSend, 9, text(requestBytesMax)).Err.Code, msg.CodePayloadTooLarge)
-	for n := range answers {
-		ferry.charge(msg.MessageSend, msg.StepNumber(n+1), text(requestBytesMax-1000))
+	for n, a := range answers {
+		// Only a call gets its result, and only a message has a dead letter.
+		kind := msg.MessageSend
+		if a.result > 0 {
+			kind = msg.MessageCall
+		}
+		ferry.charge(kind, msg.StepNumber(n+1), text(requestBytesMax-1000))
 	}
 
 	for next = range answers {

@@ -2,6 +2,7 @@ package courier
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -125,27 +126,49 @@ func (l ferry) passOn(e *ferryEntry) {
 		return
 	}
 
-	o.Replies = []msg.LateReply{{To: e.ReplyTo.replyTo(), Payload: answer.Payload, Err: answer.Err}}
-	if answer.Err == nil || !e.Sent {
+	failure, isUnapplied := withoutMark(answer.Err)
+	o.Replies = []msg.LateReply{{To: e.ReplyTo.replyTo(), Payload: answer.Payload, Err: failure}}
+	if failure == nil || !e.Sent {
 		return
 	}
 
-	// The run with this input stands for the start, as it does within one application.
-	if msg.IsStartConflict(answer.Err, msg.Ref{Kind: e.Kind, Key: e.Key}) && answer.Err.Has(msg.CodeAlreadyExists) {
-		return
+	// Within one application, neither has a letter: the run with this input stands for the start, and an erased
+	// target must not get its data back.
+	standsForStart := msg.IsStartConflict(failure, msg.Ref{Kind: e.Kind, Key: e.Key}) && failure.Has(msg.CodeAlreadyExists)
+	isErased := failure.Code == msg.CodeErased && !isUnapplied
+	if !standsForStart && !isErased {
+		l.bury(e, failure, isUnapplied)
 	}
+}
 
-	// The other application remembers the error under the key, so a redelivery needs another one. Letters with one
-	// key get the same, and so still take effect once.
+// withoutMark returns an error, which may be nil, without CodeUnapplied. It reports whether the error has had that code.
+func withoutMark(e *msg.Error) (*msg.Error, bool) {
+	if e == nil || !e.Has(msg.CodeUnapplied) {
+		return e, false
+	}
+	plain := *e
+	plain.Also = slices.DeleteFunc(slices.Clone(e.Also), func(code string) bool { return code == msg.CodeUnapplied })
+	return &plain, true
+}
+
+// bury makes the dead letter of a message.
+func (l ferry) bury(e *ferryEntry, failure *msg.Error, isUnapplied bool) {
 	letter := e.request
-	letter.IdempotencyKey = fmt.Sprintf("%x", msg.FingerprintOf("redelivery", e.IdempotencyKey))
 	letter.OfChild = false
-	reason := fmt.Sprintf("%s of %s/%s has failed in application %s: %v", e.subject(), e.Kind, e.Key, l.to.Name, answer.Err)
+
+	// The other application remembers its refusal under the key, so a redelivery needs another one. Letters with one
+	// key get the same, and so still take effect once. A request that an operator has ended may have taken effect,
+	// and so keeps its key.
+	if isUnapplied {
+		letter.IdempotencyKey = fmt.Sprintf("%x", msg.FingerprintOf("redelivery", e.IdempotencyKey))
+	}
+
+	reason := fmt.Sprintf("%s of %s/%s has failed in application %s: %v", e.subject(), e.Kind, e.Key, l.to.Name, failure)
 	headers := []msg.Header{{Name: msg.HeaderFailure, Value: msg.Shortened(reason, msg.ReasonBytesMax)}}
 	for name, value := range e.Headers {
 		headers = append(headers, msg.Header{Name: name, Value: value})
 	}
-	o.Sends = []msg.Outgoing{{Target: answer.Target, Handler: msg.HandlerRequest, Payload: encode(&letter), Headers: msg.Inherit(nil, headers)}}
+	l.outcome.Sends = []msg.Outgoing{{Target: l.turn.Message.Target, Handler: msg.HandlerRequest, Payload: encode(&letter), Headers: msg.Inherit(nil, headers)}}
 }
 
 // subject names a request for people.

@@ -166,10 +166,10 @@ func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 		out.Target = msg.Ref{Kind: r.to.DeputyKind(target.Kind), Key: target.Key}
 	}
 
-	switch {
+	switch step := cmp.Or(out.Step, out.SilentStep); {
 	case next.IdempotencyKey != "" || next.Reads:
-	case out.Step > 0:
-		next.IdempotencyKey = stepKey(t, out.Step)
+	case step > 0:
+		next.IdempotencyKey = stepKey(t, step)
 	default:
 		next.IdempotencyKey = program.NewID(ctx)
 	}

@@ -14,8 +14,16 @@ import (
 
 // This file has the scenarios about the results and errors of calls, and about their options.
 
+// The names of the scenarios whose orders the benchmarks place.
+const (
+	usualOrder = "an order is charged and shipped"
+	loneCall   = "an order is only charged"
+	loneChild  = "an order is only shipped"
+	loneOrder  = "an order needs no other team"
+)
+
 var callScenarios = []scenario{{
-	name:  "an order is charged and shipped",
+	name:  usualOrder,
 	order: payAndShip,
 	play: func(s *stage) {
 		s.place()
@@ -27,6 +35,18 @@ var callScenarios = []scenario{{
 		s.wantAccount("charge")
 		s.wantDepot("packed book, delivered")
 	},
+}, {
+	name:  loneCall,
+	order: func(ctx flow, t ticket) (string, error) { return "", pay(ctx, t) },
+	play:  ends("completed", "charge", ""),
+}, {
+	name:  loneChild,
+	order: func(ctx flow, t ticket) (string, error) { return shipment.Call(ctx, t.ID, parcel{Item: "book"}) },
+	play:  ends("completed: book", "", "packed book"),
+}, {
+	name:  loneOrder,
+	order: func(flow, ticket) (string, error) { return "", nil },
+	play:  ends("completed", "", ""),
 }, {
 	name:  "a lost parcel is refunded",
 	order: payAndShip,
@@ -242,6 +262,18 @@ var callScenarios = []scenario{{
 		s.must(errorOf(shipment.Call(s.shipping(), s.id, parcel{Item: "book"})))
 		s.must(shipment.Erase(s.shipping(), s.id))
 		ends("failed: erased", "", "packed book")(s)
+	},
+}, {
+	name: "a signal and a start for an erased ID leave no dead letter",
+	order: func(ctx flow, t ticket) (string, error) {
+		shipment.scan.Send(ctx, t.ID, "late")
+		shipment.Send(ctx, t.ID, parcel{Item: "book"})
+		return "", nil
+	},
+	play: func(s *stage) {
+		s.must(errorOf(shipment.Call(s.shipping(), s.id, parcel{Item: "book"})))
+		s.must(shipment.Erase(s.shipping(), s.id))
+		ends("completed", "", "packed book")(s)
 	},
 }, {
 	name:  "an erasure with children erases or lists the shipment",

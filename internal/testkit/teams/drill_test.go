@@ -30,7 +30,7 @@ const (
 )
 
 // performUnder plays the scenarios that can share servers, again and again, until each has run and all blows have fallen.
-func (f *fleet) performUnder(blows ...func()) {
+func (f *fleet) performUnder(t *testing.T, blows ...func()) {
 	offered := realServers
 	if f.isSplit {
 		offered |= severalApps
@@ -44,7 +44,7 @@ func (f *fleet) performUnder(blows ...func()) {
 		all.Go(func() {
 			for next := int(begun.Add(1)) - 1; next < len(scenarios) || !calm.Load(); next = int(begun.Add(1)) - 1 {
 				s := scenarios[next%len(scenarios)]
-				f.t.Run(s.name, func(t *testing.T) { f.perform(t, s) })
+				t.Run(s.name, func(t *testing.T) { f.perform(t, s) })
 				ended.Add(1)
 			}
 		})
@@ -82,7 +82,7 @@ func TestScenariosSurviveKills(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newProcessFleet(t, l, 1)
 			f.launch()
-			f.performUnder(f.crashes(orders, payments, shipping, orders, shipping, payments)...)
+			f.performUnder(t, f.crashes(orders, payments, shipping, orders, shipping, payments)...)
 		})
 	}
 }
@@ -123,7 +123,7 @@ func TestScenariosWithTLSBehindNginx(t *testing.T) {
 	}
 
 	f.launch()
-	f.performUnder(f.crashes(shipping, payments, orders)...)
+	f.performUnder(t, f.crashes(shipping, payments, orders)...)
 }
 
 // Goal: a change of leaders changes no value. Method: caller and callee have three replicas each, and each replica is killed.
@@ -139,7 +139,7 @@ func TestScenariosOnReplicas(t *testing.T) {
 	}
 
 	f.launch()
-	f.performUnder(f.crashes(orders, shipping, orders, shipping, orders, shipping)...)
+	f.performUnder(t, f.crashes(orders, shipping, orders, shipping, orders, shipping)...)
 }
 
 const clusterGroups = 4
@@ -165,7 +165,7 @@ func TestScenariosOnClustersWhoseLogGroupsMove(t *testing.T) {
 
 	moveCaller := func() { f.moveGroups(orders) }
 	moveCallee := func() { f.moveGroups(shipping) }
-	f.performUnder(slices.Concat([]func(){moveCallee, moveCaller, moveCallee, moveCaller}, f.crashes(shipping, orders))...)
+	f.performUnder(t, slices.Concat([]func(){moveCallee, moveCaller, moveCallee, moveCaller}, f.crashes(shipping, orders))...)
 }
 
 // moveGroups moves each log group of a cluster to another node, and waits for its arrival.

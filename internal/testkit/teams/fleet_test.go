@@ -48,7 +48,7 @@ var limits = map[team][]string{
 // fleet has the applications of a layout. Its maps have the names of applications as their keys.
 type fleet struct {
 	venue
-	t      *testing.T
+	t      testing.TB
 	layout layout
 
 	servers  map[team]deployment
@@ -64,7 +64,7 @@ type fleet struct {
 	played []*stage
 }
 
-func newFleet(t *testing.T, l layout, pauseMax, patience time.Duration) *fleet {
+func newFleet(t testing.TB, l layout, pauseMax, patience time.Duration) *fleet {
 	f := &fleet{t: t, layout: l, servers: map[team]deployment{}, gateways: map[team]*gateway{}, clients: map[team]*holdfast.ClientContext{},
 		tokenFiles: map[team]string{}, callerTokens: map[team]string{}, operatorTokens: map[team]string{}}
 	f.venue = venue{sleep: time.Sleep, pauseMax: pauseMax, patience: patience, isSplit: l[shipping] != orders, fleet: f}

@@ -243,20 +243,25 @@ var outageScenarios = []scenario{{
 		if err := hold(ctx); err != nil {
 			return "", err
 		}
+		accounts.enter.Send(ctx, t.ID, "notice")
+		sighting.Send(ctx, t.ID+"/tracked", "at the gate")
 		return payAndShip(ctx, t)
 	},
 	play: func(s *stage) {
+		sighted := page{shipping, depots, s.id + "/tracked", "at the gate"}
 		s.place()
 		s.wantDiary("placed")
 		restore := s.fleet.backUp(orders)
 		s.proceed()
 		s.wantDepot("packed book")
+		s.wantPage(sighted)
 
 		restore()
 		s.proceed()
 		s.wantDelivery()
 		s.wantOrder("completed: book delivered")
-		s.wantAccount("charge")
+		s.wantAccount("notice, charge")
+		s.wantPage(sighted)
 	},
 }, {
 	name:  "requests and waits survive a repartition of both sides",

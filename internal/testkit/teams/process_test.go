@@ -83,7 +83,7 @@ type node struct {
 }
 
 // newProcessFleet returns a fleet whose applications have so many nodes each, and dial each other directly. The caller launches it.
-func newProcessFleet(t *testing.T, l layout, nodes int) *fleet {
+func newProcessFleet(t testing.TB, l layout, nodes int) *fleet {
 	f := newFleet(t, l, 50*time.Millisecond, 3*time.Minute)
 	urls := map[team]string{}
 	for _, app := range f.apps() {
