@@ -30,10 +30,15 @@ var (
 )
 
 // connect returns a function that uses a tool, and expects a text in its result or error.
-func connect(t *testing.T, allow ...string) (expect func(tool, arguments, want string), c *holdfast.ClientContext) {
+func connect(t *testing.T, allow ...string) (expect func(tool, arguments, want string) string, c *holdfast.ClientContext) {
 	app := shop.App(adder.Handle(addOnce), waiter.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) {
 		return word.Receive(ctx).Await(ctx)
 	}))
+	return connectTo(t, app, allow...)
+}
+
+// connectTo is connect for any app. Its function returns the whole result or error.
+func connectTo(t *testing.T, app *holdfast.App, allow ...string) (expect func(tool, arguments, want string) string, c *holdfast.ClientContext) {
 	s, _ := server.New(server.Config{App: app, DataDir: t.TempDir(), Partitions: 1, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 	livetest.Serve(t, s)
 	tools, _ := Config{Servers: s.Addr(), Client: http.DefaultClient, Allow: allow}.newServer()
@@ -44,7 +49,7 @@ func connect(t *testing.T, allow ...string) (expect func(tool, arguments, want s
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { agent.Close() })
-	return func(tool, arguments, want string) {
+	return func(tool, arguments, want string) string {
 		t.Helper()
 		var got string
 		if result, err := agent.CallTool(t.Context(), &sdk.CallToolParams{Name: tool, Arguments: json.RawMessage("{" + arguments + "}")}); err != nil {
@@ -55,6 +60,7 @@ func connect(t *testing.T, allow ...string) (expect func(tool, arguments, want s
 		if !strings.Contains(got, want) {
 			t.Fatalf("%s %s: got %s, want %s", tool, arguments, got, want)
 		}
+		return got
 	}, s.Client().With(t.Context())
 }
 
