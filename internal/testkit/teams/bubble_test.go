@@ -28,7 +28,7 @@ func TestScenariosInAMonolith(t *testing.T) { inBubbles(t, monolith, 0) }
 func TestScenariosInThreeApplications(t *testing.T) { inBubbles(t, split, severalApps) }
 
 func inBubbles(t *testing.T, l func() layout, more need) {
-	for _, s := range fitting(allScenarios(), realServers|outages|exactTime|more) {
+	for _, s := range fitting(allScenarios(), realServers|outages|exactTime|oneProcess|more) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {

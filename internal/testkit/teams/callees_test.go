@@ -107,7 +107,7 @@ var (
 	throttle = holdfast.NewUpdate[time.Time, int](accounts.Entity, "throttle")
 	sign     = holdfast.NewUpdate[holdfast.Void, int](accounts.Entity, "sign")
 	stamp    = holdfast.NewUpdate[time.Time, int](accounts.Entity, "stamp")
-	weigh    = holdfast.NewUpdate[string, string](accounts.Entity, "weigh")
+	weigh    = holdfast.NewUpdate[string, string](accounts.Entity, "weigh", holdfast.Varies())
 	bill     = holdfast.NewUpdate[*pipelinepb.Cell, *pipelinepb.Cell](accounts.Entity, "bill")
 	seal     = holdfast.NewUpdate[parcel, parcel](accounts.Entity, "seal", holdfast.WithCodec(gobCodec{}))
 
@@ -216,7 +216,10 @@ type carrier struct {
 }
 
 func newCarrier(name string, options ...holdfast.HandleOption) carrier {
-	w := holdfast.NewWorkflow[parcel, string](name, options...)
+	return carrierOf(holdfast.NewWorkflow[parcel, string](name, options...), options...)
+}
+
+func carrierOf(w holdfast.Workflow[parcel, string], options ...holdfast.HandleOption) carrier {
 	return carrier{w, holdfast.NewSignal[string](w, "scan", options...)}
 }
 
@@ -224,7 +227,7 @@ func newCarrier(name string, options ...holdfast.HandleOption) carrier {
 var (
 	depots   = newBooks("depot")
 	shipment = newCarrier("shipment")
-	express  = newCarrier("express") // is retained for a second
+	express  = carrierOf(holdfast.NewWorkflow[parcel, string]("express", holdfast.Varies("Load"))) // is retained for a second
 	freight  = newCarrier("freight", holdfast.WithCodec(gobCodec{}))
 	customs  = holdfast.NewWorkflow[*pipelinepb.Cell, *pipelinepb.Cell]("customs")
 	tour     = holdfast.NewLoop[int]("tour")

@@ -34,6 +34,7 @@ const (
 	directories                  // it copies the data of a server
 	severalApps                  // a monolith has nothing like it
 	lastRelease                  // its callee begins with release 0.8.0
+	oneProcess                   // its play changes the code of an order through a variable
 )
 
 // groups is the table of scenarios.
@@ -49,6 +50,7 @@ func groups() map[string][]scenario {
 		"outages":      outageScenarios,
 		"disturbances": disturbanceScenarios(),
 		"refusals":     refusalScenarios(),
+		"deployments":  deploymentScenarios,
 		"upgrades":     {upgradeScenario},
 	}
 }
