@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -103,6 +104,17 @@ func TestEveryDocumentedPathRefusesStrangersAndTokensForOtherKinds(t *testing.T)
 	}
 }
 
+// rightsOfOtherApplications continues the table of the next test with the requests that Remote sends.
+var rightsOfOtherApplications = map[string]string{
+	"POST /v1/entities/book/a/sign?remote=true":                  "call keeper kind handler",
+	"POST /v1/workflows/visit/a?remote=true&on_conflict=replace": "keeper",
+	"POST /v1/workflows/visit/a/cancel?remote=true&start=k":      "keeper",
+	"POST /v1/workflows/visit/a/cancel?start=k":                  "keeper",
+	"POST /v1/await/visit":                                       "call keeper kind handler",
+	"POST /v1/await/other":                                       "call",
+	"POST /v1/await/event:book":                                  "call",
+}
+
 func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 	site := accesstest.NewSite(t)
 	h := serveGuests(t, site, memoryConfig(t)).Handler()
@@ -116,7 +128,7 @@ func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 	promise := func(kind string) string {
 		return "POST /v1/promises/" + msg.PromiseID{Target: msg.Ref{Kind: kind, Key: "a"}, Run: 1, Step: 1}.String() + "/resolve"
 	}
-	for line, allowed := range map[string]string{
+	rights := map[string]string{
 		"POST /v1/cluster/files/claim":                   "",
 		"POST /v1/entities/book/a/sign":                  "call keeper kind handler",
 		"POST /v1/entities/b%6Fok/a%2Fb/sign/send":       "call keeper kind handler",
@@ -162,15 +174,10 @@ func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 
 		"POST /v1/workflows/visit/a?on_conflict=reject_if_open":  "call keeper kind handler",
 		"POST /v1/workflows/visit/a?on_conflict=renew_if_failed": "call keeper kind handler",
+	}
+	maps.Copy(rights, rightsOfOtherApplications)
 
-		"POST /v1/entities/book/a/sign?remote=true":                  "call keeper kind handler",
-		"POST /v1/workflows/visit/a?remote=true&on_conflict=replace": "keeper",
-		"POST /v1/workflows/visit/a/cancel?remote=true&start=k":      "keeper",
-		"POST /v1/workflows/visit/a/cancel?start=k":                  "keeper",
-		"POST /v1/await/visit":                                       "call keeper kind handler",
-		"POST /v1/await/other":                                       "call",
-		"POST /v1/await/event:book":                                  "call",
-	} {
+	for line, allowed := range rights {
 		for name, token := range tokens {
 			got := statusAs(h, token, line)
 			if want := name == "root" || slices.Contains(strings.Fields(allowed), name); got == 401 || (got != 403) != want {

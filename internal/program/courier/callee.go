@@ -83,7 +83,7 @@ func (c *callee) deliver(ctx context.Context, input msg.Payload) workflow.Verdic
 	return workflow.Verdict{Output: msg.Payload{ContentType: reply.ContentType, Body: reply.Body}}
 }
 
-// failureOf returns the error for the other application's answer. That of a message has CodeUnapplied if the answer
+// failureOf returns the error for the other application's answer. A message's error has CodeUnapplied if the answer
 // proves that the message has had no effect.
 func (e *ferryEntry) failureOf(refusal *client.Error) *msg.Error {
 	failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail, Also: refusal.Also}
