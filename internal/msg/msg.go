@@ -780,13 +780,15 @@ type Outgoing struct {
 	// Of workflows.
 	Kind       MessageKind // 0 means MessageCall with a Step, and MessageSend without one
 	Step       StepNumber  // that gets the reply; 0 means none
-	SilentStep StepNumber  // that sends a message without a reply, such as a signal; not stored
 	OnConflict ConflictPolicy
 	Hold       bool // processed under the locks of the run, or those of its parent
 	Kept       bool // it starts a child that is not cancelled when the run ends
 	Reads      bool // it is a call that changes nothing
 	Unawaited  bool // see Message
 	StartsRun  bool // it is a signal that may begin a run, and so inherits carried headers
+	Crosses    bool // it goes to another application, and so gets a Serial
+	// Serial tells the message from all others of its run to the same target and handler. It is not stored.
+	Serial uint64
 	// The deadline in the hash of the step: its nanoseconds since 1970, modulo 2^64. Journals
 	// have this number also for a deadline outside the range of Time.
 	HashedDeadline uint64

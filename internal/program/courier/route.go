@@ -166,10 +166,10 @@ func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 		out.Target = msg.Ref{Kind: r.to.DeputyKind(target.Kind), Key: target.Key}
 	}
 
-	switch step := cmp.Or(out.Step, out.SilentStep); {
+	switch {
 	case next.IdempotencyKey != "" || next.Reads:
-	case step > 0:
-		next.IdempotencyKey = stepKey(t, step)
+	case out.Serial > 0:
+		next.IdempotencyKey = stepKey(t, target, out)
 	default:
 		next.IdempotencyKey = program.NewID(ctx)
 	}
@@ -194,7 +194,7 @@ const (
 // markStart adds the headers to the start of a deputy.
 func markStart(t *msg.Turn, out *msg.Outgoing) {
 	// The key comes from the parent's step, because a restore may lose the deputy and repeat that step.
-	marks := []msg.Header{{Name: crossing.HeaderStart, Value: stepKey(t, out.Step)}}
+	marks := []msg.Header{{Name: crossing.HeaderStart, Value: stepKey(t, out.Target, out)}}
 	if t.Workflow.LineageOrZero().Earlier > 0 {
 		marks = append(marks, msg.Header{Name: headerFollows, Value: "true"})
 	}
@@ -210,10 +210,11 @@ func markStart(t *msg.Turn, out *msg.Outgoing) {
 	out.Headers = msg.Inherit(out.Headers, marks)
 }
 
-// stepKey returns the idempotency key of a step. It follows from the run, so a turn that a restore repeats has the
+// stepKey returns the idempotency key of a workflow's message. It follows from the run, so a turn that a restore repeats has the
 // same. Without a seed it is still unique, because the run has its time.
-func stepKey(t *msg.Turn, step msg.StepNumber) string {
+func stepKey(t *msg.Turn, target msg.Ref, out *msg.Outgoing) string {
 	w := t.Workflow
-	sum := msg.FingerprintOf("remote", string(w.Seed[:]), t.Message.Target.String(), fmt.Sprint(w.StartedAt, " ", w.Run, " ", step))
+	sum := msg.FingerprintOf("remote", string(w.Seed[:]), t.Message.Target.String(), target.String(), out.Handler,
+		fmt.Sprint(w.StartedAt, " ", w.Run, " ", out.Serial))
 	return hex.EncodeToString(sum[:])
 }

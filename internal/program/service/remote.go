@@ -114,7 +114,7 @@ func (r *Run) remoteOf(kind string) (*msg.Remote, *courier.Kind) {
 	return r.program.courier.Find(r.Target().Kind, kind)
 }
 
-// prepareRemoteCall marks a read of another application, and parks a run that calls one under locks.
+// prepareRemoteCall marks a call of another application, and parks a run that makes one under locks.
 func (r *Run) prepareRemoteCall(out *msg.Outgoing) {
 	to, k := r.remoteOf(out.Target.Kind)
 	if to == nil {
@@ -124,12 +124,15 @@ func (r *Run) prepareRemoteCall(out *msg.Outgoing) {
 		r.FailUnlessReplaying(courier.Refusal("a call under locks", to))
 	}
 	out.Reads = out.Reads || (out.Kind == 0 && k.Handler(out.Handler).Mode == msg.ModeRead)
+	out.Crosses = true
 }
 
-// noteRemoteSend rules out a later Finish, if another application answers a message before it has handled it.
-// Finish never waits for signals.
+// noteRemoteSend marks a message to another application. It rules out a later Finish, if that application answers the
+// message before it has handled it. Finish never waits for signals.
 func (r *Run) noteRemoteSend(out *msg.Outgoing) {
-	if to, k := r.remoteOf(out.Target.Kind); to != nil && k.Form != msg.FormEntity && out.Kind != msg.MessageSignal {
+	to, k := r.remoteOf(out.Target.Kind)
+	out.Crosses = to != nil
+	if to != nil && k.Form != msg.FormEntity && out.Kind != msg.MessageSignal {
 		r.RefuseFinish(courier.Refusal("Finish after a Send to "+k.Name, to))
 	}
 }
@@ -140,6 +143,7 @@ func (r *Run) deputyFor(out *msg.Outgoing) (isRemote bool) {
 	if to != nil && out.Policy() == msg.ConflictAttach {
 		out.Target.Kind = to.DeputyKind(out.Target.Kind)
 		out.Affinity = ""
+		out.Crosses = true
 	}
 	return to != nil
 }

@@ -52,6 +52,7 @@ var (
 
 	order       = holdfast.NewWorkflow[ticket, string]("order")
 	proceed     = holdfast.NewSignal[holdfast.Void](order, "proceed")
+	amend       = holdfast.NewSignal[string](order, "amend")
 	lockedOrder = holdfast.NewWorkflow[ticket, string]("locked-order")
 )
 

@@ -264,6 +264,69 @@ var outageScenarios = []scenario{{
 		s.wantPage(sighted)
 	},
 }, {
+	name:  "an order that a restore sends another way is refunded once",
+	needs: outages | directories,
+	order: func(ctx flow, t ticket) (string, error) {
+		if err := pay(ctx, t); err != nil {
+			return "", err
+		}
+		if err := hold(ctx); err != nil {
+			return "", err
+		}
+		diaries.enter.Send(ctx, t.ID, "a further step")
+		return "", errLost
+	},
+	play: func(s *stage) {
+		s.place()
+		s.wantAccount("charge")
+		restore := s.fleet.backUp(orders)
+		s.must(order.Cancel(s.orders(), s.id))
+		s.wantOrder("cancelled")
+
+		restore()
+		s.proceed()
+		s.wantOrder("failed: lost")
+		s.wantDiary("a further step")
+		s.wantAccount("charge, refund")
+	},
+}, {
+	name:  "a restored order passes on a new signal, and not one that is sent again",
+	needs: outages | directories,
+	order: func(ctx flow, t ticket) (string, error) {
+		diaries.enter.Send(ctx, t.ID, "placed")
+		ctx.OnFailure(func(ctx flow) error { return errorOf(accounts.enter.Call(ctx, t.ID, "undone")) })
+		for {
+			entry, err := amend.Receive(ctx).Await(ctx)
+			if err != nil {
+				return "", err
+			}
+			if _, err := accounts.enter.Call(ctx, t.ID, entry); err != nil {
+				return "", err
+			}
+		}
+	},
+	play: func(s *stage) {
+		amendWith := func(entries ...string) {
+			for _, entry := range entries {
+				s.must(amend.Submit(s.orders(), s.id, entry))
+			}
+		}
+		s.place()
+		s.wantDiary("placed")
+		restore := s.fleet.backUp(orders)
+		amendWith("tip", "fee")
+		s.wantAccount("tip, fee")
+		s.must(order.Cancel(s.orders(), s.id))
+		s.wantOrder("cancelled")
+
+		restore()
+		amendWith("tip", "duty")
+		s.wantAccount(s.either("tip, duty", "tip, fee, undone, duty"))
+		s.must(order.Cancel(s.orders(), s.id))
+		s.wantOrder("cancelled")
+		s.wantAccount(s.either("tip, duty, undone", "tip, fee, undone, duty, undone"))
+	},
+}, {
 	name:  "requests and waits survive a repartition of both sides",
 	needs: outages | directories,
 	order: payAndShip,

@@ -81,6 +81,9 @@ func (s *Source) TaskNonce(run msg.Index, step *msg.Step) uint64 {
 	return s.nonce(run, binary.BigEndian.Uint64(step.Hash[:])^uint64(s.heardByAll())<<32)
 }
 
+// Heard returns the checksum of the signals and promises that the run has received.
+func (s *Source) Heard() uint32 { return s.heardByAll() }
+
 // LocalNonce returns the nonce of a strand's local step. It does not depend on the input, which may have the time of a turn
 // that a crash repeats.
 func (s *Source) LocalNonce(run msg.Index, strand *Position) uint64 {
