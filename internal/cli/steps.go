@@ -151,15 +151,25 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 	if page.Before > 0 {
 		fmt.Fprintf(to, "\nfor earlier steps: --before %d\n", page.Before)
 	}
-	if page.FailedStep > 0 && !page.Earlier && page.RestartMax > 0 {
+	printRepair(to, page)
+}
+
+// printRepair says how to restart a failed run. Only a dry run knows whether the server allows that, because the page
+// shows neither unknown results, nor activities with AtMostOnce, nor the state of children.
+func printRepair(to io.Writer, page *answer.StepPage[client.PendingStep]) {
+	if page.Earlier {
+		return // a restart applies to the latest run
+	}
+
+	if page.FailedStep > 0 && page.RestartMax > 0 {
 		from := "failed" // A number would also repeat the successful steps.
 		if page.RestartFailed == 0 {
 			from = fmt.Sprint(restartStep(page))
 		}
-		fmt.Fprintf(to, "\nstep %d has failed; to do it again, restart with --from %s\n", page.FailedStep, from)
+		fmt.Fprintf(to, "\nstep %d has failed; to see whether it can run again, restart with --from %s --dry-run\n", page.FailedStep, from)
 	}
 	if page.RestartFailed > 0 {
-		fmt.Fprintf(to, "--from failed begins at step %d, and is refused if a successful step would run again\n", page.RestartFailed)
+		fmt.Fprintf(to, "--from failed begins at step %d; if it is refused, the dry run says why and what to do\n", page.RestartFailed)
 	}
 }
 

@@ -78,6 +78,6 @@ func TestOfferedRepairRepeatsNoSuccessfulWire(t *testing.T) {
 	})
 	must(payroll.Submit(s.client, "p", 0))
 	run := s.until("/ui/workflows/payroll/p", "It failed")
-	s.command("workflow steps payroll p").has("restart with --from failed").lacks("--from 1")
+	s.command("workflow steps payroll p").has("restart with --from failed --dry-run").lacks("--from 1")
 	run.press("Restart where it failed", "").confirm("force=true").has("AtMostOnce would run again: step 2 (wire)")
 }
