@@ -17,7 +17,9 @@ func ExampleRemote() {
 	}))
 
 	order := holdfast.NewWorkflow[int, int]("order")
-	placeOrder := func(ctx *holdfast.WorkflowContext, cents int) (int, error) { return charge.Call(ctx, "ada", cents) }
+	placeOrder := func(ctx *holdfast.WorkflowContext, cents int) (int, error) {
+		return charge.Call(ctx.WithoutCancel(), "ada", cents) // or a cancelled order may have charged
+	}
 
 	serveClient(payments, func(_ context.Context, toPayments *holdfast.Client) {
 		orders := holdfast.NewApp("orders", order.Handle(placeOrder), holdfast.Remote("payments", toPayments, accounts))

@@ -257,7 +257,8 @@ func ExampleActivity() {
 
 	app := holdfast.NewApp("example",
 		buy.Handle(func(ctx *holdfast.WorkflowContext, cents int) (string, error) {
-			return charge.Call(ctx, cents, holdfast.Within(time.Minute))
+			// A cancellation, or a limit on the retries, could end the run although it has charged.
+			return charge.Call(ctx.WithoutCancel(), cents, holdfast.Timeout(time.Minute))
 		}),
 		// An activity is ordinary code. It is retried until it succeeds, and its result
 		// is recorded once.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -91,5 +92,8 @@ func (s *Shop) charge(ctx context.Context, p Payment) (holdfast.Void, error) {
 
 func (s *Shop) refund(ctx context.Context, p Payment) (holdfast.Void, error) {
 	holdfast.LogFrom(ctx).Info("refunding", "cents", p.Cents)
-	return holdfast.Void{}, s.Payments.Refund(ctx, holdfast.AttemptFrom(ctx).ID, p)
+	if err := s.Payments.Refund(ctx, holdfast.AttemptFrom(ctx).ID, p); err != nil {
+		return holdfast.Void{}, errors.New(err.Error()) // a plain error, so that even a refusal is retried
+	}
+	return holdfast.Void{}, nil
 }

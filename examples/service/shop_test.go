@@ -108,3 +108,31 @@ func TestNegativePriceIsRefused(t *testing.T) {
 		}
 	})
 }
+
+// reluctantPayments declines its first refund.
+type reluctantPayments struct {
+	mockPayments
+	refunds int
+}
+
+func (r *reluctantPayments) Refund(context.Context, string, Payment) error {
+	r.refunds++
+	if r.refunds == 1 {
+		return ErrDeclined
+	}
+	return nil
+}
+
+func TestDeclinedRefundIsRepeated(t *testing.T) {
+	payments := new(reluctantPayments)
+	holdfasttest.Once(t, (&Shop{Payments: payments}).App(), func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		if _, err := Order.Submit(c, "1", Purchase{Item: "tea", Cents: 500}); err != nil {
+			t.Fatal(err)
+		}
+		w.Sleep(c, confirmWithin+time.Hour)
+
+		if payments.refunds != 2 {
+			t.Errorf("got %d requests for the refund, want a second one after the decline", payments.refunds)
+		}
+	})
+}

@@ -13,6 +13,7 @@ package shop
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -50,7 +51,7 @@ type Parcel struct {
 
 // World has the services outside. A request may arrive more than once: a token names one
 // payment or parcel. A request with a token that was undone must do nothing. An
-// *holdfast.Error is final; after any other error the activity is retried.
+// *holdfast.Error is final, except from Refund and Recall; after any other error the activity is retried.
 type World interface {
 	Charge(ctx context.Context, p Payment) error
 	Refund(ctx context.Context, token string) error // if it was charged
@@ -212,8 +213,19 @@ func (s *Shop) App() *holdfast.App {
 	return holdfast.NewApp("shop",
 		Fulfil.Handle(s.fulfil),
 		Charge.Handle(holdfast.NoResult(s.World.Charge), retry, attempt, forAnHour),
-		Refund.Handle(holdfast.NoResult(s.World.Refund), retry, attempt),
+		Refund.Handle(insist(s.World.Refund), retry, attempt),
 		Ask.Handle(holdfast.NoResult(s.World.Ask), retry, attempt, forAnHour),
 		Ship.Handle(holdfast.NoResult(s.World.Ship), retry, attempt, forAnHour, holdfast.Concurrency(20)),
-		Recall.Handle(holdfast.NoResult(s.World.Recall), retry, attempt))
+		Recall.Handle(insist(s.World.Recall), retry, attempt))
+}
+
+// insist makes each error of an undo a plain one, which is retried. If a refusal were final, the run would go on to
+// refund a parcel that was not recalled, or end without its refund.
+func insist(undo func(context.Context, string) error) func(context.Context, string) (holdfast.Void, error) {
+	return func(ctx context.Context, token string) (holdfast.Void, error) {
+		if err := undo(ctx, token); err != nil {
+			return holdfast.None, errors.New(err.Error())
+		}
+		return holdfast.None, nil
+	}
 }
