@@ -48,9 +48,7 @@ func deployShop(t *testing.T, stripe *script) (pay func() (payments.Receipt, err
 	order := holdfast.NewWorkflow[payments.Payment, payments.Receipt]("order")
 	d := deploy(t, t.TempDir(), inServer,
 		payments.Bind(dummyKey, stripeConfig(newMock(t, stripe.serve))),
-		order.Handle(func(ctx *holdfast.WorkflowContext, p payments.Payment) (payments.Receipt, error) {
-			return payments.Charge.Call(ctx, p)
-		}))
+		order.Handle(payments.Pay))
 
 	return func() (payments.Receipt, error) {
 		return order.Call(d.client, "", payments.Payment{Customer: "cus_1", Method: "pm_1", Cents: 2000})
@@ -93,5 +91,22 @@ func TestTheGuidesExampleDoesNotRetryAFinalAnswer(t *testing.T) {
 				t.Errorf("got %v after %d requests, want %v after one", err, requests, want)
 			}
 		})
+	}
+}
+
+func TestTheGuidesExampleKeepsItsKeyInARestart(t *testing.T) {
+	// The first request may have paid, and the second one fails the run.
+	stripe := &script{replies: []http.HandlerFunc{breakConnection, stripeError(http.StatusBadRequest, "invalid_request_error")}}
+	order := holdfast.NewWorkflow[payments.Payment, payments.Receipt]("order")
+	d := deploy(t, t.TempDir(), inServer, payments.Bind(dummyKey, stripeConfig(newMock(t, stripe.serve))), order.Handle(payments.Pay))
+	if _, err := order.Call(d.client, "7", payments.Payment{Customer: "cus_1", Method: "pm_1", Cents: 2000}); !errors.Is(err, payments.ErrRejected) {
+		t.Fatalf("got %v, want %v", err, payments.ErrRejected)
+	}
+
+	check(t, order.RestartWith(d.client, "7", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}))
+	_, err := order.Result(d.client, "7")
+
+	if requests, distinct := stripe.count(); err != nil || requests != 3 || distinct != 1 {
+		t.Errorf("got %v after %d requests with %d keys, want 3 with one key", err, requests, distinct)
 	}
 }

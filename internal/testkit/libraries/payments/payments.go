@@ -15,6 +15,7 @@ import (
 type Payment struct {
 	Customer, Method string
 	Cents            int64
+	Key              string // names the payment; Pay sets it
 }
 
 // Receipt has the parts of Stripe's answer that the workflow needs.
@@ -22,8 +23,14 @@ type Receipt struct {
 	Intent, Status string
 }
 
-// Charge is the activity that workflows call.
+// Charge is the activity that Pay calls.
 var Charge = holdfast.NewActivity[Payment, Receipt]("charge")
+
+// Pay makes one payment for a workflow.
+func Pay(ctx *holdfast.WorkflowContext, p Payment) (Receipt, error) {
+	p.Key = ctx.NewID()
+	return Charge.Call(ctx.WithoutCancel(), p) // or a cancelled run may have paid
+}
 
 type service struct{ stripe *stripe.Client }
 
@@ -36,7 +43,7 @@ func (s service) charge(ctx context.Context, p Payment) (Receipt, error) {
 		Confirm:       new(true),
 		OffSession:    new(true),
 	}
-	params.SetIdempotencyKey(holdfast.AttemptFrom(ctx).ID)
+	params.SetIdempotencyKey(p.Key)
 
 	intent, err := s.stripe.V1PaymentIntents.Create(ctx, params)
 	if err != nil {

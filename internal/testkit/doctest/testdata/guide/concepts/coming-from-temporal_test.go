@@ -37,15 +37,15 @@ func (b bank) total() (cents int) {
 func TestInvoiceIsPaidOnceAfterADecline(t *testing.T) {
 	charges := bank{}
 	holdfasttest.Once(t, app(Partners{Charge: charges.charge}), func(w *holdfasttest.World, c *holdfast.ClientContext) {
-		if _, err := payInvoice(c, "i-1", Payment{"expired", 500}); !errors.Is(err, ErrDeclined) {
+		if _, err := payInvoice(c, "i-1", Payment{Card: "expired", Cents: 500}); !errors.Is(err, ErrDeclined) {
 			t.Fatalf("got %v, want a decline", err)
 		}
 		for range 2 {
-			_, err := payInvoice(c, "i-1", Payment{"visa", 500})
+			_, err := payInvoice(c, "i-1", Payment{Card: "visa", Cents: 500})
 			check.NoError(t, err)
 			w.Sleep(c, 30*24*time.Hour)
 		}
-		if _, err := payInvoice(c, "i-1", Payment{"another", 500}); !errors.Is(err, holdfast.ErrConflict) {
+		if _, err := payInvoice(c, "i-1", Payment{Card: "another", Cents: 500}); !errors.Is(err, holdfast.ErrConflict) {
 			t.Errorf("a second card: got %v, want a conflict", err)
 		}
 		if got := charges.total(); got != 500 {
@@ -54,10 +54,23 @@ func TestInvoiceIsPaidOnceAfterADecline(t *testing.T) {
 	})
 }
 
+func TestRestartedPaymentChargesOnce(t *testing.T) {
+	charges := bank{}
+	holdfasttest.Once(t, app(Partners{Charge: charges.charge}), func(_ *holdfasttest.World, c *holdfast.ClientContext) {
+		_, err := payInvoice(c, "i-1", Payment{Card: "visa", Cents: 500})
+		check.NoError(t, err)
+
+		check.NoError(t, Pay.Restart(c, "i-1"))
+		if _, err := Pay.Result(c, "i-1"); err != nil || charges.total() != 500 {
+			t.Errorf("got %v and charges of %d, want 500", err, charges.total())
+		}
+	})
+}
+
 func TestCancelledPaymentReportsItsCharge(t *testing.T) {
 	charges := bank{}
 	holdfasttest.Once(t, app(Partners{Charge: charges.charge}), func(w *holdfasttest.World, c *holdfast.ClientContext) {
-		if completed := check.CancelEverywhere(t, w, c, Pay, Payment{"visa", 1}); completed != charges.total() {
+		if completed := check.CancelEverywhere(t, w, c, Pay, Payment{Card: "visa", Cents: 1}); completed != charges.total() {
 			t.Errorf("got %d completed runs for %d charges", completed, charges.total())
 		}
 	})
@@ -108,7 +121,7 @@ func TestReconcilerKeepsUpWithEndlessChanges(t *testing.T) {
 func TestCustomerIsBilledEachNightExceptInAPause(t *testing.T) {
 	charges := bank{}
 	holdfasttest.Once(t, app(Partners{Charge: charges.charge}), func(w *holdfasttest.World, c *holdfast.ClientContext) {
-		check.NoError(t, subscribe(c, "acme", "Europe/Berlin", Payment{"visa", 100}))
+		check.NoError(t, subscribe(c, "acme", "Europe/Berlin", Payment{Card: "visa", Cents: 100}))
 		w.Sleep(c, 3*24*time.Hour)
 		check.NoError(t, Bill.PauseSchedule(c, "acme"))
 		w.Sleep(c, 2*24*time.Hour)

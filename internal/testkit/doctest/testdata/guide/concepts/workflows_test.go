@@ -60,3 +60,29 @@ func TestRefusalMakesNoMoney(t *testing.T) {
 	refuseAll(t, both)
 	refuseAll(t, pay)
 }
+
+// reluctantPartner refuses its first request.
+type reluctantPartner struct{ requests int }
+
+func (p *reluctantPartner) Void(context.Context, string) error {
+	if p.requests++; p.requests == 1 {
+		return ErrDeclined
+	}
+	return nil
+}
+
+func TestRefusedRefundIsRepeated(t *testing.T) {
+	partner := new(reluctantPartner)
+	app := holdfast.NewApp("shop", part, refund(partner),
+		Charge.Handle(func(context.Context, Payment) (string, error) { return "receipt", nil }))
+	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		run, err := Fulfil.Submit(c, "7", Order{"alice", 500})
+		check.NoError(t, err)
+		w.Sleep(c, time.Minute)
+
+		check.NoError(t, Fulfil.Cancel(c, "7"))
+		if _, err := run.Await(c); !errors.Is(err, holdfast.ErrCancelled) || partner.requests != 2 {
+			t.Errorf("got %v after %d requests for the refund, want a second one", err, partner.requests)
+		}
+	})
+}

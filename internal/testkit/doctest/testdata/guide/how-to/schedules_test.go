@@ -62,3 +62,19 @@ func TestRentAndNightlyBillDoNotShareARun(t *testing.T) {
 		}
 	}, holdfasttest.StartAt(start))
 }
+
+func TestCancelledRentReportsItsBill(t *testing.T) {
+	billing := Bill.Handle(func(ctx *holdfast.WorkflowContext, _ Invoice) (string, error) {
+		return "billed", ctx.WithoutCancel().Sleep(time.Hour) // the card is charged
+	})
+	holdfasttest.Once(t, holdfast.NewApp("billing", billing, Rent.Handle(rent)), func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		run, err := Rent.Submit(c, "acme@2027-03-01T02:00:00Z", Contract{Customer: "acme", End: time.Date(2028, 1, 1, 0, 0, 0, 0, time.UTC)})
+		check.NoError(t, err)
+		w.Sleep(c, time.Minute)
+
+		check.NoError(t, Rent.Cancel(c, run.ID))
+		if got, err := run.Await(c); got != "billed" {
+			t.Errorf("got %q and %v, want the bill", got, err)
+		}
+	})
+}
