@@ -3,15 +3,20 @@
 package server
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: a check accepts open requests to another application while the program still sends them there, and reads the
@@ -109,4 +114,97 @@ func TestCheckFollowsRequestsToAnotherApplication(t *testing.T) {
 			}
 		}
 	}
+}
+
+// splitShop returns an app, and a function that returns the same app with its tills and audits in a Remote.
+func splitShop() (before *holdfast.App, after func(*holdfast.Client) *holdfast.App) {
+	tills := holdfast.NewEntity[int]("till")
+	ring := holdfast.NewUpdate[string, int](tills, "ring")
+	audit := holdfast.NewWorkflow[string, int]("audit")
+	visit := holdfast.NewWorkflow[string, int]("visit")
+	errShut := holdfast.NewError("shut", holdfast.Conflict)
+	moving := holdfast.Parts{
+		ring.Handle(func(ctx *holdfast.UpdateContext[int], what string) (int, error) {
+			switch what {
+			case "refused":
+				return 0, errShut
+			case "reminded":
+				ring.Remind(ctx, "again", holdfast.After(time.Hour), "")
+			}
+			ctx.State++
+			return ctx.State, nil
+		}),
+		audit.Handle(func(ctx *holdfast.WorkflowContext, _ string) (int, error) { return 0, ctx.Sleep(time.Hour) }),
+	}
+	staying := visit.Handle(func(ctx *holdfast.WorkflowContext, what string) (int, error) {
+		switch id := ctx.ID(); what {
+		case "delayed":
+			ring.Send(ctx, id, "", holdfast.After(time.Hour))
+		case "refused":
+			ring.Send(ctx, id, what)
+		case "child":
+			return audit.Call(ctx, id, "")
+		case "blocked":
+			ring.Send(ctx, "held", "")
+			return ring.Call(ctx, "held", "")
+		default:
+			return ring.Call(ctx, id, what)
+		}
+		return 0, nil
+	})
+	holder := holdfast.NewWorkflow[string, int]("holder").Handle(func(ctx *holdfast.WorkflowContext, _ string) (int, error) {
+		return holdfast.NewPromise[int](ctx).Await(ctx)
+	}).Locks(func(string) []holdfast.Ref { return []holdfast.Ref{tills.Ref("held")} })
+	return holdfast.NewApp("shop", moving, staying, holder), func(c *holdfast.Client) *holdfast.App {
+		return holdfast.NewApp("shop", staying, holder, holdfast.Remote("tills", c, tills, audit))
+	}
+}
+
+func TestCheckReportsTheWorkUnderWayAtAKindThatMovesOut(t *testing.T) {
+	t.Parallel()
+	before, split := splitShop()
+	s := startServer(t, Config{DataDir: t.TempDir(), App: before, Partitions: 2}).waitReady()
+	after := split(holdfast.Dial("http://" + s.Addr())) // A check never dials it.
+	wantFound := func(code int, want ...string) {
+		t.Helper()
+		livetest.Eventually(t, "the outboxes are empty", func() bool {
+			var out bytes.Buffer
+			run(t.Context(), after, []string{"shop", "workflow", "check", "--server", s.Addr()}, &out, &out)
+			return !strings.Contains(out.String(), "on its way")
+		})
+
+		var got []string
+		for _, f := range checked(t, after, code, "--server", s.Addr()) {
+			_, text, _ := strings.Cut(f.Problem, ` moves to Remote("tills"), but `)
+			fact, _, _ := strings.Cut(text, ":")
+			got = append(got, fmt.Sprintf("%s warning=%t: %s", f.ID, f.Warning, cmp.Or(fact, f.Problem)))
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("got  %q\nwant %q", got, want)
+		}
+	}
+
+	s.does(`POST workflows/visit/quiet?wait=0 ""`, `POST workflows/visit/refused?wait=0 "refused"`)
+	s.answerWith("workflows/visit/quiet", `"completed"`)
+	s.answerWith("dead-letters?kind=till", `"total":1`)
+	s.answerWith("waiting", `"total":0`)
+	wantFound(0, "quiet warning=true: its state stays here", "refused warning=true: a dead letter stays here")
+
+	s.does(`POST workflows/holder/h?wait=0 ""`)
+	s.answerWith("workflows/holder/h", `"promises"`)
+	for _, what := range []string{"delayed", "child", "reminded", "blocked"} {
+		s.does(fmt.Sprintf("POST workflows/visit/%s?wait=0 %q", what, what))
+	}
+	s.answerWith("timers", `"total":3`)
+	s.answerWith("waiting?key=held", `"total":2`)
+	wantFound(1,
+		"child warning=false: this run is open",
+		"delayed warning=false: a delayed message waits",
+		"held warning=false: a call waits",
+		"held warning=false: a message waits",
+		"quiet warning=true: its state stays here",
+		"refused warning=true: a dead letter stays here",
+		"reminded warning=false: a reminder is set",
+		"reminded warning=true: its state stays here")
+	checked(t, before, 0, "--server", s.Addr())
 }

@@ -31,6 +31,7 @@ type Check struct {
 	handlers   topic.Handlers
 	sources    connect.Config // has those of the code
 	kinds      map[string]*msg.Kind
+	remotes    map[string]*msg.Remote // by the kinds that they serve
 	activities map[string]bool
 	partitions int                         // known after the first page
 	journals   map[msg.Ref]*checkedJournal // of the runs of the page, for the results that wait in their inboxes
@@ -60,6 +61,7 @@ func New(config Config) *Check {
 	c := &Check{findings: newFindings(), program: config.Program, handlers: topic.NewHandlers(d.Kinds), kinds: map[string]*msg.Kind{}, activities: d.EngineActivities()}
 	c.transit = transit{replies: map[msg.Ref][]*msg.Message{}, audiences: map[msg.Ref]audience{}}
 	c.values = service.NewChecker(config.App, c.addFlaw)
+	c.remotes = remotesByKind(d.Kinds)
 	c.sources = config.Sources
 	c.allowPartial = config.AllowPartial
 	c.report = config.Report
@@ -198,6 +200,8 @@ func (c *Check) checkInstance(ctx context.Context, i *inventory.Instance, fields
 	case strings.HasPrefix(i.Ref.Kind, `\`):
 		c.addGap("the data has the kind " + i.Ref.Kind + " of a later release")
 	case c.isOfServices(i.Ref.Kind):
+	case c.newHomeOf(i.Ref.Kind) != nil:
+		c.checkMovedInstance(i)
 	case i.Workflow != nil:
 		c.checkRun(ctx, i.Ref, i.Workflow, fields)
 	case c.checkFerry(i.Ref, fields):
@@ -261,6 +265,9 @@ func (c *Check) checkInput(in inventory.Input) {
 		c.hold(in)
 		return
 	case (strings.HasPrefix(m.Target.Kind, `\`) && !isAppend(m)) || strings.HasPrefix(m.Handler, `\`) || c.isOfServices(m.Target.Kind):
+		return
+	case c.newHomeOf(m.Target.Kind) != nil:
+		c.checkMovedInput(in)
 		return
 	case c.checkEnclosed(in):
 		return
