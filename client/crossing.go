@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -32,6 +33,9 @@ func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error)
 		path := to.path
 		o.last = attempted{}
 		reply, failure = c.attempt(ctx, &o)
+		if failure != nil && !o.last.answered {
+			addAddress(failure, o.last.server)
+		}
 		switch _, next := c.servers.current(); {
 		case failure == nil:
 			return reply, nil
@@ -46,6 +50,32 @@ func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error)
 		}
 	}
 	return Reply{}, inTransit(failure)
+}
+
+// addAddress makes an error name the server that has not answered, because a wrong address can cause any refusal.
+func addAddress(e *Error, server string) {
+	address, err := url.Parse(server)
+	if err != nil { // Dial has refused such an address.
+		return
+	}
+	address.User = nil
+	if e.Message != "" {
+		e.Message += "; "
+	}
+	e.Message += "the address is " + address.String()
+
+	// A server denies a path that it does not know, unless the caller is an operator.
+	if address.Path != "" && (e.Code == msg.CodeDenied || e.Code == msg.CodeNotFound) {
+		e.Message += fmt.Sprintf(": remove its path %s, unless a proxy strips that", address.Path)
+	}
+}
+
+// connectionError is the function of that name for a request that may cross. Plain requests keep their released codes.
+func (o *outgoing) connectionError(err error) *Error {
+	if o.crosses && errors.Is(err, http.ErrSchemeMismatch) {
+		return errorOf(msg.Errorf(msg.CodeUnavailable, "the server does not speak TLS: give it a certificate, or dial it with http://").AsRefusal())
+	}
+	return connectionError(err)
 }
 
 // inTransit marks an error as one that does not end a request which crosses.

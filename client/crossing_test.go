@@ -54,18 +54,48 @@ func TestOnlyAMarkedAnswerEndsARequestThatCrosses(t *testing.T) {
 		{response{409, "answer", "<html>the page of a proxy"}, true, advice},
 		{response{401, "refusal", failureWith("unauthenticated")}, true, "unauthenticated: m"},
 		{response{429, "", failureWith("resource_exhausted")}, true, "resource_exhausted: m"},
-		{response{429, "", `{"error":{"code":"too_fast"},"retry_after":3}`}, true, "too_fast"},
+		{response{429, "", `{"error":{"code":"too_fast","message":"m"},"retry_after":3}`}, true, "too_fast: m"},
 		{response{503, "", failureWith("unavailable")}, true, "unavailable: m"},
 		{response{500, "", "oops"}, true, "HTTP 500 Internal Server Error: oops"},
 	} {
 		var attempts atomic.Int32
-		conn := HTTP(node(t, &attempts, c.ServeHTTP))
+		address := node(t, &attempts, c.ServeHTTP)
+		if c.inTransit {
+			c.text += "; the address is " + address
+		}
 
-		_, err := conn.Invoke(t.Context(), crossingCall())
+		_, err := HTTP(address).Invoke(t.Context(), crossingCall())
 
 		e, _ := errors.AsType[*Error](err)
 		if e == nil || e.InTransit != c.inTransit || !strings.HasSuffix(e.Error(), c.text) || attempts.Load() != 1 {
 			t.Errorf("%v: got %#v after %d attempts", c, e, attempts.Load())
+		}
+	}
+}
+
+func TestCauseOfAWaitPointsAtAMistakeInTheAddress(t *testing.T) {
+	address := node(t, new(atomic.Int32), response{403, "refusal", failureWith("denied")}.ServeHTTP)
+	host := strings.TrimPrefix(address, "http://")
+	plain := crossingCall()
+	plain.Header = nil
+
+	for dialled, want := range map[string]struct{ cause, plainCode string }{
+		address:                     {"denied: m; the address is " + address, "denied"},
+		"http://ann:secret@" + host: {"denied: m; the address is " + address, "denied"},
+		address + "/api":            {"denied: m; the address is " + address + "/api: remove its path /api, unless a proxy strips that", "denied"},
+		"https://" + host: {
+			"unavailable: the server does not speak TLS: give it a certificate, or dial it with http://; the address is https://" + host, "unauthenticated",
+		},
+	} {
+		conn := HTTP(dialled)
+		_, err := conn.Invoke(t.Context(), crossingCall())
+		if e, _ := errors.AsType[*Error](err); e == nil || !e.InTransit || e.Error() != want.cause {
+			t.Errorf("%s: got %v, want %s", dialled, err, want.cause)
+		}
+
+		_, err = conn.Invoke(t.Context(), plain)
+		if e, _ := errors.AsType[*Error](err); e == nil || e.Code != want.plainCode || strings.Contains(e.Message, "the address is") {
+			t.Errorf("%s without Remote: got %v, want %s as before", dialled, err, want.plainCode)
 		}
 	}
 }

@@ -202,6 +202,7 @@ func (c *httpConn) send(ctx context.Context, o *outgoing) (reply Reply, known bo
 // attempt sends the request once.
 func (c *httpConn) attempt(ctx context.Context, o *outgoing) (Reply, *Error) {
 	base, used := c.servers.current()
+	o.last.server = base
 	if c.homes == nil {
 		return c.attemptHTTP(ctx, o, base, used)
 	}
@@ -231,7 +232,7 @@ func (c *httpConn) attemptHTTP(ctx context.Context, o *outgoing, base string, us
 	if err != nil {
 		o.last.broken = errors.Is(err, errUnready)
 		c.servers.useNext(used)
-		return Reply{}, connectionError(err)
+		return Reply{}, o.connectionError(err)
 	}
 	reply, failure := o.decodeHTTP(response, body)
 	if o.last.byProxy && response.StatusCode == http.StatusGatewayTimeout {
