@@ -489,6 +489,9 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 // actOnAll applies an action to the rows of a list that match filters.
 func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url.Values) error {
 	path := pathOf("bulk", list, action)
+	if action == "terminate" {
+		c.warnOfTerminatedCopy(filters.Get("name"))
+	}
 	if isDryRun(cmd) {
 		return c.printDryRun(cmd, path, filters)
 	}

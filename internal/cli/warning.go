@@ -13,7 +13,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-io/holdfast/internal/base/emptyflag"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
 // This file warns of commands that may do harm, but that scripts may rely on. A warning never fails its command.
@@ -27,6 +29,15 @@ func (c *commands) warnf(format string, arguments ...any) {
 	}
 	line, _ := answer.Encode(map[string]string{"warning": text}) // a text has a JSON form
 	fmt.Fprintf(c.process.Stderr, "%s\n", line)
+}
+
+// warnOfTerminatedCopy warns that a termination has not reached another application, if a workflow has the name of
+// the copies of its runs.
+func (c *commands) warnOfTerminatedCopy(workflow string) {
+	if there := msg.WorkflowOfDeputy(workflow); there != workflow {
+		c.warnf("this ends only the copy of a child: its run of %s in application %s continues, although its parent gets an error; "+
+			"cancel that run there, and next time use cancel, which reaches it", printable(there), printable(courier.ApplicationOf(workflow)))
+	}
 }
 
 // warnOfEmptyFlags warns of the protections that a command line switches off. The command serve logs them itself.

@@ -424,6 +424,9 @@ func (c *commands) control(operation client.Operation, done, short, long string)
 		Args:    positional(2, "NAME", "ID"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			_, err := c.invoke(cmd.Context(), client.Request{Operation: operation, Kind: arguments[0], Key: arguments[1]})
+			if err == nil && operation == client.Terminate {
+				c.warnOfTerminatedCopy(arguments[0])
+			}
 			return c.printDone(err, map[string]any{"name": arguments[0], "id": arguments[1], done: true})
 		},
 	}

@@ -76,8 +76,11 @@ func Cure(what program.Unknown, name string) string {
 	}
 	isBound := what == program.UnknownKind || what == program.UnknownWorkflow || what == program.UnknownActivity
 	if application := courier.ApplicationOf(name); application != "" && isBound {
-		return fmt.Sprintf("if it belongs to Remote(%q), keep that with all its kinds until its requests and children have ended; otherwise ", application) +
-			fmt.Sprintf(cures[what], name)
+		cure := fmt.Sprintf("if it belongs to Remote(%q), keep that with all its kinds until its requests and children have ended", application)
+		if what == program.UnknownWorkflow {
+			cure += ", because a termination fails only the parent, and the run in that application continues"
+		}
+		return cure + "; otherwise " + fmt.Sprintf(cures[what], name)
 	}
 	if !strings.Contains(cures[what], "%") {
 		return cures[what]

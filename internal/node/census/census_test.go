@@ -64,3 +64,11 @@ func BenchmarkCensus(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*entities), "ns/entity")
 }
+
+func TestCureForTheCopiesOfRemoteChildrenWarnsOfTheirTermination(t *testing.T) {
+	for name, warns := range map[string]bool{"remote.shipping.shipment": true, "shipment": false} {
+		if cure := census.Cure(program.UnknownWorkflow, name); strings.Contains(cure, "the run in that application continues") != warns {
+			t.Errorf("%s: got %q, want a warning: %t", name, cure, warns)
+		}
+	}
+}

@@ -161,6 +161,20 @@ func TestPagesAndCommandsFollowACallToAnotherApplication(t *testing.T) {
 	}
 }
 
+func TestTerminationOfACopyWarnsThatTheOtherRunContinues(t *testing.T) {
+	t.Parallel()
+	s := serve(t, servePartner(t).caller)
+	for _, id := range []string{"one", "many", "parent"} {
+		must(purchases.Submit(s.client, id, "child"))
+		s.until("/v1/workflows/remote.partner.crate/"+id, `"running"`)
+	}
+
+	const warning = "its run of crate in application partner continues"
+	s.command("workflow terminate remote.partner.crate one").has(warning)
+	s.command("bulk workflows terminate --name remote.partner.crate --find many").has(warning).has("1 done")
+	s.command("workflow terminate purchase parent").lacks("warning")
+}
+
 func TestEachNodeOfAClusterHasTheAgeOfTheOldestRequest(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
 	t.Parallel()
