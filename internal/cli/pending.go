@@ -104,7 +104,7 @@ func stateOf(s *client.PendingStep) string {
 func remoteText(s *client.PendingStep) string {
 	text := "in application " + s.Reason
 	switch {
-	case s.LastError == nil && s.Due.IsZero():
+	case (s.LastError == nil || s.Attempt == 0) && s.Due.IsZero():
 		return text
 	case s.LastError == nil:
 		return text + "; it starts at " + clock(s.Due)

@@ -1,11 +1,21 @@
 package engine
 
-import "github.com/holdfast-io/holdfast/internal/msg"
+import (
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
 
 // This file shows operators why a step waits for another application (docs/adr/0230). It changes nothing.
 
 // isFerry reports whether a kind, which may be nil, is that of ferries and lookouts.
 func (k *kind) isFerry() bool { return k != nil && k.Remote != nil && !k.IsDeputy() }
+
+// isFerryWithoutCode reports whether an instance has the name of a ferry of a Remote that the program lacks.
+func (i *instance) isFerryWithoutCode() bool {
+	name, isRemote := strings.CutPrefix(i.ref.Kind, msg.RemotePrefix)
+	return i.kind == nil && isRemote && !strings.Contains(name, ".") && i.workflow() == nil
+}
 
 // showAttempt describes the only activity of a ferry, lookout or deputy, and reports whether there is one. All steps
 // that wait there depend on it. Its input stays out, because that may belong to another run.

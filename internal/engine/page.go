@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/held"
@@ -102,6 +103,10 @@ func (q request) listedPage() *rows.Page {
 			return nil
 		}
 
+		// A key with a slash may be the target of a request to another application, which any instance of the kind may have.
+		if s.Subject == msg.SubjectWaiting && strings.HasPrefix(s.Kind, msg.RemotePrefix) && strings.Contains(s.Key, "/") {
+			s.Key = ""
+		}
 		if s.Kind != "" && !s.Counted && (s.Key != "" || (s.Subject == msg.SubjectEntities && s.Limit > 0)) {
 			count = s.Limit + 2
 		}

@@ -148,7 +148,7 @@ func repliesTo(to *msg.ReplyTo, run msg.Holder, step msg.StepNumber) bool {
 // showSent describes the message that a step has sent to an instance, and reports whether
 // the message is there. Otherwise the message or its reply is still on its way.
 func (p *Partition) showSent(i *instance, x *msg.Pending, run msg.Holder) bool {
-	if i.kind.isFerry() {
+	if i.kind.isFerry() || i.isFerryWithoutCode() {
 		return i.showAttempt(x)
 	}
 	if w := i.workflow(); w != nil && slices.ContainsFunc(w.Callers, func(to msg.ReplyTo) bool { return repliesTo(&to, run, x.Step) }) {

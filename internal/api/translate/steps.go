@@ -298,8 +298,11 @@ func addCrossings(page *stepPage, all []recordedStep, run msg.Ref, remotes pendi
 		shown.Target = &answer.Target{Kind: c.Target.Kind, Key: c.Target.Key}
 		shown.Name = c.Handler
 		if s := shown.Pending; s != nil && s.LastError != nil {
-			shown.Retries = s.Attempt - 1
+			shown.Retries = max(s.Attempt, 1) - 1
 			shown.LastError = &answer.Error{Code: s.LastError.Code, Message: s.LastError.Message}
+		}
+		if s := shown.Pending; s != nil && s.State == answer.StateRemote { // The Remote may have been renamed since.
+			shown.Application = s.Reason
 		}
 	}
 }

@@ -2,6 +2,7 @@ package scan
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -41,6 +42,9 @@ func (s *Scan) Start() msg.Ref {
 	if s.Kind == "" || s.Counted {
 		return msg.Ref{}
 	}
+	if s.seeksTarget(s.Kind) {
+		return msg.Ref{Kind: s.Kind}
+	}
 	start := msg.Ref{Kind: s.Kind, Key: max(s.Key, s.Prefix)}
 	if s.Subject == msg.SubjectEntities {
 		start.Key = max(start.Key, s.After.Ref.Key)
@@ -76,7 +80,7 @@ func (s *Scan) Visit(i *Instance) bool {
 
 // isComplete reports whether the survey wants no instance from a ref on.
 func (s *Scan) isComplete(next msg.Ref) bool {
-	return s.Kind != "" && !s.Counted && (next.Kind != s.Kind || !s.matchesKey(next.Key)) ||
+	return s.Kind != "" && !s.Counted && (next.Kind != s.Kind || !s.matchesKey(next.Key) && !s.seeksTarget(s.Kind)) ||
 		s.Subject == msg.SubjectEntities && s.Limit > 0 && (len(s.Rows) >= s.Limit || s.Before.Ref.Kind != "" && next.Key > s.Before.Ref.Key)
 }
 
@@ -100,7 +104,7 @@ var subjects = [...]func(*Scan, *Instance){
 }
 
 func (s *Scan) examine(i *Instance) {
-	if !s.matchesKey(i.Ref.Key) {
+	if !s.matchesKey(i.Ref.Key) && !s.seeksTarget(i.Ref.Kind) {
 		return
 	}
 	if s.View != 0 {
@@ -288,10 +292,13 @@ func (s *Scan) waiting(i *Instance) {
 	s.Items(i, func(id msg.ItemID, since msg.Time, item *msg.Item) {
 		s.work++
 		r := msg.Row{Place: msg.Place{Time: since, Ref: i.Ref, Name: id.String()}, Partition: s.Partition}
-		if s.Conditions != 0 && s.Conditions&(1<<item.Pending.Obstacle) == 0 || !s.matches(&r) || !s.finds(i.Ref.Key, item.Input, item.Pending.Err) {
+		if s.Conditions != 0 && s.Conditions&(1<<item.Pending.Obstacle) == 0 || !s.matches(&r) || !s.selectsInput(i.Ref, item.Handler, item.Input, item.Pending.Err) {
 			return
 		}
 		if s.Total++; s.wants(&r.Place) {
+			if len(item.Input.Body) > InputBytesShown && s.remoteTarget(i.Ref, item.Handler, item.Input) != "" {
+				item.Input = envelopeOf(item.Input)
+			}
 			if len(item.Input.Body) > InputBytesShown {
 				item.Input = msg.Payload{}
 			}
@@ -349,8 +356,9 @@ func (s *Scan) DeadLetter(id string, d *msg.DeadLetter) bool {
 	}
 	switch {
 	case s.Subject == msg.SubjectOverview:
-		s.tally(&msg.Tally{Kind: m.Target.Kind, Condition: r.Condition, Cause: r.Cause, Count: 1, First: d.Time, Last: d.Time, Key: m.Target.Key, Handler: m.Handler, Err: err})
-	case s.matchesKey(m.Target.Key) && s.matches(&r) && s.finds(m.Target.Key, m.Payload, err) && s.count(&r):
+		key := cmp.Or(s.remoteTarget(m.Target, m.Handler, m.Payload), m.Target.Key)
+		s.tally(&msg.Tally{Kind: m.Target.Kind, Condition: r.Condition, Cause: r.Cause, Count: 1, First: d.Time, Last: d.Time, Key: key, Handler: m.Handler, Err: err})
+	case s.matches(&r) && s.selectsInput(m.Target, m.Handler, m.Payload, err) && s.count(&r):
 		if s.Depth != msg.DepthPlace {
 			r.Detail = &msg.Detail{DeadLetter: d}
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
 const (
@@ -68,6 +69,17 @@ func (p *Pool) logFailure(run *msg.TaskRun, o *msg.TaskOutcome) {
 
 	if failures := p.outages.add(outage{run.Target.Kind, run.Task.Activity, o.Err.Code}, p.config.Now()); failures > 0 {
 		p.config.Logger.Warn("attempts of an activity fail: see holdfast overview", "kind", run.Target.Kind, "activity", run.Task.Activity,
-			"code", o.Err.Code, "failures", failures, "key", run.Target.Key, "attempt", run.Task.Attempt, "error", o.Err.Message)
+			"code", o.Err.Code, "failures", failures, "key", shownKey(run), "attempt", run.Task.Attempt, "error", o.Err.Message)
 	}
+}
+
+// shownKey returns the key of an attempt's instance. For a request to another application that is a hash, so
+// it returns the target there, which the filters of lists accept too.
+func shownKey(run *msg.TaskRun) string {
+	if courier.ApplicationOf(run.Target.Kind) != "" {
+		if r, ok := courier.ReadRequest(run.Task.Input.Body); ok {
+			return r.Target.String()
+		}
+	}
+	return run.Target.Key
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -193,10 +194,20 @@ func (c *callee) find(ctx context.Context, input msg.Payload) workflow.Verdict {
 	case len(report.Starts) == 0:
 		return c.retried(fmt.Errorf("%s was lost, and has not ended since", run))
 	case report.Starts[0].Status == crossing.Unknown:
-		return c.retried(fmt.Errorf("%s is lost, by a restore or at the end of its retention: restore it there, or fail the step of %s/%s",
-			run, c.DeputyKind(run.Kind), run.Key))
+		return c.retried(fmt.Errorf("%s is lost, by a restore or at the end of its retention: restore it there, "+
+			"give it up with holdfast workflow fail %s %s, or start it again with holdfast workflow restart PARENT ID --from STEP",
+			run, c.DeputyKind(run.Kind), shellWord(run.Key)))
 	}
 	return workflow.Verdict{Output: encode(&report.Starts[0])}
+}
+
+// shellWord returns an id as one word of a command that an operator may paste. Clients choose ids, so a shell must expand nothing.
+func shellWord(id string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@"
+	if strings.Trim(id, plain) == "" {
+		return id
+	}
+	return "'" + strings.ReplaceAll(id, "'", `'\''`) + "'"
 }
 
 // ask asks about the starts of a round. No error is the outcome of a start, not even an answer.
@@ -247,8 +258,9 @@ func (c *callee) warnOfOldRetry(ctx context.Context, t *msg.TaskRun) {
 	now, last := t.Task.Due, c.warnedAt.Load()
 	isDue := t.Task.Asked.Add(oldRetry) < now && msg.Time(last).Add(oldRetry) < now
 	if isDue && t.Task.Activity == c.activity(verbDeliver) && c.warnedAt.CompareAndSwap(last, int64(now)) {
+		r, _ := ReadRequest(t.Task.Input.Body) // If that fails, each attempt reports it.
 		program.Logger(ctx).WarnContext(ctx, "a request to another application has been retried for more than a day: "+
 			"if an early attempt took effect, and that application has forgotten its key, it takes effect again; check its --retention",
-			"application", c.Name, "kind", t.Target.Kind, "key", t.Target.Key, "since", t.Task.Asked.Std())
+			"application", c.Name, "kind", t.Target.Kind, "key", r.Target.String(), "since", t.Task.Asked.Std())
 	}
 }

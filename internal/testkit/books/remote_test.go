@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -32,6 +33,7 @@ import (
 var (
 	purses    = holdfast.NewEntity[int]("purse")
 	debit     = holdfast.NewUpdate[int, int](purses, "debit")
+	inscribe  = holdfast.NewUpdate[string, int](purses, "inscribe")
 	parcels   = holdfast.NewWorkflow[int, int]("parcel")
 	arrived   = holdfast.NewSignal[int](parcels, "arrived")
 	errBroke  = holdfast.NewError("broke", holdfast.Conflict)
@@ -51,6 +53,7 @@ func partnerApp() *holdfast.App {
 			ctx.State += cents
 			return ctx.State, nil
 		}),
+		inscribe.Handle(func(*holdfast.UpdateContext[int], string) (int, error) { return 0, nil }),
 		parcels.Handle(func(ctx *holdfast.WorkflowContext, _ int) (int, error) {
 			n, err := arrived.Receive(ctx).Await(ctx)
 			if n < 0 {
@@ -227,11 +230,107 @@ func TestLostRunIsShownAtItsParentWithARemedyThatWorks(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 
 		s.wantWaits("purchase/child", "is lost", ".*parcel/child is lost.*", "child parcel/child remote partner!")
-		run := s.want("GET /v1/workflows/purchase/child", `fail the step of ([\w./]+)`)
+		run := strings.ReplaceAll(s.want("GET /v1/workflows/purchase/child", `holdfast workflow fail ([\w.]+ \w+),`), " ", "/")
 		step := s.want("GET /v1/workflows/"+run, `"step":(\d+),"kind":"activity"`)
 		s.want("POST /v1/workflows/"+run+"/steps/"+step+"/fail", "^20")
 		time.Sleep(time.Second)
 		s.want("GET /v1/workflows/purchase/child", `"status":"failed"`)
+	})
+}
+
+func TestLostRunStartsAgainAfterARestartOfItsParent(t *testing.T) {
+	withPartner(t, func(s *site, p *partner) {
+		s.want(`POST /v1/workflows/purchase/a$b?wait=0 "child"`, "^20")
+		time.Sleep(time.Minute)
+		s.must(p.stop())
+		p.startEmpty(s)
+		time.Sleep(2 * time.Minute)
+
+		s.want("GET /v1/workflows/purchase/a$b", `fail remote.partner.parcel 'a\$b', .*holdfast workflow restart PARENT ID --from STEP`)
+		s.want("POST /v1/workflows/purchase/a$b/restart?from=1", "^20")
+		time.Sleep(2 * time.Minute)
+		s.must(arrived.Submit(p.client(s), "a$b", 7))
+		time.Sleep(time.Minute)
+		s.want("GET /v1/workflows/purchase/a$b", `"result":7`)
+	})
+}
+
+func TestStepNamesTheRemoteUnderWhichItsRequestIsStranded(t *testing.T) {
+	withPartner(t, func(s *site, p *partner) {
+		original := s.config.App
+		p.network.Store(networkDown)
+		s.purchase("call")
+
+		dialled := holdfast.Dial("http://localhost", client.WithHTTPClient(&http.Client{Transport: p}))
+		s.deploy(holdfast.NewApp("shop", holdfast.Remote("ally", dialled, purses, parcels), purchases.Handle(buy)))
+		s.want(`POST /v1/workflows/purchase/neighbour?wait=0 "call"`, "^20")
+		time.Sleep(time.Minute)
+		const stranded = `waits for debit of purse/call in application partner; last error: the request is stored for Remote\("partner"\), which this program lacks.*`
+		s.wantWaits("purchase/call", "", stranded, "call debit purse/call remote partner")
+		s.want("GET /v1/workflows/purchase/call/steps", `"application":"partner"`)
+		s.wantWaits("purchase/neighbour", "connection refused", ".* in application ally; .*", "call debit purse/neighbour remote ally!")
+
+		p.network.Store(networkUp)
+		s.deploy(original)
+		time.Sleep(time.Hour)
+		s.want("GET /v1/workflows/purchase/call", `"status":"completed"`)
+	})
+}
+
+func TestFiltersFindARequestByTheTargetThatListsShow(t *testing.T) {
+	memo := holdfast.NewWorkflow[int, int]("memo").Handle(func(ctx *holdfast.WorkflowContext, size int) (int, error) {
+		return inscribe.Call(ctx, `L,"input/2`, strings.Repeat("x", size))
+	})
+	withPartner(t, func(s *site, p *partner) {
+		s.purchase("refused")
+		p.network.Store(networkDown)
+		s.want("POST /v1/workflows/memo/large?wait=0 10000", "^20")
+		s.purchase("call", "later", "child")
+
+		large := url.QueryEscape(`purse/L,"input/2`)
+		for range 2 {
+			for list, want := range map[string]int{
+				"dead-letters?key=purse/refused":                     1,
+				"dead-letters?kind=remote.partner&key=purse/refused": 1,
+				"dead-letters?key=purse/ref":                         0,
+				"waiting?key=purse/call":                             1,
+				"waiting?kind=remote.partner&key=purse/call":         1,
+				"waiting?kind=remote.partner&key=purse/later":        1,
+				"waiting?kind=remote.partner&key=parcel/child":       1,
+				"waiting?kind=remote.partner&key=purse/cal":          0,
+				"waiting?kind=purchase&key=purse/call":               0,
+				"waiting?find=purse/later":                           1,
+				"waiting?find=" + large:                              1,
+				"waiting?key=" + large:                               1,
+			} {
+				if got := s.total("/v1/" + list); got != want {
+					s.Errorf("%s: got %d rows, want %d", list, got, want)
+				}
+			}
+			s.want("GET /v1/waiting?key="+large, `"name":"inscribe","sender":"memo/large"`)
+			s.want("GET /v1/overview", `"type":"dead_letter".*"key":"purse/refused"`)
+			s.deploy(s.config.App) // The second round reads the store.
+		}
+
+		s.want("POST /v1/bulk/waiting/end?kind=remote.partner&key=purse/call&until=0s", `"matched":1,"done":1`)
+		s.want("POST /v1/bulk/dead-letters/discard?key=purse/refused&until=0s", `"matched":1,"done":1`)
+	}, memo)
+}
+
+func TestLogOfAnOutageNamesTheTargetOfARequest(t *testing.T) {
+	withPartner(t, func(s *site, p *partner) {
+		var log strings.Builder
+		s.config.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		s.deploy(s.config.App)
+		p.network.Store(networkDown)
+		s.purchase("call")
+
+		// The old server must not write while the test reads.
+		s.config.Logger = slog.New(slog.DiscardHandler)
+		s.deploy(s.config.App)
+		if !regexp.MustCompile(`attempts of an activity fail.* key=purse/call `).MatchString(log.String()) {
+			s.Errorf("got %s, want a line with purse/call", &log)
+		}
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -51,7 +52,8 @@ func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, jou
 	}
 	silent := silentQueues{}
 	q := &query{run: msg.Holder{Workflow: target, Run: w.Run}, header: w, locks: w.Locks, remotes: remotes,
-		do: func(r *msg.Request) msg.Reply { return server.Do(ctx, r) },
+		retired: sync.OnceValue(func() []string { return retiredKinds(ctx, server) }),
+		do:      func(r *msg.Request) msg.Reply { return server.Do(ctx, r) },
 		place: func(holder msg.Ref, t *msg.Ticket) *client.Queued {
 			return (*client.Queued)(silent.place(ctx, server, holder, t))
 		}}
@@ -153,6 +155,7 @@ type query struct {
 	place  func(holder msg.Ref, t *msg.Ticket) *client.Queued
 
 	remotes Remotes
+	retired func() []string           // see retiredKinds
 	shared  map[msg.Ref][]msg.Pending // see sharedStatesAt
 }
 

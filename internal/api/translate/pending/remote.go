@@ -99,6 +99,10 @@ func (q *query) addCrossing(shown *client.PendingStep, s *step, c *Crossing) {
 		return
 	}
 
+	if at.Kind == "" && !c.awaitsEnd && q.addStranded(shown, s, c) {
+		return
+	}
+
 	shown.Name = c.Handler
 	addState(shown, &x)
 
