@@ -136,10 +136,12 @@ func (l *Ledger) undoNote(step msg.StepNumber) string {
 
 // adviseForce returns the last step of the repair of a child.
 func adviseForce(options msg.RestartOptions) string {
+	// The new run makes another id, and so would not find the repaired one.
+	const unlessGenerated = "; if its id was generated, only force this restart, or its work is done twice"
 	if options.Has(msg.RestartChildren) {
-		return "then force this restart, without restarting children"
+		return "then force this restart, without restarting children" + unlessGenerated
 	}
-	return "then force this restart"
+	return "then force this restart" + unlessGenerated
 }
 
 // adviseStep names the step at which a run was stopped, unless a restart from there repeats a successful one.
