@@ -102,6 +102,11 @@ func (q request) rejectSubmission(index msg.Index, err *msg.Error) {
 		return
 	}
 
+	// Only this proves to the caller that no attempt with the key has had an effect. An erasure hides earlier ones.
+	if err.Code != msg.CodeErased {
+		err = err.With(msg.CodeUnapplied)
+	}
+
 	body := q.body()
 	answer := msg.Answer{
 		Invocation: q.Invocation, Status: msg.StatusFailed, Err: err,

@@ -86,5 +86,6 @@ func ClosedKind(kind string) *Error {
 // the result, and keeps the dead letter if the error has CodeUnapplied.
 const HeaderRemoteMessage = ":remote-message"
 
-// CodeUnapplied in Error.Also says that such a message has failed without any effect, and has no dead letter.
+// CodeUnapplied in Error.Also says that such a message, or a signal or start of another application, has failed without
+// any effect. Its key keeps that error, and it has no dead letter.
 const CodeUnapplied = ":unapplied"

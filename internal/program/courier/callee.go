@@ -84,19 +84,19 @@ func (c *callee) deliver(ctx context.Context, input msg.Payload) workflow.Verdic
 	return workflow.Verdict{Output: msg.Payload{ContentType: reply.ContentType, Body: reply.Body}}
 }
 
-// failureOf returns the error for the other application's answer. A message's error has CodeUnapplied if the answer
-// proves that the message has had no effect.
+// failureOf returns the error for the other application's answer.
 func (e *ferryEntry) failureOf(refusal *client.Error) *msg.Error {
 	failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail, Also: refusal.Also}
-	if size := failure.Size(); size > errorBytesMax {
-		failure = tooLarge(msg.Ref{Kind: e.Kind, Key: e.Key}, failure, size, errorBytesMax)
+	size := failure.Size()
+	if size <= errorBytesMax {
+		return failure
 	}
 
-	// An erasure replaces the answer to an earlier attempt, which may have succeeded.
-	if e.Sent && failure.Code != msg.CodeErased {
-		return failure.With(msg.CodeUnapplied)
+	short := tooLarge(msg.Ref{Kind: e.Kind, Key: e.Key}, failure, size, errorBytesMax)
+	if failure.Has(msg.CodeUnapplied) {
+		return short.With(msg.CodeUnapplied)
 	}
-	return failure
+	return short
 }
 
 // send makes one attempt at the request of an entry.

@@ -255,7 +255,8 @@ func TestOnlyAMessageWithoutAnEffectGetsANewKey(t *testing.T) {
 		result           int
 		want             string
 	}{
-		"a refused submission":        {submission: &client.Error{Code: msg.CodePayloadTooLarge}, want: newKey},
+		"a refused submission":        {submission: &client.Error{Code: msg.CodePayloadTooLarge}, want: oldKey},
+		"a large error":               {call: &client.Error{Code: "declined", Detail: make([]byte, errorBytesMax), Also: []string{msg.CodeUnapplied}}, want: newKey},
 		"an error of the handler":     {call: &client.Error{Code: "declined", Also: []string{msg.CodeUnapplied}}, want: newKey},
 		"a handler that says erased":  {call: &client.Error{Code: msg.CodeErased, Also: []string{msg.CodeUnapplied}}, want: newKey},
 		"an error after an effect":    {call: &client.Error{Code: "declined"}, want: "no letter"},

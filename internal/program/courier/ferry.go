@@ -157,8 +157,8 @@ func (l ferry) bury(e *ferryEntry, failure *msg.Error, isUnapplied bool) {
 	letter.OfChild = false
 
 	// The other application remembers its refusal under the key, so a redelivery needs another one. Letters with one
-	// key get the same, and so still take effect once. A request that an operator has ended may have taken effect,
-	// and so keeps its key.
+	// key get the same, and so still take effect once. After any other error, such as an invalid input or an operator's
+	// command, an earlier attempt may have taken effect, so the key stays.
 	if isUnapplied {
 		letter.IdempotencyKey = fmt.Sprintf("%x", msg.FingerprintOf("redelivery", e.IdempotencyKey))
 	}

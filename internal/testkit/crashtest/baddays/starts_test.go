@@ -210,9 +210,33 @@ func (u upgrade) testStartsOnReplicas(t *testing.T) {
 			}
 			led[r.programs[leader]] = true
 		}
-		restart(leader, r.programs[leader])
+
+		if leader == upgraded {
+			restart(leader, u.ours)
+		} else {
+			r.elect(upgraded)
+		}
 	}
 	r.leader()
+}
+
+// elect lets a replica win the next election, by making the log of its only voter shorter than its own.
+func (r *trio) elect(wanted int) {
+	leader := r.leader()
+	if leader == wanted {
+		return
+	}
+	voter := 3 - leader - wanted
+	write := func() {
+		r.nodes[wanted].await("POST", fmt.Sprintf("workflows/pay/vote%d?wait=1m", time.Now().UnixNano()), "0", `"status":"failed"`)
+	}
+
+	r.nodes[voter].Kill()
+	write()
+	r.nodes[leader].Kill()
+	r.start(voter, r.programs[voter])
+	write()
+	r.start(leader, r.programs[leader])
 }
 
 // within makes one request with a Go client, and gives it up after some time.
