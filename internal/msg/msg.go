@@ -787,8 +787,7 @@ type Outgoing struct {
 	Unawaited  bool // see Message
 	StartsRun  bool // it is a signal that may begin a run, and so inherits carried headers
 	Crosses    bool // it goes to another application, and so gets a Serial
-	// Serial tells the message from all others of its run to the same target and handler. It is not stored.
-	Serial uint64
+	Serial     Serial
 	// The deadline in the hash of the step: its nanoseconds since 1970, modulo 2^64. Journals
 	// have this number also for a deadline outside the range of Time.
 	HashedDeadline uint64

@@ -89,3 +89,11 @@ const HeaderRemoteMessage = ":remote-message"
 // CodeUnapplied in Error.Also says that such a message, or a signal or start of another application, has failed without
 // any effect. Its key keeps that error, and it has no dead letter.
 const CodeUnapplied = ":unapplied"
+
+// Serial tells a workflow's message from all others of its run to the same target and handler. It is not stored.
+// The zero value means none.
+type Serial struct {
+	Count uint32 // from 1, among the messages with the same Undo
+	Undo  uint32 // the number of the compensation or cleanup that sends it, or 0
+	Heard uint32 // the checksum of the signals and promises that have led to it
+}

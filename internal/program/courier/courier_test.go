@@ -130,7 +130,7 @@ func (e *entity) charge(kind msg.MessageKind, step msg.StepNumber, input msg.Pay
 	e.t.Helper()
 	turn := &msg.Turn{Mode: msg.ModeWorkflow, Message: &msg.Message{Target: order}, Workflow: &msg.Workflow{Run: 7, StartedAt: 5, Seed: msg.Fingerprint{1}}}
 	headers := []msg.Header{{Name: ":caller", Value: "me"}, {Name: "tenant", Value: "t"}}
-	sent := msg.Outgoing{Kind: kind, Step: step, Serial: uint64(step), Target: account, Handler: "charge", Payload: input, Headers: headers}
+	sent := msg.Outgoing{Kind: kind, Step: step, Serial: msg.Serial{Count: uint32(step)}, Target: account, Handler: "charge", Payload: input, Headers: headers}
 	out := e.courier.Route(e.t.Context(), turn, &msg.Outcome{Sends: []msg.Outgoing{sent}}).Sends[0]
 	return e.step(msg.Message{Kind: kind, Handler: out.Handler, Payload: out.Payload, Headers: out.Headers, ReplyTo: stepOf(order, step)})
 }
@@ -170,11 +170,11 @@ func TestStoredFormsAreThoseOfTheFirstRelease(t *testing.T) {
 	want(t, "root of a ferry", string(ferry.root), `{"head":0,"tail":2,"since":1000}`)
 	want(t, "activity of a ferry", ferry.task.Activity+" "+ferry.task.Handler, "remote.other.deliver answered")
 	want(t, "call", string(ferry.fields.entries["000000000000"]),
-		`{"sender":"order/1","kind":"account","key":"a","handler":"charge","input":{"cents":5},"idempotency_key":"1658d94a5fe4568800881a22e78527cc",`+
+		`{"sender":"order/1","kind":"account","key":"a","handler":"charge","input":{"cents":5},"idempotency_key":"98cdcc0678c4eb8119f8a46af7f41ac0",`+
 			`"since":1000,"headers":{"tenant":"t"},"reply_to":{"origin":3,"kind":"order","key":"1","run":7,"step":2}}`)
 	want(t, "message", string(ferry.fields.entries["000000000001"]),
 		`{"sender":"order/1","kind":"account","key":"a","handler":"charge","input_base64":"CP8=","content_type":"application/x-protobuf",`+
-			`"idempotency_key":"44a7c7898c42e61ce503ee4fc5c50697","since":1000,"headers":{"tenant":"t"},`+
+			`"idempotency_key":"9f62cac253d436115b9e76a0c35b80da","since":1000,"headers":{"tenant":"t"},`+
 			`"reply_to":{"origin":3,"kind":"order","key":"1","run":7,"step":3},"sent":true}`)
 
 	lookout := newEntity(t, nil)
@@ -249,7 +249,7 @@ func letterKey(o *msg.Outcome) string {
 }
 
 func TestOnlyAMessageWithoutAnEffectGetsANewKey(t *testing.T) {
-	const oldKey, newKey = "44a7c7898c42e61ce503ee4fc5c50697", "8de1f03c90eadc6bb2ae6a9fab7c02c1"
+	const oldKey, newKey = "9f62cac253d436115b9e76a0c35b80da", "b562c31c7fb75875d1597eb99a2ecc4d"
 	for name, c := range map[string]struct {
 		submission, call *client.Error
 		result           int

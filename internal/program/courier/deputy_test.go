@@ -152,11 +152,11 @@ func TestStartOfADeputyHasTheHeadersOfTheFirstRelease(t *testing.T) {
 	c := newShippingCourier(t)
 	parent := &msg.Workflow{Run: 7, StartedAt: 5, Seed: msg.Fingerprint{1}, Lineage: &msg.Lineage{Earlier: 1}}
 	turn := &msg.Turn{Mode: msg.ModeWorkflow, Message: &msg.Message{Target: order}, Workflow: parent}
-	child := msg.Outgoing{Step: 2, Serial: 1, Target: storedDeputy, Handler: msg.HandlerRun, Kept: true}
+	child := msg.Outgoing{Step: 2, Serial: msg.Serial{Count: 1}, Target: storedDeputy, Handler: msg.HandlerRun, Kept: true}
 
 	start := c.Route(t.Context(), turn, &msg.Outcome{Sends: []msg.Outgoing{child}}).Sends[0]
 
-	want(t, "headers", fmt.Sprint(start.Headers), "[{:follows true} {:kept true} {:start f57ece4808c73b370ef05dc6f696845c}]")
+	want(t, "headers", fmt.Sprint(start.Headers), "[{:follows true} {:kept true} {:start 72a18007be53b6b1bea9779ec7b2264e}]")
 	deputies := c.Kinds()[slices.IndexFunc(c.Kinds(), func(k msg.Kind) bool { return k.IsDeputy() })]
 	want(t, "headers that the journal gets", strings.Join(deputies.Carried, " "), ":follows :kept :start")
 }

@@ -168,7 +168,7 @@ func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 
 	switch {
 	case next.IdempotencyKey != "" || next.Reads:
-	case out.Serial > 0:
+	case out.Serial.Count > 0:
 		next.IdempotencyKey = stepKey(t, target, out)
 	default:
 		next.IdempotencyKey = program.NewID(ctx)
@@ -211,10 +211,16 @@ func markStart(t *msg.Turn, out *msg.Outgoing) {
 }
 
 // stepKey returns the idempotency key of a workflow's message. It follows from the run, so a turn that a restore repeats has the
-// same. Without a seed it is still unique, because the run has its time.
+// same.
 func stepKey(t *msg.Turn, target msg.Ref, out *msg.Outgoing) string {
+	// A delayed run may begin at another time after a restore, so only a run without a seed takes that in its place.
 	w := t.Workflow
-	sum := msg.FingerprintOf("remote", string(w.Seed[:]), t.Message.Target.String(), target.String(), out.Handler,
-		fmt.Sprint(w.StartedAt, " ", w.Run, " ", out.Serial))
+	secret := string(w.Seed[:])
+	if w.Seed.IsZero() {
+		secret = strconv.FormatInt(int64(w.StartedAt), 10)
+	}
+
+	s := out.Serial
+	sum := msg.FingerprintOf("remote", secret, t.Message.Target.String(), target.String(), out.Handler, fmt.Sprint(w.Run, s.Count, s.Undo, s.Heard))
 	return hex.EncodeToString(sum[:])
 }

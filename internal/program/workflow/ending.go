@@ -28,6 +28,7 @@ type ending struct {
 	wasCancelled  bool       // when phaseUndoing began
 	waitsOnUse    bool       // the next use of a context waits for the stopped attempts; see runLast
 	leftReads     bool       // see leavesReads
+	heardByUndo   uint32     // see compensation.heard; of the one that runs
 	rules         msg.Rules  // of the entry in which the function has returned
 	coroutine     *coroutine // that ends the run
 	compensations undoStack
@@ -55,6 +56,7 @@ type compensation struct {
 	undo   msg.Undo
 	fn     func(*Context) *msg.Error
 	values *keyValue // of the context that has registered it
+	heard  uint32    // by the run at that time; see nextSerial
 }
 
 // undoStack has the functions that have not run yet. The last one runs first.

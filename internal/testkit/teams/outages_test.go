@@ -294,12 +294,12 @@ var outageScenarios = []scenario{{
 	needs: outages | directories,
 	order: func(ctx flow, t ticket) (string, error) {
 		diaries.enter.Send(ctx, t.ID, "placed")
-		ctx.OnFailure(func(ctx flow) error { return errorOf(accounts.enter.Call(ctx, t.ID, "undone")) })
 		for {
 			entry, err := amend.Receive(ctx).Await(ctx)
 			if err != nil {
 				return "", err
 			}
+			ctx.OnFailure(func(ctx flow) error { return errorOf(accounts.enter.Call(ctx, t.ID, "no "+entry)) })
 			if _, err := accounts.enter.Call(ctx, t.ID, entry); err != nil {
 				return "", err
 			}
@@ -321,10 +321,23 @@ var outageScenarios = []scenario{{
 
 		restore()
 		amendWith("tip", "duty")
-		s.wantAccount(s.either("tip, duty", "tip, fee, undone, duty"))
+		s.wantAccount(s.either("tip, duty", "tip, fee, no fee, no tip, duty"))
 		s.must(order.Cancel(s.orders(), s.id))
 		s.wantOrder("cancelled")
-		s.wantAccount(s.either("tip, duty, undone", "tip, fee, undone, duty, undone"))
+		s.wantAccount(s.either("tip, duty, no duty, no tip", "tip, fee, no fee, no tip, duty, no duty"))
+	},
+}, {
+	name:  "a delayed order that a restore sets back is charged once",
+	needs: outages | directories,
+	order: func(ctx flow, t ticket) (string, error) { return "", pay(ctx, t) },
+	play: func(s *stage) {
+		s.place(holdfast.After(2 * time.Second))
+		restore := s.fleet.backUp(orders)
+		s.wantOrder("completed")
+
+		restore()
+		s.wantOrder("completed")
+		s.wantAccount("charge")
 	},
 }, {
 	name:  "requests and waits survive a repartition of both sides",
