@@ -74,9 +74,19 @@ func (c *ClientContext) invokeAs(r *client.Request, reads bool) (client.Reply, e
 	service.ReportIgnored(c.Context, r, false)
 	reply, key, err := c.invokeWithKey(r, reads)
 	if err != nil {
+		err = markIfRead(err, reads || !r.Operation.Changes())
 		return reply, arrived(c.noteFinal(err, r, key), c.Err())
 	}
 	return reply, nil
+}
+
+// markIfRead marks the error of a read without an answer. A connection cannot tell the call of a read from that of
+// an update, and a program's own connection marks nothing.
+func markIfRead(err error, isRead bool) error {
+	if failure, ok := errors.AsType[*client.Error](err); ok && failure.Unknown && isRead {
+		return workflow.AsReadError(err)
+	}
+	return err
 }
 
 // invokeWithKey makes a request, and also returns its idempotency key, which the connection of an attempt may have added.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/proxied"
+	"github.com/holdfast-io/holdfast/internal/base/readerr"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
@@ -119,7 +120,10 @@ func (c *httpConn) Close() error {
 }
 
 // Invoke implements Conn.
-func (c *httpConn) Invoke(ctx context.Context, r Request) (Reply, error) {
+func (c *httpConn) Invoke(ctx context.Context, r Request) (_ Reply, err error) {
+	if !r.Operation.Changes() {
+		defer markRead(&err)
+	}
 	if r.Header != nil && r.Header[crossing.Header] != "" {
 		return c.invokeCrossing(ctx, r)
 	}
@@ -133,6 +137,13 @@ func (c *httpConn) Invoke(ctx context.Context, r Request) (Reply, error) {
 		return c.ask(ctx, r)
 	}
 	return c.invokeOnce(ctx, &r)
+}
+
+// markRead records that a request without an answer was a read.
+func markRead(err *error) {
+	if failure, ok := errors.AsType[*Error](*err); ok && failure.Unknown {
+		readerr.Set(failure)
+	}
 }
 
 // invokeOnce translates a request and sends it until it has an answer.

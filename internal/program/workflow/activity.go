@@ -26,6 +26,9 @@ type (
 	Dialled = attempt.Dialled
 )
 
+// AsReadError wraps the error of a request that changes nothing.
+func AsReadError(err error) error { return attempt.AsReadError(err) }
+
 // DialledOf returns the record of the attempt that runs in ctx, or nil.
 func DialledOf(ctx context.Context) *Dialled { return attempt.DialledOf(ctx) }
 

@@ -298,3 +298,52 @@ func TestRetryInTransitDebitsOnceWithoutAWarning(t *testing.T) {
 	lacks(t, r.log.String(), inTransitWarning)
 	lacks(t, r.log.String(), unkeyedWarning)
 }
+
+func TestOnlyTheErrorOfAChangeLeavesItInDoubt(t *testing.T) {
+	type code = func(c *holdfast.ClientContext, other *holdfast.Client) error
+	read := func(c *holdfast.ClientContext) error { return errorOf(debits.Call(c, "w", "")) }
+	invoke := func(r client.Request) code {
+		r.Kind, r.Key, r.Body = "wallet", "w", []byte(`""`)
+		return func(c *holdfast.ClientContext, other *holdfast.Client) error {
+			return errorOf(other.Conn().Invoke(c, r))
+		}
+	}
+
+	other := startOtherApp(t)
+	for name, c := range map[string]struct {
+		run     code
+		losses  int32
+		inDoubt bool
+	}{
+		"a later read succeeds": {func(c *holdfast.ClientContext, _ *holdfast.Client) error { return errors.Join(read(c), read(c)) }, 1, false},
+		"two reads":             {func(c *holdfast.ClientContext, _ *holdfast.Client) error { return errors.Join(read(c), read(c)) }, 2, false},
+		"another context":       {func(_ *holdfast.ClientContext, o *holdfast.Client) error { return read(o.With(t.Context())) }, 1, false},
+		"a peek by name":        {invoke(client.Request{Operation: client.Peek, Handler: "debits"}), 1, false},
+
+		"a call by name": {invoke(client.Request{Handler: "debit"}), 1, true},
+		"a read and a change": {func(c *holdfast.ClientContext, o *holdfast.Client) error {
+			return errors.Join(read(c), errorOf(debit.Call(o.With(t.Context()), "w", "")), read(c))
+		}, 3, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dialled := other.dial(other.token)
+			d := dialling{code: func(ctx *holdfast.ClientContext) error {
+				other.losses.Store(c.losses)
+				return errNotTaken.Withf("check: %w", c.run(ctx, dialled))
+			}}
+			plain := d.start(t, dialled)
+			d.options = with(holdfast.AtMostOnce())
+			once := d.start(t, dialled)
+
+			_, err := job.Call(once.c, "j", "")
+			is(t, errorOf(job.Call(plain.c, "j", "")), errNotTaken)
+			answer := plain.send("POST /v1/workflows/job/j/restart?from=failed", "")
+
+			equal(t, errors.Is(err, holdfast.ErrOutcomeUnknown), c.inDoubt)
+			matches(t, answer, map[bool]string{false: "^20", true: "^409 .*may have taken effect"}[c.inDoubt])
+
+			// The restarted run must not take the losses of the next case.
+			is(t, errorOf(job.Result(plain.c, "j")), errNotTaken)
+		})
+	}
+}

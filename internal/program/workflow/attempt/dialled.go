@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/readerr"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -33,7 +34,6 @@ type Dialled struct {
 	inDoubt   bool          // a change has no answer, and can get none
 	changed   bool          // a server may have accepted a change
 	inTransit *client.Error // the error of the last request or of the function, if it has arisen on the way
-	ofRead    *client.Error // the last error of a request that changes nothing
 }
 
 // DialledOf returns the record of the attempt that runs in ctx, or nil.
@@ -94,7 +94,6 @@ func (d *Dialled) NoteResult(r *client.Request, changes bool, err error) {
 		d.inTransit = failure
 	}
 	if !changes {
-		d.ofRead = failure
 		return
 	}
 
@@ -132,7 +131,7 @@ func isAnswer(e *client.Error) bool {
 // NoteError records the errors of requests that the function of an attempt has returned, of whichever client or context.
 // It reports whether one of them leaves a change in doubt.
 func NoteError(ctx context.Context, err error) (inDoubt bool) {
-	failures := appendFailures(nil, err)
+	failures := appendFailures(nil, err, false)
 	if len(failures) == 0 {
 		return false
 	}
@@ -145,27 +144,46 @@ func NoteError(ctx context.Context, err error) (inDoubt bool) {
 	defer d.mu.Unlock()
 
 	for _, failure := range failures {
-		if isFinalInTransit(failure) {
-			d.inTransit = failure
+		if isFinalInTransit(failure.err) {
+			d.inTransit = failure.err
 		}
-		inDoubt = inDoubt || (failure.Unknown && failure != d.ofRead)
+		inDoubt = inDoubt || (failure.err.Unknown && !failure.isRead)
 	}
 	d.inDoubt = d.inDoubt || inDoubt
 	return inDoubt
 }
 
-// appendFailures appends the errors of requests in the tree of err.
-func appendFailures(failures []*client.Error, err error) []*client.Error {
+// readError is the error of a read, around that of its connection.
+type readError struct{ cause error }
+
+func (e *readError) Error() string { return e.cause.Error() }
+
+func (e *readError) Unwrap() error { return e.cause }
+
+// AsReadError wraps the error of a request that changes nothing. Unlike readerr.Set, it leaves the error as it is,
+// because a program's own connection may return the same one for a change.
+func AsReadError(err error) error { return &readError{cause: err} }
+
+// failedRequest is a request whose error a function has returned.
+type failedRequest struct {
+	err    *client.Error
+	isRead bool
+}
+
+// appendFailures appends the requests in the tree of err. With isRead, the whole tree is the error of a read.
+func appendFailures(failures []failedRequest, err error, isRead bool) []failedRequest {
 	switch node := err.(type) { //nolint:errorlint // this function walks the tree itself
 	case *client.Error:
 		if node != nil {
-			failures = append(failures, node)
+			failures = append(failures, failedRequest{err: node, isRead: isRead || readerr.IsSet(node)})
 		}
+	case *readError:
+		failures = appendFailures(failures, node.Unwrap(), true)
 	case interface{ Unwrap() error }:
-		failures = appendFailures(failures, node.Unwrap())
+		failures = appendFailures(failures, node.Unwrap(), isRead)
 	case interface{ Unwrap() []error }:
 		for _, branch := range node.Unwrap() {
-			failures = appendFailures(failures, branch)
+			failures = appendFailures(failures, branch, isRead)
 		}
 	}
 	return failures
