@@ -490,7 +490,7 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url.Values) error {
 	path := pathOf("bulk", list, action)
 	if action == "terminate" {
-		c.warnOfTerminatedCopy(filters.Get("name"))
+		c.warnOfTerminatedCopy(cmd, filters.Get("name"))
 	}
 	if isDryRun(cmd) {
 		return c.printDryRun(cmd, path, filters)

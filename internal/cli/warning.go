@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -15,7 +17,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/emptyflag"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
 // This file warns of commands that may do harm, but that scripts may rely on. A warning never fails its command.
@@ -31,12 +32,26 @@ func (c *commands) warnf(format string, arguments ...any) {
 	fmt.Fprintf(c.process.Stderr, "%s\n", line)
 }
 
-// warnOfTerminatedCopy warns that a termination has not reached another application, if a workflow has the name of
-// the copies of its runs.
-func (c *commands) warnOfTerminatedCopy(workflow string) {
-	if there := msg.WorkflowOfDeputy(workflow); there != workflow {
+// kindsWaitMax bounds the time by which a warning delays its command. The list of kinds counts all instances.
+const kindsWaitMax = 5 * time.Second
+
+// warnOfTerminatedCopy warns that a termination does not reach another application, if the server says that the runs
+// of a workflow are copies. The name is no proof, because a program without Remote may use it.
+func (c *commands) warnOfTerminatedCopy(cmd *cobra.Command, workflow string) {
+	there := msg.WorkflowOfDeputy(workflow)
+	if there == workflow {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(cmd.Context(), kindsWaitMax)
+	defer cancel()
+	var all answer.Kinds
+	if c.getJSON(ctx, pathOf("kinds"), &all) != nil {
+		return
+	}
+	if n := slices.IndexFunc(all.Kinds, func(k answer.Kind) bool { return k.Name == workflow && k.Application != "" }); n >= 0 {
 		c.warnf("this ends only the copy of a child: its run of %s in application %s continues, although its parent gets an error; "+
-			"cancel that run there, and next time use cancel, which reaches it", printable(there), printable(courier.ApplicationOf(workflow)))
+			"cancel that run there, and next time use cancel, which reaches it", printable(there), printable(all.Kinds[n].Application))
 	}
 }
 

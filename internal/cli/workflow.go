@@ -425,7 +425,7 @@ func (c *commands) control(operation client.Operation, done, short, long string)
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			_, err := c.invoke(cmd.Context(), client.Request{Operation: operation, Kind: arguments[0], Key: arguments[1]})
 			if err == nil && operation == client.Terminate {
-				c.warnOfTerminatedCopy(arguments[0])
+				c.warnOfTerminatedCopy(cmd, arguments[0])
 			}
 			return c.printDone(err, map[string]any{"name": arguments[0], "id": arguments[1], done: true})
 		},
