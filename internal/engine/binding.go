@@ -113,6 +113,12 @@ func (t *bindingTable) isEntityKind(name string) bool {
 	return k != nil && !k.isWorkflow()
 }
 
+// isOwnKind reports whether the program serves a kind that Remote has not added. Any goroutine may call it.
+func (t *bindingTable) isOwnKind(name string) bool {
+	k := t.kinds[name]
+	return k != nil && k.Remote == nil
+}
+
 // skippedBy returns the kinds that a survey need not look at.
 func (t *bindingTable) skippedBy(s *scan.Scan) func(string) bool {
 	if s.Subject == msg.SubjectRuns {

@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/held"
@@ -96,7 +95,7 @@ func (q request) listedPage() *rows.Page {
 		g.Skims = true
 		return g
 	case q.Operation == msg.OperationWaiting, q.Operation == msg.OperationSurvey && q.Survey.Subject != msg.SubjectParked && q.Survey.Subject != msg.SubjectDeadLetters:
-		s := &scan.Scan{Sum: scan.Sum{Survey: q.Surveyed()}}
+		s := &scan.Scan{Sum: scan.Sum{Survey: q.Surveyed()}, IsOwn: p.bound.isOwnKind}
 		count := p.cache.PageRows
 		s.Survey.FromIndex = p.cache.readsRunIndex(&s.Survey)
 		if s.Survey.FromIndex && s.Subject == msg.SubjectRuns {
@@ -104,7 +103,7 @@ func (q request) listedPage() *rows.Page {
 		}
 
 		// A key with a slash may be the target of a request to another application, which any instance of the kind may have.
-		if s.Subject == msg.SubjectWaiting && strings.HasPrefix(s.Kind, msg.RemotePrefix) && strings.Contains(s.Key, "/") {
+		if s.SeeksTarget(s.Kind) {
 			s.Key = ""
 		}
 		if s.Kind != "" && !s.Counted && (s.Key != "" || (s.Subject == msg.SubjectEntities && s.Limit > 0)) {

@@ -20,6 +20,7 @@ func (q request) survey() {
 		s.Survey.FromIndex = p.cache.readsRunIndex(&s.Survey)
 	}
 	s.Code = scan.Code{Kinds: p.config.Kinds, Index: p.config.Index}
+	s.IsOwn = p.bound.isOwnKind
 	if s.Items = itemsOf(p); s.WantsDeadLetters() {
 		p.deadLetters.Ascend(max(s.Name, s.From.Key), s.DeadLetter)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
 const (
@@ -106,7 +107,7 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 // warnOfOldChild logs once for each workflow, because a program may want the old result in each run.
 func (g *group) warnOfOldChild(u *msg.Unheard) {
 	child := msg.ParseRef(strings.TrimPrefix(u.Reason, msg.OldChildPrefix))
-	if workflow := msg.WorkflowOfDeputy(child.Kind); workflow != child.Kind {
+	if workflow := msg.WorkflowOfDeputy(child.Kind); workflow != child.Kind && g.passesOn(child.Kind) {
 		if _, known := g.warned.LoadOrStore(child.Kind, true); !known {
 			g.config.Logger.Warn("a run has called an ended child in another application, and gets the outcome that this one has kept: "+
 				"if the child should run again, give it a new id", "kind", u.Target.Kind, "key", u.Target.Key, "child", workflow+"/"+child.Key)
@@ -119,6 +120,11 @@ func (g *group) warnOfOldChild(u *msg.Unheard) {
 			"if it should, give the child an empty id or OnConflict(RejectIfOpen)",
 			"kind", u.Target.Kind, "key", u.Target.Key, "child", strings.TrimPrefix(u.Reason, msg.OldChildPrefix))
 	}
+}
+
+// passesOn reports whether a kind passes requests on to another application.
+func (g *group) passesOn(kind string) bool {
+	return courier.ApplicationAmong(g.config.Program.Describe().Kinds, kind) != ""
 }
 
 // warnOfStoredAnswer logs once for each activity that a retry has got the same stored answer as the attempt before.

@@ -155,7 +155,7 @@ func (r *Reader) DeadLetters(ctx context.Context, q msg.Survey) (*answer.DeadLet
 		if len(d.State.Body) > 0 {
 			letter.State = r.value(translate.Redact(row.Ref, d.State))
 		}
-		translate.UnwrapLetter(&letter, m)
+		translate.UnwrapLetter(r.config.Door.Describe().Kinds, &letter, m)
 		return letter
 	})}, nil
 }

@@ -112,7 +112,7 @@ func addTexts(trouble *answer.Trouble, tallies []msg.Tally) {
 
 // unwrapItem is translate.UnwrapLetter for a message that waits, or the activity that delivers one.
 func (r *Reader) unwrapItem(item *answer.Item, from *msg.Item) {
-	if request, to := translate.EnclosedRequest(item.Kind, from.Handler, from.Input); to != nil {
+	if request, to := translate.EnclosedRequest(r.config.Door.Describe().Kinds, item.Kind, from.Handler, from.Input); to != nil {
 		item.Remote = to
 		item.Name = request.Subject
 		item.Input = r.short(request.Input)

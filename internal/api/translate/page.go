@@ -15,7 +15,7 @@ const deadLetterPageBytes = 16 << 20
 
 // pageOf returns a page of a list. The request asked for one entry more than the page
 // has, which shows whether another page follows.
-func pageOf(r *msg.Request, reply *msg.Reply) any {
+func pageOf(r *msg.Request, reply *msg.Reply, served []msg.Kind) any {
 	limit := r.Limit - 1
 	switch r.Operation {
 	case msg.OperationParked:
@@ -26,7 +26,11 @@ func pageOf(r *msg.Request, reply *msg.Reply) any {
 		return &answer.LockPage{Locks: each(page, lockOf), Next: next}
 	case msg.OperationDeadLetters:
 		page, next := cut(reply.DeadLetters, min(limit, deadLettersIn(reply.DeadLetters)))
-		return &answer.DeadLetterPage{DeadLetters: each(page, deadLetterOf), Next: next}
+		letters := each(page, deadLetterOf)
+		for n := range letters {
+			UnwrapLetter(served, &letters[n], &page[n].Message)
+		}
+		return &answer.DeadLetterPage{DeadLetters: letters, Next: next}
 	}
 	page, next := cutKeys(reply.Keys, limit)
 	return &answer.KeyPage{Entities: append([]string{}, page...), Next: next}
@@ -86,7 +90,6 @@ func deadLetterOf(l *msg.DeadLetter) answer.DeadLetter {
 	if len(l.State.Body) > 0 {
 		shown.State = valueOf(Redact(l.Message.Target, l.State))
 	}
-	UnwrapLetter(&shown, &l.Message)
 	return shown
 }
 

@@ -11,8 +11,8 @@ import (
 // This file shows the requests to other applications as their senders have made them (docs/adr/0230).
 
 // EnclosedRequest returns the request for another application in an input of a kind. The target is nil if it has none.
-func EnclosedRequest(kind, handler string, input msg.Payload) (courier.Request, *answer.RemoteTarget) {
-	application := courier.ApplicationOf(kind)
+func EnclosedRequest(served []msg.Kind, kind, handler string, input msg.Payload) (courier.Request, *answer.RemoteTarget) {
+	application := courier.ApplicationAmong(served, kind)
 	if application == "" || (handler != msg.HandlerRequest && !courier.IsDelivery(&msg.Remote{Name: application}, handler)) {
 		return courier.Request{}, nil
 	}
@@ -24,8 +24,8 @@ func EnclosedRequest(kind, handler string, input msg.Payload) (courier.Request, 
 }
 
 // UnwrapLetter replaces the message of a dead letter by the request that it encloses, if there is one.
-func UnwrapLetter(letter *answer.DeadLetter, m *msg.Message) {
-	if r, to := EnclosedRequest(m.Target.Kind, m.Handler, m.Payload); to != nil {
+func UnwrapLetter(served []msg.Kind, letter *answer.DeadLetter, m *msg.Message) {
+	if r, to := EnclosedRequest(served, m.Target.Kind, m.Handler, m.Payload); to != nil {
 		letter.Remote = to
 		letter.Handler = r.Subject
 		letter.Input = valueOf(r.Input)

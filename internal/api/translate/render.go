@@ -32,6 +32,7 @@ type Details struct {
 	Runs    bool // the kept runs in place of a history
 
 	Present program.Present // of the state of an entity; nil: it is shown as it is stored
+	Kinds   []msg.Kind      // of the program, for a list of dead letters
 }
 
 // Presenter is a Door that presents the state of an entity itself, for the caller of a request. With an error,
@@ -62,6 +63,8 @@ func render(ctx context.Context, d Door, asked *client.Request, r *msg.Request, 
 		return entityOf(r.Target, reply, presentOf(ctx, d))
 	case client.Next, client.NextOfRun:
 		return watched(ctx, d, r, reply)
+	case ListDeadLetters:
+		details.Kinds = d.Describe().Kinds
 	case client.Progress, client.NextProgress:
 		return progressOf(r.Target, reply, asked.Operation == client.NextProgress)
 	case client.Describe, client.History:
@@ -118,7 +121,7 @@ func Answer(r *msg.Request, reply *msg.Reply, details Details) (client.Reply, *m
 		return invocationOf(r.Invocation, reply)
 	}
 	if r.Operation.IsList() {
-		return encode(pageOf(r, reply))
+		return encode(pageOf(r, reply, details.Kinds))
 	}
 	return client.Reply{}, nil
 }

@@ -12,27 +12,41 @@ import (
 // This file lets filters find a request to another application by its target there, which lists show as KIND/KEY.
 // Its stored key is a hash. Package courier defines the JSON of a request (docs/adr/0230).
 
-// passesOn reports whether a kind has the name of one that Remote adds. The program may have lost its code.
-func passesOn(kind string) bool { return strings.HasPrefix(kind, msg.RemotePrefix) }
-
-// seeksTarget reports whether the key of the survey may be the target of a request, and so be at any instance of a kind.
-func (s *Scan) seeksTarget(kind string) bool {
-	return s.Subject == msg.SubjectWaiting && passesOn(kind) && strings.Contains(s.Key, "/")
+// passesOn reports whether Remote has added a kind. The name decides only if the program lacks the kind.
+func (s *Scan) passesOn(kind string) bool {
+	return strings.HasPrefix(kind, msg.RemotePrefix) && (s.IsOwn == nil || !s.IsOwn(kind))
 }
 
-// envelopeOf returns a request without its input and all that follows it, because an input may have megabytes.
-// A quote inside a JSON string is escaped, so the first match is the name of a member.
+// SeeksTarget reports whether the key of the survey may be the target of a request, and so be at any instance of a kind.
+func (s *Scan) SeeksTarget(kind string) bool {
+	return s.Subject == msg.SubjectWaiting && s.passesOn(kind) && strings.Contains(s.Key, "/")
+}
+
+// envelopeMembers are the members with which a request begins. Each is a string.
+var envelopeMembers = []json.Token{"sender", "operation", "kind", "key", "handler"}
+
+// envelopeOf returns the envelopeMembers of a request. It reads no further, because an input may have megabytes.
 func envelopeOf(request msg.Payload) msg.Payload {
-	if head, _, found := bytes.Cut(request.Body, []byte(`,"input`)); found {
-		return msg.Payload{Body: slices.Concat(head, []byte("}"))}
+	d := json.NewDecoder(bytes.NewReader(request.Body))
+	if first, err := d.Token(); err != nil || first != json.Delim('{') {
+		return request
 	}
-	return request
+
+	for {
+		end := d.InputOffset()
+		if name, err := d.Token(); err != nil || !slices.Contains(envelopeMembers, name) {
+			return msg.Payload{Body: slices.Concat(request.Body[:end], []byte("}"))}
+		}
+		if d.Decode(new(string)) != nil {
+			return request
+		}
+	}
 }
 
 // remoteTarget returns KIND/KEY if the input of an instance is a request to another application, and otherwise "".
 func (s *Scan) remoteTarget(at msg.Ref, handler string, input msg.Payload) string {
 	// The input of a child is the application's own value.
-	if !passesOn(at.Kind) || handler == msg.HandlerRun {
+	if !s.passesOn(at.Kind) || handler == msg.HandlerRun {
 		return ""
 	}
 

@@ -26,6 +26,9 @@ type Scan struct {
 	Items Items // for SubjectWaiting
 	Code  Code  // for Survey.Attribute
 
+	// IsOwn reports whether the program serves a kind that Remote has not added. It may be nil.
+	IsOwn func(kind string) bool
+
 	now   msg.Time
 	index msg.Index // of the state that a view shows
 	work  int
@@ -42,7 +45,7 @@ func (s *Scan) Start() msg.Ref {
 	if s.Kind == "" || s.Counted {
 		return msg.Ref{}
 	}
-	if s.seeksTarget(s.Kind) {
+	if s.SeeksTarget(s.Kind) {
 		return msg.Ref{Kind: s.Kind}
 	}
 	start := msg.Ref{Kind: s.Kind, Key: max(s.Key, s.Prefix)}
@@ -80,7 +83,7 @@ func (s *Scan) Visit(i *Instance) bool {
 
 // isComplete reports whether the survey wants no instance from a ref on.
 func (s *Scan) isComplete(next msg.Ref) bool {
-	return s.Kind != "" && !s.Counted && (next.Kind != s.Kind || !s.matchesKey(next.Key) && !s.seeksTarget(s.Kind)) ||
+	return s.Kind != "" && !s.Counted && (next.Kind != s.Kind || !s.matchesKey(next.Key) && !s.SeeksTarget(s.Kind)) ||
 		s.Subject == msg.SubjectEntities && s.Limit > 0 && (len(s.Rows) >= s.Limit || s.Before.Ref.Kind != "" && next.Key > s.Before.Ref.Key)
 }
 
@@ -104,7 +107,7 @@ var subjects = [...]func(*Scan, *Instance){
 }
 
 func (s *Scan) examine(i *Instance) {
-	if !s.matchesKey(i.Ref.Key) && !s.seeksTarget(i.Ref.Kind) {
+	if !s.matchesKey(i.Ref.Key) && !s.SeeksTarget(i.Ref.Kind) {
 		return
 	}
 	if s.View != 0 {

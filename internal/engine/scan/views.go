@@ -41,7 +41,7 @@ func (v *Views) Begin(q *msg.Survey, index msg.Index, now msg.Time) (*Scan, *msg
 // End ends a slice and returns its findings.
 func (v *Views) End(s *Scan) *msg.Findings {
 	if s.Cut(); s.View != 0 && s.Next.Kind != "" {
-		next := &Scan{Sum: Sum{Survey: s.Survey}, now: s.now, index: s.index}
+		next := &Scan{Sum: Sum{Survey: s.Survey}, IsOwn: s.IsOwn, now: s.now, index: s.index}
 		next.From = s.Next
 		*v = append(slices.Delete(*v, 0, max(0, len(*v)+1-viewsMax)), next)
 	}

@@ -69,17 +69,22 @@ func (p *Pool) logFailure(run *msg.TaskRun, o *msg.TaskOutcome) {
 
 	if failures := p.outages.add(outage{run.Target.Kind, run.Task.Activity, o.Err.Code}, p.config.Now()); failures > 0 {
 		p.config.Logger.Warn("attempts of an activity fail: see holdfast overview", "kind", run.Target.Kind, "activity", run.Task.Activity,
-			"code", o.Err.Code, "failures", failures, "key", shownKey(run), "attempt", run.Task.Attempt, "error", o.Err.Message)
+			"code", o.Err.Code, "failures", failures, "key", p.shownKey(run), "attempt", run.Task.Attempt, "error", o.Err.Message)
 	}
 }
 
 // shownKey returns the key of an attempt's instance. For a request to another application that is a hash, so
 // it returns the target there, which the filters of lists accept too.
-func shownKey(run *msg.TaskRun) string {
-	if courier.ApplicationOf(run.Target.Kind) != "" {
+func (p *Pool) shownKey(run *msg.TaskRun) string {
+	if p.passesOn(run) {
 		if r, ok := courier.ReadRequest(run.Task.Input.Body); ok {
 			return r.Target.String()
 		}
 	}
 	return run.Target.Key
+}
+
+// passesOn reports whether the instance of an attempt passes requests on to another application.
+func (p *Pool) passesOn(run *msg.TaskRun) bool {
+	return courier.ApplicationAmong(p.config.Program.Describe().Kinds, run.Target.Kind) != ""
 }

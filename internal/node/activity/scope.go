@@ -3,7 +3,6 @@ package activity
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -99,7 +98,7 @@ func (s *Scope) Close(ctx context.Context) error {
 // application. These stay open while they are idle, and the next attempt continues from the log, so no Close waits for them.
 func (a *attempt) isEndless() bool {
 	name := a.run.Task.Activity
-	return a.run.Target.Kind == msg.SourceKind || a.line.remote && (name == invoke.Activity || strings.HasPrefix(name, msg.RemotePrefix))
+	return a.run.Target.Kind == msg.SourceKind || a.line.remote && (name == invoke.Activity || a.pool.passesOn(a.run))
 }
 
 // interrupt interrupts some attempts of the scope. The caller holds the lock.

@@ -55,6 +55,23 @@ func TestCloseDoesNotWaitForTheReadOfASource(t *testing.T) {
 	})
 }
 
+func TestCloseWaitsForAnActivityThatOnlyHasTheNameOfARequest(t *testing.T) {
+	const name = "remote.other.deliver"
+	for kind, want := range map[string]time.Duration{"remote.other": 0, "order": time.Second} {
+		inTime(t, func(t *testing.T) {
+			r := newRig(t, activity.Config{}, map[string]function{name: sleep(time.Second)}, program.Activity{Name: name, Remote: true})
+			task := run(1, name)
+			task.Target.Kind = kind
+			r.submit(task)
+
+			began := time.Now()
+			if err := r.Close(t.Context()); err != nil || time.Since(began) != want {
+				t.Errorf("close with an attempt of %s: got %v after %v, want nil after %v", kind, err, time.Since(began), want)
+			}
+		})
+	}
+}
+
 func TestCloseDoesNotWaitForTheStreamToAService(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		r := newRig(t, activity.Config{}, map[string]function{invoke.Activity: sleep(time.Hour)}, program.Activity{Name: invoke.Activity, Remote: true})

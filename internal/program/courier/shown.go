@@ -58,6 +58,18 @@ func ApplicationOf(kind string) string {
 	return name
 }
 
+// ApplicationAmong is ApplicationOf for a program with some kinds. Without Remote, a program may give its own kinds
+// any name, so the name counts only for a kind that the program lacks.
+func ApplicationAmong(served []msg.Kind, kind string) string {
+	application := ApplicationOf(kind)
+	for n := 0; application != "" && n < len(served); n++ {
+		if served[n].Name == kind && served[n].Remote == nil {
+			return ""
+		}
+	}
+	return application
+}
+
 // IsDelivery reports whether an activity is that of the ferries to an application.
 func IsDelivery(to *msg.Remote, activity string) bool {
 	return activity == to.FerryKind()+"."+verbDeliver
