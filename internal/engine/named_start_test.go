@@ -220,6 +220,7 @@ func TestFullQueueIsTheOutcomeOfARemoteStart(t *testing.T) {
 		refusal := r.call(remoteStart("d", "now", msg.ConflictAttach, awaitPing))
 		want(t, refusal, msg.CodeResourceExhausted)
 		wantText(t, "status", "failed", refusal.Status)
+		wantText(t, "further codes", "["+msg.CodeUnapplied+"]", refusal.Err.Also)
 	}
 
 	// The queue refuses delayed starts long after their acknowledgement.

@@ -199,6 +199,9 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 		// Another application finds the outcome only by its key, and never uses that key for a second start.
 		if isRemoteStart(a.Invocation) {
 			a.Submitted = isAcknowledged
+			if !isAcknowledged {
+				a.Err = err.With(msg.CodeUnapplied) // see rejectSubmission
+			}
 			continue
 		}
 		answers.Unidentify(a)
@@ -220,6 +223,7 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 		refusal := msg.Reply{Err: err}
 		if isRemoteStart(s.invocation) {
 			refusal.Status = msg.StatusFailed
+			refusal.Err = err.With(msg.CodeUnapplied)
 		}
 		p.out.reply(s.waiter, r.Index, refusal)
 	}

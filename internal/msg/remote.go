@@ -94,6 +94,6 @@ const CodeUnapplied = ":unapplied"
 // The zero value means none.
 type Serial struct {
 	Count uint32 // from 1, among the messages with the same Undo
-	Undo  uint32 // the number of the compensation or cleanup that sends it, or 0
+	Undo  uint32 // 0 outside of compensations and cleanups; else 1 plus the messages to the target before the steps that it undoes
 	Heard uint32 // the checksum of the signals and promises that have led to it
 }

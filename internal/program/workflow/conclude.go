@@ -162,7 +162,7 @@ func (r *run) runLast(list *undoStack) *msg.Error {
 	}
 	c := r.strands.current
 	c.undo = last.undo
-	r.end.heardByUndo = last.heard
+	c.undoHeard = last.heard
 	c.position = ids.OfUndo(last.undo)
 	first := r.cursor.Steps() + 1
 	r.end.waitsOnUse = waitsOnUse

@@ -28,7 +28,6 @@ type ending struct {
 	wasCancelled  bool       // when phaseUndoing began
 	waitsOnUse    bool       // the next use of a context waits for the stopped attempts; see runLast
 	leftReads     bool       // see leavesReads
-	heardByUndo   uint32     // see compensation.heard; of the one that runs
 	rules         msg.Rules  // of the entry in which the function has returned
 	coroutine     *coroutine // that ends the run
 	compensations undoStack

@@ -89,7 +89,7 @@ func (x *Context) postpone(q *request, obstacles []*Future) *Future {
 // spawnForChild adds a coroutine that works for a postponed start, and completes result.
 func (r *run) spawnForChild(result *Future, body func()) {
 	c := r.branch(r.strands.current, body)
-	c.undo = r.strands.current.undo
+	c.undo, c.undoHeard = r.strands.current.undo, r.strands.current.undoHeard
 	c.result, result.place = result, r.strands.current.position.Place()
 	result.strand = r.strands.current.result
 	c.postponed = true

@@ -78,6 +78,26 @@ var deploymentScenarios = []scenario{{
 		s.wantOrder("completed")
 	},
 }, {
+	name:  "a deployment that adds a cleanup loses no refund",
+	needs: outages | oneProcess,
+	order: func(ctx flow, t ticket) (string, error) {
+		if t.extra() != "" {
+			ctx.Cleanup(func(flow) error { return nil })
+		}
+		refund := func(ctx flow) error { return errorOf(accounts.enter.Call(ctx, t.ID, "refund")) }
+		ctx.OnFailure(refund)
+		ctx.OnFailure(func(ctx flow) error {
+			return errorOf(awaitAndHold(ctx, t, accounts.enter.Start(ctx, t.ID, "refund")))
+		})
+		return "", errLost
+	},
+	play: func(s *stage) {
+		s.placeAndDeploy(func() { s.wantAccount("refund") })
+		s.proceed()
+		s.wantOrder("failed: lost")
+		s.wantAccount("refund, refund")
+	},
+}, {
 	name:  "a deployment does not change a start that waits",
 	needs: outages | oneProcess,
 	order: shipWithExtra(shipment),

@@ -299,8 +299,9 @@ var outageScenarios = []scenario{{
 			if err != nil {
 				return "", err
 			}
+			entered := accounts.enter.Start(ctx, t.ID, entry)
 			ctx.OnFailure(func(ctx flow) error { return errorOf(accounts.enter.Call(ctx, t.ID, "no "+entry)) })
-			if _, err := accounts.enter.Call(ctx, t.ID, entry); err != nil {
+			if _, err := entered.Await(ctx); err != nil {
 				return "", err
 			}
 		}
@@ -314,17 +315,17 @@ var outageScenarios = []scenario{{
 		s.place()
 		s.wantDiary("placed")
 		restore := s.fleet.backUp(orders)
-		amendWith("tip", "fee")
-		s.wantAccount("tip, fee")
+		amendWith("tip", "fee", "toll")
+		s.wantAccount("tip, fee, toll")
 		s.must(order.Cancel(s.orders(), s.id))
 		s.wantOrder("cancelled")
 
 		restore()
 		amendWith("tip", "duty")
-		s.wantAccount(s.either("tip, duty", "tip, fee, no fee, no tip, duty"))
+		s.wantAccount(s.either("tip, duty", "tip, fee, toll, no toll, no fee, no tip, duty"))
 		s.must(order.Cancel(s.orders(), s.id))
 		s.wantOrder("cancelled")
-		s.wantAccount(s.either("tip, duty, no duty, no tip", "tip, fee, no fee, no tip, duty, no duty"))
+		s.wantAccount(s.either("tip, duty, no duty, no tip", "tip, fee, toll, no toll, no fee, no tip, duty, no duty"))
 	},
 }, {
 	name:  "a delayed order that a restore sets back is charged once",
