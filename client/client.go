@@ -14,8 +14,6 @@ package client
 import (
 	"context"
 	"time"
-
-	"github.com/holdfast-io/holdfast/internal/base/readerr"
 )
 
 // Operation is the type of a request. The zero value calls a handler.
@@ -164,12 +162,7 @@ type Error struct {
 	// handler or path, or a proxy has answered with an error that is not retried, other than 400, 413, 414 and 431. A server
 	// before release 0.9.0 does not mark its refusals. See [RetryInTransit].
 	InTransit bool
-
-	readMark
 }
-
-// readMark is an alias, so that the embedded field is not exported.
-type readMark = readerr.Mark
 
 func (e *Error) Error() string {
 	if e.Message == "" {

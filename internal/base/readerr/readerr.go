@@ -1,22 +1,29 @@
 // Package readerr marks the errors of requests that change nothing. An activity that returns such an error has left
 // no change in doubt, even if the request has no answer (docs/adr/0232).
 //
-// The mark has no exported field or method, so a public error type can embed it without gaining a name.
+// The marks lie outside of the errors. Programs compare a public error type field by field, so a new field with a
+// value would change their results, and an unexported one would make some libraries panic.
 package readerr
 
-// Mark is the part of an error that records whether its request was a read. The zero value means that it was not.
-type Mark struct{ isSet bool }
+import (
+	"runtime"
+	"sync"
+	"weak"
+)
 
-func (m *Mark) mark() *Mark { return m }
+// marked has a weak pointer to each marked error as a key, until the error is collected.
+var marked sync.Map
 
-// Markable is an error that embeds a Mark.
-type Markable interface {
-	error
-	mark() *Mark
+// Set marks an error. A copy of it is not marked.
+func Set[E any](err *E) {
+	key := weak.Make(err)
+	if _, wasSet := marked.LoadOrStore(key, nil); !wasSet {
+		runtime.AddCleanup(err, marked.Delete, any(key))
+	}
 }
 
-// Set marks an error. Only its creator may do so, before another goroutine has it.
-func Set(err Markable) { err.mark().isSet = true }
-
 // IsSet reports whether an error is marked.
-func IsSet(err Markable) bool { return err.mark().isSet }
+func IsSet[E any](err *E) bool {
+	_, isSet := marked.Load(weak.Make(err))
+	return isSet
+}
