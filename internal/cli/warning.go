@@ -35,8 +35,8 @@ func (c *commands) warnf(format string, arguments ...any) {
 // kindsWaitMax bounds the time by which a warning delays its command. The list of kinds counts all instances.
 const kindsWaitMax = 5 * time.Second
 
-// warnOfTerminatedCopy warns that a termination does not reach another application, if the server says that the runs
-// of a workflow are copies. The name is no proof, because a program without Remote may use it.
+// warnOfTerminatedCopy warns that a termination does not reach another application, if a workflow has the name of a
+// copy. A program without Remote may use such a name, so a server that runs the workflow itself gets no warning.
 func (c *commands) warnOfTerminatedCopy(cmd *cobra.Command, workflow string) {
 	there := msg.WorkflowOfDeputy(workflow)
 	if there == workflow {
@@ -46,13 +46,17 @@ func (c *commands) warnOfTerminatedCopy(cmd *cobra.Command, workflow string) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), kindsWaitMax)
 	defer cancel()
 	var all answer.Kinds
-	if c.getJSON(ctx, pathOf("kinds"), &all) != nil {
-		return
+	_ = c.getJSON(ctx, pathOf("kinds"), &all) // Without the list, the name decides.
+
+	application := "another application"
+	if n := slices.IndexFunc(all.Kinds, func(k answer.Kind) bool { return k.Name == workflow && k.Form != "unknown" }); n >= 0 {
+		if all.Kinds[n].Application == "" {
+			return
+		}
+		application = "application " + printable(all.Kinds[n].Application)
 	}
-	if n := slices.IndexFunc(all.Kinds, func(k answer.Kind) bool { return k.Name == workflow && k.Application != "" }); n >= 0 {
-		c.warnf("this ends only the copy of a child: its run of %s in application %s continues, although its parent gets an error; "+
-			"cancel that run there, and next time use cancel, which reaches it", printable(there), printable(all.Kinds[n].Application))
-	}
+	c.warnf("this ends only the copy of a child: its run of %s in %s continues, although its parent gets an error; "+
+		"cancel that run there, and next time use cancel, which reaches it", printable(there), application)
 }
 
 // warnOfEmptyFlags warns of the protections that a command line switches off. The command serve logs them itself.

@@ -98,6 +98,28 @@ func TestRestartInAScriptSaysHowManyStepsRunAgain(t *testing.T) {
 	r.awaitAll("completed", 11)
 }
 
+func TestTerminationOfACopyWarnsUnlessTheServerRunsThatWorkflowItself(t *testing.T) {
+	t.Parallel()
+	const kind = `{"kinds":[{"name":"remote.ssh.job",%s}]}`
+	for kinds, warning := range map[string]string{
+		fmt.Sprintf(kind, `"form":"workflow","application":"ssh"`): "its run of job in application ssh continues",
+		fmt.Sprintf(kind, `"form":"unknown"`):                      "its run of job in another application continues",
+		"no list":                                                  "its run of job in another application continues",
+		fmt.Sprintf(kind, `"form":"workflow"`):                     "",
+	} {
+		s := livetest.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body := "{}"
+			if strings.HasSuffix(r.URL.Path, "/kinds") {
+				body = kinds
+			}
+			_, _ = io.WriteString(w, body)
+		}))
+		s.Start()
+		wantWarning(t, s.URL, "workflow terminate remote.ssh.job j", warning)
+		s.Close()
+	}
+}
+
 func TestDestructiveActionOnAnyValueOfAnAttributeWarnsWithItsCount(t *testing.T) {
 	t.Parallel()
 	r := newServiceRig(t, server.Config{DataDir: t.TempDir()})
