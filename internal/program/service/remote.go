@@ -140,10 +140,10 @@ func (r *Run) noteRemoteSend(out *msg.Outgoing) {
 // deputyFor turns the start of a child to its deputy. It leaves a start with another policy for the courier to refuse.
 func (r *Run) deputyFor(out *msg.Outgoing) (isRemote bool) {
 	to, _ := r.remoteOf(out.Target.Kind)
+	out.Crosses = to != nil
 	if to != nil && out.Policy() == msg.ConflictAttach {
 		out.Target.Kind = to.DeputyKind(out.Target.Kind)
 		out.Affinity = ""
-		out.Crosses = true
 	}
 	return to != nil
 }
