@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/readerr"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/service"
@@ -74,7 +75,7 @@ func (c *ClientContext) invokeAs(r *client.Request, reads bool) (client.Reply, e
 	service.ReportIgnored(c.Context, r, false)
 	reply, key, err := c.invokeWithKey(r, reads)
 	if err != nil {
-		err = markIfRead(err, reads || !r.Operation.Changes())
+		err = c.markIfRead(err, reads || !r.Operation.Changes() && r.Operation != client.WriteStream)
 		return reply, arrived(c.noteFinal(err, r, key), c.Err())
 	}
 	return reply, nil
@@ -82,11 +83,15 @@ func (c *ClientContext) invokeAs(r *client.Request, reads bool) (client.Reply, e
 
 // markIfRead marks the error of a read without an answer. A connection cannot tell the call of a read from that of
 // an update, and a program's own connection marks nothing.
-func markIfRead(err error, isRead bool) error {
-	if failure, ok := errors.AsType[*client.Error](err); ok && failure.Unknown && isRead {
-		return workflow.AsReadError(err)
+func (c *ClientContext) markIfRead(err error, isRead bool) error {
+	failure, ok := errors.AsType[*client.Error](err)
+	if !ok || !failure.Unknown || !isRead {
+		return err
 	}
-	return err
+	if _, isFresh := c.conn.(readerr.Source); isFresh {
+		readerr.Set(failure) // This mark also holds if the program unwraps the error.
+	}
+	return workflow.AsReadError(err)
 }
 
 // invokeWithKey makes a request, and also returns its idempotency key, which the connection of an attempt may have added.

@@ -86,7 +86,7 @@ func waitFor(c Caller, h *service.Handler, op client.Operation, key string, inpu
 			}
 			body, err := local.CallHandler(outside.Context, h, operation, key, input)
 			if err != nil {
-				return nil, arrived(markIfRead(err, h.Mode == msg.ModeRead), outside.Err())
+				return nil, arrived(outside.markIfRead(err, h.Mode == msg.ModeRead), outside.Err())
 			}
 			return body, nil
 		}

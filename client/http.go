@@ -121,7 +121,7 @@ func (c *httpConn) Close() error {
 
 // Invoke implements Conn.
 func (c *httpConn) Invoke(ctx context.Context, r Request) (_ Reply, err error) {
-	if !r.Operation.Changes() {
+	if !r.Operation.Changes() && r.Operation != WriteStream {
 		defer markRead(&err)
 	}
 	if r.Header != nil && r.Header[crossing.Header] != "" {
@@ -138,6 +138,9 @@ func (c *httpConn) Invoke(ctx context.Context, r Request) (_ Reply, err error) {
 	}
 	return c.invokeOnce(ctx, &r)
 }
+
+// MakesFreshErrors implements readerr.Source.
+func (c *httpConn) MakesFreshErrors() {}
 
 // markRead records that a request without an answer was a read.
 func markRead(err *error) {

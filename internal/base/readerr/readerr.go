@@ -14,6 +14,9 @@ import (
 // marked has a weak pointer to each marked error as a key, until the error is collected.
 var marked sync.Map
 
+// Source is a connection that makes a new error for each request. A mark on one thus says nothing of another request.
+type Source interface{ MakesFreshErrors() }
+
 // Set marks an error. A copy of it is not marked.
 func Set[E any](err *E) {
 	key := weak.Make(err)

@@ -319,6 +319,10 @@ func TestOnlyTheErrorOfAChangeLeavesItInDoubt(t *testing.T) {
 		"two reads":             {func(c *holdfast.ClientContext, _ *holdfast.Client) error { return errors.Join(read(c), read(c)) }, 2, false},
 		"another context":       {func(_ *holdfast.ClientContext, o *holdfast.Client) error { return read(o.With(t.Context())) }, 1, false},
 		"a peek by name":        {invoke(client.Request{Operation: client.Peek, Handler: "debits"}), 1, false},
+		"an unwrapped read": {func(c *holdfast.ClientContext, _ *holdfast.Client) error {
+			failure, _ := errors.AsType[*client.Error](read(c))
+			return failure
+		}, 1, false},
 
 		"a call by name": {invoke(client.Request{Handler: "debit"}), 1, true},
 		"a read and a change": {func(c *holdfast.ClientContext, o *holdfast.Client) error {
