@@ -45,6 +45,9 @@ type peer struct {
 	snapshotLeft int // ticks until its snapshot has failed; 0: none is on its way
 	askingLeft   int // ticks for which it may wait for a forwarded request or a change of members
 
+	inPieces bool     // the library waits for the end of a transfer in pieces
+	catchUp  *catchUp // nil: the leader keeps no entries for it
+
 	late      bool    // its last acknowledgement came after the commit
 	held      message // until the end of the pause; zero: none
 	heldBytes int
@@ -76,23 +79,13 @@ func (l *Log) tick() {
 	l.advance(nil)
 }
 
-// tickPeers reports lost snapshots. The library sends nothing to their receivers until then.
+// tickPeers counts down the times of the members, and of the snapshots on their way.
 func (l *Log) tickPeers() {
+	l.pieces.Tick()
 	for _, m := range l.membership.Members {
 		p := l.peers[m.ID]
-		if p.snapshotLeft == 1 {
-			l.node.ReportSnapshot(uint64(m.ID), etcd.SnapshotFailure)
-		}
+		l.reportSnapshot(m.ID, p)
 		p.silent, p.snapshotLeft, p.askingLeft = p.silent+1, max(p.snapshotLeft-1, 0), max(p.askingLeft-1, 0)
-	}
-}
-
-// offerSnapshot sends the newest snapshot.
-func (l *Log) offerSnapshot(to replica.ID, m message) {
-	if p := l.peers[to]; p != nil {
-		m.Snapshot = new(l.storage.snapshot)
-		p.snapshotLeft = snapshotTicks + len(m.Snapshot.State)/snapshotTickBytes
-		l.link.Send(to, m)
 	}
 }
 
@@ -141,6 +134,9 @@ func (l *Log) setLeader(id replica.ID) {
 	}
 	if l.leader == l.context.Self() {
 		l.dropBatch() // the library would forward it, see Propose
+		for _, m := range l.membership.Members {
+			l.endCatchUp(m.ID)
+		}
 	}
 	l.leader, l.changed = id, true
 	l.endPatience()

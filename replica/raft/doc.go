@@ -15,9 +15,12 @@
 //  5. Only a leader's clock ticks in the library, whose election timeouts come from
 //     crypto/rand. This package starts elections, so a seed repeats a run.
 //  6. A snapshot without an answer is reported to the library as failed, and sent again.
+//  7. A snapshot that exceeds a message travels in pieces. The leader keeps that snapshot, and
+//     the entries after it, until the receiver has caught up.
 //
 // Its bounds are the entries of two snapshot intervals, 64 MiB of uncommitted entries, and
-// 65,536 waiting proposals and reads each.
+// 65,536 waiting proposals and reads each. A member that is further behind than four times the
+// size of its snapshot in pieces gets a newer one.
 //
 // The package does not repeat a lost proposal, and does not detect a repeated one. It can be
 // simulated but not explored, because the library has random state.

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/internal/pieces"
 )
 
 const (
@@ -32,8 +33,8 @@ type Config struct {
 	// Apply receives the committed entries in order; their indexes have gaps. After a restart it
 	// receives those after the last snapshot again. It must not change the data.
 	Apply func(index uint64, data []byte)
-	// Snapshot returns the state after the last applied entry. The log keeps the bytes, which travel
-	// in one message.
+	// Snapshot returns the state after the last applied entry. The log keeps the bytes. If they
+	// exceed a message of package live, they travel in pieces.
 	Snapshot func() []byte
 	// Restore replaces the state with a result of Snapshot, of this node or of the leader. It must
 	// not change the bytes.
@@ -59,14 +60,13 @@ type Config struct {
 	// 7 to 10 missing ones.
 	Heartbeat time.Duration
 	// SnapshotEntries and SnapshotBytes are the number and the size of entries after which the
-	// log takes a snapshot; default 65,536 and 16 MiB.
+	// log takes a snapshot; default 65,536 and 16 MiB. Each default is multiplied by the number
+	// of whole 16 MiB in the last snapshot, if there are several.
 	SnapshotEntries, SnapshotBytes int
 }
 
 func (c Config) withDefaults() Config {
 	c.Heartbeat = cmp.Or(c.Heartbeat, 50*time.Millisecond)
-	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, 1<<16)
-	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 16<<20)
 	if c.Accept == nil {
 		c.Accept = func(replica.ID, []byte) bool { return true }
 	}
@@ -81,6 +81,7 @@ type Log struct {
 	context *replica.Context
 	config  Config
 	link    *replica.Link[message]
+	pieces  *pieces.Link[message]
 	node    *etcd.RawNode
 	storage storage
 	clock   clock
@@ -109,6 +110,7 @@ func New(c *replica.Context, config Config) *Log {
 	c.Check(config.Apply != nil && config.Snapshot != nil && config.Restore != nil, "raft.Config needs Apply, Snapshot and Restore")
 	l := &Log{context: c, config: config.withDefaults()}
 	l.link = replica.NewLink(c, l.receive)
+	l.pieces = pieces.New(c, pieces.Config[message]{Wants: l.wantsSnapshot, Receive: l.receiveSnapshot})
 	l.batchTimer = replica.NewTimer(c.In("batch"), l.submit)
 	l.departure = replica.NewTimer(c.In("departure"), l.disconnect)
 	l.pace.timer = replica.NewTimer(c.In("pace"), l.endPause)
@@ -125,7 +127,7 @@ func New(c *replica.Context, config Config) *Log {
 	must(err)
 	c.Bound("proposals", waitingMax, func() int { return len(l.batch) })
 	c.Bound("reads", waitingMax, l.reads.count)
-	c.Bound("applied entries", 2*l.config.SnapshotEntries, func() int { return int(l.applied + 1 - l.storage.first()) })
+	c.Bound("intervals of applied entries", 2, l.appliedIntervals)
 	l.startClock()
 	l.batchTimer.Set(0) // applies the stored entries
 	return l
@@ -320,18 +322,7 @@ func (l *Log) apply(e *raftpb.Entry) {
 	case len(e.Data) > 0:
 		l.config.Apply(l.applied, e.Data)
 	}
-	s := &l.storage
-	s.intervalBytes += len(e.Data)
-	if int(l.applied-s.intervalStart) >= l.config.SnapshotEntries || s.intervalBytes >= l.config.SnapshotBytes {
-		// The entries of the last interval stay in memory for followers that are a little behind.
-		l.takeSnapshot(s.intervalStart)
-		s.intervalStart, s.intervalBytes = l.applied, 0
-	}
-}
-
-// takeSnapshot replaces the applied entries on the disk, and drops those up to an index from memory.
-func (l *Log) takeSnapshot(drop uint64) {
-	l.storage.compact(snapshot{Index: l.applied, Term: l.appliedTerm, Membership: l.membership, State: l.config.Snapshot()}, drop)
+	l.takeSnapshotIfDue(e)
 }
 
 // restore continues from a snapshot.

@@ -33,6 +33,10 @@ type storage struct {
 
 	intervalStart uint64 // index from which entries count for the next snapshot
 	intervalBytes int
+
+	// These serve the check of the bound on applied entries.
+	longestInterval int // in entries
+	backlog         int // entries before the last interval that are kept for a member
 }
 
 // open reads the disk. If it is empty, the log begins with a snapshot.
@@ -99,6 +103,19 @@ func (s *storage) after(index uint64) []entry {
 	entries, err := s.memory.Entries(index+1, s.last()+1, math.MaxUint64)
 	must(err)
 	return entriesOf(entries)
+}
+
+// bytesAfter returns about the memory of the entries after an index.
+func (s *storage) bytesAfter(index uint64) (size int) {
+	if index == s.last() {
+		return 0
+	}
+	entries, err := s.memory.Entries(index+1, s.last()+1, math.MaxUint64)
+	must(err)
+	for _, e := range entries {
+		size += entryCostBytes + len(e.Data)
+	}
+	return size
 }
 
 func (s *storage) first() uint64 {

@@ -30,10 +30,10 @@ func (w *world) newList(c *replica.Context, _ func(struct{})) *list {
 	l := &list{world: w, context: c}
 	l.log = New(c.In("log"), Config{
 		Apply:    func(_ uint64, data []byte) { l.add(string(data)) },
-		Snapshot: func() []byte { return []byte(strings.Join(l.words, " ")) },
+		Snapshot: func() []byte { return w.pad(strings.Join(l.words, " ")) },
 		Restore: func(state []byte) {
 			l.words, l.restores = nil, l.restores+1
-			for word := range strings.FieldsSeq(string(state)) {
+			for word := range strings.FieldsSeq(l.unpad(state)) {
 				l.add(word)
 			}
 		},
@@ -43,6 +43,9 @@ func (w *world) newList(c *replica.Context, _ func(struct{})) *list {
 
 		SnapshotEntries: snapshotEntries,
 	})
+	if w.padding > 0 {
+		l.log.pieces.MessageBytesMax, l.log.pieces.PieceBytes = 0, pieceBytes
+	}
 	w.lists[c.Self()] = l
 	return l
 }
@@ -74,6 +77,7 @@ type options struct {
 	loss           float64 // also the share of repeated messages, and of late ones
 	sync, delay    time.Duration
 	faults         replica.Faults // within 5 s, in place of loss
+	padding        int            // bytes that are added to each snapshot, which then travels in pieces
 }
 
 type world struct {
@@ -89,10 +93,13 @@ type world struct {
 	proposed int
 	reading  int // reads without an answer
 	refusals int // snapshots that are still to be refused
+
+	padding   int
+	snapshots int // taken by all nodes
 }
 
 func newWorld(t *testing.T, seed uint64, o options) *world {
-	w := &world{T: t, random: rand.New(rand.NewPCG(seed, 1)), lists: map[replica.ID]*list{}}
+	w := &world{T: t, random: rand.New(rand.NewPCG(seed, 1)), lists: map[replica.ID]*list{}, padding: o.padding}
 	config := sim.Config{Seed: seed, Nodes: o.nodes, Sync: o.sync, Delay: o.delay, Faults: cmp.Or(o.faults, replica.Faults{Loss: o.loss, Repetition: o.loss, Reordering: o.loss})}
 	if o.loss > 0 {
 		config.Storm = time.Hour
