@@ -171,12 +171,22 @@ var planted = map[string][]plant{
 		{"a table of the engine that logs", one("internal/engine/table/x.go", "package table\nimport _ \"log/slog\"\n"), "imports log/slog"},
 		{"an engine with the old random source", one("internal/engine/x.go", "package engine\nimport _ \"math/rand\"\n"), "imports math/rand"},
 		{"a partition that imports the driver", importing("internal/engine/partition/x.go", "partition", "internal/node/driver"), "internal/node/driver"},
+		{"an object with locks", one("replica/object/x.go", "package object\nimport _ \"sync\"\n"), "imports sync"},
+		{"its runner with locks", one("replica/object/node_x.go", "package object\nimport _ \"sync\"\n"), ""},
 		{"a driver with locks", one("internal/node/driver/x.go", "package driver\nimport _ \"sync\"\n"), ""},
 		{"a test of the engine with locks", one("internal/engine/x_test.go", "package engine\nimport _ \"sync\"\n"), ""},
 		{"an engine with messages", importing("internal/engine/x.go", "engine", "internal/msg", "internal/base/invariant"), ""},
 	},
 	"pure packages start no goroutine, never wait and do no I/O": {
 		{"a goroutine", pureCode("", "go f(m); return nil"), "starts a goroutine"},
+		{"a goroutine of a runner", map[string]string{
+			"replica/object/node_x.go": "package object\nfunc run() { step(); go run() }\n",
+			"replica/object/x.go":      "package object\nfunc step() {}\n",
+		}, ""},
+		{"a call of a runner", map[string]string{
+			"replica/object/node_x.go": "package object\nfunc run() { go run() }\n",
+			"replica/object/x.go":      "package object\nfunc step() { run() }\n",
+		}, "undefined: run"},
 		{"a select", pureCode("", "select {}"), "selects"},
 		{"a channel type", pureCode("", "var c <-chan int; _ = c; return nil"), "channel type"},
 		{"a clock", pureCode(`import "time"`, "_ = time.Now(); return nil"), "time.Now"},

@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"path"
 	"slices"
 	"strings"
 )
@@ -15,6 +16,10 @@ var (
 	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/engine/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/base/sorted", "internal/frontend/remote/place", "internal/node/pools", "internal/node/fair", "internal/frontend/services/fold"}
 	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/node/driver", "internal/node/share", "internal/frontend/remote/backlog", "internal/frontend/remote/hold", "internal/node/session", "internal/frontend/remote/pool", "internal/frontend/remote/worker", "internal/base/launcher", "internal/cli/runner", "internal/frontend/remote/remotetest", "internal/node/pools/live"}
 )
+
+// runners has the patterns of files that run the pure package which they are in. They are exempt
+// as the packages in impure are, and the rest of the package has to type-check without them.
+var runners = []string{"replica/object/node*.go"}
 
 // pureImports has the packages that a pure package may import. A package may be added if
 // it reads no clock and no random source, does no I/O, starts no goroutine and never
@@ -79,9 +84,16 @@ func isPure(dir string) bool {
 	return slices.ContainsFunc(pure, inside) && !slices.ContainsFunc(impure, inside)
 }
 
+func isRunner(file string) bool {
+	return slices.ContainsFunc(runners, func(pattern string) bool {
+		matches, _ := path.Match(pattern, file) // the patterns are valid
+		return matches
+	})
+}
+
 func checkPureImports(m *module) (found []violation) {
 	for _, s := range m.production() {
-		if !isPure(s.dir) {
+		if !isPure(s.dir) || isRunner(s.path) {
 			continue
 		}
 		for _, spec := range s.file.Imports {

@@ -58,7 +58,7 @@ func newTypeChecker(m *module, dirs []string) (*typeChecker, error) {
 		checked: map[string]*types.Package{},
 	}
 	for dir := range files {
-		files[dir] = slices.DeleteFunc(slices.Clone(files[dir]), func(s *source) bool { return !built(s) })
+		files[dir] = slices.DeleteFunc(slices.Clone(files[dir]), func(s *source) bool { return !built(s) || isRunner(s.path) })
 	}
 	exports, err := exportData(c.externals(dirs))
 	if err != nil {
