@@ -1,8 +1,13 @@
 // Package object replicates a Go value with package raft, and runs each command on it once.
 //
-// Assumes: the same as package raft. Each client has a name of its own, and sends its next
-// command, with a higher number, only after the reply to the last one. A client that has lost its
+// A service calls Start, which runs a node on a real disk and network, and then Node.Do and Node.Read
+// from any goroutine. New returns the same object as a component, for simulations and for larger
+// protocols. Both store and send the same data, so they can serve one group.
+//
+// Assumes: the same as package raft. With New, each client has a name of its own, and sends its
+// next command, with a higher number, only after the reply to the last one. A client that has lost its
 // count takes a new name, because its last number gets the stored reply even with another command.
+// A Node manages names and numbers itself.
 //
 // Guarantees:
 //
@@ -12,8 +17,9 @@
 //  4. No command runs twice, also after its client has expired; see Request.Since.
 //
 // Bounds: 65,536 names of clients, of which those without Since are never forgotten; 4,096 pending
-// commands at a node, of 64 KiB each. The value and the last result of each client have to fit in
-// a message.
+// commands at a node, of 64 KiB each unless Config.CommandBytesMax says otherwise. The value and the
+// last result of each client stay in memory, and each snapshot writes all of them. The package is
+// meant for about 100 MB of those, and a node needs many times that in memory.
 package object
 
 import (
@@ -33,8 +39,10 @@ const (
 	nameBytesMax    = 64
 	pendingMax      = 4096
 	commandBytesMax = 64 << 10
-	// retryPause is far longer than a commit takes. A new leader gets all commands at once.
-	retryPause = 200 * time.Millisecond
+	// heartbeatDefault is that of package raft.
+	heartbeatDefault = 50 * time.Millisecond
+	// retryHeartbeats is far longer than a commit takes. A new leader gets all commands at once.
+	retryHeartbeats = 4
 )
 
 // Request is a command, or with Number 0 a read.
@@ -70,6 +78,7 @@ type Object[V, C, R any] struct {
 	reads       map[uint64]func(Reply[R]) // the receivers of the waiting reads, by the number of the read
 	lastRead    uint64
 	timer       *replica.Timer
+	retryPause  time.Duration
 	names       names
 }
 
@@ -85,6 +94,8 @@ type pending struct {
 	since  uint64
 	entry  []byte
 	old    bool // it was pending at the last retry
+	// A command behind many bytes needs longer, so it skips some retries after each proposal.
+	skips, skipsLeft int
 }
 
 // New returns an object with the zero value. All nodes call change for each command, and must
@@ -92,18 +103,30 @@ type pending struct {
 //
 // A node outside Context.Nodes waits until the leader adds it; see Change.
 func New[V, C, R any](c *replica.Context, change, see func(*V, C) R, deliver func(Reply[R])) *Object[V, C, R] {
+	return newObject(c, change, see, deliver, heartbeatDefault, func(raft.Status) {})
+}
+
+// newObject is New with two settings of raft.Config.
+func newObject[V, C, R any](
+	c *replica.Context, change, see func(*V, C) R, deliver func(Reply[R]), heartbeat time.Duration, changed func(raft.Status),
+) *Object[V, C, R] {
 	o := &Object[V, C, R]{context: c, change: change, see: see, deliver: deliver, pending: map[string]*pending{}}
 	o.reads = map[uint64]func(Reply[R]){}
 	o.must(codec.Check[state[V, R]]())
 	o.names.limit = clientsMax
+	o.retryPause = retryHeartbeats * heartbeat
 	o.timer = replica.NewTimer(c, func() { o.retry(false) })
-	o.timer.Set(retryPause)
+	o.timer.Set(o.retryPause)
 	o.log = raft.New(c.In("raft"), raft.Config{
 		Apply:    o.apply,
 		Snapshot: func() []byte { return o.encode(o.state) },
 		Restore:  o.restore,
-		Changed:  func(raft.Status) { o.retry(true) },
-		Join:     !slices.Contains(c.Nodes(), c.Self()),
+		Changed: func(s raft.Status) {
+			o.retry(true)
+			changed(s)
+		},
+		Join:      !slices.Contains(c.Nodes(), c.Self()),
+		Heartbeat: heartbeat,
 	})
 	c.Bound("clients", clientsMax, func() int { return len(o.state.Last) })
 	c.Bound("clients that may expire", clientsMax, o.names.byAge.Len)
@@ -167,8 +190,16 @@ func (o *Object[V, C, R]) Ask(r Request[C]) {
 	case earlier != nil && earlier.number > r.Number:
 		refuse(superseded)
 	default:
-		o.pending[r.Client] = &pending{number: r.Number, since: r.Since, entry: entry}
-		o.log.Propose(entry)
+		o.propose(r.Client, &pending{number: r.Number, since: r.Since, entry: entry})
+	}
+}
+
+// propose proposes a client's command, and repeats that until the reply.
+func (o *Object[V, C, R]) propose(client string, p *pending) {
+	o.pending[client] = p
+	p.skipsLeft = 0
+	if o.log.Propose(p.entry) {
+		p.skipsLeft = p.skips
 	}
 }
 
@@ -208,12 +239,14 @@ func (o *Object[V, C, R]) retry(all bool) {
 	}
 	for _, client := range slices.Sorted(maps.Keys(o.pending)) {
 		p := o.pending[client]
-		if p.old || all {
-			o.log.Propose(p.entry)
+		if all || (p.old && p.skipsLeft == 0) {
+			o.propose(client, p)
+		} else {
+			p.skipsLeft = max(p.skipsLeft-1, 0)
 		}
 		p.old = true
 	}
-	o.timer.Set(retryPause)
+	o.timer.Set(o.retryPause)
 }
 
 func (o *Object[V, C, R]) apply(index uint64, entry []byte) {
