@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/internal/pieces"
 )
 
 // kind is the kind of a message. The names are those of the paper.
@@ -115,12 +116,43 @@ func (l *Log) askState(from replica.ID) {
 }
 
 func (l *Log) sendState(to replica.ID, index uint64) {
+	if l.pieces.Sending(to) {
+		return
+	}
 	m := message{Kind: newState, View: l.view, Index: index, Commit: l.commit}
 	if index < l.snapshot.Index {
 		m.Index, m.Snapshot = l.snapshot.Index, new(l.snapshot)
 	}
 	m.Entries = l.after(m.Index)
-	l.link.Send(to, m)
+	if m.Snapshot == nil || l.pieces.Fits(m, m.Snapshot.State) {
+		l.link.Send(to, m)
+		return
+	}
+
+	// The node asks for the entries when it has the snapshot.
+	head := message{Kind: newState, View: l.view, Index: m.Index}
+	l.pieces.Send(to, pieces.Name{Index: m.Index}, head, m.Snapshot.State)
+}
+
+func (l *Log) wantsSnapshot(from replica.ID, head message, _ uint64) bool {
+	return slices.Contains(l.context.Nodes(), from) && head.Index > l.certain()
+}
+
+// receiveSnapshot installs a snapshot that has come in pieces, also from an earlier view: its entries are
+// committed, and views keep changing while a majority waits for this node.
+func (l *Log) receiveSnapshot(_ replica.ID, head message, state []byte) {
+	if head.View > l.view {
+		l.enter(head.View)
+	}
+	if head.Index <= l.certain() {
+		return
+	}
+
+	// The snapshot does not end a view change, and later entries stay: they may be committed too.
+	l.commit = head.Index
+	l.write(head.Index, l.after(min(head.Index, l.last())), &snapshot{head.Index, state})
+	l.stateAsked, l.stateWait = 0, 0
+	l.apply()
 }
 
 // takeState takes the log of the leader or, as the next leader, the log that it has chosen.

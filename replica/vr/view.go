@@ -62,6 +62,7 @@ func (l *Log) majority(holds func(peer) bool) bool {
 
 func (l *Log) tick() {
 	l.ticker.Set(l.config.Heartbeat)
+	l.pieces.Tick()
 	l.silent, l.stateWait = min(l.silent+1, silentTicks), max(l.stateWait-1, 0)
 	for i := range l.peers {
 		p := &l.peers[i]

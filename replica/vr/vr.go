@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/internal/pieces"
 )
 
 const (
@@ -40,8 +41,8 @@ type Config struct {
 	// Apply receives the committed entries, from index 1 on without gaps. After a start it
 	// continues after the last snapshot. It must not change the data.
 	Apply func(index uint64, data []byte)
-	// Snapshot returns the result of all applied entries. The log keeps the bytes. They have to fit
-	// in a message beside the entries: 32 MiB do with package live.
+	// Snapshot returns the result of all applied entries. The log keeps the bytes. If they
+	// exceed a message of package live, they travel in pieces.
 	Snapshot func() []byte
 	// Restore continues from the result of Snapshot on any node. It must not change the bytes.
 	Restore func(state []byte)
@@ -57,6 +58,7 @@ type Log struct {
 	context *replica.Context
 	config  Config
 	link    *replica.Link[message]
+	pieces  *pieces.Link[message]
 	store   *replica.Store[record]
 	state
 	views
@@ -76,6 +78,7 @@ func New(c *replica.Context, config Config) *Log {
 	config.SnapshotEntries = cmp.Or(config.SnapshotEntries, 1<<16)
 	l := &Log{context: c, config: config}
 	l.link = replica.NewLink(c, l.receive)
+	l.pieces = pieces.New(c, pieces.Config[message]{Wants: l.wantsSnapshot, Receive: l.receiveSnapshot})
 	l.store = replica.NewStore(c, l.fold)
 	l.batchTimer = replica.NewTimer(c.In("batch"), l.submit)
 	c.Bound("proposals", windowEntries, func() int { return len(l.batch) })

@@ -19,6 +19,9 @@ import (
 
 var _ = fulltest.Spacious()
 
+// inPieces names this log with all snapshots in pieces of one byte.
+const inPieces = "vr in pieces"
+
 type log interface {
 	Propose([]byte) bool
 	Leader() replica.ID
@@ -45,7 +48,11 @@ func system(name string) replica.System[time.Duration, applied] {
 		if name == "raft" {
 			return raft.New(c, raft.Config{Apply: apply, Snapshot: snapshot, Restore: restore, SnapshotEntries: 20})
 		}
-		return New(c, Config{Apply: apply, Snapshot: snapshot, Restore: restore, SnapshotEntries: 20})
+		l := New(c, Config{Apply: apply, Snapshot: snapshot, Restore: restore, SnapshotEntries: 20})
+		if name == inPieces {
+			l.pieces.MessageBytesMax, l.pieces.PieceBytes = 0, 1
+		}
+		return l
 	}, func(l log, entry time.Duration) { l.Propose(binary.BigEndian.AppendUint64(nil, uint64(entry))) })
 }
 
@@ -82,7 +89,7 @@ func TestBothLogsKeepOneOrderOnTheSameSchedules(t *testing.T) {
 		{Nodes: 3, Sync: 20 * time.Millisecond, Faults: replica.Faults{Crashes: 8, Cuts: 8, Loss: 0.2}},
 		{Nodes: 5, Faults: replica.Faults{Stops: 2, Crashes: 4, Cuts: 4, Loss: 0.1, Reordering: 0.1}},
 	} {
-		for _, name := range []string{"vr", "raft"} {
+		for _, name := range []string{"vr", "raft", inPieces} {
 			entries, messages := 0, 0
 			s := sim.Scenario[time.Duration, applied]{Config: config, System: system(name), Calm: 3 * time.Second}
 			s.Prepare = func(w *world) {
