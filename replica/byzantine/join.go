@@ -90,8 +90,20 @@ func (l *Log) bringAlong(to replica.ID, epoch uint64) {
 	seals := sealsAfter(l.seals, epoch)
 	if p := l.peers[to]; len(seals) > 0 && !p.helped && to != l.self {
 		p.helped = true
-		l.tell(to, message{Seals: seals, Snapshot: new(l.stable)})
+		l.sendSnapshot(to, seals)
 	}
+}
+
+// after returns a copy of the log in the epoch of the last seal, which serves only to verify.
+func (l *Log) after(seals []Seal) (future Log, valid bool) {
+	future = *l
+	for _, next := range seals {
+		if !future.epoch.sealedBy(next, l.config.Keys, l.quorum) {
+			return future, false
+		}
+		future.epoch = next.Next
+	}
+	return future, true
 }
 
 // receiveSeals checks each seal with the keys of the epoch before, and the snapshot with those of the last.
@@ -109,14 +121,8 @@ func (l *Log) receiveSeals(seals []Seal, s *snapshot) bool {
 		return false
 	}
 
-	future := *l // only to verify
-	for _, next := range seals {
-		if !future.epoch.sealedBy(next, l.config.Keys, l.quorum) {
-			return false
-		}
-		future.epoch = next.Next
-	}
-	if !future.epoch.has(l.self) || !future.validSnapshot(*s) || s.Commits.slot() < l.last.slot() {
+	future, sealed := l.after(seals)
+	if !sealed || !future.epoch.has(l.self) || !future.validSnapshot(*s) || s.Commits.slot() < l.last.slot() {
 		return false
 	}
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/internal/pieces"
 )
 
 const (
@@ -26,7 +27,7 @@ type Config struct {
 	// may come from a liar.
 	Apply func(index uint64, data []byte)
 	// Snapshot returns the result of all applied entries. It must be the same bytes on all
-	// nodes, and fit in a message.
+	// nodes. If they exceed a message of package live, they travel in pieces, up to 1 GiB.
 	Snapshot func() []byte
 	// Restore continues from the result of Snapshot on any node. It must not change the bytes.
 	Restore func(state []byte)
@@ -58,7 +59,8 @@ type Config struct {
 // A member that has lost its disk or its key can be replaced; see Approve.
 //
 // It keeps two snapshots, the batches of two checkpoints, SealsMax seals, and for each member 256
-// requests, a report and the latest vote of each kind.
+// requests, a report and the latest vote of each kind. A node that is behind also keeps up to
+// 1 GiB from each member that sends it a snapshot.
 type Log struct {
 	context       *replica.Context
 	config        Config
@@ -72,6 +74,7 @@ type Log struct {
 	liars, quorum int
 	peers         map[replica.ID]*peer // of senders and this node
 	send          func(replica.ID, message)
+	pieces        *pieces.Link[message]
 	durable       *replica.Link[statement] // to this node; see say
 	ticker, flush *replica.Timer
 
@@ -102,6 +105,7 @@ type peer struct {
 	pending map[uint64]request
 	waited  int  // heartbeats for which that request is known in this view
 	helped  bool // in this heartbeat
+	pause   int  // heartbeats until it may get another snapshot
 	serves  bool // it has reported that it has the state of this epoch
 }
 
@@ -133,6 +137,7 @@ func (l *Log) start(c *replica.Context, config Config) *Log {
 		l.setEpoch(firstEpoch(c.Nodes())) // the stored records may be that old
 	}
 	l.send, l.durable = replica.NewLink(c, l.receive).Send, replica.NewLink(c.In("durable"), l.publish)
+	l.pieces = pieces.New(c, pieces.Config[message]{Wants: l.wantsSnapshot, Receive: l.receivePieces})
 	l.ticker, l.flush = replica.NewTimer(c, l.tick), replica.NewTimer(c.In("batch"), l.lead)
 	l.promiseStore = replica.NewStore(c.In("promises"), func(p promises) { l.promises = p })
 	l.store = replica.NewStore(c, l.restore)

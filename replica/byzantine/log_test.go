@@ -272,7 +272,7 @@ func (r rig) run(seed int, build lie) (*world, error) {
 	}
 	// With odd seeds, decisions are lost and commits reach one node, so views end with locks.
 	w.Drop = func(_ replica.ID, sent replica.Message) bool {
-		m := sent.Value.(message)
+		m, _ := sent.Value.(message) // or a piece of a snapshot
 		lucky := replica.ID(int(w.Now()/(storm/3))+seed/2)%replica.ID(r.nodes) + 1
 		return seed%2 == 1 && w.Now() < storm && (m.Decision != nil || m.Vote != nil && m.Vote.Statement.Kind == commit && sent.To != lucky)
 	}

@@ -32,11 +32,10 @@ func (l *Log) receiveStatus(from replica.ID, s status) bool {
 }
 
 func (l *Log) repeatLog(to replica.ID, s status) {
-	if s.Slot < l.stable.Checkpoint.slot() {
-		l.tell(to, message{Snapshot: new(l.stable)})
-	}
+	// The decisions are of no use to a peer that still waits for the snapshot before them.
+	canFollow := s.Slot >= l.stable.Checkpoint.slot() || l.sendSnapshot(to, nil)
 	for _, d := range l.decisions {
-		if d.Commits.slot() > s.Slot {
+		if canFollow && d.Commits.slot() > s.Slot {
 			l.tell(to, message{Decision: new(d)})
 		}
 	}

@@ -46,12 +46,14 @@ func (l *Log) opened() bool { return l.Leader() == l.self && l.change.opening.vi
 // until f+1 suspect it, so a lone suspicion costs nothing.
 func (l *Log) tick() {
 	l.ticker.Set(l.config.Heartbeat)
+	l.pieces.Tick()
 	longest := 0
 	for _, id := range l.senders {
 		p := l.peers[id]
 		if _, waits := p.pending[p.next]; waits {
 			p.waited++
 		}
+		p.pause = max(p.pause-1, 0)
 		p.helped, longest = false, max(longest, p.waited)
 	}
 	if failed := l.View() - min(l.View(), l.last.view()); l.ordering() && longest > patienceMin<<min(failed, doublingsMax) {
