@@ -16,9 +16,11 @@ package gossip
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"time"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/internal/pieces"
 )
 
 const (
@@ -44,6 +46,7 @@ type message struct{ Digest, Value []byte }
 type Gossip[T any, P Value[T]] struct {
 	context     *replica.Context
 	link        *replica.Link[message]
+	pieces      *pieces.Link[[sha256.Size]byte] // the head is the digest
 	store       *replica.Store[[]byte]
 	timer       *replica.Timer
 	changed     func(P)
@@ -61,6 +64,10 @@ func New[T any, P Value[T]](c *replica.Context, period time.Duration, changed fu
 	c.Check(period > 0, "the period is %v: want a positive time", period)
 	g := &Gossip[T, P]{context: c, changed: changed, period: period, value: new(T), peer: int(c.Self())}
 	g.link, g.timer = replica.NewLink(c, g.receive), replica.NewTimer(c, g.tick)
+	g.pieces = pieces.New(c, pieces.Config[[sha256.Size]byte]{
+		Wants:   func(_ replica.ID, digest [sha256.Size]byte, _ uint64) bool { return digest != g.digest },
+		Receive: func(from replica.ID, _ [sha256.Size]byte, value []byte) { g.receive(from, message{Value: value}) },
+	})
 	g.store = replica.NewStore(c, func(delta []byte) {
 		err := g.merge(delta)
 		c.Check(err == nil, "cannot read the stored value: %v", err)
@@ -89,6 +96,7 @@ func (g *Gossip[T, P]) Update(change func(P) (delta P)) {
 }
 
 func (g *Gossip[T, P]) tick() {
+	g.pieces.Tick()
 	nodes, digest := g.context.Nodes(), g.digest
 	if g.peer = (g.peer + 1) % len(nodes); nodes[g.peer] == g.context.Self() {
 		g.peer = (g.peer + 1) % len(nodes)
@@ -100,7 +108,7 @@ func (g *Gossip[T, P]) tick() {
 func (g *Gossip[T, P]) receive(from replica.ID, m message) {
 	if m.Digest != nil {
 		if string(m.Digest) != string(g.digest[:]) {
-			g.link.Send(from, message{Value: g.encoded})
+			g.sendValue(from)
 		}
 		return
 	}
@@ -109,6 +117,20 @@ func (g *Gossip[T, P]) receive(from replica.ID, m message) {
 		return
 	}
 	g.keep(m.Value)
+}
+
+// sendValue answers a peer whose value differs. Live nodes do not check valueBytesMax, and a peer
+// that is behind must not stop this one.
+func (g *Gossip[T, P]) sendValue(to replica.ID) {
+	if g.pieces.Sending(to) {
+		return
+	}
+	if m := (message{Value: g.encoded}); g.pieces.Fits(m, g.encoded) {
+		g.link.Send(to, m)
+		return
+	}
+	name := pieces.Name{Term: binary.BigEndian.Uint64(g.digest[:]), Index: binary.BigEndian.Uint64(g.digest[8:])}
+	g.pieces.Send(to, name, g.digest, g.encoded)
 }
 
 func (g *Gossip[T, P]) merge(encoded []byte) error {

@@ -1,0 +1,143 @@
+//go:build integration
+
+package large
+
+import (
+	"bytes"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/byzantine"
+	"github.com/holdfast-io/holdfast/replica/gossip"
+	"github.com/holdfast-io/holdfast/replica/live"
+	"github.com/holdfast-io/holdfast/replica/raft"
+	"github.com/holdfast-io/holdfast/replica/vr"
+)
+
+// machine has a state that is large from the first entry on.
+type machine struct {
+	state    []byte
+	applied  atomic.Int64
+	restored atomic.Bool
+}
+
+func (m *machine) apply(uint64, []byte) { m.applied.Add(1) }
+func (m *machine) snapshot() []byte     { return m.state }
+func (m *machine) restore(state []byte) { m.restored.Store(bytes.Equal(state, m.state)) }
+
+// blob is a value for package gossip, in which the longer of two wins.
+type blob struct{ data []byte }
+
+func (b *blob) Bytes() []byte { return b.data }
+
+func (b *blob) Merge(other *blob) {
+	if len(other.data) > len(b.data) {
+		b.data = other.data
+	}
+}
+
+func (b *blob) UnmarshalBinary(data []byte) error {
+	b.data = data
+	return nil
+}
+
+const (
+	// entriesMin takes each log beyond the entries that it keeps.
+	entriesMin = 12
+	// entryBytes overflows the queue for the late node, which could otherwise catch up from it.
+	entryBytes = 60 << 10
+)
+
+var components = map[string]func(*replica.Context, *machine) (propose func([]byte) bool){
+	"raft": func(c *replica.Context, m *machine) func([]byte) bool {
+		return raft.New(c, raft.Config{Apply: m.apply, Snapshot: m.snapshot, Restore: m.restore, SnapshotEntries: 5}).Propose
+	},
+	"vr": func(c *replica.Context, m *machine) func([]byte) bool {
+		return vr.New(c, vr.Config{Apply: m.apply, Snapshot: m.snapshot, Restore: m.restore, SnapshotEntries: 5}).Propose
+	},
+	"byzantine": func(c *replica.Context, m *machine) func([]byte) bool {
+		return byzantine.NewLog(c, byzantineConfig(c, m)).Propose
+	},
+	"trusted": func(c *replica.Context, m *machine) func([]byte) bool {
+		config := byzantineConfig(c, m)
+		return byzantine.NewTrusted(c, byzantine.NewStoredCounter(c.In("counter"), config.Keys), config).Propose
+	},
+	"gossip": func(c *replica.Context, m *machine) func([]byte) bool {
+		g := gossip.New(c, 200*time.Millisecond, func(b *blob) { m.restore(b.data) })
+		return func([]byte) bool {
+			m.applied.Add(1)
+			g.Update(func(b *blob) *blob {
+				b.data = m.state
+				return new(blob)
+			})
+			return true
+		}
+	},
+}
+
+func byzantineConfig(c *replica.Context, m *machine) byzantine.Config {
+	return byzantine.Config{
+		Keys: byzantine.SimulatedKeys(c.Self()), Apply: m.apply, Snapshot: m.snapshot, Restore: m.restore, CheckpointSlots: 5,
+	}
+}
+
+func TestNodeThatIsBehindGetsAStateAboveAMessage(t *testing.T) {
+	fulltest.Drill(t)
+	state := bytes.Repeat([]byte("7 bytes"), 10_000_000)
+	for name, open := range components {
+		t.Run(name, func(t *testing.T) {
+			count := replica.ID(3)
+			if name == "byzantine" {
+				count = 4
+			}
+			listeners, peers := map[replica.ID]net.Listener{}, map[replica.ID]string{}
+			for id := range count {
+				listeners[id+1] = livetest.Listen(t)
+				peers[id+1] = listeners[id+1].Addr().String()
+			}
+			var nodes []*live.Node[[]byte]
+			start := func(id replica.ID) *machine {
+				m := &machine{state: state}
+				system := replica.NewSystem(func(c *replica.Context, _ func(struct{})) func([]byte) bool { return open(c, m) },
+					func(propose func([]byte) bool, data []byte) { propose(data) })
+				config := live.Config{Self: id, Peers: peers, Dir: t.TempDir(), Listener: listeners[id], Logger: slog.New(slog.DiscardHandler)}
+				node, err := live.Start(system, config, func(struct{}) {})
+				if err != nil {
+					t.Fatal(err)
+				}
+				t.Cleanup(func() { _ = node.Close() }) // await has reported its error
+				nodes = append(nodes, node)
+				return m
+			}
+			await := func(what string, holds func() bool) {
+				livetest.Eventually(t, what, func() bool {
+					for _, node := range nodes {
+						if err := node.Err(); err != nil {
+							t.Fatal(err)
+						}
+					}
+					return holds()
+				})
+			}
+			var first *machine
+			for id := count - 1; id > 0; id-- {
+				first = start(id)
+			}
+			await("several snapshots", func() bool {
+				time.Sleep(50 * time.Millisecond) // lets each entry have its own slot
+				nodes[len(nodes)-1].TryAsk(make([]byte, entryBytes))
+				return first.applied.Load() >= entriesMin
+			})
+
+			late := start(count)
+
+			await("the state at the late node", late.restored.Load)
+		})
+	}
+}
