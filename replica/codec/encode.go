@@ -11,14 +11,21 @@ import (
 	"sync"
 )
 
+// largeBytes is the size from which a buffer is a rare one, such as a snapshot's, and a copy of it is costly.
+const largeBytes = 8 << 20
+
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Encode returns the bytes of a value.
 func Encode(value any) (encoded []byte, err error) {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
-	*buffer, err = Append((*buffer)[:0], value)
-	return bytes.Clone(*buffer), err
+	if encoded, err = Append((*buffer)[:0], value); len(encoded) >= largeBytes {
+		*buffer = nil // the caller gets the buffer itself
+		return encoded, err
+	}
+	*buffer = encoded
+	return bytes.Clone(encoded), err
 }
 
 // Append appends the bytes of a value to b.
@@ -90,16 +97,38 @@ func (e *encoder) appendStruct(b []byte, p *plan, v reflect.Value, depth int) []
 	return slices.Insert(b, start, size[1:n]...)
 }
 
+// appendMap appends the pairs in the order of their bytes. No key's bytes are the beginning of another
+// one's, so the keys decide that order, and the values need no buffers of their own.
 func (e *encoder) appendMap(b []byte, p *plan, v reflect.Value, depth int) []byte {
-	pairs := make([][]byte, 0, v.Len())
-	for i := v.MapRange(); i.Next(); {
-		pairs = append(pairs, e.append(e.append(nil, p.parts[1], i.Key(), depth), p.parts[0], i.Value(), depth))
+	type pair struct {
+		key   []byte
+		value reflect.Value
 	}
-	slices.SortFunc(pairs, bytes.Compare)
-	return append(binary.AppendUvarint(b, uint64(len(pairs))), bytes.Join(pairs, nil)...)
+	pairs := make([]pair, 0, v.Len())
+	for i := v.MapRange(); i.Next(); {
+		pairs = append(pairs, pair{e.append(nil, p.parts[1], i.Key(), depth), i.Value()})
+	}
+
+	slices.SortFunc(pairs, func(x, y pair) int {
+		if order := bytes.Compare(x.key, y.key); order != 0 {
+			return order
+		}
+		// Different keys can have the same bytes, such as two pointers to equal values.
+		return bytes.Compare(e.append(nil, p.parts[0], x.value, depth), e.append(nil, p.parts[0], y.value, depth))
+	})
+
+	b = binary.AppendUvarint(b, uint64(len(pairs)))
+	for _, pair := range pairs {
+		b = e.append(append(b, pair.key...), p.parts[0], pair.value, depth)
+	}
+	return b
 }
 
 func appendSized[T string | []byte](b []byte, data T) []byte {
+	// Without spare room, the next few bytes would copy a large field once more.
+	if len(data) >= largeBytes {
+		b = slices.Grow(b, len(data)+len(data)/64)
+	}
 	return append(binary.AppendUvarint(b, uint64(len(data))), data...)
 }
 
