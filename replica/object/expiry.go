@@ -57,6 +57,7 @@ func (o *Object[V, C, R]) remember(reply Reply[R], since uint64) {
 
 func (o *Object[V, C, R]) restore(snapshot []byte) {
 	o.must(codec.Decode(snapshot, &o.state))
+	o.stateBytes = len(snapshot)
 	o.names = names{limit: o.names.limit}
 	byIndex := func(a, b string) int { return cmp.Compare(o.state.Last[a].Index, o.state.Last[b].Index) }
 	for _, name := range slices.SortedFunc(maps.Keys(o.state.Since), byIndex) {

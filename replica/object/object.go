@@ -80,6 +80,7 @@ type Object[V, C, R any] struct {
 	timer       *replica.Timer
 	retryPause  time.Duration
 	names       names
+	stateBytes  int // of the last snapshot
 }
 
 type state[V, R any] struct {
@@ -119,7 +120,7 @@ func newObject[V, C, R any](
 	o.timer.Set(o.retryPause)
 	o.log = raft.New(c.In("raft"), raft.Config{
 		Apply:    o.apply,
-		Snapshot: func() []byte { return o.encode(o.state) },
+		Snapshot: o.snapshot,
 		Restore:  o.restore,
 		Changed: func(s raft.Status) {
 			o.retry(true)
@@ -276,6 +277,15 @@ func (o *Object[V, C, R]) apply(index uint64, entry []byte) {
 		delete(o.pending, r.Client)
 		o.deliver(reply)
 	}
+}
+
+// snapshot encodes the state. Its buffer begins a little larger than the last one, because a buffer
+// that grows from nothing allocates five times its final size.
+func (o *Object[V, C, R]) snapshot() []byte {
+	encoded, err := codec.Append(make([]byte, 0, o.stateBytes+o.stateBytes/32), o.state)
+	o.must(err)
+	o.stateBytes = len(encoded)
+	return encoded
 }
 
 func (o *Object[V, C, R]) encode(value any) []byte {
