@@ -12,6 +12,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -94,6 +95,7 @@ type options struct {
 	data, cache        string
 	json               bool
 	named              bool // --workloads is set
+	table              bool
 }
 
 func main() {
@@ -122,7 +124,7 @@ func main() {
 }
 
 func find(name string) *system {
-	for _, s := range systems {
+	for _, s := range slices.Concat(systems, tableSystems) {
 		if s.name == name {
 			return s
 		}
@@ -147,6 +149,7 @@ func parse(arguments []string) (o options, err error) {
 	flags.StringVar(&o.data, "data", "", "directory on the disk to measure (default: that of --cache)")
 	flags.StringVar(&o.cache, "cache", defaultCache(), "directory for the installed peers")
 	flags.BoolVar(&o.json, "json", false, "print JSON, with the figures of each round")
+	flags.BoolVar(&o.table, "table", false, "compare a replicated table with one on hashicorp/raft, instead of the workloads")
 	if err := flags.Parse(arguments); err != nil {
 		return o, err
 	}
@@ -167,6 +170,18 @@ func parse(arguments []string) (o options, err error) {
 	case o.cache == "":
 		return o, errors.New("no cache directory: name one with --cache")
 	}
+	if o.cache, err = filepath.Abs(o.cache); err != nil {
+		return o, err
+	}
+	o.data = cmp.Or(o.data, o.cache)
+	if o.table {
+		return o.forTable(flags)
+	}
+	return o.forWorkloads(flags, names)
+}
+
+// forWorkloads checks the choice of systems and workloads.
+func (o options) forWorkloads(flags *pflag.FlagSet, names []string) (_ options, err error) {
 	if o.systems, err = choose("--systems", o.systems, names); err != nil {
 		return o, err
 	}
@@ -186,9 +201,32 @@ func parse(arguments []string) (o options, err error) {
 	if !slices.ContainsFunc(o.systems, func(name string) bool { return len(find(name).runs(o.workloads)) > 0 }) {
 		return o, fmt.Errorf("none of %v runs %v: README.md lists the workloads of each system", o.systems, o.workloads)
 	}
-	if o.cache, err = filepath.Abs(o.cache); o.data == "" {
-		o.data = o.cache
+	return o, nil
+}
+
+// forTable applies the defaults and the bounds of --table.
+func (o options) forTable(flags *pflag.FlagSet) (_ options, err error) {
+	var names []string
+	for _, s := range tableSystems {
+		names = append(names, s.name)
 	}
+	if !flags.Changed("systems") {
+		o.systems = names
+	}
+	if !flags.Changed("callers") {
+		o.callers = []int{1, fillCallers}
+	}
+	if !flags.Changed("duration") {
+		o.duration = tableDuration
+	}
+
+	switch {
+	case o.named || o.history > 0:
+		return o, errors.New("--table has its own work: leave out --workloads and --history")
+	case slices.Max(o.callers) > tableKeysMin:
+		return o, fmt.Errorf("--callers is %v: with --table, want 1 to %d", o.callers, tableKeysMin)
+	}
+	o.systems, err = choose("with --table, --systems", o.systems, names)
 	return o, err
 }
 
@@ -258,6 +296,9 @@ func runRounds(ctx context.Context, o options, installed map[string]installation
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(data)) }()
+	if o.table {
+		return runTables(ctx, o, installed, data)
+	}
 	r := newReport(o)
 	for name, i := range installed {
 		if r.Versions[name] = i.Version; i.Failure != "" {
