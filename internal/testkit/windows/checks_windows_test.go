@@ -114,8 +114,8 @@ func (p programs) checkBackup(t *testing.T) {
 	original := serve(t, p.path("shop"), "--data", filepath.Join(dir, "data"), "--encryption-keys", keys)
 	original.wantReply(t, "stock/tea/restock", "delivery-1", "10", "10")
 
-	p.succeed(t, "holdfast", "backup", "--to", backup, "--server", original.Address(), "--encryption-keys", keys)
-	p.succeed(t, "holdfast", "restore", "--from", backup, "--data", restored, "--encryption-keys", keys)
+	p.succeed(t, "holdfast", "backup", "--to", backup, "--server", original.Address())
+	p.succeed(t, "holdfast", "restore", "--from", backup, "--data", restored)
 
 	serve(t, p.path("shop"), "--data", restored, "--encryption-keys", keys).wantReply(t, "stock/tea/take", "sale-1", "2", "8")
 }
