@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/base/readerr"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/service"
@@ -84,14 +83,10 @@ func (c *ClientContext) invokeAs(r *client.Request, reads bool) (client.Reply, e
 // markIfRead marks the error of a read without an answer. A connection cannot tell the call of a read from that of
 // an update, and a program's own connection marks nothing.
 func (c *ClientContext) markIfRead(err error, isRead bool) error {
-	failure, ok := errors.AsType[*client.Error](err)
-	if !ok || !failure.Unknown || !isRead {
-		return err
+	if failure, ok := errors.AsType[*client.Error](err); ok && failure.Unknown && isRead {
+		return workflow.AsReadError(err, c.conn)
 	}
-	if _, isFresh := c.conn.(readerr.Source); isFresh {
-		readerr.Set(failure) // This mark also holds if the program unwraps the error.
-	}
-	return workflow.AsReadError(err)
+	return err
 }
 
 // invokeWithKey makes a request, and also returns its idempotency key, which the connection of an attempt may have added.

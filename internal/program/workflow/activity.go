@@ -3,6 +3,7 @@ package workflow
 import (
 	"context"
 
+	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
@@ -27,7 +28,7 @@ type (
 )
 
 // AsReadError wraps the error of a request that changes nothing.
-func AsReadError(err error) error { return attempt.AsReadError(err) }
+func AsReadError(err error, from client.Conn) error { return attempt.AsReadError(err, from) }
 
 // DialledOf returns the record of the attempt that runs in ctx, or nil.
 func DialledOf(ctx context.Context) *Dialled { return attempt.DialledOf(ctx) }

@@ -160,9 +160,16 @@ func (e *readError) Error() string { return e.cause.Error() }
 
 func (e *readError) Unwrap() error { return e.cause }
 
-// AsReadError wraps the error of a request that changes nothing. Unlike readerr.Set, it leaves the error as it is,
-// because a program's own connection may return the same one for a change.
-func AsReadError(err error) error { return &readError{cause: err} }
+// AsReadError wraps the error of a request that changes nothing. It also marks the error itself, which a program may
+// unwrap, unless the connection is the program's own: such a one may return the same error for a change.
+func AsReadError(err error, from client.Conn) error {
+	if _, isFresh := from.(readerr.Source); isFresh {
+		if failure, ok := errors.AsType[*client.Error](err); ok {
+			readerr.Set(failure)
+		}
+	}
+	return &readError{cause: err}
+}
 
 // failedRequest is a request whose error a function has returned.
 type failedRequest struct {
