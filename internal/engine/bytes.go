@@ -82,7 +82,11 @@ func (a activity) limitOutcome(o *msg.TaskOutcome) {
 	if a.Silent {
 		o.Output = msg.Payload{} // it has no receiver
 	}
-	if len(o.Output.Body)+o.Err.Size() <= limit || invariant.Mutated(invariant.PassLargeOutcome) {
+	bytes := len(o.Output.Body) + o.Err.Size()
+	if bytes > limit && a.i.kind.isWide() {
+		limit = msg.WideResultBytes(limit)
+	}
+	if bytes <= limit || invariant.Mutated(invariant.PassLargeOutcome) {
 		return
 	}
 

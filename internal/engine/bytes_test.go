@@ -275,3 +275,40 @@ func TestListOfRunsHasNoValues(t *testing.T) {
 		t.Errorf("got %+v, want one completed run without its result", list)
 	}
 }
+
+func TestOnlyAWideKindExceedsTheLimitOfAValue(t *testing.T) {
+	for _, c := range []struct {
+		wide           bool
+		result, writes int
+		want           string
+	}{
+		{false, valueMax, valueMax - 100, "kept"},
+		{false, valueMax, valueMax + 1, "waits"},
+		{true, 2 * valueMax, 7*valueMax/2 - 100, "kept"},
+		{true, 2 * valueMax, 7*valueMax/2 + 1, "waits"},
+		{true, 2*valueMax + 1, 0, msg.CodePayloadTooLarge},
+	} {
+		kind := thing("go", "done")
+		kind.Wide = c.wide
+		r := newRig(t, 1, Limits{RecordBytesMax: valueMax}, kind)
+		r.program["go"] = func(*msg.Turn) *msg.Outcome {
+			o := become("waits")
+			o.Tasks = []msg.Task{{Activity: "export", Handler: "done"}}
+			return o
+		}
+		r.program["done"] = func(t *msg.Turn) *msg.Outcome {
+			if t.Message.Err != nil {
+				return become(t.Message.Err.Code)
+			}
+			o := become("kept")
+			o.Changes = []msg.Change{{Kind: msg.ChangePut, Field: "f", Key: "k", Value: make([]byte, c.writes)}}
+			return o
+		}
+
+		r.mustCall("a", "go")
+		r.performAll(1, padded("x", c.result))
+
+		r.wantRoot("a", c.want)
+		r.sameAfterReplay()
+	}
+}

@@ -108,6 +108,9 @@ func (p *Partition) checkState(i *instance, bytes int) *msg.Error {
 // checkSize returns an error if the record of a run would be too large.
 func (p *Partition) checkSize(i *instance, bytes int) *msg.Error {
 	limit := p.config.Limits.RecordBytesMax
+	if bytes > limit && i.kind.isWide() {
+		limit = msg.WideTurnBytes(limit)
+	}
 	if bytes <= limit {
 		return nil
 	}

@@ -130,6 +130,7 @@ func newKind(k msg.Kind) *kind {
 
 func (k *kind) isWorkflow() bool { return k != nil && k.Form == msg.FormWorkflow }
 func (k *kind) isForeign() bool  { return k != nil && k.Foreign }
+func (k *kind) isWide() bool     { return k != nil && k.Wide }
 
 func (k *kind) isMachine() bool { return k != nil && k.Form == msg.FormMachine }
 

@@ -605,6 +605,7 @@ type Kind struct {
 	Queue         string        // whose permits its runs need; empty means none
 	Prompt        bool          // turns are short and never block, so they run on the loop of the partition
 	Foreign       bool          // its runs are invocations of services: a start joins a run with any input
+	Wide          bool          // its turns may write WideTurnBytes, and its activities may return WideResultBytes
 	Progress      []byte        // JSON schema of the progress of runs; nil means that none is declared
 	Carried       Carried       // the headers that its runs keep from their starts
 	Attributes    []string      // the names of those that a workflow declares

@@ -184,6 +184,13 @@ func BatchBytes(bytesMax int) int { return bytesMax / 4 }
 // and a larger one delays the heartbeats of replicas enough to cause elections (docs/adr/0220).
 func RestartBytes(bytesMax int) int { return 2 * bytesMax }
 
+// WideResultBytes returns the size of the result of an activity of a wide kind, for the limit of one value.
+func WideResultBytes(bytesMax int) int { return 2 * bytesMax }
+
+// WideTurnBytes returns the size that a turn of a wide kind may write, for the limit of one value. It has room for
+// the result of an activity, the input of the next one, and a reply. The last turn of a run may be as large (docs/adr/0235).
+func WideTurnBytes(bytesMax int) int { return 7 * bytesMax / 2 }
+
 // ShownBytes returns the size to which a text for operators is cut, for the limit of one value:
 // 128 KiB by default, which is more than the stack of a panic has.
 func ShownBytes(bytesMax int) int { return max(bytesMax/64, 1<<10) }

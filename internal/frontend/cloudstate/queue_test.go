@@ -1,10 +1,12 @@
 package cloudstate
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/engine/limits"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
@@ -52,6 +54,31 @@ func TestCommandThatCannotRunBecomesDeadLetter(t *testing.T) {
 		}
 		if got := turnAt(t, new(Root), HandlerInvoke, &c).DeadLetter; !strings.Contains(got, reason) {
 			t.Errorf("got the dead letter %q, want %q", got, reason)
+		}
+	}
+}
+
+// A commit that the engine refuses is given up with a second one, which must fit, or the entity would stop.
+func TestLargestCommitFitsARecordWithTheNextCommand(t *testing.T) {
+	filler := make([]byte, CommitBytesMax)
+	queue := field.Map(fieldQueue)
+	for place := range uint64(2) {
+		queue.Entries.Set(placeKey(place), codec.Append(nil, &Command{Message: Message{Payload: Any{Value: filler[:MessageBytesMax]}}}))
+	}
+	effect := Step{Kind: StepEffect, Command: Command{Target: ActionRef("app", "service", ""), Message: Message{Payload: Any{Value: filler[:CommitBytesMax/StepsMax]}}}}
+
+	for name, c := range map[string]*Commit{
+		"a value":      {Snapshot: &Any{Value: filler}},
+		"side effects": {Steps: slices.Repeat([]Step{effect}, StepsMax)},
+		"giving up":    GiveUp(codeUnknown, "too large"),
+	} {
+		c.Queued = "q"
+		o := Program{}.Turn(t.Context(), &msg.Turn{
+			Message: &msg.Message{Target: EntityRef(KindValue, "app", "cart", "a"), Handler: HandlerCommit, Payload: payload(c)},
+			State:   msg.Snapshot{Exists: true, Root: payload(&Root{Next: 2, Queued: "q"}), Fields: field.ViewOf([]*field.Field{queue})},
+		})
+		if limit := (limits.Limits{}).WithDefaults().RecordBytesMax; o.Size() > limit || len(o.Tasks) != 1 {
+			t.Errorf("%s: got %d bytes, %d tasks and the fault %q; want at most %d bytes, and the next command", name, o.Size(), len(o.Tasks), o.Fault, limit)
 		}
 	}
 }

@@ -156,6 +156,9 @@ func (a *actorTurn) handleInvoke() error {
 // accept starts an invocation or puts it into the queue. Calls of the flow that holds the
 // actor start at once.
 func (a *actorTurn) accept(i *remote.Invocation) {
+	if a.refuseLarge(i) {
+		return
+	}
 	if a.root.Flow == "" && len(a.root.Active) == 0 || i.Kind == remote.InvocationCall && i.Flow == a.root.Flow {
 		a.start(i)
 		return
@@ -175,7 +178,7 @@ func (a *actorTurn) start(i *remote.Invocation) {
 	a.root.Flow = i.Flow
 	active := Active{Request: i.Request, Kind: i.Kind, Sequence: i.Sequence, To: i.To}
 	if !i.IsAwaited() {
-		active.Path = i.Path
+		active.Path = msg.Shortened(i.Path, pathBytesMax)
 	}
 	a.root.Active = append(a.root.Active, active)
 	i.To = remote.Address{}
@@ -336,6 +339,11 @@ func wrapValue(r *remote.Result) {
 	}
 	r.ContentType, r.Headers = ContentType, nil
 	r.Body = fmt.Appendf(nil, `{"value":%s}`, value)
+
+	// An escaped byte takes up to six, and the caller may be a service, whose record has to take the result too.
+	if len(r.Body) > wrappedBytesMax {
+		*r = remote.Failed(413, "the result is too large as a JSON string: %d bytes, want at most %d", len(r.Body), wrappedBytesMax)
+	}
 }
 
 // callTail replaces an invocation by its tail call. A tail call to the same actor starts at

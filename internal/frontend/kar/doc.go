@@ -14,7 +14,8 @@
 //     invocation without a caller has no timeout; the log reports its failure.
 //  3. A message of an invocation is sent once, however many attempts the invocation
 //     takes: the entity stores the calls of each request.
-//  4. A turn depends on its input only: it uses no clock, randomness or map order.
+//  4. A completion always ends its invocation. If its effects exceed a record, the result is status 413.
+//  5. A turn depends on its input only: it uses no clock, randomness or map order.
 //
 // Package sidecar serves KAR's REST interface and parses bodies. Package
 // internal/frontend/remote/pool chooses the process that attempts an invocation.

@@ -79,9 +79,9 @@ func (p *Program) Describe() program.Description {
 	d := program.Description{
 		App: "kar",
 		Kinds: []msg.Kind{
-			{Name: KindActor, Prompt: true, Handlers: updates(HandlerChange, HandlerDone, HandlerDrain, HandlerEnded, HandlerEvent, HandlerInvoke, HandlerOperate,
+			{Name: KindActor, Prompt: true, Wide: true, Handlers: updates(HandlerChange, HandlerDone, HandlerDrain, HandlerEnded, HandlerEvent, HandlerInvoke, HandlerOperate,
 				HandlerPurge, HandlerQuery, HandlerReminder, HandlerResult, HandlerSettled, HandlerTimeout)},
-			{Name: KindPromise, Prompt: true, Handlers: updates(HandlerAwait, HandlerBegin, HandlerExpire, HandlerPurge, HandlerResult)},
+			{Name: KindPromise, Prompt: true, StateBytesMax: promiseBytesMax, Handlers: updates(HandlerAwait, HandlerBegin, HandlerExpire, HandlerPurge, HandlerResult)},
 			{Name: KindService, Prompt: true, Handlers: updates(HandlerDone, HandlerInvoke, HandlerOperate, HandlerPurge, HandlerResult, HandlerSettled)},
 		},
 		Activities: []program.Activity{{Name: Activity, Remote: true}},
@@ -120,7 +120,10 @@ func (p *Program) Turn(_ context.Context, t *msg.Turn) *msg.Outcome {
 		o.Exempt = !slices.Contains(newWork, t.Message.Handler)
 		switch t.Message.Target.Kind {
 		case KindActor, KindService:
-			return p.actorTurn(t, o)
+			if err := p.actorTurn(t, o); err != nil || t.Message.Handler != HandlerDone {
+				return err
+			}
+			return p.fitCompletion(t, o)
 		case KindPromise:
 			return p.promiseTurn(t, o)
 		}

@@ -96,7 +96,13 @@ func (s *Sidecar) leaveHold(a *attempt, c *remote.Completion) {
 	h.Lock()
 	defer h.Unlock()
 	a.end(c)
-	c.Changes = h.Leave(a, c.Lost != "")
+
+	// The completion of a nested call also carries the changes of the outer method. If it is refused for
+	// its size, those must stay in the hold, and its own must leave the cache.
+	c.Changes = h.Pending()
+	refused := s.refuseExcess(a, c)
+	c.Changes = h.Leave(a, refused || c.Lost != "")
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a.actor.running--

@@ -179,16 +179,6 @@ func (a *attempt) identify(o *remote.Outgoing) {
 // acknowledged must not make a completion or a call too large.
 const unsentBytesMax = 1 << 20
 
-// sizeOf returns about how many bytes of a record a send needs.
-func sizeOf(o *remote.Outgoing) int {
-	const head = 256 // names, and the entry that the server keeps of it
-	size := head + len(o.Invocation.Body)
-	for n := range o.Changes {
-		size += len(o.Changes[n].Key) + len(o.Changes[n].Value)
-	}
-	return size
-}
-
 // makeRoom sends the unsent messages if they would exceed unsentBytesMax with a number of
 // bytes more.
 func (a *attempt) makeRoom(bytes int) {
@@ -216,7 +206,7 @@ func (a *attempt) flush() {
 // sendLater keeps a send until the attempt waits for something, has ended, or keeps too
 // much. It returns false if the attempt has ended.
 func (a *attempt) sendLater(o remote.Outgoing) (name string, ok bool) {
-	size := sizeOf(&o)
+	size := o.Size()
 	a.makeRoom(size)
 	if name, ok = a.addSend(o, size); ok {
 		a.makeRoom(0)
@@ -244,7 +234,7 @@ func (a *attempt) addSend(o remote.Outgoing, size int) (name string, ok bool) {
 // it sends only the unsent messages.
 func (a *attempt) call(ctx context.Context, o *remote.Outgoing) (*remote.Result, error) {
 	if o != nil {
-		a.makeRoom(sizeOf(o))
+		a.makeRoom(o.Size())
 	}
 	return a.sendAll(ctx, o)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -159,6 +160,16 @@ func (s *Sidecar) deleteActor(w http.ResponseWriter, r *request) {
 // call makes an invocation, of the attempt that calls or from outside.
 func (s *Sidecar) call(w http.ResponseWriter, r *request, i remote.Invocation) {
 	i.Kind, i.Body, i.BusyTimeout = r.pragma(), r.body, s.config.BusyTimeout
+
+	// The body fits, but the path, the session and the headers are in the same record.
+	flow, parent := r.session()
+	if size := i.Size() + len(flow) + len(parent); size > kar.RequestBytesMax {
+		reason := fmt.Sprintf("the request is too large with its path and headers: %d bytes, want at most %d", size, kar.RequestBytesMax)
+		s.logExcess(i.Target, reason)
+		web.Error(w, reason, http.StatusRequestEntityTooLarge)
+		return
+	}
+
 	switch i.Kind {
 	case remote.InvocationTell:
 		s.send(w, r, &i, "OK")
@@ -168,7 +179,6 @@ func (s *Sidecar) call(w http.ResponseWriter, r *request, i remote.Invocation) {
 		return
 	}
 	i.StartWithin = s.config.StartWithin
-	flow, parent := r.session()
 	var result *remote.Result
 	var err error
 	if a := s.attemptOf(parent); a != nil {

@@ -343,10 +343,19 @@ func (s *Sidecar) complete(a *attempt, c *remote.Completion) {
 	s.mu.Lock()
 	delete(s.attempts, a.Invocation.Request)
 	s.mu.Unlock()
-	if excess := worker.Excess(c); excess != "" {
-		s.logExcess(a.Invocation.Target, excess)
-	}
+	s.refuseExcess(a, c)
 	s.client.Complete(&a.Assignment, c)
+}
+
+// refuseExcess replaces a completion that is too large with an error for the caller, and reports whether it did.
+func (s *Sidecar) refuseExcess(a *attempt, c *remote.Completion) bool {
+	excess := s.client.Excess(c)
+	if excess == "" || c.Lost != "" {
+		return false
+	}
+	s.logExcess(a.Invocation.Target, excess)
+	*c = remote.Completion{Result: remote.Failed(http.StatusRequestEntityTooLarge, "%s", excess)}
+	return true
 }
 
 // collect forgets old completions, and deactivates idle actors.

@@ -69,13 +69,19 @@ func (h *Hold) Leave(a Attempt, lost bool) (changes []remote.Change) {
 		h.pending = slices.DeleteFunc(h.pending, func(c pendingChange) bool { return c.by == a })
 		h.Refresh()
 	} else {
-		for n := range h.pending {
-			changes = append(changes, h.pending[n].Change)
-		}
+		changes = h.Pending()
 		h.pending = nil
 	}
 	if !h.IsHeld() {
 		h.pending = nil
+	}
+	return changes
+}
+
+// Pending returns the changes for the next completion.
+func (h *Hold) Pending() (changes []remote.Change) {
+	for n := range h.pending {
+		changes = append(changes, h.pending[n].Change)
 	}
 	return changes
 }

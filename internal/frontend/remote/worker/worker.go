@@ -71,7 +71,10 @@ type completed struct {
 // New returns a Worker, which does nothing before Run.
 func New(c Config) *Worker {
 	w := &Worker{config: c, running: map[uint64]remote.Attempt{}, completed: map[uint64]*completed{}}
-	w.Client = session.NewClient(session.ClientConfig{Server: c.Server, Login: c.Login, Path: c.Path, Local: c.Local, Handler: w, Logger: c.Logger, AwayMax: c.AwayMax, OnlyCalls: c.OnlyCalls})
+	w.Client = session.NewClient(session.ClientConfig{
+		Server: c.Server, Login: c.Login, Path: c.Path, Local: c.Local, Handler: w, Logger: c.Logger,
+		AwayMax: c.AwayMax, OnlyCalls: c.OnlyCalls,
+	})
 	return w
 }
 
@@ -170,9 +173,11 @@ func (w *Worker) Expired() {
 }
 
 // Complete ends an attempt. If there is no connection, the server gets the completion
-// at the next one.
+// at the next one. An error for the caller replaces a completion that is too large.
 func (w *Worker) Complete(a *remote.Assignment, c *remote.Completion) {
-	c = bounded(c)
+	if excess := w.Excess(c); excess != "" {
+		c = &remote.Completion{Result: remote.Failed(http.StatusRequestEntityTooLarge, "%s", excess)}
+	}
 	i := &a.Invocation
 	c.Token, c.Attempt, c.Request = a.Token, a.Attempt, i.Request
 	w.mu.Lock()
@@ -204,43 +209,4 @@ func (w *Worker) Forget(now time.Time) {
 			delete(w.completed, token)
 		}
 	}
-}
-
-const (
-	// RecordBytesMax bounds what one record may hold of a request or a completion: 8
-	// MiB, less the names and numbers in it.
-	RecordBytesMax = 8<<20 - 64<<10
-	// resultBytesMax bounds a result, which is in the record twice when another
-	// actor gets it.
-	resultBytesMax = 3 << 20
-)
-
-// Excess returns why Complete would replace a completion with an error for its size, or "" if it fits.
-func Excess(c *remote.Completion) string {
-	if replacement := bounded(c); replacement != c {
-		return replacement.Result.Failure
-	}
-	return ""
-}
-
-// bounded replaces a completion that is too large for a record by an error for the
-// caller.
-func bounded(c *remote.Completion) *remote.Completion {
-	size := len(c.Result.Body)
-	for n := range c.Changes {
-		size += len(c.Changes[n].Key) + len(c.Changes[n].Value)
-	}
-	for n := range c.Sends {
-		size += len(c.Sends[n].Invocation.Body)
-	}
-	if c.Tail != nil {
-		size += len(c.Tail.Body)
-	}
-	switch {
-	case len(c.Result.Body) > resultBytesMax:
-		return &remote.Completion{Result: remote.Failed(413, "the result is too large: %d bytes, want at most %d", len(c.Result.Body), resultBytesMax)}
-	case size > RecordBytesMax:
-		return &remote.Completion{Result: remote.Failed(413, "the result, the changes and the messages are too large: %d bytes, want at most %d", size, RecordBytesMax)}
-	}
-	return c
 }
