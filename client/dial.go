@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -59,6 +61,8 @@ type peer struct {
 	client *httpConn
 	base   string // URL without a slash at the end
 	node   string // id of the owner that must answer there; empty: the user has given the address
+
+	listedBy string // host of the server that has named this owner; empty: the user has given the address
 
 	link atomic.Pointer[link] // nil: there is none
 
@@ -177,7 +181,7 @@ func (p *peer) upgrade(token string) (conn io.ReadWriteCloser, pause time.Durati
 		request.Header.Set(clientwire.HeaderNode, p.node)
 	}
 
-	response, err := p.client.transport.RoundTrip(request)
+	response, err := p.roundTrip(request)
 	if operation, ok := errors.AsType[*net.OpError](err); ok && operation.Op == "dial" {
 		return nil, 0
 	} else if err != nil {
@@ -195,6 +199,25 @@ func (p *peer) upgrade(token string) (conn io.ReadWriteCloser, pause time.Durati
 		return nil, pauseShort
 	}
 	return nil, pauseLong
+}
+
+// roundTrip sends an upgrade. The certificate of a node may have the name of the server that has listed it.
+func (p *peer) roundTrip(request *http.Request) (*http.Response, error) {
+	response, err := p.client.transport.RoundTrip(request)
+	name := login.SharedName(request.URL.Hostname(), p.listedBy)
+	if name == "" || !login.IsWrongName(err) {
+		return response, err
+	}
+
+	// A name in the settings is the caller's choice for all nodes.
+	secure := cmp.Or(p.client.login.TLS, new(tls.Config)).Clone()
+	if secure.ServerName != "" {
+		return nil, err
+	}
+	secure.ServerName = name
+	transport := newTransport(secure)
+	transport.DisableKeepAlives = true // nothing would close the connection of a refused upgrade
+	return transport.RoundTrip(request)
 }
 
 // close closes the connection when its requests have ended.
@@ -229,7 +252,7 @@ func newOwners(home *peer, frame *clientwire.Owners, old *owners) *owners {
 			peers[n] = unused[n]
 			delete(unused, n)
 		case peers[n] == nil && n.ID != "" && home.mayFollow(n.URL):
-			peers[n] = &peer{client: home.client, base: n.URL, node: n.ID}
+			peers[n] = &peer{client: home.client, base: n.URL, node: n.ID, listedBy: home.host()}
 		}
 		o.groups[group] = peers[n]
 	}
@@ -237,6 +260,12 @@ func newOwners(home *peer, frame *clientwire.Owners, old *owners) *owners {
 		p.close()
 	}
 	return o
+}
+
+// host returns the name or the IP address of p.
+func (p *peer) host() string {
+	u, _ := url.Parse(p.base) // parseServers has checked it
+	return u.Hostname()
 }
 
 // mayFollow reports whether an address that the server of p has named is as safe as that of p. A

@@ -2,12 +2,15 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -149,6 +152,27 @@ func TestCallsGoToTheOwnerWhileItCanBeReached(t *testing.T) {
 	c.conn.Load().Close()
 	if got := call(nil); got != "a frame" {
 		t.Errorf("got %q after the end of the owner, want a frame", got)
+	}
+}
+
+func TestOwnerNeedsItsAddressOrTheNameOfTheServerInItsCertificate(t *testing.T) {
+	for host, followed := range map[string]bool{"localhost": true, "127.0.0.1": true, "stranger": false} {
+		roots := x509.NewCertPool()
+		b := &standIn{name: "b"}
+		owner := clientwire.Node{ID: "b", URL: livetest.NewTLSServer(t, b, host, roots).URL}
+		a := &standIn{name: "a", owners: clientwire.Owners{Partitions: 4, Groups: []clientwire.Node{owner}}}
+		address := strings.Replace(livetest.NewTLSServer(t, a, "localhost", roots).URL, "127.0.0.1", "localhost", 1)
+		trust := WithTLS(&tls.Config{RootCAs: roots})
+
+		if followed {
+			call := way(t, address, trust)
+			livetest.Eventually(t, "calls reach the owner with a certificate for "+host, func() bool { return call(nil) == "b frame" })
+			continue
+		}
+		p := &peer{client: newHTTPConn(address, []HTTPOption{trust}), base: owner.URL, node: "b", listedBy: "localhost"}
+		if conn, _ := p.upgrade(""); conn != nil || b.upgrades.Load() > 0 {
+			t.Errorf("an owner with a certificate for %s got a request", host)
+		}
 	}
 }
 

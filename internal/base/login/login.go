@@ -43,6 +43,24 @@ func IsLoopback(host string) bool {
 	return name == "localhost" || address.Unmap().IsLoopback()
 }
 
+// SharedName returns the name that the certificate of a node may have in place of its host, or "". Nodes
+// that list each other by IP address share the certificate for the name of their server.
+func SharedName(node, server string) string {
+	_, nodeErr := netip.ParseAddr(node)
+	_, serverErr := netip.ParseAddr(server)
+	if nodeErr != nil || serverErr == nil {
+		return ""
+	}
+	return server
+}
+
+// IsWrongName reports whether a handshake has failed because the certificate lacks the expected name.
+// No request was sent then, so another name can be tried.
+func IsWrongName(err error) bool {
+	_, wrong := errors.AsType[x509.HostnameError](err)
+	return wrong
+}
+
 // Addresses adds https:// to the addresses without a scheme that need it. Commas separate them.
 func (l Login) Addresses(list string) string {
 	addresses := strings.Split(list, ",")

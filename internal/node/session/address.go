@@ -8,9 +8,12 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/login"
 )
 
 // parseServers returns the host:port of each address in Server. The client uses TLS with all nodes if
@@ -39,19 +42,39 @@ func (c *ClientConfig) parseServers() (seeds []string) {
 // dialMax bounds the wait for a machine that does not answer. The system would try for minutes.
 const dialMax = 4 * time.Second
 
-// dialNetwork connects to another process. Nodes that list each other by IP address share the
-// certificate for the name in Server.
+// dialNetwork connects to another process.
 func (c *ClientConfig) dialNetwork(ctx context.Context, address string) (net.Conn, error) {
 	conn, err := c.dialTCP(ctx, address)
 	if err != nil || c.serverName == "" {
 		return conn, err
 	}
+	return tls.Client(conn, c.tlsFor(c.nodeName)), nil
+}
+
+// tlsFor returns the settings of TLS for a peer whose certificate must have a name.
+func (c *ClientConfig) tlsFor(name string) *tls.Config {
 	config := cmp.Or(c.Login.TLS, new(tls.Config)).Clone()
-	config.ServerName, _, _ = net.SplitHostPort(address)
-	if net.ParseIP(config.ServerName) != nil && net.ParseIP(c.serverName) == nil {
-		config.ServerName = c.serverName
+	config.ServerName = name
+	return config
+}
+
+// configuredName returns the name that the settings of TLS ask for, or "".
+func (c *ClientConfig) configuredName() string {
+	if c.Login.TLS == nil {
+		return ""
 	}
-	return tls.Client(conn, config), nil
+	return c.Login.TLS.ServerName
+}
+
+// namesOf returns the names of which the certificate at an address needs one, on every way to it.
+func (c *ClientConfig) namesOf(address string) (names []string) {
+	host, _, _ := net.SplitHostPort(address)
+	for _, name := range []string{login.SharedName(host, c.serverName), cmp.Or(host, c.serverName), c.configuredName()} {
+		if name != "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // pathAt returns the path of sessions at an address.

@@ -90,11 +90,15 @@ type ClientConfig struct {
 	Logger   *slog.Logger
 	AwayMax  time.Duration // bound for the time without a connection, or without the owner of a log group; 0: none
 
+	// AwayIsError logs a node that stays out of reach as an error, for a Logger that hides warnings by default.
+	AwayIsError bool
+
 	// OnlyCalls promises that no Hello will offer anything. The client then needs only one node, at any address.
 	OnlyCalls bool
 
 	prefixes   map[string]string // the paths of the URLs in Server, by host:port
 	serverName string            // the first host in Server with TLS; empty: no TLS
+	nodeName   string            // that the certificate needs in one attempt to connect
 	proxy      *url.URL          // of one attempt to connect; nil: it is direct
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -95,7 +96,11 @@ func (c *Client) keep(ctx context.Context, l *link) {
 		c.config.Logger.Debug("no connection to the server", "server", l.address, "error", err)
 		if !warned && time.Since(away) > warnAfter && c.missesNodes() {
 			warned = true
-			c.config.Logger.Warn("a server is out of reach: trying again", "server", l.address, "error", err)
+			level := slog.LevelWarn
+			if c.config.AwayIsError {
+				level = slog.LevelError
+			}
+			c.config.Logger.Log(ctx, level, "a server is out of reach: trying again", "server", l.address, "error", err)
 		}
 		if !retry.Sleep(ctx, pause) {
 			return

@@ -4,6 +4,7 @@ package sidecar_test
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -164,4 +165,20 @@ func TestSuspectsOfAllNodesTakeTurns(t *testing.T) {
 	for _, answer := range answers {
 		want(t, <-answer, 200, actorJSON, value(1))
 	}
+}
+
+// By default, kar run logs only errors.
+func TestNodeThatStaysOutOfReachIsLoggedAsAnError(t *testing.T) {
+	fulltest.Slow(t, "waits for the log")
+	c := newCluster(t, 2, frontend.Config{})
+	unreached := c.nodes[1].wire
+	unreached.cut()
+
+	log := new(livetest.Buffer)
+	c.join(adder(), func(config *sidecar.Config) {
+		config.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelError}))
+	})
+
+	line := fmt.Sprintf(`msg="a server is out of reach: trying again" server=%s error=`, unreached.address())
+	livetest.Eventually(t, "the log names the node and the cause", func() bool { return strings.Contains(log.String(), line) })
 }

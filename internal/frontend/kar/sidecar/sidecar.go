@@ -175,7 +175,7 @@ func (p *process) newSession() *Sidecar {
 	}
 	c := &p.config
 	s.client = worker.New(worker.Config{Server: c.Server, Login: c.Login, Local: c.Local, Application: s, Logger: c.Logger, AwayMax: c.AwayMax,
-		OnlyCalls: len(c.Types) == 0 && c.Service == ""})
+		AwayIsError: true, OnlyCalls: len(c.Types) == 0 && c.Service == ""})
 	s.handler = s.routes()
 	s.window = s.newWindow()
 	if last := p.current.Load(); last != nil {

@@ -45,6 +45,7 @@ type Config struct {
 	Overlaps    bool         // an attempt may start while one that it supersedes is in progress
 	Logger      *slog.Logger
 	AwayMax     time.Duration // see session.ClientConfig
+	AwayIsError bool          // see session.ClientConfig
 	OnlyCalls   bool          // see session.ClientConfig
 }
 
@@ -73,7 +74,7 @@ func New(c Config) *Worker {
 	w := &Worker{config: c, running: map[uint64]remote.Attempt{}, completed: map[uint64]*completed{}}
 	w.Client = session.NewClient(session.ClientConfig{
 		Server: c.Server, Login: c.Login, Path: c.Path, Local: c.Local, Handler: w, Logger: c.Logger,
-		AwayMax: c.AwayMax, OnlyCalls: c.OnlyCalls,
+		AwayMax: c.AwayMax, AwayIsError: c.AwayIsError, OnlyCalls: c.OnlyCalls,
 	})
 	return w
 }
