@@ -203,6 +203,7 @@ func (w *Welcome) Fields(v *codec.Visitor) {
 	v.Bool(1002, &w.Balances)
 	v.Duration(1003, &w.WorkerLease)
 	v.Bool(1010, &w.Relays)
+	codec.Number(v, 1011, 32, &w.CompletionBytesMax)
 }
 
 // Fields implements Noun.

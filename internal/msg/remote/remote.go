@@ -309,6 +309,8 @@ type Welcome struct {
 	Balances    bool          // the server moves actors between processes that ask for it
 	WorkerLease time.Duration // for a worker: time without the owner of an attempt after which it ends the attempt
 	Relays      bool          // for Hello.OnlyCalls: the session has begun, and the node takes the requests of all log groups
+
+	CompletionBytesMax uint32 // of a completion with its changes, and of one request for changes; 0: just under 8 MiB
 }
 
 // View is a cluster as one of its nodes sees it.

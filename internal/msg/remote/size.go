@@ -5,6 +5,10 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 // This file counts the bytes that messages need in a frame or a record, without encoding them. Names and
 // framing count too: many small entries can outweigh their values.
 
+// CompletionBytesMax is the most that a Welcome can allow for a completion: a frame, less room for what the
+// sizes here leave out. An answer may be a little larger, so each stored value can be read.
+const CompletionBytesMax = 16<<20 - 128<<10
+
 // The bytes of tags, lengths and numbers.
 const (
 	entryBytes      = 16  // of a change or a header; the engine counts as many for a change

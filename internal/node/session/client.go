@@ -185,6 +185,20 @@ func (c *Client) Dismissed() bool { return c.dismissed.Load() }
 // ReportsTaken reports whether the server sends Taken. Older servers do not.
 func (c *Client) ReportsTaken() bool { return c.takes.Load() }
 
+// CompletionBytesMax returns the least limit that the nodes have announced, because a log group can move
+// to any of them. It is 0 if one has announced none. Before the first Welcome, it is the largest limit.
+func (c *Client) CompletionBytesMax() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	limit := uint32(remote.CompletionBytesMax)
+	for _, l := range c.links {
+		if l.welcome != nil {
+			limit = min(limit, l.welcome.CompletionBytesMax)
+		}
+	}
+	return int(limit)
+}
+
 // Failure returns why the last connection broke or was not made, or nil.
 func (c *Client) Failure() error {
 	c.mu.Lock()

@@ -37,7 +37,8 @@ var _ pool.Model = (*Frontend)(nil)
 func New(c Config) *Frontend {
 	f := new(Frontend)
 	f.Pool = pool.New(pool.Config{Model: f, Version: c.Version, Lease: c.Lease, AttemptsMax: c.AttemptsMax, Quarantine: "holdfast kar quarantine",
-		DemandOf: func(t remote.Target) demand.Key { return demand.KAR(t.App, t.IsService(), t.Type) }})
+		CompletionBytesMax: remote.CompletionBytesMax,
+		DemandOf:           func(t remote.Target) demand.Key { return demand.KAR(t.App, t.IsService(), t.Type) }})
 	f.program = kar.New(kar.Config{Attempts: f.Pool, Retention: c.Retention, Broker: c.Broker})
 	if c.Broker != "" {
 		f.bridge = newBridge(f, c.Broker)

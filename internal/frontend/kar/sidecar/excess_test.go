@@ -19,7 +19,7 @@ func TestEachLimitOfStateIsLoggedWithItsActor(t *testing.T) {
 	text := func(megabytes int) string { return `"` + strings.Repeat("x", megabytes*1_000_000) + `"` }
 	r := newRig(t, server.KARConfig{})
 	p := r.join(&app{methods: map[string]method{"fill": func(c *call) any {
-		for n := range 11 {
+		for n := range 17 {
 			c.set(fmt.Sprint("k", n), text(1))
 		}
 		return nil
@@ -40,8 +40,8 @@ func TestEachLimitOfStateIsLoggedWithItsActor(t *testing.T) {
 	}
 
 	wantRefusal(p.ask(http.MethodGet, "/kar/v1/actor/A/whole/state", ""), "whole", 16_320)
-	wantRefusal(p.askBy(h2c, http.MethodPut, "/kar/v1/actor/A/single/state/k", text(11)), "single", 8_128)
-	wantRefusal(p.invoke("many", "fill", "[]"), "many", 8_128)
+	wantRefusal(p.askBy(h2c, http.MethodPut, "/kar/v1/actor/A/single/state/k", text(17)), "single", 16_256)
+	wantRefusal(p.invoke("many", "fill", "[]"), "many", 16_256)
 	if got := p.ask(http.MethodGet, "/kar/v1/actor/A/many/state/k0", ""); got.status != http.StatusNotFound {
 		t.Errorf("got %d for a write of the failed method, want 404", got.status)
 	}

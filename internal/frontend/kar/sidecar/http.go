@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/tracecontext"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/frontend/kar"
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/worker"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
@@ -88,7 +89,7 @@ func (s *Sidecar) handle(w http.ResponseWriter, r *http.Request, h func(w http.R
 			return
 		}
 	}
-	body, err := web.ReadBody(w, r, s.config.BodyBytesMax)
+	body, err := web.ReadBody(w, r, s.bodyBytesMax(r))
 	var large *web.TooLargeError
 	switch {
 	case errors.As(err, &large):
@@ -111,6 +112,17 @@ func (s *Sidecar) handle(w http.ResponseWriter, r *http.Request, h func(w http.R
 		}
 	}
 	h(w, q)
+}
+
+// bodyBytesMax returns the limit of a request's body. Only the state of an actor may exceed one value, if the server allows that.
+func (s *Sidecar) bodyBytesMax(r *http.Request) int64 {
+	switch {
+	case s.config.BodyBytesMax > 0:
+		return s.config.BodyBytesMax
+	case r.ContentLength != 0 && strings.Contains(r.Pattern, "/{id}/state"):
+		return int64(s.client.ChangesBytesMax())
+	}
+	return worker.RecordBytesMax
 }
 
 // pragma returns the kind of invocation that the caller wants.

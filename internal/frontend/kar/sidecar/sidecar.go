@@ -41,7 +41,7 @@ type Config struct {
 	AwayMax         time.Duration // bound for the absence of the server; 0: none
 	SilenceMax      time.Duration // without any answer of the application, after which AlivePath fails; 0: none
 	StopTime        time.Duration // for the callbacks in progress when the application asks for a shutdown, or closes its port; 0: StopTimeDefault
-	BodyBytesMax    int64         // of a request; 0: worker.RecordBytesMax
+	BodyBytesMax    int64         // of a request; 0: worker.RecordBytesMax, and for state what the server allows
 	Logger          *slog.Logger
 	Exited          <-chan struct{} // closed when the application has ended; nil: this process does not run it
 	Gate            *idle.Gate      // closes while the application is idle: see Stopping; nil: it always runs
@@ -136,9 +136,6 @@ var _ worker.Application = (*Sidecar)(nil)
 
 // New returns a Sidecar that listens. It does nothing else before Run.
 func New(c Config) (*Sidecar, error) {
-	if c.BodyBytesMax == 0 {
-		c.BodyBytesMax = worker.RecordBytesMax
-	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}

@@ -3,6 +3,7 @@
 package sidecar_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -11,7 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/frontend/kar"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/frontend"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/worker"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
@@ -205,4 +210,121 @@ func TestRefusedNestedCallKeepsTheChangesOfItsCaller(t *testing.T) {
 
 	want(t, p.invoke("x", "outer", "[]"), 200, actorJSON, value("[413,0]"))
 	wantStatus(t, p.ask(http.MethodGet, "/kar/v1/actor/A/x/state", ""), 200, `{"outer":1}`)
+}
+
+func TestStateMayFillAFrameAndOtherBodiesKeepTheirLimit(t *testing.T) {
+	fulltest.Slow(t, "moves tens of megabytes")
+	t.Parallel()
+	largest, queued := quoted(remote.CompletionBytesMax-100), make(chan struct{})
+	a := keeper(func() {})
+	a.methods["fill"] = func(c *call) any {
+		<-queued
+		c.set("map", largest)
+		return nil
+	}
+	r := newRig(t, server.KARConfig{})
+	p := r.join(a, patient)
+
+	// The largest changes and the largest arguments meet in one record.
+	want(t, p.invoke("x", "fill", "[]", "Pragma: async"), 202, "text/plain", "OK")
+	want(t, p.invoke("x", "keep", quoted(worker.RecordBytesMax), "Pragma: async"), 202, "text/plain", "OK")
+	close(queued)
+	want(t, p.invoke("x", "add", "[]"), 200, actorJSON, value(2))
+	wantStatus(t, p.ask(http.MethodPut, "/kar/v1/actor/A/outside/state/map", largest), 201, "")
+	r.restart()
+	for _, id := range []string{"x", "outside"} {
+		wantStatus(t, p.ask(http.MethodGet, "/kar/v1/actor/A/"+id+"/state/map", ""), 200, largest)
+	}
+
+	wantStatus(t, p.ask(http.MethodPut, "/kar/v1/actor/A/x/state/map", quoted(remote.CompletionBytesMax)), 413, "too large")
+	for _, request := range []string{"POST /actor/A/x/call/state", "POST /service/svc/call/state", "PUT /actor/A/x/reminders/state", "POST /event/state/publish"} {
+		method, path, _ := strings.Cut(request, " ")
+		wantStatus(t, p.askBy(h2c, method, "/kar/v1"+path, quoted(worker.RecordBytesMax+1)), 413, fmt.Sprint(worker.RecordBytesMax))
+	}
+}
+
+func TestSmallBodyWithTooLargeChangesGets413(t *testing.T) {
+	t.Parallel()
+	entries := make([]string, 2000)
+	for n := range entries {
+		entries[n] = fmt.Sprintf(`"%d":1`, n)
+	}
+	body := fmt.Sprintf(`{"submapupdates":{%s:{%s}}}`, quoted(10_000), strings.Join(entries, ","))
+	update := func(p *process) response { return p.ask(http.MethodPost, "/kar/v1/actor/A/x/state", body) }
+	p := newRig(t, server.KARConfig{}).join(&app{methods: map[string]method{"update": func(c *call) any { return update(c.process).status }}})
+
+	wantStatus(t, update(p), 413, "the changes are too large")
+	want(t, p.invoke("x", "update", "[]"), 200, actorJSON, value(413))
+}
+
+func TestSidecarKeepsTheOldLimitWhileANodeAnnouncesNone(t *testing.T) {
+	fulltest.Slow(t, "moves tens of megabytes")
+	c := newCluster(t, 1, frontend.Config{})
+	c.older = true
+	old := c.addNode()
+	p := c.join(&app{methods: map[string]method{
+		"one": func(c *call) any {
+			return c.askBy(h2c, http.MethodPut, "/kar/v1/actor/A/x/state/a", quoted(9_000_000)).status
+		},
+		"two": func(c *call) any {
+			c.set("a", quoted(4_500_000))
+			c.set("b", quoted(4_500_000))
+			return nil
+		},
+	}}, patient)
+
+	want(t, p.invoke("x", "one", "[]"), 200, actorJSON, value(413))
+	wantStatus(t, p.invoke("x", "two", "[]"), 413, fmt.Sprint(worker.RecordBytesMax))
+
+	c.stopNode(old)
+	livetest.Eventually(t, "the limit rises", func() bool { return p.invoke("x", "two", "[]").status == http.StatusNoContent })
+}
+
+// takenOver is a frontend that accepts a large completion, and then refuses its turn. Release 0.8.0 does the
+// latter if it takes over between the two.
+type takenOver struct{ server.Frontend }
+
+func (f takenOver) Program() program.Program { return takenOverProgram{f.Frontend.Program()} }
+
+type takenOverProgram struct{ program.Program }
+
+func (p takenOverProgram) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	o := p.Program.Turn(ctx, t)
+	if t.Message.Handler == kar.HandlerDone && o.Size() > 8<<20 {
+		return &msg.Outcome{Run: t.Run, Err: msg.Errorf(msg.CodePayloadTooLarge, "it would write %d bytes at once", o.Size())}
+	}
+	return o
+}
+
+func TestRedeliveryAppliesALargeValueOnce(t *testing.T) {
+	fulltest.Slow(t, "moves tens of megabytes")
+	t.Parallel()
+	large := quoted(15_900_000)
+	var runs atomic.Int32
+	a := adder()
+	a.methods["fill"] = func(c *call) any {
+		runs.Add(1)
+		c.set("map", large)
+		c.within("told", "add", "[]", "Pragma: async")
+		return c.add("n")
+	}
+	r := newRig(t, server.KARConfig{}, func(c *server.Config) { c.Frontends[0] = takenOver{c.Frontends[0]} })
+	p := r.join(a, patient)
+	promise := p.invoke("x", "fill", "[]", "Pragma: promise").body
+	letter := r.awaitLetter("bytes at once")
+
+	r.options = nil
+	r.restart()
+	for range 2 {
+		r.operate(http.MethodPost, "/v1/dead-letters/"+letter+"/redeliver")
+	}
+
+	want(t, p.ask(http.MethodPost, "/kar/v1/await", promise), 200, actorJSON, value(1))
+	want(t, p.invoke("x", "add", "[]"), 200, actorJSON, value(2))
+	wantStatus(t, p.ask(http.MethodGet, "/kar/v1/actor/A/x/state/map", ""), 200, large)
+	livetest.Eventually(t, "the tell arrives", func() bool { return p.ask(http.MethodGet, "/kar/v1/actor/A/told/state/n", "").status == 200 })
+	want(t, p.invoke("told", "add", "[]"), 200, actorJSON, value(2))
+	if got := runs.Load(); got != 1 {
+		t.Errorf("the method ran %d times, want once", got)
+	}
 }

@@ -78,6 +78,13 @@ func (p *store) all(ctx context.Context) ([]remote.Entry, error) {
 }
 
 func (p *store) change(ctx context.Context, changes ...remote.Change) (counts []uint64, err error) {
+	// A small body can have more than a frame carries, because each change repeats the name of its submap.
+	if size := remote.ChangesSize(changes); size > remote.CompletionBytesMax {
+		failed := remote.Failed(http.StatusRequestEntityTooLarge, "the changes are too large: %d bytes, want at most %d", size, remote.CompletionBytesMax)
+		p.s.logExcess(p.target, failed.Failure)
+		return nil, &refusal{failed}
+	}
+
 	switch muted, err := p.s.fence(ctx, p.target); {
 	case err != nil:
 		return nil, err

@@ -47,6 +47,8 @@ type Config struct {
 	Quarantine  string        // command line that releases invocations from quarantine, for the log; empty: they are dropped at once
 	Overlaps    bool          // see place.Config
 
+	CompletionBytesMax uint32 // see remote.Welcome
+
 	DemandOf func(remote.Target) demand.Key // required with CountDemand
 }
 
@@ -196,7 +198,7 @@ func (p *Pool) welcome(conn *session.Conn, h *remote.Hello) *Session {
 	}
 	w := &remote.Welcome{
 		Version: session.Version, Server: p.config.Version, Run: p.name, Lease: p.config.Lease, BytesMax: session.BytesMax, Window: session.Window,
-		Refused: p.refusal(h), Takes: true, View: p.view, Balances: true,
+		Refused: p.refusal(h), Takes: true, View: p.view, Balances: true, CompletionBytesMax: p.config.CompletionBytesMax,
 		Stale: !p.inCluster() && p.table.Find(h.Session) == nil && h.Run == p.name, // a node judges each report instead
 	}
 	w.Relays = p.relaysFor(h)

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// RecordBytesMax bounds what one record may hold of a request or a completion: 8
-	// MiB, less the names and numbers in it.
+	// RecordBytesMax bounds a request, and the result and the messages of a completion: 8 MiB, less the
+	// names and numbers in a record. It also bounds the changes, unless the server announces another limit.
 	RecordBytesMax = 8<<20 - 64<<10
 	// resultBytesMax bounds a result, which is in the record twice when another
 	// actor gets it.
@@ -30,10 +30,19 @@ func (w *Worker) Excess(c *remote.Completion) string {
 	if c.Tail != nil {
 		size += c.Tail.Size()
 	}
+	if size > RecordBytesMax {
+		return fmt.Sprintf("the result and the messages are too large: %d bytes, want at most %d", size, RecordBytesMax)
+	}
 
 	size += remote.ChangesSize(c.Changes)
-	if size > RecordBytesMax {
-		return fmt.Sprintf("the result, the changes and the messages are too large: %d bytes, want at most %d", size, RecordBytesMax)
+	if size <= RecordBytesMax { // no server allows less, so most completions are spared the client's lock
+		return ""
+	}
+	if limit := w.ChangesBytesMax(); size > limit {
+		return fmt.Sprintf("the result, the changes and the messages are too large: %d bytes, want at most %d", size, limit)
 	}
 	return ""
 }
+
+// ChangesBytesMax returns the limit of a completion with its changes.
+func (w *Worker) ChangesBytesMax() int { return max(w.CompletionBytesMax(), RecordBytesMax) }
