@@ -58,6 +58,9 @@ func TestInvocationInQuarantineIsNoDemand(t *testing.T) {
 	livetest.Eventually(t, "a quarantine", func() bool { return quarantined(t, c) != "" })
 	r.awaitDemand(`"app/actor/A","count":0`)
 	p.leave()
+
+	// An attempt that the server still gave to that process would be lost, and return to the quarantine.
+	livetest.Eventually(t, "the server knows", func() bool { return strings.Contains(r.log.String(), `msg="a process has left"`) })
 	decide(t, c, quarantined(t, c), true)
 	r.awaitDemand(`"app/actor/A","count":1`)
 	client.CloseIdleConnections()
