@@ -160,6 +160,13 @@ func (l *Log) takeState(m message) {
 	if l.leading() || m.Index > l.certain() && m.Snapshot == nil {
 		return
 	}
+
+	// A snapshot in pieces can overtake an answer. The late answer must not end the view change: the
+	// log would be cut after the snapshot, without the entries that the view has there.
+	if l.normal < l.view && m.Index+uint64(len(m.Entries)) < l.commit {
+		return
+	}
+
 	l.stateAsked, l.stateWait = 0, 0
 	if l.merge(m); l.leading() {
 		l.lead()

@@ -35,7 +35,9 @@ type applied struct {
 
 type world = sim.World[time.Duration, applied]
 
-func system(name string) replica.System[time.Duration, applied] {
+func system(name string) replica.System[time.Duration, applied] { return systemWith(name, 20) }
+
+func systemWith(name string, snapshotEntries int) replica.System[time.Duration, applied] {
 	return replica.NewSystem(func(c *replica.Context, deliver func(applied)) log {
 		var a applied
 		apply := func(_ uint64, data []byte) {
@@ -46,9 +48,9 @@ func system(name string) replica.System[time.Duration, applied] {
 		snapshot := func() []byte { b, _ := codec.Encode(a); return b }
 		restore := func(b []byte) { c.Check(codec.Decode(b, &a) == nil, "invalid snapshot") }
 		if name == "raft" {
-			return raft.New(c, raft.Config{Apply: apply, Snapshot: snapshot, Restore: restore, SnapshotEntries: 20})
+			return raft.New(c, raft.Config{Apply: apply, Snapshot: snapshot, Restore: restore, SnapshotEntries: snapshotEntries})
 		}
-		l := New(c, Config{Apply: apply, Snapshot: snapshot, Restore: restore, SnapshotEntries: 20})
+		l := New(c, Config{Apply: apply, Snapshot: snapshot, Restore: restore, SnapshotEntries: snapshotEntries})
 		if name == inPieces {
 			l.pieces.MessageBytesMax, l.pieces.PieceBytes = 0, 1
 		}
