@@ -60,7 +60,8 @@ type Config struct {
 //
 // It keeps two snapshots, the batches of two checkpoints, SealsMax seals, and for each member 256
 // requests, a report and the latest vote of each kind. A node that is behind also keeps up to
-// 1 GiB from each member that sends it a snapshot.
+// 1 GiB from each member that sends it a snapshot, and a second copy of the one snapshot that it is
+// joining or checking.
 type Log struct {
 	context       *replica.Context
 	config        Config
@@ -74,7 +75,7 @@ type Log struct {
 	liars, quorum int
 	peers         map[replica.ID]*peer // of senders and this node
 	send          func(replica.ID, message)
-	pieces        *pieces.Link[message]
+	pieces        *pieces.Link[snapshotHead]
 	durable       *replica.Link[statement] // to this node; see say
 	ticker, flush *replica.Timer
 
@@ -137,7 +138,7 @@ func (l *Log) start(c *replica.Context, config Config) *Log {
 		l.setEpoch(firstEpoch(c.Nodes())) // the stored records may be that old
 	}
 	l.send, l.durable = replica.NewLink(c, l.receive).Send, replica.NewLink(c.In("durable"), l.publish)
-	l.pieces = pieces.New(c, pieces.Config[message]{Wants: l.wantsSnapshot, Receive: l.receivePieces})
+	l.pieces = pieces.New(c, pieces.Config[snapshotHead]{Wants: l.wantsSnapshot, Receive: l.receivePieces, Limited: true})
 	l.ticker, l.flush = replica.NewTimer(c, l.tick), replica.NewTimer(c.In("batch"), l.lead)
 	l.promiseStore = replica.NewStore(c.In("promises"), func(p promises) { l.promises = p })
 	l.store = replica.NewStore(c, l.restore)

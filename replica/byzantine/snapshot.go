@@ -14,6 +14,20 @@ const (
 	heartbeatBytes = 4 << 20
 )
 
+// snapshotHead is a snapshot without its state, and the seals that lead to its epoch. A receiver
+// keeps it during the transfer, so wantsSnapshot has to bound each field.
+type snapshotHead struct {
+	Epoch               uint64
+	Seals               []Seal
+	Checkpoint, Commits certificate
+	Index               uint64
+	Numbers             map[replica.ID]uint64
+}
+
+func (s snapshot) head(epoch uint64, seals []Seal) snapshotHead {
+	return snapshotHead{epoch, seals, s.Checkpoint, s.Commits, s.Image.Index, s.Image.Numbers}
+}
+
 // sendSnapshot sends the stable snapshot, with the seals that lead to its epoch, unless one is on
 // its way. It reports whether the snapshot has left in one message.
 func (l *Log) sendSnapshot(to replica.ID, seals []Seal) (whole bool) {
@@ -28,31 +42,33 @@ func (l *Log) sendSnapshot(to replica.ID, seals []Seal) (whole bool) {
 		l.tell(to, m)
 		return true
 	}
-	m.Snapshot.Image.State = nil
-	l.pieces.Send(to, pieces.Name{Term: m.Epoch, Index: m.Snapshot.Checkpoint.slot()}, m, state)
+	head := l.stable.head(l.epoch.Number, seals)
+	l.pieces.Send(to, pieces.Name{Term: head.Epoch, Index: head.Checkpoint.slot()}, head, state)
 	return false
 }
 
 // wantsSnapshot reports whether signatures prove that this node is behind a snapshot. So a liar
 // cannot fill the memory of a node that is up to date.
-func (l *Log) wantsSnapshot(from replica.ID, head message, size uint64) bool {
-	if !l.epoch.has(from) || head.Snapshot == nil || size > stateBytesMax || len(head.Seals) > SealsMax {
+func (l *Log) wantsSnapshot(from replica.ID, head snapshotHead, size uint64) bool {
+	bounded := size <= stateBytesMax && len(head.Seals) <= SealsMax && len(head.Numbers) <= len(l.nodes)
+	if !l.epoch.has(from) || !bounded {
 		return false
 	}
-	if len(head.Seals) > 0 {
-		seals := sealsAfter(head.Seals, l.epoch.Number)
-		_, sealed := l.after(seals)
-		return len(seals) > 0 && sealed && !l.removed()
+
+	behindInEpoch := head.Epoch == l.epoch.Number && l.epoch.has(l.self) && l.ending == nil && head.Checkpoint.slot() > l.last.slot()
+	behindAnEpoch := len(head.Seals) > 0 && !l.removed()
+	if !behindInEpoch && !behindAnEpoch {
+		return false
 	}
 
-	c := head.Snapshot.Checkpoint
-	inEpoch := head.Epoch == l.epoch.Number && l.epoch.has(l.self) && l.ending == nil
-	return inEpoch && c.slot() > l.last.slot() && l.certifies(c, checkpoint)
+	// A liar could pad any seal or certificate that is not checked, including the seals of
+	// past epochs. So a node that has moved on refuses them, and its next status gets a new offer.
+	future, sealed := l.after(head.Seals)
+	return sealed && future.certifies(head.Checkpoint, checkpoint) && future.certifies(head.Commits, commit)
 }
 
 // receivePieces treats the pieces of a snapshot as if they had come in one message.
-func (l *Log) receivePieces(from replica.ID, head message, state []byte) {
-	whole := *head.Snapshot
-	whole.Image.State = state
+func (l *Log) receivePieces(from replica.ID, head snapshotHead, state []byte) {
+	whole := snapshot{head.Checkpoint, head.Commits, image{head.Index, head.Numbers, state}}
 	l.receive(from, message{Seals: head.Seals, Snapshot: &whole, Epoch: head.Epoch})
 }

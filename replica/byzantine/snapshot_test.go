@@ -4,6 +4,7 @@ package byzantine
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,21 +72,28 @@ func TestNodeTakesPiecesOnlyIfSignaturesShowThatItIsBehind(t *testing.T) {
 	stable := logOf(w, 2).stable
 	forged := clone(stable)
 	forged.Checkpoint.Statement.At.Slot++
+	paddedCommits := clone(stable)
+	paddedCommits.Commits.Signatures[9] = []byte("padding")
+	paddedNumbers := clone(stable)
+	paddedNumbers.Image.Numbers[9] = 1
 
 	for _, c := range []struct {
 		name     string
 		from, to replica.ID
-		head     message
+		head     snapshotHead
 		size     uint64
 		want     bool
 	}{
-		{"a node that is behind", 1, 4, message{Snapshot: &stable}, stateBytesMax, true},
-		{"a node that is up to date", 1, 3, message{Snapshot: &stable}, 1, false},
-		{"too many bytes", 1, 4, message{Snapshot: &stable}, stateBytesMax + 1, false},
-		{"a sender that is no member", 9, 4, message{Snapshot: &stable}, 1, false},
-		{"a forged checkpoint", 1, 4, message{Snapshot: &forged}, 1, false},
-		{"a forged seal", 1, 4, message{Snapshot: &stable, Seals: []Seal{{Next: Epoch{Number: 1}}}}, 1, false},
-		{"no snapshot", 1, 4, message{}, 1, false},
+		{"a node that is behind", 1, 4, stable.head(0, nil), stateBytesMax, true},
+		{"a node that is up to date", 1, 3, stable.head(0, nil), 1, false},
+		{"too many bytes", 1, 4, stable.head(0, nil), stateBytesMax + 1, false},
+		{"a sender that is no member", 9, 4, stable.head(0, nil), 1, false},
+		{"a forged checkpoint", 1, 4, forged.head(0, nil), 1, false},
+		{"a forged seal", 1, 4, stable.head(0, []Seal{{Next: Epoch{Number: 1}}}), 1, false},
+		{"a seal of a past epoch", 1, 4, stable.head(0, []Seal{{}}), 1, false},
+		{"padded commits", 1, 4, paddedCommits.head(0, nil), 1, false},
+		{"padded numbers", 1, 4, paddedNumbers.head(0, nil), 1, false},
+		{"no snapshot", 1, 4, snapshotHead{}, 1, false},
 	} {
 		if got := logOf(w, c.to).wantsSnapshot(c.from, c.head, c.size); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
@@ -112,5 +120,27 @@ func TestLargeSnapshotIsNotRepeatedAtEachHeartbeat(t *testing.T) {
 
 	if err != nil || snapshots == 0 || snapshots > heartbeats/pause+1 {
 		t.Errorf("got %d snapshots and %v, want about %d", snapshots, err, heartbeats/pause)
+	}
+}
+
+// The pause after a snapshot ends while its pieces still travel, so it cannot bound their rate.
+func TestPiecesLeaveAtABoundedRate(t *testing.T) {
+	const heartbeats, piecesPerHeartbeat = 10, 16
+	w, heal := four.inPieces().leaveBehind(t)
+	sender := logOf(w, 1)
+	sender.stable.Image.State = make([]byte, 1<<16)
+	pieces := 0
+	w.Drop = func(from replica.ID, m replica.Message) bool {
+		if from == 1 && strings.HasPrefix(fmt.Sprint(m.Value), "Piece") {
+			pieces++
+		}
+		return m.To == 4 && from != 1
+	}
+
+	heal()
+	err := w.Run(heartbeats * sender.config.Heartbeat)
+
+	if err != nil || pieces == 0 || pieces > heartbeats*piecesPerHeartbeat {
+		t.Errorf("got %d pieces and %v, want some, and at most %d", pieces, err, heartbeats*piecesPerHeartbeat)
 	}
 }

@@ -10,6 +10,7 @@
 //  2. A transfer keeps its snapshot, also if the sender takes newer ones.
 //  3. A receiver allocates only for bytes that have arrived, of one wanted snapshot for each sender.
 //  4. Both ends forget a transfer whose other end is silent.
+//  5. A limited transfer has a bounded rate, total and duration, even if its receiver lies.
 //
 // It stores nothing, so a transfer begins again after a restart. It has a link of its own, whose
 // messages a node of release 0.8.0 or earlier drops.
@@ -37,6 +38,11 @@ const (
 	// silentTicks is the silence that ends a transfer later on. A node with a large state
 	// stands still for seconds while it takes a snapshot.
 	silentTicks = 200
+
+	// repeatsMax times its pieces is the total of a limited transfer. It is enough for a link that
+	// loses a third of its messages, and for a restart of the receiver. The next transfer of
+	// the same snapshot continues with the pieces that the receiver has.
+	repeatsMax = 8
 )
 
 // Name tells the snapshots of one sender apart, also across its restarts. Equal names must
@@ -49,6 +55,9 @@ type Config[H any] struct {
 	Wants func(from replica.ID, head H, size uint64) bool
 	// Receive gets a snapshot that has arrived.
 	Receive func(from replica.ID, head H, state []byte)
+	// Limited is for receivers that may lie. A transfer then sends one window in a tick at most,
+	// and ends when it has sent each piece about eight times.
+	Limited bool
 }
 
 // Link sends and receives snapshots in pieces.
@@ -113,6 +122,10 @@ type outgoing[H any] struct {
 	advanced  bool   // since the last tick
 	asking    bool   // an offer waits for its answer
 	ticksLeft int
+
+	// Only a limited transfer uses these.
+	credit    int  // pieces that may leave before the next tick
+	throttled bool // pieces wait for credit
 }
 
 type incoming[H any] struct {
@@ -156,20 +169,24 @@ func (l *Link[H]) Send(to replica.ID, name Name, head H, state []byte) {
 }
 
 // Sending reports whether a transfer to a node has not ended. It ends when the node has the
-// snapshot, refuses it, or stays silent.
+// snapshot, refuses it, stays silent, or has used up a limited transfer.
 func (l *Link[H]) Sending(to replica.ID) bool { return l.outgoing[to] != nil }
 
 // Cancel ends the transfer to a node.
 func (l *Link[H]) Cancel(to replica.ID) { delete(l.outgoing, to) }
 
-// Tick asks after the transfers that stand still, and forgets the abandoned ones.
+// Tick continues the throttled transfers, asks after those that stand still, and forgets the abandoned ones.
 func (l *Link[H]) Tick() {
 	for _, to := range slices.Sorted(maps.Keys(l.outgoing)) {
 		out := l.outgoing[to]
 		out.ticksLeft--
-		if out.ticksLeft == 0 {
+		out.credit = window
+		switch {
+		case out.ticksLeft == 0:
 			l.Cancel(to)
-		} else if !out.advanced {
+		case out.throttled:
+			l.sendPieces(to, out)
+		case !out.advanced:
 			l.offer(to, out)
 		}
 		out.advanced = false
@@ -210,12 +227,10 @@ func (l *Link[H]) receiveReceipt(from replica.ID, name Name, r receipt) {
 	if out == nil || out.name != name {
 		return
 	}
-	size := uint64(len(out.state))
-	if r.Refused || r.Next >= l.count(size) {
+	if r.Refused || r.Next >= l.count(uint64(len(out.state))) {
 		l.Cancel(from)
 		return
 	}
-	out.ticksLeft = silentTicks
 
 	switch {
 	case out.asking && r.Sent != nil && *r.Sent == out.sent:
@@ -226,12 +241,36 @@ func (l *Link[H]) receiveReceipt(from replica.ID, name Name, r receipt) {
 	case r.Next > out.confirmed:
 		out.advanced = true
 		out.confirmed, out.next = r.Next, max(out.next, r.Next)
+	default:
+		// A receipt without news counts as silence. It could otherwise keep the snapshot for ever.
+		return
 	}
+	out.ticksLeft = silentTicks
+	l.sendPieces(from, out)
+}
 
-	for ; out.next < min(out.confirmed+window, l.count(size)); out.next++ {
+// sendPieces fills the window, as far as the limits allow.
+func (l *Link[H]) sendPieces(to replica.ID, out *outgoing[H]) {
+	size := uint64(len(out.state))
+	count := l.count(size)
+
+	out.throttled = false
+	for ; out.next < min(out.confirmed+window, count); out.next++ {
+		if l.config.Limited {
+			if out.sent == repeatsMax*(count+window) {
+				l.Cancel(to)
+				return
+			}
+			if out.credit == 0 {
+				out.throttled = true
+				return
+			}
+			out.credit--
+		}
+
 		start := out.next * l.PieceBytes
 		out.sent++
-		l.link.SendNow(from, packet[H]{Name: name, Piece: &piece{out.next, out.state[start:min(start+l.PieceBytes, size)]}})
+		l.link.SendNow(to, packet[H]{Name: out.name, Piece: &piece{out.next, out.state[start:min(start+l.PieceBytes, size)]}})
 	}
 }
 

@@ -53,9 +53,13 @@ type world struct {
 
 // begin starts the transfer of a random state.
 func begin(t *testing.T, config sim.Config, size int) *world {
+	return beginWith(t, newNode, config, size)
+}
+
+func beginWith(t *testing.T, build func(*replica.Context, func(struct{})) *node, config sim.Config, size int) *world {
 	config.Nodes = 2
 	w := &world{t: t, state: make([]byte, size)}
-	w.World = sim.New(replica.NewSystem(newNode, func(n *node, do func(*node)) { do(n) }), config)
+	w.World = sim.New(replica.NewSystem(build, func(n *node, do func(*node)) { do(n) }), config)
 	_, _ = rand.NewChaCha8([32]byte{byte(config.Seed)}).Read(w.state) // never fails
 	w.Drop = func(_ replica.ID, m replica.Message) bool {
 		if m.Value.(packet[string]).Piece != nil {
