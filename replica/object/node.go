@@ -1,3 +1,5 @@
+//go:build linux || darwin || windows
+
 package object
 
 import (
@@ -6,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/holdfast-io/holdfast/replica"
@@ -85,8 +88,8 @@ type Node[V, C, R any] struct {
 //
 // All nodes call change for each command, and again after a restart. It must depend only on its
 // arguments, and not on a clock or the order of a map. A panic in it stops each node that reaches the
-// command, until the node restarts with a corrected function. One node calls see for a read. It must not
-// change the value, and a panic in it fails only that read.
+// command, until the node restarts with a corrected function. So does a result or a value that cannot be
+// encoded. One node calls see for a read. It must not change the value, and a panic in it fails only that read.
 //
 // The node runs one of these functions at a time, and waits for it. So they must be quick, and a call of
 // any Node from inside them gets an error.
@@ -102,7 +105,10 @@ func Start[V, C, R any](network live.Config, config Config, change, see func(*V,
 		config: config.withDefaults(), window: newWindow(), commands: newCopier[C](), results: newCopier[R](),
 		closed: make(chan struct{}),
 	}
-	n.desk = &desk[V, C, R]{change: change, see: see, results: n.results, window: n.window, statuses: make(chan raft.Status, 1)}
+	n.desk = &desk[V, C, R]{
+		change: change, see: see, results: n.results, window: n.window, statuses: make(chan raft.Status, 1),
+		addresses: maps.Clone(network.Peers),
+	}
 
 	// The system has no name, so that a program can go back to New on the same directory.
 	system := replica.NewSystem(func(c *replica.Context, whenDurable func(func())) struct{} {
@@ -168,7 +174,6 @@ func (n *Node[V, C, R]) announce() {
 			}
 			if err := recovered("Config.Changed", func() { n.config.Changed(status) }); err != nil {
 				n.stop(err)
-				return
 			}
 		case <-n.running.Done():
 		}
@@ -199,7 +204,7 @@ func (n *Node[V, C, R]) Do(ctx context.Context, command C) (result R, err error)
 
 	// Besides making a copy, this refuses a command that would stop each node that decodes it.
 	c := &commandCall[C, R]{call: newCall[R](), bytes: len(encoded) + envelopeBytes}
-	if err := codec.Decode(encoded, &c.command); err != nil {
+	if err := codec.DecodeShallow(encoded, &c.command, commandDepthMax); err != nil {
 		return result, err
 	}
 

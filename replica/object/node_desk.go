@@ -1,3 +1,5 @@
+//go:build linux || darwin || windows
+
 package object
 
 import (
@@ -32,7 +34,8 @@ type desk[V, C, R any] struct {
 	change, see func(*V, C) R
 	results     copier[R]
 	window      *window
-	statuses    chan raft.Status // has the latest one that Config.Changed has not got
+	statuses    chan raft.Status      // has the latest one that Config.Changed has not got
+	addresses   map[replica.ID]string // from live.Config.Peers; the log has none for the first voters
 
 	self        replica.ID
 	object      *Object[V, C, R]

@@ -1,3 +1,5 @@
+//go:build linux || darwin || windows
+
 package object
 
 // This file keeps the program's functions and values from harming the node.
@@ -14,6 +16,14 @@ import (
 	"github.com/holdfast-io/holdfast/replica/codec"
 )
 
+// The codec allows 1,000 levels, also for the entry and the snapshot that these values become a part of.
+const (
+	// commandDepthMax leaves change room to store a command inside the value.
+	commandDepthMax = 900
+	// resultDepthMax leaves room for the state, its map of replies, and the reply.
+	resultDepthMax = 997
+)
+
 // copier makes copies that share no memory which could change.
 type copier[T any] struct{ isFlat bool }
 
@@ -26,7 +36,7 @@ func (c copier[T]) copy(value T) (T, error) {
 	var copied T
 	encoded, err := codec.Encode(value)
 	if err == nil {
-		err = codec.Decode(encoded, &copied)
+		err = codec.DecodeShallow(encoded, &copied, resultDepthMax)
 	}
 	return copied, err
 }

@@ -1,6 +1,9 @@
+//go:build linux || darwin || windows
+
 package object
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/replica/live"
 	"github.com/holdfast-io/holdfast/replica/raft"
 )
+
+// errRemovedLeader is errRemoved for a call that needs the leader.
+var errRemovedLeader = fmt.Errorf("%w: %w", raft.ErrNotLeader, errRemoved)
 
 // begin tries a step of a call now, and again at each sweep, until it is done or fails.
 func (d *desk[V, C, R]) begin(c *call[struct{}], step func() (done bool, err error)) {
@@ -39,7 +45,8 @@ func (d *desk[V, C, R]) changeMember(c *call[struct{}], m raft.Member) {
 
 	d.afterRead(reader{c.isAbandoned, func(_ uint64, err error) {
 		if err != nil {
-			c.end(struct{}{}, err)
+			// The desk has one read at a time, so only a removal refuses it.
+			c.end(struct{}{}, errRemovedLeader)
 			return
 		}
 		d.begin(c, func() (bool, error) {
@@ -59,13 +66,14 @@ func (d *desk[V, C, R]) stepChange(c *call[struct{}], m raft.Member) (done bool,
 	present := raft.Member{Role: raft.Removed}
 	if i := slices.IndexFunc(status.Members, func(p raft.Progress) bool { return p.ID == m.ID }); i >= 0 {
 		present = status.Members[i].Member
+		present.Address = cmp.Or(present.Address, d.addresses[m.ID])
 	}
 
 	switch {
 	case c.isProposed() && present.Role == m.Role:
 		return true, nil
 	case d.object.isRemoved():
-		return false, errRemoved
+		return false, errRemovedLeader
 	case status.Leader != 0 && status.Leader != d.self:
 		return false, fmt.Errorf("%w: ask %v", raft.ErrNotLeader, status.Leader)
 	case !status.Leading:
@@ -90,7 +98,9 @@ func checkAddress(m, present raft.Member) error {
 		if err := live.CheckAddress(m.Address); err != nil {
 			return fmt.Errorf("add %v, whose key live.Key returns: %w", m.ID, err)
 		}
-	case m.Address != "" && present.Address != "" && m.Address != present.Address:
+	case m.Address != "" && present.Address == "":
+		return fmt.Errorf("%v is a member, whose address cannot change: leave Address empty", m.ID)
+	case m.Address != "" && m.Address != present.Address:
 		return fmt.Errorf("%v has the Address %s: remove it, and add the node under a new ID", m.ID, present.Address)
 	}
 	return nil

@@ -1,3 +1,5 @@
+//go:build linux || darwin || windows
+
 package object
 
 // These tests run Nodes on the disk and over loopback. Package laws checks their histories through kills.
@@ -219,6 +221,57 @@ func TestInvalidCommandsAreRefusedAndTheNodeGoesOn(t *testing.T) {
 	wantResult(t, n.Do, fragile{}, 1)
 }
 
+type tree []tree
+
+func treeOf(levels int) (t tree) {
+	for range levels - 1 {
+		t = tree{t}
+	}
+	return t
+}
+
+// takeSnapshot makes a node encode its state, as each change of members does.
+func takeSnapshot[V, C, R any](t *testing.T, n *Node[V, C, R]) {
+	t.Helper()
+	noError(t, n.Change(t.Context(), raft.Member{ID: 2, Role: raft.Learner, Address: livetest.FreeAddress(t)}))
+}
+
+func TestDeepCommandIsRefusedOrFitsInASnapshot(t *testing.T) {
+	t.Parallel()
+	keep := func(value *tree, command tree) tree {
+		*value = append(*value, command)
+		return command
+	}
+	n := start(t, networks(t, 1)[0], quick, keep, keep)
+
+	for _, levels := range []int{commandDepthMax + 1, 998, 1000, 1001} {
+		_, err := n.Do(t.Context(), treeOf(levels))
+		wantRefusal(t, err, "nested too deeply")
+	}
+
+	_, err := n.Do(t.Context(), treeOf(commandDepthMax))
+	noError(t, err)
+	takeSnapshot(t, n)
+}
+
+func TestDeepResultFitsInASnapshotOrStopsTheNodeBeforeItIsStored(t *testing.T) {
+	t.Parallel()
+	network := networks(t, 1)[0]
+	grow := func(_ *int, levels int) tree { return treeOf(levels) }
+	n := start(t, network, quick, grow, grow)
+
+	_, err := n.Do(t.Context(), resultDepthMax)
+	noError(t, err)
+	takeSnapshot(t, n)
+
+	if _, err := n.Do(t.Context(), resultDepthMax+1); !errors.Is(err, ErrMayHaveRun) {
+		t.Errorf("got %v, want ErrMayHaveRun", err)
+	}
+	wantRefusal(t, n.Close(), "nested too deeply")
+	_, err = start(t, network, quick, func(*int, int) tree { return nil }, grow).Do(t.Context(), 1)
+	noError(t, err)
+}
+
 func TestLargestCommandsRunOnceAtALeaderAndAFollower(t *testing.T) {
 	limit := fulltest.Count(1<<20, raft.EntryBytesMax)
 	count := func(sum *int, _ []byte) int { return add(sum, 1) }
@@ -297,12 +350,14 @@ func TestPanicInSeeFailsOnlyItsRead(t *testing.T) {
 
 func TestPanicInChangedStopsTheNode(t *testing.T) {
 	t.Parallel()
-	n := start(t, networks(t, 1)[0], Config{Changed: func(raft.Status) { panic("boom") }}, add, total)
+	var stopped atomic.Bool
+	changed := func(s raft.Status) {
+		stopped.Store(s.Members == nil)
+		panic("boom")
+	}
+	n := start(t, networks(t, 1)[0], Config{Changed: changed}, add, total)
 
-	livetest.Eventually(t, "the stop", func() bool {
-		_, err := n.Status(t.Context())
-		return err != nil
-	})
+	livetest.Eventually(t, "the last status", stopped.Load)
 
 	wantRefusal(t, n.Close(), "panic in Config.Changed: boom")
 }
@@ -504,10 +559,25 @@ func TestMemberIsReplacedAndTheRemovedOneRefusesCalls(t *testing.T) {
 		})
 		_, err := nodes[gone].Do(t.Context(), 100)
 		wantRefusal(t, err, "this node was removed")
+		if err := nodes[gone].Change(t.Context(), newcomer); !errors.Is(err, raft.ErrNotLeader) {
+			t.Errorf("got %v, want raft.ErrNotLeader", err)
+		}
 		wantResult(t, nodes[(gone+1)%4].Do, 1, 3+restarts)
 		noError(t, nodes[gone].Close())
 		nodes[gone] = start(t, group[gone], quick, add, total)
 	}
+}
+
+func TestFirstVoterKeepsItsAddress(t *testing.T) {
+	t.Parallel()
+	group := networks(t, 1)
+	n := startCounters(t, group)[0]
+
+	err := n.Change(t.Context(), raft.Member{ID: 1, Role: raft.Voter, Address: livetest.FreeAddress(t)})
+
+	wantRefusal(t, err, "n1 has the Address "+group[0].Peers[1])
+	noError(t, n.Change(t.Context(), raft.Member{ID: 1, Role: raft.Voter, Address: group[0].Peers[1]}))
+	noError(t, n.Change(t.Context(), raft.Member{ID: 1, Role: raft.Voter}))
 }
 
 func TestHandOverMovesTheLeaderOrSaysWhyNot(t *testing.T) {

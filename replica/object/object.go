@@ -2,7 +2,8 @@
 //
 // A service calls Start, which runs a node on a real disk and network, and then Node.Do and Node.Read
 // from any goroutine. New returns the same object as a component, for simulations and for larger
-// protocols. Both store and send the same data, so they can serve one group.
+// protocols. Both store and send the same data, so they can serve one group. Start needs Linux, macOS
+// or Windows, as package live does.
 //
 // Assumes: the same as package raft. With New, each client has a name of its own, and sends its
 // next command, with a higher number, only after the reply to the last one. A client that has lost its
