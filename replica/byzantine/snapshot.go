@@ -1,6 +1,8 @@
 package byzantine
 
 import (
+	"time"
+
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/internal/pieces"
 )
@@ -9,9 +11,9 @@ const (
 	// stateBytesMax bounds a snapshot in pieces. No signature covers its size, so a liar can send
 	// this much to a node that is behind, before the digest exposes it.
 	stateBytesMax = 1 << 30
-	// heartbeatBytes is the share of one heartbeat in the pause after a snapshot: 80 MiB a second
-	// by default. A peer asks at each heartbeat, and would otherwise keep this node busy.
-	heartbeatBytes = 4 << 20
+	// pausedBytesPerSecond sets the pause after a snapshot. A peer asks at each heartbeat, and would
+	// otherwise keep this node busy.
+	pausedBytesPerSecond = 80 << 20
 )
 
 // snapshotHead is a snapshot without its state, and the seals that lead to its epoch. A receiver
@@ -35,7 +37,8 @@ func (l *Log) sendSnapshot(to replica.ID, seals []Seal) (whole bool) {
 	if p.pause > 0 || l.pieces.Sending(to) {
 		return false
 	}
-	p.pause = len(state) / heartbeatBytes
+	pause := time.Duration(len(state)) * time.Second / pausedBytesPerSecond
+	p.pause = int(pause / l.config.Heartbeat)
 
 	m := message{Seals: seals, Snapshot: new(l.stable), Epoch: l.epoch.Number}
 	if l.pieces.Fits(m, state) {

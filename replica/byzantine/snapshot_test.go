@@ -103,10 +103,9 @@ func TestNodeTakesPiecesOnlyIfSignaturesShowThatItIsBehind(t *testing.T) {
 
 // n4 asks at each heartbeat, and gets no answer.
 func TestLargeSnapshotIsNotRepeatedAtEachHeartbeat(t *testing.T) {
-	const pause, heartbeats = 4, 12
+	const pause, duration = 100 * time.Millisecond, 450 * time.Millisecond
 	w, heal := four.leaveBehind(t)
-	sender := logOf(w, 1)
-	sender.stable.Image.State = make([]byte, pause*heartbeatBytes)
+	logOf(w, 1).stable.Image.State = make([]byte, pausedBytesPerSecond*pause/time.Second)
 	snapshots := 0
 	w.Drop = func(from replica.ID, m replica.Message) bool {
 		if from == 1 && m.Value.(message).Snapshot != nil {
@@ -116,10 +115,11 @@ func TestLargeSnapshotIsNotRepeatedAtEachHeartbeat(t *testing.T) {
 	}
 
 	heal()
-	err := w.Run(heartbeats * sender.config.Heartbeat)
+	err := w.Run(duration)
 
-	if err != nil || snapshots == 0 || snapshots > heartbeats/pause+1 {
-		t.Errorf("got %d snapshots and %v, want about %d", snapshots, err, heartbeats/pause)
+	// The pause is a time, so it does not depend on the length of a heartbeat.
+	if want := int(duration / pause); err != nil || snapshots < want || snapshots > want+1 {
+		t.Errorf("got %d snapshots and %v, want %d or one more", snapshots, err, want)
 	}
 }
 
