@@ -266,13 +266,13 @@ var errUpgradeLost = errors.New("a proxy has dropped the upgrade, and polling ha
 
 // upgradeOrPoll returns an upgraded connection, or a polled one if a proxy has dropped or refused the upgrade.
 func (c *ClientConfig) upgradeOrPoll(ctx context.Context, server string) (*upgraded, error) {
-	u, status, err := handshake(ctx, server, c.openUpgrade)
+	u, status, err := c.handshakeByAnyName(ctx, server, false)
 	switch status {
 	case http.StatusUpgradeRequired, http.StatusBadRequest, http.StatusForbidden, http.StatusNotImplemented:
 	default:
 		return u, err
 	}
-	u, answered, pollErr := handshake(ctx, server, c.openPolled)
+	u, answered, pollErr := c.handshakeByAnyName(ctx, server, true)
 	switch {
 	case pollErr == nil || answered != 0 || errors.Is(pollErr, ErrRefused):
 		return u, pollErr

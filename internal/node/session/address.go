@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -66,15 +67,57 @@ func (c *ClientConfig) configuredName() string {
 	return c.Login.TLS.ServerName
 }
 
-// namesOf returns the names of which the certificate at an address needs one, on every way to it.
-func (c *ClientConfig) namesOf(address string) (names []string) {
+// namesOf returns the names of which the certificate at an address needs one. They are the same on every way, but
+// their order is not: a TLS front may end the handshake for a name that it does not know, so each way begins with
+// the name that it has always sent.
+func (c *ClientConfig) namesOf(address string, polled bool) []string {
 	host, _, _ := net.SplitHostPort(address)
-	for _, name := range []string{login.SharedName(host, c.serverName), cmp.Or(host, c.serverName), c.configuredName()} {
-		if name != "" && !slices.Contains(names, name) {
-			names = append(names, name)
+	own, shared := cmp.Or(host, c.serverName), login.SharedName(host, c.serverName)
+	if polled && c.proxy != nil {
+		return []string{c.configuredName(), own, shared}
+	}
+	return []string{shared, own, c.configuredName()}
+}
+
+// tryNames calls connect with each name until it does not fail for the name in a certificate, because a
+// handshake verifies only one. It skips empty and repeated names.
+func tryNames(names []string, connect func(name string) error) (all error) {
+	for n, name := range names {
+		if name == "" || slices.Contains(names[:n], name) {
+			continue
+		}
+		switch err := connect(name); {
+		case !login.IsWrongName(err):
+			return err
+		case all == nil:
+			all = err
+		case all.Error() != err.Error(): // a proxy's certificate fails alike for each name of the node
+			all = fmt.Errorf("%w; %w", all, err)
 		}
 	}
-	return names
+	return all
+}
+
+// handshakeByAnyName opens an upgraded or a polled connection to a server whose certificate has one of its names.
+func (c *ClientConfig) handshakeByAnyName(ctx context.Context, server string, polled bool) (u *upgraded, status int, _ error) {
+	connect := func(name string) (err error) {
+		named := *c
+		named.nodeName = name
+		open := named.openUpgrade
+		if polled {
+			open = named.openPolled
+		}
+		u, status, err = handshake(ctx, server, open)
+		return err
+	}
+
+	var err error
+	if c.serverName == "" {
+		err = connect("")
+	} else {
+		err = tryNames(c.namesOf(server, polled), connect)
+	}
+	return u, status, err
 }
 
 // pathAt returns the path of sessions at an address.

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
@@ -27,10 +28,10 @@ type gateway struct {
 	tunnels atomic.Int32
 }
 
-// join carries the bytes between a client and the node.
+// join carries the bytes between a client and the node, which the gateway also knows by the name "node".
 func (g *gateway) join(near net.Conn, wanted string) {
 	defer near.Close()
-	if wanted != g.node {
+	if strings.Replace(wanted, "node", "127.0.0.1", 1) != g.node {
 		return
 	}
 	far, err := net.Dial("tcp", g.node)
@@ -117,7 +118,7 @@ func (n *tlsNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // exchange connects to an address, and waits for the return of a byte.
 func exchange(t *testing.T, c *ClientConfig, address string) error {
 	c.parseServers()
-	u, err := c.reachByAnyName(t.Context(), address)
+	u, err := c.tunnelOrPoll(t.Context(), address)
 	if err != nil {
 		return err
 	}
@@ -180,14 +181,60 @@ func TestProxyCannotUseTheNameOfTheServer(t *testing.T) {
 }
 
 func TestCertificateMayHaveTheNameInTheSettings(t *testing.T) {
-	for _, scheme := range []string{"direct", "http", "socks5"} {
+	for _, way := range []struct{ scheme, proxyName string }{
+		{scheme: "direct"}, {scheme: "http"}, {scheme: "socks5"}, {"https", "chosen"}, {"https", "127.0.0.1"},
+	} {
 		roots := x509.NewCertPool()
 		g := &gateway{node: livetest.NewTLSServer(t, newTLSNode(t, false), "chosen", roots).Listener.Addr().String()}
 		config := &ClientConfig{Server: "https://shop", Login: login.Login{TLS: &tls.Config{RootCAs: roots, ServerName: "chosen"}}}
-		config.proxy = g.start(t, scheme, "", roots)
+		config.proxy = g.start(t, way.scheme, way.proxyName, roots)
 
 		if err := exchange(t, config, g.node); err != nil {
-			t.Errorf("%s: got %v, want a connection", scheme, err)
+			t.Errorf("%v: got %v, want a connection", way, err)
+		}
+	}
+}
+
+// startFront returns the address of a node behind a TLS front, which ends the handshake for any other name than
+// its own. A client sends no name for an IP address.
+func startFront(t *testing.T, node http.Handler, name string, roots *x509.CertPool) string {
+	certificates := livetest.NewTLSServer(t, node, cmp.Or(name, "127.0.0.1"), roots).TLS.Certificates
+	front := livetest.NewUnstartedServer(t, node)
+	front.TLS = &tls.Config{Certificates: certificates, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if hello.ServerName != name {
+			return nil, fmt.Errorf("unknown name %q", hello.ServerName)
+		}
+		return nil, nil
+	}}
+	front.StartTLS()
+	t.Cleanup(front.Close)
+	return front.Listener.Addr().String()
+}
+
+// A front's refusal is no reason to try another name, so each way must begin with the name that release 0.8.0 sends.
+func TestEachWayBeginsWithTheNameOfEarlierReleases(t *testing.T) {
+	for _, c := range []struct{ way, host, configured, want string }{
+		{way: "direct", host: "127.0.0.1", configured: "chosen", want: "shop"},
+		{way: "direct polls", host: "127.0.0.1", configured: "chosen", want: "shop"},
+		{way: "http", host: "127.0.0.1", configured: "chosen", want: "shop"},
+		{way: "http", host: "node", configured: "chosen", want: "node"},
+		{way: "http polls", host: "127.0.0.1", configured: "shop", want: "shop"},
+		{way: "http polls", host: "node", want: "node"},
+		{way: "socks5", host: "127.0.0.1", configured: "chosen", want: "chosen"},
+		{way: "socks5", host: "127.0.0.1", want: ""},
+		{way: "https", host: "127.0.0.1", configured: "chosen", want: "chosen"},
+		{way: "https", host: "127.0.0.1", want: ""},
+		{way: "https", host: "node", configured: "chosen", want: "chosen"},
+		{way: "https", host: "node", want: "node"},
+	} {
+		scheme, polls := strings.CutSuffix(c.way, " polls")
+		roots := x509.NewCertPool()
+		g := &gateway{node: startFront(t, newTLSNode(t, polls), c.want, roots)}
+		config := &ClientConfig{Server: "https://shop", Login: login.Login{TLS: &tls.Config{RootCAs: roots, ServerName: c.configured}}}
+		config.proxy = g.start(t, scheme, cmp.Or(c.configured, "127.0.0.1"), roots)
+
+		if err := exchange(t, config, strings.Replace(g.node, "127.0.0.1", c.host, 1)); err != nil {
+			t.Errorf("%+v: got %v, want a connection", c, err)
 		}
 	}
 }

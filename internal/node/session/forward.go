@@ -14,7 +14,6 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -28,48 +27,28 @@ var errNoTunnel = errors.New("the proxy gives no tunnel")
 func (c *ClientConfig) reach(ctx context.Context, server string) (*upgraded, error) {
 	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: c.scheme(), Host: server}}) // nil after an error
 	if proxy == nil || c.Local != nil {
-		return c.reachByAnyName(ctx, server)
+		return c.tunnelOrPoll(ctx, server)
 	}
 
 	through := *c
 	through.proxy = proxy
-	u, err := through.reachByAnyName(ctx, server)
+	u, err := through.tunnelOrPoll(ctx, server)
 	if err == nil || errors.Is(err, ErrRefused) {
 		return u, err
 	}
 
-	u, directErr := c.reachByAnyName(ctx, server)
+	u, directErr := c.tunnelOrPoll(ctx, server)
 	if directErr != nil {
 		return nil, fmt.Errorf("through the proxy %s: %w; without it: %w", proxy.Host, err, directErr)
 	}
 	return u, nil
 }
 
-// reachByAnyName returns a connection to a server whose certificate has one of its names. A handshake verifies
-// only one name, so each gets an attempt of its own. The error for a certificate without any is that of the first.
-func (c *ClientConfig) reachByAnyName(ctx context.Context, server string) (*upgraded, error) {
-	if c.serverName == "" {
-		return c.tunnelOrPoll(ctx, server)
-	}
-
-	var first error
-	for _, name := range c.namesOf(server) {
-		named := *c
-		named.nodeName = name
-		u, err := named.tunnelOrPoll(ctx, server)
-		if !login.IsWrongName(err) {
-			return u, err
-		}
-		first = cmp.Or(first, err)
-	}
-	return nil, first
-}
-
 // tunnelOrPoll is upgradeOrPoll, and also polls through a proxy that gives no tunnel.
 func (c *ClientConfig) tunnelOrPoll(ctx context.Context, server string) (*upgraded, error) {
 	u, err := c.upgradeOrPoll(ctx, server)
 	if errors.Is(err, errNoTunnel) {
-		u, _, err = handshake(ctx, server, c.openPolled)
+		u, _, err = c.handshakeByAnyName(ctx, server, true)
 	}
 	return u, err
 }
@@ -134,12 +113,22 @@ func (c *ClientConfig) pollTransport(address string) (_ *http.Transport, scheme 
 	}
 	t.Proxy = http.ProxyURL(c.proxy)
 	t.TLSClientConfig = c.tlsFor(c.nodeName)
-	dialer := &net.Dialer{Timeout: dialMax}
-	t.DialContext = dialer.DialContext
+	t.DialContext = (&net.Dialer{Timeout: dialMax}).DialContext
 
 	// Without a dialer of its own for an https:// proxy, net/http would expect the node's name there too.
 	if c.proxy.Scheme == "https" {
-		t.DialTLSContext = (&tls.Dialer{NetDialer: dialer, Config: c.Login.TLS}).DialContext
+		t.DialTLSContext = c.dialProxyTLS
 	}
 	return t, c.scheme()
+}
+
+// dialProxyTLS connects to an https:// proxy, whose certificate has the name in the settings of TLS or its own.
+func (c *ClientConfig) dialProxyTLS(ctx context.Context, network, address string) (conn net.Conn, _ error) {
+	own := cmp.Or(c.proxy.Hostname(), "localhost")
+	err := tryNames([]string{c.configuredName(), own}, func(name string) (err error) {
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialMax}, Config: c.tlsFor(name)}
+		conn, err = dialer.DialContext(ctx, network, address)
+		return err
+	})
+	return conn, err
 }
