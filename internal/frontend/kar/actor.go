@@ -340,7 +340,7 @@ func wrapValue(r *remote.Result) {
 	r.ContentType, r.Headers = ContentType, nil
 	r.Body = fmt.Appendf(nil, `{"value":%s}`, value)
 
-	// An escaped byte takes up to six, and the caller may be a service, whose record has to take the result too.
+	// An escaped byte takes up to six, and the result has to fit into one value.
 	if len(r.Body) > wrappedBytesMax {
 		*r = remote.Failed(413, "the result is too large as a JSON string: %d bytes, want at most %d", len(r.Body), wrappedBytesMax)
 	}
@@ -471,9 +471,14 @@ func (a *actorTurn) handleResult() error {
 	if !sent.Pending {
 		return nil
 	}
-	for i := range sent.Waiters {
-		respond(a.o, &sent.Waiters[i], &t.Result)
+
+	// Each attempt that has made the call is a waiter, and nothing here shows which one is still alive.
+	sent.Waiters = answerWaiters(a.t, a.o, sent.Waiters, &t, callCopiesBytesMax)
+	if len(sent.Waiters) > 0 {
+		a.state.put(field, key, codec.Append(nil, &sent))
+		return nil
 	}
+
 	by := &a.root.Active[n]
 	done := codec.Append(nil, &Sent{Result: t.Result})
 	if by.SentBytes += uint64(len(done)); by.SentBytes <= sentBytesMax && a.state.size(field) <= sentMax {

@@ -82,7 +82,7 @@ func (p *Program) Describe() program.Description {
 			{Name: KindActor, Prompt: true, Wide: true, Handlers: updates(HandlerChange, HandlerDone, HandlerDrain, HandlerEnded, HandlerEvent, HandlerInvoke, HandlerOperate,
 				HandlerPurge, HandlerQuery, HandlerReminder, HandlerResult, HandlerSettled, HandlerTimeout)},
 			{Name: KindPromise, Prompt: true, StateBytesMax: promiseBytesMax, Handlers: updates(HandlerAwait, HandlerBegin, HandlerExpire, HandlerPurge, HandlerResult)},
-			{Name: KindService, Prompt: true, Handlers: updates(HandlerDone, HandlerInvoke, HandlerOperate, HandlerPurge, HandlerResult, HandlerSettled)},
+			{Name: KindService, Prompt: true, Wide: true, Handlers: updates(HandlerDone, HandlerInvoke, HandlerOperate, HandlerPurge, HandlerResult, HandlerSettled)},
 		},
 		Activities: []program.Activity{{Name: Activity, Remote: true}},
 		Index:      declared.Index(indexedState),

@@ -33,14 +33,17 @@ func (p *Program) promiseTurn(t *msg.Turn, o *msg.Outcome) error {
 		o.Sends = []msg.Outgoing{invoke(&i)}
 	case HandlerResult:
 		var told Told
-		if err := codec.Decode("Told", t.Message.Payload.Body, &told); err != nil || !t.State.Exists {
+		if err := codec.Decode("Told", t.Message.Payload.Body, &told); err != nil || root.Ended || !t.State.Exists {
 			return err
 		}
-		if !root.Ended {
-			root.end(&told.Result)
+		if size := told.Result.Size(); size > promisedBytesMax {
+			told.Result = remote.Failed(413, "the result is too large for a promise: %d bytes, want at most %d", size, promisedBytesMax)
+		}
+		root.Waiters = answerWaiters(t, o, root.Waiters, &told, promiseCopiesBytesMax)
+		if len(root.Waiters) == 0 {
+			root = Promise{Ended: true, Result: told.Result}
 			o.Remind = []msg.Reminder{expire}
 		}
-		root.answerWaiters(t.Message.Target, o)
 	case HandlerAwait:
 		return p.await(t, o, &root)
 	case HandlerExpire:
@@ -60,30 +63,6 @@ func (p *Program) promiseTurn(t *msg.Turn, o *msg.Outcome) error {
 	return nil
 }
 
-// end stores the result, or an error if the result is too large to keep.
-func (p *Promise) end(r *remote.Result) {
-	p.Ended = true
-	p.Result = *r
-	if size := r.Size(); size > promisedBytesMax {
-		p.Result = remote.Failed(413, "the result is too large for a promise: %d bytes, want at most %d", size, promisedBytesMax)
-	}
-}
-
-// answerWaiters gives the result to as many waiters as fit into a record, which has a copy for each.
-// For the others, the promise sends itself another turn.
-func (p *Promise) answerWaiters(self msg.Ref, o *msg.Outcome) {
-	const replyBytes = 256 // beside the result
-	count := min(len(p.Waiters), max(promisedBytesMax/(p.Result.Size()+replyBytes), 1))
-	for n := range count {
-		respond(o, &p.Waiters[n], &p.Result)
-	}
-
-	p.Waiters = p.Waiters[count:]
-	if len(p.Waiters) > 0 {
-		o.Sends = append(o.Sends, msg.Outgoing{Target: self, Handler: HandlerResult, Payload: payload(nil)})
-	}
-}
-
 // await replies with the result as soon as the promise has it.
 func (p *Program) await(t *msg.Turn, o *msg.Outcome, root *Promise) error {
 	switch {
@@ -95,8 +74,15 @@ func (p *Program) await(t *msg.Turn, o *msg.Outcome, root *Promise) error {
 		o.Output = result(&root.Result)
 		return nil
 	}
+
 	root.Waiters = append(root.Waiters, callerOf(t))
+	body := codec.Append(nil, root)
+	if len(body) > waitersBytesMax {
+		full := remote.Failed(413, "%d requests already wait for %s: ask again later", len(root.Waiters)-1, t.Message.Target.Key)
+		o.Output = result(&full)
+		return nil
+	}
 	o.Later = true
-	o.Root = &msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, root)}
+	o.Root = &msg.Payload{ContentType: codec.ContentType, Body: body}
 	return nil
 }

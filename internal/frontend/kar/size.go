@@ -10,7 +10,7 @@ import (
 // larger one, and the actor or the caller would wait for ever. See docs/adr/0235.
 
 const (
-	// valueBytesMax is the engine's limit of one value, and of the turn of a service or a promise.
+	// valueBytesMax is the engine's limit of one value, and of the turn of a promise.
 	valueBytesMax = 8 << 20
 	// RequestBytesMax bounds an invocation at a sidecar. The rest of a value is for the names and addresses that it gets later.
 	RequestBytesMax = valueBytesMax - 16<<10
@@ -19,11 +19,39 @@ const (
 	// pathBytesMax bounds the path that an actor keeps for the log. The root has only a MiB.
 	pathBytesMax = 1 << 10
 	// promisedBytesMax bounds the result that a promise keeps: the 3 MiB that a sidecar allows, with headers.
-	// It also bounds the replies of one turn, which share their record with the root.
 	promisedBytesMax = 3<<20 + 256<<10
-	// promiseBytesMax bounds the root of a promise: its result, and a MiB of waiters.
-	promiseBytesMax = promisedBytesMax + 1<<20
+	// waitersBytesMax bounds the root of a promise that has not ended.
+	waitersBytesMax = 1 << 20
+	// promiseBytesMax bounds the root of a promise.
+	promiseBytesMax = promisedBytesMax + waitersBytesMax
+
+	// The room for the copies of a result in one turn. The rest of the record is for the root and the other waiters.
+	callCopiesBytesMax    = 3 * valueBytesMax
+	promiseCopiesBytesMax = valueBytesMax - waitersBytesMax - 64<<10
 )
+
+// answerWaiters gives a result to the waiters whose copies fit into a number of bytes, and returns the others.
+// If there are any, the entity sends itself the result again. It must then store them as if the result had not
+// arrived, which is a state that every release knows.
+func answerWaiters(t *msg.Turn, o *msg.Outcome, waiters []remote.Address, told *Told, bytesMax int) (rest []remote.Address) {
+	const replyBytes = 256 // beside the result
+
+	// One copy is for the state, or for the message to itself.
+	room := max(bytesMax/(told.Result.Size()+replyBytes)-1, 1)
+
+	// The last turn is a full one. The live attempt is among the latest waiters, and should not
+	// go on to a tail call, which may repeat the call, while this result is still on its way.
+	count := len(waiters)
+	if count > room {
+		count = min(room, count-room)
+		o.Sends = append(o.Sends, msg.Outgoing{Target: t.Message.Target, Handler: HandlerResult, Payload: payload(codec.Append(nil, told))})
+	}
+
+	for n := range count {
+		respond(o, &waiters[n], &told.Result)
+	}
+	return waiters[count:]
+}
 
 // refuseLarge refuses an invocation above the limit of one value, and reports whether it did. The record of an
 // actor would take it, but the completion before it may have no room to start it, and no frame may carry it.
@@ -50,10 +78,7 @@ func (a *actorTurn) refuseLarge(i *remote.Invocation) bool {
 // A sidecar bounds the completion, but cannot know all that follows from it, such as the reminders and
 // subscriptions that end with a deleted actor. The second outcome fits: it has only the error and the next invocation.
 func (p *Program) fitCompletion(t *msg.Turn, o *msg.Outcome) error {
-	limit := valueBytesMax
-	if t.Message.Target.Kind == KindActor {
-		limit = msg.WideTurnBytes(valueBytesMax)
-	}
+	limit := msg.WideTurnBytes(valueBytesMax)
 	size := o.Size()
 	if size <= limit {
 		return nil

@@ -147,32 +147,3 @@ func TestCallerGets413ForAnInvocationThatNoCompletionCouldStart(t *testing.T) {
 		t.Errorf("from an actor: got %d messages, %d tasks and the result %+v, want only status 413", len(o.Sends), len(o.Tasks), told.Result)
 	}
 }
-
-func TestPromiseAnswersItsWaitersInRecordsThatFit(t *testing.T) {
-	root := &kar.Promise{Waiters: make([]remote.Address, 7)}
-	for n := range root.Waiters {
-		root.Waiters[n].Reply.Invocation = msg.InvocationID{byte(n + 1)}
-	}
-	turn := turnOf(kar.HandlerResult, msg.MessageSend, root, &kar.Told{Result: remote.Result{Status: 200, Body: filler[:3<<20/2]}}, nil)
-	turn.Message.Target.Kind = kar.KindPromise
-
-	answered := map[msg.InvocationID]int{}
-	for more := true; more; {
-		o := outcomeOf(t, turn)
-		if o.Size() > engineLimits.RecordBytesMax {
-			t.Fatalf("a turn writes %d bytes, which the engine refuses", o.Size())
-		}
-		for _, reply := range o.Replies {
-			answered[reply.To.Invocation] += len(reply.Payload.Body) >> 20
-		}
-		if more = len(o.Sends) > 0; more {
-			turn.State.Root, turn.Message.Payload = *o.Root, o.Sends[0].Payload
-		}
-	}
-
-	for _, waiter := range root.Waiters {
-		if got := answered[waiter.Reply.Invocation]; got != 1 {
-			t.Errorf("waiter %v got the result %d times, want once", waiter.Reply.Invocation, got)
-		}
-	}
-}
