@@ -176,7 +176,7 @@ func (d *disk) sync() error {
 		if err := d.log.Append(&f); err != nil {
 			return err
 		}
-		d.next.Number, d.next.Previous = f.Number+1, f.Hash()
+		d.next.Number, d.next.Previous = f.Number+1, host.AppendedHash(d.log, &f)
 		d.written += int64(frameCostBytes + len(f.Payload))
 		rest = rest[len(f.Payload)-1:] // the next flags replace a byte that is written
 	}
