@@ -83,9 +83,9 @@ func (d *disk) rewrite() error {
 
 // restate adds all records of a store to the batch, in place of the earlier ones.
 func (d *disk) restate(path string, s *store) {
-	d.encode(entryClear, path, nil)
+	d.queue(entryClear, path, nil)
 	for _, record := range s.records {
-		d.encode(entryAppend, path, record)
+		d.queue(entryAppend, path, record)
 	}
 	s.since = d.end()
 }

@@ -49,7 +49,16 @@ type disk struct {
 	live    int64 // bytes of the entries of all stores
 	kept    place // the log is trimmed up to here
 
-	batch []byte // one byte for flags, and the entries that are not durable yet
+	batch      []batchEntry // the entries that are not durable yet
+	batchBytes int
+	payload    []byte // of the frame that sync fills
+}
+
+// batchEntry refers to its record, so that a large snapshot needs no copy before it is cut into frames.
+type batchEntry struct {
+	kind   byte
+	path   string
+	record []byte
 }
 
 // place is the start of a batch in the log.
@@ -72,7 +81,7 @@ func openDisk(log host.Log) (*disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &disk{log: log, frameBytes: frameBytesMax, slackBytes: slackBytes, stores: map[string]*store{}, batch: []byte{0}}
+	d := &disk{log: log, frameBytes: frameBytesMax, slackBytes: slackBytes, stores: map[string]*store{}}
 	d.next = host.Frame{Group: last.Group, Epoch: epoch, Number: last.Number + 1, First: 1}
 	if last.Number > 0 {
 		d.next.Previous = last.Hash()
@@ -149,43 +158,80 @@ func (d *disk) records() map[string][][]byte {
 
 // add adds an entry to the batch. The record must not change afterwards.
 func (d *disk) add(kind byte, path string, record []byte) {
-	d.encode(kind, path, record)
+	d.queue(kind, path, record)
 	d.fold(kind, path, record, d.end())
 }
 
-func (d *disk) encode(kind byte, path string, record []byte) {
-	d.batch = appendField(appendField(append(d.batch, kind), path), record)
+func (d *disk) queue(kind byte, path string, record []byte) {
+	d.batch = append(d.batch, batchEntry{kind, path, record})
+	d.batchBytes += entryCostBytes + len(path) + len(record)
 }
 
 // end returns the place of the batch.
 func (d *disk) end() place { return place{d.next.Number, d.written} }
 
-// pendingBytes returns the size of the entries that are not durable yet.
-func (d *disk) pendingBytes() int { return len(d.batch) - 1 }
+// pendingBytes returns about the size of the entries that are not durable yet.
+func (d *disk) pendingBytes() int { return d.batchBytes }
 
 // sync makes the batch durable, whole or not at all.
 func (d *disk) sync() error {
 	keep := d.compact()
-	for rest, flags := d.batch, byte(frameFirst); flags&frameLast == 0; flags &^= frameFirst {
-		f := d.next
-		f.Payload = rest[:min(len(rest), d.frameBytes)]
-		if len(f.Payload) == len(rest) {
-			flags |= frameLast
-		}
-		f.Payload[0] = flags
-		if err := d.log.Append(&f); err != nil {
-			return err
-		}
-		d.next.Number, d.next.Previous = f.Number+1, host.AppendedHash(d.log, &f)
-		d.written += int64(frameCostBytes + len(f.Payload))
-		rest = rest[len(f.Payload)-1:] // the next flags replace a byte that is written
+	if err := d.writeBatch(); err != nil {
+		return err
 	}
-	d.batch = append(reuse(d.batch), 0)
+	d.batch, d.batchBytes = nil, 0
 	if keep == d.kept {
 		return nil
 	}
 	d.kept = keep
 	return d.log.Trim(keep.frame)
+}
+
+// writeBatch writes the batch as one or more frames.
+func (d *disk) writeBatch() error {
+	d.payload = append(d.payload[:0], frameFirst)
+	head := make([]byte, 0, 64)
+	for _, e := range d.batch {
+		head = appendField(append(head[:0], e.kind), e.path)
+		head = binary.AppendUvarint(head, uint64(len(e.record)))
+		if err := d.fill(head); err != nil {
+			return err
+		}
+		if err := d.fill(e.record); err != nil {
+			return err
+		}
+	}
+
+	d.payload[0] |= frameLast
+	return d.writeFrame()
+}
+
+// fill adds bytes to the payload. It writes a full frame only when more bytes follow, because the last
+// frame of a batch needs its flag.
+func (d *disk) fill(b []byte) error {
+	for len(b) > 0 {
+		if len(d.payload) == d.frameBytes {
+			if err := d.writeFrame(); err != nil {
+				return err
+			}
+		}
+		n := min(len(b), d.frameBytes-len(d.payload))
+		d.payload, b = append(d.payload, b[:n]...), b[n:]
+	}
+	return nil
+}
+
+// writeFrame appends the payload to the log, and begins the next one without flags.
+func (d *disk) writeFrame() error {
+	f := d.next
+	f.Payload = d.payload
+	if err := d.log.Append(&f); err != nil {
+		return err
+	}
+	d.next.Number, d.next.Previous = f.Number+1, host.AppendedHash(d.log, &f)
+	d.written += int64(frameCostBytes + len(f.Payload))
+	d.payload = append(d.payload[:0], 0)
+	return nil
 }
 
 // compact returns the place from which the log is needed after this batch. If more than half

@@ -135,3 +135,36 @@ func TestStoredFormatStaysReadable(t *testing.T) {
 		}
 	}
 }
+
+// TestBatchIsCutIntoFullFrames compares the frames of a batch with their definition, for each size of a frame.
+func TestBatchIsCutIntoFullFrames(t *testing.T) {
+	const batch = "\x02\x01a\x00" + "\x01\x01a\x0a0123456789" + "\x01\x02bc\x00"
+	for frameBytes := 2; frameBytes <= len(batch)+2; frameBytes++ {
+		var want [][]byte
+		for piece := range slices.Chunk([]byte(batch), frameBytes-1) {
+			want = append(want, append([]byte{0}, piece...))
+		}
+		want[0][0] |= frameFirst
+		want[len(want)-1][0] |= frameLast
+
+		store := memory.New(memory.Config{})
+		d := must(openDisk(must(store.Open()).Log()))
+		d.frameBytes = frameBytes
+		for range 2 {
+			d.add(entryClear, "a", nil)
+			d.add(entryAppend, "a", []byte("0123456789"))
+			d.add(entryAppend, "bc", nil)
+			must(0, d.sync())
+		}
+
+		store.Crash()
+		log := must(openDisk(must(store.Open()).Log())).log
+		var got [][]byte
+		for f, err := range log.Frames(log.Oldest()) {
+			got = append(got, bytes.Clone(must(f, err).Payload))
+		}
+		if want = slices.Concat(want, want); !reflect.DeepEqual(got, want) {
+			t.Errorf("frames of %d bytes: got %q, want %q", frameBytes, got, want)
+		}
+	}
+}
