@@ -97,29 +97,49 @@ func (e *encoder) appendStruct(b []byte, p *plan, v reflect.Value, depth int) []
 	return slices.Insert(b, start, size[1:n]...)
 }
 
+// pair is an element of a map, with its key encoded.
+type pair struct {
+	key   []byte
+	value reflect.Value
+}
+
 // appendMap appends the pairs in the order of their bytes. No key's bytes are the beginning of another
-// one's, so the keys decide that order, and the values need no buffers of their own.
+// one's, so the keys usually decide that order, and the values need no buffers of their own.
 func (e *encoder) appendMap(b []byte, p *plan, v reflect.Value, depth int) []byte {
-	type pair struct {
-		key   []byte
-		value reflect.Value
-	}
 	pairs := make([]pair, 0, v.Len())
 	for i := v.MapRange(); i.Next(); {
 		pairs = append(pairs, pair{e.append(nil, p.parts[1], i.Key(), depth), i.Value()})
 	}
-
-	slices.SortFunc(pairs, func(x, y pair) int {
-		if order := bytes.Compare(x.key, y.key); order != 0 {
-			return order
-		}
-		// Different keys can have the same bytes, such as two pointers to equal values.
-		return bytes.Compare(e.append(nil, p.parts[0], x.value, depth), e.append(nil, p.parts[0], y.value, depth))
-	})
+	slices.SortFunc(pairs, func(x, y pair) int { return bytes.Compare(x.key, y.key) })
 
 	b = binary.AppendUvarint(b, uint64(len(pairs)))
-	for _, pair := range pairs {
-		b = e.append(append(b, pair.key...), p.parts[0], pair.value, depth)
+	for len(pairs) > 0 {
+		tied := 1
+		for tied < len(pairs) && bytes.Equal(pairs[tied].key, pairs[0].key) {
+			tied++
+		}
+		b = e.appendTied(b, p.parts[0], pairs[:tied], depth)
+		pairs = pairs[tied:]
+	}
+	return b
+}
+
+// appendTied appends the pairs whose keys have the same bytes, in the order of their values. There can be
+// several, such as two pointers to equal numbers. Each value is encoded once, because a repetition would
+// multiply with each level of such maps.
+func (e *encoder) appendTied(b []byte, p *plan, pairs []pair, depth int) []byte {
+	key := pairs[0].key
+	if len(pairs) == 1 {
+		return e.append(append(b, key...), p, pairs[0].value, depth)
+	}
+
+	values := make([][]byte, len(pairs))
+	for i := range pairs {
+		values[i] = e.append(nil, p, pairs[i].value, depth)
+	}
+	slices.SortFunc(values, bytes.Compare)
+	for _, value := range values {
+		b = append(append(b, key...), value...)
 	}
 	return b
 }

@@ -69,3 +69,37 @@ func TestLaterEncodingsLeaveAResultAloneAtAnySize(t *testing.T) {
 		}
 	}
 }
+
+// counted counts its encodings.
+type counted struct{ calls *int }
+
+func (c counted) MarshalBinary() ([]byte, error) {
+	*c.calls++
+	return nil, nil
+}
+
+func (*counted) UnmarshalBinary([]byte) error { return nil }
+
+// A value that was encoded for each comparison would take a time that is exponential in the depth.
+func TestValuesOfKeysWithEqualBytesAreEncodedOnce(t *testing.T) {
+	type tree struct {
+		Mark     counted
+		Children map[*int]tree
+	}
+	const depth, width = 6, 4
+	calls := 0
+	root := tree{Mark: counted{&calls}}
+	for range depth {
+		children := map[*int]tree{new(0): root}
+		for range width - 1 {
+			children[new(0)] = tree{Mark: counted{&calls}}
+		}
+		root.Children = children
+	}
+
+	bytesOf(t, root)
+
+	if want := 1 + depth*width; calls != want {
+		t.Errorf("got %d encodings, want %d: one for each value", calls, want)
+	}
+}
