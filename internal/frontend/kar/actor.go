@@ -341,8 +341,8 @@ func wrapValue(r *remote.Result) {
 	r.Body = fmt.Appendf(nil, `{"value":%s}`, value)
 
 	// An escaped byte takes up to six, and the result has to fit into one value.
-	if len(r.Body) > wrappedBytesMax {
-		*r = remote.Failed(413, "the result is too large as a JSON string: %d bytes, want at most %d", len(r.Body), wrappedBytesMax)
+	if len(r.Body) > valueBytesMax {
+		*r = remote.Failed(413, "the result is too large as a JSON string: %d bytes, want at most %d", len(r.Body), valueBytesMax)
 	}
 }
 

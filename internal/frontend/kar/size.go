@@ -12,10 +12,6 @@ import (
 const (
 	// valueBytesMax is the engine's limit of one value, and of the turn of a promise.
 	valueBytesMax = 8 << 20
-	// RequestBytesMax bounds an invocation at a sidecar. The rest of a value is for the names and addresses that it gets later.
-	RequestBytesMax = valueBytesMax - 16<<10
-	// wrappedBytesMax bounds the result of a service after a tail call, as JSON.
-	wrappedBytesMax = valueBytesMax - 64<<10
 	// pathBytesMax bounds the path that an actor keeps for the log. The root has only a MiB.
 	pathBytesMax = 1 << 10
 	// promisedBytesMax bounds the result that a promise keeps: the 3 MiB that a sidecar allows, with headers.

@@ -9,6 +9,10 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 // sizes here leave out. An answer may be a little larger, so each stored value can be read.
 const CompletionBytesMax = 16<<20 - 128<<10
 
+// RequestBytesMax bounds an invocation at a sidecar, and the result and the messages of a completion. The rest of
+// the 8 MiB of a value is for the names and addresses that they get later.
+const RequestBytesMax = 8<<20 - 16<<10
+
 // The bytes of tags, lengths and numbers.
 const (
 	entryBytes      = 16  // of a change or a header; the engine counts as many for a change

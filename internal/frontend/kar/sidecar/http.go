@@ -175,8 +175,8 @@ func (s *Sidecar) call(w http.ResponseWriter, r *request, i remote.Invocation) {
 
 	// The body fits, but the path, the session and the headers are in the same record.
 	flow, parent := r.session()
-	if size := i.Size() + len(flow) + len(parent); size > kar.RequestBytesMax {
-		reason := fmt.Sprintf("the request is too large with its path and headers: %d bytes, want at most %d", size, kar.RequestBytesMax)
+	if size := i.Size() + len(flow) + len(parent); size > remote.RequestBytesMax {
+		reason := fmt.Sprintf("the request is too large with its path and headers: %d bytes, want at most %d", size, remote.RequestBytesMax)
 		s.logExcess(i.Target, reason)
 		web.Error(w, reason, http.StatusRequestEntityTooLarge)
 		return

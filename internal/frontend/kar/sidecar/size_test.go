@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -192,6 +193,30 @@ func TestCallerGets413ForAResultThatEscapingMakesTooLarge(t *testing.T) {
 	wantStatus(t, p.ask(http.MethodPost, "/kar/v1/await", promise), 413, "for a promise")
 }
 
+func TestTailCallsKeepTheSizesOfEarlierReleases(t *testing.T) {
+	fulltest.Slow(t, "moves tens of megabytes")
+	t.Parallel()
+	const escaped = (8<<20 - len(`{"value":""}`)) / len(`\u003c`)
+	p := newRig(t, server.KARConfig{}).join(&app{
+		methods: map[string]method{
+			"length": func(c *call) any { return len(c.body) },
+			"pass": func(*call) any {
+				return tail{"actorType": "A", "actorId": "y", "path": "/length", "payload": quoted(worker.RecordBytesMax)}
+			},
+			"page":   func(*call) any { return tail{"serviceName": "svc", "path": "/page", "payload": "{}"} },
+			"nested": func(c *call) any { return len(c.within("y", "page", "[]").body) },
+		},
+		service: func(w http.ResponseWriter, _ *http.Request) {
+			answer(w, raw{200, "text/html", strings.Repeat("<", escaped)})
+		},
+	})
+	page := `{"value":"` + strings.Repeat(`\u003c`, escaped) + `"}`
+
+	wantStatus(t, p.invoke("x", "pass", "[]"), 200, value(worker.RecordBytesMax))
+	wantStatus(t, p.invoke("x", "page", "[]"), 200, page)
+	wantStatus(t, p.invoke("x", "nested", "[]"), 200, value(len(page)))
+}
+
 func TestRefusedNestedCallKeepsTheChangesOfItsCaller(t *testing.T) {
 	fulltest.Slow(t, "moves tens of megabytes")
 	t.Parallel()
@@ -271,10 +296,18 @@ func TestSidecarKeepsTheOldLimitWhileANodeAnnouncesNone(t *testing.T) {
 			c.set("b", quoted(4_500_000))
 			return nil
 		},
+		"remove": func(c *call) any {
+			keys := make([]string, 450_000)
+			for n := range keys {
+				keys[n] = `"` + strconv.FormatInt(int64(n), 36) + `"`
+			}
+			return c.ask(http.MethodPost, "/kar/v1/actor/A/x/state", `{"removals":[`+strings.Join(keys, ",")+`]}`).status
+		},
 	}}, patient)
 
 	want(t, p.invoke("x", "one", "[]"), 200, actorJSON, value(413))
 	wantStatus(t, p.invoke("x", "two", "[]"), 413, fmt.Sprint(worker.RecordBytesMax))
+	want(t, p.invoke("x", "remove", "[]"), 200, actorJSON, value(200)) // release 0.8.0 counts no framing
 
 	c.stopNode(old)
 	livetest.Eventually(t, "the limit rises", func() bool { return p.invoke("x", "two", "[]").status == http.StatusNoContent })

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// RecordBytesMax bounds a request, and the result and the messages of a completion: 8 MiB, less the
-	// names and numbers in a record. It also bounds the changes, unless the server announces another limit.
+	// RecordBytesMax bounds the body of a request: 8 MiB, less the names and numbers in a record.
+	// It also bounds the keys and values of a completion, unless the server announces another limit.
 	RecordBytesMax = 8<<20 - 64<<10
 	// resultBytesMax bounds a result, which is in the record twice when another
 	// actor gets it.
@@ -30,18 +30,42 @@ func (w *Worker) Excess(c *remote.Completion) string {
 	if c.Tail != nil {
 		size += c.Tail.Size()
 	}
-	if size > RecordBytesMax {
-		return fmt.Sprintf("the result and the messages are too large: %d bytes, want at most %d", size, RecordBytesMax)
+	if size > remote.RequestBytesMax {
+		return fmt.Sprintf("the result and the messages are too large: %d bytes, want at most %d", size, remote.RequestBytesMax)
 	}
 
 	size += remote.ChangesSize(c.Changes)
 	if size <= RecordBytesMax { // no server allows less, so most completions are spared the client's lock
 		return ""
 	}
-	if limit := w.ChangesBytesMax(); size > limit {
+
+	// A node that announces no limit takes what the sidecar of its release lets through, if a frame carries it.
+	limit := w.CompletionBytesMax()
+	if limit == 0 {
+		limit = remote.CompletionBytesMax
+		if values := valuesSize(c); values > RecordBytesMax {
+			size, limit = values, RecordBytesMax
+		}
+	}
+	if size > limit {
 		return fmt.Sprintf("the result, the changes and the messages are too large: %d bytes, want at most %d", size, limit)
 	}
 	return ""
+}
+
+// valuesSize returns the size of a completion as release 0.8.0 counts it, without names and framing.
+func valuesSize(c *remote.Completion) int {
+	size := len(c.Result.Body)
+	for n := range c.Changes {
+		size += len(c.Changes[n].Key) + len(c.Changes[n].Value)
+	}
+	for n := range c.Sends {
+		size += len(c.Sends[n].Invocation.Body)
+	}
+	if c.Tail != nil {
+		size += len(c.Tail.Body)
+	}
+	return size
 }
 
 // ChangesBytesMax returns the limit of a completion with its changes.
