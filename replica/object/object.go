@@ -286,6 +286,11 @@ func (o *Object[V, C, R]) snapshot() []byte {
 	encoded, err := codec.Append(make([]byte, 0, o.stateBytes+o.stateBytes/32), o.state)
 	o.must(err)
 	o.stateBytes = len(encoded)
+
+	// The log keeps the snapshot, so a state that has shrunk must not hold on to a large buffer.
+	if len(encoded) < cap(encoded)/2 {
+		return slices.Clone(encoded)
+	}
 	return encoded
 }
 
