@@ -85,6 +85,8 @@ type Node[V, C, R any] struct {
 // Start starts a node of a group, on the data in its directory or with the zero value. It does not wait
 // for the other nodes. A node outside live.Config.Nodes waits until the leader adds it; see Node.Change.
 // Start turns on Introductions and DropStale. Package codec must be able to encode V, C and R.
+// Start refuses a struct that has other fields beside an embedded type whose MarshalBinary would encode it.
+// The node logs an error if it finds that a snapshot would not restore the value, as with a shared pointer.
 //
 // All nodes call change for each command, and again after a restart. It must depend only on its
 // arguments, and not on a clock or the order of a map. A panic in it stops each node that reaches the
@@ -105,9 +107,10 @@ func Start[V, C, R any](network live.Config, config Config, change, see func(*V,
 		config: config.withDefaults(), window: newWindow(), commands: newCopier[C](), results: newCopier[R](),
 		closed: make(chan struct{}),
 	}
+	logger := cmp.Or(network.Logger, slog.Default()).With("node", network.Self)
 	n.desk = &desk[V, C, R]{
 		change: change, see: see, results: n.results, window: n.window, statuses: make(chan raft.Status, 1),
-		addresses: maps.Clone(network.Peers),
+		addresses: maps.Clone(network.Peers), auditor: newAuditor(logger),
 	}
 
 	// The system has no name, so that a program can go back to New on the same directory.
@@ -123,14 +126,14 @@ func Start[V, C, R any](network live.Config, config Config, change, see func(*V,
 	}
 
 	n.running, n.stop = context.WithCancelCause(context.Background())
-	go n.watch(cmp.Or(network.Logger, slog.Default()).With("node", network.Self))
+	go n.watch(logger)
 	go n.announce()
 	return n, nil
 }
 
 // checkStart finds the mistakes that would otherwise show only at the first command.
 func checkStart[V, C, R any](network live.Config, change, see func(*V, C) R) error {
-	mistakes := []error{codec.Check[V](), codec.Check[C](), codec.Check[R]()}
+	mistakes := []error{checkType[V]("value"), checkType[C]("command"), checkType[R]("result")}
 	if change == nil || see == nil {
 		mistakes = append(mistakes, errors.New("change or see is nil: pass both functions"))
 	}

@@ -34,6 +34,7 @@ type desk[V, C, R any] struct {
 	change, see func(*V, C) R
 	results     copier[R]
 	window      *window
+	auditor     *auditor
 	statuses    chan raft.Status      // has the latest one that Config.Changed has not got
 	addresses   map[replica.ID]string // from live.Config.Peers; the log has none for the first voters
 
@@ -82,8 +83,13 @@ func (d *desk[V, C, R]) apply(value *V, command C) (result R) {
 	insideStep(func() { result = d.change(value, command) })
 	result, err := d.results.copy(result)
 	d.object.must(err)
+
+	d.auditor.isStale = true
+	d.audit()
 	return result
 }
+
+func (d *desk[V, C, R]) audit() { d.auditor.auditIfDue(d.object.Value(), d.object.stateBytes) }
 
 // do begins a command, with an idle name or a new one.
 func (d *desk[V, C, R]) do(c *commandCall[C, R]) {
@@ -239,6 +245,9 @@ func (d *desk[V, C, R]) sweep() {
 	d.unread = slices.DeleteFunc(d.unread, drop)
 
 	d.tasks = slices.DeleteFunc(d.tasks, func(task func() bool) bool { return task() })
+
+	// The last command may have come during the auditor's pause.
+	d.audit()
 }
 
 // errAbandoned ends a call whose caller has left, and so reaches no program.

@@ -1,0 +1,313 @@
+//go:build linux || darwin || windows
+
+package object
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/big"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+	_ "time/tzdata" // for machines without zones
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+)
+
+type (
+	stamped struct {
+		time.Time
+		Note string
+	}
+	onlyEmbeds   struct{ time.Time }
+	embedsFaulty struct{ stamped }
+	halfOwn      stamped
+
+	// boxed embeds a marshaler, and declares both methods.
+	boxed[T any] struct {
+		time.Time
+		Content T
+	}
+
+	// bigInt is the wrapper of the guide.
+	bigInt struct{ big.Int }
+
+	// optional cannot read its zero value, as uuid.NullUUID cannot.
+	optional  struct{ valid bool }
+	forgetful struct{ n byte }
+	// counting counts the calls of MarshalBinary in its receiver, and behind a pointer.
+	counting struct {
+		own, size int
+		calls     *int
+	}
+	unordered map[byte]bool
+
+	account struct{ Balance int }
+	family  struct {
+		Parent   *family
+		Children []*family
+	}
+)
+
+func (halfOwn) MarshalBinary() ([]byte, error) { return nil, nil }
+
+func (b boxed[T]) MarshalBinary() ([]byte, error)     { return json.Marshal(b.Content) }
+func (b *boxed[T]) UnmarshalBinary(data []byte) error { return json.Unmarshal(data, &b.Content) }
+
+func (b *bigInt) MarshalBinary() ([]byte, error)    { return b.GobEncode() }
+func (b *bigInt) UnmarshalBinary(data []byte) error { return b.GobDecode(data) }
+
+func (o optional) MarshalBinary() ([]byte, error) {
+	if o.valid {
+		return []byte{1}, nil
+	}
+	return nil, nil
+}
+
+func (o *optional) UnmarshalBinary(data []byte) error {
+	if o.valid = len(data) == 1; !o.valid {
+		return errors.New("secret")
+	}
+	return nil
+}
+
+func (f forgetful) MarshalBinary() ([]byte, error) { return []byte{f.n}, nil }
+func (*forgetful) UnmarshalBinary([]byte) error    { return nil }
+
+func (c *counting) MarshalBinary() ([]byte, error) {
+	c.own++
+	if c.calls != nil {
+		*c.calls++
+	}
+	return make([]byte, c.size), nil
+}
+
+func (c *counting) UnmarshalBinary(data []byte) error {
+	c.size = len(data)
+	return nil
+}
+
+func (u unordered) MarshalBinary() (data []byte, err error) {
+	for key := range u {
+		data = append(data, key)
+	}
+	return data, nil
+}
+
+func (u *unordered) UnmarshalBinary(data []byte) error {
+	*u = unordered{}
+	for _, key := range data {
+		(*u)[key] = true
+	}
+	return nil
+}
+
+// errorLog keeps the errors of a logger as lines.
+type errorLog struct {
+	mu    sync.Mutex
+	lines []string
+}
+
+func (l *errorLog) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lines = append(l.lines, string(line))
+	return len(line), nil
+}
+
+func (l *errorLog) all() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.lines)
+}
+
+func (l *errorLog) logger() *slog.Logger {
+	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelError}))
+}
+
+// audited returns the log of several audits of the value behind a pointer.
+func audited(value any, snapshotBytes int) []string {
+	var log errorLog
+	a := newAuditor(log.logger())
+	for range 3 {
+		a.isStale, a.next = true, time.Time{}
+		a.auditIfDue(value, snapshotBytes)
+	}
+	return log.all()
+}
+
+func inZone(t *testing.T, name string) time.Time {
+	zone, err := time.LoadLocation(name)
+	noError(t, err)
+	return time.Date(2027, 1, 4, 12, 0, 0, 0, zone)
+}
+
+func startError[V, C, R any](t *testing.T) error {
+	nothing := func(*V, C) (result R) { return result }
+	n, err := Start(networks(t, 1)[0], quick, nothing, nothing)
+	if err != nil {
+		return err
+	}
+	return n.Close()
+}
+
+func TestStartRefusesHiddenFields(t *testing.T) {
+	wantRefusal(t, startError[struct{ Log map[int][]*stamped }, int, int](t), "value.Log[*][*].Note would be lost")
+	wantRefusal(t, startError[int, embedsFaulty, int](t), "command.stamped.Note would be lost")
+	wantRefusal(t, startError[int, int, map[halfOwn]int](t), "result[key].Note would be lost")
+	wantRefusal(t, startError[struct {
+		netip.Addr
+		Port int
+	}, int, int](t), "give the embedded field a name")
+
+	noError(t, startError[struct {
+		Only   onlyEmbeds
+		Own    boxed[string]
+		Big    bigInt
+		Family family
+		Named  time.Time
+	}, int, int](t))
+}
+
+func TestAuditLogsEachCauseOnce(t *testing.T) {
+	shared, list, table := &account{}, []account{{}, {}, {}}, map[string]int{}
+	parent := &family{}
+	parent.Children = []*family{{Parent: parent}, {Parent: parent}}
+	type loop map[string]loop
+	ring := loop{}
+	ring["secret"] = ring
+
+	for _, test := range []struct {
+		value any
+		flaw  flaw
+		path  string
+	}{
+		{&struct{ A, B map[string]*account }{map[string]*account{"secret": shared}, map[string]*account{"secret": shared}},
+			flawShared, "path=value.B[*] type=*object.account other=value.A[*] "},
+		{&struct{ A, B []account }{list[:2], list[1:]}, flawShared, "path=value.B "},
+		{&struct{ A, B map[string]int }{table, table}, flawShared, "path=value.B "},
+		{&struct {
+			All  []account
+			Best *int
+		}{list, &list[2].Balance}, flawShared, "path=value.Best "},
+		{parent, flawCycle, "path=value.Children[*].Parent "},
+		{&ring, flawCycle, "path=value[*] "},
+		{&[]time.Time{inZone(t, "Europe/Berlin"), inZone(t, "America/Denver")}, flawZone, "path=value[*] "},
+		{&map[onlyEmbeds]int{{inZone(t, "Europe/Berlin")}: 1}, flawZone, "path=value[key] "},
+		{&struct{ ID [1]optional }{}, flawUnreadable, "path=value.ID[*] "},
+		{&struct{ F forgetful }{forgetful{1}}, flawAltered, "path=value.F "},
+		{&struct{ *time.Time }{}, flawUnwritable, "path=value "},
+		{&struct {
+			Large []*account
+			ID    optional
+		}{Large: make([]*account, 10*visitsMax)}, flawUnreadable, "path=value.ID "},
+	} {
+		lines := audited(test.value, 0)
+		if len(lines) != 1 || !strings.Contains(lines[0], test.flaw.problem) || !strings.Contains(lines[0], test.path) ||
+			strings.Contains(lines[0], "secret") {
+			t.Errorf("%T: got %q, want one line with %q and %q", test.value, lines, test.path, test.flaw.problem)
+		}
+	}
+}
+
+func TestAuditIsQuietForHealthyValues(t *testing.T) {
+	text, list, nothing := strings.Repeat("x", 9), []int{1, 2, 3}, &struct{}{}
+	now := time.Now()
+	for _, value := range []any{
+		&[][]int{list[:0], list[:0], list[:1], list[1:], {}, {}, nil},
+		&[]*struct{}{nothing, nothing},
+		&[][]struct{}{make([]struct{}, 2), make([]struct{}, 2)},
+		&[]string{text, text, text[1:]},
+		&[]map[int]int{{}, {}, nil},
+		&[]time.Time{{}, now, now, now.UTC(), now.In(time.FixedZone("X", 3600)), inZone(t, "Etc/GMT+5"), inZone(t, "Etc/UTC")},
+		&[]boxed[[]int]{{Content: list}, {Content: list}},
+		&[]bigInt{{}, {*big.NewInt(-7)}},
+		&[]url.URL{{}, {Scheme: "https", Host: "example.com", Path: "/a b"}},
+		&[]netip.Addr{{}, netip.IPv6Loopback(), netip.IPv6Loopback()},
+		&unordered{1: true, 2: true, 3: true, 4: false},
+		&optional{valid: true},
+		&family{Children: []*family{{}, {Children: []*family{{}}}}},
+	} {
+		if lines := audited(value, 0); len(lines) > 0 {
+			t.Errorf("%T: got %q, want nothing", value, lines)
+		}
+	}
+}
+
+func TestAuditIsBounded(t *testing.T) {
+	for _, test := range []struct {
+		name                                 string
+		count, size, snapshotBytes, min, max int
+	}{
+		{"many elements", 10 * visitsMax, 0, 0, 3, 3 * visitsMax / marshalVisits},
+		{"a large marshaler", 5, marshaledBytesMax + 1, 0, 1, 1},
+		{"a large snapshot", 5, 0, smallSnapshotBytes + 1, 0, 0},
+	} {
+		var calls int
+		element := counting{size: test.size, calls: &calls}
+		value := slices.Repeat([]counting{element}, test.count)
+
+		audited(&value, test.snapshotBytes)
+
+		if calls < test.min || calls > test.max {
+			t.Errorf("%s: got %d calls, want %d to %d", test.name, calls, test.min, test.max)
+		}
+		if slices.ContainsFunc(value, func(c counting) bool { return c != element }) {
+			t.Errorf("%s: the audit has changed the value", test.name)
+		}
+	}
+}
+
+// TestNodeLogsAFlawAndGoesOn puts the command into a pause, so that no later command sets off the audit.
+func TestNodeLogsAFlawAndGoesOn(t *testing.T) {
+	var log errorLog
+	network := networks(t, 1)[0]
+	network.Logger = log.logger()
+	count := func(list *[]optional, _ bool) int { return len(*list) }
+	n := start(t, network, quick, func(list *[]optional, valid bool) int {
+		*list = append(*list, optional{valid})
+		return len(*list)
+	}, count)
+	pauseUntil := func(next time.Time) {
+		inspect(t, n, func(d *desk[[]optional, bool, int]) bool {
+			d.auditor.next = next
+			return true
+		})
+	}
+
+	pauseUntil(time.Now().Add(time.Hour))
+	wantResult(t, n.Do, false, 1)
+	if lines := log.all(); len(lines) > 0 {
+		t.Fatalf("got %q during the pause", lines)
+	}
+
+	pauseUntil(time.Time{})
+	livetest.Eventually(t, "the error", func() bool { return len(log.all()) == 1 })
+	wantResult(t, n.Do, true, 2)
+}
+
+func BenchmarkAudit(b *testing.B) {
+	type entry struct {
+		Tags []string
+		At   time.Time
+	}
+	for _, size := range []int{10, 1_000_000} {
+		value := map[int]*entry{}
+		for key := range size {
+			value[key] = &entry{Tags: []string{"a"}}
+		}
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			a := newAuditor(slog.New(slog.DiscardHandler))
+			for b.Loop() {
+				a.isStale, a.next = true, time.Time{}
+				a.auditIfDue(&value, 0)
+			}
+		})
+	}
+}
