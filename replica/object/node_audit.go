@@ -43,7 +43,7 @@ var (
 		"correct the methods, or use another type, such as a pointer for a value that may be absent",
 	}
 	flawAltered = flaw{
-		"UnmarshalBinary does not restore what MarshalBinary wrote, so a restored node will differ from the others",
+		"UnmarshalBinary does not restore what MarshalBinary wrote, so a restored node may differ from the others",
 		"correct the methods, or use another type",
 	}
 )
@@ -103,5 +103,12 @@ func (a *auditor) report(f flaw, t reflect.Type, at, other *place) {
 	if other != nil {
 		attributes = append(attributes, "other", other.String())
 	}
-	a.logger.Error("the value will not survive a snapshot", append(attributes, "problem", f.problem, "remedy", f.remedy)...)
+	attributes = append(attributes, "problem", f.problem, "remedy", f.remedy)
+
+	// A right program may share data that never changes, or restore an equal value in another form.
+	if f == flawShared || f == flawAltered {
+		a.logger.Warn("the value may not survive a snapshot", attributes...)
+		return
+	}
+	a.logger.Error("the value will not survive a snapshot", attributes...)
 }

@@ -41,11 +41,15 @@ type (
 	// optional cannot read its zero value, as uuid.NullUUID cannot.
 	optional  struct{ valid bool }
 	forgetful struct{ n byte }
-	// counting counts the calls of MarshalBinary in its receiver, and behind a pointer.
+	// counting counts the calls of MarshalBinary behind a pointer.
 	counting struct {
-		own, size int
-		calls     *int
+		size  int
+		calls *int
 	}
+	// lazySet drops its duplicates only when it is read, as a sketch merges its buffer.
+	lazySet struct{ items []byte }
+	// decimal reads its zero value back in another form, as decimal.Decimal does.
+	decimal   struct{ digits *big.Int }
 	unordered map[byte]bool
 
 	account struct{ Balance int }
@@ -81,7 +85,6 @@ func (f forgetful) MarshalBinary() ([]byte, error) { return []byte{f.n}, nil }
 func (*forgetful) UnmarshalBinary([]byte) error    { return nil }
 
 func (c *counting) MarshalBinary() ([]byte, error) {
-	c.own++
 	if c.calls != nil {
 		*c.calls++
 	}
@@ -91,6 +94,24 @@ func (c *counting) MarshalBinary() ([]byte, error) {
 func (c *counting) UnmarshalBinary(data []byte) error {
 	c.size = len(data)
 	return nil
+}
+
+func (s *lazySet) MarshalBinary() ([]byte, error) {
+	slices.Sort(s.items)
+	s.items = slices.Compact(s.items)
+	return s.items, nil
+}
+
+func (s *lazySet) UnmarshalBinary(data []byte) error {
+	s.items = slices.Clone(data)
+	return nil
+}
+
+func (d decimal) MarshalBinary() ([]byte, error) { return d.digits.GobEncode() }
+
+func (d *decimal) UnmarshalBinary(data []byte) error {
+	d.digits = new(big.Int)
+	return d.digits.GobDecode(data)
 }
 
 func (u unordered) MarshalBinary() (data []byte, err error) {
@@ -108,7 +129,7 @@ func (u *unordered) UnmarshalBinary(data []byte) error {
 	return nil
 }
 
-// errorLog keeps the errors of a logger as lines.
+// errorLog keeps the warnings and errors of a logger as lines.
 type errorLog struct {
 	mu    sync.Mutex
 	lines []string
@@ -128,7 +149,7 @@ func (l *errorLog) all() []string {
 }
 
 func (l *errorLog) logger() *slog.Logger {
-	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelError}))
+	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
 
 // audited returns the log of several audits of the value behind a pointer.
@@ -228,6 +249,7 @@ func TestAuditIsQuietForHealthyValues(t *testing.T) {
 		&[]time.Time{{}, now, now, now.UTC(), now.In(time.FixedZone("X", 3600)), inZone(t, "Etc/GMT+5"), inZone(t, "Etc/UTC")},
 		&[]boxed[[]int]{{Content: list}, {Content: list}},
 		&[]bigInt{{}, {*big.NewInt(-7)}},
+		&[]decimal{{}, {big.NewInt(0)}, {big.NewInt(-7)}},
 		&[]url.URL{{}, {Scheme: "https", Host: "example.com", Path: "/a b"}},
 		&[]netip.Addr{{}, netip.IPv6Loopback(), netip.IPv6Loopback()},
 		&unordered{1: true, 2: true, 3: true, 4: false},
@@ -237,6 +259,33 @@ func TestAuditIsQuietForHealthyValues(t *testing.T) {
 		if lines := audited(value, 0); len(lines) > 0 {
 			t.Errorf("%T: got %q, want nothing", value, lines)
 		}
+	}
+}
+
+func TestAuditOnlyWarnsOfWhatMayBeHarmless(t *testing.T) {
+	defaultRoles := []string{"reader"}
+	for level, values := range map[string][]any{
+		"level=WARN":  {&[][]string{defaultRoles, defaultRoles}, &forgetful{1}},
+		"level=ERROR": {&optional{}, &struct{ *time.Time }{}},
+	} {
+		for _, value := range values {
+			if lines := audited(value, 0); len(lines) != 1 || !strings.Contains(lines[0], level) {
+				t.Errorf("%T: got %q, want one line with %s", value, lines, level)
+			}
+		}
+	}
+}
+
+// A shallow copy would share the items with the set, but not their number.
+func TestAuditKeepsAValueThatTidiesItself(t *testing.T) {
+	value := []*lazySet{{items: []byte{2, 1, 2}}}
+
+	lines := audited(&value, 0)
+
+	items, err := value[0].MarshalBinary()
+	noError(t, err)
+	if !slices.Equal(items, []byte{1, 2}) || len(lines) > 0 {
+		t.Errorf("got the items %v and the log %q, want [1 2] and nothing", items, lines)
 	}
 }
 
@@ -268,7 +317,7 @@ func TestAuditIsBounded(t *testing.T) {
 func TestNodeLogsAFlawAndGoesOn(t *testing.T) {
 	var log errorLog
 	network := networks(t, 1)[0]
-	network.Logger = log.logger()
+	network.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
 	count := func(list *[]optional, _ bool) int { return len(*list) }
 	n := start(t, network, quick, func(list *[]optional, valid bool) int {
 		*list = append(*list, optional{valid})

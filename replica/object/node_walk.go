@@ -206,10 +206,14 @@ func (w *walk) visitMarshaler(v reflect.Value, t *traits, at *place) {
 		return
 	}
 
-	// The methods get a copy, in case they write to their receiver.
-	copied := reflect.New(v.Type())
-	copied.Elem().Set(v)
-	original, restored := copied.Interface().(marshaler), reflect.New(v.Type()).Interface().(marshaler)
+	// A method may tidy its receiver. On a shallow copy, only a part of that work would reach the value.
+	// What a map holds has no address, so the codec copies it too.
+	if !v.CanAddr() {
+		copied := reflect.New(v.Type()).Elem()
+		copied.Set(v)
+		v = copied
+	}
+	original, restored := v.Addr().Interface().(marshaler), reflect.New(v.Type()).Interface().(marshaler)
 
 	var written, rewritten []byte
 	if !succeeds(func() (err error) { written, err = original.MarshalBinary(); return err }) {
@@ -227,8 +231,11 @@ func (w *walk) visitMarshaler(v reflect.Value, t *traits, at *place) {
 	switch {
 	case !succeeds(func() error { return restored.UnmarshalBinary(bytes.Clone(written)) }):
 		w.report(flawUnreadable, v.Type(), at, nil)
-	case !succeeds(func() (err error) { rewritten, err = restored.MarshalBinary(); return err }),
-		!isPermutation(written, rewritten) && !reflect.DeepEqual(original, restored):
+	case !succeeds(func() (err error) { rewritten, err = restored.MarshalBinary(); return err }):
+		w.report(flawAltered, v.Type(), at, nil)
+	case v.IsZero():
+		// It has nothing to lose, and may come back in another form, as a decimal's nil does as 0.
+	case !isPermutation(written, rewritten) && !reflect.DeepEqual(original, restored):
 		w.report(flawAltered, v.Type(), at, nil)
 	case losesZone(original, restored):
 		w.report(flawZone, v.Type(), at, nil)
