@@ -468,7 +468,7 @@ func (a *actorTurn) handleResult() error {
 	if err := codec.Decode("Sent", value, &sent); err != nil {
 		return err
 	}
-	if !sent.Pending {
+	if !sent.Pending || t.isStale(sent.Waiters) {
 		return nil
 	}
 

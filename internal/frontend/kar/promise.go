@@ -36,6 +36,9 @@ func (p *Program) promiseTurn(t *msg.Turn, o *msg.Outcome) error {
 		if err := codec.Decode("Told", t.Message.Payload.Body, &told); err != nil || root.Ended || !t.State.Exists {
 			return err
 		}
+		if told.isStale(root.Waiters) {
+			return nil
+		}
 		if size := told.Result.Size(); size > promisedBytesMax {
 			told.Result = remote.Failed(413, "the result is too large for a promise: %d bytes, want at most %d", size, promisedBytesMax)
 		}

@@ -35,18 +35,26 @@ func answerWaiters(t *msg.Turn, o *msg.Outcome, waiters []remote.Address, told *
 	// One copy is for the state, or for the message to itself.
 	room := max(bytesMax/(told.Result.Size()+replyBytes)-1, 1)
 
-	// The last turn is a full one. The live attempt is among the latest waiters, and should not
-	// go on to a tail call, which may repeat the call, while this result is still on its way.
+	// The last turn is a full one. The live attempt is usually among the latest waiters, and should not go on to
+	// a tail call while this result is still on its way: release 0.8.0 would give it to a repetition of the call.
 	count := len(waiters)
 	if count > room {
 		count = min(room, count-room)
-		o.Sends = append(o.Sends, msg.Outgoing{Target: t.Message.Target, Handler: HandlerResult, Payload: payload(codec.Append(nil, told))})
+		again := *told
+		again.Next = &waiters[count]
+		o.Sends = append(o.Sends, msg.Outgoing{Target: t.Message.Target, Handler: HandlerResult, Payload: payload(codec.Append(nil, &again))})
 	}
 
 	for n := range count {
 		respond(o, &waiters[n], &told.Result)
 	}
 	return waiters[count:]
+}
+
+// isStale reports whether an entity has sent itself a result for waiters that are gone. The present ones
+// then wait for another result: a call after a tail call, or a promise after a purge, can have the same name.
+func (t *Told) isStale(waiters []remote.Address) bool {
+	return t.Next != nil && (len(waiters) == 0 || waiters[0] != *t.Next)
 }
 
 // refuseLarge refuses an invocation above the limit of one value, and reports whether it did. The record of an

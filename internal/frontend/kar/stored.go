@@ -67,6 +67,7 @@ type Told struct {
 	Request string
 	Call    remote.Call
 	Result  remote.Result
+	Next    *remote.Address // the first waiter that remains, if the entity has sent the result to itself
 }
 
 // Promise is the root of a promise.
@@ -155,6 +156,7 @@ func (t *Told) Fields(v *codec.Visitor) {
 	v.Text(1, &t.Request)
 	v.Sub(2, &t.Call)
 	v.Sub(3, &t.Result)
+	codec.Optional(v, 1000, &t.Next) // an older version may do without it
 }
 
 // Fields implements codec.Noun.

@@ -41,6 +41,7 @@ func checkFits(t *testing.T, kind string, o *msg.Outcome) {
 // It gives each other outcome to between.
 func deliver(t *testing.T, turn *msg.Turn, waiters []remote.Address, resultBytes int, between func(*msg.Outcome)) *msg.Outcome {
 	t.Helper()
+	first := turn.Message.Payload.Body
 	for {
 		o := outcomeOf(t, turn)
 		checkFits(t, turn.Message.Target.Kind, o)
@@ -58,11 +59,54 @@ func deliver(t *testing.T, turn *msg.Turn, waiters []remote.Address, resultBytes
 			t.Fatalf("got %d replies and %d messages with %d waiters left, want a reply and one message", len(o.Replies), len(o.Sends), len(waiters))
 		}
 		next := o.Sends[0]
-		if next.Target != turn.Message.Target || next.Handler != kar.HandlerResult || !slices.Equal(next.Payload.Body, turn.Message.Payload.Body) {
+		if next.Target != turn.Message.Target || next.Handler != kar.HandlerResult || !slices.Equal(readByOldRelease(t, next.Payload), first) {
 			t.Fatalf("got %s with %d bytes for %s, want the same message again", next.Handler, len(next.Payload.Body), next.Target)
 		}
 		between(o)
-		turn.State.Root = *o.Root
+		turn.State.Root, turn.Message.Payload = *o.Root, next.Payload
+	}
+}
+
+// oldTold has the fields of kar.Told that release 0.8.0 knows.
+type oldTold kar.Told
+
+func (t *oldTold) Fields(v *codec.Visitor) {
+	v.Text(1, &t.Request)
+	v.Sub(2, &t.Call)
+	v.Sub(3, &t.Result)
+}
+
+// readByOldRelease returns the encoding of what release 0.8.0 reads from the message of a result.
+func readByOldRelease(t *testing.T, p msg.Payload) []byte {
+	t.Helper()
+	var told oldTold
+	if err := codec.Decode("Told", p.Body, &told); err != nil {
+		t.Fatal(err)
+	}
+	return codec.Append(nil, &told)
+}
+
+// The first record may answer the live attempt. After a tail call to itself, the method can repeat the call
+// under the same name, while the result for the other waiters is still on its way.
+func TestResultForTheRemainingWaitersAnswersNoLaterCall(t *testing.T) {
+	call, waiters := remote.Call{Occurrence: 1}, waitersOf(4)
+	turnAt := func(sequence uint32, waiters []remote.Address, told *kar.Told) *msg.Turn {
+		actor := &kar.Actor{Flow: "f", Active: []kar.Active{{Request: "r", Sequence: sequence, Calls: 1}}}
+		state := fields{"c:r": {call.Key(): codec.Append(nil, &kar.Sent{Pending: true, Waiters: waiters})}}
+		return turnOf(kar.HandlerResult, msg.MessageSend, actor, told, state)
+	}
+	told := &kar.Told{Request: "r", Call: call, Result: remote.Result{Status: 200, Body: filler[:7_000_000]}}
+	again := outcomeOf(t, turnAt(0, waiters[:3], told)).Sends[0]
+
+	for _, later := range [][]remote.Address{waiters[3:], nil} {
+		turn := turnAt(1, later, told)
+		turn.Message.Payload = again.Payload
+
+		o := outcomeOf(t, turn)
+
+		if len(o.Replies)+len(o.Changes) > 0 || !slices.Equal(o.Root.Body, turn.State.Root.Body) {
+			t.Errorf("with %d waiters: got %d replies and %d changes, want the later call to stay open", len(later), len(o.Replies), len(o.Changes))
+		}
 	}
 }
 
@@ -168,6 +212,22 @@ func TestPromiseAnswersItsWaitersInRecordsThatFit(t *testing.T) {
 				t.Errorf("got %d bytes, %d timers and the error %v, want the result until it expires", len(root.Result.Body), len(last.Remind), err)
 			}
 		})
+	}
+}
+
+// A promise can be purged and begin again while its result is on its way to the remaining waiters.
+func TestResultForTheRemainingWaitersEndsNoLaterPromise(t *testing.T) {
+	waiters := waitersOf(4)
+	told := &kar.Told{Result: remote.Result{Status: 200, Body: filler[:3<<20]}}
+	again := outcomeOf(t, promiseTurnOf(kar.HandlerResult, &kar.Promise{Waiters: waiters[:3]}, told)).Sends[0]
+
+	for _, later := range [][]remote.Address{waiters[3:], nil} {
+		turn := promiseTurnOf(kar.HandlerResult, &kar.Promise{Waiters: later}, nil)
+		turn.Message.Payload = again.Payload
+
+		if o := outcomeOf(t, turn); len(o.Replies) > 0 || o.Root != nil {
+			t.Errorf("with %d waiters: got %d replies or a new root, want the later promise to stay open", len(later), len(o.Replies))
+		}
 	}
 }
 
