@@ -296,6 +296,13 @@ func TestSidecarKeepsTheOldLimitWhileANodeAnnouncesNone(t *testing.T) {
 			c.set("b", quoted(4_500_000))
 			return nil
 		},
+		"many": func(c *call) any {
+			entries := make([]string, 300_000)
+			for n := range entries {
+				entries[n] = fmt.Sprintf(`"%07d":123456`, n)
+			}
+			return c.ask(http.MethodPost, "/kar/v1/actor/A/x/state", `{"updates":{`+strings.Join(entries, ",")+`}}`).status
+		},
 		"remove": func(c *call) any {
 			keys := make([]string, 450_000)
 			for n := range keys {
@@ -307,7 +314,8 @@ func TestSidecarKeepsTheOldLimitWhileANodeAnnouncesNone(t *testing.T) {
 
 	want(t, p.invoke("x", "one", "[]"), 200, actorJSON, value(413))
 	wantStatus(t, p.invoke("x", "two", "[]"), 413, fmt.Sprint(worker.RecordBytesMax))
-	want(t, p.invoke("x", "remove", "[]"), 200, actorJSON, value(200)) // release 0.8.0 counts no framing
+	wantStatus(t, p.invoke("x", "many", "[]"), 413, fmt.Sprint(8<<20))
+	want(t, p.invoke("x", "remove", "[]"), 200, actorJSON, value(200)) // release 0.8.0 writes nothing for an absent key
 
 	c.stopNode(old)
 	livetest.Eventually(t, "the limit rises", func() bool { return p.invoke("x", "two", "[]").status == http.StatusNoContent })

@@ -17,8 +17,8 @@ const (
 	sendBytes = 256
 )
 
-// Excess returns why Complete would replace a completion with an error for its size, or "" if it fits.
-func (w *Worker) Excess(c *remote.Completion) string {
+// Excess returns why Complete would replace the completion of an invocation with an error for its size, or "" if it fits.
+func (w *Worker) Excess(i *remote.Invocation, c *remote.Completion) string {
 	if size := len(c.Result.Body); size > resultBytesMax {
 		return fmt.Sprintf("the result is too large: %d bytes, want at most %d", size, resultBytesMax)
 	}
@@ -40,11 +40,14 @@ func (w *Worker) Excess(c *remote.Completion) string {
 	}
 
 	// A node that announces no limit takes what the sidecar of its release lets through, if a frame carries it.
+	// But its engine also counts framing, and a turn that it refuses stops the actor.
 	limit := w.CompletionBytesMax()
 	if limit == 0 {
 		limit = remote.CompletionBytesMax
 		if values := valuesSize(c); values > RecordBytesMax {
 			size, limit = values, RecordBytesMax
+		} else if turn := leastTurnSize(i, c); turn > oldTurnBytesMax {
+			size, limit = turn, oldTurnBytesMax
 		}
 	}
 	if size > limit {
@@ -53,7 +56,7 @@ func (w *Worker) Excess(c *remote.Completion) string {
 	return ""
 }
 
-// valuesSize returns the size of a completion as release 0.8.0 counts it, without names and framing.
+// valuesSize returns the size of a completion as the sidecar of release 0.8.0 counts it, without names and framing.
 func valuesSize(c *remote.Completion) int {
 	size := len(c.Result.Body)
 	for n := range c.Changes {

@@ -176,7 +176,7 @@ func (w *Worker) Expired() {
 // Complete ends an attempt. If there is no connection, the server gets the completion
 // at the next one. An error for the caller replaces a completion that is too large.
 func (w *Worker) Complete(a *remote.Assignment, c *remote.Completion) {
-	if excess := w.Excess(c); excess != "" {
+	if excess := w.Excess(&a.Invocation, c); excess != "" {
 		c = &remote.Completion{Result: remote.Failed(http.StatusRequestEntityTooLarge, "%s", excess)}
 	}
 	i := &a.Invocation
