@@ -207,7 +207,7 @@ func (w *walk) visitMarshaler(v reflect.Value, t *traits, at *place) {
 	}
 
 	// A method may tidy its receiver. On a shallow copy, only a part of that work would reach the value.
-	// What a map holds has no address, so the codec copies it too.
+	// The values of a map have no address, so the codec copies them too.
 	if !v.CanAddr() {
 		copied := reflect.New(v.Type()).Elem()
 		copied.Set(v)
