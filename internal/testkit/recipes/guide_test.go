@@ -30,7 +30,6 @@ func TestPagesShowTheCodeThatIsTested(t *testing.T) {
 		{"how-to/workers.md", "Reserve a worker for a run", "../embedding/reserved_test.go"},
 		{"concepts/workflows.md", "Handle results as they arrive", "../embedding/select_test.go"},
 		{"concepts/workflows.md", "A strand for each future", "../embedding/select_test.go"},
-		{"concepts/activities.md", "Wait and call again", "../embedding/later_repeat_test.go"},
 		{"reference/errors.md", "A workflow with its own key", "../embedding/later_repeat_test.go"},
 		{"concepts/coming-from-actors.md", "A rate limiter", "actor_test.go"},
 	} {

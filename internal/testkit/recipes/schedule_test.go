@@ -39,6 +39,9 @@ func rent(ctx *holdfast.WorkflowContext, in Contract) (string, error) {
 		_, err := Unschedule.Call(ctx, ctx.ID()[:at])
 		return "ended", err
 	}
+
+	ctx = ctx.WithoutCancel() // or a cancelled run may have billed
+
 	return Bill.Call(ctx, "rent/"+ctx.ID(), Invoice{Customer: in.Customer}) // a schedule of Bill may have the same ID
 }
 
