@@ -288,6 +288,12 @@ func (p *postman) send(n *script.Node) {
 func (p *postman) settle() (status string) {
 	for began := time.Now(); time.Since(began) < 12*time.Hour; {
 		pass(max(2*glance, time.Since(began)/2))
+
+		// Far signals cross one at a time, so on a slow disk a run may end between any two of them.
+		if p.senders != p.site && p.senders.countWaiting() > 0 {
+			continue
+		}
+
 		s, err := mailbox.Status(p.client, firstID)
 		if status = p.outcomeOf(s.Status, err); status != "running" || s.Parked != "" {
 			break
@@ -295,6 +301,14 @@ func (p *postman) settle() (status string) {
 	}
 	pass(time.Second) // the last reports are on their way
 	return status
+}
+
+func (s *site) countWaiting() int {
+	response := httptest.NewRecorder()
+	s.server.Handler().ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/waiting", nil))
+	var page struct{ Total int }
+	s.must(json.Unmarshal(response.Body.Bytes(), &page))
+	return page.Total
 }
 
 func (s *site) deadLetters() (letters []letter) {
