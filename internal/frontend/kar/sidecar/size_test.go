@@ -315,7 +315,12 @@ func TestSidecarKeepsTheOldLimitWhileANodeAnnouncesNone(t *testing.T) {
 	want(t, p.invoke("x", "one", "[]"), 200, actorJSON, value(413))
 	wantStatus(t, p.invoke("x", "two", "[]"), 413, fmt.Sprint(worker.RecordBytesMax))
 	wantStatus(t, p.invoke("x", "many", "[]"), 413, fmt.Sprint(8<<20))
-	want(t, p.invoke("x", "remove", "[]"), 200, actorJSON, value(200)) // release 0.8.0 writes nothing for an absent key
+	t.Run("removals of absent keys", func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("it removes 450,000 keys, which is too slow under the race detector, so -short leaves it out")
+		}
+		want(t, p.invoke("x", "remove", "[]"), 200, actorJSON, value(200)) // release 0.8.0 writes nothing for an absent key
+	})
 
 	c.stopNode(old)
 	livetest.Eventually(t, "the limit rises", func() bool { return p.invoke("x", "two", "[]").status == http.StatusNoContent })
