@@ -20,6 +20,8 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 		return
 	}
 
+	e.leaveForgottenDeputies(kinds, list)
+
 	senders := map[msg.Ref]bool{}
 	for _, x := range list {
 		if *x.err != nil {
@@ -40,6 +42,22 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 		if e.leaveRequests(ctx, to, senders) != nil || e.leaveFailedRequests(ctx, to, senders) != nil {
 			e.leave(leftAnywhere(answer.LeftWaiting, fmt.Sprintf("the search for requests to application %s has not ended: "+
 				"erase again, or look with holdfast waiting --kind %s", to.Name, to.FerryKind())))
+		}
+	}
+}
+
+// leaveForgottenDeputies names each remote workflow if an earlier attempt has removed a parent. Its journal had the
+// only names of its children, and the answer that listed them may have been lost.
+func (e *Eraser) leaveForgottenDeputies(kinds []msg.Kind, list []*erased) {
+	wasRemoved := e.ended || slices.ContainsFunc(list, func(x *erased) bool { return x.removed })
+	if !wasRemoved || e.Result.Children == 0 {
+		return
+	}
+
+	for n := range kinds {
+		if k := &kinds[n]; k.IsDeputy() {
+			e.leave(answer.Left{Type: answer.LeftRemote, Kind: msg.WorkflowOfDeputy(k.Name), Key: "*",
+				Remedy: fmt.Sprintf("an earlier attempt has erased the children, and their ids with them: if one ran in application %s, erase it there", k.Remote.Name)})
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package teams
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -282,12 +283,19 @@ var callScenarios = []scenario{{
 	play: func(s *stage) {
 		ends("completed: book", "", "packed book")(s)
 
-		var left []holdfast.Leftover
-		s.must(order.Erase(s.orders(), s.id, holdfast.WithChildren(), holdfast.ReportLeftovers(&left)))
+		// The second request stands for the repeat after a lost answer, which a kill may also force on the first.
+		for _, keys := range [][]string{{s.id, "*"}, {"*"}} {
+			body, err := s.fleet.requestWithKey(orders, "POST /v1/erase/order/"+s.id+"?children=true", "erase "+s.id)
+			s.must(err)
+			var erasure struct{ Left []holdfast.Leftover }
+			s.must(json.Unmarshal(body, &erasure))
 
-		listed := slices.ContainsFunc(left, func(l holdfast.Leftover) bool { return strings.HasSuffix(l.Kind, "shipment") && l.Key == s.id })
-		if listed != s.isSplit {
-			s.fatalf("got the leftovers %v, want the shipment only if another application has it", left)
+			listed := slices.ContainsFunc(erasure.Left, func(l holdfast.Leftover) bool {
+				return strings.HasSuffix(l.Kind, "shipment") && slices.Contains(keys, l.Key)
+			})
+			if listed != s.isSplit {
+				s.fatalf("got the leftovers %v, want the shipment with a key of %q only if another application has it", erasure.Left, keys)
+			}
 		}
 		s.wantShipment(s.either("terminated", "completed: book"))
 	},

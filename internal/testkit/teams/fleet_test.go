@@ -152,6 +152,11 @@ func (f *fleet) restartAll() {
 
 // request sends a line such as "GET /v1/kinds" as the operator of a team. It tries each node until one is available.
 func (f *fleet) request(of team, line string) (body []byte, err error) {
+	return f.requestWithKey(of, line, fmt.Sprint(time.Now().UnixNano()))
+}
+
+// requestWithKey is request with an idempotency key.
+func (f *fleet) requestWithKey(of team, line, key string) (body []byte, err error) {
 	app := f.layout[of]
 	addresses, web := f.servers[app].addresses()
 	if web == nil {
@@ -161,7 +166,6 @@ func (f *fleet) request(of team, line string) (body []byte, err error) {
 	defer cancel()
 
 	method, path, _ := strings.Cut(line, " ")
-	key := fmt.Sprint(time.Now().UnixNano())
 	for try := 0; ctx.Err() == nil; try++ {
 		var request *http.Request
 		if request, err = http.NewRequestWithContext(ctx, method, "http://"+addresses[try%len(addresses)]+path, nil); err != nil {
