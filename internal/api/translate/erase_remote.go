@@ -46,18 +46,23 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 	}
 }
 
-// leaveForgottenDeputies names each remote workflow if an earlier attempt has removed a parent. Its journal had the
-// only names of its children, and the answer that listed them may have been lost.
+// leaveForgottenDeputies names each remote workflow if a run of the family was gone before this attempt. Its journal
+// had the only names of its children, and the answer that listed them may have been lost.
 func (e *Eraser) leaveForgottenDeputies(kinds []msg.Kind, list []*erased) {
-	wasRemoved := e.ended || slices.ContainsFunc(list, func(x *erased) bool { return x.removed })
-	if !wasRemoved || e.Result.Children == 0 {
+	hidesChildren := func(x *erased) bool {
+		k := kindNamed(kinds, x.Ref.Kind)
+		isDeputy := k != nil && k.IsDeputy() // It has no children here, and is listed by its id.
+		return (x.removed || x.isGone) && !isDeputy
+	}
+	isIncomplete := e.ended || slices.ContainsFunc(list, hidesChildren)
+	if !e.Children || !isIncomplete {
 		return
 	}
 
 	for n := range kinds {
 		if k := &kinds[n]; k.IsDeputy() {
 			e.leave(answer.Left{Type: answer.LeftRemote, Kind: msg.WorkflowOfDeputy(k.Name), Key: "*",
-				Remedy: fmt.Sprintf("an earlier attempt has erased the children, and their ids with them: if one ran in application %s, erase it there", k.Remote.Name)})
+				Remedy: fmt.Sprintf("a run was already gone, and the ids of its children with it: if one ran in application %s, erase it there", k.Remote.Name)})
 		}
 	}
 }

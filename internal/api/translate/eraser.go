@@ -50,6 +50,7 @@ type erased struct {
 	partition msg.Partition
 	removed   bool              // by an earlier attempt, so its key may have new data
 	start     *msg.ErasureChild // of a child
+	isGone    bool              // a child that had no data when this attempt reached it
 	err       **msg.Error       // shared by a target and its children
 }
 
@@ -175,6 +176,7 @@ func (e *Eraser) stop(ctx context.Context, list []*erased) (stopped, children []
 
 		x.UpTo, x.Until = r.Index, r.Until
 		x.partition, x.removed = r.Partition, r.Removed
+		x.isGone = x.start != nil && !r.Found
 		stopped = append(stopped, x)
 		if x.start != nil && r.Found {
 			e.Result.Children++

@@ -299,6 +299,28 @@ var callScenarios = []scenario{{
 		}
 		s.wantShipment(s.either("terminated", "completed: book"))
 	},
+}, {
+	name:  "an erasure lists the shipments if a child is already gone",
+	needs: realServers,
+	order: func(ctx flow, t ticket) (string, error) {
+		if ctx.ID() == t.ID {
+			return order.Call(ctx, t.ID+"-part", t)
+		}
+		return shipment.Call(ctx, t.ID, parcel{Item: "book"})
+	},
+	play: func(s *stage) {
+		ends("completed: book", "", "packed book")(s)
+
+		// An erasure that dies before it removes the parent leaves the same state.
+		s.must(order.Erase(s.orders(), s.id+"-part", holdfast.WithChildren()))
+		var left []holdfast.Leftover
+		s.must(order.Erase(s.orders(), s.id, holdfast.WithChildren(), holdfast.ReportLeftovers(&left)))
+
+		listed := slices.ContainsFunc(left, func(l holdfast.Leftover) bool { return strings.HasSuffix(l.Kind, "shipment") && l.Key == "*" })
+		if listed != s.isSplit {
+			s.fatalf("got the leftovers %v, want the shipments only if another application has them", left)
+		}
+	},
 }}
 
 const allFailures = `
