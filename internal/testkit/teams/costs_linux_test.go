@@ -199,19 +199,19 @@ func (m meter) recordsAtRest() float64 {
 	return last
 }
 
-func (m meter) metric(app team, name string) float64 {
-	text, err := m.request(app, "GET /metrics")
-	m.must(err)
-	return m.numberAfter(name+" ", text)
+func (f *fleet) metric(app team, name string) float64 {
+	text, err := f.request(app, "GET /metrics")
+	f.must(err)
+	return f.numberAfter(name+" ", text)
 }
 
 // numberAfter returns the number on the line with a prefix.
-func (m meter) numberAfter(prefix string, text []byte) float64 {
+func (f *fleet) numberAfter(prefix string, text []byte) float64 {
 	_, rest, found := strings.Cut(string(text), "\n"+prefix)
 	if !found {
-		m.b.Fatalf("no line begins with %q", prefix)
+		f.t.Fatalf("no line begins with %q", prefix)
 	}
 	number, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-	m.must(err)
+	f.must(err)
 	return number
 }

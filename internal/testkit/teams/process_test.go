@@ -36,6 +36,9 @@ type role struct {
 	URLs      map[team]string
 	Tokens    map[team]string
 	Authority string // the file of the callees' certificate authority, if they have TLS
+
+	// Retention selects the applications of the soak, which keep ended runs and idle entities for this time.
+	Retention time.Duration
 }
 
 func TestMain(m *testing.M) {
@@ -47,6 +50,9 @@ func TestMain(m *testing.M) {
 	var r role
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		panic(err)
+	}
+	if r.Retention > 0 {
+		server.Main(r.soakApp(), retainDeputies(r.Retention))
 	}
 	server.Main(r.Layout.app(r.App, r.dial))
 }
