@@ -294,10 +294,14 @@ func (s *soak) checkTotals() {
 	}
 	s.awaitZero("the work in progress", ofWork)
 
+	// A sample is no snapshot, so a last effect may be under way. A longer wait would report that a wrong total has expired.
+	on := s.afterLoad()
+	on.patience = soakRetention / 3
+
 	want := total{Count: s.purchases, Sum: s.purchases * (s.purchases + 1) / 2}
 	for app, keys := range map[team][]string{orders: {"collected"}, shipping: {"collected", "sent", "called"}} {
 		for _, key := range keys {
-			s.afterLoad().await(fmt.Sprintf("the total %q of %s", key, app), fmt.Sprint(want, nil), func() string {
+			on.await(fmt.Sprintf("the total %q of %s", key, app), fmt.Sprint(want, nil), func() string {
 				got, _, err := offices[app].totals.Inspect(s.client(app), key)
 				return fmt.Sprint(got, err)
 			})
