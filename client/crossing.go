@@ -96,6 +96,9 @@ func translateCrossing(r Request) (to *call, err error) {
 	if start := r.Header[crossing.HeaderStart]; start != "" && r.Operation == Cancel {
 		query.Set("start", start)
 	}
+	if place := r.Header[crossing.HeaderPlace]; place != "" && r.Operation == Start {
+		query.Set("place", place)
+	}
 	r.Header = crossing.Ordinary(r.Header)
 
 	if r.Operation == crossing.Await {

@@ -161,6 +161,7 @@ func (q request) markRemoteSubmission(m *msg.Message, h *handler, id answers.Ide
 	switch {
 	case h.Mode == msg.ModeWorkflow:
 		m.Invocation = q.p.invocationOfStart(id)
+		q.p.dropUselessPlace(m)
 	case q.p.kinds[q.Target.Kind].Form == msg.FormEntity && q.Identity.IdempotencyKey != "":
 		m.Headers = withHeader(m.Headers, msg.HeaderRemoteMessage, "true")
 	}

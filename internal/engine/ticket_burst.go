@@ -15,11 +15,23 @@ func (k *kind) mayDebounce() bool { return k.isQueued() || k.isForeign() }
 // addBurstPlace gives the next message of a record its place, if it is a start that a debounce could replace.
 // A delayed start counts from its time, and an object starts only exclusive invocations.
 func (p *Partition) addBurstPlace(r *msg.Record, m *msg.Message) {
-	if m.Handler != msg.HandlerRun || m.NotBefore > p.now || m.Sender.Kind == objectKind {
+	mayStart := m.Handler == msg.HandlerRun || m.Handler == msg.HandlerRequest
+	if !mayStart || m.NotBefore > p.now || m.Sender.Kind == objectKind {
 		return
 	}
-	if p.kinds[m.Target.Kind].mayDebounce() && p.config.Facts.rules().Unified() {
+
+	// Only the other application knows whether its workflow has a queue, and only the ferry whether a request is a start.
+	k := p.kinds[m.Target.Kind]
+	needsPlace := k.isDeputy() || (m.Handler == msg.HandlerRun && k.mayDebounce())
+	if needsPlace && p.config.Facts.rules().Unified() {
 		m.Headers = withHeader(m.Headers, burst.Header, burst.Place(m.Sender, p.now, p.index+1, len(r.Outbox)))
+	}
+}
+
+// dropUselessPlace removes the place from the start of another application, unless a debounce could read it.
+func (p *Partition) dropUselessPlace(m *msg.Message) {
+	if !p.kinds[m.Target.Kind].mayDebounce() || !p.config.Facts.rules().Unified() {
+		m.Headers = burst.Without(m.Headers)
 	}
 }
 

@@ -170,6 +170,7 @@ var badRequests = []struct {
 	{"malformed query of a workflow", startRoute + "/queries/progress", "{", nil, "not valid JSON"},
 	{"parameter of a cancellation", startRoute + "/cancel?x=1", "", nil, "takes only start, remote"},
 	{"parameter of a termination", startRoute + "/terminate?x=1", "", nil, "takes no parameters"},
+	{"place of a client's start", startRoute + "?place=0123456789abcdef0", "", nil, "remove the parameter place"},
 	{"remote start without a key", startRoute + "?remote=true", "", nil, "has no idempotency key"},
 	{"invalid session of a cancellation", startRoute + "/cancel", "", []string{"Holdfast-Session", "x"}, "32 hexadecimal digits"},
 	{"invalid promise", "POST /v1/promises/x/resolve", "1", nil, "is not the id of a promise: use the id"},

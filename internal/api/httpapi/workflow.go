@@ -59,7 +59,7 @@ func workflowHandlerRoutes() []route {
 	ifStarted := flagParameter("if_started", "Return 404, and store nothing, if the id has no run")
 	start := func(pattern, id string) route {
 		return route{pattern: pattern, id: id, label: RouteStart, need: needRun, refine: needOfStart, body: input,
-			takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, onConflict, delayParameter, atParameter, remoteParameter},
+			takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, onConflict, delayParameter, atParameter, remoteParameter, placeParameter},
 			gives: result{http.StatusAccepted, jsonResponse("The run has started", reference("Workflow"))},
 			or:    returns("The run has ended, with a result or an error", "Workflow"), serve: startRun, forHandler: inMode(msg.ModeWorkflow)}
 	}
@@ -108,6 +108,11 @@ func startRun(c call) (any, *msg.Error) {
 	}
 	p.OnConflict = c.values.Get("on_conflict")
 	p.Wait, p.WaitMax = wait > 0, wait
+	p.Place = c.values.Get("place")
+	if p.Place != "" && !c.isRemote() {
+		return nil, msg.Invalid("only another application gives a start its place: remove the parameter place")
+	}
+
 	result, err := c.ask(&p)
 	if err != nil {
 		return nil, err

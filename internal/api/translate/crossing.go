@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/burst"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
@@ -26,6 +27,13 @@ func (p *Parsed) setRemote(request *msg.Request) *msg.Error {
 	}
 	if p.Start != "" {
 		request.Headers = msg.Inherit([]msg.Header{{Name: msg.HeaderStart, Value: p.Start}}, request.Headers)
+	}
+	if p.Place != "" && isStart(request) {
+		place, isValid := burst.Crossed(p.Caller, p.Place)
+		if !isValid {
+			return msg.Invalid("the place is %.200q, want 17 to %d hexadecimal digits in lower case", p.Place, burst.DigitsMax)
+		}
+		request.Headers = msg.Inherit([]msg.Header{{Name: burst.Header, Value: place}}, request.Headers)
 	}
 	return checkIdempotencyKey(p.Start)
 }
@@ -106,6 +114,7 @@ func (c *conn) attemptCrossing(ctx context.Context, r *client.Request) (client.R
 	}
 
 	p := Parsed{Request: *r, Remote: true, Start: r.Header[crossing.HeaderStart], Traceparent: traceOf(ctx)}
+	p.Place = r.Header[crossing.HeaderPlace]
 	p.Header = crossing.Ordinary(r.Header)
 	result, err := Exchange(ctx, c.door, &p, c.retry.Now)
 

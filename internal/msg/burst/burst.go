@@ -1,5 +1,5 @@
 // Package burst orders the starts of one sender, for a debounce. Their runs are in different partitions, so their
-// tickets reach a queue in any order. See docs/adr/0184.
+// tickets reach a queue in any order. See docs/adr/0184, and 0230 for the starts of another application.
 //
 // Invariants:
 //
@@ -33,6 +33,26 @@ func Place(sender msg.Ref, at msg.Time, record msg.Index, position int) string {
 	b = binary.BigEndian.AppendUint32(b, uint32(position))
 	return hex.EncodeToString(b)
 }
+
+// crossedMark begins a place from another application. It is no hexadecimal digit.
+const crossedMark = "r"
+
+// DigitsMax bounds a place from another application.
+const DigitsMax = 128
+
+// Crossed returns a place from another application as this one compares it, or false if that is no place. The sender
+// includes the caller's login, so that no caller can pose as a sender of this application, or of a third one.
+func Crossed(caller, place string) (string, bool) {
+	if len(place) <= senderDigits || len(place) > DigitsMax || strings.Trim(place, "0123456789abcdef") != "" {
+		return "", false
+	}
+	sum := msg.FingerprintOf(caller, place[:senderDigits])
+	sender := crossedMark + hex.EncodeToString(sum[:])
+	return sender[:senderDigits] + place[senderDigits:], true
+}
+
+// HasCrossed reports whether a place is a result of Crossed.
+func HasCrossed(place string) bool { return strings.HasPrefix(place, crossedMark) }
 
 // Compare returns -1 if a was sent before b, and 1 if after it. It returns 0 if one is empty, or their senders differ.
 func Compare(a, b string) int {

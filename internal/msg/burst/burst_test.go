@@ -2,6 +2,7 @@ package burst
 
 import (
 	"cmp"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -20,6 +21,22 @@ func TestOnlyPlacesOfOneSenderHaveAnOrder(t *testing.T) {
 			if Compare(a, other) != 0 || Compare(other, a) != 0 {
 				t.Errorf("place %d and %q: got an order, want none", i, other)
 			}
+		}
+	}
+}
+
+func TestCrossedPlacesHaveAnOrderOnlyWithinOneLogin(t *testing.T) {
+	ada := msg.Ref{Kind: "user", Key: "ada"}
+	first, _ := Crossed("orders", Place(ada, 1, 1, 0))
+	second, _ := Crossed("orders", Place(ada, 2, 1, 0))
+	stranger, _ := Crossed("staging", Place(ada, 2, 1, 0))
+	if Compare(first, second) != -1 || Compare(first, stranger) != 0 || Compare(first, Place(ada, 2, 1, 0)) != 0 {
+		t.Errorf("got the places %s, %s and %s, want an order only for the first two", first, second, stranger)
+	}
+
+	for _, bad := range []string{"", "0123456789abcdef", first, Place(ada, 1, 1, 0) + "x0", strings.Repeat("0", DigitsMax+1)} {
+		if _, isValid := Crossed("orders", bad); isValid {
+			t.Errorf("%q was accepted", bad)
 		}
 	}
 }

@@ -21,6 +21,9 @@ const Header = ":remote"
 // start is pending and owns it.
 const HeaderStart = ":start"
 
+// HeaderPlace of a start that crosses has its place among the starts of its sender: see package burst.
+const HeaderPlace = ":place"
+
 // Await is the client.Operation that waits for the end of starts. Its Kind is the workflow, its Body is a [Question],
 // and its reply is a [Report]. With Wait, the server holds it until a start has ended, or for 25 seconds.
 // Within a process, Delay may name a longer time.

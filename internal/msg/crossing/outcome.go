@@ -57,10 +57,11 @@ func Check(operation string, wait bool) error {
 	return fmt.Errorf("the operation %.100q cannot go to another application", operation)
 }
 
-// Ordinary returns a copy of the headers of a request, without [Header] and [HeaderStart].
+// Ordinary returns a copy of the headers of a request, without [Header], [HeaderStart] and [HeaderPlace].
 func Ordinary(header map[string]string) map[string]string {
 	ordinary := maps.Clone(header)
 	delete(ordinary, Header)
 	delete(ordinary, HeaderStart)
+	delete(ordinary, HeaderPlace)
 	return ordinary
 }

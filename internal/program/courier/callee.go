@@ -131,6 +131,9 @@ func (e *ferryEntry) forClient() client.Request {
 	if e.Start != "" {
 		r.Header[crossing.HeaderStart] = e.Start
 	}
+	if e.Place != "" {
+		r.Header[crossing.HeaderPlace] = e.Place
+	}
 	if e.NotBefore != 0 {
 		r.NotBefore = e.NotBefore.Std()
 	}

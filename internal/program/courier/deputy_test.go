@@ -158,5 +158,5 @@ func TestStartOfADeputyHasTheHeadersOfTheFirstRelease(t *testing.T) {
 
 	want(t, "headers", fmt.Sprint(start.Headers), "[{:follows true} {:kept true} {:start 72a18007be53b6b1bea9779ec7b2264e}]")
 	deputies := c.Kinds()[slices.IndexFunc(c.Kinds(), func(k msg.Kind) bool { return k.IsDeputy() })]
-	want(t, "headers that the journal gets", strings.Join(deputies.Carried, " "), ":follows :kept :start")
+	want(t, "headers that the journal gets", strings.Join(deputies.Carried, " "), ":follows :kept :start :burst")
 }

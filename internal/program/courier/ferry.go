@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/burst"
 )
 
 // ferryField is the map with the entries of a ferry, by their numbers.
@@ -35,7 +36,8 @@ type ferryEntry struct {
 	Headers     map[string]string `json:"headers,omitempty"`
 	Traceparent string            `json:"traceparent,omitempty"`
 	ReplyTo     *address          `json:"reply_to,omitempty"`
-	Sent        bool              `json:"sent,omitempty"` // no code may read its error
+	Sent        bool              `json:"sent,omitempty"`  // no code may read its error
+	Place       string            `json:"place,omitempty"` // of a start, for a debounce; a dead letter has none
 }
 
 // ferry is a turn of a ferry.
@@ -80,6 +82,9 @@ func (l ferry) newEntry() (ferryEntry, error) {
 	r, err := decode[request](m.Payload.Body)
 	entry := ferryEntry{request: r, Since: l.turn.Now, Traceparent: m.Traceparent, ReplyTo: addressOf(m.ReplyTo), Headers: map[string]string{}}
 	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited)
+	if r.Operation == client.Start && r.NotBefore <= l.turn.Now { // A delayed start counts from its time.
+		entry.Place = msg.HeaderOf(m.Headers, burst.Header)
+	}
 	for _, h := range m.Headers {
 		if !strings.HasPrefix(h.Name, ":") { // The engine's own headers mean nothing in another application.
 			entry.Headers[h.Name] = h.Value

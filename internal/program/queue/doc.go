@@ -12,7 +12,7 @@
 //  4. After a turn no ticket waits that could be granted, or the reminder is due at once. The reminder is
 //     due no later than the first time at which a ticket can be granted.
 //  5. A turn makes a bounded number of accesses to maps, also with millions of tickets.
-//  6. A key without tickets, recent starts and overrides has no data. Such a queue keeps only its limits.
+//  6. A key without tickets, recent starts, notes of places and overrides has no data. Such a queue keeps only its limits.
 //  7. A queue whose limits no code has told grants nothing, until an operator resumes it.
 //  8. While an offered permit keeps a callee waiting, a recall or its answer is on its way.
 //

@@ -170,18 +170,19 @@ func (t *turn) clock(level string) int64 {
 func (t *turn) refresh(k *key) {
 	limits := t.limitsOf(k)
 	t.expire(&k.usage, &t.keyStarts, k.prefix, &limits)
-	due, idle := t.endDebounce(k, &limits), msg.Time(0)
+	due := t.endDebounce(k, &limits)
+	idle := cleanupTime(k.forgetPlaces(t.Now))
 	t.rank(k, &limits)
 	t.recallInKey(k)
 	if k.Level != "" && limits.isSpent(&k.usage) && !k.isBusy(&limits) {
 		due = earlier(due, expiryOf(&t.keyStarts, k.prefix, limits.Per))
 	}
 	if k.Running+k.Waiting == 0 && k.Counted > 0 {
-		idle = cleanupTime(expiryOf(&t.keyStarts, k.prefix, limits.Per))
+		idle = earlier(idle, cleanupTime(expiryOf(&t.keyStarts, k.prefix, limits.Per)))
 	}
 	k.setTimer(&t.due, &k.Due, due)
 	k.setTimer(&t.idle, &k.Idle, idle)
-	if k.usage == (usage{}) && k.Override.Set == 0 {
+	if k.usage == (usage{}) && k.Override.Set == 0 && len(k.Latest) == 0 {
 		t.keys.remove(k.prefix)
 	} else {
 		t.keys.put(k.prefix, t.coder.Encode(k))

@@ -39,7 +39,7 @@ type state struct {
 	clocks    table // level that has ready keys: tag of its last grant
 	lanes     table // key, level: the key's tag at that level, while it has tickets of a higher priority
 	due       table // time, key: name of a key whose rate or debounce ends then
-	idle      table // time, key: name of a key of which only starts are left
+	idle      table // time, key: name of a key of which only starts are left, or whose note of a place expires then
 	starts    table // time, sequence number of a start that counts against the total rate
 	keyStarts table // key, time, sequence number of a start that counts against the key's rate
 	offers    table // key, id of a permit that can be recalled: the affinity of its holder
@@ -178,7 +178,7 @@ type key struct {
 	Due      msg.Time // of its entry in due, or 0
 	Idle     msg.Time // of its entry in idle, or 0
 	Asked    msg.Time // of the last ticket in Latest
-	Latest   []latest // under a debounce; the code or latestMax bounds their number
+	Latest   []latest // under a debounce; the code or latestMax bounds their number, and notesMax that of the notes
 	Override override
 }
 
@@ -222,7 +222,7 @@ func (s *state) limitsOf(k *key) Limits {
 	return k.Override.over(s.settings.perKey())
 }
 
-// latest is the waiting ticket of an activity or a workflow that the next one supersedes.
+// latest is the waiting ticket of an activity or a workflow that the next one supersedes, or a note: see notePlace.
 type latest struct {
 	Work  string
 	ID    string

@@ -45,7 +45,7 @@ func (t *turn) admit(id string, w *ticket, n *msg.Note) {
 	}
 
 	older := slices.IndexFunc(k.Latest, func(l latest) bool { return debounced && l.Work == work })
-	if older >= 0 && burst.Compare(place, k.Latest[older].Place) < 0 { // a later start of its sender has overtaken it
+	if debounced && k.isOvertaken(work, place) {
 		t.refuse(id, w, t.supersededError(k))
 		return
 	}
@@ -69,6 +69,7 @@ func (t *turn) admit(id string, w *ticket, n *msg.Note) {
 		}
 		k.Asked = t.Now
 		k.Latest = append(k.Latest, latest{Work: work, ID: id, First: first, Held: true, Place: place})
+		k.notePlace(work, place, t.Now)
 	} else {
 		t.putInOrder(k, id, w)
 	}

@@ -209,6 +209,11 @@ type parcel struct {
 	Load     string    `json:",omitempty"` // the end of its result
 }
 
+// label is the input of relabel.
+type label struct{ Depot, Text string }
+
+const printerDebounce = 2 * time.Second
+
 // carrier is a workflow that ships a parcel.
 type carrier struct {
 	holdfast.Workflow[parcel, string]
@@ -235,6 +240,10 @@ var (
 	tracker  = holdfast.NewWorkflow[holdfast.Void, holdfast.Void]("tracker")
 	sighting = holdfast.NewSignal[string](tracker, "sighting", holdfast.StartsRun())
 
+	// Of a burst of labels for one depot, only the last is printed.
+	relabel = holdfast.NewWorkflow[label, string]("relabel")
+	printer = holdfast.NewQueue("printer")
+
 	// A locker defers each deposit until it is unlocked.
 	lockers  = holdfast.NewMachine[holdfast.Void]("locker")
 	locked   = lockers.State("locked")
@@ -256,6 +265,11 @@ func shippingParts() holdfast.Parts {
 			return *stops == 3, errorOf(depots.enter.Call(ctx, ctx.ID(), fmt.Sprint("stop ", *stops)))
 		}),
 		tracker.Handle(holdfast.Plain(track)),
+		printer.Options(holdfast.QueueOptions{PerKey: holdfast.Limits{Debounce: printerDebounce}}),
+		relabel.InQueue(printer, func(l label) holdfast.Ticket { return holdfast.Ticket{Key: l.Depot} }),
+		relabel.Handle(func(ctx flow, l label) (string, error) {
+			return l.Text, errorOf(depots.enter.Call(ctx, l.Depot, l.Text))
+		}),
 		lockers.Handle(
 			locked.When(deposit.Defer(), unlock.Do(func(m lockerContext, _ holdfast.Void) error {
 				depots.enter.Send(m, m.Key(), "unlocked")

@@ -14,7 +14,7 @@ func remote(name string, callee team, c *holdfast.Client) holdfast.Part {
 	kinds := map[team][]holdfast.RemoteKind{
 		orders:   {diaries.Entity, order},
 		payments: {accounts.Entity, vouchers},
-		shipping: {depots.Entity, shipment.Workflow, express.Workflow, freight.Workflow, customs, tour, tracker, lockers},
+		shipping: {depots.Entity, shipment.Workflow, express.Workflow, freight.Workflow, customs, tour, tracker, lockers, relabel},
 	}
 	return holdfast.Remote(name, c, kinds[callee]...)
 }

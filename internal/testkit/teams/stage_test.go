@@ -44,6 +44,7 @@ func groups() map[string][]scenario {
 		"values":       valueScenarios,
 		"messages":     messageScenarios,
 		"policies":     policyScenarios(),
+		"queues":       queueScenarios,
 		"endings":      endingScenarios,
 		"parents":      parentScenarios,
 		"restarts":     restartScenarios,
