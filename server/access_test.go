@@ -187,6 +187,27 @@ func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 	}
 }
 
+func TestRefusalNamesTheMissingLimitOnlyFromTheRequest(t *testing.T) {
+	site := accesstest.NewSite(t)
+	h := serveGuests(t, site, memoryConfig(t)).Handler()
+	caller := site.Token("caller", access.Call, "visit/run")
+	operator := site.Token("operator", access.Operate, "book")
+
+	for _, c := range []struct{ token, path, want string }{
+		{caller, "/v1/workflows/visit/a/signals/leave", `needs the limit \"visit/leave\"`},
+		{caller, "/v1/workflows/visit/a/signals/undeclared", `needs the limit \"visit/undeclared\"`},
+		{caller, "/v1/entities/book/a/sign", `needs the limit \"book/sign\"`},
+		{operator, "/v1/workflows/visit/a/terminate", "needs more"},
+	} {
+		r, w := httptest.NewRequestWithContext(t.Context(), http.MethodPost, c.path, nil), httptest.NewRecorder()
+		r.Header.Set("Authorization", "Bearer "+c.token)
+		h.ServeHTTP(w, r)
+		if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), c.want) {
+			t.Errorf("%s: got %d %s, want 403 with %s", c.path, w.Code, w.Body, c.want)
+		}
+	}
+}
+
 // The table of rights relies on these filters.
 func TestFilteredListsShowNothingOfOtherKinds(t *testing.T) {
 	t.Parallel()

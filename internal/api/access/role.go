@@ -97,6 +97,7 @@ type Need struct {
 	KeysInBody bool // replaces Key: the handler of the port compares the keys with the caller's prefix
 	Grantable  bool // the role call is enough, if a limit names Subject and Handler
 	Named      bool // a prefix is not enough: a limit must name Subject, because the answer has other keys than Key
+	Literal    bool // Subject and Handler follow from the request alone, so a refusal may name them
 
 	// Resolve returns the present name of a subject's handler, so that a limit covers all of its names. It may be nil.
 	Resolve func(subject, handler string) string
@@ -139,7 +140,18 @@ func (c *Caller) check(n Need) error {
 	case c.Only == nil, slices.ContainsFunc(c.Only, n.isWithin):
 		return nil
 	}
-	return fmt.Errorf("%s is limited to %s: this request needs more", c.Name, strings.Join(c.Only, ", "))
+	return fmt.Errorf("%s is limited to %s: this request needs %s", c.Name, strings.Join(c.Only, ", "), n.missingLimit())
+}
+
+// missingLimit names the narrowest limit that allows a request, if that tells the caller nothing about the program.
+func (n Need) missingLimit() string {
+	switch {
+	case !n.Literal || n.Subject == "":
+		return "more"
+	case n.Handler == "":
+		return fmt.Sprintf("the limit %.300q", n.Subject)
+	}
+	return fmt.Sprintf("the limit %.300q", n.Subject+"/"+n.Handler)
 }
 
 // PrefixError returns the reason for refusing a request that is not within the caller's prefix.

@@ -71,6 +71,7 @@ func (h *Handler) Parse(r *http.Request) (Parsed, access.Need) {
 func (h *Handler) needOf(p *Parsed) access.Need {
 	e, path := p.route, &p.path
 	need := e.need
+	need.Literal = need.Role == access.Call // The need of an operator's route depends on the handlers of the kind.
 	for i, meaning := range e.meanings {
 		switch meaning {
 		case "kind":

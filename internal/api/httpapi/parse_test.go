@@ -60,6 +60,8 @@ type treatment struct {
 	changes []string
 }
 
+var quotedAlias = regexp.MustCompile(`(needs the limit \\"\w+/)` + former)
+
 // send returns the treatment of a request, and the body of its answer.
 func (c checkpoint) send(token string, s sampleRequest) (treatment, string) {
 	var p probed
@@ -81,6 +83,10 @@ func (c checkpoint) send(token string, s sampleRequest) (treatment, string) {
 	}
 	w := record(h.Port(h).Behind(guard), r)
 	_, line, _ := strings.Cut(log.String(), " ")
+
+	// A refusal quotes the caller's own name of a handler, because the present one is not the caller's to know.
+	line = quotedAlias.ReplaceAllString(line, "$1")
+
 	asked := slices.Clone(p.parts.asked())
 	for i := range asked {
 		asked[i].Handler = strings.TrimPrefix(asked[i].Handler, former) // the real door resolves aliases
