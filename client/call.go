@@ -214,8 +214,11 @@ func (to *call) setHeaders(r Request) error {
 		to.header.Set("Holdfast-Exact", "false")
 	}
 	for name, value := range r.Header {
-		if !isToken(name) || !isHeaderValue(value) {
-			return fmt.Errorf("header %q is not valid in HTTP: use letters, digits and hyphens in the name and no control characters in the value", name)
+		if !isToken(name) {
+			return fmt.Errorf("header %q is not valid in HTTP: use letters, digits and hyphens in the name", name)
+		}
+		if !isHeaderValue(value) {
+			return fmt.Errorf("header %q is not valid in HTTP: its value has control characters or outer spaces", name)
 		}
 		to.header.Set("X-Holdfast-Header-"+name, value)
 	}

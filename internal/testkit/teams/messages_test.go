@@ -3,7 +3,9 @@
 package teams
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/holdfast-io/holdfast"
 )
@@ -304,6 +306,40 @@ var messageScenarios = []scenario{{
 		s.redeliver()
 		s.wantDepot("packed first, delivered, packed second")
 		s.wantLetters(0)
+	},
+}, {
+	name: "a child repeats its outcome after a Send has renewed its ID only in a split",
+	order: func(ctx flow, t ticket) (string, error) {
+		book := parcel{Item: "book", Scans: 1}
+		first := shipment.Start(ctx, t.ID, book)
+		shipment.scan.Send(ctx, t.ID, "lost")
+		if _, err := first.Await(ctx); !errors.Is(err, errLost) {
+			return "", err
+		}
+
+		shipment.Send(ctx, t.ID, book, holdfast.OnConflict(holdfast.RenewIfFailed))
+		shipment.scan.Send(ctx, t.ID, "found")
+		return shipment.Call(ctx, t.ID, book)
+	},
+	play: func(s *stage) {
+		ends(s.either("completed: book found", "failed: lost"), "", "packed book, lost, recalled, packed book, found")(s)
+	},
+}, {
+	name: "a key or header that HTTP cannot carry fails its call only in a split",
+	order: func(ctx flow, t ticket) (string, error) {
+		var codes []string
+		for _, odd := range []holdfast.Option{holdfast.IdempotencyKey(" x"), holdfast.IdempotencyKey("café"), holdfast.Header("note", " x")} {
+			_, err := accounts.enter.Call(ctx, t.ID, "charge", odd)
+			if err != nil && !strings.Contains(err.Error(), "space") && !strings.Contains(err.Error(), "ASCII") {
+				return "", err
+			}
+			codes = append(codes, codeOf(err))
+		}
+		return strings.Join(codes, " "), nil
+	},
+	play: func(s *stage) {
+		outcome := s.either("ok ok ok", "invalid_argument invalid_argument invalid_argument")
+		ends("completed: "+outcome, s.either("charge, charge, charge", ""), "")(s)
 	},
 }}
 
