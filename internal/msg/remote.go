@@ -82,6 +82,11 @@ func ClosedKind(kind string) *Error {
 	return Errorf(CodeDenied, "%s takes requests only from the code of this application: call the other application itself", kind)
 }
 
+// RestartOfDeputy returns the error of a restart of a deputy.
+func RestartOfDeputy(run Ref) *Error {
+	return Errorf(CodeDenied, "%s is only the copy of a child in another application: restart its parent with --restart-children", run)
+}
+
 // HeaderRemoteMessage marks a message that another application has submitted to an entity. The sender awaits
 // the result, and keeps the dead letter if the error has CodeUnapplied.
 const HeaderRemoteMessage = ":remote-message"

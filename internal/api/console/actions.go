@@ -111,15 +111,41 @@ func (c *collection) action(verb string, texts plan) planner {
 		if !form.Has("all") {
 			return c.onTargets(verb, texts, form["target"])
 		}
-		var matching struct{ Total int }
-		err := v.api.get(pass(set(v1(c.path), "limit", 1, "order", "newest"), form, filters...), &matching)
+		total, err := c.countMatches(v, verb, form)
 		if len(v.api.unavailable) > 0 {
 			return nil, refuse(http.StatusConflict, "an action on all that match needs all log groups: wait, or choose single rows")
 		}
-		p := texts.about(c.count(matching.Total), post(pass(v1("bulk", c.path, verb), form, filters...), nil))
+		p := texts.about(c.count(total), post(pass(v1("bulk", c.path, verb), form, filters...), nil))
 		p.bulk = c
 		return p, err
 	}
+}
+
+// countMatches returns the number of rows that an action on all that match takes.
+func (c *collection) countMatches(v *visit, verb string, form url.Values) (int, error) {
+	list := pass(set(v1(c.path), "limit", 1, "order", "newest"), form, filters...)
+	var matching struct{ Total int }
+	err := v.api.get(list, &matching)
+	if err != nil || c != runs || verb == "erase" || form.Get("name") != "" || form.Get("cause") != "" {
+		return matching.Total, err
+	}
+
+	// The list has the copies of children in other applications, which the action leaves to their parents.
+	all, err := v.kinds()
+	if err != nil {
+		return 0, err
+	}
+	for _, k := range all {
+		if k.Application == "" || k.Form != "workflow" {
+			continue
+		}
+		var copies struct{ Total int }
+		if err := v.api.get(set(list, "name", k.Name), &copies); err != nil {
+			return 0, err
+		}
+		matching.Total -= copies.Total
+	}
+	return max(matching.Total, 0), nil
 }
 
 func (c *collection) onTargets(verb string, texts plan, targets []string) (*plan, error) {

@@ -54,14 +54,17 @@ func (r *Reader) selectRows(ctx context.Context, q msg.Survey) ([]msg.Row, *answ
 	return sum.Rows, &answer.Bulk{Matched: sum.Total, NotBegun: sum.Waiting, Left: translate.LeftInDoubt(ctx, r.config.Door, sum), Failures: []answer.BulkFailure{}}, nil
 }
 
-// eachRow selects all rows of a survey, then calls a function for each, and returns the sum of the results.
+// eachRow selects all rows of a survey but unnamed deputies, then calls a function for each, and returns the sum of the results.
 func (r *Reader) eachRow(ctx context.Context, q msg.Survey, do func(*msg.Row) (answer.Bulk, *msg.Error)) (*answer.Bulk, *msg.Error) {
 	rows, result, err := r.selectRows(ctx, q)
 	if err != nil {
 		return nil, err
 	}
+	own := r.withoutDeputies(q, rows)
+	result.Matched -= len(rows) - len(own)
+
 	var mutex sync.Mutex
-	lanes := lanesOf(rows)
+	lanes := lanesOf(own)
 	return result, inParallel(len(lanes), requestsMax, func(n int) *msg.Error {
 		for _, row := range lanes[n] {
 			one, err := do(row)

@@ -30,9 +30,12 @@ func (r *Reader) DryRun(ctx context.Context, q msg.Survey, shared msg.Request) (
 		return answer.Bulk{}, nil
 	}
 
-	if shared.Operation == msg.OperationRestart {
+	switch shared.Operation {
+	case msg.OperationRestart:
 		result, err = r.childrenFirst(ctx, q, &shared, predict)
-	} else {
+	case msg.OperationErase:
+		_, result, err = r.selectRows(ctx, q)
+	default:
 		result, err = r.eachRow(ctx, q, predict)
 	}
 	if err == nil {

@@ -58,6 +58,21 @@ func (r *Reader) ownTallies(all []msg.Tally) []msg.Tally {
 	})
 }
 
+// withoutDeputies returns the rows of an action without the deputies, unless it names their kind or a cause, which
+// belongs to one kind. Their parents pass the action on. A terminated deputy could no longer cancel its run, and none
+// can be restarted. An erasure does not come here, because it must find each copy of a value.
+func (r *Reader) withoutDeputies(q msg.Survey, rows []msg.Row) []msg.Row {
+	if q.Subject != msg.SubjectRuns || q.Kind != "" || q.Cause != 0 {
+		return rows
+	}
+	deputies := map[string]bool{}
+	kinds := r.config.Door.Describe().Kinds
+	for n := range kinds {
+		deputies[kinds[n].Name] = kinds[n].IsDeputy()
+	}
+	return slices.DeleteFunc(rows, func(row msg.Row) bool { return deputies[row.Ref.Kind] })
+}
+
 // remoteTroubles returns one trouble for each application to which requests are retried.
 func (r *Reader) remoteTroubles(c *census) (troubles []answer.Trouble) {
 	for _, to := range r.remotes() {

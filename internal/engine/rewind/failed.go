@@ -106,6 +106,8 @@ func (l *Ledger) resolve(w *msg.Workflow, options msg.RestartOptions) (msg.StepN
 	s := &l.steps[first-1]
 	repeat := fmt.Sprintf("step %d (%s %s)", first, s.kind, s.name)
 	switch {
+	case s.isRemoteChild() && !s.hasSucceeded():
+		return 0, msg.Errorf(msg.CodeConflict, "%s runs in another application, and may start anew: %s", repeat, s.adviseRemoteRepair())
 	case s.kind == msg.StepChild && !s.ended: // the restart would cancel it while it runs, and start it anew
 		return 0, msg.Errorf(msg.CodeConflict, "%s has no result: restart the child if it was stopped, and let it complete; %s", repeat, adviseForce(options))
 	case s.kind == msg.StepChild && s.err != nil:
@@ -142,6 +144,17 @@ func adviseForce(options msg.RestartOptions) string {
 		return "then force this restart, without restarting children" + unlessGenerated
 	}
 	return "then force this restart" + unlessGenerated
+}
+
+// adviseRemoteRepair returns the repair of a child in another application. Its deputy cannot be restarted, and keeps
+// its error until the parent restarts its children.
+func (s *ledgerStep) adviseRemoteRepair() string {
+	const force = "force this restart with --restart-children"
+	if !s.ended || s.err.Code == msg.CodeCancelled {
+		return force + " if that is safe; a cancelled child then runs again from its beginning, even if it was repaired there"
+	}
+	return "restart the child there, or it begins again with all its steps; then " + force +
+		"; if its id was generated, only force this restart, or its work is done twice"
 }
 
 // adviseStep names the step at which a run was stopped, unless a restart from there repeats a successful one.
@@ -214,6 +227,12 @@ func (l *Ledger) Repeats(step msg.StepNumber, options msg.RestartOptions) (r Rep
 func (s *ledgerStep) isEffect() bool     { return s.kind.HasEffect() && !s.reads }
 func (s *ledgerStep) isActivity() bool   { return s.kind == msg.StepActivity || s.kind == msg.StepLocal }
 func (s *ledgerStep) hasSucceeded() bool { return s.ended && s.err == nil }
+
+// isRemoteChild reports whether a step starts a deputy. Only its name tells, so this is good only for advice.
+func (s *ledgerStep) isRemoteChild() bool {
+	kind := msg.ParseRef(s.name).Kind
+	return s.kind == msg.StepChild && msg.WorkflowOfDeputy(kind) != kind
+}
 
 // mayHaveEffect reports whether a step may have changed something.
 func (s *ledgerStep) mayHaveEffect() bool {

@@ -83,10 +83,12 @@ func TestClientsCannotReachTheKindsOfRemote(t *testing.T) {
 
 func TestStoredRequestsKeepTheirInputs(t *testing.T) {
 	withPartner(t, func(s *site, p *partner) {
+		const isCopy = "^403.*restart its parent with --restart-children"
 		s.purchase("child", "refused")
-		s.want("POST /v1/workflows/remote.partner.parcel/child/restart 9", closed)
-		s.want("POST /v1/workflows/remote.partner.parcel/child/restart", closed)
+		s.want("POST /v1/workflows/remote.partner.parcel/child/restart 9", isCopy)
+		s.want("POST /v1/workflows/remote.partner.parcel/child/restart", isCopy)
 		s.want("POST /v1/bulk/workflows/restart?name=remote.partner.parcel&until=0s", `"done":0`)
+		s.want("POST /v1/workflows/remote.partner.parcel/child/restart?dry_run=true", isCopy)
 		s.want("POST /v1/workflows/remote.partner.parcel/child/restart?dry_run=true 9", closed)
 		s.want("GET /v1/workflows/remote.partner.parcel/child/steps", `"input":0,`)
 

@@ -175,6 +175,16 @@ func TestTerminationOfACopyWarnsThatTheOtherRunContinues(t *testing.T) {
 	s.command("workflow terminate purchase parent").lacks("warning")
 }
 
+func TestActionOnAllRunsCountsNoCopies(t *testing.T) {
+	t.Parallel()
+	s := serve(t, servePartner(t).caller)
+	must(purchases.Submit(s.client, "one", "child"))
+	s.until("/v1/workflows/remote.partner.crate/one", `"running"`)
+
+	list := s.open("/ui/workflows?is=active").has("remote.partner.crate")
+	list.press("Cancel…", "all=true").has("Cancel 1 workflow?").confirm("").has("Asked 1 workflow to stop")
+}
+
 func TestEachNodeOfAClusterHasTheAgeOfTheOldestRequest(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
 	t.Parallel()

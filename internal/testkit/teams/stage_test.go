@@ -48,6 +48,7 @@ func groups() map[string][]scenario {
 		"endings":      endingScenarios,
 		"parents":      parentScenarios,
 		"restarts":     restartScenarios,
+		"repairs":      repairScenarios,
 		"outages":      outageScenarios,
 		"disturbances": disturbanceScenarios(),
 		"refusals":     refusalScenarios(),

@@ -1,0 +1,113 @@
+//go:build integration && unix
+
+package teams
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// This file has the scenarios in which an operator acts on many runs at once, or follows the advice of a refusal.
+
+// wantBulk sends an action on the runs of orders that have the scenario's ID, and checks parts of its answer.
+func (s *stage) wantBulk(action, query string, parts ...string) {
+	body, err := s.fleet.request(orders, fmt.Sprintf("POST /v1/bulk/workflows/%s?until=0s&find=%s&%s", action, s.id, query))
+	s.must(err)
+	for _, part := range parts {
+		if !strings.Contains(string(body), part) {
+			s.fatalf("%s: %s with %s:\n got %s\nwant a text with %s", s.scenario, action, query, body, part)
+		}
+	}
+}
+
+// wantRefusedRestart checks the advice with which a restart from the failed step is refused.
+func (s *stage) wantRefusedRestart(advice string) {
+	err := order.RestartFrom(s.orders(), s.id, holdfast.FailedStep)
+	if err == nil || !strings.Contains(err.Error(), advice) {
+		s.fatalf("%s: got %v, want a refusal with %q", s.scenario, err, advice)
+	}
+}
+
+const shipmentCopies = "name=remote.shipping.shipment"
+
+var repairScenarios = []scenario{{
+	name:  "a bulk termination cancels the shipment of an order",
+	needs: realServers,
+	order: ship,
+	play: func(s *stage) {
+		s.placeUntilPacked()
+
+		// Without a name, a monolith would terminate the shipment itself.
+		s.wantBulk("terminate", s.either("is=active&name=order", "is=active"), `"matched":1,"done":1,"failed":0`)
+		s.wantOrder("terminated")
+		s.wantRecall()
+	},
+}, {
+	name:  "a bulk restart repairs an order whose shipment has failed",
+	needs: realServers,
+	order: ship,
+	play: func(s *stage) {
+		s.failAtClosedDepot()
+		query := s.either("is=failed", "is=failed&restart_children=true")
+		matched := s.either(`"matched":2`, `"matched":1`)
+		s.wantBulk("restart", query+"&dry_run=true", matched, `"failed":0`)
+		s.wantBulk("restart", query, matched, `"failed":0`)
+
+		s.wantDepot("packed book")
+		s.wantDelivery()
+		s.wantOrder("completed: book delivered")
+	},
+}, {
+	name:  "a bulk restart takes an order without its copy, and refuses a copy that it names",
+	needs: realServers | severalApps,
+	order: noteAndShip,
+	play: func(s *stage) {
+		s.failAtClosedDepot()
+		for _, query := range []string{shipmentCopies + "&dry_run=true", shipmentCopies} {
+			s.wantBulk("restart", query, `"matched":1,"done":0,"failed":1`, "restart its parent with --restart-children")
+		}
+
+		s.wantBulk("restart", "is=failed", `"matched":1,"done":1,"failed":0`)
+		s.wantDiary("closed, closed")
+	},
+}, {
+	name:  "a bulk action takes the copies that it names, and an erasure takes all",
+	needs: realServers | severalApps,
+	order: ship,
+	play: func(s *stage) {
+		s.placeUntilPacked()
+		s.wantBulk("erase", "dry_run=true", `"matched":2`)
+		s.wantBulk("cancel", shipmentCopies, `"matched":1,"done":1`)
+		s.wantRecall()
+		s.wantOrder("failed: cancelled")
+	},
+}, {
+	name:  "the advice of a refused restart repairs a failed shipment",
+	order: ship,
+	play: func(s *stage) {
+		s.failAtClosedDepot()
+		s.wantRefusedRestart(s.either("restart the child unless it has completed; then force this restart;",
+			"restart the child there, or it begins again with all its steps; then force this restart with --restart-children;"))
+
+		s.must(shipment.RestartFrom(s.shipping(), s.id, holdfast.FailedStep))
+		s.wantDelivery()
+		s.restartOrder(holdfast.RestartOptions{From: holdfast.FailedStep, Force: true, RestartChildren: s.isSplit})
+		s.wantOrder("completed: book delivered")
+	},
+}, {
+	name:  "the advice of a refused restart repeats a cancelled shipment",
+	needs: severalApps,
+	order: ship,
+	play: func(s *stage) {
+		s.cancelAtShipping()
+		s.wantRefusedRestart("force this restart with --restart-children if that is safe; a cancelled child then runs again")
+
+		s.restartOrder(holdfast.RestartOptions{From: holdfast.FailedStep, Force: true, RestartChildren: true})
+		s.wantDepot("packed book, recalled, packed book")
+		s.scan("delivered")
+		s.wantOrder("completed: book delivered")
+		s.wantDepot("packed book, recalled, packed book, delivered")
+	},
+}}
