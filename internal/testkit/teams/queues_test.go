@@ -120,10 +120,9 @@ var queueScenarios = []scenario{{
 				s.checkOut(number)
 				s.sleep(printerDebounce / 2)
 			}
-			s.sleep(time.Minute)
 		})
 
-		// The retries may be further apart than the debounce waits, so earlier labels may be printed first.
+		// The older starts pause longer by now. The retries may be further apart than the debounce waits, so some may be printed first.
 		s.wantLabel(labelsInBurst, fmt.Sprint("completed: ", labelsInBurst))
 		s.fleet.awaitRest()
 		printed := page{shipping, depots, s.id, ""}.read(s.shipping())
