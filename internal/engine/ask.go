@@ -196,13 +196,13 @@ func (i *instance) dropRequests(r *msg.Record) {
 	}
 }
 
-// journalForRestart returns the journal without the requests that the end of the function has refused as unhandled.
-func (i *instance) journalForRestart() [][]byte {
+// withoutRefused returns a journal without the requests that the end of the function has refused as unhandled.
+func (i *instance) withoutRefused(journal [][]byte) [][]byte {
 	if !i.hasRequests() || i.runsFunction() {
-		return i.journal()
+		return journal
 	}
 	isRefused := func(d msg.Delivery) bool { return i.storesRequest(d.By.RequestID()) }
-	journal := slices.Clone(i.journal())
+	journal = slices.Clone(journal)
 	for n, item := range journal {
 		if entry, err := msg.DecodeEntry(item); err == nil && slices.ContainsFunc(entry.Deliveries, isRefused) { // the restart reports the error
 			entry.Deliveries = slices.DeleteFunc(entry.Deliveries, isRefused)

@@ -42,7 +42,8 @@ func (q request) restart() {
 		return
 	}
 	p.queueInbox(i) // it may have outcomes of kept steps
-	cut, err := q.beginning(i)
+	buried := q.reclaimOf(i.workflow())
+	cut, err := q.beginning(i, buried)
 	if err == nil {
 		err = rewind.RefuseOpenChild(q.Restart, i.workflow(), i.journal(), i.undelivered())
 	}
@@ -60,6 +61,7 @@ func (q request) restart() {
 		}
 	}
 	record, ended := q.writeRestart(i, &cut, rules)
+	buried.write(record, i)
 	q.rememberReply(record, id, body)
 	p.commit(record)
 	replyAnswered(p, ended, record.Index)
@@ -152,7 +154,7 @@ func (q request) dropSignals(r *msg.Record, i *instance) []msg.Answer {
 }
 
 // beginning returns the journal and the first deliveries of the run after a restart.
-func (q request) beginning(i *instance) (cut rewind.Cut, err *msg.Error) {
+func (q request) beginning(i *instance, buried reclaim) (cut rewind.Cut, err *msg.Error) {
 	begin, ok := i.firstDelivery()
 	switch {
 	case !ok:
@@ -163,7 +165,7 @@ func (q request) beginning(i *instance) (cut rewind.Cut, err *msg.Error) {
 		if err := rewind.CheckRepair(q.Request, q.p.config.AtMostOnce, i.workflow(), i.journal(), i.undelivered()); err != nil {
 			return cut, err
 		}
-		cut, err = rewind.Before(q.Steps[0], q.Restart, i.workflow(), i.journalForRestart(), i.undelivered())
+		cut, err = rewind.Before(q.Steps[0], q.Restart, i.workflow(), i.withoutRefused(buried.journalWithout(i.journal())), i.undelivered())
 		if err == nil {
 			cut.Begin[len(cut.Begin)-1].By = q.origin()
 		}

@@ -131,18 +131,19 @@ func hasNoResult(w *msg.Workflow, function *handler) bool {
 // sendSignals writes signals for another run of the workflow into the record.
 func (f runRecord) sendSignals(to msg.Ref, signals []msg.Delivery) {
 	for n := range signals {
-		sender, headers := sentBy(signals[n].By)
+		sender, headers := sentBy(&signals[n])
 		signal := &msg.Outgoing{Target: to, Handler: signals[n].Name, Payload: signals[n].Payload, Headers: headers}
 		f.p.channels.Send(f.Record, messageTo(sender, signal, msg.MessageSignal, msg.ReplyTo{}, ""), f.p.partitionOf(to, ""))
 	}
 }
 
-// sentBy returns the sender and the headers of a message with an origin, which may be nil.
-func sentBy(o *msg.Origin) (sender msg.Ref, headers []msg.Header) {
+// sentBy returns the sender and the headers of the message for a signal that a run has not received.
+func sentBy(signal *msg.Delivery) (sender msg.Ref, headers []msg.Header) {
+	o := signal.By
 	if o == nil {
-		return sender, nil
+		return sender, signal.Headers
 	}
-	return o.Sender, []msg.Header{{Name: msg.HeaderCaller, Value: o.Caller}, {Name: msg.HeaderReason, Value: o.Reason}}
+	return o.Sender, msg.Inherit([]msg.Header{{Name: msg.HeaderCaller, Value: o.Caller}, {Name: msg.HeaderReason, Value: o.Reason}}, signal.Headers)
 }
 
 // addressFingerprint identifies a step that waits, whichever partition has it.

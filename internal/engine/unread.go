@@ -34,13 +34,25 @@ func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
 // reportUnread ends the signals of a last turn, of which some have come late, and the carried ones that no turn has got.
 func (g *group) reportUnread(f runRecord, signals []msg.Delivery, late int) {
 	unread := unreadSignals{f: f}
+	places := g.placesOf(signals)
+	var buried []string
+
 	for n := range signals {
-		unread.note(&signals[n], n >= len(signals)-late)
+		if unread.note(&signals[n], n >= len(signals)-late) {
+			buried = append(buried, places[n])
+		}
 	}
-	g.eachUndelivered(func(_ string, signal *msg.Delivery) bool {
-		unread.note(signal, false)
+	g.eachUndelivered(func(key string, signal *msg.Delivery) bool {
+		if !g.i.kind.startsRun(signal.Name) {
+			key = ""
+		}
+		if unread.note(signal, false) {
+			buried = append(buried, key)
+		}
 		return true
 	})
+
+	noteBuried(f.w, buried)
 	unread.report()
 }
 
@@ -51,8 +63,8 @@ type unreadSignals struct {
 	buried, bytes int
 }
 
-// note makes a dead letter of a signal that needs one, while there is room. It counts any other.
-func (u *unreadSignals) note(signal *msg.Delivery, isLate bool) {
+// note makes a dead letter of a signal that needs one, while there is room. It counts any other, and then reports false.
+func (u *unreadSignals) note(signal *msg.Delivery, isLate bool) bool {
 	k, size := u.f.i.kind, len(signal.Payload.Body)
 	needsLetter := k.BuriesSignals || isLate || k.startsRun(signal.Name)
 	if !needsLetter || u.buried == buriedSignalsMax || u.bytes+size > buriedBytesMax {
@@ -60,11 +72,12 @@ func (u *unreadSignals) note(signal *msg.Delivery, isLate bool) {
 			u.counts = map[string]int{}
 		}
 		u.counts[signal.Name]++
-		return
+		return false
 	}
 	u.f.burySignal(signal, u.buried)
 	u.buried++
 	u.bytes += size
+	return true
 }
 
 // report reports the signals that have become no dead letters, once for each name.
@@ -82,9 +95,9 @@ func (u *unreadSignals) report() {
 
 // burySignal writes the dead letter of an unread signal. The number tells it from the others of the run.
 func (f runRecord) burySignal(signal *msg.Delivery, number int) {
-	sender, headers := sentBy(signal.By)
+	sender, headers := sentBy(signal)
 	out := &msg.Outgoing{Target: f.i.ref, Handler: signal.Name, Payload: signal.Payload, Headers: headers}
 	m := messageTo(sender, out, msg.MessageSignal, msg.ReplyTo{}, "")
-	m.Invocation = f.p.derivedInvocation(msg.FingerprintOf("unread", fmt.Sprint(f.w.Run, " ", number)))
+	m.Invocation = f.p.letterID(f.w.Run, number)
 	f.p.addDeadLetter(f.Record, msg.DeadLetter{ID: m.Invocation, Message: *m, Reason: "the run has ended without receiving the signal"})
 }

@@ -324,7 +324,11 @@ func (in *input) delivery() msg.Delivery {
 	case msg.MessageCancel:
 		return msg.Delivery{Kind: msg.DeliveryCancel, By: msg.OriginOf(m.Sender, m.Headers)}
 	default:
-		return msg.Delivery{Kind: msg.DeliverySignal, Name: in.handler.Name, Payload: m.Payload, By: msg.OriginOf(m.Sender, m.Headers)}
+		d := msg.Delivery{Kind: msg.DeliverySignal, Name: in.handler.Name, Payload: m.Payload, By: msg.OriginOf(m.Sender, m.Headers)}
+		if in.handler.StartsRun { // as a dead letter, it may yet start a run
+			d.Headers = in.target.kind.Carried.Of(m.Headers)
+		}
+		return d
 	}
 }
 

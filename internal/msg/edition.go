@@ -143,9 +143,9 @@ func (w *Workflow) ShownEdition() int {
 
 // OwnAttributes returns the attributes that the code of the run has set.
 func (w *Workflow) OwnAttributes() []Header {
-	n := slices.IndexFunc(w.Attributes, func(a Header) bool { return a.Name == EditionAttribute })
-	if n < 0 {
+	isHidden := func(a Header) bool { return a.Name == EditionAttribute || a.Name == BuriedAttribute }
+	if !slices.ContainsFunc(w.Attributes, isHidden) {
 		return w.Attributes
 	}
-	return slices.Concat(w.Attributes[:n], w.Attributes[n+1:])
+	return slices.DeleteFunc(slices.Clone(w.Attributes), isHidden)
 }

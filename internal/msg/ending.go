@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // This file defines the facts that cancellations, restarts and erasures rely on: the starter of a run, the
@@ -107,6 +108,20 @@ const UnreadPrefix = "unread signals: "
 
 // DroppedPrefix is UnreadPrefix for signals with StartsRun, which are reported only beyond the limits of dead letters.
 const DroppedPrefix = "dropped signals: "
+
+// BuriedAttribute is the attribute with the places of the starting signals that a run has left as dead letters. It is
+// no valid name, so no user has it.
+const BuriedAttribute = "@buried"
+
+// BuriedPlaces returns the place of the signal of each dead letter that the run has left, by the letter's number.
+// It is empty for a plain signal.
+func (w *Workflow) BuriedPlaces() []string {
+	text := HeaderOf(w.Attributes, BuriedAttribute)
+	if text == "" {
+		return nil
+	}
+	return strings.Split(strings.Trim(text, `"`), ",")
+}
 
 // Sought tells the engine whether a run that has ended wants the signals with StartsRun that it has not received.
 type Sought struct {

@@ -229,7 +229,7 @@ type Delivery struct {
 	Retries *Retries // of an activity whose first attempt has failed; only shown
 	By      *Origin  // of a signal, a request to stop, a restart, or an outcome from outside; may be nil
 	Restart *Restart // DeliveryRestart; nil in journals of earlier versions
-	Headers []Header // DeliveryStart: the carried ones; they need ReaderRules
+	Headers []Header // of a start or a starting signal: the carried ones; they need ReaderRules
 }
 
 // Retries describes the failed attempts of an activity before its last one.

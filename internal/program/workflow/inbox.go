@@ -22,6 +22,7 @@ type queued struct {
 	name    string // in the journal, which may have a former name
 	payload msg.Payload
 	by      *msg.Origin
+	headers []msg.Header
 }
 
 // signal has the signals of one name.
@@ -53,7 +54,7 @@ func (in *inbox) signal(name string) *signal {
 // add queues a signal under its present name, and wakes the coroutines that wait for it.
 func (in *inbox) add(name string, d *msg.Delivery) {
 	s := in.signal(name)
-	s.queue = append(s.queue, queued{in.arrived, d.Name, d.Payload, d.By})
+	s.queue = append(s.queue, queued{in.arrived, d.Name, d.Payload, d.By, d.Headers})
 	in.arrived++
 	wakeAll(s.waiters)
 }
@@ -119,7 +120,7 @@ func (in *inbox) unreceived() (list []msg.Delivery) {
 	}
 	slices.SortFunc(all, func(a, b queued) int { return cmp.Compare(a.order, b.order) })
 	for _, a := range all {
-		list = append(list, msg.Delivery{Kind: msg.DeliverySignal, Name: a.name, Payload: a.payload, By: a.by})
+		list = append(list, msg.Delivery{Kind: msg.DeliverySignal, Name: a.name, Payload: a.payload, By: a.by, Headers: a.headers})
 	}
 	return list
 }

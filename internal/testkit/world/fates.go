@@ -258,10 +258,21 @@ func (v verdict) ofLetter(d *msg.DeadLetter) Fate {
 	switch {
 	case v.Accepted != nil && v.Accepted.Target == d.Message.Target, len(v.Tasks) > 0 && d.Message.Kind == msg.MessageActivityTask:
 		return followed
+	case d.Message.Kind == msg.MessageSignal && v.deliversSignalsAgain(d.Message.Target):
+		return TookEffect
 	case v.seen.ordered[order{operation: msg.OperationDiscard, invocation: d.ID}]:
 		return Discarded
 	}
 	return vanished
+}
+
+// deliversSignalsAgain reports whether the record is a restart that gives the new run all signals of the old one.
+func (v verdict) deliversSignalsAgain(run msg.Ref) bool {
+	if v.Instance != run || !v.has(msg.ChangeRetire) {
+		return false
+	}
+	l := v.Workflow.LineageOrZero()
+	return l.From > 0 && !l.Options.Has(msg.RestartDropSignals)
 }
 
 // isAwaited reports whether the sender of a message reads its error. A step that has sent a message learns only
