@@ -31,6 +31,7 @@ func (f runRecord) addLineage(m *msg.Message) {
 	}
 	if starts {
 		addUndone(m, l)
+		f.markRepeat(m)
 	}
 }
 

@@ -76,6 +76,7 @@ func forLaterPass(v msg.Verdict) msg.Verdict {
 // passVerdictOn writes the verdicts that follow from one which the run has just taken.
 func (f runRecord) passVerdictOn(v msg.Verdict) {
 	switch {
+	case v == msg.VerdictRepaired: // the run does not start over
 	case v == lateRepeat:
 		f.repeatChildren(func(c rewind.Call) bool { return c.Succeeded || c.Tail })
 	case v.Unread != msg.AllRead && f.w.Status.Ended():

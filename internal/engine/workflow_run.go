@@ -23,6 +23,11 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.completeInput(in, &msg.Outcome{Err: err})
 		return
 	}
+	if in.repeatsRepaired(w) {
+		p.joinRepaired(in, w)
+		return
+	}
+
 	policy := policyAt(m.Policy(), w)
 	same := w != nil && in.target.isJoinedBy(policy, m.Payload)
 	foreign := in.target.kind.isForeign()
@@ -169,8 +174,10 @@ func (p *Partition) beginRun(in *input) {
 
 // joinRun lets the caller of a start wait for the end of the present run. A scheduled run begins at
 // the earliest time that a start has asked for, but an invocation keeps its time.
-func (p *Partition) joinRun(in *input, w *msg.Workflow) {
-	r := p.recordOf(in.target)
+func (p *Partition) joinRun(in *input, w *msg.Workflow) { p.joinInto(p.recordOf(in.target), in, w) }
+
+// joinInto is joinRun with a record that the caller has begun.
+func (p *Partition) joinInto(r *msg.Record, in *input, w *msg.Workflow) {
 	p.consumeInput(r, in, &msg.Outcome{})
 	if to := p.postponeReply(r, in); !to.IsZero() {
 		joined := *w

@@ -33,6 +33,13 @@ type Verdict struct {
 // AllRead is Verdict.Unread of a run about which nothing is left to decide.
 const AllRead = math.MaxUint32
 
+// VerdictRepaired is the verdict on a child with ConflictRejectIfOpen that an operator has restarted: the repeat of
+// its parent's step gets this run, and does not begin another. No other verdict has Covered without Unread.
+var VerdictRepaired = Verdict{Covered: true}
+
+// HeaderRepeat marks a start with ConflictRejectIfOpen from a run that may be repeating its steps after a restart.
+const HeaderRepeat = ":repeat"
+
 // RunVerdict is a verdict with the run that it applies to.
 type RunVerdict struct {
 	Run     Holder

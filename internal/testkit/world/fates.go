@@ -150,7 +150,8 @@ func followsRun(start *msg.Message, w *msg.Workflow) bool {
 	case w.Tombstone:
 		return false
 	case policy == msg.ConflictRejectIfOpen:
-		return w.Status.Ended()
+		isRepaired := w.LineageOrZero().Verdict == msg.VerdictRepaired && msg.HeaderOf(start.Headers, msg.HeaderRepeat) != ""
+		return w.Status.Ended() && !isRepaired
 	default:
 		return policy == msg.ConflictRenewIfFailed && w.Status == msg.WorkflowFailed
 	}

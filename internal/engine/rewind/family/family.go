@@ -76,6 +76,7 @@ func Decide(r Restart) (Plan, *msg.Error) {
 	p := &planner{
 		reader: newReader(r), root: r.Target, lineage: r.Old.Workflow.LineageOrZero(), options: r.Options,
 		walked: map[caller]bool{}, childAt: map[msg.Ref]int{}, verdictAt: map[msg.Holder]int{},
+		renewed: map[msg.Ref]bool{},
 	}
 	old := p.digest(r.Target, r.Old, r.From)
 	p.plan.Basis = rewind.BasisOf(r.Old.Workflow, old.calls)

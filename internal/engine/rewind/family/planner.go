@@ -39,6 +39,7 @@ type planner struct {
 	plan      Plan
 	hidden    hiddenRuns
 	walked    map[caller]bool
+	renewed   map[msg.Ref]bool   // the children that a policy starts again
 	childAt   map[msg.Ref]int    // places in plan.Children
 	verdictAt map[msg.Holder]int // places in plan.Verdicts
 }
@@ -60,7 +61,8 @@ type callee struct {
 	joined      bool
 	superseded  bool // the restart cancels it
 
-	policy msg.ConflictPolicy // of the call, if that is conditional
+	policy   msg.ConflictPolicy // of the call, if that is conditional
+	repaired bool               // see isRepaired
 }
 
 func (p *planner) walk(by caller) {
@@ -78,8 +80,13 @@ func (p *planner) walk(by caller) {
 		}
 		c := p.calleeOf(by, call, p.read(call.Target, 0))
 		c.policy = by.run.policies[n]
+		c.repaired = p.isRepaired(by, c)
 		p.visit(by, c)
-		if p.isRenewedByPolicy(c) {
+
+		if c.repaired {
+			p.keepRepaired(c.present)
+		} else if p.isRenewedByPolicy(c) {
+			p.renewed[call.Target] = true
 			p.visitEarlierRun(by, call, c.present)
 		}
 	}
@@ -272,6 +279,9 @@ func (p *planner) addVerdict(child *run, v msg.Verdict) {
 	}
 	if at, known := p.verdictAt[child.id]; known {
 		earlier := &p.plan.Verdicts[at].Verdict
+		if *earlier == msg.VerdictRepaired { // another call lets the child start over
+			*earlier = v
+		}
 		earlier.Repeats = earlier.Repeats || v.Repeats
 		earlier.Covered = earlier.Covered || v.Covered
 		return

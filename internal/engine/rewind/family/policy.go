@@ -7,16 +7,47 @@ import (
 
 // This file decides about children with a conditional policy. They start over without a verdict, so the plan only has
 // to know that: it must not promise to keep them, and it has to cover their activities and their own children.
+// The exception is a child with RejectIfOpen that an operator has restarted. It needs a verdict to keep its run.
 
 // isRenewedByPolicy reports whether the next call of a child with a fixed id begins a new run because of its policy.
 func (p *planner) isRenewedByPolicy(c callee) bool {
 	switch {
-	case !c.policy.IsConditional(), c.present == nil, c.present.tombstone, p.fresh.Name(c.Target):
+	case !c.policy.IsConditional(), c.present == nil, c.present.tombstone, p.fresh.Name(c.Target), c.repaired:
 		return false
 	case c.policy == msg.ConflictRejectIfOpen: // an open run may have ended by then, and the call fails otherwise
 		return true
 	}
 	return c.present.status == msg.WorkflowFailed
+}
+
+// isRepaired reports whether an operator has restarted the run of a call with RejectIfOpen that has not succeeded.
+// The new run does the work of the call, so the repeated call must get its outcome, as it does under the other policies.
+func (p *planner) isRepaired(by caller, c callee) bool {
+	child := c.present
+	if c.policy != msg.ConflictRejectIfOpen || c.Succeeded || c.Refused || child == nil || !child.wasRestarted() {
+		return false
+	}
+
+	// The verdict serves only the next call, and only one that the same id makes in its first pass.
+	isSameCaller := by.run == by.named && child.starter == msg.StarterOf(by.run.id.Workflow)
+	hasPasses := by.run.hidesCalls && !c.direct
+	if !isSameCaller || hasPasses || p.renewed[c.Target] || p.fresh.Name(c.Target) || p.renews(c) {
+		return false
+	}
+
+	// The caller has ended before the reply, and its end may have cancelled this very run.
+	if c.Run == 0 {
+		return child.status == msg.WorkflowCompleted || (child.runsFunction() && !child.cancelling)
+	}
+	return c.Run != child.id.Run && child.lastStart <= c.Run
+}
+
+// keepRepaired adds the verdict on such a child, unless the plan has decided to repeat it.
+func (p *planner) keepRepaired(child *run) {
+	if _, known := p.verdictAt[child.id]; !known {
+		p.verdictAt[child.id] = len(p.plan.Verdicts)
+		p.plan.Verdicts = append(p.plan.Verdicts, msg.RunVerdict{Run: child.id, Verdict: msg.VerdictRepaired})
+	}
 }
 
 // visitRenewed visits the present run of a child for which isRenewedByPolicy holds.

@@ -23,6 +23,7 @@ type run struct {
 	once       []rewind.Unrepeatable      // that the plan does not have yet
 	entries    int
 	kept       []msg.Index // the runs of its id
+	lastStart  msg.Index   // the latest of those that a start has begun, and no restart
 	tombstone  bool
 	cancelling bool
 	handedOver bool
@@ -98,6 +99,9 @@ func (r *reader) digest(ref msg.Ref, h History, from msg.StepNumber) *run {
 	found.hidesCalls = err != nil || mayFollowPass(found, h, journal)
 	for _, kept := range h.Kept {
 		found.kept = append(found.kept, kept.Run)
+		if l := kept.LineageOrZero(); l.Earlier == 0 || l.Replaced {
+			found.lastStart = max(found.lastStart, kept.Run)
+		}
 	}
 	return found
 }
