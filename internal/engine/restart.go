@@ -8,7 +8,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/burst"
 )
 
 // This file serves the requests that get a run past a failure.
@@ -176,7 +175,7 @@ func (q request) beginning(i *instance, buried reclaim) (cut rewind.Cut, err *ms
 	case len(q.Payload.Body) > 0:
 		begin.Payload = q.Payload
 	}
-	begin.Headers = burst.Without(begin.Headers)
+	begin.Headers = withoutQueueHeaders(begin.Headers)
 	return rewind.Cut{Begin: []msg.Delivery{begin}}, nil
 }
 

@@ -53,10 +53,15 @@ func (i *instance) askHeaders(note *msg.Note) []msg.Header {
 	return burst.Only(start.Headers)
 }
 
-// dropBurstPlace removes the place from a run that leaves its queue. Its code would take the place for a carried header.
-func dropBurstPlace(w *msg.Workflow) {
+// withoutQueueHeaders returns the headers of a start without its place and its policy, which only its queue needs.
+func withoutQueueHeaders(headers []msg.Header) []msg.Header {
+	return msg.WithoutPolicy(burst.Without(headers))
+}
+
+// dropQueueHeaders removes those from a run that leaves its queue. Its code would take them for carried headers.
+func dropQueueHeaders(w *msg.Workflow) {
 	if len(w.Begin) > 0 && len(w.Begin[0].Headers) > 0 {
 		w.Begin = slices.Clone(w.Begin)
-		w.Begin[0].Headers = burst.Without(w.Begin[0].Headers)
+		w.Begin[0].Headers = withoutQueueHeaders(w.Begin[0].Headers)
 	}
 }

@@ -49,7 +49,8 @@ func (q permits) askForRun(claim *msg.Claim, turn msg.Fingerprint) {
 		return
 	}
 	// A run that replaces another one is never refused: that would lose both.
-	note := msg.Note{Since: w.StartedAt, Again: w.LineageOrZero().Earlier > 0 || w.GaveWay}
+	replaces := w.LineageOrZero().Earlier > 0 && startPolicyOf(&w) == msg.ConflictAttach
+	note := msg.Note{Since: w.StartedAt, Again: replaces || w.GaveWay}
 	p.tickets.writeTicket(r, i, msg.Ticket{Claim: *claim, Unconfirmed: !note.Again}, note)
 	p.commit(r)
 	q.armRunDeadline(i.runTicket())
@@ -87,7 +88,7 @@ func (q permits) admitRun(r *msg.Record, w *msg.Workflow) {
 	w.GaveWay = false
 	w.Deadline = 0
 	w.CodeVersion = q.p.config.CodeVersion
-	dropBurstPlace(w)
+	dropQueueHeaders(w)
 	q.p.sendReceipts(r, w)
 	r.Workflow = w
 }
@@ -168,7 +169,7 @@ func (k *ticketBook) withdraw(r *msg.Record, i *instance) {
 	}
 }
 
-// refuseRun deletes a run for which its queue has no room, so that its id and its idempotency keys can be
+// refuseRun removes a run for which its queue has no room, so that its id and its idempotency keys can be
 // used again. Its start becomes a dead letter, unless each caller gets the error. An entity gets it with
 // the queue as sender, because a run that has begun may fail with the same error.
 func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
@@ -207,17 +208,16 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 		answers.Unidentify(a)
 	}
 
-	dropBurstPlace(&w)
+	policy := startPolicyOf(&w)
+	dropQueueHeaders(&w)
 	if start := w.Begin[0]; w.Sent {
+		onConflict, headers := policy.Stored(withHeader(start.Headers, msg.HeaderCaller, start.Name))
 		id := p.derivedInvocation(msg.FingerprintOf("refused", i.ref.String(), string(start.Payload.Body))) // a parent that tries again adds no letter
 		p.addDeadLetter(r, msg.DeadLetter{ID: id, Reason: err.Error(), Message: msg.Message{Kind: msg.MessageSend, Target: i.ref,
-			Handler: msg.HandlerRun, Payload: start.Payload, Headers: withHeader(start.Headers, msg.HeaderCaller, start.Name), Traceparent: w.Traceparent, Invocation: id}})
+			Handler: msg.HandlerRun, Payload: start.Payload, Headers: headers, OnConflict: onConflict, Traceparent: w.Traceparent, Invocation: id}})
 	}
 
-	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
-	p.commit(r)
-	p.replyProgress(r)                   // commit does so only for a record with a header
-	p.instances.ensureLive(i).passed = 0 // signals wait for the next start
+	q.commitRefusal(r, &w, policy)
 
 	for _, s := range starts {
 		refusal := msg.Reply{Err: err}
@@ -234,6 +234,27 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 		p.replyWaiting(id, r.Index, msg.Reply{Invocation: id, Err: err})
 	}
 	p.takeDelayedStart(i)
+}
+
+// commitRefusal ends the record of refuseRun. It deletes the run, unless a conditional policy has let it follow others.
+// Their histories would go with it, and Attach would take the id for unused. So such a run fails.
+func (q permits) commitRefusal(r *msg.Record, w *msg.Workflow, policy msg.ConflictPolicy) {
+	p := q.p
+	if policy.IsConditional() {
+		w.Status = msg.WorkflowFailed
+		w.EndedAt = p.now
+		w.Begin = w.Begin[:1]
+		w.Paused, w.Sent = false, false
+		w.Chain, w.Hold, w.Permits = nil, msg.Holder{}, ""
+		r.Workflow = w
+		p.commit(r)
+		return
+	}
+
+	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
+	p.commit(r)
+	p.replyProgress(r)                     // commit does so only for a record with a header
+	p.instances.ensureLive(q.i).passed = 0 // signals wait for the next start
 }
 
 // settleRun adds to a record the release of the tickets of a run that it ends. The record of the first turn
@@ -389,6 +410,8 @@ func (i *instance) awaitsQueue() bool {
 		return false
 	case w == nil: // the start is in the inbox
 		return (i.owned != nil && i.owned.asleep) || (i.live != nil && i.hasQueuedStart())
+	case w.Status.Ended():
+		return i.live != nil && i.hasQueuedConditionalStart()
 	case t != nil:
 		return t.Unconfirmed
 	default:
@@ -400,6 +423,16 @@ func (i *instance) awaitsQueue() bool {
 func (i *instance) hasQueuedStart() bool {
 	for n := range i.live.queue.Len() {
 		if (*i.live.queue.At(n)).mode() == msg.ModeWorkflow {
+			return true
+		}
+	}
+	return false
+}
+
+// hasQueuedConditionalStart is hasQueuedStart for the only starts that a queue may refuse after an ended run.
+func (i *instance) hasQueuedConditionalStart() bool {
+	for n := range i.live.queue.Len() {
+		if in := *i.live.queue.At(n); in.mode() == msg.ModeWorkflow && in.message.Policy().IsConditional() {
 			return true
 		}
 	}

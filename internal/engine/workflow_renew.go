@@ -39,6 +39,34 @@ func succeeds(policy msg.ConflictPolicy, w *msg.Workflow) bool {
 	return policy == msg.ConflictReplace || (policy.At(w.Status) == msg.ConflictRenew && !w.Tombstone)
 }
 
+// keepPolicy writes a conditional policy into the first delivery of a run that follows another one into a queue. Such
+// a run replaces no open one, so the queue treats it as new work. A restart that lets a child start over is exempt.
+func (i *instance) keepPolicy(start *msg.Delivery, m *msg.Message) {
+	if w := i.workflow(); w != nil && i.kind.isQueued() && m.Policy().IsConditional() && !renews(m, w) {
+		_, start.Headers = m.Policy().Stored(start.Headers)
+	}
+}
+
+// startPolicyOf returns the policy that keepPolicy has kept for a run in a queue, or else ConflictAttach.
+func startPolicyOf(w *msg.Workflow) msg.ConflictPolicy {
+	if len(w.Begin) == 0 {
+		return msg.ConflictAttach
+	}
+	policy, _ := msg.ConflictPolicyNamed(msg.HeaderOf(w.Begin[0].Headers, msg.HeaderOnConflict))
+	return policy
+}
+
+// makeWayFor is retireRun for a start. It keeps no run that a full queue has refused, if a conditional start follows
+// that. Clients repeat such a start many times, and would otherwise displace the runs that have done work.
+func (i *instance) makeWayFor(r *msg.Record, start *msg.Message) msg.Lineage {
+	w := i.workflow()
+	isRefused := w != nil && w.Queued && w.Status == msg.WorkflowFailed && w.Err.Code == msg.CodeResourceExhausted
+	if !isRefused || !start.Policy().IsConditional() || w.Tombstone || i.entries() > 0 || !w.LineageOrZero().Replaced {
+		return i.retireRun(r, start.Sender, start.Headers)
+	}
+	return msg.Lineage{Earlier: w.Lineage.Earlier, RestartedBy: msg.OriginOf(start.Sender, start.Headers), Replaced: true}
+}
+
 // refusalOfCondition returns the error of a submission whose condition does not hold, or nil. The instance may be nil.
 func (q request) refusalOfCondition(i *instance) *msg.Error {
 	policy := q.Policy()

@@ -139,11 +139,12 @@ func (p *Partition) beginRun(in *input) {
 	i, m := in.target, in.message
 	r := p.recordOf(i)
 	p.consumeInput(r, in, &msg.Outcome{})
-	lineage := i.retireRun(r, m.Sender, m.Headers)
+	lineage := i.makeWayFor(r, m)
 	lineage.Renewal, lineage.Superseded = msg.HeaderOf(m.Headers, msg.HeaderRenewal), supersedes(m)
 	i.inheritUndone(&lineage, m)
 	i.dropCarried(r)
 	start := msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload, Headers: i.kind.keptHeaders(m)}
+	i.keepPolicy(&start, m)
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
 		Begin:      beginning(start, m.Cancelling),

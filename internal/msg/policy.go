@@ -85,3 +85,12 @@ func (r *Request) Policy() ConflictPolicy { return policyOf(r.OnConflict, r.Head
 
 // Policy returns the conflict policy of a start, which may be conditional.
 func (o *Outgoing) Policy() ConflictPolicy { return policyOf(o.OnConflict, o.Headers) }
+
+// WithoutPolicy returns all headers but HeaderOnConflict. It does not change the given ones.
+func WithoutPolicy(headers []Header) []Header {
+	at := slices.IndexFunc(headers, func(h Header) bool { return h.Name == HeaderOnConflict })
+	if at < 0 {
+		return headers
+	}
+	return slices.Concat(headers[:at], headers[at+1:])
+}

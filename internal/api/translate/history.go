@@ -227,7 +227,7 @@ func deliveryOf(d *msg.Delivery) answer.Delivery {
 
 // carriedBy returns the carried headers of a delivery by their names, or nil.
 func carriedBy(d *msg.Delivery) map[string]string {
-	carried := burst.Without(d.Headers)
+	carried := msg.WithoutPolicy(burst.Without(d.Headers))
 	if len(carried) == 0 {
 		return nil
 	}
