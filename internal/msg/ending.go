@@ -123,6 +123,11 @@ func (w *Workflow) BuriedPlaces() []string {
 	return strings.Split(strings.Trim(text, `"`), ",")
 }
 
+// BuriedFromJournal counts those places that are in the journal.
+func (w *Workflow) BuriedFromJournal() int {
+	return strings.Count(HeaderOf(w.Attributes, BuriedAttribute), ".")
+}
+
 // Sought tells the engine whether a run that has ended wants the signals with StartsRun that it has not received.
 type Sought struct {
 	Names       []string // the present names of those for which the pass has looked, even in vain

@@ -86,6 +86,9 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 		err = rewind.RefuseOpenChild(restart.Restart, w, stored, nil)
 	}
 	counted := answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: r.Activities, Others: r.Others}}
+	if len(restart.Steps) == 0 {
+		counted.Repeats.DroppedSignals = countStartingSignals(description.Kinds, target.Kind, w, stored)
+	}
 	if err != nil || !reply.Rules.Unified() || isForeign(d, target.Kind) {
 		return counted, err
 	}
@@ -96,6 +99,36 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 	}
 	counted.AddChildren(children)
 	return counted, refuseUndecided(children)
+}
+
+// countStartingSignals counts the starting signals that have reached a run, except those that it has left as dead letters.
+func countStartingSignals(kinds []msg.Kind, workflow string, w *msg.Workflow, stored [][]byte) (count int) {
+	at := slices.IndexFunc(kinds, func(k msg.Kind) bool { return k.Name == workflow })
+	if at < 0 {
+		return 0
+	}
+	starting := map[string]bool{}
+	for _, h := range kinds[at].Handlers {
+		if h.StartsRun {
+			starting[h.Name] = true
+			for _, alias := range h.Aliases {
+				starting[alias] = true
+			}
+		}
+	}
+	if len(starting) == 0 {
+		return 0
+	}
+
+	journal, _ := rewind.Decode(stored) // the dry run reports the error
+	for _, entry := range append(journal, msg.Entry{Deliveries: w.Begin}) {
+		for _, d := range entry.Deliveries {
+			if d.Kind == msg.DeliverySignal && starting[d.Name] {
+				count++
+			}
+		}
+	}
+	return count - w.BuriedFromJournal()
 }
 
 // CalleesOfRestart returns the children and the tail call's target that a run calls again after a restart.

@@ -52,11 +52,14 @@ type Compensation struct {
 type Repeats struct {
 	Activities int `json:"activities"` // that have succeeded
 	Others     int `json:"others"`     // calls, messages, events, children, and activities whose result is unknown
+
+	// DroppedSignals counts the starting signals that restarts from the beginning do not deliver again, and that are no dead letters.
+	DroppedSignals int `json:"dropped_signals,omitempty"`
 }
 
 // Add returns the sum of two counts.
 func (r Repeats) Add(o Repeats) Repeats {
-	return Repeats{r.Activities + o.Activities, r.Others + o.Others}
+	return Repeats{r.Activities + o.Activities, r.Others + o.Others, r.DroppedSignals + o.DroppedSignals}
 }
 
 // String returns a sentence without its full stop.
@@ -70,6 +73,9 @@ func (r Repeats) String() string {
 	text := count(r.Activities, "successful activity", "successful activities") + " would run again"
 	if r.Others > 0 {
 		text += ", and " + count(r.Others, "other step", "other steps") + " that may have taken effect"
+	}
+	if r.DroppedSignals > 0 {
+		text += "; " + count(r.DroppedSignals, "starting signal", "starting signals") + " would be dropped, whether handled or not"
 	}
 	return text
 }

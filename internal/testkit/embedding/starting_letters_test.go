@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: a starting signal that a run has left as a dead letter takes effect once, by a restart or by its redelivery,
@@ -227,4 +228,18 @@ func TestRestartAndItsDeadLettersStayTogetherUnderFaults(t *testing.T) {
 	}
 	holdfasttest.Run(t, app, test, holdfasttest.AllFaults())
 	holdfasttest.Run(t, app, test, holdfasttest.AllFaults(), holdfasttest.Nodes(2), holdfasttest.Seeds(5))
+}
+
+func TestRestartFromTheBeginningWarnsOfTheStartingSignalsThatItDrops(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		r.failsAtBad("a", "bad", "buried")
+		matches(t, r.send(restartMailbox+"?dry_run=true", ""), `^200 .*"dropped_signals":2`)
+		lacks(t, r.send(restartMailbox+"?dry_run=true&from=failed", ""), "dropped_signals")
+	})
+
+	r := newRig(t).start(mailApp(func(ctx flow) error { return errorOf(approve.Receive(ctx).Await(ctx)) }), onLoopback)
+	r.mailAll("a", "b")
+	livetest.Eventually(t, "the warning", func() bool {
+		return strings.Contains(r.command("workflow restart mailbox 1 --dry-run"), "2 starting signals would be dropped")
+	})
 }
