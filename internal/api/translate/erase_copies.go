@@ -185,7 +185,7 @@ func LeftInDoubt(ctx context.Context, door Door, sum *scan.Sum) (left []answer.L
 		switch {
 		case d.IsLater():
 			l.Type = answer.LeftLaterRun
-			l.Remedy = "a delayed start waits at this id, whose present run is not selected: " +
+			l.Remedy = "a delayed start or a starting signal waits at this id, which has no selected run: " +
 				"if it is the customer's, end it with holdfast waiting end and discard its dead letter"
 		case d.Earlier:
 			l.Type = answer.LeftEarlierRun

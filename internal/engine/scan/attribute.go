@@ -97,7 +97,8 @@ func (s *Scan) doubtEarlierRuns(i *Instance) {
 	}
 }
 
-// doubtLaterRuns notes an id that is not selected, if a start waits there whose run may be. Such a start has no header yet.
+// doubtLaterRuns notes an id that is not selected, if a start or a starting signal waits there whose run may be.
+// Such a run has no header yet.
 func (s *Scan) doubtLaterRuns(i *Instance) {
 	if !i.HasInbox || (s.Find == "" && s.Attribute == "") {
 		return
@@ -106,19 +107,52 @@ func (s *Scan) doubtLaterRuns(i *Instance) {
 	found, hasValue := false, false
 	for _, m := range i.Parts.Inbox {
 		s.work++
-		if m.Handler != msg.HandlerRun || (m.Kind != msg.MessageCall && m.Kind != msg.MessageSend && m.Kind != msg.MessageTailCall) {
-			continue
+		switch {
+		case m.Handler == msg.HandlerRun && (m.Kind == msg.MessageCall || m.Kind == msg.MessageSend || m.Kind == msg.MessageTailCall):
+			begin := []msg.Delivery{{Kind: msg.DeliveryStart, Payload: m.Payload}}
+			has, d := s.judgeStart(&Instance{Ref: i.Ref, Workflow: &msg.Workflow{Status: msg.WorkflowRunning, Begin: begin}})
+			found = found || has || d != nil
+			hasValue = hasValue || has || (d != nil && d.HasValue)
+		case s.mayStartRun(i, m):
+			inDoubt, has := s.judgeSignal(i.Ref, m.Payload)
+			found = found || inDoubt
+			hasValue = hasValue || has
 		}
-		begin := []msg.Delivery{{Kind: msg.DeliveryStart, Payload: m.Payload}}
-		has, d := s.judgeStart(&Instance{Ref: i.Ref, Workflow: &msg.Workflow{Status: msg.WorkflowRunning, Begin: begin}})
-		found = found || has || d != nil
-		hasValue = hasValue || has || (d != nil && d.HasValue)
 	}
 
 	if found {
 		s.Waiting++
 		s.noteDoubt(msg.LaterDoubt(i.Ref, hasValue))
 	}
+}
+
+// mayStartRun reports whether a waiting message is a starting signal that the present run may not get.
+func (s *Scan) mayStartRun(i *Instance, m *msg.Message) bool {
+	if i.Workflow != nil && !i.Workflow.Status.Ended() && m.NotBefore <= s.now {
+		return false
+	}
+	isStarting := func(h msg.Handler) bool {
+		return h.StartsRun && (h.Name == m.Handler || slices.Contains(h.Aliases, m.Handler))
+	}
+	return slices.ContainsFunc(s.Code.Kinds, func(k msg.Kind) bool { return k.Name == i.Ref.Kind && slices.ContainsFunc(k.Handlers, isStarting) })
+}
+
+// judgeSignal reports whether the run of a starting signal may pass the filters, and whether the id or the signal has
+// their value. The run has no input from which to derive an attribute, and may set any that its workflow declares.
+func (s *Scan) judgeSignal(id msg.Ref, value msg.Payload) (inDoubt, hasValue bool) {
+	switch {
+	case !s.finds(id.Key, value, nil):
+		return false, false
+	case s.Attribute == "":
+		return true, true
+	}
+
+	f := ParseFilter(s.Attribute)
+	if declared, _ := s.Code.attributes(id.Kind); !slices.Contains(declared, f.Name) {
+		return false, false
+	}
+	s.work += textWork + len(value.Body)/64
+	return true, f.IsIn(id.Key) || f.IsIn(string(value.Body))
 }
 
 // judgeStart is judge with the filter of text, for a run that has only its input.
