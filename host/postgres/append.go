@@ -29,7 +29,7 @@ func (g *group) Append(f *host.Frame) error {
 		return fmt.Errorf("append frame %d to log group %d: %w", f.Number, g.number, err)
 	}
 	hash := f.Hash()
-	stored, err := g.insert(f, hash)
+	stored, system, err := g.insert(f, hash)
 	if err != nil && isTransient(err) {
 		stored, err = g.insist(g.ctx, f, err, func() (bool, error) { return g.resolveAppend(f, hash) })
 	}
@@ -39,7 +39,7 @@ func (g *group) Append(f *host.Frame) error {
 	if err != nil {
 		return fmt.Errorf("append frame %d to log group %d: %w", f.Number, g.number, err)
 	}
-	g.noteStored(f.Number, hash)
+	g.noteStored(writtenFrame{place{f.Number, hash}, system})
 	return nil
 }
 
@@ -57,11 +57,11 @@ func (g *group) insist(ctx context.Context, f *host.Frame, err error, resolve fu
 	return stored, err
 }
 
-func (g *group) noteStored(number msg.FrameNumber, hash host.FrameHash) {
-	g.cluster.history.witness.noteFrame(g.number, place{number, hash})
+func (g *group) noteStored(f writtenFrame) {
+	g.cluster.history.witness.noteFrame(g.number, f)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.last = place{number, hash}
+	g.last = f.place
 }
 
 // AppendedHash implements host.HashingLog.
@@ -107,13 +107,16 @@ func payloadOf(f *host.Frame) []byte {
 	return f.Payload
 }
 
-// insert reports whether the frame was stored. After an error it may have been stored.
-func (g *group) insert(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
+// insert reports whether the frame was stored, and on which system. After an error it may have been stored on any.
+func (g *group) insert(f *host.Frame, hash host.FrameHash) (stored bool, system int64, err error) {
 	err = g.cluster.write(g.ctx, func(ctx context.Context, s *session) (err error) {
 		stored, err = s.change(ctx, insertSQL+` FOR SHARE OF g`, g.arguments(f, hash)...)
+		if err == nil {
+			system = s.system()
+		}
 		return err
 	})
-	return stored, err
+	return stored, system, err
 }
 
 // resolveAppend finds out whether a frame was stored whose answer was lost, and stores it if not.

@@ -19,13 +19,15 @@ type frameArrays struct {
 	numbers, epochs, firsts, counts []int64
 	previous, hashes                pgtype.FlatArray[[]byte] // a plain [][]byte is encoded by reflection
 	payloads                        framePayloads
+
+	system int64 // that insertAll has sent them to; 0: unknown
 }
 
 // arraysOf returns an error for a frame that no database could make right.
 func arraysOf(list []host.Entry) (*frameArrays, error) {
 	n := len(list)
 	numbers, bytes, hashes := make([]int64, 4*n), make([][]byte, 3*n), make([]host.FrameHash, n)
-	a := &frameArrays{make([]int32, n), numbers[:n], numbers[n : 2*n], numbers[2*n : 3*n], numbers[3*n:], bytes[:n], bytes[n : 2*n], bytes[2*n:]}
+	a := &frameArrays{make([]int32, n), numbers[:n], numbers[n : 2*n], numbers[2*n : 3*n], numbers[3*n:], bytes[:n], bytes[n : 2*n], bytes[2*n:], 0}
 	for i, e := range list {
 		f := e.Frame
 		if err := e.Log.(*group).accepts(f); err != nil {
@@ -49,7 +51,7 @@ func (a *frameArrays) arguments(owner host.NodeID) []any {
 // noteStored notes the last frame of each log group.
 func (a *frameArrays) noteStored(list []host.Entry) {
 	for i, e := range list {
-		e.Log.(*group).noteStored(e.Frame.Number, host.FrameHash(a.hashes[i]))
+		e.Log.(*group).noteStored(writtenFrame{place{e.Frame.Number, host.FrameHash(a.hashes[i])}, a.system})
 	}
 }
 
@@ -97,6 +99,7 @@ func (g *group) TryAll(list []host.Entry) bool {
 func (c *Cluster) insertAll(ctx context.Context, frames *frameArrays) (stored bool, err error) {
 	err = c.write(ctx, func(ctx context.Context, s *session) (err error) {
 		stored, err = s.change(ctx, insertAllSQL, frames.arguments(c.self)...)
+		frames.system = s.system()
 		return err
 	})
 	return stored, err

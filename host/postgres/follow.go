@@ -18,6 +18,12 @@ func originOf(conn *pgconn.PgConn) (origin, bool) {
 	return found, ok
 }
 
+// system returns the database system of a session, or 0 if it is unknown.
+func (s *session) system() int64 {
+	found, _ := originOf(s.PgConn())
+	return found.system
+}
+
 // followBeat replaces the other sessions if the new one of the beat has another user or server. Busy ones first finish
 // their statements. The caller holds c.mu.
 //

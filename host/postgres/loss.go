@@ -26,10 +26,18 @@ const (
 // witness remembers commits that the database has confirmed to this node. It is safe for concurrent use.
 type witness struct {
 	mu      sync.Mutex
-	samples []sample         // oldest first
-	frames  map[uint16]place // the last one of each log group
+	samples []sample                // oldest first
+	frames  map[uint16]writtenFrame // the last one of each log group
+	beats   beatCount
 
-	addresses []string // of the nodes at the last beat
+	addresses  []string // of the nodes at the last beat
+	hasMetPeer bool     // another node was running at some beat
+}
+
+// writtenFrame is a frame with the database system that was the first to store it.
+type writtenFrame struct {
+	place
+	system int64 // 0: unknown
 }
 
 // sample is a beat with the time of the database.
@@ -73,23 +81,27 @@ func (w *witness) timeOf(beat int64) time.Time {
 	return time.Time{}
 }
 
-func (w *witness) noteFrame(group uint16, last place) {
+func (w *witness) noteFrame(group uint16, last writtenFrame) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.frames == nil {
-		w.frames = map[uint16]place{}
+		w.frames = map[uint16]writtenFrame{}
 	}
 	w.frames[group] = last
 }
 
-func (w *witness) noteNodes(nodes []host.Node) {
+func (w *witness) noteNodes(nodes []host.Node, self host.NodeID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.addresses = w.addresses[:0]
 	for _, n := range nodes {
 		w.addresses = append(w.addresses, n.Address)
+		w.hasMetPeer = w.hasMetPeer || (n.ID != self && isRunning(n))
 	}
 }
+
+// isRunning reports whether a node has a session, or has just joined. The rows in a dump are neither.
+func isRunning(n host.Node) bool { return n.Connected || n.Beat == 0 }
 
 // knowsMachineOf reports whether a node runs where one did at the last beat. A process that joins again may get another port.
 func (w *witness) knowsMachineOf(n host.Node) bool {
@@ -107,9 +119,16 @@ func machineOf(address string) string {
 
 // lastFrames returns the arguments of lostFramesSQL.
 func (w *witness) lastFrames() (groups []int32, numbers []int64, hashes [][]byte) {
+	return w.lastFramesWhere(func(writtenFrame) bool { return true })
+}
+
+func (w *witness) lastFramesWhere(counts func(writtenFrame) bool) (groups []int32, numbers []int64, hashes [][]byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for group, last := range w.frames {
+		if !counts(last) {
+			continue
+		}
 		groups = append(groups, int32(group))
 		numbers = append(numbers, int64(last.number))
 		hashes = append(hashes, last.hash[:])

@@ -73,6 +73,7 @@ func (c *Cluster) beat(ctx context.Context) (d host.Directory, err error) {
 	if time.Since(c.notesRead) >= notesEvery {
 		read = queueNotes(batch)
 	}
+	c.history.witness.noteBeatSent(c.session.system())
 	results := c.session.write(patient, batch)
 	c.allowNotices()
 	if err := errors.Join(c.session.receive(results), c.session.confirmed()); err != nil {
@@ -101,7 +102,7 @@ func (c *Cluster) failBeat(err error) error {
 
 // noteBeat records a confirmed beat, and its notes if it has read them. The caller holds c.mu.
 func (c *Cluster) noteBeat(d *host.Directory, read *notes) {
-	c.history.witness.noteNodes(d.Nodes)
+	c.history.witness.noteNodes(d.Nodes, c.self)
 	for _, n := range d.Nodes {
 		if n.ID == c.self {
 			c.reportStored = n.Report

@@ -195,7 +195,7 @@ func TestWarningOfTheDatabaseIsLoggedOnceAndIsNoMissingStandby(t *testing.T) {
 	w := own(t, newURL(t), log.set)
 	w.onInsert(t, `RAISE WARNING ''must be vacuumed within % transactions'', 100 - NEW.number`)
 	for range 2 {
-		stored, err := w.group().insert(&host.Frame{Number: 1 + w.last.Number, Epoch: w.epoch, Previous: w.last.Hash()}, host.FrameHash{})
+		stored, _, err := w.group().insert(&host.Frame{Number: 1 + w.last.Number, Epoch: w.epoch, Previous: w.last.Hash()}, host.FrameHash{})
 		if !stored || err != nil {
 			t.Fatalf("got %v and %v, want a confirmed frame", stored, err)
 		}

@@ -25,7 +25,7 @@ type history struct {
 	broken   atomic.Pointer[error]    // why this node must not use the database any more
 
 	systems  atomic.Pointer[systems] // never nil; changed under judging
-	upgraded atomic.Pointer[branch]  // has ended this node despite its lower timeline; nil: none has
+	upgraded atomic.Pointer[branch]  // has ended this node despite its lower timeline, or although it was left; nil: none has
 
 	witness witness
 	judging sync.Mutex                         // held while a server with another timeline is searched for a loss
@@ -47,7 +47,7 @@ func (c *Cluster) findPrimary(ctx context.Context, known int64) (origin, error) 
 	for n, server := range servers {
 		asking.Go(func() {
 			candidates[n], errs[n] = c.askServer(ctx, server, known)
-			hasFailedOver := known != 0 && candidates[n].timeline > known
+			hasFailedOver := known != 0 && candidates[n].succeeds(known)
 			joinsAfterUpgrade := candidates[n].priority == priorityUpgraded && c.history.beat.Load() == 0
 			if hasFailedOver || joinsAfterUpgrade {
 				time.AfterFunc(stragglerWait, cancel)
@@ -73,28 +73,43 @@ type candidate struct {
 	priority priority
 }
 
+// succeeds reports whether a candidate has a later timeline than the known one. The timeline of a system that was left does not count.
+func (c candidate) succeeds(known int64) bool {
+	return c.priority == priorityCurrent && c.timeline > known
+}
+
 // priority orders candidates before their timelines do, because those compare only within one system.
 type priority int
 
 const (
 	priorityReplaced priority = iota // it has a lower timeline, and a connection will refuse it
 	priorityForeign                  // it has the known timeline, but is another system
-	priorityUpgraded                 // it has a lower timeline, but is another system with the last commits
+	priorityUpgraded                 // it has a lower timeline or was left, but is another system with the last commits
 	priorityCurrent                  // it has the known timeline, or a later one
 )
 
-// askServer returns an error if a server accepts no writes, or this process has left its system. Known is as in findPrimary.
+// askServer returns an error if a server accepts no writes, or this process must not return to it. Known is as in findPrimary.
 func (c *Cluster) askServer(ctx context.Context, server *endpoint, known int64) (candidate, error) {
 	conn, err := server.login(ctx, nil)
 	if err != nil {
 		return candidate{}, err
 	}
 	defer conn.Close(ctx)
-	found, err := c.readOrigin(ctx, conn)
+	found, err := c.engine.origin(ctx, conn)
 	if err != nil {
 		return candidate{}, err
 	}
-	return candidate{found, server, c.priorityOf(ctx, conn, found.branch, known)}, nil
+
+	if used := c.history.usedSystems(); !used.hasLeft(found.system) || found.system == used.wayBack {
+		return candidate{found, server, c.priorityOf(ctx, conn, found.branch, known)}, nil
+	}
+	if err := configure(ctx, conn, c.target.settings); err != nil {
+		return candidate{}, err
+	}
+	if err := c.checkReturn(ctx, conn); err != nil {
+		return candidate{}, err
+	}
+	return candidate{found, server, priorityUpgraded}, nil
 }
 
 func (c *Cluster) priorityOf(ctx context.Context, conn *pgx.Conn, server branch, known int64) priority {
@@ -138,10 +153,13 @@ func (c *Cluster) checkHistory(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
 	h := &c.history
-	server, err := c.readOrigin(ctx, conn)
+	server, err := c.engine.origin(ctx, conn)
+	used := h.usedSystems()
 	switch {
 	case err != nil:
 		return err
+	case used.hasLeft(server.system):
+		return c.followBack(ctx, conn, server.branch, used)
 	case server.timeline < h.timeline:
 		return c.followUpgrade(ctx, conn, server.branch)
 	case server.timeline > h.timeline:
@@ -150,7 +168,7 @@ func (c *Cluster) checkHistory(ctx context.Context, conn *pgx.Conn) error {
 
 	isOther := h.isOtherSystem(server.branch)
 	if isOther && c.checkEvidence(ctx, conn) == nil {
-		return cmp.Or(h.err(), h.moveTo(server.system))
+		return cmp.Or(h.err(), h.moveTo(server.system, used))
 	}
 	loss, err := c.findLoss(ctx, conn, isOther) // a copy of the files or a dump has the same timeline
 	if err != nil {
@@ -178,15 +196,20 @@ func (c *Cluster) leaveTimeline(ctx context.Context, conn *pgx.Conn, next branch
 		c.config.Logger.WarnContext(ctx, "cannot tell whether the database has lost commits", "error", err)
 	}
 	c.noteLoss(loss)
-	for _, server := range c.target.servers {
-		server.sockets.closeAll() // before the node ends, because it then opens a connection to remove itself
-	}
-	if next.timeline < h.timeline {
+	c.closeSockets()
+	if next.timeline < h.timeline || h.systems.Load().hasLeft(next.system) {
 		h.systems.Store(new(h.systems.Load().movedTo(next.system)))
 		h.upgraded.Store(&next)
 		return c.breakHistory("it is another database system, as after a major upgrade")
 	}
 	return c.breakHistory(fmt.Sprintf("its timeline has changed from %d to %d", h.timeline, next.timeline))
+}
+
+// closeSockets comes before a node ends, because the node then opens a connection to remove itself.
+func (c *Cluster) closeSockets() {
+	for _, server := range c.target.servers {
+		server.sockets.closeAll()
+	}
 }
 
 func replacedError(timeline, known int64) error {

@@ -35,7 +35,7 @@ func (c *Cluster) searchSuccessor(ctx context.Context) (stop func()) {
 // awaitPromotion ends this node when a server has a later timeline.
 func (c *Cluster) awaitPromotion(ctx context.Context, server *endpoint) {
 	for pause := searchAfter; c.history.err() == nil && retry.Sleep(ctx, pause); pause = searchPause {
-		if found, err := c.askServer(ctx, server, 0); err == nil && found.timeline > c.history.timeline {
+		if found, err := c.askServer(ctx, server, 0); err == nil && found.succeeds(c.history.timeline) {
 			c.history.primary.Store(server)
 			s, _ := c.connect(ctx) // it searches for lost commits, and leaves its result in c.history
 			s.hangUp()

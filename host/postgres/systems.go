@@ -20,13 +20,15 @@ const leftMax = 16
 type systems struct {
 	current int64          // 0: unknown
 	left    [leftMax]int64 // the latest first
+	wayBack int64          // was left for a copy that lacked commits, and may be used again without evidence; 0: none
 }
 
-// movedTo returns the list with another current system.
+// movedTo returns the list with another current system, which may be one that was left.
 func (s systems) movedTo(system int64) systems {
 	if areKnownToDiffer(s.current, system) {
-		copy(s.left[1:], s.left[:])
-		s.left[0] = s.current
+		others := slices.DeleteFunc(slices.Clone(s.left[:]), func(left int64) bool { return left == system })
+		s = systems{left: [leftMax]int64{s.current}}
+		copy(s.left[1:], others)
 	}
 	s.current = system
 	return s
@@ -36,27 +38,15 @@ func (s systems) hasLeft(system int64) bool {
 	return system != 0 && slices.Contains(s.left[:], system)
 }
 
-// moveTo makes a system the current one, unless a concurrent connection has left it.
-func (h *history) moveTo(system int64) error {
+// moveTo makes a system the current one. Judged is the list that was current when its server was examined.
+func (h *history) moveTo(system int64, judged systems) error {
 	h.judging.Lock()
 	defer h.judging.Unlock()
-	used := h.systems.Load()
-	if used.hasLeft(system) {
-		return errLeftSystem
+	if used := h.systems.Load(); used.current != judged.current && used.current != system {
+		return errors.New("another connection has just followed the cluster to a third database system")
 	}
-	h.systems.Store(new(used.movedTo(system)))
+	h.systems.Store(new(h.systems.Load().movedTo(system)))
 	return nil
-}
-
-var errLeftSystem = errors.New("the cluster has left this database system: it is a replaced primary; to go back on purpose, restart all nodes")
-
-// readOrigin returns errLeftSystem for a server that this process must not return to, even if its timeline is higher.
-func (c *Cluster) readOrigin(ctx context.Context, conn *pgx.Conn) (origin, error) {
-	found, err := c.engine.origin(ctx, conn)
-	if err == nil && c.history.systems.Load().hasLeft(found.system) {
-		return origin{}, errLeftSystem
-	}
-	return found, err
 }
 
 // isOtherSystem reports whether a server is known to belong to another system than the current one.
@@ -120,7 +110,7 @@ func (c *Cluster) checkEvidence(ctx context.Context, conn *pgx.Conn) error {
 	batch.Queue(c.engine.nodesSQL()).Query(func(rows pgx.Rows) error {
 		nodes, err := pgx.CollectRows(rows, scanNode)
 		hasRunningPeer = slices.ContainsFunc(nodes, func(n host.Node) bool {
-			return (n.Connected || n.Beat == 0) && c.history.witness.knowsMachineOf(n)
+			return isRunning(n) && c.history.witness.knowsMachineOf(n)
 		})
 		return err
 	})

@@ -2,7 +2,7 @@
 
 package postgres
 
-// Goal: a node follows another database system with a lower timeline only on evidence, and never returns. Method: dumps
+// Goal: a node follows another database system with a lower timeline only on evidence, and returns to no outdated one. Method: dumps
 // of a real server are restored on others. The tests with pg_upgrade and whole processes are in crashtest/baddays.
 
 import (
@@ -172,7 +172,7 @@ func TestListOfServersLeadsToTheUpgradedOneAndNeverBack(t *testing.T) {
 	beat(t, join(t, old.URL()).cluster) // a new process may go back
 }
 
-func TestSystemWithAnEqualTimelineIsLeftForGood(t *testing.T) {
+func TestOutdatedSystemWithAnEqualTimelineIsRefused(t *testing.T) {
 	old, next := twoSystems(t, 1)
 	p, name := newProxy(t, old.URL())
 	w := own(t, name)
