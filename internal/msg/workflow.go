@@ -496,7 +496,7 @@ type TaskRun struct {
 	Blamed    bool      // the engine has counted crashes against the task, so it needs the Survival; false in a worker
 	Unwanted  bool      // with Ticket: the task has ended. The runner does not begin the attempt, and interrupts one that it adopts
 	Recalled  bool      // EffectInterrupt: the task waits for the attempt, so the runner reports an outcome when the function has returned
-	NeededBy  Time      // a timer of its run may then end the wait for it; 0 means none. It is only a hint for pacing
+	NeededBy  Time      // a timer of its run may then end the wait for it; 0 means none. It is only a hint for pacing and the crash pause
 
 	FieldLog *FieldLog // of the log group; nil in a worker
 

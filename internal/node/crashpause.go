@@ -15,6 +15,10 @@ import (
 // suspectsShownMax bounds the suspects in an overview to a part of a screen. The log names all.
 const suspectsShownMax = 10
 
+// deadlinePausesMin is the time, in lengths of the pause, that an attempt must have left in order to wait. It thus
+// keeps nine tenths of its time.
+const deadlinePausesMin = 10
+
 // crashPause is the period of a pause, by the clock of the log group. It is set before the loops start.
 type crashPause struct{ began, end msg.Time }
 
@@ -25,9 +29,15 @@ type crashPause struct{ began, end msg.Time }
 func (p crashPause) holds(r *msg.TaskRun) bool {
 	// Attempts that get a permit or run at most once are not marked as inherited.
 	wasDue := r.Inherited || max(r.Task.Asked, r.Task.Due) < p.began
-	wouldExpire := r.Task.Deadline > 0 && r.Task.Deadline <= p.end
+	canWait := p.spares(r.Task.Deadline) && p.spares(r.NeededBy)
 	isUsedUp := r.Task.Once == msg.OnceBegun // Its function never begins again.
-	return wasDue && !wouldExpire && !isUsedUp
+	return wasDue && canWait && !isUsedUp
+}
+
+// spares reports whether the pause takes only a small share of the time until a deadline, for which 0 means none.
+// Leaving one Timeout would not do, because an attempt also needs time for retries and for the wait for a slot.
+func (p crashPause) spares(deadline msg.Time) bool {
+	return deadline == 0 || (deadline-p.began)/deadlinePausesMin >= p.end-p.began
 }
 
 // pause applies Config.CrashPauseEnd to a new search, given the marks of the last process's attempts.

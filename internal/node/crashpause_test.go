@@ -25,14 +25,19 @@ func TestCrashPauseHoldsTheAttemptsThatWereDueAndCanWait(t *testing.T) {
 		change func(r *msg.TaskRun, now msg.Time)
 		waits  bool
 	}{
-		"inherited":               {func(r *msg.TaskRun, _ msg.Time) { r.Inherited = true }, true},
-		"with a new permit":       {func(r *msg.TaskRun, _ msg.Time) { r.Ticket = new(msg.Ticket) }, true},
-		"at most once, not begun": {func(r *msg.TaskRun, _ msg.Time) { r.Task.Once = msg.OnceReady }, true},
-		"with a late deadline":    {func(r *msg.TaskRun, now msg.Time) { r.Task.Deadline = now.Add(time.Hour) }, true},
-		"with an early deadline":  {func(r *msg.TaskRun, now msg.Time) { r.Task.Deadline = now.Add(time.Minute) }, false},
-		"at most once, begun":     {func(r *msg.TaskRun, _ msg.Time) { r.Task.Once = msg.OnceBegun }, false},
-		"new":                     {func(r *msg.TaskRun, now msg.Time) { r.Task.Asked = now }, false},
-		"a later retry":           {func(r *msg.TaskRun, now msg.Time) { r.Task.Due = now }, false},
+		"inherited":                  {func(r *msg.TaskRun, _ msg.Time) { r.Inherited = true }, true},
+		"with a new permit":          {func(r *msg.TaskRun, _ msg.Time) { r.Ticket = new(msg.Ticket) }, true},
+		"at most once, not begun":    {func(r *msg.TaskRun, _ msg.Time) { r.Task.Once = msg.OnceReady }, true},
+		"with a late deadline":       {func(r *msg.TaskRun, now msg.Time) { r.Task.Deadline = now.Add(2 * time.Hour) }, true},
+		"with a late timer":          {func(r *msg.TaskRun, now msg.Time) { r.NeededBy = now.Add(2 * time.Hour) }, true},
+		"with a deadline soon after": {func(r *msg.TaskRun, now msg.Time) { r.Task.Deadline = now.Add(testPause + time.Second) }, false},
+		"with too little to spare":   {func(r *msg.TaskRun, now msg.Time) { r.Task.Deadline = now.Add(9 * testPause) }, false},
+		"with an early timer":        {func(r *msg.TaskRun, now msg.Time) { r.NeededBy = now.Add(time.Minute) }, false},
+		"with a timer soon after":    {func(r *msg.TaskRun, now msg.Time) { r.NeededBy = now.Add(2 * testPause) }, false},
+		"with an early deadline":     {func(r *msg.TaskRun, now msg.Time) { r.Task.Deadline = now.Add(time.Minute) }, false},
+		"at most once, begun":        {func(r *msg.TaskRun, _ msg.Time) { r.Task.Once = msg.OnceBegun }, false},
+		"new":                        {func(r *msg.TaskRun, now msg.Time) { r.Task.Asked = now }, false},
+		"a later retry":              {func(r *msg.TaskRun, now msg.Time) { r.Task.Due = now }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
