@@ -2,6 +2,7 @@ package vet
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
 	"slices"
 
@@ -55,7 +56,11 @@ func (s *survey) unusedFuture(e ast.Expr) string {
 // lostSignal returns the finding for a condition that takes a signal in order to look at it, or "". The condition may be nil.
 func (s *survey) lostSignal(condition ast.Expr, body *ast.BlockStmt) string {
 	signal := s.signalOf(s.receiverOf(condition, "Future.Ready"))
-	if signal != nil && s.awaitsSignal(body, signal, map[ast.Node]bool{}) {
+	if signal == nil {
+		return ""
+	}
+	search := &signalSearch{survey: s, signal: signal, seen: map[ast.Node]bool{}}
+	if search.usesValue(body, true) && !s.isChangedByLiteral(signal) {
 		return lostSignalText
 	}
 	return ""
@@ -85,29 +90,122 @@ func (s *survey) callsOneOf(call *ast.CallExpr, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return is(callee, root, name) })
 }
 
-// awaitsSignal reports whether code waits for a new future of a signal: itself, or through a function of the package.
-func (s *survey) awaitsSignal(code ast.Node, signal ast.Expr, seen map[ast.Node]bool) bool {
-	seen[code] = true
+// signalSearch looks for code that wants the value of a signal which a condition has just discarded.
+type signalSearch struct {
+	*survey
+	signal ast.Expr
+	seen   map[ast.Node]bool // the bodies of functions
+	isOver bool              // later code waits for another signal on purpose, or may do so
+}
+
+// usesValue reports whether code uses the value of a new future of the signal: itself, or through a function of the
+// package. Code that only waits for a second signal, as for a resume or in a debounce, loses nothing that it wants.
+func (x *signalSearch) usesValue(code ast.Node, isResultUsed bool) bool {
 	futures := map[types.Object]bool{} // the variables that the code has given such a future so far
-	isFuture := func(e ast.Expr) bool { return futures[s.variableOf(e)] || s.isSame(s.signalOf(e), signal) }
+	isFuture := func(e ast.Expr) bool { return futures[x.variableOf(e)] || x.isSame(x.signalOf(e), x.signal) }
+	dropped := map[ast.Expr]bool{}
 
 	for node := range ast.Preorder(code) {
-		for variable, value := range s.assigned(node) {
-			futures[variable] = futures[variable] || isFuture(value)
+		x.isOver = x.isOver || x.changes(node, x.signal)
+		if x.isOver {
+			return false
 		}
+		for variable, value := range x.assigned(node) {
+			futures[variable] = isFuture(value)
+		}
+		dropped[droppedBy(node, isResultUsed)] = true
 
 		call, ok := node.(*ast.CallExpr)
 		if !ok {
 			continue
 		}
-		if isFuture(s.receiverOf(call, "Future.Await")) {
+		awaitsOne := isFuture(x.receiverOf(call, "Future.Await"))
+		awaitsMany := x.callsOneOf(call, "Any", "All") && slices.ContainsFunc(call.Args, isFuture)
+		if (awaitsOne || awaitsMany) && !dropped[call] {
 			return true
 		}
-		if s.callsOneOf(call, "Select", "Any", "All") && slices.ContainsFunc(call.Args, isFuture) {
+
+		// Code that discards further signals wants only a new one.
+		x.isOver = x.isSame(x.signalOf(x.receiverOf(call, "Future.Ready")), x.signal)
+
+		// A recursive call is the next round, and has its own variables.
+		if body := x.bodyOf(x.callee(call)); body != nil && !x.seen[body] && !encloses(body, x.signal.Pos()) {
+			x.seen[body] = true
+			if x.usesValue(body, !dropped[call]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// droppedBy returns the expression whose first value a statement discards, or nil.
+func droppedBy(node ast.Node, isResultUsed bool) ast.Expr {
+	switch node := node.(type) {
+	case *ast.ExprStmt:
+		return ast.Unparen(node.X)
+	case *ast.AssignStmt:
+		if isBlank(node.Lhs[0]) {
+			return ast.Unparen(node.Rhs[0])
+		}
+	case *ast.ValueSpec:
+		if isBlank(node.Names[0]) && len(node.Values) > 0 {
+			return ast.Unparen(node.Values[0])
+		}
+	case *ast.ReturnStmt:
+		if !isResultUsed && len(node.Results) > 0 {
+			return ast.Unparen(node.Results[0])
+		}
+	}
+	return nil
+}
+
+func isBlank(e ast.Expr) bool {
+	name, ok := e.(*ast.Ident)
+	return ok && name.Name == "_"
+}
+
+// changes reports whether a node writes, or takes the address of, a variable or field that an expression mentions.
+func (s *survey) changes(node ast.Node, e ast.Expr) bool {
+	targets := s.targetsOf(node)
+	if address, ok := node.(*ast.UnaryExpr); ok && address.Op == token.AND {
+		targets = []ast.Expr{address.X}
+	}
+	return slices.ContainsFunc(targets, func(target ast.Expr) bool { return s.mentionsVariable(e, s.holderOf(target)) })
+}
+
+// holderOf returns the last variable or field that the target of an assignment names: b in a.b[i].
+func (s *survey) holderOf(target ast.Expr) types.Object {
+	switch target := ast.Unparen(target).(type) {
+	case *ast.IndexExpr:
+		return s.holderOf(target.X)
+	case *ast.StarExpr:
+		return s.holderOf(target.X)
+	}
+	return s.variableOf(target)
+}
+
+func (s *survey) mentionsVariable(e ast.Expr, variable types.Object) bool {
+	for node := range ast.Preorder(e) {
+		if name, ok := node.(*ast.Ident); ok && variable != nil && s.variableOf(name) == variable {
 			return true
 		}
-		if body := s.bodyOf(s.callee(call)); body != nil && !seen[body] && s.awaitsSignal(body, signal, seen) {
-			return true
+	}
+	return false
+}
+
+// isChangedByLiteral reports whether a function literal beside an expression changes it. Calls of literals are not
+// followed, so that may happen at any time.
+func (s *survey) isChangedByLiteral(e ast.Expr) bool {
+	for node := range s.nodes() {
+		literal, ok := node.(*ast.FuncLit)
+		if !ok || encloses(literal, e.Pos()) {
+			continue
+		}
+		for inner := range ast.Preorder(literal) {
+			if s.changes(inner, e) {
+				return true
+			}
 		}
 	}
 	return false

@@ -43,17 +43,20 @@ type survey struct {
 	// aliases has the package variables that hold a function or variable of
 	// the tables, such as var now = time.Now.
 	aliases map[types.Object]types.Object
+	// unrecorded has the functions that only UnlessReplaying runs, which may have effects.
+	unrecorded map[ast.Node]bool
 }
 
 // newSurvey finds the functions of a package outside of its tests.
 func newSurvey(pass *analysis.Pass) *survey {
-	s := &survey{pass: pass, bodies: map[*types.Func]ast.Node{}, aliases: map[types.Object]types.Object{}}
+	s := &survey{pass: pass, bodies: map[*types.Func]ast.Node{}, aliases: map[types.Object]types.Object{}, unrecorded: map[ast.Node]bool{}}
 	s.recordAliases()
 	for _, file := range s.files() {
 		for _, declaration := range file.Decls {
 			s.declare(declaration)
 		}
 	}
+	s.findUnrecorded()
 	for i := 0; i < len(s.units); i++ { // a walk adds units
 		newWalker(s, s.units[i]).walk()
 	}

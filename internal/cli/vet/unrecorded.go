@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"iter"
+	"slices"
 )
 
 // These rules are found only in workflow code, so no fact names them, and they need no rank.
@@ -18,26 +20,110 @@ var (
 	}
 )
 
-// visitUnrecorded examines the function that UnlessReplaying gets. It may have any effect, but a literal may neither
-// use a workflow's context nor change the variables of the run.
-func (w *walker) visitUnrecorded(c *ast.CallExpr) {
-	if len(c.Args) != 1 {
-		return
+// findUnrecorded notes the functions that only UnlessReplaying runs: its arguments, and the values of variables and
+// parameters that are used in no other way.
+func (s *survey) findUnrecorded() {
+	values, uses := s.functionVariables()
+	isUnlessReplaying := func(e ast.Expr) bool {
+		f, _ := s.variableOf(e).(*types.Func)
+		return is(f, root, "WorkflowContext.UnlessReplaying")
+	}
+	for node := range s.nodes() {
+		if c, ok := node.(*ast.CallExpr); ok && len(c.Args) == 1 {
+			held := values[s.variableOf(c.Fun)]
+			if isUnlessReplaying(c.Fun) || (len(held) == 1 && isUnlessReplaying(held[0])) {
+				s.markUnrecorded(c.Args[0])
+			}
+		}
 	}
 
-	switch fn := ast.Unparen(c.Args[0]).(type) {
-	case *ast.Ident:
-		w.unrecorded[fn] = true
-	case *ast.SelectorExpr:
-		w.unrecorded[fn.Sel] = true // its receiver is evaluated in each execution
-	case *ast.FuncLit:
-		w.unrecorded[fn] = true
-		if w.unit.role == workflow {
-			w.checkUnrecorded(fn)
+	// Each variable that is found may be the last other use of another one.
+	for before := 0; before != len(s.unrecorded); {
+		before = len(s.unrecorded)
+		for variable, names := range uses {
+			if !slices.ContainsFunc(names, s.isRecorded) {
+				for _, value := range values[variable] {
+					s.markUnrecorded(value)
+				}
+			}
 		}
 	}
 }
 
+// functionVariables returns the values and the other uses of the local variables and parameters that hold functions.
+func (s *survey) functionVariables() (values map[types.Object][]ast.Expr, uses map[types.Object][]*ast.Ident) {
+	values = map[types.Object][]ast.Expr{}
+	uses = map[types.Object][]*ast.Ident{}
+	isTarget := map[ast.Expr]bool{}
+
+	for node := range s.nodes() {
+		for variable, value := range s.assigned(node) {
+			if value != nil && isLocalFunction(variable) {
+				values[variable] = append(values[variable], value)
+			}
+		}
+		switch node := node.(type) {
+		case *ast.AssignStmt:
+			for _, target := range node.Lhs {
+				isTarget[target] = true
+			}
+		case *ast.CallExpr:
+			for parameter, argument := range s.arguments(node) {
+				if isLocalFunction(parameter) {
+					values[parameter] = append(values[parameter], argument)
+				}
+			}
+		case *ast.Ident:
+			if variable := s.pass.TypesInfo.Uses[node]; isLocalFunction(variable) && !isTarget[node] {
+				uses[variable] = append(uses[variable], node)
+			}
+		}
+	}
+	return values, uses
+}
+
+// arguments yields the parameters of a function of the package with their arguments in a call.
+func (s *survey) arguments(c *ast.CallExpr) iter.Seq2[types.Object, ast.Expr] {
+	return func(yield func(types.Object, ast.Expr) bool) {
+		f := s.callee(c)
+		if s.bodyOf(f) == nil || f.Signature().Params().Len() != len(c.Args) {
+			return
+		}
+		for i, argument := range c.Args {
+			if !yield(f.Origin().Signature().Params().At(i), argument) {
+				return
+			}
+		}
+	}
+}
+
+// isLocalFunction leaves out named results, which a return uses without naming them.
+func isLocalFunction(object types.Object) bool {
+	v, ok := object.(*types.Var)
+	return ok && (v.Kind() == types.LocalVar || v.Kind() == types.ParamVar) && coreOf[*types.Signature](v.Type())
+}
+
+func (s *survey) markUnrecorded(function ast.Expr) {
+	switch fn := ast.Unparen(function).(type) {
+	case *ast.Ident, *ast.FuncLit:
+		s.unrecorded[fn] = true
+	case *ast.SelectorExpr:
+		s.unrecorded[fn.Sel] = true // its receiver is evaluated in each execution
+	}
+}
+
+// isRecorded reports whether a name is outside of all functions that only UnlessReplaying runs.
+func (s *survey) isRecorded(name *ast.Ident) bool {
+	for function := range s.unrecorded {
+		if encloses(function, name.Pos()) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkUnrecorded examines a literal that only UnlessReplaying runs. It may have any effect, but may neither use a
+// workflow's context nor change the variables of the run.
 func (w *walker) checkUnrecorded(literal *ast.FuncLit) {
 	ast.Inspect(literal.Body, func(n ast.Node) bool {
 		if c, isCall := n.(*ast.CallExpr); isCall && w.givesContext(c) {

@@ -17,15 +17,13 @@ type walker struct {
 	given    map[ast.Node]role     // literals and names of functions that get their role from a call
 	silent   map[ast.Node]bool     // parts of a select, which is noted as a whole
 	closures map[types.Object]bool // variables that hold literals that use the context
-
-	unrecorded map[ast.Node]bool // functions that UnlessReplaying gets, which may have effects
 }
 
 func newWalker(s *survey, u *unit) *walker {
 	return &walker{
 		survey: s, unit: u,
 		called: map[*ast.Ident]bool{}, sorted: map[*ast.Ident]bool{}, given: map[ast.Node]role{},
-		silent: map[ast.Node]bool{}, closures: map[types.Object]bool{}, unrecorded: map[ast.Node]bool{},
+		silent: map[ast.Node]bool{}, closures: map[types.Object]bool{},
 	}
 }
 
@@ -42,6 +40,9 @@ func (w *walker) note(at token.Pos, r *rule, what string) {
 // visit looks at a node and reports whether to go into it.
 func (w *walker) visit(n ast.Node) bool {
 	if w.unrecorded[n] {
+		if literal, ok := n.(*ast.FuncLit); ok && w.unit.role == workflow {
+			w.checkUnrecorded(literal)
+		}
 		return false
 	}
 	switch n := n.(type) {
@@ -202,8 +203,6 @@ func (w *walker) visitCall(c *ast.CallExpr) {
 			w.markSorted(c.Args)
 		case is(object, root, "When"):
 			w.visitCondition(c)
-		case is(object, root, "WorkflowContext.UnlessReplaying"):
-			w.visitUnrecorded(c)
 		case is(object, root, "Query.Answer"):
 			w.give(turn, c.Args)
 		case is(object, root, "Activity.InQueue"), is(object, root, "Workflow.InQueue"):

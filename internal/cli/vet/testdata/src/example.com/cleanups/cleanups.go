@@ -3,6 +3,7 @@ package cleanups
 
 import (
 	"context"
+	"errors"
 
 	"github.com/holdfast-io/holdfast"
 )
@@ -16,28 +17,80 @@ func blind(ctx *holdfast.WorkflowContext, o order) {
 		}
 	}()
 	ctx.Cleanup(func(ctx *holdfast.WorkflowContext) error {
-		_ = ctx.Context().Done() // want `never ends`
+		select { // want `a select statement`
+		case <-ctx.Context().Done(): // want `never ends`
+			Undo.Call(ctx, 1)
+		default:
+		}
 		return nil
 	})
 
 	library := ctx.Context()
-	undo := func() { _ = library.Err() } // want `never ends`
+	undo := func() {
+		if errors.Is(library.Err(), context.Canceled) { // want `never ends`
+			Undo.Call(ctx, 1)
+		}
+	}
 	defer undo()
 
 	defer release(ctx)
 	ctx.Cleanup(release)
 	ctx.Cleanup(o.release)
 	defer generic[int](ctx)
-	defer func() { _ = ctx.Context().Err() }() //holdfast:allow it is only logged
+	defer func() { ignore(ctx.Context().Err()) }() //holdfast:allow it is only counted
 }
 
-func release(ctx *holdfast.WorkflowContext) error { return ctx.Context().Err() } // want `never ends`
+func release(ctx *holdfast.WorkflowContext) error {
+	if ctx.Context().Err() == nil { // want `never ends`
+		return nil
+	}
+	Undo.Call(ctx, 1)
+	return nil
+}
 
-func generic[T any](ctx *holdfast.WorkflowContext) error { return ctx.Context().Err() } // want `never ends`
+func generic[T any](ctx *holdfast.WorkflowContext) {
+	cancelled := ctx.Context().Err() != nil // want `never ends`
+	ctx.Log().Info("ended", "cancelled", cancelled)
+	if cancelled {
+		Undo.Call(ctx, 1)
+	}
+}
 
 type order struct{}
 
-func (order) release(ctx *holdfast.WorkflowContext) error { return ctx.Context().Err() } // want `never ends`
+func (order) release(ctx *holdfast.WorkflowContext) error {
+	return undoAfter(ctx, ctx.Context().Err()) // want `never ends`
+}
+
+func undoAfter(*holdfast.WorkflowContext, error) error { return nil }
+
+func skipsNoWork(ctx *holdfast.WorkflowContext) {
+	defer func() { ctx.Log().Info("ended", "error", ctx.Context().Err()) }()
+	defer func() {
+		if err := ctx.Context().Err(); err != nil {
+			ctx.Log().Warn("ended", "error", err.Error())
+		}
+	}()
+	ctx.Cleanup(func(ctx *holdfast.WorkflowContext) error { return ctx.Context().Err() })
+	ctx.Cleanup(func(ctx *holdfast.WorkflowContext) error {
+		select { // want `a select statement`
+		case <-ctx.Context().Done():
+			return ctx.Context().Err()
+		default:
+		}
+		Undo.Call(ctx, 1)
+		return nil
+	})
+	defer guarded(ctx)
+	guarded(ctx)
+}
+
+func guarded(ctx *holdfast.WorkflowContext) {
+	if ctx.Context().Err() != nil {
+		return
+	}
+	Undo.Call(ctx, 1)
+}
 
 func harmless(ctx *holdfast.WorkflowContext, given context.Context) error {
 	if err := ctx.Context().Err(); err != nil {

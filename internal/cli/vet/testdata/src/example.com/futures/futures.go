@@ -15,9 +15,10 @@ var (
 )
 
 type desk struct {
-	ctx  *holdfast.WorkflowContext
-	add  holdfast.Signal[int]
-	many map[string]holdfast.Signal[int]
+	ctx   *holdfast.WorkflowContext
+	add   holdfast.Signal[int]
+	taken int
+	many  map[string]holdfast.Signal[int]
 }
 
 func doesNotWait(ctx *holdfast.WorkflowContext, approved bool) {
@@ -58,11 +59,12 @@ func losesSignals(ctx *holdfast.WorkflowContext, d desk) (sum int) {
 		asked.Reply(ctx, 0, nil)
 	} else if Add.Receive(ctx).Ready(ctx) { // want `Ready takes`
 		future := Add.Receive(ctx)
-		future.Await(ctx)
+		sum, _ = future.Await(ctx)
 	}
 	for n := 0; Add.Receive(ctx).Ready(ctx); n++ { // want `Ready takes`
 		var future, late = Add.Receive(ctx), ctx.Timer(time.Second)
 		holdfast.Select(ctx, future, late)
+		sum, _ = future.Await(ctx)
 	}
 	for Add.Receive(ctx).Ready(ctx) { // want `Ready takes`
 		holdfast.Go(ctx, func(ctx *holdfast.WorkflowContext) (int, error) { return holdfast.Any(ctx, Add.Receive(ctx)) })
@@ -71,15 +73,16 @@ func losesSignals(ctx *holdfast.WorkflowContext, d desk) (sum int) {
 		sum += next(ctx)
 	}
 	for d.add.Receive(ctx).Ready(ctx) { // want `Ready takes`
-		d.add.Receive(ctx).Await(ctx)
+		d.taken++
+		sum, _ = d.add.Receive(ctx).Await(ctx)
 	}
 	for d.many["a"].Receive(ctx).Ready(ctx) { // want `Ready takes`
-		d.many["a"].Receive(ctx).Await(ctx)
+		sum, _ = d.many["a"].Receive(ctx).Await(ctx)
 	}
 
-	//holdfast:allow the first signal pauses, and the second resumes
+	//holdfast:allow the first signal pauses, and the second has the new sum
 	if Add.Receive(ctx).Ready(ctx) {
-		Add.Receive(ctx).Await(ctx)
+		sum, _ = Add.Receive(ctx).Await(ctx)
 	}
 	return sum
 }
@@ -93,31 +96,32 @@ func keepsSignals(ctx *holdfast.WorkflowContext, d, other desk) (sum int) {
 	// Old signals are discarded on purpose.
 	for Add.Receive(ctx).Ready(ctx) {
 	}
-	Add.Receive(ctx).Await(ctx)
+	sum, _ = Add.Receive(ctx).Await(ctx)
 	if Add.Receive(ctx).Ready(ctx) {
 		for Add.Receive(ctx).Ready(ctx) {
 			countDown(ctx, 3)
 		}
+		sum, _ = Add.Receive(ctx).Await(ctx)
 	} else {
-		Add.Receive(ctx).Await(ctx)
+		sum, _ = Add.Receive(ctx).Await(ctx)
 	}
 	if !Add.Receive(ctx).Ready(ctx) {
-		Add.Receive(ctx).Await(ctx)
+		sum, _ = Add.Receive(ctx).Await(ctx)
 	}
 
 	// The body awaits something else.
 	if Add.Receive(ctx).Ready(ctx) {
-		Remove.Receive(ctx).Await(ctx)
+		sum, _ = Remove.Receive(ctx).Await(ctx)
 		ctx.Timer(time.Second).Await(ctx)
 	}
 	if signals.Remove.Receive(ctx).Ready(ctx) {
 		sum += next(ctx)
 	}
 	if d.add.Receive(ctx).Ready(ctx) {
-		other.add.Receive(ctx).Await(ctx)
+		sum, _ = other.add.Receive(ctx).Await(ctx)
 	}
 	if d.many["a"].Receive(ctx).Ready(ctx) {
-		d.many["b"].Receive(ctx).Await(ctx)
+		sum, _ = d.many["b"].Receive(ctx).Await(ctx)
 	}
 	for {
 		return sum

@@ -79,3 +79,34 @@ type counter struct{ ctx *holdfast.WorkflowContext }
 func (c counter) add() { c.ctx.UnlessReplaying(func() { count() }) }
 
 func wrapped(ctx *holdfast.WorkflowContext) { counter{ctx}.add() }
+
+func throughVariables(ctx *holdfast.WorkflowContext, m *metrics) (first bool) {
+	add := func() { total++ }
+	ctx.UnlessReplaying(add)
+
+	inner := func(n int) { total += n }
+	var outer func()
+	outer = func() { inner(1) }
+	ctx.UnlessReplaying(outer)
+
+	flush := m.flush
+	ctx.UnlessReplaying(flush)
+	once(ctx, func() { count() })
+	unless := ctx.UnlessReplaying
+	unless(func() { count() })
+
+	change := func() { first = true } // want `change of first in UnlessReplaying`
+	ctx.UnlessReplaying(change)
+	both := func() { count() } // want `count leads to`
+	ctx.UnlessReplaying(both)
+	both()
+	always(ctx, func() { count() }) // want `count leads to`
+	return first
+}
+
+func once(ctx *holdfast.WorkflowContext, fn func()) { ctx.UnlessReplaying(fn) }
+
+func always(ctx *holdfast.WorkflowContext, fn func()) {
+	ctx.UnlessReplaying(fn)
+	fn()
+}
