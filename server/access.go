@@ -185,7 +185,7 @@ func (s *Server) Handler() http.Handler {
 		strict := isStandard || (!hasLogin && !insecure)
 
 		handler := other
-		switch address := web.LocalAddr(r.Context()); {
+		switch address := web.LocalAddr(r.Context(), w); {
 		case address == nil:
 			if strict {
 				warnUnknown()

@@ -31,12 +31,17 @@ func Detached(next http.Handler) http.Handler {
 // context cannot tell, because adaptors can be nested and pass on its values. Neither can the package of the type
 // alone, because http.TimeoutHandler wraps the writer of any server. In doubt, the request is copied.
 func isOfStandardServer(w http.ResponseWriter) bool {
-	t := reflect.TypeOf(w)
-	if t == nil || t.Kind() != reflect.Pointer || t.Elem().PkgPath() != "net/http" {
-		return false
-	}
-	name := t.Elem().Name()
+	name := typeNameIn("net/http", w)
 	return name == "response" || name == "http2responseWriter"
+}
+
+// typeNameIn returns the name of the type that a writer points to, or "" unless that belongs to a package.
+func typeNameIn(path string, w http.ResponseWriter) string {
+	t := reflect.TypeOf(w)
+	if t == nil || t.Kind() != reflect.Pointer || t.Elem().PkgPath() != path {
+		return ""
+	}
+	return t.Elem().Name()
 }
 
 // cloneRequest is like Request.Clone, but also copies the bytes of strings. It leaves out the parts that no handler
@@ -108,15 +113,18 @@ func (c *borrowedContext) release() {
 // contextDepthMax bounds the search through the parents of a context. Each middleware adds only a few.
 const contextDepthMax = 1000
 
-// LocalAddr returns the address at which the request with a context has arrived, or nil if its server does not tell.
-func LocalAddr(ctx context.Context) net.Addr {
+// LocalAddr returns the address at which the request with a context and a writer has arrived, or nil if its server does not tell.
+func LocalAddr(ctx context.Context, w http.ResponseWriter) net.Addr {
 	if address, ok := ctx.Value(http.LocalAddrContextKey).(net.Addr); ok {
+		if _, isTCP := address.(*net.TCPAddr); !isTCP && isPlaceholder(address) {
+			return nil
+		}
 		return address
 	}
 
 	// The context of fasthttp has a method instead, which any middleware hides by deriving another context.
 	for depth := 0; ctx != nil && depth < contextDepthMax; depth++ {
-		if conn, ok := ctx.(interface{ LocalAddr() net.Addr }); ok {
+		if conn, ok := ctx.(interface{ LocalAddr() net.Addr }); ok && belongsToRequest(ctx, w) {
 			address := conn.LocalAddr()
 			if tcp, isTCP := address.(*net.TCPAddr); isTCP && tcp.Port == 0 {
 				return nil // there is no socket, as in Fiber's app.Test
@@ -126,6 +134,20 @@ func LocalAddr(ctx context.Context) net.Addr {
 		ctx = parentOf(ctx)
 	}
 	return nil
+}
+
+// isPlaceholder reports whether an address is one such as 0.0.0.0:0, at which no socket receives anything.
+func isPlaceholder(address net.Addr) bool {
+	parsed := addrPortOf(address)
+	return parsed.Port() == 0 && parsed.Addr().IsUnspecified()
+}
+
+// belongsToRequest reports whether a context with an address may be that of the server which has got a request. With a
+// recorder, the program has made the request itself, perhaps within a session of another protocol. But middleware
+// also uses recorders as buffers, so the context of fasthttp always counts.
+func belongsToRequest(ctx context.Context, w http.ResponseWriter) bool {
+	_, isOfFasthttp := ctx.(interface{ ConnRequestNum() uint64 })
+	return isOfFasthttp || typeNameIn("net/http/httptest", w) != "ResponseRecorder"
 }
 
 // parentOf returns the context that another one embeds, or nil. Package context has no function for that.

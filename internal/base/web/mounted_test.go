@@ -62,8 +62,44 @@ func TestLocalAddrLooksThroughDerivedContexts(t *testing.T) {
 
 		connContext{t.Context(), new(net.TCPAddr)}: nil,
 	} {
-		if got := web.LocalAddr(ctx); got != want {
+		if got := web.LocalAddr(ctx, struct{ http.ResponseWriter }{}); got != want {
 			t.Errorf("%T: got %v, want %v", ctx, got, want)
+		}
+	}
+}
+
+// fastContext also has a method by which the context of fasthttp is recognised.
+type fastContext struct{ connContext }
+
+func (fastContext) ConnRequestNum() uint64 { return 1 }
+
+// textAddr is the address of a listener with its own type.
+type textAddr string
+
+func (textAddr) Network() string  { return "memory" }
+func (a textAddr) String() string { return string(a) }
+
+func TestLocalAddrIgnoresOnlyAddressesAtWhichNoRequestHasArrived(t *testing.T) {
+	public := &net.TCPAddr{IP: net.ParseIP("192.0.2.1"), Port: 22}
+	fast := fastContext{connContext{t.Context(), public}}
+	standard := func(address net.Addr) context.Context {
+		return context.WithValue(t.Context(), http.LocalAddrContextKey, address)
+	}
+
+	for name, c := range map[string]struct {
+		ctx     context.Context
+		isKnown bool
+	}{
+		"a session of another protocol": {connContext{t.Context(), public}, false},
+		"fasthttp":                      {fast, true},
+		"a session within fasthttp":     {connContext{fast, nil}, true},
+		"a placeholder":                 {standard(textAddr("0.0.0.0:0")), false},
+		"all interfaces":                {standard(textAddr("0.0.0.0:80")), true},
+		"a machine without a port":      {standard(textAddr("192.0.2.1:0")), true},
+		"an empty address of TCP":       {standard(&net.TCPAddr{IP: net.IPv4zero}), true},
+	} {
+		if got := web.LocalAddr(c.ctx, httptest.NewRecorder()); (got != nil) != c.isKnown {
+			t.Errorf("%s: got %v, want an address: %t", name, got, c.isKnown)
 		}
 	}
 }

@@ -223,6 +223,15 @@ type publicConn struct{ net.Conn }
 
 func (publicConn) LocalAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP("192.0.2.1"), Port: 80} }
 
+// buffered lets a handler write into a recorder, as middleware does that changes responses.
+func buffered(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		recorder := httptest.NewRecorder()
+		next.ServeHTTP(recorder, r)
+		w.WriteHeader(recorder.Code)
+	})
+}
+
 func TestMountedHandlerIsGuardedInFiber(t *testing.T) {
 	site := accesstest.NewSite(t)
 	token := site.Token("ada", access.Operate)
@@ -262,7 +271,7 @@ func TestMountedHandlerIsGuardedInFiber(t *testing.T) {
 				paths = append(paths, "/ui/")
 			}
 
-			for _, mounted := range []http.Handler{handler, withTenant(handler)} {
+			for _, mounted := range []http.Handler{handler, withTenant(handler), buffered(handler)} {
 				send := c.at(t, newApp(nil, mounted))
 				for _, path := range paths {
 					r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil)
