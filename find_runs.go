@@ -20,7 +20,7 @@ const (
 
 // RunFilter selects runs for [Workflow.FindRuns]. A run must match each field that is set.
 type RunFilter struct {
-	Prefix string // of the id, such as "acme@" for the runs of the schedule "acme"
+	Prefix string // of the id, such as "acme@" for the runs of the schedule "acme"; an empty one matches every run
 	Open   bool   // only runs that have not ended
 
 	// Attribute names an [Attribute], and Value is its JSON, or the text of a string. Set both, or neither.
@@ -31,9 +31,12 @@ type RunFilter struct {
 
 // FoundRun is a run that [Workflow.FindRuns] has found.
 type FoundRun struct {
-	ID        string
-	Status    string    // as in [WorkflowStatus]
-	StartedAt time.Time // while it is scheduled, the time at which its start has arrived
+	ID     string
+	Status string // as in [WorkflowStatus]
+
+	// StartedAt orders the runs, so it is never zero. While the run is scheduled, it is the time at which its start has
+	// arrived, although [WorkflowStatus] has none then.
+	StartedAt time.Time
 	EndedAt   time.Time // zero while it is open
 }
 
@@ -83,7 +86,7 @@ func findRuns(c *ClientContext, workflow string, f RunFilter) iter.Seq2[FoundRun
 }
 
 // request returns the request for the first page.
-func (f *RunFilter) request(workflow string) (client.Request, error) {
+func (f RunFilter) request(workflow string) (client.Request, error) {
 	filter := answer.RunFilter{Open: f.Open, Attribute: f.Attribute, Value: f.Value, Since: f.Since.UTC(), Until: f.Until.UTC()}
 	if err := filter.Check(); err != nil {
 		return client.Request{}, ErrInvalidArgument.Withf("%v", err)

@@ -13,8 +13,9 @@ func (w Workflow[In, Out]) remoteKind() *service.Kind { return w.runnable() }
 // Start and Send on their handles as if the kinds were its own.
 //
 // Each request is stored, and is retried until that application answers it: through outages, refused logins and the
-// errors of proxies. It takes effect once. The requests of one sender to one key arrive in their order. Only the code
-// of this app uses the client, so its own clients cannot reach those kinds.
+// errors of proxies. It takes effect once, unless a retry arrives after that application's --retention, a day by default.
+// The requests of one sender to one key arrive in their order. Only the code of this app uses the client, so its own
+// clients cannot reach those kinds.
 //
 // The name is stored with open requests, so it must stay. The address and the login of the client may change.
 // The other application needs Holdfast 0.9.0 or later. docs/guide/how-to/remote.md lists the requests that cannot cross.

@@ -172,6 +172,7 @@ var badRequests = []struct {
 	{"parameter of a termination", startRoute + "/terminate?x=1", "", nil, "takes no parameters"},
 	{"place of a client's start", startRoute + "?place=0123456789abcdef0", "", nil, "remove the parameter place"},
 	{"remote start without a key", startRoute + "?remote=true", "", nil, "has no idempotency key"},
+	{"remote start without an id", "POST /v1/workflows/transfer?remote=true", "", nil, "takes only"},
 	{"invalid session of a cancellation", startRoute + "/cancel", "", []string{"Holdfast-Session", "x"}, "32 hexadecimal digits"},
 	{"invalid promise", "POST /v1/promises/x/resolve", "1", nil, "is not the id of a promise: use the id"},
 	{"parameter of a promise", "POST /v1/promises/" + aPromiseText + "/resolve?x=1", "1", nil, "takes no parameters"},

@@ -57,14 +57,14 @@ func workflowHandlerRoutes() []route {
 	input := optionalBody("The handler's input")
 	onConflict := queryParameter("on_conflict", object{"enum": msg.ConflictPolicyNames(), "default": "attach"})
 	ifStarted := flagParameter("if_started", "Return 404, and store nothing, if the id has no run")
-	start := func(pattern, id string) route {
+	start := func(pattern, id string, more ...object) route {
 		return route{pattern: pattern, id: id, label: RouteStart, need: needRun, refine: needOfStart, body: input,
-			takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, onConflict, delayParameter, atParameter, remoteParameter, placeParameter},
+			takes: append([]object{onceHeader, timeoutHeader, exactHeader, waitParameter, onConflict, delayParameter, atParameter}, more...),
 			gives: result{http.StatusAccepted, jsonResponse("The run has started", reference("Workflow"))},
 			or:    returns("The run has ended, with a result or an error", "Workflow"), serve: startRun, forHandler: inMode(msg.ModeWorkflow)}
 	}
 	return []route{
-		start("POST workflows/{kind}/{id:key}", "run"),
+		start("POST workflows/{kind}/{id:key}", "run", remoteParameter, placeParameter),
 		start("POST workflows/{kind}", "run_new"),
 		{pattern: "POST workflows/{kind}/{id:key}/signals/{handler}", id: "{handler}", label: RouteSignal,
 			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, ifStarted, remoteParameter}, body: input,
