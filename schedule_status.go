@@ -87,7 +87,7 @@ func planOf(shown *answer.Schedule) (Plan, error) {
 	return p, nil
 }
 
-// ruleOf parses answer.Schedule.Rule. The result is nil for a declared schedule before its first turn.
+// ruleOf parses answer.Schedule.Rule. A server of release 0.8.0 has none for a declared schedule before its first turn.
 func ruleOf(rule, zone string) (Schedule, error) {
 	switch word, rest, _ := strings.Cut(rule, " "); word {
 	case "":

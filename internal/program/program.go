@@ -127,6 +127,10 @@ type Description struct {
 	// Fields returns the fields of the program's types for the field log, sorted by slot. Nil: it is no application.
 	Fields func() []msg.SlotFields
 
+	// Planned returns a state of a schedule that has only the rule and the policies which the code declares for its key.
+	// It is nil for another key. Nil: the code declares no schedule.
+	Planned func(key string) (root []byte)
+
 	// RenamedFrom is the name of another application whose data this one may use.
 	RenamedFrom string
 

@@ -256,6 +256,13 @@ func stateOfSchedule(key string, root []byte) (schedule.State, *msg.Error) {
 
 // show returns a schedule with its problem, which is visible before its next time.
 func (s *schedules) show(key string, state *schedule.State) *answer.Schedule {
+	// A declared schedule has no state before its first turn, as while the node of its partition runs older code.
+	if state.Rule == "" && s.code.Planned != nil {
+		if planned, err := schedule.DecodeState(s.code.Planned(key)); err == nil {
+			state.Rule, state.Policy = planned.Rule, planned.Policy
+		}
+	}
+
 	shown := state.Show(key)
 	if !state.Stored {
 		return shown

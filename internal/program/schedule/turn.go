@@ -36,6 +36,12 @@ type Declared struct {
 	InputErr error // of encoding the input; it fails each start
 }
 
+// Root returns a state with only the rule and the policies. Readers use it before the first turn, and it is never stored.
+func (d *Declared) Root() []byte {
+	root, _ := json.Marshal(&State{Rule: d.rule(), Policy: d.normal()}) // texts and numbers have a JSON form
+	return root
+}
+
 // Kind describes the hidden kind of schedules.
 func Kind() msg.Kind {
 	k := msg.Kind{Name: program.ScheduleKind}

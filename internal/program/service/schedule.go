@@ -64,9 +64,18 @@ func (p *Program) addSchedules(workflow string, list []*RunSchedule) {
 		}
 		key := workflow + "/" + s.ID
 		p.schedules[key] = &schedule.Declared{Plan: *s.When, Input: s.Input, InputErr: s.Err}
+		p.description.Planned = p.planned
 		p.description.Startup = append(p.description.Startup, schedule.Startup(key))
 		p.description.Reader = max(p.description.Reader, s.When.Reader())
 	}
+}
+
+// planned is program.Description.Planned.
+func (p *Program) planned(key string) []byte {
+	if declared := p.schedules[key]; declared != nil {
+		return declared.Root()
+	}
+	return nil
 }
 
 // UseServices lets schedules start the handlers of services. It must precede the first turn.
