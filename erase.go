@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 )
@@ -36,8 +37,10 @@ type Leftover struct {
 // String returns the leftover with its remedy.
 func (l Leftover) String() string { return l.Kind + "/" + l.Key + ": " + l.Remedy }
 
-// ReportLeftovers appends to a list what the erasure has left: at most 1,000 of each type, those with the value first.
-// See docs/guide/reference/erasure.md.
+// ReportLeftovers appends to a list what the erasure has left: at most 1,000 runs that [Attribute.Erase] could not judge,
+// those with the value first, 1,000 entries about other applications, 1,000 other entries, and 100 spared children.
+// If [Attribute.Erase] fails for some runs, it still appends the entries about other applications. Keep those, because
+// a repeat does not find them again. See docs/guide/reference/erasure.md.
 func ReportLeftovers(to *[]Leftover) EraseOption { return EraseOption{left: to} }
 
 // reportLeftovers reads the reply to an erasure for the options that ask for it.
@@ -59,6 +62,23 @@ func reportLeftovers(reply client.Reply, opts []EraseOption) error {
 		}
 	}
 	return nil
+}
+
+// reportRemoteLeftovers is reportLeftovers for an erasure that has failed, and may have no reply. It reports only the
+// entries about other applications.
+func reportRemoteLeftovers(reply client.Reply, opts []EraseOption) {
+	var r answer.Erasure
+	if json.Unmarshal(reply.Body, &r) != nil {
+		return
+	}
+	for _, l := range r.Left {
+		isRemote := l.Type == answer.LeftRemote || strings.HasPrefix(l.Kind, msg.RemotePrefix)
+		for _, o := range opts {
+			if isRemote && o.left != nil {
+				*o.left = append(*o.left, Leftover(l))
+			}
+		}
+	}
 }
 
 // WithChildren also erases the workflows that the runs have started, at any depth. It spares a run
@@ -101,6 +121,7 @@ func eraseByAttribute(c *ClientContext, d *service.Attribute, v any, opts []Eras
 	}
 	reply, err := c.invoke(client.Request{Operation: client.EraseRuns, Kind: d.Kind.Name, Handler: d.Name, Body: value.Body, Children: slices.Contains(opts, WithChildren())})
 	if err != nil {
+		reportRemoteLeftovers(reply, opts)
 		return Erased{}, err
 	}
 	var bulk answer.Bulk
@@ -108,6 +129,7 @@ func eraseByAttribute(c *ClientContext, d *service.Attribute, v any, opts []Eras
 		return Erased{}, fmt.Errorf("decode the reply to an erasure by attribute %s: %w", d.Name, err)
 	}
 	if len(bulk.Failures) > 0 {
+		reportRemoteLeftovers(reply, opts)
 		f := bulk.Failures[0]
 		return Erased{}, systemError(f.Error.Code).Withf("erase %s/%s: %s", f.Kind, f.Key, f.Error.Message)
 	}

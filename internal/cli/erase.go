@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -80,8 +81,11 @@ func (c *commands) printErasure(reply client.Reply) error {
 	if e.OlderAnswers {
 		fmt.Fprintln(c.process.Stderr, "an earlier release has recorded answers without their entity: they stay until the server's --retention is over")
 	}
+
+	// With other applications, each id without a run has an entry for its unknown children, even a mistyped one.
+	hasLeft := slices.ContainsFunc(e.Left, func(l answer.Left) bool { return l.Type != answer.LeftRemote || l.Key != "*" })
 	switch {
-	case !e.Found && len(e.Left) > 0:
+	case !e.Found && hasLeft:
 		return c.print(fmt.Appendf(nil, "nothing was erased of %s/%s, and something is left", e.Kind, printable(e.Key)))
 	case !e.Found:
 		return c.print(fmt.Appendf(nil, "nothing is stored about %s/%s", e.Kind, printable(e.Key)))

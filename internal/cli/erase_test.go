@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -22,5 +23,17 @@ func TestEraseNeedsAConfirmationAndPrintsItsResult(t *testing.T) {
 		if (got.code == 0) != strings.Contains(line, "--yes") || !strings.Contains(got.stdout+got.stderr, want) {
 			t.Errorf("%s: got %+v, want %q", line, got, want)
 		}
+	}
+}
+
+func TestEraseOfAnUnknownIDSaysSoBesideTheEntryForUnknownChildren(t *testing.T) {
+	var stdout, stderr strings.Builder
+	c := &commands{process: Process{Stdout: &stdout, Stderr: &stderr}}
+	body := `{"kind":"order","key":"typo","left":[{"type":"remote","kind":"*","key":"*","remedy":"look there"}]}`
+
+	err := c.printErasure(client.Reply{Body: []byte(body)})
+
+	if err != nil || stdout.String() != "nothing is stored about order/typo\n" || stderr.String() != "left */*: look there\n" {
+		t.Errorf("got %q, %q and %v, want that nothing is stored, and the entry", &stdout, &stderr, err)
 	}
 }

@@ -142,6 +142,7 @@ func (e erasure) stop() {
 		e.endInputs(i) // the signals would become dead letters
 		if e.step.Children {
 			reply.Started = e.children(i)
+			reply.LacksJournal = i.lacksJournal()
 		}
 		p.startNext(i)
 	}

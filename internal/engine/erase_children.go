@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/base/value"
+	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -20,6 +21,18 @@ func (e erasure) children(i *instance) (list []msg.ErasureChild) {
 		list[n].Starter = starter
 	}
 	return list
+}
+
+// lacksJournal reports whether an id may have had a run or a round whose journal is gone, with the names of its children.
+func (i *instance) lacksJournal() bool {
+	w, earlier := i.workflow(), i.earlierRuns()
+	if w == nil || w.Tombstone {
+		return true
+	}
+
+	lacksRuns := int(w.LineageOrZero().Earlier) > len(earlier)
+	lacksRounds := w.Follows || slices.ContainsFunc(earlier, func(f *field.Field) bool { return earlierHeader(f).Follows })
+	return lacksRuns || lacksRounds
 }
 
 // startsOf returns the starts of one run, without those that were refused.

@@ -56,6 +56,9 @@ type ErasureReply struct {
 	Answers    []AnswerName   // ErasureFind: in the order of their keys
 
 	Receipts []Receipt `json:",omitempty"` // ErasureStop: of the inputs from sources that the erasure ends
+
+	// LacksJournal says that Started may be incomplete: the id has no run, or a run or a round of it has lost its journal.
+	LacksJournal bool `json:",omitempty"`
 }
 
 // Receipt names an open record of a source.

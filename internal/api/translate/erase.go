@@ -93,19 +93,23 @@ func (c *conn) invokeEraseRuns(ctx context.Context, r client.Request) (client.Re
 	SetReason(&e.Request, r.Reason)
 	q := msg.Survey{Subject: msg.SubjectRuns, Kind: r.Kind, Attribute: r.Handler + "=" + string(r.Body), WithDoubts: true}
 	sum, err := findRuns(ctx, e.Door, q)
+	if err != nil {
+		return client.Reply{}, clientError(err, err.Unknown() || err.Retryable())
+	}
+
 	runs := make([]msg.Ref, len(sum.Rows))
 	for n := range runs {
 		runs[n] = sum.Rows[n].Ref
 	}
-	if err == nil {
-		err = cmp.Or(e.Erase(ctx, runs)...)
-	}
+	err = cmp.Or(e.Erase(ctx, runs)...)
 	result := &answer.Bulk{Matched: len(runs), Done: len(runs), Failures: []answer.BulkFailure{}, NotBegun: sum.Waiting, Left: LeftInDoubt(ctx, e.Door, sum)}
 	if err == nil {
 		err = e.Report(ctx, q, result)
 	}
 	if err != nil {
-		return client.Reply{}, clientError(err, err.Unknown() || err.Retryable())
+		// The other runs are gone, and no repeat selects them. So their leftovers accompany the error.
+		reply, _ := encode(&answer.Erasure{Left: e.Left}) // texts and numbers have a JSON form
+		return reply, clientError(err, err.Unknown() || err.Retryable())
 	}
 	reply, _ := encode(result) // texts and numbers have a JSON form
 	return reply, nil

@@ -133,8 +133,13 @@ func (e *Eraser) Report(ctx context.Context, q msg.Survey, result *answer.Bulk) 
 			continue
 		}
 		schedules := msg.Survey{Subject: msg.SubjectEntities, Depth: msg.DepthAll, Kind: program.ScheduleKind, Prefix: k.Name + "/" + q.Prefix}
-		if err := eachSlice(ctx, e.Door, schedules, func(f *msg.Findings) *msg.Error { return e.leaveSchedules(f.Rows, k.Name, filter) }); err != nil {
+		err := eachSlice(ctx, e.Door, schedules, func(f *msg.Findings) *msg.Error { return e.leaveSchedules(f.Rows, k.Name, filter) })
+		if err != nil && len(e.callees) == 0 {
 			return err
+		}
+		if err != nil { // An error would take the place of the ids of remote runs, which no repeat can find.
+			e.Left = append(e.Left, answer.Left{Type: answer.LeftSchedule, Kind: k.Name, Key: "*",
+				Remedy: "the search for stored schedules has not ended: erase again, or look with holdfast schedules"})
 		}
 	}
 	slices.SortFunc(e.Left, func(a, b answer.Left) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key)) })

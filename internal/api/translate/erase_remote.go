@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -12,63 +13,95 @@ import (
 
 // This file names the data that erased instances have given to other applications, or are about to (docs/adr/0230).
 
-// leaveRemote names the runs for which erased deputies have stood, and the stored requests of some instances. It
-// follows leaveSent, because a request moves from an inbox to a ferry, and from there to the dead letters.
-func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
-	kinds := e.Door.Describe().Kinds
-	if !slices.ContainsFunc(kinds, func(k msg.Kind) bool { return k.Remote != nil }) {
-		return
-	}
-
-	e.leaveForgottenDeputies(kinds, list)
-
-	senders := map[msg.Ref]bool{}
-	for _, x := range list {
-		if *x.err != nil {
-			continue
-		}
-		senders[x.Ref] = true
-		if k := kindNamed(kinds, x.Ref.Kind); k != nil && k.IsDeputy() {
-			e.leave(answer.Left{Type: answer.LeftRemote, Kind: msg.WorkflowOfDeputy(k.Name), Key: x.Ref.Key,
-				Remedy: fmt.Sprintf("application %s has this run, and continues it while it is open: erase it there", k.Remote.Name)})
-		}
-	}
-
-	for n := range kinds {
-		to := kinds[n].Remote
-		if to == nil || kinds[n].IsDeputy() || len(senders) == 0 {
-			continue
-		}
-		if e.leaveRequests(ctx, to, senders) != nil || e.leaveFailedRequests(ctx, to, senders) != nil {
-			e.leave(leftAnywhere(answer.LeftWaiting, fmt.Sprintf("the search for requests to application %s has not ended: "+
-				"erase again, or look with holdfast waiting --kind %s", to.Name, to.FerryKind())))
-		}
-	}
+// remoteSearch has its own list, so that no other leftover displaces the id of a remote run. No repeat could find that again.
+type remoteSearch struct {
+	e      *Eraser
+	left   []answer.Left
+	isFull bool // an entry did not fit
 }
 
-// leaveForgottenDeputies names each remote workflow if a run of the family was gone before this attempt. Its journal
-// had the only names of its children, and the answer that listed them may have been lost.
-func (e *Eraser) leaveForgottenDeputies(kinds []msg.Kind, list []*erased) {
-	hidesChildren := func(x *erased) bool {
-		k := kindNamed(kinds, x.Ref.Kind)
-		isDeputy := k != nil && k.IsDeputy() // It has no children here, and is listed by its id.
-		return (x.removed || x.isGone) && !isDeputy
+// applications returns the other applications that the program calls.
+func (e *Eraser) applications() (list []*msg.Remote) {
+	kinds := e.Door.Describe().Kinds
+	for n := range kinds {
+		if k := &kinds[n]; k.Remote != nil && !k.IsDeputy() {
+			list = append(list, k.Remote)
+		}
 	}
-	isIncomplete := e.ended || slices.ContainsFunc(list, hidesChildren)
-	if !e.Children || !isIncomplete {
+	return list
+}
+
+// leaveRemote names the runs for which erased deputies have stood, the stored requests of some instances, and the runs
+// whose children are unknown. It follows leaveSent, because a request moves from an inbox to a ferry, and from there to
+// the dead letters.
+func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
+	// An instance whose erasure has failed after its stop counts too. It may have been removed, and then no attribute selects it again.
+	list = slices.DeleteFunc(slices.Clone(list), func(x *erased) bool { return *x.err != nil && !e.stopped[x.Ref] })
+	if len(e.callees) == 0 || len(list) == 0 {
 		return
 	}
 
-	for n := range kinds {
-		if k := &kinds[n]; k.IsDeputy() {
-			e.leave(answer.Left{Type: answer.LeftRemote, Kind: msg.WorkflowOfDeputy(k.Name), Key: "*",
-				Remedy: fmt.Sprintf("a run was already gone, and the ids of its children with it: if one ran in application %s, erase it there", k.Remote.Name)})
+	s := &remoteSearch{e: e}
+	kinds := e.Door.Describe().Kinds
+	senders := map[msg.Ref]bool{}
+	var forgetful []msg.Ref
+	for _, x := range list {
+		senders[x.Ref] = true
+		if k := kindNamed(kinds, x.Ref.Kind); k != nil && k.IsDeputy() {
+			s.leave(answer.Left{Type: answer.LeftRemote, Kind: msg.WorkflowOfDeputy(k.Name), Key: x.Ref.Key,
+				Remedy: fmt.Sprintf("application %s has this run, and continues it while it is open: erase it there", k.Remote.Name)})
+		} else if mayBeWorkflow(kinds, x.Ref.Kind) && e.missesChildren(x) {
+			forgetful = append(forgetful, x.Ref)
 		}
+	}
+
+	var names []string
+	for _, to := range e.callees {
+		names = append(names, to.Name)
+		if s.leaveRequests(ctx, to, senders) != nil || s.leaveFailedRequests(ctx, to, senders) != nil {
+			s.leave(answer.Left{Type: answer.LeftWaiting, Kind: to.FerryKind(), Key: "*", Remedy: fmt.Sprintf("the search for requests "+
+				"to application %s has not ended: erase the ids again, or look with holdfast waiting --kind %s", to.Name, to.FerryKind())})
+		}
+	}
+
+	search := fmt.Sprintf("look for the customer's data in application %s with holdfast workflows --find, "+
+		"and for requests to it with holdfast waiting and holdfast dead-letters here", strings.Join(names, " or "))
+	for _, run := range forgetful {
+		s.leave(leftAnywhere(answer.LeftRemote, fmt.Sprintf("%s has no complete history here, so any children are unknown: "+
+			"unless the id is wrong or an earlier erasure has listed them, %s", run, search)))
+	}
+	if s.isFull {
+		s.left = append(s.left, leftAnywhere(answer.LeftRemote, "the list is full, and more is left: "+search))
+	}
+	e.Left = append(e.Left, s.left...)
+}
+
+// missesChildren reports whether a run may have had children that the erasure should follow, and cannot name.
+func (e *Eraser) missesChildren(x *erased) bool {
+	if !e.Children {
+		return false
+	}
+
+	// A repeat with the same identity reads no journal. It has only the result of the attempt that did.
+	if x.removed || e.ended {
+		return e.Result.Children > 0 || !e.Result.Found
+	}
+	return x.lacksJournal
+}
+
+// leave notes a leftover once, or that it does not fit.
+func (s *remoteSearch) leave(l answer.Left) {
+	if s.isFull || slices.Contains(s.left, l) {
+		return
+	}
+	s.isFull = len(s.left) == msg.DoubtsMax
+	if !s.isFull {
+		s.left = append(s.left, l)
 	}
 }
 
 // leaveRequests names the ferries that have requests of some senders.
-func (e *Eraser) leaveRequests(ctx context.Context, to *msg.Remote, senders map[msg.Ref]bool) *msg.Error {
+func (s *remoteSearch) leaveRequests(ctx context.Context, to *msg.Remote, senders map[msg.Ref]bool) *msg.Error {
 	const remedy = "a request from the erased %s to %s waits for application %s, and will be delivered: erase it there afterwards, " +
 		"or end it with holdfast waiting end, which reaches the requests of this key one by one, and discard its dead letter if it gets one"
 
@@ -77,13 +110,13 @@ func (e *Eraser) leaveRequests(ctx context.Context, to *msg.Remote, senders map[
 			left := answer.Left{Type: answer.LeftWaiting, Kind: row.Ref.Kind, Key: row.Ref.Key}
 			if row.State == nil {
 				left.Remedy = "the requests of this key to application " + to.Name + " are too large for a search: erase again when they are answered"
-				e.leave(left)
+				s.leave(left)
 				continue
 			}
 			courier.EachRequest(row.State.Fields, func(r courier.Request) {
 				if senders[r.Sender] {
 					left.Remedy = fmt.Sprintf(remedy, r.Sender, r.Target, to.Name)
-					e.leave(left)
+					s.leave(left)
 				}
 			})
 		}
@@ -91,7 +124,7 @@ func (e *Eraser) leaveRequests(ctx context.Context, to *msg.Remote, senders map[
 	}
 
 	for _, q := range courier.SurveysOfFerries(to, msg.DepthAll) {
-		if err := eachSlice(ctx, e.Door, q, note); err != nil {
+		if err := eachSlice(ctx, s.e.Door, q, note); err != nil {
 			return err
 		}
 	}
@@ -99,13 +132,13 @@ func (e *Eraser) leaveRequests(ctx context.Context, to *msg.Remote, senders map[
 }
 
 // leaveFailedRequests names the dead letters of some senders' requests. A ferry has made them, so leaveSent misses them.
-func (e *Eraser) leaveFailedRequests(ctx context.Context, to *msg.Remote, senders map[msg.Ref]bool) *msg.Error {
+func (s *remoteSearch) leaveFailedRequests(ctx context.Context, to *msg.Remote, senders map[msg.Ref]bool) *msg.Error {
 	q := msg.Survey{Subject: msg.SubjectDeadLetters, Depth: msg.DepthAll, Kind: to.FerryKind()}
-	return eachSlice(ctx, e.Door, q, func(f *msg.Findings) *msg.Error {
+	return eachSlice(ctx, s.e.Door, q, func(f *msg.Findings) *msg.Error {
 		for _, row := range f.Rows {
 			letter := row.DeadLetter
 			if r, ok := courier.ReadRequest(letter.Message.Payload.Body); ok && senders[r.Sender] && letter.Message.Sender == row.Ref {
-				e.leave(answer.Left{Type: answer.LeftDeadLetter, Kind: row.Ref.Kind, Key: row.Ref.Key, Remedy: fmt.Sprintf(
+				s.leave(answer.Left{Type: answer.LeftDeadLetter, Kind: row.Ref.Kind, Key: row.Ref.Key, Remedy: fmt.Sprintf(
 					"a message from the erased %s to %s has failed in application %s: discard it with holdfast dead-letters discard %s", r.Sender, r.Target, to.Name, letter.ID)})
 			}
 		}

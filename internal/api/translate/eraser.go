@@ -35,6 +35,8 @@ type Eraser struct {
 	SourceRecords int
 	Left          []answer.Left
 
+	callees []*msg.Remote // the other applications of the program
+
 	mutex   sync.Mutex // for Result, ended, the maps and the errors of the targets
 	ended   bool
 	stopped map[msg.Ref]bool
@@ -50,12 +52,14 @@ type erased struct {
 	partition msg.Partition
 	removed   bool              // by an earlier attempt, so its key may have new data
 	start     *msg.ErasureChild // of a child
-	isGone    bool              // a child that had no data when this attempt reached it
 	err       **msg.Error       // shared by a target and its children
+
+	lacksJournal bool // see msg.ErasureReply
 }
 
 // Erase erases targets, and returns the error of each.
 func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
+	e.callees = e.applications()
 	e.stopped = map[msg.Ref]bool{}
 	e.starts = map[msg.ErasureChild]bool{}
 	e.receipts = map[msg.Receipt]bool{}
@@ -176,9 +180,11 @@ func (e *Eraser) stop(ctx context.Context, list []*erased) (stopped, children []
 
 		x.UpTo, x.Until = r.Index, r.Until
 		x.partition, x.removed = r.Partition, r.Removed
-		x.isGone = x.start != nil && !r.Found
+		x.lacksJournal = r.LacksJournal
 		stopped = append(stopped, x)
-		if x.start != nil && r.Found {
+
+		// With other applications, a child without data counts too. The count is all that tells a repeat of its existence.
+		if x.start != nil && (r.Found || len(e.callees) > 0) {
 			e.Result.Children++
 		}
 

@@ -291,7 +291,7 @@ var callScenarios = []scenario{{
 			s.must(json.Unmarshal(body, &erasure))
 
 			listed := slices.ContainsFunc(erasure.Left, func(l holdfast.Leftover) bool {
-				return strings.HasSuffix(l.Kind, "shipment") && slices.Contains(keys, l.Key)
+				return l.Type == "remote" && slices.Contains(keys, l.Key)
 			})
 			if listed != s.isSplit {
 				s.fatalf("got the leftovers %v, want the shipment with a key of %q only if another application has it", erasure.Left, keys)
@@ -300,7 +300,7 @@ var callScenarios = []scenario{{
 		s.wantShipment(s.either("terminated", "completed: book"))
 	},
 }, {
-	name:  "an erasure lists the shipments if a child is already gone",
+	name:  "an erasure names a child that is already gone",
 	needs: realServers,
 	order: func(ctx flow, t ticket) (string, error) {
 		if ctx.ID() == t.ID {
@@ -316,9 +316,9 @@ var callScenarios = []scenario{{
 		var left []holdfast.Leftover
 		s.must(order.Erase(s.orders(), s.id, holdfast.WithChildren(), holdfast.ReportLeftovers(&left)))
 
-		listed := slices.ContainsFunc(left, func(l holdfast.Leftover) bool { return strings.HasSuffix(l.Kind, "shipment") && l.Key == "*" })
+		listed := slices.ContainsFunc(left, func(l holdfast.Leftover) bool { return l.Key == "*" && strings.Contains(l.Remedy, s.id+"-part") })
 		if listed != s.isSplit {
-			s.fatalf("got the leftovers %v, want the shipments only if another application has them", left)
+			s.fatalf("got the leftovers %v, want the gone child only if it could call another application", left)
 		}
 	},
 }}
