@@ -72,7 +72,7 @@ func reportRemoteLeftovers(reply client.Reply, opts []EraseOption) {
 		return
 	}
 	for _, l := range r.Left {
-		isRemote := l.Type == answer.LeftRemote || strings.HasPrefix(l.Kind, msg.RemotePrefix)
+		isRemote := l.Type == answer.LeftRemote || l.Type == answer.LeftSpared || strings.HasPrefix(l.Kind, msg.RemotePrefix)
 		for _, o := range opts {
 			if isRemote && o.left != nil {
 				*o.left = append(*o.left, Leftover(l))

@@ -139,6 +139,7 @@ func (e erasure) stop() {
 		}
 
 		e.halt(i)
+		reply.Relation = i.relation()
 		e.endInputs(i) // the signals would become dead letters
 		if e.step.Children {
 			reply.Started = e.children(i)

@@ -1,11 +1,13 @@
 package engine
 
 import (
+	"encoding/json"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 // children returns the workflows that the kept runs of an id have started, sent a start to, or handed over to.
@@ -39,8 +41,15 @@ func (i *instance) lacksJournal() bool {
 func (e erasure) startsOf(w *msg.Workflow, journal [][]byte) []msg.ErasureChild {
 	starts := []msg.ErasureChild{{Ref: w.Next}} // by the number of the step
 	end := func(step msg.StepNumber, err *msg.Error) {
-		if int(step) < len(starts) && msg.IsStartConflict(err, starts[step].Ref) {
+		if int(step) >= len(starts) {
+			return
+		}
+		to := starts[step].Ref
+		switch {
+		case msg.IsStartConflict(err, to):
 			starts[step] = msg.ErasureChild{}
+		case msg.IsStartConflict(err, msg.Ref{Kind: msg.WorkflowOfDeputy(to.Kind), Key: to.Key}):
+			starts[step].Refused = true // It stays a child, because the deputy has the input.
 		}
 	}
 
@@ -77,6 +86,27 @@ func (e erasure) deputiesOf(starts []msg.ErasureChild) (deputies []msg.ErasureCh
 		}
 	}
 	return deputies
+}
+
+// relation returns what the last end in the journal of a deputy says about its run.
+func (i *instance) relation() (r msg.Relation) {
+	if i.kind == nil || !i.kind.IsDeputy() {
+		return ""
+	}
+	for _, item := range i.journal() {
+		entry, _ := msg.DecodeEntry(item) // An unreadable entry has no deliveries.
+		for _, d := range entry.Deliveries {
+			var end crossing.End
+			switch {
+			case d.Kind != msg.DeliveryOutcome || json.Unmarshal(d.Payload.Body, &end) != nil:
+			case end.Own:
+				r = msg.RelationStarted
+			case end.Status != crossing.Unknown:
+				r = msg.RelationJoined
+			}
+		}
+	}
+	return r
 }
 
 // childOf returns the start that a step has sent, or zero.

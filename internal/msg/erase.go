@@ -32,6 +32,7 @@ type ErasureChild struct {
 	Input   Fingerprint `json:",omitzero"` // of the bytes of the input
 	Value   Fingerprint `json:",omitzero"` // of its canonical text
 	Outline Fingerprint `json:",omitzero"` // of the outline of a large input
+	Refused bool        `json:",omitzero"` // Ref is a deputy, and the id of its run was taken
 }
 
 // ErasureTarget selects the answers of an instance up to a record. Later ones belong to a new instance with its key.
@@ -59,7 +60,19 @@ type ErasureReply struct {
 
 	// LacksJournal says that Started may be incomplete: the id has no run, or a run or a round of it has lost its journal.
 	LacksJournal bool `json:",omitempty"`
+
+	Relation Relation `json:",omitempty"` // ErasureStop: of a deputy
 }
+
+// Relation is the relation of a deputy to the run for which it stands. It is empty if that is unknown: the other
+// application reports it only with the end of the run, and never for a sent start.
+type Relation string
+
+// The known relations.
+const (
+	RelationStarted Relation = "started"
+	RelationJoined  Relation = "joined"
+)
 
 // Receipt names an open record of a source.
 type Receipt struct {

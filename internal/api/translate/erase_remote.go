@@ -48,8 +48,7 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 	for _, x := range list {
 		senders[x.Ref] = true
 		if k := kindNamed(kinds, x.Ref.Kind); k != nil && k.IsDeputy() {
-			s.leave(answer.Left{Type: answer.LeftRemote, Kind: msg.WorkflowOfDeputy(k.Name), Key: x.Ref.Key,
-				Remedy: fmt.Sprintf("application %s has this run, and continues it while it is open: erase it there", k.Remote.Name)})
+			s.leaveRun(x, k.Remote)
 		} else if mayBeWorkflow(kinds, x.Ref.Kind) && e.missesChildren(x) {
 			forgetful = append(forgetful, x.Ref)
 		}
@@ -64,8 +63,8 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 		}
 	}
 
-	search := fmt.Sprintf("look for the customer's data in application %s with holdfast workflows --find, "+
-		"and for requests to it with holdfast waiting and holdfast dead-letters here", strings.Join(names, " or "))
+	search := fmt.Sprintf("look for the customer's data with holdfast workflows --find, both in application %s and here, "+
+		"where copies of its runs stay, and for requests to it with holdfast waiting and holdfast dead-letters", strings.Join(names, " or "))
 	for _, run := range forgetful {
 		s.leave(leftAnywhere(answer.LeftRemote, fmt.Sprintf("%s has no complete history here, so any children are unknown: "+
 			"unless the id is wrong or an earlier erasure has listed them, %s", run, search)))
@@ -74,6 +73,28 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 		s.left = append(s.left, leftAnywhere(answer.LeftRemote, "the list is full, and more is left: "+search))
 	}
 	e.Left = append(e.Left, s.left...)
+}
+
+// leaveRun names the run for which a deputy has stood. The id may be another customer's, and an erasure cannot be
+// undone, so the remedy claims no more than is known.
+func (s *remoteSearch) leaveRun(deputy *erased, in *msg.Remote) {
+	wasRefused := deputy.start != nil && !s.e.reached[deputy.Ref]
+	if wasRefused && deputy.relation != msg.RelationStarted { // An earlier round of Tail may have started it.
+		return
+	}
+
+	left := answer.Left{Type: answer.LeftRemote, Kind: msg.WorkflowOfDeputy(deputy.Ref.Kind), Key: deputy.Ref.Key}
+	switch deputy.relation {
+	case msg.RelationStarted:
+		left.Remedy = fmt.Sprintf("application %s has this run: erase it there", in.Name)
+	case msg.RelationJoined:
+		left.Type = answer.LeftSpared
+		left.Remedy = fmt.Sprintf("this run of application %s was only joined, so it may belong to someone else; if not, erase it there", in.Name)
+	default:
+		left.Remedy = fmt.Sprintf("application %s may have this run, and continues it while it is open: "+
+			"check there that it is the customer's, and then erase it", in.Name)
+	}
+	s.leave(left)
 }
 
 // missesChildren reports whether a run may have had children that the erasure should follow, and cannot name.

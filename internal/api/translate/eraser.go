@@ -41,6 +41,7 @@ type Eraser struct {
 	ended   bool
 	stopped map[msg.Ref]bool
 	starts  map[msg.ErasureChild]bool
+	reached map[msg.Ref]bool // the children with a start that was not refused
 
 	// From the steps that have stopped the targets.
 	receipts map[msg.Receipt]bool
@@ -54,7 +55,9 @@ type erased struct {
 	start     *msg.ErasureChild // of a child
 	err       **msg.Error       // shared by a target and its children
 
-	lacksJournal bool // see msg.ErasureReply
+	// From the msg.ErasureReply to its stop.
+	lacksJournal bool
+	relation     msg.Relation
 }
 
 // Erase erases targets, and returns the error of each.
@@ -62,6 +65,7 @@ func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
 	e.callees = e.applications()
 	e.stopped = map[msg.Ref]bool{}
 	e.starts = map[msg.ErasureChild]bool{}
+	e.reached = map[msg.Ref]bool{}
 	e.receipts = map[msg.Receipt]bool{}
 	errs := make([]*msg.Error, len(targets))
 	next := make([]*erased, len(targets))
@@ -180,7 +184,7 @@ func (e *Eraser) stop(ctx context.Context, list []*erased) (stopped, children []
 
 		x.UpTo, x.Until = r.Index, r.Until
 		x.partition, x.removed = r.Partition, r.Removed
-		x.lacksJournal = r.LacksJournal
+		x.lacksJournal, x.relation = r.LacksJournal, r.Relation
 		stopped = append(stopped, x)
 
 		// With other applications, a child without data counts too. The count is all that tells a repeat of its existence.
@@ -193,6 +197,7 @@ func (e *Eraser) stop(ctx context.Context, list []*erased) (stopped, children []
 			return
 		}
 		for _, start := range r.Started {
+			e.reached[start.Ref] = e.reached[start.Ref] || !start.Refused
 			if !e.starts[start] && !e.stopped[start.Ref] {
 				e.starts[start] = true
 				children = append(children, &erased{ErasureTarget: msg.ErasureTarget{Ref: start.Ref}, start: &start, err: x.err})

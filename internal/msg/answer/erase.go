@@ -36,5 +36,6 @@ const (
 	LeftLaterRun       = "later_run"       // a delayed start that waits at an id whose present run is not selected
 	LeftDeadLetter     = "dead_letter"     // an entity or a run with dead letters that erased runs have sent
 	LeftSink           = "sink"            // the sink of a view, whose error or dead letter is about a row of an erased key
+	LeftSpared         = "spared"          // a run of another application that an erased run has only joined
 	LeftRemote         = "remote"          // a run of another application that an erased run has started, or with the key * those that it may have
 )

@@ -30,7 +30,7 @@ var (
 
 	ledgers = holdfast.NewEntity[int]("ledger")
 	post    = holdfast.NewUpdate[holdfast.Void, holdfast.Void](ledgers, "post")
-	courier = holdfast.NewWorkflow[holdfast.Void, holdfast.Void]("courier")
+	courier = holdfast.NewWorkflow[string, holdfast.Void]("courier")
 
 	// The input of these workflows is a route: each calls the one that the first word names, and passes on the rest.
 	sale       = holdfast.NewWorkflow[string, holdfast.Void]("sale")
@@ -52,13 +52,20 @@ func followRoute(ctx flow, route string) (holdfast.Void, error) {
 	case "ledger":
 		post.Send(ctx, ctx.ID(), holdfast.None)
 	case "courier":
-		courier.Send(ctx, ctx.ID(), holdfast.None)
+		courier.Send(ctx, ctx.ID(), rest)
+	case "call":
+		_, _ = courier.Call(ctx, ctx.ID(), "ada") // The run goes on after a conflict.
+		return followRoute(ctx, rest)
+	case "again":
+		return sale.Tail(ctx, ctx.ID(), rest)
 	case "tail":
-		courier.Send(ctx, ctx.ID(), holdfast.None)
+		courier.Send(ctx, ctx.ID(), rest)
 		return sale.Tail(ctx, ctx.ID(), rest)
 	}
 	return holdfast.None, nil
 }
+
+func deliver(flow, string) (holdfast.Void, error) { return holdfast.None, nil }
 
 // shop is a server with those workflows.
 type shop struct {
@@ -73,14 +80,16 @@ func withFar(kinds ...holdfast.RemoteKind) holdfast.Part {
 }
 
 func openShop(t *testing.T, callees holdfast.Part) *shop {
-	s := &shop{t: t}
-	app := holdfast.NewApp("shop", callees, sale.Handle(followRoute),
+	return serveShop(t, holdfast.NewApp("shop", callees, sale.Handle(followRoute),
 		brief.Handle(followRoute).Retain(briefRetention), remembered.Handle(followRoute).Retain(briefRetention).Tombstones(),
 		restock.Handle(func(ctx *holdfast.UpdateContext[int], v holdfast.Void) (holdfast.Void, error) {
 			ctx.State++
 			return v, nil
-		}))
+		})))
+}
 
+func serveShop(t *testing.T, app *holdfast.App) *shop {
+	s := &shop{t: t}
 	data, err := memory.New(memory.Config{Identity: host.Identity{Partitions: 3}}).Open()
 	s.must(err)
 	made, err := server.New(server.Config{App: app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
@@ -105,15 +114,22 @@ type erasureResult struct {
 	Left  []holdfast.Leftover
 }
 
-func (s *shop) erase(target, key string) (erasure erasureResult) {
+func (s *shop) erase(target, key string) erasureResult {
 	s.t.Helper()
-	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://localhost/v1/erase/"+target+"?children=true", nil)
+	return s.post("/v1/erase/"+target+"?children=true", key)
+}
+
+func (s *shop) post(path, key string) (erasure erasureResult) {
+	s.t.Helper()
+	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://localhost"+path, nil)
 	s.must(err)
-	request.Header.Set("Idempotency-Key", key)
+	if key != "" {
+		request.Header.Set("Idempotency-Key", key)
+	}
 
 	status, body, err := exchange(s.port.Client(), request)
 	if err != nil || status != http.StatusOK {
-		s.t.Fatalf("erase %s: got the status %d, %s and %v", target, status, body, err)
+		s.t.Fatalf("%s: got the status %d, %s and %v", path, status, body, err)
 	}
 	s.must(json.Unmarshal(body, &erasure))
 	return erasure
@@ -129,6 +145,8 @@ func summaryOf(left []holdfast.Leftover) string {
 			words = append(words, l.Type)
 		case l.Kind == "*" && l.Key == "*" && strings.Contains(l.Remedy, "application far"):
 			words = append(words, "unknown:"+run)
+		case strings.Contains(l.Remedy, " may "):
+			words = append(words, "maybe:"+l.Kind+"/"+l.Key)
 		default:
 			words = append(words, l.Kind+"/"+l.Key)
 		}
@@ -150,8 +168,8 @@ func TestErasureNamesWhatOtherApplicationsHaveOrSaysThatItCannot(t *testing.T) {
 		{name: "an entity that never was", target: "shelf/2"},
 		{name: "a run without children", target: "sale/1", anew: unknown},
 		{name: "a local child", route: "sale", target: "sale/1", repeat: unknown, anew: unknown},
-		{name: "a remote child", route: "courier", target: "sale/1", first: "courier/1 waiting", repeat: unknown + " waiting", anew: unknown + " waiting"},
-		{name: "a remote grandchild", route: "sale courier", target: "sale/1", first: "courier/1+ waiting", repeat: unknown, anew: unknown},
+		{name: "a remote child", route: "courier", target: "sale/1", first: "maybe:courier/1 waiting", repeat: unknown + " waiting", anew: unknown + " waiting"},
+		{name: "a remote grandchild", route: "sale courier", target: "sale/1", first: "maybe:courier/1+ waiting", repeat: unknown, anew: unknown},
 		{name: "a request of a child", route: "sale ledger", target: "sale/1", onlyEntities: true, first: "waiting", repeat: unknown, anew: unknown},
 		{name: "an expired child", route: "brief sale ledger", target: "sale/1", onlyEntities: true, first: "unknown:brief/1+", repeat: unknown, anew: unknown},
 		{name: "the tombstone of a child", route: "remembered sale courier", target: "sale/1", first: "unknown:remembered/1+", repeat: unknown, anew: unknown},
@@ -189,11 +207,65 @@ func TestErasureNamesWhatOtherApplicationsHaveOrSaysThatItCannot(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				check(t, holdfast.Parts{
 					post.Handle(func(_ *holdfast.UpdateContext[int], v holdfast.Void) (holdfast.Void, error) { return v, nil }),
-					courier.Handle(func(_ flow, v holdfast.Void) (holdfast.Void, error) { return v, nil }),
+					courier.Handle(deliver),
 				}, "", "", "")
 			})
 		})
 	}
+}
+
+// openShopAndFar returns a shop whose callee is up.
+func openShopAndFar(t *testing.T) (near, far *shop) {
+	far = serveShop(t, holdfast.NewApp("far", courier.Handle(deliver)))
+	return openShop(t, holdfast.Remote("far", holdfast.Dial("localhost", client.WithHTTPClient(far.port.Client())), courier)), far
+}
+
+// An erasure there cannot be undone, so a wrong entry would destroy the data of another customer.
+func TestErasureClaimsOnlyTheRemoteRunsThatItsTargetHasStarted(t *testing.T) {
+	for _, c := range []struct{ name, stranger, route, want string }{
+		{name: "its own run", route: "call", want: "courier/1"},
+		{name: "a joined run", stranger: "ada", route: "call", want: "spared"},
+		{name: "a refused call", stranger: "bob", route: "call"},
+		{name: "a sent start", route: "courier ada", want: "maybe:courier/1"},
+		{name: "a refused call and a sent start", stranger: "bob", route: "call courier ada", want: "dead_letter maybe:courier/1"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, far := openShopAndFar(t)
+				if c.stranger != "" {
+					s.must(errorOf(courier.Call(far.c, "1", c.stranger)))
+				}
+				s.must(errorOf(sale.Call(s.c, "1", c.route)))
+				time.Sleep(time.Minute)
+
+				left := s.erase("sale/1", "first").Left
+
+				if got := summaryOf(left); got != c.want {
+					t.Errorf("got %q, want %q: %+v", got, c.want, left)
+				}
+				if again := s.post("/v1/bulk/workflows/erase?find=ada&until=0s", ""); len(again.Left) > 0 {
+					t.Errorf("a copy has kept the input: %+v", again.Left)
+				}
+			})
+		})
+	}
+}
+
+func TestCopiesOfEarlierRoundsAreErasedAsTheRemedySays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := openShopAndFar(t)
+		s.must(errorOf(sale.Call(s.c, "1", "call again")))
+
+		for n, want := range []string{"unknown:sale/1", "courier/1", ""} {
+			path := "/v1/bulk/workflows/erase?find=ada&until=0s"
+			if n == 0 {
+				path = "/v1/erase/sale/1?children=true"
+			}
+			if left := s.post(path, "").Left; summaryOf(left) != want {
+				t.Errorf("erasure %d: got %+v, want %q", n+1, left, want)
+			}
+		}
+	})
 }
 
 func TestErasureSaysThatItsListOfRemoteRunsIsFull(t *testing.T) {
