@@ -148,17 +148,21 @@ func (f runRecord) refuseMessage(out *msg.Outgoing) bool {
 
 // withoutRefused removes the activities whose inputs are too large; see refuseInput.
 func (f runRecord) withoutRefused(tasks []msg.Task) []msg.Task {
-	kept := tasks[:0]
+	kept := 0
 	for n := range tasks {
 		t, step := &tasks[n], tasks[n].Step
 		if t.Silent {
 			step = 0
 		}
-		if len(t.Input.Body) <= f.p.config.Limits.RecordBytesMax || !f.refuseInput("activity "+t.Activity, t.Input, step) {
-			kept = append(kept, *t)
+		if len(t.Input.Body) > f.p.config.Limits.RecordBytesMax && f.refuseInput("activity "+t.Activity, t.Input, step) {
+			continue
 		}
+		if kept < n { // a task is large, and usually stays where it is
+			tasks[kept] = *t
+		}
+		kept++
 	}
-	return kept
+	return tasks[:kept]
 }
 
 // owesMessages reports whether a run has messages left that did not fit into the record of its end: signals

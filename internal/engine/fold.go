@@ -191,7 +191,7 @@ func (f folding) applyTasks() {
 		f.endTask(name)
 	}
 	for n := range r.Tasks {
-		if t, isNew := p.setTask(i, r.Tasks[n]); isNew && p.out != nil {
+		if t, isNew := p.setTask(i, &r.Tasks[n]); isNew && p.out != nil {
 			activity{t, i, p}.schedule(r.Index)
 		}
 	}

@@ -111,9 +111,9 @@ func (l *loader) content(i *instance, kind msg.FieldNumber) {
 	case kind == sliceAccepted:
 		l.accepted(i)
 	case kind == sliceTask && l.shares:
-		l.p.setTask(i, l.SharedTask())
+		l.p.setTask(i, new(l.SharedTask()))
 	case kind == sliceTask:
-		l.p.setTask(i, l.Task())
+		l.p.setTask(i, new(l.Task()))
 	case kind == sliceTicket:
 		l.p.tickets.setTicket(i, l.Ticket())
 	case kind == sliceReminder:

@@ -81,7 +81,7 @@ func (i *instance) isWidening() bool {
 // noteParts notes the parts of its instance that a record has changed.
 func (r *row) noteParts(record *msg.Record) {
 	if count := len(record.Remind) + len(record.Tasks) + len(record.Tickets); count > 0 {
-		r.partBytes += count*partBytes + (&msg.Outcome{Remind: record.Remind, Tasks: record.Tasks}).Size()
+		r.partBytes += count*partBytes + record.WorkSize()
 	}
 
 	s := r.split

@@ -55,7 +55,7 @@ const failuresKept = 16
 
 // setTask stores a task. It replaces the one with the same name. IsNew is false if only the
 // heartbeat of the current attempt has changed.
-func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
+func (p *Partition) setTask(i *instance, t *msg.Task) (entry *task, isNew bool) {
 	if len(t.Streams) > 0 {
 		p.hasStreams = true
 	}
@@ -64,13 +64,14 @@ func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
 	case known == nil:
 		p.stats.Tasks++
 	case known.Attempt == t.Attempt:
-		known.Task = t
+		known.Task = *t
 		return known, false
 	default:
 		p.timers.Disarm(known.timer)
 		p.confirmOutcome(known)
 	}
-	entry = &task{Task: t}
+	entry = new(task)
+	entry.Task = *t // a literal would copy the task twice
 	i.ensureOwned().tasks.Put(t.Name(), entry)
 	p.heavy.untilSample -= len(t.Input.Body)
 	if p.heavy.untilSample < 0 {

@@ -116,7 +116,7 @@ var mutants = []mutant{{
 	mutation: mutation{replayed: true, after: func(_ *world, p *Partition) {
 		eachWorkflow(p, func(i *instance) {
 			if w := i.workflow(); i.owned.tasks.Len() == 0 && !w.Status.Ended() && i.entries() == 2 {
-				p.setTask(i, msg.Task{Run: w.Run, Step: 1, Attempt: 1})
+				p.setTask(i, &msg.Task{Run: w.Run, Step: 1, Attempt: 1})
 			}
 		})
 	}},

@@ -61,6 +61,9 @@ func (o *Outcome) Size() int {
 	return total
 }
 
+// WorkSize returns the part of Record.Size for reminders and tasks.
+func (r *Record) WorkSize() int { return remindersSize(r.Remind) + tasksSize(r.Tasks) }
+
 // RequestsSize returns the part of Outcome.Size for some steps, messages and activities.
 func RequestsSize(steps []Step, sends []Outgoing, tasks []Task) int {
 	total := tasksSize(tasks)
@@ -154,7 +157,7 @@ func SizeOf(deliveries []Delivery) (total int) {
 
 // Size returns about how many bytes the values in a record have.
 func (r *Record) Size() int {
-	total := changesSize(r.Changes) + remindersSize(r.Remind) + tasksSize(r.Tasks)
+	total := changesSize(r.Changes) + r.WorkSize()
 	if r.Accepted != nil {
 		total += r.Accepted.Size()
 	}

@@ -57,7 +57,9 @@ func newSearch(p program.Program, found []suspects.Suspect) *search {
 	s := &search{began: time.Now(), remote: map[string]bool{}}
 	s.gate = suspects.NewRouter[*group](s.now(), found)
 	for _, a := range p.Describe().Activities {
-		s.remote[a.Name] = a.Remote
+		if a.Remote { // an empty map answers without hashing
+			s.remote[a.Name] = true
+		}
 	}
 	s.timer = time.AfterFunc(math.MaxInt64, s.onTimer)
 	s.update()

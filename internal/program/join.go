@@ -17,7 +17,7 @@ type joined struct {
 	first       Program
 	all         []Program
 	kinds       byname.Table[Program]
-	activities  map[string]Program
+	activities  byname.Table[Program]
 	refusals    byname.Table[func(*msg.Request) *msg.Error] // by kind, and by event after a space
 	indexes     map[string]view.Func                        // by kind
 	description Description
@@ -27,7 +27,7 @@ type joined struct {
 // activity serves it; the first program gets all others, and gives the name and the
 // version. Descriptions must not overlap.
 func Join(first Program, more ...Program) Program {
-	j := &joined{first: first, all: append([]Program{first}, more...), activities: map[string]Program{}, indexes: map[string]view.Func{}}
+	j := &joined{first: first, all: append([]Program{first}, more...), indexes: map[string]view.Func{}}
 	j.description = first.Describe()
 	j.description.Kinds = slices.Clone(j.description.Kinds)
 	j.description.Activities = slices.Clone(j.description.Activities)
@@ -42,7 +42,7 @@ func Join(first Program, more ...Program) Program {
 			j.refusals.Set(" "+e.Name, d.Refuse)
 		}
 		for _, a := range d.Activities {
-			j.activities[a.Name] = p
+			j.activities.Set(a.Name, p)
 		}
 		if d.Services != nil {
 			j.description.Services = d.Services
@@ -111,7 +111,7 @@ func (j *joined) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 
 // Perform implements Program.
 func (j *joined) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(detail msg.Payload)) *msg.TaskOutcome {
-	if p := j.activities[t.Task.Activity]; p != nil {
+	if p := j.activities.Get(t.Task.Activity); p != nil {
 		return p.Perform(ctx, t, heartbeat)
 	}
 	return j.first.Perform(ctx, t, heartbeat)

@@ -6,7 +6,7 @@ import "github.com/tidwall/btree"
 type Map[V any] struct{ boxes boxMap }
 
 // Len returns the number of entries.
-func (m *Map[V]) Len() int { return m.boxes.len() }
+func (m *Map[V]) Len() int { return m.boxes.count }
 
 // Get returns the value of a key, and reports whether there is one.
 func (m *Map[V]) Get(key string) (V, bool) { return unbox[V](m.boxes.get(key)) }
@@ -58,7 +58,8 @@ func unbox[V any](box any, found bool) (V, bool) {
 
 // boxMap is a Map without its type.
 type boxMap struct {
-	tree any // nil, or a *btree.Map[string, any]
+	tree  any // nil, or a *btree.Map[string, any]
+	count int // the length of the tree, which most steps of a partition ask for
 }
 
 // noBoxes is read in place of a tree that does not exist yet.
@@ -70,9 +71,6 @@ func boxesOf(m *boxMap) *btree.Map[string, any] {
 	}
 	return m.tree.(*btree.Map[string, any])
 }
-
-//go:noinline
-func (m *boxMap) len() int { return boxesOf(m).Len() }
 
 //go:noinline
 func (m *boxMap) get(key string) (any, bool) { return boxesOf(m).Get(key) }
@@ -88,7 +86,9 @@ func (m *boxMap) set(key string, box any) (any, bool) {
 	if m.tree == nil {
 		m.tree = new(btree.Map[string, any])
 	}
-	return boxesOf(m).Set(key, box)
+	old, found := boxesOf(m).Set(key, box)
+	m.count = boxesOf(m).Len()
+	return old, found
 }
 
 //go:noinline
@@ -96,7 +96,9 @@ func (m *boxMap) delete(key string) (any, bool) {
 	if m.tree == nil {
 		return nil, false
 	}
-	return boxesOf(m).Delete(key)
+	old, found := boxesOf(m).Delete(key)
+	m.count = boxesOf(m).Len()
+	return old, found
 }
 
 //go:noinline
@@ -104,5 +106,5 @@ func (m *boxMap) copy() boxMap {
 	if m.tree == nil {
 		return boxMap{}
 	}
-	return boxMap{boxesOf(m).Copy()}
+	return boxMap{boxesOf(m).Copy(), m.count}
 }

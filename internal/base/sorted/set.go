@@ -11,7 +11,7 @@ func NewSet[T any](less func(a, b T) bool) *Set[T] {
 }
 
 // Len returns the number of items.
-func (s *Set[T]) Len() int { return s.boxes.len() }
+func (s *Set[T]) Len() int { return s.boxes.count }
 
 // Get returns the item that equals like, and reports whether there is one.
 func (s *Set[T]) Get(like T) (T, bool) { return unbox[T](s.boxes.get(like)) }
@@ -76,30 +76,38 @@ type boxCursor interface {
 
 // boxSet is a Set without its type.
 type boxSet struct {
-	tree any // a *btree.BTreeG[any]
+	tree  any // a *btree.BTreeG[any]
+	count int // as in boxMap
 }
 
 //go:noinline
 func newBoxSet(less func(a, b any) bool) boxSet {
-	return boxSet{btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})}
+	return boxSet{tree: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})}
 }
 
 func itemsOf(s *boxSet) *btree.BTreeG[any] { return s.tree.(*btree.BTreeG[any]) }
 
 //go:noinline
-func (s *boxSet) len() int { return itemsOf(s).Len() }
-
-//go:noinline
 func (s *boxSet) get(like any) (any, bool) { return itemsOf(s).Get(like) }
 
 //go:noinline
-func (s *boxSet) set(box any, hint *Hint) { itemsOf(s).SetHint(box, hint) }
+func (s *boxSet) set(box any, hint *Hint) {
+	itemsOf(s).SetHint(box, hint)
+	s.count = itemsOf(s).Len()
+}
 
 //go:noinline
-func (s *boxSet) load(box any) { itemsOf(s).Load(box) }
+func (s *boxSet) load(box any) {
+	itemsOf(s).Load(box)
+	s.count = itemsOf(s).Len()
+}
 
 //go:noinline
-func (s *boxSet) delete(like any) (any, bool) { return itemsOf(s).Delete(like) }
+func (s *boxSet) delete(like any) (any, bool) {
+	old, found := itemsOf(s).Delete(like)
+	s.count = itemsOf(s).Len()
+	return old, found
+}
 
 //go:noinline
 func (s *boxSet) min() (any, bool) { return itemsOf(s).Min() }
@@ -108,7 +116,10 @@ func (s *boxSet) min() (any, bool) { return itemsOf(s).Min() }
 func (s *boxSet) max() (any, bool) { return itemsOf(s).Max() }
 
 //go:noinline
-func (s *boxSet) deleteMin() { itemsOf(s).PopMin() }
+func (s *boxSet) deleteMin() {
+	itemsOf(s).PopMin()
+	s.count = itemsOf(s).Len()
+}
 
 //go:noinline
 func (s *boxSet) scan(yield func(any) bool) { itemsOf(s).Scan(yield) }

@@ -337,7 +337,7 @@ func (l *Loop) PushCommand(p msg.Partition, c *msg.Command, cause msg.Position) 
 
 // Read returns the turn of a read without a turn of the loop. It returns nil if work waits, or
 // if the read needs a step: then the caller pushes the command. See engine.Partition.Read.
-func (l *Loop) Read(p msg.Partition, c msg.Command, now msg.Time) *msg.Turn {
+func (l *Loop) Read(p msg.Partition, c *msg.Command, now msg.Time) *msg.Turn {
 	if l.control.Len() > 0 || l.commands.Len() > 0 || l.poisoned != nil {
 		return nil
 	}
@@ -346,7 +346,7 @@ func (l *Loop) Read(p msg.Partition, c msg.Command, now msg.Time) *msg.Turn {
 	}
 	c.Now = now
 	m := l.members[p]
-	t := m.engine.Read(&c)
+	t := m.engine.Read(c)
 	if t != nil {
 		l.stats.Steps++
 		m.releaseTurn(t)

@@ -11,7 +11,7 @@ func TestShortReadHasTheTurnOfAStep(t *testing.T) {
 	b.update("one", "[1]")
 	for n, durable := range []bool{false, true} {
 		in := b.request("read", "read", "")
-		short := b.loop.Read(0, in.Command, b.now)
+		short := b.loop.Read(0, &in.Command, b.now)
 		b.turn(in)
 		if !reflect.DeepEqual(short, b.turns[n]) || short.Direct != durable {
 			t.Errorf("durable %v: got %+v, want %+v", durable, short, b.turns[n])
@@ -35,7 +35,7 @@ func TestShortReadLeavesOtherCasesToTheLoop(t *testing.T) {
 		b.sync()
 		in := b.request("read", "read", "")
 		change(b, &in)
-		if turn := b.loop.Read(0, in.Command, b.now); turn != nil {
+		if turn := b.loop.Read(0, &in.Command, b.now); turn != nil {
 			t.Errorf("%s: got %+v, want no turn", name, turn)
 		}
 	}

@@ -122,7 +122,7 @@ func (d *Driver) Read(p msg.Partition, c *msg.Command, start func(*msg.Turn)) {
 		if d.stopped() {
 			return
 		}
-		if t = d.config.Loops[d.owner[p]].Read(p, *c, d.config.Now()); t != nil {
+		if t = d.config.Loops[d.owner[p]].Read(p, c, d.config.Now()); t != nil {
 			start(t)
 		}
 	})

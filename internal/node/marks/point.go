@@ -10,30 +10,38 @@ import (
 const (
 	pointNumber = 8
 	pointTarget = 16
+	pointParts  = 3
 )
 
 // putPoint writes a point, or its fingerprint if the point is secret or too long.
 func (k *Mark) putPoint(to []byte, p msg.Point) (flag byte) {
-	parts := [...]string{p.Target.Namespace, p.Target.Kind, p.Target.Key}
-	if k.hashes || pointTarget+len(parts)+len(parts[0])+len(parts[1])+len(parts[2]) > len(to) {
+	if k.hashes || pointTarget+pointParts+len(p.Target.Namespace)+len(p.Target.Kind)+len(p.Target.Key) > len(to) {
 		return putFingerprint(to, p.Fingerprint())
 	}
 	binary.LittleEndian.PutUint64(to, uint64(p.Run))
 	binary.LittleEndian.PutUint64(to[pointNumber:], p.Number)
 	to = to[pointTarget:]
-	for _, part := range parts {
-		to[0] = byte(len(part))
-		to = to[1+copy(to[1:], part):]
-	}
+	to = putShort(to, p.Target.Namespace)
+	to = putShort(to, p.Target.Kind)
+	putShort(to, p.Target.Key)
 	if p.Task {
 		return markTask
 	}
 	return markTurn
 }
 
+// putShort writes a part of a target after its length, and returns the room behind it.
+func putShort(to []byte, part string) []byte {
+	to[0] = byte(len(part))
+	if part == "" { // copy would call memmove all the same
+		return to[1:]
+	}
+	return to[1+copy(to[1:], part):]
+}
+
 // readPoint returns the point that putPoint has written. It accepts any input of a mark.
 func readPoint(input []byte, flag byte) msg.Point {
-	var parts [3]string
+	var parts [pointParts]string
 	for n, rest := 0, input[pointTarget:]; n < len(parts) && len(rest) > 0; n++ {
 		end := min(1+int(rest[0]), len(rest))
 		parts[n], rest = string(rest[1:end]), rest[end:]

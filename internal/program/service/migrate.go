@@ -28,6 +28,11 @@ type reading struct {
 	kept      []string // maps and lists whose entries stay although Migrate has not written them; see keepUnwritten
 }
 
+// replaces reports whether the state of a turn replaces the entries of a stored field.
+func (t *Turn) replaces(field string) bool {
+	return t.reading != nil && slices.Contains(t.reading.gone, field)
+}
+
 // conversion reads one stored state.
 type conversion struct {
 	*stateCodec
@@ -253,7 +258,7 @@ var errOtherSort = errors.New("it has changed between Map and List: convert it w
 func (c *stateCodec) sourceOf(t *Turn, n int) msg.Fields {
 	stored, f := t.turn.State.Fields, c.held[n]
 	switch {
-	case stored == nil || slices.Contains(t.gone, f.name):
+	case stored == nil || t.replaces(f.name):
 		return nil
 	case stored.Len(f.name) > 0 && storedHolder(stored, f.name) != f.holder:
 		return entries.Unusable(func() { (*fieldTurn)(t).Undecodable(f.name, "stored as a "+sortName(stored, f.name), errOtherSort) })

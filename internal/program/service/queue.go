@@ -111,7 +111,11 @@ func (p *Program) addQueues(a *App) {
 
 // claimOfActivity is workflow.Config.Claim.
 func (p *Program) claimOfActivity(ctx context.Context, activity string, input msg.Payload) (*msg.Claim, error) {
-	return p.queuedActivities[activity].tryClaim(ctx, input)
+	q := p.queuedActivities[activity]
+	if q == nil {
+		return nil, nil
+	}
+	return q.tryClaim(ctx, input)
 }
 
 // claimTurn runs the turn of a run that has no ticket yet. Its only delivery is the start.

@@ -83,7 +83,7 @@ func (c *stateCodec) wholeRoot(read *Turn) (msg.Payload, error) {
 
 	// An update keeps a stored field that the code does not know, so that field is shown too.
 	for _, name := range entries.Names(stored.Fields) {
-		if c.holderOf(name) != noHolder || slices.Contains(read.gone, name) || isDropped(c.Drops, name) {
+		if c.holderOf(name) != noHolder || read.replaces(name) || isDropped(c.Drops, name) {
 			continue
 		}
 		if values[name], err = (&entries.Site{Field: name}).JSON(stored.Fields); err != nil {

@@ -112,7 +112,7 @@ func (c *stateCodec) loadRoot(t *Turn, state any) (converted bool, err error) {
 	if err == nil && r.migrated {
 		c.unshare(state)
 	}
-	t.partial, t.gone = r.partial, r.gone
+	t.partial, t.reading = r.partial, &r
 	if !t.readOnly() {
 		for _, name := range r.gone {
 			t.change(msg.Change{Kind: msg.ChangeClear, Field: name})

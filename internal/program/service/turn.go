@@ -54,7 +54,7 @@ type Turn struct {
 	ended    atomic.Bool // the handler has returned
 
 	afterUpdate bool     // of an index: the root is the result of an update, and the fields are those before it
-	gone        []string // see reading
+	reading     *reading // nil if the stored root could be decoded at once
 }
 
 // steps are the parts of a turn in which machines differ from entities.
