@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 )
 
 type contextKey struct{}
@@ -20,13 +21,22 @@ func FromContext(ctx context.Context) Conn {
 
 type traceparentKey struct{}
 
+// hasTraces saves a process without traces the search through the context of each request.
+var hasTraces atomic.Bool
+
 // WithTraceparent returns a context whose requests carry a W3C traceparent.
 func WithTraceparent(ctx context.Context, traceparent string) context.Context {
+	if !hasTraces.Load() { // a store would make all processors fetch it again
+		hasTraces.Store(true)
+	}
 	return context.WithValue(ctx, traceparentKey{}, strings.Clone(traceparent))
 }
 
 // Traceparent returns the traceparent of a context, or the empty string.
 func Traceparent(ctx context.Context) string {
+	if !hasTraces.Load() {
+		return ""
+	}
 	value, _ := ctx.Value(traceparentKey{}).(string)
 	return value
 }

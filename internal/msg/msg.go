@@ -965,17 +965,31 @@ type Effect struct {
 // or the kind if that is empty, and the key. The hash is FNV-1a, version 1 of the
 // placement (KindRule.HashKind).
 func PartitionOf(r Ref, affinity string, partitions int) Partition {
-	const offset, prime = 14695981039346656037, 1099511628211
-	space := affinity
-	if space == "" {
-		space = r.Kind
+	return SpaceOf(r.Namespace, r.Kind, affinity).PartitionOf(r.Key, partitions)
+}
+
+// Space is the part of the hash of PartitionOf that all keys of a kind share.
+type Space uint64
+
+// SpaceOf returns the space of a kind, whose affinity may be empty.
+func SpaceOf(namespace, kind, affinity string) Space {
+	const offset = 14695981039346656037
+	if affinity == "" {
+		affinity = kind
 	}
-	h := uint64(offset)
-	for _, part := range [...]string{r.Namespace, space, r.Key} {
-		for i := range len(part) {
-			h = (h ^ uint64(part[i])) * prime
-		}
-		h = (h ^ 0xff) * prime // separates the parts: UTF-8 never contains 0xff
-	}
+	return Space(offset).with(namespace).with(affinity)
+}
+
+// PartitionOf returns the partition of a key.
+func (s Space) PartitionOf(key string, partitions int) Partition {
+	h := uint64(s.with(key))
 	return Partition((h ^ h>>32) % uint64(partitions))
+}
+
+func (s Space) with(part string) Space {
+	const prime = 1099511628211
+	for i := range len(part) {
+		s = (s ^ Space(part[i])) * prime
+	}
+	return (s ^ 0xff) * prime // separates the parts: UTF-8 never contains 0xff
 }

@@ -341,6 +341,10 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 	if !g.gate.IsOpen() && g.gate.Take(g.driver, p, &c, g.now()) {
 		return
 	}
+	if c.Kind == msg.CommandRequest && c.Turn != nil {
+		g.driver.Read(p, &c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
+		return
+	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationDetails && !c.Request.Bare {
 		c.Waiter = &lookup{g.revisions, p, c.Request.Target, c.Waiter}
 	}
@@ -357,10 +361,6 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationFrontend {
 		g.respond(c.Request, c.Waiter)
-		return
-	}
-	if c.Kind == msg.CommandRequest && c.Turn != nil {
-		g.driver.Read(p, &c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
 		return
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationViews {

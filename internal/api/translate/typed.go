@@ -23,17 +23,9 @@ func (c *conn) CallHandler(ctx context.Context, h *service.Handler, operation ms
 		}
 	}
 
-	fill := func(r *msg.Request) *msg.Request {
-		r.Operation = operation
-		r.Target.Kind = h.Kind.Name
-		r.Target.Key = strings.Clone(key) // see detach
-		r.Handler = h.Name
-		r.Payload = input
-		r.Traceparent = traceOf(ctx)
-		return r
-	}
+	call := typedCall{h, operation, strings.Clone(key), input, traceOf(ctx)} // see detach for the key
 	t := newTrip()
-	r := fill(&t.request)
+	r := call.fill(&t.request)
 	invalid = ingress.CheckKey(r)
 	if invalid != nil {
 		return nil, clientError(invalid, false)
@@ -44,16 +36,11 @@ func (c *conn) CallHandler(ctx context.Context, h *service.Handler, operation ms
 		session = c.takeSession(r)
 	}
 	identity := r.Identity
-	known := c.retry.Repeat(ctx, func() retry.Result {
-		c.doInto(ctx, r, &t.reply)
-
-		// The Door may have changed the failed request, and may keep it. A retry needs a new one.
-		if t.reply.Err != nil {
-			r = fill(&msg.Request{Identity: identity})
-			MarkFinal(c.door, r, &t.reply)
-		}
-		return resultOf(t.reply.Err, 0)
-	})
+	c.doInto(ctx, r, &t.reply)
+	known := true
+	if t.reply.Err != nil {
+		r, known = c.repeatCall(ctx, call, identity, &t.reply)
+	}
 	if session != nil {
 		endSession(session, known)
 	}
@@ -71,4 +58,40 @@ func (c *conn) CallHandler(ctx context.Context, h *service.Handler, operation ms
 		output = cloneBody(output) // the engine shares it
 	}
 	return output, nil
+}
+
+// typedCall has all that the request of a typed call consists of, except for its identity.
+type typedCall struct {
+	handler     *service.Handler
+	operation   msg.Operation
+	key         string
+	input       msg.Payload
+	traceparent string
+}
+
+func (c *typedCall) fill(r *msg.Request) *msg.Request {
+	r.Operation = c.operation
+	r.Target.Kind, r.Target.Key = c.handler.Kind.Name, c.key
+	r.Handler = c.handler.Name
+	r.Payload = c.input
+	r.Traceparent = c.traceparent
+	return r
+}
+
+// repeatCall applies the retry policy to a call whose first attempt has failed with reply. It returns the request that
+// belongs to the last reply, and reports whether the result is known.
+func (c *conn) repeatCall(ctx context.Context, call typedCall, identity msg.Identity, reply *msg.Reply) (r *msg.Request, known bool) {
+	known = c.retry.Repeat(ctx, func() retry.Result {
+		if r != nil {
+			c.doInto(ctx, r, reply)
+		}
+
+		// The Door may have changed the failed request, and may keep it. A retry needs a new one.
+		if reply.Err != nil {
+			r = call.fill(&msg.Request{Identity: identity})
+			MarkFinal(c.door, r, reply)
+		}
+		return resultOf(reply.Err, 0)
+	})
+	return r, known
 }

@@ -194,7 +194,15 @@ func (d *decoder) object(p *Plan, v reflect.Value) (ok bool) {
 
 		f := &p.fields[next]
 		value := f.owner(v).Field(f.index)
-		if !(f.plan.form == formString && d.simpleString(value)) && !d.value(f.plan, value) {
+		switch {
+		case f.plan.form == formInt && d.peek()-'0' <= 9: // neither a space nor null
+			ok = d.signed(value)
+		case f.plan.form == formString && d.simpleString(value):
+			ok = true
+		default:
+			ok = d.value(f.plan, value)
+		}
+		if !ok {
 			return false
 		}
 	}

@@ -16,12 +16,19 @@ const stuckAfter = time.Second
 
 // labelledContext returns the context of the executor with the label of its current kind, so that a tracer keeps that label.
 func (e *executor) labelledContext() context.Context {
+	if e.kind != e.lastKind {
+		e.changeContext()
+	}
+	return e.lastContext
+}
+
+func (e *executor) changeContext() {
 	ctx := e.labelled[e.kind]
 	if ctx == nil {
 		ctx = e.kind.label.AddTo(e.ctx)
 		e.labelled[e.kind] = ctx
 	}
-	return ctx
+	e.lastKind, e.lastContext = e.kind, ctx
 }
 
 // countWritten adds to the number of the kind's written-off executors. The caller holds the lock.

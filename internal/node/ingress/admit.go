@@ -222,7 +222,7 @@ func (i *Ingress) admitHandler(kind *served, h *msg.Handler, r *msg.Request) *ms
 				r.Handler, r.Target.Kind)
 		}
 		writes = h.Mode != msg.ModeRead && h.Mode != msg.ModeQuery
-		if h.Input == nil && IsNothing(r.Payload) {
+		if h.Input == nil && len(r.Payload.Body) > 0 && IsNothing(r.Payload) {
 			r.Payload = msg.Payload{} // so that null, {} and an empty body are the same request
 		}
 	}

@@ -53,7 +53,16 @@ type Ingress struct {
 // served is a kind or a workflow of the program.
 type served struct {
 	kind     msg.Kind
+	space    msg.Space // of the kind's instances without a namespace
 	handlers byname.Table[*msg.Handler]
+}
+
+// partitionOf is msg.PartitionOf for an instance of a kind that newServed has prepared.
+func (s *served) partitionOf(target *msg.Ref, partitions int) msg.Partition {
+	if target.Namespace != "" {
+		return msg.PartitionOf(*target, s.kind.Affinity, partitions)
+	}
+	return s.space.PartitionOf(target.Key, partitions)
 }
 
 // The states of an Ingress.
@@ -89,7 +98,7 @@ func New(c Config) *Ingress {
 }
 
 func newServed(k msg.Kind) *served {
-	s := &served{kind: k}
+	s := &served{kind: k, space: msg.SpaceOf("", k.Name, k.Affinity)}
 	for n := range k.Handlers {
 		h := &k.Handlers[n]
 		s.handlers.Set(h.Name, h)
@@ -250,7 +259,7 @@ func (i *Ingress) DoInto(ctx context.Context, r *msg.Request, reply *msg.Reply) 
 		*reply = msg.Reply{Err: err}
 		return
 	}
-	p, w := msg.PartitionOf(r.Target, to.served.kind.Affinity, i.config.Partitions), i.waiters.Get().(*waiter)
+	p, w := to.served.partitionOf(&r.Target, i.config.Partitions), i.waiters.Get().(*waiter)
 	i.name(p, r)
 	s := sent{p, r.Invocation, w}
 	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: w, Turn: w.readMemory(to.handler, r)})
