@@ -6,6 +6,7 @@ package baddays_test
 // address, at which real servers take turns. The first has had a switchover, so pg_upgrade lowers the timeline.
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"syscall"
@@ -141,4 +142,43 @@ func subscribe(t *testing.T, blue, green *database.Server) {
 	run(t, blue.URL(), `CREATE PUBLICATION blue FOR ALL TABLES`)
 	run(t, green.URL(), `CREATE SUBSCRIPTION green CONNECTION '`+blue.URL()+`' PUBLICATION blue`)
 	awaitText(t, "SELECT 0", func() string { return run(t, green.URL(), `SELECT FROM pg_subscription_rel WHERE srsubstate <> 'r'`) })
+}
+
+func TestNodesFollowAFreshDumpBackToTheOldServer(t *testing.T) {
+	old, nodes := startAfterSwitchover(t)
+	upgraded := newDatabase(t)
+	must(t, old.Upgrade(upgraded))
+	replaceServer(t, old, upgraded)
+	addAtEach(nodes, 1)
+
+	// Both servers move to other addresses, so that the dump has the last beats.
+	spare := newDatabase(t)
+	spare.Stop()
+	upgraded.Stop()
+	upgraded.SwapAddresses(spare)
+	must(t, errors.Join(upgraded.Start(t.Context()), old.Start(t.Context()), upgraded.CopyTo(old)))
+	replaceServer(t, spare, old)
+
+	addAtEach(nodes, 4)
+}
+
+func TestLoneNodeReturnsFromAnOlderDumpOnWhichItWroteNothing(t *testing.T) {
+	fulltest.Slow(t, "starts two real databases")
+	t.Parallel()
+	right, rehearsal := newDatabase(t), newDatabase(t)
+	n := startNode(t, right.URL())
+	n.addToAll(1)
+	must(t, right.CopyTo(rehearsal))
+	n.addToAll(2)
+
+	replaceServer(t, right, rehearsal)
+	awaitText(t, "joining again", n.log.String)
+	for key := range 12 {
+		n.await("GET", fmt.Sprint("entities/tally/k", key), "", "status 200")
+	}
+	replaceServer(t, rehearsal, right)
+
+	awaitText(t, "the earlier server is back", n.log.String)
+	n.await("GET", "/readyz", "", "status 200")
+	n.addToAll(3)
 }
