@@ -56,6 +56,8 @@ func TestCrashPauseLetsServersServeAfterFewCrashes(t *testing.T) {
 			s.await("the crashes end", func() bool {
 				return s.count(pauseLine) > 0 || strings.Contains(s.get("/v1/workflows/job/culprit"), "quarantined")
 			})
+			// One replica can pause while the one that gets the requests still waits for its restart.
+			s.await("the server serves", func() bool { return s.get("/readyz") != "" })
 			s.submit(job{ID: "new"})
 			s.finish("new")
 
