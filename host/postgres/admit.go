@@ -22,7 +22,6 @@ type Lineage struct {
 	timeline int64
 	systems  systems
 	upgraded branch // may be joined despite its lower timeline; zero: none
-	wasAlone bool   // at the last beat
 	restored int64
 	loss     *answer.LostCommits // that the node has noticed
 }
@@ -34,8 +33,7 @@ func (c *Cluster) Lineage() Lineage {
 	lineage := Lineage{
 		cluster:  sha256.Sum256(c.authority.Certificate),
 		timeline: h.timeline,
-		systems:  h.usedSystems(),
-		wasAlone: h.witness.isAlone(),
+		systems:  *h.systems.Load(),
 		restored: c.restored,
 		loss:     h.loss.Load(),
 	}

@@ -101,7 +101,7 @@ func newCluster(ctx context.Context, config Config) (*Cluster, error) {
 	if err == nil {
 		c.beatOrigin.Store(&primary)
 		c.history.timeline = primary.timeline
-		c.history.systems.Store(new(config.Lineage.systemsAt(primary.system)))
+		c.history.systems.Store(new(config.Lineage.systems.movedTo(primary.system)))
 		err = c.openConnections(ctx)
 	}
 	if err != nil {

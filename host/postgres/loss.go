@@ -30,8 +30,7 @@ type witness struct {
 	frames  map[uint16]writtenFrame // the last one of each log group
 	beats   beatCount
 
-	addresses  []string // of the nodes at the last beat
-	hasMetPeer bool     // another node was running at some beat
+	addresses []string // of the nodes at the last beat
 }
 
 // writtenFrame is a frame with the database system that was the first to store it.
@@ -90,13 +89,12 @@ func (w *witness) noteFrame(group uint16, last writtenFrame) {
 	w.frames[group] = last
 }
 
-func (w *witness) noteNodes(nodes []host.Node, self host.NodeID) {
+func (w *witness) noteNodes(nodes []host.Node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.addresses = w.addresses[:0]
 	for _, n := range nodes {
 		w.addresses = append(w.addresses, n.Address)
-		w.hasMetPeer = w.hasMetPeer || (n.ID != self && isRunning(n))
 	}
 }
 

@@ -102,7 +102,7 @@ func (c *Cluster) failBeat(err error) error {
 
 // noteBeat records a confirmed beat, and its notes if it has read them. The caller holds c.mu.
 func (c *Cluster) noteBeat(d *host.Directory, read *notes) {
-	c.history.witness.noteNodes(d.Nodes, c.self)
+	c.history.witness.noteNodes(d.Nodes)
 	for _, n := range d.Nodes {
 		if n.ID == c.self {
 			c.reportStored = n.Report

@@ -100,7 +100,7 @@ func (c *Cluster) askServer(ctx context.Context, server *endpoint, known int64) 
 		return candidate{}, err
 	}
 
-	if used := c.history.usedSystems(); !used.hasLeft(found.system) || found.system == used.wayBack {
+	if !c.history.systems.Load().hasLeft(found.system) {
 		return candidate{found, server, c.priorityOf(ctx, conn, found.branch, known)}, nil
 	}
 	if err := configure(ctx, conn, c.target.settings); err != nil {
@@ -154,7 +154,7 @@ func (c *Cluster) checkHistory(ctx context.Context, conn *pgx.Conn) error {
 	defer cancel()
 	h := &c.history
 	server, err := c.engine.origin(ctx, conn)
-	used := h.usedSystems()
+	used := *h.systems.Load()
 	switch {
 	case err != nil:
 		return err

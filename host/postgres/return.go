@@ -38,36 +38,14 @@ func (w *witness) lowestBeatOf(system int64) (int64, bool) {
 	return w.beats.before + 1, w.beats.system == system
 }
 
-// isAlone reports whether this node was the only one at its last beat.
-func (w *witness) isAlone() bool {
+// forgetSystems is for a move to another system. A process can stay on a system more than once, and the system in
+// between has copies of the frames from an earlier stay.
+func (w *witness) forgetSystems() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.addresses) == 1
-}
-
-// mayHaveSeenWork reports whether this node has written a frame, or has met a running node that could have.
-func (w *witness) mayHaveSeenWork() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.frames) > 0 || w.hasMetPeer
-}
-
-// usedSystems returns the systems of the process. The first work on a copy closes the way back, because it would be lost.
-func (h *history) usedSystems() systems {
-	used := *h.systems.Load()
-	if h.witness.mayHaveSeenWork() {
-		used.wayBack = 0
+	for group, last := range w.frames {
+		w.frames[group] = writtenFrame{place: last.place}
 	}
-	return used
-}
-
-// systemsAt returns the systems of a process whose next node joins at a system.
-func (l Lineage) systemsAt(system int64) systems {
-	used := l.systems.movedTo(system)
-	if areKnownToDiffer(l.systems.current, system) && l.loss != nil && l.wasAlone {
-		used.wayBack = l.systems.current
-	}
-	return used
 }
 
 // followBack judges a server of a system that this process has left. Used is the list that says so.
@@ -75,12 +53,6 @@ func (c *Cluster) followBack(ctx context.Context, conn *pgx.Conn, server branch,
 	h := &c.history
 	if err := h.err(); err != nil {
 		return err
-	}
-
-	// The next node decides again, because a frame may still be confirmed until this one has ended.
-	if server.system == used.wayBack && server.timeline >= h.timeline {
-		c.closeSockets()
-		return c.breakHistory("the earlier server is back, and nothing was written in the meantime")
 	}
 
 	if err := c.checkReturn(ctx, conn); err != nil {

@@ -127,44 +127,43 @@ func TestListOfServersLeadsBackToAFreshDump(t *testing.T) {
 	check(t, w.log, w)
 }
 
-func TestProcessReturnsFromAnOlderDumpUnlessWorkWouldBeLost(t *testing.T) {
+// An idle node has only its beats as evidence. Its frame from the first stay is on both systems, and proves nothing.
+func TestIdleNodeFollowsAFreshDumpBackAndStaysThere(t *testing.T) {
+	old, next := twoSystems(t, 1)
+	p, url := newProxy(t, old.URL())
+	idle := own(t, url)
+	beat(t, idle.cluster)
+	must(t, old.CopyTo(next))
+	leadTo(t, p, next)
+	awaitBeat(t, idle.cluster, isServed)
+	beat(t, idle.cluster) // the old server may have committed the beat that the cut has failed
+	must(t, next.CopyTo(old))
+
+	leadTo(t, p, old)
+	s, err := idle.cluster.connect(t.Context())
+	must(t, err)
+	s.hangUp()
+
+	leadTo(t, p, next)
+	awaitBeat(t, idle.cluster, "it has no commit that this node has made on the later server")
+	leadTo(t, p, old)
+	awaitBeat(t, idle.cluster, isServed)
+}
+
+// The node cannot know what other nodes have committed on the older dump.
+func TestProcessDoesNotReturnFromAnOlderDump(t *testing.T) {
 	old, stale := twoSystems(t, 1)
-	for name, c := range map[string]struct {
-		hadPeer   bool
-		meanwhile func(*testing.T, *writer)
-		returns   bool
-	}{
-		"nothing was written": {meanwhile: func(t *testing.T, w *writer) { must(t, w.acquire()) }, returns: true},
-		"it has written":      {meanwhile: func(t *testing.T, w *writer) { must(t, errors.Join(w.acquire(), w.append(2))) }},
-		"a peer has written":  {meanwhile: func(t *testing.T, _ *writer) { own(t, stale.URL()) }},
-		"a peer may have":     {hadPeer: true, meanwhile: func(*testing.T, *writer) {}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			execute(t, old.URL(), `DROP SCHEMA IF EXISTS holdfast CASCADE`)
-			p, url := newProxy(t, old.URL())
-			first := own(t, url)
-			must(t, errors.Join(old.CopyTo(stale), first.append(1)))
-			if c.hadPeer {
-				join(t, old.URL())
-			}
-			beat(t, first.cluster)
+	p, url := newProxy(t, old.URL())
+	first := own(t, url)
+	must(t, errors.Join(old.CopyTo(stale), first.append(1)))
+	beat(t, first.cluster)
 
-			leadTo(t, p, stale)
-			awaitBeat(t, first.cluster, "it has lost commits")
-			second := joinAgain(t, first, url)
-			c.meanwhile(t, second)
-			beat(t, second.cluster)
-			leadTo(t, p, old)
+	leadTo(t, p, stale)
+	awaitBeat(t, first.cluster, "it has lost commits")
+	second := joinAgain(t, first, url)
+	beat(t, second.cluster)
 
-			if !c.returns {
-				awaitBeat(t, second.cluster, errLeftSystem.Error())
-				wantRefusal(t, Config{URL: url, Lineage: second.cluster.Lineage()}, errLeftSystem.Error())
-				return
-			}
-			awaitBeat(t, second.cluster, "the earlier server is back")
-			third := joinAgain(t, second, url)
-			check(t, third.log, first)
-			wantRefusal(t, Config{URL: stale.URL(), Lineage: third.cluster.Lineage()}, errLeftSystem.Error())
-		})
-	}
+	leadTo(t, p, old)
+	awaitBeat(t, second.cluster, errLeftSystem.Error())
+	wantRefusal(t, Config{URL: url, Lineage: second.cluster.Lineage()}, errLeftSystem.Error())
 }

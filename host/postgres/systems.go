@@ -20,7 +20,6 @@ const leftMax = 16
 type systems struct {
 	current int64          // 0: unknown
 	left    [leftMax]int64 // the latest first
-	wayBack int64          // was left for a copy that lacked commits, and may be used again without evidence; 0: none
 }
 
 // movedTo returns the list with another current system, which may be one that was left.
@@ -42,10 +41,14 @@ func (s systems) hasLeft(system int64) bool {
 func (h *history) moveTo(system int64, judged systems) error {
 	h.judging.Lock()
 	defer h.judging.Unlock()
-	if used := h.systems.Load(); used.current != judged.current && used.current != system {
+	used := h.systems.Load()
+	if used.current != judged.current && used.current != system {
 		return errors.New("another connection has just followed the cluster to a third database system")
 	}
-	h.systems.Store(new(h.systems.Load().movedTo(system)))
+	if areKnownToDiffer(used.current, system) {
+		h.witness.forgetSystems()
+	}
+	h.systems.Store(new(used.movedTo(system)))
 	return nil
 }
 

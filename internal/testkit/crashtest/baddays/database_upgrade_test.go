@@ -161,24 +161,3 @@ func TestNodesFollowAFreshDumpBackToTheOldServer(t *testing.T) {
 
 	addAtEach(nodes, 4)
 }
-
-func TestLoneNodeReturnsFromAnOlderDumpOnWhichItWroteNothing(t *testing.T) {
-	fulltest.Slow(t, "starts two real databases")
-	t.Parallel()
-	right, rehearsal := newDatabase(t), newDatabase(t)
-	n := startNode(t, right.URL())
-	n.addToAll(1)
-	must(t, right.CopyTo(rehearsal))
-	n.addToAll(2)
-
-	replaceServer(t, right, rehearsal)
-	awaitText(t, "joining again", n.log.String)
-	for key := range 12 {
-		n.await("GET", fmt.Sprint("entities/tally/k", key), "", "status 200")
-	}
-	replaceServer(t, rehearsal, right)
-
-	awaitText(t, "the earlier server is back", n.log.String)
-	n.await("GET", "/readyz", "", "status 200")
-	n.addToAll(3)
-}
