@@ -106,6 +106,11 @@ func (i *instance) relation() (r msg.Relation) {
 			}
 		}
 	}
+
+	// After a restart, the deputy may have joined the run that its own earlier start had begun.
+	if r == msg.RelationJoined && i.workflow().LineageOrZero().Earlier > 0 {
+		return ""
+	}
 	return r
 }
 

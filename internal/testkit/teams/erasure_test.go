@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -249,6 +250,33 @@ func TestErasureClaimsOnlyTheRemoteRunsThatItsTargetHasStarted(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestErasureDoesNotSpareARemoteRunThatARestartHasJoined(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isMended atomic.Bool
+		far := serveShop(t, holdfast.NewApp("far", courier.Handle(func(flow, string) (holdfast.Void, error) {
+			if !isMended.Load() {
+				return holdfast.None, holdfast.ErrConflict
+			}
+			return holdfast.None, nil
+		})))
+		s := openShop(t, holdfast.Remote("far", holdfast.Dial("localhost", client.WithHTTPClient(far.port.Client())), courier))
+		s.must(errorOf(sale.Call(s.c, "1", "call")))
+
+		// The other team mends the failed run, so the start after the restart finds it completed.
+		isMended.Store(true)
+		s.must(courier.Restart(far.c, "1"))
+		s.must(errorOf(courier.Result(far.c, "1")))
+		s.must(sale.RestartWith(s.c, "1", withChildren))
+		s.must(errorOf(sale.Result(s.c, "1")))
+
+		left := s.erase("sale/1", "first").Left
+
+		if got, want := summaryOf(left), "maybe:courier/1"; got != want {
+			t.Errorf("got %q, want %q: %+v", got, want, left)
+		}
+	})
 }
 
 func TestCopiesOfEarlierRoundsAreErasedAsTheRemedySays(t *testing.T) {
