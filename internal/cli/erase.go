@@ -104,6 +104,9 @@ func printSpared(w io.Writer, ids []string) {
 // leftShownMax bounds the lines about runs that may be of other customers.
 const leftShownMax = 10
 
+// leftInDoubt has the types of those runs.
+var leftInDoubt = []string{answer.LeftNotBegun, answer.LeftNeverBegan, answer.LeftNotDerived, answer.LeftLaterRun}
+
 // printLeft prints what an erasure has left, with the number of the runs that it could not judge.
 func printLeft(w io.Writer, all []answer.Left, unjudged int) {
 	if len(all) > 0 && unjudged > 0 {
@@ -112,7 +115,7 @@ func printLeft(w io.Writer, all []answer.Left, unjudged int) {
 
 	vague := 0
 	for _, l := range all {
-		if !l.HasValue && (l.Type == answer.LeftNotBegun || l.Type == answer.LeftNeverBegan || l.Type == answer.LeftNotDerived) {
+		if !l.HasValue && slices.Contains(leftInDoubt, l.Type) {
 			vague++
 			if vague > leftShownMax {
 				continue

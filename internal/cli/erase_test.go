@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 func TestEraseNeedsAConfirmationAndPrintsItsResult(t *testing.T) {
@@ -35,5 +36,21 @@ func TestEraseOfAnUnknownIDSaysSoBesideTheEntryForUnknownChildren(t *testing.T) 
 
 	if err != nil || stdout.String() != "nothing is stored about order/typo\n" || stderr.String() != "left */*: look there\n" {
 		t.Errorf("got %q, %q and %v, want that nothing is stored, and the entry", &stdout, &stderr, err)
+	}
+}
+
+func TestErasePrintsEachLaterRunWithTheValueAndFewOthers(t *testing.T) {
+	var left []answer.Left
+	for range 3 * leftShownMax {
+		left = append(left, answer.Left{Type: answer.LeftLaterRun, Kind: "inbox", Key: "ann", HasValue: true},
+			answer.Left{Type: answer.LeftLaterRun, Kind: "inbox", Key: "bob"})
+	}
+
+	var out strings.Builder
+	printLeft(&out, left, 0)
+
+	got := out.String()
+	if strings.Count(got, "inbox/ann") != 3*leftShownMax || strings.Count(got, "inbox/bob") != leftShownMax || !strings.Contains(got, "--json") {
+		t.Errorf("got %q, want each line of ann, %d of bob, and a hint at the rest", got, leftShownMax)
 	}
 }

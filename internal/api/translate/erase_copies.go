@@ -190,8 +190,11 @@ func LeftInDoubt(ctx context.Context, door Door, sum *scan.Sum) (left []answer.L
 		switch {
 		case d.IsLater():
 			l.Type = answer.LeftLaterRun
-			l.Remedy = "a delayed start or a starting signal waits at this id, which has no selected run: " +
-				"if it is the customer's, end it with holdfast waiting end and discard its dead letter"
+			l.Remedy = "a delayed start or a starting signal waits at this id, which has no selected run"
+			if d.HasValue {
+				l.Remedy += "; the id, the start or the signal has the value"
+			}
+			l.Remedy += ": if it is the customer's, end it with holdfast waiting end and discard its dead letter"
 		case d.Earlier:
 			l.Type = answer.LeftEarlierRun
 			l.Remedy = "an earlier run of the id has the value, but the present one is not selected: see holdfast workflow runs; an erasure by the id takes all of them"

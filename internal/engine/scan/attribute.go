@@ -128,9 +128,12 @@ func (s *Scan) doubtLaterRuns(i *Instance) {
 
 // mayStartRun reports whether a waiting message is a starting signal that the present run may not get.
 func (s *Scan) mayStartRun(i *Instance, m *msg.Message) bool {
-	if i.Workflow != nil && !i.Workflow.Status.Ended() && m.NotBefore <= s.now {
+	w := i.Workflow
+	takesSignals := w != nil && !w.Status.Ended() && !w.Scheduled() && !w.Paused && i.Parked == nil
+	if takesSignals && m.NotBefore <= s.now {
 		return false
 	}
+
 	isStarting := func(h msg.Handler) bool {
 		return h.StartsRun && (h.Name == m.Handler || slices.Contains(h.Aliases, m.Handler))
 	}
