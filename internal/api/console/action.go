@@ -124,6 +124,7 @@ type outcome struct {
 	Text   string
 	Result json.RawMessage
 	Done   int
+	Remote []answer.Left // all that an erasure has left in other applications, which no repeat lists again
 	failures
 }
 
@@ -152,6 +153,7 @@ func (v *visit) perform(action *plan, once, reason string) *outcome {
 	if o.Failed > 0 {
 		o.Text = action.Command
 	}
+	o.Remote = v.withoutOwnKinds(o.Remote)
 	return o
 }
 
@@ -161,7 +163,7 @@ func (o *outcome) add(action *plan, body []byte) error {
 		if o.Done++; action.result {
 			o.Result = json.RawMessage(show.Cut(resultBytesMax, string(body)))
 		} else {
-			o.Text += describeLeft(body)
+			o.addLeft(body)
 		}
 		return nil
 	}
@@ -175,7 +177,7 @@ func (o *outcome) add(action *plan, body []byte) error {
 		o.Text = describeSkipped(o.Text, &bulk)
 	}
 	if len(bulk.Left) > 0 {
-		o.Text += describeLeft(body)
+		o.addLeft(body)
 	} else if bulk.NotBegun > 0 {
 		o.Text += fmt.Sprintf(" (%d not judged: a run has no attributes before it begins)", bulk.NotBegun)
 	}

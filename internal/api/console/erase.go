@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -29,12 +31,33 @@ func eraseRuns(v *visit, form url.Values) (*plan, error) {
 	return p, err
 }
 
-// describeLeft returns a remark about the first thing that an erasure has left, or "" for any other answer.
-func describeLeft(body []byte) string {
+// addLeft records what an erasure has left: a remark about the first entry, and each one about another application.
+// It ignores any other answer.
+func (o *outcome) addLeft(body []byte) {
 	var erasure struct{ Left []answer.Left }
 	if json.Unmarshal(body, &erasure) != nil || len(erasure.Left) == 0 {
-		return ""
+		return
 	}
+
 	first := erasure.Left[0]
-	return fmt.Sprintf(" (%d left, such as %s/%s: %s)", len(erasure.Left), first.Kind, show.ID(first.Key), first.Remedy)
+	o.Text += fmt.Sprintf(" (%d left, such as %s/%s: %s)", len(erasure.Left), first.Kind, show.ID(first.Key), first.Remedy)
+
+	for _, l := range erasure.Left {
+		if l.Type == answer.LeftRemote || l.Type == answer.LeftSpared || strings.HasPrefix(l.Kind, msg.RemotePrefix) {
+			o.Remote = append(o.Remote, l)
+		}
+	}
+}
+
+// withoutOwnKinds drops the leftovers at kinds that only have a name like those that Remote adds.
+func (v *visit) withoutOwnKinds(left []answer.Left) []answer.Left {
+	if len(left) == 0 {
+		return nil
+	}
+
+	all, _ := v.kinds() // After an error all entries stay, because none must be lost.
+	return slices.DeleteFunc(left, func(l answer.Left) bool {
+		kind := all.named(l.Kind)
+		return strings.HasPrefix(l.Kind, msg.RemotePrefix) && len(kind.Handlers) > 0 && kind.Application == ""
+	})
 }

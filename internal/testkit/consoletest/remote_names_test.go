@@ -70,3 +70,20 @@ func TestOwnWorkflowIsNeverTakenForACopy(t *testing.T) {
 		t.Errorf("got the log\n%swant the failure of the run with the key one", got)
 	}
 }
+
+func TestErasureNeverTakesAnOwnKindForAnotherApplication(t *testing.T) {
+	t.Parallel()
+	zapper := holdfast.NewWorkflow[command, int]("zapper")
+	s := serve(t, withRemoteNames, func(c *server.Config) {
+		c.App = holdfast.NewApp("home", c.App, zapper.Handle(func(ctx *holdfast.WorkflowContext, in command) (int, error) {
+			press.Send(ctx, "tv1", in)
+			return 0, nil
+		}))
+	})
+	must(zapper.Call(s.client, "1", louder))
+	s.until("/v1/dead-letters", "tv1")
+
+	page := s.open("/ui/workflows/zapper/1").press("Erase…", "").confirm("typed=erase")
+
+	page.has("1 left, such as remote.control/tv1").lacks("other applications")
+}

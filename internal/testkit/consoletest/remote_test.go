@@ -233,3 +233,22 @@ func TestOutageOfAnotherApplicationIsShownInABrowser(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 }
+
+func TestBulkErasureShowsEachEntryAboutAnotherApplication(t *testing.T) {
+	t.Parallel()
+	p := servePartner(t)
+	s := serve(t, p.caller)
+	s.cutOffFrom(p)
+	ids := []string{"second", strings.Repeat("long", 20), hostile}
+	for _, id := range ids {
+		must(purchases.Submit(s.client, id, "child"))
+		s.until("/v1/workflows/remote.partner.crate/"+url.PathEscape(id), `"running"`)
+	}
+
+	page := s.open("/ui/workflows?name=purchase").press("Erase…", "all=true").confirm("typed=erase&children=true")
+
+	page.isText().has("Copy these entries").has("from the erased purchase/call").has("from the erased purchase/refused")
+	for _, id := range append(ids, "child") {
+		page.has("crate/" + id + ": application partner may have this run")
+	}
+}
