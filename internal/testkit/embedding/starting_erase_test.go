@@ -70,5 +70,9 @@ func TestBulkErasureNamesADueStartingSignalThatARunCannotTake(t *testing.T) {
 
 		matches(t, got, `"type":"later_run","kind":"inbox","key":"parked"`, `"type":"later_run","kind":"inbox","key":"paused"`, `"not_begun":2`)
 		lacks(t, r.send(erase+"cy", ""), "later_run")
+
+		// The remedy works there too.
+		matches(t, r.send("POST /v1/bulk/waiting/end?until=0s&kind=inbox", ""), `"failed":0`)
+		lacks(t, r.send(erase+"ann", ""), "later_run")
 	})
 }
