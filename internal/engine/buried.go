@@ -15,15 +15,21 @@ import (
 //
 // Invariants:
 //
-//  1. The record that makes such a letter also writes the signal's place into msg.BuriedAttribute.
+//  1. The record that makes such a letter also writes its id and the signal's place into msg.BuriedAttribute.
 //  2. A restart delivers the signal only if its own record discards the letter. Otherwise the new run has no trace of it.
 
-// letterID returns the id of a dead letter that a run leaves. The letters of a run have one time, and lists and bulk
-// actions then go by the id. So the id ends with the letter's number.
-func (p *Partition) letterID(run msg.Index, number int) msg.InvocationID {
-	id := p.derivedInvocation(msg.FingerprintOf("unread", strconv.FormatUint(uint64(run), 10)))
-	binary.BigEndian.PutUint16(id[len(id)-2:], uint16(number))
-	return id
+// firstLetterID returns the id of the first dead letter that a run leaves. The index alone does not name the run,
+// because a repartition brings together runs with the same one.
+func (f runRecord) firstLetterID() msg.InvocationID {
+	run := msg.FingerprintOf("unread", f.i.ref.String(), strconv.FormatUint(uint64(f.w.Run), 10))
+	return letterID(f.p.derivedInvocation(run), 0)
+}
+
+// letterID returns the id of any letter of a run. These have one time, and lists and bulk actions then go by the id.
+// So the id ends with the letter's number.
+func letterID(first msg.InvocationID, number int) msg.InvocationID {
+	binary.BigEndian.PutUint16(first[len(first)-2:], uint16(number))
+	return first
 }
 
 // signalPlaces returns the place of each signal among the deliveries of an entry, and "" for the others. Requests do not
@@ -75,11 +81,13 @@ func (g *group) placesOf(unreceived []msg.Delivery) []string {
 }
 
 // noteBuried writes the places of a run's dead letters into its header, in the order of their numbers. The letter of a
-// plain signal has the place "".
-func noteBuried(w *msg.Workflow, places []string) {
+// plain signal has the place "". The id of the first letter precedes them, because it has the partition in it: after
+// a repartition, a restart could not compute it again.
+func (f runRecord) noteBuried(places []string) {
 	if slices.ContainsFunc(places, func(place string) bool { return place != "" }) {
-		buried := msg.Header{Name: msg.BuriedAttribute, Value: `"` + strings.Join(places, ",") + `"`} // a value is JSON
-		w.Attributes = msg.Inherit([]msg.Header{buried}, w.Attributes)
+		text := f.firstLetterID().String() + "," + strings.Join(places, ",")
+		buried := msg.Header{Name: msg.BuriedAttribute, Value: `"` + text + `"`} // a value is JSON
+		f.w.Attributes = msg.Inherit([]msg.Header{buried}, f.w.Attributes)
 	}
 }
 
@@ -93,8 +101,9 @@ type reclaim struct {
 // A letter that is gone was redelivered or discarded, and that was the fate of its signal.
 func (q request) reclaimOf(w *msg.Workflow) (c reclaim) {
 	deliversSignals := len(q.Steps) > 0 && !q.Restart.Has(msg.RestartDropSignals)
-	for number, place := range w.BuriedPlaces() {
-		switch id := q.p.letterID(w.Run, number); {
+	first, places := w.Buried()
+	for number, place := range places {
+		switch id := letterID(first, number); {
 		case place == "":
 		case deliversSignals && q.p.deadLetters.Find(id) != nil:
 			c.letters = append(c.letters, id)

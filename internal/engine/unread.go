@@ -52,7 +52,7 @@ func (g *group) reportUnread(f runRecord, signals []msg.Delivery, late int) {
 		return true
 	})
 
-	noteBuried(f.w, buried)
+	f.noteBuried(buried)
 	unread.report()
 }
 
@@ -98,6 +98,6 @@ func (f runRecord) burySignal(signal *msg.Delivery, number int) {
 	sender, headers := sentBy(signal)
 	out := &msg.Outgoing{Target: f.i.ref, Handler: signal.Name, Payload: signal.Payload, Headers: headers}
 	m := messageTo(sender, out, msg.MessageSignal, msg.ReplyTo{}, "")
-	m.Invocation = f.p.letterID(f.w.Run, number)
+	m.Invocation = letterID(f.firstLetterID(), number)
 	f.p.addDeadLetter(f.Record, msg.DeadLetter{ID: m.Invocation, Message: *m, Reason: "the run has ended without receiving the signal"})
 }

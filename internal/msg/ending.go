@@ -113,14 +113,15 @@ const DroppedPrefix = "dropped signals: "
 // no valid name, so no user has it.
 const BuriedAttribute = "@buried"
 
-// BuriedPlaces returns the place of the signal of each dead letter that the run has left, by the letter's number.
-// It is empty for a plain signal.
-func (w *Workflow) BuriedPlaces() []string {
-	text := HeaderOf(w.Attributes, BuriedAttribute)
-	if text == "" {
-		return nil
+// Buried returns the id of the first dead letter that the run has left, and the place of each letter's signal, by the
+// letter's number. The place of a plain signal is empty.
+func (w *Workflow) Buried() (first InvocationID, places []string) {
+	parts := strings.Split(strings.Trim(HeaderOf(w.Attributes, BuriedAttribute), `"`), ",")
+	first, err := ParseInvocationID(parts[0])
+	if err != nil { // The run has no such attribute.
+		return InvocationID{}, nil
 	}
-	return strings.Split(strings.Trim(text, `"`), ",")
+	return first, parts[1:]
 }
 
 // BuriedFromJournal counts those places that are in the journal.

@@ -4,6 +4,7 @@ package embedding
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/server"
 )
 
 // Goal: a starting signal that a run has left as a dead letter takes effect once, by a restart or by its redelivery,
@@ -102,6 +104,63 @@ func TestRestartOrDeadLetterDeliversAStartingSignalButNeverBoth(t *testing.T) {
 			})
 		})
 	}
+}
+
+// repartitioned stops the server of a directory, and starts one on a copy with another number of partitions.
+func (r *rig) repartitioned(app *holdfast.App, dir string, partitions int) {
+	r.stop()
+	to := r.t.TempDir()
+	output, problems := command(r.t, fmt.Sprint("repartition --partitions ", partitions, " --data ", dir, " --to ", to))
+	matches(r.t, output+problems, "placed anew")
+	r.start(app, func(c *server.Config) { c.DataDir = to })
+}
+
+func TestRestartFindsItsDeadLettersAfterARepartition(t *testing.T) {
+	for _, partitions := range []int{1, 3, 7} {
+		inBubble(t, func(t *testing.T, r *rig) {
+			var mended atomic.Bool
+			app, dir := strictMailbox(&mended), t.TempDir()
+			r.start(app, inDirectory(dir)).mailAll("bad", "b", "c", "d")
+			is(t, errorOf(mailbox.Result(r.c, "1")), errDeclined)
+			mended.Store(true)
+
+			r.repartitioned(app, dir, partitions)
+			matches(t, r.send("DELETE /v1/dead-letters/"+r.letterIDs()[1], ""), "^20")
+			matches(t, r.send(restartMailbox+"?from=failed", ""), "^202")
+
+			r.wantDiary("bad", "b", "d")
+			equal(t, r.deadLetters(), 0)
+		})
+	}
+}
+
+// Runs of two partitions can have the same index, and keep it when they move into one partition.
+func TestRunsThatARepartitionHasMergedKeepTheirOwnDeadLetters(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		app := mailApp(func(ctx flow) error { return errorOf(approve.Receive(ctx).Await(ctx)) })
+		dir, ids := t.TempDir(), numbersBelow(20)
+		r.start(app, inDirectory(dir))
+		letters, indexes := 0, map[string]bool{}
+		for n, id := range ids {
+			for range n%3 + 1 { // Equal numbers of records would keep the partitions out of step.
+				is(t, mail.Submit(r.c, id, "unread"), nil)
+				time.Sleep(time.Second)
+				letters++
+			}
+			indexes[regexp.MustCompile(`"run":\d+`).FindString(r.send("GET /v1/workflows/mailbox/"+id, ""))] = true
+		}
+		if len(indexes) == len(ids) {
+			t.Fatalf("got the runs %v, want two with the same index", indexes)
+		}
+
+		r.repartitioned(app, dir, 1)
+		for _, id := range ids {
+			is(t, approve.Submit(r.c, id, ""), nil)
+			must(mailbox.Result(r.c, id))
+		}
+
+		equal(t, len(slices.Compact(slices.Sorted(slices.Values(r.letterIDs())))), letters)
+	})
 }
 
 func TestRedeliveredSignalIsBeyondTheReachOfARestart(t *testing.T) {
