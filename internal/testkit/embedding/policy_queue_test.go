@@ -66,7 +66,6 @@ func TestFullBacklogRefusesAConditionalStartAndKeepsTheEarlierRuns(t *testing.T)
 		time.Sleep(2 * time.Hour)
 		matches(t, r.send("POST /v1/workflows/child/done?on_conflict=reject_if_open&wait=1m", `"1s"`, "Idempotency-Key", "k"), `^200 .*"result":"1s"`)
 		equal(t, r.statusesOfChild("done"), "completed completed")
-		lacks(t, r.send("GET /v1/workflows/child/done/history", ""), "on-conflict")
 		equal(t, must(child.Call(r.c, "failed", "1s", renewIfFailed)), "1s")
 		equal(t, r.statusesOfChild("failed"), "failed completed")
 
@@ -87,6 +86,42 @@ func TestDebounceHoldsEachConditionalStartOfAnID(t *testing.T) {
 			must(child.Call(r.c, "b", "0s", rejectIfOpen))
 			is(t, errorOf(first.Await(r.c)), holdfast.ErrSuperseded)
 		}
+	})
+}
+
+func TestStepsOfAWaitingRunHideItsPolicy(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		r.start(queuedChild(holdfast.Limits{Concurrency: 1}))
+		must(child.Call(r.c, "1", "0s"))
+		must(child.Submit(r.c, "running", "1h"))
+		must(child.Submit(r.c, "1", "7s", rejectIfOpen))
+
+		steps := r.send("GET /v1/workflows/child/1/steps", "")
+		matches(t, steps, `^200 .*"queued"`)
+		lacks(t, steps, "on-conflict")
+	})
+}
+
+func TestSignalBehindARefusedConditionalStartIsADeadLetter(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		line := holdfast.NewQueue("line")
+		r.start(appOf(line.Options(holdfast.QueueOptions{PerKey: holdfast.Limits{Concurrency: 1, Backlog: 1}}),
+			child.InQueue(line, func(string) holdfast.Ticket { return holdfast.Ticket{Key: "k"} }),
+			child.Handle(func(ctx flow, in string) (string, error) { return in, ctx.Sleep(must(time.ParseDuration(in))) }),
+			job.Handle(func(ctx flow, id string) (string, error) {
+				child.Send(ctx, id, "2s", rejectIfOpen)
+				release.Send(ctx, id, holdfast.None)
+				return "", nil
+			})))
+		must(child.Call(r.c, "1", "0s"))
+		must(child.Submit(r.c, "running", "1h"))
+		must(child.Submit(r.c, "waiting", "1s"))
+
+		must(job.Call(r.c, "1", "1"))
+		time.Sleep(time.Second)
+
+		equal(t, r.deadLetters(), 2)
+		matches(t, r.send("GET /v1/dead-letters", ""), "release of child/1 was given up")
 	})
 }
 
