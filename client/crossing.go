@@ -99,6 +99,9 @@ func translateCrossing(r Request) (to *call, err error) {
 	if place := r.Header[crossing.HeaderPlace]; place != "" && r.Operation == Start {
 		query.Set("place", place)
 	}
+	if r.Header[crossing.HeaderRestart] != "" && r.Operation == Start {
+		query.Set("restart", "true")
+	}
 	r.Header = crossing.Ordinary(r.Header)
 
 	if r.Operation == crossing.Await {

@@ -42,7 +42,11 @@ func succeeds(policy msg.ConflictPolicy, w *msg.Workflow) bool {
 // keepPolicy writes a conditional policy into the first delivery of a run that follows another one into a queue. Such
 // a run replaces no open one, so the queue treats it as new work. A restart that lets a child start over is exempt.
 func (i *instance) keepPolicy(start *msg.Delivery, m *msg.Message) {
-	if w := i.workflow(); w != nil && i.kind.isQueued() && m.Policy().IsConditional() && !renews(m, w) {
+	w := i.workflow()
+	if w == nil || !i.kind.isQueued() || !m.Policy().IsConditional() {
+		return
+	}
+	if isRestart := renews(m, w) || msg.HeaderOf(m.Headers, msg.HeaderRestart) != ""; !isRestart {
 		_, start.Headers = m.Policy().Stored(start.Headers)
 	}
 }

@@ -12,6 +12,7 @@ import (
 const (
 	HeaderReason     = ":reason"     // of a request to a workflow: why the caller has sent it
 	HeaderRenewal    = ":renewal"    // of the start of a child: Workflow.Renewal of its parent
+	HeaderRestart    = ":restart"    // of a start from another application: a restart there has started the child over
 	HeaderUndone     = ":undone"     // of the start of a child: a Time before which its work may have been undone
 	HeaderSuperseded = ":superseded" // of the cancellation of a child: another run replaces its parent
 	HeaderStillWaits = ":waits"      // of the cancellation of a child: a parent that has only joined the run still gets its result

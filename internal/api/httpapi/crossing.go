@@ -17,8 +17,11 @@ const parameterRemote = "remote"
 var remoteParameter = flagParameter(parameterRemote,
 	"Another application sends the request: a final answer has the header "+crossing.HeaderOutcome+", and a start owns the run that it begins")
 
-var placeParameter = described(queryParameter("place", object{"type": "string", "pattern": "^[0-9a-f]{17,128}$"}),
-	"With ?remote=true: 16 digits that name the sender, and then digits that grow with each of its starts. A debounce keeps the greatest")
+var placeParameter = described(queryParameter("place", object{"type": "string", "pattern": "^[0-9a-f]{56}$"}),
+	"With ?remote=true: 16 digits for the sender, 16 for the time in nanoseconds since 1970, and 24 for a counter. A debounce keeps the greatest")
+
+var restartedParameter = flagParameter("restart",
+	"With ?remote=true: a restart of the caller repeats the start, so a queue treats its run like one of on_conflict=renew")
 
 // questionBytesMax limits the body of an await, in place of Config.BodyBytesMax: a caller cannot know that setting, and
 // must be able to wait for each start. 1,000 of the longest ids and keys fit, with each byte escaped as six.

@@ -171,6 +171,8 @@ var badRequests = []struct {
 	{"parameter of a cancellation", startRoute + "/cancel?x=1", "", nil, "takes only start, remote"},
 	{"parameter of a termination", startRoute + "/terminate?x=1", "", nil, "takes no parameters"},
 	{"place of a client's start", startRoute + "?place=0123456789abcdef0", "", nil, "remove the parameter place"},
+	{"short place", startRoute + "?remote=true&place=0123456789abcdef0", "", []string{"Idempotency-Key", "k"}, "want exactly 56 hexadecimal digits"},
+	{"restart in a client's start", startRoute + "?restart=true", "", nil, "remove the parameter restart"},
 	{"remote start without a key", startRoute + "?remote=true", "", nil, "has no idempotency key"},
 	{"remote start without an id", "POST /v1/workflows/transfer?remote=true", "", nil, "takes only"},
 	{"invalid session of a cancellation", startRoute + "/cancel", "", []string{"Holdfast-Session", "x"}, "32 hexadecimal digits"},

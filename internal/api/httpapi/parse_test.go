@@ -118,7 +118,7 @@ func (c checkpoint) accepts(s sampleRequest, plainAnswer string) bool {
 
 // beyondTheFakes matches the plain requests that may get the status 400: they need a value from an earlier answer or another application,
 // or a service, broker or event that the samples lack. Their spellings are compared up to that refusal.
-var beyondTheFakes = regexp.MustCompile(`&(after|cause|place)=|^/v1/(feeds/news/k\?&wait=|(queues/1/remove|sources/1/seek|(topics|sinks|sources)/1)\?$)`)
+var beyondTheFakes = regexp.MustCompile(`&(after|cause|place|restart)=|^/v1/(feeds/news/k\?&wait=|(queues/1/remove|sources/1/seek|(topics|sinks|sources)/1)\?$)`)
 
 // plainValues has a value for the parameters that list no words and do not take 1.
 var plainValues = map[string]string{"at": "1h", "since": "1h", "until": "0s"}

@@ -64,7 +64,7 @@ func workflowHandlerRoutes() []route {
 			or:    returns("The run has ended, with a result or an error", "Workflow"), serve: startRun, forHandler: inMode(msg.ModeWorkflow)}
 	}
 	return []route{
-		start("POST workflows/{kind}/{id:key}", "run", remoteParameter, placeParameter),
+		start("POST workflows/{kind}/{id:key}", "run", remoteParameter, placeParameter, restartedParameter),
 		start("POST workflows/{kind}", "run_new"),
 		{pattern: "POST workflows/{kind}/{id:key}/signals/{handler}", id: "{handler}", label: RouteSignal,
 			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, ifStarted, remoteParameter}, body: input,
@@ -103,7 +103,8 @@ func needOfStart(need access.Need, values url.Values) access.Need {
 func startRun(c call) (any, *msg.Error) {
 	p := c.request(client.Start)
 	wait, badWait := c.waitOf(c.values)
-	if err := cmp.Or(badWait, c.setDelay(&p.Request, c.values)); err != nil {
+	restarted, badRestart := boolean(c.values, "restart")
+	if err := cmp.Or(badWait, badRestart, c.setDelay(&p.Request, c.values)); err != nil {
 		return nil, err
 	}
 	p.OnConflict = c.values.Get("on_conflict")
@@ -111,6 +112,10 @@ func startRun(c call) (any, *msg.Error) {
 	p.Place = c.values.Get("place")
 	if p.Place != "" && !c.isRemote() {
 		return nil, msg.Invalid("only another application gives a start its place: remove the parameter place")
+	}
+	p.Restarted = restarted
+	if restarted && !c.isRemote() {
+		return nil, msg.Invalid("only another application marks a start as part of a restart: remove the parameter restart")
 	}
 
 	result, err := c.ask(&p)

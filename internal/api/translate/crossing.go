@@ -31,9 +31,12 @@ func (p *Parsed) setRemote(request *msg.Request) *msg.Error {
 	if p.Place != "" && isStart(request) {
 		place, isValid := burst.Crossed(p.Caller, p.Place)
 		if !isValid {
-			return msg.Invalid("the place is %.200q, want 17 to %d hexadecimal digits in lower case", p.Place, burst.DigitsMax)
+			return msg.Invalid("the place is %.200q, want exactly %d hexadecimal digits in lower case: pad each part with zeros", p.Place, burst.Digits)
 		}
 		request.Headers = msg.Inherit([]msg.Header{{Name: burst.Header, Value: place}}, request.Headers)
+	}
+	if p.Restarted && isStart(request) {
+		request.Headers = msg.Inherit([]msg.Header{{Name: msg.HeaderRestart, Value: "true"}}, request.Headers)
 	}
 	return checkIdempotencyKey(p.Start)
 }
@@ -115,6 +118,7 @@ func (c *conn) attemptCrossing(ctx context.Context, r *client.Request) (client.R
 
 	p := Parsed{Request: *r, Remote: true, Start: r.Header[crossing.HeaderStart], Traceparent: traceOf(ctx)}
 	p.Place = r.Header[crossing.HeaderPlace]
+	p.Restarted = r.Header[crossing.HeaderRestart] != ""
 	p.Header = crossing.Ordinary(r.Header)
 	result, err := Exchange(ctx, c.door, &p, c.retry.Now)
 

@@ -10,6 +10,7 @@ package burst
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -22,6 +23,9 @@ const Header = ":burst"
 
 // senderDigits is the length of the sender's hash, with which a place begins.
 const senderDigits = 16
+
+// timeDigits is the length of the time, which follows the sender.
+const timeDigits = 16
 
 // Place returns the place of a message in the outbox of a record. The time comes before the index, which is only
 // valid within one partition.
@@ -37,13 +41,13 @@ func Place(sender msg.Ref, at msg.Time, record msg.Index, position int) string {
 // crossedMark begins a place from another application. It is no hexadecimal digit.
 const crossedMark = "r"
 
-// DigitsMax bounds a place from another application.
-const DigitsMax = 128
+// Digits is the length of a place. Places are compared as text, which gives their order only if all have one length.
+const Digits = senderDigits + timeDigits + 24
 
 // Crossed returns a place from another application as this one compares it, or false if that is no place. The sender
 // includes the caller's login, so that no caller can pose as a sender of this application, or of a third one.
 func Crossed(caller, place string) (string, bool) {
-	if len(place) <= senderDigits || len(place) > DigitsMax || strings.Trim(place, "0123456789abcdef") != "" {
+	if len(place) != Digits || strings.Trim(place, "0123456789abcdef") != "" {
 		return "", false
 	}
 	sum := msg.FingerprintOf(caller, place[:senderDigits])
@@ -53,6 +57,11 @@ func Crossed(caller, place string) (string, bool) {
 
 // HasCrossed reports whether a place is a result of Crossed.
 func HasCrossed(place string) bool { return strings.HasPrefix(place, crossedMark) }
+
+// CrossedAfter reports whether a place is a result of Crossed, and has a time after the given one.
+func CrossedAfter(place string, at msg.Time) bool {
+	return HasCrossed(place) && len(place) == Digits && place[senderDigits:][:timeDigits] > fmt.Sprintf("%016x", uint64(at))
+}
 
 // Compare returns -1 if a was sent before b, and 1 if after it. It returns 0 if one is empty, or their senders differ.
 func Compare(a, b string) int {

@@ -34,7 +34,7 @@ func TestCrossedPlacesHaveAnOrderOnlyWithinOneLogin(t *testing.T) {
 		t.Errorf("got the places %s, %s and %s, want an order only for the first two", first, second, stranger)
 	}
 
-	for _, bad := range []string{"", "0123456789abcdef", first, Place(ada, 1, 1, 0) + "x0", strings.Repeat("0", DigitsMax+1)} {
+	for _, bad := range []string{"", "0123456789abcdef", first, strings.Repeat("0", 54) + "x0", strings.Repeat("0", 55), strings.Repeat("0", 57)} {
 		if _, isValid := Crossed("orders", bad); isValid {
 			t.Errorf("%q was accepted", bad)
 		}

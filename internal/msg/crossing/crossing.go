@@ -24,6 +24,9 @@ const HeaderStart = ":start"
 // HeaderPlace of a start that crosses has its place among the starts of its sender: see package burst.
 const HeaderPlace = ":place"
 
+// HeaderRestart of a start that crosses says that a restart has started its child over. Its value is not empty.
+const HeaderRestart = ":restart"
+
 // Await is the client.Operation that waits for the end of starts. Its Kind is the workflow, its Body is a [Question],
 // and its reply is a [Report]. With Wait, the server holds it until a start has ended, or for 25 seconds.
 // Within a process, Delay may name a longer time.

@@ -63,5 +63,6 @@ func Ordinary(header map[string]string) map[string]string {
 	delete(ordinary, Header)
 	delete(ordinary, HeaderStart)
 	delete(ordinary, HeaderPlace)
+	delete(ordinary, HeaderRestart)
 	return ordinary
 }

@@ -134,6 +134,9 @@ func (e *ferryEntry) forClient() client.Request {
 	if e.Place != "" {
 		r.Header[crossing.HeaderPlace] = e.Place
 	}
+	if policy, _ := msg.ConflictPolicyNamed(e.OnConflict); e.OfChild && policy.IsConditional() { // see policyAfter
+		r.Header[crossing.HeaderRestart] = "true"
+	}
 	if e.NotBefore != 0 {
 		r.NotBefore = e.NotBefore.Std()
 	}

@@ -21,24 +21,31 @@ const (
 	noteTime = time.Hour
 	// notesMax bounds the notes of a key, in about 2 KiB of its row.
 	notesMax = 16
+	// aheadMax is the time by which the clock of another application may be ahead before it counts as wrong.
+	aheadMax = time.Minute
 )
 
 func (l *latest) isNote() bool { return l.ID == "" }
 
 // isOvertaken reports whether the debounce of a key has accepted a later start of the same sender.
-func (k *key) isOvertaken(work, place string) bool {
+func (k *key) isOvertaken(work, place string, now msg.Time) bool {
+	isAhead := func(place string) bool { return burst.CrossedAfter(place, now.Add(aheadMax)) }
 	return slices.ContainsFunc(k.Latest, func(l latest) bool {
-		return (l.Work == work || l.Work == notePrefix+work) && burst.Compare(place, l.Place) < 0
+		isLater := (l.Work == work || l.Work == notePrefix+work) && burst.Compare(place, l.Place) < 0
+
+		// The starts of a wrong clock keep their order, but must not supersede those that follow its correction.
+		return isLater && (isAhead(place) || !isAhead(l.Place))
 	})
 }
 
 // notePlace notes the place of a start that the debounce has accepted, if it comes from another application.
+// It replaces the note of its sender, even a greater one of a wrong clock.
 func (k *key) notePlace(work, place string, now msg.Time) {
 	if !burst.HasCrossed(place) {
 		return
 	}
 	note := latest{Work: notePrefix + work, First: now, Place: place}
-	k.Latest = slices.DeleteFunc(k.Latest, func(l latest) bool { return l.Work == note.Work && burst.Compare(place, l.Place) > 0 })
+	k.Latest = slices.DeleteFunc(k.Latest, func(l latest) bool { return l.Work == note.Work && burst.Compare(place, l.Place) != 0 })
 	k.Latest = append(k.Latest, note)
 }
 

@@ -59,6 +59,30 @@ func TestLateStartOfAnotherApplicationIsSupersededForAnHour(t *testing.T) {
 	}
 }
 
+func TestPlaceFarAheadSupersedesNoStartWithTheRightTime(t *testing.T) {
+	r := newRig(Options{PerKey: Limits{Debounce: time.Second}})
+	ahead := func(d time.Duration) string { return crossedPlace(1, epoch.Add(d)) }
+	for _, step := range []struct {
+		name  string
+		after time.Duration
+		place string
+		runs  bool
+	}{
+		{"one of a clock that is ahead", 0, ahead(30 * time.Minute), true},
+		{"an earlier one of that clock", 0, ahead(29 * time.Minute), false},
+		{"one of the corrected clock", 0, ahead(5 * time.Second), true},
+		{"an earlier one of the corrected clock", 0, ahead(4 * time.Second), false},
+		{"one just before the wrong time", 29*time.Minute + 30*time.Second, ahead(29*time.Minute + 30*time.Second), true},
+		{"the greatest time", 0, crossedPlace(1, -1), true},
+		{"one after that", 0, ahead(29*time.Minute + 40*time.Second), true},
+	} {
+		r.pass(step.after)
+		if got := r.runsAfterDebounce(step.place); got != step.runs {
+			t.Errorf("%s: got runs=%v, want %v", step.name, got, step.runs)
+		}
+	}
+}
+
 func TestKeyNotesThePlacesOfOnlyItsLastSenders(t *testing.T) {
 	r := newRig(Options{PerKey: Limits{Debounce: time.Second}})
 	for sender := range notesMax + 1 {

@@ -45,7 +45,7 @@ func (t *turn) admit(id string, w *ticket, n *msg.Note) {
 	}
 
 	older := slices.IndexFunc(k.Latest, func(l latest) bool { return debounced && l.Work == work })
-	if debounced && k.isOvertaken(work, place) {
+	if debounced && k.isOvertaken(work, place, t.Now) {
 		t.refuse(id, w, t.supersededError(k))
 		return
 	}

@@ -42,7 +42,7 @@ var limits = map[team][]string{
 	orders:   {"diary", "order/proceed"},
 	payments: {"account", "voucher"},
 	shipping: {"depot", "locker", "shipment", "shipment/cancel", "express", "express/cancel", "freight", "freight/cancel",
-		"customs", "customs/cancel", "tour", "tour/cancel", "tracker", "tracker/cancel"},
+		"customs", "customs/cancel", "tour", "tour/cancel", "tracker", "tracker/cancel", "relabel", "relabel/cancel"},
 }
 
 // fleet has the applications of a layout. Its maps have the names of applications as their keys.

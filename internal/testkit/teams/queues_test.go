@@ -16,14 +16,6 @@ import (
 
 const labelsInBurst = 8
 
-var _ = allow(shipping, "relabel", "relabel/cancel")
-
-// allow adds to the limits of the token with which others call a team.
-func allow(callee team, more ...string) bool {
-	limits[callee] = append(limits[callee], more...)
-	return true
-}
-
 // labelID returns the ID of the run that prints a label.
 func labelID(id string, number int) string { return fmt.Sprint(id, "-label-", number) }
 
@@ -159,5 +151,41 @@ var queueScenarios = []scenario{{
 	play: func(s *stage) {
 		s.checkOut(0)
 		s.wantDepot("2, 1")
+	},
+}, {
+	name:     "a child that a restart starts over supersedes no newer start",
+	needs:    exactTime,
+	checkout: checkOutLabel,
+	order: func(ctx flow, t ticket) (string, error) {
+		return relabel.Call(ctx, labelID(t.ID, 1), label{Depot: t.ID, Text: "1"})
+	},
+	play: func(s *stage) {
+		s.place()
+		s.wantLabel(1, "running")
+		s.checkOut(2)
+		s.wantOrder("failed: superseded")
+
+		s.restartOrder(withChildren)
+		s.wantOrder("completed: 1")
+		s.wantLabel(2, "completed: 2")
+		s.wantDepot("1, 2")
+	},
+}, {
+	name:  "a debounce holds a sent start with a conditional policy",
+	needs: exactTime,
+	checkout: func(ctx bookContext, t ticket) error {
+		sendLabel(ctx, t, 1, holdfast.OnConflict(holdfast.RejectIfOpen))
+		if t.Number > 0 {
+			sendLabel(ctx, t, 2)
+		}
+		return nil
+	},
+	play: func(s *stage) {
+		s.checkOut(0)
+		s.wantLabel(1, "completed: 1")
+
+		s.checkOut(1)
+		s.wantLabel(1, "failed: superseded")
+		s.wantDepot("1, 2")
 	},
 }}
