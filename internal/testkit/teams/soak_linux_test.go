@@ -279,11 +279,11 @@ func (s *soak) countCouriers(app team) (ferries, lookouts float64) {
 }
 
 func (s *soak) printRow(clock string, app team, cell func(gauge) string) {
-	row := fmt.Sprintf("%-7s %-8s", clock, app)
+	cells := []string{fmt.Sprintf("%-7s %-8s", clock, app)}
 	for _, g := range gauges {
-		row += fmt.Sprintf("  %*s", len(g.name), cell(g))
+		cells = append(cells, fmt.Sprintf("%*s", len(g.name), cell(g)))
 	}
-	fmt.Fprintln(s.t.Output(), row)
+	fmt.Fprintln(s.t.Output(), strings.Join(cells, "  "))
 }
 
 // checkTotals compares the effects on the shared keys with the purchases, when nothing more can arrive.
