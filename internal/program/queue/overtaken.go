@@ -33,7 +33,7 @@ func (k *key) isOvertaken(work, place string, now msg.Time) bool {
 	return slices.ContainsFunc(k.Latest, func(l latest) bool {
 		isLater := (l.Work == work || l.Work == notePrefix+work) && burst.Compare(place, l.Place) < 0
 
-		// The starts of a wrong clock keep their order, but must not supersede those that follow its correction.
+		// The starts of a wrong clock must not supersede those that follow its correction. They keep their order while both are ahead.
 		return isLater && (isAhead(place) || !isAhead(l.Place))
 	})
 }
