@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // replacing is a partition with one workflow, which has a new run at each request.
@@ -14,6 +15,8 @@ type replacing struct {
 	translate.Door
 	started msg.Time
 }
+
+func (*replacing) Describe() program.Description { return program.Description{} }
 
 func (d *replacing) Do(context.Context, *msg.Request) msg.Reply {
 	d.started++
