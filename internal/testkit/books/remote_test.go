@@ -506,7 +506,7 @@ func TestErasureNamesOpenRequestsAndDeadLettersWithRemediesThatWork(t *testing.T
 		}
 		s.want("POST /v1/bulk/dead-letters/discard?kind=remote.partner&until=0s", `"failed":0`)
 		for _, id := range []string{"call", "child", "sends", "later", "refused"} {
-			s.erase(id)
+			s.erase(id, "remote *") // no request is left, but the history is gone
 		}
 
 		before := p.received.Load()
