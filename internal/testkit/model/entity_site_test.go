@@ -57,9 +57,16 @@ func runEntities(t *testing.T, root *script.Node) []exact.Entry {
 	return s.trace
 }
 
+// startAll starts the servers of all applications. An overdue turn of the first can trip the crash while a later one
+// starts. The crash then takes that server too, whether or not it became ready, and settle starts both again.
 func (s *entitySite) startAll() {
 	for _, side := range s.sides() {
-		side.start(s.program.app(side))
+		err := side.tryStart(s.program.app(side))
+		if s.hasCrashed() {
+			side.crashStore()
+		} else {
+			s.must(err)
+		}
 	}
 }
 

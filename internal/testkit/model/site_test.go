@@ -72,7 +72,10 @@ func (s *site) must(err error) {
 	}
 }
 
-func (s *site) start(app *holdfast.App) {
+func (s *site) start(app *holdfast.App) { s.must(s.tryStart(app)) }
+
+// tryStart starts a server, and returns the reason if it does not become ready.
+func (s *site) tryStart(app *holdfast.App) error {
 	data, err := s.store.Open()
 	s.must(err)
 	logger := slog.New(slog.DiscardHandler)
@@ -92,10 +95,13 @@ func (s *site) start(app *holdfast.App) {
 		defer s.port.Close()
 		return running.Stop()
 	}
-	s.must(running.AwaitReady())
+	if err := running.AwaitReady(); err != nil {
+		return err
+	}
 	if s.other != nil {
 		s.port.Open(made.Handler())
 	}
+	return nil
 }
 
 // stop ends the server. Its error does not count: the store may have crashed, and requests that wait for a
