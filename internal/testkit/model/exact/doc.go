@@ -6,7 +6,7 @@
 // A case has the entity kinds box and tag, and the machine bot. A target is written as box/a.
 //
 //	Options     ttl, initial, affinity (of box and tag), strict (tag), oncreate (box),
-//	            far (tag and bot are in a second application; the model does not read it)
+//	            far (tag and bot are in a second application)
 //	Machine     state, with the reactions to m0 to m2, and the statements of its entry and exit
 //	Requests    call, submit, raise, announce (Event.Submit), read, peek, inspect, exists, reminders, list, delete
 //	Operations  sleep, restart, crash, trip (a crash in the nth next turn), hold (a lock), redeliver

@@ -30,6 +30,7 @@ type input struct {
 	to     []string // several for an event
 	sender string   // "": it has no order among the inputs of its sender
 	caller int      // the line of the request that waits for the answer; 0: none
+	across string   // its sender, if that is in the other application
 
 	ready    time.Duration // it must not run before
 	queued   time.Duration // it is in the queue by then
@@ -107,6 +108,7 @@ func (w *world) mayRun(index int, at string, now time.Duration) bool {
 func (w *world) without(index int, now time.Duration) *world {
 	next := w.clone()
 	in := &next.pending[index]
+	next.releaseBehind(in, now)
 	if in.reminder == "" || !in.node.Has("every") {
 		next.pending = slices.Delete(next.pending, index, index+1)
 		return next
@@ -115,6 +117,19 @@ func (w *world) without(index int, now time.Duration) *world {
 	in.ready += period
 	in.queued = now + period // it fires once for the times that it has missed
 	return next
+}
+
+// releaseBehind lets the inputs join their queue that have waited for a consumed one. The guide says that a request
+// to another application holds up its sender's later requests to that key. It promises no order between two senders.
+func (w *world) releaseBehind(consumed *input, now time.Duration) {
+	if consumed.across == "" {
+		return
+	}
+	for i := range w.pending {
+		if in := &w.pending[i]; in.across == consumed.across && in.to[0] == consumed.to[0] {
+			in.queued = max(in.queued, now)
+		}
+	}
 }
 
 // remove deletes an entity with its reminders.
@@ -188,6 +203,9 @@ func newInput(root, n *script.Node, sender string, now time.Duration) input {
 		in.to = n.List("to")
 	case n.Has("keys"):
 		in.to = reached(root, n.List("keys"))
+	}
+	if sender != outside && n.Has("to") && script.IsFar(root, sender) != script.IsFar(root, in.to[0]) {
+		in.across = sender
 	}
 	return in
 }
