@@ -311,6 +311,14 @@ func (j *judge) deploy(w *world, e *Entry) *world {
 		return next
 	}
 	next.deaf = e.Node.Has("deaf") && !j.root.Has("affinity")
+
+	// Another application refuses an input that it cannot read, so that becomes a dead letter and blocks nothing.
+	for i := range next.pending {
+		if in := &next.pending[i]; in.across != "" && e.Node.Word("rename") == "input" {
+			in.unsure = true
+		}
+	}
+
 	if !Migrates(e.Node) {
 		return next
 	}
