@@ -70,7 +70,7 @@ func runStreams(ctx context.Context, b *bench, streams int) (err error) {
 	s, a := new(streamBench), new(application)
 	a.app = holdfast.NewApp("bench", tokenStream.Options(holdfast.FeedOptions{}), tokenFeed.Options(holdfast.FeedOptions{Keep: 10_000}),
 		answering.Handle(func(ctx *holdfast.WorkflowContext, p answerPlan) (holdfast.Void, error) { return emit.Call(ctx, p) }),
-		emit.Handle(holdfast.NoResult(s.emit), holdfast.Retry{Attempts: 1}))
+		emit.Handle(holdfast.NoResult(s.emit), holdfast.AtMostOnce()))
 	s.environment = b.newEnvironment(a, streams, streams)
 	if err := s.startIn(ctx, directory, warnings(b.stderr)); err != nil {
 		return err
