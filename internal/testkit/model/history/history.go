@@ -80,6 +80,14 @@ type run struct {
 
 func (r *run) isChild() bool { return r.Op == "child" }
 
+// isFar reports whether the run is in the second application. The target of a tail call is where its caller is.
+func (r *run) isFar() bool {
+	if r.Op == "handover" {
+		return r.parent.isFar()
+	}
+	return r.Has(script.Far)
+}
+
 // descendsFrom reports whether a chain of children leads from another run to this one.
 func (r *run) descendsFrom(ancestor *run) bool {
 	return r.isChild() && (r.parent == ancestor || r.parent.descendsFrom(ancestor))

@@ -195,7 +195,10 @@ func (j *judge) safeRestartIsAccepted() string {
 			continue
 		}
 		last := outcomes[failed]
-		harmless := last.Error == Refused && last.Node.Has("refuse") || last.Node.Has("huge")
+
+		// The guide asks for --force after the error of a remote update, which may have taken effect.
+		isRemote := last.Node.Op == "call" && r.isFar() != j.root.Has(script.Far)
+		harmless := last.Error == Refused && last.Node.Has("refuse") && !isRemote || last.Node.Has("huge")
 		if harmless && !last.Node.Has("tolerate") && !j.wasDown(0, retry.At) {
 			return fmt.Sprintf("%v\n%v", last, retry)
 		}
