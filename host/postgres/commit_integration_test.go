@@ -61,7 +61,7 @@ func TestListWaitsForItsAttemptThatIsStillRunning(t *testing.T) {
 	database := newURL(t)
 	p, address := newProxy(t, database)
 	all, other := ownThree(t, address), join(t, database, func(c *Config) { c.Partitions, c.Groups = 3, 3 })
-	other.onInsert(t, `LOOP BEGIN PERFORM pg_advisory_xact_lock(1); EXIT; EXCEPTION WHEN query_canceled THEN END; END LOOP`)
+	other.blockInserts(t)
 	holder, err := other.cluster.connect(t.Context())
 	must(t, err)
 	defer holder.hangUp()

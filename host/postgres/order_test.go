@@ -22,6 +22,15 @@ func (w *writer) onInsert(t *testing.T, statement string) (remove func()) {
 	return func() { w.run(t, fmt.Sprintf(function, "NULL")) }
 }
 
+// blockInserts makes each insert of a frame wait for the advisory lock 1.
+func (w *writer) blockInserts(t *testing.T) {
+	t.Helper()
+	// The cancel request of a broken connection must not end the append: it may come too late.
+	// It arrives as two signals, and the second may interrupt the handler of the first.
+	const ignoringCancels = `LOOP BEGIN %s; EXIT; EXCEPTION WHEN query_canceled THEN END; END LOOP`
+	w.onInsert(t, fmt.Sprintf(ignoringCancels, fmt.Sprintf(ignoringCancels, `PERFORM pg_advisory_xact_lock(1)`)))
+}
+
 func TestEachOrderOfCommitLostAnswerAndAcquireKeepsTheLogWhole(t *testing.T) {
 	for _, order := range []string{
 		"acquire commit", "acquire abort", "cut commit acquire", "cut abort acquire",
@@ -37,10 +46,7 @@ func runOrder(t *testing.T, steps []string) {
 	p, address := newProxy(t, database)
 	old := own(t, address, patient)
 	next := join(t, database, patient)
-	// The cancel request of a broken connection must not end the append: it may come too late.
-	// It arrives as two signals, and the second may interrupt the handler of the first.
-	const ignoringCancels = `LOOP BEGIN %s; EXIT; EXCEPTION WHEN query_canceled THEN END; END LOOP`
-	next.onInsert(t, fmt.Sprintf(ignoringCancels, fmt.Sprintf(ignoringCancels, `PERFORM pg_advisory_xact_lock(1)`)))
+	next.blockInserts(t)
 	holder, err := next.cluster.connect(t.Context())
 	must(t, err)
 	defer holder.hangUp()
