@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"log/slog"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,6 +31,11 @@ type machine struct {
 func (m *machine) apply(uint64, []byte) { m.applied.Add(1) }
 func (m *machine) snapshot() []byte     { return m.state }
 func (m *machine) restore(state []byte) { m.restored.Store(bytes.Equal(state, m.state)) }
+
+// mayKeepAllEntries reports whether a late node could still catch up from this node's log, without a state.
+func (m *machine) mayKeepAllEntries() bool {
+	return m.applied.Load() < entriesMin && !m.restored.Load()
+}
 
 // blob is a value for package gossip, in which the longer of two wins.
 type blob struct{ data []byte }
@@ -125,14 +131,14 @@ func TestNodeThatIsBehindGetsAStateAboveAMessage(t *testing.T) {
 					return holds()
 				})
 			}
-			var first *machine
+			var early []*machine
 			for id := count - 1; id > 0; id-- {
-				first = start(id)
+				early = append(early, start(id))
 			}
-			await("several snapshots", func() bool {
+			await("several snapshots at each early node", func() bool {
 				time.Sleep(50 * time.Millisecond) // lets each entry have its own slot
 				nodes[len(nodes)-1].TryAsk(make([]byte, entryBytes))
-				return first.applied.Load() >= entriesMin
+				return !slices.ContainsFunc(early, (*machine).mayKeepAllEntries)
 			})
 
 			late := start(count)
