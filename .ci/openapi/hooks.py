@@ -34,6 +34,7 @@ def before_call(ctx, case, kwargs):
 RULES = [
     "exclude each other",
     "name a holder together",
+    "^only another application",  # place and restart need remote
     "a delayed start cannot wait",
     "a delayed request cannot depend on the present run",
     "before the end of the delay",

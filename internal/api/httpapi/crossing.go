@@ -57,7 +57,7 @@ func serveRemote(c call) int {
 
 func cancelRoute() route {
 	x := control(client.Cancel, "Ask a run to stop")
-	start := described(queryParameter("start", nameSchema),
+	start := described(queryParameter("start", idempotencyKeySchema("")),
 		"The idempotency key of a start with ?remote=true. Nothing happens unless that start is pending, and has begun the run")
 	x.takes = append(x.takes, start, remoteParameter)
 	x.serve = func(c call) (any, *msg.Error) {
@@ -70,7 +70,7 @@ func cancelRoute() route {
 }
 
 func awaitRoute() route {
-	start := closedSchema(object{"id": keySchema, "key": textSchema("The idempotency key of the start")}, "id", "key")
+	start := closedSchema(object{"id": keySchema, "key": idempotencyKeySchema("The idempotency key of the start")}, "id", "key")
 	starts := object{"type": "array", "items": start, "minItems": 1, "maxItems": crossing.StartsMax}
 	return route{
 		pattern: "POST await/{kind}", id: "_await", summary: "Wait until one of several starts has ended", label: RouteAwait,

@@ -201,6 +201,10 @@ func closedSchema(members object, required ...string) object {
 
 func textSchema(doc string) object { return described(object{"type": "string"}, doc) }
 
+func idempotencyKeySchema(doc string) object {
+	return described(object{"type": "string", "pattern": "^[!-~]([ -~]{0,253}[!-~])?$"}, doc)
+}
+
 func flagSchema(doc string) object { return described(object{"type": "boolean"}, doc) }
 
 func integerSchema(least int, most uint64) object {
@@ -279,7 +283,7 @@ func components() object {
 		"parameters": object{
 			"IdempotencyKey": object{"name": headerIdempotencyKey, "in": "header",
 				"description": "Requests with the same key and body are processed once",
-				"schema":      object{"type": "string", "pattern": "^[!-~]([ -~]{0,253}[!-~])?$"}},
+				"schema":      idempotencyKeySchema("")},
 			"RequestTimeout": object{"name": headerRequestTimeout, "in": "header",
 				"description": "Above zero; after this time the request neither starts nor waits",
 				"schema":      durationSchema},
