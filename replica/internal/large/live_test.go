@@ -135,11 +135,12 @@ func TestNodeThatIsBehindGetsAStateAboveAMessage(t *testing.T) {
 			for id := count - 1; id > 0; id-- {
 				early = append(early, start(id))
 			}
-			await("several snapshots at each early node", func() bool {
+			await("several snapshots", func() bool {
 				time.Sleep(50 * time.Millisecond) // lets each entry have its own slot
 				nodes[len(nodes)-1].TryAsk(make([]byte, entryBytes))
-				return !slices.ContainsFunc(early, (*machine).mayKeepAllEntries)
+				return early[len(early)-1].applied.Load() >= entriesMin
 			})
+			await("as many at each early node", func() bool { return !slices.ContainsFunc(early, (*machine).mayKeepAllEntries) })
 
 			late := start(count)
 
