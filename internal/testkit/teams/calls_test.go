@@ -316,7 +316,11 @@ var callScenarios = []scenario{{
 		var left []holdfast.Leftover
 		s.must(order.Erase(s.orders(), s.id, holdfast.WithChildren(), holdfast.ReportLeftovers(&left)))
 
-		listed := slices.ContainsFunc(left, func(l holdfast.Leftover) bool { return l.Key == "*" && strings.Contains(l.Remedy, s.id+"-part") })
+		// A repeated erasure no longer finds the parent, and names that in place of its child.
+		listed := slices.ContainsFunc(left, func(l holdfast.Leftover) bool {
+			isRepeat := s.underBlows && strings.Contains(l.Remedy, s.id+" has no complete history")
+			return l.Key == "*" && (strings.Contains(l.Remedy, s.id+"-part") || isRepeat)
+		})
 		if listed != s.isSplit {
 			s.fatalf("got the leftovers %v, want the gone child only if it could call another application", left)
 		}
