@@ -108,6 +108,7 @@ func (s *sleeper) run(flags ...string) (stop func()) {
 }
 
 func (s *sleeper) start(flags ...string) (stop func()) {
+	livetest.AwaitClosed(s.t, s.port)
 	return s.run(append(flags, "-actors", "A", "-service", "svc", "-runtime_port", strconv.Itoa(s.port), "-hostname", "127.0.0.1",
 		"-app_port", strconv.Itoa(livetest.FreePort(s.t)), "--", os.Args[0], "relay", s.url)...)
 }

@@ -75,6 +75,20 @@ func FreeAddress(t testing.TB) string {
 	return "127.0.0.1:" + strconv.Itoa(FreePort(t))
 }
 
+// AwaitClosed waits until a port of 127.0.0.1 refuses connections. A test that starts processes needs it before it listens
+// on a port again: until its exec, each new child has a copy of the listener that the test has just closed.
+func AwaitClosed(t testing.TB, port int) {
+	t.Helper()
+	address := "127.0.0.1:" + strconv.Itoa(port)
+	Eventually(t, address+" is closed", func() bool {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", address)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err != nil
+	})
+}
+
 // NewUnstartedServer is httptest.NewUnstartedServer on a FreeAddress, for a test that uses the address after Close.
 func NewUnstartedServer(t testing.TB, handler http.Handler) *httptest.Server {
 	t.Helper()
