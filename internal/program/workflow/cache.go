@@ -23,6 +23,7 @@ type cache struct {
 	of          map[msg.Ref]*run // also those that turns have taken, since most return at once
 	warnAt      msg.Time         // no warning is due earlier
 	erased      erasures
+	closed      bool // its server has stopped, so nothing would remove a run again
 }
 
 // shelf has the short or the long runs of a cache.
@@ -47,12 +48,20 @@ func (c *cache) init(max, bytesMax int) {
 	c.bound(bytesMax)
 }
 
-// bound lowers the bytes of short runs, and sets those of long ones, from the next put on.
+// bound lowers the bytes of short runs, and sets those of long ones, from the next put on. It opens a closed cache.
 func (c *cache) bound(bytesMax int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.closed = false
 	c.short.bytesMax = min(c.short.bytesMax, bytesMax)
 	c.long.bytesMax = longShare * min(bytesMax, math.MaxInt/longShare)
+}
+
+// close makes put refuse all runs.
+func (c *cache) close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
 }
 
 func (c *cache) size() (runs, bytes int) {
@@ -112,8 +121,8 @@ func (c *cache) put(r *run) (kept bool, evicted []*run) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	// A turn may end after the erasure that has abandoned it.
-	if c.erased.has(r) {
+	// A turn may end after the stop or the erasure that has abandoned it.
+	if c.closed || c.erased.has(r) {
 		return false, nil
 	}
 

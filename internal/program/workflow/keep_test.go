@@ -149,6 +149,35 @@ func TestTurnThatEndsAfterAnErasureKeepsNoRun(t *testing.T) {
 	}
 }
 
+func TestTurnThatEndsAfterTheStopOfItsServerKeepsNoRun(t *testing.T) {
+	stop := func() {}
+	s := serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		for {
+			get(x, x.Receive("note"))
+			stop()
+		}
+	})
+	s.runtime.Bound(1 << 20)
+	e := s.engine()
+	i := startSleeper(e, "late", 2)
+
+	// The first turn is under way at the stop, and the second one begins after it.
+	stop = s.runtime.Evict
+	for turn := range 2 {
+		signalOnce(e, i, "")
+		stop = func() {}
+		if kept := s.runtime.Stats().Hot; kept != 0 {
+			t.Errorf("turn %d: got %d runs in memory, want none", turn, kept)
+		}
+	}
+
+	s.runtime.Bound(1 << 20)
+	signalOnce(e, i, "")
+	if kept := s.runtime.Stats().Hot; kept != 1 {
+		t.Errorf("got %d runs in memory, want the run under the next server", kept)
+	}
+}
+
 func TestErasureIsRememberedDuringThousandsOfOthers(t *testing.T) {
 	s := serveSleeper(t, time.Hour)
 	e := s.engine()

@@ -142,9 +142,12 @@ func (r *Runtime) Stats() Stats {
 	return s
 }
 
-// Evict discards all runs in memory. Later turns execute their journals again.
+// Evict discards all runs in memory. Later turns execute their journals again. After Bound, it marks the end of
+// the server, and a turn that ends later keeps no run.
 func (r *Runtime) Evict() {
-	r.serving.Store(false)
+	if r.serving.Swap(false) {
+		r.hot.close()
+	}
 	for _, run := range r.hot.drain() {
 		r.unwind(run)
 	}

@@ -34,9 +34,6 @@ func TestRestartKnowsOfAnInterruptedStep(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSite(t, func(s *site) {
-				// The crashed server must outlive its step. A run whose turn ends after the stop stays in memory, and the
-				// bubble would report its goroutine.
-				s.patience = 5 * time.Second
 				s.serve(order.Handle(func(ctx flow, _ void) (void, error) {
 					if err := errors.Join(s.steps(ctx, test.before), ctx.Sleep(test.sleep)); err != nil {
 						return void{}, err
