@@ -130,7 +130,7 @@ func wantFilled(t *testing.T, s host.Site, entities int) {
 	if entry, err := s.Transfer(t.Context()); entry.Stage != host.StageLive {
 		t.Fatalf("%s is %q, want live: %v", s.Name(), entry.Stage, err)
 	}
-	opened, err := openSite(t.Context(), &Config{}, s)
+	opened, err := openSite(t.Context(), &Config{}, s, storeBytes)
 	must(t, err)
 	defer func() { must(t, opened.close(nil)) }()
 	all, reader, err := load(t.Context(), &Config{}, opened, func(int, int) {})

@@ -16,8 +16,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// storeBytes is the memory for the stores of one site.
-const storeBytes = 64 << 20
+const (
+	// storeBytes is the memory for the stores of one site.
+	storeBytes = 64 << 20
+	// verifyBytes is that for the verification. It reads each row once, and the source still has its own memory then.
+	verifyBytes = storeBytes / 4
+)
 
 // targetEpoch is the epoch of the files of a target. Its logs are not acquired yet.
 const targetEpoch = 1
@@ -32,11 +36,11 @@ type site struct {
 }
 
 // openSite opens the log groups of a site. A store that fails, and the end of ctx, end all calls to its stores.
-func openSite(ctx context.Context, c *Config, of host.Site) (*site, error) {
+func openSite(ctx context.Context, c *Config, of host.Site, memoryBytes int) (*site, error) {
 	hosts, err := of.Hosts(ctx)
 	s := &site{hosts: hosts, open: c.open, stop: func() error { return nil }}
 	if err == nil && s.open == nil {
-		shared := lsm.New(lsm.Config{Bytes: storeBytes, Stores: len(hosts) + 1, Keys: c.Keys})
+		shared := lsm.New(lsm.Config{Bytes: memoryBytes, Stores: len(hosts) + 1, Keys: c.Keys})
 		stop := recovery.Watch(ctx, shared.Fault, shared.Close)
 		s.open = shared.Open
 		s.stop = func() error { return errors.Join(stop(), shared.Close()) }
@@ -64,7 +68,7 @@ func writeRows(ctx context.Context, c *Config, t host.Transfer, old []*engine.Pa
 	next, err := repartition.Run(old, repartition.Config{Partitions: t.Partitions, Groups: t.Groups, Kinds: c.Kinds, Progress: c.Progress,
 		Rows: func() (_ *repartition.Target, err error) {
 			if err = c.Target.Begin(ctx, t); err == nil {
-				target, err = openSite(ctx, c, c.Target)
+				target, err = openSite(ctx, c, c.Target, storeBytes)
 			}
 			if err != nil {
 				return nil, fmt.Errorf("open %s: %w", r.To, err)
@@ -133,7 +137,7 @@ func publish(ctx context.Context, s *site, all []*engine.Partition, reader int, 
 
 // verifyRows recovers the target, reads all its rows, and counts its entities and runs. It returns the size of the files.
 func verifyRows(ctx context.Context, c *Config, want *Report) (bytes int64, err error) {
-	s, err := openSite(ctx, c, c.Target)
+	s, err := openSite(ctx, c, c.Target, verifyBytes)
 	defer func() { err = s.close(err) }()
 	defer rows.Catch(&err)
 	if err != nil {

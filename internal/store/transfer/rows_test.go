@@ -165,7 +165,7 @@ func TestEachNewLogGroupGetsAPendingErasure(t *testing.T) {
 	for _, partitions := range []int{2, 3} { // from the log, and then from the row
 		target := &memorySite{name: fmt.Sprint(partitions)}
 		must(t, run(t, Config{Source: source, Target: target, Partitions: partitions}))
-		s, err := openSite(t.Context(), &Config{}, target)
+		s, err := openSite(t.Context(), &Config{}, target, storeBytes)
 		must(t, err)
 		_, _, err = load(t.Context(), &Config{}, s, func(int, int) {})
 		must(t, err)

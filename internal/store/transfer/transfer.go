@@ -112,7 +112,7 @@ func (c *Config) checkRepeat(t host.Transfer) error {
 
 // copy writes the data to the target and retires the source. It returns the entry of the target.
 func (c *Config) copy(ctx context.Context, r *Report) (t host.Transfer, err error) {
-	source, err := openSite(ctx, c, c.Source)
+	source, err := openSite(ctx, c, c.Source, storeBytes)
 	if err != nil {
 		err = fmt.Errorf("read %s: %w", r.From, err)
 	} else {
