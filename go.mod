@@ -2,6 +2,9 @@ module github.com/holdfast-io/holdfast
 
 go 1.26.0
 
+// The go command must not walk these directories, because npm may be replacing them meanwhile.
+ignore node_modules
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/cockroachdb/pebble/v2 v2.1.7
