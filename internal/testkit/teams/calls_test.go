@@ -285,10 +285,10 @@ var callScenarios = []scenario{{
 
 		// The second request stands for the repeat after a lost answer, which a kill may also force on the first.
 		for _, keys := range [][]string{{s.id, "*"}, {"*"}} {
-			body, err := s.fleet.requestWithKey(orders, "POST /v1/erase/order/"+s.id+"?children=true", "erase "+s.id)
+			got, err := s.fleet.send(orders, "POST /v1/erase/order/"+s.id+"?children=true", "erase "+s.id)
 			s.must(err)
 			var erasure struct{ Left []holdfast.Leftover }
-			s.must(json.Unmarshal(body, &erasure))
+			s.must(json.Unmarshal(got.body, &erasure))
 
 			listed := slices.ContainsFunc(erasure.Left, func(l holdfast.Leftover) bool {
 				return l.Type == "remote" && slices.Contains(keys, l.Key)

@@ -5,6 +5,7 @@ package teams
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -152,11 +154,21 @@ func (f *fleet) restartAll() {
 
 // request sends a line such as "GET /v1/kinds" as the operator of a team. It tries each node until one is available.
 func (f *fleet) request(of team, line string) (body []byte, err error) {
-	return f.requestWithKey(of, line, fmt.Sprint(time.Now().UnixNano()))
+	got, err := f.send(of, line, "")
+	return got.body, err
 }
 
-// requestWithKey is request with an idempotency key.
-func (f *fleet) requestWithKey(of team, line, key string) (body []byte, err error) {
+// reply is the response to the last try of a request.
+type reply struct {
+	status int
+	body   []byte
+
+	// isRepeat says that an earlier try may have reached a server, and so may have done some or all of the work.
+	isRepeat bool
+}
+
+// send is request with an optional idempotency key, and with the whole reply.
+func (f *fleet) send(of team, line, key string) (got reply, err error) {
 	app := f.layout[of]
 	addresses, web := f.servers[app].addresses()
 	if web == nil {
@@ -169,22 +181,25 @@ func (f *fleet) requestWithKey(of team, line, key string) (body []byte, err erro
 	for try := 0; ctx.Err() == nil; try++ {
 		var request *http.Request
 		if request, err = http.NewRequestWithContext(ctx, method, "http://"+addresses[try%len(addresses)]+path, nil); err != nil {
-			return nil, err
+			return got, err
 		}
 		request.Header.Set("Authorization", "Bearer "+f.operatorTokens[app])
-		request.Header.Set("Idempotency-Key", key)
-
-		var status int
-		status, body, err = exchange(web, request)
-		if err == nil && status >= http.StatusMultipleChoices {
-			err = fmt.Errorf("%s: status %d: %s", line, status, body)
+		if key != "" {
+			request.Header.Set("Idempotency-Key", key)
 		}
-		if status != 0 && status != http.StatusServiceUnavailable {
+
+		got.status, got.body, err = exchange(web, request)
+		if err == nil && got.status >= http.StatusMultipleChoices {
+			err = fmt.Errorf("%s: status %d: %s", line, got.status, got.body)
+		}
+		if got.status != 0 && got.status != http.StatusServiceUnavailable {
 			break
 		}
+
+		got.isRepeat = got.isRepeat || !errors.Is(err, syscall.ECONNREFUSED)
 		time.Sleep(f.pauseMax)
 	}
-	return body, err
+	return got, err
 }
 
 func exchange(web *http.Client, request *http.Request) (status int, body []byte, err error) {

@@ -5,6 +5,7 @@ package teams
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/holdfast-io/holdfast"
@@ -346,7 +347,12 @@ var messageScenarios = []scenario{{
 // redeliver delivers the scenario's only dead letter again.
 func (s *stage) redeliver() {
 	l := s.fleet.letters(s.id)[0]
-	s.must(errorOf(s.fleet.request(l.app, "POST /v1/dead-letters/"+l.ID+"/redeliver")))
+	got, err := s.fleet.send(l.app, "POST /v1/dead-letters/"+l.ID+"/redeliver", "")
+
+	// The letter is gone if only the response to an earlier try was lost. The scenario's values then show its delivery.
+	if !got.isRepeat || got.status != http.StatusNotFound {
+		s.must(err)
+	}
 }
 
 // shipFirst starts a shipment as a client of shipping. The run awaits a scan.

@@ -4,20 +4,55 @@ package teams
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 )
 
 // This file has the scenarios in which an operator acts on many runs at once, or follows the advice of a refusal.
 
-// wantBulk sends an action on the runs of orders that have the scenario's ID, and checks parts of its answer.
-func (s *stage) wantBulk(action, query string, parts ...string) {
-	body, err := s.fleet.request(orders, fmt.Sprintf("POST /v1/bulk/workflows/%s?until=0s&find=%s&%s", action, s.id, query))
+// untilNow returns a filter with the time of a list. Unlike until=0s, it lets a repeat spare the runs that the first try has restarted.
+func (s *stage) untilNow() string {
+	var list struct {
+		AsOf string `json:"as_of"`
+	}
+	s.fleet.get(orders, "/v1/workflows?find="+s.id, &list)
+
+	// Virtual time passes only in a sleep, and a restarted run must be newer than the list.
+	s.sleep(time.Millisecond)
+	return "until=" + url.QueryEscape(list.AsOf)
+}
+
+// sendBulk sends an action on the runs of orders that have the scenario's ID, by default on those that have begun by now.
+func (s *stage) sendBulk(action, query string) reply {
+	if !strings.Contains(query, "until=") {
+		query += "&" + s.untilNow()
+	}
+
+	got, err := s.fleet.send(orders, fmt.Sprintf("POST /v1/bulk/workflows/%s?find=%s&%s", action, s.id, query), "")
 	s.must(err)
+	return got
+}
+
+// wantBulk checks parts of the reply to an action that changes nothing: a dry run, or one that is refused.
+func (s *stage) wantBulk(action, query string, parts ...string) {
+	s.wantParts(action+" with "+query, s.sendBulk(action, query), parts)
+}
+
+// changeInBulk is wantBulk for an action that changes runs. A repeat counts only what the first try has left, so the
+// scenario's values alone judge it.
+func (s *stage) changeInBulk(action, query string, parts ...string) {
+	if got := s.sendBulk(action, query); !got.isRepeat {
+		s.wantParts(action+" with "+query, got, parts)
+	}
+}
+
+func (s *stage) wantParts(what string, got reply, parts []string) {
 	for _, part := range parts {
-		if !strings.Contains(string(body), part) {
-			s.fatalf("%s: %s with %s:\n got %s\nwant a text with %s", s.scenario, action, query, body, part)
+		if !strings.Contains(string(got.body), part) {
+			s.fatalf("%s: %s:\n got %s\nwant a text with %s", s.scenario, what, got.body, part)
 		}
 	}
 }
@@ -40,7 +75,7 @@ var repairScenarios = []scenario{{
 		s.placeUntilPacked()
 
 		// Without a name, a monolith would terminate the shipment itself.
-		s.wantBulk("terminate", s.either("is=active&name=order", "is=active"), `"matched":1,"done":1,"failed":0`)
+		s.changeInBulk("terminate", s.either("is=active&name=order", "is=active"), `"matched":1,"done":1,"failed":0`)
 		s.wantOrder("terminated")
 		s.wantRecall()
 	},
@@ -53,7 +88,7 @@ var repairScenarios = []scenario{{
 		query := s.either("is=failed", "is=failed&restart_children=true")
 		matched := s.either(`"matched":2`, `"matched":1`)
 		s.wantBulk("restart", query+"&dry_run=true", matched, `"failed":0`)
-		s.wantBulk("restart", query, matched, `"failed":0`)
+		s.changeInBulk("restart", query, matched, `"failed":0`)
 
 		s.wantDepot("packed book")
 		s.wantDelivery()
@@ -69,8 +104,13 @@ var repairScenarios = []scenario{{
 			s.wantBulk("restart", query, `"matched":1,"done":0,"failed":1`, "restart its parent with --restart-children")
 		}
 
-		s.wantBulk("restart", "is=failed", `"matched":1,"done":1,"failed":0`)
+		failed := "is=failed&" + s.untilNow()
+		s.changeInBulk("restart", failed, `"matched":1,"done":1,"failed":0`)
 		s.wantDiary("closed, closed")
+
+		// The order has failed again, but a repeat of the same request spares it.
+		s.wantOrder("failed: closed")
+		s.wantBulk("restart", failed, `"matched":0`)
 	},
 }, {
 	name:  "a bulk action takes the copies that it names, and an erasure takes all",
@@ -79,7 +119,7 @@ var repairScenarios = []scenario{{
 	play: func(s *stage) {
 		s.placeUntilPacked()
 		s.wantBulk("erase", "dry_run=true", `"matched":2`)
-		s.wantBulk("cancel", shipmentCopies, `"matched":1,"done":1`)
+		s.changeInBulk("cancel", shipmentCopies, `"matched":1,"done":1`)
 		s.wantRecall()
 		s.wantOrder("failed: cancelled")
 	},
