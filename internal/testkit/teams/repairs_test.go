@@ -26,14 +26,22 @@ func (s *stage) untilNow() string {
 }
 
 // sendBulk sends an action on the runs of orders that have the scenario's ID, by default on those that have begun by now.
+// A node that survives a kill lists the rows that it could not reach, so such a reply needs a repeat too.
 func (s *stage) sendBulk(action, query string) reply {
 	if !strings.Contains(query, "until=") {
 		query += "&" + s.untilNow()
 	}
 
-	got, err := s.fleet.send(orders, fmt.Sprintf("POST /v1/bulk/workflows/%s?find=%s&%s", action, s.id, query), "")
-	s.must(err)
-	return got
+	var last reply
+	try := func() string {
+		got, err := s.fleet.send(orders, fmt.Sprintf("POST /v1/bulk/workflows/%s?find=%s&%s", action, s.id, query), "")
+		s.must(err)
+		got.isRepeat = got.isRepeat || last.body != nil
+		last = got
+		return string(got.body)
+	}
+	s.until(action+" with "+query, "no unavailable row", try, func(body string) bool { return !strings.Contains(body, `"code":"unavailable"`) })
+	return last
 }
 
 // wantBulk checks parts of the reply to an action that changes nothing: a dry run, or one that is refused.
