@@ -2,13 +2,11 @@ package archtest
 
 import (
 	"flag"
-	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,82 +14,79 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
-// Goal: a program that was written against a release keeps working. Method: each fact on which such
-// a program can depend is a line, and the files in testdata/api have the lines of all releases. See
-// docs/adr/0049.
+// Goal: a review sees each change of the API, above all a removal. Method: each fact on which a
+// program can depend is a line of apiFile, so the change shows in the diff of that file.
 
-var appendAPI = flag.Bool("append", false, "append additions to "+unreleasedFile)
+var rewrite = flag.Bool("rewrite", false, "write the present API to "+apiFile)
 
 const (
-	unreleasedFile = "testdata/api/next.txt"
-	appendCommand  = "go test ./internal/testkit/archtest -run APIOnlyGrows -append"
-	// lostMark follows a line that a release has broken, and precedes the reason.
-	lostMark = " # lost: "
+	apiFile        = "testdata/api.txt"
+	rewriteCommand = "go test ./internal/testkit/archtest -run APIIsListed -rewrite"
 )
 
-func TestAPIOnlyGrows(t *testing.T) {
-	t.Run("packages", func(t *testing.T) { checkAPI(t, true, moduleAPI(t)) })
+func TestAPIIsListed(t *testing.T) {
+	t.Run("packages", func(t *testing.T) { checkAPI(t, isOfPackage, moduleAPI(t)) })
 	t.Run("programs", func(t *testing.T) {
 		fulltest.Slow(t, "builds programs")
 		tool, program := buildPrograms(t, moduleRoot(t))
-		checkAPI(t, false, slices.Concat(toolAPI(t, tool), programAPI(t, program), httpAPI(t, program)))
+		checkAPI(t, isOfProgram, slices.Concat(toolAPI(t, tool), programAPI(t, program), httpAPI(t, program)))
 	})
 }
 
-// checkAPI compares the present lines with the listed lines of packages, or with all others.
-func checkAPI(t *testing.T, ofPackages bool, present []string) {
-	files, _ := filepath.Glob("testdata/api/*.txt")
-	var listed []string
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
+func isOfPackage(line string) bool { return strings.HasPrefix(line, "holdfast") }
+
+func isOfProgram(line string) bool { return !isOfPackage(line) }
+
+// checkAPI compares the present lines of one part of the API with the listed lines of that part.
+// With -rewrite, it replaces those, and keeps the lines of the other part.
+func checkAPI(t *testing.T, inPart func(line string) bool, present []string) {
+	text, err := os.ReadFile(apiFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var listed, others []string
+	for line := range strings.Lines(string(text)) {
+		line = strings.TrimSuffix(line, "\n")
+		if inPart(line) {
+			listed = append(listed, line)
+		} else {
+			others = append(others, line)
+		}
+	}
+
+	if *rewrite {
+		lines := sortedSet(slices.Concat(others, present))
+		if err := os.WriteFile(apiFile, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		listed = append(listed, strings.Split(string(text), "\n")...)
+		return
 	}
-	listed = slices.DeleteFunc(listed, func(line string) bool { return strings.HasPrefix(line, "holdfast") != ofPackages })
+
 	gone, added := compareAPI(listed, present)
 	if len(gone) > 0 {
-		t.Errorf("these are gone or changed:\n%s\nwhy: programs that were written against a release must keep working. "+
-			"Keep them, and add the new form beside them. An interface that users implement gets no method: add another interface. "+
-			"Only lines of %s, which no release has, may be deleted", strings.Join(gone, "\n"), unreleasedFile)
+		t.Errorf("these are gone or changed:\n%s\nwhy: a program that follows the documents of the last release must keep working. "+
+			"If users gain by the break, give its upgrade step in the changelog, and run: %s", strings.Join(gone, "\n"), rewriteCommand)
 	}
-	switch {
-	case len(added) == 0:
-	case *appendAPI:
-		appendLines(t, unreleasedFile, added)
-	default:
-		t.Errorf("these are new:\n%s\nwhy: the next release promises them for ever. If that is intended, run: %s", strings.Join(added, "\n"), appendCommand)
+	if len(added) > 0 {
+		t.Errorf("these are new:\n%s\nwhy: programs will depend on them. If that is intended, run: %s", strings.Join(added, "\n"), rewriteCommand)
 	}
 }
 
 // compareAPI returns the listed lines that are not present, and the present lines that are not listed.
 func compareAPI(listed, present []string) (gone, added []string) {
-	present = slices.Compact(slices.Sorted(slices.Values(present)))
-	known := map[string]bool{}
-	for _, line := range listed {
-		if line == "" || line[0] == '#' || strings.Contains(line, lostMark) {
-			continue
-		}
-		known[line] = true
-		if _, ok := slices.BinarySearch(present, line); !ok {
-			gone = append(gone, line)
-		}
-	}
-	return gone, slices.DeleteFunc(present, func(line string) bool { return known[line] })
+	return without(listed, present), without(present, listed)
 }
 
-func appendLines(t *testing.T, name string, lines []string) {
-	t.Helper()
-	file, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	if _, err := fmt.Fprintln(file, strings.Join(lines, "\n")); err != nil {
-		t.Fatal(err)
-	}
+// without returns the sorted lines that are not among the others.
+func without(lines, others []string) []string {
+	others = sortedSet(others)
+	return slices.DeleteFunc(sortedSet(lines), func(line string) bool {
+		_, found := slices.BinarySearch(others, line)
+		return found
+	})
 }
+
+func sortedSet(lines []string) []string { return slices.Compact(slices.Sorted(slices.Values(lines))) }
 
 // releasedPackage is the package in which breaks are planted.
 const releasedPackage = `package p

@@ -1,6 +1,6 @@
 // Package archtest checks the rules of the code base with ordinary tests: layers of
 // packages, purity, the length of functions, files and packages, doc comments, plain
-// words, third-party modules, and an API that only grows.
+// words, third-party modules, and the list of the API.
 //
 // A rule that is tested from the beginning costs nothing. A rule that comes later costs
 // a rewrite.
