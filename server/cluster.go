@@ -96,7 +96,6 @@ func (b *clusterBackend) open(ctx context.Context) (_ running, _ *storage, err e
 		observers = append(observers, f)
 	}
 	config := s.nodeConfig(b.restoredProgram(b.latest.Load().RestoredAt()), s.config.Logger)
-	config.Members.Swap(func(ctx context.Context, release int) error { return b.latest.Load().CheckRaise(ctx, release) })
 	var warm func(context.Context, uint16, float64) error
 	var bucket node.Bucket
 	if b.files.Bucket != nil {
@@ -164,13 +163,10 @@ func (b *clusterBackend) join(ctx context.Context) (host.Cluster, net.Listener, 
 		URL: s.config.Cluster, Partitions: b.partitions, Groups: b.groups,
 		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
 		App: s.program.Describe().App, RenamedFrom: s.config.RenamedFrom, Kinds: s.program.Describe().Kinds, Lineage: lineage, KeyCheck: s.keyCheck(),
-		Reader: int(s.program.Describe().Reader), Waits: b.waits, Files: b.files, Release: Version(),
+		Reader: msg.ReaderRules, Waits: b.waits, Files: b.files, Release: Version(),
 	})
 	if err != nil {
 		return nil, nil, errors.Join(err, listener.Close())
-	}
-	if err := cluster.CheckFiles(); err != nil && s.config.Memory > 0 {
-		return nil, nil, errors.Join(fmt.Errorf("%w: Config.Memory (--memory) needs the tables of files: %w", ErrInvalid, err), cluster.Close(), listener.Close())
 	}
 	b.latest.Store(cluster)
 	b.cluster, b.partitions, b.groups = cluster, cluster.Identity().Partitions, cluster.Identity().Groups

@@ -12,8 +12,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node"
-	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 const (
@@ -33,7 +31,7 @@ func keepAskingFormats(ctx context.Context, r *raft.Replica) {
 	}
 }
 
-// olderWait returns a function that shows, in the log and to explain, why a program with a newer
+// olderWait returns a function that shows, in the log and to explain, why a server that needs a newer
 // format does not serve yet.
 func olderWait(logger *slog.Logger, explain func(reason error)) func(refusal error) {
 	var logged time.Time
@@ -46,63 +44,20 @@ func olderWait(logger *slog.Logger, explain func(reason error)) func(refusal err
 	}
 }
 
-// errConvert ends the node of a leader, so that its next one converts the data.
-var errConvert = errors.New("the data can be converted now")
-
-// postponeConversion keeps a node from a conversion that a member would refuse at its end. It then
-// returns a channel that is closed when all members know the format, and otherwise nil.
-func (n *replicaNode) postponeConversion(ctx context.Context, h *raft.Host, c *node.Config) <-chan struct{} {
-	if !c.Rows.Convert {
-		return nil
-	}
-	err := h.CheckRaise(ctx, msg.ReaderRows)
-	if err == nil {
-		return nil
-	}
-	c.Rows.Convert = false
-	c.Logger.Warn("--memory takes effect when all replicas know the new data format", "error", err)
-	possible := make(chan struct{})
-	n.leading.Go(func() {
-		for retry.Sleep(ctx, olderPause) {
-			if h.CheckRaise(ctx, msg.ReaderRows) == nil {
-				close(possible)
-				return
-			}
-		}
-	})
-	return possible
-}
-
-// awaitFormats raises the format to that of the program. One with views also waits until a conversion is possible.
-func (n *replicaNode) awaitFormats(ctx context.Context, h *raft.Host, d program.Description) error {
-	err := h.AwaitUpgrade(ctx, olderWait(n.server.config.Logger, n.door.Explain))
-	n.door.Explain(nil)
-	if err != nil {
-		return err
-	}
-	if len(d.Indexes) > 0 {
-		if err := n.awaitFormat(ctx, h, msg.ReaderRows, h.CheckRaise); err != nil {
-			return err
-		}
-	}
-	return n.awaitFormat(ctx, h, int(d.Reader), func(ctx context.Context, reader int) error { return host.Raise(ctx, h, reader) })
-}
-
-// awaitFormat repeats the raise of a format, or its check. While it is refused, an older replica leads
-// if one can.
-func (n *replicaNode) awaitFormat(ctx context.Context, h *raft.Host, reader int, raise func(context.Context, int) error) error {
+// awaitFormat raises the data to the oldest format in which a node serves. The node would do that too, but it would
+// fail where this waits: for a member that is older, or has not answered yet.
+func (n *replicaNode) awaitFormat(ctx context.Context, h *raft.Host) error {
 	defer n.door.Explain(nil)
 	waits := olderWait(n.server.config.Logger, n.door.Explain)
 	for {
-		err := raise(ctx, reader)
+		err := host.Raise(ctx, h, msg.ReaderRules)
 		if err == nil {
 			return nil
 		} else if !errors.Is(err, host.ErrOlderNode) {
-			return fmt.Errorf("raise the data format to %d: %w", reader, err)
+			return fmt.Errorf("raise the data format to %d: %w", msg.ReaderRules, err)
 		}
 
 		waits(err)
-		h.HandOverToOlder(ctx, reader)
 		if !retry.Sleep(ctx, olderPause) {
 			return ctx.Err()
 		}

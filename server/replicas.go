@@ -81,11 +81,7 @@ func (b *replicaBackend) open(ctx context.Context) (running, *storage, error) {
 	if err != nil {
 		return nil, nil, b.explain(err)
 	}
-	if indexes := s.program.Describe().Indexes; len(indexes) > 0 && s.config.Memory == 0 && r.HasCheckpoints() { // or each leader would end in turn
-		return nil, nil, errors.Join(b.explain(node.UnconvertedError(indexes[0].View)), r.Close())
-	}
 	s.stores.readFault = r.ReadFault
-	s.config.connections.members.Swap(r.CheckReader)
 	n := &replicaNode{server: s, replica: r, door: leader.New(r, s.program.Describe(), s.clock.Now, s.config.Logger), failed: make(chan error, 1)}
 	ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	n.leading.Go(func() { n.failed <- n.keepLeading(ctx) })
@@ -160,9 +156,7 @@ func (n *replicaNode) keepLeading(ctx context.Context) error {
 		err = n.serveTerm(ctx, h)
 		deposed := h.Context().Err() != nil
 		_ = h.Close() // never fails
-		if errors.Is(err, errConvert) {
-			continue
-		} else if !deposed {
+		if !deposed {
 			return err
 		}
 		n.server.config.Logger.Info("stopped leading")
@@ -185,7 +179,7 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	if closer, ok := p.(io.Closer); ok {
 		defer closer.Close()
 	}
-	if err := n.awaitFormats(ctx, h, p.Describe()); err != nil {
+	if err := n.awaitFormat(ctx, h); err != nil {
 		return err
 	}
 	fed, serveFeed, endFeed := n.server.openFeed(h)
@@ -193,9 +187,6 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	c := n.server.nodeConfig(p, config.Logger)
 	defer func() { n.server.hub.Swap(nil).Close() }()
 	c.Shared = true
-	asFollower := c.Members.Swap(h.CheckRaise) // the leader of new data does not wait for replicas that have never run
-	defer c.Members.Swap(asFollower)
-	convertible := n.postponeConversion(ctx, h, &c)
 	n.server.opening.Store(true)
 	defer n.server.opening.Store(false)
 	started, err := n.server.startNode(ctx, fed, c)
@@ -213,8 +204,6 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	config.Logger.Info("leading")
 	select {
 	case <-ctx.Done():
-	case <-convertible:
-		err = errConvert
 	case err = <-started.Failed():
 	}
 	n.door.Open(nil)
