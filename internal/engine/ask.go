@@ -41,7 +41,7 @@ func (q request) ask() {
 
 	p.takeDelayedStart(p.findInstance(q.Target))
 	i := p.findInstance(q.Target)
-	if err := refusalOfAsk(q.Request, i, p.config.Facts.allowed(), p.now); err != nil {
+	if err := refusalOfAsk(q.Request, i, p.now); err != nil {
 		q.reply(p.replyIndex(i), msg.Reply{Err: err})
 		return
 	}
@@ -70,12 +70,10 @@ func (q request) ask() {
 }
 
 // refusalOfAsk returns the error of a new request that leaves no trace, or nil. The instance may be nil.
-func refusalOfAsk(q *msg.Request, i *instance, hasFacts bool, now msg.Time) *msg.Error {
+func refusalOfAsk(q *msg.Request, i *instance, now msg.Time) *msg.Error {
 	switch {
 	case q.Identity.IdempotencyKey == "":
 		return msg.Invalid("request %s of %s has no idempotency key", q.Handler, q.Target)
-	case !hasFacts: // an older release would take it for a signal
-		return msg.Errorf(msg.CodeUnavailable, "requests need data of %s: upgrade all nodes, or convert the data", msg.ReaderName(msg.ReaderFacts))
 	case i == nil || (i.workflow() == nil && !i.hasDueStart(now)):
 		return notBegunError(q.Target)
 	case i.workflow().IsErased():

@@ -44,32 +44,23 @@ type Limits = limits.Limits
 type Facts struct {
 	Secret msg.Fingerprint // random, and new at each recovery
 
-	// Allowed reports, without waiting, whether the data has msg.ReaderFacts. After true it never returns false. Nil means false.
-	Allowed func() bool
-
-	// HasRules is like Allowed, for msg.ReaderRules.
-	HasRules func() bool
+	// Rules returns, without waiting, the newest rules that the format of the data allows. They never go back.
+	// Nil means msg.RulesUnified.
+	Rules func() msg.Rules
 }
 
-// allowed reports whether new records may have msg.ReaderFacts. The fold must not ask.
-func (f *Facts) allowed() bool { return f.Allowed != nil && f.Allowed() }
-
-// rules returns the rules for new turns and restarts. The fold must not ask.
+// rules returns the rules for new turns. The fold must not ask.
 func (f *Facts) rules() msg.Rules {
-	if f.HasRules != nil && f.HasRules() {
+	if f.Rules == nil {
 		return msg.RulesUnified
 	}
-	return msg.RulesMarked
+	return f.Rules()
 }
 
-// seed returns the seed of a new run. It is zero if an older release may have to continue the run. A restart of an
-// invocation keeps the seed, and thus the ids of its awakeables.
+// seed returns the seed of a new run. A restart of an invocation keeps the seed, and thus the ids of its awakeables.
 func (f *Facts) seed(i *instance, run msg.Index) msg.Fingerprint {
 	if w := i.workflow(); w != nil && i.kind.isForeign() {
 		return w.Seed
-	}
-	if !f.allowed() {
-		return msg.Fingerprint{}
 	}
 	var number [8]byte
 	binary.BigEndian.PutUint64(number[:], uint64(run))
@@ -78,7 +69,7 @@ func (f *Facts) seed(i *instance, run msg.Index) msg.Fingerprint {
 
 // nonce returns the nonce of the tasks that an entity starts in a record, or 0. Hidden kinds do not show the ids of their tasks.
 func (f *Facts) nonce(of msg.Ref, record msg.Index) uint64 {
-	if !f.allowed() || strings.HasPrefix(of.Kind, `\`) {
+	if strings.HasPrefix(of.Kind, `\`) {
 		return 0
 	}
 	return msg.NonceOf(binary.BigEndian.Uint64(f.Secret[:]), record)

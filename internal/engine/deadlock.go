@@ -361,9 +361,6 @@ func (d *deadlocks) failFinish(b *msg.Probe) {
 	case n >= 0 && (len(steps) == 0 || !isSent(steps[n])):
 		d.sendProbe(&msg.Probe{To: p.partitionOf(b.At.Ref, ""), Victim: run, At: b.At})
 		return
-	case !b.Novel: // release 0.3.0 would park a run with this error
-		d.sendProbe(&msg.Probe{To: b.To, Victim: run, At: b.At, Finish: true, Stamp: b.Stamp, Novel: true})
-		return
 	}
 	p.stats.Deadlocks++
 	r := p.record(msg.RecordAccept)

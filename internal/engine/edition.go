@@ -24,9 +24,6 @@ func (q request) setEdition() {
 		err = msg.Invalid("the edition is %d: want a number from 1 to %d", q.Version, int(msg.LastEdition))
 	case i.kind == nil || i.kind.Edition == 0:
 		err = msg.Errorf(msg.CodeConflict, "%s has no editions: only workflows in Go do", i.ref)
-	case !q.p.config.Facts.rules().Unified():
-		// An older release would continue the run in its first edition.
-		err = msg.Errorf(msg.CodeConflict, "set-edition needs data of %s: upgrade all nodes, or convert the data", msg.ReaderName(msg.ReaderRules))
 	case msg.EditionOf(msg.Journal(i.journal())) != 0 && rewind.IdlePass(w, i.snapshot().Fields) == nil:
 		q.checkEdition(i, edition)
 		return

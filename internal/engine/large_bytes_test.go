@@ -22,7 +22,6 @@ const (
 // newFloodedRig adds the large requests to newAskedRig, and then a small one. Only the store has the run.
 func newFloodedRig(t *testing.T) *rig {
 	r := newAskedRig(t).withRoom()
-	r.config.Facts.HasRules = func() bool { return true }
 	for n := range floodRequests + 1 {
 		ask := quote(msg.OperationAsk, 100+n)
 		ask.Payload = body("small")

@@ -12,14 +12,6 @@ import (
 // Goal: a start of another application has one outcome under its key, and stops only a run that it has begun. Method:
 // its id gets other runs in each way that there is, on partitions that are driven by hand and crash after each record.
 
-func newRemoteRig(t *testing.T, limits Limits) *rig {
-	r := newFlowRig(t, limits)
-	r.config.Facts.Allowed = func() bool { return true }
-	r.config.Facts.HasRules = func() bool { return true }
-	r.restart(nil)
-	return r
-}
-
 func remoteStart(id, key string, policy msg.ConflictPolicy, actions ...action) msg.Request {
 	start := msg.Request{
 		Operation: msg.OperationSubmit, Mode: msg.ModeWorkflow, Target: flowRef(id), Handler: msg.HandlerRun,
@@ -87,7 +79,7 @@ func (r *rig) passRetention(retention time.Duration) {
 }
 
 func TestRemoteStartKeepsItsOutcomeWhenItsIDGetsOtherRuns(t *testing.T) {
-	begin := func(t *testing.T) *rig { return newRemoteRig(t, Limits{WorkflowRetention: time.Hour}) }
+	begin := func(t *testing.T) *rig { return newFlowRig(t, Limits{WorkflowRetention: time.Hour}) }
 	crashAfterEachRecord(t, begin, func(t *testing.T, r *rig) {
 		passes := []action{awaitPing, {Do: "again", Sub: []action{awaitPing}}}
 		r.startRemotely("w", "owner", msg.ConflictAttach, passes...)
@@ -119,7 +111,7 @@ func TestRemoteStartKeepsItsOutcomeWhenItsIDGetsOtherRuns(t *testing.T) {
 }
 
 func TestRunThatAStartOwnsStandsInForItsExpiredAnswer(t *testing.T) {
-	r := newRemoteRig(t, Limits{Retention: time.Hour})
+	r := newFlowRig(t, Limits{Retention: time.Hour})
 	r.startRemotely("w", "owner", msg.ConflictRenew, awaitPing)
 	r.startRemotely("w", "joiner", msg.ConflictAttach, awaitPing)
 	r.signalOnce("w", "first")
@@ -143,7 +135,7 @@ func TestRunThatAStartOwnsStandsInForItsExpiredAnswer(t *testing.T) {
 }
 
 func TestCancellationByAStartStopsOnlyItsOwnOpenRun(t *testing.T) {
-	crashAfterEachRecord(t, func(t *testing.T) *rig { return newRemoteRig(t, Limits{}) }, func(t *testing.T, r *rig) {
+	crashAfterEachRecord(t, func(t *testing.T) *rig { return newFlowRig(t, Limits{}) }, func(t *testing.T, r *rig) {
 		r.cancelByStart("w", "without a run")
 		r.startRemotely("w", "owner", msg.ConflictAttach, awaitPing)
 		r.startRemotely("w", "joiner", msg.ConflictAttach, awaitPing)
@@ -167,7 +159,7 @@ func TestCancellationByAStartStopsOnlyItsOwnOpenRun(t *testing.T) {
 }
 
 func TestCancellationDoesNotPassItsStartInTheInbox(t *testing.T) {
-	r := newRemoteRig(t, Limits{})
+	r := newFlowRig(t, Limits{})
 	r.submitFlow("w")
 	r.holding["said"] = true
 	r.request(msg.Request{Target: flowRef("w"), Handler: "said"})
@@ -180,7 +172,7 @@ func TestCancellationDoesNotPassItsStartInTheInbox(t *testing.T) {
 }
 
 func TestDelayedRemoteStartCanBeCancelledAndAwaited(t *testing.T) {
-	r := newRemoteRig(t, Limits{})
+	r := newFlowRig(t, Limits{})
 	start := remoteStart("w", "owner", msg.ConflictAttach, awaitPing)
 	start.NotBefore = r.now.Add(time.Hour)
 	want(t, r.call(start), "")
@@ -191,7 +183,7 @@ func TestDelayedRemoteStartCanBeCancelledAndAwaited(t *testing.T) {
 }
 
 func TestRejectedSubmissionOfAnotherApplicationStaysRejected(t *testing.T) {
-	r := newRemoteRig(t, Limits{WorkflowRetention: time.Hour})
+	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
 	r.submitFlow("w", action{Do: "call", Name: "secret"})
 	start := remoteStart("w", "start", msg.ConflictAttach, awaitPing)
 	signal := msg.Request{Operation: msg.OperationSubmit, Target: flowRef("w"), Handler: "ping", Identity: msg.Identity{IdempotencyKey: "signal"}, Remote: true}
@@ -236,7 +228,7 @@ func TestFullQueueIsTheOutcomeOfARemoteStart(t *testing.T) {
 }
 
 func TestAwaitGetsOneReplyAfterTheRecordOfAnEnd(t *testing.T) {
-	r := newRemoteRig(t, Limits{})
+	r := newFlowRig(t, Limits{})
 	r.startRemotely("w", "a", msg.ConflictAttach, awaitPing, awaitPing)
 	r.startRemotely("w", "b", msg.ConflictAttach, awaitPing, awaitPing)
 	p := r.partitions[r.place(flowRef("w"))]
@@ -259,7 +251,7 @@ func TestAwaitGetsOneReplyAfterTheRecordOfAnEnd(t *testing.T) {
 }
 
 func TestAwaitLoadsNoOpenRunAndNeverReadsOnTheLoop(t *testing.T) {
-	r := newRemoteRig(t, Limits{})
+	r := newFlowRig(t, Limits{})
 	r.startRemotely("open", "k", msg.ConflictAttach, awaitPing)
 	r.startRemotely("ended", "k", msg.ConflictAttach)
 	r.saveAll()
@@ -274,7 +266,7 @@ func TestAwaitLoadsNoOpenRunAndNeverReadsOnTheLoop(t *testing.T) {
 
 func TestAwaitStopsAddingEndsAtItsSizeButGivesOne(t *testing.T) {
 	for bytes, count := range map[int]int{msg.EndsBytesMax * 2: 1, msg.EndsBytesMax / 2: 2, 10: 3} {
-		r := newRemoteRig(t, Limits{})
+		r := newFlowRig(t, Limits{})
 		r.program[msg.HandlerRun] = func(*msg.Turn) *msg.Outcome {
 			return &msg.Outcome{Ended: true, Output: body(strings.Repeat("1", bytes))}
 		}

@@ -16,8 +16,6 @@ func newAskedRig(t *testing.T) *rig {
 	asked := flow
 	asked.Handlers = append(slices.Clone(flow.Handlers), msg.Handler{Name: "quote", Mode: msg.ModeSignal, Replies: true})
 	r := newRig(t, 1, Limits{}, asked)
-	r.config.Facts.Allowed = func() bool { return true }
-	r.restart(nil)
 	r.program[msg.HandlerRun] = func(t *msg.Turn) *msg.Outcome {
 		return &msg.Outcome{Ended: slices.ContainsFunc(t.Deliveries, func(d msg.Delivery) bool { return d.Name == "ping" })}
 	}

@@ -51,15 +51,12 @@ func (q request) restart() {
 		p.startNext(i)
 		return
 	}
-	rules := p.config.Facts.rules()
-	if rules.Unified() {
-		if refusal := (verdicts{p}).checkPlan(q.Plan, i, &cut); refusal != nil {
-			q.reply(i.index, *refusal)
-			p.startNext(i)
-			return
-		}
+	if refusal := (verdicts{p}).checkPlan(q.Plan, i, &cut); refusal != nil {
+		q.reply(i.index, *refusal)
+		p.startNext(i)
+		return
 	}
-	record, ended := q.writeRestart(i, &cut, rules)
+	record, ended := q.writeRestart(i, &cut)
 	buried.write(record, i)
 	q.rememberReply(record, id, body)
 	p.commit(record)
@@ -69,7 +66,7 @@ func (q request) restart() {
 }
 
 // writeRestart returns the record of a restart, and the answers of the requests and signals that it ends.
-func (q request) writeRestart(i *instance, cut *rewind.Cut, rules msg.Rules) (*msg.Record, []msg.Answer) {
+func (q request) writeRestart(i *instance, cut *rewind.Cut) (*msg.Record, []msg.Answer) {
 	p := q.p
 	p.stopTurn(i)
 	known, record := *i.workflow(), p.recordOf(i)
@@ -82,7 +79,7 @@ func (q request) writeRestart(i *instance, cut *rewind.Cut, rules msg.Rules) (*m
 		runRecord{record, p, i, &known}.seizeKeys()
 	}
 	abandoned := runRecord{record, p, i, &known}.abandonRequests(stop{})
-	lineage := q.lineage(record, i, cut.From, rules)
+	lineage := q.lineage(record, i, cut.From)
 	for _, entry := range cut.Journal {
 		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: entry})
 	}
@@ -110,19 +107,16 @@ func (q request) writeRestart(i *instance, cut *rewind.Cut, rules msg.Rules) (*m
 
 // lineage writes into a record that the present run becomes an earlier one, and returns the lineage
 // of the run after the restart.
-func (q request) lineage(r *msg.Record, i *instance, from msg.StepNumber, rules msg.Rules) msg.Lineage {
+func (q request) lineage(r *msg.Record, i *instance, from msg.StepNumber) msg.Lineage {
 	l := i.retireRun(r, msg.Ref{}, q.Headers)
 	l.From, l.Options = from, q.Restart
 	l.Replaced = false
-	rewind.NoteUndone(&l, i.workflow(), i.journal(), rules)
+	rewind.NoteUndone(&l, i.workflow(), i.journal())
 	if q.Plan != nil {
 		rewind.NoteHidden(&l, q.Plan.Verdicts, cmp.Or(i.workflow().EndedAt, q.p.now))
 	}
 	if q.Restart.Has(msg.RestartChildren) {
-		l.Renewal = fmt.Sprint(i.ref, " ", q.p.index+1)
-		if rules.Unified() {
-			l.Renewal += decidedSuffix
-		}
+		l.Renewal = fmt.Sprint(i.ref, " ", q.p.index+1) + decidedSuffix
 	}
 	return l
 }

@@ -169,7 +169,7 @@ const packedRows = 16
 // steps repeat each other's values (docs/adr/0175).
 func (c *cache) packs(i *instance) bool {
 	w := i.workflow()
-	return w != nil && w.Status.Ended() && c.config.Facts.rules().Unified()
+	return w != nil && w.Status.Ended()
 }
 
 // storedRow returns the value for the store of an instance whose other rows are saved.

@@ -223,8 +223,8 @@ func (p *Partition) runHandler(in *input) {
 	p.runs.add(entry)
 	p.stats.Turns++
 	turn.Run, turn.Mode, turn.Message, turn.Now, turn.Attempt = entry.id, in.handler.Mode, p.shownMessage(in), p.now, in.attempts
-	turn.Rules = p.config.Facts.rules() // first, since the format may rise in between
-	turn.Facts = p.config.Facts.allowed()
+	turn.Rules = p.config.Facts.rules()
+	turn.Facts = true
 	turn.Awaited = in.external && turn.Mode == msg.ModeUpdate
 	in.target.live.noteTurn(p.now)
 	in.target.snapshotFor(turn)

@@ -16,8 +16,8 @@ import (
 //
 // Invariants:
 //
-//  1. The index begins only in data that no older release can open, because that would leave it behind.
-//     Its first row follows a record in that format, because a restore takes the format from the last frame.
+//  1. Data from before format 6 has no index, and a release of that time would leave one behind. So its first row
+//     follows a record in the present format, because a restore takes the format from the last frame.
 //  2. While it is being built, a review brings each run into memory. A run without a row then joins the next batch.
 //  3. The index may be wrong about a run only while that is in a batch that is not written, waits for one, or is live.
 type runIndexing struct {
@@ -36,7 +36,7 @@ func (i *instance) listing() runrows.Listing {
 	return i.owned.listing
 }
 
-// beginRunIndex begins the index if the data has none and may have one. It runs in a step, when all batches are written.
+// beginRunIndex begins the index if the data has none. It runs in a step, when all batches are written.
 func (c *cache) beginRunIndex() {
 	if !c.mayBeginRunIndex() {
 		return
@@ -55,7 +55,7 @@ func (c *cache) beginRunIndex() {
 
 // mayBeginRunIndex is false while the page of another review is loading, whose end would move the new one.
 func (c *cache) mayBeginRunIndex() bool {
-	return c.runIndex.State == runrows.Absent && (c.wakeUp == nil || c.reviewFrom == "") && c.config.Facts.allowed()
+	return c.runIndex.State == runrows.Absent && (c.wakeUp == nil || c.reviewFrom == "")
 }
 
 // lacksListing reports whether a run needs a batch to get into the index.

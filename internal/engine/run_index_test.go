@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/engine/runrows"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -18,12 +19,16 @@ func (d *disk) ScanBack(from, before string, yield func(key, value []byte) bool)
 	return d.Memory.ScanBack(from, before, func(key, value []byte) bool { d.read++; return yield(key, value) })
 }
 
-// newIndexedRig returns one partition with rows. The data has format 6 while facts is true.
-func newIndexedRig(t *testing.T, limits Limits, facts *bool) (*rig, *disk) {
-	r, d := newRowsRig(t, limits)
-	r.config.Facts.Allowed = func() bool { return *facts }
-	r.restart(nil)
-	return r, d
+// dropRunIndex replaces the rows of a rig's only partition by rows without an index of runs, as data from before
+// format 6 has them. The partition needs a restart afterwards.
+func (r *rig) dropRunIndex() {
+	r.t.Helper()
+	d := r.disks[0]
+	d.Memory = rows.Memory{}
+	p := r.rebuild(0) // only a recovery or a step would begin the index
+	if err := p.cache.save().Write(d, d.Write); err != nil {
+		r.t.Fatal(err)
+	}
 }
 
 // gather returns the sum of all slices of a survey, and reports whether the index has answered.
@@ -92,15 +97,19 @@ func (r *rig) changeSomeRun(random *rand.Rand) {
 }
 
 // TestIndexOfRunsAgreesWithTheRuns changes runs at random, also while batches are held back, and crashes. In odd seeds
-// the data first has an older format, so the index is built beside the changes.
+// the data loses its index midway, which is then built beside the changes.
 func TestIndexOfRunsAgreesWithTheRuns(t *testing.T) {
 	for seed := range uint64(6) {
-		facts, random := seed%2 == 0, rand.New(rand.NewPCG(seed, 1))
-		r, d := newIndexedRig(t, Limits{WorkflowRetention: time.Hour}, &facts)
+		random := rand.New(rand.NewPCG(seed, 1))
+		r, d := newRowsRig(t, Limits{WorkflowRetention: time.Hour})
 		d.keep = []int{0, 8 << 10, math.MaxInt}[seed%3]
 		for step := range 120 {
 			r.changeSomeRun(random)
-			switch facts = facts || step == 50; random.IntN(12) {
+			if step == 50 && seed%2 == 1 {
+				r.dropRunIndex()
+				r.restart(nil)
+			}
+			switch random.IntN(12) {
 			case 0:
 				r.restart(nil)
 			case 1, 2:
@@ -119,16 +128,13 @@ func TestIndexOfRunsAgreesWithTheRuns(t *testing.T) {
 	}
 }
 
-func TestIndexOfRunsIsBuiltOnlyInFormat6AndSurvivesCrashes(t *testing.T) {
-	facts := false
-	r, d := newIndexedRig(t, Limits{}, &facts)
+func TestIndexOfRunsIsBuiltForOlderDataAndSurvivesCrashes(t *testing.T) {
+	r, d := newRowsRig(t, Limits{})
 	for n := range 20 {
 		r.startFlow(fmt.Sprint(n), action{Do: []string{"call", "fail", "await"}[n%3], Name: "x"})
 	}
-	r.wantRightIndex("in the older format")
-	r.saveAll()
+	r.dropRunIndex()
 	wantText(t, "rows in the older format", "0", d.count('r'))
-	facts = true
 	crashes := 0
 	for ; r.indexState() != runrows.Complete && crashes < 20; crashes++ {
 		r.restart(nil)
@@ -141,34 +147,32 @@ func TestIndexOfRunsIsBuiltOnlyInFormat6AndSurvivesCrashes(t *testing.T) {
 	wantText(t, "crashes, runs and rows", "true 20 <nil> 20", crashes > 1, runs, err, d.count('r'))
 }
 
-// TestIndexOfRunsFollowsARecordInFormat6 raises the format of an idle partition. A restore takes rows for as old as
-// their last record, and an older release would open them.
-func TestIndexOfRunsFollowsARecordInFormat6(t *testing.T) {
+// TestIndexOfRunsFollowsANewRecord opens older data, and stays idle. A restore takes rows for as old as their last
+// record, and an older release would open them.
+func TestIndexOfRunsFollowsANewRecord(t *testing.T) {
 	for _, saved := range []bool{false, true} {
-		for _, restarts := range []bool{false, true} {
-			facts := false
-			r, d := newIndexedRig(t, Limits{}, &facts)
-			r.withRoom().startFlow("w")
-			if saved {
-				r.saveAll()
-			}
-			last := r.partitions[0].Index()
-			facts = true
-			if restarts {
-				r.restart(nil)
-			}
-			for range 3 {
-				r.saveAll()
-				r.advance(wakePause)
-			}
-			wantText(t, fmt.Sprintf("saved %t, restarts %t: rows of the index, and new records in the rows", saved, restarts),
-				"1 1", d.count('r'), r.partitions[0].cache.savedIndex-last)
+		r, d := newRowsRig(t, Limits{})
+		r.withRoom().startFlow("w")
+		last := r.partitions[0].Index()
+		if saved {
+			r.dropRunIndex()
+		} else {
+			d.Memory = rows.Memory{}
 		}
+
+		r.restart(nil)
+		for range 3 {
+			r.saveAll()
+			r.advance(wakePause)
+		}
+
+		wantText(t, fmt.Sprintf("saved %t: rows of the index, and new records in the rows", saved),
+			"1 1", d.count('r'), r.partitions[0].cache.savedIndex-last)
 	}
 }
 
 func TestIndexOfRunsNeedsNoRecordInNewData(t *testing.T) {
-	r, _ := newIndexedRig(t, Limits{}, new(true))
+	r, _ := newRowsRig(t, Limits{})
 	wantText(t, "complete, and records", "true 0", r.indexState() == runrows.Complete, r.partitions[0].Index())
 }
 
@@ -176,8 +180,7 @@ func TestIndexOfRunsNeedsNoRecordInNewData(t *testing.T) {
 func TestBatchReadsFewJournalsOfFailedRuns(t *testing.T) {
 	const runs, runsPerBatch = 12, 3 // a page of the rig has as many
 	for _, indexed := range []bool{false, true} {
-		facts := indexed
-		r, d := newIndexedRig(t, Limits{}, &facts)
+		r, d := newRowsRig(t, Limits{})
 		r.withRoom().unverified = true
 		r.program[msg.HandlerRun] = func(turn *msg.Turn) *msg.Outcome {
 			if turn.Deliveries[0].Kind != msg.DeliveryStart {
@@ -201,7 +204,9 @@ func TestBatchReadsFewJournalsOfFailedRuns(t *testing.T) {
 			measure()
 		}
 		r.saveAll()
-		facts = true
+		if !indexed {
+			r.dropRunIndex()
+		}
 		r.restart(nil)
 		for range runs {
 			r.advance(wakePause)
@@ -217,7 +222,7 @@ func TestBatchReadsFewJournalsOfFailedRuns(t *testing.T) {
 
 // TestPagesReadAsManyRowsAmongTenTimesTheRuns has three failed runs and three that wait among the completed ones.
 func TestPagesReadAsManyRowsAmongTenTimesTheRuns(t *testing.T) {
-	r, d := newIndexedRig(t, Limits{}, new(true))
+	r, d := newRowsRig(t, Limits{})
 	r.unverified = true
 	for n := range 6 {
 		r.startFlow(fmt.Sprint("rare", n), action{Do: []string{"fail", "await"}[n%2], Name: "x"})
@@ -262,7 +267,7 @@ func TestPagesReadAsManyRowsAmongTenTimesTheRuns(t *testing.T) {
 
 // expiredRun returns a partition whose only run was in the index, and is deleted.
 func expiredRun(t *testing.T) *Partition {
-	r, _ := newIndexedRig(t, Limits{WorkflowRetention: time.Hour}, new(true))
+	r, _ := newRowsRig(t, Limits{WorkflowRetention: time.Hour})
 	r.startFlow("w")
 	r.saveAll()
 	r.advance(2 * time.Hour)

@@ -44,9 +44,6 @@ func (a activity) part() string {
 
 // recordStream stores a key that a running attempt opens. If its execution is lost, no outcome names it.
 func (a activity) recordStream(key msg.Ref) {
-	if !a.p.config.Facts.rules().Unified() {
-		return
-	}
 	next := a.Task
 	a.streamed = &streamed{opened: []msg.Opened{{Key: key}}}
 	next.Streams = a.streams()
@@ -58,7 +55,7 @@ func (a activity) recordStream(key msg.Ref) {
 
 // noteStreams keeps the writers of an outcome until its record.
 func (a activity) noteStreams(o *msg.TaskOutcome) {
-	if len(o.Streams)+len(a.Streams) == 0 || !a.p.config.Facts.rules().Unified() {
+	if len(o.Streams)+len(a.Streams) == 0 {
 		return
 	}
 	a.p.hasStreams = true

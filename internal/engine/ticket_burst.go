@@ -22,15 +22,14 @@ func (p *Partition) addBurstPlace(r *msg.Record, m *msg.Message) {
 
 	// Only the other application knows whether its workflow has a queue, and only the ferry whether a request is a start.
 	k := p.kinds[m.Target.Kind]
-	needsPlace := k.isDeputy() || (m.Handler == msg.HandlerRun && k.mayDebounce())
-	if needsPlace && p.config.Facts.rules().Unified() {
+	if k.isDeputy() || (m.Handler == msg.HandlerRun && k.mayDebounce()) {
 		m.Headers = withHeader(m.Headers, burst.Header, burst.Place(m.Sender, p.now, p.index+1, len(r.Outbox)))
 	}
 }
 
 // dropUselessPlace removes the place from the start of another application, unless a debounce could read it.
 func (p *Partition) dropUselessPlace(m *msg.Message) {
-	if !p.kinds[m.Target.Kind].mayDebounce() || !p.config.Facts.rules().Unified() {
+	if !p.kinds[m.Target.Kind].mayDebounce() {
 		m.Headers = burst.Without(m.Headers)
 	}
 }

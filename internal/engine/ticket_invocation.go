@@ -75,7 +75,6 @@ func (a activity) askForInvocation(claim *msg.LimitClaim) {
 	again := accepted || hasCommands(&w) || w.GaveWay || w.LineageOrZero().Earlier > 0
 	t := msg.Ticket{Claim: msg.Claim{Queue: claim.Queue, Key: claim.Tenant}, Unconfirmed: !again}
 	switch {
-	case !p.config.Facts.rules().Unified():
 	case claim.Order == msg.ClaimFirst:
 		t.First = true
 		t.Again = again

@@ -44,8 +44,7 @@ func (i *instance) outdatedPass() []msg.Delivery {
 	return deliveries
 }
 
-// renewPass takes an idle pass back to its beginning. The record is that of a tail call with the same input, so
-// earlier releases can continue the run.
+// renewPass takes an idle pass back to its beginning. The record is that of a tail call with the same input.
 func (i *instance) renewPass(p *Partition, deliveries []msg.Delivery) {
 	w := *i.workflow()
 	f := runRecord{p.recordOf(i), p, i, &w}

@@ -24,8 +24,8 @@ const decidedSuffix = " decided"
 const verdictBytes = 96
 
 // nameRun adds the number of a run to the reply with its outcome, if a step waits for that.
-func (v verdicts) nameRun(reply *msg.Message, w *msg.Workflow) {
-	if w != nil && w.Status.Ended() && reply.ReplyTo.Step > 0 && v.p.config.Facts.rules().Unified() {
+func (verdicts) nameRun(reply *msg.Message, w *msg.Workflow) {
+	if w != nil && w.Status.Ended() && reply.ReplyTo.Step > 0 {
 		reply.Headers = []msg.Header{{Name: msg.HeaderRun, Value: strconv.FormatUint(uint64(w.Run), 10)}}
 	}
 }

@@ -81,8 +81,6 @@ func (x items) endRequest(item msg.ItemID) *msg.Error {
 	switch {
 	case at < 0:
 		return noItemError(i.ref, item)
-	case !p.config.Facts.rules().Unified():
-		return msg.Errorf(msg.CodeConflict, "ending a request needs data of %s: upgrade all nodes", msg.ReaderName(msg.ReaderRules))
 	case i.live != nil && i.live.running != nil, i.workflow().Continues():
 		return msg.Errorf(msg.CodeConflict, "%s is in a turn, which may receive request %s: try again if it stays", i.ref, item)
 	}

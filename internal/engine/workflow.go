@@ -354,8 +354,8 @@ func (g *group) requestRun() {
 	p.stats.Turns++
 	*turn = msg.Turn{}
 	turn.Run, turn.Mode, turn.Message, turn.Now = g.run.id, msg.ModeWorkflow, g.shownMessage(), p.now
-	turn.Rules = p.config.Facts.rules() // first, since the format may rise in between
-	turn.Facts = p.config.Facts.allowed()
+	turn.Rules = p.config.Facts.rules()
+	turn.Facts = true
 	turn.Awaited, i.live.awaited = i.live.awaited, false
 	turn.Attempt, turn.Entries, turn.Previous = attempts+i.live.faults+1, uint32(i.entries()), i.owned.previous
 	turn.Workflow, turn.FieldLog, turn.Deliveries, turn.Senders = w, p.checks.fields, g.deliveries, g.senders()

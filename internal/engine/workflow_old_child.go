@@ -12,7 +12,7 @@ import (
 // addRenewedAt adds msg.HeaderRenewedAt to a message, if it starts a workflow and the run has such a time.
 func (f runRecord) addRenewedAt(m *msg.Message) {
 	k := f.p.kinds[m.Target.Kind]
-	if m.Handler != msg.HandlerRun || !k.isWorkflow() || k.isForeign() || m.Policy().Renews() || !f.p.config.Facts.rules().Unified() {
+	if m.Handler != msg.HandlerRun || !k.isWorkflow() || k.isForeign() || m.Policy().Renews() {
 		return
 	}
 

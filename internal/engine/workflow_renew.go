@@ -79,8 +79,6 @@ func (q request) refusalOfCondition(i *instance) *msg.Error {
 		return notBegunError(q.Target)
 	case !policy.Renews():
 		return nil
-	case !q.p.config.Facts.rules().Unified():
-		return msg.RenewTooEarly(policy)
 	case !q.hasRoomToJoin(i) && q.joinsOpenRun(i):
 		return msg.NoPlace(q.Target, q.p.config.Limits.WaitersMax)
 	}
@@ -176,7 +174,7 @@ func (p *Partition) hasPlace(start *input) bool {
 	return start.message.Policy().Renews() && needsPlace(start.message.Headers) && p.isPending(start)
 }
 
-// needsPlace reports whether the sender of a renewing start may wait for its result. A node of 0.6.0 marks no start.
+// needsPlace reports whether the sender of a renewing start may wait for its result.
 func needsPlace(start []msg.Header) bool { return msg.HeaderOf(start, msg.HeaderNoWait) == "" }
 
 // endWithoutPlace ends a start whose run has too many callers. A renewing one has joined the run all the same, so it is no

@@ -6,12 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// A node of 0.6.0 forwards a waiting start without any header.
 func TestOnlyAMarkedStartJoinsWithoutAPlace(t *testing.T) {
 	r := newFlowRig(t, Limits{WaitersMax: 2})
-	r.config.Facts.Allowed = func() bool { return true }
-	r.config.Facts.HasRules = func() bool { return true }
-	r.restart(nil)
 	start := msg.Request{
 		Operation: msg.OperationSubmit, Target: flowRef("w"), Handler: msg.HandlerRun,
 		OnConflict: msg.ConflictRenew, Payload: script(action{Do: "await"}),

@@ -94,7 +94,7 @@ func (b backlog) catchUp() {
 // One that waits in its runner could otherwise begin after the deadline.
 func (b backlog) recallOverdue(timer *reminder) {
 	i, w := b.i, b.i.workflow()
-	if w == nil || w.Paused || i.live == nil || i.live.running == nil || !b.p.config.Facts.rules().Unified() {
+	if w == nil || w.Paused || i.live == nil || i.live.running == nil {
 		return
 	}
 	if i.live.running.group == nil || i.owned.tasks.Len() > recallsMax {

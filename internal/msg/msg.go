@@ -669,7 +669,7 @@ type Turn struct {
 	Attempt   uint32      // from 1
 	Trial     Trial       // set before the handler runs
 	Input     Fingerprint // identifies the input if it ends the process; see Fingerprint
-	Facts     bool        // the data has ReaderFacts; only set in turns that can store something
+	Facts     bool        // set in each turn that can store something; without it, a run writes as before ReaderFacts
 	Rules     Rules       // the newest that the format of the data allows; set where Facts is
 
 	// ModeWorkflow and ModeQuery. The journal is in State.

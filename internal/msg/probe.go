@@ -102,7 +102,6 @@ type Probe struct {
 	Runner Party
 	Err    *Error
 	Holds  bool // with a Victim that is an attempt: the deadlock needs its permit or slot
-	Novel  bool // with Finish: the probe leaves the engine, and its node returns it if all nodes have ReaderAnnounced
 }
 
 // QueueBlockers is the read of a queue for searches. Its input is a Blockers without parties, and so is its output

@@ -43,16 +43,13 @@ func (g *group) openFacts(ctx context.Context, isNew bool) {
 
 // newFacts returns the facts for a recovery.
 func (g *group) newFacts() engine.Facts {
-	f := engine.Facts{Allowed: g.hasFacts, HasRules: g.hasRules}
+	var f engine.Facts
 	_, _ = rand.Read(f.Secret[:]) // it never fails
 	return f
 }
 
 // hasFacts reports whether the data has msg.ReaderFacts, or ends with the process.
 func (g *group) hasFacts() bool { return g.transient || g.raiser.reader.Load() >= msg.ReaderFacts }
-
-// hasRules is like hasFacts, for msg.ReaderRules.
-func (g *group) hasRules() bool { return g.transient || g.raiser.reader.Load() >= msg.ReaderRules }
 
 // wantedFormat returns the format to which the group raises its data.
 func (g *group) wantedFormat() uint8 { return cmp.Or(g.config.FormatMax, msg.ReaderNewest) }

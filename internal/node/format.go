@@ -93,17 +93,6 @@ func (r *raiser) logRaise(reader uint8) {
 	}
 }
 
-// passProbe calls pass if all nodes have rollout.FinishProbes. It does not wait.
-func (r *raiser) passProbe(pass func()) {
-	r.start(func() {
-		if err := r.config.Members.Check(r.running, rollout.FinishProbes); err != nil {
-			r.report(fmt.Errorf("end a deadlock in Finish: %w", err))
-			return
-		}
-		pass()
-	})
-}
-
 // lacks reports whether an outcome may need a newer format than the host has, or newer nodes.
 func (r *raiser) lacks(o *msg.Outcome) bool { return o.Novel || uint32(o.Reader) > r.reader.Load() }
 

@@ -426,9 +426,7 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 		g.executors.Withdraw(turn.Partition, turn.Run)
 	}
 	for _, b := range o.Probes {
-		if b.Novel {
-			g.raiser.passProbe(func() { g.driver.Command(b.To, msg.Command{Kind: msg.CommandProbe, Probe: b}) })
-		} else if next := deadlock.AskRunners(b, g.workers, g.activities); next != nil {
+		if next := deadlock.AskRunners(b, g.workers, g.activities); next != nil {
 			g.driver.Command(next.To, msg.Command{Kind: msg.CommandProbe, Probe: next})
 		}
 	}

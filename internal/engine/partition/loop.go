@@ -534,7 +534,7 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 	case msg.EffectAck:
 		return l.routeCommand(e.Ack.Source, &msg.Command{Kind: msg.CommandAck, Ack: e.Ack})
 	case msg.EffectProbe:
-		if e.Probe.Runner.Attempt > 0 || e.Probe.Novel {
+		if e.Probe.Runner.Attempt > 0 {
 			l.out.Probes = append(l.out.Probes, e.Probe)
 			return 0
 		}

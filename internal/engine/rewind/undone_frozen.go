@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file is frozen. It guesses the undone children for restarts before msg.ReaderRules, and honours the lineages
-// that those have stored. Package family decides for all others, and comes back to those lineages only in hidden.go.
+// This file is frozen. It honours the lineages in which restarts before msg.ReaderRules have stored their guess of the
+// undone children. Package family decides for all others, and comes back to those lineages only in hidden.go.
 
 // childBytes is the size of a child in msg.Lineage.Undone. It is the msg.Starter that its own children have.
 const childBytes = 8
@@ -78,33 +78,26 @@ func IsUndone(l *msg.Lineage, child msg.Ref) bool {
 	return l.Undone != "" && strings.Contains(l.Undone, hashOf(child))
 }
 
-// NoteUndone writes the children that have to start anew into the lineage of the run that a restart of w begins. They
-// include those of earlier restarts that w has not reached. Under the unified rules, it writes only those.
-func NoteUndone(next *msg.Lineage, w *msg.Workflow, stored [][]byte, rules msg.Rules) {
+// NoteUndone writes the undone children of earlier restarts that w has not reached into the lineage of the run that a
+// restart of w begins.
+func NoteUndone(next *msg.Lineage, w *msg.Workflow, stored [][]byte) {
 	earlier := w.LineageOrZero()
 	next.Undone, next.UndoneAt, next.Redoes = earlier.Undone, earlier.UndoneAt, earlier.Redoes
 	journal, err := Decode(stored)
 	if err != nil || len(journal) == 0 { // a restart from the beginning is the repair of such a journal
 		return
 	}
-	l := Read(w, journal, nil)
-	var undone, rest []byte
 	reached := map[string]bool{}
-	for n, s := range l.steps {
-		if s.kind != msg.StepChild || !s.hasSucceeded() {
-			continue
-		}
-		hash, number := hashOf(msg.ParseRef(s.name)), msg.StepNumber(n+1)
-		reached[hash] = true
-		if !rules.Unified() && l.undone > 0 && number >= max(l.undone, next.From) {
-			undone = append(undone, hash...)
-			next.UndoneAt = max(earlier.UndoneAt+1, journal[len(journal)-1].Time)
+	for _, s := range Read(w, journal, nil).steps {
+		if s.kind == msg.StepChild && s.hasSucceeded() {
+			reached[hashOf(msg.ParseRef(s.name))] = true
 		}
 	}
+	var rest []byte
 	for list := earlier.Undone; len(list) >= childBytes; list = list[childBytes:] {
 		if hash := list[:childBytes]; !reached[hash] {
 			rest = append(rest, hash...)
 		}
 	}
-	next.Undone = string(rest) + string(undone)
+	next.Undone = string(rest)
 }

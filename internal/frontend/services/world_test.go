@@ -63,7 +63,6 @@ func catch[T any](into *T) {
 type world struct {
 	random   *rand.Rand
 	faults   bool
-	facts    bool // the data has msg.ReaderFacts
 	now      msg.Time
 	program  program.Program
 	parts    [partitions]*engine.Partition
@@ -90,8 +89,7 @@ func (w *world) restart() {
 	clear(w.channels[:])
 	kinds := append(slices.Clone(w.program.Describe().Kinds), msg.Kind{Name: tallyKind, Handlers: []msg.Handler{{Name: "count", Mode: msg.ModeUpdate}}})
 	for n := range w.parts {
-		w.parts[n] = engine.New(engine.Config{Partition: msg.Partition(n), Partitions: partitions, Kinds: kinds,
-			Facts: engine.Facts{Allowed: func() bool { return w.facts }}})
+		w.parts[n] = engine.New(engine.Config{Partition: msg.Partition(n), Partitions: partitions, Kinds: kinds})
 	}
 	for _, b := range w.log {
 		r, err := msg.DecodeRecord(b)
@@ -289,7 +287,7 @@ func (w *world) checkLists() {
 		if fan, ok := strings.CutSuffix(tag, ".2"); ok {
 			check(slices.IsSorted([]int{strings.Index(all, fan+".1="), strings.Index(all, tag+"="), strings.Index(all, fan+"=")}), "%s is out of order in %s", fan, all)
 			timed := []int{strings.Index(all, fan+".at0="), strings.Index(all, fan+".at1="), strings.Index(all, fan+".at2=")}
-			check(!w.facts || slices.IsSorted(timed), "the delayed sends of %s are out of order in %s", fan, all)
+			check(slices.IsSorted(timed), "the delayed sends of %s are out of order in %s", fan, all)
 			check(w.state(msg.Ref{Kind: tallyKind, Key: fan}).Exists, "the call of %s to Go is lost", fan)
 		}
 	}
@@ -305,7 +303,7 @@ func runWorld(seed uint64, counts map[string]int) (*world, failure) {
 
 func runWorldWith(l *limit, seed uint64, counts map[string]int) (w *world, wrong failure) {
 	defer catch(&wrong)
-	w = &world{random: rand.New(rand.NewPCG(seed, 1)), faults: true, facts: seed%4 > 0, now: epoch, notified: map[string]string{}, counts: counts, limit: l}
+	w = &world{random: rand.New(rand.NewPCG(seed, 1)), faults: true, now: epoch, notified: map[string]string{}, counts: counts, limit: l}
 	w.restart()
 	w.callers = []*caller{{requests: l.requests()}, {}, {}}
 	for n := range 9 {

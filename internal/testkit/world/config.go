@@ -27,9 +27,6 @@ type Config struct {
 	// The state is in rows, and memory is a cache of them. Checkpoints gives a world the old format instead, unless a
 	// version has indexes. With Converts, it has that format until a restart.
 	Checkpoints, Converts bool
-	// RaisesRules lets runs follow msg.RulesMarked until a moment that the seed picks, as around an upgrade of Holdfast.
-	// A short world may end before it.
-	RaisesRules bool
 	// CacheBytes is the memory for the rows of a partition; 0: the seed decides.
 	CacheBytes int
 

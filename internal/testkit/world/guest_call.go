@@ -106,9 +106,7 @@ func (g *group) askRunners(probes []*msg.Probe) {
 		if g.workers != nil {
 			g.process.hub.step(func() {}) // sets the time
 		}
-		if b.Novel {
-			g.command(b.To, msg.Command{Kind: msg.CommandProbe, Probe: b})
-		} else if next := deadlock.AskRunners(b, g.runners()...); next != nil {
+		if next := deadlock.AskRunners(b, g.runners()...); next != nil {
 			g.command(next.To, msg.Command{Kind: msg.CommandProbe, Probe: next})
 		}
 	}

@@ -189,8 +189,7 @@ func (w *World) recover(s storage, p *process) (_ *recovered, err error) {
 }
 
 func (w *World) recoveryOf(code program.Program, h host.Host, epoch msg.Epoch) recovery.Config {
-	facts := engine.Facts{Secret: msg.FingerprintOf(fmt.Sprint(w.config.Seed, w.clock, epoch)), Allowed: func() bool { return true }}
-	facts.HasRules = w.hasRules(h.Identity().Group)
+	facts := engine.Facts{Secret: msg.FingerprintOf(fmt.Sprint(w.config.Seed, w.clock, epoch))}
 	return recovery.Config{Facts: facts, Host: h, Description: underOneName(code), Limits: w.config.Limits, Rows: w.rowsOf(epoch),
 		Archive: &archive.Memory{BytesMax: int(w.config.Seed%4) * retainedBytes}}
 }

@@ -32,12 +32,11 @@ var (
 
 var _ = fulltest.Spacious()
 
-// withFormat gives one world of eight checkpoints, and lets two convert them. One of three begins with the old rules
-// for runs. Other sizes of a world repeat with other periods.
+// withFormat gives one world of eight checkpoints, and lets two convert them.
+// Other sizes of a world repeat with other periods.
 func withFormat(c world.Config) world.Config {
 	sort := (c.Seed + c.Seed/8) % 8
 	c.Checkpoints, c.Converts = sort == 3 && !*rowsFlag, sort == 2 || sort == 5
-	c.RaisesRules = (c.Seed+c.Seed/9)%3 == 1
 	return c
 }
 

@@ -60,8 +60,8 @@ func (f *filler) fill(v reflect.Value) {
 func TestEveryFieldOfAFrameIsEncoded(t *testing.T) {
 	f := &Frame{}
 	(&filler{t: t}).fill(reflect.ValueOf(f).Elem())
-	f.Probe.Runner, f.Probe.Err, f.Probe.Novel = msg.Party{}, nil, false // such a probe stays in its node
-	f.Reply.Err.Advice = msg.Advice{PauseSeconds: 7, Refusal: true}      // No other advice leaves its node.
+	f.Probe.Runner, f.Probe.Err = msg.Party{}, nil                  // such a probe stays in its node
+	f.Reply.Err.Advice = msg.Advice{PauseSeconds: 7, Refusal: true} // No other advice leaves its node.
 	f.Probe.Search.Places = placesOf(f.Probe.Search)
 	got, err := Decode(Append(nil, f))
 	if err != nil {

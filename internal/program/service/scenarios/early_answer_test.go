@@ -20,7 +20,6 @@ func TestAnswerToAPromiseThatIsNotRecordedYetCanBeRepeated(t *testing.T) {
 		}
 		return holdfast.NewPromise[string](ctx).Await(ctx)
 	}))
-	p.facts = true
 	ref := w.Ref("1")
 	p.request(ask(msg.OperationSubmit, ref, msg.HandlerRun, ""))
 	family{plant: p}.pass(time.Minute)

@@ -49,7 +49,7 @@ func TestEachRunEndsInItsOwnEditionAlsoAfterARollback(t *testing.T) {
 		third := letter.Handle(letterOf(3)).Edition(3).Earlier(2, letterOf(2)).Earlier(1, letterOf(1))
 		first := letter.Handle(letterOf(1))
 		p := newPlant(t, 0, first)
-		p.facts = facts
+		p.marked = !facts
 		for n, part := range []holdfast.Part{first, second, third} {
 			p.deploy([]holdfast.Part{part})
 			p.tell(msg.OperationSubmit, letter.Ref(fmt.Sprint(n+1)), msg.HandlerRun, "")
@@ -77,7 +77,7 @@ func TestEachRunEndsInItsOwnEditionAlsoAfterARollback(t *testing.T) {
 // firstEntry returns the first entry of a new run.
 func firstEntry(t *testing.T, facts bool, part holdfast.Part) (entry []byte, w *msg.Workflow) {
 	p := newPlant(t, 0, part)
-	p.facts = facts
+	p.marked = !facts
 	reply := p.tell(msg.OperationSubmit, letter.Ref("a"), msg.HandlerRun, "")
 	reply.State.Fields.Items(msg.JournalField, func(_ int, item []byte) bool {
 		entry = item
@@ -131,7 +131,6 @@ func TestNextPassAndNewChildTakeTheNewestEdition(t *testing.T) {
 		}
 	}
 	p := newPlant(t, 0, round.Handle(passOf(1)), letter.Handle(letterOf(1)))
-	p.facts = true
 	p.tell(msg.OperationSubmit, round.Ref("r"), msg.HandlerRun, "[]")
 	p.deploy([]holdfast.Part{round.Handle(passOf(2)).Edition(2).Earlier(1, passOf(1)), letter.Handle(letterOf(5)).Edition(5)})
 	if got := p.tell(msg.OperationSubmit, round.Ref("r"), "next", "false").Workflow.ShownEdition(); got != 2 {

@@ -466,7 +466,6 @@ func TestChildThatSharesAKeyCannotUpdateIt(t *testing.T) {
 			return refused, err
 		}})
 	p := newPlant(t, 0, d.parts...)
-	p.facts = true
 	if reply := p.request(d.errandOf(msg.OperationCall, "p", locking("parent", "a"))); string(reply.Payload.Body) != "3" {
 		t.Errorf("got %s refusals and error %v, want 3", reply.Payload.Body, reply.Err)
 	}
@@ -506,7 +505,6 @@ func TestChildrenThatDoNotExcludeEachOtherRunAtOnce(t *testing.T) {
 		d := newDepository(map[string]chore{"parent": startAll(children...),
 			"nap": func(_ *depository, ctx *holdfast.WorkflowContext) (int, error) { return 1, ctx.Sleep(time.Hour) }})
 		p := newPlant(t, 0, d.parts...)
-		p.facts = true
 		begun := p.now
 		reply := p.request(d.errandOf(msg.OperationCall, "p", locking("parent", "a", "b")))
 		if took := time.Duration(p.now - begun); string(reply.Payload.Body) != "2" || took != time.Hour {
@@ -523,7 +521,6 @@ func TestCancelledParentLetsOnlyItsAbandonedChildrenUseTheKey(t *testing.T) {
 		return d.run.Call(ctx, "third", locking("increment", "a"), holdfast.OnParentClose(holdfast.AbandonChild))
 	}})
 	p := newPlant(t, 0, d.parts...)
-	p.facts = true
 	p.request(d.errandOf(msg.OperationSubmit, "p", locking("parent", "a")))
 	p.settle()
 	p.request(ask(msg.OperationCancel, d.run.Ref("p"), "", ""))
@@ -546,7 +543,6 @@ func TestCancellationReachesAPostponedChildThatItsParentWaitsFor(t *testing.T) {
 				return d.run.Call(ctx, "second", locking("wait", "a"), holdfast.OnParentClose(holdfast.WaitForChild))
 			}})
 		p := newPlant(t, 0, d.parts...)
-		p.facts = true
 		p.request(d.errandOf(msg.OperationSubmit, "p", locking("parent", "a")))
 		p.settle()
 		p.request(ask(msg.OperationCancel, d.run.Ref("p"), "", ""))
@@ -585,11 +581,11 @@ func TestHolderTakesNewWaysOnlyInTheNewFormat(t *testing.T) {
 		{"order", true, "running running running", "5"},
 	} {
 		p := newPlant(t, 0, d.parts...)
-		p.facts = c.facts
+		p.marked = !c.facts
 		p.request(d.errandOf(msg.OperationSubmit, "p", locking(c.do, "a")))
 		p.settle()
 		statuses := d.statuses(p, "p", "first", "second")
-		p.facts = !c.facts
+		p.marked = c.facts
 		p.start()
 		p.runUntil(func() bool { return p.workflows() == 0 })
 		result := p.request(ask(msg.OperationDescribe, d.run.Ref("p"), "", "")).Workflow.Output.Body
@@ -636,7 +632,6 @@ func TestLockedRunOfAnEarlierReleaseContinues(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.facts = true
 	p.start()
 	if p.workflows() != 3 {
 		t.Fatalf("got %d open runs, want 3", p.workflows())

@@ -34,7 +34,6 @@ func newFamily(t *testing.T, key string, chores map[string]chore) family {
 	}
 	d := newDepository(chores)
 	f := family{newPlant(t, 0, d.parts...), d}
-	f.facts = true
 	f.request(d.errandOf(msg.OperationSubmit, "p", locking("parent", key)))
 	f.pass(time.Minute)
 	return f

@@ -169,7 +169,6 @@ func TestInvalidRequestsOfALockedRunAreErrors(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newTeller(c.run, within, elsewhere)
 			p := newPlant(t, 0, b.parts...)
-			p.facts = true
 			reply := p.transfer(b, "t", transferred{"alice", "bob", 1})
 			got := string(reply.Payload.Body)
 			if reply.Err != nil {

@@ -133,7 +133,7 @@ func TestTailCallOfATerminatedChildWaitsForTheHolder(t *testing.T) {
 		})}
 	d := newDepository(chores)
 	f := family{newPlant(t, 0, d.parts...), d}
-	f.facts, f.holding = true, "add"
+	f.holding = "add"
 	f.request(d.errandOf(msg.OperationSubmit, "p", locking("parent", "a", "b")))
 	f.pass(time.Hour + time.Minute)
 	f.request(ask(msg.OperationTerminate, d.run.Ref("1"), "", ""))
@@ -198,7 +198,7 @@ func TestRevokedRunDoesNotWaitForItsTailCall(t *testing.T) {
 			return d.add.Call(ctx, "b", relay{Amount: -10, Next: []string{"a"}})
 		})})
 	f := family{newPlant(t, 0, d.parts...), d}
-	f.facts, f.holding = true, "add"
+	f.holding = "add"
 	f.request(d.errandOf(msg.OperationSubmit, "p", locking("parent", keys...)))
 	f.pass(time.Hour + time.Minute)
 	f.request(ask(msg.OperationTerminate, d.run.Ref("1"), "", ""))

@@ -15,7 +15,7 @@ func TestTailCallCarriesTheLockOnlyInTheNewFormat(t *testing.T) {
 			return d.add.Tail(ctx, "a", relay{Amount: 5})
 		}})
 		p := newPlant(t, 0, d.parts...)
-		p.facts, p.holding = facts, "add"
+		p.marked, p.holding = !facts, "add"
 		p.request(d.errandOf(msg.OperationSubmit, "p", locking("pay", "a")))
 		p.runUntil(func() bool { return len(p.held) > 0 })
 		w := p.request(ask(msg.OperationDescribe, d.run.Ref("p"), "", "")).Workflow

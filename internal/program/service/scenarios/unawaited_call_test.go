@@ -52,7 +52,6 @@ func TestUnawaitedCallBeforeALocalStepLeavesADeadLetter(t *testing.T) {
 				_, _ = other.Await(ctx) // only the dead letters matter
 				return step.Await(ctx)
 			}))
-		p.facts = true
 		if err := p.request(ask(msg.OperationCall, w.Ref("1"), msg.HandlerRun, `""`)).Err; err != nil {
 			t.Fatal(err)
 		}

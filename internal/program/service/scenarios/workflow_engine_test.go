@@ -34,7 +34,7 @@ type plant struct {
 	delays     func(*msg.Message) bool // chooses the messages that wait in held; may be nil
 	crashAt    int                     // the number of records after which the process ends; 0: never
 	crashed    bool
-	facts      bool // the data has msg.ReaderFacts
+	marked     bool // runs write their journals as they did before msg.ReaderFacts
 	lives      int  // the number of processes
 	requests   uint64
 	out        engine.Output
@@ -55,8 +55,7 @@ func (p *plant) start() {
 	p.program, p.work, p.partitions = p.app.Program(), nil, make([]*engine.Partition, 4)
 	described := p.program.Describe()
 	for n := range p.partitions {
-		p.partitions[n] = engine.New(engine.Config{Partition: msg.Partition(n), Partitions: 4, Kinds: described.Kinds, Events: described.EngineEvents(), Activities: described.EngineActivities(),
-			Facts: engine.Facts{Allowed: func() bool { return p.facts }, HasRules: func() bool { return p.facts }}})
+		p.partitions[n] = engine.New(engine.Config{Partition: msg.Partition(n), Partitions: 4, Kinds: described.Kinds, Events: described.EngineEvents(), Activities: described.EngineActivities()})
 	}
 	for _, item := range p.log {
 		record, err := msg.DecodeRecord(item)
@@ -124,6 +123,9 @@ func (p *plant) effect(from msg.Partition, e *msg.Effect) {
 		if e.Turn.Message.Handler == p.holding {
 			p.held = append(p.held, func() { p.effect(from, e) })
 			return
+		}
+		if p.marked {
+			e.Turn.Facts, e.Turn.Rules = false, msg.RulesMarked
 		}
 		p.step(from, e.Turn.Ended(p.program.Turn(context.Background(), e.Turn)))
 	case msg.EffectPerform:
