@@ -72,9 +72,9 @@ func TestStepKeepsItsAttemptsWhenItHasEnded(t *testing.T) {
 // BenchmarkLargeDeployment measures answers about 100,000 runs, of which a tenth has failed and
 // a tenth sleeps, and 200,000 entities.
 func BenchmarkLargeDeployment(b *testing.B) {
-	for place, bytes := range map[string]int64{"memory": 1 << 30, "disk": 1} {
+	for place, bytes := range map[string]int64{"memory": 1 << 30, "disk": 1 << 20} {
 		b.Run(place, func(b *testing.B) {
-			s := start(b, server.Config{DataDir: b.TempDir(), FinishedBytesMax: bytes})
+			s := start(b, server.Config{DataDir: b.TempDir(), Memory: bytes})
 			s.crowd()
 			for _, c := range [][3]string{
 				{"first page", "GET /v1/workflows"},

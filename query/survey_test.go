@@ -14,7 +14,7 @@ import (
 func TestListsShowRunsInMemory(t *testing.T) { start(t, inMemory(t, 4)).fill().checkAll() }
 
 func TestListsShowRunsOnDisk(t *testing.T) {
-	start(t, server.Config{DataDir: t.TempDir(), Partitions: 2, FinishedBytesMax: 1}).fill().checkAll()
+	start(t, server.Config{DataDir: t.TempDir(), Partitions: 2}).fill().checkAll()
 }
 
 func (s *shop) checkAll() {

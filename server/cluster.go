@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -22,7 +21,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
-	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
 
 // ClusterPort is the usual port for connections between nodes.
@@ -111,7 +109,6 @@ func (b *clusterBackend) open(ctx context.Context) (_ running, _ *storage, err e
 	}
 	n, err := node.Join(ctx, node.ClusterConfig{
 		Config:  config,
-		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
 		Cluster: cluster, Listener: listener, Rejoin: b.join, ConfirmReplies: s.config.ConfirmReplies, Observers: observers, Demand: s.meter,
 		Warm: warm, Bucket: bucket, BalanceWindow: window, WaitToRetry: wait.pause,
 		Entered: func(n *node.ClusterNode) {

@@ -116,10 +116,10 @@ func (c *nodeCollector) addLog() {
 	c.counter("holdfast_log_frame_bytes_total", "Bytes of the frames written.", func(s *node.Stats) float64 { return float64(s.Log.Bytes) })
 	c.gauge("holdfast_log_durable_lag_records", "Records that are appended but not durable yet.",
 		func(s *node.Stats) float64 { return float64(s.Log.Appended - min(s.Log.Durable, s.Log.Appended)) })
-	c.counter("holdfast_checkpoints_total", "Publications of rows, or checkpoints of partitions in older data.", func(s *node.Stats) float64 { return float64(s.Loops.Checkpoints) })
-	c.counter("holdfast_checkpoint_failures_total", "Failed publications or checkpoints.", func(s *node.Stats) float64 { return float64(s.Loops.CheckpointFailures) })
+	c.counter("holdfast_checkpoints_total", "Publications of rows.", func(s *node.Stats) float64 { return float64(s.Loops.Checkpoints) })
+	c.counter("holdfast_checkpoint_failures_total", "Failed publications of rows.", func(s *node.Stats) float64 { return float64(s.Loops.CheckpointFailures) })
 	c.rows = append(c.rows, collectorRow{
-		prometheus.NewDesc("holdfast_checkpoint_age_seconds", "Time since this process published its rows or a checkpoint, or since it recovered.", nil, nil),
+		prometheus.NewDesc("holdfast_checkpoint_age_seconds", "Time since this process published its rows, or since it recovered.", nil, nil),
 		prometheus.GaugeValue, func(*node.Stats) float64 {
 			return time.Since(time.Unix(0, cmp.Or(c.checkpoint.Load(), c.recovered.Load()))).Seconds()
 		},
@@ -130,7 +130,6 @@ func (c *nodeCollector) addLog() {
 
 func (c *nodeCollector) addHeld() {
 	c.gauge("holdfast_entities", "Entities, in memory or not.", func(s *node.Stats) float64 { return float64(s.Partitions.Entities) })
-	c.gauge("holdfast_archived_workflows", "Finished workflows on disk, in older data that is not converted.", func(s *node.Stats) float64 { return float64(s.Partitions.Archived) })
 	c.gauge("holdfast_locked_keys", "Keys that workflows hold.", func(s *node.Stats) float64 { return float64(s.Partitions.Locked) })
 	c.gauge("holdfast_lock_requests", "Pending requests for locks.", func(s *node.Stats) float64 { return float64(s.Partitions.LockRequests) })
 	c.counter("holdfast_deadlocks_total", "Deadlocks that were resolved by a refused request or a deferred event.",

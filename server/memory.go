@@ -19,18 +19,11 @@ const MemoryOff = -1
 // smaller numbers are mistakes in the unit.
 const memoryBytesMin = 64 << 20
 
-// finishedShare bounds the default of Config.FinishedBytesMax to a tenth of the memory. No request
-// deletes finished workflows or answers, so they must not cause a shortage by themselves.
-const finishedShare = 10
-
 // watchMemory watches the memory of the process until the result is closed.
 func (s *Server) watchMemory() *shortage.Watch {
 	w := shortage.Start(s.config.MemoryBytesMax, s.config.Logger)
 	s.memory = w
 	s.config.connections.memory.Store(w)
-	if limit := w.Status().Limit.Bytes; limit > 0 && s.config.FinishedBytesMax == FinishedBytesMaxDefault {
-		s.config.FinishedBytesMax = min(FinishedBytesMaxDefault, limit/finishedShare)
-	}
 
 	gauge := func(name, help string, value func(shortage.Status) int64) {
 		s.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help},
@@ -75,7 +68,7 @@ func (s *Server) shortFlag() string {
 // smallState returns the memory of the state, and reports whether that is less than a tenth of the limit.
 // The rest of the process, which may be a service that embeds the server, then causes a shortage.
 func (s *Server) smallState() (bytes int64, ok bool) {
-	bytes = s.stores.used()
+	bytes = s.stores.rows.Budget.Used()
 	return bytes, bytes < s.memory.Status().Limit.Bytes/10
 }
 

@@ -73,9 +73,6 @@ func TestShortageOfMemoryRefusesNewWorkUntilItEnds(t *testing.T) {
 	}
 	publish(204)
 	s.expectWithin("GET", "/v1/overview", "", 200, `"memory_limit_bytes":536870912,"writes"`)
-	if got := s.config.FinishedBytesMax; got != shortagetest.LimitBytes/10 {
-		t.Errorf("got %d bytes for finished workflows, want a tenth of the limit", got)
-	}
 
 	free := shortagetest.Hoard(t, s.Addr())
 	s.expectWithin("POST", "/v1/entities/tally/new/add", "1", 429, refusal)

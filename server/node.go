@@ -2,12 +2,9 @@ package server
 
 import (
 	"context"
-	"errors"
-	"io"
 	"log/slog"
 	"net/http"
 	"sync/atomic"
-	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
@@ -15,7 +12,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
 
 // backend is the mode of a server: single, a node of a cluster, or a replica. Run calls open once,
@@ -60,17 +56,14 @@ type running interface {
 	Work() node.Work
 	// Forwarded returns the targets of the requests that wait for another server.
 	Forwarded() map[msg.Ref]bool
-	// Close waits for handlers until ctx ends, writes a last checkpoint and stops the
+	// Close waits for handlers until ctx ends, publishes the rows and stops the
 	// node.
 	Close(ctx context.Context) error
 	Stats(ctx context.Context) node.Stats
 }
 
-// liveNode is a node with the files of its finished workflows.
-type liveNode struct {
-	*node.Node
-	finished io.Closer
-}
+// liveNode is a node that has all partitions.
+type liveNode struct{ *node.Node }
 
 var _ running = liveNode{}
 
@@ -79,11 +72,6 @@ func (n liveNode) Door() httpapi.Door { return n.Node.Door() }
 
 // Forwarded implements running.
 func (liveNode) Forwarded() map[msg.Ref]bool { return nil }
-
-// Close implements running.
-func (n liveNode) Close(ctx context.Context) error {
-	return errors.Join(n.Node.Close(ctx), n.finished.Close())
-}
 
 // nodeConfig returns the part of a node's configuration that all backends share. Workers connect to
 // that node from now on.
@@ -96,12 +84,12 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 	return node.Config{
 		Program: excusing{withClient{renamed{s.wrap(p), s.config.RenamedFrom}, s.gate.newConn()}, s.gate}, Logger: logger, Memory: s.memory, Rows: s.stores.rows, Workers: s.newHub(logger),
 		Limits: engine.Limits{
-			Retention: s.config.Retention, RetentionMin: s.config.RetentionMin, ForgetEarly: s.config.RetentionMin > 0, SignalRetention: s.config.SignalRetention,
+			Retention: s.config.Retention, SignalRetention: s.config.SignalRetention,
 			NeverShed: s.config.NoOverloadControl,
 		},
 		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax), CompactAfter: s.config.CompactAfter,
-		KeepsOldFiles: s.config.Files.Address != "", KeepFormat: s.config.KeepFormat, FormatMax: s.config.formatMax, RebuildView: s.rebuildView,
-		Members: &s.config.connections.members, Hold: s.gate.hold, Clock: s.clock, Scheduler: schedulerUnless(s.config.NoOverloadControl),
+		KeepsOldFiles: s.config.Files.Address != "", KeepFormat: s.config.KeepFormat, RebuildView: s.rebuildView,
+		Hold: s.gate.hold, Clock: s.clock, Scheduler: schedulerUnless(s.config.NoOverloadControl),
 		CrashPauseEnd: processBegan.Add(s.crashPause), Workflows: cache,
 	}
 }
@@ -109,18 +97,14 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 // startNode recovers the data and starts a node.
 func (s *Server) startNode(ctx context.Context, h host.Host, c node.Config) (running, error) {
 	c.Host = watchedHost{h, &s.metrics.node.checkpoint}
-	files := spill.New(s.config.DataDir, s.config.FinishedBytesMax, c.Logger)
-	if s.config.Host == nil { // a Host has no directory for the files
-		c.Archive = files
-	}
 	n, err := node.Start(ctx, c)
 	if err != nil {
-		return nil, errors.Join(err, files.Close())
+		return nil, err
 	}
 	r := n.Recovery()
 	c.Logger.Info("recovered", "took_ms", r.Took.Milliseconds(), "entities", r.Entities,
 		"checkpoints", r.Checkpoints, "frames", r.Frames, "records", r.Records, "interrupted", r.Interrupted)
-	return liveNode{n, files}, nil
+	return liveNode{n}, nil
 }
 
 // noProgram is the program of a server without an application.
@@ -144,27 +128,8 @@ func (noProgram) Perform(_ context.Context, t *msg.TaskRun, _ func(msg.Payload))
 	return program.NotServed(t, "no application")
 }
 
-// watchedHost records the time of the last published checkpoint.
+// watchedHost records the time of the last publication.
 type watchedHost struct {
 	host.Host
-	published *atomic.Int64 // nanoseconds since 1970; 0 before the first checkpoint
-}
-
-// Snapshots implements host.Host.
-func (h watchedHost) Snapshots() host.Snapshots {
-	return watchedSnapshots{h.Host.Snapshots(), h.published}
-}
-
-type watchedSnapshots struct {
-	host.Snapshots
-	published *atomic.Int64
-}
-
-// Publish implements host.Snapshots.
-func (s watchedSnapshots) Publish(list []host.Published) error {
-	err := s.Snapshots.Publish(list)
-	if err == nil {
-		s.published.Store(time.Now().UnixNano())
-	}
-	return err
+	published *atomic.Int64 // nanoseconds since 1970; 0 before the first
 }

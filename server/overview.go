@@ -39,9 +39,8 @@ func (c *nodeCollector) describeWrites(o *answer.Overview) {
 		ctx, cancel := context.WithTimeout(context.Background(), collectTime)
 		defer cancel()
 		s := n.Stats(ctx)
-		if o.Format = s.Format; s.Recovery.Rows {
-			o.Store = c.stores.describe(&s)
-		}
+		o.Format = s.Format
+		o.Store = c.stores.describe(&s)
 		o.Overload = describeOverload(&s)
 		o.CrashPause = s.CrashPause
 		log := s.Totals().Log

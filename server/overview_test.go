@@ -13,9 +13,9 @@ import (
 )
 
 // publishing is a Snapshots whose Publish succeeds.
-type publishing struct{ host.Snapshots }
+type publishing struct{ host.Files }
 
-func (publishing) Publish([]host.Published) error { return nil }
+func (publishing) Publish(host.Manifest) error { return nil }
 
 func TestOverviewHasTheWritesAndTheLastCheckpoint(t *testing.T) {
 	c, o := newNodeCollector(), new(answer.Overview)
@@ -25,7 +25,7 @@ func TestOverviewHasTheWritesAndTheLastCheckpoint(t *testing.T) {
 	if describe(o); o.Writes != 4 || o.WriteMicroseconds != 500_000 || !o.SavedAt.IsZero() {
 		t.Errorf("got %+v, want 4 writes in 0.5 s, and no checkpoint", o)
 	}
-	err := watchedSnapshots{publishing{}, &c.checkpoint}.Publish(nil)
+	err := watchedFiles{publishing{}, watchedHost{published: &c.checkpoint}}.Publish(host.Manifest{})
 	if describe(o); err != nil || o.SavedAt.IsZero() {
 		t.Errorf("got %+v, %v, want the time of the checkpoint", o, err)
 	}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -40,7 +38,6 @@ type stores struct {
 	rows  node.Rows
 	stats func() lsm.Stats
 	close func() error
-	used  func() int64 // the state in memory; math.MaxInt64 if the data has a format that does not count it
 
 	// readFault is that of the data directory, or nil. It is set before the metrics watch the node.
 	readFault func() error
@@ -88,32 +85,14 @@ func openStores(c *Config, limit shortage.Limit, keys *keyring.Ring) (stores, er
 		}
 	}
 
-	// The budget does not count the state of unconverted data, so used then returns the largest number.
-	var uncounted atomic.Bool
-	used := func() int64 {
-		if uncounted.Load() {
-			return math.MaxInt64
-		}
-		return budget.Used()
-	}
-	kept := sync.OnceFunc(func() {
-		uncounted.Store(true)
-		c.Logger.Info("all state stays in memory, because the data has an older format: start with --memory to convert it; older versions of Holdfast then refuse it")
-	})
-
 	return stores{
-		bytes: bytes, rows: node.Rows{Open: shared.Open, Budget: budget, Convert: c.Memory > 0, Fault: shared.Fault, Kept: kept},
-		stats: shared.Stats, close: shared.Close, used: used, runsBytes: int(min(bytes/100*runsPercent, math.MaxInt32)),
+		bytes: bytes, rows: node.Rows{Open: shared.Open, Budget: budget, Fault: shared.Fault},
+		stats: shared.Stats, close: shared.Close, runsBytes: int(min(bytes/100*runsPercent, math.MaxInt32)),
 	}, nil
 }
 
-// Files passes on the files of the host, if it has any; see host.FilesOf.
-func (h watchedHost) Files() host.Files {
-	if files := host.FilesOf(h.Host); files != nil {
-		return watchedFiles{files, h}
-	}
-	return nil
-}
+// Files passes on the files of the host; see host.FilesOf.
+func (h watchedHost) Files() host.Files { return watchedFiles{host.FilesOf(h.Host), h} }
 
 type watchedFiles struct {
 	host.Files

@@ -92,10 +92,6 @@ func New(c Config) (*Server, error) {
 
 		crashPause: crashPause,
 	}
-	if c.KeepFormat && s.program.Describe().Reader >= msg.ReaderRules {
-		c.connections.close()
-		return nil, fmt.Errorf("%w: AtMostOnce, Carry and sources with Renew need data format %d: remove them, or Config.KeepFormat (--keep-format)", ErrInvalid, msg.ReaderRules)
-	}
 	if c.App != nil {
 		for _, warning := range c.App.Warnings() {
 			s.config.Logger.Warn("a type can lose data: turns and requests that would lose it fail", "field", warning)
@@ -199,7 +195,6 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.stores, err = openStores(&s.config, s.memory.Status().Limit, s.wrap(s.program).Describe().Keys); err != nil {
 		return errors.Join(err, closeHost(s.config.Host))
 	}
-	s.stores.rows.Convert = s.stores.rows.Convert || s.gate.description.Reader >= msg.ReaderRows
 	s.config.connections.budget.Store(s.stores.rows.Budget)
 	defer func() { _ = s.stores.close() }() // the node has closed each store
 	end, err := s.observe()

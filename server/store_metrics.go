@@ -56,7 +56,6 @@ func (c *nodeCollector) addStore() {
 	c.gauge("holdfast_data_format", "Format of the data. From 3 on, state need not fit into memory.", func(s *node.Stats) float64 { return float64(s.Format) })
 	c.gauge("holdfast_erasure_pending_seconds", "Age of the oldest erasure whose data may still be in a file; 0 if there is none.",
 		func(s *node.Stats) float64 { return s.PendingErasure.Seconds() })
-	c.gauge("holdfast_unconverted_log_groups", "Log groups at this node that keep all state in memory.", func(s *node.Stats) float64 { return float64(s.Unconverted) })
 	add(counter, "holdfast_connections_refused_total", "Connections that were closed at once, because the process had too many open files.",
 		func(store) float64 { return float64(openfiles.Refused()) })
 

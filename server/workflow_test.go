@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -95,10 +93,10 @@ func deliver(o *msg.Outcome, t *msg.Turn, before []msg.Delivery, d *msg.Delivery
 	}
 }
 
-// serveApprovals starts a server that moves all finished workflows to disk.
+// serveApprovals starts a server whose program is approvals.
 func serveApprovals(t *testing.T, dir string) *runningServer {
 	t.Helper()
-	return startServer(t, Config{WithoutApp: true, DataDir: dir, Partitions: 4, FinishedBytesMax: 1}, func(s *Server) {
+	return startServer(t, Config{WithoutApp: true, DataDir: dir, Partitions: 4}, func(s *Server) {
 		s.program = approvals{}
 		s.gate = newGate(s.program.Describe(), s.clock, s.metrics.request)
 		s.client = holdfast.NewClient(translate.NewConn(s.gate))
@@ -396,38 +394,6 @@ func TestWorkflowsSurviveARestart(t *testing.T) {
 	d.ask(client.Request{Operation: client.Start, Key: "1", Body: []byte("1")}) // the same run
 	d.ask(client.Request{Operation: client.Resolve, Promise: promise, Body: []byte("4")})
 	d.becomes("1", "completed", "4")
-	if err := s.end(); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func TestFinishedWorkflowsAreReadFromDisk(t *testing.T) {
-	s := serveApprovals(t, olderData(t, 4))
-	d := &door{t, s.Client().Conn()}
-	for n := range 20 {
-		id := strconv.Itoa(n)
-		d.ask(client.Request{Operation: client.Start, Key: id, Body: []byte("1")})
-		d.ask(client.Request{Operation: client.Resolve, Promise: promiseOf(d, id), Body: []byte(id)})
-		d.becomes(id, "completed", id)
-	}
-	answer, err := http.Get("http://" + s.Addr() + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	metrics, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var onDisk int
-	if _, rest, found := strings.Cut(string(metrics), "\nholdfast_archived_workflows "); !found {
-		t.Fatal("the metric is missing")
-	} else if _, err := fmt.Sscan(rest, &onDisk); err != nil || onDisk < 10 {
-		t.Errorf("%d workflows are on disk, error %v; want most of 20", onDisk, err)
-	}
-	for n := range 20 {
-		d.becomes(strconv.Itoa(n), "completed", strconv.Itoa(n))
-	}
 	if err := s.end(); err != nil {
 		t.Fatal(err)
 	}

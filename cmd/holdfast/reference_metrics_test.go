@@ -26,7 +26,6 @@ type metric struct{ Name, Type, Labels, Help, Note string }
 var metricNotes = map[string]string{
 	"holdfast_activities":                "They run, wait, or will be retried.",
 	"holdfast_activity_attempts_total":   "The outcomes are `succeeded`, `failed`, `timed_out`, `not_served` and `interrupted` (the result was no longer needed).",
-	"holdfast_archived_workflows":        "They move there when those in memory exceed `--finished-bytes`.",
 	"holdfast_checkpoint_age_seconds":    "A server without work publishes none.",
 	"holdfast_checkpoint_failures_total": "They are retried.",
 	"holdfast_outbox_bytes":              "Above a [limit](limits.md), new work is refused.",

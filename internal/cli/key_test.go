@@ -59,7 +59,7 @@ func vaultApp(parts ...holdfast.Part) *holdfast.App {
 // calls during.
 func visitVault(t *testing.T, c server.Config, id string, during func()) error {
 	t.Helper()
-	c.Partitions, c.Listen, c.FinishedBytesMax, c.Logger = 2, server.ListenOff, 1, slog.New(slog.DiscardHandler)
+	c.Partitions, c.Listen, c.Logger = 2, server.ListenOff, slog.New(slog.DiscardHandler)
 	s, err := server.New(c)
 	if err != nil {
 		return err

@@ -23,8 +23,11 @@ const ReaderFacts = 6
 // ReaderRules is the format whose journals name the rules that they follow. It includes ReaderFacts (docs/adr/0164).
 const ReaderRules = 7
 
+// ReaderDefaults is the format whose journals may have RulesDefaults. It includes ReaderRules.
+const ReaderDefaults = 8
+
 // ReaderNewest is the newest format that this version reads. Its nodes announce it.
-const ReaderNewest = ReaderRules
+const ReaderNewest = ReaderDefaults
 
 // ReaderName returns the words for a format or for ReaderAnnounced in an error.
 func ReaderName(reader int) string {

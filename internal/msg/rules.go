@@ -10,6 +10,10 @@ const (
 
 	// RulesUnified have one way to stop work, and durable local steps. They need ReaderRules.
 	RulesUnified
+
+	// RulesDefaults are those of release 0.10.0. Only a turn with them may store what release 0.9.0 would misread.
+	// They need ReaderDefaults.
+	RulesDefaults
 )
 
 // Unified reports whether the rules include RulesUnified.

@@ -28,6 +28,8 @@ type Budget struct {
 	looking, short   atomic.Bool
 	watched          atomic.Int32 // see loads.watched
 
+	converting sync.Mutex // held during the conversion of a log group
+
 	mu       sync.Mutex
 	accounts map[*account]struct{}
 	over     int // looks in a row that have found too much
@@ -91,11 +93,8 @@ func (a *account) open(look func(changed bool)) {
 	b.partitions.Add(a.partitions)
 }
 
-// close gives the memory of an account back, after the loops have ended. The account may be nil.
+// close gives the memory of an account back, after the loops have ended.
 func (a *account) close() {
-	if a == nil {
-		return
-	}
 	b := a.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -35,12 +35,8 @@ type buildLog struct {
 	code     string          // the version of the code
 }
 
-// startBuildLog starts the buildLog of a group that runs. It returns nil for a group without rows.
+// startBuildLog starts the buildLog of a group that runs.
 func startBuildLog(g *group) *buildLog {
-	if g.store == nil {
-		return nil
-	}
-
 	ctx, stop := context.WithCancel(context.Background())
 	b := &buildLog{group: g, wake: make(chan struct{}, 1), replies: make(chan msg.Reply, 1), stop: stop, done: make(chan struct{}), begun: map[string]time.Time{}}
 	b.outdated = map[string]bool{}
@@ -99,7 +95,7 @@ func (b *buildLog) rebuildOutdated(ctx context.Context) {
 
 // notePause logs when a full disk begins to pause the builds.
 func (b *buildLog) notePause() {
-	c, err := &b.group.config, b.group.saver.Room()
+	c, err := &b.group.config, b.group.publisher.Room()
 	if err != nil && !b.paused {
 		c.Logger.Warn("the rebuild of views pauses until there is room", "group", c.Host.Identity().Group, "error", err)
 	}

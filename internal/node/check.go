@@ -76,7 +76,7 @@ func (c *runCheck) slice(ctx context.Context, left []msg.Partition) []msg.Partit
 		}
 	}
 
-	if c.runs > before || (c.group.store != nil && len(left) > 0) {
+	if c.runs > before || len(left) > 0 {
 		select {
 		case <-time.After(min(checkPauses*time.Since(begun), checkPauseMax)):
 		case <-ctx.Done():

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -15,7 +16,11 @@ func Inventory(ctx context.Context, c Config, each func(inventory.Read) error) (
 	defer g.closeStore()
 	defer rows.Catch(&err)
 
-	_, _, recovered, err := g.recover(ctx, nil, false)
+	_, last, err := c.Host.Log().Acquire(ctx)
+	if err != nil {
+		return fmt.Errorf("acquire the log: %w", err)
+	}
+	recovered, err := g.recover(ctx, 0, &last)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // close waits for running activities until work ends, and then for handlers. Last, it
-// takes a checkpoint of every partition, so that the next start is fast.
+// publishes the rows, so that the next start is fast.
 func (g *group) close(ctx, work context.Context) error {
 	g.check.close()
 	g.builds.close()
@@ -27,9 +27,6 @@ func (g *group) close(ctx, work context.Context) error {
 		unfinished = err
 	}
 	g.stop()
-	if !g.hasFailed() && g.store == nil {
-		g.saver.Last(g.loops)
-	}
 	return unfinished
 }
 
@@ -67,7 +64,7 @@ func (g *group) stop() {
 		g.report(i) // for later calls of Stats
 	}
 	close(g.stopped)
-	g.saver.close()
+	g.publisher.close()
 }
 
 func (g *group) hasFailed() bool {
@@ -88,7 +85,7 @@ const (
 	// entities that send to each other endlessly would prevent the stop.
 	restMax = time.Second
 	// endPart and endMax reserve a part of the time of Close for its steps after requests
-	// and activities: a fifth, but at most the time that large checkpoints take.
+	// and activities: a fifth, but at most the time that a large publication takes.
 	endPart = 5
 	endMax  = 5 * time.Second
 )
@@ -181,7 +178,7 @@ func (g *group) durable() (empty bool) {
 	return empty
 }
 
-// flush waits until each partition that has changed or has no checkpoint has taken one.
+// flush waits until the rows of all partitions are published.
 func (g *group) flush(ctx context.Context) error {
 	for i := range g.loops {
 		g.driver.Tell(i, partition.Input{Kind: partition.InputFlush})

@@ -215,7 +215,7 @@ func (c *compactor) pass(ctx context.Context) (took time.Duration, err error) {
 	err = c.alone(ctx, func() error {
 		began := time.Now()
 		before, after, err := c.store.Compact(ctx, func() error { return c.publish(ctx, partition.ReasonGrowth) })
-		if err == nil && before-after >= c.group.saver.publisher.KeepBytes/2 {
+		if err == nil && before-after >= c.group.publisher.KeepBytes/2 {
 			err = c.publish(ctx, partition.ReasonFlush)
 		}
 		took = time.Since(began)
@@ -228,7 +228,7 @@ func (c *compactor) pass(ctx context.Context) (took time.Duration, err error) {
 func (c *compactor) publish(ctx context.Context, why partition.Reason) error {
 	result := make(chan error, 1)
 	select {
-	case c.group.saver.jobs <- job{reasons: why, done: func(err error) { result <- err }}:
+	case c.group.publisher.jobs <- job{reasons: why, done: func(err error) { result <- err }}:
 	case <-ctx.Done():
 	}
 	select {

@@ -8,11 +8,11 @@
 //  2. The log keeps every frame that recovery of any partition needs.
 //  3. Close stops in this order: admission, activities, handlers, loops. As far as its
 //     context allows, it first waits for admitted requests and running activities. The
-//     result of an activity is durable before the handlers stop, and each loop takes a
-//     last checkpoint.
+//     result of an activity is durable before the handlers stop, and the rows are
+//     published last.
 //  4. The ingress of a node is not ready while requests would hang: see package readiness.
-//  5. The host has the format that a program or an outcome needs before a partition gets the outcome.
-//  6. A program with views runs only on rows, and its indexes cannot end or keep a loop.
+//  5. A log group that serves has passed recovery.Enter. A turn gets only the rules that the host's format allows.
+//  6. The indexes of a program cannot end or keep a loop.
 //  7. The clock of a log group is no earlier than its data. The nodes of a cluster share one time.
 //
 // The package opens no port: a ClusterNode gets its listener from the caller.

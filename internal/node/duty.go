@@ -91,21 +91,12 @@ func (d *duty) Publish(checkpoints []host.Checkpoint) error {
 
 // noteErasure notes a new record with Erases.
 func (g *group) noteErasure() {
-	if g.duty == nil {
-		g.erasedInVain.Do(func() {
-			g.config.Logger.Warn("erased data stays in files of an older format: start with --memory to convert them, and run holdfast compact")
-		})
-		return
-	}
 	now := g.now()
 	g.duty.change(func(s *dutyState) { s.add(now); s.newest = max(s.newest+1, now) })
 }
 
 // pendingErasure returns the age of the oldest pending erasure; 0 if there is none.
 func (g *group) pendingErasure() time.Duration {
-	if g.duty == nil {
-		return 0
-	}
 	if oldest := g.duty.look().oldest; oldest != 0 {
 		return max(time.Duration(g.now()-oldest), time.Millisecond) // it may be from another clock
 	}

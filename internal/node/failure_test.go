@@ -132,7 +132,7 @@ func TestFailedCheckpointsDoNotStopTheNode(t *testing.T) {
 	const entities = 12 * rigPartitions
 	for name, broken := range map[string]brokenSnapshots{"create": {create: errCable}, "publish": {publish: errCable}} {
 		r := newRig(t)
-		r.config.CheckpointBytes = 1
+		r.config.Rows.PublishBytes = 1
 		r.wrap = func(h host.Host) host.Host { broken.Host = h; return broken }
 		r.start()
 		for n := range entities {

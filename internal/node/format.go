@@ -2,147 +2,112 @@ package node
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/rollout"
 )
 
+// The pauses between attempts at the raise, each of which asks the database or all replicas. The first ones are short,
+// because a new cluster only waits for its other log groups to open.
 const (
-	// refusalLasts is the time for which a refused raise is not tried again. Each attempt asks the
-	// database or all replicas.
-	refusalLasts = time.Second
-	// refusalLogEvery is the least time between two lines in the log about refused raises.
-	refusalLogEvery = 10 * time.Second
+	raisePauseFirst = 100 * time.Millisecond
+	raisePauseMax   = 3 * time.Second
 )
 
-// raiser keeps an outcome from its partition until the host has the format that the outcome needs
-// (docs/adr/0067). It is safe for concurrent use.
+// raiser raises the data of a log group from the format of the door to msg.ReaderNewest. No turn waits for it: until
+// then, the partitions write what the last release reads.
 type raiser struct {
-	config  *Config
-	reader  atomic.Uint32 // the host has it durably
-	isNew   atomic.Bool   // the group is opening data without records
-	running context.Context
-	cancel  context.CancelFunc
-	waiting sync.WaitGroup // has a goroutine for each held outcome, so at most one for each instance
+	config *Config
+	isNew  bool        // the data had no records, so a raise is no news
+	raised atomic.Bool // the host has msg.ReaderNewest durably
 
-	starting sync.Mutex // held to add to waiting, and to cancel
-
-	raising           sync.Mutex
-	refusal           error
-	refused, reported time.Time
+	cancel  context.CancelFunc // nil unless awaitFormat was started
+	waiting sync.WaitGroup
 }
 
-func newRaiser(c *Config) *raiser {
-	r := &raiser{config: c}
-	r.running, r.cancel = context.WithCancel(context.Background())
-	r.refresh()
-	return r
+// rules returns the rules that the format of the data allows. It is safe for concurrent use.
+func (r *raiser) rules() msg.Rules {
+	if r.raised.Load() {
+		return msg.RulesDefaults
+	}
+	return msg.RulesUnified
 }
 
-// refresh takes the format from the host, which learns of another node's raise when it acquires the log.
-func (r *raiser) refresh() {
-	r.raising.Lock()
-	defer r.raising.Unlock()
-	r.reader.Store(max(r.reader.Load(), uint32(host.ReaderOf(r.config.Host))))
-}
+// open raises the format before the first turn, unless asking other members could delay a takeover.
+func (r *raiser) open(ctx context.Context, isNew bool) {
+	c := r.config
+	r.isNew = isNew
 
-// raise returns nil when the host has a reader.
-func (r *raiser) raise(ctx context.Context, reader uint8) error {
-	r.raising.Lock()
-	defer r.raising.Unlock()
-	if uint32(reader) <= r.reader.Load() {
-		return nil
-	}
-	if r.refusal != nil && time.Since(r.refused) < refusalLasts {
-		return r.refusal
-	}
-	if err := host.Raise(ctx, r.config.Host, int(reader)); err != nil {
-		r.refusal = fmt.Errorf("the program needs data format %d: %w", reader, err)
-		r.refused = time.Now()
-		return r.refusal
-	}
-	r.reader.Store(uint32(reader))
-	r.logRaise(reader)
-	return nil
-}
+	// The last owner may have raised the format, and a run must not return to older rules.
+	r.raised.Store(host.ReaderOf(c.Host) >= msg.ReaderNewest)
 
-// raiseAside is raise for a format that no turn waits for. It keeps no other raise waiting, and its refusal answers none.
-func (r *raiser) raiseAside(ctx context.Context, reader uint8) error {
-	if uint32(reader) <= r.reader.Load() {
-		return nil
-	}
-	if err := host.Raise(ctx, r.config.Host, int(reader)); err != nil {
-		return fmt.Errorf("raise the data to format %d: %w", reader, err)
-	}
-	r.raising.Lock()
-	defer r.raising.Unlock()
-	r.reader.Store(max(r.reader.Load(), uint32(reader)))
-	r.logRaise(reader)
-	return nil
-}
-
-// logRaise reports a raise, unless it only gives new data its first format.
-func (r *raiser) logRaise(reader uint8) {
-	if !r.isNew.Load() {
-		r.config.Logger.Info("the data has a newer format: older versions of Holdfast refuse it", "format", reader)
+	if r.wantsRaise() && (isNew || !c.Shared) {
+		_ = r.raise(ctx) // awaitFormat tries again, and reports
 	}
 }
 
-// lacks reports whether an outcome may need a newer format than the host has, or newer nodes.
-func (r *raiser) lacks(o *msg.Outcome) bool { return o.Novel || uint32(o.Reader) > r.reader.Load() }
+func (r *raiser) wantsRaise() bool { return !r.config.KeepFormat && !r.raised.Load() }
 
-// hold calls pass with an outcome after the raise, or with a fault in its place. It does not wait:
-// the caller may be a loop.
-func (r *raiser) hold(t *msg.Turn, o *msg.Outcome, pass func(*msg.Outcome)) {
-	if !isStored(t, o) {
-		pass(o)
+// start repeats the raise in the background, if it is still to be done.
+func (r *raiser) start() {
+	if !r.wantsRaise() {
 		return
 	}
-	r.start(func() {
-		err := r.raise(r.running, o.Reader)
-		if err == nil && o.Novel {
-			err = r.config.Members.Check(r.running, rollout.NovelOutcomes)
-		}
-		if err != nil {
-			r.report(err)
-			o = &msg.Outcome{Run: o.Run, Fault: err.Error(), Passing: true}
-		}
-		pass(o)
-	})
+	ctx, cancel := context.WithCancel(context.Background())
+	r.cancel = cancel
+	r.waiting.Go(func() { r.awaitFormat(ctx) })
 }
 
-// start runs a function in a goroutine, unless the loops take no more commands.
-func (r *raiser) start(f func()) {
-	r.starting.Lock()
-	defer r.starting.Unlock()
-	if r.running.Err() == nil {
-		r.waiting.Go(f)
+// awaitFormat repeats the raise until it succeeds or ctx ends.
+func (r *raiser) awaitFormat(ctx context.Context) {
+	isLogged := false
+	for pause := raisePauseFirst; ; pause = min(2*pause, raisePauseMax) {
+		err := r.raise(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+
+		isFinal := errors.Is(err, host.ErrIncompatible)
+		if !isLogged && (isFinal || pause == raisePauseMax) {
+			isLogged = true
+			r.config.Logger.Info("the data keeps its format for now, and work follows the rules of an older release",
+				"format", host.ReaderOf(r.config.Host), "reason", err)
+		}
+		if isFinal || !retry.Sleep(ctx, pause) {
+			return
+		}
 	}
 }
 
-// isStored reports whether a partition stores the changes of an outcome.
-func isStored(t *msg.Turn, o *msg.Outcome) bool {
-	return t.Waiter == nil && t.Mode != msg.ModeQuery && o.Fault == "" && (o.Err == nil || o.Keep || t.Mode == msg.ModeWorkflow)
-}
-
-func (r *raiser) report(refusal error) {
-	r.raising.Lock()
-	defer r.raising.Unlock()
-	if time.Since(r.reported) > refusalLogEvery && r.running.Err() == nil {
-		r.reported = time.Now()
-		r.config.Logger.Warn("a turn cannot be stored yet: its caller gets an error, and an input without one waits", "error", refusal)
+func (r *raiser) raise(ctx context.Context) error {
+	c := r.config
+	before := host.ReaderOf(c.Host)
+	if err := host.Raise(ctx, c.Host, msg.ReaderNewest); err != nil {
+		return err
 	}
+	r.raised.Store(true)
+	if !r.isNew {
+		c.logRaise(before)
+	}
+	return nil
 }
 
-// stop waits for the held outcomes, and drops later ones.
+// stop ends the attempts.
 func (r *raiser) stop() {
-	r.starting.Lock()
-	r.cancel()
-	r.starting.Unlock()
+	if r.cancel != nil {
+		r.cancel()
+	}
 	r.waiting.Wait()
+}
+
+// logRaise reports that the data has left an earlier format, if it has.
+func (c *Config) logRaise(before int) {
+	if format := host.ReaderOf(c.Host); format > before {
+		c.Logger.Info("the data has a newer format: older versions of Holdfast refuse it", "format", format)
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/engine"
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
@@ -32,40 +30,32 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/share"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/program/members"
-	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // Config configures a Node.
 type Config struct {
-	Host            host.Host
-	Program         program.Program
-	Logger          *slog.Logger
-	Limits          engine.Limits
-	Archive         archive.Store // of finished workflows; nil: they stay in memory
-	Rows            Rows
-	Loops           int             // default half of GOMAXPROCS
-	Executors       int             // default GOMAXPROCS
-	WrittenOffMax   int             // handlers that may block at the same time; default 1,000
-	AbandonAfter    time.Duration   // time limit of a handler; default 1 min
-	ActivitiesMax   int             // attempts of activities that run at the same time; default 10,000
-	LeaveAfter      time.Duration   // time in which an activity must return after its context has ended; default 1 s
-	StuckAfter      time.Duration   // wait for storage after which the node is not ready; default 5 s
-	CompactAfter    time.Duration   // from an erasure to its purge, and between two such purges; default 1 h
-	CrashPauseEnd   time.Time       // of a crash pause, if the last crashes call for one; a ClusterNode has none
-	KeepsOldFiles   bool            // a bucket keeps the files that a purge has replaced
-	CheckpointBytes int64           // largest part of the log between two checkpoints of a partition; default 128 MiB
-	BodyBytesMax    int             // default 8 MiB
-	Shared          bool            // other nodes may have owned the log before, and their marks may be missing
-	KeepFormat      bool            // the data is not raised to msg.ReaderFacts or beyond
-	FormatMax       uint8           // where that raise ends; 0 means msg.ReaderNewest
-	Memory          *shortage.Watch // announces shortages of memory; may be nil
-	Workers         *live.Hub       // runs the activities of pools; nil: the node runs all
-	Scheduler       pace.Scheduler  // nil: no work is held back for the processors
-	Clock           *share.Clock    // default one that follows the machine; its owner calls Watch
-
-	// Members tells whether the other nodes have a feature. It may be nil on a single server.
-	Members *members.Gate
+	Host          host.Host
+	Program       program.Program
+	Logger        *slog.Logger
+	Limits        engine.Limits
+	Rows          Rows
+	Loops         int             // default half of GOMAXPROCS
+	Executors     int             // default GOMAXPROCS
+	WrittenOffMax int             // handlers that may block at the same time; default 1,000
+	AbandonAfter  time.Duration   // time limit of a handler; default 1 min
+	ActivitiesMax int             // attempts of activities that run at the same time; default 10,000
+	LeaveAfter    time.Duration   // time in which an activity must return after its context has ended; default 1 s
+	StuckAfter    time.Duration   // wait for storage after which the node is not ready; default 5 s
+	CompactAfter  time.Duration   // from an erasure to its purge, and between two such purges; default 1 h
+	CrashPauseEnd time.Time       // of a crash pause, if the last crashes call for one; a ClusterNode has none
+	KeepsOldFiles bool            // a bucket keeps the files that a purge has replaced
+	BodyBytesMax  int             // default 8 MiB
+	Shared        bool            // other nodes may have owned the log before, and their marks may be missing
+	KeepFormat    bool            // the data is not raised beyond msg.ReaderRules, which the last release reads
+	Memory        *shortage.Watch // announces shortages of memory; may be nil
+	Workers       *live.Hub       // runs the activities of pools; nil: the node runs all
+	Scheduler     pace.Scheduler  // nil: no work is held back for the processors
+	Clock         *share.Clock    // default one that follows the machine; its owner calls Watch
 
 	// Workflows is the part of Program that keeps runs in memory. It may be nil.
 	Workflows program.WorkflowCache
@@ -85,9 +75,6 @@ func (c Config) withDefaults() Config {
 	c.Loops = min(c.Loops, partitions)
 	if c.Executors == 0 {
 		c.Executors = runtime.GOMAXPROCS(0)
-	}
-	if c.CheckpointBytes == 0 {
-		c.CheckpointBytes = 128 << 20
 	}
 	if c.CompactAfter == 0 {
 		c.CompactAfter = time.Hour
@@ -111,7 +98,7 @@ type group struct {
 	epoch      msg.Epoch
 	neighbours *neighbours  // nil: there is no other log group
 	fails      func(error)  // called once when the log has failed; may be nil
-	release    func() error // closes the host and the archive of a cluster's group
+	release    func() error // closes the host of a cluster's group
 	unlisten   func()       // ends the announcements of Config.Memory
 	unhold     func()       // ends those of Config.Hold
 	unmark     func()       // see Work.Unmark; set before run
@@ -125,19 +112,17 @@ type group struct {
 	search     *search         // set before run
 	gate       *pace.Gate      // of the node; set before run
 	pooled     program.Program // as executors call it
-	saver      *saver
-	store      rows.Store // nil: the partitions take checkpoints
-	transient  bool       // the data ends with the process
-	postponed  bool       // an older node has kept it from its conversion
-	account    *account   // nil without Config.Rows
-	loads      *loads     // nil without a store
+	publisher  *publisher
+	store      rows.Store // nil only if Inventory reads checkpoints
+	account    *account   // nil without a budget
+	loads      *loads
 	partitions []partition.Recovered
 	stopping   atomic.Bool // the store is closed, so its errors are no failures
 	announcing sync.Mutex  // keeps announcements of shortages in order
-	raiser     *raiser
+	raiser     raiser
 	revisions  *revisions
 	check      *runCheck
-	builds     *buildLog     // nil without a store
+	builds     *buildLog
 	checking   chan struct{} // has an element while a log group of the node checks runs
 	compactor  *compactor    // nil without a store that compacts
 	compacting chan struct{} // has an element while a log group of the node compacts
@@ -151,10 +136,9 @@ type group struct {
 	seized     bool                        // the last owner may have died without leaving marks; if not, only attempts with permits are Inherited
 	recovered  map[msg.Partition]msg.Index // the last record of each partition before this epoch
 
-	duty         *duty                                         // nil without a store
-	erasedInVain sync.Once                                     // warns of an erasure without a store
-	ask          func(context.Context, *msg.Request) msg.Reply // reaches all log groups; nil: there is no other
-	observers    []Observer                                    // of a ClusterNode
+	duty      *duty
+	ask       func(context.Context, *msg.Request) msg.Reply // reaches all log groups; nil: there is no other
+	observers []Observer                                    // of a ClusterNode
 
 	adoptTime func(data msg.Time) // sets the clock by recovered data; set before open
 	unwatch   func()              // ends the calls of wakeLoops
@@ -173,7 +157,7 @@ type group struct {
 
 	broken  chan struct{} // closed when the log has failed
 	failure error         // set before broken is closed
-	flushed chan int      // receives each loop that has taken its last checkpoints
+	flushed chan int      // receives each loop whose rows are published
 	started chan struct{} // closed when the loops run
 	stopped chan struct{} // closed when the loops have ended
 }
@@ -202,20 +186,18 @@ func (c *Config) newGate() *pace.Gate {
 
 // Recovery holds the counters of a recovery.
 type Recovery struct {
-	Took                       time.Duration
-	Checkpoints, CheckpointMiB int
-	Frames, Records            uint64
-	Entities                   int
-	Interrupted                int
-	Rows                       bool // the state is in a store
+	Took            time.Duration
+	Checkpoints     int
+	Frames, Records uint64
+	Entities        int
+	Interrupted     int
 }
 
 // add returns the counters of two recoveries together.
 func (r Recovery) add(o Recovery) Recovery {
 	return Recovery{
-		Took: max(r.Took, o.Took), Checkpoints: r.Checkpoints + o.Checkpoints, CheckpointMiB: r.CheckpointMiB + o.CheckpointMiB,
+		Took: max(r.Took, o.Took), Checkpoints: r.Checkpoints + o.Checkpoints,
 		Frames: r.Frames + o.Frames, Records: r.Records + o.Records, Entities: r.Entities + o.Entities, Interrupted: r.Interrupted + o.Interrupted,
-		Rows: r.Rows || o.Rows,
 	}
 }
 
@@ -223,10 +205,11 @@ func newGroup(c Config) *group {
 	g := &group{
 		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}),
 		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program, checking: make(chan struct{}, 1),
-		compacting: make(chan struct{}, 1), started: make(chan struct{}), transient: !c.Host.Capabilities().Durable,
+		compacting: make(chan struct{}, 1), started: make(chan struct{}),
 		warned: new(sync.Map),
 	}
-	if g.raiser = newRaiser(&g.config); c.Rows.Budget != nil {
+	g.raiser.config = &g.config
+	if c.Rows.Budget != nil {
 		g.account = &account{budget: c.Rows.Budget, partitions: int64(len(c.Host.Identity().Owned()))}
 	}
 	for _, k := range c.Program.Describe().Kinds {
@@ -238,8 +221,7 @@ func newGroup(c Config) *group {
 }
 
 // open acquires the log group and recovers its partitions. If another node owns the group,
-// yield makes it stop: open calls it when it has almost caught up with the log. The caller
-// then calls run, or closes the host.
+// yield makes it stop. The caller then calls run, or closes the host.
 func (g *group) open(ctx context.Context, yield func(context.Context) error) (err error) {
 	defer func() {
 		if err != nil {
@@ -247,49 +229,36 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 		}
 	}()
 	c, begun := g.config, time.Now()
-	epoch, last, recovered, err := g.recover(ctx, yield, true)
+	e, err := g.enter(ctx, yield)
 	if err != nil {
 		return err
 	}
-	g.adoptTime(g.timeOfData(recovered))
-	kinds, err := recovery.CheckProgram(recovered, c.Program.Describe(), g.now())
-	if err != nil {
-		return err
-	}
-	g.warnOfUnrecorded(kinds)
-	isNew := !slices.ContainsFunc(recovered, func(r partition.Recovered) bool { return r.Engine.Index() > 0 })
-	g.raiser.isNew.Store(isNew)
-	if err := g.raiseForProgram(ctx); err != nil {
-		return err
-	}
-	if yield == nil || g.store != nil { // else follow has done it
-		g.logCensus(recovered)
-	}
-	identity := c.Host.Identity()
-	g.epoch, g.partitions, g.recovered = epoch, recovered, map[msg.Partition]msg.Index{}
-	for _, r := range recovered {
+	g.raiser.open(ctx, e.isNew())
+	g.warnOfUnrecorded(e.kinds)
+	g.logCensus(e.partitions)
+
+	g.epoch, g.partitions, g.recovered = e.epoch, e.partitions, map[msg.Partition]msg.Index{}
+	for _, r := range e.partitions {
 		g.recovered[r.ID] = r.Engine.Index()
 	}
-	g.openFacts(ctx, isNew)
-	g.raiser.isNew.Store(false)
-	loop := partition.Config{CheckpointBytes: c.CheckpointBytes, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) }}
-	g.buffer, loop.Tie = g.neighbours.newBuffer(c.Host, partition.NewCommitter(epoch, last, c.Host.Capabilities().FrameBytesMax))
-	loop.Buffer = g.buffer
-	loop.Compress = compressed.When(g.hasFacts)
-	if g.store != nil {
-		loop.Rows, loop.CheckpointBytes = true, c.publishBytes()
-		if g.duty, err = openDuty(g.store, recovered, g.now()); err != nil {
-			return err
-		}
+	if g.duty, err = openDuty(g.store, e.partitions, g.now()); err != nil {
+		return err
 	}
+
+	identity := c.Host.Identity()
+	loop := partition.Config{Rows: true, CheckpointBytes: c.publishBytes(), Foreign: func(p msg.Partition) bool { return !identity.Owns(p) }}
+	g.buffer, loop.Tie = g.neighbours.newBuffer(c.Host, partition.NewCommitter(e.epoch, e.last, c.Host.Capabilities().FrameBytesMax))
+	loop.Buffer = g.buffer
+	loop.Compress = compressed.Compress
 	if keys := c.Program.Describe().Keys; keys != nil {
 		loop.Encrypt = keys.EncryptRecord
 	}
-	g.loops = partition.NewLoops(loop, c.Loops, identity.Partitions, recovered)
+	g.loops = partition.NewLoops(loop, c.Loops, identity.Partitions, e.partitions)
+
 	found, blamed := suspects.Judge(marks.Read(c.Host.Marks()))
 	g.suspects, g.recovery.Interrupted = found, len(found)
 	g.seized = c.Shared && yield == nil
-	g.first, err = g.startLoops(epoch, kinds, blamed)
+	g.first, err = g.startLoops(e.epoch, e.kinds, blamed)
 	g.recovery.Took = time.Since(begun)
 	return err
 }
@@ -308,12 +277,8 @@ func (g *group) run(opened func()) {
 	if keys != nil {
 		newMarks = marks.NewHashing
 	}
-	checkpoints := recovery.NewSaver(c.Host, c.Loops, g.driver.Tell, c.Logger)
-	checkpoints.Keys = keys
-	g.saver, g.revisions = newSaver(checkpoints, len(g.partitions)), newRevisions(g)
-	if g.store != nil {
-		g.openRows(g.partitions)
-	}
+	g.revisions = newRevisions(g)
+	g.openRows(g.partitions)
 	g.executors = executor.New(executor.Config{
 		Program: readingRows{g.pooled}, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
 		Marks: newMarks(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
@@ -330,10 +295,8 @@ func (g *group) run(opened func()) {
 	g.unwatch = c.Clock.Listen(g.wakeLoops)
 	opened()
 	g.driver.Start()
+	g.raiser.start()
 	close(g.started)
-	if !g.transient && g.wantsRaise() {
-		g.raiser.start(g.awaitFormat)
-	}
 }
 
 // command sends a command to a partition of the group.
@@ -353,10 +316,6 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationCompact && g.compactor != nil {
 		g.compactor.request(c.Request.Survey, c.Waiter)
-		return
-	}
-	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationErase {
-		g.erase(p, c)
 		return
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationFrontend {
@@ -385,8 +344,6 @@ func (g *group) turnEnded(t *msg.Turn, o *msg.Outcome, late bool) {
 	case t.Direct && o.Fault == "" && !o.Panicked && !late:
 		ingress.AnswerRead(t, o)
 	case t.Waiter != nil && late:
-	case g.raiser.lacks(o):
-		g.holdOutcome(t, o)
 	case late:
 		g.driver.Command(t.Partition, t.Ended(o)) // the watchdog may still use the turn
 	case g.executors.HasWork():
@@ -437,25 +394,14 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 		g.noteErasure()
 		g.evictErasedRuns(o.ErasedRuns)
 	}
-	if g.store != nil {
-		g.handleRows(loop, o)
-	}
-	for _, s := range o.Slices {
-		g.saver.slice(loop, s)
-	}
-	for _, c := range o.Published {
-		g.saver.publish(loop, c)
-	}
+	g.handleRows(loop, o)
 	for i := range o.Reports {
 		g.logProblems(loop, &o.Reports[i])
 	}
 	if o.Flushed {
 		g.flushed <- loop
 	}
-	g.saver.Report(loop, g.loops[loop])
-	if o.Swept {
-		g.saver.trim()
-	}
+	g.publisher.WatchRoom()
 	g.observe(loop)
 }
 
@@ -482,16 +428,7 @@ func (g *group) runPrompt(t *msg.Turn) {
 		ingress.AnswerRead(t, o)
 		return
 	}
-	if g.raiser.lacks(o) {
-		g.holdOutcome(t, o)
-		return
-	}
 	g.driver.Command(t.Partition, t.Ended(o))
-}
-
-// holdOutcome passes an outcome to its partition when the host has the format for it.
-func (g *group) holdOutcome(t *msg.Turn, o *msg.Outcome) {
-	g.raiser.hold(t, o, func(o *msg.Outcome) { g.driver.Command(t.Partition, t.Ended(o)) })
 }
 
 // fail handles a failure of the log.

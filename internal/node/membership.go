@@ -51,7 +51,6 @@ func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener 
 	n.tasks.Go(n.announceStrain)
 	n.tasks.Go(n.shareLoads)
 	n.tasks.Go(n.shareFiles)
-	n.tasks.Go(n.convertPostponed)
 	n.tasks.Go(n.announceQueues)
 	return nil
 }

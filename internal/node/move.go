@@ -28,9 +28,6 @@ const (
 	leaveHandlers = 100 * time.Millisecond
 	// appendMax is how long a log group that stops waits for the storage.
 	appendMax = 2 * time.Second
-	// groupCheckpointBytes bounds the log that the next owner of a log group reads: with 16
-	// groups, twice that of a single server in all.
-	groupCheckpointBytes = 16 << 20
 	// publishWait is the part of Patience in which the owner of a log group that moves publishes its rows, while it still serves.
 	publishWait = time.Second
 	// lastCommitWait is the time after Patience, in which the owner stores the last outcomes and heartbeats.
@@ -75,7 +72,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 
 // notOpened notes that a log group was not opened.
 func (n *ClusterNode) notOpened(number uint16, err error) {
-	if errors.Is(err, errLacksRows) || errors.Is(err, recovery.ErrOtherApp) {
+	if errors.Is(err, recovery.ErrOtherApp) {
 		select {
 		case n.failed <- err:
 		default: // another log group was first
@@ -137,17 +134,11 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	}
 	c := n.config.Config
 	c.Host, c.Shared = h, true
-	release := h.Close
-	if n.config.Files != nil {
-		files := n.config.Files.Sibling()
-		c.Archive, release = files, func() error { return errors.Join(h.Close(), files.Close()) }
-	}
-	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, groupCheckpointBytes)
 	var preloaded preload.Cache
 	defer preloaded.Close()
 	c.Rows.Open = preloaded.Wrap(c.Rows.Open)
 	g := newGroup(c.withDefaults())
-	g.release, g.checking, g.compacting = release, n.checking, n.compacting
+	g.release, g.checking, g.compacting = h.Close, n.checking, n.compacting
 	g.gate = n.gate
 	g.adoptTime = n.adoptTime
 	g.warned = &n.warned
@@ -173,7 +164,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	}
 	defer context.AfterFunc(n.running, func() { _ = h.Close() })() // ends a read that waits
 	if err := n.openUnlessCutOff(g, yield); err != nil {
-		return nil, errors.Join(err, release())
+		return nil, errors.Join(err, h.Close())
 	}
 	return g, nil
 }
@@ -295,7 +286,7 @@ func (n *ClusterNode) yieldGroup(to host.NodeID, number uint16, epoch msg.Epoch)
 	case to != host.NodeID{}:
 		g.prepareMove(n.running)
 		commitWait = lastCommitWait
-	case g.store != nil: // this node is cut off, so requests already wait for the next owner
+	default: // this node is cut off, so requests already wait for the next owner
 		g.publish(publishWait)
 	}
 	if !n.stopGroup(number, commitWait) {

@@ -35,7 +35,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		return nil, err
 	}
 	n.ingress = ingress.New(ingress.Config{
-		Description: c.Program.Describe(), Partitions: c.Host.Identity().Partitions, Room: func() error { return n.saver.Room() },
+		Description: c.Program.Describe(), Partitions: c.Host.Identity().Partitions, Room: func() error { return n.publisher.Room() },
 		Command: n.command, Stuck: n.stuck,
 		Now: n.now, Nonce: nonce(), BodyBytesMax: c.BodyBytesMax,
 	})
@@ -106,7 +106,7 @@ func (n *Node) Stats(ctx context.Context) Stats {
 }
 
 // Close stops the node. It refuses new requests, waits for running activities and
-// handlers, and takes a checkpoint of every partition. If ctx ends before, Close
+// handlers, and publishes the rows. If ctx ends before, Close
 // stops waiting; everything that was acknowledged is durable in any case.
 //
 // The error is the failure of the log, or describes the work that was not finished.

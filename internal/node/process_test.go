@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/store/lsm"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
@@ -77,7 +78,8 @@ func serveChild(dir string) error {
 		return err
 	}
 	n, err := node.Start(context.Background(), node.Config{
-		Host: h, Program: &script{}, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)), CheckpointBytes: 1,
+		Host: h, Program: &script{}, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+		Rows: node.Rows{Open: lsm.New(lsm.Config{Stores: 1}).Open, Budget: node.NewBudget(1<<30, false), PublishBytes: 1 << 20},
 	})
 	if err != nil {
 		return errors.Join(err, h.Close())

@@ -42,7 +42,7 @@ func TestPurgeRewritesOnceMoreAfterALateAcknowledgement(t *testing.T) {
 	defer open()
 	m := r.join(func(c *node.ClusterConfig) {
 		c.Limits.AcceptAfter = time.Hour
-		c.Rows = node.Rows{Convert: true, Budget: node.NewBudget(1<<30, false), Open: func(f host.Files, m host.Manifest, e msg.Epoch) (rows.Store, error) {
+		c.Rows = node.Rows{Budget: node.NewBudget(1<<30, false), Open: func(f host.Files, m host.Manifest, e msg.Epoch) (rows.Store, error) {
 			store, err := openLocked(f, m, e)
 			return countedStore{store, purges}, err
 		}}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,115 +16,31 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// recover acquires the log and rebuilds every partition from its checkpoint and the records
-// after it. See open for yield. Unless it writes, the data keeps its format. The caller closes g.store.
-func (g *group) recover(ctx context.Context, yield func(context.Context) error, writes bool) (epoch msg.Epoch, last host.Frame, list []partition.Recovered, err error) {
-	var f *recovery.Follower
-	if yield != nil {
-		if f, err = g.follow(ctx); err == nil {
-			err = yield(ctx)
-		}
-		if err != nil {
-			return 0, last, nil, err
-		}
-	}
-	if epoch, last, err = g.config.Host.Log().Acquire(ctx); err != nil {
-		return 0, last, nil, fmt.Errorf("acquire the log: %w", err)
-	}
-	if f != nil {
-		f, err = g.unlessConverted(f)
-	}
-	switch {
-	case f != nil, err != nil:
-	case !writes:
-		f, err = g.beginRecovery(last.Number, 0)
-	default:
-		if err = g.convert(ctx, epoch, last.Number); err == nil {
-			err = g.checkRowsForViews(false)
-		}
-		if err == nil {
-			f, err = g.beginRecovery(last.Number, epoch)
-		}
-	}
-	if err == nil {
-		err = g.readLog(ctx, f)
-	}
-	if err != nil {
-		return 0, last, nil, err
-	}
-	list, err = f.DoneAt(&last)
-	for _, one := range list {
-		g.recovery.Entities += one.Engine.Stats().Entities
-	}
-	return epoch, last, list, err
-}
-
-// beginRecovery loads the checkpoints. Last is the last frame of the log.
-func (g *group) beginRecovery(last msg.FrameNumber, epoch msg.Epoch) (*recovery.Follower, error) {
+// recover rebuilds every partition from its stored state and the records after it, up to the last frame of the
+// acquired log. Without an epoch, it only reads, and the data may have checkpoints. The caller closes g.store.
+func (g *group) recover(ctx context.Context, epoch msg.Epoch, last *host.Frame) ([]partition.Recovered, error) {
 	r, err := recovery.Begin(g.recoveryConfig(epoch))
 	if err != nil {
 		return nil, err
 	}
-	g.store, g.recovery.Rows = r.Store(), r.Store() != nil
+	g.store = r.Store()
 	if err := g.load(r); err != nil {
 		return nil, err
 	}
-	return r.Follow(last)
-}
 
-const (
-	// followedMax is how many frames a follower may be behind when it stops to follow: the log
-	// group stands still while it reads the rest.
-	followedMax = 4
-	// followRounds bounds the attempts to come that close.
-	followRounds = 50
-)
-
-// follow loads the checkpoints and reads the log of another node until it is close to its end. It returns
-// nil for rows: their owner publishes them before it yields, and may delete their files until then.
-// So it does for an empty log group, whose owner may be about to give it rows.
-func (g *group) follow(ctx context.Context) (*recovery.Follower, error) {
-	if empty, err := g.isEmpty(); empty || err != nil {
-		return nil, err
-	}
-	if err := g.checkRowsForViews(true); err != nil { // the owner keeps the group
-		return nil, err
-	}
-	if has, wants, err := g.wantsRows(); has || wants || err != nil {
-		return nil, err
-	}
-	f, err := g.beginRecovery(math.MaxUint64-1, 0) // the last frame changes
+	f, err := r.Follow(last.Number)
 	if err != nil {
 		return nil, err
 	}
-	for round := range followRounds {
-		from := f.Next()
-		if err := g.readLog(ctx, f); err != nil || round > 0 && f.Next()-from <= followedMax {
-			return f, err
-		}
-		if list, err := f.Done(); err == nil && round == 0 {
-			g.logCensus(list) // it decodes thousands of states, which must not be part of the pause
-		}
-	}
-	return f, nil
-}
-
-// isEmpty reports whether the log has no frame, and never had one.
-func (g *group) isEmpty() (bool, error) {
-	log := g.config.Host.Log()
-	oldest := log.Oldest()
-	for _, err := range log.Frames(oldest) {
-		return false, err
-	}
-	return oldest <= 1, nil
-}
-
-// unlessConverted returns nil if the last owner has converted the data since f began to follow.
-func (g *group) unlessConverted(f *recovery.Follower) (*recovery.Follower, error) {
-	if has, err := recovery.HasRows(g.config.Host); has || err != nil {
+	if err := g.readLog(ctx, f); err != nil {
 		return nil, err
 	}
-	return f, nil
+
+	list, err := f.DoneAt(last)
+	for _, one := range list {
+		g.recovery.Entities += one.Engine.Stats().Entities
+	}
+	return list, err
 }
 
 // load loads the checkpoints in parallel.
@@ -134,7 +49,6 @@ func (g *group) load(r *recovery.Recovery) error {
 	for _, p := range g.config.Host.Identity().Owned() {
 		if c := r.Checkpoint(p); c.Frame > 0 {
 			g.recovery.Checkpoints++
-			g.recovery.CheckpointMiB += int(c.Bytes >> 20)
 			saved = append(saved, p)
 		}
 	}
@@ -145,13 +59,9 @@ func (g *group) load(r *recovery.Recovery) error {
 
 // readPartitions calls read with each number below count, in parallel, and waits for the calls.
 func (g *group) readPartitions(count int, read func(n int)) {
-	readers := g.config.Loops
-	if g.store != nil { // they mostly wait
-		readers = loadersMax
-	}
 	var next atomic.Int64
 	var wait sync.WaitGroup
-	for range min(readers, count) {
+	for range min(loadersMax, count) { // they mostly wait
 		wait.Go(func() {
 			for n := int(next.Add(1)) - 1; n < count; n = int(next.Add(1)) - 1 {
 				read(n)

@@ -113,7 +113,7 @@ func crashes(t *testing.T, r *rig, loops int) {
 	const workers, keys = 8, 20
 	each, crashes := fulltest.Count(100, 250), fulltest.Count(4, 12)
 	r.config.Loops = loops
-	r.config.CheckpointBytes = 1            // as often as possible
+	r.config.Rows.PublishBytes = 1          // as often as possible
 	pad := strings.Repeat("x", loops*8<<10) // so that each loop writes enough for checkpoints
 	var door atomic.Pointer[ingress.Ingress]
 	var acked atomic.Int64

@@ -2,13 +2,12 @@ package node
 
 import (
 	"context"
-	"errors"
+	"crypto/rand"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
@@ -17,14 +16,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// Rows configures the state of log groups whose hosts have files.
+// Rows configures the state of log groups.
 type Rows struct {
-	Open    rows.Open // nil: all state is in memory, and data with rows is refused
-	Budget  *Budget
-	Convert bool         // data with checkpoints becomes rows; new data always does
-	Fault   func() error // returns the damage that a store has found; may be nil
-	Kept    func()       // is called for each log group that keeps its checkpoints for lack of Convert; may be nil
-	Wait    func() bool  // reports whether reads wait for a bucket; may be nil
+	Open   rows.Open
+	Budget *Budget      // only Inventory needs none
+	Fault  func() error // returns the damage that a store has found; may be nil
+	Wait   func() bool  // reports whether reads wait for a bucket; may be nil
 
 	// PublishBytes is the growth of the log, with the cost of changed rows, after which a log group publishes
 	// its rows. It bounds the time of a start. The default is publishBytes for all log groups together.
@@ -38,9 +35,6 @@ const (
 	publishBytesMin = 2 << 20
 	// keptLogBytes is the log that all log groups together keep for the last changes of entities.
 	keptLogBytes = 64 << 20
-	// roundPart is the part of the budget that the checkpoints in one round of a conversion have: in memory they
-	// need about five times their size.
-	roundPart = 5
 )
 
 func (c *Config) publishBytes() int64 {
@@ -53,80 +47,20 @@ func (c *Config) publishBytes() int64 {
 // recoveryConfig describes the partitions of the group. Without an epoch, rows are only read.
 func (g *group) recoveryConfig(epoch msg.Epoch) recovery.Config {
 	c := &g.config
-	r := recovery.Config{Host: c.Host, Description: c.Program.Describe(), Limits: c.Limits, Archive: c.Archive}
-	r.Facts = g.newFacts()
+	r := recovery.Config{Host: c.Host, Description: c.Program.Describe(), Limits: c.Limits}
+	r.Facts.Rules = g.raiser.rules
+	_, _ = rand.Read(r.Facts.Secret[:]) // it never fails
 	r.Limits.HeavyRunBytes = c.heavyRunBytes()
 	r.Holds = c.Hold.Holds
 	r.IsElsewhere = g.isElsewhere
 	r.Description.Index = GuardIndexes(r.Description.Index, c.Logger)
-	r.Rows.IsFull = func() bool { return g.saver == nil || g.saver.Room() != nil }
+	r.Rows.IsFull = func() bool { return g.publisher == nil || g.publisher.Room() != nil }
 	r.Rows.Open = c.Rows.Open
 	r.Rows.Epoch = epoch
 	if g.account != nil {
 		r.Rows.Budget = g.account
 	}
 	return r
-}
-
-// wantsRows reports whether the group has rows, and otherwise whether an operator or another log group has decided
-// that it gets them.
-func (g *group) wantsRows() (has, wants bool, err error) {
-	c := &g.config
-	if c.Rows.Open == nil || host.FilesOf(c.Host) == nil {
-		return false, false, nil
-	}
-	has, err = recovery.HasRows(c.Host)
-	return has, c.Rows.Convert || host.ReaderOf(c.Host) >= msg.ReaderRows, err
-}
-
-// convert gives an acquired log group rows if it is new or wants them. If that fails harmlessly, it goes on without.
-func (g *group) convert(ctx context.Context, epoch msg.Epoch, last msg.FrameNumber) error {
-	c := &g.config
-	has, wants, err := g.wantsRows()
-	if has || err != nil || c.Rows.Open == nil || host.FilesOf(c.Host) == nil {
-		return err
-	}
-
-	checkpoints, err := c.Host.Snapshots().Current()
-	if err != nil {
-		return fmt.Errorf("list checkpoints: %w", err)
-	}
-	isNew := last == 0 && len(checkpoints) == 0
-	logger := c.Logger.With("group", c.Host.Identity().Group)
-	if !isNew && !wants {
-		if c.Rows.Kept != nil {
-			c.Rows.Kept()
-		}
-		return nil
-	}
-
-	began := time.Now()
-	conversion := recovery.Conversion{Config: g.recoveryConfig(epoch), Last: last, RoundBytes: c.Rows.Budget.Limit() / roundPart, Fault: c.Rows.Fault}
-	if logged := began; !isNew {
-		logger.Info("converting the data, so that state need not fit into memory: older versions of Holdfast will refuse it")
-		conversion.Progress = func(done, total int) {
-			if time.Since(logged) > progressEvery {
-				logged = time.Now()
-				logger.Info("converting", "partitions", done, "of", total)
-			}
-		}
-	}
-
-	err = recovery.Convert(ctx, conversion)
-	switch {
-	case errors.Is(err, host.ErrOlderNode) && wants && c.Host.Capabilities().Shared:
-		g.postponed = true
-		logger.Warn("the data was not converted yet: that follows when all nodes know the new format", "error", err)
-		return nil
-	case errors.Is(err, recovery.ErrNotConverted) && ctx.Err() == nil:
-		logger.Warn("the data was not converted, and all state stays in memory: remove the cause, and start again with --memory", "error", err)
-		return nil
-	case err != nil:
-		return fmt.Errorf("convert the data: %w", err)
-	case !isNew:
-		logger.Info("converted", "took_ms", time.Since(began).Milliseconds())
-	}
-	return nil
 }
 
 // closeStore closes the store, which ends the calls that wait for it.
@@ -139,16 +73,13 @@ func (g *group) closeStore() {
 // openRows starts the work for the store of the group.
 func (g *group) openRows(recovered []partition.Recovered) {
 	c := &g.config
-	g.loads = &loads{remote: c.Host.Capabilities().Shared, wait: c.Rows.Wait, watched: new(atomic.Int32)}
-	if budget := c.Rows.Budget; budget != nil {
-		g.loads.watched = &budget.watched
-	}
+	g.loads = &loads{remote: c.Host.Capabilities().Shared, wait: c.Rows.Wait, watched: &c.Rows.Budget.watched}
 	g.loads.more.L = &g.loads.mu
 
-	g.saver.publisher = recovery.NewPublisher(recovery.PublisherConfig{
+	g.publisher = startPublisher(recovery.NewPublisher(recovery.PublisherConfig{
 		Host: c.Host, Store: g.duty, Loops: c.Loops, KeepBytes: keptLogBytes / int64(max(c.Host.Identity().Groups, 1)), Send: g.driver.Tell, Logger: c.Logger,
 		Published: g.published.count,
-	}, recovered)
+	}, recovered), len(recovered))
 
 	g.account.open(func(changed bool) {
 		g.driver.TellAll(partition.Input{Kind: partition.InputRelieve})
@@ -167,10 +98,10 @@ func (g *group) handleRows(loop int, o *partition.Output) {
 		})
 	}
 	for _, b := range o.Batches {
-		g.saver.jobs <- job{loop: loop, batch: b}
+		g.publisher.jobs <- job{loop: loop, batch: b}
 	}
-	if o.Publish&partition.ReasonFlush != 0 || (o.Publish != 0 && len(g.saver.jobs) < jobsMax/2) { // they pile up while the disk is full
-		g.saver.jobs <- job{loop: loop, reasons: o.Publish}
+	if o.Publish&partition.ReasonFlush != 0 || (o.Publish != 0 && len(g.publisher.jobs) < jobsMax/2) { // they pile up while the disk is full
+		g.publisher.jobs <- job{loop: loop, reasons: o.Publish}
 	}
 	if o.Failed != nil && !g.stopping.Load() {
 		g.driver.Fail(fmt.Errorf("use the stored state: %w", o.Failed))
@@ -302,11 +233,8 @@ func (l *loads) runNext() {
 	run()
 }
 
-// close waits for the reads, which fail at once after the store is closed. It may be called on nil.
+// close waits for the reads, which fail at once after the store is closed.
 func (l *loads) close() {
-	if l == nil {
-		return
-	}
 	l.mu.Lock()
 	l.closed = true
 	l.more.Broadcast()

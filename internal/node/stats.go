@@ -18,16 +18,15 @@ import (
 
 // Stats holds the counters of a node.
 type Stats struct {
-	Partitions  stats.Partition // sum of all partitions
-	Loops       partition.Stats
-	Log         partition.CommitterStats
-	Executors   executor.Stats
-	Activities  activity.Stats
-	Gate        []pace.Stats
-	Inflight    int
-	Recovery    Recovery
-	Format      int // the reader of the data
-	Unconverted int // log groups without rows
+	Partitions stats.Partition // sum of all partitions
+	Loops      partition.Stats
+	Log        partition.CommitterStats
+	Executors  executor.Stats
+	Activities activity.Stats
+	Gate       []pace.Stats
+	Inflight   int
+	Recovery   Recovery
+	Format     int // the reader of the data
 
 	PendingErasure time.Duration // age of the oldest erasure whose data may still be in a file
 
@@ -51,7 +50,6 @@ func (s *Stats) add(o Stats) {
 	s.Partitions = s.Partitions.Add(o.Partitions)
 	s.Loops = s.Loops.Add(o.Loops)
 	s.Log = s.Log.Add(o.Log)
-	s.Unconverted += o.Unconverted
 	s.PendingErasure = max(s.PendingErasure, o.PendingErasure)
 	s.Executors = s.Executors.Add(o.Executors)
 	s.Recovery, s.Format = s.Recovery.add(o.Recovery), max(s.Format, o.Format)
@@ -61,9 +59,6 @@ func (s *Stats) add(o Stats) {
 // reported, stats returns the last report of that loop.
 func (g *group) stats(ctx context.Context) Stats {
 	s := Stats{Executors: g.executors.Stats(), Recovery: g.recovery, Format: host.ReaderOf(g.config.Host), PendingErasure: g.pendingErasure()}
-	if g.store == nil {
-		s.Unconverted = 1
-	}
 	s.Loops.Checkpoints, s.Loops.CheckpointFailures = g.published.done.Load(), g.published.failed.Load()
 	g.buffer.With(func(c *partition.Committer) { s.Log = c.Stats() })
 	for i := range g.observed {
@@ -77,7 +72,7 @@ func (g *group) stats(ctx context.Context) Stats {
 	return s
 }
 
-// publications counts the publications of rows, which take the place of checkpoints.
+// publications counts the publications of rows.
 type publications struct{ done, failed atomic.Uint64 }
 
 func (p *publications) count(err error) {

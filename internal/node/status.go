@@ -25,7 +25,7 @@ func (n *ClusterNode) shareLoads() {
 			s := g.stats(n.running)
 			f := &wire.Frame{Kind: wire.KindLoad, Group: g.config.Host.Identity().Group, Epoch: g.epoch, Load: &wire.Load{
 				Entities: s.Partitions.Entities, Activities: s.Partitions.Tasks,
-				Records: int(s.Log.Appended - s.Log.Durable), Messages: s.Partitions.OutboxMessages, Unconverted: s.Unconverted > 0,
+				Records: int(s.Log.Appended - s.Log.Durable), Messages: s.Partitions.OutboxMessages,
 				CPU: cpu[i], Moved: g.moved, Reason: string(g.reason),
 			}}
 			n.setLoad(f)
@@ -111,7 +111,7 @@ func (n *ClusterNode) Status() answer.Cluster {
 		c.Groups = append(c.Groups, answer.ClusterGroup{
 			Group: number, State: groupState(&g, reachable(g.Owner), !slices.Contains(missing, uint16(number))),
 			Owner: names[g.Owner], Pinned: names[g.Pinned], Epoch: uint64(g.Epoch), Crashes: int(g.Crashes),
-			Entities: l.Entities, Activities: l.Activities, LagRecords: l.Records, LagMessages: l.Messages, Unconverted: l.Unconverted,
+			Entities: l.Entities, Activities: l.Activities, LagRecords: l.Records, LagMessages: l.Messages,
 			CPUMS: l.CPU, Reason: l.Reason,
 		})
 		if l.Moved != 0 {

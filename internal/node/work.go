@@ -63,10 +63,8 @@ func (w groupWork) Unmark() {
 // PublishLast publishes the rows while the node still serves, in place of Close. It reports whether it has.
 func (w groupWork) PublishLast(ctx context.Context) (published bool) {
 	for _, g := range w.groups {
-		if g.store != nil {
-			g.publishedLast.Store(true)
-			published = g.flush(ctx) == nil
-		}
+		g.publishedLast.Store(true)
+		published = g.flush(ctx) == nil
 	}
 	return published
 }
@@ -159,10 +157,8 @@ func (g *group) prepareMove(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, Patience+leaveHandlers)
 	defer cancel()
 	end := g.holdAttempts()
-	if g.store != nil {
-		g.awaitCovered(ctx, end.Add(-publishWait)) // the later it publishes, the less the next owner replays
-		g.publish(publishWait)
-	}
+	g.awaitCovered(ctx, end.Add(-publishWait)) // the later it publishes, the less the next owner replays
+	g.publish(publishWait)
 	g.awaitCovered(ctx, end)
 	g.settle(ctx)
 	g.scope.Hold(hold.IsOfApplication, Patience)

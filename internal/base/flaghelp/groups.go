@@ -13,7 +13,7 @@ func Serve() []Group {
 			"oidc-issuer", "oidc-audience", "oidc-grant", "oidc-role-claim", "oidc-name-claim", "oidc-client-secret-file",
 		}},
 		{"Storage and retention", []string{"encryption-keys", "partitions", "retention", "signal-retention", "compact-after", "backup-log-bytes"}},
-		{"Memory and load", []string{"memory-bytes", "memory", "finished-bytes", "executors", "no-overload-control"}},
+		{"Memory and load", []string{"memory-bytes", "memory", "executors", "no-overload-control"}},
 		{"Shutdown, upgrades and repair", []string{"shutdown-timeout", "keep-format", "renamed-from", "accept-loss"}},
 		{"Replicas", []string{"replicas", "advertise", "heartbeat"}},
 		{"Cluster on PostgreSQL", []string{

@@ -48,16 +48,6 @@ const (
 // blockHeadBytes is the room for the tag and the length of a block.
 const blockHeadBytes = 2 + binary.MaxVarintLen32
 
-// When returns a function that is Compress while allowed reports true. It asks only for large records.
-func When(allowed func() bool) func(buffer, record []byte) ([]byte, bool) {
-	return func(buffer, record []byte) ([]byte, bool) {
-		if len(record) < recordBytesMin || !allowed() {
-			return buffer, false
-		}
-		return Compress(buffer, record)
-	}
-}
-
 // Compress returns the compressed form of an encoded record, in the memory of buffer. If it reports false, the record
 // is to be stored as it is, and the result is only memory for the next call.
 func Compress(buffer, record []byte) (stored []byte, ok bool) {

@@ -67,16 +67,12 @@ func TestRecordsComeBackAndKeepTheirHead(t *testing.T) {
 func TestSomeRecordsStayAsTheyAre(t *testing.T) {
 	once := turn(noise(rand.New(rand.NewPCG(2, 2)), 4000))
 	once.Tasks = nil
-	for name, c := range map[string]struct {
-		record  *msg.Record
-		allowed bool
-	}{
-		"small":            {turn(make([]byte, 400)), true},
-		"huge":             {turn(make([]byte, recordBytesMax/2)), true},
-		"without repeats":  {once, true},
-		"in an old format": {turn(make([]byte, 4000)), false},
+	for name, record := range map[string]*msg.Record{
+		"small":           turn(make([]byte, 400)),
+		"huge":            turn(make([]byte, recordBytesMax/2)),
+		"without repeats": once,
 	} {
-		if _, ok := When(func() bool { return c.allowed })(nil, msg.AppendRecord(nil, c.record)); ok {
+		if _, ok := Compress(nil, msg.AppendRecord(nil, record)); ok {
 			t.Errorf("a record that is %s was compressed", name)
 		}
 	}

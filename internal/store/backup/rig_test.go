@@ -106,18 +106,16 @@ func startMachine(t *testing.T, dir string, logBytes int64) *machine {
 func (m *machine) start() {
 	ctx, logger, data := context.Background(), slog.New(slog.DiscardHandler), must(openData(m.dir))
 	f := feed.New(feed.Config{Host: data, Dir: m.dir, LogBytesMax: cmp.Or(m.logBytes, math.MaxInt64), Logger: logger})
-	c, closeStores := node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, CheckpointBytes: 1, Loops: 1}, func() error { return nil }
-	if m.converts || host.ReaderOf(data) >= msg.ReaderRows {
-		stores := lsm.New(lsm.Config{Stores: 1})
-		c.Rows, closeStores = node.Rows{Open: stores.Open, Budget: node.NewBudget(1<<20, false), Convert: true, PublishBytes: 256 << 10}, stores.Close
-	}
+	stores := lsm.New(lsm.Config{Stores: 1})
+	c := node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, Loops: 1}
+	c.Rows = node.Rows{Open: stores.Open, Budget: node.NewBudget(1<<20, false), PublishBytes: 256 << 10}
 	n := must(node.Start(ctx, c))
 	m.feed.Store(f)
 	m.door, m.client = n.Door(), holdfast.NewClient(translate.NewConn(n.Door())).With(ctx)
 	m.stop = func() {
 		m.stop = func() {}
 		check(n.Close(ctx))
-		check(closeStores())
+		check(stores.Close())
 		f.Close()
 		check(data.Close())
 	}

@@ -13,16 +13,21 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// ErrNotConverted reports a conversion that has left the data as it was, so that it can be used as before.
-var ErrNotConverted = errors.New("the data keeps its format")
+// ErrNotConverted reports a conversion that has left the data as it was, so that the release that wrote it can go on.
+var ErrNotConverted = errors.New("the data is unchanged")
+
+// CheckpointGrowth is about how many times its size a checkpoint needs in memory.
+const CheckpointGrowth = 5
 
 // Conversion configures Convert.
 type Conversion struct {
-	Config     // Rows.Epoch is that of the caller, who has acquired the log
-	Last       msg.FrameNumber
-	RoundBytes int64                       // of the checkpoints that are in memory together; at least one is
-	Progress   func(partitions, total int) // may be nil
-	Fault      func() error                // of the store, such as a full disk, which ends the conversion; may be nil
+	Config      // Rows.Epoch is that of the caller, who has acquired the log
+	Last        msg.FrameNumber
+	RoundBytes  int64                       // of the checkpoints that are in memory together; at least one is
+	MemoryBytes int64                       // the limit of the process; 0: it has none
+	Begin       func() (end func(error))    // is called unless the data is new, and end with the result; may be nil
+	Progress    func(partitions, total int) // may be nil
+	Fault       func() error                // of the store, such as a full disk, which ends the conversion; may be nil
 }
 
 // HasRows reports whether the state of a host is in rows.
@@ -35,16 +40,55 @@ func HasRows(h host.Host) (bool, error) {
 	return !m.IsZero(), err
 }
 
+// CheckMemory returns an error if a host has a checkpoint that a process with a limit cannot convert. A conversion
+// holds at least one partition in memory, and would only be killed at each start.
+func CheckMemory(h host.Host, limitBytes int64) error {
+	if hasRows, err := HasRows(h); hasRows || err != nil || limitBytes == 0 {
+		return err
+	}
+	checkpoints, err := h.Snapshots().Current()
+	if err != nil {
+		return fmt.Errorf("list checkpoints: %w", err)
+	}
+
+	var largest int64
+	for _, c := range checkpoints {
+		largest = max(largest, c.Bytes)
+	}
+	if needed := largest * CheckpointGrowth; needed > limitBytes {
+		return fmt.Errorf("%w: its conversion needs %d MiB of memory, and the limit is %d MiB: start once with that much (--memory-bytes)",
+			host.ErrIncompatible, (needed-1)>>20+1, limitBytes>>20)
+	}
+	return nil
+}
+
 // Convert writes the checkpoints and the log of a host with files as rows, and publishes them in one step. Until
 // then the data is as it was. After an error other than ErrNotConverted, the host has to be opened again.
 func Convert(ctx context.Context, c Conversion) (err error) {
-	files := &firstManifest{Files: host.FilesOf(c.Host), raise: func() error { return host.Raise(ctx, c.Host, msg.ReaderRows) }}
-	defer func() {
-		if err != nil && !files.begun {
-			err = fmt.Errorf("%w: %w", ErrNotConverted, err)
-		}
-	}()
+	if err := CheckMemory(c.Host, c.MemoryBytes); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotConverted, err)
+	}
+	checkpoints, err := c.Host.Snapshots().Current()
+	if err != nil {
+		return fmt.Errorf("%w: list checkpoints: %w", ErrNotConverted, err)
+	}
+	if isNew := c.Last == 0 && len(checkpoints) == 0; isNew { // it only gets its first manifest
+		c.Progress = nil
+	} else if c.Begin != nil {
+		end := c.Begin()
+		defer func() { end(err) }()
+	}
 
+	files := &firstManifest{Files: host.FilesOf(c.Host), raise: func() error { return raiseToDoor(ctx, c.Host) }}
+	err = c.writeRows(ctx, files)
+	if err != nil && !files.begun {
+		return fmt.Errorf("%w: %w", ErrNotConverted, err)
+	}
+	return err
+}
+
+// writeRows loads the partitions in rounds, writes their rows to files, and publishes those.
+func (c *Conversion) writeRows(ctx context.Context, files host.Files) (err error) {
 	r, err := Begin(c.Config)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -13,7 +14,7 @@ import (
 )
 
 // Publisher writes the batches of a log group to its store, publishes them, and trims the log. One goroutine at a
-// time may call its methods.
+// time may call its methods, but Room and WatchRoom are safe for concurrent use.
 //
 // Invariants:
 //
@@ -30,6 +31,8 @@ type Publisher struct {
 
 	logBytes int64
 	marks    []logMark // oldest first
+
+	shortages atomic.Uint64 // host.Log.Shortages at the last request for room
 }
 
 // PublisherConfig configures a Publisher.
@@ -72,6 +75,25 @@ func (p *Publisher) firstFrame() msg.FrameNumber {
 		first = min(first, c.Frame)
 	}
 	return first
+}
+
+// Room returns the result of host.Log.Room, and then calls WatchRoom.
+func (p *Publisher) Room() error {
+	err := p.Host.Log().Room()
+	p.WatchRoom()
+	return err
+}
+
+// WatchRoom asks for a publication if the disk was full since the last call, so that the log can be trimmed. Each loop
+// calls it after a step, because timers and activities make the log grow without a call of Room.
+func (p *Publisher) WatchRoom() {
+	now, before := p.Host.Log().Shortages(), p.shortages.Load()
+	if now == before || !p.shortages.CompareAndSwap(before, now) {
+		return
+	}
+	for loop := range p.Loops {
+		p.Send(loop, partition.Input{Kind: partition.InputSweep})
+	}
 }
 
 // Write writes a batch and sends the result to its loop. After the last batch of a round, it publishes.

@@ -1,0 +1,44 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Enter is the door that each log group passes between acquiring its log and its first record. Behind it, the group has
+// rows and at least msg.ReaderRules. After an error, the group must not be served.
+//
+// Enter calls load between the conversion and the raise. Load recovers the partitions and checks the program, so that
+// a program which does not fit the data leaves its format alone.
+func Enter(ctx context.Context, c Conversion, load func() error) error {
+	if host.FilesOf(c.Host) == nil {
+		return fmt.Errorf("%w: host %q has no files: give its wrapper the method Files", host.ErrIncompatible, c.Host.Capabilities().Name)
+	}
+
+	// The number of the format cannot tell: a cluster's tables may have it while a group still has checkpoints.
+	hasRows, err := HasRows(c.Host)
+	if err != nil {
+		return fmt.Errorf("read the manifest: %w", err)
+	}
+	if !hasRows {
+		if err := Convert(ctx, c); err != nil {
+			return fmt.Errorf("convert the data: %w", err)
+		}
+	}
+
+	if err := load(); err != nil {
+		return err
+	}
+	return raiseToDoor(ctx, c.Host)
+}
+
+// raiseToDoor gives the data the oldest format that this release writes.
+func raiseToDoor(ctx context.Context, h host.Host) error {
+	if err := host.Raise(ctx, h, msg.ReaderRules); err != nil {
+		return fmt.Errorf("raise the data to format %d: %w", msg.ReaderRules, err)
+	}
+	return nil
+}
