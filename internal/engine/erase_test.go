@@ -137,8 +137,8 @@ func TestErasureOfRunsWithChildrenFinishesAfterACrash(t *testing.T) {
 		mail := action{Do: "activity", Name: "mail", Task: msg.Task{Input: body(secret)}}
 		wait := action{Do: "await", Name: secret}
 		r.submitFlow("p", action{Do: "child", Name: "old", Sub: []action{wait}})
-		want(t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("p"),
-			Payload: script(locks("a"), action{Do: "child", Name: "c", Sub: []action{{Do: "child", Name: "g", Sub: []action{mail, wait}}}})}), "")
+		r.restartWithPlan(msg.Request{Operation: msg.OperationRestart, Target: flowRef("p"),
+			Payload: script(locks("a"), action{Do: "child", Name: "c", Sub: []action{{Do: "child", Name: "g", Sub: []action{mail, wait}}}})}, "again")
 		want(t, r.operate(msg.OperationPause, "c"), "")
 		want(t, r.signal("c", secret), "")
 		want(t, r.signal("early", secret), "")

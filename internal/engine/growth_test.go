@@ -38,7 +38,7 @@ var workloads = map[string]func(t *testing.T, n int){
 			actions[i].Name = fmt.Sprint("child", i)
 		}
 		r.startFlow("w", append(actions, action{Do: "await"})...)
-		want(t, r.operate(msg.OperationRestart, "w"), "")
+		r.restartFlow("w", "again", 0)
 	},
 	"activities end while their run is paused": func(t *testing.T, n int) {
 		r := newUnverifiedRig(t)
@@ -65,7 +65,7 @@ var workloads = map[string]func(t *testing.T, n int){
 		a := r.startFlow("w", append(started(n, action{Do: "promise"}), action{Do: "gather"})...)
 		for step := range n {
 			want(t, r.call(msg.Request{Operation: msg.OperationResolve, Target: flowRef("w"), Payload: body("kept"),
-				Promise: msg.PromiseID{Run: r.describe("w").Run, Step: msg.StepNumber(step + 1)}}), "")
+				Promise: r.describe("w").Promise(flowRef("w"), msg.StepNumber(step+1))}), "")
 		}
 		want(t, a.reply(t), "")
 	},

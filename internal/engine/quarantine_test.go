@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -161,8 +162,9 @@ func TestInterruptedInputThatIsDoneIsNotCounted(t *testing.T) {
 	p := r.rebuild(1)
 	r.out.Reset()
 	p.Recover(r.now, 1, inputs, &r.out)
-	if n := p.attempts.Len(); n != 0 || len(r.out.Records) != 0 {
-		t.Fatalf("got %d counts and %d records, want none", n, len(r.out.Records))
+	recorded := slices.ContainsFunc(r.out.Records, func(r *msg.Record) bool { return len(r.Attempts) > 0 })
+	if n := p.attempts.Len(); n != 0 || recorded {
+		t.Fatalf("got %d counts, and a record of attempts %t; want neither", n, recorded)
 	}
 }
 

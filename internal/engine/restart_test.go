@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
+	"github.com/holdfast-io/holdfast/internal/engine/rewind/family"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
@@ -20,19 +22,61 @@ func flowRig(t *testing.T) *rig { return newFlowRig(t, Limits{}) }
 // restartFlow restarts a run as the caller ann. The key makes it happen once despite crashes.
 func (r *rig) restartFlow(id, key string, options msg.RestartOptions, from ...msg.StepNumber) {
 	r.t.Helper()
-	r.untilAnswered(msg.Request{Operation: msg.OperationRestart, Target: flowRef(id), Restart: options, Steps: from,
+	r.restartWithPlan(msg.Request{Operation: msg.OperationRestart, Target: flowRef(id), Restart: options, Steps: from,
 		Headers: []msg.Header{{Name: msg.HeaderCaller, Value: "ann"}, {Name: msg.HeaderReason, Value: key}}}, key)
+}
+
+// restartWithPlan is untilAnswered for a restart. It makes the plan for which the partition asks, as a server does.
+func (r *rig) restartWithPlan(q msg.Request, key string) {
+	r.t.Helper()
+	reply := r.answerTo(q, key)
+	if reply.Err == nil || reply.Workflow == nil {
+		want(r.t, reply, "")
+		return
+	}
+
+	asked := family.Restart{Target: q.Target, Old: historyIn(reply), Options: q.Restart, Kinds: r.config.Kinds}
+	asked.Read = func(run msg.Holder) (family.History, *msg.Error) {
+		found := r.historyOfRun(run.Workflow.Key, run.Run)
+		return historyIn(found), found.Err
+	}
+	if len(q.Steps) > 0 {
+		cut, _ := rewind.Before(q.Steps[0], q.Restart, reply.Workflow, asked.Old.Journal, reply.Workflow.Begin)
+		asked.From = cut.From
+	}
+	plan, err := family.Decide(asked)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+
+	q.Plan = &plan.RestartPlan
+	r.untilAnswered(q, key)
+}
+
+func historyIn(reply msg.Reply) family.History {
+	h := family.History{Workflow: reply.Workflow, Kept: reply.Workflows}
+	if reply.State != nil {
+		for _, entry := range journalOfReply(reply) {
+			h.Journal = append(h.Journal, []byte(entry))
+		}
+	}
+	return h
 }
 
 // untilAnswered repeats a request whose reply a crash has lost.
 func (r *rig) untilAnswered(q msg.Request, key string) {
+	r.t.Helper()
+	want(r.t, r.answerTo(q, key), "")
+}
+
+func (r *rig) answerTo(q msg.Request, key string) msg.Reply {
 	r.t.Helper()
 	q.Identity.IdempotencyKey = key
 	a := r.request(q)
 	if a.isWaiting() {
 		a = r.request(q)
 	}
-	want(r.t, a.reply(r.t), "")
+	return a.reply(r.t)
 }
 
 func (r *rig) submitOnce(id string, actions ...action) {
@@ -218,7 +262,7 @@ func TestRestartKeepsAnOutcomeInAnInboxThatIsNotQueuedYet(t *testing.T) {
 	r := flowRig(t)
 	r.submitFlow("w", action{Do: "promise"})
 	want(t, r.operate(msg.OperationPause, "w"), "")
-	promise := msg.PromiseID{Target: flowRef("w"), Run: r.describe("w").Run, Step: 1}
+	promise := r.describe("w").Promise(flowRef("w"), 1)
 	want(t, r.call(msg.Request{Operation: msg.OperationResolve, Target: flowRef("w"), Promise: promise, Payload: body("value")}), "")
 	n := r.place(flowRef("w"))
 	r.partitions[n] = r.rebuild(n)

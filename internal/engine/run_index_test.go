@@ -136,13 +136,12 @@ func TestIndexOfRunsIsBuiltForOlderDataAndSurvivesCrashes(t *testing.T) {
 	r.dropRunIndex()
 	wantText(t, "rows in the older format", "0", d.count('r'))
 	crashes := 0
-	for ; r.indexState() != runrows.Complete && crashes < 20; crashes++ {
-		r.restart(nil)
+	for r.restart(nil); r.indexState() != runrows.Complete && crashes < 20; crashes++ {
 		r.advance(wakePause)
 		r.wantRightIndex("during the build")
 		r.saveAll()
+		r.restart(nil)
 	}
-	r.restart(nil)
 	runs, err := CheckRunIndex(r.partitions[0])
 	wantText(t, "crashes, runs and rows", "true 20 <nil> 20", crashes > 1, runs, err, d.count('r'))
 }

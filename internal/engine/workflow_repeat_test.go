@@ -45,9 +45,9 @@ func TestRepeatedCompletionOfAPromiseSucceeds(t *testing.T) {
 	for name, identity := range identities {
 		r := newFlowRig(t, Limits{})
 		r.startFlow("w", action{Do: "promise", Start: true}, action{Do: "promise", Start: true}, action{Do: "gather"})
-		run := r.describe("w").Run
+		run := *r.describe("w")
 		resolve := func(step msg.StepNumber, nth uint64, value string) msg.Reply {
-			id := msg.PromiseID{Target: flowRef("w"), Run: run, Step: step}
+			id := run.Promise(flowRef("w"), step)
 			return r.call(msg.Request{Operation: msg.OperationResolve, Target: id.Target, Promise: id, Payload: body(value), Identity: identity(nth)})
 		}
 		want(t, resolve(1, 1, "yes"), "")
@@ -70,7 +70,7 @@ func TestRepeatedCompletionOfAPromiseSucceeds(t *testing.T) {
 func TestKeyThatRejectedAPromiseCannotResolveIt(t *testing.T) {
 	r := newFlowRig(t, Limits{})
 	r.startFlow("w", action{Do: "promise"}, action{Do: "activity", Name: "pay"})
-	id := msg.PromiseID{Target: flowRef("w"), Run: r.describe("w").Run, Step: 1}
+	id := r.describe("w").Promise(flowRef("w"), 1)
 	complete := func(err *msg.Error) msg.Reply {
 		return r.call(msg.Request{Operation: msg.OperationResolve, Target: id.Target, Promise: id, Err: err, Identity: msg.Identity{IdempotencyKey: "k"}})
 	}

@@ -302,9 +302,10 @@ func TestWorkflowTerminatedBeforeItsFirstStepCanBeRestarted(t *testing.T) {
 func TestPromiseIsCompletedOnce(t *testing.T) {
 	r := newFlowRig(t, Limits{})
 	a := r.startFlow("w", action{Do: "promise", Start: true}, action{Do: "promise", Start: true}, action{Do: "gather"})
+	tag := msg.PromiseTag(r.describe("w").Seed)
 	resolve := func(step msg.StepNumber, run msg.Index, value string, err *msg.Error) msg.Reply {
 		t.Helper()
-		id := msg.PromiseID{Target: flowRef("w"), Run: run, Step: step}
+		id := msg.PromiseID{Target: flowRef("w"), Run: run, Step: step, Tag: tag}
 		return r.call(msg.Request{Operation: msg.OperationResolve, Target: id.Target, Promise: id, Payload: body(value), Err: err})
 	}
 	run := r.describe("w").Run

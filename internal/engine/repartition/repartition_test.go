@@ -101,13 +101,13 @@ func TestPromiseLockAndHistoryFollowTheirWorkflow(t *testing.T) {
 	r.withRows()
 	id := r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: msg.HandlerRun}).reply.Invocation
 	r.work(100)
-	run := r.request(msg.Request{Operation: msg.OperationDescribe, Target: ref}).reply.Workflow.Run
+	run := r.request(msg.Request{Operation: msg.OperationDescribe, Target: ref}).reply.Workflow
 	r.move(7)
 	blocked := r.request(msg.Request{Target: account("b"), Handler: "add"})
 	if r.work(100); blocked.reply != nil {
 		t.Fatal("an update has passed the lock")
 	}
-	r.request(msg.Request{Operation: msg.OperationResolve, Target: ref, Promise: msg.PromiseID{Target: ref, Run: run, Step: 4}})
+	r.request(msg.Request{Operation: msg.OperationResolve, Target: ref, Promise: run.Promise(ref, 4)})
 	result := r.request(msg.Request{Operation: msg.OperationResult, Target: ref, Invocation: id, Wait: true})
 	if r.work(100); blocked.reply == nil || result.reply == nil || string(result.reply.Payload.Body) != ref.Key {
 		t.Fatalf("got %+v and the result %+v, want both to succeed", blocked.reply, result.reply)
