@@ -112,9 +112,4 @@ func TestEachKindOfServerCompactsOnRequest(t *testing.T) {
 		c := Config{Cluster: database.ForTest(t).URL(), Partitions: 8, Groups: 4}
 		checkCompaction(t, c, c)
 	})
-	t.Run("unless it is not converted", func(t *testing.T) {
-		s := startServer(t, Config{DataDir: olderData(t, 2)}).waitReady()
-		s.expect("POST", "/v1/compact", "", 409, "")
-		s.mustEnd()
-	})
 }

@@ -13,16 +13,16 @@ import (
 // Goal: large records are compressed only where that is safe. Method: a run gets a
 // large signal, and the log shows whether its record has shrunk.
 
-func TestLargeRecordsAreCompressedOnlyInPlainDataOfTheNewFormat(t *testing.T) {
+func TestLargeRecordsAreCompressedOnlyInPlainData(t *testing.T) {
 	t.Parallel()
 	payer := strings.Repeat("payer ", 5000)
 	for name, c := range map[string]struct {
 		config     Config
 		compressed bool
 	}{
-		"new data":       {Config{}, true},
-		"the old format": {Config{KeepFormat: true}, false},
-		"encrypted":      {Config{EncryptionKeys: keyFile(t, "one")}, false},
+		"new data":      {Config{}, true},
+		"a kept format": {Config{KeepFormat: true}, true},
+		"encrypted":     {Config{EncryptionKeys: keyFile(t, "one")}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.config.DataDir, c.config.Partitions = t.TempDir(), 1

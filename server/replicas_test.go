@@ -40,8 +40,9 @@ func TestReplicasConvertLoseTheirLeaderAndReplaceAFollower(t *testing.T) {
 		configs[i].Memory = memoryMin
 	}
 	servers := startAll(t, configs[:2])
-	depot{servers[0], depotKeys[0], soon / 2}.finishEntities() // in the old format: the third may be an older one
+	servers[0].awaitAnswer("/v1/replicas", "may not know format 7") // the third has never answered
 	servers = append(servers, startServer(t, configs[2]).waitReady())
+	depot{servers[0], depotKeys[0], soon / 2}.finishEntities()
 	awaitFiles(t, configs...)
 
 	var leader int

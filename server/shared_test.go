@@ -24,6 +24,8 @@ type brittleHost struct {
 
 func (h *brittleHost) Log() host.Log { return brittleLog{h.Host.Log(), h} }
 
+func (h *brittleHost) Files() host.Files { return host.FilesOf(h.Host) }
+
 type brittleLog struct {
 	host.Log
 	disk *brittleHost

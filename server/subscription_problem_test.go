@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-io/holdfast"
 )
 
-// A program without workflows keeps its data in format 3.
 func TestCheckAndOverviewNameASubscriptionWhoseHandlerIsRenamed(t *testing.T) {
 	t.Parallel()
 	app := func(name string, options ...holdfast.HandleOption) *holdfast.App {

@@ -14,11 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-// brittleFiles is a brittleHost with rows.
-type brittleFiles struct{ *brittleHost }
-
-func (h brittleFiles) Files() host.Files { return host.FilesOf(h.Host) }
-
 func TestRebuildOfAViewPausesOnAFullDisk(t *testing.T) {
 	const count = 20
 	dir := t.TempDir()
@@ -39,7 +34,7 @@ func TestRebuildOfAViewPausesOnAFullDisk(t *testing.T) {
 		}
 	})
 	var log livetest.Buffer
-	s = startServer(t, Config{App: app, Host: brittleFiles{disk}, Logger: slog.New(slog.NewTextHandler(&log, nil))}).waitReady()
+	s = startServer(t, Config{App: app, Host: disk, Logger: slog.New(slog.NewTextHandler(&log, nil))}).waitReady()
 	livetest.Eventually(t, "the pause is logged", func() bool { return strings.Contains(log.String(), "pauses until there is room") })
 	s.expect("POST", "/v1/entities/tally/a:0/get", "", 200, "1")
 	disk.full.Store(false)

@@ -22,7 +22,6 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
@@ -233,18 +232,4 @@ func TestSourceOfALogFillsATopicAgainAfterASeek(t *testing.T) {
 	c.expect("source seek all --to newest", "seek all to oldest")
 	c.expect("source seek all --to oldest", "")
 	c.await("source show all", `lag +0\nopen +0\ntaken +6\n`)
-}
-
-func TestOlderDataGetsNeitherDescriptorsNorViews(t *testing.T) {
-	t.Parallel()
-	old, err := embedded.Open(embedded.Config{Dir: t.TempDir(), Identity: host.Identity{Partitions: 2}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { old.Close() })
-	c := serveChat(t, server.Config{Host: struct{ host.Host }{old}}) // without files, it writes checkpoints
-	c.store("Rooms", `id: "tea"`)
-	c.expect("view set x --of cloudstate-value --app chat --group id", "no descriptors.*--memory")
-	c.expect("view set x --of kar-actor --group id", "converted.*--memory")
-	c.request(http.MethodGet, "/v1/overview", "", `"format":1\b`)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/nodetest"
 )
 
 // serveGate returns a site in virtual time. Each run of guard needs the only permit of a queue, and locks gate/g for an hour.
@@ -27,7 +28,8 @@ func serveGate(t *testing.T, pools httpapi.Pools) *site {
 		holdfast.NewUpdate[int, int](gates, "pass").Handle(func(_ *holdfast.UpdateContext[int], n int) (int, error) { return n, nil }),
 		guard.Handle(func(ctx *holdfast.WorkflowContext, n int) (int, error) { return n, ctx.Sleep(time.Hour) }).
 			Locks(func(int) []holdfast.Ref { return []holdfast.Ref{gates.Ref("g")} }))
-	n := must(node.Start(t.Context(), node.Config{Host: must(memory.New(memory.Config{Identity: host.Identity{Partitions: 2}}).Open()), Program: app.Program()}))
+	h := must(memory.New(memory.Config{Identity: host.Identity{Partitions: 2}}).Open())
+	n := must(node.Start(t.Context(), node.Config{Host: h, Program: app.Program(), Rows: nodetest.Rows(t)}))
 	t.Cleanup(func() { must(0, n.Close(context.Background())) })
 	api, routes := httpapi.New(httpapi.Config{Door: n.Door(), Pools: pools}), http.NewServeMux()
 	routes.Handle("/v1/", api)

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/nodetest"
 )
 
 // outage is a cluster with a partition in each of two log groups. As at a real node, requests for a
@@ -80,7 +81,7 @@ func (p inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 // serveOutage returns a site with a till and a waiting visit in each partition.
 func serveOutage(t *testing.T) (*site, *outage) {
 	h := must(memory.New(memory.Config{Identity: host.Identity{Partitions: 2}}).Open())
-	n := must(node.Start(t.Context(), node.Config{Host: h, Program: app().Program()}))
+	n := must(node.Start(t.Context(), node.Config{Host: h, Program: app().Program(), Rows: nodetest.Rows(t)}))
 	t.Cleanup(func() { must(0, n.Close(context.Background())) })
 	o := &outage{Door: n.Door()}
 	o.lost.Store(-1)

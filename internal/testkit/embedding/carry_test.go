@@ -100,7 +100,6 @@ func TestOpenRunKeepsItsHeadersWhenCarryChanges(t *testing.T) {
 func TestInvalidHeadersAreRefused(t *testing.T) {
 	matches(t, fmt.Sprint(appOf(showsTenant, holdfast.Carry("a b")).Validate()), `carried header "a b"`)
 	matches(t, fmt.Sprint(appOf(showsTenant, holdfast.Carry(strings.Split("abcdefg", "")...)).Validate()), "carries 9 headers")
-	is(t, errorOf(server.New(server.Config{App: appOf(showsTenant), DataDir: t.TempDir(), KeepFormat: true})), server.ErrInvalid)
 	long := tenant(strings.Repeat("x", 257))
 	holdfasttest.Once(t, appOf(showsTenant, job.Handle(func(ctx flow, _ string) (string, error) {
 		is(t, errorOf(touch.Call(ctx, "a", "", long)), holdfast.ErrInvalidArgument)

@@ -236,13 +236,6 @@ func TestMisplacedConditionalPoliciesAreRefused(t *testing.T) {
 	})
 }
 
-func TestConditionalPoliciesWaitForTheirFormat(t *testing.T) {
-	r := newRig(t).start(holdfast.NewApp("test", repliesOnce()), inDirectory(t.TempDir()), func(c *server.Config) { c.KeepFormat = true })
-	for _, policy := range bothPolicies {
-		matches(t, r.send("POST /v1/workflows/job/1?on_conflict="+string(policy), `""`), "^503 .*policy "+string(policy)+" .*format 7")
-	}
-}
-
 // retriesChild calls one child until it succeeds, or five times. The child fails until its third run.
 func (y *tally) retriesChild() holdfast.Parts {
 	return holdfast.Parts{y.work(),

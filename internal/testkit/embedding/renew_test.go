@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/holdfasttest"
-	"github.com/holdfast-io/holdfast/server"
 )
 
 // repliesOnce binds a run that replies to one request with its own input, and ends.
@@ -111,20 +110,6 @@ func TestMisplacedConditionsAreRefused(t *testing.T) {
 		must(r.Client().Conn().Invoke(r.c, client.Request{Operation: client.Erase, Kind: "job", Key: "1"}))
 		is(t, errorOf(job.Submit(r.c, "1", "", renew)), holdfast.ErrErased)
 	})
-}
-
-func TestRenewWaitsForItsFormat(t *testing.T) {
-	app := holdfast.NewApp("test", repliesOnce(), touch.Handle(func(ctx *holdfast.UpdateContext[string], in string) (string, error) {
-		job.Send(ctx, "1", in, renew)
-		return "", nil
-	}))
-	r := newRig(t).start(app, func(c *server.Config) {
-		c.Host = nil
-		c.DataDir = t.TempDir()
-		c.KeepFormat = true
-	})
-	matches(t, r.send("POST /v1/workflows/job/1?on_conflict=renew", `""`), "^503 .*format 7")
-	matches(t, r.send("POST /v1/entities/box/a/touch", `""`), "^503")
 }
 
 func TestSourceRenewsARun(t *testing.T) {

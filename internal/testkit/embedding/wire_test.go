@@ -170,8 +170,6 @@ func TestMisplacedOptionsFailValidation(t *testing.T) {
 	} {
 		matches(t, fmt.Sprint(b.app(callsWork, option).Validate()), want)
 	}
-	_, err := server.New(server.Config{App: b.app(callsWork), DataDir: t.TempDir(), KeepFormat: true})
-	matches(t, fmt.Sprint(err), "AtMostOnce.* need data format 7")
 }
 
 func callsWorkWith(option holdfast.ActivityOption) holdfast.Part {
@@ -207,16 +205,6 @@ func inDirectory(dir string) server.Option {
 		c.DataDir = dir
 		c.Partitions = 2
 	}
-}
-
-func TestWorkerKeyOnlyWarnsInAnOlderFormat(t *testing.T) {
-	app := holdfast.NewApp("test", callsWorkWith(holdfast.WorkerKey("k")), work.Handle(new(bank).wire, holdfast.Pool("p")))
-	r := newRig(t).start(app, inDirectory(t.TempDir()), func(c *server.Config) {
-		c.KeepFormat = true
-		c.Pools = []string{"p"}
-	})
-	equal(t, must(job.Call(r.c, "1", "a")), "a")
-	matches(t, r.log.String(), "option=WorkerKey .*format 7")
 }
 
 // wiresMore wires its input, then sends one payment, and then wires two at once.

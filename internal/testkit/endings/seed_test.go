@@ -20,6 +20,8 @@ type slowHost struct {
 
 func (h slowHost) Log() host.Log { return slowLog{h.Host.Log(), h.slow} }
 
+func (h slowHost) Files() host.Files { return host.FilesOf(h.Host) }
+
 type slowLog struct {
 	host.Log
 	slow *atomic.Bool

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/nodetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -100,7 +101,7 @@ func (c *cluster) addNode(t *testing.T) (n *node.ClusterNode, address string, le
 	f := frontend.New("", time.Second, 0)
 	web := httptest.NewServer(f)
 	t.Cleanup(web.Close)
-	config := node.ClusterConfig{Config: node.Config{Program: f.Program(), Logger: quiet}, Observers: []node.Observer{f}}
+	config := node.ClusterConfig{Config: node.Config{Program: f.Program(), Logger: quiet, Rows: nodetest.Rows(t)}, Observers: []node.Observer{f}}
 	config.Rejoin = func(context.Context) (host.Cluster, net.Listener, error) {
 		l, id := livetest.Listen(t), host.NodeID{byte(c.names.Add(1))}
 		c.urls.Store(id, web.URL)

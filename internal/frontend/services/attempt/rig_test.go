@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/frames"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/nodetest"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -101,7 +102,9 @@ func newRig(t *testing.T, h registry.Handler, script func(peer)) *rig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { data.Close() })
-	r.node, err = node.Start(t.Context(), node.Config{Host: data, Program: services.NewProgram(time.Hour, r), Logger: slog.New(slog.DiscardHandler)})
+	r.node, err = node.Start(t.Context(), node.Config{
+		Host: data, Program: services.NewProgram(time.Hour, r), Rows: nodetest.Rows(t), Logger: slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
