@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// ErrOlderNode reports that a format was not raised, because another node may not know it. The
-// text names the node and the remedy.
+// ErrOlderNode reports that a format was not raised, because another node may not know it, or may
+// still be needed. The text names the obstacle. A later attempt may succeed.
 var ErrOlderNode = errors.New("not all nodes are upgraded")
 
 // Format keeps older programs from data that they would misread. The data has a number, its
@@ -25,7 +25,8 @@ type Format interface {
 	// new one.
 	//
 	// The error is ErrOlderNode while a member of the cluster may know only smaller formats.
-	// After a raise, such a node cannot join.
+	// After a raise, such a node cannot join. A cluster refuses formats above 7 with the same error
+	// while one of its log groups has data, but no manifest.
 	Raise(ctx context.Context, reader int) error
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/bucket"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
@@ -95,13 +96,17 @@ func moveRelease(t *testing.T, name string, f Files) {
 func refuseRelease(t *testing.T, name string, f Files) {
 	c := openRelease(t, name)
 	c.Files = f
-	if err := startServer(t, c).wait(); !errors.Is(err, ErrIncompatible) || !strings.Contains(err.Error(), "convert it with --memory") {
+	if err := startServer(t, c).wait(); !errors.Is(err, ErrIncompatible) || !strings.Contains(err.Error(), "start once without --files") {
 		t.Fatalf("got %v, want %v with the remedy", err, ErrIncompatible)
 	}
 	c.Files = Files{}
 	s := startServer(t, c).waitReady()
-	_, format := parseName(name)
-	wantFormat(t, []*runningServer{s}, format)
+	wantFormat(t, []*runningServer{s}, msg.ReaderNewest)
+	endAll(t, s)
+
+	c.Files = f
+	s = startServer(t, c).waitReady()
+	s.awaitFilesMoved()
 	endAll(t, s)
 }
 

@@ -51,7 +51,7 @@ func TestMemoryMustFitTheProcessAndTheHost(t *testing.T) {
 	}
 }
 
-func TestNodeWithoutTablesOfFilesRefusesMemory(t *testing.T) {
+func TestNodeWithoutTablesOfFilesIsRefused(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
 	schema, err := database.NewSchema(t.Context(), database.ForTest(t).URL(), "taken")
 	if err != nil {
@@ -65,9 +65,9 @@ func TestNodeWithoutTablesOfFilesRefusesMemory(t *testing.T) {
 	if err := errors.Join(err, conn.Close(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	err = startServer(t, Config{Cluster: schema.URL, Partitions: 1, Groups: 1, Memory: memoryMin}).wait()
-	if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "needs the tables of files") {
-		t.Errorf("got %v, want ErrInvalid because of the tables", err)
+	err = startServer(t, Config{Cluster: schema.URL, Partitions: 1, Groups: 1}).wait()
+	if err == nil || !strings.Contains(err.Error(), "run host/postgres/files.sql in schema taken") {
+		t.Errorf("got %v, want a refusal with the remedy", err)
 	}
 }
 

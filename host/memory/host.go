@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -48,11 +49,16 @@ func (f *format) Reader() int {
 func (f *format) Raise(_ context.Context, reader int) error {
 	f.store.mu.Lock()
 	defer f.store.mu.Unlock()
-	err := (*Host)(f).checkOpen()
-	if err == nil {
-		f.store.reader = max(f.store.reader, reader)
+	if err := (*Host)(f).checkOpen(); err != nil || reader <= f.store.reader {
+		return err
 	}
-	return err
+	if f.member != nil && reader > msg.ReaderRules {
+		if group := slices.IndexFunc(f.member.cluster.groups, (*Store).isUnconverted); group >= 0 {
+			return fmt.Errorf("%w: format %d waits for the conversion of log group %d", host.ErrOlderNode, reader, group)
+		}
+	}
+	f.store.reader = reader
+	return nil
 }
 
 // Identity implements host.Host.

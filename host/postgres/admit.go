@@ -47,7 +47,7 @@ func (c *Cluster) Lineage() Lineage {
 func (c *Cluster) admit(ctx context.Context, tx pgx.Tx) error {
 	for _, step := range []func(context.Context, pgx.Tx) error{
 		c.checkRights, c.checkLineage, c.checkRestored, c.checkClock, c.addFileTables, c.admitBucket,
-		c.forgetUnused, c.checkApp, c.checkKeys, c.addKinds, c.addNode, c.addNotes, c.raiseForProgram,
+		c.forgetUnused, c.checkApp, c.checkKeys, c.addKinds, c.addNode, c.addNotes, c.raiseAtJoin,
 	} {
 		if err := step(ctx, tx); err != nil {
 			return err
@@ -150,7 +150,7 @@ func (c *Cluster) forgetUnused(ctx context.Context, tx pgx.Tx) error {
 }
 
 // laterNamePrefix begins the version of a row of table program whose rest is a later name of the application.
-// Column app keeps the first name, because release 0.3.0 refuses a cluster with two.
+// Column app keeps the first name.
 const laterNamePrefix = `\app `
 
 // checkApp refuses a second application.
@@ -193,8 +193,8 @@ func (c *Cluster) addKinds(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
-// raiseForProgram raises the format to Config.Reader.
-func (c *Cluster) raiseForProgram(ctx context.Context, tx pgx.Tx) error {
+// raiseAtJoin raises the format to Config.Reader.
+func (c *Cluster) raiseAtJoin(ctx context.Context, tx pgx.Tx) error {
 	if c.config.Reader <= c.format.Reader() {
 		return nil
 	}
@@ -210,7 +210,7 @@ func (c *Cluster) addNode(ctx context.Context, tx pgx.Tx) error {
 	}
 	batch.Queue(addProgram, c.config.Version, c.config.App)
 	batch.Queue(`INSERT INTO node (id, lock, address, url, format, version, rank) SELECT $1, $2, $3, $4, $5, version, rank FROM program WHERE version = $6`,
-		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, c.readerKnown(), c.config.Version)
+		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, msg.ReaderNewest, c.config.Version)
 	if err := tx.SendBatch(ctx, batch).Close(); err != nil {
 		return fmt.Errorf("add this node: %w", err)
 	}

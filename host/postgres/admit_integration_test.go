@@ -45,11 +45,11 @@ func TestNodeThatDoesNotFitIsRefused(t *testing.T) {
 		t.Errorf("got %d nodes and %d kinds after the refusals, want 2 and 2", nodes, kinds)
 	}
 	wantRefusal(t, Config{URL: newURL(t), Lineage: w.cluster.Lineage()}, "another cluster than before, or none")
-	w.run(t, `UPDATE cluster SET format = 8`)
-	wantRefusal(t, Config{URL: address}, "the tables have format 8, this version reads format 7: use a newer")
+	w.run(t, fmt.Sprint(`UPDATE cluster SET format = `, msg.ReaderNewest+1))
+	wantRefusal(t, Config{URL: address}, fmt.Sprintf("the tables have format %d, this version reads format %d: use a newer", msg.ReaderNewest+1, msg.ReaderNewest))
 }
 
-func TestRenamedAppKeepsItsFirstNameForOlderNodes(t *testing.T) {
+func TestRenamedAppKeepsItsFirstName(t *testing.T) {
 	address := newURL(t)
 	w := own(t, address, func(c *Config) { c.App = "shop" })
 	for n, names := range [][2]string{{"store", "shop"}, {"store"}, {"mall", "store"}, {"shop"}} {
@@ -57,7 +57,7 @@ func TestRenamedAppKeepsItsFirstNameForOlderNodes(t *testing.T) {
 	}
 	wantRefusal(t, Config{URL: address, App: "bank"}, "belongs to application")
 	if others := w.number(t, `SELECT count(*) FROM program WHERE app <> 'shop'`); others != 0 {
-		t.Errorf("%d rows have another name, for which release 0.3.0 refuses the cluster", others)
+		t.Errorf("%d rows have another name", others)
 	}
 }
 

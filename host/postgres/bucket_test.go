@@ -238,7 +238,9 @@ func (r bucketRig) refusals() {
 	refused(r.url, "it refuses a write with the right If-Match", func(c *Config) { c.Files.Bucket = flawed{Bucket: r.store, conditions: true} })
 	older := newURL(r)
 	own(r.T, older)
-	refused(older, "convert it with --memory first", func(*Config) {})
+	refused(older, "start once without --files", func(*Config) {})
+	join(r, older, withRules) // the format alone converts nothing
+	refused(older, "start once without --files", func(*Config) {})
 	r.wantObjects(0)
 
 	w := r.node(r.url)

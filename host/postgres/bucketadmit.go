@@ -39,13 +39,11 @@ func readBucket(ctx context.Context, q rowQuerier) (address, prefix string, err 
 	return address, prefix, nil
 }
 
-// oldDataSQL finds data that is not in files. A cluster without any data gets files when it opens its log groups.
-const oldDataSQL = `SELECT FROM cluster WHERE format < $1 AND (EXISTS (SELECT FROM frame) OR EXISTS (SELECT FROM checkpoint))`
-
-func refuseOldData(ctx context.Context, tx pgx.Tx) error {
-	found, err := tx.Exec(ctx, oldDataSQL, msg.ReaderRows)
-	if err == nil && found.RowsAffected() > 0 {
-		return fmt.Errorf("%w: --files needs data of format %d: convert it with --memory first", host.ErrIncompatible, msg.ReaderRows)
+// refuseUnconverted keeps a conversion away from the bucket.
+func refuseUnconverted(ctx context.Context, tx pgx.Tx) error {
+	groups, err := unconvertedGroups(ctx, tx)
+	if len(groups) > 0 {
+		return fmt.Errorf("%w: --files needs converted data, and log groups %v have an older format: start once without --files", host.ErrIncompatible, groups)
 	}
 	return err
 }
@@ -99,7 +97,7 @@ func (c *Cluster) admitBucket(ctx context.Context, tx pgx.Tx) (err error) {
 }
 
 func (c *Cluster) addBucketTables(ctx context.Context, tx pgx.Tx) error {
-	if err := errors.Join(c.checkFiles(msg.ReaderRows), refuseOldData(ctx, tx)); err != nil {
+	if err := refuseUnconverted(ctx, tx); err != nil {
 		return err
 	}
 	_, prefix, err := readBucket(ctx, tx)
@@ -161,7 +159,7 @@ func (b *bucket) trySwitch(ctx context.Context) (obstacle, err error) {
 
 // storeAddress does nothing at a node that counts as dead, or after the switch. The tables are locked.
 func (b *bucket) storeAddress(ctx context.Context, tx pgx.Tx) error {
-	if err := refuseOldData(ctx, tx); err != nil {
+	if err := refuseUnconverted(ctx, tx); err != nil {
 		return err
 	}
 	_, err := tx.Exec(ctx, `WITH raised AS (UPDATE cluster SET format = greatest(format, $1)

@@ -41,7 +41,6 @@ type Cluster struct {
 	fileReads chan struct{} // has an element for each round trip that reads files
 	readQueue readQueue     // of the reads that wait for fileReads
 	fileWork  chan struct{} // has an element for each statement that writes, counts or deletes slices of files
-	noFiles   error         // why the tables of files cannot be used; nil: they can
 	bucket    *bucket       // nil: this node names none
 	inBucket  bool          // the cluster had stored a bucket when this node joined
 	pooled    bool          // the primary is behind a pooler

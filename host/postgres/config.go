@@ -33,7 +33,7 @@ type Config struct {
 
 	KeyCheck host.KeyCheck // must accept the stored data; may be nil
 
-	// Reader is the format that the program needs from its start; see host.Format. Open raises the
+	// Reader is the format that the node needs from its start; see host.Format. Open raises the
 	// cluster to it. While older nodes are members, Open waits, and calls Waits with the reason
 	// twice a second. If Waits is nil, it returns the reason, which matches host.ErrOlderNode.
 	Reader int

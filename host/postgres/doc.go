@@ -41,6 +41,7 @@
 //  20. A process follows a lower timeline only to another database system that is shown to have its last commits. It never
 //     returns to a system that it has left (docs/adr/0224).
 //  21. When the beat gets a session with another user or server, each other session ends after its present statement.
+//  22. The format rises above msg.ReaderRules only when each log group with data has a manifest.
 //
 // The package does not decide who owns a group.
 package postgres

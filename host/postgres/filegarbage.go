@@ -174,7 +174,7 @@ func (g *group) discardCheckpoints() {
 // startSweeper deletes files until Close. It is not the sweep of the log, for which Trim waits. The caller holds mu.
 func (f *files) startSweeper() {
 	g := f.group
-	if f.sweeping || g.usable() != nil || g.cluster.noFiles != nil {
+	if f.sweeping || g.usable() != nil {
 		return
 	}
 	f.sweeping = true

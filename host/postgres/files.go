@@ -37,14 +37,8 @@ func newFiles(g *group) *files {
 	return &files{group: g, synced: map[host.FileID]bool{}, objects: map[host.FileID]*object{}, garbage: newFileGarbage()}
 }
 
-// Files returns the files of the log group; see host.FilesOf. It returns nil if the role may not create
-// or use their tables.
-func (g *group) Files() host.Files {
-	if g.cluster.noFiles != nil {
-		return nil
-	}
-	return g.files
-}
+// Files returns the files of the log group; see host.FilesOf.
+func (g *group) Files() host.Files { return g.files }
 
 // idBytes is the length of a stored host.FileID.
 const idBytes = 8 + 16

@@ -294,30 +294,27 @@ func TestClusterOfFormat2GetsTheTablesButNoManifestWhileItsNodeRuns(t *testing.T
 	}
 	w.run(t, `DROP TABLE `+fileTables)
 	wantRefusal(t, Config{URL: address}, "format 3 needs files: the tables "+fileTables+" do not exist")
-	w.run(t, `UPDATE cluster SET format = 8`)
+	w.run(t, fmt.Sprint(`UPDATE cluster SET format = `, msg.ReaderNewest+1))
 	wantRefusal(t, Config{URL: address}, "use a newer Holdfast")
 }
 
-func TestRoleThatMayNotCreateTablesGoesOnWithCheckpoints(t *testing.T) {
+func TestRoleWithoutTheTablesOfFilesIsRefusedUntilItGetsThem(t *testing.T) {
 	address, role := newURL(t), fmt.Sprint("plain", schemas.Add(1))
 	admin := join(t, address)
-	grant := fmt.Sprintf(`GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA %s TO %s`, admin.cluster.target.schema, role)
-	admin.run(t, fmt.Sprintf(`DROP TABLE %s; CREATE ROLE %s LOGIN; GRANT USAGE ON SCHEMA %s TO %[2]s; %[4]s`, fileTables, role, admin.cluster.target.schema, grant))
-	var log journal
-	w := own(t, address+"&user="+role, log.set)
-	if host.FilesOf(w.group()) != nil || !strings.Contains(log.String(), "create the tables "+fileTables) {
-		t.Errorf("got files, or no warning in %s", log.String())
-	}
-	must(t, w.group().Publish(w.checkpoint(t)))
-	if err := host.Raise(t.Context(), w.group(), msg.ReaderRows); !strings.Contains(fmt.Sprint(err), "lacks rights") {
-		t.Errorf("raise: got %v, want the missing rights", err)
-	}
+	schema := admin.cluster.target.schema
+	grant := fmt.Sprintf(`GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA %s TO %s`, schema, role)
+	admin.run(t, fmt.Sprintf(`DROP TABLE %s; CREATE ROLE %s LOGIN; GRANT USAGE ON SCHEMA %s TO %[2]s; %[4]s`, fileTables, role, schema, grant))
+	plain := Config{URL: address + "&user=" + role, Reader: msg.ReaderRules}
+
+	wantRefusal(t, plain, "run host/postgres/files.sql in schema "+schema)
 	admin.run(t, filesSQL)
-	wantError(t, "raise of another node", host.Raise(t.Context(), admin.group(), msg.ReaderRows), host.ErrOlderNode)
-	must(t, errors.Join(w.cluster.Close(), host.Raise(t.Context(), admin.group(), msg.ReaderRows)))
-	wantRefusal(t, Config{URL: address + "&user=" + role}, "permission denied for tables "+fileTables)
+	wantRefusal(t, plain, "permission denied for tables "+fileTables)
+	if format, nodes := admin.number(t, `SELECT format FROM cluster`), admin.number(t, `SELECT count(*) FROM node`); format != 1 || nodes != 1 {
+		t.Errorf("got format %d and %d nodes after the refusals, want 1 and 1", format, nodes)
+	}
+
 	admin.run(t, grant)
-	w = own(t, address+"&user="+role)
+	w := own(t, plain.URL, withRows)
 	must(t, w.publish(w.file(t, 1, 1)))
 }
 

@@ -56,7 +56,7 @@ func (f *format) note(reader int) {
 }
 
 // refresh learns of a raise that another node has made in the background. The new owner of a log group needs that, or it
-// would continue the runs of the last owner by older rules. A node raises the earlier formats itself before it uses them.
+// would continue the runs of the last owner by older rules.
 func (f *format) refresh(ctx context.Context, s *session) error {
 	if f.Reader() == msg.ReaderNewest {
 		return nil
@@ -73,9 +73,6 @@ func (f *format) refresh(ctx context.Context, s *session) error {
 
 // raise raises the format of the cluster, unless a node does not know it. The tables are locked.
 func (c *Cluster) raise(ctx context.Context, tx pgx.Tx, reader int) error {
-	if err := c.checkFiles(reader); err != nil {
-		return err
-	}
 	older, err := c.olderNodes(ctx, tx, reader)
 	if err != nil {
 		return err
@@ -83,28 +80,36 @@ func (c *Cluster) raise(ctx context.Context, tx pgx.Tx, reader int) error {
 	if len(older) > 0 {
 		return olderError(older, reader)
 	}
+
+	// If the conversion of a log group fails, only release 0.9.0 can serve it. So that one must stay able to join.
+	if reader > msg.ReaderRules {
+		groups, err := unconvertedGroups(ctx, tx)
+		if err != nil {
+			return err
+		}
+		if len(groups) > 0 {
+			return unconvertedError{reader, groups}
+		}
+	}
+
 	if _, err := tx.Exec(ctx, `UPDATE cluster SET format = $1 WHERE format < $1`, reader); err != nil {
 		return fmt.Errorf("raise the format of the tables: %w", err)
 	}
 	return nil
 }
 
-// CheckUpgraded returns host.ErrOlderNode if a member of release 0.3.0 would misread some records of this node, although their format is the same.
-func (c *Cluster) CheckUpgraded(ctx context.Context) error {
-	return c.CheckRaise(ctx, msg.ReaderAnnounced)
+// unconvertedError refuses a raise until some log groups have manifests.
+type unconvertedError struct {
+	reader int
+	groups []int
 }
 
-// CheckRaise returns host.ErrOlderNode if a member does not know a format that this node knows.
-func (c *Cluster) CheckRaise(ctx context.Context, reader int) error {
-	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
-	defer cancel()
-	reader = min(c.readerKnown(), reader)
-	older, err := c.olderNodes(ctx, c.pool, reader)
-	if err != nil || len(older) == 0 {
-		return err
-	}
-	return olderError(older, reader)
+func (e unconvertedError) Error() string {
+	return fmt.Sprintf("format %d waits for the conversion of log groups %v", e.reader, e.groups)
 }
+
+// Is matches host.ErrOlderNode, after which callers try again.
+func (unconvertedError) Is(target error) bool { return target == host.ErrOlderNode }
 
 // querier is a pool or a transaction.
 type querier interface {
@@ -137,7 +142,8 @@ const olderPause = 500 * time.Millisecond
 func (c *Cluster) join(ctx context.Context) error {
 	for {
 		err := c.prepare(ctx)
-		if !errors.Is(err, host.ErrOlderNode) {
+		_, needsOwner := errors.AsType[unconvertedError](err) // only a member converts, so no wait would help
+		if needsOwner || !errors.Is(err, host.ErrOlderNode) {
 			return err
 		}
 		if err := c.awaitOlder(ctx); err != nil {

@@ -9,10 +9,11 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // Goal: no node of an older release is a member of a raised cluster. Method: a node whose row says
-// format 1, as those of all releases do.
+// an earlier format.
 
 func joinAsOlder(t *testing.T, address string) *writer {
 	w := join(t, address, func(c *Config) { c.Address = "old:7071" })
@@ -53,11 +54,49 @@ func TestStartRemovesAnOlderNodeThatWasKilled(t *testing.T) {
 	}
 }
 
-func TestNodeWithTheSameFormatMayBeOlder(t *testing.T) {
-	w := join(t, newURL(t))
-	must(t, w.cluster.CheckUpgraded(t.Context()))
-	w.run(t, `UPDATE node SET format = 3`)
-	if err := w.cluster.CheckUpgraded(t.Context()); !errors.Is(err, host.ErrOlderNode) || !strings.Contains(err.Error(), "this feature is unknown to node") {
-		t.Errorf("got %v, want ErrOlderNode", err)
+func withRules(c *Config) { c.Reader = msg.ReaderRules }
+
+func TestFormatRisesAboveRulesOnlyWhenEachGroupWithDataHasAManifest(t *testing.T) {
+	const next = msg.ReaderRules + 1
+	for name, leave := range map[string]string{"frames": `DELETE FROM checkpoint`, "a checkpoint": `DELETE FROM frame`} {
+		t.Run(name, func(t *testing.T) {
+			address := newURL(t)
+			w := own(t, address, withRules, func(c *Config) { c.Partitions, c.Groups = 2, 2 })
+			must(t, w.group().Publish(w.checkpoint(t)))
+			w.run(t, fmt.Sprintf(`%s; UPDATE node SET format = %d`, leave, next))
+			empty, err := w.cluster.Host(t.Context(), 1, 0)
+			must(t, err)
+			defer empty.Close()
+
+			err = host.Raise(t.Context(), empty, next)
+			if !errors.Is(err, host.ErrOlderNode) || !strings.Contains(err.Error(), "the conversion of log groups [0]") {
+				t.Errorf("got %v, want ErrOlderNode that names only log group 0", err)
+			}
+			if format := w.number(t, `SELECT format FROM cluster`); format != msg.ReaderRules {
+				t.Errorf("got format %d after the refusal, want %d", format, msg.ReaderRules)
+			}
+
+			must(t, w.publish(w.file(t, 1, 1)))
+			must(t, host.Raise(t.Context(), empty, next))
+			if format := w.number(t, `SELECT format FROM cluster`); format != next {
+				t.Errorf("got format %d after the conversion, want %d", format, next)
+			}
+		})
+	}
+}
+
+func TestNodeOfTheLastReleaseDelaysTheNewestFormat(t *testing.T) {
+	address := newURL(t)
+	old := join(t, address, func(c *Config) { c.Reader = msg.ReaderNewest - 1 })
+	old.run(t, fmt.Sprint(`UPDATE node SET format = `, msg.ReaderNewest-1))
+	w, other := join(t, address), join(t, address)
+
+	wantError(t, "raise", host.Raise(t.Context(), w.group(), msg.ReaderNewest), host.ErrOlderNode)
+	must(t, old.cluster.Close())
+	must(t, host.Raise(t.Context(), w.group(), msg.ReaderNewest))
+
+	must(t, other.acquire())
+	if known := host.ReaderOf(other.group()); known != msg.ReaderNewest {
+		t.Errorf("the next owner knows of format %d, want %d", known, msg.ReaderNewest)
 	}
 }

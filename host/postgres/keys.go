@@ -43,9 +43,8 @@ func (c *Cluster) checkKeys(ctx context.Context, tx pgx.Tx) error {
 			_, err = pgx.ForEachRow(rows, []any{&stored}, func() error { return check.Slice(stored) })
 		}
 	}
-	if checkSlices(sliceSamplesSQL); c.noFiles == nil {
-		checkSlices(fileSamplesSQL)
-	}
+	checkSlices(sliceSamplesSQL)
+	checkSlices(fileSamplesSQL)
 	if err != nil {
 		return fmt.Errorf("check the encryption keys: %w", err)
 	}

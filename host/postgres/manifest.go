@@ -105,9 +105,6 @@ var errConverted = fmt.Errorf("%w: a manifest has replaced the checkpoints", hos
 
 // refuseConverted returns errConverted if the log group has a manifest.
 func (g *group) refuseConverted(ctx context.Context) error {
-	if hasTables := g.cluster.noFiles == nil; !hasTables {
-		return nil // the cluster cannot be raised while this node is a member
-	}
 	found, err := g.cluster.pool.Exec(ctx, `SELECT FROM store_manifest WHERE grp = $1`, int(g.number))
 	if err == nil && found.RowsAffected() > 0 {
 		return errConverted

@@ -152,7 +152,7 @@ func (s *Site) readMembers(ctx context.Context, tx pgx.Tx) (d host.Directory, er
 func (s *Site) Hosts(ctx context.Context) (list []host.Host, err error) {
 	var d host.Directory
 	err = s.change(ctx, func(tx pgx.Tx, _ host.Transfer) (err error) {
-		if err := s.cluster.findFileTables(ctx, tx); err != nil {
+		if err := s.cluster.addFileTables(ctx, tx); err != nil {
 			return err
 		}
 		if d, err = s.readMembers(ctx, tx); err == nil && len(d.Nodes) == 0 {
@@ -247,9 +247,7 @@ func (s *Site) Begin(ctx context.Context, t host.Transfer) error {
 			return err
 		}
 		batch := &pgx.Batch{}
-		if s.cluster.noFiles == nil {
-			batch.Queue(`TRUNCATE ` + fileTables)
-		}
+		batch.Queue(`TRUNCATE ` + fileTables)
 		batch.Queue(`TRUNCATE log_group, checkpoint, slice`)
 		batch.Queue(`UPDATE cluster SET partitions = $1, groups = $2`, t.Partitions, t.Groups)
 		batch.Queue(`INSERT INTO log_group (id) SELECT generate_series(0, $1 - 1)`, t.Groups)

@@ -19,7 +19,7 @@
 //  6. Confirm asks a majority. No clock is trusted.
 //  7. A copy has the format of a frame before it has the frame. A replica that does not know the
 //     format stops at the frame, and gets no data from other copies.
-//  8. The log has the raise to the format of files before any copy has a manifest, and a copy has
+//  8. The log has the raise to a format with files before any copy has a manifest, and a copy has
 //     that format before it has one. The leader keeps the files of a manifest while a follower
 //     fetches them.
 //  9. A copy has the format of a snapshot before its replica accepts the snapshot.

@@ -159,7 +159,7 @@ func TestFollowersFetchOnlyNewFilesAndTrim(t *testing.T) {
 		r.settle()
 		r.publish(1, 2)
 		r.wantSettled()
-		r.wantStoredReader("3", 1, 2, 3) // without a frame
+		r.wantStoredReader(3, 1, 2, 3) // without a frame
 		r.append(40)
 		r.must(r.host.Log().Trim(r.last.Number)) // it stops at the manifest
 		r.wantSettled()
@@ -276,13 +276,13 @@ func TestOlderReplicaKeepsFilesOutAndIsKeptOutByThem(t *testing.T) {
 		r.checkpoint()
 		r.settle()
 		r.wantError(host.Raise(r.Context(), r.host, msg.ReaderRows), host.ErrOlderNode, "format 3 is unknown to replica 3")
-		r.wantStoredReader("1", 1, 2, 3)
+		r.wantStoredReader(1, 1, 2, 3)
 
 		r.kill(3)
 		r.start(3)
 		r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, msg.ReaderRows) == nil })
 		time.Sleep(time.Second)
-		r.wantStoredReader("3", 1, 2, 3) // before a manifest or a frame: an older program stops at the entry
+		r.wantStoredReader(3, 1, 2, 3) // before a manifest or a frame: an older program stops at the entry
 		r.append(40)
 		r.settle()
 		r.kill(3)

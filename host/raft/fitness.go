@@ -2,6 +2,8 @@ package raft
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -31,7 +33,7 @@ const (
 type offer uint8
 
 const (
-	offerUnknown offer = iota // releases up to 0.5.0 do not say
+	offerUnknown offer = iota // of a member that is silent
 	offerMade
 	offerDeclined
 )
@@ -171,20 +173,16 @@ func (j *judge) findSuccessor(v *view) replica.ID {
 	return chooseSuccessor(members, answers, j.asked)
 }
 
-// chooseSuccessor returns a member that offers to lead, or 0. Failing that, one of an earlier release is worth a
-// try, because it never hands back; but release 0.2.0 cannot read later records. Equal members take turns after
-// the last choice, whose hand-over may have failed.
+// chooseSuccessor returns a member that offers to lead, or 0. Such members take turns after the last choice, whose
+// hand-over may have failed.
 func chooseSuccessor(members []raft.Progress, answers []report, last replica.ID) replica.ID {
-	var offering, older []replica.ID
+	var offering []replica.ID
 	for i, a := range answers {
-		switch {
-		case a.Offer == offerMade:
+		if a.Offer == offerMade {
 			offering = append(offering, members[i].ID)
-		case a.Offer == offerUnknown && !a.silent && a.Problem == "" && a.Knows > 1:
-			older = append(older, members[i].ID)
 		}
 	}
-	return cmp.Or(nextAfter(offering, last), nextAfter(older, last))
+	return nextAfter(offering, last)
 }
 
 // nextAfter returns the ID that follows another in a sorted ring; 0 if the ring is empty.
@@ -207,4 +205,19 @@ func (j *judge) handOver(v *view, reason error) {
 	j.handedOver = time.Now()
 	j.asked = j.successor
 	j.successor = 0
+}
+
+var errHandingOver = errors.New("a hand-over is in progress")
+
+// handOver asks a voter to lead, and waits until it does or the log has given up.
+func (r *Replica) handOver(ctx context.Context, to replica.ID) {
+	err := r.do(ctx, func(m *machine) error { m.log.HandOverTo(to); return errHandingOver })
+	for errors.Is(err, errHandingOver) && retry.Sleep(ctx, r.config.Heartbeat) {
+		err = r.do(ctx, func(m *machine) error {
+			if m.log.IsHandingOver() {
+				return errHandingOver
+			}
+			return nil
+		})
+	}
 }

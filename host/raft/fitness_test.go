@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -103,19 +104,17 @@ func TestFaultThatFollowsTheLeaderMovesItLessAndLess(t *testing.T) {
 	})
 }
 
-func TestSuccessorOfAnEarlierReleaseIsTheSecondChoice(t *testing.T) {
+func TestMembersThatOfferToLeadTakeTurnsAsSuccessors(t *testing.T) {
 	members := []raft.Progress{{Member: raft.Member{ID: 1}}, {Member: raft.Member{ID: 2}}}
-	fit, unfit, older := report{Offer: offerMade}, report{Offer: offerDeclined, Knows: 7}, report{Knows: 6}
+	fit, unfit, silent := report{Offer: offerMade}, report{Offer: offerDeclined}, report{silent: true}
 	for _, c := range []struct {
 		answers    []report
 		last, want replica.ID
 	}{
-		{[]report{older, fit}, 2, 2},
-		{[]report{unfit, older}, 0, 2},
+		{[]report{unfit, fit}, 2, 2},
+		{[]report{unfit, silent}, 0, 0},
 		{[]report{fit, fit}, 1, 2},
 		{[]report{fit, fit}, 2, 1},
-		{[]report{unfit, {Knows: 1}}, 0, 0},
-		{[]report{{Knows: 6, silent: true}, {Knows: 6, Problem: "copying"}}, 0, 0},
 	} {
 		if got := chooseSuccessor(members, c.answers, c.last); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
@@ -135,5 +134,15 @@ func TestLeaderReportsAStallWhileItLasts(t *testing.T) {
 		end()
 		time.Sleep(time.Second)
 		r.must(leader.StallErr())
+	})
+}
+
+func TestLeaderWritesAgainAfterAFailedHandOver(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(1, 2)
+		r.lead()
+		r.host.replica.handOver(r.Context(), 3)
+		defer time.AfterFunc(time.Minute, func() { r.host.end(errors.New("the entry was lost")) }).Stop()
+		r.append(1)
 	})
 }

@@ -8,14 +8,13 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/rollout"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/raft"
 )
 
-// format is the reader of the leader's copy. Each frame takes it to the other replicas, in the kind
-// of its entry or in its piece, and they raise their copies before they add the frame.
+// format is the reader of the leader's copy. An entry of the log raises all copies. Each frame also has it, in the
+// kind of its entry or in its piece, so a replica that has missed the entry raises its copy before it adds the frame.
 type format struct {
 	host.Format
 	host *Host
@@ -30,42 +29,20 @@ func (f format) Raise(ctx context.Context, reader int) error {
 	if err := h.CheckRaise(ctx, reader); err != nil {
 		return err
 	}
-	if reader < msg.ReaderRows {
-		return f.Format.Raise(ctx, reader)
-	}
 	// A manifest may come before the next frame. By then, no later leader may be an older one.
 	return h.call(ctx, func(m *machine, done func(error)) { m.propose(h.view, encodeRaise(reader), done) })
 }
 
 // CheckRaise returns host.ErrOlderNode if a raise to a format would be refused now. A member that is
-// down may be an older one, so its last answer counts. New data gets the format of files without
+// down may be an older one, so its last answer counts. New data gets its format without
 // those that have never answered: the first leader is elected before all replicas run.
 func (h *Host) CheckRaise(ctx context.Context, reader int) error {
 	if err := context.Cause(h.context); err != nil || reader <= host.ReaderOf(h.data) {
 		return err
 	}
-	return h.replica.checkMembers(ctx, reader, reader >= msg.ReaderRows && h.replica.copy.state().Last == 0)
-}
 
-// CheckUpgraded returns host.ErrOlderNode while a member may have release 0.3.0 or an earlier one. It works on every replica.
-func (r *Replica) CheckUpgraded(ctx context.Context) error {
-	return r.checkMembers(ctx, msg.ReaderAnnounced, false)
-}
-
-// CheckReader returns host.ErrOlderNode while a member may not know a format. It works on every replica.
-func (r *Replica) CheckReader(ctx context.Context, reader int) error {
-	if data, _ := r.copy.current(); host.ReaderOf(data) >= reader { // so no request waits for a member that is down
-		return nil
-	}
-	return r.checkMembers(ctx, reader, false)
-}
-
-// checkMembers returns host.ErrOlderNode unless all members know a reader. For new data, it leaves out those that have never answered.
-func (r *Replica) checkMembers(ctx context.Context, reader int, isNew bool) error {
-	members, answers := r.askExcept(ctx, question{}, func(id replica.ID) bool {
-		knows, silent := r.roster.last(id)
-		return silent && reader == msg.ReaderAnnounced && knows >= reader // turns wait for this check; AskFormats notices a return
-	})
+	isNew := h.replica.copy.state().Last == 0
+	members, answers := h.replica.askAll(ctx)
 	var judged []rollout.Member
 	for i, m := range members {
 		member := rollout.Member{Name: fmt.Sprintf("replica %d at %s", m.ID, withoutKey(m.Address)), Knows: answers[i].Knows}
@@ -76,6 +53,7 @@ func (r *Replica) checkMembers(ctx context.Context, reader int, isNew bool) erro
 			judged = append(judged, member)
 		}
 	}
+
 	if err := rollout.Check(judged, reader); err != nil {
 		return fmt.Errorf("%w: %w", host.ErrOlderNode, err)
 	}
@@ -85,8 +63,7 @@ func (r *Replica) checkMembers(ctx context.Context, reader int, isNew bool) erro
 // releaseOf returns the release of a member by its answer. For a silent member, its last answer counts.
 func (r *Replica) releaseOf(id replica.ID, answer report) string {
 	if answer.silent {
-		knows, _ := r.roster.last(id)
-		return rollout.Release("", knows)
+		return rollout.Release("", r.roster.last(id))
 	}
 	return rollout.Release(answer.Release, max(answer.Knows, 1))
 }
@@ -105,12 +82,6 @@ func (r *Replica) AskFormats(ctx context.Context, reader int) {
 			return
 		}
 	}
-}
-
-// HasCheckpoints reports whether this replica has data, in a format from before that of files.
-func (r *Replica) HasCheckpoints() bool {
-	data, _ := r.copy.current()
-	return r.copy.state().Last > 0 && host.ReaderOf(data) < msg.ReaderRows
 }
 
 // askAll returns the members and their answers. A silent one knows the format that it has named last.
@@ -135,24 +106,9 @@ func (r *Replica) askExcept(ctx context.Context, q question, skips func(replica.
 					r.config.Logger.Warn("cannot store the format of a replica: after a restart, it has to answer again", "replica", uint32(m.ID), "error", err)
 				}
 			}
-			answers[i].Knows, _ = r.roster.last(m.ID)
+			answers[i].Knows = r.roster.last(m.ID)
 		})
 	}
 	asking.Wait()
 	return members, answers
-}
-
-// HandOverToOlder asks a voter to lead that does not know a format, if there is one. A leader whose
-// program needs the format cannot serve until that voter is upgraded, but the voter can.
-func (h *Host) HandOverToOlder(ctx context.Context, reader int) {
-	members, answers := h.replica.askAll(ctx)
-	var to replica.ID
-	for i, m := range members {
-		if m.Role == raft.Voter && answers[i].Problem == "" && answers[i].Knows < reader {
-			to = m.ID
-		}
-	}
-	if to != 0 {
-		h.replica.handOver(ctx, to)
-	}
 }

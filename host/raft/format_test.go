@@ -1,69 +1,64 @@
 package raft
 
 import (
-	"context"
-	"net"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/replica"
 )
 
-// Goal: invariant 7, and no raise beside an older member. Method: replicas that tell the others that
-// they know only format 1.
+// Goal: invariants 7 and 9, and no raise beside an older member. Method: replicas that tell the others that
+// they know only the format before the newest, as those of the last release do.
 
 func (r *rig) startOlder(id replica.ID) {
 	r.Helper()
 	c := r.config(id)
-	c.knows = 1
+	c.knows = msg.ReaderNewest - 1
 	started, err := Open(r.Context(), c)
 	r.must(err)
 	r.replicas[id] = started
 }
 
 // wantStoredReader checks the file that an older program reads first.
-func (r *rig) wantStoredReader(want string, ids ...replica.ID) {
+func (r *rig) wantStoredReader(want int, ids ...replica.ID) {
 	r.Helper()
 	for _, id := range ids {
 		text, err := os.ReadFile(filepath.Join(r.dir, id.String(), CopyName, "FORMAT"))
-		if r.must(err); !strings.Contains(string(text), "\nreader "+want+"\n") {
-			r.Errorf("replica %v has %q, want reader %s", id, text, want)
+		if r.must(err); !strings.Contains(string(text), fmt.Sprintf("\nreader %d\n", want)) {
+			r.Errorf("replica %v has %q, want reader %d", id, text, want)
 		}
 	}
 }
 
-func TestRaiseWaitsForEachMemberAndAnOlderOneLeadsMeanwhile(t *testing.T) {
+func TestRaiseWaitsForEachMember(t *testing.T) {
 	simulate(t, func(r *rig) {
+		raise := func(reader int) error { return host.Raise(r.Context(), r.host, reader) }
+		newest := msg.ReaderName(msg.ReaderNewest)
 		r.start(1, 2)
 		r.lead()
-		r.wantError(host.Raise(r.Context(), r.host, 2), host.ErrOlderNode, "replica 3 at 127.0.0.1:3 may not know format 2")
+		r.append(1)
+		r.wantError(raise(msg.ReaderNewest), host.ErrOlderNode, "replica 3 at 127.0.0.1:3 may not know "+newest)
+
 		r.startOlder(3)
 		r.append(1)
 		r.settle()
-		r.wantError(host.Raise(r.Context(), r.host, 2), host.ErrOlderNode, "format 2 is unknown to replica 3 at 127.0.0.1:3: upgrade")
-		r.wantError(r.host.replica.CheckUpgraded(r.Context()), host.ErrOlderNode, "this feature is unknown to replica 3")
-		if status, err := r.host.replica.Status(r.Context()); err != nil || status.Members[2].Release != "<=0.2.0" || status.Members[0].Release != ">=0.6.0" {
-			r.Errorf("got %+v and %v, want the release of each replica", status, err)
-		}
-		r.wantStoredReader("1", 1, 2, 3)
-		r.host.HandOverToOlder(r.Context(), 2)
-		r.await("the older replica leads", func() bool { return r.replicas[3].view.Load().leading })
-		r.must(r.host.Close())
+		r.must(raise(msg.ReaderNewest - 1))
+		r.wantError(raise(msg.ReaderNewest), host.ErrOlderNode, newest+" is unknown to replica 3 at 127.0.0.1:3: upgrade")
+		r.append(1)
+		r.settle()
+		r.wantStoredReader(msg.ReaderNewest-1, 1, 2, 3)
 
 		r.kill(3)
 		r.start(3)
-		r.lead()
-		r.settle()
-		r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, 2) == nil })
+		r.await("the raise", func() bool { return raise(msg.ReaderNewest) == nil })
 		r.append(1)
 		r.settle()
-		r.wantStoredReader("2", 1, 2, 3)
+		r.wantStoredReader(msg.ReaderNewest, 1, 2, 3)
 	})
 }
 
@@ -76,12 +71,12 @@ func TestNextLeaderRaisesWithoutAMemberThatHasAnsweredBefore(t *testing.T) {
 		r.settle()
 		for id, follower := range r.replicas {
 			if id != leader {
-				follower.AskFormats(r.Context(), 2)
+				follower.AskFormats(r.Context(), msg.ReaderNewest)
 			}
 		}
 		r.kill(leader)
 		r.lead()
-		r.must(host.Raise(r.Context(), r.host, 2))
+		r.must(host.Raise(r.Context(), r.host, msg.ReaderNewest))
 	})
 }
 
@@ -94,8 +89,9 @@ func TestReplicaThatMissedARaiseGetsItWithTheFramesUnlessItIsOlder(t *testing.T)
 				r.start(3)
 				r.append(3)
 				r.settle()
-				r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, 2) == nil })
+				r.host.replica.AskFormats(r.Context(), msg.ReaderNewest)
 				r.kill(3)
+				r.must(host.Raise(r.Context(), r.host, msg.ReaderNewest))
 				r.append(1)
 				r.kill(1, 2) // a leader that lives would keep messages for it
 				r.start(1, 2)
@@ -110,18 +106,18 @@ func TestReplicaThatMissedARaiseGetsItWithTheFramesUnlessItIsOlder(t *testing.T)
 				if last := r.replicas[3].copy.state().Last; last != 3 {
 					r.Errorf("the older replica has %d frames, want 3", last)
 				}
-				r.wantStoredReader("1", 3)
+				r.wantStoredReader(1, 3)
 				r.kill(3)
 				r.start(3)
 				r.settle()
-				r.wantStoredReader("2", 3)
+				r.wantStoredReader(msg.ReaderNewest, 3)
 			})
 		})
 	}
 }
 
 func TestKindOfAnEntryNamesTheReaderOfItsFrame(t *testing.T) {
-	for reader, want := range map[int]int{1: 1, 2: 2, msg.ReaderNewest + 1: 0} {
+	for reader, want := range map[int]int{1: 1, 2: 2, msg.ReaderNewest: msg.ReaderNewest, msg.ReaderNewest + 1: 0} {
 		if entry := encodeAppend(&host.Frame{}, reader); int(entry[0]) != reader+1 || readerOf(entry) != want {
 			t.Errorf("reader %d: got kind %d, read as %d; want %d and %d", reader, entry[0], readerOf(entry), reader+1, want)
 		}
@@ -144,41 +140,35 @@ func TestLastAnswerOfALostMemberSurvivesRestarts(t *testing.T) {
 	simulate(t, func(r *rig) {
 		r.start(1, 2)
 		r.lead()
-		r.loseThird(msg.ReaderAnnounced)
-		r.must(r.host.CheckRaise(r.Context(), msg.ReaderAnnounced))
-		r.loseThird(msg.ReaderRows) // a rollback
-		r.wantError(r.host.CheckRaise(r.Context(), msg.ReaderAnnounced), host.ErrOlderNode, "replica 3")
+		r.loseThird(msg.ReaderNewest)
+		r.must(r.host.CheckRaise(r.Context(), msg.ReaderNewest))
+		r.loseThird(msg.ReaderNewest - 1) // a rollback
+		r.wantError(r.host.CheckRaise(r.Context(), msg.ReaderNewest), host.ErrOlderNode, "replica 3")
 	})
 }
 
-func TestSilentMemberDelaysOnlyOneCheck(t *testing.T) {
+func TestSnapshotCarriesTheRaiseThatItReplaces(t *testing.T) {
 	simulate(t, func(r *rig) {
-		var hangs atomic.Bool
-		hanging := func(c *Config) {
-			dial := c.Dial
-			c.Dial = func(ctx context.Context, network, to string) (net.Conn, error) {
-				if hangs.Load() && to == addressOf(3) {
-					<-ctx.Done()
-					return nil, ctx.Err()
-				}
-				return dial(ctx, network, to)
-			}
-		}
-		r.startWith(1, hanging)
-		r.startWith(2, hanging)
+		r.start(1, 2)
 		r.lead()
 		r.start(3)
-		r.append(1)
+		r.append(3)
 		r.settle()
-		r.must(r.host.CheckRaise(r.Context(), msg.ReaderAnnounced))
-		hangs.Store(true)
+		r.host.replica.AskFormats(r.Context(), msg.ReaderRows)
+		r.must(r.replicas[3].copy.flush())
 		r.kill(3)
-		began := time.Now() // virtual
-		for range 3 {
-			r.must(r.host.CheckRaise(r.Context(), msg.ReaderAnnounced))
+		r.must(host.Raise(r.Context(), r.host, msg.ReaderRows))
+		for range 1500 { // entries without a frame, which would carry the format
+			r.must(r.host.acquire(r.Context()))
 		}
-		if took := time.Since(began); took > answerWaitMax {
-			r.Errorf("three checks took %v, want at most %v", took, answerWaitMax)
-		}
+		r.kill(1, 2) // a leader that lives would keep messages for it
+		r.start(1, 2)
+		r.lead()
+		r.start(3)
+		r.await("the snapshot", func() (applied bool) {
+			r.must(r.replicas[3].do(r.Context(), func(m *machine) error { applied = uint64(m.state.Epoch) == r.host.epoch.Load(); return nil }))
+			return applied
+		})
+		r.wantStoredReader(3, 3)
 	})
 }

@@ -163,7 +163,7 @@ func (h *Host) acquire(ctx context.Context) error {
 			done(errProposed)
 			return
 		}
-		entry := trailer{Upgraded: h.replica.config.knows > 1}.append(m.state.append([]byte{entryAcquire}))
+		entry := trailer{Upgraded: true}.append(m.state.append([]byte{entryAcquire}))
 		m.propose(h.view, entry, func(error) {
 			if own := h.replica.copy.state(); !own.sameData(m.state) {
 				m.must(differs(own, m.state))

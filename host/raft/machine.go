@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/raft"
 )
@@ -18,7 +17,6 @@ type machine struct {
 	state    state
 	proposed []func(error) // of this node's entries in the current term, oldest first
 	detached bool          // applyRest has run
-	upgraded bool          // see trailer
 }
 
 func (r *Replica) newMachine(c *replica.Context, _ func(struct{})) *machine {
@@ -65,7 +63,7 @@ func (m *machine) apply(_ uint64, entry []byte) {
 	case m.detached:
 	case entry[0] == entryAcquire:
 		m.acquire(entry[1:])
-	case readerOf(entry) >= msg.ReaderRows && len(entry) == 1:
+	case readerOf(entry) > 0 && len(entry) == 1:
 		m.must(m.replica.copy.raise(m.replica.context, readerOf(entry)))
 	case readerOf(entry) > 0:
 		result = m.append(entry[1:], readerOf(entry))
@@ -86,7 +84,6 @@ func (m *machine) acquire(encoded []byte) {
 			host.ErrIncompatible, m.state, leader))
 	}
 	m.state.Epoch++
-	m.upgraded = m.upgraded || trailerOf(encoded).Upgraded
 }
 
 func (m *machine) append(encoded []byte, reader int) error {
@@ -118,7 +115,7 @@ func (m *machine) applyRest() error {
 func (m *machine) snapshot() []byte {
 	m.must(m.replica.copy.flush())
 	data, _ := m.replica.copy.current()
-	return trailer{Reader: uint8(host.ReaderOf(data)), Upgraded: m.upgraded}.append(m.state.append(nil))
+	return trailer{Reader: uint8(host.ReaderOf(data)), Upgraded: true}.append(m.state.append(nil))
 }
 
 // accept reports whether the copy has the frames of a snapshot. If not, the replica fetches them.
@@ -146,7 +143,6 @@ func (m *machine) restore(encoded []byte) {
 	var err error
 	m.state, err = decodeState(encoded)
 	m.must(err)
-	m.upgraded = m.upgraded || trailerOf(encoded).Upgraded
 	if own := m.replica.copy.state(); own.Partitions != m.state.Partitions || own.Last <= m.state.Last && !own.sameData(m.state) {
 		m.must(differs(own, m.state))
 	}

@@ -55,7 +55,7 @@ type Member struct {
 
 // question is a request of an operator to one replica.
 type question struct {
-	Probe  bool         // an offer needs a recent probe; releases up to 0.6.0 ignore it
+	Probe  bool         // an offer needs a recent probe
 	Change *raft.Member // nil: only report
 }
 
@@ -66,8 +66,8 @@ type report struct {
 	Refused    string          // why the change is invalid
 	Knows      int             // the newest format; 0 means 1
 	Purged     msg.FrameNumber // see Replica.purged
-	Release    string          // Config.Release; empty before release 0.5.0
-	Clock      msg.Time        // of its machine; 0 up to release 0.6.0
+	Release    string          // Config.Release
+	Clock      msg.Time        // of its machine; 0 if the member is silent
 	Offer      offer
 	Leaderless bool // it knows no leader
 	Blank      bool // it has no history

@@ -35,8 +35,6 @@ func (l log) Purge(ctx context.Context, before msg.FrameNumber) error {
 		case a.Purged >= before:
 		case a.silent:
 			obstacles = append(obstacles, fmt.Sprintf("%s keeps its old files (%s): start or remove it", name, a.Problem))
-		case a.Knows < msg.ReaderAnnounced:
-			obstacles = append(obstacles, name+" keeps its old files: upgrade its Holdfast")
 		default:
 			waits = fmt.Errorf("%w: %s: %s", host.ErrPurging, name, cmp.Or(a.Problem, "not finished yet"))
 		}

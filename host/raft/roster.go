@@ -14,32 +14,30 @@ type roster struct {
 	dir string
 
 	mutex   sync.Mutex
-	knows   map[replica.ID]int  // see report.Knows
-	silent  map[replica.ID]bool // at the last question
+	knows   map[replica.ID]int // see report.Knows
 	unsaved bool
 }
 
 // loadRoster returns an empty roster if its file is missing or damaged: the members then have to answer again.
 func loadRoster(dir string) *roster {
-	r := &roster{dir: dir, silent: map[replica.ID]bool{}}
+	r := &roster{dir: dir}
 	if text, err := os.ReadFile(filepath.Join(dir, rosterName)); err != nil || json.Unmarshal(text, &r.knows) != nil || r.knows == nil {
 		r.knows = map[replica.ID]int{}
 	}
 	return r
 }
 
-// last returns the format of a member, or 0 if it has never answered, and reports whether it is silent.
-func (r *roster) last(id replica.ID) (knows int, silent bool) {
+// last returns the format of a member, or 0 if it has never answered.
+func (r *roster) last(id replica.ID) int {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	return r.knows[id], r.silent[id]
+	return r.knows[id]
 }
 
 // note records an answer. After an error, the next call writes the file again.
 func (r *roster) note(id replica.ID, answer report) error {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	r.silent[id] = answer.silent
 	knows := max(answer.Knows, 1)
 	if answer.silent || (knows == r.knows[id] && !r.unsaved) {
 		return nil

@@ -15,8 +15,7 @@ const (
 	entryAppend  = 2 // followed by a frameHeader and the payload; 3 for a frame of reader 2, and so on
 )
 
-// encodeRaise returns the entry that raises all copies to a reader of msg.ReaderRows or more: the
-// kind of a frame, alone.
+// encodeRaise returns the entry that raises all copies to a reader: the kind of a frame, alone.
 func encodeRaise(reader int) []byte { return []byte{byte(entryAppend + reader - 1)} }
 
 // readerOf returns the reader of the frame in an entry; 0 if this version knows no such entry. So
@@ -51,10 +50,10 @@ func decodeState(b []byte) (s state, err error) {
 	return s, err
 }
 
-// trailer follows a state in a snapshot and in an entry. Releases up to 0.3.0 neither write nor read it.
+// trailer follows a state in a snapshot and in an entry. The logs of releases up to 0.3.0 lack it.
 type trailer struct {
 	Reader   uint8 // of the copy: a snapshot may replace the entry of a raise
-	Upgraded bool  // a release after 0.2.0 has acquired the log
+	Upgraded bool  // always set: without it, release 0.9.0 looks for a voter of 0.2.0 before it leads
 }
 
 func (t trailer) append(b []byte) []byte {

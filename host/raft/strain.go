@@ -109,7 +109,7 @@ func (r *Replica) connectFollowers(ctx context.Context) {
 	}
 }
 
-// connectFollower returns when its connection has ended. A follower of an earlier release ends it at once.
+// connectFollower returns when its connection has ended.
 func (r *Replica) connectFollower(ctx context.Context, id replica.ID) {
 	defer r.notices.release(id)
 	conn, err := r.dial(ctx, ctx, id, streamNotices)
