@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -15,7 +14,7 @@ import (
 )
 
 const (
-	// olderPause is the time between two attempts of a leader to raise the format.
+	// olderPause is the time between two looks of a leader at the formats of the members.
 	olderPause = 500 * time.Millisecond
 	// olderLogEvery is the time between two lines in the log about a wait for older nodes.
 	olderLogEvery = 10 * time.Second
@@ -44,17 +43,15 @@ func olderWait(logger *slog.Logger, explain func(reason error)) func(refusal err
 	}
 }
 
-// awaitFormat raises the data to the oldest format in which a node serves. The node would do that too, but it would
-// fail where this waits: for a member that is older, or has not answered yet.
+// awaitFormat returns when all members know the oldest format in which a node serves. The node raises the data to it
+// only after the conversion and the check of the program, so a failed start leaves the format alone.
 func (n *replicaNode) awaitFormat(ctx context.Context, h *raft.Host) error {
 	defer n.door.Explain(nil)
 	waits := olderWait(n.server.config.Logger, n.door.Explain)
 	for {
-		err := host.Raise(ctx, h, msg.ReaderRules)
-		if err == nil {
-			return nil
-		} else if !errors.Is(err, host.ErrOlderNode) {
-			return fmt.Errorf("raise the data format to %d: %w", msg.ReaderRules, err)
+		err := h.CheckRaise(ctx, msg.ReaderRules)
+		if !errors.Is(err, host.ErrOlderNode) {
+			return err
 		}
 
 		waits(err)

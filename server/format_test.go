@@ -8,9 +8,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -41,40 +40,51 @@ func raised(c Config) Config {
 	return c
 }
 
-func TestNodeWithANewerFormatWaitsVisiblyForOlderOnes(t *testing.T) {
+func TestNodeWaitsVisiblyForOneThatLacksTheFormatOfTheDoor(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
 	t.Parallel()
-	c := Config{Cluster: database.ForTest(t).URL(), Partitions: 2, Groups: 2}
-	conn, err := pgx.Connect(t.Context(), c.Cluster)
+	schema, err := database.NewSchema(t.Context(), database.ForTest(t).URL(), "mixed")
+	if err != nil {
+		t.Fatal(err)
+	}
+	old, err := postgres.Open(t.Context(), postgres.Config{URL: schema.URL, Partitions: 2, Groups: 2, Address: "127.0.0.1:1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer old.Close()
+	conn, err := schema.Connect(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
-	// With tables of files, a new cluster would begin with the newest format.
-	if _, err := conn.Exec(t.Context(), "CREATE SCHEMA holdfast; CREATE TYPE holdfast.store_slice AS ENUM ()"); err != nil {
+	_, beatErr := old.Beat(t.Context()) // without a session, it would count as killed
+	_, err = conn.Exec(t.Context(), "UPDATE node SET format = $1", msg.ReaderRules-1)
+	if err := errors.Join(beatErr, err); err != nil {
 		t.Fatal(err)
 	}
-	old := startServer(t, c).waitReady()
-	if _, err := conn.Exec(t.Context(), "UPDATE holdfast.node SET format = 1"); err != nil {
-		t.Fatal(err)
-	}
-	newer := startServer(t, raised(c))
+
+	newer := startServer(t, Config{Cluster: schema.URL, KeepFormat: true})
 	awaitListening(newer).awaitAnswer("/readyz", "waits for a newer data format")
-	old.count("a", 1)
-	endAll(t, old)
-	newer.waitReady().count("a", 2)
+
+	if err := old.Close(); err != nil {
+		t.Fatal(err)
+	}
+	newer.waitReady().count("a", 1)
+	wantFormat(t, []*runningServer{newer}, msg.ReaderRules)
 	endAll(t, newer)
 }
 
-func TestLeaderWithANewerFormatWaitsVisiblyForEachReplica(t *testing.T) {
+func TestLeaderOfOldDataWaitsVisiblyForEachReplica(t *testing.T) {
 	fulltest.Slow(t, "waits for elections in real time")
 	t.Parallel()
-	c := replicaConfigs(t)
-	servers := startAll(t, []Config{raised(c[0]), raised(c[1])})
-	servers[0].awaitAnswer("/v1/replicas", "may not know format 2")
-	servers = append(servers, startServer(t, raised(c[2])).waitReady())
+	c := openReplicas(t, depotConfig(t, "replicas-format1"), readGolden(t, "testdata/releases/0.3.0/replicas-format1.txt"))
+	servers := []*runningServer{startServer(t, c[0]), startServer(t, c[1])}
+
+	awaitListening(servers[0]).awaitAnswer("/v1/replicas", "may not know format 7")
+
+	servers = append(servers, startServer(t, c[2]).waitReady())
 	servers[0].awaitAnswer("/readyz", `"ready"`)
-	servers[0].count("a", 1)
+	wantFormat(t, servers, msg.ReaderNewest)
 	endAll(t, servers...)
 }
 

@@ -156,6 +156,9 @@ func (n *replicaNode) keepLeading(ctx context.Context) error {
 		err = n.serveTerm(ctx, h)
 		deposed := h.Context().Err() != nil
 		_ = h.Close() // never fails
+		if errors.Is(err, host.ErrOlderNode) {
+			continue // a member was added after awaitFormat, which now waits for it
+		}
 		if !deposed {
 			return err
 		}
