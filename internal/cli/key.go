@@ -1,16 +1,11 @@
 package cli
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
-	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/store/transfer"
 )
 
@@ -41,20 +36,15 @@ func (c *commands) rewrite() *cobra.Command {
 				return usagef("name --data, --to and --encryption-keys")
 			}
 			keys, err := keyring.Read(c.keyFile)
-			if _, missing := os.Stat(from); err != nil || missing != nil { // OpenSite would create it
-				return errors.Join(err, missing)
+			if err != nil {
+				return err
 			}
 			move := func(config transfer.Config) (transfer.Report, error) {
-				return rewriteDirectory(cmd.Context(), from, to, config)
+				return transfer.BetweenDirectories(cmd.Context(), from, to, config)
 			}
 			report, err := transfer.FromDirectory(cmd.Context(), from, transfer.Config{Groups: 1, Keys: keys}, c.process.Stderr, move)
 			if err != nil {
 				return err
-			}
-			if within, err := transfer.IsWithin(to, from); err != nil {
-				fmt.Fprintf(c.process.Stderr, "warning: make sure that %s is not inside %s before you destroy that directory: %v\n", to, from, err)
-			} else if within {
-				fmt.Fprintf(c.process.Stderr, "warning: %s is inside %s: move it out before you destroy that directory\n", to, from)
 			}
 			if c.json {
 				return c.printValue(report)
@@ -65,22 +55,4 @@ func (c *commands) rewrite() *cobra.Command {
 	cmd.Flags().StringVar(&from, "data", "", "the data `directory`")
 	cmd.Flags().StringVar(&to, "to", "", "a new `directory`")
 	return cmd
-}
-
-// rewriteDirectory is transfer.BetweenDirectories without its refusals, and with the paths as they were typed.
-// Scripts and interrupted rewrites of earlier releases may rely on both.
-func rewriteDirectory(ctx context.Context, from, to string, c transfer.Config) (r transfer.Report, err error) {
-	source, err := embedded.OpenSite(embedded.Config{Dir: from, InheritOwner: true})
-	if err != nil {
-		return r, err
-	}
-	defer func() { err = errors.Join(err, source.Close()) }()
-	target, err := embedded.OpenSite(embedded.Config{Dir: to})
-	if err != nil {
-		return r, err
-	}
-	defer func() { err = errors.Join(err, target.Close()) }()
-	c.Source = source
-	c.Target = backup.Successor{Site: target, From: from}
-	return transfer.Run(ctx, c)
 }

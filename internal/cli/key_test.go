@@ -195,7 +195,7 @@ func TestRewriteKeepsTheMarkOfARestore(t *testing.T) {
 	}
 }
 
-func TestRewriteWarnsOfATargetInsideItsSource(t *testing.T) {
+func TestRewriteRefusesATargetInsideItsSource(t *testing.T) {
 	t.Parallel()
 	c, from := &connected{T: t}, t.TempDir()
 	keys := " --encryption-keys " + t.TempDir() + "/keys"
@@ -203,5 +203,5 @@ func TestRewriteWarnsOfATargetInsideItsSource(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.expect("key add a"+keys, "^$")
-	c.expect("key rewrite --data "+from+" --to "+from+"/new"+keys, "(?s)the data is in.*warning: .* is inside")
+	c.expect("key rewrite --data "+from+" --to "+from+"/new"+keys, "is the data directory, or inside it")
 }

@@ -24,10 +24,13 @@ func BetweenDirectories(ctx context.Context, from, to string, c Config) (r Repor
 		return r, err
 	}
 
-	if err := checkSource(from); err != nil {
-		return r, err
+	// A rehearsal may read the copy of a replica, because FromDirectory detaches it before the move.
+	if !c.rehearses {
+		if err := checkSource(from); err != nil {
+			return r, err
+		}
 	}
-	if within, err := IsWithin(to, from); err != nil {
+	if within, err := isWithin(to, from); err != nil {
 		return r, err
 	} else if within {
 		return r, fmt.Errorf("%s is the data directory, or inside it: choose a new directory beside %s", to, from)
@@ -78,8 +81,8 @@ func checkSource(dir string) error {
 		"and then move that directory (docs/guide/how-to/three-replicas.md)", dir, filepath.Join(replica, raft.CopyName))
 }
 
-// IsWithin reports whether a path, which need not exist, is a directory or lies below it.
-func IsWithin(path, dir string) (bool, error) {
+// isWithin reports whether a path, which need not exist, is a directory or lies below it.
+func isWithin(path, dir string) (bool, error) {
 	outer, err := os.Stat(dir)
 	if err != nil {
 		return false, err
