@@ -23,7 +23,7 @@ import (
 // faster. It upgrades an HTTP connection to the same address. Logins, errors and retries are the same.
 //
 // In a cluster it also connects to the nodes that own the entities, if it can reach them with equal
-// security. It uses HTTP with an older server, through a proxy, for large requests, and with the
+// security. It uses HTTP through a proxy, for large requests, and with the
 // option [OnlyHTTP] or [WithHTTPClient].
 func Dial(address string, options ...HTTPOption) Conn {
 	c := newHTTPConn(address, options)
@@ -52,7 +52,7 @@ const (
 	upgradeWait = time.Second
 	// pauseShort is the time until the next upgrade, after a failure that may pass soon.
 	pauseShort = time.Second
-	// pauseLong is that time at an older server or a proxy.
+	// pauseLong is that time at a proxy.
 	pauseLong = time.Minute
 )
 

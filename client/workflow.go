@@ -203,19 +203,11 @@ func (to *call) restart(r Request) error {
 	if r.CompletedChildren != "" {
 		query.Set("completed_children", r.CompletedChildren)
 	}
-	if mayLookLikeOptions(r.Body) {
-		query.Set("dry_run", "false") // the body is the input in any case
+	if len(r.Body) > 0 {
+		query.Set("dry_run", "false") // so the server takes no member of the input for an option
 	}
 	to.setQuery(query)
 	return to.setBody(r)
-}
-
-// mayLookLikeOptions reports whether a server might take a member of the input of a restart for an option. Other
-// inputs go without dry_run, which release 0.3.0 refuses.
-func mayLookLikeOptions(input []byte) bool {
-	text := strings.ToLower(string(input))
-	has := func(ending string) bool { return strings.Contains(text, ending+`"`) }
-	return has("run") || has("from") || has("force") || has("signals") || has("children")
 }
 
 func (to *call) promise(r Request) error {

@@ -41,7 +41,7 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	set.BoolVar(&lines, "json", false, "print JSON, one object per line")
 	keyFile := set.String("encryption-keys", "", keyring.FlagHelp)
 	renamedFrom := set.String("renamed-from", "", renamedHelp)
-	partial := set.Bool("allow-partial", false, "pass even if some of the data cannot be checked, as on a server of release 0.3.0")
+	partial := set.Bool("allow-partial", false, "pass even if some of the data cannot be checked")
 	var credentials login.Flags
 	credentials.Register(set)
 	if printHelp(stdout, set, checkUsage, arguments) {

@@ -8,10 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -162,16 +159,6 @@ func TestCheckFindsALostFieldInEachPlace(t *testing.T) {
 			"early: a waiting message for bill paid", "later: the input of the run", "second: the input of the run", "daily: the input of the schedule")...)
 	}
 	test("--server", s.Addr())
-
-	routes := http.NewServeMux()
-	routes.Handle("/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr()}))
-	routes.Handle(inventory.Path, http.NotFoundHandler())
-	older := httptest.NewServer(routes)
-	defer older.Close()
-	shown := []string{": " + check.OlderGaps, "later: the input", "second: the input", "zero: the input"}
-	checked(t, feeApp[feeInCents](0), 1, "--server", older.URL)
-	wantFindings(t, checked(t, feeApp[feeInCents](0), 0, "--server", older.URL, "--allow-partial"), append(shown, "begun: the input of the run may lose the field never", "begun: signal paid may")...)
-	wantFindings(t, checked(t, feeApp[feeAsAmount](0), 1, "--server", older.URL, "--allow-partial"), append(shown, inJournalsAndStates...)...)
 
 	endAll(t, s)
 	test("--data", c.DataDir)

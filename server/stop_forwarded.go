@@ -8,7 +8,7 @@ import (
 )
 
 // This file tells the forwarded calls that will be answered from those that may wait for hours. It asks their owners
-// for the details of the entities, which older releases have too.
+// for the details of the entities.
 
 // isAnsweredElsewhere reports whether another server works on a call that this one has forwarded. A wait for a run
 // does not count, because a run has no details, and neither does an owner that is silent for quietMax.

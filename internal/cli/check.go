@@ -53,7 +53,7 @@ func (c *commands) workflowCheck() *cobra.Command {
 	cmd.Flags().StringVar(&app, "app", "", "the new `program` of the application")
 	cmd.Flags().StringVar(&dir, "data", "", "read this data `directory` instead of asking a server")
 	cmd.Flags().StringVar(&renamedFrom, "renamed-from", "", "earlier `name` of the application")
-	cmd.Flags().BoolVar(&partial, "allow-partial", false, "pass even if some of the data cannot be checked, as on a server of release 0.3.0")
+	cmd.Flags().BoolVar(&partial, "allow-partial", false, "pass even if some of the data cannot be checked")
 	return cmd
 }
 

@@ -198,7 +198,7 @@ func (c *commands) printCluster(ctx context.Context) error {
 			cmp.Or(g.Owner, "-"), cmp.Or(g.Pinned, "-"), g.Epoch, g.Crashes, g.Entities, g.Activities, g.CPUMS, cmp.Or(cell(g.Reason), "-"), g.LagRecords, g.LagMessages)
 	}
 	_ = table.Flush() // writes to memory
-	text.WriteString(fitnessNote(status.Nodes) + unconvertedNote(status) + filesNote(status.Files) + otherNodesNote(status) + lossNote(status.LostCommits))
+	text.WriteString(fitnessNote(status.Nodes) + filesNote(status.Files) + otherNodesNote(status) + lossNote(status.LostCommits))
 	fmt.Fprintf(&text, "\n%s\n", cmp.Or(pendingWork(status), settledNote(status)))
 	return c.print(text.Bytes())
 }
@@ -226,18 +226,4 @@ func fitnessNote(nodes []answer.ClusterNode) string {
 		return ""
 	}
 	return "\n" + strings.Join(lines, "\n") + "\n"
-}
-
-// unconvertedNote returns a paragraph about the log groups without rows, if there are any.
-func unconvertedNote(status *answer.Cluster) string {
-	var numbers []string
-	for _, g := range status.Groups {
-		if g.Unconverted {
-			numbers = append(numbers, strconv.Itoa(g.Group))
-		}
-	}
-	if len(numbers) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("\nnot converted to format 3: %d of %d log groups (%s); see serve --memory\n", len(numbers), len(status.Groups), strings.Join(numbers, ", "))
 }

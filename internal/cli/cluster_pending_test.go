@@ -19,13 +19,6 @@ func TestStatusNamesVacantLogGroupsFirst(t *testing.T) {
 	}
 }
 
-func TestStatusCountsUnconvertedLogGroups(t *testing.T) {
-	got := unconvertedNote(&answer.Cluster{Groups: []answer.ClusterGroup{{}, {Group: 1, Unconverted: true}}})
-	if want := "\nnot converted to format 3: 1 of 2 log groups (1); see serve --memory\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
 func TestStatusSaysWhyANodeIsUnfit(t *testing.T) {
 	got := fitnessNote([]answer.ClusterNode{{ID: "a", Unfit: "peers", Unreached: []string{"b", "c"}}, {ID: "b"}})
 	if want := "\nnode a gets no log groups: it is cut off from other nodes\nnode a does not reach b, c\n"; got != want {

@@ -183,7 +183,7 @@ func (c *commands) setEndpoint() *cobra.Command {
 
 		r := httpRequest{method: http.MethodPut, path: path, repeatable: after == ""}
 		members := map[string]string{"url": address, "after": after, "secret": s.Secret, "old_secret": s.OldSecret}
-		if receipt != "" { // servers of release 0.4.0 refuse the member
+		if receipt != "" {
 			members["receipt"] = receipt
 		}
 		r.body, _ = json.Marshal(members) // texts have a JSON form

@@ -19,7 +19,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
@@ -294,9 +293,6 @@ func (c *commands) confirmBackfill(cmd *cobra.Command, path string) error {
 	}
 
 	body, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: path + "&dry_run=true", repeatable: true})
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == msg.CodeInvalidArgument {
-		return nil // an older server cannot count, and the backfill reports any other mistake
-	}
 	var counted answer.Backfilled
 	if err == nil {
 		err = json.Unmarshal(body, &counted)

@@ -221,7 +221,7 @@ func (c *commands) removeLetters(verb, done, short string) *cobra.Command {
 func (c *commands) pointToSources(cmd *cobra.Command) {
 	list, err := fetch[connect.List](c, cmd, httpRequest{method: http.MethodGet, path: "/v1/sources", repeatable: true})
 	if err != nil {
-		return // the server may be of an earlier release
+		return // the hint is optional
 	}
 	for _, s := range list.Sources {
 		if s.DeadLetters > 0 {

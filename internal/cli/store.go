@@ -28,9 +28,6 @@ func printCensus(w io.Writer, o *answer.Overview) {
 func printStore(w io.Writer, o *answer.Overview) {
 	s := o.Store
 	if s == nil {
-		if o.Format > 0 {
-			fmt.Fprintf(w, "format\t%d: all state is in memory; see serve --memory\n", o.Format)
-		}
 		return
 	}
 	fmt.Fprintf(w, "format\t%d\nstate in memory\t%d entities and runs, %d bytes of %d\n", o.Format, s.InMemory, s.MemoryBytes, s.MemoryLimitBytes)

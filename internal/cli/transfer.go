@@ -101,9 +101,7 @@ func (c *commands) transferWith(ctx context.Context, app string, set *flag.FlagS
 	program := exec.CommandContext(ctx, app, command...)
 	program.Args = append(program.Args, fmt.Sprint("--json=", c.json))
 	set.VisitAll(func(f *flag.Flag) {
-		if f.Name != "cluster-file" || f.Value.String() != "" { // a program of an earlier version lacks that flag
-			program.Args = append(program.Args, "--"+f.Name+"="+f.Value.String())
-		}
+		program.Args = append(program.Args, "--"+f.Name+"="+f.Value.String())
 	})
 	program.Stdout, program.Stderr = c.process.Stdout, terminal.Raw(c.process.Stderr) // for its progress
 	if err := program.Run(); err != nil {

@@ -31,7 +31,7 @@ func (n *ClusterNode) judgeFitness(d *host.Directory) {
 	}
 }
 
-// setReport hands the report to the storage. With other storage, the node counts as one of an earlier release.
+// setReport hands the report to the storage. Only a host.Mediator stores it.
 func (n *ClusterNode) setReport(cluster host.Cluster) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -55,7 +55,7 @@ func (s *severable) sever() {
 	}
 }
 
-// withoutReports hides host.Mediator, so that other nodes take this one for an earlier release.
+// withoutReports hides host.Mediator, so that the node stores no report.
 func withoutReports(c *node.ClusterConfig) { c.Cluster = struct{ host.Cluster }{c.Cluster} }
 
 func wantRefusal(t *testing.T, m *clusterMember, text string) {

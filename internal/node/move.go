@@ -16,7 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/plan"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/preload"
-	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/node/driver"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -42,10 +41,6 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	if err != nil {
 		n.notOpened(a.Group, err)
 		return
-	}
-	if a.Kind == member.Seize {
-		n.config.Logger.Warn("log group taken from a node that fails to open it: upgrade that node", "group", a.Group, "node", a.From.String())
-		retry.Sleep(n.running, watch.Gone) // its last attempt may have succeeded, and it answers reads until its lease ends
 	}
 	n.notify(func(o Observer) { o.GroupOpened(a.Group, g.epoch, g.recovered) })
 	g.busy, g.moved, g.reason = new(driver.Busy), n.now(), cmp.Or(a.Reason, plan.ForVacancy)

@@ -13,8 +13,6 @@ import (
 // all nodes accept the token, and a removed one ends the login at once.
 
 const (
-	// sharedTokenCookie is the name that consoles before release 0.9.0 use on all ports.
-	sharedTokenCookie = "holdfast-token"
 	// cookieBytesMax limits a value. Browsers keep 4,096 bytes with name and attributes: RFC 6265, section 6.1.
 	cookieBytesMax = 3750
 	// tokenCookiesMax keeps the head of a request well below the server's limit of 64 KiB.
@@ -47,12 +45,9 @@ func partName(name string, part int) string {
 	return name + "-" + strconv.Itoa(part)
 }
 
-// tokenOf returns the token in a browser's cookies, or "". A login outlasts the upgrade of its server.
+// tokenOf returns the token in a browser's cookies, or "".
 func tokenOf(r *http.Request) string {
-	return cmp.Or(readToken(r, tokenCookie(r)), readToken(r, sharedTokenCookie))
-}
-
-func readToken(r *http.Request, name string) string {
+	name := tokenCookie(r)
 	var token strings.Builder
 	for part := range tokenCookiesMax {
 		cookie, err := r.Cookie(partName(name, part))
@@ -67,11 +62,8 @@ func readToken(r *http.Request, name string) string {
 // storeToken sets the cookies of a token, and removes those of an earlier one.
 func (v *visit) storeToken(token string) {
 	v.makeRoom(len(token))
-	v.writeToken(sharedTokenCookie, "")
-	v.writeToken(tokenCookie(v.r), token)
-}
 
-func (v *visit) writeToken(name, token string) {
+	name := tokenCookie(v.r)
 	for part := range tokenCookiesMax {
 		length := min(len(token), cookieBytesMax)
 		if length > 0 {
@@ -88,7 +80,7 @@ func (v *visit) writeToken(name, token string) {
 func (v *visit) makeRoom(bytes int) {
 	var others []string
 	for _, cookie := range v.r.Cookies() {
-		isReplaced := strings.HasPrefix(cookie.Name, tokenCookie(v.r)) || strings.HasPrefix(cookie.Name, sharedTokenCookie)
+		isReplaced := strings.HasPrefix(cookie.Name, tokenCookie(v.r))
 		if anyTokenCookie.MatchString(cookie.Name) && !isReplaced {
 			others = append(others, cookie.Name)
 			bytes += len(cookie.Value)

@@ -1,7 +1,6 @@
 package karcli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,7 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
 	"github.com/holdfast-io/holdfast/internal/frontend/kar"
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/frontend/remote/place"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 )
@@ -136,8 +134,7 @@ func (s *settings) printWaiting(body []byte) int {
 		return s.fail("kar: %v", err)
 	}
 	for _, w := range list {
-		reason := cmp.Or(w.Reason, string(place.WaitQuarantine)) // older servers list only these
-		fmt.Fprintf(s.process.Stdout, "%q %q (%q) waits since %s: %s\n", w.Target, w.Path, w.Request, w.Since.Format(time.RFC3339), reason)
+		fmt.Fprintf(s.process.Stdout, "%q %q (%q) waits since %s: %s\n", w.Target, w.Path, w.Request, w.Since.Format(time.RFC3339), w.Reason)
 	}
 	return 0
 }

@@ -42,7 +42,7 @@ func (s *Server) Register(set *flag.FlagSet) {
 	set.StringVar(&s.Data, "data", "", "`directory` for a server in this process, which listens at --server")
 	set.Var((*post.Prefixes)(&s.AllowedURLs), "allow-url", "with --data: "+post.PrefixesHelp)
 	set.StringVar(&s.EncryptionKeys, "encryption-keys", "", "with --data: "+keyring.FlagHelp)
-	set.Func("memory", "with --data: `size` of the state to keep in memory, such as 256MiB; the rest is on disk; setting it converts older data", spelling.SetSize(&s.Memory))
+	set.Func("memory", "with --data: `size` of the state to keep in memory, such as 256MiB; the rest is on disk", spelling.SetSize(&s.Memory))
 }
 
 // Access is the way to a server.

@@ -58,11 +58,11 @@ func fill(c *remote.Completion) bool {
 	c.Changes = append(c.Changes, remote.Change{Kind: remote.ChangePut, Field: remote.FieldState, Key: "filler"})
 	value := &c.Changes[len(c.Changes)-1].Value
 	for step := len(filler) / 2; step > 0; step /= 2 {
-		if *value = filler[:len(*value)+step]; w.Excess(new(remote.Invocation), c) != "" {
+		if *value = filler[:len(*value)+step]; w.Excess(c) != "" {
 			*value = filler[:len(*value)-step]
 		}
 	}
-	return w.Excess(new(remote.Invocation), c) == ""
+	return w.Excess(c) == ""
 }
 
 func TestEngineTakesEachCompletionThatASidecarLetsThrough(t *testing.T) {
@@ -108,7 +108,7 @@ func TestSidecarCountsTheNamesOfChanges(t *testing.T) {
 	for n := range 20_000 {
 		c.Changes = append(c.Changes, remote.Change{Kind: remote.ChangePut, Field: submap, Key: fmt.Sprint(n)})
 	}
-	if worker.New(worker.Config{}).Excess(new(remote.Invocation), c) == "" {
+	if worker.New(worker.Config{}).Excess(c) == "" {
 		t.Errorf("a completion of %d bytes was let through", len(codec.Append(nil, c)))
 	}
 }

@@ -109,12 +109,10 @@ type ClusterGroup struct {
 	Activities  int       `json:"activities"`   // without an outcome
 	LagRecords  int       `json:"lag_records"`  // that are not durable
 	LagMessages int       `json:"lag_messages"` // without an acknowledgement
-	CPUMS       int       `json:"cpu_ms"`       // its share of its owner's CPU in a second; 0 at an owner of release 0.3.0
+	CPUMS       int       `json:"cpu_ms"`       // its share of its owner's CPU in a second
 
 	MovedAt time.Time `json:"moved_at,omitzero"` // when its owner opened it
 	Reason  string    `json:"reason,omitempty"`  // of that move: vacant, pin, drain, count or load
-
-	Unconverted bool `json:"unconverted,omitempty"` // its owner reports that all its state is in memory
 }
 
 // ClusterMove is a planned move of a log group.

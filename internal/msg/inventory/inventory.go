@@ -62,7 +62,7 @@ type Page struct {
 	Inputs     []Input
 	Field      Field   // PartField
 	Next       *Cursor // nil in the last page
-	HasFeeds   bool    // the pages have the entries of feeds, unlike those of release 0.4.0
+	HasFeeds   bool    // always set: without it, a check of release 0.9.0 warns that the entries of feeds are missing
 
 	Ended     []Instance    // the runs whose functions have returned, if their workflows have queries
 	HasEnded  bool          // the pages have all of those, unlike the pages of release 0.5.0

@@ -207,7 +207,7 @@ const (
 )
 
 // AllWaiting is the Name of a RequestQuarantined that also asks for the other invocations whose attempts
-// wait. Older servers ignore it.
+// wait.
 const AllWaiting = "waiting"
 
 // Request is a request of a process. Lane and Number identify it: the requests of a
@@ -282,7 +282,7 @@ type Hello struct {
 	Pool     string    // of a worker, whose Services are activities, and whose Slots count for all of them and all nodes
 	Code     string    // of a worker: the version of its code
 	Discards bool      // the process knows Eviction.Stale
-	Nonces   bool      // of a worker: it knows the nonces of tasks
+	Nonces   bool      // of a worker: it knows the nonces of tasks; a server refuses one that does not
 
 	OnlyCalls bool // the process will never offer anything, so one node is enough for it
 }
@@ -304,7 +304,7 @@ type Welcome struct {
 	Refused     string        // not empty: why the server refuses the session for good
 	Run         string        // name of this run of the server
 	Stale       bool          // the session ended before it was resumed, and its attempts are superseded
-	Takes       bool          // the server sends Taken; without it, a process keeps completions for a minute
+	Takes       bool          // always set: the server sends Taken; without it, a process of release 0.9.0 keeps completions for only a minute
 	View        *View         // of a node of a cluster; if its Self is not Hello.Address, only Relays begins a session
 	Balances    bool          // the server moves actors between processes that ask for it
 	WorkerLease time.Duration // for a worker: time without the owner of an attempt after which it ends the attempt

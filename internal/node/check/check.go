@@ -41,7 +41,6 @@ type Check struct {
 	sourceRules map[string]connect.SourceRule // as they are stored
 
 	allowPartial         bool
-	hasFeeds             bool // see inventory.Page
 	runs, states, inputs int
 	entries              int // of feeds
 }
@@ -140,7 +139,6 @@ func (c *Check) checkParts(ctx context.Context, read inventory.Read, first, last
 // checkRules returns the error with which a server of the program would refuse the data.
 func (c *Check) checkRules(first *inventory.Page) error {
 	c.partitions, c.values.Log = first.Partitions, msg.NewFieldLog(first.Rules)
-	c.hasFeeds = first.HasFeeds
 	if !first.HasEnded {
 		c.warnOfUnlisted()
 	}
@@ -238,9 +236,6 @@ func (c *Check) checkFeed(of msg.Ref, state *msg.Snapshot) error {
 	if c.kinds[of.Kind] == nil {
 		c.addUnknownFeed(of)
 		return nil
-	}
-	if !c.hasFeeds {
-		c.add(msg.Ref{}, Finding{Warning: true, Problem: "the server is of release 0.4.0, which does not list the entries of feeds; check a copy of the data with --data"})
 	}
 	return feed.Entries(state.Fields, func(value msg.Payload, stored msg.Time) {
 		c.entries++

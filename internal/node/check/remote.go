@@ -17,12 +17,9 @@ import (
 
 // Server checks the data of the running server at a URL, one partition after the other.
 func (c *Check) Server(ctx context.Context, address string, client *http.Client) (err error) {
-	remote := remote{strings.TrimSuffix(address, "/"), client}
+	address = strings.TrimSuffix(address, "/")
 	for p := 0; err == nil && p < max(c.partitions, 1); p++ {
-		err = c.Partition(ctx, Pages(ctx, remote.address, client, p))
-	}
-	if c.partitions == 0 && errors.Is(err, errNotThere) {
-		return c.checkOlder(ctx, remote)
+		err = c.Partition(ctx, Pages(ctx, address, client, p))
 	}
 	return err
 }
@@ -36,8 +33,6 @@ func Pages(ctx context.Context, address string, client *http.Client, partition i
 
 // ErrAddress reports an address that is no URL.
 var ErrAddress = errors.New("invalid address")
-
-var errNotThere = errors.New("404 Not Found")
 
 // remote sends requests to a server over HTTP.
 type remote struct {
@@ -80,9 +75,6 @@ func (r remote) get(ctx context.Context, path string, into any) error {
 	}
 	defer response.Body.Close()
 
-	if response.StatusCode == http.StatusNotFound {
-		return fmt.Errorf("GET %s: %w", path, errNotThere)
-	}
 	if response.StatusCode != http.StatusOK {
 		reason, _ := io.ReadAll(io.LimitReader(response.Body, reasonBytesMax)) // the status will do
 		return fmt.Errorf("GET %s: %s: %s", path, response.Status, bytes.TrimSpace(reason))

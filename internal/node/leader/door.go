@@ -156,8 +156,7 @@ func (d *Door) termReady() error {
 	return errLoading
 }
 
-// askLeader returns an error unless the leader answers and is ready. Older versions do not know the
-// question; their answer counts as ready.
+// askLeader returns an error unless the leader answers and is ready.
 func (d *Door) askLeader() error {
 	ctx, cancel := context.WithTimeout(context.Background(), holdMax)
 	defer cancel()
@@ -174,7 +173,7 @@ func (d *Door) askLeader() error {
 		return errNoLeader
 	}
 	defer response.Body.Close()
-	if response.StatusCode == http.StatusOK || response.StatusCode == http.StatusNotFound {
+	if response.StatusCode == http.StatusOK {
 		return nil
 	}
 	reason, _ := io.ReadAll(io.LimitReader(response.Body, reasonBytesMax)) // the status is the answer

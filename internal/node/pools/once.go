@@ -9,7 +9,7 @@ import (
 )
 
 // This file assigns the tasks that run at most once (docs/adr/0196). The owner reserves a slot, gets the engine's
-// consent, and only then sends the task. So workers need not know the option, and older ones honour it too.
+// consent, and only then sends the task. So workers need not know the option.
 
 // askToBegin sends the task of a new holding once the engine has consented.
 func (h *holding) askToBegin() {

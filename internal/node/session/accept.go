@@ -262,7 +262,7 @@ func isRefusal(r *http.Response) bool {
 
 // errUpgradeLost reports that the server got a request without its upgrade, and that polling has failed, too.
 var errUpgradeLost = errors.New("a proxy has dropped the upgrade, and polling has failed: " +
-	"let it pass the headers Upgrade and Connection over HTTP/1.1, or update an older server")
+	"let it pass the headers Upgrade and Connection over HTTP/1.1")
 
 // upgradeOrPoll returns an upgraded connection, or a polled one if a proxy has dropped or refused the upgrade.
 func (c *ClientConfig) upgradeOrPoll(ctx context.Context, server string) (*upgraded, error) {

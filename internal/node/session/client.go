@@ -109,7 +109,6 @@ type Client struct {
 	seeds     []string       // the addresses in the configuration
 	homeToken uint64         // random; see chooseHome
 	connected chan struct{}  // closed when requests have a route for the first time
-	takes     atomic.Bool    // the server sends Taken
 	dismissed atomic.Bool    // see Dismiss
 	failed    chan error     // ends Run
 	tasks     sync.WaitGroup // goroutines of Run
@@ -181,9 +180,6 @@ func (c *Client) Dismiss() { c.dismissed.Store(true) }
 
 // Dismissed reports whether Dismiss was called.
 func (c *Client) Dismissed() bool { return c.dismissed.Load() }
-
-// ReportsTaken reports whether the server sends Taken. Older servers do not.
-func (c *Client) ReportsTaken() bool { return c.takes.Load() }
 
 // CompletionBytesMax returns the least limit that the nodes have announced, because a log group can move
 // to any of them. It is 0 if one has announced none. Before the first Welcome, it is the largest limit.
@@ -294,7 +290,7 @@ func (c *Client) Balance() {
 	}
 }
 
-// SuspendBalance undoes Balance. No frame does that, so it replaces the connections. A server before 0.8.0 goes on moving actors.
+// SuspendBalance undoes Balance. No frame does that, so it replaces the connections.
 func (c *Client) SuspendBalance() {
 	c.mu.Lock()
 	balanced := c.balances

@@ -193,7 +193,6 @@ func (c *Client) welcomed(ctx context.Context, l *link, conn *Conn, w *remote.We
 	l.tried, l.welcome, l.route = true, w, &route{conn: conn, relays: w.Relays}
 	l.failure = nil
 	c.lastRun = w.Run
-	c.takes.Store(w.Takes)
 	c.sendBalance(l)
 	if l.outdated {
 		conn.Fail(errOutdated)

@@ -15,7 +15,7 @@ import (
 
 // This file lets a verification mark damaged parts of files and checkpoints, so that the next backup copies them again.
 
-// markPrefix and the name of a damaged object are the name of its mark. Earlier releases ignore such an object.
+// markPrefix and the name of a damaged object are the name of its mark.
 const markPrefix = "DAMAGED-"
 
 // verifyParts reads objects that are not of the log, and marks the damaged ones. Its error names the first.

@@ -104,9 +104,7 @@ func (s source) forget(ctx context.Context) error {
 
 // items calls take with each item of an answer.
 func (s source) items(ctx context.Context, method, part, query string, take func([]byte) error) error {
-	if s.reader > 1 { // older servers refuse the parameter
-		query += fmt.Sprint("&reader=", s.reader)
-	}
+	query += fmt.Sprint("&reader=", s.reader)
 	return s.request(ctx, method, part, query, func(r io.Reader) error {
 		for {
 			item, err := feed.ReadItem(r)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os/exec"
 	"path/filepath"
@@ -59,22 +58,6 @@ func TestConsolesOnTwoPortsKeepTheirLogins(t *testing.T) {
 	payments.open("/ui/schedules").has("report/hourly").has("Log out")
 	payments.post("/ui/logout", nil).lacks("Log out")
 	orders.open("/ui/schedules").has("report/hourly")
-}
-
-func TestLoginOfAnEarlierReleaseLastsUntilItsLogout(t *testing.T) {
-	t.Parallel()
-	s, token := serveGuarded(t, "olga")
-	console := must(url.Parse(s.url + "/ui/"))
-	s.browser.Jar.SetCookies(console, []*http.Cookie{
-		{Name: "holdfast-token", Value: token[:9], Path: "/ui/"}, {Name: "holdfast-token-1", Value: token[9:], Path: "/ui/"},
-	})
-
-	s.open("/ui/schedules").has("report/hourly").has("Log out")
-	s.post("/ui/logout", nil).lacks("Log out")
-
-	if left := s.browser.Jar.Cookies(console); len(left) > 0 {
-		t.Errorf("%d cookies outlast the login", len(left))
-	}
 }
 
 func TestLargeTokensOfTwoConsolesLockNoOneOut(t *testing.T) {

@@ -16,9 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
-	"github.com/holdfast-io/holdfast/internal/frontend/kar"
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/frontend"
-	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/session"
@@ -39,7 +37,6 @@ type cluster struct {
 	names  atomic.Int32
 	barred string // session that cannot reach new nodes
 	host   string // in the addresses that new nodes announce; empty: that of their wires
-	older  bool   // new nodes announce no limit of completions, as release 0.8.0
 	nodes  []*member
 }
 
@@ -103,10 +100,6 @@ func newCluster(t *testing.T, nodes int, config frontend.Config) *cluster {
 func (c *cluster) addNode() *member {
 	m := &member{frontend: frontend.New(c.config)}
 	actors := m.frontend.Program()
-	if c.older {
-		m.frontend.Pool = pool.New(pool.Config{Model: m.frontend})
-		actors = kar.New(kar.Config{Attempts: m.frontend.Pool})
-	}
 	poller := session.NewPoller(discard)
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if session.IsPoll(r) {

@@ -346,7 +346,7 @@ func (s *Sidecar) complete(a *attempt, c *remote.Completion) {
 
 // refuseExcess replaces a completion that is too large with an error for the caller, and reports whether it did.
 func (s *Sidecar) refuseExcess(a *attempt, c *remote.Completion) bool {
-	excess := s.client.Excess(&a.Invocation, c)
+	excess := s.client.Excess(c)
 	if excess == "" || c.Lost != "" {
 		return false
 	}

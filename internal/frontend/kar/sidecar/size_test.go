@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar"
-	"github.com/holdfast-io/holdfast/internal/frontend/kar/frontend"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/worker"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
@@ -280,50 +278,6 @@ func TestSmallBodyWithTooLargeChangesGets413(t *testing.T) {
 
 	wantStatus(t, update(p), 413, "the changes are too large")
 	want(t, p.invoke("x", "update", "[]"), 200, actorJSON, value(413))
-}
-
-func TestSidecarKeepsTheOldLimitWhileANodeAnnouncesNone(t *testing.T) {
-	fulltest.Slow(t, "moves tens of megabytes")
-	c := newCluster(t, 1, frontend.Config{})
-	c.older = true
-	old := c.addNode()
-	p := c.join(&app{methods: map[string]method{
-		"one": func(c *call) any {
-			return c.askBy(h2c, http.MethodPut, "/kar/v1/actor/A/x/state/a", quoted(9_000_000)).status
-		},
-		"two": func(c *call) any {
-			c.set("a", quoted(4_500_000))
-			c.set("b", quoted(4_500_000))
-			return nil
-		},
-		"many": func(c *call) any {
-			entries := make([]string, 300_000)
-			for n := range entries {
-				entries[n] = fmt.Sprintf(`"%07d":123456`, n)
-			}
-			return c.ask(http.MethodPost, "/kar/v1/actor/A/x/state", `{"updates":{`+strings.Join(entries, ",")+`}}`).status
-		},
-		"remove": func(c *call) any {
-			keys := make([]string, 450_000)
-			for n := range keys {
-				keys[n] = `"` + strconv.FormatInt(int64(n), 36) + `"`
-			}
-			return c.ask(http.MethodPost, "/kar/v1/actor/A/x/state", `{"removals":[`+strings.Join(keys, ",")+`]}`).status
-		},
-	}}, patient)
-
-	want(t, p.invoke("x", "one", "[]"), 200, actorJSON, value(413))
-	wantStatus(t, p.invoke("x", "two", "[]"), 413, fmt.Sprint(worker.RecordBytesMax))
-	wantStatus(t, p.invoke("x", "many", "[]"), 413, fmt.Sprint(8<<20))
-	t.Run("removals of absent keys", func(t *testing.T) {
-		if testing.Short() {
-			t.Skip("it removes 450,000 keys, which is too slow under the race detector, so -short leaves it out")
-		}
-		want(t, p.invoke("x", "remove", "[]"), 200, actorJSON, value(200)) // release 0.8.0 writes nothing for an absent key
-	})
-
-	c.stopNode(old)
-	livetest.Eventually(t, "the limit rises", func() bool { return p.invoke("x", "two", "[]").status == http.StatusNoContent })
 }
 
 // takenOver is a frontend that accepts a large completion, and then refuses its turn. Release 0.8.0 does the

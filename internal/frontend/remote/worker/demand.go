@@ -23,7 +23,7 @@ func (w *Worker) ReportDemand(ctx context.Context, g *idle.Gate) {
 		}
 		if a.Result.Failure != "" && !warned {
 			warned = true
-			w.config.Logger.Warn("the server takes no reports of demand: upgrade it", "error", a.Result.Failure)
+			w.config.Logger.Warn("the server refuses a report of demand", "error", a.Result.Failure)
 		}
 
 		var demanded <-chan struct{}

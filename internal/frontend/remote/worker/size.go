@@ -8,7 +8,7 @@ import (
 
 const (
 	// RecordBytesMax bounds the body of a request: 8 MiB, less the names and numbers in a record.
-	// It also bounds the keys and values of a completion, unless the server announces another limit.
+	// It also bounds a completion with its changes, unless the server announces another limit.
 	RecordBytesMax = 8<<20 - 64<<10
 	// resultBytesMax bounds a result, which is in the record twice when another
 	// actor gets it.
@@ -17,8 +17,8 @@ const (
 	sendBytes = 256
 )
 
-// Excess returns why Complete would replace the completion of an invocation with an error for its size, or "" if it fits.
-func (w *Worker) Excess(i *remote.Invocation, c *remote.Completion) string {
+// Excess returns why Complete would replace a completion with an error for its size, or "" if it fits.
+func (w *Worker) Excess(c *remote.Completion) string {
 	if size := len(c.Result.Body); size > resultBytesMax {
 		return fmt.Sprintf("the result is too large: %d bytes, want at most %d", size, resultBytesMax)
 	}
@@ -39,36 +39,10 @@ func (w *Worker) Excess(i *remote.Invocation, c *remote.Completion) string {
 		return ""
 	}
 
-	// A node that announces no limit takes what the sidecar of its release lets through, if a frame carries it.
-	// But its engine also counts framing, and a turn that it refuses stops the actor.
-	limit := w.CompletionBytesMax()
-	if limit == 0 {
-		limit = remote.CompletionBytesMax
-		if values := valuesSize(c); values > RecordBytesMax {
-			size, limit = values, RecordBytesMax
-		} else if turn := leastTurnSize(i, c); turn > oldTurnBytesMax {
-			size, limit = turn, oldTurnBytesMax
-		}
-	}
-	if size > limit {
+	if limit := w.ChangesBytesMax(); size > limit {
 		return fmt.Sprintf("the result, the changes and the messages are too large: %d bytes, want at most %d", size, limit)
 	}
 	return ""
-}
-
-// valuesSize returns the size of a completion as the sidecar of release 0.8.0 counts it, without names and framing.
-func valuesSize(c *remote.Completion) int {
-	size := len(c.Result.Body)
-	for n := range c.Changes {
-		size += len(c.Changes[n].Key) + len(c.Changes[n].Value)
-	}
-	for n := range c.Sends {
-		size += len(c.Sends[n].Invocation.Body)
-	}
-	if c.Tail != nil {
-		size += len(c.Tail.Body)
-	}
-	return size
 }
 
 // ChangesBytesMax returns the limit of a completion with its changes.

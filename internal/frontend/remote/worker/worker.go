@@ -176,7 +176,7 @@ func (w *Worker) Expired() {
 // Complete ends an attempt. If there is no connection, the server gets the completion
 // at the next one. An error for the caller replaces a completion that is too large.
 func (w *Worker) Complete(a *remote.Assignment, c *remote.Completion) {
-	if excess := w.Excess(&a.Invocation, c); excess != "" {
+	if excess := w.Excess(c); excess != "" {
 		c = &remote.Completion{Result: remote.Failed(http.StatusRequestEntityTooLarge, "%s", excess)}
 	}
 	i := &a.Invocation
@@ -195,18 +195,17 @@ func (w *Worker) Complete(a *remote.Assignment, c *remote.Completion) {
 	}
 }
 
-// KeptFor bounds how long a completion is kept if the server never reports that it is
-// durable: older servers do not, and none does for an attempt that was lost. If the
-// server assigns the attempt again later, it starts again, and nothing of the first
-// one has happened.
+// KeptFor bounds how long the completion of a lost attempt is kept, because the server never
+// reports that as durable. If the server assigns the attempt again later, it starts again,
+// and nothing of the first one has happened.
 const KeptFor = time.Minute
 
-// Forget forgets completions that have been kept for KeptFor. Call it now and then.
+// Forget forgets the completions of lost attempts that have been kept for KeptFor. Call it now and then.
 func (w *Worker) Forget(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for token, c := range w.completed {
-		if now.Sub(c.at) > KeptFor && (c.completion.Lost != "" || !w.ReportsTaken()) {
+		if now.Sub(c.at) > KeptFor && c.completion.Lost != "" {
 			delete(w.completed, token)
 		}
 	}

@@ -12,7 +12,7 @@ type merit [5]int
 
 // The elements of a merit. A node that leaves has none of them.
 const (
-	meritBound   = iota // log groups at nodes of earlier releases, which cannot give them up without a connection
+	meritBound   = iota // log groups at nodes that store no report, and so cannot give them up without a connection
 	meritAble           // nodes that are not drained, and read the bucket
 	meritWilling        // nodes that are not drained
 	meritStaying        // nodes

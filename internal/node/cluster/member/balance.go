@@ -34,7 +34,6 @@ type window struct {
 	groups     []host.Ownership
 	cpu        []float64 // by log group: sum of the reports, in processors
 	reports    []int     // by log group
-	barred     bool      // a log group has all its state in memory, for which another node may lack room
 	processors map[host.NodeID]int
 }
 
@@ -80,7 +79,6 @@ func (w *window) add(number uint16, l wire.Load) {
 	if w.cpu != nil {
 		w.cpu[number] += float64(l.CPU) / 1000
 		w.reports[number]++
-		w.barred = w.barred || l.Unconverted
 	}
 }
 
@@ -122,7 +120,7 @@ func (m *Member) place(now time.Duration, d *host.Directory) {
 	for i, node := range d.Nodes {
 		processors[i] = float64(w.processors[node.ID])
 	}
-	if w.barred || slices.Min(processors) <= 0 || slices.Min(w.reports) < max(1, int(m.Window/ReportEvery/2)) {
+	if slices.Min(processors) <= 0 || slices.Min(w.reports) < max(1, int(m.Window/ReportEvery/2)) {
 		return
 	}
 

@@ -310,11 +310,6 @@ func TestLoadMovesNothingUnlessAllNodesMayBalance(t *testing.T) {
 				f.d.Groups[number].Pinned = f.d.Nodes[0].ID
 			}
 		},
-		"a log group has all its state in memory": func(f *fleet) {
-			for second := range 600 {
-				f.due[second] = append(f.due[second], func() { f.members[0].SetLoad(1, 1, wire.Load{Unconverted: true}) })
-			}
-		},
 	} {
 		f := lopsided(t)
 		change(f)

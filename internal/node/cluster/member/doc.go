@@ -4,9 +4,8 @@
 //
 // Invariants:
 //
-//  1. A node opens a log group only if no living node owns it, if its owner has yielded
-//     it, or if its owner keeps acquiring it without running or offering it. Storage compares the
-//     epoch, so that one of several nodes succeeds.
+//  1. A node opens a log group only if no living node owns it, or if its owner has yielded
+//     it. Storage compares the epoch, so that one of several nodes succeeds.
 //  2. A log group that a newer epoch belongs to is closed.
 //  3. A log group that was yielded and has no new owner after YieldMax is opened again.
 //  4. No log group stays without a node that runs it, or at a node that leaves, beside a node that can

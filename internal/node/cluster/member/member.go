@@ -34,7 +34,6 @@ const (
 	Take                      // Group, Epoch, From: load it, let its owner yield it, and run it; then call Opened or NotOpened
 	Close                     // Group: stop it, because another node owns it; then call Closed
 	Offer                     // Group, Epoch: tell all nodes that this one has yielded it, because it does not run it
-	Seize                     // Group, Epoch, From: as Open, but wait for watch.Gone after acquiring it
 	Release                   // Group, Epoch: yield it, although no node has asked
 	Free                      // Group, Epoch: make it vacant in the database
 )
@@ -73,7 +72,7 @@ type group struct {
 
 // Member is a node of a cluster. It is not safe for concurrent use.
 type Member struct {
-	// Hears reports whether the frames of a node arrive. If it is nil, no log group is seized.
+	// Hears reports whether the frames of a node arrive. If it is nil, those of all nodes do.
 	Hears func(host.NodeID) bool
 	// Window is the time over which loads are averaged. If it is zero, no log group moves by its load.
 	Window time.Duration
@@ -125,7 +124,6 @@ func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action
 			actions = append(actions, Action{Kind: Open, Group: number, Epoch: d.Groups[number].Epoch})
 		}
 	}
-	actions = append(actions, m.seize(now, d)...)
 	m.balance(now, d)
 	if len(dead) == 0 {
 		for _, move := range m.nextMoves(now, d) {
@@ -140,7 +138,7 @@ func (m *Member) Miss() {
 	m.watch.Miss()
 	for i := range m.needs {
 		n := &m.needs[i]
-		n.free, n.departing, n.faults, n.streak = 0, 0, 0, streak{}
+		n.free, n.departing, n.faults = 0, 0, 0
 	}
 }
 

@@ -27,7 +27,6 @@ type need struct {
 	offered   msg.Epoch // that its owner has yielded; 0: none since served
 	served    msg.Epoch // of the last known opening
 	faults    int       // of the attempts of this node since then
-	streak    streak
 }
 
 // stopwatch is the time at which a condition began to hold; 0: it does not.
@@ -49,7 +48,6 @@ func (s stopwatch) exceeds(now, limit time.Duration) bool {
 func (m *Member) Offered(number uint16, epoch msg.Epoch) {
 	if n := &m.needs[number]; epoch >= n.served {
 		n.offered = max(n.offered, epoch)
-		n.streak = streak{}
 	}
 }
 

@@ -95,7 +95,7 @@ func (l *load) Fields(v *codec.Visitor) {
 	codec.Number(v, 2, 64, &l.Activities)
 	codec.Number(v, 3, 64, &l.Records)
 	codec.Number(v, 4, 64, &l.Messages)
-	v.Bool(5, &l.Unconverted)
+	// The number 5 is retired.
 	codec.Number(v, 6, 64, &l.CPU)
 	v.Time(7, &l.Moved)
 	v.Text(8, &l.Reason)

@@ -44,7 +44,6 @@ type Frame struct {
 	Files     []byte // the bucket as the sender sees it, as JSON of answer.ClusterFiles
 
 	// Sent is the time of sending, by the clock that the times of Request refer to. It is 0 if there are none.
-	// Releases up to 0.6.0 neither send nor read it, so a request to or from them keeps its times.
 	Sent msg.Time
 }
 
@@ -55,15 +54,12 @@ type Load struct {
 	Records    int // that are not durable
 	Messages   int // without an acknowledgement
 
-	Unconverted bool // it has no rows; releases up to 0.3.0 do not say so
-
-	// Releases up to 0.3.0 send none of these.
 	CPU    int      // its share of its node's CPU, in milliseconds a second
 	Moved  msg.Time // when its owner opened it
 	Reason string   // of that move: a plan.Reason
 }
 
-// Balance is the report of a node that lets log groups follow their load. Releases up to 0.3.0 ignore it.
+// Balance is the report of a node that lets log groups follow their load.
 type Balance struct {
 	Processors int
 	Placement  Placement // the latest that the node knows

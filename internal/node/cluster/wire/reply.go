@@ -31,7 +31,7 @@ func (r *reply) Fields(v *codec.Visitor) {
 	codec.Number(v, 21, 32, &r.Rules)
 	codec.OptionalAs(v, 40, &r.Findings, func(f *msg.Findings) codec.Noun { return (*findings)(f) })
 	v.Texts(1840, &r.Permits)
-	if r.Err != nil { // An older node skips the pause, and advises its usual one.
+	if r.Err != nil {
 		codec.Number(v, 2180, 32, &r.Err.Advice.PauseSeconds)
 		v.Bool(2310, &r.Err.Advice.Refusal)
 	}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -42,8 +41,6 @@ type Hub struct {
 	config   HubConfig
 	remote   map[string]bool // activities that run on workers
 	acceptor session.Acceptor
-
-	wantsNonces atomic.Bool // see RefuseOlder
 
 	mu     sync.Mutex
 	table  *pools.Table
@@ -284,9 +281,8 @@ func (h *Hub) refusal(hello *remote.Hello) string {
 		return "this server speaks another version of the protocol: use programs of the same version"
 	case hello.App != app:
 		return fmt.Sprintf("the server runs the application %s, and this worker %.64q: check --server", app, hello.App)
-	case !hello.Nonces && h.wantsNonces.Load():
-		return "the data of this server has format 6 or later, which needs Holdfast 0.5.0 or later: upgrade the worker and start it again; " +
-			"the activities of its pool wait until then"
+	case !hello.Nonces: // it would give other keys to the requests of a retry
+		return "this worker's Holdfast is too old: upgrade the worker and start it again; the activities of its pool wait until then"
 	case msg.ValidName(hello.Pool) != nil || msg.ValidKey(hello.Session) != nil || hello.Slots == 0 || hello.Slots > SlotsMax:
 		return fmt.Sprintf("a worker must have a name, a pool, and 1 to %d slots", SlotsMax)
 	case slices.Contains(h.config.InServer, hello.Pool):

@@ -90,7 +90,6 @@ spec:
             - {{ print "--sidecar-resources=" (toJson .) | quote }}
             {{- end }}
             {{- with int .Values.drainSeconds }}
-          {{- /* The image of 0.3.0 ignores the variable, but would refuse the flag. */}}
           env:
             - {name: HOLDFAST_DRAIN_SECONDS, value: {{ quote . }} }
           lifecycle:

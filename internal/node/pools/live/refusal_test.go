@@ -8,17 +8,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/session"
 )
 
-func TestOlderWorkerIsRefusedOnlyAfterTheRaise(t *testing.T) {
+func TestWorkerWithoutNoncesIsRefused(t *testing.T) {
 	var h Hub
 	newer := pools.Hello(&h.config.Description, "w", "p", 1)
 	newer.Version = session.Version
 	older := *newer
 	older.Nonces = false
-	if reason := h.refusal(&older); reason != "" {
-		t.Errorf("before the raise: got %q", reason)
-	}
-	h.RefuseOlder()
+
 	if old, recent := h.refusal(&older), h.refusal(newer); !strings.Contains(old, "upgrade the worker") || recent != "" {
-		t.Errorf("after the raise: got %q and %q, want only the older worker refused", old, recent)
+		t.Errorf("got %q and %q, want only the older worker refused", old, recent)
 	}
 }
