@@ -101,6 +101,8 @@ type stuckLog struct {
 	writes chan chan struct{} // if not nil, each append sends a channel here and waits until it is closed
 }
 
+func (s *stuckLog) Files() host.Files { return host.FilesOf(s.Host) }
+
 func (s *stuckLog) Log() host.Log { return &waitingLog{s.Host.Log(), s} }
 
 type waitingLog struct {

@@ -134,8 +134,9 @@ func TestCloseStopsEndlessMessages(t *testing.T) {
 	if err := r.startAs(endless); err != nil {
 		t.Fatal(err)
 	}
-	if got := r.Recovery(); got.Records > 4*rigPartitions {
-		t.Errorf("%d records were replayed, want a last checkpoint", got.Records)
+	// The frame that was open during the last publication is read again, however many records it has.
+	if got := r.Recovery(); got.Frames > rigPartitions {
+		t.Errorf("%d frames were replayed, want a last publication", got.Frames)
 	}
 	<-endless.turns // the entities continue
 	r.crash()

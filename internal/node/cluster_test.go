@@ -140,6 +140,7 @@ func (r *clusterRig) join(options ...func(*node.ClusterConfig)) *clusterMember {
 	for _, option := range options {
 		option(&config)
 	}
+	config.Rows = orFlatRows(config.Rows)
 	if m.ClusterNode, err = node.Join(r.t.Context(), config); err != nil {
 		r.t.Fatal(err)
 	}

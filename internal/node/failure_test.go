@@ -7,10 +7,12 @@ package node_test
 // that fails on demand.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -100,66 +102,92 @@ func TestFullDiskRefusesOnlyNewWork(t *testing.T) {
 	r.stop()
 }
 
-// brokenSnapshots is a host that cannot store checkpoints.
-type brokenSnapshots struct {
+// faultyFiles are the files of a host, with some operations that fail or lie.
+type faultyFiles struct {
+	host.Files
+	create, publish, list, read error
+	edit                        func(*host.Manifest) // may be nil
+}
+
+type faultyHost struct {
 	host.Host
-	create, publish error
+	files faultyFiles
 }
 
-func (b brokenSnapshots) Snapshots() host.Snapshots { return failingSnapshots{b.Host.Snapshots(), b} }
+func (h faultyHost) Files() host.Files { return h.files }
 
-type failingSnapshots struct {
-	host.Snapshots
-	broken brokenSnapshots
-}
-
-func (s failingSnapshots) Create(p msg.Partition) (host.SnapshotWriter, error) {
-	if s.broken.create != nil {
-		return nil, s.broken.create
+// withFiles returns a value for rig.wrap.
+func withFiles(files faultyFiles) func(host.Host) host.Host {
+	return func(h host.Host) host.Host {
+		files.Files = host.FilesOf(h)
+		return faultyHost{h, files}
 	}
-	return s.Snapshots.Create(p)
 }
 
-func (s failingSnapshots) Publish(list []host.Published) error {
-	if s.broken.publish != nil {
-		return s.broken.publish
+func (f faultyFiles) Create(id host.FileID) (host.SnapshotWriter, error) {
+	if f.create != nil {
+		return nil, f.create
 	}
-	return s.Snapshots.Publish(list)
+	return f.Files.Create(id)
 }
 
-func TestFailedCheckpointsDoNotStopTheNode(t *testing.T) {
-	// A loop tries a checkpoint after 1 MiB of its own records, and each partition may have its own loop.
+func (f faultyFiles) Publish(m host.Manifest) error {
+	if f.publish != nil {
+		return f.publish
+	}
+	return f.Files.Publish(m)
+}
+
+func (f faultyFiles) Manifest() (host.Manifest, error) {
+	m, err := f.Files.Manifest()
+	if f.edit != nil {
+		m.Checkpoints = slices.Clone(m.Checkpoints)
+		f.edit(&m)
+	}
+	return m, cmp.Or(f.list, err)
+}
+
+func (f faultyFiles) Read(id host.FileID, first, count int) ([][]byte, error) {
+	if f.read != nil {
+		return nil, f.read
+	}
+	return f.Files.Read(id, first, count)
+}
+
+func TestFailedPublicationsDoNotStopTheNode(t *testing.T) {
+	// A loop asks for a publication after 1 MiB of its own records, and each partition may have its own loop.
 	const entities = 12 * rigPartitions
-	for name, broken := range map[string]brokenSnapshots{"create": {create: errCable}, "publish": {publish: errCable}} {
-		r := newRig(t)
-		r.config.Rows.PublishBytes = 1
-		r.wrap = func(h host.Host) host.Host { broken.Host = h; return broken }
+	for name, broken := range map[string]faultyFiles{"create": {create: errCable}, "publish": {publish: errCable}} {
+		r := newRig(t).start()
+		r.stop() // the data has its first manifest
+		r.config.Rows.PublishBytes = 1 << 20
+		r.wrap = withFiles(broken)
 		r.start()
 		for n := range entities {
 			r.must(r.do(fmt.Sprint(n), order{Write: strings.Repeat("x", 100_000)}))
 		}
-		r.until("a checkpoint is tried", func() bool { return r.Stats(context.Background()).Loops.CheckpointFailures > 0 })
+		r.until("a publication is tried", func() bool { return r.Stats(context.Background()).Loops.CheckpointFailures > 0 })
 		r.stop()
 		if !strings.Contains(r.log.String(), errCable.Error()) {
 			t.Errorf("%s: the log does not contain the cause: %s", name, r.log)
 		}
 		r.wrap = nil
 		r.start()
-		if got := r.Recovery(); got.Entities != entities || got.Checkpoints > 0 {
-			t.Errorf("%s: got %+v, want %d entities and no checkpoints", name, got, entities)
+		if got := r.Recovery(); got.Entities != entities || got.Records < entities {
+			t.Errorf("%s: got %+v, want %d entities from the log", name, got, entities)
 		}
 		r.stop()
 	}
 }
 
-// unreadable is a host that cannot be read.
+// unreadable is a host whose log cannot be read.
 type unreadable struct {
 	host.Host
-	current, slices, frames, acquire error
+	frames, acquire error
 }
 
-func (u unreadable) Log() host.Log             { return unreadableLog{u.Host.Log(), u} }
-func (u unreadable) Snapshots() host.Snapshots { return unreadableSnapshots{u.Host.Snapshots(), u} }
+func (u unreadable) Log() host.Log     { return unreadableLog{u.Host.Log(), u} }
+func (u unreadable) Files() host.Files { return host.FilesOf(u.Host) }
 
 type unreadableLog struct {
 	host.Log
@@ -180,33 +208,17 @@ func (l unreadableLog) Frames(from msg.FrameNumber) iter.Seq2[host.Frame, error]
 	return func(yield func(host.Frame, error) bool) { yield(host.Frame{}, l.u.frames) }
 }
 
-type unreadableSnapshots struct {
-	host.Snapshots
-	u unreadable
-}
-
-func (s unreadableSnapshots) Current() ([]host.Checkpoint, error) {
-	if s.u.current != nil {
-		return nil, s.u.current
-	}
-	return s.Snapshots.Current()
-}
-
-func (s unreadableSnapshots) Slices(c host.Checkpoint) iter.Seq2[[]byte, error] {
-	if s.u.slices == nil {
-		return s.Snapshots.Slices(c)
-	}
-	return func(yield func([]byte, error) bool) { yield(nil, s.u.slices) }
-}
-
 func TestStartFailsIfTheHostCannotBeRead(t *testing.T) {
 	r := newRig(t).start()
 	r.must(r.do("a", order{Write: "x"}))
 	r.stop()
-	for what, u := range map[string]unreadable{
-		"acquire": {acquire: errCable}, "list": {current: errCable}, "checkpoint": {slices: errCable}, "log": {frames: errCable},
+	for what, wrap := range map[string]func(host.Host) host.Host{
+		"acquire":      func(h host.Host) host.Host { return unreadable{Host: h, acquire: errCable} },
+		"log":          func(h host.Host) host.Host { return unreadable{Host: h, frames: errCable} },
+		"manifest":     withFiles(faultyFiles{list: errCable}),
+		"stored state": withFiles(faultyFiles{read: errCable}),
 	} {
-		r.wrap = func(h host.Host) host.Host { u.Host = h; return u }
+		r.wrap = wrap
 		if err := r.tryStart(); !errors.Is(err, errCable) || !strings.Contains(err.Error(), what) {
 			t.Errorf("%s: got %v", what, err)
 		}
@@ -216,14 +228,14 @@ func TestStartFailsIfTheHostCannotBeRead(t *testing.T) {
 	r.stop()
 }
 
-// garbled is a host that changes the frames or slices that it reads.
+// garbled is a host that changes the frames that it reads.
 type garbled struct {
 	host.Host
-	frame, slice func([]byte) []byte
+	frame func([]byte) []byte
 }
 
-func (g garbled) Log() host.Log             { return garbledLog{g.Host.Log(), g} }
-func (g garbled) Snapshots() host.Snapshots { return garbledSnapshots{g.Host.Snapshots(), g} }
+func (g garbled) Log() host.Log     { return garbledLog{g.Host.Log(), g} }
+func (g garbled) Files() host.Files { return host.FilesOf(g.Host) }
 
 type garbledLog struct {
 	host.Log
@@ -243,25 +255,7 @@ func (l garbledLog) Frames(from msg.FrameNumber) iter.Seq2[host.Frame, error] {
 	}
 }
 
-type garbledSnapshots struct {
-	host.Snapshots
-	g garbled
-}
-
-func (s garbledSnapshots) Slices(c host.Checkpoint) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
-		for slice, err := range s.Snapshots.Slices(c) {
-			if s.g.slice != nil && err == nil {
-				slice = s.g.slice(slice)
-			}
-			if !yield(slice, err) {
-				return
-			}
-		}
-	}
-}
-
-// TestInvalidRecordsAreErrCorrupt flips every byte of small frames and slices, as a host
+// TestInvalidRecordsAreErrCorrupt flips every byte of small frames, as a host
 // without checksums might. Each start must succeed or fail with ErrCorrupt; it must not
 // panic.
 func TestInvalidRecordsAreErrCorrupt(t *testing.T) {
@@ -279,31 +273,19 @@ func TestInvalidRecordsAreErrCorrupt(t *testing.T) {
 			return b
 		}
 	}
-	for _, checkpoints := range []bool{false, true} {
-		if checkpoints {
-			r.wrap = func(h host.Host) host.Host { return noTrim{h} }
-			r.start()
-			r.stop()
+	corrupt := 0
+	for at := range 160 {
+		r.wrap = func(h host.Host) host.Host { return noTrim{garbled{Host: h, frame: flip(at, 1<<(at%8))}} }
+		switch err := r.tryStart(); {
+		case err == nil:
+			r.crash()
+		case errors.Is(err, host.ErrCorrupt), errors.Is(err, host.ErrIncompatible):
+			corrupt++
+		default:
+			t.Errorf("byte %d: got %v, want ErrCorrupt", at, err)
 		}
-		corrupt := 0
-		for at := range 160 {
-			r.wrap = func(h host.Host) host.Host {
-				if checkpoints {
-					return noTrim{garbled{Host: h, slice: flip(at, 1<<(at%8))}}
-				}
-				return noTrim{garbled{Host: h, frame: flip(at, 1<<(at%8))}}
-			}
-			switch err := r.tryStart(); {
-			case err == nil:
-				r.crash()
-			case errors.Is(err, host.ErrCorrupt), errors.Is(err, host.ErrIncompatible):
-				corrupt++
-			default:
-				t.Errorf("byte %d: got %v, want ErrCorrupt", at, err)
-			}
-		}
-		if corrupt < 10 {
-			t.Errorf("checkpoints %v: only %d flipped bytes were reported, want more", checkpoints, corrupt)
-		}
+	}
+	if corrupt < 10 {
+		t.Errorf("only %d flipped bytes were reported, want more", corrupt)
 	}
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
-// stalledCluster has hosts that read no checkpoint until they are closed, as a database that
+// stalledCluster has hosts that read no file until they are closed, as a database that
 // is away.
 type stalledCluster struct {
 	host.Cluster
@@ -39,10 +39,10 @@ type stalledHost struct {
 	cancel, stalled func()
 }
 
-func (h stalledHost) Snapshots() host.Snapshots {
+func (h stalledHost) Files() host.Files {
 	h.stalled()
 	<-h.open.Done()
-	return h.Host.Snapshots()
+	return host.FilesOf(h.Host)
 }
 
 func (h stalledHost) Close() error {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 )
 
-// unlisted is a cluster whose first host cannot list its checkpoints.
+// unlisted is a cluster whose first host cannot read its manifest.
 type unlisted struct {
 	host.Cluster
 	failed atomic.Bool
@@ -25,18 +25,10 @@ func (c *unlisted) Host(ctx context.Context, group uint16, after msg.Epoch) (hos
 	if err != nil || c.failed.Swap(true) {
 		return h, err
 	}
-	return unlistedHost{h}, nil
+	return withFiles(faultyFiles{list: errCrashed})(h), nil
 }
 
-type unlistedHost struct{ host.Host }
-
-func (h unlistedHost) Snapshots() host.Snapshots { return unlistedSnapshots{h.Host.Snapshots()} }
-
-type unlistedSnapshots struct{ host.Snapshots }
-
-func (unlistedSnapshots) Current() ([]host.Checkpoint, error) { return nil, errCrashed }
-
-func TestMoveIsRepeatedIfCheckpointsCannotBeRead(t *testing.T) {
+func TestMoveIsRepeatedIfTheManifestCannotBeRead(t *testing.T) {
 	t.Parallel()
 	r := newClusterRig(t)
 	r.join()

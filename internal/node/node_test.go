@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/nodetest"
 )
 
 func start(t testing.TB, dir string) (*node.Node, *holdfast.ClientContext, func()) {
@@ -24,7 +25,7 @@ func start(t testing.TB, dir string) (*node.Node, *holdfast.ClientContext, func(
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := node.Start(context.Background(), node.Config{Host: h, Program: bank.App().Program(), Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	n, err := node.Start(context.Background(), node.Config{Host: h, Program: bank.App().Program(), Rows: nodetest.Rows(t), Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -46,6 +46,8 @@ type frozenHost struct {
 	frozen *sync.Mutex
 }
 
+func (h frozenHost) Files() host.Files { return host.FilesOf(h.Host) }
+
 func (h frozenHost) Log() host.Log { return frozenLog{h.Host.Log(), h.frozen} }
 
 type frozenLog struct {

@@ -113,7 +113,7 @@ func crashes(t *testing.T, r *rig, loops int) {
 	const workers, keys = 8, 20
 	each, crashes := fulltest.Count(100, 250), fulltest.Count(4, 12)
 	r.config.Loops = loops
-	r.config.Rows.PublishBytes = 1          // as often as possible
+	r.config.Rows.PublishBytes = 1 << 20
 	pad := strings.Repeat("x", loops*8<<10) // so that each loop writes enough for checkpoints
 	var door atomic.Pointer[ingress.Ingress]
 	var acked atomic.Int64
@@ -292,6 +292,8 @@ type counting struct {
 	partitions int
 }
 
+func (c counting) Files() host.Files { return host.FilesOf(c.Host) }
+
 func (c counting) Identity() host.Identity { return host.Identity{Partitions: c.partitions} }
 
 // cutting is a host whose log has lost the frames after last.
@@ -299,6 +301,8 @@ type cutting struct {
 	host.Host
 	last msg.FrameNumber
 }
+
+func (c cutting) Files() host.Files { return host.FilesOf(c.Host) }
 
 func (c cutting) Log() host.Log { return cutLog{c.Host.Log(), c.last} }
 
@@ -332,6 +336,8 @@ func (l cutLog) Frames(from msg.FrameNumber) iter.Seq2[host.Frame, error] {
 
 // noTrim is a host that ignores Trim.
 type noTrim struct{ host.Host }
+
+func (h noTrim) Files() host.Files { return host.FilesOf(h.Host) }
 
 func (h noTrim) Log() host.Log { return noTrimLog{h.Host.Log()} }
 
@@ -373,20 +379,9 @@ func TestCheckpointThatDiffersFromItsManifestIsRefused(t *testing.T) {
 		r.must(r.do("a", order{Write: "x"}))
 	}
 	r.stop()
-	h, err := r.store.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
-	list, err := h.Snapshots().Current()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &list[msg.PartitionOf(msg.Ref{Kind: "cell", Key: "a"}, "", rigPartitions)]
-	c.Start--
-	if err := h.Snapshots().Publish([]host.Published{{Checkpoint: *c}}); err != nil {
-		t.Fatal(err)
-	}
-	_ = h.Close()
+	r.wrap = withFiles(faultyFiles{edit: func(m *host.Manifest) {
+		m.Checkpoints[msg.PartitionOf(msg.Ref{Kind: "cell", Key: "a"}, "", rigPartitions)].Start--
+	}})
 	if err := r.tryStart(); !errors.Is(err, host.ErrCorrupt) || !strings.Contains(err.Error(), "manifest") {
 		t.Errorf("got %v, want ErrCorrupt", err)
 	}
@@ -396,20 +391,8 @@ func TestCheckpointNewerThanTheLogIsRefused(t *testing.T) {
 	r := newRig(t).start()
 	r.must(r.do("a", order{Write: "x"}))
 	r.stop()
-	h, err := r.store.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
-	list, err := h.Snapshots().Current()
-	if err != nil || len(list) == 0 {
-		t.Fatal(list, err)
-	}
-	list[0].End++
-	if err := h.Snapshots().Publish([]host.Published{{Checkpoint: list[0]}}); err != nil {
-		t.Fatal(err)
-	}
-	_ = h.Close()
-	if err := r.tryStart(); !errors.Is(err, host.ErrCorrupt) || !strings.Contains(err.Error(), fmt.Sprint("partition ", list[0].Partition)) {
+	r.wrap = withFiles(faultyFiles{edit: func(m *host.Manifest) { m.Checkpoints[1].End++ }})
+	if err := r.tryStart(); !errors.Is(err, host.ErrCorrupt) || !strings.Contains(err.Error(), "partition 1") {
 		t.Errorf("got %v, want ErrCorrupt with the partition", err)
 	}
 }

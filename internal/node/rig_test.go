@@ -165,11 +165,20 @@ func (r *rig) startAs(p program.Program) error {
 	}
 	c := r.config
 	c.Host, c.Program, c.Logger = r.host, p, slog.New(slog.NewTextHandler(r.log, nil))
+	c.Rows = orFlatRows(c.Rows)
 	r.Node, err = node.Start(context.Background(), c)
 	if err != nil {
 		_ = h.Close()
 	}
 	return err
+}
+
+// orFlatRows completes rows that name no store.
+func orFlatRows(r node.Rows) node.Rows {
+	if r.Open == nil {
+		r.Open, r.Budget = openLocked, node.NewBudget(1<<30, false)
+	}
+	return r
 }
 
 // affine is a script whose kind has an affinity.

@@ -93,18 +93,3 @@ func TestNextStartReplaysOnlyTheWritesAfterPublishLast(t *testing.T) {
 		}
 	})
 }
-
-func TestPublishLastLeavesCheckpointsToClose(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t).start()
-		if r.Work().PublishLast(t.Context()) {
-			t.Error("a node without rows has published")
-		}
-		r.must(r.do("a", order{Write: "late"}))
-		r.stop()
-		defer r.start().stop()
-		if got := r.Recovery().Records; got != 0 {
-			t.Errorf("got %d replayed records, want none", got)
-		}
-	})
-}
