@@ -82,7 +82,8 @@ var releaseFiles = []string{
 
 // nextReleaseFiles are the files that the next release writes. Every clone carries them for good, so they are only the
 // four promised storages in the newest format. Add another file for one release if its format is new or its writer has changed.
-var nextReleaseFiles = []string{"directory-format7", "replicas-format7", "postgres-format7", "archive-format7"}
+var nextReleaseFiles = []string{"directory-format7", "replicas-format7", "postgres-format7", "archive-format7",
+	"directory-format1", "directory-format2", "directory-format3", "directory-format6"}
 
 // depotKeys name the two parts of the data. A restart lies between them. New data has format 3 or more, so a release
 // writes the older formats by adding the parts laterKeys to the data of release 0.2.0.
@@ -210,6 +211,9 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration,
 		wantRows(t, configs)
 	}
 	servers := startAll(t, configs)
+	if p != nil {
+		p.server.Store(servers[0])
+	}
 	if configs[0].Files.Address != "" {
 		depot{servers[0], "", patience}.claimBucket()
 	}
@@ -393,6 +397,7 @@ func fillDepot(t *testing.T, configs []Config, w writing, take func(*runningServ
 func fillPart(t *testing.T, configs []Config, w writing, key string, whenIdle func(stevedore)) {
 	t.Helper()
 	servers := startAll(t, configs)
+	w.pier.server.Store(servers[0])
 	v := stevedore{depot{servers[0], key, soon}, w.pier}
 	v.fill()
 	v.fillTopic()

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -39,6 +40,8 @@ type pier struct {
 	additions  []addition
 	isRestored bool            // the data is a backup
 	caulked    livetest.Buffer // a line for each attempt of caulk since the data was opened
+
+	server atomic.Pointer[runningServer] // that gets the requests to another application
 
 	mutex sync.Mutex
 	seen  map[string]logbook
