@@ -67,7 +67,6 @@ func TestAgainstRefusesWhatItCannotCompare(t *testing.T) {
 		{script(t, "echo hello"), "", "lists no workloads"},
 		{old, "--workload read,chain", "has no workload chain: choose from update, hot, read"},
 		{old, "--memory 64MiB", "has no flag --memory"},
-		{old, "--checkpoints", "has no flag --checkpoints"},
 		{old, "--pairs -1", "--pairs is -1"},
 		{old, "--cpu-profile cpu", "cannot share files"},
 		{"", "--pairs 2", "--pairs needs --against"},

@@ -251,14 +251,6 @@ func TestLargeStateIsFilledOnceAndCheckedAfterAKill(t *testing.T) {
 	}
 }
 
-func TestRowsAreMeasuredBesideCheckpoints(t *testing.T) {
-	fulltest.Slow(t, "measures in real time")
-	stdout, _, err := runBench(t, t.Context(), "--workload", "send,sleep", "--checkpoints", "--memory", "1MiB", "--concurrency", "2", "--keys", "10", "--duration", "20ms")
-	if err != nil || strings.Count(stdout, "with checkpoints") != 2 {
-		t.Errorf("got error %v and\n%s", err, stdout)
-	}
-}
-
 // A call of fanout counts as a thousand activities, and one of pingpong as a hundred messages.
 // Each caller makes a call, however short the time is.
 func TestCallCountsAsItsOperations(t *testing.T) {
@@ -358,7 +350,6 @@ func TestInvalidOptionsAreErrors(t *testing.T) {
 		{"--rate 5", "the workload update has no fixed rate"},
 		{"--workload order-mixed --rate -1", "--rate is -1"},
 		{"--keep x", "the workload update keeps no data"},
-		{"--workload large --checkpoints", "remove --checkpoints"},
 		{"--workload large --keys 9", "want at least 10"},
 		{"--workload large --keep " + filepath.Dir(file), "neither empty nor completely filled"},
 		{"--duration 0s", "--duration is 0s"},

@@ -220,12 +220,12 @@ func loadEntities(ctx context.Context, b *bench, callers int) (err error) {
 type pauses struct{ during, other histogram }
 
 // time adds the time of a call of do.
-func (p *pauses) time(s *watchedSnapshots, do func() error) error {
-	active := s.active.Load() > 0
+func (p *pauses) time(s *watchedFiles, do func() error) error {
+	active := s.writing.Load() > 0
 	began := time.Now()
 	err := do()
 	took := time.Since(began)
-	if active || s.active.Load() > 0 {
+	if active || s.writing.Load() > 0 {
 		p.during.add(took)
 	} else {
 		p.other.add(took)
@@ -251,7 +251,7 @@ func (e *environment) watchCheckpoints(ctx context.Context, callers int, howLong
 		return nil, err
 	}
 	e.host.log.takeTimes()
-	before := e.host.snapshots.published.Load()
+	before := e.host.files.checkpoints.Load()
 	updates := make([]pauses, callers)
 	next := 0
 	operations := newOperations(callers, func(random *rand.Rand) operation {
@@ -266,7 +266,7 @@ func (e *environment) watchCheckpoints(ctx context.Context, callers int, howLong
 	watching.Go(func() { l.watchScheduling(done) })
 	for range checkpointRounds {
 		l.work.merge(measure(ctx, e.host.log, operations, howLong, nil))
-		if l.checkpoints = e.host.snapshots.published.Load() - before; l.checkpoints > 0 || l.work.failure != nil {
+		if l.checkpoints = e.host.files.checkpoints.Load() - before; l.checkpoints > 0 || l.work.failure != nil {
 			break
 		}
 	}
@@ -295,7 +295,7 @@ func (l *checkpointRun) newUpdater(ctx context.Context, e *environment, p *pause
 	return func(random *rand.Rand) operation {
 		text := textOf(random)
 		return func() error {
-			return p.time(e.host.snapshots, func() error {
+			return p.time(e.host.files, func() error {
 				_, err := put.Call(c, e.keys[random.IntN(len(e.keys))], text)
 				return err
 			})
@@ -321,7 +321,7 @@ func (l *checkpointRun) report(r *loaded) {
 // wait for the disk.
 type watcher struct {
 	look   func(partition int) error
-	snaps  *watchedSnapshots
+	files  *watchedFiles
 	first  int
 	pauses pauses
 	err    error
@@ -342,7 +342,7 @@ func (e *environment) newWatchers(ctx context.Context) (list []*watcher, err err
 		}
 	}
 	for i := range watchers {
-		list = append(list, &watcher{snaps: e.host.snapshots, first: i * partitions / watchers, look: func(p int) error {
+		list = append(list, &watcher{files: e.host.files, first: i * partitions / watchers, look: func(p int) error {
 			_, err := look.Call(c, keys[p], noInput)
 			return err
 		}})
@@ -354,7 +354,7 @@ func (w *watcher) watch(done <-chan struct{}) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	for p := w.first; ; p = (p + 1) % partitions {
-		if err := w.pauses.time(w.snaps, func() error { return w.look(p) }); err != nil {
+		if err := w.pauses.time(w.files, func() error { return w.look(p) }); err != nil {
 			w.err = err
 			return
 		}

@@ -33,8 +33,7 @@ type environment struct {
 	web    *http.Client
 	option server.Option // changes the configuration; may be nil
 
-	memory      int64 // see server.Config; 0: the default
-	checkpoints bool  // the host has no files
+	memory int64 // see server.Config; 0: the default
 
 	stopWorker func() // nil: it has no worker
 	stop       context.CancelFunc
@@ -67,9 +66,6 @@ func (e *environment) startIn(ctx context.Context, directory string, logger *slo
 		return errors.Join(err, data.Close())
 	}
 	e.log = e.host.log
-	if e.checkpoints {
-		return e.start(ctx, server.Config{Host: struct{ host.Host }{e.host}, Logger: logger})
-	}
 	return e.start(ctx, server.Config{Host: e.host, Memory: e.memory, Logger: logger})
 }
 

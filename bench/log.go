@@ -6,21 +6,18 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // watchedHost counts and times the calls of a host.
 type watchedHost struct {
 	host.Host
-	log       *watchedLog
-	snapshots *watchedSnapshots
-	files     *watchedFiles
+	log   *watchedLog
+	files *watchedFiles
 }
 
 // watch wraps a host that has files.
 func watch(h host.Host) (*watchedHost, error) {
-	w := &watchedHost{Host: h, log: &watchedLog{Log: h.Log()}, snapshots: &watchedSnapshots{Snapshots: h.Snapshots()}}
-	w.files = &watchedFiles{Files: host.FilesOf(h), snapshots: w.snapshots}
+	w := &watchedHost{Host: h, log: &watchedLog{Log: h.Log()}, files: &watchedFiles{Files: host.FilesOf(h)}}
 	m, err := w.files.Manifest()
 	w.files.note(m)
 	return w, err
@@ -30,9 +27,6 @@ var _ host.Host = (*watchedHost)(nil)
 
 // Log implements host.Host.
 func (h *watchedHost) Log() host.Log { return h.log }
-
-// Snapshots implements host.Host.
-func (h *watchedHost) Snapshots() host.Snapshots { return h.snapshots }
 
 // Files returns the files of the host; see host.FilesOf.
 func (h *watchedHost) Files() host.Files { return h.files }
@@ -101,64 +95,14 @@ func (l *watchedLog) takeTimes() (times histogram) {
 	return times
 }
 
-// watchedSnapshots counts the checkpoints that are published or in progress.
-type watchedSnapshots struct {
-	host.Snapshots
-	active    atomic.Int64
-	published atomic.Int64
-}
-
-// Create implements host.Snapshots.
-func (s *watchedSnapshots) Create(p msg.Partition) (host.SnapshotWriter, error) {
-	w, err := s.Snapshots.Create(p)
-	if err != nil {
-		return nil, err
-	}
-	s.active.Add(1)
-	return &watchedWriter{SnapshotWriter: w, snapshots: s}, nil
-}
-
-// Publish implements host.Snapshots.
-func (s *watchedSnapshots) Publish(list []host.Published) error {
-	inner := make([]host.Published, len(list))
-	for i, p := range list {
-		if w, ok := p.Writer.(*watchedWriter); ok {
-			p.Writer = w.SnapshotWriter
-			defer w.end()
-			s.published.Add(1)
-		}
-		inner[i] = p
-	}
-	return s.Snapshots.Publish(inner)
-}
-
-// watchedWriter is a checkpoint in progress.
-type watchedWriter struct {
-	host.SnapshotWriter
-	snapshots *watchedSnapshots
-	ended     bool
-}
-
-func (w *watchedWriter) end() {
-	if !w.ended {
-		w.ended = true
-		w.snapshots.active.Add(-1)
-	}
-}
-
-// Abort implements host.SnapshotWriter.
-func (w *watchedWriter) Abort() {
-	w.SnapshotWriter.Abort()
-	w.end()
-}
-
 // watchedFiles counts the bytes of files. A manifest counts as a checkpoint of each partition, which is in
 // progress while a file is written.
 type watchedFiles struct {
 	host.Files
-	snapshots *watchedSnapshots
-	written   atomic.Int64
-	published atomic.Int64 // of the files of the current manifest
+	writing     atomic.Int64 // files in progress
+	checkpoints atomic.Int64
+	written     atomic.Int64
+	published   atomic.Int64 // of the files of the current manifest
 }
 
 // Create implements host.Files.
@@ -167,8 +111,8 @@ func (f *watchedFiles) Create(id host.FileID) (host.SnapshotWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.snapshots.active.Add(1)
-	return &watchedFile{watchedWriter{SnapshotWriter: w, snapshots: f.snapshots}, f}, nil
+	f.writing.Add(1)
+	return &watchedFile{SnapshotWriter: w, files: f}, nil
 }
 
 // UnwrapReads lets a store read into its own buffers.
@@ -179,7 +123,7 @@ func (f *watchedFiles) Publish(m host.Manifest) error {
 	if err := f.Files.Publish(m); err != nil {
 		return err
 	}
-	f.snapshots.published.Add(int64(len(m.Checkpoints)))
+	f.checkpoints.Add(int64(len(m.Checkpoints)))
 	f.note(m)
 	return nil
 }
@@ -194,8 +138,22 @@ func (f *watchedFiles) note(m host.Manifest) {
 
 // watchedFile is a file in progress.
 type watchedFile struct {
-	watchedWriter
+	host.SnapshotWriter
 	files *watchedFiles
+	ended bool
+}
+
+func (w *watchedFile) end() {
+	if !w.ended {
+		w.ended = true
+		w.files.writing.Add(-1)
+	}
+}
+
+// Abort implements host.SnapshotWriter.
+func (w *watchedFile) Abort() {
+	w.SnapshotWriter.Abort()
+	w.end()
 }
 
 // Write implements host.SnapshotWriter.

@@ -1,11 +1,9 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -141,12 +139,6 @@ func (b *bench) line(ctx context.Context, w *workload, callers int) (r *result, 
 	if w.beside {
 		l.updates = newOperations(callers, func(random *rand.Rand) operation { return newUpdateCaller(ctx, e, random) })
 	}
-	if b.options.Checkpoints {
-		if err := l.useCheckpoints(ctx, directory); err != nil {
-			return nil, err
-		}
-		defer func() { err = errors.Join(err, l.checkpoints.environment.close()) }()
-	}
 	if b.options.Cluster != "" {
 		if l.cluster, err = b.newCluster(ctx, entities, chains, callers); err != nil {
 			return nil, err
@@ -190,27 +182,8 @@ type lineRun struct {
 	cluster  *cluster // nil without --cluster and --replicas
 	embedded *lineRun // with a cluster: the same work on a data directory
 
-	checkpoints *lineRun // with --checkpoints: the same work on a host without files
-
 	work, echo, update measured
 	appends            histogram
-}
-
-// useCheckpoints starts the server for --checkpoints.
-func (l *lineRun) useCheckpoints(ctx context.Context, directory string) error {
-	w, first, callers := l.workload, l.environment, len(l.operations)
-	e := newEnvironment(newApplication(len(first.app.chains), partitions), len(first.keys), callers)
-	e.checkpoints = true
-	if err := e.startIn(ctx, filepath.Join(directory, "checkpoints"), warnings(l.bench.stderr)); err != nil {
-		return err
-	}
-	if err := l.bench.prepare(ctx, w, e); err != nil {
-		return errors.Join(err, e.close())
-	}
-	l.checkpoints = &lineRun{workload: w, environment: e}
-	l.checkpoints.operations = newOperations(callers, func(random *rand.Rand) operation { return w.newCaller(ctx, e, random) })
-	l.checkpoints.slice(ctx, min(warmUpMax, l.bench.options.Duration/4))
-	return nil
 }
 
 // run measures the work in slices.
@@ -244,11 +217,6 @@ func (l *lineRun) run(ctx context.Context) error {
 			continue
 		}
 		l.compare(ctx, each, &l.echo, &l.update)
-		if c := l.checkpoints; c != nil {
-			if c.work.merge(c.slice(ctx, each)); c.work.failure != nil {
-				return cmp.Or(context.Cause(ctx), c.work.failure)
-			}
-		}
 		if err := l.compareCluster(ctx, l.frameBytes(m), each); err != nil {
 			return err
 		}

@@ -46,7 +46,6 @@ type Options struct {
 	Allocations string        // file for a profile of the allocations
 	Memory      int64         // of each server for state, in bytes; 0: the default
 	Keep        string        // directory that the workload large fills once, and does not remove
-	Checkpoints bool          // also measure a server that has all state in memory
 	Against     string        // another binary of holdfast to compare with; empty: none
 	Pairs       int           // of measurements with Against; 0: 6
 	JSON        bool          // print lines of JSON instead of a table
@@ -76,7 +75,6 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
 	set.Func("memory", "`size` of each server's memory for state, such as 64MiB (default that of serve; for large 256MiB, for finished 128MiB, for order-mixed 64MiB, for wal-wide 32MiB, for other wal-* 8MiB)", spelling.SetSize(&o.Memory))
 	set.StringVar(&o.Keep, "keep", "", "`directory` for the data of large, which stays: the next run only repeats the measurements")
-	set.BoolVar(&o.Checkpoints, "checkpoints", false, "for the workloads of all, and sleep: also measure a server that has all state in memory and takes checkpoints")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
 	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, on one disk and, except for rush*, bulk-* and beside-*, in this process; callers use the leader")
 	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, in this process except for rush*, bulk-* and beside-*; callers use the first (default 1)")
@@ -112,8 +110,8 @@ func (o *Options) Validate() error {
 	if o.Instructions && o.callers == nil {
 		o.callers = []int{countedCallers}
 	}
-	mistake(!o.Instructions || o.Cluster+o.Against+o.CPUProfile+o.Allocations == "" && o.Replicas == 0 && !o.Checkpoints,
-		"--instructions counts one server of this version: remove --cluster, --replicas, --checkpoints, --against, --cpu-profile and --allocation-profile")
+	mistake(!o.Instructions || o.Cluster+o.Against+o.CPUProfile+o.Allocations == "" && o.Replicas == 0,
+		"--instructions counts one server of this version: remove --cluster, --replicas, --against, --cpu-profile and --allocation-profile")
 	mistake(o.Operations >= 0 && o.Operations <= operationsMax, "--operations is %d, want 1 to %d, or 0 for the default", o.Operations, operationsMax)
 	mistake(!o.Instructions || o.Duration == durationDefault, "--instructions counts a number of operations: use --operations in place of --duration")
 	mistake(o.Operations == 0 || o.Instructions, "--operations needs --instructions")
@@ -126,7 +124,6 @@ func (o *Options) Validate() error {
 	mistake(o.Replicas == 0 || (o.Replicas == 3 || o.Replicas == 5) && o.Cluster == "", "--replicas is %d: want 3 or 5, without --cluster", o.Replicas)
 	mistake(o.Cluster != "" || o.Nodes+o.Groups == 0, "--nodes and --groups need --cluster")
 	mistake(o.Memory == 0 || o.Memory >= memoryMin, "--memory is %d bytes, want at least 1MiB", o.Memory)
-	mistake(!o.Checkpoints || o.Cluster == "" && o.Replicas == 0, "--checkpoints measures a data directory: remove --cluster and --replicas")
 	mistake(!o.FilesUnverified || o.Files, "--files-unverified needs --files")
 	mistake(o.FilesCacheBytes == 0 || o.Files && o.FilesCacheBytes >= memoryMin, "--files-cache-bytes is %d bytes, want at least 1MiB, and --files", o.FilesCacheBytes)
 	mistake(o.Pairs >= 0 && o.Pairs <= pairsMax, "--pairs is %d, want 1 to %d", o.Pairs, pairsMax)
@@ -141,7 +138,6 @@ func (o *Options) Validate() error {
 		mistake(o.Rate == 0 || w.name == workloadMixed, "the workload %s has no fixed rate: remove --rate", w.name)
 		mistake(o.ServerCPUs == "" || w.overload, "the workload %s has its server in this process: remove --server-cpus", w.name)
 		mistake(o.Keep == "" || w.name == workloadLarge, "the workload %s keeps no data: remove --keep", w.name)
-		mistake(!o.Checkpoints || w.special == nil || w.name == "sleep", "the workload %s has no comparison with checkpoints: remove --checkpoints", w.name)
 		mistake(w.name != workloadLarge || o.Keys == 0 || o.Keys >= keysMinLarge, "--keys is %d, want at least %d for the workload large", o.Keys, keysMinLarge)
 		mistake(!o.FilesUnverified || w.wal, "the workload %s measures no uploads: remove --files-unverified", w.name)
 		mistake(!o.Files || w.files, "the workload %s has no comparison with a bucket: remove --files", w.name)

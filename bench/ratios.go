@@ -45,9 +45,6 @@ func (f figures) label() string {
 			words = append(words, word)
 		}
 	}
-	if f["with_checkpoints"] == true {
-		words = append(words, "with checkpoints")
-	}
 	return strings.Join(words, ", ")
 }
 

@@ -45,11 +45,6 @@ type result struct {
 	UpdateCPU       float64 `json:"update_cpu_us_per_op,omitempty"`
 	UpdatesInP50    float64 `json:"p50_in_updates,omitempty"`
 
-	// With --checkpoints.
-	Checkpoints    float64 `json:"checkpoints_ops_per_second,omitempty"`
-	CheckpointsP50 float64 `json:"checkpoints_p50_us,omitempty"`
-	CheckpointsCPU float64 `json:"checkpoints_cpu_us_per_op,omitempty"`
-
 	// With --cluster or --replicas. CPU times are without those of the database.
 	Nodes           int     `json:"nodes,omitempty"`
 	CommitP50       float64 `json:"commit_p50_us,omitempty"` // of a row with the mean size of the frames
@@ -121,11 +116,6 @@ func (l *lineRun) result(keys int) *result {
 		r.UpdateCPU = round(per(float64(u.cpu.Nanoseconds())/1e3, u.operations), 2)
 		r.UpdatesInP50 = round(r.P50/r.UpdateP50, 2)
 	}
-	if l.checkpoints != nil {
-		c := &l.checkpoints.work
-		r.Checkpoints, r.CheckpointsP50 = round(c.perSecond(c.operations), 1), microseconds(c.times.quantile(0.5))
-		r.CheckpointsCPU = round(per(float64(c.cpu.Nanoseconds())/1e3, c.operations), 2)
-	}
 	if l.cluster != nil {
 		e := &l.embedded.work
 		r.Nodes, r.CommitP50 = len(l.cluster.nodes), microseconds(l.cluster.commits.quantile(0.5))
@@ -159,10 +149,6 @@ func (t *table) row(r *result) error {
 	if err == nil && r.UpdateP50 > 0 {
 		_, err = fmt.Fprintf(t.to, "%-15s %8d %9s %11s %10.1f %10s %9.2f   (an update; a call is %.2f of them)\n", "  update", r.Concurrency, "",
 			"", r.UpdateP50, "", r.UpdateCPU, r.UpdatesInP50)
-	}
-	if err == nil && r.Checkpoints > 0 {
-		_, err = fmt.Fprintf(t.to, "%-15s %8d %9s %11.0f %10.1f %10s %9.2f   (with checkpoints; %.0f %% of its CPU)\n", "  memory", r.Concurrency, "",
-			r.Checkpoints, r.CheckpointsP50, "", r.CheckpointsCPU, 100*r.CPUPerOp/r.CheckpointsCPU)
 	}
 	if err == nil && r.Embedded > 0 {
 		commit := ""

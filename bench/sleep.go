@@ -26,7 +26,6 @@ type sleepResult struct {
 	BareCPUShare  float64 `json:"bare_cpu_percent"`   // without workflows
 	SyncsAsleep   uint64  `json:"syncs_asleep"`       // number of syncs in that time
 	WatchedSecond float64 `json:"seconds"`
-	Checkpoints   bool    `json:"with_checkpoints,omitempty"`
 }
 
 // settleTime is the time for the server to finish its work, such as checkpoints, before the
@@ -34,14 +33,7 @@ type sleepResult struct {
 const settleTime = 2 * time.Second
 
 // runSleep measures the cost of workflows that sleep.
-func runSleep(ctx context.Context, b *bench, callers int) error {
-	if err := b.measureSleep(ctx, callers, false); err != nil || !b.options.Checkpoints {
-		return err
-	}
-	return b.measureSleep(ctx, callers, true)
-}
-
-func (b *bench) measureSleep(ctx context.Context, callers int, checkpoints bool) (err error) {
+func runSleep(ctx context.Context, b *bench, callers int) (err error) {
 	keys := b.options.Keys
 	if keys == 0 {
 		keys = sleepers
@@ -52,12 +44,11 @@ func (b *bench) measureSleep(ctx context.Context, callers int, checkpoints bool)
 	}
 	defer func() { err = errors.Join(err, removeDirectory(directory)) }()
 	e := b.newEnvironment(newApplication(0, partitions), 0, callers)
-	e.checkpoints = checkpoints
 	if err := e.startIn(ctx, directory, warnings(b.stderr)); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, e.close()) }()
-	r := &sleepResult{Workload: "sleep", Concurrency: callers, Keys: keys, GOMAXPROCS: runtime.GOMAXPROCS(0), Checkpoints: checkpoints}
+	r := &sleepResult{Workload: "sleep", Concurrency: callers, Keys: keys, GOMAXPROCS: runtime.GOMAXPROCS(0)}
 	b.progress.show("sleep: a server without workflows")
 	bare, err := e.watchIdle(ctx, b.options.Duration)
 	if err != nil {
@@ -91,14 +82,10 @@ func (b *bench) measureSleep(ctx context.Context, callers int, checkpoints bool)
 }
 
 func (b *bench) sleepTable(r *sleepResult) error {
-	with := ""
-	if r.Checkpoints {
-		with = " with checkpoints"
-	}
-	_, err := fmt.Fprintf(b.stdout, `%d sleeping workflows%s, started in %.1f s (%.0f/s)
+	_, err := fmt.Fprintf(b.stdout, `%d sleeping workflows, started in %.1f s (%.0f/s)
   memory  %.1f MB, %.0f bytes each
   CPU     %.2f %% of a processor, %.2f %% without them
-`, r.Keys, with, r.StartSeconds, r.OpsPerSecond, r.MemoryMB, r.BytesEach, r.CPUShare, r.BareCPUShare)
+`, r.Keys, r.StartSeconds, r.OpsPerSecond, r.MemoryMB, r.BytesEach, r.CPUShare, r.BareCPUShare)
 	return err
 }
 
