@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
-// This file lets package repartition take partitions apart and put others together. They have no
-// archive and never run: their only use is a checkpoint, or a Refill.
+// This file lets package repartition take partitions apart and put others together. They never run:
+// their only use is a Refill.
 
 // Tables is the durable state of a partition without its instances.
 type Tables struct {
@@ -91,14 +91,7 @@ func (x Instance) Fingerprints() (list []msg.Fingerprint) {
 	return list
 }
 
-// Adopt adds an instance of another partition, with its state, reminders, workflow and tasks. It
-// empties the inbox, whose ids belong to the other partition. Without a store it has no views.
-func (p *Partition) Adopt(x Instance) {
-	x.i.fields = x.i.fields[x.i.viewFields():]
-	x.join(p)
-}
-
-// join adds the instance to a partition, with all its fields.
+// join adds the instance to a partition. It empties the inbox, whose ids belong to the other partition.
 func (x Instance) join(p *Partition) {
 	if x.i.owned != nil {
 		x.i.owned.inbox = ordered.Table[msg.Index, *accepted]{}

@@ -68,7 +68,8 @@ func (f *Refill) Begin(old []*Partition) {
 	p.cache.settings = append(p.indexes.DeclaredSettings(), p.indexes.Inherit(tables)...)
 }
 
-// Adopt is Partition.Adopt. It copies the entries and items that are not in memory, and the rows of views.
+// Adopt adds an instance of another partition, with its state, reminders, workflow and tasks, but without its inbox.
+// It copies the entries and items that are not in memory, and the rows of views.
 func (f *Refill) Adopt(x Instance) {
 	p := f.p
 	i := x.i

@@ -1,22 +1,16 @@
 package repartition
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// copyBytesMax bounds the memory of all copies of answers whose target is unknown, unless they are rows. It is enough
-// for 40,000 sessions in 64 partitions.
-const copyBytesMax = 1 << 30
-
 // remembered is an answer with its old partition.
 type remembered struct {
 	msg.Answer
 	time   msg.Time
-	bytes  int
 	number uint64 // orders the answers of one time
 	at     msg.Partition
 	copies []msg.Partition // old partitions with a copy from the last time that entities were placed
@@ -29,34 +23,23 @@ func (a *remembered) isPending() bool { return a.Status == msg.StatusPending }
 func (a *remembered) merge(other *remembered) {
 	at := other.at
 	if other.isPending() || other.Submitted || other.time > a.time {
-		a.Answer, a.time, a.bytes, a.at, at = other.Answer, other.time, other.bytes, at, a.at
+		a.Answer, a.time, a.at, at = other.Answer, other.time, at, a.at
 	}
 	a.copies = append(a.copies, at)
 }
 
 // placeAnswers gives each answer to one partition, oldest first, and a copy to each other one at which a
 // repeat of its request may arrive.
-func (j *job) placeAnswers() error {
+func (j *job) placeAnswers() {
 	if slices.ContainsFunc(j.old, func(p *engine.Partition) bool { return p.Tables().Answers.PendingLen() > 0 }) {
 		j.noteAwaited()
 	}
 	j.noteAnswers()
 	j.mergeAnswers()
-	copied := 0
-	j.notes.scan(noteTime, func(value []byte) {
-		if j.refills != nil || copied <= copyBytesMax {
-			copied += j.placeAnswer(decodeRemembered(value))
-		}
-	})
-	if j.refills == nil && copied > copyBytesMax {
-		return fmt.Errorf("answers without a stored target need more than %d MiB: earlier versions stored none; "+
-			"serve with this version until they have expired (--retention)", copyBytesMax>>20)
-	}
-	return nil
+	j.notes.scan(noteTime, func(value []byte) { j.placeAnswer(decodeRemembered(value)) })
 }
 
-// placeAnswer returns the bytes of the copies.
-func (j *job) placeAnswer(a *remembered) (copied int) {
+func (j *job) placeAnswer(a *remembered) {
 	home := j.homeOf(a)
 	if a.isPending() {
 		j.notes.setOrigin(a.Invocation, home)
@@ -67,10 +50,8 @@ func (j *job) placeAnswer(a *remembered) (copied int) {
 		if to != home {
 			j.apply(to, &msg.Record{Time: a.time, Answers: []msg.Answer{copyOf(a.Answer)}})
 			j.spill(to)
-			copied += a.bytes
 		}
 	}
-	return copied
 }
 
 // noteAnswers sorts the answers of all partitions by invocation.
@@ -80,7 +61,7 @@ func (j *job) noteAnswers() {
 		j.config.Progress("sorting", n, len(j.old))
 		for a := range p.Answers {
 			number++
-			one := remembered{Answer: a.Answer, time: a.Time, bytes: a.Bytes, number: number, at: msg.Partition(n)}
+			one := remembered{Answer: a.Answer, time: a.Time, number: number, at: msg.Partition(n)}
 			if j.notes.set(numbered(keyOf(noteAnswer, a.Invocation), number), one.encode()); !a.Session.IsZero() {
 				j.notes.set(numbered(keyOf(noteSession, a.Session), a.SessionNumber), []byte{})
 			}

@@ -11,7 +11,7 @@
 //  4. A repeated request finds an answer at its new partition, and has no second effect.
 //  5. A run keeps the locks that it was granted. Requests for locks visit keys in the new order.
 //  6. A delayed start that waits behind a scheduled run still does. The run gets a new number.
-//  7. With rows, memory has one instance at a time, and otherwise only the heads and the instances with locks.
+//  7. Memory has one instance at a time, the heads, and the instances with locks. A source with checkpoints is held whole.
 //  8. All new partitions have the same declared views. The rows of an index move if all old partitions have built them.
 //
 // The package runs no user code, and does no I/O but through the stores that it is given.

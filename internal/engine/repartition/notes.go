@@ -98,10 +98,9 @@ func (n *notes) isSuperseded(a *msg.Answer) (found bool) {
 func (a *remembered) encode() []byte {
 	b := msg.AppendAnswerField(nil, 1, &a.Answer)
 	b = msg.AppendTimeField(b, 2, a.time)
-	b = msg.AppendUvarintField(b, 3, uint64(a.bytes))
-	b = msg.AppendUvarintField(b, 4, a.number)
-	b = msg.AppendUvarintField(b, 5, uint64(a.at))
-	return msg.AppendPackedField(b, 6, a.copies)
+	b = msg.AppendUvarintField(b, 3, a.number)
+	b = msg.AppendUvarintField(b, 4, uint64(a.at))
+	return msg.AppendPackedField(b, 5, a.copies)
 }
 
 func decodeRemembered(value []byte) *remembered {
@@ -113,10 +112,8 @@ func decodeRemembered(value []byte) *remembered {
 		case 2:
 			a.time = d.Time()
 		case 3:
-			a.bytes = int(d.Uvarint())
-		case 4:
 			a.number = d.Uvarint()
-		case 5:
+		case 4:
 			a.at = msg.Partition(d.Uint16())
 		default:
 			a.copies = msg.DecodePacked(&d, a.copies)

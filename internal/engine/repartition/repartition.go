@@ -21,8 +21,7 @@ type Config struct {
 	Groups     int        // log groups, at least 1
 	Kinds      []msg.Kind // of the program; other kinds keep their affinity
 
-	// Rows opens the stores to which Run writes the partitions, after it has found no data in the way. If it is nil,
-	// the partitions stay in memory, and the old ones must not have rows.
+	// Rows opens the stores to which Run writes the partitions, after it has found no data in the way.
 	Rows func() (*Target, error)
 
 	// Progress is called with the number of old partitions that a phase has done. It may be nil.
@@ -31,13 +30,13 @@ type Config struct {
 
 // Result is the new deployment.
 type Result struct {
-	Partitions []*engine.Partition // for checkpoints, or with Config.Rows only for their indexes; they cannot run
+	Partitions []*engine.Partition // only for their indexes; their state is in the stores of Config.Rows
 	Changed    []string            // kinds with another affinity
 	Anew       bool                // the entities were placed anew
 }
 
 // Run returns the partitions of a new deployment. Old holds all partitions of the old one, loaded
-// without kinds and without an archive; they must not be used afterwards. An error names the data
+// without kinds, from rows or from checkpoints; they must not be used afterwards. An error names the data
 // that is in the way, or is that of a store.
 func Run(old []*engine.Partition, c Config) (r Result, err error) {
 	defer rows.Catch(&err)
@@ -65,7 +64,7 @@ func Run(old []*engine.Partition, c Config) (r Result, err error) {
 	}
 	if r.Anew {
 		err = j.run()
-	} else if c.Rows != nil {
+	} else {
 		err = copyRows(old, k, &c)
 	}
 	return r, err
@@ -79,7 +78,7 @@ type job struct {
 	limits    limits.Limits
 	time      msg.Time // of the last record
 
-	refills   []*engine.Refill // of the new partitions; nil: they stay in memory
+	refills   []*engine.Refill // of the new partitions
 	heldBytes int
 	notes     notes
 
@@ -124,11 +123,15 @@ func (j *job) copyDeclarations() {
 
 // run performs the steps. Each one uses the results of those before it.
 func (j *job) run() error {
-	for _, step := range []func() error{j.survey, j.openTarget, j.placeDeadLetters, j.placeAnswers} {
-		if err := step(); err != nil {
-			return err
-		}
+	if err := j.survey(); err != nil {
+		return err
 	}
+	if err := j.openTarget(); err != nil {
+		return err
+	}
+
+	j.placeDeadLetters()
+	j.placeAnswers()
 	j.placeInstances()
 	j.placeMessages()
 	for _, f := range j.refills {
@@ -231,7 +234,7 @@ func (j *job) placeInstances() {
 			}
 		}
 		j.placeLocks(from.Locks.KeyOf(x.Ref()), to)
-		j.adopt(to, x)
+		j.refills[to].Adopt(x)
 		j.placeInbox(inbox, w, to)
 		j.spill(to)
 	}
@@ -265,7 +268,7 @@ func (j *job) placeLocks(k *lock.Key, to msg.Partition) {
 }
 
 // placeDeadLetters gives each dead letter to the partition of its target.
-func (j *job) placeDeadLetters() error {
+func (j *job) placeDeadLetters() {
 	for _, p := range j.old {
 		for _, d := range p.Tables().DeadLetters.Scan {
 			to := j.place(d.Message.Target)
@@ -273,5 +276,4 @@ func (j *job) placeDeadLetters() error {
 			j.spill(to)
 		}
 	}
-	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/attempts"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
@@ -65,9 +66,6 @@ func TestResultsDoNotDependOnPlacingAnew(t *testing.T) {
 	want := newRig(t, 0, 4).play(func() {})
 	for seed := range uint64(fulltest.Count(25, 500)) {
 		r := newRig(t, seed, 4)
-		if seed%5 == 0 {
-			r.withRows()
-		}
 		got := r.play(func() {
 			r.affinity = []string{"", "", "desk"}[r.random.IntN(3)]
 			r.move(1 + r.random.IntN(8))
@@ -98,7 +96,6 @@ func TestNewAffinityIsRefusedForAnOpenRunThatHasLostItsLock(t *testing.T) {
 
 func TestPromiseLockAndHistoryFollowTheirWorkflow(t *testing.T) {
 	r, ref := newRig(t, 1, 4), flow("ab?")
-	r.withRows()
 	id := r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: msg.HandlerRun}).reply.Invocation
 	r.work(100)
 	run := r.request(msg.Request{Operation: msg.OperationDescribe, Target: ref}).reply.Workflow
@@ -127,14 +124,15 @@ func TestAnswersOfEarlierVersionsPreventSecondEffects(t *testing.T) {
 			r.request(q)
 			r.work(5)
 		}
-		for _, p := range r.partitions {
+		old := r.fold(r.log, nil)
+		for _, p := range old {
 			for _, l := range []*answers.List{&p.Tables().Answers.Ended, &p.Tables().Answers.Pending} {
 				for a := l.Front(); a != nil; a = l.After(a) {
 					a.Target = msg.Ref{}
 				}
 			}
 		}
-		r.move(12)
+		r.must(r.moveFrom(old, 12))
 		r.move(partitions)
 		for _, q := range workload() {
 			r.request(q)
@@ -161,11 +159,10 @@ func TestAddressInTheStateOfAProgramStaysValid(t *testing.T) {
 
 func TestInputThatEndsProcessesKeepsItsAttempts(t *testing.T) {
 	r, ref := newRig(t, 1, 4), note("poison")
-	r.withRows()
 	r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: "add"})
 	input := attempts.OfAccepted(r.place(ref), r.partitions[r.place(ref)].Index())
 	for range 5 {
-		r.start(r.partitions, input)
+		r.start(len(r.partitions), input)
 	}
 	r.move(7)
 	if r.work(100); !strings.HasPrefix(r.summary(), "dead letter") {
@@ -175,7 +172,6 @@ func TestInputThatEndsProcessesKeepsItsAttempts(t *testing.T) {
 
 func TestAcceptedMessageKeepsItsAge(t *testing.T) {
 	r, ref := newRig(t, 1, 4), note("later")
-	r.withRows()
 	since := r.now
 	r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: "add", NotBefore: msg.Never - 1})
 	r.now++
@@ -190,12 +186,16 @@ func TestAcceptedMessageKeepsItsAge(t *testing.T) {
 
 func TestEachLogGroupGetsTheRules(t *testing.T) {
 	r := newRig(t, 1, 4)
-	next, err := Run(r.reload(r.partitions, engine.Config{}), Config{Partitions: 4, Groups: 3})
+	groups := []*rows.Memory{{}, {}, {}}
+	next, err := Run(r.fold(r.log, nil), Config{Partitions: 4, Groups: 3, Rows: func() (*Target, error) {
+		return &Target{Groups: []Store{groups[0], groups[1], groups[2]}}, nil
+	}})
 	if err != nil || next.Anew {
 		t.Fatalf("got %v and anew %v, want neither", err, next.Anew)
 	}
 	r.affinity = "desk"
-	for n, p := range next.Partitions[:3] {
+	for n, store := range groups {
+		p := r.openRows(store, 4, engine.Config{})[n]
 		if _, err := p.CheckKinds(r.kinds()); err == nil || !strings.Contains(err.Error(), "cluster import") {
 			t.Errorf("log group %d: got %v for another affinity, want an error with the way out", n, err)
 		}
@@ -219,21 +219,27 @@ func TestOnePartitionTakesMoreDeadLettersThanItsLimit(t *testing.T) {
 }
 
 func TestRefusalNamesTheObstacle(t *testing.T) {
-	for want, prepare := range map[string]func(r *rig){
-		"workflow flow/a? holds it": func(r *rig) {
+	for want, prepare := range map[string]func(r *rig) []*engine.Partition{
+		"workflow flow/a? holds it": func(r *rig) []*engine.Partition {
 			r.request(msg.Request{Target: flow("a?"), Handler: msg.HandlerRun})
+			r.work(200)
 			r.affinity = "customer"
+			return r.fold(r.log, nil)
 		},
-		"is not recorded": func(r *rig) {
+		"is not recorded": func(r *rig) []*engine.Partition {
 			r.play(func() {})
-			r.partitions[0].Tables().Rules.Delete("account")
+			old := r.fold(r.log, nil)
+			old[0].Tables().Rules.Delete("account")
+			return old
 		},
-		"two placements": func(r *rig) { r.partitions[1].Tables().Rules.Set("note", msg.KindRule{Kind: "note", Affinity: "desk"}) },
+		"two placements": func(r *rig) []*engine.Partition {
+			old := r.fold(r.log, nil)
+			old[1].Tables().Rules.Set("note", msg.KindRule{Kind: "note", Affinity: "desk"})
+			return old
+		},
 	} {
 		r := newRig(t, 1, 4)
-		prepare(r)
-		r.work(200)
-		if err := r.tryMove(1); err == nil || !strings.Contains(err.Error(), want) {
+		if err := r.moveFrom(prepare(r), 1); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	}
@@ -241,7 +247,6 @@ func TestRefusalNamesTheObstacle(t *testing.T) {
 
 func TestCopiesDoNotReplaceAResultAtTheNextMove(t *testing.T) {
 	r := newRig(t, 1, 1)
-	r.withRows()
 	id := r.request(msg.Request{Operation: msg.OperationSubmit, Target: note("a"), Handler: "add",
 		Identity: msg.Identity{Session: msg.SessionID{1}, SessionNumber: 1}}).reply.Invocation
 	r.work(10)
@@ -254,7 +259,8 @@ func TestCopiesDoNotReplaceAResultAtTheNextMove(t *testing.T) {
 
 func TestFieldStaysInTheLogUntilTheLastGroupHasRemovedIt(t *testing.T) {
 	r := newRig(t, 1, 4)
-	for n, p := range r.partitions {
+	old := r.fold(r.log, nil)
+	for n, p := range old {
 		rules := p.Tables().Rules
 		for _, path := range []string{"Cents", "Amount"} {
 			for _, rule := range msg.NewFieldLog(rules.Values()).Changes([]msg.SlotFields{{Slot: "s", Paths: []string{path}}}, msg.Time(10+n)) {
@@ -262,7 +268,7 @@ func TestFieldStaysInTheLogUntilTheLastGroupHasRemovedIt(t *testing.T) {
 			}
 		}
 	}
-	r.move(2)
+	r.must(r.moveFrom(old, 2))
 	log := msg.NewFieldLog(r.partitions[0].Tables().Rules.Values())
 	got := fmt.Sprint(log.At("s", 9), log.At("s", 10), log.At("s", 12), log.At("s", 13), len(log.Rules())-len(r.kinds()))
 	if want := "[Cents] [Amount Cents] [Amount Cents] [Amount] 3"; got != want {

@@ -25,8 +25,11 @@ type rig struct {
 	requests   uint64
 	handled    map[msg.InvocationID]string // inputs of the handler "add"
 	ttl        time.Duration               // of the kind "note"
-	stored     *rows.Memory                // see withRows; nil: there are only checkpoints
-	log        [][]byte
+
+	// The durable state is stored and then log. The running partitions write their batches to a copy.
+	stored, live *rows.Memory
+	log          [][]byte
+	hasWholeLog  bool // stored is empty
 }
 
 type command struct {
@@ -58,35 +61,23 @@ func (r *rig) kinds() []msg.Kind {
 
 func newRig(t *testing.T, seed uint64, partitions int) *rig {
 	r := &rig{T: t, random: rand.New(rand.NewPCG(seed, 1)), now: msg.Time(1_700_000_000 * time.Second), handled: map[msg.InvocationID]string{}}
-	r.start(make([]*engine.Partition, partitions))
+	r.stored = new(rows.Memory)
+	r.hasWholeLog = true
+	r.start(partitions)
+
+	var out engine.Output
 	rules, _ := r.partitions[0].CheckKinds(r.kinds())
-	r.partitions[0].AddKinds(r.now, rules, new(engine.Output))
+	r.partitions[0].AddKinds(r.now, rules, &out)
+	r.dispatch(0, &out)
 	return r
 }
 
-// reload returns partitions that are loaded from checkpoints of others, or empty in place of nil.
-func (r *rig) reload(all []*engine.Partition, c engine.Config) (list []*engine.Partition) {
-	for n, p := range all {
-		c.Partition, c.Partitions = msg.Partition(n), len(all)
-		if list = append(list, engine.New(c)); p == nil {
-			continue
-		}
-		p.BeginCheckpoint()
-		slice, _ := p.Slice(nil, 1<<30)
-		if err := list[n].Load(slice); err != nil {
-			r.Fatal(err)
-		}
-	}
-	return list
-}
-
-// start starts copies of partitions, as a new process does.
-func (r *rig) start(all []*engine.Partition, interrupted ...msg.Fingerprint) {
+// start starts partitions on the durable state, as a new process does.
+func (r *rig) start(partitions int, interrupted ...msg.Fingerprint) {
 	events := []msg.Event{{Name: "paid", Subscribers: []msg.Subscriber{{Kind: "account"}, {Kind: "note"}}}}
-	r.partitions, r.commands = r.reload(all, engine.Config{Kinds: r.kinds(), Events: events}), nil
-	if r.stored != nil {
-		r.withRows()
-	}
+	r.live = r.stored.Copy()
+	r.commands = nil
+	r.partitions = r.apply(r.openRows(r.live, partitions, engine.Config{Kinds: r.kinds(), Events: events}), r.log)
 	for n, p := range r.partitions {
 		var out engine.Output
 		p.Recover(r.now, 1, interrupted, &out)
@@ -94,16 +85,27 @@ func (r *rig) start(all []*engine.Partition, interrupted ...msg.Fingerprint) {
 	}
 }
 
-// tryMove ends the process at once, places the entities anew, and starts another.
+// tryMove ends the process at once, places the entities anew, and starts another. The first move of a rig begins
+// without rows, like one of old data.
 func (r *rig) tryMove(partitions int) error {
-	next, err := Run(r.reload(r.partitions, engine.Config{}), Config{Partitions: partitions, Groups: 1, Kinds: r.kinds()})
-	if err == nil && r.stored != nil {
-		r.compareRows(r.recoverRows(r.stored), next.Partitions)
+	if !r.hasWholeLog {
+		return r.moveFrom(r.recoverRows(r.stored), partitions)
 	}
-	if err == nil {
-		r.start(next.Partitions)
+	r.compareSources(partitions)
+	return r.moveFrom(r.fold(r.log, nil), partitions)
+}
+
+// moveFrom is tryMove for given partitions.
+func (r *rig) moveFrom(old []*engine.Partition, partitions int) error {
+	target := new(rows.Memory)
+	if err := r.moveRows(old, partitions, target); err != nil {
+		return err
 	}
-	return err
+	r.stored = target
+	r.log = nil
+	r.hasWholeLog = false
+	r.start(partitions)
+	return nil
 }
 
 func (r *rig) move(partitions int) {
@@ -135,9 +137,7 @@ func (r *rig) step(c command) {
 // dispatch carries out effects. It drops probes, so that a deadlock between runs stays.
 func (r *rig) dispatch(at msg.Partition, out *engine.Output) {
 	for _, record := range out.Records {
-		if r.stored != nil {
-			r.log = append(r.log, msg.AppendRecord(nil, record))
-		}
+		r.log = append(r.log, msg.AppendRecord(nil, record))
 	}
 	for _, e := range out.Effects {
 		switch e.Kind {
@@ -155,6 +155,23 @@ func (r *rig) dispatch(at msg.Partition, out *engine.Output) {
 			done := &msg.TaskOutcome{Target: e.Task.Target, Name: e.Task.Task.Name(), Attempt: e.Task.Task.Attempt}
 			r.commands = append(r.commands, command{at, msg.Command{Kind: msg.CommandTask, Task: done}})
 		}
+	}
+	r.serveRows(at, out)
+}
+
+// serveRows does the reads and writes of a step at once, and lets the commands that have waited for them continue.
+func (r *rig) serveRows(at msg.Partition, out *engine.Output) {
+	p := r.partitions[at]
+	for _, l := range out.Loads {
+		l.Run()
+		p.Loaded(l)
+	}
+	if out.Batch != nil {
+		r.must(out.Batch.Write(r.live, r.live.Write))
+		p.Written()
+	}
+	if p.IsLoading() {
+		r.step(command{at, msg.Command{Kind: msg.CommandTick}})
 	}
 }
 
@@ -273,7 +290,7 @@ func (r *rig) summary() string {
 		for _, d := range p.Tables().DeadLetters.Values() {
 			lines = append(lines, fmt.Sprint("dead letter ", d.Message.Target, r.partitions[r.place(d.Message.Target)] == p))
 		}
-		if s := p.Stats(); s.Locked+s.Prepared+s.Workflows+s.Queued+s.OutboxMessages+p.Tables().Answers.Pending.Len > 0 {
+		if s := p.Stats(); s.Locked+s.Prepared+s.Workflows+s.Queued+s.OutboxMessages+p.Tables().Answers.PendingLen() > 0 {
 			r.Errorf("work is left: %+v", s)
 		}
 	}

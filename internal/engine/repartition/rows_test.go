@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Goal: a source with rows gives the state that one with checkpoints gives. Method: each move of a rig also
-// takes the rows of its last start with the records since, and compares the results.
+// Goal: a source with rows gives the state that one without gives. Method: the first move of a rig also begins
+// from the rows of a random moment with the records since, and compares the results.
 
 // tinyRow gives most fields and inboxes rows of their own.
 const tinyRow = 8
@@ -27,22 +27,46 @@ func (r *rig) must(err error) {
 	}
 }
 
-// rowsOf returns the rows that a program with the kinds of the rig writes of partitions.
-func (r *rig) rowsOf(all []*engine.Partition) *rows.Memory {
+// apply folds records into their partitions, and returns those.
+func (r *rig) apply(all []*engine.Partition, log [][]byte) []*engine.Partition {
+	for _, encoded := range log {
+		record, err := msg.DecodeRecord(encoded)
+		r.must(err)
+		r.must(all[record.Partition].Apply(record))
+	}
+	return all
+}
+
+// fold returns partitions without rows that have the first records of a rig, as recovery makes them of old data.
+func (r *rig) fold(log [][]byte, kinds []msg.Kind) (all []*engine.Partition) {
+	for n := range r.partitions {
+		all = append(all, engine.New(engine.Config{Partition: msg.Partition(n), Partitions: len(r.partitions), Kinds: kinds}))
+	}
+	return r.apply(all, log)
+}
+
+// rowsOf returns the rows that a program with the kinds of the rig writes of its first records.
+func (r *rig) rowsOf(log [][]byte) *rows.Memory {
 	store := new(rows.Memory)
-	for _, p := range r.reload(all, engine.Config{Kinds: r.kinds()}) {
+	for _, p := range r.fold(log, r.kinds()) {
 		r.must(p.WriteRows(engine.Rows{RowBytes: tinyRow}, store.Write))
 	}
 	return store
 }
 
-// withRows keeps the present rows, and the records from now on. Each move then also moves those.
-func (r *rig) withRows() { r.stored, r.log = r.rowsOf(r.partitions), nil }
+// convert replaces the log of a rig that has not moved by rows.
+func (r *rig) convert() {
+	r.stored = r.rowsOf(r.log)
+	r.log = nil
+	r.hasWholeLog = false
+}
 
-func (r *rig) openRows(source rows.Source, partitions int, kinds []msg.Kind) (list []*engine.Partition) {
+func (r *rig) openRows(source rows.Source, partitions int, c engine.Config) (list []*engine.Partition) {
+	c.Partitions = partitions
+	c.Rows = engine.Rows{Source: source, RowBytes: tinyRow, PageRows: 2}
 	for n := range partitions {
-		list = append(list, engine.New(engine.Config{Partition: msg.Partition(n), Partitions: partitions, Kinds: kinds,
-			Rows: engine.Rows{Source: source, RowBytes: tinyRow, PageRows: 2}}))
+		c.Partition = msg.Partition(n)
+		list = append(list, engine.New(c))
 		r.must(list[n].Open())
 	}
 	return list
@@ -50,13 +74,7 @@ func (r *rig) openRows(source rows.Source, partitions int, kinds []msg.Kind) (li
 
 // recoverRows returns the partitions as a transfer finds them in a source.
 func (r *rig) recoverRows(source rows.Source) []*engine.Partition {
-	old := r.openRows(source, len(r.partitions), nil)
-	for _, encoded := range r.log {
-		record, err := msg.DecodeRecord(encoded)
-		r.must(err)
-		r.must(old[record.Partition].Apply(record))
-	}
-	return old
+	return r.apply(r.openRows(source, len(r.partitions), engine.Config{}), r.log)
 }
 
 // moveRows writes the partitions to a store.
@@ -74,32 +92,47 @@ func linesOf(p *engine.Partition) []string {
 	return slices.Sorted(strings.Lines(answerIndex.ReplaceAllString(p.Dump(), "")))
 }
 
-// dueRows returns the times of the due rows, by partition and ref.
+// dueRows returns the times of the due rows, by ref.
 func dueRows(store *rows.Memory) map[string]string {
 	times := map[string]string{}
 	_ = store.Scan("", "\xff", func(key, _ []byte) bool {
 		if key[2] == 'd' {
-			times[string(key[:2])+string(key[11:])] = string(key[3:11])
+			times[string(key[11:])] = string(key[3:11])
 		}
 		return true
 	})
 	return times
 }
 
-// compareRows fails unless a move of the rows gives what a move of the checkpoints has given.
-func (r *rig) compareRows(old, want []*engine.Partition) {
-	target := new(rows.Memory)
-	r.must(r.moveRows(old, len(want), target))
-	want = r.reload(want, engine.Config{})
-	for n, p := range r.openRows(target, len(want), nil) {
-		if !slices.Equal(linesOf(p), linesOf(want[n])) {
-			r.Fatalf("the rows of partition %d: got\n%s\nwant\n%s", n, p.Dump(), want[n].Dump())
+// compareSources fails unless a move from rows gives what a move without them gives. Each result must wake an
+// instance no later than the program's own rows would.
+func (r *rig) compareSources(partitions int) {
+	cut := r.random.IntN(len(r.log) + 1)
+	withRows := r.apply(r.openRows(r.rowsOf(r.log[:cut]), len(r.partitions), engine.Config{}), r.log[cut:])
+	got, want := new(rows.Memory), new(rows.Memory)
+	gotErr, wantErr := r.moveRows(withRows, partitions, got), r.moveRows(r.fold(r.log, nil), partitions, want)
+	if fmt.Sprint(gotErr) != fmt.Sprint(wantErr) {
+		r.Fatalf("from rows: got the error %v, want %v", gotErr, wantErr)
+	}
+	if wantErr != nil {
+		return
+	}
+
+	wanted := r.openRows(want, partitions, engine.Config{})
+	for n, p := range r.openRows(got, partitions, engine.Config{}) {
+		if !slices.Equal(linesOf(p), linesOf(wanted[n])) {
+			r.Fatalf("the rows of partition %d: got\n%s\nwant\n%s", n, p.Dump(), wanted[n].Dump())
 		}
 	}
-	got := dueRows(target)
-	for key, due := range dueRows(r.rowsOf(want)) {
-		if got[key] == "" || got[key] > due {
-			r.Fatalf("the due row of %q: got the time %x, want at most %x", key, got[key], due)
+
+	for _, times := range []map[string]string{dueRows(got), dueRows(want)} {
+		for key, due := range dueRows(r.rowsOf(r.log)) {
+			if strings.HasPrefix(key, "\x00") { // the key of a lock has no kind; a move sends its requests anew
+				continue
+			}
+			if times[key] == "" || times[key] > due {
+				r.Fatalf("the due row of %q: got the time %x, want at most %x", key, times[key], due)
+			}
 		}
 	}
 }
@@ -107,7 +140,6 @@ func (r *rig) compareRows(old, want []*engine.Partition) {
 func TestInitialiserAndHiddenStartStayDue(t *testing.T) {
 	for _, partitions := range []int{4, 7} {
 		r := newRig(t, 1, 4)
-		r.withRows()
 		for _, record := range []msg.Record{
 			{Instance: note("a"), Workflow: &msg.Workflow{Run: 1, Status: msg.WorkflowRunning}},
 			{Accepted: &msg.Message{Kind: msg.MessageSend, Target: flow("a"), Handler: msg.HandlerRun, NotBefore: r.now.Add(time.Hour)}},
@@ -127,12 +159,12 @@ func TestFirstStartFindsLifetimesThatATransferCannotKnow(t *testing.T) {
 	for _, partitions := range []int{1, 2} {
 		r := newRig(t, 1, 1)
 		r.ttl = time.Hour
-		r.withRows()
+		r.convert()
 		r.request(msg.Request{Target: note("a"), Handler: "add"})
 		r.work(10)
 		target, entities := new(rows.Memory), 0
 		r.must(r.moveRows(r.recoverRows(r.stored), partitions, target))
-		for _, p := range r.openRows(target, partitions, r.kinds()) {
+		for _, p := range r.openRows(target, partitions, engine.Config{Kinds: r.kinds()}) {
 			var out engine.Output
 			entities += p.Stats().Entities
 			p.Recover(r.now, 1, nil, &out)
@@ -190,7 +222,7 @@ func TestEachFailureOfAStoreIsAnError(t *testing.T) {
 		r.request(q)
 		r.work(4)
 	}
-	r.withRows()
+	r.convert()
 	for _, partitions := range []int{2, 3} {
 		for calls, left := 0, -1; left < 0; calls++ {
 			left = 1 << 30
@@ -211,7 +243,7 @@ func TestNewPartitionsEmptyTheirMemory(t *testing.T) {
 		r.request(keyed(msg.Request{Target: note("large"), Handler: "add"}, fmt.Sprint(n)))
 		r.work(2)
 	}
-	r.withRows()
+	r.convert()
 	old := r.recoverRows(r.stored)
 	next, err := Run(old, Config{Partitions: 3, Groups: 1, Rows: func() (*Target, error) {
 		return &Target{Groups: []Store{new(rows.Memory)}, Scratch: new(rows.Memory), RowBytes: tinyRow, HeldBytes: 12_000}, nil

@@ -35,7 +35,6 @@ func (r *rig) header(ref msg.Ref) *msg.Workflow {
 
 func TestEarlierRunsFollowTheirWorkflow(t *testing.T) {
 	r, ref := newRig(t, 1, 4), flow("ab")
-	r.withRows()
 	r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: msg.HandlerRun})
 	r.work(200)
 	first := r.header(ref).Run
@@ -69,7 +68,6 @@ func TestCancellationAndResultFollowATailCall(t *testing.T) {
 
 func TestDelayedStartsOfOneIDKeepTheirTimes(t *testing.T) {
 	r, ref := newRig(t, 1, 4), flow("ab?")
-	r.withRows()
 	start := func(input string, after time.Duration) {
 		r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: msg.HandlerRun, Payload: body(input),
 			OnConflict: msg.ConflictReplace, NotBefore: r.now.Add(after)})

@@ -14,7 +14,7 @@ type Store interface {
 	Write(changes []rows.Change) error
 }
 
-// Target has the empty stores of a new deployment with rows.
+// Target has the empty stores of a new deployment.
 type Target struct {
 	Groups  []Store // one for each log group
 	Scratch Store   // for the notes of Run; of no use afterwards
@@ -54,12 +54,8 @@ func copyRows(all []*engine.Partition, k *kinds, c *Config) error {
 	return nil
 }
 
-// openTarget gives the job its notes and, for rows, the new partitions their stores.
+// openTarget gives the job its notes, and the new partitions their stores.
 func (j *job) openTarget() error {
-	if j.config.Rows == nil {
-		j.notes.store = new(rows.Memory)
-		return nil
-	}
 	t, err := j.config.Rows()
 	if err != nil {
 		return err
@@ -73,18 +69,5 @@ func (j *job) openTarget() error {
 	return nil
 }
 
-// adopt gives an instance to a new partition.
-func (j *job) adopt(to msg.Partition, x engine.Instance) {
-	if j.refills == nil {
-		j.next[to].Adopt(x)
-	} else {
-		j.refills[to].Adopt(x)
-	}
-}
-
-// spill lets a new partition with rows empty its memory. Its instances must not be changed afterwards.
-func (j *job) spill(p msg.Partition) {
-	if j.refills != nil {
-		j.refills[p].Spill(j.heldBytes)
-	}
-}
+// spill lets a new partition empty its memory. Its instances must not be changed afterwards.
+func (j *job) spill(p msg.Partition) { j.refills[p].Spill(j.heldBytes) }

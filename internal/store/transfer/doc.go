@@ -1,6 +1,6 @@
 // Package transfer moves the data of a stopped deployment from one site to another: from a data
 // directory to a cluster, back, or to another directory. It recovers all partitions, places the entities anew if necessary,
-// and writes them: as rows if the source has any, and otherwise as checkpoints. The log of the target begins empty.
+// and writes them as rows, whatever the format of the source. The log of the target begins empty.
 //
 // Invariants:
 //
@@ -10,4 +10,5 @@
 //  3. A transfer that ends at any point can be repeated. Before the mark it begins again; after the
 //     mark it only makes the target live.
 //  4. A refused transfer changes the data of neither site, and no transfer deletes that of its source.
+//  5. The target has the format of the source, or msg.ReaderRules if that is newer. Only a server raises it further.
 package transfer

@@ -4,8 +4,10 @@ package transfer
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -89,20 +91,23 @@ func (s *memorySite) Retire(_ context.Context, t host.Transfer) error {
 
 func quiet(string, int, int) {}
 
-// readerOf returns the format that fill gives to a number of entities.
-func readerOf(entities int) int {
-	if entities%rowEntities == 0 {
-		return msg.ReaderRows
-	}
-	return 1 + entities%2
-}
-
-// rowEntities and its multiples are numbers of entities that fill stores as rows.
-const rowEntities = 50
+// Numbers of entities for fill.
+const (
+	oldEntities = 20 // are stored in checkpoints of format 1, in 2 partitions
+	rowEntities = 50 // and any other number are stored as rows of the newest format
+)
 
 // fill makes an empty site live, with entities that have 100 bytes of state.
 func fill(t testing.TB, s host.Site, partitions, entities int) {
 	t.Helper()
+	entry := host.Transfer{Stage: host.StageIncoming, ID: "first", Partitions: partitions, Groups: 1}
+	if entities == oldEntities {
+		must(t, s.Begin(t.Context(), entry))
+		publishStoredCheckpoints(t, s)
+		must(t, s.Finish(t.Context(), entry))
+		return
+	}
+
 	var all []*engine.Partition
 	for n := range partitions {
 		all = append(all, engine.New(engine.Config{Partition: msg.Partition(n), Partitions: partitions}))
@@ -113,18 +118,37 @@ func fill(t testing.TB, s host.Site, partitions, entities int) {
 		must(t, all[p].Apply(&msg.Record{Partition: p, Index: all[p].Index() + 1, Instance: ref,
 			Changes: []msg.Change{{Kind: msg.ChangeRoot, Value: fmt.Appendf(nil, "%100d", n)}}}))
 	}
-	entry := host.Transfer{Stage: host.StageIncoming, ID: "first", Partitions: partitions, Groups: 1}
-	if readerOf(entities) == msg.ReaderRows {
-		must(t, writeRows(t.Context(), &Config{Target: s, Progress: quiet}, entry, all, 0, recovery.Duty{}, &Report{Entities: entities}))
-		must(t, s.Finish(t.Context(), entry))
-		return
-	}
-	must(t, s.Begin(t.Context(), entry))
-	_, err := store(t.Context(), &Config{Target: s, Progress: quiet}, all, readerOf(entities))
-	must(t, errors.Join(err, s.Finish(t.Context(), entry)))
+	must(t, writeRows(t.Context(), &Config{Target: s, Progress: quiet}, entry, all, msg.ReaderNewest, recovery.Duty{}, &Report{Entities: entities}))
+	must(t, s.Finish(t.Context(), entry))
 }
 
-// wantFilled fails the test unless a site is live, and has the entities of fill at their places.
+// publishStoredCheckpoints gives a site the checkpoints that release 0.9.0 took of oldEntities.
+func publishStoredCheckpoints(t testing.TB, s host.Site) {
+	var stored []struct {
+		Start msg.Index
+		Slice []byte
+	}
+	text, err := os.ReadFile("testdata/checkpoints.json")
+	must(t, err)
+	must(t, json.Unmarshal(text, &stored))
+
+	hosts, err := s.Hosts(t.Context())
+	must(t, err)
+	for n, c := range stored {
+		snapshots := hosts[n%len(hosts)].Snapshots()
+		w, err := snapshots.Create(msg.Partition(n))
+		must(t, err)
+		must(t, errors.Join(w.Write(c.Slice), w.Sync()))
+		checkpoint := host.Checkpoint{Partition: msg.Partition(n), Start: c.Start, End: c.Start, Frame: 1}
+		must(t, snapshots.Publish([]host.Published{{Checkpoint: checkpoint, Writer: w}}))
+	}
+	for _, h := range hosts {
+		must(t, h.Close())
+	}
+}
+
+// wantFilled fails the test unless a site is live, and has the entities of fill at their places, as rows of the
+// format that a transfer gives them.
 func wantFilled(t *testing.T, s host.Site, entities int) {
 	t.Helper()
 	if entry, err := s.Transfer(t.Context()); entry.Stage != host.StageLive {
@@ -134,8 +158,13 @@ func wantFilled(t *testing.T, s host.Site, entities int) {
 	must(t, err)
 	defer func() { must(t, opened.close(nil)) }()
 	all, reader, err := load(t.Context(), &Config{}, opened, func(int, int) {})
-	if must(t, err); reader != readerOf(entities) {
-		t.Fatalf("%s has reader %d, want %d", s.Name(), reader, readerOf(entities))
+	must(t, err)
+	want := msg.ReaderNewest
+	if entities == oldEntities {
+		want = msg.ReaderRules
+	}
+	if reader != want || len(opened.stores) != len(opened.hosts) {
+		t.Fatalf("%s has format %d and rows in %d of %d log groups, want %d and rows in all", s.Name(), reader, len(opened.stores), len(opened.hosts), want)
 	}
 	for n := range entities {
 		ref := msg.Ref{Kind: "cell", Key: fmt.Sprint("key-", n)}

@@ -59,16 +59,16 @@ func TestRowsGetTheLastKeyAndAmendments(t *testing.T) {
 
 func TestPartlyConvertedClusterGivesRows(t *testing.T) {
 	for _, partitions := range []int{2, 3} {
-		first, source, target := &memorySite{name: "first"}, &memorySite{name: "source"}, &memorySite{name: "target"}
-		fill(t, first, 2, entities)
-		must(t, run(t, Config{Source: first, Target: source}))
+		source, target := &memorySite{name: "source"}, &memorySite{name: "target"}
+		must(t, source.Begin(t.Context(), host.Transfer{Stage: host.StageLive, Partitions: 2, Groups: 2}))
+		publishStoredCheckpoints(t, source)
 		hosts, err := source.Hosts(t.Context())
 		must(t, err)
 		must(t, recovery.Convert(t.Context(), recovery.Conversion{Config: recovery.Config{Host: hosts[1],
 			Rows: recovery.Rows{Open: flat.Open, Epoch: 1}}}))
 		r, err := Run(t.Context(), Config{Source: source, Target: target, Partitions: partitions, open: flat.Open})
-		if must(t, err); r.Entities != entities || r.Bytes == 0 {
-			t.Errorf("got %+v, want %d entities in files", r, entities)
+		if must(t, err); r.Entities != oldEntities || r.Bytes == 0 {
+			t.Errorf("got %+v, want %d entities in files", r, oldEntities)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
-	"github.com/holdfast-io/holdfast/internal/engine/repartition"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -54,7 +53,7 @@ type Report struct {
 	Changed    []string `json:"changed_affinities,omitempty"` // kinds
 	Entities   int      `json:"entities"`
 	Workflows  int      `json:"running_workflows"`
-	Bytes      int64    `json:"bytes"` // of the checkpoints, or of the files with rows
+	Bytes      int64    `json:"bytes"` // of the files with rows
 }
 
 // Run performs a transfer, or the rest of an interrupted one.
@@ -154,18 +153,7 @@ func copyFrom(ctx context.Context, c *Config, source *site, r *Report) (t host.T
 		return t, fmt.Errorf("%d log groups for %d partitions: each group needs a partition", t.Groups, t.Partitions)
 	}
 	c.Progress("placing", 0, t.Partitions)
-	if len(source.stores) > 0 { // also if the conversion of a cluster has not ended
-		return t, writeRows(ctx, c, t, old, reader, source.duty, r)
-	}
-	next, err := repartition.Run(old, repartition.Config{Partitions: t.Partitions, Groups: t.Groups, Kinds: c.Kinds})
-	if err != nil {
-		return t, fmt.Errorf("place the entities: %w", err)
-	}
-	r.PlacedAnew, r.Changed = next.Anew, next.Changed
-	if err = c.Target.Begin(ctx, t); err == nil {
-		r.Bytes, err = store(ctx, c, next.Partitions, reader)
-	}
-	return t, r.explainWrite(err)
+	return t, writeRows(ctx, c, t, old, reader, source.duty, r)
 }
 
 func (r *Report) explainWrite(err error) error {

@@ -20,8 +20,6 @@ import (
 // and can be repeated. Method: end it at each operation of a simulated disk, and at each step on a
 // real database; then try to start on both sites.
 
-const entities = 20
-
 func run(t *testing.T, c Config) error {
 	_, err := Run(t.Context(), c)
 	return err
@@ -62,7 +60,7 @@ var ends = map[string]func(*simdisk.Disk){"kill": (*simdisk.Disk).Crash, "power 
 func TestTransferSurvivesAnEndAtEachOperationOfTheDisk(t *testing.T) {
 	for name, end := range ends {
 		for _, export := range []bool{false, true} {
-			for _, entities := range []int{entities + 1, rowEntities} { // with a raised format, and with rows
+			for _, entities := range []int{oldEntities, rowEntities} {
 				for n, done := 0, false; !done && !t.Failed(); n += fulltest.Count(1+n/2, 1) {
 					t.Run(fmt.Sprintf("%s, export %v, %d entities, after %d", name, export, entities, n), func(t *testing.T) {
 						synctest.Test(t, func(t *testing.T) { done = endOnDisk(t, export, entities, n, end) })
@@ -183,9 +181,9 @@ func join(t *testing.T, url string) error {
 
 func TestNodesJoinOnlyBetweenImportAndExport(t *testing.T) {
 	url, first, last := newURL(t), &memorySite{name: "first"}, &memorySite{name: "last"}
-	cluster, entities := openDatabase(t, url), entities+1 // with a raised format
+	cluster, entities := openDatabase(t, url), oldEntities
 	fill(t, first, 2, entities)
-	interrupt(t, Config{Source: first, Target: cluster, Partitions: 7}, 8) // leaves checkpoints of other partitions
+	interrupt(t, Config{Source: first, Target: cluster, Partitions: 7}, 8) // leaves rows of other partitions
 	for n := 0; !interrupt(t, Config{Source: first, Target: cluster, Partitions: 3, Groups: 2}, n); n++ {
 		wantError(t, join(t, url), "from first has not finished")
 	}
@@ -205,7 +203,7 @@ func TestNodesJoinOnlyBetweenImportAndExport(t *testing.T) {
 func TestExportRefusesNodesAndFencesSilentOnes(t *testing.T) {
 	url := newURL(t)
 	c := Config{Source: openDatabase(t, url), Target: &memorySite{name: "target"}}
-	fill(t, c.Source, 2, entities)
+	fill(t, c.Source, 2, oldEntities)
 	start := func() *postgres.Cluster {
 		node, err := postgres.Open(t.Context(), postgres.Config{URL: url, Address: "there"})
 		must(t, err)
@@ -239,8 +237,8 @@ func TestExportRefusesNodesAndFencesSilentOnes(t *testing.T) {
 
 func TestTransferIsRefusedBetweenWrongSites(t *testing.T) {
 	a, b, c, d := &memorySite{name: "a"}, &memorySite{name: "b"}, &memorySite{name: "c"}, &memorySite{name: "d"}
-	fill(t, a, 2, entities)
-	fill(t, b, 2, entities)
+	fill(t, a, 2, oldEntities)
+	fill(t, b, 2, oldEntities)
 	wantError(t, run(t, Config{Source: c, Target: d}), "c has no data")
 	wantError(t, run(t, Config{Source: a, Target: b}), "b is not empty")
 	wantError(t, run(t, Config{Source: a, Target: c, Groups: 3}), "each group needs a partition")
@@ -254,11 +252,8 @@ func TestTransferIsRefusedBetweenWrongSites(t *testing.T) {
 
 func TestSourceStaysLiveIfTheTargetLosesData(t *testing.T) {
 	source, target := &memorySite{name: "source"}, &memorySite{name: "target"}
-	fill(t, source, 2, entities)
-	wantError(t, run(t, Config{Source: source, Target: target, Progress: func(phase string, _, _ int) {
-		if phase == "writing" {
-			must(t, target.Begin(t.Context(), target.entry))
-		}
-	}}), "has 0 checkpoints")
-	wantFilled(t, source, entities)
+	fill(t, source, 2, rowEntities)
+	forgetful := reopenedSite{target, new(int), func() { must(t, target.Begin(t.Context(), target.entry)) }}
+	wantError(t, run(t, Config{Source: source, Target: forgetful}), "0 of 2 log groups have a manifest")
+	wantFilled(t, source, rowEntities)
 }
