@@ -105,7 +105,7 @@ func TestSourceGetsEachEventOfALogOnceInEveryWorld(t *testing.T) {
 	for seed := range uint64(max(*seeds, fulltest.Count(4, 24))) {
 		x := &projecting{random: rand.New(rand.NewPCG(seed, 0)), exports: []string{""}, want: map[string][]string{}}
 		config := connect.Config{App: projection().Describe(), EventLogs: true, Limits: connect.Limits{Batch: 2, Open: 3}}
-		c := world.Config{Seed: seed, Rates: fault.All(), Calm: time.Minute, Patience: time.Hour, Checkpoints: seed%8 == 3, NewProgram: func(int) program.Program {
+		c := world.Config{Seed: seed, Rates: fault.All(), Calm: time.Minute, Patience: time.Hour, NewProgram: func(int) program.Program {
 			return program.Join(projection(), &x.exporting, topic.New(topic.Config{}), connect.New(config))
 		}}
 		if c.Program = c.NewProgram(0); seed%4 == 3 {

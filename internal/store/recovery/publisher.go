@@ -73,6 +73,9 @@ func (p *Publisher) firstFrame() msg.FrameNumber {
 	first := p.checkpoints[0].Frame
 	for _, c := range p.checkpoints {
 		first = min(first, c.Frame)
+		if invariant.Mutated(invariant.ApplyPastHole) {
+			first = max(first, c.Frame)
+		}
 	}
 	return first
 }

@@ -37,7 +37,7 @@ func TestBusyNodeKeepsItsLogGroupsUnlessItHasAFault(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			ordeal(func(seed uint64, _ bool) world.Result {
-				config := withFormat(world.Config{Seed: seed, Nodes: 2 + int(seed%3), Partitions: 8, Groups: 8, Bound: 5 * time.Minute})
+				config := world.Config{Seed: seed, Nodes: 2 + int(seed%3), Partitions: 8, Groups: 8, Bound: 5 * time.Minute}
 				return quietCluster(config, func(w *world.World, c *world.Client) {
 					machine := c.Random.IntN(config.Nodes)
 					epochs := w.Epochs()

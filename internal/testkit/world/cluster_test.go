@@ -183,7 +183,7 @@ func quietCluster(c world.Config, client func(*world.World, *world.Client)) *wor
 // hops is a world in which a call passes through log groups, with a time limit for each hop
 // that is below the 5 ms for which a committer waits for more records.
 func hops(seed uint64, _ bool) world.Result {
-	return quietCluster(withFormat(world.Config{Seed: seed, Nodes: 3, Partitions: 16}), func(w *world.World, c *world.Client) {
+	return quietCluster(world.Config{Seed: seed, Nodes: 3, Partitions: 16}, func(w *world.World, c *world.Client) {
 		e, begun := errand{Token: "t"}, w.Clock()
 		for n := range 20 {
 			e.To = append(e.To, fmt.Sprint("k", n))
@@ -199,7 +199,7 @@ func TestHopBetweenGroupsTakesOneCommit(t *testing.T) { ordeal(hops).pass(t) }
 
 func TestChainThroughTheLogGroupsOfOneNodeTakesAtMostTwoCommits(t *testing.T) {
 	ordeal(func(seed uint64, _ bool) world.Result {
-		return quietCluster(withFormat(world.Config{Seed: seed, Nodes: 1, Groups: 16, Partitions: 16}), func(w *world.World, c *world.Client) {
+		return quietCluster(world.Config{Seed: seed, Nodes: 1, Groups: 16, Partitions: 16}, func(w *world.World, c *world.Client) {
 			e, door := errand{Token: "t"}, holdfast.NewClient(c.Conn()).With(c.Context())
 			for n := range 10 {
 				e.To = append(e.To, fmt.Sprint("k", n))

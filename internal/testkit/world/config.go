@@ -24,9 +24,6 @@ type Config struct {
 	Start      msg.Time // of virtual time; default the beginning of 2026 in UTC
 	Memory     bool     // use the host in memory, not a simulated disk: faster, without most faults of disks
 
-	// The state is in rows, and memory is a cache of them. Checkpoints gives a world the old format instead, unless a
-	// version has indexes. With Converts, it has that format until a restart.
-	Checkpoints, Converts bool
 	// CacheBytes is the memory for the rows of a partition; 0: the seed decides.
 	CacheBytes int
 
@@ -98,7 +95,6 @@ const (
 )
 
 func (c Config) withDefaults() Config {
-	c.Checkpoints = c.Checkpoints && len(c.viewNames()) == 0
 	set(&c.Start, beginning)
 	set(&c.Partitions, 4)
 	if set(&c.Groups, c.Partitions); c.Nodes == 0 {

@@ -1,5 +1,5 @@
 // Package world runs the production code of a node, or of a cluster, in a simulated world: one
-// goroutine, one seed, virtual time. Loops, committer, recovery, saver, ingress and
+// goroutine, one seed, virtual time. Loops, committer, recovery, publisher, ingress and
 // connections are those of a live node. The world replaces the driver, the clock, the
 // disk, the network, the executors and the process itself. In a cluster, relay,
 // member, plan, watch and wire are production code, too, and package datacenter replaces

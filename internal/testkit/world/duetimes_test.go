@@ -147,7 +147,7 @@ func checkRoutines(overlap holdfast.OverlapPolicy, times []time.Time, origin, en
 func routines(seed uint64) world.Result {
 	app := holdfast.NewApp("routines", routine.Handle(doRoutine).
 		Schedule("wall", holdfast.Plan{When: holdfast.CronIn("Europe/Berlin", "2,58 2 * * *"), CatchUp: time.Hour}, ""))
-	c := withFormat(world.Config{Seed: seed, Program: app.Program(), Rates: fault.All(), Start: msg.TimeOf(routinesBegin), Partitions: 3})
+	c := world.Config{Seed: seed, Program: app.Program(), Rates: fault.All(), Start: msg.TimeOf(routinesBegin), Partitions: 3}
 	if seed%4 == 0 {
 		c.Nodes, c.NewProgram = 2, func(int) program.Program { return app.Program() }
 	}

@@ -57,7 +57,7 @@ func poisoned(seed uint64, nodes int) world.Result {
 			return v, nil
 		}),
 	)
-	w = world.New(world.Config{Seed: seed, Program: app.Program(), Executors: 8, Checkpoints: seed%8 == 3, Limits: engine.Limits{AttemptsMax: 5},
+	w = world.New(world.Config{Seed: seed, Program: app.Program(), Executors: 8, Limits: engine.Limits{AttemptsMax: 5},
 		Rates: fault.Rates{fault.Executor: 0.5}, Nodes: nodes, NewProgram: func(int) program.Program { return app.Program() }})
 	w.Go("owner", func(c *world.Client) {
 		door := holdfast.NewClient(c.Conn()).With(c.Context())

@@ -24,12 +24,11 @@ type group struct {
 	committer  *partition.Committer
 	loops      []*partition.Loop
 	boxes      []mailbox // by loop
-	saver      *recovery.Saver
-	publisher  *recovery.Publisher // nil without a store
-	jobs       []job               // of the saver
-	saving     bool                // the next job is planned
-	writing    bool                // a frame is being written
-	commitAt   time.Duration       // when the next look of the committer is planned; 0: it is not
+	publisher  *recovery.Publisher
+	jobs       []job         // of the publisher
+	saving     bool          // the next job is planned
+	writing    bool          // a frame is being written
+	commitAt   time.Duration // when the next look of the committer is planned; 0: it is not
 	executors  executors
 	activities activities
 	workers    *pools.Group      // nil: the program has no pools
@@ -37,7 +36,7 @@ type group struct {
 	tickets    []suspects.Ticket // of its runs in the ledger of a node
 	failed     bool              // the log has failed
 	halted     bool              // its loops have not started, or have stopped
-	flushing   int               // loops whose last checkpoints are not complete
+	flushing   int               // loops that wait for their last publication
 	settling   *settling         // nil before the first call of settle
 }
 
@@ -54,7 +53,7 @@ func (g *group) owner(n msg.Partition) int { return int(n) / g.world.config.Grou
 
 // end drops all events of the opening.
 func (g *group) end() {
-	if !g.over && g.store != nil {
+	if !g.over {
 		g.countRows()
 	}
 	g.over = true
@@ -70,14 +69,11 @@ type mailbox struct {
 	wakeAt time.Duration // when the loop wakes up by itself; 0: never
 }
 
-// job is one task of the saver; one field after loop is set.
+// job is one task of the publisher; one field after loop is set.
 type job struct {
-	loop      int
-	slice     *partition.Slice
-	published *host.Checkpoint
-	trim      bool
-	batch     partition.Batch
-	reasons   partition.Reason
+	loop    int
+	batch   partition.Batch
+	reasons partition.Reason
 }
 
 // Inputs that the world makes itself.
@@ -236,22 +232,11 @@ func (g *group) carryOut(i int, out *partition.Output) {
 		g.executors.withdraw(turn.Partition, turn.Run)
 	}
 	g.askRunners(out.Probes)
-	for n := range out.Slices {
-		slice := out.Slices[n]
-		g.jobs = append(g.jobs, job{loop: i, slice: &slice})
-	}
-	for n := range out.Published {
-		c := out.Published[n]
-		g.jobs = append(g.jobs, job{loop: i, published: &c})
-	}
 	g.carryOutRows(i, out)
 	if out.Flushed && g.flushing > 0 {
 		g.flushing--
 	}
-	g.saver.Report(i, g.loops[i])
-	if out.Swept {
-		g.jobs = append(g.jobs, job{trim: true})
-	}
+	g.publisher.WatchRoom()
 	g.saveSoon()
 	for _, a := range out.Answers {
 		g.answerWaiter(a.Waiter, a.Reply)
@@ -375,15 +360,7 @@ func (g *group) fail(err error) {
 	g.after(g.world.brief(10*time.Millisecond), func() { g.process.machine.crash(fault.Crash) })
 }
 
-// saved gives a loop a result of the saver.
-func (g *group) saved(loop int, in partition.Input) {
-	if in.Kind == partition.InputPublished && in.Err == nil && g.deposed() {
-		g.world.fail(ByOwnership, "a checkpoint of partition %d is published in epoch %d, which is over", in.Partition, g.epoch)
-	}
-	g.tell(loop, in)
-}
-
-// saveSoon plans the next job of the saver, unless it is planned.
+// saveSoon plans the next job of the publisher, unless it is planned.
 func (g *group) saveSoon() {
 	if g.saving || len(g.jobs) == 0 {
 		return
@@ -392,7 +369,7 @@ func (g *group) saveSoon() {
 	g.after(g.world.brief(time.Millisecond), g.save)
 }
 
-// save does the oldest job of the saver.
+// save does the oldest job of the publisher.
 func (g *group) save() {
 	if n := g.process.node; n != nil && n.session.Away() > 0 {
 		g.after(n.session.Away(), g.save)
@@ -401,19 +378,10 @@ func (g *group) save() {
 	g.saving = false
 	j := g.jobs[0]
 	g.jobs = g.jobs[1:]
-	switch {
-	case j.batch.Batch != nil:
+	if j.batch.Batch != nil {
 		g.publisher.Write(j.loop, j.batch)
-	case j.reasons != 0:
+	} else {
 		g.publisher.Request(j.loop, j.reasons)
-	case j.trim:
-		g.saver.Trim()
-	case j.slice != nil:
-		g.saver.Write(j.loop, *j.slice)
-	default:
-		g.saver.Publish(j.loop, *j.published)
-		g.world.result.Published++
-		g.world.trace.Line(g.world.clock, "checkpoint of partition %d from %d to %d", j.published.Partition, j.published.Start, j.published.End)
 	}
 	g.saveSoon()
 }

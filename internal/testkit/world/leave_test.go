@@ -64,7 +64,7 @@ func (e *exodus) program(int) program.Program {
 // run lets an operator act on a busy cluster.
 func (e *exodus) run(seed uint64, operate func(*world.Client)) world.Result {
 	e.World = world.New(world.Config{
-		Seed: seed, Program: e.program(0), NewProgram: e.program, Nodes: e.nodes, Partitions: exodusGroups, Checkpoints: seed%4 == 3,
+		Seed: seed, Program: e.program(0), NewProgram: e.program, Nodes: e.nodes, Partitions: exodusGroups,
 	})
 	e.Go("operator", func(c *world.Client) {
 		awaitSettled(e.World, c)

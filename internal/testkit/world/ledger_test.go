@@ -83,9 +83,7 @@ func (l *ledger) populate(do deed, c world.Config, clients, operations int) *wor
 			c.Sleep(5 * time.Second) // longer than every delay
 		})
 	}
-	if !c.Checkpoints {
-		l.addCensus(w, c.Partitions, operations)
-	}
+	l.addCensus(w, c.Partitions, operations)
 	w.Always("money is conserved", conserved)
 	w.Eventually("every acknowledged token exists", l.checkAcked)
 	w.Eventually("every gate is open", checkOpen)

@@ -259,13 +259,10 @@ func (w *World) restartInOrder() {
 	w.compareLiveRunIndexes()
 }
 
-// close closes an idle log group after its last checkpoints.
+// close closes an idle log group after its last publication.
 func (g *group) close() {
 	w := g.world
 	w.compareTwins("lives", g.engines)
-	if g.saver.Close(); g.store == nil {
-		g.saver.Last(g.loops)
-	}
 	if g.process.node != nil {
 		g.checkTrimmed()
 	}

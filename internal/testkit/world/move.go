@@ -14,25 +14,22 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
-	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // opening is a log group that a node is about to own.
 type opening struct {
 	member.Action
 	recovered
-	node     *node
-	follower *recovery.Follower // nil: nothing is loaded
-	sending  bool               // a request to yield waits for a connection
-	asked    bool               // one has left
+	node    *node
+	sending bool // a request to yield waits for a connection
+	asked   bool // one has left
 }
 
 // moveSettles is the time after a request to yield in which a world does not count as idle. Users keep seeds, whose
 // worlds would change with it.
 const moveSettles = 3 * time.Second
 
-// beginOpening opens the host. If the log group has an owner, it loads the group and asks that node to
-// yield it.
+// beginOpening opens the host. If the log group has an owner, it asks that node to yield it.
 func (o *opening) beginOpening() {
 	n := o.node
 	n.mayBar()
@@ -40,13 +37,7 @@ func (o *opening) beginOpening() {
 		if n.isBarred() && (!n.barredLate || o.Kind == member.Take) {
 			return errBarred
 		}
-		if o.host, err = n.session.Host(endless{}, o.Group, o.Epoch); err != nil || o.Kind != member.Take {
-			return err
-		}
-		has, err := recovery.HasRows(o.host)
-		if !has && err == nil && !n.world.wantsRows() {
-			o.load(math.MaxUint64 - 1)
-		}
+		o.host, err = n.session.Host(endless{}, o.Group, o.Epoch)
 		return err
 	}, func() {
 		if o.Kind == member.Open {
@@ -116,13 +107,6 @@ func (o *opening) fail(err error) {
 	}
 }
 
-func (o *opening) load(last msg.FrameNumber) {
-	var err error
-	if o.follower, err = o.node.world.load(o.node.process.program, o.node.process, &o.recovered, last); err != nil {
-		o.node.world.fail(ByStart, "log group %d cannot be loaded: %v", o.Group, err)
-	}
-}
-
 // yielded ends the wait for the owner, unless it has ended.
 func (o *opening) yielded(agreed bool) {
 	if o.node.yields[o.Group] != o {
@@ -136,7 +120,7 @@ func (o *opening) yielded(agreed bool) {
 	o.commit(o.acquire, o.run)
 }
 
-// acquire takes the next epoch, and reads the rest of the log.
+// acquire takes the next epoch, and recovers the partitions.
 func (o *opening) acquire() (err error) {
 	w := o.node.world
 	if o.epoch, o.last, err = o.host.Log().Acquire(endless{}); err != nil {
@@ -152,16 +136,14 @@ func (o *opening) acquire() (err error) {
 	if o.node.isBarred() {
 		return errBarred
 	}
-	if o.follower == nil {
-		if err := w.convert(o.node.process.program, &o.recovered); err != nil {
-			return err
-		}
-		o.load(o.last.Number)
-	}
-	if err := readOn(o.follower); err != nil {
+	if err := w.convert(o.node.process.program, &o.recovered); err != nil {
 		return err
 	}
-	o.engines, err = o.follower.DoneAt(&o.last)
+	f, err := w.load(o.node.process.program, o.node.process, &o.recovered)
+	if err != nil {
+		w.fail(ByStart, "log group %d cannot be loaded: %v", o.Group, err)
+	}
+	o.engines, err = f.DoneAt(&o.last)
 	w.compareTwins("was rebuilt", o.engines)
 	return err
 }

@@ -38,7 +38,7 @@ var mutants = []struct {
 	{invariant.DeliverBeforeAppend, "one turn of a loop does both, and a crash comes between turns", nil, nil},
 	{invariant.ReleaseEarly, "", nil, nil},
 	{invariant.PerformEarly, "a crash has to come within the time of one frame", nil, nil},
-	{invariant.PublishEarly, "", nil, nil},
+	{invariant.WriteBatchEarly, "", nil, nil},
 	{invariant.ApplyPastHole, "", nil, nil},
 	{invariant.UnsortedLocks, "", nil, (*ledger).room},
 	{invariant.EventWithoutAbort, "", nil, (*ledger).room},
@@ -140,7 +140,7 @@ func kill(do deed, blind bool, most uint64, luck []fault.Kind) (by world.Checker
 	}
 	for seed := uint64(1); seed <= most; seed++ {
 		c, clients, operations := sorts(seed)
-		c.Blind, c.Checkpoints = blind, c.Checkpoints || invariant.Mutated(invariant.PublishEarly) // a bug of that format
+		c.Blind = blind
 		for _, kind := range luck {
 			c.Rates[kind] *= 10
 		}

@@ -2,13 +2,11 @@ package world
 
 import (
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -141,7 +139,7 @@ func (p *process) boot() error {
 		flipped.checkStart(found.last)
 	}
 	g := p.newGroup(found)
-	p.newIngress(g.saver.Room, g.command)
+	p.newIngress(g.publisher.Room, g.command)
 	suspected, blamed := suspects.Judge(marks.Read(g.host.Marks()))
 	first, err := g.startLoops(blamed)
 	if err == nil && len(blamed) > 0 {
@@ -162,12 +160,8 @@ type recovered struct {
 	epoch   msg.Epoch
 	last    host.Frame
 	engines []partition.Recovered
-	store   rows.Store // nil: the partitions take checkpoints
+	store   rows.Store
 }
-
-// retainedBytes times 0 to 3 is the memory for ended runs in a world; others are
-// archived and read back. In every fourth world that is all of them.
-const retainedBytes = 20_000
 
 // recover acquires the log of a process that is alone, and recovers its partitions.
 func (w *World) recover(s storage, p *process) (_ *recovered, err error) {
@@ -181,7 +175,7 @@ func (w *World) recover(s storage, p *process) (_ *recovered, err error) {
 	if err := w.convert(w.program, found); err != nil {
 		return nil, err
 	}
-	f, err := w.load(w.program, p, found, found.last.Number)
+	f, err := w.load(w.program, p, found)
 	if err == nil {
 		found.engines, err = f.DoneAt(&found.last)
 	}
@@ -190,8 +184,7 @@ func (w *World) recover(s storage, p *process) (_ *recovered, err error) {
 
 func (w *World) recoveryOf(code program.Program, h host.Host, epoch msg.Epoch) recovery.Config {
 	facts := engine.Facts{Secret: msg.FingerprintOf(fmt.Sprint(w.config.Seed, w.clock, epoch))}
-	return recovery.Config{Facts: facts, Host: h, Description: underOneName(code), Limits: w.config.Limits, Rows: w.rowsOf(epoch),
-		Archive: &archive.Memory{BytesMax: int(w.config.Seed%4) * retainedBytes}}
+	return recovery.Config{Facts: facts, Host: h, Description: underOneName(code), Limits: w.config.Limits, Rows: w.rowsOf(epoch)}
 }
 
 // underOneName describes a program for the checks of its data. A test may give each version of its app another name.
@@ -201,9 +194,9 @@ func underOneName(code program.Program) program.Description {
 	return d
 }
 
-// load loads checkpoints and reads the log as a node does, but one partition after the other. The owner is nil
+// load opens the rows and reads the log as a node does, but one partition after the other. The owner is nil
 // if the partitions will not run.
-func (w *World) load(code program.Program, owner *process, found *recovered, last msg.FrameNumber) (*recovery.Follower, error) {
+func (w *World) load(code program.Program, owner *process, found *recovered) (*recovery.Follower, error) {
 	config := w.recoveryOf(code, found.host, found.epoch)
 	if owner != nil {
 		config.Holds = owner.holds
@@ -219,41 +212,30 @@ func (w *World) load(code program.Program, owner *process, found *recovered, las
 			return nil, err
 		}
 	}
-	f, err := r.Follow(last)
+	f, err := r.Follow(found.last.Number)
 	if err != nil {
 		return nil, err
 	}
-	return f, readOn(f)
+	return f, f.ReadOn(func(_ msg.Position, record []byte) error { return f.Fold(record) }, func(*host.Frame) error { return nil })
 }
 
-// readOn folds the rest of the log.
-func readOn(f *recovery.Follower) error {
-	return f.ReadOn(func(_ msg.Position, record []byte) error { return f.Fold(record) }, func(*host.Frame) error { return nil })
-}
-
-// newGroup makes the committer, the loops and the saver of a log group, as a node does.
+// newGroup makes the committer, the loops and the publisher of a log group, as a node does.
 func (p *process) newGroup(found *recovered) *group {
 	w, identity := p.world, found.host.Identity()
 	loops := min(w.config.Loops, len(found.engines))
 	g := &group{life: life{process: p}, recovered: *found, world: w, number: identity.Group, boxes: make([]mailbox, loops), halted: true}
 	g.committer = partition.NewCommitter(g.epoch, g.last, g.host.Capabilities().FrameBytesMax)
-	config := partition.Config{
-		Buffer: buffer{g}, CheckpointBytes: 1 << 40, SliceBytes: 64 << p.random.IntN(11),
-		Foreign: func(p msg.Partition) bool { return !identity.Owns(p) },
-	}
+	config := partition.Config{Buffer: buffer{g}, Rows: true, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) }}
+	p.random.IntN(11)         // tests have recorded seeds and stored bytes of worlds that drew a number here
 	if w.config.Seed%2 == 1 { // the other seeds keep records that are larger than a frame
 		config.Compress = compressed.Compress
 	}
 	if g.stored = endOf(&g.last); p.node != nil {
 		config.Tie = p.node.join(g)
 	}
-	if g.store != nil {
-		config.Rows, config.CheckpointBytes = true, p.publishBytes()
-	}
-	if g.loops = partition.NewLoops(config, loops, w.config.Partitions, g.engines); g.store != nil {
-		g.publisher = g.newPublisher()
-	}
-	g.saver = recovery.NewSaver(g.host, loops, g.saved, slog.New(slog.DiscardHandler))
+	config.CheckpointBytes = p.publishBytes()
+	g.loops = partition.NewLoops(config, loops, w.config.Partitions, g.engines)
+	g.publisher = g.newPublisher()
 	p.groups = append(p.groups, g)
 	p.openings++
 	g.executors.init(g)

@@ -37,7 +37,7 @@ func (w *World) busy() string {
 	if late, kept := w.leftOver(); late+kept > 0 {
 		return fmt.Sprintf("%d messages and reminders are due and do not run%s, %d consumed messages are in outboxes", late, w.watch.account.oldestDue(), kept)
 	}
-	return fmt.Sprintf("%d handlers run, %d jobs of the saver", running, jobs)
+	return fmt.Sprintf("%d handlers run, %d jobs of the publisher", running, jobs)
 }
 
 // leftOver counts the messages and reminders that are due but have not run, and the
@@ -84,16 +84,10 @@ func (w *World) checkBounds() {
 	}
 }
 
-// checkTrimmed checks that the log has only frames that a checkpoint needs.
+// checkTrimmed checks that the log has only frames that the manifest needs.
 func (g *group) checkTrimmed() {
-	needed := g.committer.Frame()
-	for _, l := range g.loops {
-		oldest, _ := l.Needs()
-		needed = min(needed, oldest)
-	}
-	if m, _ := host.FilesOf(g.host).Manifest(); !m.IsZero() { // the host is open
-		needed = slices.MinFunc(m.Checkpoints, func(a, b host.Checkpoint) int { return cmp.Compare(a.Frame, b.Frame) }).Frame
-	}
+	m, _ := host.FilesOf(g.host).Manifest() // the host is open
+	needed := slices.MinFunc(m.Checkpoints, func(a, b host.Checkpoint) int { return cmp.Compare(a.Frame, b.Frame) }).Frame
 	if oldest := g.host.Log().Oldest(); oldest < needed {
 		g.world.fail(ByBounds, "log group %d keeps the frames from %d on, but needs only those from %d on", g.number, oldest, needed)
 	}

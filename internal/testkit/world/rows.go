@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
-// This file simulates log groups whose state is in rows. The twins keep everything, so they show what was lost.
+// This file simulates the rows of log groups. The twins keep everything, so they show what was lost.
 
 // rowsOf returns the sizes of the world's rows. In two worlds of five, each row leaves memory as soon as it can.
 func (w *World) rowsOf(epoch msg.Epoch) recovery.Rows {
@@ -26,28 +26,12 @@ func (w *World) rowsOf(epoch msg.Epoch) recovery.Rows {
 	return recovery.Rows{Open: flat.Open, Epoch: epoch, Budget: rows.Keep(cmp.Or(w.config.CacheBytes, keep)), RowBytes: 8 << (3 * r.IntN(4)), PageRows: 2 << r.IntN(6)}
 }
 
-// wantsRows reports whether a log group that is opened now gets rows.
-func (w *World) wantsRows() bool {
-	return w.hasIndexes() || (!w.config.Checkpoints && (!w.config.Converts || w.result.Starts > len(w.machines)+1))
-}
-
-// convert gives an acquired log group rows, if it wants them.
+// convert gives a new log group its first manifest, after it was acquired.
 func (w *World) convert(code program.Program, found *recovered) error {
-	if has, err := recovery.HasRows(found.host); has || err != nil || !w.wantsRows() {
+	if has, err := recovery.HasRows(found.host); has || err != nil {
 		return err
 	}
-
-	err := recovery.Convert(endless{}, recovery.Conversion{Config: w.recoveryOf(code, found.host, found.epoch), Last: found.last.Number, RoundBytes: 4 << 10})
-	if err != nil || found.last.Number > 0 {
-		w.trace.Line(w.clock, "conversion of log group %d at frame %d: %v", found.host.Identity().Group, found.last.Number, outcomeOf(err))
-	}
-	if errors.Is(err, recovery.ErrNotConverted) && !w.hasIndexes() {
-		return nil
-	}
-	if err == nil && found.last.Number > 0 {
-		w.result.Converted++
-	}
-	return err
+	return recovery.Convert(endless{}, recovery.Conversion{Config: w.recoveryOf(code, found.host, found.epoch), Last: found.last.Number})
 }
 
 // outcomeOf returns the result of some work for the trace.
@@ -72,7 +56,7 @@ const publishWait = time.Second
 
 // publish calls next when a log group has published its rows, or has tried to.
 func (n *node) publish(g *group, next func()) {
-	if g == nil || g.store == nil {
+	if g == nil {
 		next()
 		return
 	}

@@ -20,9 +20,9 @@ import (
 // Goal: a node loses nothing when rows leave its memory. Method: many brief worlds, and a client that counts cells
 // while others change them.
 
-// shortened returns a world with rows, few operations, and more crashes for each of them.
+// shortened returns a world with few operations, and more crashes for each of them.
 func shortened(c world.Config) (_ world.Config, clients, operations int) {
-	c.Checkpoints, c.Calm = false, 5*time.Second
+	c.Calm = 5 * time.Second
 	for _, kind := range []fault.Kind{fault.Crash, fault.PowerCut, fault.Checkpoint, fault.Move} {
 		c.Rates[kind] *= 2
 	}
@@ -49,7 +49,6 @@ func TestBriefWorldsWithRows(t *testing.T) {
 	if t.Log(&sum); count >= 40 {
 		wantSome(t, "evictions", sum.Evicted)
 		wantSome(t, "crashes", sum.Crashes)
-		wantSome(t, "conversions", sum.Converted)
 		if sum.Blocked > sum.Loads/200 {
 			t.Errorf("got %d blocking reads beside %d loads, want at most one for 200", sum.Blocked, sum.Loads)
 		}

@@ -184,7 +184,6 @@ func (s shutdown) exit() {
 		return
 	}
 	w, g := s.world, s.groups[0]
-	g.saver.Close()
 	if err := g.host.Close(); err != nil { // a fault of the disk; the next start checks that no durable record is lost
 		w.trace.Line(w.clock, "the host does not close: %v", err)
 	}

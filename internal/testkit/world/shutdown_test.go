@@ -126,7 +126,7 @@ func awaitSettled(w *world.World, c *world.Client) {
 }
 
 func (k *kiosk) run(seed uint64, nodes int) world.Result {
-	w := world.New(world.Config{Seed: seed, Program: k.program(0), NewProgram: k.program, Nodes: nodes, Checkpoints: seed%4 == 3})
+	w := world.New(world.Config{Seed: seed, Program: k.program(0), NewProgram: k.program, Nodes: nodes})
 	k.world = w
 	for n, what := range []string{"lock", "behind", "await", "follow"} {
 		w.Go(what, func(c *world.Client) {

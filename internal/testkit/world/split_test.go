@@ -37,7 +37,7 @@ func eachHalfDeath(t *testing.T, client func(w *world.World, c *world.Client, h 
 	for _, h := range halfDeaths {
 		t.Run(h.name, func(t *testing.T) {
 			ordeal(func(seed uint64, _ bool) world.Result {
-				config := withFormat(world.Config{Seed: seed, Nodes: 2 + int(seed%4), Partitions: 8})
+				config := world.Config{Seed: seed, Nodes: 2 + int(seed%4), Partitions: 8}
 				return quietCluster(config, func(w *world.World, c *world.Client) { client(w, c, h, c.Random.IntN(config.Nodes)) }).Run()
 			}).passAtLeast(t, 4)
 		})

@@ -180,7 +180,6 @@ func (s *stadium) run(c world.Config) world.Result {
 	c.NewProgram = func(int) program.Program {
 		return holdfast.NewApp("stadium", relayRun.Handle(s.relay), nearLeg.Handle(s.runLeg), farLeg.Handle(s.runLeg, holdfast.Pool("track"))).Program()
 	}
-	c = withFormat(c)
 	c.Program = c.NewProgram(0)
 	c.Nodes = []int{0, 0, 3}[c.Seed%3]
 	c.Memory = c.Seed%2 == 0

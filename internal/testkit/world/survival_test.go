@@ -87,7 +87,7 @@ func (o *streak) kill(c *world.Client) {
 }
 
 func (o streak) run(seed uint64, nodes int) world.Result {
-	o.world = world.New(world.Config{Seed: seed, Program: o.program(0), NewProgram: o.program, Nodes: nodes, Checkpoints: seed%2 == 1,
+	o.world = world.New(world.Config{Seed: seed, Program: o.program(0), NewProgram: o.program, Nodes: nodes,
 		Limits: engine.Limits{AttemptsMax: 5}})
 	for n := range o.streams {
 		o.world.Go(fmt.Sprint("reader ", n), func(c *world.Client) {

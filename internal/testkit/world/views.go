@@ -26,8 +26,6 @@ func (c *Config) viewNames() (names []string) {
 	return names
 }
 
-func (w *World) hasIndexes() bool { return len(w.program.Describe().Indexes) > 0 }
-
 // building reports whether a log group rebuilds a view, or deletes one.
 func (w *World) building() bool {
 	for g := range w.groups {

@@ -23,9 +23,9 @@ import (
 // Goal: views have the rows of the states after every change. Method: the random worlds get shelves and shipments,
 // an index for every kind, and upgrades that add, change and remove all indexes.
 
-// hasViews reports whether the world of a seed in TestSeeds has views, as a quarter of those with rows do.
+// hasViews reports whether the world of a seed in TestSeeds has views, as a quarter of them do.
 func hasViews(seed uint64) bool {
-	return *viewsFlag || !*briefFlag && seed/4%4 == 3 && !withFormat(world.Config{Seed: seed}).Checkpoints
+	return *viewsFlag || !*briefFlag && seed/4%4 == 3
 }
 
 // runSeed runs a world of TestSeeds.

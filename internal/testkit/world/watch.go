@@ -257,8 +257,8 @@ func (o *watch) output(out *partition.Output) {
 	for _, r := range out.Tasks {
 		o.task(r)
 	}
-	for n := range out.Published {
-		o.checkpoint(&out.Published[n])
+	for n := range out.Batches {
+		o.checkpoint(&out.Batches[n].Checkpoint)
 	}
 }
 
@@ -331,7 +331,7 @@ func (o *watch) routed(r *partition.Routed) {
 	}
 }
 
-// checkpoint checks a checkpoint before it is published: its records are durable.
+// checkpoint checks the checkpoint of a batch before that is written: its records are durable.
 func (o *watch) checkpoint(c *host.Checkpoint) {
 	for _, e := range o.logOf(c.Partition).open {
 		if e.record.Partition == c.Partition && e.record.Index <= c.End {

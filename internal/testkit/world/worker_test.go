@@ -100,7 +100,6 @@ func (m *mill) order(c *world.Client, id string) {
 func (m *mill) run(seed uint64, c world.Config) world.Result {
 	c.Seed, c.Program, c.NewProgram = seed, m.app().Program(), func(int) program.Program { return m.app().Program() }
 	c.Memory, c.Slots, c.Calm, c.Nodes = true, 1+int(seed%4), 2*time.Minute, []int{0, 0, 3}[seed%3]
-	c = withFormat(c)
 	m.world, m.starts = world.New(c), map[string]int{}
 	for n := range 4 {
 		m.world.Go(fmt.Sprint("farmer ", n), func(c *world.Client) {
@@ -165,8 +164,8 @@ func TestPlannedStopsOfWorkersUseUpNoAttempt(t *testing.T) {
 			})).Program()
 	}
 	var stops ordeal = func(seed uint64, _ bool) world.Result {
-		w := world.New(withFormat(world.Config{Seed: seed, Program: newProgram(0), NewProgram: newProgram, Memory: true, Calm: 10 * time.Minute,
-			Nodes: []int{0, 0, 3}[seed%3], Rates: fault.Rates{fault.WorkerDrain: 0.03, fault.Executor: 0.4}}))
+		w := world.New(world.Config{Seed: seed, Program: newProgram(0), NewProgram: newProgram, Memory: true, Calm: 10 * time.Minute,
+			Nodes: []int{0, 0, 3}[seed%3], Rates: fault.Rates{fault.WorkerDrain: 0.03, fault.Executor: 0.4}})
 		for n := range 4 {
 			w.Go(fmt.Sprint("farmer ", n), func(c *world.Client) {
 				for order := range 6 {

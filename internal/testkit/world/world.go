@@ -80,11 +80,10 @@ type Result struct {
 	Deleted    int // entities
 	Requests   int
 	Answers    int
-	Published  int // checkpoints and manifests
+	Published  int // manifests
 	Loads      int
 	Blocked    int            // reads of the store for which a loop has waited
 	Evicted    int            // instances
-	Converted  int            // log groups that had records
 	Rebuilt    int            // partitions that were compared after a start
 	ViewRows   int            // that were compared with the states
 	Operations int            // calls of More that returned true

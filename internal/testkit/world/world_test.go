@@ -24,21 +24,12 @@ var (
 	onlyFlag       = flag.String("only", "", "faults for the world of the seed, in place of random ones, as in crash:17,sync:3; - is none")
 	operationsFlag = flag.Int("operations", 0, "operations of clients in the world of the seed; 0 is all")
 	nodesFlag      = flag.Int("nodes", -1, "nodes of the cluster; 0 is a node alone on its disk; -1 lets the seed decide")
-	rowsFlag       = flag.Bool("rows", false, "all worlds have their state in rows, not only seven of eight")
 	viewsFlag      = flag.Bool("views", false, "all worlds have views")
 	briefFlag      = flag.Bool("brief", false, "worlds are those of TestBriefWorldsWithRows")
 	eventsFlag     = flag.Bool("events", false, "print the events in the world of the seed")
 )
 
 var _ = fulltest.Spacious()
-
-// withFormat gives one world of eight checkpoints, and lets two convert them.
-// Other sizes of a world repeat with other periods.
-func withFormat(c world.Config) world.Config {
-	sort := (c.Seed + c.Seed/8) % 8
-	c.Checkpoints, c.Converts = sort == 3 && !*rowsFlag, sort == 2 || sort == 5
-	return c
-}
 
 // sorts returns the configuration of a seed. Sizes and rates differ by seed.
 func sorts(seed uint64) (c world.Config, clients, operations int) {
@@ -49,7 +40,7 @@ func sorts(seed uint64) (c world.Config, clients, operations int) {
 	c.Rates[fault.Vanish], c.Rates[fault.CallPanic], c.Rates[fault.Hang] = 0.02, 0.01, 0.002
 	c.Rates[fault.Flip] = 0.2
 	c.Limits.AcceptAfter = time.Duration(50+seed%3*400) * time.Millisecond
-	return withFormat(c), 3 + int(seed%4), 25
+	return c, 3 + int(seed%4), 25
 }
 
 // onNodes returns the configuration of a seed for a cluster; for 0 nodes, that of sorts.
@@ -148,8 +139,8 @@ func explain(seed uint64, result world.Result) string {
 	c.Trace = &trace
 	violation := runSeed(c, clients, operations).Violation
 	only := cmp.Or(fault.Format(small.Faults), "-")
-	return fmt.Sprintf("%s\nshrunk from %d to %d faults and from %d to %d operations: %s\n%s\nrepeat with: go test -tags integration ./internal/testkit/world -run 'TestSeeds$' -seed=%d -only=%s -operations=%d -events -nodes=%d -rows=%v -brief=%v -views=%v",
-		result.Violation, len(whole.Faults), len(small.Faults), whole.Operations, small.Operations, violation, tail(trace.String(), 40), seed, only, small.Operations, c.Nodes, *rowsFlag, *briefFlag, *viewsFlag)
+	return fmt.Sprintf("%s\nshrunk from %d to %d faults and from %d to %d operations: %s\n%s\nrepeat with: go test -tags integration ./internal/testkit/world -run 'TestSeeds$' -seed=%d -only=%s -operations=%d -events -nodes=%d -brief=%v -views=%v",
+		result.Violation, len(whole.Faults), len(small.Faults), whole.Operations, small.Operations, violation, tail(trace.String(), 40), seed, only, small.Operations, c.Nodes, *briefFlag, *viewsFlag)
 }
 
 // tail returns the last lines of a text.
@@ -222,7 +213,6 @@ func (s *tally) add(r *world.Result) {
 	s.Loads += r.Loads
 	s.Blocked += r.Blocked
 	s.Evicted += r.Evicted
-	s.Converted += r.Converted
 	s.Rebuilt += r.Rebuilt
 	s.Crashes += r.Crashes
 	s.Split += r.Split
@@ -244,8 +234,8 @@ func (s *tally) faultCount() (count int) {
 
 func (s *tally) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d events, %d requests, %d answers, %d starts, %d checkpoints, %d loads, %d blocking reads, %d evictions, %d conversions, %d partitions compared, %d records (%d split, %d acceptances, %d attempts, %d deletions), %d hand-overs, %d buried nodes; faults:",
-		s.Events, s.Requests, s.Answers, s.Starts, s.Published, s.Loads, s.Blocked, s.Evicted, s.Converted, s.Rebuilt, s.Records, s.Split, s.Accepted, s.Attempts, s.Deleted, s.Moved, s.Buried)
+	fmt.Fprintf(&b, "%d events, %d requests, %d answers, %d starts, %d publications, %d loads, %d blocking reads, %d evictions, %d partitions compared, %d records (%d split, %d acceptances, %d attempts, %d deletions), %d hand-overs, %d buried nodes; faults:",
+		s.Events, s.Requests, s.Answers, s.Starts, s.Published, s.Loads, s.Blocked, s.Evicted, s.Rebuilt, s.Records, s.Split, s.Accepted, s.Attempts, s.Deleted, s.Moved, s.Buried)
 	for kind, n := range s.faults {
 		fmt.Fprintf(&b, " %v %d", fault.Kind(kind), n)
 	}

@@ -42,8 +42,8 @@ const (
 	Repeat                  // any request: it arrives twice
 	Vanish                  // any request: its client gives up
 	Evict                   // before any turn of a workflow: the program forgets its workflows
-	Checkpoint              // before any event of the process: a checkpoint begins
-	Flush                   // the same: every partition is checkpointed
+	Checkpoint              // before any event of the process: a publication begins
+	Flush                   // the same, and a loop waits for it
 	Upgrade                 // the same: the process dies, and the next version of the program starts
 	Flip                    // any start: it is tried on a copy of the disk with a flipped bit or a blank page, too
 	Pause                   // before any event of the process: the process pauses for up to two minutes
