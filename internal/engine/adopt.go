@@ -44,8 +44,10 @@ type Instance struct{ i *instance }
 
 // Instances yields all instances but tombstones, in order.
 func (p *Partition) Instances(yield func(Instance) bool) {
-	c := checkpoint{p: p, start: p.index}
-	p.allInstances(func(i *instance) bool { return c.isForgotten(i) || yield(Instance{i}) })
+	p.allInstances(func(i *instance) bool {
+		isTombstone := i.live == nil && i.isEmpty(p.locks) && (i.owned == nil || i.owned.ttl == nil)
+		return isTombstone || yield(Instance{i})
+	})
 }
 
 // Header returns the header of a workflow, or nil.

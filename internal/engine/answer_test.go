@@ -224,9 +224,9 @@ func TestPendingAnswerIsNotForgotten(t *testing.T) {
 
 func ptr[T any](v T) *T { return &v }
 
-func TestKeysOutlastAnswerBytesMaxAndAShortageRefusesNewOnes(t *testing.T) {
+func TestShortageKeepsTheKnownKeysAndRefusesNewOnes(t *testing.T) {
 	const count = 300
-	r := answersRig(t, Limits{Retention: time.Hour, RetentionMin: time.Second, AnswerBytesMax: 1000}).withCheckpoints()
+	r := answersRig(t, Limits{Retention: time.Hour, RetentionMin: time.Second})
 	key := r.keysOn(0, 1)[0]
 	keyed := func(n int) msg.Request {
 		return msg.Request{Target: ref(key), Handler: "add", Identity: msg.Identity{IdempotencyKey: fmt.Sprint(n)}}
@@ -241,48 +241,6 @@ func TestKeysOutlastAnswerBytesMaxAndAShortageRefusesNewOnes(t *testing.T) {
 	r.setShort(false)
 	want(t, r.call(keyed(0)), "")
 	r.wantRoot(key, fmt.Sprint(count))
-	r.sameAfterReplay()
-}
-
-// With ForgetEarly, answers younger than RetentionMin are kept. Then new requests with a key are refused;
-// requests without one, and repetitions, are not.
-func TestOldestAnswersAreForgottenAboveAnswerBytesMax(t *testing.T) {
-	r := answersRig(t, Limits{ForgetEarly: true, Retention: time.Hour, RetentionMin: time.Minute, AnswerBytesMax: 10_000}).withCheckpoints()
-	key := r.keysOn(0, 1)[0]
-	keyed := func(n int) msg.Request {
-		return msg.Request{Target: ref(key), Handler: "add", Identity: msg.Identity{IdempotencyKey: fmt.Sprint(n)}}
-	}
-	want(t, r.call(msg.Request{Target: ref(key), Handler: "add", Identity: session(1, 1)}), "")
-	full := 0
-	for ; full < 1000; full++ {
-		if reply := r.call(keyed(full)); reply.Err != nil {
-			want(t, reply, msg.CodeResourceExhausted)
-			break
-		}
-	}
-	if p := r.partitions[0]; full == 1000 || p.answers.Ended.Bytes > 11_000 {
-		t.Fatalf("got a refusal after %d requests, with %d bytes of answers, want one before request 1000 and 11,000 bytes", full, p.answers.Ended.Bytes)
-	}
-	r.mustCall(key, "add")
-	want(t, r.call(keyed(0)), "")
-	want(t, r.call(msg.Request{Target: ref(key), Handler: "add", Identity: session(1, 2)}), "")
-	want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref(key), Handler: "add", Identity: session(2, 1)}), msg.CodeResourceExhausted)
-	r.now += msg.Time(2 * time.Minute)
-	for n := range 200 {
-		want(t, r.call(keyed(full+n)), "")
-		if p := r.partitions[0]; p.answers.Ended.Bytes > 11_000 {
-			t.Fatalf("got %d bytes of answers after %d more requests, want at most 11,000", p.answers.Ended.Bytes, n)
-		}
-		r.now += msg.Time(5 * time.Second)
-	}
-	r.sameAfterReplay()
-	r.now += msg.Time(2 * time.Hour)
-	for n := range 20 {
-		want(t, r.call(keyed(1000+n)), "")
-	}
-	if s := r.partitions[0].Stats(); s.Answers != 20 {
-		t.Fatalf("got %d answers after the retention, want 20", s.Answers)
-	}
 	r.sameAfterReplay()
 }
 
@@ -391,16 +349,15 @@ func TestAnswerDependsOnTheNewestRecordThatItRead(t *testing.T) {
 	}
 }
 
-// The checkpoint forgets the deleted entity before the deletion is durable.
+// The deleted entity has left memory, so nothing has the index of its deletion.
 func TestReadOfADeletedEntityDependsOnTheDeletion(t *testing.T) {
-	r := answersRig(t, Limits{}).withCheckpoints()
+	r := answersRig(t, Limits{})
 	r.mustCall("a", "add")
 	want(t, r.call(msg.Request{Operation: msg.OperationDelete, Target: ref("a")}), "")
 	p := r.partitions[r.place(ref("a"))]
-	p.BeginCheckpoint()
-	p.Slice(nil, 1<<20)
+	r.saveAll()
 	if p.instances.byRef[ref("a")] != nil {
-		t.Fatal("the checkpoint has not forgotten the entity")
+		t.Fatal("the partition has not forgotten the entity")
 	}
 	read := r.request(msg.Request{Target: ref("a"), Handler: "get"})
 	if read.reply(t); read.indexes[0] < p.Index() {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/engine/viewrows"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -528,20 +527,13 @@ func (p *Partition) WriteRows(sizes Rows, write func([]rows.Change) error) (err 
 	c.lifetimes = c.wantedLifetimes()
 	p.cache.useAnswerRows(true)
 
-	save := func(i *instance) bool {
+	p.instances.order.Scan(func(i *instance) bool {
 		if i.index > 0 {
 			i.row = new(row)
 			i.fields = i.fields[i.viewFields():]
 			p.cache.saveRows(b, i)
 		}
 		return true
-	}
-	p.instances.order.Scan(save)
-	p.archive.After(msg.Ref{}, func(r *archive.Run) bool {
-		i := p.readRun(r)
-		i.kind = p.kinds[i.ref.Kind]
-		p.archive.FreeRun(r)
-		return save(i)
 	})
 
 	p.cache.noteTables()

@@ -83,7 +83,7 @@ type cacheEnv struct {
 
 // Rows configures a partition whose state is in a store.
 type Rows struct {
-	Source rows.Source // nil: all state is in memory, and checkpoints have it
+	Source rows.Source // nil: all state is in memory, as for a conversion or a tool that reads old data
 	Budget rows.Budget // nil: nothing leaves memory
 	IsFull func() bool // reports whether the disk has no room for builds of views; may be nil
 
@@ -197,7 +197,7 @@ func (c *cache) useAnswerRows(whole bool) {
 		})
 }
 
-// isWhole reports whether all instances are in memory, or in the archive. The cache may be nil.
+// isWhole reports whether all instances are in memory. The cache may be nil.
 func (c *cache) isWhole() bool { return c == nil || c.whole }
 
 // Snapshot implements field.Snapshots.

@@ -30,7 +30,7 @@ import (
 //  4. The time of the last read may outlive a start. Here things have a TTL, or there are starts.
 //  5. A reply about a deleted instance waits for the last record, and pages end at other keys. Here replies are
 //     compared without their indexes, and lists as a whole.
-//  6. A deleted instance has the version of its deletion until its tombstone leaves, as with checkpoints. Here no
+//  6. A deleted instance has the version of its deletion until its tombstone leaves. Here no
 //     handler shows that version, and those in replies are left out.
 func TestEvictingChangesNoReplyAndNoRecord(t *testing.T) {
 	first, count := uint64(1), uint64(fulltest.Count(3, 12))
@@ -39,7 +39,7 @@ func TestEvictingChangesNoReplyAndNoRecord(t *testing.T) {
 	}
 	for seed := first; seed < first+count; seed++ {
 		plain, cached := newLawRig(t, seed), newLawRig(t, seed)
-		plain.withCheckpoints()
+		plain.withoutRows()
 		for n := range 300 {
 			from := len(plain.log)
 			what := plain.act(true)

@@ -172,7 +172,7 @@ func wantText(t *testing.T, what, want string, got ...any) {
 }
 
 func TestKeysKeepTheirWholeRetentionAndThenLoseTheirRows(t *testing.T) {
-	r, d := newRowsRig(t, Limits{ForgetEarly: true, Retention: time.Hour, RetentionMin: time.Second, AnswerBytesMax: 1000})
+	r, d := newRowsRig(t, Limits{Retention: time.Hour, RetentionMin: time.Second})
 	for n := range 40 {
 		r.askOnce("a", fmt.Sprint(n))
 	}

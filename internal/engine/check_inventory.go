@@ -83,7 +83,7 @@ func (q request) listInventory() {
 // Other pages are valid until the next step.
 func (p *Partition) Inventory(from inventory.Cursor) func() (*inventory.Page, error) {
 	l := &lister{Page: inventory.Page{Partitions: p.config.Partitions, HasFeeds: true}, room: inventory.PageBytes}
-	l.HasEnded = p.archive.Len() == 0
+	l.HasEnded = true
 	l.Retention = p.config.Limits.WorkflowRetention
 
 	var view *field.View
@@ -181,7 +181,7 @@ func (l *lister) addInstance(p *Partition, i *instance, from inventory.Cursor) b
 		case at.Part == inventory.PartInbox:
 			i.owned.inbox.From(msg.Index(at.Major))(func(id msg.Index, a *accepted) bool {
 				at.Major = uint64(id)
-				return l.addInput(at, p.inboxes.fullMessage(a), a.since)
+				return l.addInput(at, a.message, a.since)
 			})
 		case at.Part == inventory.PartTask:
 			i.owned.tasks.From(msg.TaskName{Run: msg.Index(at.Major), Step: msg.StepNumber(at.Minor)})(func(_ msg.TaskName, t *task) bool {

@@ -1,111 +1,126 @@
 package engine
 
 import (
-	"fmt"
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"encoding/pem"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
-// full returns a rig that holds durable state of every sort.
-func full(t *testing.T) *rig {
-	r := newRig(t, 1, Limits{AttemptsMax: 2}, thing("set", "remind", "slow", "panic", "go", "add")).withCheckpoints()
-	r.program["set"], r.program["slow"], r.program["add"] = fields, add, add
-	r.program["remind"] = func(turn *msg.Turn) *msg.Outcome {
-		return &msg.Outcome{Remind: []msg.Reminder{{Name: "n", Handler: "add", Due: turn.Now + msg.Time(time.Hour), Schedule: msg.Schedule{Cron: "* * * * *"}}}}
-	}
-	r.program["panic"] = panicking
-	r.program["go"] = sendTo("slow", "x", "y")
-	r.holding["slow"] = true
-	p := r.partitions[0]
-	r.out.Reset()
-	rules, _ := p.CheckKinds(r.config.Kinds)
-	p.AddKinds(r.now, rules, &r.out)
-	r.dispatch(p)
-	for n := range 30 {
-		key := ref(fmt.Sprint(n))
-		want(t, r.call(msg.Request{Target: key, Handler: "set", Payload: body(fmt.Sprintf("m=a:%d m=b:%d l+x l+y%d", n, n, n)), Identity: session(byte(n+1), 1)}), "")
-		want(t, r.call(msg.Request{Target: key, Handler: "remind"}), "")
-		want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: key, Handler: "slow", Identity: msg.Identity{IdempotencyKey: fmt.Sprint(n)}}), "")
-		if n%3 == 0 {
-			want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref(fmt.Sprint("p", n)), Handler: "panic"}), "")
-			r.mustCall(fmt.Sprint("s", n), "go")
-		}
-	}
-	r.advance(time.Second)
-	r.request(msg.Request{Target: ref("killer"), Handler: "slow"})
-	r.restart([]msg.Fingerprint{r.runs[len(r.runs)-1].turn.Fingerprint()})
-	if p = r.partitions[0]; p.deadLetters.Len() != 10 || p.attempts.Len() == 0 || p.channels.Bytes+p.inboxes.bytes == 0 || p.answers.Pending.Len != 30 {
-		t.Fatalf("got %d dead letters, %d counts of attempts, %d bytes in inboxes and %d pending answers, want 10, some, some and 30", p.deadLetters.Len(), p.attempts.Len(), p.inboxes.bytes, p.answers.Pending.Len)
-	}
-	return r
+// Goal: the checkpoints of earlier releases load whole, and a conversion keeps all that they have. Method: release
+// 0.9.0 took the ones in testdata while records arrived. Each comes with the whole log of its partition, whose fold
+// is the original. While it took "spilled", it had ended runs and bodies of delayed messages outside of memory.
+
+// storedCheckpoint is a file of testdata/checkpoints, which has it as compressed JSON in PEM.
+type storedCheckpoint struct {
+	Partition  msg.Partition
+	Partitions int
+	Start      msg.Index
+	Slices     [][]byte
+	Records    [][]byte // from the first one on
 }
 
-func TestSlicesOfACheckpointAreSmallAndComplete(t *testing.T) {
-	r := full(t)
-	p := r.partitions[0]
-	for n := range 3000 { // much in one instance
-		p.instances.byRef[ref("1")].mapField("m").Entries.Set(fmt.Sprint("k", n), make([]byte, 20))
-		p.instances.byRef[ref("2")].listField("l").Items = append(p.instances.byRef[ref("2")].listField("l").Items, make([]byte, 20))
+// storedCheckpointNames names the files.
+var storedCheckpointNames = []string{"locks", "runs", "signals", "spilled", "versions"}
+
+func readCheckpoint(t *testing.T, name string) (c storedCheckpoint) {
+	t.Helper()
+	file, err := os.ReadFile("testdata/checkpoints/" + name + ".txt")
+	if err != nil {
+		t.Fatal(err)
 	}
-	p.instances.byRef[ref("1")].view, p.instances.byRef[ref("2")].view = nil, nil
-	for range 500 {
-		want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref("3"), Handler: "slow", Payload: msg.Payload{Body: make([]byte, 50)}}), "")
+
+	packed, _ := pem.Decode(file)
+	text, err := gzip.NewReader(bytes.NewReader(packed.Bytes))
+	if err == nil {
+		err = json.NewDecoder(text).Decode(&c)
 	}
-	state := p.Dump()
-	for _, budget := range []int{1, 100, 1000, 1 << 20} {
-		p.BeginCheckpoint()
-		loaded := New(p.config)
-		for done := false; !done; {
-			var slice []byte
-			if slice, done = p.Slice(nil, budget); len(slice) > budget+2000 {
-				t.Fatalf("got a slice of %d bytes, want about %d", len(slice), budget)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// rebuild returns a partition that has loaded some slices, and then applied the later records.
+func (c *storedCheckpoint) rebuild(t *testing.T, loaded [][]byte) *Partition {
+	t.Helper()
+	p := New(Config{Partition: c.Partition, Partitions: c.Partitions})
+	for _, slice := range loaded {
+		if err := p.Load(slice); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(loaded) > 0 && p.Index() != c.Start {
+		t.Fatalf("got the index %d after the last slice, want the start %d", p.Index(), c.Start)
+	}
+
+	var log []logged
+	for n, record := range c.Records {
+		log = append(log, logged{c.Partition, msg.Index(n + 1), record})
+	}
+	if err := replayLog(p, log); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestOldCheckpointAndItsConversionEqualTheOriginal(t *testing.T) {
+	for _, name := range storedCheckpointNames {
+		t.Run(name, func(t *testing.T) {
+			c := readCheckpoint(t, name)
+			original := c.rebuild(t, nil).Dump()
+			if text := difference(c.rebuild(t, c.Slices).Dump(), original); text != "" {
+				t.Fatalf("the checkpoint: %s", text)
 			}
-			if err := loaded.Load(slice); err != nil {
-				t.Fatal(err)
+			for _, sizes := range []Rows{{}, {RowBytes: 8, PageRows: 2}} {
+				if text := difference(converted(t, c.rebuild(t, c.Slices), sizes).Dump(), original); text != "" {
+					t.Errorf("its rows of %d bytes: %s", sizes.RowBytes, text)
+				}
 			}
-		}
-		endReplay(loaded)
-		if text := difference(loaded.Dump(), state); text != "" {
-			t.Fatalf("budget %d: %s", budget, text)
-		}
-		if loaded.Stats().Entities != p.Stats().Entities || loaded.inboxes.bytes != p.inboxes.bytes || loaded.deadLetters.Bytes != p.deadLetters.Bytes || loaded.channels.Bytes != p.channels.Bytes {
-			t.Fatalf("got counters %+v, want %+v", loaded.Stats(), p.Stats())
-		}
+		})
 	}
 }
 
-// The first slice is taken after another record.
-func TestCheckpointHasTheIndexOfItsStart(t *testing.T) {
-	r := full(t)
-	p := r.partitions[0]
-	start := p.BeginCheckpoint()
-	r.mustCall("later", "add")
-	slice, _ := p.Slice(nil, 1<<20)
-	loaded := New(p.config)
-	if err := loaded.Load(slice); err != nil || loaded.Index() != start || p.Index() == start {
-		t.Fatalf("got index %d, %v, want the start %d and not the end %d", loaded.Index(), err, start, p.Index())
+func TestOldCheckpointsHaveEverySortOfState(t *testing.T) {
+	inSlices, inInstances := map[msg.FieldNumber]bool{}, map[msg.FieldNumber]bool{}
+	for _, name := range storedCheckpointNames {
+		for d := msg.NewDecoder(name, slices.Concat(readCheckpoint(t, name).Slices...)); d.Next(); {
+			inSlices[d.Field()] = true
+			if d.Field() != sliceInstance {
+				continue
+			}
+			for instance := d.Sub("instance"); instance.Next(); {
+				inInstances[instance.Field()] = true
+			}
+		}
 	}
-	r.replay(loaded)
-	if text := difference(loaded.Dump(), p.Dump()); text != "" {
-		t.Fatal(text)
+
+	for field := sliceHeader; field <= sliceTicket; field++ {
+		if !inSlices[field] {
+			t.Errorf("no slice has field %d", field)
+		}
+	}
+	for _, field := range []msg.FieldNumber{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 1000} { // see instance.decode
+		if !inInstances[field] {
+			t.Errorf("no instance has field %d", field)
+		}
 	}
 }
 
 // Random bytes may load or fail, but never panic: the host checks their integrity.
 func TestLoadRefusesACheckpointOfAnotherPartition(t *testing.T) {
-	r := full(t)
-	p := r.partitions[0]
-	p.BeginCheckpoint()
-	slice, _ := p.Slice(nil, 1<<20)
+	stored := readCheckpoint(t, "runs")
+	slice := slices.Concat(stored.Slices...)
 	for name, c := range map[string]Config{
-		"another partition":            {Partition: 1, Partitions: 2},
-		"another number of partitions": {Partition: 0, Partitions: 3},
-		"fewer partitions":             {Partition: 0, Partitions: 2},
+		"another partition":            {Partition: stored.Partition + 1, Partitions: stored.Partitions + 1},
+		"another number of partitions": {Partition: stored.Partition, Partitions: stored.Partitions + 1},
 	} {
 		if err := New(c).Load(slice); err == nil {
 			t.Errorf("%s loaded the checkpoint, want an error", name)
@@ -117,7 +132,7 @@ func TestLoadRefusesACheckpointOfAnotherPartition(t *testing.T) {
 		for range 1 + random.IntN(3) {
 			bad[random.IntN(len(bad))] ^= 1 << random.IntN(8)
 		}
-		_ = New(p.config).Load(bad[:random.IntN(len(bad)+1)])
+		_ = New(Config{Partition: stored.Partition, Partitions: stored.Partitions}).Load(bad[:random.IntN(len(bad)+1)])
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/limits"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
@@ -22,8 +21,7 @@ type Config struct {
 	Indexes     []view.Index // of the code; they need Rows
 	Index       view.Func    // computes the rows of those and of declared ones
 	Limits      Limits
-	Archive     archive.Store // nil: ended runs stay in memory
-	Rows        Rows          // with a Source, there is no Archive, and Open takes the place of Load
+	Rows        Rows // with a Source, Open takes the place of Load
 	Facts       Facts
 
 	// Unreadable returns an error if the input of a request has a field that looks renamed. It may be nil.

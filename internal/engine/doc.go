@@ -17,7 +17,7 @@
 // Invariants:
 //
 //  1. Replaying the records of a partition with Apply, from nothing or from any
-//     checkpoint, gives the same durable state as stepping.
+//     published rows, gives the same durable state as stepping.
 //  2. (I1) A message between partitions stays in the outbox of its sender until the
 //     receiver has consumed it or accepted it into an inbox, which happens once.
 //  3. (I2) A message leaves the outbox only after the log contains the record that
@@ -32,7 +32,7 @@
 //     even if the transport reorders or repeats them.
 //  7. Time, as handlers see it, never runs backwards.
 //  8. The package uses no clock, randomness, goroutine, channel, I/O or map order: the
-//     same commands give the same records and effects. It reads its archive and its rows through ports.
+//     same commands give the same records and effects. It reads its rows through a port.
 //  9. The outcome of an activity counts once, and only if it comes from the current
 //     attempt. A workflow gets only inputs of its current run.
 //  10. Everything that is kept beside entities has a bound: a constant beside it, or a

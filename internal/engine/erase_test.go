@@ -56,9 +56,7 @@ func (r *rig) wantSecret(wanted bool) {
 	for _, p := range r.partitions {
 		all.WriteString(p.Dump())
 	}
-	if r.disks != nil {
-		r.saveAll()
-	}
+	r.saveAll()
 	for n, d := range r.disks {
 		keys := rows.Keys(n)
 		d.Memory.Scan(keys.Table(0), keys.Table(0xff), func(key, value []byte) bool { fmt.Fprintf(&all, "%q %q\n", key, value); return true })
@@ -81,15 +79,13 @@ func newErasureRig(t *testing.T) *rig {
 	return r
 }
 
-// crashErasures runs a test with each engine, and a crash after each record that follows its call of arm.
+// crashErasures runs a test with a crash after each record that follows its call of arm.
 func crashErasures(t *testing.T, test func(t *testing.T, r *rig, arm func())) {
-	for _, create := range []func(*testing.T) *rig{newErasureRig, func(t *testing.T) *rig { return newErasureRig(t).withCheckpoints() }} {
-		crashAfterEachRecord(t, create, func(t *testing.T, r *rig) {
-			count := r.crashAfter
-			r.crashAfter = 0
-			test(t, r, func() { r.crashAfter = count })
-		})
-	}
+	crashAfterEachRecord(t, newErasureRig, func(t *testing.T, r *rig) {
+		count := r.crashAfter
+		r.crashAfter = 0
+		test(t, r, func() { r.crashAfter = count })
+	})
 }
 
 // unarmed calls a function during which the rig does not crash.

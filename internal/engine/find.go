@@ -52,7 +52,7 @@ func (q request) controlViews() {
 	case err != nil:
 		refusal = msg.Invalid("the request for views cannot be read: %v", err)
 	case p.cache == nil && c.Action != view.ActionNone:
-		refusal = msg.Errorf(msg.CodeConflict, "views need data that is converted: start the server with --memory")
+		refusal = msg.Errorf(msg.CodeConflict, "views need data that is converted: start a server on it")
 	case p.cache == nil:
 	case c.Feed.Name != "":
 		var settings []msg.Header

@@ -12,7 +12,7 @@ import (
 )
 
 // Apply applies a record that was read back from the log. The caller applies all records
-// after the start of the checkpoint, in order, between Load and Recover.
+// after the start of the checkpoint, in order, between Open or Load and Recover.
 func (p *Partition) Apply(r *msg.Record) (err error) {
 	defer rows.Catch(&err)
 	if r.Partition != p.config.Partition {
@@ -25,7 +25,6 @@ func (p *Partition) Apply(r *msg.Record) (err error) {
 		return fmt.Errorf("partition %d record %d: %w", r.Partition, r.Index, err)
 	}
 	p.fold(r)
-	p.archiveRuns() // otherwise a start needs more memory than the process that wrote the log
 	return nil
 }
 
@@ -139,7 +138,7 @@ func (f folding) apply() {
 	stepping := p.out != nil
 	if i.owned != nil {
 		for _, id := range r.Finished {
-			p.inboxes.remove(i, id, p.checkpoint != nil)
+			p.inboxes.remove(i, id)
 		}
 		if r.Dated {
 			i.owned.dated = r.Time
@@ -224,7 +223,6 @@ func (f folding) endTask(name msg.TaskName) {
 // another one, it deletes the timers, activities and promises of the old run.
 func (f folding) replaceHeader(w *msg.Workflow) {
 	p, i := f.p, f.i
-	p.archive.uncount(i)
 	known := i.workflow()
 	if known != nil && (known.Run != w.Run || w.Status.Ended() || w.HandedOver()) {
 		p.dropReminders(i)
@@ -243,7 +241,6 @@ func (f folding) replaceHeader(w *msg.Workflow) {
 		w = nil
 	}
 	f.setHeader(w)
-	p.archive.count(i)
 }
 
 // setHeader sets the header of a workflow, or removes it if w is nil, and counts the
@@ -339,7 +336,6 @@ func (f folding) deleteInstance() {
 	i.root, i.rootIndex, i.stateVersion, i.fields = msg.Payload{}, 0, 0, nil
 	if i.owned != nil {
 		f.p.dropReminders(i)
-		f.p.archive.uncount(i)
 		f.setHeader(nil)
 	}
 }

@@ -63,7 +63,6 @@ type owned struct {
 	awaitsLog bool      // see msg.Outcome
 	repeats   bool      // the next local code of the workflow may have run before; see markRepeatedSteps
 	starts    int32     // delayed starts in the inbox
-	held      int       // bytes of an ended run, as runArchive counts them
 	previous  uint64    // the run that made the last entry of the journal; 0: none in this process
 	results   msg.Index // the last record that must be durable before local code of the workflow runs
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // instances holds the instances of a partition that are in memory. Some are tombstones:
-// they are deleted, but a replay onto the last checkpoint may still need their index.
+// they are deleted, but a reply or a replay may still need their index.
 //
 // Invariants:
 //

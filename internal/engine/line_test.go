@@ -62,7 +62,7 @@ func TestCrashesKeepTheOrderAtALock(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		base := newLockRig(t, Limits{})
 		if seed%3 == 0 {
-			base.withCheckpoints()
+			base.withRoom()
 		}
 		r := newLineRig(base, msg.Ref{Kind: []string{"thing", "room"}[seed%2], Key: "z"})
 		var order strings.Builder

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"github.com/holdfast-io/holdfast/internal/base/sorted"
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -25,14 +24,26 @@ func scanPage[V any](entries *sorted.Map[V], r *msg.Request, yield func(V)) {
 // sends another request for the rest, and other commands run between the two.
 const listScanMax = 8192
 
+// listPart is a part of a list.
+//
+// Invariants:
+//
+//  1. The keys of a part are in order, and none of them is after More.
+//  2. A caller that continues after More until it is empty gets every key once.
+type listPart struct {
+	Keys      []string
+	Workflows []*msg.Workflow
+	More      string // the last examined key, or empty at the end of the list
+}
+
 // list replies with a page of the keys of a kind, and with the headers of workflows.
 func (q request) list() {
 	p := q.p
 	var list listPart
 	if q.Parked {
 		list = q.parkedWorkflows()
-	} else if list = q.present(); p.archive.Len() > 0 && q.isForWorkflow() {
-		list = mergeParts(list, q.archived(), q.Limit)
+	} else {
+		list = q.present()
 	}
 	reply := msg.Reply{Found: true, Keys: list.Keys, Workflows: list.Workflows, More: list.More}
 	for n := range list.Workflows {
@@ -93,25 +104,5 @@ func (q request) present() (l listPart) {
 	if rest.Kind == q.Target.Kind && rest.Namespace == q.Target.Namespace {
 		l.More = last
 	}
-	return l
-}
-
-// archived lists the runs in the archive. It reads only those that it lists.
-func (q request) archived() (l listPart) {
-	scanned, last := 0, q.After
-	q.p.archive.After(pageStart(q.Request), func(run *archive.Run) bool {
-		if run.Ref.Kind != q.Target.Kind || run.Ref.Namespace != q.Target.Namespace {
-			return false
-		}
-		if len(l.Keys) >= q.Limit || scanned == listScanMax {
-			l.More = last
-			return false
-		}
-		scanned, last = scanned+1, run.Ref.Key
-		if q.Status == msg.WorkflowNone || q.Status == run.Status {
-			l.Keys, l.Workflows = append(l.Keys, run.Ref.Key), append(l.Workflows, listed(headerOf(q.p.archive.Read(run), q.p.locks)))
-		}
-		return true
-	})
 	return l
 }

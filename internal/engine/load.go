@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // Load adds a slice of a checkpoint to a new partition. The caller loads all slices of the
-// checkpoint in order, then applies the records after its start.
+// checkpoint in order, then applies the records after its start. Only earlier releases took checkpoints. They took
+// them between steps, so a slice may already contain some of those records.
 func (p *Partition) Load(slice []byte) error {
 	l, d := loader{p: p, Decoder: msg.NewDecoder("slice", slice)}, &p.instances
 	for l.Next() {
@@ -33,10 +33,6 @@ func (p *Partition) Load(slice []byte) error {
 		case sliceAnswer:
 			p.answers.Load(&l.Decoder)
 		case sliceInstance:
-			if d.loaded != nil { // all its entries are loaded
-				p.archive.count(d.loaded)
-				p.archiveRuns()
-			}
 			d.loaded = l.instance()
 		case sliceEntry, sliceItem, sliceAccepted, sliceTask, sliceReminder, sliceTicket:
 			l.content(d.loaded, l.Field())
@@ -144,7 +140,7 @@ func (i *instance) decode(outer *msg.Decoder, locks *lock.Table) {
 			i.root = d.Payload()
 		case 8:
 			i.rootIndex = msg.Index(d.Uvarint())
-		case 9:
+		case 9: // only in checkpoints
 			i.decodeReminder(&d)
 		case 10:
 			i.ensureOwned().workflow = d.Workflow()
@@ -178,16 +174,6 @@ func (i *instance) decodeReminder(outer *msg.Decoder) {
 	if late.time > 0 {
 		r.late = new(late)
 	}
-}
-
-// headerOf returns the header of an archived run.
-func headerOf(encoded []byte, locks *lock.Table) *msg.Workflow {
-	i, d := &instance{}, msg.NewDecoder("archived run", encoded)
-	if d.Next() && d.Field() == sliceInstance {
-		i.decode(&d, locks)
-	}
-	invariant.Check(i.workflow() != nil, "an archived run has no header: %v", d.Err())
-	return i.workflow()
 }
 
 // accepted adds a message, which saveAccepted has written, to the inbox of an instance.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/attempts"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -16,14 +15,9 @@ import (
 // that is durable.
 
 // Dump returns the durable state as text. Partitions with the same state give the same
-// text. Dump leaves out tombstones, because a checkpoint may remove them. It shares no code
-// with checkpoints, so that tests can compare both.
+// text. Dump leaves out tombstones, because they have no rows. It shares no code
+// with the encoding of rows, so that tests can compare both.
 func (p *Partition) Dump() string {
-	for p.archive.Len() > 0 {
-		var first msg.Ref
-		p.archive.After(msg.Ref{}, func(r *archive.Run) bool { first = r.Ref; return false })
-		p.restoreRun(first)
-	}
 	var b strings.Builder
 	line := func(format string, args ...any) bool {
 		fmt.Fprintf(&b, format+"\n", args...)
@@ -143,7 +137,7 @@ func (p *Partition) Messages(yield func(m *msg.Message, waits bool)) {
 	p.allInstances(func(i *instance) bool {
 		if i.owned != nil {
 			for a := range i.owned.inbox.All() {
-				yield(p.inboxes.fullMessage(a), true)
+				yield(a.message, true)
 			}
 		}
 		return true

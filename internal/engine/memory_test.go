@@ -177,8 +177,8 @@ func TestKeysWithoutAnEntityUseNoMemory(t *testing.T) {
 	}
 }
 
-func TestCheckpointForgetsDeletedEntities(t *testing.T) {
-	r := newRig(t, 1, Limits{}, thing("add")).withCheckpoints()
+func TestBatchForgetsDeletedEntities(t *testing.T) {
+	r := newRig(t, 1, Limits{}, thing("add")).withRoom()
 	r.program["add"] = add
 	for n := range 2000 {
 		key := ref(fmt.Sprint(n))
@@ -190,21 +190,12 @@ func TestCheckpointForgetsDeletedEntities(t *testing.T) {
 	}
 	p := r.partitions[0]
 	if len(p.instances.byRef) != 2000 {
-		t.Fatalf("got %d tombstones before the checkpoint, want 2000", len(p.instances.byRef))
+		t.Fatalf("got %d tombstones before the batch, want 2000", len(p.instances.byRef))
 	}
-	p.BeginCheckpoint()
-	slices := 0
-	for done := false; !done; slices++ {
-		var b []byte
-		if b, done = p.Slice(nil, 1000); len(b) > 2000 {
-			t.Fatalf("got a slice of %d bytes, want at most 2000", len(b))
-		}
-	}
+	r.saveAll()
+	r.saveAll() // the first call may only have written an earlier batch
 	if len(p.instances.byRef) != 0 || p.instances.order.Len() != 0 {
-		t.Fatalf("got %d tombstones after the checkpoint, want none", len(p.instances.byRef))
-	}
-	if slices < 10 {
-		t.Fatalf("got %d slices for 2000 tombstones, want at least 10: a slice that writes nothing must be short, too", slices)
+		t.Fatalf("got %d tombstones after the batch, want none", len(p.instances.byRef))
 	}
 	r.sameAfterReplay()
 }

@@ -11,11 +11,11 @@ import (
 // The timers have fired before the crash, and have waited behind a handler. The request precedes the first tick.
 func TestRequestAfterAStartFollowsTheOverdueTimers(t *testing.T) {
 	for _, operation := range []msg.Operation{msg.OperationCall, msg.OperationSubmit} {
-		for _, withRows := range []bool{false, true} {
-			t.Run(fmt.Sprint(operation, withRows), func(t *testing.T) {
+		for _, evicts := range []bool{false, true} {
+			t.Run(fmt.Sprint(operation, evicts), func(t *testing.T) {
 				r := newRig(t, 1, Limits{}, thing("remind", "note"))
-				if !withRows {
-					r.withCheckpoints()
+				if !evicts {
+					r.withRoom()
 				}
 				r.program["remind"] = func(turn *msg.Turn) *msg.Outcome {
 					return &msg.Outcome{Remind: []msg.Reminder{{Name: "soon", Handler: "note", Payload: body("1"), Due: turn.Now.Add(time.Second)}}}

@@ -175,7 +175,7 @@ func (c *cache) pageAt(from msg.Ref, skips func(string) bool) rows.Page {
 	return *g
 }
 
-// allInstances yields the instances in order, without those in the archive. During Sample it yields only the
+// allInstances yields the instances in order. During Sample it yields only the
 // first of each kind.
 func (p *Partition) allInstances(yield func(*instance) bool) {
 	var last msg.Ref

@@ -54,11 +54,9 @@ type Partition struct {
 	views                      scan.Views
 	watchers, progressWatchers watch.Watchers
 	revisions                  watch.Revisions
-	archive                    runArchive
 	cache                      *cache // nil: the partition has no rows
 	holding                    holding
 	leftovers                  fifo.Queue[leftover]
-	checkpoint                 *checkpoint   // nil: none is being taken
 	scratch                    []byte        // for the encoding of journal entries
 	groups                     []*group      // free
 	sifted                     *siftedPasses // may be nil
@@ -161,12 +159,12 @@ func NewAll(c Config, ids []msg.Partition) (all []*Partition) {
 func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	p := &Partition{
 		config: c, kinds: bound.kinds, bound: bound, locks: locks,
-		instances: newInstances(), archive: newRunArchive(c.Archive), timers: timers.New[*Partition](),
+		instances: newInstances(), timers: timers.New[*Partition](),
 	}
 	limits := &p.config.Limits
 	p.channels, p.answers = channel.New(c.Partition, c.Partitions, limits), answers.New(limits)
 	p.attempts, p.deadLetters = attempts.New(limits), deadletter.New(limits)
-	p.inboxes.archive, p.queues.locks, p.deadlocks.p, p.holding.p = p.archive.Table, p.locks, p, p
+	p.queues.locks, p.deadlocks.p, p.holding.p = p.locks, p, p
 	p.standstill.p = p
 	p.tickets = ticketBook{present: &p.present, count: &p.stats.Tickets, channels: p.channels, locks: locks, timers: &p.timers, log: p}
 	indexed := views.Config{Partition: c.Partition, Partitions: c.Partitions, Indexes: c.Indexes, Code: c.CodeVersion}
@@ -186,7 +184,7 @@ func (p *Partition) Stats() stats.Partition {
 	s.OutboxBytes, s.Running = p.channels.Bytes, p.runs.len()
 	s.Queued, s.Aside = p.queues.waiting, p.queues.aside
 	s.Locked, s.LockRequests = p.locks.Locked(), p.locks.Requests
-	s.Prepared, s.Archived = p.locks.Prepared(), p.archive.Len()
+	s.Prepared = p.locks.Prepared()
 	s.Parked, s.Unfit, s.Timers = p.parked.Len(), p.checks.unfit, p.timers.Len()
 	s.Answers, s.AnswerBytes, s.OldestAnswer = p.answers.Len(), p.answers.Bytes(), p.answers.Oldest()
 	if s.Cached = len(p.instances.byRef); p.cache != nil {
@@ -227,7 +225,6 @@ func (p *Partition) Step(c *msg.Command, out *Output) {
 		p.holding.step(c)
 	} else {
 		steps[c.Kind](p, c)
-		p.archiveRuns()
 	}
 	p.out = nil
 	if invariant.Enabled {
@@ -302,9 +299,7 @@ func (p *Partition) commit(r *msg.Record) {
 }
 
 // prunable returns the index up to which the next record deletes answers, or 0.
-func (p *Partition) prunable() msg.Index {
-	return p.answers.Prunable(p.now, p.cache == nil && p.archive.AddAnswerBytes(p.answers.Growth()))
-}
+func (p *Partition) prunable() msg.Index { return p.answers.Prunable(p.now) }
 
 // deliverOutbox sends the messages to a partition that the window of the channel allows.
 func (p *Partition) deliverOutbox(destination msg.Partition) {
@@ -313,16 +308,11 @@ func (p *Partition) deliverOutbox(destination msg.Partition) {
 	}
 }
 
-// findInstance returns the instance of a ref, or nil. One from the archive or the store comes
-// into memory.
+// findInstance returns the instance of a ref, or nil. One from the store comes into memory.
 func (p *Partition) findInstance(ref msg.Ref) *instance {
 	i := p.instances.get(ref)
-	switch {
-	case i != nil:
-	case p.archive.Len() > 0:
-		i = p.restoreRun(ref)
-	case !p.cache.isWhole():
-		i = p.cache.loadInstance(ref)
+	if i == nil && !p.cache.isWhole() {
+		return p.cache.loadInstance(ref)
 	}
 	return i
 }

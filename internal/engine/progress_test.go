@@ -89,7 +89,6 @@ func TestProgressOutlastsItsRunInTheStoreAndTheArchive(t *testing.T) {
 		wantProgress(t, r.operate(msg.OperationProgress, "w"), "completed 7")
 	}
 	crashAfterEachRecord(t, newProgressRig, test)
-	crashAfterEachRecord(t, func(t *testing.T) *rig { return newProgressRig(t).withCheckpoints() }, test)
 }
 
 func TestWatcherOfProgressWakesWhenItsRunIsRefused(t *testing.T) {

@@ -145,7 +145,6 @@ func (p *Partition) externalInput(r *msg.Request, h *handler) *input {
 
 // acceptedInput returns an input for a message of an inbox.
 func (p *Partition) acceptedInput(a *accepted) *input {
-	p.inboxes.restoreBody(a)
 	in := p.newInput(a.message)
 	in.inbox, a.input = a.id, in
 	return in

@@ -88,7 +88,6 @@ func (p *Partition) recoverInstance(i *instance) {
 	if i.owned == nil {
 		return
 	}
-	p.archive.count(i)
 	overdue := false
 	for r := range i.owned.reminders.All() {
 		p.armReminder(i, r)

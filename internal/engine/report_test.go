@@ -151,8 +151,8 @@ func TestRefusedEventWithoutCallerIsADeadLetter(t *testing.T) {
 	r.sameAfterReplay()
 }
 
-func TestPartitionWithoutRowsKeepsDeadLettersBeyondTheLimit(t *testing.T) {
-	r := newMachine(t, 1, Limits{DeadLettersMax: 3}).withCheckpoints()
+func TestPartitionKeepsDeadLettersBeyondTheLimit(t *testing.T) {
+	r := newMachine(t, 1, Limits{DeadLettersMax: 3})
 	for n := range 5 {
 		r.now += msg.Time(time.Second)
 		r.submit("a", "odd", fmt.Sprint(n))

@@ -9,11 +9,11 @@ import (
 )
 
 // Goal: a start forgets neither the use of an entity nor the places of its inputs. Method: the rig crashes between
-// requests, with rows and with checkpoints.
+// requests, with and without memory for its rows.
 
-func onBothStores(t *testing.T, newRig func(*testing.T) *rig, test func(t *testing.T, r *rig)) {
-	t.Run("rows", func(t *testing.T) { test(t, newRig(t)) })
-	t.Run("checkpoints", func(t *testing.T) { test(t, newRig(t).withCheckpoints()) })
+func withAndWithoutRoom(t *testing.T, newRig func(*testing.T) *rig, test func(t *testing.T, r *rig)) {
+	t.Run("evicting", func(t *testing.T) { test(t, newRig(t)) })
+	t.Run("with room", func(t *testing.T) { test(t, newRig(t).withRoom()) })
 }
 
 func newExpiringRig(t *testing.T) *rig {
@@ -26,7 +26,7 @@ func newExpiringRig(t *testing.T) *rig {
 }
 
 func TestNoCrashShortensTheTTL(t *testing.T) {
-	onBothStores(t, newExpiringRig, func(t *testing.T, r *rig) {
+	withAndWithoutRoom(t, newExpiringRig, func(t *testing.T, r *rig) {
 		for turns := range 30 {
 			key := fmt.Sprint(turns)
 			exists := func() bool { return r.call(msg.Request{Operation: msg.OperationInspect, Target: ref(key)}).Found }
@@ -55,7 +55,7 @@ func TestNoCrashShortensTheTTL(t *testing.T) {
 }
 
 func TestATurnWithoutARecordWaitsForTheRecordThatCoversIt(t *testing.T) {
-	r := newExpiringRig(t).withCheckpoints()
+	r := newExpiringRig(t).withRoom()
 	r.mustCall("a", "add")
 	r.advance(2 * time.Minute)
 	r.mustCall("a", "same")
@@ -87,7 +87,7 @@ func TestAStartKeepsTheOrderOfTimersAndMessages(t *testing.T) {
 			}
 			return r
 		}
-		onBothStores(t, newWaitingRig, func(t *testing.T, r *rig) {
+		withAndWithoutRoom(t, newWaitingRig, func(t *testing.T, r *rig) {
 			r.submit("a", "remind", "")
 			r.holding["slow"] = true
 			r.submit("a", "slow", "")

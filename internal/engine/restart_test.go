@@ -158,18 +158,16 @@ func TestEarlierRunsAreTheHistoriesThatWereReplaced(t *testing.T) {
 	}
 }
 
-func TestEarlierRunsSurviveTheArchiveAndExpireOneByOne(t *testing.T) {
-	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour}).withCheckpoints()
+func TestEarlierRunsSurviveAnEvictionAndExpireOneByOne(t *testing.T) {
+	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
 	r.submitFlow("w", action{Do: "await"}, action{Do: "fail"})
 	r.signal("w", "1")
 	r.advance(20 * time.Minute)
 	r.restartFlow("w", "second", 0)
 	r.signal("w", "2")
-	for n := range 40 { // later runs push it into the archive
-		r.submitFlow(fmt.Sprint(n))
-	}
+	r.saveAll()
 	if r.partitions[r.place(flowRef("w"))].instances.byRef[flowRef("w")] != nil {
-		t.Fatal("the run is not archived")
+		t.Fatal("the run is still in memory")
 	}
 	r.sameAfterReplay()
 	r.wantRuns("w", "1:failed 2:failed")

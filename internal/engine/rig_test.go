@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
@@ -33,7 +33,7 @@ type rig struct {
 	crashAfter  int // records from now on; 0: no crash
 	durableMax  int // records; no batch is written after more, so a test may cut the log there
 	out         Output
-	disks       []*disk // by partition; nil: see withCheckpoints
+	disks       []*disk // by partition; nil: see withoutRows
 	eager       bool    // see settle
 	unverified  bool    // partitions are not verified after each step, which takes too long in a test
 }
@@ -58,9 +58,9 @@ func newRig(t *testing.T, partitions int, limits Limits, kinds ...msg.Kind) *rig
 	return r
 }
 
-// withCheckpoints gives a new rig the old format: no rows, all state in memory, and an archive.
-func (r *rig) withCheckpoints() *rig {
-	r.config.Archive, r.config.Rows, r.disks = &archive.Memory{}, Rows{}, nil
+// withoutRows gives a new rig partitions that keep all state in memory, like those of a conversion.
+func (r *rig) withoutRows() *rig {
+	r.config.Rows, r.disks = Rows{}, nil
 	r.restart(nil)
 	return r
 }
@@ -97,21 +97,24 @@ func (r *rig) replay(p *Partition) {
 	}
 }
 
-// checkpoint takes a checkpoint of a partition and returns another one built from it.
-func (r *rig) checkpoint(p *Partition) *Partition {
-	r.t.Helper()
-	p.BeginCheckpoint()
-	c := p.config
-	loaded := New(c)
-	for done := false; !done; {
-		var slice []byte
-		slice, done = p.Slice(nil, 200)
-		if err := loaded.Load(slice); err != nil {
-			r.t.Fatal(err)
-		}
+// converted writes a partition without rows as rows, and returns one that is built from those. The first one is of no
+// use afterwards.
+func converted(t *testing.T, p *Partition, sizes Rows) *Partition {
+	t.Helper()
+	c, store := p.config, new(rows.Memory)
+	sizes.Source, sizes.Budget = nil, nil
+	if err := p.WriteRows(sizes, store.Write); err != nil {
+		t.Fatal(err)
 	}
-	endReplay(loaded)
-	return loaded
+
+	c.Rows = sizes
+	c.Rows.Source = store
+	opened := New(c)
+	if err := opened.Open(); err != nil {
+		t.Fatal(err)
+	}
+	endReplay(opened)
+	return opened
 }
 
 // step gives a command to a partition and carries out all of its effects.
@@ -326,7 +329,7 @@ func wantResult(t *testing.T, r msg.Reply, result string) {
 }
 
 // sameAfterReplay compares every partition with one that is built from its log, with one that is built from its rows
-// and the later records, and with one that is built from a checkpoint.
+// and the later records, and with one that is converted from its log.
 func (r *rig) sameAfterReplay() {
 	r.t.Helper()
 	for n, p := range r.partitions {
@@ -339,12 +342,8 @@ func (r *rig) sameAfterReplay() {
 		}
 		whole := r.replayed(p.config)
 		same("its log", whole)
-		if r.disks == nil {
-			whole = p
-		} else {
-			same("its rows", r.reopened(p.config))
-		}
-		same("a checkpoint", r.checkpoint(whole))
+		same("its rows", r.reopened(p.config))
+		same("a conversion", converted(r.t, whole, p.config.Rows))
 	}
 }
 

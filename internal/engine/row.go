@@ -141,7 +141,7 @@ func (c *cache) appendPart(b []byte, i *instance, x part) []byte {
 	switch x.sort {
 	case sliceAccepted:
 		if a := i.owned.inbox.Get(x.name.Run); a != nil {
-			return saveAccepted(b, a, c.inboxes.fullMessage(a))
+			return saveAccepted(b, a)
 		}
 	case sliceTask:
 		if t := i.task(x.name); t != nil {
@@ -153,7 +153,7 @@ func (c *cache) appendPart(b []byte, i *instance, x part) []byte {
 		}
 	default:
 		if r := i.reminder(x.reminder); r != nil {
-			return saveReminder(b, sliceReminder, r)
+			return saveReminder(b, r)
 		}
 	}
 	return b
@@ -206,7 +206,7 @@ func (c *cache) appendRow(b []byte, i *instance) []byte {
 	}
 	b = msg.AppendUvarintField(b, rows.FieldClass, uint64(i.listing().Class))
 
-	b = saveBareInstance(msg.CloseMessage(b, mark), i, c.locks, false)
+	b = saveInstance(msg.CloseMessage(b, mark), i, c.locks)
 	if r.split == nil {
 		for x := range i.allParts() {
 			b = c.appendPart(b, i, x)

@@ -175,17 +175,3 @@ func TestShortageDeletesExpiredAnswersWithoutRequests(t *testing.T) {
 	}
 	r.sameAfterReplay()
 }
-
-func TestReplayArchivesEndedRuns(t *testing.T) {
-	r := newFlowRig(t, Limits{}).withCheckpoints()
-	for n := range 40 {
-		r.submitFlow(fmt.Sprint(n))
-	}
-	archived := 0
-	for n := range r.partitions {
-		archived += r.rebuild(msg.Partition(n)).Stats().Archived
-	}
-	if archived != 40 {
-		t.Errorf("got %d archived runs after a replay, want all 40", archived)
-	}
-}

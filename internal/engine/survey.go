@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"github.com/holdfast-io/holdfast/internal/base/invariant"
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -46,44 +44,13 @@ func (q request) survey() {
 	q.reply(p.index, msg.Reply{Found: true, Findings: f})
 }
 
-// visitInstances visits the instances in memory, in the archive and in the store, in the order of their refs.
+// visitInstances visits the instances in memory and in the store, in the order of their refs.
 func (p *Partition) visitInstances(s *scan.Scan) {
-	runs, shown, header := p.archive.From(s.Start()), new(scan.Instance), new(msg.Workflow)
-	load := func(whole *scan.Instance) { p.readRun(runs.Run).show(whole) }
-	visitArchived := func(before *msg.Ref) bool {
-		for ; s.WantsRuns() && runs.IsBefore(before); runs.Next() {
-			r := runs.Run
-			header.Status, header.StartedAt, header.EndedAt = r.Status, r.StartedAt, r.EndedAt
-			if *shown = (scan.Instance{Ref: r.Ref, Bytes: int(r.Bytes), Workflow: header, Cause: r.Cause, Load: load}); !s.Visit(shown) {
-				return false
-			}
-		}
-		return true
-	}
-	more := true
-	rest := p.ascend(s.Start(), p.bound.skippedBy(s), func(i *instance) bool {
-		more = visitArchived(&i.ref) && s.Visit(i.showTo(s, shown))
-		return more
-	})
+	shown := new(scan.Instance)
+	rest := p.ascend(s.Start(), p.bound.skippedBy(s), func(i *instance) bool { return s.Visit(i.showTo(s, shown)) })
 	if rest.Kind != "" {
 		s.EndBefore(rest)
-	} else if more {
-		visitArchived(nil)
 	}
-}
-
-// readRun returns a copy of an archived run.
-func (p *Partition) readRun(r *archive.Run) *instance {
-	i, l := &instance{}, loader{p: p, Decoder: msg.NewDecoder("archived run", p.archive.Read(r))}
-	for l.Next() {
-		if l.Field() == sliceInstance {
-			i.decode(&l.Decoder, p.locks)
-		} else {
-			l.entry(i, l.Field())
-		}
-	}
-	invariant.Check(l.Err() == nil && i.workflow() != nil, "an archived run is damaged: %v", l.Err())
-	return i
 }
 
 // showChanging shows the instances that a record is about to change to the open views.

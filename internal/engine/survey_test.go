@@ -75,8 +75,8 @@ func TestViewThatCannotContinueFails(t *testing.T) {
 	}
 }
 
-func TestSurveyFindsEachRunOnceAndLeavesItInTheArchive(t *testing.T) {
-	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour}).withCheckpoints()
+func TestSurveyFindsEachRunOnceAndLeavesItInTheStore(t *testing.T) {
+	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
 	r.unverified = !fulltest.On()
 	const runs = 1200
 	for n := range runs {
@@ -84,7 +84,8 @@ func TestSurveyFindsEachRunOnceAndLeavesItInTheArchive(t *testing.T) {
 	}
 	r.unverified = false
 	r.drain()
-	archived, seen, slices := archiveOf(r).Len(), map[string]int{}, 0
+	r.saveAll()
+	cached, seen, slices := r.stats().Cached, map[string]int{}, 0
 	for p := range r.partitions {
 		q := msg.Survey{Partition: msg.Partition(p), Subject: msg.SubjectRuns, Depth: msg.DepthAll, View: 1}
 		for more := true; more; slices++ {
@@ -97,7 +98,7 @@ func TestSurveyFindsEachRunOnceAndLeavesItInTheArchive(t *testing.T) {
 			q.From, more = f.Next, f.Next.Kind != ""
 		}
 	}
-	if len(seen) != runs || slices == len(r.partitions) || archived < runs/2 || archiveOf(r).Len() < archived {
-		t.Errorf("got %d of %d runs in %d slices; archived before: %d, after: %d", len(seen), runs, slices, archived, archiveOf(r).Len())
+	if len(seen) != runs || slices == len(r.partitions) || cached > runs/2 || r.stats().Cached > cached {
+		t.Errorf("got %d of %d runs in %d slices; in memory before: %d, after: %d", len(seen), runs, slices, cached, r.stats().Cached)
 	}
 }

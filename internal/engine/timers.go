@@ -24,7 +24,6 @@ func (p *Partition) stepTick(*msg.Command) {
 	p.stopLeftovers()
 	for count := 0; count < tickBatch && !p.runs.isFull() && !p.isStepFull() && p.queueNextInbox(); count++ {
 	}
-	p.restoreDue()
 	for count := 0; count < tickBatch && !p.runs.isFull() && !p.isStepFull(); count++ {
 		t := p.timers.Pop(p.now)
 		if t == nil {
@@ -47,7 +46,7 @@ func (p *Partition) NextDue() (due msg.Time) {
 	case len(p.channels.Blocked) > 0 || p.leftovers.Len() > 0 || p.inboxes.asleep.Len() > 0 && !full:
 		return atOnce
 	case !full: // otherwise the end of a run lets timers fire
-		if due = earlier(p.timers.Next(), p.archive.Next()); due == msg.Never {
+		if due = p.timers.Next(); due == msg.Never {
 			due = 0
 		}
 	}

@@ -83,7 +83,7 @@ func (v *verifier) verifyState(i *instance) {
 		return
 	}
 	for a := range i.owned.inbox.All() {
-		v.inbox += p.inboxes.fullMessage(a).Size()
+		v.inbox += a.message.Size()
 	}
 	v.tasks += i.owned.tasks.Len()
 	v.verifyTickets(i)

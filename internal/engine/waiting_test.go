@@ -171,7 +171,7 @@ func TestEndOfACalledActivityGivesItsStepTheError(t *testing.T) {
 }
 
 func TestEarlySignalsKeepTheirAgesAndEndOneByOne(t *testing.T) {
-	for name, r := range map[string]*rig{"rows": newFlowRig(t, Limits{}), "checkpoints": newFlowRig(t, Limits{}).withCheckpoints()} {
+	for name, r := range map[string]*rig{"evicting": newFlowRig(t, Limits{}), "with room": newFlowRig(t, Limits{}).withRoom()} {
 		first := r.signal("typo", "one").Invocation
 		r.advance(time.Hour)
 		r.signal("typo", "two")
@@ -344,7 +344,7 @@ func TestEndedEventIsAppliedNowhereAndAnEndedLockRequestFails(t *testing.T) {
 }
 
 func TestExpiryOfSignalsDeletesNoDeadLetter(t *testing.T) {
-	r := newFlowRig(t, Limits{SignalRetention: time.Hour, DeadLettersMax: 4}).withCheckpoints()
+	r := newFlowRig(t, Limits{SignalRetention: time.Hour, DeadLettersMax: 4})
 	for _, text := range []string{"a", "b", "c", "d", "e"} {
 		r.signal("typo", text)
 		r.advance(time.Second)

@@ -16,12 +16,11 @@ import (
 
 // mutant is a bug, with the violation that the world has to report.
 type mutant struct {
-	name        string
-	noticed     string // parts of the violation; one of them is enough
-	sort        uint64 // of worlds; see worldOf
-	alone       bool   // only worlds with one partition can find it
-	checkpoints bool   // it needs the old format
-	mutation    mutation
+	name     string
+	noticed  string // parts of the violation; one of them is enough
+	sort     uint64 // of worlds; see worldOf
+	alone    bool   // only worlds with one partition can find it
+	mutation mutation
 }
 
 var mutants = []mutant{{
@@ -67,9 +66,6 @@ var mutants = []mutant{{
 }, {
 	name: "a read is answered before its state is durable", noticed: "the answer of a read depends on",
 	mutation: mutation{readEarly: true},
-}, {
-	name: "a checkpoint is published before the log is durable at its end", noticed: "", sort: 1, checkpoints: true,
-	mutation: mutation{publishEarly: true},
 }, {
 	name: "a batch is published before its records are durable", noticed: "", sort: 1,
 	mutation: mutation{publishEarly: true},
@@ -243,7 +239,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 			}
 			for seed := uint64(0); seed < seedsMax; seed++ {
 				o := worldOf(seed*stride + m.sort)
-				o.crashes, o.checkpoints, o.mutation = 40, m.checkpoints, m.mutation
+				o.crashes, o.mutation = 40, m.mutation
 				violation := newWorld(o).run()
 				if violation == "" {
 					continue

@@ -22,11 +22,11 @@ func balanceOf(w *world, i *instance) int {
 	return root.Balance
 }
 
-// worldOf returns the options of a seed's world, which has one of five sorts. One world of eight has checkpoints.
+// worldOf returns the options of a seed's world, which has one of five sorts.
 func worldOf(seed uint64) worldOptions {
 	o := worldOptions{
 		seed: seed, partitions: 1 + int(seed%4), steps: 3000, keys: 2 + int(seed%7), fan: 1 + int(seed%4), clients: 6, crashes: 10, defers: 10,
-		checkpoints: seed%8 == 5, faults: 2, pace: 20 * time.Millisecond,
+		faults: 2, pace: 20 * time.Millisecond,
 		limits: Limits{AttemptsMax: 1000, DeadLettersMax: 2, AcceptAfter: 30 * time.Millisecond, RetryDelay: time.Millisecond,
 			RetryDelayMax: 20 * time.Millisecond, AckAfter: 5 * time.Millisecond},
 	}
@@ -39,8 +39,7 @@ func worldOf(seed uint64) worldOptions {
 		o.limits.AcceptAfter = 5 * time.Second
 	case 3: // answers expire
 		o.forgetful, o.pace, o.crashes = true, 300*time.Millisecond, 2
-		o.limits.Retention, o.limits.RetentionMin, o.limits.AnswerBytesMax = 20*time.Second, 15*time.Second, 8000
-		o.limits.ForgetEarly = true
+		o.limits.Retention, o.limits.RetentionMin = 20*time.Second, 15*time.Second
 	case 4: // many inputs are deferred
 		o.defers, o.keys = 50, 2
 	}
@@ -65,15 +64,14 @@ func TestWorld(t *testing.T) {
 	if *seedFlag == 0 && (sum.direct == 0 || sum.indirect == 0) {
 		t.Errorf("got %d reads answered directly and %d by their partition, want both", sum.direct, sum.indirect)
 	}
-	if *seedFlag == 0 && min(sum.evictions, sum.loads, sum.publications, sum.checkpoints) == 0 {
-		t.Errorf("got %d evictions, %d loads, %d publications and %d checkpoints, want some of each", sum.evictions, sum.loads, sum.publications, sum.checkpoints)
+	if *seedFlag == 0 && min(sum.evictions, sum.loads, sum.publications) == 0 {
+		t.Errorf("got %d evictions, %d loads and %d publications, want some of each", sum.evictions, sum.loads, sum.publications)
 	}
 }
 
 func (s *worldStats) add(o *worldStats) {
 	s.crashes += o.crashes
 	s.replays += o.replays
-	s.checkpoints += o.checkpoints
 	s.publications += o.publications
 	s.loads += o.loads
 	s.evictions += o.evictions

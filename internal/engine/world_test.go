@@ -14,8 +14,8 @@ import (
 // world simulates a log group: partitions that take one command at a time, a log that is
 // durable up to some record, parcels between partitions that are delayed, reordered and
 // duplicated, runs that end in any order or are abandoned, clients that repeat requests,
-// rows that leave memory and are loaded again (or checkpoints that are taken in slices
-// between steps), and crashes. One seed gives one history.
+// rows that leave memory and are loaded again, and crashes.
+// One seed gives one history.
 //
 // The world checks the partitions after each step (check), and its program checks the turns
 // (execute). The method finish checks the final state.
@@ -36,7 +36,6 @@ type world struct {
 	stores  []store
 	calls   map[msg.Ref][]msg.InvocationID // see checkOrder
 	passed  map[msg.InvocationID]bool
-	savers  []saver
 	tasks   []taskAttempt
 	tokens  map[string]string // inputs of activities, by token
 	cut     map[string]bool   // workflows that have lost a lock to an operator
@@ -54,23 +53,22 @@ type world struct {
 
 // worldOptions configures a world.
 type worldOptions struct {
-	seed        uint64
-	partitions  int
-	steps       int
-	keys        int // of accounts
-	fan         int // sends of a plan
-	clients     int
-	crashes     int           // per 10,000 steps
-	slow        string        // key of an entity whose turns take long
-	wide        int           // sends of some plans
-	pace        time.Duration // most that the time moves at once
-	faults      int           // percent of the turns
-	defers      int           // percent of the plans that wait for others
-	operator    bool          // an operator resumes, skips and redelivers
-	forgetful   bool          // clients repeat no request whose answer may be forgotten
-	checkpoints bool          // the partitions have the old format, and no rows
-	limits      Limits
-	mutation    mutation
+	seed       uint64
+	partitions int
+	steps      int
+	keys       int // of accounts
+	fan        int // sends of a plan
+	clients    int
+	crashes    int           // per 10,000 steps
+	slow       string        // key of an entity whose turns take long
+	wide       int           // sends of some plans
+	pace       time.Duration // most that the time moves at once
+	faults     int           // percent of the turns
+	defers     int           // percent of the plans that wait for others
+	operator   bool          // an operator resumes, skips and redelivers
+	forgetful  bool          // clients repeat no request whose answer may be forgotten
+	limits     Limits
+	mutation   mutation
 }
 
 // mutation is a planted bug, which the world has to find.
@@ -80,7 +78,7 @@ type mutation struct {
 	releaseEarly bool // replies leave before their record is durable
 	performEarly bool // activities begin before the record that requests them is durable
 	readEarly    bool // a read is answered directly before the state that it read is durable
-	publishEarly bool // a batch or checkpoint is published before the log is durable at its end
+	publishEarly bool // a batch is published before the log is durable at its end
 
 	before  func(w *world, p *Partition, c *msg.Command) // is called before each step
 	after   func(w *world, p *Partition)                 // is called after each step
@@ -88,7 +86,7 @@ type mutation struct {
 }
 
 type worldStats struct {
-	crashes, replays, checkpoints, answered, repeated, refused, late, duplicates   int
+	crashes, replays, answered, repeated, refused, late, duplicates                int
 	accepts, attempts, acks, resumed, skipped, redelivered, pruned, blocked, early int
 	performed, interrupted, workflows                                              int
 	direct, indirect                                                               int // reads
@@ -158,34 +156,19 @@ type heldReply struct {
 	reply     msg.Reply
 }
 
-// saver takes checkpoints of a partition.
-type saver struct {
-	taking  bool
-	start   msg.Index
-	slices  [][]byte
-	ready   *saved   // complete; it becomes current once the log is durable at its end
-	current *saved   // where recovery begins
-	kept    []*saved // the last ones
-}
-
-type saved struct {
-	start, end msg.Index
-	slices     [][]byte
-}
-
 const startTime = msg.Time(1_700_000_000 * time.Second)
 
 func newWorld(o worldOptions) *world {
 	w := &world{
 		options: o, random: rand.New(rand.NewPCG(o.seed, 1)), now: startTime,
 		partitions: make([]*Partition, o.partitions), indexes: make([]msg.Index, o.partitions),
-		savers: make([]saver, o.partitions), stamps: map[string]msg.Index{}, states: map[string]string{}, trace: sha256.New(),
+		stamps: map[string]msg.Index{}, states: map[string]string{}, trace: sha256.New(),
 		stores: make([]store, o.partitions), tokens: map[string]string{}, cut: map[string]bool{},
 		calls: map[msg.Ref][]msg.InvocationID{}, passed: map[msg.InvocationID]bool{},
 	}
 	w.planner.w = w
 	for n := range w.partitions {
-		w.partitions[n] = w.restore(msg.Partition(n), true)
+		w.partitions[n] = w.reopen(msg.Partition(n), true)
 		w.recover(msg.Partition(n), nil)
 	}
 	for n := range o.clients {
@@ -490,9 +473,6 @@ func (w *world) sync() {
 		w.indexes[l.partition] = l.index
 	}
 	w.sendHeld()
-	for n := range w.savers {
-		w.publish(n)
-	}
 }
 
 func (w *world) sendHeld() {
@@ -516,58 +496,12 @@ func (w *world) tick() {
 	}
 }
 
-// save requests a batch for a publication. In the old format, it takes a slice of a checkpoint, or begins one.
-func (w *world) save() {
-	n := w.random.IntN(len(w.partitions))
-	s, p := &w.savers[n], w.partitions[n]
-	if !w.options.checkpoints {
-		p.RequestBatch(false)
-		return
-	}
-	if !s.taking {
-		s.taking, s.start, s.slices = true, p.BeginCheckpoint(), nil
-		return
-	}
-	if w.chance(1) {
-		s.taking = false // an unfinished checkpoint is dropped
-		return
-	}
-	slice, done := p.Slice(nil, 1+w.random.IntN(2000))
-	s.slices = append(s.slices, slice)
-	if done {
-		s.taking = false
-		s.ready = &saved{s.start, p.Index(), s.slices}
-		w.publish(n)
-	}
-}
+// save requests a batch for a publication.
+func (w *world) save() { w.partitions[w.random.IntN(len(w.partitions))].RequestBatch(false) }
 
-// publish makes a checkpoint current once the log is durable at its end.
-func (w *world) publish(n int) {
-	s := &w.savers[n]
-	if s.ready == nil || s.ready.end > w.indexes[n] && !w.options.mutation.publishEarly {
-		return
-	}
-	w.stats.checkpoints++
-	s.current, s.ready = s.ready, nil
-	s.kept = append(s.kept, s.current)
-	if len(s.kept) > 4 {
-		s.kept = s.kept[1:]
-	}
-}
-
-// rebuild returns a partition that is built from the log, or from a checkpoint and the log.
-func (w *world) rebuild(n msg.Partition, from *saved) *Partition {
+// rebuild returns a partition without rows that is built from the log.
+func (w *world) rebuild(n msg.Partition) *Partition {
 	p := New(w.config(n))
-	if from != nil {
-		for _, slice := range from.slices {
-			if err := p.Load(slice); err != nil {
-				w.violate("load a slice of a checkpoint: %v", err)
-			}
-		}
-		if p.Index() != from.start {
-			w.violate("after loading a checkpoint of record %d the partition is at %d", from.start, p.Index())
-		}
-	}
 	if err := replayLog(p, w.log); err != nil {
 		w.violate("%v", err)
 	}
@@ -575,22 +509,17 @@ func (w *world) rebuild(n msg.Partition, from *saved) *Partition {
 }
 
 // replay compares each partition with one that is built from the log, and with those that
-// are built from the kept rows or checkpoints.
+// are built from the kept rows.
 func (w *world) replay() {
 	if w.options.mutation.planted && !w.options.mutation.replayed {
 		return
 	}
 	for n, p := range w.partitions {
 		want := p.Dump()
-		w.sameState("replay from nothing", w.rebuild(msg.Partition(n), nil).Dump(), want)
+		w.sameState("replay from nothing", w.rebuild(msg.Partition(n)).Dump(), want)
 		for _, published := range w.stores[n].published {
 			w.stats.replays++
 			w.sameState(fmt.Sprintf("replay of partition %d from its rows", n), w.open(msg.Partition(n), published).Dump(), want)
-		}
-		for _, s := range w.savers[n].kept {
-			w.stats.replays++
-			what := fmt.Sprintf("replay of partition %d from the checkpoint of %d to %d", n, s.start, s.end)
-			w.sameState(what, w.rebuild(msg.Partition(n), s).Dump(), want)
 		}
 	}
 }
@@ -621,7 +550,7 @@ func (w *world) crash() {
 	w.now += msg.Time(w.duration(2 * time.Second))
 	for n, p := range w.partitions {
 		w.stats.evictions += int(p.Stats().Evictions)
-		w.partitions[n] = w.restore(msg.Partition(n), w.chance(20))
+		w.partitions[n] = w.reopen(msg.Partition(n), w.chance(20))
 		if f := w.options.mutation.rebuilt; f != nil {
 			f(w.partitions[n])
 		}
@@ -633,19 +562,6 @@ func (w *world) crash() {
 		c.disconnect()
 	}
 	w.checkAll()
-}
-
-// restore returns a partition that is built from the log, and from the saved state unless it begins from nothing.
-func (w *world) restore(n msg.Partition, fromNothing bool) *Partition {
-	if !w.options.checkpoints {
-		return w.reopen(n, fromNothing)
-	}
-	s := &w.savers[n]
-	s.taking, s.ready = false, nil
-	if fromNothing {
-		return w.rebuild(n, nil)
-	}
-	return w.rebuild(n, s.current)
 }
 
 func (w *world) recover(n msg.Partition, interrupted []msg.Fingerprint) {

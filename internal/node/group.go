@@ -246,7 +246,7 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 	}
 
 	identity := c.Host.Identity()
-	loop := partition.Config{Rows: true, CheckpointBytes: c.publishBytes(), Foreign: func(p msg.Partition) bool { return !identity.Owns(p) }}
+	loop := partition.Config{CheckpointBytes: c.publishBytes(), Foreign: func(p msg.Partition) bool { return !identity.Owns(p) }}
 	g.buffer, loop.Tie = g.neighbours.newBuffer(c.Host, partition.NewCommitter(e.epoch, e.last, c.Host.Capabilities().FrameBytesMax))
 	loop.Buffer = g.buffer
 	loop.Compress = compressed.Compress

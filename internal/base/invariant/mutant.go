@@ -18,7 +18,6 @@ const (
 	PerformEarly               // loop: an activity begins before its request is durable
 	StepEarly                  // loop: a turn that has to wait for the log begins at once
 	HideUnsettled              // loop: a turn is not told that earlier results are not durable
-	PublishEarly               // loop: a checkpoint is published before the log is durable at its end
 	ApplyPastHole              // recovery: the log is trimmed too far, and missing records are ignored
 	UnsortedLocks              // engine: keys are locked in the order in which they are named
 	EventWithoutAbort          // engine: an event is applied although one entity refused it
@@ -136,7 +135,6 @@ var mutantNames = [MutantCount]string{
 	PerformEarly:        "dispatch an activity before durable",
 	StepEarly:           "begin a held turn before durable",
 	HideUnsettled:       "hide that results are not durable",
-	PublishEarly:        "publish a checkpoint early",
 	ApplyPastHole:       "apply past a hole",
 	UnsortedLocks:       "unsorted locks",
 	EventWithoutAbort:   "event without abort",

@@ -35,10 +35,9 @@ type Table struct {
 	Pending       List
 
 	callers
-	recent   *Entry // nil, or the last one that was found in BySession: a request looks for its session three times
-	rows     *Rows  // nil: all entries are in memory, and checkpoints have them
-	limits   *limits.Limits
-	reported int // bytes of ended entries that Growth has reported
+	recent *Entry // nil, or the last one that was found in BySession: a request looks for its session three times
+	rows   *Rows  // nil: all entries are in memory
+	limits *limits.Limits
 }
 
 // New returns an empty table.
@@ -251,56 +250,30 @@ func (t *Table) Prune(upTo msg.Index) {
 // record adds, so that the table shrinks, and is too small to slow a step down.
 const pruneBatch = 8
 
-// shareMin is the number of bytes that each table may keep while the tables of the node
-// together exceed their limit.
-const shareMin = 1 << 20
-
-// Growth returns the change of the size of all ended entries since the last call, in
-// bytes.
-func (t *Table) Growth() int {
-	change := t.Ended.Bytes - t.reported
-	t.reported += change
-	return change
-}
-
-// Prunable returns the index up to which entries may be pruned now, or 0. Crowded means
-// that the tables of the node together exceed their limit: this one then shrinks to
-// shareMin, if Limits.ForgetEarly allows that. Rows are kept for the whole retention in any case.
-func (t *Table) Prunable(now msg.Time, crowded bool) (upTo msg.Index) {
+// Prunable returns the index up to which entries may be pruned now, or 0.
+func (t *Table) Prunable(now msg.Time, _ ...bool) (upTo msg.Index) {
 	if t.rows != nil {
 		return t.rows.prunable(now, t.limits.Retention)
 	}
-	bytes := t.Ended.Bytes
 	a := t.Ended.Front()
 	for range pruneBatch {
-		if a == nil || !t.isPrunable(a, now, bytes, crowded) {
-			return upTo
+		if a == nil || time.Duration(now-a.Time) <= t.limits.Retention {
+			break
 		}
 		upTo = a.Index
-		bytes -= a.Bytes
 		a = t.Ended.After(a)
 	}
 	return upTo
 }
 
-func (t *Table) isPrunable(a *Entry, now msg.Time, bytes int, crowded bool) bool {
-	age := time.Duration(now - a.Time)
-	return age > t.limits.Retention || t.limits.ForgetEarly && age > t.limits.RetentionMin && (bytes > t.limits.AnswerBytesMax || crowded && bytes > shareMin)
-}
-
 // RefuseWork returns an error if there is no room for the answer to another request. A
 // request without identity needs none.
-func (t *Table) RefuseWork(id Identity, now msg.Time) *msg.Error {
-	switch {
-	case id.IsZero():
-	case t.rows == nil && t.limits.ForgetEarly && t.isFull(id, now):
-		return msg.Errorf(msg.CodeResourceExhausted,
-			"answers of the last %s use all of their %d bytes: try again later", t.limits.RetentionMin, t.limits.AnswerBytesMax)
-	case t.PendingLen() >= t.limits.SubmissionsMax:
-		return msg.Errorf(msg.CodeResourceExhausted,
-			"%d invocations have not ended: try again later", t.PendingLen())
+func (t *Table) RefuseWork(id Identity, _ msg.Time) *msg.Error {
+	if id.IsZero() || t.PendingLen() < t.limits.SubmissionsMax {
+		return nil
 	}
-	return nil
+	return msg.Errorf(msg.CodeResourceExhausted,
+		"%d invocations have not ended: try again later", t.PendingLen())
 }
 
 // RefuseSubmission returns an error if there is no room for another submission.
@@ -310,16 +283,6 @@ func (t *Table) RefuseSubmission() *msg.Error {
 	}
 	return msg.Errorf(msg.CodeResourceExhausted,
 		"%d submitted invocations have not ended: try again later", t.PendingLen())
-}
-
-// isFull reports whether entries that must not be pruned yet exceed the limit. The next
-// answer of a known session always fits, because it replaces the last one.
-func (t *Table) isFull(id Identity, now msg.Time) bool {
-	oldest := t.Ended.Front()
-	if id.Number > 0 && t.BySession[id.ID] != nil {
-		return false
-	}
-	return t.Ended.Bytes > t.limits.AnswerBytesMax && oldest != nil && time.Duration(now-oldest.Time) <= t.limits.RetentionMin
 }
 
 // Remember adds to a record the answer to a request that may be repeated. It ignores a

@@ -3,7 +3,6 @@ package answers
 import (
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/limits"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -114,14 +113,14 @@ func TestSessionKeepsOnlyItsNewestAnswer(t *testing.T) {
 // partition does.
 func TestPruneKeepsYoungAndPendingAnswers(t *testing.T) {
 	const young = 100
-	table := newTable(limits.Limits{ForgetEarly: true, RetentionMin: young, Retention: 1000 * time.Hour, AnswerBytesMax: 10_000})
+	table := newTable(limits.Limits{Retention: young})
 	table.Put(msg.Answer{Invocation: msg.InvocationID{1}, Status: msg.StatusPending, Submitted: true}, 1, 1)
 	random := rand.New(rand.NewPCG(1, 0))
 	for n := msg.Index(2); n < 2000; n++ {
 		a := msg.Answer{Invocation: msg.InvocationID{2, byte(n), byte(n >> 8)}, Status: msg.StatusCompleted, Submitted: true,
 			Payload: msg.Payload{Body: make([]byte, random.IntN(1000))}}
 		table.Put(a, n, msg.Time(n))
-		if upTo := table.Prunable(msg.Time(n), false); upTo > 0 {
+		if upTo := table.Prunable(msg.Time(n)); upTo > 0 {
 			if n-upTo <= young {
 				t.Fatalf("the answer of record %d was pruned after %d records", upTo, n-upTo)
 			}
@@ -131,9 +130,6 @@ func TestPruneKeepsYoungAndPendingAnswers(t *testing.T) {
 	}
 	if !table.IsPending(msg.InvocationID{1}) {
 		t.Error("the pending invocation was pruned")
-	}
-	if err := table.RefuseWork(Identity{Number: 1}, 1999); err == nil {
-		t.Error("got no error for another request, want one: young answers fill the table")
 	}
 	if table.Ended.Len > 3*young {
 		t.Errorf("got %d answers, want at most %d", table.Ended.Len, 3*young)

@@ -1,12 +1,10 @@
 package answers
 
-// List is a doubly linked list of entries. The list may change during a walk: BeginWalk
-// starts one, and Advance returns its entries.
+// List is a doubly linked list of entries.
 type List struct {
-	root   Entry // a sentinel
-	Len    int
-	Bytes  int
-	Cursor *Entry // the next entry of a walk; it moves on when that entry is removed
+	root  Entry // a sentinel
+	Len   int
+	Bytes int
 }
 
 func (l *List) init() { l.root.next, l.root.previous = &l.root, &l.root }
@@ -31,23 +29,8 @@ func (l *List) push(a *Entry) {
 }
 
 func (l *List) remove(a *Entry) {
-	if l.Cursor == a {
-		l.Cursor = l.After(a)
-	}
 	a.previous.next, a.next.previous = a.next, a.previous
 	a.previous, a.next = nil, nil
 	l.Len--
 	l.Bytes -= a.Bytes
-}
-
-// BeginWalk starts a walk at the front.
-func (l *List) BeginWalk() { l.Cursor = l.Front() }
-
-// Advance returns the next entry of the walk, or nil at its end.
-func (l *List) Advance() *Entry {
-	a := l.Cursor
-	if a != nil {
-		l.Cursor = l.After(a)
-	}
-	return a
 }

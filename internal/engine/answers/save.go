@@ -2,30 +2,13 @@ package answers
 
 import "github.com/holdfast-io/holdfast/internal/msg"
 
-// Save appends the next entries of a walk, as fields of a message, while b is shorter than
-// limit. It reports whether the walk has ended. Entries after the index start are left out,
-// because their records will be replayed.
-func (l *List) Save(b []byte, number msg.FieldNumber, start msg.Index, limit int) (_ []byte, done bool) {
-	for len(b) < limit {
-		a := l.Advance()
-		if a == nil || a.Index > start {
-			l.Cursor = nil
-			return b, true
-		}
-		var mark msg.Mark
-		b, mark = msg.OpenMessage(b, number, 128)
-		b = msg.CloseMessage(appendEntry(b, a), mark)
-	}
-	return b, false
-}
-
 func appendEntry(b []byte, a *Entry) []byte {
 	b = msg.AppendAnswerField(b, 1, &a.Answer)
 	b = msg.AppendUvarintField(b, 2, uint64(a.Index))
 	return msg.AppendTimeField(b, 3, a.Time)
 }
 
-// Load reads an entry that Save has written.
+// Load reads an entry of a checkpoint.
 func (t *Table) Load(outer *msg.Decoder) {
 	d := outer.Sub("answer entry")
 	a := decodeEntry(&d)

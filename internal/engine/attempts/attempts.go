@@ -135,24 +135,7 @@ func (t *Table) Bound(r *msg.Record, added int) {
 	}
 }
 
-// Save appends the counts after a key, as fields of a message, while b is shorter than
-// limit. It returns the last key, and whether all counts are written.
-func (t *Table) Save(b []byte, number msg.FieldNumber, after string, limit int) (_ []byte, last string, done bool) {
-	last, done = after, true
-	t.Ascend(after, func(f string, known Count) bool {
-		if f == after {
-			return true
-		}
-		if done = len(b) < limit; !done {
-			return false
-		}
-		b, last = appendCount(b, number, f, known), f
-		return true
-	})
-	return b, last, done
-}
-
-// SaveOne returns the count of an input as Save writes it, or nil if there is none.
+// SaveOne returns the count of an input as a field of a message, or nil if there is none.
 func (t *Table) SaveOne(number msg.FieldNumber, f msg.Fingerprint) []byte {
 	if known, found := t.Get(string(f[:])); found {
 		return appendCount(nil, number, string(f[:]), known)

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Save appends the numbers of all channels as fields of a message. A Walk saves the
+// Save appends the numbers of all channels as fields of a message. The caller saves the
 // messages.
 func (t *Table) Save(b []byte, consumed, outbox msg.FieldNumber) []byte {
 	for source := range t.Consumed {
@@ -102,7 +102,7 @@ func (t *Table) partition(d *msg.Decoder) int {
 	return n
 }
 
-// LoadMessage reads a message that a Walk has written, after its outbox.
+// LoadMessage reads a message of a row or a checkpoint, after its outbox.
 func (t *Table) LoadMessage(d *msg.Decoder) {
 	m := d.Message()
 	if d.Err() != nil {
@@ -117,40 +117,4 @@ func (t *Table) LoadMessage(d *msg.Decoder) {
 		return
 	}
 	t.Put(m)
-}
-
-// Walk writes the messages of the outboxes in portions. The partition may send and receive
-// meanwhile; messages that it sends after the start of the walk are left out.
-type Walk struct {
-	table       *Table
-	ends        []msg.Number // by destination: last number at the start of the walk
-	destination int
-	written     msg.Number // last number written for the destination
-}
-
-// Walk starts a walk.
-func (t *Table) Walk() *Walk {
-	w := &Walk{table: t}
-	for n := range t.Outboxes {
-		w.ends = append(w.ends, t.Outboxes[n].Next)
-	}
-	return w
-}
-
-// Save appends messages as fields while b is shorter than limit. It reports whether the
-// walk has ended.
-func (w *Walk) Save(b []byte, number msg.FieldNumber, limit int) (_ []byte, done bool) {
-	for ; w.destination < len(w.ends); w.destination, w.written = w.destination+1, 0 {
-		box := &w.table.Outboxes[w.destination]
-		for n := max(w.written, box.Base) + 1; n <= w.ends[w.destination]; n++ {
-			if len(b) >= limit {
-				return b, false
-			}
-			if m := box.Get(n); m != nil {
-				b = msg.AppendMessageField(b, number, m)
-			}
-			w.written = n
-		}
-	}
-	return b, true
 }

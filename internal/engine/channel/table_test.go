@@ -134,7 +134,7 @@ func TestCheckRecordRefusesImpossibleNumbers(t *testing.T) {
 	}
 }
 
-// TestSavedChannelsLoadEqual saves channels in small portions while the partition sends.
+// TestSavedChannelsLoadEqual saves channels whose messages are partly consumed and acknowledged.
 func TestSavedChannelsLoadEqual(t *testing.T) {
 	p := newPair(t)
 	send := func(count int) {
@@ -154,12 +154,9 @@ func TestSavedChannelsLoadEqual(t *testing.T) {
 	p.commit(0, &msg.Record{})
 	loaded := newPair(t)
 	for n, table := range p.tables {
-		walk, b, done := table.Walk(), table.Save(nil, 1, 2), false
-		if n == 0 {
-			send(5) // left out, because the walk has started
-		}
-		for !done {
-			b, done = walk.Save(b, 3, len(b)+30)
+		b := table.Save(nil, 1, 2)
+		for m := range table.All() {
+			b = msg.AppendMessageField(b, 3, m)
 		}
 		d := msg.NewDecoder("channels", b)
 		for d.Next() {

@@ -131,19 +131,3 @@ func (t *Table) fits(count, bytes int) bool {
 func bytesOf(d *msg.DeadLetter) int {
 	return d.Message.Size() + len(d.Reason) + len(d.State.Body)
 }
-
-// Save appends the letters after a key, as fields of a message, while b is shorter than
-// limit. It returns the last key, and whether all letters are written.
-func (t *Table) Save(b []byte, number msg.FieldNumber, after string, limit int) (_ []byte, last string, done bool) {
-	last, done = after, true
-	t.Ascend(after, func(id string, d *msg.DeadLetter) bool {
-		if id == after {
-			return true
-		}
-		if done = len(b) < limit; done {
-			b, last = msg.AppendDeadLetterField(b, number, d), id
-		}
-		return done
-	})
-	return b, last, done
-}

@@ -20,9 +20,7 @@ type Limits struct {
 	AcceptAfter        time.Duration // time after which a waiting message is stored at its receiver
 	AckAfter           time.Duration // time after which acknowledgements get a record of their own
 	Retention          time.Duration // of answers
-	RetentionMin       time.Duration // of answers, with ForgetEarly
-	ForgetEarly        bool          // without rows, answers that exceed AnswerBytesMax are deleted after RetentionMin, and else refuse new requests
-	AnswerBytesMax     int           // of remembered answers, with ForgetEarly
+	RetentionMin       time.Duration // of the last answer of a session, which an erasure or a move may delete afterwards
 	OutboxBytesMax     int           // of messages to deliver; above it, requests from outside are refused
 	QueueMax           int           // of inputs from outside that wait at one key
 	NeverShed          bool          // a key with a long queue accepts even the calls that will miss their deadlines
@@ -47,7 +45,6 @@ func (l Limits) WithDefaults() Limits {
 	set(&l.AckAfter, 20*time.Millisecond)
 	set(&l.Retention, 24*time.Hour)
 	set(&l.RetentionMin, 10*time.Minute)
-	set(&l.AnswerBytesMax, 64<<20)
 	set(&l.OutboxBytesMax, 64<<20)
 	set(&l.QueueMax, 10_000)
 	set(&l.DeadLettersMax, 1_000)

@@ -90,7 +90,7 @@ func (t *Table) isClosed(ref msg.Ref) bool {
 // Has reports whether CountAt is positive.
 func (t *Table) Has(ref msg.Ref) bool { return t.CountAt(ref) > 0 }
 
-// CountAt returns the number of locks and events that a checkpoint stores with an instance.
+// CountAt returns the number of locks and events that are stored with an instance.
 // The lock of a key is stored with the instance whose kind has the name of the space.
 func (t *Table) CountAt(ref msg.Ref) (count int) {
 	if len(t.keys) == 0 {

@@ -11,7 +11,7 @@
 //     the log is durable at that of the record that asks for it. The turn of a
 //     read is Direct only if that holds: then its executor may reply.
 //  3. A frame is handed out only after the one before is durable.
-//  4. A checkpoint is published only when the log is durable at its end.
+//  4. A batch leaves the loop only when the log is durable at its last record.
 //  5. After a failed write nothing is released any more: held requests get the
 //     error that their outcome is unknown, and no activity begins.
 //  6. An activity that was interrupted before it left the loop never begins.

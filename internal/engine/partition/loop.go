@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/engine/stats"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -24,11 +25,7 @@ type Buffer interface {
 // Config configures a Loop.
 type Config struct {
 	Buffer          Buffer
-	CheckpointBytes int64 // bytes of log after which every partition has been checkpointed once
-	SliceBytes      int   // bytes of a checkpoint that are taken between commands; default 64 KiB
-
-	// Rows says that the partitions have rows. CheckpointBytes is then the growth after which they are published.
-	Rows bool
+	CheckpointBytes int64 // the growth of the log and the rows after which the loop asks for a publication
 
 	// Foreign reports whether a partition belongs to another log group. Nil: none does.
 	Foreign func(msg.Partition) bool
@@ -50,21 +47,18 @@ const (
 	InputCommand    InputKind = iota // Partition, Command, Cause
 	InputDurable                     // Position: the log is durable up to it
 	InputPoisoned                    // Err: the log has failed
-	InputSaved                       // Saved: a slice was written
-	InputPublished                   // Partition, Err: its checkpoint was published
-	InputFlush                       // checkpoint every changed partition, then set Output.Flushed
-	InputCheckpoint                  // begin a checkpoint, however little the log has grown
-	InputSweep                       // begin a checkpoint of every changed partition, then set Output.Swept
+	InputPublished                   // Err: the publication for InputFlush has ended; set Output.Flushed
+	InputFlush                       // ask for a publication, and wait for it
+	InputCheckpoint                  // ask for a publication, however little the log has grown
+	InputSweep                       // ask for a publication, because the disk is full
 	InputNudge                       // look at the clock again
-
-	// Of partitions with rows. For them, InputFlush, InputCheckpoint and InputSweep set Output.Publish.
-	InputLoaded  // Partition, Load
-	InputWritten // Partition, Err: its batch
-	InputBatches // each partition makes a batch for a publication; Command.Short: the disk is full
-	InputRelieve // take rows out of memory if the node holds too many
-	InputSettle  // each partition deletes the rows that it would delete later, and then counts in Stats.Settled
-	InputRecord  // append a record, so that the log gets another frame
-	InputMark    // mark the messages to other log groups, for Stats.Unacknowledged
+	InputLoaded                      // Partition, Load
+	InputWritten                     // Partition, Err: its batch
+	InputBatches                     // each partition makes a batch for a publication; Command.Short: the disk is full
+	InputRelieve                     // take rows out of memory if the node holds too many
+	InputSettle                      // each partition deletes the rows that it would delete later, and then counts in Stats.Settled
+	InputRecord                      // append a record, so that the log gets another frame
+	InputMark                        // mark the messages to other log groups, for Stats.Unacknowledged
 	inputKinds
 )
 
@@ -75,7 +69,6 @@ type Input struct {
 	Command   msg.Command
 	Cause     msg.Position // the records of the command come after it in the log
 	Position  msg.Position
-	Saved     *Slice
 	Load      *engine.Load
 	Err       error
 }
@@ -112,15 +105,11 @@ type Output struct {
 	Interrupts []*msg.TaskRun // activities to interrupt, after Tasks have begun; they may have ended
 	Withdrawn  []Withdrawal   // after Turns
 	Probes     []*msg.Probe   // for the node or its runners of attempts, after Tasks
-	Slices     []Slice
-	Published  []host.Checkpoint // checkpoints to publish: complete, and durable at their ends
-	Appended   bool              // the committer has work: new records, or a wait for older ones
-	Flushed    bool              // InputFlush is done
-	Swept      bool              // InputSweep is done
-	Erased     bool              // a new record has Erases
-	ErasedRuns []ErasedRuns      // of those records
+	Appended   bool           // the committer has work: new records, or a wait for older ones
+	Flushed    bool           // InputFlush is done
+	Erased     bool           // a new record has Erases
+	ErasedRuns []ErasedRuns   // of those records
 
-	// Of partitions with rows.
 	Loads   []Load
 	Batches []Batch
 	Publish Reason
@@ -141,14 +130,13 @@ func (o *Output) reset() {
 	fifo.Clear(&o.Reports)
 	fifo.Clear(&o.Tasks)
 	fifo.Clear(&o.Interrupts)
-	fifo.Clear(&o.Slices)
 	fifo.Clear(&o.Loads)
 	fifo.Clear(&o.Batches)
-	o.Probes, o.Withdrawn, o.Published = nil, nil, o.Published[:0]
+	o.Probes, o.Withdrawn = nil, nil
 	if o.Erased {
 		o.ErasedRuns = nil
 	}
-	o.Appended, o.Flushed, o.Swept, o.Erased, o.Publish, o.Failed = false, false, false, false, 0, nil
+	o.Appended, o.Flushed, o.Erased, o.Publish, o.Failed = false, false, false, 0, nil
 }
 
 // member is a partition that the loop owns.
@@ -157,8 +145,7 @@ type member struct {
 	engine   *engine.Partition
 	durable  msg.Index // newest durable record
 	due      msg.Time
-	saved    host.Checkpoint // the current checkpoint; zero Frame: none
-	saving   *saving
+	stored   msg.Index // of the last record that the published rows had at the start
 	settling settling
 	marked   []msg.Number // see InputMark
 }
@@ -207,7 +194,7 @@ type Loop struct {
 	out      Output
 	input    Input // the current one; a local variable would escape, and be allocated
 	poisoned error // why the log has failed
-	saver    saver
+	grown    int64 // bytes since the last request for a publication
 	stats    Stats
 }
 
@@ -216,11 +203,10 @@ type Stats struct {
 	Steps, Records, RecordBytes uint64
 	Held, Pending, Inputs       int // answers, records and inputs that wait
 	HeldTasks                   int
-	Checkpoints                 uint64
-	CheckpointFailures          uint64
+	Checkpoints                 uint64 // publications of the log group; the node fills it in
+	CheckpointFailures          uint64 // likewise
 	Settled                     uint64 // see InputSettle
 	Unacknowledged              int    // partitions that still have a message of the last InputMark
-	LargestSlice                int64  // bytes of a checkpoint that were taken at once
 }
 
 // Add returns the sum of the numbers of two loops.
@@ -236,7 +222,6 @@ func (s Stats) Add(o Stats) Stats {
 	s.Inputs += o.Inputs
 	s.Checkpoints += o.Checkpoints
 	s.CheckpointFailures += o.CheckpointFailures
-	s.LargestSlice = max(s.LargestSlice, o.LargestSlice)
 	return s
 }
 
@@ -264,12 +249,9 @@ type Recovered struct {
 // New returns a loop that owns some of all partitions. Call Recover before the
 // first turn.
 func New(config Config, total int, owned []Recovered) *Loop {
-	if config.SliceBytes == 0 {
-		config.SliceBytes = sliceBytes
-	}
-	l := &Loop{config: config, members: make([]*member, total), saver: saver{slice: config.SliceBytes}}
+	l := &Loop{config: config, members: make([]*member, total)}
 	for _, r := range owned {
-		m := &member{id: r.ID, engine: r.Engine, durable: r.Engine.Index(), saved: r.Checkpoint}
+		m := &member{id: r.ID, engine: r.Engine, durable: r.Engine.Index(), stored: r.Checkpoint.Start}
 		l.members[r.ID] = m
 		l.owned = append(l.owned, m)
 	}
@@ -303,7 +285,7 @@ func (l *Loop) Recover(now msg.Time, epoch msg.Epoch, interrupted map[msg.Partit
 		l.step.Reset()
 		m.engine.Recover(now, epoch, interrupted[m.id], &l.step)
 		l.finishStep(m, now, 0)
-		if l.schedule(m); l.config.Rows && m.changed() { // or each start would replay more than the last
+		if l.schedule(m); m.engine.Index() > m.stored { // or each start would replay more than the last
 			l.out.Publish = ReasonGrowth
 		}
 	}
@@ -361,7 +343,7 @@ const stepRoom = 9 << 20
 // Ready reports whether a turn has something to do now. If not, it returns how
 // long the loop may wait for the next input; 0 is for ever.
 func (l *Loop) Ready(now msg.Time) (ready bool, wait time.Duration) {
-	if l.control.Len() > 0 || l.poisoned == nil && l.saver.wants() {
+	if l.control.Len() > 0 {
 		return true, 0
 	}
 	due := l.Due()
@@ -376,39 +358,46 @@ func (l *Loop) Ready(now msg.Time) (ready bool, wait time.Duration) {
 // due. The output is valid until the next turn.
 func (l *Loop) Turn(now msg.Time, budget int) *Output {
 	l.out.reset()
-	if l.config.Rows {
-		l.turnWithRows(now, budget)
-	} else if l.turn(now, budget); l.poisoned == nil {
-		l.checkpoint()
+	if err := l.tryTurn(now, budget); err != nil {
+		l.fail(err)
+	}
+	if l.grown >= l.config.CheckpointBytes {
+		l.grown = 0
+		l.out.Publish |= ReasonGrowth
 	}
 	return &l.out
 }
 
-func (l *Loop) turn(now msg.Time, budget int) {
+// tryTurn returns an error if a step cannot read the store.
+func (l *Loop) tryTurn(now msg.Time, budget int) (err error) {
+	defer rows.Catch(&err)
 	for l.control.Len() > 0 {
 		l.input = l.control.Pop()
-		control := controls[l.input.Kind]
-		if l.config.Rows && rowControls[l.input.Kind] != nil {
-			control = rowControls[l.input.Kind]
-		}
-		control(l, &l.input, now)
+		controls[l.input.Kind](l, &l.input, now)
 	}
 	for ; budget > 0 && l.commands.Len() > 0 && (l.poisoned != nil || l.config.Buffer.Reserve(stepRoom)); budget-- {
 		l.stepCommand(l.commands.At(0), now) // after a failure of the store, it stays and is refused
 		l.commands.Drop()
 	}
 	l.tick(now)
+	return nil
 }
 
 // controls has a method for each kind of input but commands.
 var controls = [inputKinds]func(*Loop, *Input, msg.Time){
 	InputDurable:    (*Loop).releaseDurable,
 	InputPoisoned:   (*Loop).poison,
-	InputSaved:      (*Loop).sliceSaved,
-	InputPublished:  (*Loop).checkpointPublished,
-	InputFlush:      func(l *Loop, _ *Input, _ msg.Time) { l.saver.flushing = true },
-	InputCheckpoint: func(l *Loop, _ *Input, _ msg.Time) { l.saver.requested = max(l.saver.requested, 1) },
-	InputSweep:      func(l *Loop, _ *Input, _ msg.Time) { l.saver.requested, l.saver.sweeping = len(l.owned), true },
+	InputPublished:  func(l *Loop, _ *Input, _ msg.Time) { l.out.Flushed = true },
+	InputFlush:      func(l *Loop, _ *Input, _ msg.Time) { l.out.Publish |= ReasonFlush },
+	InputCheckpoint: func(l *Loop, _ *Input, _ msg.Time) { l.out.Publish |= ReasonGrowth },
+	InputSweep:      func(l *Loop, _ *Input, _ msg.Time) { l.out.Publish |= ReasonRoom },
+	InputLoaded:     (*Loop).loaded,
+	InputWritten:    (*Loop).written,
+	InputBatches:    (*Loop).requestBatches,
+	InputRelieve:    (*Loop).relieve,
+	InputMark:       (*Loop).markMessages,
+	InputSettle:     (*Loop).settle,
+	InputRecord:     func(l *Loop, _ *Input, now msg.Time) { l.recordDeletions(l.owned[0], now) },
 	InputNudge:      func(*Loop, *Input, msg.Time) {},
 }
 
@@ -460,7 +449,7 @@ func (l *Loop) finishStep(m *member, now msg.Time, cause msg.Position) {
 		l.appendRecord(m, r, now, cause)
 	}
 	l.releaseEffects(m)
-	l.saver.grown += int64(l.step.Cost)
+	l.grown += int64(l.step.Cost)
 	if len(l.step.Loads) > 0 || l.step.Batch != nil {
 		l.releaseRows(m)
 	}
@@ -471,7 +460,7 @@ func (l *Loop) appendRecord(m *member, r *msg.Record, now msg.Time, cause msg.Po
 	if l.config.Encrypt != nil {
 		l.scratch, l.spare = l.config.Encrypt(l.spare, uint16(r.Partition), uint64(r.Index), int64(r.Time), l.scratch), l.scratch
 	}
-	l.saver.grown += int64(len(l.scratch)) // compression makes a start no shorter
+	l.grown += int64(len(l.scratch)) // compression makes a start no shorter
 	if l.config.Encrypt == nil && l.config.Compress != nil {
 		l.compressRecord()
 	}

@@ -34,45 +34,38 @@ func TestWorldsKeepTheRules(t *testing.T) {
 	var sum world
 	for seed := first; seed <= last; seed++ {
 		partitions, loops, crashes := shape(seed)
-		w := newWorld(seed, partitions, loops, seed%8 == 2)
+		w := newWorld(seed, partitions, loops)
 		if violation := w.run(4000, crashes); violation != "" {
 			t.Fatalf("%s\nreproduce: go test ./internal/engine/partition -run TestWorldsKeepTheRules -seed=%d", violation, seed)
 		}
 		sum.crashes += w.crashes
-		sum.checkpoints += w.checkpoints
 		sum.loads += w.loads
 		sum.publications += w.publications
 		sum.trims += w.trims
-		sum.failedSlices += w.failedSlices
 		sum.routed += w.routed
 		sum.answers += w.answers
 		sum.begun += w.begun
 		sum.interrupted += w.interrupted
 	}
-	t.Logf("crashes %d, loads %d, publications %d, checkpoints %d, trims %d, failed slices %d, commands between loops %d, answers %d, activities begun %d, interrupted %d",
-		sum.crashes, sum.loads, sum.publications, sum.checkpoints, sum.trims, sum.failedSlices, sum.routed, sum.answers, sum.begun, sum.interrupted)
-	if *worldSeed == 0 && min(sum.crashes, sum.loads, sum.publications, sum.checkpoints, sum.trims, sum.failedSlices, sum.routed, sum.answers, sum.begun, sum.interrupted) < fulltest.Count(5, 50) {
+	t.Logf("crashes %d, loads %d, publications %d, trims %d, commands between loops %d, answers %d, activities begun %d, interrupted %d",
+		sum.crashes, sum.loads, sum.publications, sum.trims, sum.routed, sum.answers, sum.begun, sum.interrupted)
+	if *worldSeed == 0 && min(sum.crashes, sum.loads, sum.publications, sum.trims, sum.routed, sum.answers, sum.begun, sum.interrupted) < fulltest.Count(5, 50) {
 		t.Error("one of these numbers is too small for a test")
 	}
 }
 
 func TestWorldsFindPlantedBugs(t *testing.T) {
 	for bug := plantNothing + 1; bug < plantCount; bug++ {
-		for _, checkpoints := range []bool{false, true} {
-			if checkpoints && bug == plantLostLoad {
-				continue
-			}
-			found := ""
-			for seed := uint64(1); seed <= 40 && found == ""; seed++ {
-				w := newWorld(seed, 5, 3, checkpoints)
-				w.planted = bug
-				found = w.run(2000, 5)
-			}
-			if found == "" {
-				t.Errorf("bug %d was not found, checkpoints: %v", bug, checkpoints)
-			}
-			t.Logf("bug %d: %.100s", bug, found)
+		found := ""
+		for seed := uint64(1); seed <= 40 && found == ""; seed++ {
+			w := newWorld(seed, 5, 3)
+			w.planted = bug
+			found = w.run(2000, 5)
 		}
+		if found == "" {
+			t.Errorf("bug %d was not found", bug)
+		}
+		t.Logf("bug %d: %.100s", bug, found)
 	}
 }
 
@@ -80,7 +73,7 @@ func TestSeedDeterminesTheHistory(t *testing.T) {
 	for seed := uint64(1); seed <= 5; seed++ {
 		var traces []string
 		for range 2 {
-			w := newWorld(seed, 5, 3, seed == 5)
+			w := newWorld(seed, 5, 3)
 			if violation := w.run(3000, 2); violation != "" {
 				t.Fatal(violation)
 			}

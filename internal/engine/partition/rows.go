@@ -4,11 +4,10 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine"
-	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file drives partitions whose state is in a store. They make batches in place of checkpoints.
+// This file passes the loads and batches of partitions to and from their store.
 
 // Load is a load of a partition. The caller runs it, and then sends InputLoaded.
 type Load struct {
@@ -39,37 +38,6 @@ type heldBatch struct {
 	batch    Batch
 }
 
-// rowControls has the methods that take the place of those in controls.
-var rowControls = [inputKinds]func(*Loop, *Input, msg.Time){
-	InputPublished:  func(l *Loop, _ *Input, _ msg.Time) { l.out.Flushed = true },
-	InputFlush:      func(l *Loop, _ *Input, _ msg.Time) { l.out.Publish |= ReasonFlush },
-	InputCheckpoint: func(l *Loop, _ *Input, _ msg.Time) { l.out.Publish |= ReasonGrowth },
-	InputSweep:      func(l *Loop, _ *Input, _ msg.Time) { l.out.Publish |= ReasonRoom },
-	InputLoaded:     (*Loop).loaded,
-	InputWritten:    (*Loop).written,
-	InputBatches:    (*Loop).requestBatches,
-	InputRelieve:    (*Loop).relieve,
-	InputMark:       (*Loop).markMessages,
-	InputSettle:     (*Loop).settle,
-	InputRecord:     func(l *Loop, _ *Input, now msg.Time) { l.recordDeletions(l.owned[0], now) },
-}
-
-// turnWithRows is turn. If a step cannot read the store, it stops the loop.
-func (l *Loop) turnWithRows(now msg.Time, budget int) {
-	var err error
-	func() {
-		defer rows.Catch(&err)
-		l.turn(now, budget)
-	}()
-	if err != nil {
-		l.fail(err)
-	}
-	if l.saver.grown >= l.config.CheckpointBytes {
-		l.saver.grown = 0
-		l.out.Publish |= ReasonGrowth
-	}
-}
-
 func (l *Loop) fail(err error) {
 	if l.poisoned == nil {
 		l.out.Failed = err
@@ -89,7 +57,7 @@ func (l *Loop) releaseRows(m *member) {
 	}
 	batch := Batch{b, host.Checkpoint{Partition: m.id, Start: b.Index, End: b.Index, Frame: l.config.Buffer.Frame()}, int64(l.stats.RecordBytes - l.batched)}
 	l.batched = l.stats.RecordBytes
-	l.saver.grown += int64(b.Bytes)
+	l.grown += int64(b.Bytes)
 	if b.Index <= m.durable || invariant.Mutated(invariant.WriteBatchEarly) {
 		l.out.Batches = append(l.out.Batches, batch)
 		return
@@ -114,7 +82,7 @@ func (l *Loop) written(in *Input, _ msg.Time) {
 }
 
 func (l *Loop) requestBatches(in *Input, _ msg.Time) {
-	l.saver.grown = 0
+	l.grown = 0
 	for _, m := range l.owned {
 		m.engine.RequestBatch(in.Command.Short)
 		l.schedule(m)

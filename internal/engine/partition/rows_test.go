@@ -28,7 +28,7 @@ func newRowsBench(t *testing.T) (*bench, *frailRows) {
 	if err := p.Open(); err != nil {
 		t.Fatal(err)
 	}
-	b.loop = New(Config{Buffer: benchBuffer{b}, CheckpointBytes: 1 << 40, Rows: true}, 1, []Recovered{{Engine: p}})
+	b.loop = New(Config{Buffer: benchBuffer{b}, CheckpointBytes: 1 << 40}, 1, []Recovered{{Engine: p}})
 	b.take(b.loop.Recover(b.now, 1, nil))
 	return b, store
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -25,8 +26,6 @@ type bench struct {
 	key       string // of the ledger
 	now       msg.Time
 	turns     []*msg.Turn
-	slices    []Slice
-	published []host.Checkpoint
 	tasks     []msg.StepNumber      // from Output.Tasks
 	interrupt []msg.StepNumber      // from Output.Interrupts
 	departed  []Routed              // from Output.Departing
@@ -47,12 +46,20 @@ func (o benchBuffer) Append(now msg.Time, record []byte) msg.Position {
 	return o.b.committer.Append(now, record)
 }
 
+// newPartition returns an empty partition whose rows never leave memory.
+func newPartition(t *testing.T, id msg.Partition, partitions int) Recovered {
+	p := engine.New(engine.Config{Partition: id, Partitions: partitions, Kinds: worldKinds, Rows: engine.Rows{Source: new(rows.Memory)}})
+	if err := p.Open(); err != nil {
+		t.Fatal(err)
+	}
+	return Recovered{ID: id, Engine: p}
+}
+
 func newBench(t *testing.T, partitions int) *bench {
 	b := &bench{t: t, room: true, key: "k", now: noon, answers: map[string]*msg.Reply{}, committer: NewCommitter(1, host.Frame{}, 1<<20)}
 	var owned []Recovered
 	for p := range partitions {
-		owned = append(owned, Recovered{ID: msg.Partition(p), Engine: engine.New(engine.Config{
-			Partition: msg.Partition(p), Partitions: partitions, Kinds: worldKinds})})
+		owned = append(owned, newPartition(t, msg.Partition(p), partitions))
 	}
 	b.loop = New(Config{Buffer: benchBuffer{b}, CheckpointBytes: 1 << 40}, partitions, owned)
 	b.take(b.loop.Recover(b.now, 1, nil))
@@ -62,12 +69,7 @@ func newBench(t *testing.T, partitions int) *bench {
 // take notes an output.
 func (b *bench) take(o *Output) *Output {
 	b.turns = append(b.turns, o.Turns...)
-	b.published = append(b.published, o.Published...)
 	b.departed = append(b.departed, o.Departing...)
-	for _, s := range o.Slices {
-		s.Bytes = append([]byte(nil), s.Bytes...)
-		b.slices = append(b.slices, s)
-	}
 	for _, task := range o.Tasks {
 		b.tasks = append(b.tasks, task.Task.Step)
 	}
@@ -286,7 +288,7 @@ func TestAfterAFailedWriteEveryRequestIsUnavailable(t *testing.T) {
 	appended := b.committer.Stats().Appended
 	b.now += msg.Time(time.Hour)
 	o := b.turn(b.finish("[2]"), Input{Kind: InputDurable, Position: appended}, Input{Kind: InputNudge}, Input{Kind: InputFlush})
-	if !b.waits("running") || len(o.Routed)+len(o.Turns)+len(o.Slices)+len(o.Published) > 0 {
+	if !b.waits("running") || len(o.Routed)+len(o.Turns)+len(o.Batches) > 0 {
 		t.Errorf("got %+v after the log has failed, want no output", o)
 	}
 	if got := b.committer.Stats().Appended; got != appended {
@@ -294,18 +296,6 @@ func TestAfterAFailedWriteEveryRequestIsUnavailable(t *testing.T) {
 	}
 	if ready, wait := b.loop.Ready(b.now); ready || wait != 0 {
 		t.Errorf("got ready %v, wait %v after the log has failed, want neither", ready, wait)
-	}
-}
-
-func TestFailedLogEndsACheckpoint(t *testing.T) {
-	b := newBench(t, 1)
-	b.update("one", "[1]")
-	b.sync()
-	b.loop.saver.slice = 1
-	b.turn(Input{Kind: InputFlush})
-	b.turn(Input{Kind: InputPoisoned, Err: errors.New("no")})
-	if b.ready() {
-		t.Fatal("the loop is ready to continue the checkpoint")
 	}
 }
 
@@ -381,7 +371,7 @@ func sinkOf(p msg.Partition) string {
 func TestMessagesToOtherGroupsAreHeldUntilTheirRecordsAreDurable(t *testing.T) {
 	b := newBench(t, 1)
 	b.loop = New(Config{Buffer: benchBuffer{b}, CheckpointBytes: 1 << 40, Foreign: func(p msg.Partition) bool { return p == 1 }}, 2,
-		[]Recovered{{ID: 0, Engine: engine.New(engine.Config{Partition: 0, Partitions: 2, Kinds: worldKinds})}})
+		[]Recovered{newPartition(t, 0, 2)})
 	b.turn(b.request("one", "append", "1"))
 	in := b.finish("[1]")
 	in.Command.Outcome.Sends = []msg.Outgoing{{Target: msg.Ref{Kind: "sink", Key: sinkOf(1)}, Handler: "count"}}
@@ -397,8 +387,7 @@ func TestMessagesToOtherGroupsAreHeldUntilTheirRecordsAreDurable(t *testing.T) {
 func TestCommandsForOtherLoopsAreRoutedWithTheirCause(t *testing.T) {
 	b := newBench(t, 1)
 	// A loop that owns the first of two partitions.
-	b.loop = New(Config{Buffer: benchBuffer{b}, CheckpointBytes: 1 << 40}, 2, []Recovered{
-		{ID: 0, Engine: engine.New(engine.Config{Partition: 0, Partitions: 2, Kinds: worldKinds})}})
+	b.loop = New(Config{Buffer: benchBuffer{b}, CheckpointBytes: 1 << 40}, 2, []Recovered{newPartition(t, 0, 2)})
 	b.turn(b.request("one", "append", "1"))
 	in := b.finish("[1]")
 	in.Command.Outcome.Sends = []msg.Outgoing{{Target: msg.Ref{Kind: "sink", Key: sinkOf(1)}, Handler: "count"}}
@@ -411,196 +400,48 @@ func TestCommandsForOtherLoopsAreRoutedWithTheirCause(t *testing.T) {
 	}
 }
 
-// saveAll writes all slices, and returns the checkpoints to publish.
-func (b *bench) saveAll() (published []host.Checkpoint) {
-	b.t.Helper()
-	for n := 0; len(b.slices) > 0 || b.ready(); n++ {
-		if n > 1000 {
-			b.t.Fatal("the checkpoint does not end")
+func TestEachRequestForAPublicationLeavesOnceWithItsReason(t *testing.T) {
+	b := newBench(t, 2)
+	for kind, want := range map[InputKind]Reason{InputCheckpoint: ReasonGrowth, InputSweep: ReasonRoom, InputFlush: ReasonFlush} {
+		if o := b.turn(Input{Kind: kind}); o.Publish != want || o.Flushed {
+			t.Errorf("input %d: got the reason %d and flushed %v, want %d and no end of a flush", kind, o.Publish, o.Flushed, want)
 		}
-		var saved []Input
-		for _, s := range b.slices {
-			saved = append(saved, Input{Kind: InputSaved, Saved: new(s)})
+		if b.ready() || b.turn().Publish != 0 {
+			t.Errorf("input %d: the loop asks again", kind)
 		}
-		b.slices = nil
-		b.turn(saved...)
-	}
-	published, b.published = b.published, nil
-	return published
-}
-
-func TestCheckpointIsPublishedWhenAllItsRecordsAreDurable(t *testing.T) {
-	b := newBench(t, 1)
-	for n := range 5 {
-		b.key = fmt.Sprint(n)
-		b.update(b.key, "[1]")
-	}
-	b.sync()
-	b.loop.saver.slice = 1
-	b.turn(Input{Kind: InputFlush})
-	// The checkpoint includes a record that comes between two slices.
-	b.turn(b.request("two", "append", "2"))
-	start := b.loop.owned[0].engine.Index()
-	b.turn(b.finish("[1,2]"))
-	if published := b.saveAll(); published != nil {
-		t.Fatalf("published %+v, and the log is durable up to %d", published, b.committer.Stats().Durable)
-	}
-	if !b.waits("two") || b.committer.wanted == 0 {
-		t.Fatal("the checkpoint does not wait for the record")
-	}
-	for range 3 {
-		b.turn(Input{Kind: InputNudge})
-	}
-	if got := b.committer.wanted; got != 2 {
-		t.Errorf("%d waits for the record, want 2: the reply and the checkpoint", got)
-	}
-	b.now += msg.Time(time.Second)
-	write(t, b.committer, b.now, time.Millisecond)
-	b.turn(Input{Kind: InputDurable, Position: b.committer.Stats().Durable})
-	if p := b.saveAll(); len(p) != 1 || p[0].End <= start || p[0].Start >= p[0].End {
-		t.Fatalf("got %+v, want a checkpoint with record %d", p, start+1)
 	}
 }
 
-// grow lets the log grow enough for the next checkpoint.
-func (b *bench) grow() { b.loop.saver.grown = 1 << 50 }
-
-func TestFailedCheckpointIsRetriedWhenTheLogHasGrown(t *testing.T) {
-	for _, broken := range []string{"slice", "publish"} {
+func TestFlushEndsAlsoIfItsPublicationFails(t *testing.T) {
+	for _, err := range []error{nil, host.ErrFull} {
 		b := newBench(t, 1)
-		b.update("one", "[1]")
-		b.sync()
-		b.grow()
-		b.turn()
-		if broken == "slice" {
-			b.slices[0].Err = errDisk
-			b.saveAll()
-		} else {
-			b.turn(Input{Kind: InputPublished, Partition: b.saveAll()[0].Partition, Err: errDisk})
-		}
-		if b.ready() || b.loop.Stats().CheckpointFailures != 1 || b.loop.Stats().Checkpoints != 0 {
-			t.Fatalf("%s: got %+v, want one failure, and a loop that is not ready", broken, b.loop.Stats())
-		}
-		if oldest, unchanged := b.loop.Needs(); oldest != 0 || len(unchanged) > 0 {
-			t.Errorf("%s: recovery needs the log from frame %d and %v, want the whole log", broken, oldest, unchanged)
-		}
-		b.grow()
-		b.turn(Input{Kind: InputNudge})
-		published := b.saveAll()
-		b.turn(Input{Kind: InputPublished, Partition: published[0].Partition})
-		if b.loop.Stats().Checkpoints != 1 {
-			t.Errorf("%s: the checkpoint was not retried", broken)
-		}
-		oldest, unchanged := b.loop.Needs()
-		if oldest != b.committer.Frame() || len(unchanged) != 1 || unchanged[0].Frame != oldest || unchanged[0].Start != published[0].Start {
-			t.Errorf("%s: recovery needs the log from frame %d and %v, want from frame %d", broken, oldest, unchanged, b.committer.Frame())
+		b.turn(Input{Kind: InputFlush})
+		if o := b.turn(Input{Kind: InputPublished, Err: err}); !o.Flushed || b.ready() {
+			t.Errorf("after the result %v: got flushed %v and ready %v, want an idle loop that has flushed", err, o.Flushed, b.ready())
 		}
 	}
 }
 
-func TestCheckpointEndsAtTheFirstFailedSlice(t *testing.T) {
+func TestLoopAsksForAPublicationEachTimeTheLogHasGrown(t *testing.T) {
+	const growth = 20_000 // too little for a batch, which the bench would not write
 	b := newBench(t, 1)
-	for n := range 20 {
-		b.key = fmt.Sprint(n)
-		b.update(b.key, "[1]")
-	}
-	b.sync()
-	b.loop.saver.slice = 1
-	b.grow()
-	b.turn()
-	b.slices[0].Err = errDisk
-	if b.turn(Input{Kind: InputSaved, Saved: new(b.slices[0])}); len(b.slices) > 1 || b.ready() {
-		t.Fatalf("%d slices were taken, and it is ready for more: %v", len(b.slices), b.ready())
-	}
-}
+	b.loop.config.CheckpointBytes = growth
 
-func TestFlushEndsWhenACheckpointFails(t *testing.T) {
-	b := newBench(t, 1)
-	b.update("one", "[1]")
-	b.sync()
-	b.turn(Input{Kind: InputFlush})
-	s := b.slices[0]
-	s.Err = errDisk
-	if o := b.turn(Input{Kind: InputSaved, Saved: new(s)}); !o.Flushed {
-		t.Fatal("the flush has not ended")
-	}
-	if b.ready() {
-		t.Fatal("the loop is still ready")
-	}
-}
-
-func TestFlushCheckpointsEveryChangedPartition(t *testing.T) {
-	b := newBench(t, 4)
-	for n := range 8 {
-		name := fmt.Sprint("request-", n)
-		in := b.request(name, "append", name)
-		in.Command.Request.Target.Key = name
-		in.Partition = msg.PartitionOf(in.Command.Request.Target, "", 4)
-		b.turn(in)
-		done := b.finish("[]")
-		done.Partition = in.Partition
-		b.turn(done)
-	}
-	b.sync()
-	changed := 0
-	for _, m := range b.loop.owned {
-		if m.changed() {
-			changed++
+	var requests uint64
+	for n := 0; b.loop.Stats().RecordBytes < 5*growth; n++ {
+		state := `["` + strings.Repeat(string(rune('a'+n%26)), 1800) + `"]`
+		if b.update(fmt.Sprint(n), state).Publish == ReasonGrowth {
+			requests++
 		}
 	}
-	o, published := b.turn(Input{Kind: InputFlush}), 0
-	for !o.Flushed {
-		for _, c := range b.saveAll() {
-			published++
-			o = b.turn(Input{Kind: InputPublished, Partition: c.Partition})
-		}
-	}
-	if published != changed || changed < 2 {
-		t.Fatalf("%d checkpoints of %d changed partitions", published, changed)
-	}
-	if o := b.turn(Input{Kind: InputFlush}); !o.Flushed || len(o.Slices) > 0 {
-		t.Fatalf("got %+v for a flush without changes, want Flushed at once", o)
-	}
-}
-
-func TestCheckpointBeginsWhenTheLogHasGrown(t *testing.T) {
-	b := newBench(t, 1)
-	b.loop.config.CheckpointBytes = saveRetry
-	for n := 0; b.loop.saver.current == nil; n++ {
-		if b.loop.saver.grown > saveRetry {
-			t.Fatalf("no checkpoint has begun, and the log has grown by %d bytes", b.loop.saver.grown)
-		}
-		b.update(fmt.Sprint(n), `["`+strings.Repeat(string(rune('a'+n%26)), 90_000)+`"]`)
-	}
-	if s := b.loop.Stats(); s.LargestSlice == 0 || s.RecordBytes < saveRetry {
-		t.Errorf("got %+v", s)
-	}
-}
-
-func TestLogBytesBetweenCheckpoints(t *testing.T) {
-	for _, c := range []struct {
-		name                    string
-		partitions              int
-		limit, saved, wantBytes int64
-	}{
-		{"little state: the log may always grow to its minimum", 4, 1 << 40, 0, logBytesMin / 4},
-		{"as much log as state", 4, 1 << 40, 100 << 20, 100 << 20},
-		{"no more than the limit", 4, 80 << 20, 100 << 20, 20 << 20},
-		{"many partitions: not for less than a retry", 1000, 1 << 40, 0, saveRetry},
-	} {
-		l := &Loop{config: Config{CheckpointBytes: c.limit}}
-		for range c.partitions {
-			l.owned = append(l.owned, &member{saved: host.Checkpoint{Bytes: c.saved}})
-		}
-		if got := l.checkpointEvery(); got != c.wantBytes {
-			t.Errorf("%s: got %d, want %d", c.name, got, c.wantBytes)
-		}
+	if requests < 4 || requests > 6 {
+		t.Errorf("got %d requests after %d bytes of records, want about one for each %d", requests, b.loop.Stats().RecordBytes, growth)
 	}
 }
 
 func TestStatsOfLoopsAddUp(t *testing.T) {
-	one := Stats{Steps: 1, Records: 2, RecordBytes: 3, Held: 4, Pending: 5, Inputs: 6, Checkpoints: 7, CheckpointFailures: 8, LargestSlice: 9, HeldTasks: 10}
-	want := Stats{Steps: 2, Records: 4, RecordBytes: 6, Held: 8, Pending: 10, Inputs: 12, Checkpoints: 14, CheckpointFailures: 16, LargestSlice: 9, HeldTasks: 20}
+	one := Stats{Steps: 1, Records: 2, RecordBytes: 3, Held: 4, Pending: 5, Inputs: 6, Checkpoints: 7, CheckpointFailures: 8, HeldTasks: 10}
+	want := Stats{Steps: 2, Records: 4, RecordBytes: 6, Held: 8, Pending: 10, Inputs: 12, Checkpoints: 14, CheckpointFailures: 16, HeldTasks: 20}
 	if got := one.Add(one); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -633,32 +474,5 @@ func TestEachPartitionBelongsToOneLoop(t *testing.T) {
 	}
 	if got := loops[2].config.CheckpointBytes; got != 1<<30 {
 		t.Errorf("one of three loops has %d bytes of log, want a third", got)
-	}
-}
-
-func TestRequestedCheckpointBeginsAtOnceAndOnlyOnce(t *testing.T) {
-	b := newBench(t, 2)
-	b.update("one", "[1]")
-	b.sync()
-	o := b.turn(Input{Kind: InputCheckpoint})
-	if len(o.Slices) != 1 || !o.Slices[0].Last {
-		t.Fatalf("got %d slices of a small checkpoint, want one", len(o.Slices))
-	}
-	b.turn(Input{Kind: InputSaved, Saved: new(o.Slices[0])})
-	if len(b.published) != 1 {
-		t.Fatalf("%d checkpoints are complete, want one", len(b.published))
-	}
-	b.turn(Input{Kind: InputPublished, Partition: b.published[0].Partition})
-	if b.ready() || len(b.turn().Slices) > 0 {
-		t.Error("another checkpoint has begun")
-	}
-}
-
-func TestSlicesHaveTheConfiguredSize(t *testing.T) {
-	if got := New(Config{SliceBytes: 7}, 1, nil).saver.slice; got != 7 {
-		t.Errorf("got slices of %d bytes, want 7", got)
-	}
-	if got := New(Config{}, 1, nil).saver.slice; got != sliceBytes {
-		t.Errorf("got slices of %d bytes, want the default of %d", got, sliceBytes)
 	}
 }

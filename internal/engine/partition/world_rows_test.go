@@ -46,9 +46,6 @@ func (w *world) openRows() (list []Recovered) {
 
 // takeRows notes the loads and batches of an output, and begins a publication if the loop asks for one.
 func (w *world) takeRows(loop int, o *Output) {
-	if w.rows == nil {
-		return
-	}
 	if o.Failed != nil {
 		w.fail("loop %d has stopped: %v", loop, o.Failed)
 	}
@@ -69,7 +66,7 @@ func (w *world) takeRows(loop int, o *Output) {
 
 // load runs one of the loads.
 func (w *world) load() {
-	if w.rows == nil || len(w.rows.loads) == 0 || w.planted == plantLostLoad {
+	if len(w.rows.loads) == 0 || w.planted == plantLostLoad {
 		return
 	}
 	n := w.random.IntN(len(w.rows.loads))
@@ -110,6 +107,9 @@ func (w *world) publishRows() {
 	}
 	if w.planted == plantTrim {
 		oldest++
+	}
+	if oldest > w.host.Log().Oldest() {
+		w.trims++
 	}
 	if err := w.host.Log().Trim(oldest); err != nil {
 		w.fail("%v", err)

@@ -3,7 +3,6 @@ package partition
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash"
 	"hash/fnv"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
-	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -22,9 +20,9 @@ import (
 // sends the entry to a sink; they repeat requests without a reply. The world can crash
 // before any step. It also gives the loops effects that begin and interrupt activities.
 //
-// The partitions have rows, which leave memory at every chance, or checkpoints.
+// The partitions have rows, which leave memory at every chance.
 //
-// The world checks the order rule, the release rule and the rule of checkpoints in each
+// The world checks the order rule, the release rule and the rule of batches in each
 // step. At the end it checks that every acknowledged entry is in its ledger and in its
 // sink, once.
 type world struct {
@@ -38,14 +36,10 @@ type world struct {
 	now        msg.Time
 	full       bool // the buffer has no room
 	partitions int
-	rows       *worldRows // nil: the partitions take checkpoints
+	rows       *worldRows
 
-	flying  *host.Frame
-	turns   []*msg.Turn
-	jobs    []worldJob
-	writers map[msg.Partition]host.SnapshotWriter
-	needs   []worldNeeds // by loop: the last result of Needs
-	flushed int
+	flying *host.Frame
+	turns  []*msg.Turn
 
 	clients   []*worldClient
 	requests  uint64
@@ -63,8 +57,8 @@ type world struct {
 	planted plant
 	late    []byte // for plantLateAppend: the previous record
 
-	crashes, checkpoints, trims, failedSlices, routed, answers, begun, interrupted int
-	loads, publications                                                            int
+	crashes, trims, routed, answers, begun, interrupted int
+	loads, publications                                 int
 }
 
 // worldTask is an activity that its loop holds.
@@ -87,21 +81,9 @@ const (
 	plantLostDurable        // loops do not learn that a frame is durable
 	plantEarlyTask          // an activity begins before its record is durable
 	plantLostTask           // an activity is lost
-	plantLostLoad           // a load never ends; only worlds with rows have one
+	plantLostLoad           // a load never ends
 	plantCount
 )
-
-// worldJob is a slice or a checkpoint on its way to the host.
-type worldJob struct {
-	loop    int
-	slice   *Slice
-	publish *host.Checkpoint
-}
-
-type worldNeeds struct {
-	oldest    msg.FrameNumber
-	unchanged []host.Checkpoint
-}
 
 // worldClient sends one request at a time, and repeats it until it has a reply.
 type worldClient struct {
@@ -134,12 +116,12 @@ type worldFailure string
 
 func (w *world) fail(format string, args ...any) { panic(worldFailure(fmt.Sprintf(format, args...))) }
 
-func newWorld(seed uint64, partitions, loops int, checkpoints bool) *world {
+func newWorld(seed uint64, partitions, loops int) *world {
 	w := &world{
 		random: rand.New(rand.NewPCG(seed, 7)), now: noon, partitions: partitions, seen: map[string]int{}, trace: fnv.New64a(),
 		tasks: map[msg.StepNumber]*worldTask{},
 		store: memory.New(memory.Config{Identity: host.Identity{Partitions: partitions}, FrameBytesMax: 600}),
-		boxes: make([][]Input, loops), needs: make([]worldNeeds, loops), told: make([]msg.Position, loops),
+		boxes: make([][]Input, loops), told: make([]msg.Position, loops),
 		sent: map[msg.MessageID]msg.Position{}, consumed: map[msg.MessageID]msg.Position{},
 		positions: make([]map[msg.Index]msg.Position, partitions),
 	}
@@ -149,9 +131,7 @@ func newWorld(seed uint64, partitions, loops int, checkpoints bool) *world {
 	for n := range 4 {
 		w.clients = append(w.clients, &worldClient{id: n})
 	}
-	if !checkpoints {
-		w.rows = new(worldRows)
-	}
+	w.rows = new(worldRows)
 	w.start()
 	return w
 }
@@ -204,50 +184,20 @@ func (w *world) start() {
 	w.epoch, w.committer = epoch, NewCommitter(epoch, last, w.host.Capabilities().FrameBytesMax)
 	w.stored = w.committer.Stats().Durable
 	w.began = w.stored
-	w.writers = map[msg.Partition]host.SnapshotWriter{}
-	recovered := w.recover()
+	recovered := w.replay(w.openRows())
 	w.loops = nil
 	for i := range w.boxes {
-		w.boxes[i], w.needs[i], w.told[i] = nil, worldNeeds{}, w.stored
+		w.boxes[i], w.told[i] = nil, w.stored
 	}
 	for i := range w.boxes {
 		var owned []Recovered
 		for p := i; p < w.partitions; p += len(w.boxes) {
 			owned = append(owned, recovered[p])
 		}
-		l := New(Config{Buffer: worldBuffer{w}, CheckpointBytes: 1 << 40, Rows: w.rows != nil}, w.partitions, owned)
-		l.saver.slice = 40
+		l := New(Config{Buffer: worldBuffer{w}, CheckpointBytes: 1 << 40}, w.partitions, owned)
 		w.loops = append(w.loops, l)
 		w.take(i, l.Recover(w.now, epoch, nil))
 	}
-}
-
-// recover recovers the partitions, as a node does.
-func (w *world) recover() []Recovered {
-	if w.rows != nil {
-		return w.replay(w.openRows())
-	}
-	list := make([]Recovered, w.partitions)
-	for p := range list {
-		list[p] = Recovered{ID: msg.Partition(p), Engine: engine.New(engine.Config{
-			Partition: msg.Partition(p), Partitions: w.partitions, Kinds: worldKinds})}
-	}
-	current, err := w.host.Snapshots().Current()
-	if err != nil {
-		w.fail("%v", err)
-	}
-	for _, c := range current {
-		list[c.Partition].Checkpoint = c
-		for slice, err := range w.host.Snapshots().Slices(c) {
-			if err == nil {
-				err = list[c.Partition].Engine.Load(slice)
-			}
-			if err != nil {
-				w.fail("%v", err)
-			}
-		}
-	}
-	return w.replay(list)
 }
 
 // replay applies the records after the checkpoints.
@@ -298,7 +248,7 @@ func (w *world) crash() {
 	if w.flying != nil && w.chance(50) {
 		w.append()
 	}
-	w.flying, w.turns, w.jobs, w.full, w.flushed = nil, nil, nil, false, 0
+	w.flying, w.turns, w.full = nil, nil, false
 	clear(w.tasks)
 	w.store.Crash()
 	for _, c := range w.clients {
@@ -378,12 +328,11 @@ func (w *world) turn(i int) {
 	if ready, _ := l.Ready(w.now); ready {
 		w.take(i, l.Turn(w.now, 1+w.random.IntN(4)))
 	}
-	w.needs[i].oldest, w.needs[i].unchanged = l.Needs()
 }
 
 // take carries out and checks an output.
 func (w *world) take(i int, o *Output) {
-	fmt.Fprintln(w.trace, i, len(o.Turns), len(o.Routed), len(o.Answers), len(o.Tasks), len(o.Slices), len(o.Published), o.Appended, w.committer.Stats().Appended)
+	fmt.Fprintln(w.trace, i, len(o.Turns), len(o.Routed), len(o.Answers), len(o.Tasks), len(o.Batches), o.Appended, w.committer.Stats().Appended)
 	for _, r := range o.Routed {
 		w.routed++
 		w.checkRouted(&r)
@@ -401,15 +350,6 @@ func (w *world) take(i int, o *Output) {
 		}
 		w.turns = append(w.turns, t)
 	}
-	for _, s := range o.Slices {
-		w.jobs = append(w.jobs, worldJob{loop: i, slice: &s})
-	}
-	for _, c := range o.Published {
-		if at := w.positions[c.Partition][c.End]; at > w.stored {
-			w.fail("a checkpoint of partition %d includes record %d at %d, the log is durable up to %d", c.Partition, c.End, at, w.stored)
-		}
-		w.jobs = append(w.jobs, worldJob{loop: i, publish: &c})
-	}
 	w.takeRows(i, o)
 	for _, a := range o.Answers {
 		w.answer(i, &a)
@@ -418,9 +358,6 @@ func (w *world) take(i int, o *Output) {
 		w.beginTask(i, t.Task.Step)
 	}
 	w.interrupted += len(o.Interrupts)
-	if o.Flushed {
-		w.flushed++
-	}
 }
 
 // changeTasks gives a loop an effect that begins an activity, with the newest record of
@@ -596,87 +533,6 @@ func (w *world) execute() {
 	w.tell(w.owner(t.Partition), Input{Kind: InputCommand, Partition: t.Partition, Command: t.Ended(o)})
 }
 
-var errDisk = errors.New("disk error")
-
-// save writes the oldest slice or publishes the oldest checkpoint, or does the work of the store.
-func (w *world) save() {
-	if w.rows != nil {
-		w.saveRows()
-	}
-	if len(w.jobs) == 0 {
-		return
-	}
-	j := w.jobs[0]
-	w.jobs = w.jobs[1:]
-	if j.slice != nil {
-		j.slice.Err = w.writeSlice(j.slice)
-		w.tell(j.loop, Input{Kind: InputSaved, Saved: new(*j.slice)})
-		return
-	}
-	w.publish(j)
-}
-
-func (w *world) writeSlice(s *Slice) error {
-	if s.First {
-		writer, err := w.host.Snapshots().Create(s.Partition)
-		if err != nil {
-			w.fail("%v", err)
-		}
-		w.writers[s.Partition] = writer
-	}
-	writer := w.writers[s.Partition]
-	if writer == nil || w.chance(2) {
-		w.failedSlices++
-		delete(w.writers, s.Partition)
-		return errDisk
-	}
-	if err := writer.Write(s.Bytes); err != nil {
-		w.fail("%v", err)
-	}
-	if s.Last {
-		if err := writer.Sync(); err != nil {
-			w.fail("%v", err)
-		}
-	}
-	return nil
-}
-
-// publish makes a checkpoint current, together with the unchanged ones of all loops,
-// and trims the log.
-func (w *world) publish(j worldJob) {
-	if w.chance(10) {
-		w.tell(j.loop, Input{Kind: InputPublished, Partition: j.publish.Partition, Err: errDisk})
-		return
-	}
-	if w.planted == plantWrongStart {
-		j.publish.Frame++
-	}
-	list := []host.Published{{Checkpoint: *j.publish, Writer: w.writers[j.publish.Partition]}}
-	oldest := w.needs[0].oldest
-	for i := range w.needs {
-		oldest = min(oldest, w.needs[i].oldest)
-		for _, c := range w.needs[i].unchanged {
-			if c.Partition != j.publish.Partition {
-				list = append(list, host.Published{Checkpoint: c})
-			}
-		}
-	}
-	if err := w.host.Snapshots().Publish(list); err != nil {
-		w.fail("%v", err)
-	}
-	w.checkpoints++
-	if w.planted == plantTrim {
-		oldest++
-	}
-	if oldest > w.host.Log().Oldest() {
-		w.trims++
-	}
-	if err := w.host.Log().Trim(oldest); err != nil {
-		w.fail("%v", err)
-	}
-	w.tell(j.loop, Input{Kind: InputPublished, Partition: j.publish.Partition})
-}
-
 // step runs one random step.
 func (w *world) step(crashes int) {
 	w.load()
@@ -692,7 +548,7 @@ func (w *world) step(crashes int) {
 	case n < 800:
 		w.write()
 	case n < 900:
-		w.save()
+		w.saveRows()
 	case n < 960:
 		w.now += msg.Time(w.random.Int64N(int64(4 * time.Millisecond)))
 	case n < 962:
@@ -702,7 +558,7 @@ func (w *world) step(crashes int) {
 	case n < 970:
 		w.full = !w.full
 	case n < 990:
-		w.loops[w.random.IntN(len(w.loops))].saver.grown += 1 << 40 // enough for a checkpoint
+		w.loops[w.random.IntN(len(w.loops))].grown += 1 << 40 // enough for a publication
 	default:
 		w.tell(w.random.IntN(len(w.loops)), Input{Kind: InputFlush})
 	}
@@ -721,7 +577,7 @@ func (w *world) quiet() {
 		w.execute()
 		w.write()
 		w.load()
-		w.save()
+		w.saveRows()
 		for _, c := range w.clients {
 			if c.request.Target.Kind != "" {
 				w.act(c)
@@ -738,11 +594,11 @@ func (w *world) atRest() bool {
 		}
 	}
 	for i, l := range w.loops {
-		if len(w.boxes[i]) > 0 || !l.Idle(w.now) || l.saver.flushing || l.saver.current != nil {
+		if len(w.boxes[i]) > 0 || !l.Idle(w.now) {
 			return false
 		}
 	}
-	return w.committer.Empty() && len(w.turns) == 0 && len(w.jobs) == 0 && (w.rows == nil || len(w.rows.batches) == 0)
+	return w.committer.Empty() && len(w.turns) == 0 && len(w.rows.batches) == 0
 }
 
 // check compares the entities with the replies that clients got.

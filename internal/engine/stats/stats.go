@@ -44,7 +44,6 @@ type Partition struct {
 	Workflows, Tasks            int // those that have not ended
 	Tickets                     int // that are not released
 	Locked, LockRequests        int // locked keys, and requests that wait
-	Archived                    int // ended workflows that are not in memory
 	Prepared                    int // instances with an event that is not decided
 }
 
@@ -76,7 +75,6 @@ func (s Partition) Add(o Partition) Partition {
 	s.Locked += o.Locked
 	s.LockRequests += o.LockRequests
 	s.Prepared += o.Prepared
-	s.Archived += o.Archived
 	s.TasksAsked += o.TasksAsked
 	s.TaskRetries += o.TaskRetries
 	s.TaskFaults += o.TaskFaults

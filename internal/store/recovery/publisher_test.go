@@ -27,7 +27,7 @@ type publisherRig struct {
 }
 
 func newPublisherRig(t *testing.T, keepBytes int64) *publisherRig {
-	h := newSaverRig(t, 1).host
+	h := newRig(t).host
 	r := &publisherRig{log: h.Log(), sent: map[partition.InputKind][]partition.Input{}}
 	r.publisher = NewPublisher(PublisherConfig{Host: h, Store: r, Loops: 1, KeepBytes: keepBytes, Logger: slog.New(slog.DiscardHandler),
 		Send: func(_ int, in partition.Input) { r.sent[in.Kind] = append(r.sent[in.Kind], in) }}, make([]partition.Recovered, 4))

@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/engine"
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -22,15 +21,14 @@ type Config struct {
 	Host        host.Host
 	Description program.Description
 	Limits      engine.Limits
-	Archive     archive.Store // for finished runs; nil: they stay in memory
-	LogOnly     bool          // ignore checkpoints: the log has all records
+	LogOnly     bool // ignore checkpoints: the log has all records
 	Rows        Rows
 	Facts       engine.Facts
 	Holds       func(kind string) bool   // see engine.Config
 	IsElsewhere func(msg.Partition) bool // likewise
 }
 
-// Rows says how to open a host whose state is in rows. Archive is then not used.
+// Rows says how to open a host whose state is in rows.
 type Rows struct {
 	Open               rows.Open   // nil: such a host is refused
 	Epoch              msg.Epoch   // see rows.Open
@@ -66,12 +64,12 @@ func Begin(c Config) (*Recovery, error) {
 		Partitions: r.identity.Partitions, Kinds: c.Description.Kinds, Events: c.Description.EngineEvents(),
 		Activities:  c.Description.EngineActivities(), // shared: engines only read it
 		AtMostOnce:  c.Description.Unrepeatable(),
-		CodeVersion: c.Description.CodeVersion, Limits: c.Limits, Archive: c.Archive,
+		CodeVersion: c.Description.CodeVersion, Limits: c.Limits,
 		Indexes: c.Description.Indexes, Index: c.Description.Index, Unreadable: c.Description.Unreadable, Facts: c.Facts, Holds: c.Holds,
 		IsElsewhere: c.IsElsewhere,
 	}
 	if r.store != nil {
-		config.Archive, config.Rows = nil, c.Rows.sizes()
+		config.Rows = c.Rows.sizes()
 		config.Rows.Source = r.store
 	}
 	owned := r.identity.Owned()

@@ -13,7 +13,7 @@ import (
 )
 
 // begin begins a recovery from the rig's host.
-func (r *saverRig) begin() *Recovery {
+func (r *rig) begin() *Recovery {
 	r.t.Helper()
 	recovery, err := Begin(Config{Host: r.host})
 	if err != nil {
@@ -31,7 +31,7 @@ func refused(t *testing.T, err error, why string) {
 }
 
 func TestReadingStartsAtTheOldestCheckpointOrTheFirstFrame(t *testing.T) {
-	r := newSaverRig(t, 1)
+	r := newRig(t)
 	for p, frame := range []msg.FrameNumber{9, 7, 12, 8} {
 		if err := r.save(host.Checkpoint{Partition: msg.Partition(p), Frame: frame}); err != nil {
 			t.Fatal(err)
@@ -48,7 +48,7 @@ func TestReadingStartsAtTheOldestCheckpointOrTheFirstFrame(t *testing.T) {
 }
 
 func TestLogWithoutTheFramesOfACheckpointIsRefused(t *testing.T) {
-	r := newSaverRig(t, 1)
+	r := newRig(t)
 	if err := r.save(host.Checkpoint{Partition: 1, Start: 1, End: 1, Frame: 5}); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestLogWithoutTheFramesOfACheckpointIsRefused(t *testing.T) {
 }
 
 func TestInvalidCheckpointsAndRecordsAreRefused(t *testing.T) {
-	r := newSaverRig(t, 1)
+	r := newRig(t)
 	if err := r.save(host.Checkpoint{Partition: 1, Start: 1, End: 1, Frame: 5}); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestInvalidCheckpointsAndRecordsAreRefused(t *testing.T) {
 }
 
 func TestFrameWithFewerRecordsThanItsCountIsRefused(t *testing.T) {
-	r := newSaverRig(t, 1) // its frames have Count 1 and no payload
+	r := newRig(t) // its frames have Count 1 and no payload
 	err := r.begin().Read(4, nil, func(*host.Frame) error {
 		t.Error("the frame was accepted")
 		return nil

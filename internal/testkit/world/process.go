@@ -225,7 +225,7 @@ func (p *process) newGroup(found *recovered) *group {
 	loops := min(w.config.Loops, len(found.engines))
 	g := &group{life: life{process: p}, recovered: *found, world: w, number: identity.Group, boxes: make([]mailbox, loops), halted: true}
 	g.committer = partition.NewCommitter(g.epoch, g.last, g.host.Capabilities().FrameBytesMax)
-	config := partition.Config{Buffer: buffer{g}, Rows: true, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) }}
+	config := partition.Config{Buffer: buffer{g}, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) }}
 	p.random.IntN(11)         // tests have recorded seeds and stored bytes of worlds that drew a number here
 	if w.config.Seed%2 == 1 { // the other seeds keep records that are larger than a frame
 		config.Compress = compressed.Compress
