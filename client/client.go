@@ -14,6 +14,8 @@ package client
 import (
 	"context"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 // Operation is the type of a request. The zero value calls a handler.
@@ -123,6 +125,8 @@ type Request struct {
 
 	CompletedChildren string // Restart: KeepCompleted or RepeatCompleted, for the children about which it cannot decide
 	IfStarted         bool   // Signal: not_found, and nothing is stored, if the id has no run
+
+	Crossing *crossing.Marks // set by Holdfast in the requests of holdfast.Remote; leave it nil
 }
 
 // Ref names an entity.

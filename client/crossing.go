@@ -93,16 +93,15 @@ func translateCrossing(r Request) (to *call, err error) {
 
 	// A server of 0.8.0 refuses this parameter before the request has any effect.
 	query := url.Values{"remote": {"true"}}
-	if start := r.Header[crossing.HeaderStart]; start != "" && r.Operation == Cancel {
+	if start := r.Crossing.Start; start != "" && r.Operation == Cancel {
 		query.Set("start", start)
 	}
-	if place := r.Header[crossing.HeaderPlace]; place != "" && r.Operation == Start {
+	if place := r.Crossing.Place; place != "" && r.Operation == Start {
 		query.Set("place", place)
 	}
-	if r.Header[crossing.HeaderRestart] != "" && r.Operation == Start {
+	if r.Crossing.Restarted && r.Operation == Start {
 		query.Set("restart", "true")
 	}
-	r.Header = crossing.Ordinary(r.Header)
 
 	if r.Operation == crossing.Await {
 		to = &call{operation: r.Operation, header: http.Header{}}

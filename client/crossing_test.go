@@ -33,7 +33,7 @@ func (r response) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 func failureWith(code string) string { return `{"error":{"code":"` + code + `","message":"m"}}` }
 
 func crossingCall() Request {
-	return Request{Kind: "k", Key: "a", Handler: "h", IdempotencyKey: "1", Header: map[string]string{crossing.Header: "payments"}}
+	return Request{Kind: "k", Key: "a", Handler: "h", IdempotencyKey: "1", Crossing: new(crossing.Marks)}
 }
 
 func TestOnlyAMarkedAnswerEndsARequestThatCrosses(t *testing.T) {
@@ -108,7 +108,7 @@ func TestRequestThatCrossesGoesOnToTheNextServer(t *testing.T) {
 		}
 		response{status: 202, mark: "answer"}.ServeHTTP(w, r)
 	})
-	cancel := Request{Operation: Cancel, Kind: "w", Key: "a", Header: map[string]string{crossing.Header: "x", crossing.HeaderStart: "a b", "tenant": "blue"}}
+	cancel := Request{Operation: Cancel, Kind: "w", Key: "a", Crossing: &crossing.Marks{Start: "a b"}, Header: map[string]string{"tenant": "blue"}}
 
 	_, err := HTTP(addresses).Invoke(t.Context(), cancel)
 

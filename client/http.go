@@ -16,7 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
-	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 const (
@@ -124,7 +123,7 @@ func (c *httpConn) Invoke(ctx context.Context, r Request) (_ Reply, err error) {
 	if !r.Operation.Changes() && r.Operation != WriteStream {
 		defer markRead(&err)
 	}
-	if r.Header != nil && r.Header[crossing.Header] != "" {
+	if r.Crossing != nil {
 		return c.invokeCrossing(ctx, r)
 	}
 	if c.invalid != nil {

@@ -61,7 +61,7 @@ func TestWaitOutlastsTheTimeoutOfAProxy(t *testing.T) {
 	})
 	for _, r := range []Request{
 		{Operation: Describe, Kind: "w", Key: "a", Wait: true},
-		{Operation: crossing.Await, Kind: "w", Wait: true, Header: map[string]string{crossing.Header: "true"}},
+		{Operation: crossing.Await, Kind: "w", Wait: true, Crossing: new(crossing.Marks)},
 	} {
 		if _, err := conn.Invoke(t.Context(), r); err != nil {
 			t.Error(err)

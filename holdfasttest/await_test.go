@@ -50,9 +50,9 @@ func cross(ctx context.Context, r client.Request) ([]byte, error) {
 func forward(ctx *holdfast.WorkflowContext, _ holdfast.Void) (outcomes string, err error) {
 	send := func(r client.Request, start string) (body []byte) {
 		r.Kind, r.Key = "freight", ctx.ID()
-		r.Header = map[string]string{crossing.Header: "freight", crossing.HeaderStart: start}
-		if r.Operation != client.Cancel {
-			delete(r.Header, crossing.HeaderStart)
+		r.Crossing = new(crossing.Marks)
+		if r.Operation == client.Cancel {
+			r.Crossing.Start = start
 		}
 		body, failure := crossOnce.Call(ctx, r)
 		err = errors.Join(err, failure)

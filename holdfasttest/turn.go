@@ -47,7 +47,9 @@ func Header(name, value string) TurnOption {
 }
 
 // Caller sets the name of the client that has logged in.
-func Caller(name string) TurnOption { return Header(msg.HeaderCaller, name) }
+func Caller(name string) TurnOption {
+	return func(t *msg.Turn) { t.Message.Marks.SetCaller(name) }
+}
 
 // Attempt sets the number of the attempt; the default is 1.
 func Attempt(n int) TurnOption { return func(t *msg.Turn) { t.Attempt = uint32(n) } }

@@ -265,7 +265,7 @@ func TestCallerReachesHandlersAndSurvivesARestart(t *testing.T) {
 	if _, err := signBook.Call(mallory, "m", holdfast.None); !errors.Is(err, holdfast.ErrDenied) || !strings.Contains(site.Audit(), "/book/m/sign") {
 		t.Errorf("got %v, want the refusal of the interceptor, also in %s", err, site.Audit())
 	}
-	forged := client.Request{Kind: "book", Key: "a", Handler: "sign", Header: map[string]string{msg.HeaderCaller: "ada"}}
+	forged := client.Request{Kind: "book", Key: "a", Handler: "sign", Header: map[string]string{":caller": "ada"}}
 	if reply, err := s.conn.Invoke(t.Context(), forged); err == nil {
 		t.Errorf("a client has set its name: %s", reply.Body)
 	}

@@ -73,10 +73,9 @@ type partner struct {
 
 // send makes one attempt, and describes its result.
 func (p partner) send(r client.Request) string {
-	if r.Header == nil {
-		r.Header = map[string]string{}
+	if r.Crossing == nil {
+		r.Crossing = new(crossing.Marks)
 	}
-	r.Header[crossing.Header] = "callee"
 	reply, err := p.conn.Invoke(p.t.Context(), r)
 
 	e, ok := errors.AsType[*client.Error](err)
@@ -117,7 +116,7 @@ func (p partner) signal(id, text string) client.Request {
 }
 
 func (p partner) cancel(id, start string) client.Request {
-	return client.Request{Operation: client.Cancel, Kind: "haulage", Key: p.name + id, IdempotencyKey: start, Header: map[string]string{crossing.HeaderStart: start}}
+	return client.Request{Operation: client.Cancel, Kind: "haulage", Key: p.name + id, IdempotencyKey: start, Crossing: &crossing.Marks{Start: start}}
 }
 
 // await returns the request for the starts with one key at some ids.

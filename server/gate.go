@@ -131,7 +131,7 @@ func (g *gate) doInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 		*reply = g.awaitForAttempt(ctx, r)
 	case r.Wait:
 		*reply = g.doWaiting(ctx, r, g.waiting)
-	case r.IfStarted || r.OnConflict != msg.ConflictAttach && r.Policy().Renews(): // most requests are spared the call
+	case r.IfStarted || r.OnConflict != msg.ConflictAttach && r.OnConflict.Renews(): // most requests are spared the call
 		*reply = g.doConditional(ctx, r)
 	case g.ingress != nil:
 		g.ingress.DoInto(ctx, r, reply)

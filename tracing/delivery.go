@@ -81,11 +81,10 @@ func (p *traced) turnThatStores(ctx context.Context, t *msg.Turn, verb string, f
 	return o
 }
 
-// turnWithCause runs a turn with spans.HeaderCause.
+// turnWithCause runs a turn with a Cause.
 func (p *traced) turnWithCause(ctx context.Context, t *msg.Turn, cause string) *msg.Outcome {
-	turn, message := *t, *t.Message
-	message.Headers = append([]msg.Header{{Name: spans.HeaderCause, Value: cause}}, message.Headers...)
-	turn.Message = &message
+	turn := *t
+	turn.Cause = cause
 	o := p.Program.Turn(ctx, &turn)
 	for n := range o.Sends {
 		o.Sends[n].Traceparent = cmp.Or(o.Sends[n].Traceparent, noTrace)

@@ -254,10 +254,11 @@ func each[From, To any](list []From, convert func(From) To) []To {
 }
 
 func messageOf(m *msg.Message) messageLine {
+	headers, _ := msg.EncodeHeaders(m.Headers, m.Marks, m.OnConflict)
 	line := messageLine{
 		ID: messageIDText(m.ID), Kind: nameOf(messageKindNames[:], int(m.Kind)),
 		Sender: refOf(m.Sender), Target: refOf(m.Target), Handler: m.Handler, Payload: payloadOf(translate.Redact(m.Target, m.Payload)),
-		Headers: each(m.Headers, headerOf), Traceparent: m.Traceparent, Deadline: timeOf(m.Deadline), NotBefore: timeOf(m.NotBefore),
+		Headers: each(headers, headerOf), Traceparent: m.Traceparent, Deadline: timeOf(m.Deadline), NotBefore: timeOf(m.NotBefore),
 		Error: errorOf(m.Err), IdempotencyKey: m.Identity.IdempotencyKey,
 		Session:    sessionText(m.Identity.Session, m.Identity.SessionNumber),
 		Invocation: invocationText(m.Invocation), Reminder: m.Reminder, ReplyTo: replyToText(m.ReplyTo),

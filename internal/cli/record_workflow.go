@@ -105,7 +105,8 @@ func workflowOf(w *msg.Workflow) *workflowLine {
 }
 
 func deliveryOf(d msg.Delivery) deliveryLine {
-	return deliveryLine{d.Kind.String(), d.Step, d.Name, payloadOf(d.Payload), errorOf(d.Err), each(d.Headers, headerOf)}
+	headers, _ := msg.EncodeHeaders(d.Headers, d.Marks, d.OnConflict)
+	return deliveryLine{d.Kind.String(), d.Step, d.Name, payloadOf(d.Payload), errorOf(d.Err), each(headers, headerOf)}
 }
 
 // entryOf returns the journal entry that a change appends, or nil.

@@ -54,7 +54,7 @@ func (q request) ask() {
 	record := p.record(msg.RecordAccept)
 	if i.runsFunction() || i.hasDueStart(p.now) {
 		m := messageOf(q.Request, h, msg.MessageSend)
-		m.Headers = withHeader(m.Headers, msg.HeaderRequest, q.Invocation.String())
+		m.Marks.Update(func(marks *msg.RareMarks) { marks.Call.Request = q.Invocation })
 		record.Accepted = &m
 	} else {
 		// The refusal is recorded, because a late copy of the request must not reach a restarted run.

@@ -14,16 +14,16 @@ func (q request) await() {
 	var seen msg.Index
 	var pending []msg.Starter
 	bytes := 0
-	for _, named := range q.Headers {
-		run := msg.Ref{Kind: q.Target.Kind, Key: named.Name}
-		start := identityOfStart(run, named.Value)
+	for _, named := range q.Starts {
+		run := msg.Ref{Kind: q.Target.Kind, Key: named.ID}
+		start := identityOfStart(run, named.Key)
 		end, index, hasEnded := q.p.endOfStart(run, start)
 		if !hasEnded {
 			pending = append(pending, starterOfStart(start.ID))
 			continue
 		}
 
-		end.ID, end.Key = named.Name, named.Value
+		end.ID, end.Key = named.ID, named.Key
 		reply.AddEnd(end)
 		seen = max(seen, index)
 		bytes += end.Size()

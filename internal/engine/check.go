@@ -113,7 +113,7 @@ func (i *instance) isUnfit() bool {
 // beginCheck lets the program execute the journal of a run with a header.
 func (q request) beginCheck(i *instance, w *msg.Workflow, handler string) {
 	p := q.p
-	t := &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Kind: msg.MessageCall, Target: i.ref, Handler: handler, Headers: q.Headers},
+	t := &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Kind: msg.MessageCall, Target: i.ref, Handler: handler, Headers: q.Headers, Marks: q.Marks},
 		State: i.snapshot(), Now: p.now, Attempt: 1, Workflow: w, FieldLog: p.checks.fields, Waiter: q.waiter, Seen: i.index}
 	if deaths := p.attempts.Of(t.Fingerprint(), p.now); deaths >= checkDeathsMax {
 		q.reply(0, msg.Reply{Found: true, Err: msg.Errorf(msg.CodeQuarantined, "the check of %s ended the process %d times", i.ref, deaths)})
@@ -150,7 +150,7 @@ func (p *Partition) endCheck(t *msg.Turn, o *msg.Outcome) {
 		}
 	case accepts && o.Accept != nil:
 		reply.Found = true
-		o.Accept.By = msg.OriginOf(msg.Ref{}, t.Message.Headers)
+		o.Accept.By = msg.OriginOf(msg.Ref{}, t.Message.Marks)
 		w := *i.workflow()
 		w.Begin = slices.Concat([]msg.Delivery{*o.Accept}, w.Begin)
 		p.continueWith(i, &w)

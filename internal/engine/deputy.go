@@ -24,7 +24,7 @@ func (in *input) passToFerry(p *Partition) {
 	p.consumeInput(r, in, &msg.Outcome{})
 
 	ferry := i.kind.Remote.FerryOfRun(msg.Ref{Kind: msg.WorkflowOfDeputy(i.ref.Kind), Key: i.ref.Key})
-	out := &msg.Outgoing{Target: ferry, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers}
+	out := &msg.Outgoing{Target: ferry, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers, Marks: m.Marks}
 	p.channels.Send(r, messageTo(m.Sender, out, m.Kind, m.ReplyTo, m.Traceparent), p.partitionOf(ferry, ""))
 	p.commit(r)
 }

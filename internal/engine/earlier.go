@@ -28,8 +28,8 @@ func earlierHeader(f *field.Field) *msg.Workflow {
 }
 
 // retireRun writes into a record that the present run, if there is one, becomes an earlier one. It
-// returns the lineage of the next run, which a sender has started with headers.
-func (i *instance) retireRun(r *msg.Record, sender msg.Ref, headers []msg.Header) msg.Lineage {
+// returns the lineage of the next run, which a sender has started with marks.
+func (i *instance) retireRun(r *msg.Record, sender msg.Ref, marks msg.Marks) msg.Lineage {
 	w := i.workflow()
 	if w == nil {
 		return msg.Lineage{}
@@ -40,7 +40,7 @@ func (i *instance) retireRun(r *msg.Record, sender msg.Ref, headers []msg.Header
 		forgetRuns(r, kept[:max(len(kept)+1-msg.EarlierRunsMax, 0)])
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeRetire})
 	}
-	return msg.Lineage{Earlier: w.LineageOrZero().Earlier + 1, RestartedBy: msg.OriginOf(sender, headers), Replaced: true}
+	return msg.Lineage{Earlier: w.LineageOrZero().Earlier + 1, RestartedBy: msg.OriginOf(sender, marks), Replaced: true}
 }
 
 // forgetRuns writes into a record that earlier runs are deleted.

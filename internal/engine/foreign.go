@@ -43,7 +43,7 @@ const detachWord = "detach"
 
 // sendDetach writes into the record that the run no longer waits for another invocation.
 func (f runRecord) sendDetach(callee msg.Ref) {
-	f.sendCancel(callee, msg.Payload{Body: fmt.Appendf(nil, "%s %s %d %s", detachWord, f.i.ref.Key, f.w.Run, callee.Key)})
+	f.sendCancel(&msg.Outgoing{Target: callee, Payload: msg.Payload{Body: fmt.Appendf(nil, "%s %s %d %s", detachWord, f.i.ref.Key, f.w.Run, callee.Key)}})
 }
 
 // isDetach reports whether an input ends the waits of a caller.

@@ -208,7 +208,7 @@ func (in *interpreter) takeStep(d *action) int {
 		in.outcome.Sends = append(in.outcome.Sends, out)
 	case "cancel":
 		kind, out.Target, out.Step, out.Kind = msg.StepCancel, msg.Ref{Kind: "flow", Key: d.Name}, 0, msg.MessageCancel
-		out.Headers = []msg.Header{{Name: msg.HeaderReason, Value: "the script has cancelled it"}}
+		out.Marks = msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{Reason: "the script has cancelled it"}})
 		in.outcome.Sends = append(in.outcome.Sends, out)
 	case "lock":
 		kind = msg.StepLock

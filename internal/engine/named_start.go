@@ -129,7 +129,7 @@ func (q request) conflictWith(i *instance) *msg.Error {
 // sparesRun replies to a cancellation by a start that has no right to stop the present run, and reports whether it has.
 // Other parents may share a run that the start has only joined.
 func (q request) sparesRun() bool {
-	key := msg.HeaderOf(q.Headers, msg.HeaderStart)
+	key := q.Marks.Remote().StartKey
 	if key == "" {
 		return false
 	}
@@ -163,15 +163,15 @@ func (q request) markRemoteSubmission(m *msg.Message, h *handler, id answers.Ide
 		m.Invocation = q.p.invocationOfStart(id)
 		q.p.dropUselessPlace(m)
 	case q.p.kinds[q.Target.Kind].Form == msg.FormEntity && q.Identity.IdempotencyKey != "":
-		m.Headers = withHeader(m.Headers, msg.HeaderRemoteMessage, "true")
+		m.Marks.Update(func(marks *msg.RareMarks) { marks.Remote.Submitted = true })
 	}
 }
 
 // leaveFailureToSender marks the error of such a message if that has had no effect, and reports whether it has. A
-// redelivery or a tail call has the header too, but no sender that waits for it.
+// redelivery or a tail call has the mark too, but no sender that waits for it.
 func (in *input) leaveFailureToSender(p *Partition, o *msg.Outcome) bool {
 	m := in.message
-	if m.Kind != msg.MessageSend || msg.HeaderOf(m.Headers, msg.HeaderRemoteMessage) == "" || !p.isPending(in) {
+	if m.Kind != msg.MessageSend || !m.Marks.Remote().Submitted || !p.isPending(in) {
 		return false
 	}
 	o.Err = o.Err.With(msg.CodeUnapplied)

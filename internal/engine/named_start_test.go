@@ -17,7 +17,7 @@ func remoteStart(id, key string, policy msg.ConflictPolicy, actions ...action) m
 		Operation: msg.OperationSubmit, Mode: msg.ModeWorkflow, Target: flowRef(id), Handler: msg.HandlerRun,
 		Payload: script(actions...), Identity: msg.Identity{IdempotencyKey: key}, Remote: true,
 	}
-	start.OnConflict, start.Headers = policy.Stored(nil)
+	start.OnConflict = policy
 	return start
 }
 
@@ -28,7 +28,7 @@ func (r *rig) startRemotely(id, key string, policy msg.ConflictPolicy, actions .
 }
 
 func cancellationBy(id, start string) msg.Request {
-	return msg.Request{Operation: msg.OperationCancel, Target: flowRef(id), Headers: []msg.Header{{Name: msg.HeaderStart, Value: start}}, Remote: true}
+	return msg.Request{Operation: msg.OperationCancel, Target: flowRef(id), Marks: msg.MarksOf(msg.RareMarks{Remote: msg.RemoteMarks{StartKey: start}}), Remote: true}
 }
 
 func (r *rig) cancelByStart(id, start string) {
@@ -41,7 +41,7 @@ func (r *rig) awaitKeys(id string, wait bool, keys ...string) *caller {
 	r.t.Helper()
 	q := msg.Request{Operation: msg.OperationAwait, Mode: msg.ModeWorkflow, Target: flowRef(id), Wait: wait}
 	for _, key := range keys {
-		q.Headers = append(q.Headers, msg.Header{Name: id, Value: key})
+		q.Starts = append(q.Starts, msg.NamedStart{ID: id, Key: key})
 	}
 	return r.request(q)
 }

@@ -73,7 +73,7 @@ func (n *needs) request(q request) {
 
 	if q.Operation == msg.OperationTerminate || q.Operation == msg.OperationCancel || q.OnConflict == msg.ConflictReplace {
 		n.stopped(q.Target)
-		if key := msg.HeaderOf(q.Headers, msg.HeaderStart); key != "" {
+		if key := q.Marks.Remote().StartKey; key != "" {
 			n.answer(answers.KeyOf(identityOfStart(q.Target, key)))
 		}
 	}
@@ -90,9 +90,9 @@ func (n *needs) request(q request) {
 
 // starts loads the answers of the starts in an await, and then the runs of those that are not pending.
 func (n *needs) starts(q request) {
-	for _, named := range q.Headers {
-		run := msg.Ref{Kind: q.Target.Kind, Key: named.Name}
-		key := answers.KeyOf(identityOfStart(run, named.Value))
+	for _, named := range q.Starts {
+		run := msg.Ref{Kind: q.Target.Kind, Key: named.ID}
+		key := answers.KeyOf(identityOfStart(run, named.Key))
 		if n.p.answers.Lacks(key) {
 			n.answer(key)
 			if _, _, isLoaded := n.p.holding.Fetched(n.p.cache.keys.Answer(key)); !isLoaded {

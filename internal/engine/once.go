@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -163,21 +162,23 @@ func (q request) resumeParked(i *instance) {
 	}
 }
 
-// letterHeaders returns the headers of the task's dead letter.
-func (t *task) letterHeaders() []msg.Header {
-	headers := t.Headers
-	if t.Once != 0 {
-		headers = slices.Concat([]msg.Header{{Name: msg.HeaderOnce, Value: "true"}}, headers)
+// letterMarks returns the marks of the task's dead letter.
+func (t *task) letterMarks() msg.Marks {
+	letter := msg.LetterMarks{AtMostOnce: t.Once != 0, InputFields: t.InputFields}
+	if t.Claim != nil {
+		letter.Claim = *t.Claim
 	}
-	return t.Claim.AddTo(headers)
+	return msg.MarksOf(msg.RareMarks{Letter: letter})
 }
 
 // taskOfLetter returns the task that repeats the message of a dead letter.
 func taskOfLetter(m *msg.Message) msg.Task {
-	t := msg.Task{Activity: m.Handler, Input: m.Payload, Traceparent: m.Traceparent}
-	t.Claim, t.Headers = msg.CutClaim(m.Headers)
-	if len(t.Headers) > 0 && t.Headers[0].Name == msg.HeaderOnce {
-		t.Headers = t.Headers[1:]
+	letter := m.Marks.Letter()
+	t := msg.Task{Activity: m.Handler, Input: m.Payload, InputFields: letter.InputFields, Headers: m.Headers, Traceparent: m.Traceparent}
+	if letter.Claim != (msg.Claim{}) {
+		t.Claim = new(letter.Claim)
+	}
+	if letter.AtMostOnce {
 		t.SetAtMostOnce()
 	}
 	return t

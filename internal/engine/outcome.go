@@ -223,7 +223,7 @@ func (i *instance) writeRoot(r *msg.Record, root *msg.Payload, version uint32, p
 func messageTo(sender msg.Ref, out *msg.Outgoing, kind msg.MessageKind, to msg.ReplyTo, traceparent string) *msg.Message {
 	return &msg.Message{
 		Kind: kind, Sender: sender, Target: out.Target, Handler: out.Handler, Payload: out.Payload,
-		Headers: out.Headers, Traceparent: cmp.Or(out.Traceparent, traceparent), Deadline: out.Deadline,
+		Headers: msg.WithoutForgedMarks(out.Headers), Marks: out.Marks, Traceparent: cmp.Or(out.Traceparent, traceparent), Deadline: out.Deadline,
 		NotBefore: out.NotBefore, ReplyTo: to, Identity: out.Identity, OnConflict: out.OnConflict, Unawaited: out.Unawaited,
 	}
 }
@@ -308,8 +308,9 @@ func (p *Partition) postponeReply(r *msg.Record, in *input) msg.ReplyTo {
 // sendTail sends a tail call, whose target replies to the callers of the input.
 func (p *Partition) sendTail(r *msg.Record, in *input, tail *msg.Outgoing) {
 	to := p.postponeReply(r, in)
-	if len(tail.Headers) == 0 {
+	if len(tail.Headers) == 0 && tail.Marks.IsZero() {
 		tail.Headers = in.message.Headers
+		tail.Marks = in.message.Marks
 	}
 	m := messageTo(in.target.ref, tail, msg.MessageTailCall, to, in.message.Traceparent)
 	m.Chain, m.Cancelling = in.message.Chain, in.message.Cancelling

@@ -55,7 +55,7 @@ func (p *Partition) sendReceipts(r *msg.Record, w *msg.Workflow) {
 // Its refusal is a dead letter. See docs/adr/0181.
 func needsOwnRun(m *msg.Message) bool {
 	if m.OnConflict == msg.ConflictRenew {
-		return msg.HeaderOf(m.Headers, msg.HeaderOwnRun) != ""
+		return m.Marks.Start().OwnRun
 	}
-	return m.Policy() == msg.ConflictReject && (&msg.Kind{Name: m.Sender.Kind}).Hidden()
+	return m.OnConflict == msg.ConflictReject && (&msg.Kind{Name: m.Sender.Kind}).Hidden()
 }

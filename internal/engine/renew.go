@@ -1,9 +1,6 @@
 package engine
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -25,9 +22,9 @@ func (f runRecord) addLineage(m *msg.Message) {
 	starts := (m.Kind == msg.MessageCall || isTailOfRun(m)) && m.Handler == msg.HandlerRun && f.p.kinds[m.Target.Kind].isWorkflow()
 	switch {
 	case l.Superseded && (m.Kind == msg.MessageCancel || (starts && m.Cancelling)):
-		m.Headers = withHeader(m.Headers, msg.HeaderSuperseded, "true")
+		m.Marks.Update(func(marks *msg.RareMarks) { marks.Restart.Superseded = true })
 	case l.Renewal != "" && starts:
-		m.Headers = withHeader(m.Headers, msg.HeaderRenewal, l.Renewal)
+		m.Marks.Update(func(marks *msg.RareMarks) { marks.Restart.Renewal = l.Renewal })
 	}
 	if starts {
 		addUndone(m, l)
@@ -35,16 +32,9 @@ func (f runRecord) addLineage(m *msg.Message) {
 	}
 }
 
-// withHeader returns a copy of headers with one more.
-func withHeader(headers []msg.Header, name, value string) []msg.Header {
-	list := append(slices.Clone(headers), msg.Header{Name: name, Value: value})
-	slices.SortFunc(list, func(a, b msg.Header) int { return strings.Compare(a.Name, b.Name) })
-	return list
-}
-
 // supersedes reports whether a message cancels a child whose parent is replaced by another run.
 func supersedes(m *msg.Message) bool {
-	return (m.Kind == msg.MessageCancel || m.Cancelling) && msg.HeaderOf(m.Headers, msg.HeaderSuperseded) != ""
+	return (m.Kind == msg.MessageCancel || m.Cancelling) && m.Marks.Restart().Superseded
 }
 
 // renews reports whether a start begins a new run unless the present one completes. A restart renews
@@ -55,7 +45,7 @@ func renews(start *msg.Message, w *msg.Workflow) bool {
 		return false
 	}
 	l := w.LineageOrZero()
-	renewal := msg.HeaderOf(start.Headers, msg.HeaderRenewal)
+	renewal := start.Marks.Restart().Renewal
 	if w.Status == msg.WorkflowCompleted {
 		return l.Verdict.Repeats || (l.Superseded && w.HandedOver()) || redoes(start, w)
 	}
@@ -100,7 +90,7 @@ func (g *group) lineageAfter(w *msg.Workflow) msg.Lineage {
 func cancelledBy(l msg.Lineage, m *msg.Message) msg.Lineage {
 	l.Superseded = l.Superseded || supersedes(m)
 	if l.CancelledBy == nil {
-		l.CancelledBy = msg.OriginOf(m.Sender, m.Headers)
+		l.CancelledBy = msg.OriginOf(m.Sender, m.Marks)
 	}
 	return l
 }

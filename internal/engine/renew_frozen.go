@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"strconv"
-
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -15,21 +13,11 @@ func addUndone(m *msg.Message, l *msg.Lineage) {
 	if rewind.IsUndone(l, m.Target) {
 		undone = max(undone, l.UndoneAt)
 	} else if l.Undone != "" {
-		m.Headers = withHeader(m.Headers, msg.HeaderReplaced, rewind.Replaced(l))
+		m.Marks.Update(func(marks *msg.RareMarks) { marks.Restart.Replaced = rewind.Replaced(l) })
 	}
 	if undone != 0 {
-		m.Headers = withHeader(m.Headers, msg.HeaderUndone, strconv.FormatInt(int64(undone), 10))
+		m.Marks.Update(func(marks *msg.RareMarks) { marks.Restart.Undone = undone })
 	}
-}
-
-// undoneAt returns the time in msg.HeaderUndone, or 0.
-func undoneAt(start *msg.Message) msg.Time {
-	text := msg.HeaderOf(start.Headers, msg.HeaderUndone)
-	if text == "" {
-		return 0
-	}
-	at, _ := strconv.ParseInt(text, 10, 64) // only addLineage writes it
-	return msg.Time(at)
 }
 
 // redoes reports whether a start begins a completed run anew, because a compensation of its parent may have undone it.
@@ -42,7 +30,7 @@ func redoes(start *msg.Message, w *msg.Workflow) bool {
 // workUndoneAt returns the time before which the work of a run may have been undone, as far as a start tells, or 0.
 func workUndoneAt(start *msg.Message, w *msg.Workflow) (at msg.Time) {
 	if w.Starter == msg.StarterOf(start.Sender) || (w.Starter == msg.StarterUnrecorded && !w.Joined) {
-		at = undoneAt(start)
+		at = start.Marks.Restart().Undone
 	}
 	if replaced := replacedBy(start); rewind.HasUndoneStarter(&replaced, w) {
 		at = max(at, replaced.UndoneAt)
@@ -50,19 +38,16 @@ func workUndoneAt(start *msg.Message, w *msg.Workflow) (at msg.Time) {
 	return at
 }
 
-// replacedBy returns the undone children in msg.HeaderReplaced, which a start may lack.
+// replacedBy returns a lineage with the undone children that a start names, if any.
 func replacedBy(start *msg.Message) msg.Lineage {
-	text := msg.HeaderOf(start.Headers, msg.HeaderReplaced)
-	if text == "" {
-		return msg.Lineage{}
-	}
-	return rewind.ParseReplaced(text)
+	replaced := start.Marks.Restart().Replaced
+	return msg.Lineage{Undone: replaced.Hashes, UndoneAt: replaced.At}
 }
 
 // inheritUndone writes the work that may have been undone into the lineage of the run that a start begins.
 func (i *instance) inheritUndone(next *msg.Lineage, start *msg.Message) {
 	replaced := replacedBy(start)
-	next.Redoes = undoneAt(start)
+	next.Redoes = start.Marks.Restart().Undone
 	next.Undone = replaced.Undone
 	next.UndoneAt = replaced.UndoneAt
 	if w := i.workflow(); w != nil && w.Status == msg.WorkflowCompleted && redoes(start, w) {

@@ -214,6 +214,7 @@ func messageOf(r *msg.Request, h *handler, kind msg.MessageKind) (m msg.Message)
 func setMessage(m *msg.Message, r *msg.Request, h *handler, kind msg.MessageKind) {
 	m.Kind, m.Handler, m.Headers, m.Traceparent = kind, nameOf(h), r.Headers, r.Traceparent
 	m.Deadline, m.NotBefore, m.OnConflict = r.Deadline, r.NotBefore, r.OnConflict
+	m.Marks = r.Marks
 	m.Target = r.Target
 	m.Payload = r.Payload
 	m.Identity = r.Identity
@@ -463,7 +464,7 @@ func (q request) redeliver() {
 	}
 	m.NotBefore, m.Deadline, m.ID, m.Reminder = 0, 0, msg.MessageID{}, ""
 	m.ReplyTo, m.Hold, m.Chain = msg.ReplyTo{}, msg.Holder{}, nil // its caller has a reply
-	m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(h msg.Header) bool { return h.Name == msg.HeaderPermits })
+	m.Marks.Update(func(marks *msg.RareMarks) { marks.Queue.Permits = "" })
 	if m.Kind == msg.MessageActivityTask {
 		q.repeatTask(d)
 		return

@@ -108,7 +108,7 @@ func (q request) writeRestart(i *instance, cut *rewind.Cut) (*msg.Record, []msg.
 // lineage writes into a record that the present run becomes an earlier one, and returns the lineage
 // of the run after the restart.
 func (q request) lineage(r *msg.Record, i *instance, from msg.StepNumber) msg.Lineage {
-	l := i.retireRun(r, msg.Ref{}, q.Headers)
+	l := i.retireRun(r, msg.Ref{}, q.Marks)
 	l.From, l.Options = from, q.Restart
 	l.Replaced = false
 	rewind.NoteUndone(&l, i.workflow(), i.journal())
@@ -169,7 +169,7 @@ func (q request) beginning(i *instance, buried reclaim) (cut rewind.Cut, err *ms
 	case len(q.Payload.Body) > 0:
 		begin.Payload = q.Payload
 	}
-	begin.Headers = withoutQueueHeaders(begin.Headers)
+	begin = withoutQueueMarks(begin)
 	return rewind.Cut{Begin: []msg.Delivery{begin}}, nil
 }
 
@@ -285,6 +285,6 @@ func (q request) failStep() {
 	}
 	record := q.p.recordOf(a.i)
 	q.rememberReply(record, id, msg.Fingerprint{})
-	a.fail(record, q.Headers)
+	a.fail(record, q.Request)
 	q.reply(record.Index, msg.Reply{Found: true})
 }

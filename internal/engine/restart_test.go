@@ -23,7 +23,13 @@ func flowRig(t *testing.T) *rig { return newFlowRig(t, Limits{}) }
 func (r *rig) restartFlow(id, key string, options msg.RestartOptions, from ...msg.StepNumber) {
 	r.t.Helper()
 	r.restartWithPlan(msg.Request{Operation: msg.OperationRestart, Target: flowRef(id), Restart: options, Steps: from,
-		Headers: []msg.Header{{Name: msg.HeaderCaller, Value: "ann"}, {Name: msg.HeaderReason, Value: key}}}, key)
+		Marks: byAnn(key)}, key)
+}
+
+func byAnn(reason string) msg.Marks {
+	marks := msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{Reason: reason}})
+	marks.SetCaller("ann")
+	return marks
 }
 
 // restartWithPlan is untilAnswered for a restart. It makes the plan for which the partition asks, as a server does.
@@ -135,7 +141,7 @@ func TestEarlierRunsAreTheHistoriesThatWereReplaced(t *testing.T) {
 			case 3:
 				actions[3].Name, replaced = key, append(replaced, before)
 				r.untilAnswered(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("w"), Handler: msg.HandlerRun,
-					Payload: script(actions...), OnConflict: msg.ConflictReplace, Headers: []msg.Header{{Name: msg.HeaderCaller, Value: "ann"}}}, key)
+					Payload: script(actions...), OnConflict: msg.ConflictReplace, Marks: byAnn("")}, key)
 			default:
 				replaced = append(replaced, before)
 				r.restartFlow("w", key, msg.RestartOptions(random.IntN(8)), []msg.StepNumber{2}[:random.IntN(2)]...)

@@ -50,7 +50,7 @@ func (q request) refuseNewRun() bool {
 		return false
 	}
 	i := q.p.findInstance(q.Target)
-	answered := i != nil && i.workflow() != nil && (!succeeds(q.Policy(), i.workflow()) || i.isJoinedBy(q.Policy(), q.Payload))
+	answered := i != nil && i.workflow() != nil && (!succeeds(q.OnConflict, i.workflow()) || i.isJoinedBy(q.OnConflict, q.Payload))
 	return !answered && q.refuseIfShort()
 }
 

@@ -31,8 +31,8 @@ func senderOf(m *msg.Message) (sender msg.Ref, known bool) {
 	if m.Sender.Kind != objectKind {
 		return m.Sender, true
 	}
-	named := msg.HeaderOf(m.Headers, msg.HeaderParent)
-	return msg.ParseRef(named), named != ""
+	call := m.Marks.Call()
+	return call.Parent, call.HasParent
 }
 
 // of returns the starter of the run that a message begins.
@@ -54,7 +54,7 @@ func (s starters) of(m *msg.Message) msg.Starter {
 func parentOf(m *msg.Message) msg.Ref {
 	sender, _ := senderOf(m)
 	kind := msg.Kind{Name: sender.Kind}
-	asked := m.Sender.Kind != objectKind && len(m.Payload.Body) == 0 && msg.HeaderOf(m.Headers, msg.HeaderReason) != ""
+	asked := m.Sender.Kind != objectKind && len(m.Payload.Body) == 0 && m.Marks.Call().Reason != ""
 	if asked || kind.Hidden() || sender == m.Target {
 		return msg.Ref{}
 	}
@@ -86,7 +86,7 @@ func isCancelledWait(m *msg.Message, to msg.ReplyTo) bool {
 // stillWaits reports whether a cancellation leaves the wait of a workflow that has only joined the run. One that follows
 // a tail call never does, because no second one would be passed on to end the wait.
 func stillWaits(m *msg.Message) bool {
-	return len(m.Payload.Body) == 0 && msg.HeaderOf(m.Headers, msg.HeaderStillWaits) != ""
+	return len(m.Payload.Body) == 0 && m.Marks.Call().StillWaits
 }
 
 // releaseJoiner ends the waits of the workflow that has sent a cancellation. The run continues.

@@ -131,19 +131,21 @@ func hasNoResult(w *msg.Workflow, function *handler) bool {
 // sendSignals writes signals for another run of the workflow into the record.
 func (f runRecord) sendSignals(to msg.Ref, signals []msg.Delivery) {
 	for n := range signals {
-		sender, headers := sentBy(&signals[n])
-		signal := &msg.Outgoing{Target: to, Handler: signals[n].Name, Payload: signals[n].Payload, Headers: headers}
+		sender, marks := sentBy(&signals[n])
+		signal := &msg.Outgoing{Target: to, Handler: signals[n].Name, Payload: signals[n].Payload, Headers: signals[n].Headers, Marks: marks}
 		f.p.channels.Send(f.Record, messageTo(sender, signal, msg.MessageSignal, msg.ReplyTo{}, ""), f.p.partitionOf(to, ""))
 	}
 }
 
-// sentBy returns the sender and the headers of the message for a signal that a run has not received.
-func sentBy(signal *msg.Delivery) (sender msg.Ref, headers []msg.Header) {
+// sentBy returns the sender and the marks of the message for a signal that a run has not received.
+func sentBy(signal *msg.Delivery) (sender msg.Ref, marks msg.Marks) {
 	o := signal.By
 	if o == nil {
-		return sender, signal.Headers
+		return sender, marks
 	}
-	return o.Sender, msg.Inherit([]msg.Header{{Name: msg.HeaderCaller, Value: o.Caller}, {Name: msg.HeaderReason, Value: o.Reason}}, signal.Headers)
+	marks = msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{Reason: o.Reason}})
+	marks.SetCaller(o.Caller)
+	return o.Sender, marks
 }
 
 // addressFingerprint identifies a step that waits, whichever partition has it.
@@ -172,17 +174,17 @@ func cancels(m *msg.Message, w *msg.Workflow) bool {
 
 // cancelNext asks the run to stop to which this one has handed over. It does so once, so that a
 // cancellation does not circle.
-func (f runRecord) cancelNext(headers []msg.Header) {
+func (f runRecord) cancelNext(headers []msg.Header, marks msg.Marks) {
 	if caller := f.w.NextCaller; !caller.IsZero() {
-		f.sendCancel(f.w.Next, msg.Payload{Body: caller[:]}, headers...)
+		f.sendCancel(&msg.Outgoing{Target: f.w.Next, Payload: msg.Payload{Body: caller[:]}, Headers: headers, Marks: marks})
 		f.w.NextCaller = msg.Fingerprint{}
 	}
 }
 
 // sendCancel writes a request to stop into the record.
-func (f runRecord) sendCancel(to msg.Ref, caller msg.Payload, headers ...msg.Header) {
-	m := messageTo(f.i.ref, &msg.Outgoing{Target: to, Payload: caller, Headers: headers}, msg.MessageCancel, msg.ReplyTo{}, "")
-	f.p.channels.Send(f.Record, m, f.p.partitionOf(to, ""))
+func (f runRecord) sendCancel(out *msg.Outgoing) {
+	m := messageTo(f.i.ref, out, msg.MessageCancel, msg.ReplyTo{}, "")
+	f.p.channels.Send(f.Record, m, f.p.partitionOf(out.Target, ""))
 }
 
 // passesSignals reports whether a run has handed over to a run of the same workflow.
@@ -215,13 +217,13 @@ func (p *Partition) passOn(in *input) bool {
 		p.commit(f.Record)
 		p.replyEnd(i, end, f.Index)
 	case cancel:
-		f.cancelNext(m.Headers)
+		f.cancelNext(m.Headers, m.Marks)
 		w.SetLineage(cancelledBy(w.LineageOrZero(), m))
 		w.Cancelling = true
 		f.Workflow = &w
 		p.commit(f.Record)
 	default:
-		out := &msg.Outgoing{Target: w.Next, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers}
+		out := &msg.Outgoing{Target: w.Next, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers, Marks: m.Marks}
 		signal := messageTo(m.Sender, out, msg.MessageSignal, msg.ReplyTo{}, m.Traceparent)
 		signal.Hops = m.Hops + 1
 		p.channels.Send(f.Record, signal, p.partitionOf(w.Next, ""))

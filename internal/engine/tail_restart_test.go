@@ -125,8 +125,8 @@ func TestSignalsThatArePassedOnKeepTheirOrigin(t *testing.T) {
 	r, origin := newSmallRig(t), msg.Origin{Caller: "ann", Reason: "why"}
 	r.handOverSignals()
 	signal := func(text string) {
-		_, headers := sentBy(&msg.Delivery{By: &origin})
-		want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("w"), Handler: "ping", Payload: body(text), Headers: headers}), "")
+		_, marks := sentBy(&msg.Delivery{By: &origin})
+		want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("w"), Handler: "ping", Payload: body(text), Marks: marks}), "")
 	}
 	r.submitFlow("w", action{Do: "activity", Name: "pay"}, action{Do: "again", Sub: []action{{Do: "promise"}}})
 	signal(padded("carried", valueMax))

@@ -155,8 +155,8 @@ func (a activity) perform(index msg.Index) {
 	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited, NeededBy: a.neededBy(), FieldLog: a.p.checks.fields}
 	run.Task = a.Task
 	run.Blamed = a.p.attempts.Len() > 0 && a.p.attempts.Has(a.fingerprint())
-	if len(a.Headers) > 0 {
-		run.Task.Headers = run.FieldLog.HeadersOf(&a.Task)
+	if a.InputFields != "" {
+		run.Task.InputFields = run.FieldLog.InputFieldsOf(&a.Task)
 	}
 	if left := time.Duration(a.Deadline - a.p.now); a.Deadline > 0 && (a.Timeout == 0 || left < a.Timeout) {
 		run.Task.Timeout = left
@@ -377,7 +377,7 @@ func (a activity) endWith(r *msg.Record, output msg.Payload, err *msg.Error) {
 		p.addDeadLetter(r, msg.DeadLetter{
 			ID: p.derivedInvocation(msg.FingerprintOf(run.Token())), Reason: err.Error(),
 			Message: msg.Message{Kind: msg.MessageActivityTask, Target: a.i.ref, Handler: a.Activity, Payload: a.Input,
-				Headers: a.letterHeaders(), Traceparent: a.Traceparent},
+				Headers: a.Headers, Marks: a.letterMarks(), Traceparent: a.Traceparent},
 		})
 	}
 	p.commit(r)

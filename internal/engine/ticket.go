@@ -187,7 +187,7 @@ func (k *ticketBook) writeTicket(r *msg.Record, i *instance, t msg.Ticket, note 
 	note.Activity = t.Activity
 	note.Confirm = t.Unconfirmed
 	r.Tickets = append(r.Tickets, t)
-	k.tellQueue(r, &t, msg.QueueAsk, note, i.askHeaders(&note)...)
+	k.tellQueue(r, &t, msg.QueueAsk, note, i.askMarks(&note))
 }
 
 // affinityOf returns msg.Note.Affinity for an instance.
@@ -209,7 +209,7 @@ func (k *ticketBook) writeRelease(r *msg.Record, t *ticket) {
 	if !k.writeEnd(r, t) || (!t.Granted && invariant.Mutated(invariant.KeepWaitingTicket)) {
 		return
 	}
-	k.tellQueue(r, &t.Ticket, msg.QueueRelease, k.useOf(t))
+	k.tellQueue(r, &t.Ticket, msg.QueueRelease, k.useOf(t), msg.Marks{})
 }
 
 // useOf returns a note that says when the work of a ticket began.
@@ -221,10 +221,10 @@ func (k *ticketBook) useOf(t *ticket) msg.Note {
 }
 
 // tellQueue writes a message about a ticket of the record's instance into the record.
-func (k *ticketBook) tellQueue(r *msg.Record, t *msg.Ticket, handler string, note msg.Note, headers ...msg.Header) {
+func (k *ticketBook) tellQueue(r *msg.Record, t *msg.Ticket, handler string, note msg.Note, marks msg.Marks) {
 	queue := msg.Ref{Namespace: r.Instance.Namespace, Kind: msg.QueueKind, Key: t.Queue}
 	note.Name = t.Name
-	k.channels.Send(r, &msg.Message{Kind: msg.MessageSend, Sender: r.Instance, Target: queue, Handler: handler, Payload: note.Payload(), Headers: headers},
+	k.channels.Send(r, &msg.Message{Kind: msg.MessageSend, Sender: r.Instance, Target: queue, Handler: handler, Payload: note.Payload(), Marks: marks},
 		k.locks.Place(queue, ""))
 }
 

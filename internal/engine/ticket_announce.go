@@ -19,13 +19,13 @@ func (k *ticketBook) announce(r *msg.Record, i *instance, t *ticket, answer *msg
 	}
 	note := msg.Note{Key: t.Key, Affinity: k.affinityOf(i), Since: i.workflow().StartedAt,
 		Bounded: answer.Bounded, Work: answer.Work, Unique: answer.Unique || answer.Work == ""}
-	k.tellQueue(r, t.atService(), msg.QueueAnnounce, note, i.askHeaders(&note)...)
+	k.tellQueue(r, t.atService(), msg.QueueAnnounce, note, i.askMarks(&note))
 }
 
 // retract ends the announcement of a ticket that a record deletes, if it has one.
 func (k *ticketBook) retract(r *msg.Record, t *ticket) {
 	if t.First && !t.Again && !t.Unconfirmed {
-		k.tellQueue(r, t.atService(), msg.QueueRetract, msg.Note{})
+		k.tellQueue(r, t.atService(), msg.QueueRetract, msg.Note{}, msg.Marks{})
 	}
 }
 

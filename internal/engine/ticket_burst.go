@@ -23,44 +23,54 @@ func (p *Partition) addBurstPlace(r *msg.Record, m *msg.Message) {
 	// Only the other application knows whether its workflow has a queue, and only the ferry whether a request is a start.
 	k := p.kinds[m.Target.Kind]
 	if k.isDeputy() || (m.Handler == msg.HandlerRun && k.mayDebounce()) {
-		m.Headers = withHeader(m.Headers, burst.Header, burst.Place(m.Sender, p.now, p.index+1, len(r.Outbox)))
+		place := burst.Place(m.Sender, p.now, p.index+1, len(r.Outbox))
+		m.Marks.Update(func(marks *msg.RareMarks) { marks.Queue.Place = place })
 	}
 }
 
 // dropUselessPlace removes the place from the start of another application, unless a debounce could read it.
 func (p *Partition) dropUselessPlace(m *msg.Message) {
 	if !p.kinds[m.Target.Kind].mayDebounce() {
-		m.Headers = burst.Without(m.Headers)
+		m.Marks.Update(func(marks *msg.RareMarks) { marks.Queue.Place = "" })
 	}
 }
 
-// keptHeaders returns the headers of a start that its run stores.
-func (k *kind) keptHeaders(start *msg.Message) []msg.Header {
-	carried := k.Carried.Of(start.Headers)
-	if !k.mayDebounce() {
-		return carried
+// keptMarks returns the marks of a start that its run stores.
+func (k *kind) keptMarks(start *msg.Message) msg.Marks {
+	switch {
+	case start.Marks.IsZero():
+	case k.isDeputy():
+		return msg.MarksOf(msg.RareMarks{Queue: msg.QueueMarks{Place: start.Marks.Queue().Place}, Remote: start.Marks.Remote()})
+	case k.mayDebounce():
+		return onlyPlace(start.Marks)
 	}
-	return msg.Inherit(carried, burst.Only(start.Headers))
+	return msg.Marks{}
 }
 
-// askHeaders returns the headers of the message that asks for a ticket.
-func (i *instance) askHeaders(note *msg.Note) []msg.Header {
+// askMarks returns the marks of the message that asks for a ticket.
+func (i *instance) askMarks(note *msg.Note) msg.Marks {
 	if note.Activity != "" || note.Again || note.Unique {
-		return nil
+		return msg.Marks{}
 	}
 	start, _ := i.firstDelivery()
-	return burst.Only(start.Headers)
+	return onlyPlace(start.Marks)
 }
 
-// withoutQueueHeaders returns the headers of a start without its place and its policy, which only its queue needs.
-func withoutQueueHeaders(headers []msg.Header) []msg.Header {
-	return msg.WithoutPolicy(burst.Without(headers))
+func onlyPlace(marks msg.Marks) msg.Marks {
+	return msg.MarksOf(msg.RareMarks{Queue: msg.QueueMarks{Place: marks.Queue().Place}})
 }
 
-// dropQueueHeaders removes those from a run that leaves its queue. Its code would take them for carried headers.
-func dropQueueHeaders(w *msg.Workflow) {
-	if len(w.Begin) > 0 && len(w.Begin[0].Headers) > 0 {
+// withoutQueueMarks returns a start without its place and its policy, which only its queue needs.
+func withoutQueueMarks(start msg.Delivery) msg.Delivery {
+	start.OnConflict = msg.ConflictAttach
+	start.Marks.Update(func(marks *msg.RareMarks) { marks.Queue.Place = "" })
+	return start
+}
+
+// dropQueueMarks removes those from a run that leaves its queue, so that no later pass or restart has them.
+func dropQueueMarks(w *msg.Workflow) {
+	if len(w.Begin) > 0 && (!w.Begin[0].Marks.IsZero() || w.Begin[0].OnConflict != msg.ConflictAttach) {
 		w.Begin = slices.Clone(w.Begin)
-		w.Begin[0].Headers = withoutQueueHeaders(w.Begin[0].Headers)
+		w.Begin[0] = withoutQueueMarks(w.Begin[0])
 	}
 }

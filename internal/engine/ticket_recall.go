@@ -37,7 +37,7 @@ func (t *ticket) isOfCallee() bool {
 // offer writes into a record that the holder of a permit waits for its service. The ticket may be nil.
 func (k *ticketBook) offer(r *msg.Record, i *instance, t *ticket) {
 	if i.canSpare(t) {
-		k.tellQueue(r, &t.Ticket, msg.QueueOffer, msg.Note{Key: t.Key, Affinity: k.affinityOf(i)})
+		k.tellQueue(r, &t.Ticket, msg.QueueOffer, msg.Note{Key: t.Key, Affinity: k.affinityOf(i)}, msg.Marks{})
 	}
 }
 
@@ -52,13 +52,13 @@ func (q permits) consuming(m *msg.Message) *msg.Record {
 func (q permits) answerRecall(t *ticket, recall *msg.Message) {
 	k, r := &q.p.tickets, q.consuming(recall)
 	if !q.i.offers(t) {
-		k.tellQueue(r, &t.Ticket, msg.QueueInUse, msg.Note{Key: t.Key})
+		k.tellQueue(r, &t.Ticket, msg.QueueInUse, msg.Note{Key: t.Key}, msg.Marks{})
 		q.p.commit(r)
 		return
 	}
 	r.Tickets = append(r.Tickets, msg.Ticket{Name: t.Name, Claim: t.Claim, First: true, Again: true})
-	k.tellQueue(r, &t.Ticket, msg.QueueRelease, msg.Note{})
-	k.tellQueue(r, &t.Ticket, msg.QueueAsk, msg.Note{Key: t.Key, Affinity: k.affinityOf(q.i), Since: q.i.workflow().StartedAt, Again: true})
+	k.tellQueue(r, &t.Ticket, msg.QueueRelease, msg.Note{}, msg.Marks{})
+	k.tellQueue(r, &t.Ticket, msg.QueueAsk, msg.Note{Key: t.Key, Affinity: k.affinityOf(q.i), Since: q.i.workflow().StartedAt, Again: true}, msg.Marks{})
 	q.p.commit(r)
 }
 

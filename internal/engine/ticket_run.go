@@ -61,7 +61,7 @@ func (q permits) askForRun(claim *msg.Claim, turn msg.Fingerprint) {
 func (p *Partition) noteStart(w *msg.Workflow, in *input) bool {
 	sent, permits := w.Sent, w.Permits
 	w.Sent = sent || (w.Queued && !in.isAwaited() && !in.wantsReceipt() && !p.isPending(in))
-	for queue := range strings.SplitAfterSeq(msg.HeaderOf(in.message.Headers, msg.HeaderPermits), "/") {
+	for queue := range strings.SplitAfterSeq(in.message.Marks.Queue().Permits, "/") {
 		if !holdsPermit(w.Permits, strings.TrimSuffix(queue, "/")) {
 			w.Permits += queue
 		}
@@ -72,13 +72,13 @@ func (p *Partition) noteStart(w *msg.Workflow, in *input) bool {
 // awaitsOwnQueue reports whether a start would wait for a permit of a queue in which its caller holds one.
 func (in *input) awaitsOwnQueue(w *msg.Workflow, same bool) bool {
 	k, m := in.target.kind, in.message
-	if !k.isQueued() || !holdsPermit(msg.HeaderOf(m.Headers, msg.HeaderPermits), k.Queue) {
+	if !k.isQueued() || !holdsPermit(m.Marks.Queue().Permits, k.Queue) {
 		return false
 	}
 	if w == nil || w.AwaitsPermit() {
 		return true
 	}
-	return (w.Status.Ended() && renews(m, w)) || (succeeds(m.Policy(), w) && !same)
+	return (w.Status.Ended() && renews(m, w)) || (succeeds(m.OnConflict, w) && !same)
 }
 
 // admitRun writes into a record that a run waits no longer.
@@ -88,7 +88,7 @@ func (q permits) admitRun(r *msg.Record, w *msg.Workflow) {
 	w.GaveWay = false
 	w.Deadline = 0
 	w.CodeVersion = q.p.config.CodeVersion
-	dropQueueHeaders(w)
+	dropQueueMarks(w)
 	q.p.sendReceipts(r, w)
 	r.Workflow = w
 }
@@ -209,12 +209,13 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 	}
 
 	policy := startPolicyOf(&w)
-	dropQueueHeaders(&w)
+	dropQueueMarks(&w)
 	if start := w.Begin[0]; w.Sent {
-		onConflict, headers := policy.Stored(withHeader(start.Headers, msg.HeaderCaller, start.Name))
+		var marks msg.Marks
+		marks.SetCaller(start.Name)
 		id := p.derivedInvocation(msg.FingerprintOf("refused", i.ref.String(), string(start.Payload.Body))) // a parent that tries again adds no letter
 		p.addDeadLetter(r, msg.DeadLetter{ID: id, Reason: err.Error(), Message: msg.Message{Kind: msg.MessageSend, Target: i.ref,
-			Handler: msg.HandlerRun, Payload: start.Payload, Headers: headers, OnConflict: onConflict, Traceparent: w.Traceparent, Invocation: id}})
+			Handler: msg.HandlerRun, Payload: start.Payload, Headers: start.Headers, Marks: marks, OnConflict: policy, Traceparent: w.Traceparent, Invocation: id}})
 	}
 
 	q.commitRefusal(r, &w, policy)
@@ -291,7 +292,7 @@ func appendsEntry(r *msg.Record) bool {
 func (k *ticketBook) writeBegan(r *msg.Record, t *ticket) {
 	r.Tickets = append(r.Tickets, t.Ticket)
 	r.Tickets[len(r.Tickets)-1].TellAfter = 0
-	k.tellQueue(r, &t.Ticket, msg.QueueBegan, k.useOf(t))
+	k.tellQueue(r, &t.Ticket, msg.QueueBegan, k.useOf(t), msg.Marks{})
 }
 
 // hasNotBegun reports whether a run waits for its permit and has no steps, or is an invocation that is scheduled or waits
@@ -320,7 +321,7 @@ func (p *Partition) cancelWaiting(i *instance, place int) {
 	}
 	in := p.queues.removeBehind(i, place)
 	m := in.message
-	p.stopRun(i, stop{status: msg.WorkflowCancelled, err: cancelledError(i.ref), by: msg.OriginOf(m.Sender, m.Headers)}, func(r *msg.Record) {
+	p.stopRun(i, stop{status: msg.WorkflowCancelled, err: cancelledError(i.ref), by: msg.OriginOf(m.Sender, m.Marks)}, func(r *msg.Record) {
 		p.consumeInput(r, in, &msg.Outcome{})
 		r.Workflow.SetLineage(cancelledBy(r.Workflow.LineageOrZero(), m))
 	})
@@ -334,13 +335,13 @@ func (f runRecord) addPermits(o *msg.Outcome) {
 	}
 
 	add := func(out *msg.Outgoing, permits string) {
-		if out.Target.Kind == objectKind { // it passes the headers on to the invocation
+		if out.Target.Kind == objectKind { // it passes the marks on to the invocation
 			permits = servicePermits(permits)
 		} else if out.Handler != msg.HandlerRun || !f.p.kinds[out.Target.Kind].isWorkflow() {
 			return
 		}
 		if permits != "" {
-			out.Headers = withHeader(out.Headers, msg.HeaderPermits, permits)
+			out.Marks.Update(func(marks *msg.RareMarks) { marks.Queue.Permits = permits })
 		}
 	}
 
@@ -432,7 +433,7 @@ func (i *instance) hasQueuedStart() bool {
 // hasQueuedConditionalStart is hasQueuedStart for the only starts that a queue may refuse after an ended run.
 func (i *instance) hasQueuedConditionalStart() bool {
 	for n := range i.live.queue.Len() {
-		if in := *i.live.queue.At(n); in.mode() == msg.ModeWorkflow && in.message.Policy().IsConditional() {
+		if in := *i.live.queue.At(n); in.mode() == msg.ModeWorkflow && in.message.OnConflict.IsConditional() {
 			return true
 		}
 	}

@@ -142,7 +142,7 @@ func (q permits) noteUse(o *msg.TaskOutcome) {
 	}
 	if !use.Ended {
 		r := p.tickets.ticketRecord(i.ref)
-		p.tickets.tellQueue(r, &t.Ticket, msg.QueueBegan, p.tickets.useOf(t))
+		p.tickets.tellQueue(r, &t.Ticket, msg.QueueBegan, p.tickets.useOf(t), msg.Marks{})
 		p.commit(r)
 		return
 	}

@@ -95,8 +95,8 @@ func (u *unreadSignals) report() {
 
 // burySignal writes the dead letter of an unread signal. The number tells it from the others of the run.
 func (f runRecord) burySignal(signal *msg.Delivery, number int) {
-	sender, headers := sentBy(signal)
-	out := &msg.Outgoing{Target: f.i.ref, Handler: signal.Name, Payload: signal.Payload, Headers: headers}
+	sender, marks := sentBy(signal)
+	out := &msg.Outgoing{Target: f.i.ref, Handler: signal.Name, Payload: signal.Payload, Headers: signal.Headers, Marks: marks}
 	m := messageTo(sender, out, msg.MessageSignal, msg.ReplyTo{}, "")
 	m.Invocation = letterID(f.firstLetterID(), number)
 	f.p.addDeadLetter(f.Record, msg.DeadLetter{ID: m.Invocation, Message: *m, Reason: "the run has ended without receiving the signal"})

@@ -26,7 +26,7 @@ const verdictBytes = 96
 // nameRun adds the number of a run to the reply with its outcome, if a step waits for that.
 func (verdicts) nameRun(reply *msg.Message, w *msg.Workflow) {
 	if w != nil && w.Status.Ended() && reply.ReplyTo.Step > 0 {
-		reply.Headers = []msg.Header{{Name: msg.HeaderRun, Value: strconv.FormatUint(uint64(w.Run), 10)}}
+		reply.Marks.SetRun(w.Run)
 	}
 }
 
@@ -129,7 +129,7 @@ func (i *instance) refuseUndecided(start *msg.Message) *msg.Error {
 	w := i.workflow()
 	l := w.LineageOrZero()
 	unseen := l.Verdict.Unread == 0
-	if w.Status == msg.WorkflowCompleted || (unseen && (l.Superseded || !strings.HasSuffix(msg.HeaderOf(start.Headers, msg.HeaderRenewal), decidedSuffix))) {
+	if w.Status == msg.WorkflowCompleted || (unseen && (l.Superseded || !strings.HasSuffix(start.Marks.Restart().Renewal, decidedSuffix))) {
 		return nil
 	}
 

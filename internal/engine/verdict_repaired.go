@@ -9,11 +9,11 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 // restarted run may never reach its call, and the verdict must not cost a later run or pass its child.
 func (f runRecord) markRepeat(start *msg.Message) {
 	l := f.w.Lineage
-	if start.Policy() != msg.ConflictRejectIfOpen || l.Earlier == 0 || f.w.Follows {
+	if start.OnConflict != msg.ConflictRejectIfOpen || l.Earlier == 0 || f.w.Follows {
 		return
 	}
 	if !l.Replaced || f.w.Starter != msg.StarterOutside { // the restart of an ancestor may have replaced it
-		start.Headers = withHeader(start.Headers, msg.HeaderRepeat, "true")
+		start.Marks.Update(func(marks *msg.RareMarks) { marks.Restart.Repeat = true })
 	}
 }
 
@@ -23,7 +23,7 @@ func (in *input) repeatsRepaired(w *msg.Workflow) bool {
 		return false
 	}
 	m := in.message
-	return msg.HeaderOf(m.Headers, msg.HeaderRepeat) != "" && w.Starter == msg.StarterOf(m.Sender) && in.target.wasStartedWith(m.Payload)
+	return m.Marks.Restart().Repeat && w.Starter == msg.StarterOf(m.Sender) && in.target.wasStartedWith(m.Payload)
 }
 
 // joinRepaired gives such a start the outcome of the run, now or at its end. The same record removes the verdict,

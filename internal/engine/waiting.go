@@ -159,7 +159,7 @@ func (q request) endItem() {
 	case !i.task(msg.TaskName(id)).isPending():
 		err = msg.Errorf(msg.CodeConflict, "activity %s of %s has returned: its outcome waits for a turn", id, q.Target)
 	default:
-		activity{i.task(msg.TaskName(id)), i, p}.fail(p.recordOf(i), q.Headers)
+		activity{i.task(msg.TaskName(id)), i, p}.fail(p.recordOf(i), q.Request)
 	}
 
 	q.reply(p.index, msg.Reply{Found: err == nil, Err: err})
@@ -211,7 +211,7 @@ func (x items) isPrepared(in *input) bool {
 }
 
 // fail commits a record with which an operator ends the activity. It interrupts a running attempt.
-func (a activity) fail(r *msg.Record, headers []msg.Header) {
+func (a activity) fail(r *msg.Record, by *msg.Request) {
 	err := a.orUnknown(msg.Errorf(msg.CodeFailed, "an operator has ended activity %s", a.Activity))
 
 	// No run waits for the outcome of an activity that was sent, or that an entity has started.
@@ -227,7 +227,7 @@ func (a activity) fail(r *msg.Record, headers []msg.Header) {
 	r.Kind = msg.RecordAccept
 	r.TasksEnded = []msg.TaskName{a.Name()}
 	r.Accepted = &msg.Message{
-		Kind: msg.MessageActivityOutcome, Target: a.i.ref, Handler: msg.HandlerRun, Headers: headers, Traceparent: a.Traceparent,
+		Kind: msg.MessageActivityOutcome, Target: a.i.ref, Handler: msg.HandlerRun, Headers: by.Headers, Marks: by.Marks, Traceparent: a.Traceparent,
 		Err: a.failedByOperator(cmp.Or(a.Err, err)), ReplyTo: msg.ReplyTo{Target: a.i.ref, Run: a.Run, Step: a.Step},
 	}
 

@@ -308,9 +308,9 @@ func (in *input) delivery() msg.Delivery {
 	switch m := in.message; m.Kind {
 	case msg.MessageReply, msg.MessageActivityOutcome:
 		d := msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err}
-		if len(m.Headers) > 0 {
-			d.By = msg.OriginOf(msg.Ref{}, m.Headers)
-			d.Name = msg.HeaderOf(m.Headers, msg.HeaderRun)
+		if !m.Marks.IsZero() {
+			d.By = msg.OriginOf(msg.Ref{}, m.Marks)
+			d.SetChildRun(m.Marks.Run())
 		}
 		if in.inbox == 0 {
 			d.Retries = in.target.task(in.task).retries()
@@ -322,9 +322,9 @@ func (in *input) delivery() msg.Delivery {
 		step, _ := strconv.ParseUint(m.Reminder, 10, 64) // there is no step 0
 		return msg.Delivery{Kind: msg.DeliveryOutcome, Step: msg.StepNumber(step)}
 	case msg.MessageCancel:
-		return msg.Delivery{Kind: msg.DeliveryCancel, By: msg.OriginOf(m.Sender, m.Headers)}
+		return msg.Delivery{Kind: msg.DeliveryCancel, By: msg.OriginOf(m.Sender, m.Marks)}
 	default:
-		d := msg.Delivery{Kind: msg.DeliverySignal, Name: in.handler.Name, Payload: m.Payload, By: msg.OriginOf(m.Sender, m.Headers)}
+		d := msg.Delivery{Kind: msg.DeliverySignal, Name: in.handler.Name, Payload: m.Payload, By: msg.OriginOf(m.Sender, m.Marks)}
 		if in.handler.StartsRun { // as a dead letter, it may yet start a run
 			d.Headers = in.target.kind.Carried.Of(m.Headers)
 		}

@@ -1,18 +1,16 @@
 package engine
 
 import (
-	"strconv"
-
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // This file reports a run that calls an ended child of an earlier run or pass of its id, and so gets an old result. It
 // only reports, because a program may use a fixed id to do something once.
 
-// addRenewedAt adds msg.HeaderRenewedAt to a message, if it starts a workflow and the run has such a time.
+// addRenewedAt adds msg.StartMarks.RenewedAt to a message, if it starts a workflow and the run has such a time.
 func (f runRecord) addRenewedAt(m *msg.Message) {
 	k := f.p.kinds[m.Target.Kind]
-	if m.Handler != msg.HandlerRun || !k.isWorkflow() || k.isForeign() || m.Policy().Renews() {
+	if m.Handler != msg.HandlerRun || !k.isWorkflow() || k.isForeign() || m.OnConflict.Renews() {
 		return
 	}
 
@@ -25,7 +23,7 @@ func (f runRecord) addRenewedAt(m *msg.Message) {
 	default:
 		return
 	}
-	m.Headers = withHeader(m.Headers, msg.HeaderRenewedAt, strconv.FormatInt(int64(at), 10))
+	m.Marks.Update(func(marks *msg.RareMarks) { marks.Start.RenewedAt = at })
 }
 
 // isStartedAnew reports whether a run with a lineage follows another one, but not because it or an ancestor was restarted.
@@ -47,8 +45,8 @@ func (f runRecord) isStartedAnew() bool {
 // reportOldChild reports a start that meets such a child.
 func (in *input) reportOldChild(out *Output, child *msg.Workflow) {
 	m := in.message
-	header := msg.HeaderOf(m.Headers, msg.HeaderRenewedAt)
-	if header == "" || !child.Status.Ended() {
+	renewedAt := m.Marks.Start().RenewedAt
+	if renewedAt == 0 || !child.Status.Ended() {
 		return
 	}
 
@@ -56,7 +54,7 @@ func (in *input) reportOldChild(out *Output, child *msg.Workflow) {
 	if child.Starter != msg.StarterOf(m.Sender) && !in.target.kind.isDeputy() {
 		return
 	}
-	if renewedAt, err := strconv.ParseInt(header, 10, 64); err == nil && child.StartedAt < msg.Time(renewedAt) {
+	if child.StartedAt < renewedAt {
 		out.report(msg.Reply{Unheard: &msg.Unheard{Target: m.Sender, Handler: msg.HandlerRun, Reason: msg.OldChildPrefix + m.Target.String()}})
 	}
 }

@@ -43,11 +43,11 @@ func succeeds(policy msg.ConflictPolicy, w *msg.Workflow) bool {
 // a run replaces no open one, so the queue treats it as new work. A restart that lets a child start over is exempt.
 func (i *instance) keepPolicy(start *msg.Delivery, m *msg.Message) {
 	w := i.workflow()
-	if w == nil || !i.kind.isQueued() || !m.Policy().IsConditional() {
+	if w == nil || !i.kind.isQueued() || !m.OnConflict.IsConditional() {
 		return
 	}
-	if isRestart := renews(m, w) || msg.HeaderOf(m.Headers, msg.HeaderRestart) != ""; !isRestart {
-		_, start.Headers = m.Policy().Stored(start.Headers)
+	if isRestart := renews(m, w) || m.Marks.Remote().Restarted; !isRestart {
+		start.OnConflict = m.OnConflict
 	}
 }
 
@@ -56,8 +56,7 @@ func startPolicyOf(w *msg.Workflow) msg.ConflictPolicy {
 	if len(w.Begin) == 0 {
 		return msg.ConflictAttach
 	}
-	policy, _ := msg.ConflictPolicyNamed(msg.HeaderOf(w.Begin[0].Headers, msg.HeaderOnConflict))
-	return policy
+	return w.Begin[0].OnConflict
 }
 
 // makeWayFor is retireRun for a start. It keeps no run that a full queue has refused, if a conditional start follows
@@ -65,15 +64,15 @@ func startPolicyOf(w *msg.Workflow) msg.ConflictPolicy {
 func (i *instance) makeWayFor(r *msg.Record, start *msg.Message) msg.Lineage {
 	w := i.workflow()
 	isRefused := w != nil && w.Queued && w.Status == msg.WorkflowFailed && w.Err.Code == msg.CodeResourceExhausted
-	if !isRefused || !start.Policy().IsConditional() || w.Tombstone || i.entries() > 0 || !w.LineageOrZero().Replaced {
-		return i.retireRun(r, start.Sender, start.Headers)
+	if !isRefused || !start.OnConflict.IsConditional() || w.Tombstone || i.entries() > 0 || !w.LineageOrZero().Replaced {
+		return i.retireRun(r, start.Sender, start.Marks)
 	}
-	return msg.Lineage{Earlier: w.Lineage.Earlier, RestartedBy: msg.OriginOf(start.Sender, start.Headers), Replaced: true}
+	return msg.Lineage{Earlier: w.Lineage.Earlier, RestartedBy: msg.OriginOf(start.Sender, start.Marks), Replaced: true}
 }
 
 // refusalOfCondition returns the error of a submission whose condition does not hold, or nil. The instance may be nil.
 func (q request) refusalOfCondition(i *instance) *msg.Error {
-	policy := q.Policy()
+	policy := q.OnConflict
 	switch {
 	case q.IfStarted && (i == nil || (i.workflow() == nil && !i.hasDueStart(q.p.now))):
 		return notBegunError(q.Target)
@@ -90,13 +89,13 @@ func (q request) refusalOfCondition(i *instance) *msg.Error {
 
 // joinsOpenRun reports whether a renewing start would join the open run of an instance, and not conflict with it.
 func (q request) joinsOpenRun(i *instance) bool {
-	return q.Policy() != msg.ConflictRejectIfOpen && i.isJoinedBy(q.Policy(), q.Payload)
+	return q.OnConflict != msg.ConflictRejectIfOpen && i.isJoinedBy(q.OnConflict, q.Payload)
 }
 
 // conflictWithNextRun returns the conflict of a conditional start with a run that an earlier message is about to begin,
 // or nil. The start gets its turn only after its acknowledgement, which would be too late to refuse it. The instance may be nil.
 func (q request) conflictWithNextRun(i *instance) *msg.Error {
-	if i == nil || !q.Policy().IsConditional() {
+	if i == nil || !q.OnConflict.IsConditional() {
 		return nil
 	}
 	switch next := i.nextStart(q.p.now); {
@@ -104,7 +103,7 @@ func (q request) conflictWithNextRun(i *instance) *msg.Error {
 		return nil
 	case i.isStart(next) && i.valueFingerprint(next.Payload) != i.valueFingerprint(q.Payload):
 		return msg.StartConflict(q.Target, "with another input and is about to begin; use another id")
-	case q.Policy() == msg.ConflictRejectIfOpen:
+	case q.OnConflict == msg.ConflictRejectIfOpen:
 		return msg.StartConflict(q.Target, "and is about to begin").With(msg.CodeAlreadyExists)
 	}
 	return nil
@@ -124,7 +123,7 @@ func (i *instance) nextStart(now msg.Time) *msg.Message {
 		if !i.isStart(m) || (m.Deadline > 0 && now > m.Deadline) {
 			return false
 		}
-		return w == nil || (m.NotBefore <= now && (renews(m, w) || (succeeds(m.Policy(), w) && !i.isJoinedBy(m.Policy(), m.Payload))))
+		return w == nil || (m.NotBefore <= now && (renews(m, w) || (succeeds(m.OnConflict, w) && !i.isJoinedBy(m.OnConflict, m.Payload))))
 	}
 
 	for n := 0; i.live != nil && n < i.live.queue.Len(); n++ {
@@ -148,7 +147,7 @@ func (q request) hasRoomToJoin(i *instance) bool {
 	if i == nil || i.workflow() == nil || i.workflow().Status.Ended() || needsNoPlace(&msg.Message{OnConflict: q.OnConflict, Headers: q.Headers}, i.workflow()) {
 		return true
 	}
-	if !needsPlace(q.Headers) && !i.workflow().Scheduled() && !i.awaitsQueue() {
+	if q.Marks.Start().NoWait && !i.workflow().Scheduled() && !i.awaitsQueue() {
 		return true
 	}
 	room := q.p.config.Limits.WaitersMax - len(i.workflow().Callers)
@@ -171,16 +170,13 @@ func needsNoPlace(start *msg.Message, w *msg.Workflow) bool {
 
 // hasPlace reports whether hasRoomToJoin has kept a place for a start.
 func (p *Partition) hasPlace(start *input) bool {
-	return start.message.Policy().Renews() && needsPlace(start.message.Headers) && p.isPending(start)
+	return start.message.OnConflict.Renews() && !start.message.Marks.Start().NoWait && p.isPending(start)
 }
-
-// needsPlace reports whether the sender of a renewing start may wait for its result.
-func needsPlace(start []msg.Header) bool { return msg.HeaderOf(start, msg.HeaderNoWait) == "" }
 
 // endWithoutPlace ends a start whose run has too many callers. A renewing one has joined the run all the same, so it is no
 // failure. Its stored answer keeps a retry from starting a later run, and refuses a wait.
 func (in *input) endWithoutPlace(p *Partition, callers int) {
-	if !in.message.Policy().Renews() {
+	if !in.message.OnConflict.Renews() {
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeResourceExhausted, "%d callers wait for %s already", callers, in.target.ref)})
 		return
 	}
@@ -193,7 +189,7 @@ func (in *input) endWithoutPlace(p *Partition, callers int) {
 // otherRun reports whether the present run may not be that of a renewing start. It then returns the end of the
 // start's own run, or nil if the start still waits in the queue, or has joined without a place.
 func (q request) otherRun(start msg.InvocationID) (own *msg.Workflow, isOther bool) {
-	if !q.Policy().Renews() {
+	if !q.OnConflict.Renews() {
 		return nil, false
 	}
 	if known := q.p.answers.Invocation(start); known != nil && !known.Pending() && !msg.IsNoPlace(known.Err, q.Target) {

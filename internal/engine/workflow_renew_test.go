@@ -16,7 +16,7 @@ func TestOnlyAMarkedStartJoinsWithoutAPlace(t *testing.T) {
 		want(t, r.call(start), "")
 	}
 	want(t, r.call(start), msg.CodeResourceExhausted)
-	start.Headers = []msg.Header{{Name: msg.HeaderNoWait, Value: "true"}}
+	start.Marks = msg.MarksOf(msg.RareMarks{Start: msg.StartMarks{NoWait: true}})
 	want(t, r.call(start), "")
 	if got := len(r.describe("w").Callers); got != 2 {
 		t.Errorf("got %d callers, want 2", got)

@@ -60,11 +60,11 @@ func (q request) refuseForWorkflow(h *handler) bool {
 		q.rejectSubmission(i.index, handedOverError(i))
 	case h.Mode == msg.ModeSignal && known.Status.Ended():
 		q.rejectSubmission(i.index, msg.Errorf(msg.CodeConflict, "%s has ended; it is %s and takes no signals", q.Target, known.Status))
-	case h.Mode == msg.ModeWorkflow && q.Policy() == msg.ConflictRenewIfFailed && hasNoResult(known, h): // its answer could not name the target
+	case h.Mode == msg.ModeWorkflow && q.OnConflict == msg.ConflictRenewIfFailed && hasNoResult(known, h): // its answer could not name the target
 		q.rejectSubmission(i.index, handedOverError(i))
 	case h.Mode == msg.ModeWorkflow:
 		same := i.wasStartedWith(q.Payload)
-		policy := q.Policy().At(known.Status)
+		policy := q.OnConflict.At(known.Status)
 		if succeeds(policy, known) || policy == msg.ConflictAttach && same && !known.Tombstone {
 			return false
 		}
@@ -92,7 +92,7 @@ func (q request) replaceRun(h *handler) {
 // workflow, unless the start replaces the present run later.
 func (q request) startReply(id msg.InvocationID) msg.Reply {
 	if own, isOther := q.otherRun(id); isOther {
-		if own != nil && q.Policy().IsConditional() && msg.IsStartConflict(own.Err, q.Target) { // a restart has overtaken the start
+		if own != nil && q.OnConflict.IsConditional() && msg.IsStartConflict(own.Err, q.Target) { // a restart has overtaken the start
 			return msg.Reply{Err: own.Err}
 		}
 		return msg.Reply{Invocation: id, Workflow: own}
@@ -158,7 +158,7 @@ func (q request) history() {
 }
 
 // origin returns the caller of the request and its reason, or nil if it has neither.
-func (q request) origin() *msg.Origin { return msg.OriginOf(msg.Ref{}, q.Headers) }
+func (q request) origin() *msg.Origin { return msg.OriginOf(msg.Ref{}, q.Marks) }
 
 // identityOf returns the identity of an operation on a workflow. No handler has the name of
 // an operation, because it begins with a space.
@@ -213,7 +213,7 @@ func (q request) cancel() {
 	known.SetLineage(lineage)
 	record := q.p.record(msg.RecordAccept)
 	record.Instance, record.Workflow = i.ref, &known
-	record.Accepted = &msg.Message{Kind: msg.MessageCancel, Target: q.Target, Headers: q.Headers, Traceparent: q.Traceparent, Invocation: q.Invocation}
+	record.Accepted = &msg.Message{Kind: msg.MessageCancel, Target: q.Target, Headers: q.Headers, Marks: q.Marks, Traceparent: q.Traceparent, Invocation: q.Invocation}
 	q.rememberReply(record, id, msg.Fingerprint{})
 	q.p.commit(record)
 	q.reply(record.Index, msg.Reply{Found: true})
@@ -332,7 +332,7 @@ func (q request) resolvePromise() {
 		return
 	}
 	record.Accepted = &msg.Message{
-		Kind: msg.MessageReply, Target: q.Target, Payload: q.Payload, Err: q.Err, Headers: q.Headers, Traceparent: q.Traceparent,
+		Kind: msg.MessageReply, Target: q.Target, Payload: q.Payload, Err: q.Err, Headers: q.Headers, Marks: q.Marks, Traceparent: q.Traceparent,
 		ReplyTo: msg.ReplyTo{Target: q.Target, Run: i.workflow().Run, Step: q.Promise.Step}, Invocation: q.Invocation,
 	}
 	q.rememberReply(record, id, body)

@@ -19,7 +19,7 @@ import (
 // conflict policy of the message decides.
 func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	m := in.message
-	if err := in.target.kind.refusalOfStart(m.Policy(), m.Headers); err != nil {
+	if err := in.target.kind.refusalOfStart(m.OnConflict, m.Headers); err != nil {
 		p.completeInput(in, &msg.Outcome{Err: err})
 		return
 	}
@@ -28,7 +28,7 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		return
 	}
 
-	policy := policyAt(m.Policy(), w)
+	policy := policyAt(m.OnConflict, w)
 	same := w != nil && in.target.isJoinedBy(policy, m.Payload)
 	foreign := in.target.kind.isForeign()
 	ofObject := foreign && m.ReplyTo.Target.Kind == objectKind // any reply frees the run's place in the queue of the object
@@ -47,7 +47,7 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	case succeeds(policy, w) && !same:
 		if !w.Status.Ended() {
 			p.dropCancellations(in)
-			p.terminateRun(in.target, msg.OriginOf(m.Sender, m.Headers), replaced, nil)
+			p.terminateRun(in.target, msg.OriginOf(m.Sender, m.Marks), replaced, nil)
 		}
 		p.beginRun(in)
 	case same && policy == msg.ConflictRenew && needsOwnRun(m):
@@ -94,7 +94,7 @@ func conflictErrorFor(m *msg.Message, i *instance) *msg.Error {
 	switch {
 	case w.Tombstone || i.wasStartedWith(m.Payload):
 		return conflictError(i, &m.Payload)
-	case m.Sender.Kind == "" && !m.Policy().IsConditional() && !isRemoteStart(m.Invocation): // Other callers read this stored answer as it is.
+	case m.Sender.Kind == "" && !m.OnConflict.IsConditional() && !isRemoteStart(m.Invocation): // Other callers read this stored answer as it is.
 		return conflictError(i, &m.Payload)
 	case w.Starter != msg.StarterOf(m.Sender):
 		return strangerConflict(i)
@@ -140,10 +140,10 @@ func (p *Partition) beginRun(in *input) {
 	r := p.recordOf(i)
 	p.consumeInput(r, in, &msg.Outcome{})
 	lineage := i.makeWayFor(r, m)
-	lineage.Renewal, lineage.Superseded = msg.HeaderOf(m.Headers, msg.HeaderRenewal), supersedes(m)
+	lineage.Renewal, lineage.Superseded = m.Marks.Restart().Renewal, supersedes(m)
 	i.inheritUndone(&lineage, m)
 	i.dropCarried(r)
-	start := msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload, Headers: i.kind.keptHeaders(m)}
+	start := msg.Delivery{Kind: msg.DeliveryStart, Name: m.Marks.Caller(), Payload: m.Payload, Headers: i.kind.Carried.Of(m.Headers), Marks: i.kind.keptMarks(m)}
 	i.keepPolicy(&start, m)
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
@@ -194,7 +194,7 @@ func (p *Partition) joinInto(r *msg.Record, in *input, w *msg.Workflow) {
 		r.Workflow = new(next)
 	}
 	if in.message.Cancelling {
-		runRecord{r, p, in.target, w}.sendCancel(in.target.ref, msg.Payload{})
+		runRecord{r, p, in.target, w}.sendCancel(&msg.Outgoing{Target: in.target.ref})
 	}
 	if !isEmpty(r) {
 		p.commit(r)
@@ -278,7 +278,7 @@ func (f runRecord) finishRun(o *msg.Outcome) *ending {
 			}
 			p.checks.dateInput(w, p.now)
 			first, _ := f.i.firstDelivery()
-			start := msg.Delivery{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload, Headers: first.Headers}
+			start := msg.Delivery{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload, Headers: first.Headers, Marks: first.Marks}
 			w.Begin = append(beginning(start, w.Cancelling), o.Begin...)
 			return nil
 		}
@@ -446,11 +446,11 @@ func (p *Partition) stopTurn(i *instance) {
 // run to which it has handed over. It reads the whole journal, which is slow but rare.
 // Superseded is true if another run of the id follows.
 func (f runRecord) cancelChildren(superseded bool) {
-	var headers []msg.Header
+	var marks msg.Marks
 	if superseded {
-		headers = withHeader(nil, msg.HeaderSuperseded, "true")
+		marks = msg.MarksOf(msg.RareMarks{Restart: msg.RestartMarks{Superseded: true}})
 	}
-	f.cancelNext(headers)
+	f.cancelNext(nil, marks)
 	_, journal := f.i.field(msg.JournalField)
 	if journal == nil {
 		return
@@ -485,7 +485,7 @@ func (f runRecord) cancelChildren(superseded bool) {
 		case attaches[n]:
 			f.sendDetach(child)
 		default:
-			f.sendCancel(child, msg.Payload{}, headers...)
+			f.sendCancel(&msg.Outgoing{Target: child, Marks: marks})
 		}
 	}
 }

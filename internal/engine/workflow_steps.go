@@ -126,16 +126,16 @@ func (i *instance) withdrawTurn(out *Output) {
 	}
 }
 
-// isReturned reports whether an input is an update that has failed earlier: see msg.HeaderFailure.
+// isReturned reports whether an input is an update that has failed earlier: see msg.LetterMarks.Failure.
 func (in *input) isReturned() bool {
-	return in.message.Kind == msg.MessageSend && msg.HeaderOf(in.message.Headers, msg.HeaderFailure) != ""
+	return in.message.Kind == msg.MessageSend && in.message.Marks.Letter().Failure != ""
 }
 
 // buryReturned makes a dead letter of such an input, without running its handler.
 func (in *input) buryReturned(p *Partition) {
 	m := *in.message
-	reason := msg.HeaderOf(m.Headers, msg.HeaderFailure)
-	m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(h msg.Header) bool { return h.Name == msg.HeaderFailure })
+	reason := m.Marks.Letter().Failure
+	m.Marks.Update(func(marks *msg.RareMarks) { marks.Letter.Failure = "" })
 	in.message = &m
 	p.buryInput(in, msg.Errorf(msg.CodeFailed, "%s", reason), reason)
 }

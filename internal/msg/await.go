@@ -4,12 +4,11 @@ import "strings"
 
 // This file defines the nouns of starts that other applications name by their idempotency keys (docs/adr/0231).
 //
-// A request with OperationAwait has one header for each start: Name is the id of its run, and Value its key. The reply
-// has the ends in Keys and Workflows. They have no fields of their own, because each call copies a Request and a Reply.
+// The reply to OperationAwait has the ends in Keys and Workflows. They have no fields of their own, because each call
+// copies a Reply.
 
-// HeaderStart of a cancellation has the idempotency key of the start that must own the run. Only the server sets it;
-// see HeaderCaller.
-const HeaderStart = ":start"
+// NamedStart names a start by the id of its run and its idempotency key.
+type NamedStart struct{ ID, Key string }
 
 // EndsBytesMax is the size after which a reply to OperationAwait gets no further end. The caller asks again for the others.
 const EndsBytesMax = 1 << 20

@@ -6,6 +6,7 @@ import (
 	"math"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"unicode"
@@ -112,6 +113,12 @@ func snake(name string) string {
 	return b.String()
 }
 
+// hasNoField reports whether the schema lacks a field. Advice is never stored. The others lie in other fields, and
+// marks_test.go checks them.
+func hasNoField(owner reflect.Type, field reflect.StructField) bool {
+	return slices.Contains([]string{"Error.Advice", "Message.Marks", "Delivery.Marks", "Delivery.OnConflict", "Task.InputFields"}, owner.Name()+"."+field.Name)
+}
+
 // drawStruct fills a struct at random; about a third of the fields stay zero.
 func drawStruct(t *seedtest.T, v reflect.Value, message protoreflect.MessageDescriptor) {
 	for i := range v.NumField() {
@@ -119,7 +126,7 @@ func drawStruct(t *seedtest.T, v reflect.Value, message protoreflect.MessageDesc
 		switch {
 		case field.Type == reflect.TypeFor[Schedule](): // its fields are the reminder's
 			drawStruct(t, v.Field(i), message)
-		case field.Type == reflect.TypeFor[Advice](): // it is never stored
+		case hasNoField(v.Type(), field):
 		case seedtest.In(t, 0, 2) > 0:
 			drawValue(t, v.Field(i), fieldOf(t, message, v.Type(), field))
 		}
@@ -194,7 +201,7 @@ func drawMessageIDs(t *seedtest.T) []MessageID {
 // setStruct copies the fields of a struct to a message of google.golang.org/protobuf.
 func setStruct(t testing.TB, message protoreflect.Message, v reflect.Value) {
 	for i := range v.NumField() {
-		if v.Field(i).Type() == reflect.TypeFor[Advice]() {
+		if hasNoField(v.Type(), v.Type().Field(i)) {
 			continue
 		}
 		if schedule, ok := v.Field(i).Interface().(Schedule); ok {
@@ -380,8 +387,10 @@ func TestSchemaAndGoStructsHaveTheSameFields(t *testing.T) {
 		if owner == reflect.TypeFor[Reminder]() {
 			want += reflect.TypeFor[Schedule]().NumField() - 1
 		}
-		if owner == reflect.TypeFor[Error]() { // Its Advice is never stored.
-			want--
+		for field := range owner.Fields() {
+			if hasNoField(owner, field) {
+				want--
+			}
 		}
 		if got != want {
 			t.Errorf("message %s of the schema has %d fields, the Go struct has %d", owner.Name(), got, want)

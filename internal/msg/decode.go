@@ -169,6 +169,9 @@ func (d *Decoder) Message() *Message {
 			s.Unknown()
 		}
 	}
+	if len(m.Headers) > 0 {
+		m.Headers, m.Marks, m.OnConflict = DecodeHeaders(m.Headers, m.OnConflict)
+	}
 	return m
 }
 

@@ -3,7 +3,8 @@
 // msg.go is the dictionary of the system: requests, messages, commands, records, effects
 // and replies. encode.go and decode.go encode the stored nouns with the helpers of wire.go
 // and decoder.go, which package engine uses for its checkpoints, too. The schema is in
-// proto/holdfast/log/v1/record.proto. error.go has the codes of errors, operation.go the
+// proto/holdfast/log/v1/record.proto. marks.go has the facts that the system attaches to a
+// message, and marks_codec.go their bytes. error.go has the codes of errors, operation.go the
 // properties of operations, schedule.go the times of reminders, and check.go the rules for
 // keys and names.
 //

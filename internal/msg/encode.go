@@ -90,8 +90,8 @@ func AppendMessage(b []byte, m *Message) []byte {
 	b = AppendRefField(b, 4, &m.Target)
 	b = AppendStringField(b, 5, m.Handler)
 	b = AppendPayloadField(b, 6, &m.Payload)
-	for i := range m.Headers {
-		b = AppendHeaderField(b, 7, &m.Headers[i])
+	if len(m.Headers) > 0 || hasMarkHeaders(m.Marks, m.OnConflict) {
+		b = appendHeaderFields(b, 7, m.Headers, m.Marks, m.OnConflict)
 	}
 	b = AppendStringField(b, 8, m.Traceparent)
 	b = AppendTimeField(b, 9, m.Deadline)
@@ -101,7 +101,7 @@ func AppendMessage(b []byte, m *Message) []byte {
 	b = AppendIdentityField(b, 13, &m.Identity)
 	b = AppendFixed16Field(b, 14, m.Invocation)
 	b = AppendStringField(b, 15, m.Reminder)
-	b = AppendUvarintField(b, 16, uint64(m.OnConflict))
+	b = AppendUvarintField(b, 16, uint64(m.OnConflict.stored()))
 	b = AppendHolderField(b, 17, &m.Hold)
 	for i := range m.Chain {
 		b = appendHolderElement(b, 18, &m.Chain[i])

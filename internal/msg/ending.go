@@ -20,16 +20,6 @@ const (
 	StarterOutside                   // a client or an entity
 )
 
-// HeaderReplaced of the start of a child has Lineage.UndoneAt of the parent, a space, and Lineage.Undone in hexadecimal.
-const HeaderReplaced = ":replaced"
-
-// HeaderFields of a task for a pool describes the fields of the type that has written its input. Interceptors do not see it.
-const HeaderFields = ":fields"
-
-// HeaderParent names the sender of a start or a cancellation that the object of a service passes on, as by
-// Ref.String. Only the server sets it; see HeaderCaller.
-const HeaderParent = ":parent"
-
 // StarterOf returns the starter that stands for all runs of a workflow id.
 func StarterOf(parent Ref) Starter {
 	f := FingerprintOf("starter", parent.Kind, parent.Key)
@@ -95,10 +85,6 @@ func (e *Error) AfterAttempts(uncertain bool) *Error {
 func UnreadFailure(step StepNumber, err *Error) string {
 	return fmt.Sprintf("the run has ended without reading the error of its update in step %d: %v", step, err)
 }
-
-// HeaderFailure marks the copy of an update that has failed without a reader, and has its error. The target
-// keeps it as a dead letter, and runs no handler. Only the server sets it, with ReaderRules.
-const HeaderFailure = ":failure"
 
 // StoppedPrefix begins the Unheard.Reason of work that a run has stopped without learning its result.
 const StoppedPrefix = "stopped work: "

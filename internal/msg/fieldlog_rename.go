@@ -120,35 +120,32 @@ func SplitPath(path string) (parent, name string) {
 // FieldCodeLength is the length of a FieldCode, which has three bytes of a hash.
 const FieldCodeLength = 4
 
-// FieldCode returns the code of a path, as in HeaderFields. Journals depend on this function, so it must not change.
+// FieldCode returns the code of a path, as in Task.InputFields. Journals depend on this function, so it must not change.
 func FieldCode(path string) string {
 	sum := FingerprintOf(strings.ToLower(path))
 	return base64.RawURLEncoding.EncodeToString(sum[:3])
 }
 
-// HeadersOf returns the headers for an attempt of a task. Their HeaderFields lacks the fields that were only
+// InputFieldsOf returns InputFields for an attempt of a task. The result lacks the fields that were only
 // removed since, because a worker has no field log, and would pair them with any newer field.
-func (l *FieldLog) HeadersOf(t *Task) []Header {
-	at := slices.IndexFunc(t.Headers, func(h Header) bool { return h.Name == HeaderFields })
-	if at < 0 || !l.HasChanges() {
-		return t.Headers
+func (l *FieldLog) InputFieldsOf(t *Task) string {
+	if !l.HasChanges() {
+		return t.InputFields
 	}
 	s := InputSlot(ActivityKind, t.Activity)
 	if !l.HasRemovals(s) {
-		return t.Headers
+		return t.InputFields
 	}
 	relevant := l.At(s, LatestTime)
 	for _, r := range l.renames[s] {
 		relevant = append(relevant, r.From)
 	}
-	codes := slices.Collect(slices.Chunk([]byte(t.Headers[at].Value), FieldCodeLength))
+	codes := slices.Collect(slices.Chunk([]byte(t.InputFields), FieldCodeLength))
 	for _, path := range l.At(s, AnyTime) {
 		if !HasPath(relevant, path) {
 			removed := FieldCode(path)
 			codes = slices.DeleteFunc(codes, func(code []byte) bool { return string(code) == removed })
 		}
 	}
-	headers := slices.Clone(t.Headers)
-	headers[at].Value = string(slices.Concat(codes...))
-	return headers
+	return string(slices.Concat(codes...))
 }

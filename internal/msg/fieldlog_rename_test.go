@@ -63,8 +63,8 @@ func TestAFieldIsRenamedOnlyWithinOneDeployment(t *testing.T) {
 
 func TestAWorkerIsNotToldOfAFieldThatWasOnlyRemoved(t *testing.T) {
 	l := deployedLog(InputSlot(ActivityKind, "pay"), 0, "Cents Fax ID, Cents ID, Amount id")
-	task := Task{Activity: "pay", Headers: []Header{{HeaderFields, FieldCode("Cents") + FieldCode("Fax") + FieldCode("ID")}}}
-	if got, want := HeaderOf(l.HeadersOf(&task), HeaderFields), FieldCode("Cents")+FieldCode("ID"); got != want {
+	task := Task{Activity: "pay", InputFields: FieldCode("Cents") + FieldCode("Fax") + FieldCode("ID")}
+	if got, want := l.InputFieldsOf(&task), FieldCode("Cents")+FieldCode("ID"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -84,7 +84,8 @@ type Payload struct {
 	Body        []byte
 }
 
-// Header is a header of a request. Lists of headers are sorted by name.
+// Header is a header that a user has given to a request. Lists of headers are sorted by name. The facts that the
+// system adds are Marks.
 type Header struct{ Name, Value string }
 
 // InvocationID names an invocation. Its first two bytes are the partition that stores the
@@ -191,7 +192,7 @@ const (
 	OperationTryEdition                   // the dry run of OperationSetEdition
 	OperationFrontend                     // ask the frontend of the kind of Target, at the node that owns the partition in Survey
 	OperationOpenStream                   // store a key of a stream in a task of Target; see OpeningRequest
-	OperationAwait                        // return the ends of the starts in Headers; with Wait, when one may have ended; see StartEnd
+	OperationAwait                        // return the ends of Starts; with Wait, when one may have ended; see StartEnd
 	OperationCount                        // number of operations
 )
 
@@ -202,6 +203,7 @@ type Request struct {
 	Handler     string
 	Payload     Payload
 	Headers     []Header
+	Marks       Marks
 	Traceparent string
 	Identity    Identity
 	NotBefore   Time // OperationSubmit: do not run the handler earlier
@@ -220,6 +222,7 @@ type Request struct {
 	Version     Index          // OperationWatch: the last one seen; 0 means that the target did not exist
 	Survey      *Survey        // OperationSurvey, OperationWaiting
 	Refs        []Ref          // OperationRaise
+	Starts      []NamedStart   // OperationAwait
 	Holder      Holder         // OperationRelease, OperationPending; with Steps of Target, a Run that is not 0 must be the present one
 	Steps       []StepNumber   // OperationPending, OperationRestart, OperationRetryStep, OperationFailStep
 	Plan        *RestartPlan   // OperationRestart; nil until a refusal with Reply.Workflow has asked for it
@@ -230,6 +233,7 @@ type Request struct {
 	Bare        bool           // OperationWatch: the reply needs only Version; a node of 0.3.0 adds the state. OperationPending: activities need no values and errors
 	IfStarted   bool           // OperationSubmit of a signal: refuse it unless the id has a run or an accepted start
 	Remote      bool           // another application sends it: a start owns the run that it begins, and a refused submission is remembered
+	Children    bool           // OperationErase of a bulk action: also the children of the runs; it stays in its process
 }
 
 // Reply is the reply to a request. The operation determines the fields that are set.
@@ -394,12 +398,12 @@ const HandlerReplied = `\replied`
 // client or a timer.
 type Message struct {
 	ID          MessageID
-	Kind        MessageKind
 	Sender      Ref // the sending instance; zero for a client
 	Target      Ref
 	Handler     string
 	Payload     Payload
 	Headers     []Header
+	Marks       Marks
 	Traceparent string
 	Deadline    Time
 	NotBefore   Time
@@ -407,16 +411,19 @@ type Message struct {
 	Err         *Error // MessageReply: the error, if there is one
 	Identity    Identity
 	Invocation  InvocationID
-	Reminder    string // MessageTimer: name of the reminder
-	OnConflict  ConflictPolicy
+	Reminder    string    // MessageTimer: name of the reminder
 	Hold        Holder    // the run under whose locks the message is processed; of a lock message: the run that requests or releases them
 	Chain       []Holder  // the runs that hold locks and wait for the result, directly or not
 	Keys        []LockKey // of messages for locks and events: the keys that they visit, in order; of a tail call: see lock.HolderOf
-	Detour      uint32    // of events: if not 0, the event holds nothing, and starts again when Keys[Detour-1] is free
-	Sent        bool      // of events and tail calls: the sender does not wait; ReplyTo only records the result
-	Cancelling  bool      // MessageTailCall: the run that has made it was asked to stop
-	Unawaited   bool      // of calls and their tail calls: the code that has started it has returned, so an error may stay unread; of a reply: its error has no dead letter
-	Hops        uint32    // MessageSignal: number of runs that have passed it on after their tail calls
+
+	// The small fields stand together, because each request allocates a Message.
+	Kind       MessageKind
+	OnConflict ConflictPolicy
+	Sent       bool   // of events and tail calls: the sender does not wait; ReplyTo only records the result
+	Cancelling bool   // MessageTailCall: the run that has made it was asked to stop
+	Unawaited  bool   // of calls and their tail calls: the code that has started it has returned, so an error may stay unread; of a reply: its error has no dead letter
+	Detour     uint32 // of events: if not 0, the event holds nothing, and starts again when Keys[Detour-1] is free
+	Hops       uint32 // MessageSignal: number of runs that have passed it on after their tail calls
 }
 
 // Reminder is a named timer that sends a message to its instance.
@@ -672,6 +679,10 @@ type Turn struct {
 	Facts     bool        // set in each turn that can store something; without it, a run writes as before ReaderFacts
 	Rules     Rules       // the newest that the format of the data allows; set where Facts is
 
+	// Cause is the trace that the events or entries of the turn keep. Package tracing sets it in a copy of the turn, so
+	// it is empty exactly if the program does not trace.
+	Cause string
+
 	// ModeWorkflow and ModeQuery. The journal is in State.
 	Entries        uint32 // in the journal; ModeWorkflow
 	HasPermit      bool   // the run holds a permit of a queue; ModeWorkflow
@@ -772,6 +783,7 @@ type Outgoing struct {
 	Handler   string
 	Payload   Payload
 	Headers   []Header
+	Marks     Marks
 	NotBefore Time
 	Deadline  Time
 	Identity  Identity

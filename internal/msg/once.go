@@ -19,9 +19,6 @@ const (
 // programs for earlier releases may declare the same code.
 const CodeOutcomeUnknown = "outcome_unknown"
 
-// HeaderOnce marks the dead letter of such a task, so that each redelivery also runs at most once.
-const HeaderOnce = ":once"
-
 // SetAtMostOnce gives a new task that option.
 func (t *Task) SetAtMostOnce() {
 	t.Once = OnceReady

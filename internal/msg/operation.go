@@ -16,7 +16,7 @@ const (
 	ScopeLock                        // the lock on Target, whose kind may be an affinity
 	ScopeSteps                       // the steps of a run that Target knows
 	ScopeSurvey                      // the partition that Survey names
-	ScopeStarts                      // the runs of the workflow Target.Kind that Headers names, each in its partition
+	ScopeStarts                      // the runs of the workflow Target.Kind that Starts names, each in its partition
 	ScopeNone                        // no client sends it: only nodes do
 )
 

@@ -2,17 +2,13 @@ package msg
 
 import "slices"
 
-// This file names the conflict policies, and translates between a policy and its stored form (docs/adr/0228).
+// This file names the conflict policies (docs/adr/0228).
 
-// The conditional policies start a new run only after certain ends. No message or request has them in OnConflict: they
-// travel as ConflictReject with HeaderOnConflict. A node of 0.8.0 thus refuses them if the id has a run, and repeats nothing.
+// The conditional policies start a new run only after certain ends.
 const (
 	ConflictRejectIfOpen  = ConflictRenew + 1 // refuse while the run is open, and start a new one after its end
 	ConflictRenewIfFailed = ConflictRenew + 2 // start a new run after a failed one, and otherwise act as ConflictAttach
 )
-
-// HeaderOnConflict of a start with ConflictReject has the name of its conditional policy.
-const HeaderOnConflict = ":on-conflict"
 
 var conflictPolicyNames = [...]string{
 	ConflictAttach:        "attach",
@@ -56,41 +52,4 @@ func (p ConflictPolicy) At(status WorkflowStatus) ConflictPolicy {
 		return ConflictReject
 	}
 	return ConflictAttach
-}
-
-// Stored returns OnConflict and the headers of a start that has the policy. It does not change the given headers.
-func (p ConflictPolicy) Stored(headers []Header) (ConflictPolicy, []Header) {
-	if !p.IsConditional() {
-		return p, headers
-	}
-	return ConflictReject, Inherit([]Header{{Name: HeaderOnConflict, Value: p.Name()}}, headers)
-}
-
-// policyOf is the inverse of Stored. A name from a later release counts as ConflictReject, which repeats nothing.
-func policyOf(stored ConflictPolicy, headers []Header) ConflictPolicy {
-	if stored != ConflictReject {
-		return stored
-	}
-	if named, _ := ConflictPolicyNamed(HeaderOf(headers, HeaderOnConflict)); named.IsConditional() {
-		return named
-	}
-	return ConflictReject
-}
-
-// Policy returns the conflict policy of a start, which may be conditional.
-func (m *Message) Policy() ConflictPolicy { return policyOf(m.OnConflict, m.Headers) }
-
-// Policy returns the conflict policy of a start, which may be conditional.
-func (r *Request) Policy() ConflictPolicy { return policyOf(r.OnConflict, r.Headers) }
-
-// Policy returns the conflict policy of a start, which may be conditional.
-func (o *Outgoing) Policy() ConflictPolicy { return policyOf(o.OnConflict, o.Headers) }
-
-// WithoutPolicy returns all headers but HeaderOnConflict. It does not change the given ones.
-func WithoutPolicy(headers []Header) []Header {
-	at := slices.IndexFunc(headers, func(h Header) bool { return h.Name == HeaderOnConflict })
-	if at < 0 {
-		return headers
-	}
-	return slices.Concat(headers[:at], headers[at+1:])
 }

@@ -87,11 +87,7 @@ func RestartOfDeputy(run Ref) *Error {
 	return Errorf(CodeDenied, "%s is only the copy of a child in another application: restart its parent with --restart-children", run)
 }
 
-// HeaderRemoteMessage marks a message that another application has submitted to an entity. The sender awaits
-// the result, and keeps the dead letter if the error has CodeUnapplied.
-const HeaderRemoteMessage = ":remote-message"
-
-// CodeUnapplied in Error.Also says that such a message, or a signal or start of another application, has failed without
+// CodeUnapplied in Error.Also says that a message with RemoteMarks.Submitted, or a signal or start of another application, has failed without
 // any effect. Its key keeps that error, and it has no dead letter.
 const CodeUnapplied = ":unapplied"
 

@@ -7,16 +7,6 @@ import (
 
 // This file has the nouns of starts whose policy renews (docs/adr/0189).
 
-// HeaderOwnRun marks a renewing start whose input must not be dropped, so that an open run is a conflict.
-const HeaderOwnRun = ":own-run"
-
-// HeaderNoWait marks a renewing start whose sender does not wait for the result, so that it may join a run with too many callers.
-const HeaderNoWait = ":no-wait"
-
-// HeaderRenewedAt of the start of a child has a time before which an earlier run or pass of the parent's id may have started
-// that child. It only serves a warning.
-const HeaderRenewedAt = ":renewed-at"
-
 // OldChildPrefix begins the Unheard.Reason of a run that has called an ended child of an earlier run. The child follows.
 const OldChildPrefix = "old child: "
 

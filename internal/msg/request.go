@@ -2,9 +2,6 @@ package msg
 
 // This file defines the nouns of requests: signals whose senders get a reply from the run (docs/adr/0160).
 
-// HeaderRequest marks the message of a request, and has its invocation id. Only the server sets it; see HeaderCaller.
-const HeaderRequest = ":request"
-
 // RequestsField is the name of the map with the requests that a run has got and has not answered. After the end of
 // its function, it has those that the code has never received. A key is the invocation id in bytes, and the value is
 // empty or RequestReceived.
@@ -18,15 +15,7 @@ const RequestReceived = "r"
 const OpenRequestsMax = 1000
 
 // IsRequest reports whether a message is a request. Its answer stays pending until the run replies.
-func (m *Message) IsRequest() bool { return HeaderOf(m.Headers, HeaderRequest) != "" }
-
-// requestIn returns the invocation in HeaderRequest, or zero.
-func requestIn(headers []Header) (id InvocationID) {
-	if text := HeaderOf(headers, HeaderRequest); text != "" {
-		id, _ = ParseInvocationID(text) // the engine has written it
-	}
-	return id
-}
+func (m *Message) IsRequest() bool { return m.Marks.rare().Call.Request != InvocationID{} }
 
 // RequestID returns the invocation of a request. It is zero for any other delivery, also without an origin.
 func (o *Origin) RequestID() InvocationID {

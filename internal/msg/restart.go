@@ -8,16 +8,6 @@ import (
 // This file defines the nouns of restarts: who has acted on a run, which steps are compensations, and
 // where earlier runs are kept. See docs/adr/0036-restart-from-a-step.md.
 
-// Headers that only the server sets; see HeaderCaller.
-const (
-	HeaderReason     = ":reason"     // of a request to a workflow: why the caller has sent it
-	HeaderRenewal    = ":renewal"    // of the start of a child: Workflow.Renewal of its parent
-	HeaderRestart    = ":restart"    // of a start from another application: a restart there has started the child over
-	HeaderUndone     = ":undone"     // of the start of a child: a Time before which its work may have been undone
-	HeaderSuperseded = ":superseded" // of the cancellation of a child: another run replaces its parent
-	HeaderStillWaits = ":waits"      // of the cancellation of a child: a parent that has only joined the run still gets its result
-)
-
 // ReasonBytesMax bounds the stored part of a reason. A few sentences fit.
 const ReasonBytesMax = 1 << 10
 
@@ -40,14 +30,14 @@ type Origin struct {
 	Request InvocationID // of a request to a run: the invocation that its reply completes; zero otherwise
 }
 
-// OriginOf returns the origin of a message with a sender and headers, or nil if nothing is known.
-func OriginOf(sender Ref, headers []Header) *Origin {
-	caller, reason := CallerOf(headers), HeaderOf(headers, HeaderReason)
-	request := requestIn(headers)
-	if caller == "" && reason == "" && sender.Kind == "" && request.IsZero() {
+// OriginOf returns the origin of a message with a sender and marks, or nil if nothing is known.
+func OriginOf(sender Ref, marks Marks) *Origin {
+	caller := marks.Caller()
+	call := &marks.rare().Call
+	if caller == "" && call.Reason == "" && sender.Kind == "" && call.Request.IsZero() {
 		return nil
 	}
-	return &Origin{Caller: caller, Sender: sender, Reason: reason, Request: request}
+	return &Origin{Caller: caller, Sender: sender, Reason: call.Reason, Request: call.Request}
 }
 
 // Size returns about how many bytes an origin needs. It may be nil.
@@ -119,7 +109,7 @@ type Lineage struct {
 	// Restarts before ReaderRules have no verdicts. They note here which completed children start anew.
 	Undone   string // a hash of each such child of earlier runs
 	UndoneAt Time   // of the last turn of the latest of those runs
-	Redoes   Time   // HeaderUndone of the start that began this run; it applies to all its children
+	Redoes   Time   // RestartMarks.Undone of the start that began this run; it applies to all its children
 }
 
 // EarlierPrefix begins the names of the lists with the earlier runs of a workflow. The first item of

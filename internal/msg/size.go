@@ -12,6 +12,9 @@ func (m *Message) Size() int {
 	for _, h := range m.Headers {
 		n += len(h.Name) + len(h.Value)
 	}
+	if hasMarkHeaders(m.Marks, m.OnConflict) {
+		n += marksSize(m.Marks, m.OnConflict)
+	}
 	return n + keysSize(m.Keys)
 }
 
@@ -110,6 +113,9 @@ func (o *Outgoing) size() int {
 	for _, h := range o.Headers {
 		total += len(h.Name) + len(h.Value)
 	}
+	if hasMarkHeaders(o.Marks, o.OnConflict) {
+		total += marksSize(o.Marks, o.OnConflict)
+	}
 	for n := range o.Refs {
 		total += changeBytes + len(o.Refs[n].Kind) + len(o.Refs[n].Key)
 	}
@@ -130,6 +136,7 @@ func (r *Retries) size() int {
 func (t *Task) size() int {
 	total := sendBytes + len(t.Activity) + len(t.Handler) + len(t.Input.Body) + len(t.Traceparent) + len(t.Detail.Body) + t.Err.Size()
 	total += len(t.Detail.ContentType) // it may hold the counters of requests
+	total += t.inputFieldsSize()
 	for _, h := range t.Headers {
 		total += len(h.Name) + len(h.Value)
 	}
@@ -144,7 +151,11 @@ func (t *Task) size() int {
 
 // Size returns about how many bytes a delivery needs in a journal.
 func (d *Delivery) Size() int {
-	return changeBytes + len(d.Name) + len(d.Payload.Body) + d.Err.Size() + d.Retries.size() + d.By.Size() + headersSize(d.Headers)
+	total := changeBytes + len(d.Name) + len(d.Payload.Body) + d.Err.Size() + d.Retries.size() + d.By.Size() + headersSize(d.Headers)
+	if hasMarkHeaders(d.Marks, d.OnConflict) {
+		total += marksSize(d.Marks, d.OnConflict)
+	}
+	return total
 }
 
 // SizeOf returns about how many bytes deliveries need in a journal.

@@ -1,10 +1,6 @@
 package msg
 
 import (
-	"fmt"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -49,36 +45,11 @@ const (
 	PermitRecall = "recall" // the holder answers with QueueRelease or QueueInUse
 )
 
-// Headers of messages between instances.
-const (
-	HeaderPermits = ":permits" // of a call: Workflow.Permits of the caller
-	HeaderClaim   = ":claim"   // of the dead letter of an activity: its queue, priority and key, with slashes
-)
-
 // Claim is the queue of an activity or a run, with its key and priority there.
 type Claim struct {
 	Queue    string
 	Key      string
 	Priority int64 // higher goes first
-}
-
-// AddTo returns headers with the claim in front, for a dead letter. The claim may be nil.
-func (c *Claim) AddTo(headers []Header) []Header {
-	if c == nil {
-		return headers
-	}
-	return slices.Concat([]Header{{HeaderClaim, fmt.Sprintf("%s/%d/%s", c.Queue, c.Priority, c.Key)}}, headers)
-}
-
-// CutClaim is the inverse of Claim.AddTo.
-func CutClaim(headers []Header) (*Claim, []Header) {
-	if len(headers) == 0 || headers[0].Name != HeaderClaim {
-		return nil, headers
-	}
-	queue, rest, _ := strings.Cut(headers[0].Value, "/")
-	number, key, _ := strings.Cut(rest, "/")
-	priority, _ := strconv.ParseInt(number, 10, 64) // AddTo has written it
-	return &Claim{queue, key, priority}, headers[1:]
 }
 
 // TicketName identifies a ticket within its instance for all time. Run is the index of the record

@@ -8,16 +8,20 @@ import (
 // This file defines and encodes the decisions of a restart about the descendants of its run. They need ReaderRules.
 // See docs/adr/0165-a-restart-decides-before-it-begins.md.
 
-// HeaderRun of the reply with a run's outcome has the number of that run.
-const HeaderRun = ":run"
-
 // ChildRun returns the number of the run that has produced an outcome, or 0 if that was not recorded.
 func (d *Delivery) ChildRun() Index {
 	if d.Name == "" {
 		return 0
 	}
-	number, _ := strconv.ParseUint(d.Name, 10, 64) // it is HeaderRun
+	number, _ := strconv.ParseUint(d.Name, 10, 64) // SetChildRun has written it
 	return Index(number)
+}
+
+// SetChildRun sets the result of ChildRun in the delivery of an outcome.
+func (d *Delivery) SetChildRun(run Index) {
+	if run != 0 {
+		d.Name = strconv.FormatUint(uint64(run), 10)
+	}
 }
 
 // VerdictsField is the name of the map with a key for each MessageVerdict that its target has not confirmed yet.
@@ -36,9 +40,6 @@ const AllRead = math.MaxUint32
 // VerdictRepaired is the verdict on a child with ConflictRejectIfOpen that an operator has restarted: the repeat of
 // its parent's step gets this run, and does not begin another. No other verdict has Covered without Unread.
 var VerdictRepaired = Verdict{Covered: true}
-
-// HeaderRepeat marks a start with ConflictRejectIfOpen from a run that may be repeating its steps after a restart.
-const HeaderRepeat = ":repeat"
 
 // RunVerdict is a verdict with the run that it applies to.
 type RunVerdict struct {

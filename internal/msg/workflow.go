@@ -221,15 +221,17 @@ func (k DeliveryKind) String() string {
 
 // Delivery is an input of a run.
 type Delivery struct {
-	Kind    DeliveryKind
-	Step    StepNumber
-	Name    string
-	Payload Payload
-	Err     *Error
-	Retries *Retries // of an activity whose first attempt has failed; only shown
-	By      *Origin  // of a signal, a request to stop, a restart, or an outcome from outside; may be nil
-	Restart *Restart // DeliveryRestart; nil in journals of earlier versions
-	Headers []Header // of a start or a starting signal: the carried ones; they need ReaderRules
+	Kind       DeliveryKind
+	OnConflict ConflictPolicy // of a start, while its run follows another one into a queue; conditional or zero
+	Step       StepNumber
+	Name       string
+	Payload    Payload
+	Err        *Error
+	Retries    *Retries // of an activity whose first attempt has failed; only shown
+	By         *Origin  // of a signal, a request to stop, a restart, or an outcome from outside; may be nil
+	Restart    *Restart // DeliveryRestart; nil in journals of earlier versions
+	Headers    []Header // of a start or a starting signal: the carried ones; they need ReaderRules
+	Marks      Marks    // of a start: its place while the run is in a queue, and those that a deputy needs
 }
 
 // Retries describes the failed attempts of an activity before its last one.
@@ -443,6 +445,7 @@ type Task struct {
 	Step        StepNumber
 	Activity    string
 	Input       Payload
+	InputFields string // the FieldCode of each field of the type that has written Input; may be empty
 	Headers     []Header
 	Traceparent string
 	Timeout     time.Duration // of one attempt; 0 means none

@@ -199,6 +199,9 @@ func (d *Decoder) Delivery() (v Delivery) {
 			s.Unknown()
 		}
 	}
+	if len(v.Headers) > 0 {
+		v.decodeHeaders()
+	}
 	return v
 }
 
@@ -266,7 +269,7 @@ func (d *Decoder) Task() (t Task) {
 		case 4:
 			t.Input = s.Payload()
 		case 5:
-			t.Headers = append(t.Headers, s.Header())
+			s.TaskHeader(&t)
 		case 6:
 			t.Traceparent = s.Text()
 		case 7:

@@ -104,8 +104,8 @@ func AppendDeliveryField(b []byte, field FieldNumber, d *Delivery) []byte {
 	}
 	b = appendOriginField(b, 7, d.By)
 	b = appendRestartField(b, 8, d.Restart)
-	for i := range d.Headers {
-		b = AppendHeaderField(b, 9, &d.Headers[i])
+	if len(d.Headers) > 0 || hasMarkHeaders(d.Marks, d.OnConflict) {
+		b = appendHeaderFields(b, 9, d.Headers, d.Marks, d.OnConflict)
 	}
 	return CloseMessage(b, mark)
 }
@@ -145,9 +145,7 @@ func AppendTask(b []byte, t *Task) []byte {
 	b = AppendUvarintField(b, 2, uint64(t.Step))
 	b = AppendStringField(b, 3, t.Activity)
 	b = AppendPayloadField(b, 4, &t.Input)
-	for i := range t.Headers {
-		b = AppendHeaderField(b, 5, &t.Headers[i])
-	}
+	b = AppendTaskHeaders(b, 5, t)
 	b = AppendStringField(b, 6, t.Traceparent)
 	b = AppendVarintField(b, 7, int64(t.Timeout))
 	b = AppendTimeField(b, 8, t.Deadline)

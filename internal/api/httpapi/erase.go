@@ -2,11 +2,9 @@ package httpapi
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
-	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -43,10 +41,7 @@ func (c *call) erasesChildren() (bool, *msg.Error) {
 // setChildren adds ?children= to the request of a bulk action.
 func (c *call) setChildren(shared *msg.Request) *msg.Error {
 	children, err := c.erasesChildren()
-	if children {
-		shared.Headers = append(shared.Headers, msg.Header{Name: survey.HeaderChildren, Value: "true"})
-		slices.SortFunc(shared.Headers, func(a, b msg.Header) int { return cmp.Compare(a.Name, b.Name) })
-	}
+	shared.Children = children
 	return err
 }
 

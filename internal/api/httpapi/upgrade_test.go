@@ -96,13 +96,13 @@ func FuzzConnection(f *testing.F) {
 	f.Add(framed(addCall(1).Append(nil), session.Append(nil), (&clientwire.Request{Kind: clientwire.KindLeave, Number: 1}).Append(nil)))
 	for _, r := range []msg.Request{
 		{Target: secret, Handler: "add"}, {Target: secret, Handler: "add", Hidden: true}, {Operation: msg.OperationCheck},
-		{Target: session.Target, Handler: "add", Headers: []msg.Header{{Name: msg.HeaderCaller, Value: "root"}}},
+		{Target: session.Target, Handler: "add", Headers: []msg.Header{{Name: ":caller", Value: "root"}}},
 	} {
 		f.Add(framed(wire.Append(nil, &wire.Frame{Kind: wire.KindRequest, Call: 1, Request: &r})))
 	}
 	for _, path := range []string{"/v1/entities/tally/a/add/send?delay=1s", "/v1/entities/%5Csecret/a/add", "/v1/workflows/tally/a", "/v1/backups/x"} {
 		f.Add(framed((&clientwire.Request{
-			Kind: clientwire.KindExchange, Method: http.MethodPost, Path: path, Headers: []msg.Header{{Name: headerPrefix + msg.HeaderCaller, Value: "root"}},
+			Kind: clientwire.KindExchange, Method: http.MethodPost, Path: path, Headers: []msg.Header{{Name: headerPrefix + ":caller", Value: "root"}},
 		}).Append(nil)))
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
@@ -113,7 +113,7 @@ func FuzzConnection(f *testing.F) {
 				}
 				r := c.Request
 				if r.Target.Kind == secret.Kind && r.Operation.RunsHandler() || r.Operation.Scope() == msg.ScopeNone || r.Anonymous ||
-					r.Target.Namespace != "" || msg.CallerOf(r.Headers) != "" || !isIdentity(&r.Identity) {
+					r.Target.Namespace != "" || r.Marks.Caller() != "" || !isIdentity(&r.Identity) {
 					t.Errorf("a partition got %+v", r)
 				}
 				if r.Operation.RunsHandler() && !r.Identity.IsZero() { // the others wait until the connection ends

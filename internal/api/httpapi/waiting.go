@@ -25,7 +25,7 @@ func listWaiting(c call, q msg.Survey) (any, *msg.Error) {
 
 func endItem(c call) (any, *msg.Error) {
 	shared, _ := c.bulkRequest(msg.SubjectWaiting, msg.OperationEnd) // only parameters can be wrong
-	return nil, c.survey.EndItem(c.r.Context(), msg.Ref{Kind: c.path.text(0), Key: c.path.text(1)}, c.path.text(2), shared.Headers)
+	return nil, c.survey.EndItem(c.r.Context(), msg.Ref{Kind: c.path.text(0), Key: c.path.text(1)}, c.path.text(2), shared.Marks)
 }
 
 // obstacleWords returns the words of the parameter for, with their obstacles. A partition does not know which

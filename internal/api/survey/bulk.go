@@ -121,11 +121,11 @@ func idOf(row *msg.Row) string {
 // actOn sends the request for a row. A long action spares a run that has replaced the selected one.
 func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, shared msg.Request) *msg.Error {
 	if subject == msg.SubjectWaiting {
-		return r.EndItem(ctx, row.Ref, row.Name, shared.Headers)
+		return r.EndItem(ctx, row.Ref, row.Name, shared.Marks)
 	}
 	request := requestFor(row, subject, shared.Operation)
 	request.Version = shared.Version
-	request.Headers = shared.Headers
+	request.Marks = shared.Marks
 	request.Steps = shared.Steps
 	request.Restart = shared.Restart
 	if subject == msg.SubjectRuns {

@@ -8,9 +8,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// HeaderChildren marks the request of an action that erases runs with their children.
-const HeaderChildren = ":children"
-
 // erase is Act for an erasure. It erases all runs of each id, also one that has replaced the selected one.
 func (r *Reader) erase(ctx context.Context, q msg.Survey, shared msg.Request) (*answer.Bulk, *msg.Error) {
 	q.WithDoubts = true
@@ -22,7 +19,7 @@ func (r *Reader) erase(ctx context.Context, q msg.Survey, shared msg.Request) (*
 	for n := range rows {
 		targets[n] = rows[n].Ref
 	}
-	e := translate.Eraser{Door: r.config.Door, Request: shared, Children: msg.HeaderOf(shared.Headers, HeaderChildren) != ""}
+	e := translate.Eraser{Door: r.config.Door, Request: shared, Children: shared.Children}
 	e.Parallel = func(count int, do func(int)) {
 		_ = inParallel(count, requestsMax, func(n int) *msg.Error { do(n); return nil }) // no call fails
 	}

@@ -102,13 +102,13 @@ func typeOfItem(item *msg.Item, ofWorkflow bool) string {
 }
 
 // EndItem ends the item with an id at an instance. The headers name the operator and the reason.
-func (r *Reader) EndItem(ctx context.Context, target msg.Ref, id string, headers []msg.Header) *msg.Error {
+func (r *Reader) EndItem(ctx context.Context, target msg.Ref, id string, marks msg.Marks) *msg.Error {
 	parsed, ok := msg.ParseItemID(id)
 	if !ok {
 		return msg.Invalid("the id is %.100q: want one from the list of waiting work, such as 17 or 17.1", id)
 	}
 	request := parsed.EndRequest(target)
-	request.Headers = headers
+	request.Marks = marks
 	defer r.census.stale.Store(true)
 	defer r.partialCensus.stale.Store(true)
 	return r.config.Door.Do(ctx, request).Err

@@ -51,9 +51,9 @@ func Await(ctx context.Context, d Door, workflow string, q crossing.Question, wa
 
 func awaitStarts(ctx context.Context, d Door, workflow string, q crossing.Question, wait time.Duration, withTimeout timeouts) (*crossing.Report, *msg.Error) {
 	request := msg.Request{Operation: msg.OperationAwait, Mode: msg.ModeWorkflow, Target: msg.Ref{Kind: workflow}}
-	request.Headers = make([]msg.Header, len(q.Starts))
+	request.Starts = make([]msg.NamedStart, len(q.Starts))
 	for n, start := range q.Starts {
-		request.Headers[n] = msg.Header{Name: start.ID, Value: start.Key}
+		request.Starts[n] = msg.NamedStart(start)
 	}
 
 	if wait > 0 {

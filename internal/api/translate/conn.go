@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service"
@@ -126,10 +125,10 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	if r.Operation == client.SQL {
 		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)
 	}
+	if r.Crossing != nil {
+		return c.invokeCrossing(ctx, &r)
+	}
 	if len(r.Header) > 0 {
-		if r.Header[crossing.Header] != "" {
-			return c.invokeCrossing(ctx, &r)
-		}
 		service.ReportDroppedHeaders(ctx, &r, c.door.Describe().Carried)
 	}
 	t := newTrip()

@@ -26,17 +26,17 @@ func (p *Parsed) setRemote(request *msg.Request) *msg.Error {
 		return msg.Invalid("a start from another application has no idempotency key: send one, which names it for /v1/await")
 	}
 	if p.Start != "" {
-		request.Headers = msg.Inherit([]msg.Header{{Name: msg.HeaderStart, Value: p.Start}}, request.Headers)
+		request.Marks.Update(func(marks *msg.RareMarks) { marks.Remote.StartKey = p.Start })
 	}
 	if p.Place != "" && isStart(request) {
 		place, isValid := burst.Crossed(p.Caller, p.Place)
 		if !isValid {
 			return msg.Invalid("the place is %.200q, want exactly %d hexadecimal digits in lower case: pad each part with zeros", p.Place, burst.Digits)
 		}
-		request.Headers = msg.Inherit([]msg.Header{{Name: burst.Header, Value: place}}, request.Headers)
+		request.Marks.Update(func(marks *msg.RareMarks) { marks.Queue.Place = place })
 	}
 	if p.Restarted && isStart(request) {
-		request.Headers = msg.Inherit([]msg.Header{{Name: msg.HeaderRestart, Value: "true"}}, request.Headers)
+		request.Marks.Update(func(marks *msg.RareMarks) { marks.Remote.Restarted = true })
 	}
 	return checkIdempotencyKey(p.Start)
 }
@@ -116,10 +116,7 @@ func (c *conn) attemptCrossing(ctx context.Context, r *client.Request) (client.R
 		return encode(report)
 	}
 
-	p := Parsed{Request: *r, Remote: true, Start: r.Header[crossing.HeaderStart], Traceparent: traceOf(ctx)}
-	p.Place = r.Header[crossing.HeaderPlace]
-	p.Restarted = r.Header[crossing.HeaderRestart] != ""
-	p.Header = crossing.Ordinary(r.Header)
+	p := Parsed{Request: *r, Remote: true, Start: r.Crossing.Start, Place: r.Crossing.Place, Restarted: r.Crossing.Restarted, Traceparent: traceOf(ctx)}
 	result, err := Exchange(ctx, c.door, &p, c.retry.Now)
 
 	// The engine shares the body, and the caller may write to it.

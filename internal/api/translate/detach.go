@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/byname"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -31,6 +32,10 @@ func (c *conn) detach(r *client.Request) {
 		for name, value := range header {
 			r.Header[strings.Clone(name)] = strings.Clone(value)
 		}
+	}
+
+	if c := r.Crossing; c != nil {
+		r.Crossing = &crossing.Marks{Start: strings.Clone(c.Start), Place: strings.Clone(c.Place), Restarted: c.Restarted}
 	}
 
 	r.Refs = slices.Clone(r.Refs)

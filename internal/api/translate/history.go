@@ -8,7 +8,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/msg/burst"
 )
 
 // Statuses of a start whose run is not shown yet.
@@ -58,7 +57,7 @@ func answerAboutRun(r *msg.Request, reply *msg.Reply, details Details) (client.R
 func startedRun(r *msg.Request, reply *msg.Reply) *answer.Workflow {
 	run := answer.Workflow{ID: r.Target.Key, Name: r.Target.Kind, Status: statusRunning}
 	switch {
-	case reply.Workflow != nil && reply.Workflow.Run == 0 && r.Policy().Renews(): // see msg.EndedWith
+	case reply.Workflow != nil && reply.Workflow.Run == 0 && r.OnConflict.Renews(): // see msg.EndedWith
 		ended := describe(r.Target, reply)
 		run.Status = ended.Status
 		run.Result, run.Error = ended.Result, ended.Error
@@ -227,12 +226,11 @@ func deliveryOf(d *msg.Delivery) answer.Delivery {
 
 // carriedBy returns the carried headers of a delivery by their names, or nil.
 func carriedBy(d *msg.Delivery) map[string]string {
-	carried := msg.WithoutPolicy(burst.Without(d.Headers))
-	if len(carried) == 0 {
+	if len(d.Headers) == 0 {
 		return nil
 	}
-	values := make(map[string]string, len(carried))
-	for _, h := range carried {
+	values := make(map[string]string, len(d.Headers))
+	for _, h := range d.Headers {
 		values[h.Name] = h.Value
 	}
 	return values

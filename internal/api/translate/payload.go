@@ -151,7 +151,6 @@ func isLine(value string) bool {
 // SetCaller adds the name of a caller to a request, unless it is empty.
 func SetCaller(r *msg.Request, name string) {
 	if name != "" {
-		at, _ := slices.BinarySearchFunc(r.Headers, msg.HeaderCaller, func(h msg.Header, name string) int { return strings.Compare(h.Name, name) })
-		r.Headers = slices.Insert(r.Headers, at, msg.Header{Name: msg.HeaderCaller, Value: name})
+		r.Marks.SetCaller(name)
 	}
 }

@@ -175,8 +175,7 @@ func SetReason(r *msg.Request, reason string) {
 	if len(reason) > msg.ReasonBytesMax {
 		reason = strings.ToValidUTF8(reason[:msg.ReasonBytesMax-len("…")], "") + "…"
 	}
-	at, _ := slices.BinarySearchFunc(r.Headers, msg.HeaderReason, func(h msg.Header, name string) int { return strings.Compare(h.Name, name) })
-	r.Headers = slices.Insert(r.Headers, at, msg.Header{Name: msg.HeaderReason, Value: reason})
+	r.Marks.Update(func(marks *msg.RareMarks) { marks.Call.Reason = reason })
 }
 
 func originOf(o *msg.Origin) *answer.Origin {

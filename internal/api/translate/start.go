@@ -30,7 +30,7 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 	if reply.Err != nil || hasEnded(&reply) || waiting.Err() != nil && ctx.Err() == nil {
 		return reply
 	}
-	if start.Policy().Renews() {
+	if start.OnConflict.Renews() {
 		return awaitOwnRun(ctx, waiting, send, start, reply)
 	}
 	if start.OnConflict == msg.ConflictReplace {
@@ -65,7 +65,7 @@ func awaitOwnRun(ctx, waiting context.Context, send sender, start *msg.Request, 
 	}
 
 	// Some answers are refusals of the start, and no result of a run. A retry with the same key gets them again.
-	conflicts := start.Policy().IsConditional() && msg.IsStartConflict(result.Err, start.Target)
+	conflicts := start.OnConflict.IsConditional() && msg.IsStartConflict(result.Err, start.Target)
 	if conflicts || msg.IsNoPlace(result.Err, start.Target) {
 		if !start.Identity.IsZero() {
 			result.Err = final(result.Err)

@@ -2,7 +2,6 @@ package translate
 
 import (
 	"context"
-	"maps"
 	"math"
 	"strings"
 	"time"
@@ -46,9 +45,6 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	from := to - len(page.Steps)
 	if !page.Earlier && !isForeign(d, target.Kind) && !isDeputy(d, target.Kind) {
 		addRestarts(page, ledger)
-	}
-	if isDeputy(d, target.Kind) { // It carries some headers of the engine.
-		maps.DeleteFunc(page.Headers, func(name, _ string) bool { return strings.HasPrefix(name, ":") })
 	}
 	page.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(d.Describe().Expected, w.Err)
 	page.TraceID, _ = w.Trace(target)

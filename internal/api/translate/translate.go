@@ -183,9 +183,9 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 		if isStart(request) {
 			err = setStart(request, r)
 		}
-		policy := request.Policy()
+		policy := request.OnConflict
 		if policy.Renews() && !r.Wait {
-			request.Headers = msg.Inherit(request.Headers, []msg.Header{{Name: msg.HeaderNoWait, Value: "true"}})
+			request.Marks.Update(func(marks *msg.RareMarks) { marks.Start.NoWait = true })
 		}
 		request.IfStarted = r.IfStarted && r.Operation == client.Signal
 		if (request.IfStarted || policy.Renews()) && (r.Delay != 0 || !r.NotBefore.IsZero()) {
@@ -263,7 +263,7 @@ func setStart(request *msg.Request, r *client.Request) *msg.Error {
 		return msg.Invalid("a delayed start cannot wait for the end: describe the workflow later")
 	}
 	policy, err := ConflictPolicy(r.OnConflict)
-	request.OnConflict, request.Headers = policy.Stored(request.Headers)
+	request.OnConflict = policy
 	return err
 }
 

@@ -43,6 +43,7 @@ func Decision(m *msg.Message, kind msg.MessageKind, sender msg.Ref, err *msg.Err
 		Invocation: m.Invocation, ReplyTo: m.ReplyTo, Traceparent: m.Traceparent, Sent: m.Sent}
 	if err != nil && !Awaited(m) { // it may become a dead letter
 		decision.Sender, decision.Payload, decision.Headers = m.Sender, m.Payload, m.Headers
+		decision.Marks = m.Marks
 	}
 	return decision
 }

@@ -39,7 +39,9 @@ func TestEarlierRunsFollowTheirWorkflow(t *testing.T) {
 	r.work(200)
 	first := r.header(ref).Run
 	for n, partitions := range []int{7, 2, 2} {
-		r.request(msg.Request{Operation: msg.OperationRestart, Target: ref, Headers: []msg.Header{{Name: msg.HeaderCaller, Value: "ann"}}})
+		restart := msg.Request{Operation: msg.OperationRestart, Target: ref}
+		restart.Marks.SetCaller("ann")
+		r.request(restart)
 		r.work(200)
 		want := r.historyOf(ref, first)
 		r.move(partitions)

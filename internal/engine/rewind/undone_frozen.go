@@ -2,9 +2,6 @@ package rewind
 
 import (
 	"encoding/binary"
-	"encoding/hex"
-	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -29,18 +26,10 @@ func bytesOf(child msg.Starter) string {
 
 func hashOf(child msg.Ref) string { return bytesOf(msg.StarterOf(child)) }
 
-// Replaced returns msg.HeaderReplaced for a lineage with undone children. A child with a generated id never runs again.
+// Replaced returns msg.RestartMarks.Replaced for a lineage with undone children. A child with a generated id never runs again.
 // The one that takes its place gets the list, and so can redo the children of the old one.
-func Replaced(l *msg.Lineage) string {
-	return fmt.Sprintf("%d %x", l.UndoneAt, l.Undone[max(len(l.Undone)-passedMax*childBytes, 0):])
-}
-
-// ParseReplaced returns the part of a lineage that Replaced has written. The text may be empty.
-func ParseReplaced(text string) msg.Lineage {
-	when, children, _ := strings.Cut(text, " ")
-	at, _ := strconv.ParseInt(when, 10, 64) // only Replaced writes both
-	undone, _ := hex.DecodeString(children)
-	return msg.Lineage{Undone: string(undone), UndoneAt: msg.Time(at)}
+func Replaced(l *msg.Lineage) msg.UndoneChildren {
+	return msg.UndoneChildren{Hashes: l.Undone[max(len(l.Undone)-passedMax*childBytes, 0):], At: l.UndoneAt}
 }
 
 // BeganBefore reports whether a run has begun before the compensation of an ancestor. A compensation may follow the start of a

@@ -203,6 +203,7 @@ func (s *Scan) addParts(d *msg.Detail, i *Instance) {
 			if all || len(d.Tasks) < summaryPartsMax || t.Err != nil && !failed {
 				shown := shownTask(t, running)
 				shown.Input, shown.Detail, shown.Headers = msg.Payload{}, msg.Payload{}, nil
+				shown.InputFields = ""
 				d.Tasks, failed = append(d.Tasks, shown), failed || t.Err != nil
 			}
 		}

@@ -11,15 +11,10 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
-
-// Header has the place of a start: in its message, in the first delivery of its run, and in its msg.QueueAsk.
-// It needs msg.ReaderRules.
-const Header = ":burst"
 
 // senderDigits is the length of the sender's hash, with which a place begins.
 const senderDigits = 16
@@ -69,16 +64,4 @@ func Compare(a, b string) int {
 		return 0
 	}
 	return strings.Compare(a, b)
-}
-
-// Only returns the header with the place, or nil.
-func Only(headers []msg.Header) []msg.Header { return msg.Carried{Header}.Of(headers) }
-
-// Without returns all other headers, or nil.
-func Without(headers []msg.Header) []msg.Header {
-	at := slices.IndexFunc(headers, func(h msg.Header) bool { return h.Name == Header })
-	if at < 0 {
-		return headers
-	}
-	return slices.Concat(headers[:at], headers[at+1:])
 }

@@ -56,7 +56,7 @@ func TestDecodedFramesAreEqual(t *testing.T) {
 func TestFieldsOfNodesAreRefused(t *testing.T) {
 	for _, r := range []msg.Request{
 		{Hidden: true}, {Anonymous: true}, {Mode: msg.ModeWorkflow}, {Invocation: msg.InvocationID{1}}, {Target: msg.Ref{Namespace: "n"}},
-		{Headers: []msg.Header{{Name: msg.HeaderCaller, Value: "root"}}}, {Survey: new(msg.Survey)}, {NotBefore: 1},
+		{Headers: []msg.Header{{Name: ":caller", Value: "root"}}}, {Survey: new(msg.Survey)}, {NotBefore: 1},
 	} {
 		var got Request
 		if err := got.Decode(wire.Append(nil, &wire.Frame{Kind: wire.KindRequest, Call: 7, Request: &r})); !errors.Is(err, msg.ErrUnknownField) || got.Number != 7 {

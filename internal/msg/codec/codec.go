@@ -269,6 +269,18 @@ func (v *Visitor) Headers(field msg.FieldNumber, list *[]msg.Header) {
 	RepeatedAs(v, field, list, func(h *msg.Header) Noun { return (*header)(h) })
 }
 
+// TaskHeaders visits the headers of a task, and its InputFields, which travel among them.
+func (v *Visitor) TaskHeaders(field msg.FieldNumber, t *msg.Task) {
+	switch {
+	case v.encoding:
+		v.b = msg.AppendTaskHeaders(v.b, field, t)
+	case v.at(field):
+		v.d.TaskHeader(t)
+	default:
+		v.Headers(field, &t.Headers)
+	}
+}
+
 type header msg.Header
 
 func (h *header) Fields(v *Visitor) {

@@ -1,6 +1,6 @@
 // Package crossing has the words that two applications exchange when one calls the other through holdfast.Remote.
 //
-// A request crosses if it has [Header]. Its connection then keeps these invariants:
+// A request crosses if it has [Marks]. Its connection then keeps these invariants:
 //
 //  1. It makes one attempt. The caller repeats the request, and shows why.
 //  2. It returns a reply only if the server has marked it as an answer.
@@ -14,18 +14,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// Header of a client.Request makes the request cross. Its value is not empty.
-const Header = ":remote"
+// Marks makes a client.Request cross, and has the facts that only such a request has.
+type Marks struct {
+	// Start, of a cancellation, is the idempotency key of a start. The run is cancelled only if that start is pending
+	// and owns it.
+	Start string
 
-// HeaderStart of a cancellation that crosses has the idempotency key of a start. The run is cancelled only if that
-// start is pending and owns it.
-const HeaderStart = ":start"
-
-// HeaderPlace of a start that crosses has its place among the starts of its sender: see package burst.
-const HeaderPlace = ":place"
-
-// HeaderRestart of a start that crosses says that a restart has started its child over. Its value is not empty.
-const HeaderRestart = ":restart"
+	Place     string // of a start: its place among the starts of its sender; see package burst
+	Restarted bool   // of a start: a restart has started its child over
+}
 
 // Await is the client.Operation that waits for the end of starts. Its Kind is the workflow, its Body is a [Question],
 // and its reply is a [Report]. With Wait, the server holds it until a start has ended, or for 25 seconds.

@@ -3,7 +3,6 @@ package crossing
 import (
 	"errors"
 	"fmt"
-	"maps"
 )
 
 // HeaderOutcome is the header of an HTTP response that has its [Outcome].
@@ -55,14 +54,4 @@ func Check(operation string, wait bool) error {
 		return nil
 	}
 	return fmt.Errorf("the operation %.100q cannot go to another application", operation)
-}
-
-// Ordinary returns a copy of the headers of a request, without [Header], [HeaderStart] and [HeaderPlace].
-func Ordinary(header map[string]string) map[string]string {
-	ordinary := maps.Clone(header)
-	delete(ordinary, Header)
-	delete(ordinary, HeaderStart)
-	delete(ordinary, HeaderPlace)
-	delete(ordinary, HeaderRestart)
-	return ordinary
 }

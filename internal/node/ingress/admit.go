@@ -75,14 +75,10 @@ func (i *Ingress) admitTo(to receiver, r *msg.Request) *msg.Error {
 		return msg.ClosedKind(r.Target.Kind)
 	}
 	if r.Operation == msg.OperationDelete && to.served == nil {
-		r.Headers = append(slices.Clip(r.Headers), msg.Header{Name: headerRetired, Value: "true"})
+		r.Marks.Update(func(m *msg.RareMarks) { m.Call.LacksKind = true })
 	}
 	return i.admitHandler(kind, to.handler, r)
 }
-
-// headerRetired marks a delete whose sender lacks the kind. Such a delete gives up the messages before it. Without
-// the header, an owner that lacks the kind only has an older program, and those messages wait for the newer one.
-const headerRetired = ":retired"
 
 // AdmitForwarded returns an error if this program cannot process a request that another node has
 // admitted, because that node has another version of the program.
@@ -96,7 +92,7 @@ func (i *Ingress) AdmitForwarded(r *msg.Request) *msg.Error {
 		return nil
 	}
 	served := i.kinds.Get(r.Target.Kind)
-	needed := needsCode(r) || r.Operation == msg.OperationDelete && msg.HeaderOf(r.Headers, headerRetired) == ""
+	needed := needsCode(r) || r.Operation == msg.OperationDelete && !r.Marks.Call().LacksKind
 	if served == nil && needed || r.Operation.RunsHandler() && served.handlers.Get(r.Handler) == nil {
 		return msg.Errorf(msg.CodeUnavailable,
 			"the node that owns %s has another version of the program, without %s: deploy the version to all nodes", r.Target, r.Handler)

@@ -96,8 +96,8 @@ func (i *Ingress) beginAwait(r *msg.Request, w msg.Waiter, first age) *awaiting 
 	a := &awaiting{ingress: i, waiter: w, waits: r.Wait, age: first}
 	byPartition := map[msg.Partition]*awaitPart{}
 	run := msg.Request{Target: r.Target}
-	for _, start := range r.Headers {
-		run.Target.Key = start.Name
+	for _, start := range r.Starts {
+		run.Target.Key = start.ID
 		p := i.partition(&run)
 		part := byPartition[p]
 		if part == nil {
@@ -107,7 +107,7 @@ func (i *Ingress) beginAwait(r *msg.Request, w msg.Waiter, first age) *awaiting 
 			byPartition[p] = part
 			a.parts = append(a.parts, part)
 		}
-		part.request.Headers = append(part.request.Headers, start)
+		part.request.Starts = append(part.request.Starts, start)
 	}
 
 	a.silent = len(a.parts)
@@ -219,7 +219,7 @@ func (a *awaiting) merge(countsSilent bool) (merged msg.Reply) {
 	unavailable, bytes := 0, 0
 	for _, part := range a.parts {
 		if part.reply.Err != nil || (countsSilent && !part.answered) {
-			unavailable += len(part.request.Headers)
+			unavailable += len(part.request.Starts)
 		}
 		reply := part.reply
 		for _, end := range reply.TakeEnds() {

@@ -16,10 +16,10 @@ import (
 // awaitOfAll returns an await with one start in each partition. Its id is also its key.
 func awaitOfAll() *msg.Request {
 	r := &msg.Request{Operation: msg.OperationAwait, Mode: msg.ModeWorkflow, Target: msg.Ref{Kind: "transfer"}, Wait: true}
-	for n := 0; len(r.Headers) < partitionCount; n++ {
+	for n := 0; len(r.Starts) < partitionCount; n++ {
 		id := fmt.Sprint(n)
-		if int(msg.PartitionOf(msg.Ref{Kind: "transfer", Key: id}, "", partitionCount)) == len(r.Headers) {
-			r.Headers = append(r.Headers, msg.Header{Name: id, Value: id})
+		if int(msg.PartitionOf(msg.Ref{Kind: "transfer", Key: id}, "", partitionCount)) == len(r.Starts) {
+			r.Starts = append(r.Starts, msg.NamedStart{ID: id, Key: id})
 		}
 	}
 	return r
@@ -31,8 +31,8 @@ func behaving(letters string) *partitions {
 	return &partitions{answer: func(p msg.Partition, c msg.Command) (reply msg.Reply, _ bool) {
 		switch letter := letters[p]; {
 		case letter == 'e', letter == 'w' && c.Request.Wait:
-			start := c.Request.Headers[0]
-			reply.AddEnd(msg.StartEnd{ID: start.Name, Key: start.Value, Known: true})
+			start := c.Request.Starts[0]
+			reply.AddEnd(msg.StartEnd{ID: start.ID, Key: start.Key, Known: true})
 		case letter == 'f':
 			reply.Err = msg.Errorf(msg.CodeUnavailable, "broken")
 		case letter == 's', c.Request.Wait:

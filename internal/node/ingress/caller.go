@@ -13,7 +13,7 @@ const tagAt = 12
 
 // forCaller returns the id for a request in place of a new plain one.
 func forCaller(id msg.InvocationID, r *msg.Request) msg.InvocationID {
-	name := msg.CallerOf(r.Headers)
+	name := r.Marks.Caller()
 	if name == "" {
 		return id
 	}

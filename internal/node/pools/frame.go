@@ -57,7 +57,7 @@ func (t *Task) Fields(v *codec.Visitor) {
 	codec.Number(v, 4, 64, &t.Task.Step)
 	v.Text(5, &t.Task.Activity)
 	codec.Stored(v, 6, &t.Task.Input, msg.AppendPayloadField, (*msg.Decoder).Payload)
-	v.Headers(7, &t.Task.Headers)
+	v.TaskHeaders(7, &t.Task)
 	v.Text(8, &t.Task.Traceparent)
 	v.Duration(9, &t.Task.Timeout)
 	v.Duration(10, &t.Task.Heartbeat)

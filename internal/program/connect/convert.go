@@ -222,7 +222,7 @@ func (c *converter) message(r *broker.Record, e *topic.Event, key string, header
 	}
 	if r.Distinct && m.OnConflict == msg.ConflictRenew {
 		// If the record only joined a run, it would count as taken without any effect.
-		m.Headers = append(m.Headers, msg.Header{Name: msg.HeaderOwnRun, Value: "true"})
+		m.Marks.Update(func(marks *msg.RareMarks) { marks.Start.OwnRun = true })
 	}
 
 	m.Headers = append(m.Headers, recordHeaders(headers)...)

@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
-	"github.com/holdfast-io/holdfast/internal/program/spans"
 )
 
 // This file takes the records of webhooks, and remembers their ids.
@@ -74,7 +73,7 @@ func (t *turn) handlePush() error {
 
 // keepTrace gives the record of a webhook the trace of its request, because the record may wait.
 func (t *turn) keepTrace(r *broker.Record) {
-	parent, state := tracecontext.Split(spans.Cause(t.Message))
+	parent, state := tracecontext.Split(t.Cause)
 	if parent != "" {
 		r.Headers = append(r.Headers, msg.Header{Name: tracecontext.HeaderParent, Value: parent})
 	}

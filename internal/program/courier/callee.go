@@ -47,10 +47,9 @@ func (c *callee) activity(verb string) string { return c.FerryKind() + "." + ver
 
 // invoke makes one attempt of a request.
 func (c *callee) invoke(ctx context.Context, r client.Request) (client.Reply, error) {
-	if r.Header == nil {
-		r.Header = map[string]string{}
+	if r.Crossing == nil {
+		r.Crossing = new(crossing.Marks)
 	}
-	r.Header[crossing.Header] = "true"
 	if c.conn == nil {
 		return client.FromContext(ctx).Invoke(ctx, r)
 	}
@@ -125,18 +124,10 @@ func (c *callee) send(ctx context.Context, e *ferryEntry) (client.Reply, error) 
 func (e *ferryEntry) forClient() client.Request {
 	r := client.Request{
 		Operation: e.Operation, Kind: e.Kind, Key: e.Key, Handler: e.Handler, Body: e.body(), ContentType: e.ContentType,
-		IdempotencyKey: e.IdempotencyKey, OnConflict: e.OnConflict, Header: map[string]string{},
+		IdempotencyKey: e.IdempotencyKey, OnConflict: e.OnConflict, Header: maps.Clone(e.Headers),
 	}
-	maps.Copy(r.Header, e.Headers)
-	if e.Start != "" {
-		r.Header[crossing.HeaderStart] = e.Start
-	}
-	if e.Place != "" {
-		r.Header[crossing.HeaderPlace] = e.Place
-	}
-	if policy, _ := msg.ConflictPolicyNamed(e.OnConflict); e.OfChild && policy.IsConditional() { // see policyAfter
-		r.Header[crossing.HeaderRestart] = "true"
-	}
+	policy, _ := msg.ConflictPolicyNamed(e.OnConflict)
+	r.Crossing = &crossing.Marks{Start: e.Start, Place: e.Place, Restarted: e.OfChild && policy.IsConditional()} // see policyAfter
 	if e.NotBefore != 0 {
 		r.NotBefore = e.NotBefore.Std()
 	}

@@ -7,8 +7,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/burst"
-	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
@@ -124,9 +122,7 @@ func (c *Courier) calleeOf(a *Application) *callee {
 func (c *Courier) addDeputy(to *callee, k Kind, carried msg.Carried) {
 	run := k.Handlers[slices.IndexFunc(k.Handlers, func(h msg.Handler) bool { return h.Mode == msg.ModeWorkflow })]
 	kind := msg.Kind{
-		Name: to.DeputyKind(k.Name), Form: msg.FormWorkflow, Remote: to.Remote,
-		Carried: append(msg.Carried{headerFollows, headerKept, crossing.HeaderStart, burst.Header}, carried...), // see markStart
-
+		Name: to.DeputyKind(k.Name), Form: msg.FormWorkflow, Remote: to.Remote, Carried: carried,
 		Doc:      fmt.Sprintf("Children that run as %s in the application %s.", k.Name, to.Name),
 		Handlers: []msg.Handler{{Name: msg.HandlerRequest, Mode: msg.ModeSignal}, run},
 	}

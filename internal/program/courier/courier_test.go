@@ -229,7 +229,7 @@ func TestFailedMessageIsRedeliveredUnderAnotherKey(t *testing.T) {
 	ferry.charge(msg.MessageSend, 2, text(1))
 	o, _ = ferry.perform()
 	letter := o.Sends[0]
-	want(t, "reason", msg.HeaderOf(letter.Headers, msg.HeaderFailure), "charge of account/a has failed in application other: declined")
+	want(t, "reason", letter.Marks.Letter().Failure, "charge of account/a has failed in application other: declined")
 	want(t, "header", msg.HeaderOf(letter.Headers, "tenant"), "t")
 
 	ferry.step(msg.Message{Kind: msg.MessageSend, Handler: letter.Handler, Payload: letter.Payload})

@@ -41,7 +41,7 @@ func (d deputy) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.E
 // is open by now, so a second start joins that run.
 func (d deputy) startOrJoin(x *workflow.Context, input msg.Payload) (crossing.End, *msg.Error) {
 	run := msg.Ref{Kind: d.kind.Name, Key: x.Target().Key}
-	key := msg.HeaderOf(x.Headers(), crossing.HeaderStart)
+	key := x.StartMarks().Remote().StartKey
 	end, err := d.startAndWait(x, run, key, input)
 
 	refusal := cmp.Or(err, failureOf(&end))
@@ -54,13 +54,13 @@ func (d deputy) startOrJoin(x *workflow.Context, input msg.Payload) (crossing.En
 // startAndWait sends a start with an idempotency key, passes on a cancellation, and returns the end of the start.
 func (d deputy) startAndWait(x *workflow.Context, run msg.Ref, key string, input msg.Payload) (crossing.End, *msg.Error) {
 	ferry := d.to.FerryOfRun(run)
-	named := []msg.Header{{Name: crossing.HeaderStart, Value: key}}
+	named := msg.MarksOf(msg.RareMarks{Remote: msg.RemoteMarks{StartKey: key}})
 	sure := x.WithoutCancel()
-	start := sure.Call(msg.Outgoing{Target: ferry, Handler: msg.HandlerRequest, Payload: input, Headers: named})
+	start := sure.Call(msg.Outgoing{Target: ferry, Handler: msg.HandlerRequest, Payload: input, Marks: named})
 
 	// The other application decides how a cancelled run ends, so the deputy goes on waiting.
 	if cancelled := x.Await(start); cancelled != nil {
-		sure.Send(msg.Outgoing{Kind: msg.MessageSignal, Target: ferry, Handler: msg.HandlerRequest, Headers: named})
+		sure.Send(msg.Outgoing{Kind: msg.MessageSignal, Target: ferry, Handler: msg.HandlerRequest, Marks: named})
 	}
 	return endOf(sure, start)
 }
@@ -96,7 +96,7 @@ func failureOf(end *crossing.End) *msg.Error {
 // deputyRequest returns the request for a message of a deputy: a start, or the cancellation of one.
 func deputyRequest(t *msg.Turn, out *msg.Outgoing) request {
 	own := t.Message.Target
-	key := msg.HeaderOf(out.Headers, crossing.HeaderStart)
+	key := out.Marks.Remote().StartKey
 	r := request{Sender: own.String(), Kind: msg.WorkflowOfDeputy(own.Kind), Key: own.Key}
 	if out.Step == 0 {
 		r.Operation = client.Cancel
@@ -110,7 +110,7 @@ func deputyRequest(t *msg.Turn, out *msg.Outgoing) request {
 	r.OfChild = true
 	r.setInput(out.Payload)
 	if out.Step == 1 {
-		r.OnConflict = policyAfter(earlierEnds(t.State.Fields), msg.HeaderOf(out.Headers, headerFollows) != "").Name()
+		r.OnConflict = policyAfter(earlierEnds(t.State.Fields), out.Marks.Remote().Follows).Name()
 	}
 	return r
 }

@@ -76,7 +76,7 @@ func resume(t *testing.T, journal msg.Journal, earlier map[string]msg.Journal) s
 			t.Fatal(err)
 		}
 		if n == 0 {
-			key = msg.HeaderOf(entry.Deliveries[0].Headers, ":start")
+			key = entry.Deliveries[0].Marks.Remote().StartKey
 		}
 
 		c := newShippingCourier(t)
@@ -129,7 +129,7 @@ func TestDeputiesOfTheFirstReleaseGoOnAfterEachTurn(t *testing.T) {
 		delivered = `returns "book delivered"`
 	)
 
-	// The later of these runs has got no end, so only a start with ":follows" looks at the cancelled one.
+	// The later of these runs has got no end, so only a start with the mark Follows looks at the cancelled one.
 	cancelledAndRefused := map[string]msg.Journal{msg.EarlierField(1): storedJournal(t, "cancelled"), msg.EarlierField(2): nil}
 
 	for name, c := range map[string]struct {
@@ -156,7 +156,6 @@ func TestStartOfADeputyHasTheHeadersOfTheFirstRelease(t *testing.T) {
 
 	start := c.Route(t.Context(), turn, &msg.Outcome{Sends: []msg.Outgoing{child}}).Sends[0]
 
-	want(t, "headers", fmt.Sprint(start.Headers), "[{:follows true} {:kept true} {:start 72a18007be53b6b1bea9779ec7b2264e}]")
-	deputies := c.Kinds()[slices.IndexFunc(c.Kinds(), func(k msg.Kind) bool { return k.IsDeputy() })]
-	want(t, "headers that the journal gets", strings.Join(deputies.Carried, " "), ":follows :kept :start :burst")
+	headers, _ := msg.EncodeHeaders(start.Headers, start.Marks, start.OnConflict)
+	want(t, "headers", fmt.Sprint(headers), "[{:follows true} {:kept true} {:start 72a18007be53b6b1bea9779ec7b2264e}]")
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/burst"
 )
 
 // ferryField is the map with the entries of a ferry, by their numbers.
@@ -83,10 +82,10 @@ func (l ferry) newEntry() (ferryEntry, error) {
 	entry := ferryEntry{request: r, Since: l.turn.Now, Traceparent: m.Traceparent, ReplyTo: addressOf(m.ReplyTo), Headers: map[string]string{}}
 	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited)
 	if r.Operation == client.Start && r.NotBefore <= l.turn.Now { // A delayed start counts from its time.
-		entry.Place = msg.HeaderOf(m.Headers, burst.Header)
+		entry.Place = m.Marks.Queue().Place
 	}
 	for _, h := range m.Headers {
-		if !strings.HasPrefix(h.Name, ":") { // The engine's own headers mean nothing in another application.
+		if !strings.HasPrefix(h.Name, ":") { // The other application would refuse such a name.
 			entry.Headers[h.Name] = h.Value
 		}
 	}
@@ -169,11 +168,13 @@ func (l ferry) bury(e *ferryEntry, failure *msg.Error, isUnapplied bool) {
 	}
 
 	reason := fmt.Sprintf("%s of %s/%s has failed in application %s: %v", e.subject(), e.Kind, e.Key, l.to.Name, failure)
-	headers := []msg.Header{{Name: msg.HeaderFailure, Value: msg.Shortened(reason, msg.ReasonBytesMax)}}
+	marks := msg.MarksOf(msg.RareMarks{Letter: msg.LetterMarks{Failure: msg.Shortened(reason, msg.ReasonBytesMax)}})
+	var headers []msg.Header
 	for name, value := range e.Headers {
 		headers = append(headers, msg.Header{Name: name, Value: value})
 	}
-	l.outcome.Sends = []msg.Outgoing{{Target: l.turn.Message.Target, Handler: msg.HandlerRequest, Payload: encode(&letter), Headers: msg.Inherit(nil, headers)}}
+	l.outcome.Sends = []msg.Outgoing{{Target: l.turn.Message.Target, Handler: msg.HandlerRequest, Payload: encode(&letter),
+		Headers: msg.Inherit(nil, headers), Marks: marks}}
 }
 
 // subject names a request for people.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -61,7 +60,7 @@ func (c *Courier) Route(ctx context.Context, t *msg.Turn, o *msg.Outcome) *msg.O
 	if own := c.own[t.Message.Target.Kind]; own != nil {
 		for n := 0; own.deputy != nil && n < len(o.Sends); n++ {
 			out := &o.Sends[n]
-			out.Kept = msg.HeaderOf(out.Headers, headerKept) != ""
+			out.Kept = out.Marks.Remote().Kept
 			enclose(out, new(deputyRequest(t, out)))
 		}
 		return o
@@ -120,7 +119,7 @@ func (c *Courier) checkOutcome(sender string, o *msg.Outcome) (err error) {
 // obstacleOf names the property that keeps a message from crossing, or returns "".
 func obstacleOf(out *msg.Outgoing) string {
 	isChild := out.Kind == 0 && out.Step > 0 && out.Handler == msg.HandlerRun
-	switch policy := out.Policy(); {
+	switch policy := out.OnConflict; {
 	case out.Kind == msg.MessageExists:
 		return "Exists"
 	case out.Kind == msg.MessageDelete:
@@ -157,7 +156,7 @@ func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 	case mode == msg.ModeWorkflow:
 		// A delayed start takes its id at once. Its key only serves to make that id.
 		next.Operation = client.Start
-		next.OnConflict = out.Policy().Name()
+		next.OnConflict = out.OnConflict.Name()
 		next.IdempotencyKey = ""
 		next.NotBefore = out.NotBefore
 		out.NotBefore = 0
@@ -185,29 +184,19 @@ func enclose(out *msg.Outgoing, r *request) {
 	out.OnConflict = msg.ConflictAttach
 }
 
-// The marks of the start of a deputy, beside crossing.HeaderStart. The deputy carries them to its messages.
-const (
-	headerKept    = ":kept"    // the child outlives its parent, which may never read a refusal
-	headerFollows = ":follows" // the parent's id has had an earlier run, as after a restart
-)
-
-// markStart adds the headers to the start of a deputy.
+// markStart adds the marks to the start of a deputy.
 func markStart(t *msg.Turn, out *msg.Outgoing) {
-	// The key comes from the parent's step, because a restore may lose the deputy and repeat that step.
-	marks := []msg.Header{{Name: crossing.HeaderStart, Value: stepKey(t, out.Target, out)}}
-	if t.Workflow.LineageOrZero().Earlier > 0 {
-		marks = append(marks, msg.Header{Name: headerFollows, Value: "true"})
-	}
-	if out.Kept {
-		marks = append(marks, msg.Header{Name: headerKept, Value: "true"})
-	}
+	w := t.Workflow
+	out.Marks.Update(func(marks *msg.RareMarks) {
+		// The key comes from the parent's step, because a restore may lose the deputy and repeat that step.
+		marks.Remote = msg.RemoteMarks{StartKey: stepKey(t, out.Target, out), Kept: out.Kept, Follows: w.LineageOrZero().Earlier > 0}
 
-	// This one lets the engine warn if an ended deputy answers. The engine itself marks the starts of runs with
-	// a predecessor, because it knows which of those follow a restart.
-	if w := t.Workflow; w.Lineage == nil && !w.Follows {
-		marks = append(marks, msg.Header{Name: msg.HeaderRenewedAt, Value: strconv.FormatInt(int64(t.Now)+1, 10)})
-	}
-	out.Headers = msg.Inherit(out.Headers, marks)
+		// This one lets the engine warn if an ended deputy answers. The engine itself marks the starts of runs with
+		// a predecessor, because it knows which of those follow a restart.
+		if w.Lineage == nil && !w.Follows {
+			marks.Start.RenewedAt = t.Now + 1
+		}
+	})
 }
 
 // stepKey returns the idempotency key of a workflow's message. It follows from the run, so a turn that a restore repeats has the

@@ -21,7 +21,7 @@ func (t *turn) addTrace(added *row, number uint64) {
 	if added == nil || added.Trace != "" {
 		return
 	}
-	added.Trace = spans.Cause(t.Message)
+	added.Trace = t.Cause
 	if added.Trace == "" {
 		return
 	}
@@ -37,7 +37,7 @@ func (t *turn) addTrace(added *row, number uint64) {
 
 // tracesAfter returns the traces of some entries after a number, or nil without tracing.
 func (t *turn) tracesAfter(number uint64, count int) ([]string, error) {
-	if spans.Cause(t.Message) == "" {
+	if t.Cause == "" {
 		return nil, nil
 	}
 	traces := make([]string, count)

@@ -11,9 +11,9 @@ import (
 
 // runsAfterDebounce asks with a place, and reports whether the ticket gets a permit once its key is quiet.
 func (r *rig) runsAfterDebounce(place string) bool {
-	r.headers = []msg.Header{{Name: burst.Header, Value: place}}
+	r.marks = msg.MarksOf(msg.RareMarks{Queue: msg.QueueMarks{Place: place}})
 	r.ask(msg.Note{Key: "doc"})
-	r.headers = nil
+	r.marks = msg.Marks{}
 
 	r.pass(2 * time.Second)
 	if len(r.granted) == 0 {

@@ -23,7 +23,7 @@ type rig struct {
 	granted  []string // without receive
 	last     *msg.Outcome
 	asked    msg.Index
-	headers  []msg.Header // of the next messages
+	marks    msg.Marks // of the next messages
 }
 
 const epoch = msg.Time(1_800_000_000 * time.Second)
@@ -44,7 +44,7 @@ func newRig(o Options) *rig {
 
 func (r *rig) turn(handler string, sender msg.Ref, input msg.Payload) *msg.Outcome {
 	o := r.program.Turn(context.Background(), &msg.Turn{Now: r.now, State: r.snapshot,
-		Message: &msg.Message{Sender: sender, Target: Ref("q"), Handler: handler, Payload: input, Headers: r.headers}})
+		Message: &msg.Message{Sender: sender, Target: Ref("q"), Handler: handler, Payload: input, Marks: r.marks}})
 	if r.last = o; o.Fault != "" {
 		panic(o.Fault)
 	}

@@ -228,7 +228,7 @@ type latest struct {
 	ID    string
 	First msg.Time // when the first of the tickets arrived that it has superseded
 	Held  bool     // it waits for a quiet key, and is not in order
-	Place string   // see burst.Header; may be empty
+	Place string   // see package burst; may be empty
 }
 
 // Fields implements codec.Noun.

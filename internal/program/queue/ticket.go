@@ -33,7 +33,7 @@ func (t *turn) admit(id string, w *ticket, n *msg.Note) {
 	work := cmp.Or(n.Work, n.Activity, t.Message.Sender.Kind)
 	limits := t.limitsOf(k)
 	fresh := !n.Again || invariant.Mutated(invariant.RefuseRetry)
-	place := msg.HeaderOf(t.Message.Headers, burst.Header)
+	place := t.Message.Marks.Queue().Place
 	debounced := fresh && limits.Debounce > 0 && t.mayDebounce(k, n, place)
 
 	// Grant at once if nothing is in the way, which is known only if settle has finished its work.

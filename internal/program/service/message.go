@@ -97,9 +97,7 @@ func headersOf(from map[string]string) (headers []msg.Header) {
 func headerMap(headers []msg.Header) map[string]string {
 	m := make(map[string]string, len(headers))
 	for _, h := range headers {
-		if h.Name != msg.HeaderFields && h.Name != msg.HeaderOnConflict && h.Name != msg.HeaderRemoteMessage {
-			m[strings.ToLower(h.Name)] = h.Value
-		}
+		m[strings.ToLower(h.Name)] = h.Value
 	}
 	return m
 }
@@ -115,7 +113,7 @@ const (
 	RenewIfFailed = "renew_if_failed"
 )
 
-// setPolicy gives a message, which has its headers, the conflict policy of its request.
+// setPolicy gives a message the conflict policy of its request.
 func setPolicy(out *msg.Outgoing, r *client.Request) error {
 	if r.OnConflict == "" {
 		return nil
@@ -124,6 +122,6 @@ func setPolicy(out *msg.Outgoing, r *client.Request) error {
 	if !known {
 		return msg.Invalid("unknown conflict policy %q; use attach, reject, replace, renew, reject_if_open or renew_if_failed", r.OnConflict)
 	}
-	out.OnConflict, out.Headers = policy.Stored(out.Headers)
+	out.OnConflict = policy
 	return nil
 }

@@ -141,7 +141,7 @@ func (r *Run) noteRemoteSend(out *msg.Outgoing) {
 func (r *Run) deputyFor(out *msg.Outgoing) (isRemote bool) {
 	to, _ := r.remoteOf(out.Target.Kind)
 	out.Crosses = to != nil
-	if to != nil && out.Policy() == msg.ConflictAttach {
+	if to != nil && out.OnConflict == msg.ConflictAttach {
 		out.Target.Kind = to.DeputyKind(out.Target.Kind)
 		out.Affinity = ""
 	}

@@ -98,7 +98,7 @@ func (r *Run) ParkIfRenamed(subject string, of *shape.Shape, result msg.Payload,
 // postponeRenamed returns the outcome of an attempt whose input has a field that looks renamed, or nil. The activity
 // waits for code that can read it.
 func (p *Program) postponeRenamed(t *msg.TaskRun) *msg.TaskOutcome {
-	written := msg.HeaderOf(t.Task.Headers, msg.HeaderFields)
+	written := t.Task.InputFields
 	if written == "" && !t.FieldLog.HasChanges() {
 		return nil
 	}

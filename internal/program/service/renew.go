@@ -56,7 +56,7 @@ func DelayedCondition(name string) *msg.Error {
 // awaitingFormat returns the outcome of a turn before msg.ReaderRules. One with a renewing start has to wait.
 func awaitingFormat(o *msg.Outcome) *msg.Outcome {
 	for n := range o.Sends {
-		if policy := o.Sends[n].Policy(); policy.Renews() {
+		if policy := o.Sends[n].OnConflict; policy.Renews() {
 			return &msg.Outcome{Run: o.Run, Fault: msg.RenewTooEarly(policy).Message, Passing: true}
 		}
 	}

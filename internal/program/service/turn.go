@@ -136,6 +136,9 @@ func (t *Turn) Header(name string) string {
 	return ""
 }
 
+// Caller returns the name of the client that has logged in, or "".
+func (t *Turn) Caller() string { return t.live().turn.Message.Marks.Caller() }
+
 // Context returns the context of the turn, with the values of interceptors.
 func (t *Turn) Context() context.Context { return t.live().context }
 
@@ -157,9 +160,8 @@ func (t *Turn) Info() Info {
 	m := t.live().turn.Message
 	info := Info{
 		Target: m.Target, Handler: t.handler.declaration.Name,
-		Attempt: int(t.turn.Attempt), Header: headerMap(m.Headers), Caller: msg.CallerOf(m.Headers),
+		Attempt: int(t.turn.Attempt), Header: headerMap(m.Headers), Caller: m.Marks.Caller(),
 	}
-	delete(info.Header, msg.HeaderCaller)
 	if !m.Invocation.IsZero() {
 		info.ID = m.Invocation.String()
 	}

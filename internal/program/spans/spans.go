@@ -17,13 +17,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
-// HeaderCause has the trace that the events or entries of a turn keep. Package tracing adds it to a copy of the
-// message, so it is never stored.
-const HeaderCause = ":cause"
-
-// Cause returns the value of HeaderCause. It is empty exactly if the program does not trace.
-func Cause(m *msg.Message) string { return msg.HeaderOf(m.Headers, HeaderCause) }
-
 // Starter begins the span of a delivery to a subscription, sink or endpoint. The cause is a stored trace, or empty.
 // End takes the problem of the delivery, or "".
 type Starter func(ctx context.Context, receiver, cause string) (_ context.Context, end func(problem string))

@@ -17,7 +17,7 @@ import (
 
 // traceToKeep returns the trace that an event is stored with. Only an event from a source has its own.
 func (t *turn) traceToKeep(e *Event) string {
-	cause := spans.Cause(t.Message)
+	cause := t.Cause
 	if cause == "" {
 		return ""
 	}

@@ -26,7 +26,7 @@ func (x *Context) Child(o msg.Outgoing, policy ParentClose) *Future {
 	if x.isCancelled(r) {
 		return x.refuse(msg.StepChild, o.Target.String(), policy != CloseCancel)
 	}
-	if o.Policy().IsConditional() {
+	if o.OnConflict.IsConditional() {
 		r.markPolicy(&o)
 	}
 	o.Kept = policy != CloseCancel
@@ -38,7 +38,7 @@ func (x *Context) Child(o msg.Outgoing, policy ParentClose) *Future {
 // markPolicy records the policy of the child that the run starts next. It leaves a start alone that the journal has without
 // this mark: the step's hash reports that difference.
 func (r *run) markPolicy(start *msg.Outgoing) {
-	mark := msg.PolicyMark(start.Policy(), start.Target.String())
+	mark := msg.PolicyMark(start.OnConflict, start.Target.String())
 	if r.cursor.Peek() == nil || r.cursor.HasPatch(mark.Hash) {
 		r.addStep(journal.Request{Kind: msg.StepPatch, Name: [3]string{mark.Name}, Hash: mark.Hash})
 	}
@@ -86,6 +86,6 @@ func (r *run) stopChild(step msg.StepNumber) {
 	if r.cursor.Replaying() {
 		return
 	}
-	headers := []msg.Header{{Name: msg.HeaderStillWaits, Value: "true"}}
-	r.writer.Send(&msg.Outgoing{Target: c.target, Affinity: c.affinity, Kind: msg.MessageCancel, Headers: headers})
+	marks := msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{StillWaits: true}})
+	r.writer.Send(&msg.Outgoing{Target: c.target, Affinity: c.affinity, Kind: msg.MessageCancel, Marks: marks})
 }

@@ -96,7 +96,7 @@ func appendValue(b []byte, v reflect.Value) []byte {
 	case kind == reflect.Pointer:
 		return appendValue(b, v.Elem())
 	case kind == reflect.Struct:
-		return appendFields(b, v)
+		return appendFields(b, asRecorded(v))
 	case kind == reflect.String:
 		return fmt.Appendf(b, "'%s'", v.String())
 	case kind == reflect.Array:
@@ -123,6 +123,17 @@ var recordedOrder = strings.Fields(`
 var outcomeFields = slices.SortedStableFunc(reflect.TypeFor[msg.Outcome]().Fields(), func(a, b reflect.StructField) int {
 	return slices.Index(recordedOrder, a.Name) - slices.Index(recordedOrder, b.Name)
 })
+
+// asRecorded returns a struct as the recordings have it, with its marks among its headers.
+func asRecorded(v reflect.Value) reflect.Value {
+	if v.Type() != reflect.TypeFor[msg.Outgoing]() {
+		return v
+	}
+	out := v.Interface().(msg.Outgoing)
+	out.Headers, out.OnConflict = msg.EncodeHeaders(out.Headers, out.Marks, out.OnConflict)
+	out.Marks = msg.Marks{}
+	return reflect.ValueOf(out)
+}
 
 func appendFields(b []byte, v reflect.Value) []byte {
 	b = append(b, '{')

@@ -65,7 +65,7 @@ func (r *run) buryOrphans() {
 			continue
 		}
 		f.reported = true
-		headers := append(slices.Clip(m.Headers), msg.Header{Name: msg.HeaderFailure, Value: msg.Shortened(f.err.Error(), msg.ReasonBytesMax)})
-		r.writer.Send(&msg.Outgoing{Target: m.Target, Affinity: m.Affinity, Handler: m.Handler, Payload: m.Payload, Headers: headers})
+		marks := msg.MarksOf(msg.RareMarks{Letter: msg.LetterMarks{Failure: msg.Shortened(f.err.Error(), msg.ReasonBytesMax)}})
+		r.writer.Send(&msg.Outgoing{Target: m.Target, Affinity: m.Affinity, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers, Marks: marks})
 	}
 }

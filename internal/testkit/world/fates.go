@@ -146,11 +146,11 @@ func (v verdict) ofStart(m *msg.Message) Fate {
 
 // followsRun reports whether the policy of a start asks for a new run after this one.
 func followsRun(start *msg.Message, w *msg.Workflow) bool {
-	switch policy := start.Policy(); {
+	switch policy := start.OnConflict; {
 	case w.Tombstone:
 		return false
 	case policy == msg.ConflictRejectIfOpen:
-		isRepaired := w.LineageOrZero().Verdict == msg.VerdictRepaired && msg.HeaderOf(start.Headers, msg.HeaderRepeat) != ""
+		isRepaired := w.LineageOrZero().Verdict == msg.VerdictRepaired && start.Marks.Restart().Repeat
 		return w.Status.Ended() && !isRepaired
 	default:
 		return policy == msg.ConflictRenewIfFailed && w.Status == msg.WorkflowFailed

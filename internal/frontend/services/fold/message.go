@@ -176,7 +176,7 @@ func (f *Fold) signal(e *effect) {
 func (f *Fold) refuse(command frames.Frame, err *msg.Error) {
 	if f.guarded {
 		f.out.Sends = append(f.out.Sends, msg.Outgoing{Target: f.target.Object(), Handler: invoke.ObjectRefuse, Payload: invoke.Frames(command),
-			Headers: []msg.Header{{Name: msg.HeaderReason, Value: "in " + f.id.String() + ", " + err.Message}}})
+			Marks: msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{Reason: "in " + f.id.String() + ", " + err.Message}})})
 	}
 }
 

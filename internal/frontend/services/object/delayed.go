@@ -2,7 +2,6 @@ package object
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,14 +23,17 @@ const (
 	skewMax    = time.Minute // of clocks. A run that enters earlier than this before its time was restarted
 )
 
-// takeDelay moves invoke.HeaderDelay from the headers of a start into its time.
+// takeDelay moves the delay from the marks of a start into its time.
 func (t *turn) takeDelay(start *msg.Outgoing) {
 	if start.NotBefore == 0 {
 		return
 	}
-	if delay, err := time.ParseDuration(msg.HeaderOf(start.Headers, invoke.HeaderDelay)); err == nil {
-		start.NotBefore = t.Now.Add(delay)
-		start.Headers = slices.DeleteFunc(start.Headers, func(h msg.Header) bool { return h.Name == invoke.HeaderDelay })
+	if asked := start.Marks.Start(); asked.HasDelay {
+		start.NotBefore = t.Now.Add(asked.Delay)
+		start.Marks.Update(func(marks *msg.RareMarks) {
+			marks.Start.Delay = 0
+			marks.Start.HasDelay = false
+		})
 	}
 }
 

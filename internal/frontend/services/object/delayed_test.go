@@ -61,14 +61,14 @@ func TestStateOfAWorkflowLastsForItsOwnRetention(t *testing.T) {
 
 func TestDelayOfAClientCountsByTheClockOfTheObject(t *testing.T) {
 	const now = msg.Time(5 * time.Hour)
-	for want, headers := range map[msg.Time][]msg.Header{
-		now.Add(50 * time.Second): {{Name: invoke.HeaderDelay, Value: "50s"}},
-		msg.Time(time.Hour):       nil, // from a handler, or from an older node
+	for want, marks := range map[msg.Time]msg.Marks{
+		now.Add(50 * time.Second): msg.MarksOf(msg.RareMarks{Start: msg.StartMarks{Delay: 50 * time.Second, HasDelay: true}}),
+		msg.Time(time.Hour):       {}, // from a handler, or from an older node
 	} {
-		m := &msg.Message{Handler: invoke.ObjectSendLater, Headers: headers, Payload: msg.Payload{Body: []byte(sendAt(1, time.Hour))}}
+		m := &msg.Message{Handler: invoke.ObjectSendLater, Marks: marks, Payload: msg.Payload{Body: []byte(sendAt(1, time.Hour))}}
 		start := Turn(&msg.Turn{Now: now, Facts: true, State: newRig(t).snapshot(), Message: m}, time.Hour).Sends[0]
-		if start.NotBefore != want || msg.HeaderOf(start.Headers, invoke.HeaderDelay) != "" {
-			t.Errorf("got a start at %d with %v, want one at %d without the delay", start.NotBefore, start.Headers, want)
+		if start.NotBefore != want || start.Marks.Start() != (msg.StartMarks{}) {
+			t.Errorf("got a start at %d with %v, want one at %d without the delay", start.NotBefore, start.Marks.Start(), want)
 		}
 	}
 }

@@ -144,7 +144,7 @@ func (t *turn) keeps(field string) bool {
 
 // refuse fails, so that its message becomes a dead letter.
 func (t *turn) refuse() *msg.Error {
-	return msg.Invalid("the command has no receiver: %s", msg.HeaderOf(t.Message.Headers, msg.HeaderReason))
+	return msg.Invalid("the command has no receiver: %s", t.Message.Marks.Call().Reason)
 }
 
 // malformed returns the error for an input that no part of the front end sends.

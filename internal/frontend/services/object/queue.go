@@ -3,7 +3,6 @@ package object
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -41,7 +40,7 @@ func (t *turn) start() *msg.Error {
 	_, booked := t.stored.Entry(fieldBooked, run.Key)
 	isNew := !placed && !booked
 	if isNew {
-		out := msg.Outgoing{Target: run, Handler: msg.HandlerRun, Payload: m.Payload, Headers: withParent(m.Headers, m.Sender), NotBefore: in.Due}
+		out := msg.Outgoing{Target: run, Handler: msg.HandlerRun, Payload: m.Payload, Headers: m.Headers, Marks: withParent(m.Marks, m.Sender), NotBefore: in.Due}
 		t.takeDelay(&out)
 		if err := t.begin(out, waiter{id: run.Key, sort: in.Sort}); err != nil {
 			return err
@@ -73,11 +72,13 @@ func (t *turn) begin(start msg.Outgoing, w waiter) *msg.Error {
 	return nil
 }
 
-// withParent returns a copy of headers that names the sender of a message, which the engine would take to be the object.
-func withParent(headers []msg.Header, sender msg.Ref) []msg.Header {
-	list := append(slices.Clone(headers), msg.Header{Name: msg.HeaderParent, Value: sender.String()})
-	slices.SortFunc(list, func(a, b msg.Header) int { return strings.Compare(a.Name, b.Name) })
-	return list
+// withParent returns marks that name the sender of a message, which the engine would take to be the object.
+func withParent(marks msg.Marks, sender msg.Ref) msg.Marks {
+	marks.Update(func(marks *msg.RareMarks) {
+		marks.Call.Parent = sender
+		marks.Call.HasParent = true
+	})
+	return marks
 }
 
 // addPlace returns the key of a new place for a run, and sends the message whose reply removes it.
@@ -191,7 +192,7 @@ func (t *turn) forward() *msg.Error {
 	case invoke.ObjectCancel:
 		cancel := invoke.Cancel(id.Ref())
 		if sender := t.Message.Sender; sender.Kind != invoke.Kind { // a Go workflow cancels only its own children
-			cancel.Headers = withParent(cancel.Headers, sender)
+			cancel.Marks = withParent(cancel.Marks, sender)
 		}
 		t.outcome.Sends = []msg.Outgoing{cancel}
 	case invoke.ObjectAttach:

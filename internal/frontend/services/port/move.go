@@ -28,7 +28,7 @@ func (c Config) Resume(ctx context.Context, resume msg.Request, deployment strin
 
 	send := func(r *msg.Request) msg.Reply {
 		r.Hidden = true
-		r.Headers = resume.Headers
+		r.Marks = resume.Marks
 		r.Traceparent = resume.Traceparent
 		return c.Door.Do(ctx, r)
 	}

@@ -150,7 +150,7 @@ func (x exchange) submitInOrder(in *invoke.Input, request *msg.Request) (existed
 		return x.submit(in, request)
 	}
 	booking := invoke.Request(msg.OperationCall, invoke.Book(in, invoke.Start(in, false, request.NotBefore), false))
-	booking.Headers = []msg.Header{{Name: invoke.HeaderDelay, Value: request.NotBefore.Std().Sub(x.Now()).String()}}
+	booking.Marks = msg.MarksOf(msg.RareMarks{Start: msg.StartMarks{Delay: request.NotBefore.Std().Sub(x.Now()), HasDelay: true}})
 	existed, err = x.submit(in, booking)
 	if err != nil && err.Code == msg.CodeNotFound { // the object is on a node of release 0.4.0, which lacks the handler
 		return x.submit(in, request)

@@ -18,8 +18,10 @@ const (
 // Append appends the encoding of a frame. A reply that is too large becomes an error with
 // msg.CodePayloadTooLarge.
 func Append(b []byte, f *Frame) []byte {
-	if f.Request != nil && f.Request.Remote {
-		f = withRemoteBit(f)
+	if r := f.Request; r != nil && hasFactsWithoutField(r) {
+		sent := *f // other receivers share the frame and its request
+		sent.Request = encodeRequest(*r)
+		f = &sent
 	}
 
 	begin := len(b)
@@ -42,12 +44,43 @@ func Append(b []byte, f *Frame) []byte {
 // the request by its old rules, but it answers an unknown operation with msg.CodeUnavailable.
 const remoteBit msg.Operation = 0x80
 
-// withRemoteBit returns a copy of a frame, because other receivers share its request.
-func withRemoteBit(f *Frame) *Frame {
-	marked := *f
-	marked.Request = new(*f.Request)
-	marked.Request.Operation |= remoteBit
-	return &marked
+// hasFactsWithoutField reports whether encodeRequest would change a request.
+func hasFactsWithoutField(r *msg.Request) bool {
+	return r.Remote || !r.Marks.IsZero() || r.OnConflict.IsConditional() || len(r.Starts) > 0
+}
+
+// encodeRequest returns a request whose operation and headers have the facts that the wire has no field for.
+func encodeRequest(r msg.Request) *msg.Request {
+	if r.Operation == msg.OperationAwait {
+		r.Headers = make([]msg.Header, len(r.Starts))
+		for n, start := range r.Starts {
+			r.Headers[n] = msg.Header{Name: start.ID, Value: start.Key}
+		}
+	} else {
+		r.Headers, r.OnConflict = msg.EncodeHeaders(r.Headers, r.Marks, r.OnConflict)
+	}
+
+	if r.Remote {
+		r.Operation |= remoteBit
+	}
+	return &r
+}
+
+// decodeRequest is the inverse of encodeRequest.
+func decodeRequest(r *msg.Request) {
+	r.Remote = r.Operation&remoteBit != 0
+	r.Operation &^= remoteBit
+
+	// The id of a run may look like the name of a mark.
+	if r.Operation == msg.OperationAwait {
+		for _, h := range r.Headers {
+			r.Starts = append(r.Starts, msg.NamedStart{ID: h.Name, Key: h.Value})
+		}
+		r.Headers = nil
+	}
+	if len(r.Headers) > 0 {
+		r.Headers, r.Marks, r.OnConflict = msg.DecodeHeaders(r.Headers, r.OnConflict)
+	}
 }
 
 // Decode decodes a frame, which keeps no reference to b. Kind and Request.Operation may be
@@ -57,9 +90,8 @@ func Decode(b []byte) (*Frame, error) {
 	if err := codec.DecodeKnown("Frame", b, (*frame)(f)); err != nil {
 		return nil, err
 	}
-	if r := f.Request; r != nil && r.Operation&remoteBit != 0 {
-		r.Operation &^= remoteBit
-		r.Remote = true
+	if f.Request != nil {
+		decodeRequest(f.Request)
 	}
 	if f.Probe != nil && f.Probe.Search != nil {
 		f.Probe.Search.Places = placesOf(f.Probe.Search)

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -23,6 +24,9 @@ func (f *filler) fill(v reflect.Value) {
 		v.Set(reflect.New(v.Type().Elem()))
 		f.fill(v.Elem())
 	case reflect.Struct:
+		if d, ok := v.Addr().Interface().(*msg.Delivery); ok {
+			defer func() { d.OnConflict = msg.ConflictRejectIfOpen }() // it has no other policies than conditional ones
+		}
 		for i := range v.NumField() {
 			if v.Type().Field(i).IsExported() && v.Field(i).Type() != reflect.TypeFor[msg.Advice]() {
 				f.fill(v.Field(i))
@@ -63,6 +67,8 @@ func TestEveryFieldOfAFrameIsEncoded(t *testing.T) {
 	f.Probe.Runner, f.Probe.Err = msg.Party{}, nil                  // such a probe stays in its node
 	f.Reply.Err.Advice = msg.Advice{PauseSeconds: 7, Refusal: true} // No other advice leaves its node.
 	f.Probe.Search.Places = placesOf(f.Probe.Search)
+	f.Request.Children = false // It stays in its node.
+	f.Request.Starts = nil     // Only an await has them.
 	got, err := Decode(Append(nil, f))
 	if err != nil {
 		t.Fatal(err)
@@ -142,5 +148,32 @@ func TestRemoteRequestHasAnOperationThatOlderNodesRefuse(t *testing.T) {
 	}
 	if older.Request.Operation < msg.OperationCount || sent.Operation != msg.OperationSubmit || msg.OperationCount >= remoteBit {
 		t.Errorf("an older node reads the operation %d, and the sender keeps %d", older.Request.Operation, sent.Operation)
+	}
+}
+
+// Nodes of release 0.9.0 read these facts from the headers of a request.
+func TestMarksAndStartsOfARequestTravelAsHeaders(t *testing.T) {
+	start := msg.Request{Operation: msg.OperationSubmit, OnConflict: msg.ConflictRejectIfOpen, Headers: []msg.Header{{Name: "tenant", Value: "acme"}},
+		Marks: msg.MarksOf(msg.RareMarks{Start: msg.StartMarks{NoWait: true}})}
+	start.Marks.SetCaller("ada")
+	await := msg.Request{Operation: msg.OperationAwait, Remote: true, Starts: []msg.NamedStart{{ID: "b", Key: "1"}, {ID: ":caller", Key: "2"}}}
+
+	for want, r := range map[string]*msg.Request{
+		"reject [{:caller ada} {:no-wait true} {:on-conflict reject_if_open} {tenant acme}]": &start,
+		"attach [{b 1} {:caller 2}]": &await,
+	} {
+		before := *r
+		encoded := Append(nil, &Frame{Kind: KindRequest, Request: r})
+
+		var older Frame
+		if err := codec.DecodeKnown("Frame", encoded, (*frame)(&older)); err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(older.Request.OnConflict.Name(), " ", older.Request.Headers); got != want {
+			t.Errorf("got %s on the wire, want %s", got, want)
+		}
+		if got, err := Decode(encoded); err != nil || !reflect.DeepEqual(*got.Request, before) || !reflect.DeepEqual(*r, before) {
+			t.Errorf("got %+v and %v, and the sender keeps %+v, want %+v", got, err, r, before)
+		}
 	}
 }

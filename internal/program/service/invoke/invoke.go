@@ -46,17 +46,13 @@ const (
 	ObjectAttach = "attach" // an id as a JSON string; a tail call of Attach
 	ObjectDetach = "detach" // the payload of Detach; sends that message
 	ObjectOutput = "output" // an id as a JSON string; a tail call of Output
-	ObjectRefuse = "refuse" // Frames with one command that has no receiver; fails with msg.HeaderReason, for a dead letter
+	ObjectRefuse = "refuse" // Frames with one command that has no receiver; fails with the reason in its marks, for a dead letter
 	ObjectState  = "state"  // read: no input; the fields StartState and StartPartial of a frames.Message
 
 	// These two take an Input with Due. They have their own names, because release 0.4.0 would ignore that field.
 	ObjectCallLater = "call-later"
 	ObjectSendLater = "send-later"
 )
-
-// HeaderDelay has the delay of an ObjectSendLater from a client, as a duration. It replaces the time in the input,
-// which is by the clock of the node that the client has asked. Releases up to 0.6.0 use that time.
-const HeaderDelay = ":delay"
 
 // The attributes of a run, in their order. The values are JSON strings.
 const (
@@ -193,7 +189,8 @@ func Output(id ID) msg.Outgoing { return msg.Outgoing{Target: id.Ref(), Handler:
 
 // Cancel returns the message that cancels a run. Its reason tells it from a kill.
 func Cancel(run msg.Ref) msg.Outgoing {
-	return msg.Outgoing{Target: run, Kind: msg.MessageCancel, Headers: []msg.Header{{Name: msg.HeaderReason, Value: "a handler has cancelled it"}}}
+	marks := msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{Reason: "a handler has cancelled it"}})
+	return msg.Outgoing{Target: run, Kind: msg.MessageCancel, Marks: marks}
 }
 
 // IsKill reports whether a cancellation comes from an invocation that was terminated, restarted or killed.

@@ -92,7 +92,7 @@ func TestOnlyWholeIDsAreParsed(t *testing.T) {
 func TestOnlyABareCancellationFromAnInvocationKills(t *testing.T) {
 	run := someInput.ID.Ref()
 	for by, want := range map[*msg.Origin]bool{
-		nil: false, {Sender: run}: true, {Sender: msg.Ref{Kind: "order"}}: false, {Sender: run, Reason: Cancel(run).Headers[0].Value}: false,
+		nil: false, {Sender: run}: true, {Sender: msg.Ref{Kind: "order"}}: false, {Sender: run, Reason: Cancel(run).Marks.Call().Reason}: false,
 	} {
 		if IsKill(&msg.Delivery{By: by}) != want {
 			t.Errorf("%+v: want %v", by, want)

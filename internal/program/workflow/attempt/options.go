@@ -21,7 +21,7 @@ type Options struct {
 	WorkerKey   uint32     // see msg.WorkerKeyOf; 0: none
 	Retry       *msg.Retry // nil: the default
 	Mistakes    []string   // invalid values of options
-	InputFields string     // see msg.HeaderFields; may be empty
+	InputFields string     // see msg.Task; may be empty
 }
 
 // timeMax bounds timeouts: a hundred years.
@@ -67,14 +67,12 @@ const (
 func (o *Options) Task(name string, input msg.Payload, now msg.Time) (t msg.Task) {
 	t.Activity, t.Input, t.Timeout, t.Heartbeat, t.Retry = name, input, o.Timeout, o.Heartbeat, o.retry()
 	t.WorkerKey = o.WorkerKey
+	t.InputFields = o.InputFields
 	if o.AtMostOnce {
 		t.SetAtMostOnce()
 	}
 	if o.Within > 0 {
 		t.Deadline = now.Add(o.Within)
-	}
-	if o.InputFields != "" {
-		t.Headers = []msg.Header{{Name: msg.HeaderFields, Value: o.InputFields}}
 	}
 	return t
 }
