@@ -27,7 +27,7 @@ type EraseOption struct {
 
 // Leftover names data that an erasure has not removed, although it may belong to the customer.
 type Leftover struct {
-	Type     string // "not_begun", "never_began", "other_attribute", "not_derived", "earlier_run", "later_run", "older_node", "spared", "schedule", "source", "waiting", "dead_letter", "sink" or "remote"
+	Type     string // "not_begun", "never_began", "other_attribute", "not_derived", "earlier_run", "later_run", "spared", "schedule", "source", "waiting", "dead_letter", "sink" or "remote"
 	Kind     string // a workflow, a kind of entities, "source" or "sink"
 	Key      string // the id of a run or a schedule, the key of an entity, the name of a source or sink, or "*" if it is unknown
 	HasValue bool   // the id, the input or another attribute of a run has the value that [Attribute.Erase] has searched

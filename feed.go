@@ -203,10 +203,7 @@ func (f Feed[T]) SetEndpoint(c *ClientContext, key string, e Endpoint) error {
 }
 
 func (f feed) setEndpoint(c *ClientContext, key string, e Endpoint) error {
-	body := map[string]string{"url": e.URL, "secret": e.Secret, "old_secret": e.OldSecret, "after": e.After}
-	if e.Receipt != "" { // servers of release 0.4.0 refuse the member
-		body["receipt"] = e.Receipt
-	}
+	body := map[string]string{"url": e.URL, "secret": e.Secret, "old_secret": e.OldSecret, "after": e.After, "receipt": e.Receipt}
 	return f.steer(c, client.SetEndpoint, key, e.Name, body)
 }
 

@@ -70,7 +70,7 @@ func findRuns(c *ClientContext, workflow string, f RunFilter) iter.Seq2[FoundRun
 				return
 			}
 
-			// The prefix is applied here, because a server of release 0.8.0 has no such filter.
+			// The prefix is applied here, because the server has no such filter.
 			for _, run := range page.Workflows {
 				if strings.HasPrefix(run.ID, f.Prefix) && !yield(FoundRun(run), nil) {
 					return

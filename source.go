@@ -19,7 +19,7 @@ type SourceRule struct {
 	Start      string // of a new source: oldest, the default, or newest
 	Tombstones string // delete, skip or deliver; by default they are dead letters
 
-	// OnConflict is [Attach], the default, or [Renew] if To is a workflow. Renew needs data format 7, as [Carry] does.
+	// OnConflict is [Attach], the default, or [Renew] if To is a workflow.
 	// A row of an outbox with the key and the input of a run is a dead letter by default, and is skipped if you set Attach.
 	OnConflict ConflictPolicy
 }

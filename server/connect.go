@@ -20,7 +20,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
-	"github.com/holdfast-io/holdfast/internal/program/members"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
@@ -42,8 +41,6 @@ type connections struct {
 	budget atomic.Pointer[node.Budget]    // likewise
 	hooks  map[string]webhook.Hook
 	door   connect.DoorFunc // for the sinks of views, and for Short; New sets it
-
-	members members.Gate // the backend of a cluster or a replica tells it how to ask
 }
 
 // registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
@@ -74,9 +71,6 @@ func (c Config) openConnections() (*connections, error) {
 		return nil, err
 	}
 	all.EventLogs = slices.ContainsFunc(c.Frontends, func(f Frontend) bool { _, ok := f.(cloudstateFrontend); return ok })
-	if c.Cluster != "" || c.Replicas != "" {
-		all.Members = &all.members
-	}
 
 	var declared []*service.Webhook
 	if c.App != nil {
@@ -149,7 +143,6 @@ func (c *connections) checkRules(file connectFile) (err error) {
 }
 
 func (c *connections) close() {
-	c.members.Close()
 	for _, conn := range c.Brokers {
 		conn.Close()
 	}

@@ -80,9 +80,9 @@ func (g *gate) Begin(c *ingress.Call) bool {
 }
 
 // End implements httpapi.CallDoor.
-func (g *gate) End(ctx context.Context, c *ingress.Call, reply *msg.Reply, took time.Duration) {
+func (g *gate) End(_ context.Context, c *ingress.Call, reply *msg.Reply, took time.Duration) {
 	defer g.endRequest()
 	g.ingress.End(c, reply.Err != ingress.ErrLeft)
-	g.advise(ctx, reply)
+	g.advise(reply)
 	g.observe(c.Operation, reply.Err, took)
 }

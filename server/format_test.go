@@ -4,41 +4,15 @@ package server
 
 import (
 	"errors"
-	"log/slog"
-	"net/http"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/postgres"
-	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
-
-// raising is a Frontend that only declares format 2.
-type raising struct{ http.Handler }
-
-type raisingProgram struct{ noProgram }
-
-func (raisingProgram) Describe() program.Description { return program.Description{Reader: 2} }
-
-func (raising) Path() string                                               { return "/raising" }
-func (raising) Program() program.Program                                   { return raisingProgram{} }
-func (r raising) Renew() Frontend                                          { return r }
-func (raising) Open(pool.Door, *slog.Logger)                               {}
-func (raising) Close()                                                     {}
-func (raising) Joined(host.Cluster)                                        {}
-func (raising) Beat(*host.Directory)                                       {}
-func (raising) GroupOpened(uint16, msg.Epoch, map[msg.Partition]msg.Index) {}
-func (raising) GroupStopped(uint16, msg.Epoch)                             {}
-
-func raised(c Config) Config {
-	c.Frontends = []Frontend{raising{}}
-	return c
-}
 
 func TestNodeWaitsVisiblyForOneThatLacksTheFormatOfTheDoor(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")

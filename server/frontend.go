@@ -106,7 +106,6 @@ func (c Config) withFrontends(p program.Program) program.Program {
 	topics := c.topics(p)
 	topics.Outlet = c.connections.Outlet
 	topics.Brokers, topics.Restored = c.connections.Brokers, c.connections.Restored
-	topics.PlainIDs = c.connections.hasPlainIDs
 	more := []program.Program{topic.New(topics).WithServices(c.connections.App.Services), connect.New(c.connections.Config), c.connections.newViewSinks()}
 	more = append(more, c.serviceSchedules(p)...)
 	if !queue.IsServed(p.Describe()) {

@@ -8,12 +8,10 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/rollout"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/quiesce"
 	"github.com/holdfast-io/holdfast/internal/node/share"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/program/members"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
@@ -45,7 +43,6 @@ type gate struct {
 	remedy      func(*msg.Error) *msg.Error // adds the way to end a shortage of memory
 	found       func(query []byte)          // gets each view.Query that was answered; may be nil
 	listeners   atomic.Int64                // of feeds
-	members     *members.Gate
 
 	phase   atomic.Int32
 	door    httpapi.Door                 // set before phaseOpen
@@ -131,14 +128,12 @@ func (g *gate) doInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 		*reply = g.awaitForAttempt(ctx, r)
 	case r.Wait:
 		*reply = g.doWaiting(ctx, r, g.waiting)
-	case r.IfStarted || r.OnConflict != msg.ConflictAttach && r.OnConflict.Renews(): // most requests are spared the call
-		*reply = g.doConditional(ctx, r)
 	case g.ingress != nil:
 		g.ingress.DoInto(ctx, r, reply)
 	default:
 		*reply = g.door.Do(ctx, r)
 	}
-	g.advise(ctx, reply)
+	g.advise(reply)
 	failed := reply.Err
 	if failed == msg.ErrHeld && !isFirstTry && g.hold.IsDrain() { // an attempt may be the caller, by way of its own HTTP server
 		g.turnAway(ctx)
@@ -154,14 +149,10 @@ func (g *gate) doInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 	}
 }
 
-// advise adds the remedy to an error: the flag that ends a shortage of memory, or the members to upgrade.
-func (g *gate) advise(ctx context.Context, reply *msg.Reply) {
-	switch e := reply.Err; {
-	case e == nil:
-	case e.Has(msg.CodeMemoryShort):
+// advise adds to an error the flag that ends a shortage of memory.
+func (g *gate) advise(reply *msg.Reply) {
+	if e := reply.Err; e != nil && e.Has(msg.CodeMemoryShort) {
 		reply.Err = g.remedy(e)
-	default:
-		reply.Err = g.nameOlder(ctx, e)
 	}
 }
 
@@ -180,16 +171,6 @@ func (g *gate) doWaiting(ctx context.Context, r *msg.Request, waiting context.Co
 		reply.Err = refusals[phaseClosing]
 	}
 	return reply
-}
-
-// doConditional forwards a request that an older member could not decode.
-func (g *gate) doConditional(ctx context.Context, r *msg.Request) msg.Reply {
-	if g.members.Poll(rollout.RunConditions) != nil {
-		if err := g.members.Check(ctx, rollout.RunConditions); err != nil {
-			return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "Renew and IfStarted need release 0.6.0 on all members: %v", msg.Private(err.Error()))}
-		}
-	}
-	return g.door.Do(ctx, r)
 }
 
 // Listen implements httpapi.ListenDoor.

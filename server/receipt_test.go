@@ -3,7 +3,6 @@
 package server
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
@@ -72,17 +70,4 @@ func TestEventWaitsUntilItsSubscriptionRequiresNoReceipt(t *testing.T) {
 	s.says("GET", "/ui/topics/t", "", 200, "requires a receipt")
 	s.expect("PUT", receiptSubscription, fmt.Sprintf(`{"url":%q,"receipt":"none"}`, url), http.StatusNoContent, "")
 	s.answerWith("topics/t", fmt.Sprintf(`"url":%q,"next":1}`, url))
-}
-
-func TestReceiptsWaitForTheLastUpgrade(t *testing.T) {
-	s, url := startWithReceiver(t, Config{}, func(http.ResponseWriter, *http.Request) {})
-	s.gate.members.Swap(func(context.Context, int) error { return fmt.Errorf("%w: replica 2", host.ErrOlderNode) })
-	for _, path := range []string{receiptEndpoint, receiptSubscription} {
-		s.says("PUT", path, fmt.Sprintf(`{"url":%q,"receipt":"required"}`, url), 409, "replica 2")
-	}
-	err := customerFeed.SetEndpoint(s.Client().With(t.Context()), "k", holdfast.Endpoint{URL: url, Receipt: "required"})
-	if err == nil || !strings.Contains(err.Error(), "replica 2") {
-		t.Errorf("got %v, want the name of the older member", err)
-	}
-	s.says("PUT", receiptEndpoint, fmt.Sprintf(`{"url":%q}`, url), 200, "active")
 }

@@ -337,9 +337,6 @@ func writeData(t *testing.T, file string, write func(*testing.T, Config, writing
 func depotConfig(t *testing.T, name string) Config {
 	t.Helper()
 	c := Config{App: depotApp(), Partitions: 2, Retention: ages}
-	if strings.HasSuffix(name, raisedSuffix) {
-		c = raised(c)
-	}
 	_, format := parseName(name)
 	if format != 0 {
 		c = wharfConfig(c, format)

@@ -103,8 +103,6 @@ func New(c Config) (*Server, error) {
 	s.metrics.useClock(s.clock)
 	s.gate = newGate(s.program.Describe(), s.clock, s.metrics.request)
 	s.gate.remedy = s.explainShortage
-	s.gate.members = &c.connections.members
-	s.gate.description.Older = c.connections.admitReceipts
 	s.gate.description.Index = node.GuardIndexes(s.gate.description.Index, s.config.Logger) // an erasure derives attributes
 	c.feeds.register(s.metrics.registry, s.gate)
 	s.restored = newRestoredGauge(c.feeds)

@@ -3,17 +3,12 @@
 package server
 
 import (
-	"context"
 	"log/slog"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/msg/rollout"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
-	"github.com/holdfast-io/holdfast/internal/program/members"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -37,30 +32,11 @@ func (r *runningServer) wantPaid(id string, taken uint64) {
 	r.awaitPayments("each signal is taken once", func(s connect.Source) bool { return s.Taken == taken && s.Open == 0 && s.DeadLetters == 0 })
 }
 
-func checkSignalsAwaitTheUpgrade(nodes []*runningServer) {
-	var upgraded atomic.Bool
-	var refusals atomic.Int32
-	for _, s := range nodes {
-		var ask members.Ask
-		ask = s.gate.members.Swap(func(ctx context.Context, release int) error {
-			if upgraded.Load() {
-				return ask(ctx, release)
-			}
-			if release == rollout.SourceSignals.Release {
-				refusals.Add(1)
-			}
-			return host.ErrOlderNode
-		})
-	}
-	s := nodes[0]
+func checkSignalArrives(s *runningServer) {
 	if err := s.sources().SetSource(s.t.Context(), "payments", connect.SourceRule{From: "hook/shop", To: "signal/debt/paid", Key: "data.order"}); err != nil {
 		s.t.Fatal(err)
 	}
 	s.deliver("debt", "old", 0, 204)
-	s.awaitPayments("the signal waits", func(s connect.Source) bool {
-		return refusals.Load() > 1 && strings.Contains(s.Problem, host.ErrOlderNode.Error())
-	})
-	upgraded.Store(true)
 	s.wantPaid("debt", 1)
 }
 

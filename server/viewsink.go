@@ -36,7 +36,7 @@ func (c *connections) addDatabase(name, address string, outbox broker.Driver) er
 }
 
 func (c *connections) newViewSinks() program.Program {
-	return viewsink.New(viewsink.Config{Brokers: c.Brokers, Databases: c.Databases, Restored: c.Restored, PlainIDs: c.hasPlainIDs,
+	return viewsink.New(viewsink.Config{Brokers: c.Brokers, Databases: c.Databases, Restored: c.Restored,
 		Door: func(ctx context.Context, r *msg.Request) msg.Reply { return c.door(ctx, r) }})
 }
 

@@ -23,7 +23,7 @@ func checkHooksOfNodes(nodes ...*runningServer) {
 		s.deliver(fmt.Sprint(n), "new", 0, 204)
 	}
 	nodes[0].wantSales(ids...)
-	checkSignalsAwaitTheUpgrade(nodes)
+	checkSignalArrives(nodes[0])
 }
 
 func TestEachReplicaTakesWebhooks(t *testing.T) {

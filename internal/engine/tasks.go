@@ -208,7 +208,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 		return
 	}
 	a.noteBinding()
-	o.Err = o.Err.ToValidUTF8() // An older worker sends any bytes.
+	o.Err = o.Err.ToValidUTF8() // A worker can send any bytes.
 	a.limitOutcome(o)
 	a.noteStreams(o)
 	a.judgeOnce(o)

@@ -22,7 +22,7 @@ type SentSearch struct {
 	Letter  []byte    // HoldingLetters: SentPage.NextLetter of the previous slice
 }
 
-// Request returns the request for a slice. A node of release 0.4.0 ignores the payload, and replies with Findings.
+// Request returns the request for a slice.
 func (s SentSearch) Request(to Partition) *Request {
 	r := Survey{Subject: SubjectWaiting, Partition: to, From: s.From, Limit: 1}.Request()
 	r.Payload.Body, _ = json.Marshal(s) // all its types have a JSON form

@@ -230,7 +230,7 @@ type Request struct {
 	Exact       bool           // refuse an input with unknown fields
 	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
 	Hidden      bool           // a node has chosen Target, whose kind is hidden from callers
-	Bare        bool           // OperationWatch: the reply needs only Version; a node of 0.3.0 adds the state. OperationPending: activities need no values and errors
+	Bare        bool           // OperationWatch: the reply needs only Version. OperationPending: activities need no values and errors
 	IfStarted   bool           // OperationSubmit of a signal: refuse it unless the id has a run or an accepted start
 	Remote      bool           // another application sends it: a start owns the run that it begins, and a refused submission is remembered
 	Children    bool           // OperationErase of a bulk action: also the children of the runs; it stays in its process
@@ -860,8 +860,6 @@ type Outcome struct {
 	Park     bool   // with Fault: park the instance at once
 	Passing  bool   // with Fault: the cause is not in the instance and will end, so the input is tried until then
 	Exempt   bool   // keep it during a shortage of memory: it continues, stops or deletes accepted work
-	Reader   uint8  // the oldest format whose programs understand what the turn stores; 0 means any
-	Novel    bool   // the turn is stored only if all nodes have ReaderAnnounced
 	Erases   bool   // see Record
 	Later    bool   // the input gets no reply now: the program stores its ReplyTo and replies in a later turn of any instance
 

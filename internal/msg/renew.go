@@ -31,11 +31,6 @@ func EndedWith(output Payload, err *Error) *Workflow {
 	return &Workflow{Status: WorkflowFailed, Err: err}
 }
 
-// RenewTooEarly returns the refusal of a policy that renews before ReaderRules.
-func RenewTooEarly(p ConflictPolicy) *Error {
-	return Errorf(CodeUnavailable, "the policy %s needs data of %s: upgrade all nodes, or convert the data", p.Name(), ReaderName(ReaderRules))
-}
-
 // CodeTooManyCallers is a special case of CodeResourceExhausted, which the system adds to Error.Also.
 const CodeTooManyCallers = "too_many_callers"
 

@@ -56,7 +56,7 @@ type Undo struct {
 }
 
 // FailedStep is the step of a restart that stands for the step at which the run has failed. It is never
-// stored. An older node would ignore an option and do all steps again, but refuses a step that the run lacks.
+// stored.
 const FailedStep = ^StepNumber(0)
 
 // RestartOptions is a set of options of a restart. The numbers are stored.

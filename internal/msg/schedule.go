@@ -108,17 +108,6 @@ func (s Schedule) Times(due Time) iter.Seq[Time] {
 	}
 }
 
-// Reader returns the oldest format whose programs understand the schedule; 0 means any.
-func (s Schedule) Reader() uint8 {
-	if !strings.ContainsAny(s.Cron, "=@#Ll") {
-		return 0
-	}
-	if c, _ := parseCron(s.Cron); c.zone == nil && !c.named && !c.countsFromEnd() {
-		return 0 // such as JUL
-	}
-	return ReaderQueues
-}
-
 func nextEvery(after, due, every Time) Time {
 	if due > after {
 		return due
@@ -137,7 +126,6 @@ type cron struct {
 
 	ordinals  uint64         // see ordinalBit
 	eitherDay bool           // neither day field begins with *: a day has to match only one
-	named     bool           // the expression is one of cronNames
 	zone      *time.Location // nil: UTC
 }
 
@@ -180,7 +168,7 @@ func parseCron(expression string) (c cron, err error) {
 		}
 	}
 	fields := strings.Fields(expression)
-	if c.named = len(fields) > 0 && fields[0][0] == '@'; c.named {
+	if len(fields) > 0 && fields[0][0] == '@' {
 		if fields = strings.Fields(cronNames[strings.ToLower(strings.TrimSpace(expression))]); len(fields) == 0 {
 			return c, Invalid("cron %q is unknown: want @hourly, @daily, @weekly, @monthly, @yearly, or five fields", expression)
 		}

@@ -76,8 +76,8 @@ func (s Schedule) MissingDay() int {
 	return 0
 }
 
-// Novel reports whether release 0.3.0 would find no times in the schedule. See Outcome.Novel.
-func (s Schedule) Novel() bool {
+// HasDayOrLast reports whether the schedule has a day such as 30L, in which release 0.3.0 has found no times.
+func (s Schedule) HasDayOrLast() bool {
 	if !strings.ContainsAny(s.Cron, "Ll") {
 		return false
 	}

@@ -11,8 +11,8 @@ func TestMonthlyIsDueOnceInEachMonth(t *testing.T) {
 	berlin, _ := zone.Load("Europe/Berlin")
 	for day := 1; day <= 31; day++ {
 		s, err := MonthlyIn("Europe/Berlin", day, "0:30")
-		if got, clock := s.Monthly(); err != nil || got != day || clock != "00:30" || s.Novel() != (day == 29 || day == 30) || s.MissingDay() != 0 {
-			t.Fatalf("day %d: got %+v, %v, which is day %d at %s, novel %v", day, s, err, got, clock, s.Novel())
+		if got, clock := s.Monthly(); err != nil || got != day || clock != "00:30" || s.HasDayOrLast() != (day == 29 || day == 30) || s.MissingDay() != 0 {
+			t.Fatalf("day %d: got %+v, %v, which is day %d at %s, or the last one %v", day, s, err, got, clock, s.HasDayOrLast())
 		}
 		due := TimeOf(time.Date(2096, 1, 1, 0, 0, 0, 0, berlin))
 		for month := time.January; month <= 60; month++ { // 2100 is no leap year

@@ -104,14 +104,3 @@ func compareTimes(t *seedtest.T, s Schedule, from, until Time, want []Time) {
 		}
 	}
 }
-
-func TestOnlyNewerSyntaxRaisesTheReader(t *testing.T) {
-	for cron, want := range map[string]uint8{
-		"": 0, "0 3 * * *": 0, "0 3 1 JUL,jul SUN": 0,
-		"0 3 L * *": ReaderQueues, "0 3 1,l * *": ReaderQueues, "0 3 * * FRI#2": ReaderQueues, "@daily": ReaderQueues, "CRON_TZ=UTC 0 3 * * *": ReaderQueues,
-	} {
-		if got := (Schedule{Cron: cron}).Reader(); got != want {
-			t.Errorf("%q: got %d, want %d", cron, got, want)
-		}
-	}
-}

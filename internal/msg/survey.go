@@ -119,7 +119,7 @@ type Findings struct {
 	Tallies     []Tally
 	Rules       []KindRule // of Survey.Kind and of retired kinds; only the first partition of a log group has them
 	Doubts      []Doubt    // at most DoubtsMax
-	ListsDoubts bool       // the node has followed Survey.WithDoubts, which release 0.4.0 ignores
+	ListsDoubts bool       // the node has followed Survey.WithDoubts; only release 0.9.0 reads it
 	FromIndex   bool       // the first slice has all runs, from their index
 	Untallied   int        // failures that are in no tally, because there are too many causes
 

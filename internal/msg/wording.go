@@ -95,16 +95,9 @@ func Absent(entity Ref) *Error {
 // IsAbsent reports whether a message is that of Absent, and not about an unknown kind or path.
 func IsAbsent(message string) bool { return strings.HasSuffix(message, absentWords) }
 
-const noStepFormat = "the run has no step %d:"
-
 // NoStep returns the error of a restart from a step that a run does not have.
 func NoStep(step, steps StepNumber) *Error {
-	return Invalid(noStepFormat+" it has %d steps", step, steps)
-}
-
-// IsNoStep reports whether an error is the NoStep of a step. An earlier release answers so for FailedStep.
-func IsNoStep(e *Error, step StepNumber) bool {
-	return e != nil && e.Code == CodeInvalidArgument && strings.HasPrefix(e.Message, fmt.Sprintf(noStepFormat, step))
+	return Invalid("the run has no step %d: it has %d steps", step, steps)
 }
 
 // LacksParameter reports whether an error is that of an earlier release for a parameter that it does not know.

@@ -48,7 +48,6 @@ func Join(first Program, more ...Program) Program {
 			j.description.Services = d.Services
 		}
 		if n > 0 {
-			j.description.Reader = max(j.description.Reader, d.Reader)
 			j.description.Kinds = append(j.description.Kinds, d.Kinds...)
 			j.description.Activities = append(j.description.Activities, d.Activities...)
 			j.description.Events = append(slices.Clone(j.description.Events), d.Events...)

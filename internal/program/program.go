@@ -99,7 +99,6 @@ type Description struct {
 	Indexes     []view.Index  // of the code, sorted by view and kind
 	Expected    []string      // codes of errors that are ordinary outcomes of runs
 	Keys        *keyring.Ring // encrypt the data; may be nil
-	Reader      uint8         // as in msg.Outcome, for what the program declares
 	Carried     msg.Carried   // the headers that follow its work
 	Restored    msg.Time      // of the last restore of its data; 0 means none
 
@@ -139,10 +138,6 @@ type Description struct {
 
 	// Services has the handlers of services in other languages. Nil: the server runs none.
 	Services invoke.Directory
-
-	// Older returns the refusal that names the members of a deployment which may have release 0.4.0, or nil if there
-	// are none. A server sets it in the description of its Door. Nil: there is only this process.
-	Older func(context.Context) *msg.Error
 
 	// Startup lists requests for every start. They run one after the other, before
 	// others are admitted, and may address hidden kinds.
@@ -239,7 +234,6 @@ const (
 	ScheduleResume = "resume"
 	ScheduleDrop   = "drop"
 
-	// ScheduleRunIfIdle is no input of ScheduleRun, because release 0.8.0 would ignore that, and add a run.
 	ScheduleRunIfIdle = "run-if-idle"
 
 	SchedulePut      = "put"

@@ -63,7 +63,7 @@ func cancelRoute() route {
 	x.serve = func(c call) (any, *msg.Error) {
 		p := c.request(client.Cancel)
 		p.Start = c.values.Get("start")
-		p.Remote = p.Start != "" // A node of 0.8.0 must refuse it, because it would cancel any run.
+		p.Remote = p.Start != ""
 		return c.exchange(&p)
 	}
 	return x

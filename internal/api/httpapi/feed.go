@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 func feedRoutes() []route {
@@ -177,8 +178,8 @@ func (f *feedRequest) steer() (any, *msg.Error) {
 		return nil, msg.Invalid("invalid body: want a JSON object of strings, with no members but %v", known)
 	}
 
-	if err := translate.AdmitReceipt(f.r.Context(), f.door, members["receipt"]); err != nil {
-		return nil, err
+	if err := post.CheckReceipt(members["receipt"]); err != nil {
+		return nil, msg.Invalid("%v", err)
 	}
 	members["name"] = f.path.text(3)
 	body, _ = json.Marshal(members) // texts have a JSON form

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
@@ -193,19 +194,15 @@ func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
 		handler = topic.HandlerSigned
 	}
 
-	body, err = t.invoke(handler, &topic.Subscriber{Name: name, Subscription: s, From: t.from})
-	if err != nil && err.Code == msg.CodeNotFound && handler == topic.HandlerKeepSecrets {
-		err = msg.Errorf(msg.CodeConflict, "the node of the topic cannot keep a secret: upgrade all nodes, or give the secret")
-	}
-	return body, err
+	return t.invoke(handler, &topic.Subscriber{Name: name, Subscription: s, From: t.from})
 }
 
 func (t *topicRequest) checkReceiver(to *topic.Receiver) *msg.Error {
 	if to.URL == "" && to.Receipt != "" {
 		return msg.Invalid("invalid receiver: only a url gives a receipt")
 	}
-	if err := translate.AdmitReceipt(t.r.Context(), t.door, to.Receipt); err != nil {
-		return err
+	if err := post.CheckReceipt(to.Receipt); err != nil {
+		return msg.Invalid("%v", err)
 	}
 	if to.URL == "" && to.Secret != "" {
 		return msg.Invalid("invalid receiver: only a url takes a secret")

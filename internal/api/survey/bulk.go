@@ -51,7 +51,7 @@ func (r *Reader) selectRows(ctx context.Context, q msg.Survey) ([]msg.Row, *answ
 	if sum.Total > targetsMax {
 		return nil, nil, msg.Errorf(msg.CodeUnprocessable, "%d match, the limit is %d: divide them by since and until", sum.Total, targetsMax)
 	}
-	return sum.Rows, &answer.Bulk{Matched: sum.Total, NotBegun: sum.Waiting, Left: translate.LeftInDoubt(ctx, r.config.Door, sum), Failures: []answer.BulkFailure{}}, nil
+	return sum.Rows, &answer.Bulk{Matched: sum.Total, NotBegun: sum.Waiting, Left: translate.LeftInDoubt(sum), Failures: []answer.BulkFailure{}}, nil
 }
 
 // eachRow selects all rows of a survey but unnamed deputies, then calls a function for each, and returns the sum of the results.

@@ -16,7 +16,7 @@ func (r *Reader) Restart(ctx context.Context, q msg.Survey, shared msg.Request) 
 	defer r.census.stale.Store(true)
 	defer r.partialCensus.stale.Store(true)
 	return r.childrenFirst(ctx, q, &shared, func(row *msg.Row) (answer.Bulk, *msg.Error) {
-		return answer.Bulk{Done: 1}, translate.ExplainRestart(r.actOn(ctx, row, q.Subject, shared))
+		return answer.Bulk{Done: 1}, r.actOn(ctx, row, q.Subject, shared)
 	})
 }
 

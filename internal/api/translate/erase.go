@@ -102,7 +102,7 @@ func (c *conn) invokeEraseRuns(ctx context.Context, r client.Request) (client.Re
 		runs[n] = sum.Rows[n].Ref
 	}
 	err = cmp.Or(e.Erase(ctx, runs)...)
-	result := &answer.Bulk{Matched: len(runs), Done: len(runs), Failures: []answer.BulkFailure{}, NotBegun: sum.Waiting, Left: LeftInDoubt(ctx, e.Door, sum)}
+	result := &answer.Bulk{Matched: len(runs), Done: len(runs), Failures: []answer.BulkFailure{}, NotBegun: sum.Waiting, Left: LeftInDoubt(sum)}
 	if err == nil {
 		err = e.Report(ctx, q, result)
 	}

@@ -50,10 +50,6 @@ func (e *Eraser) eraseInSources(ctx context.Context, list []*erased) {
 	e.SourceRecords = result.Records
 	e.Result.Found = e.Result.Found || result.Records > 0
 
-	for _, name := range result.Older {
-		e.leave(answer.Left{Type: answer.LeftSource, Kind: "source", Key: name,
-			Remedy: "the node of the source cannot erase its records: " + upgradeRemedy(ctx, e.Door) + ", and erase again"})
-	}
 	for _, name := range result.Ambiguous {
 		e.leave(answer.Left{Type: answer.LeftSource, Kind: "source", Key: name, Remedy: ambiguousLetters})
 	}
@@ -170,12 +166,7 @@ func (e *Eraser) leaveSchedules(rows []msg.Row, workflow string, filter scan.Fil
 }
 
 // LeftInDoubt returns the runs that a survey by attribute could not judge.
-func LeftInDoubt(ctx context.Context, door Door, sum *scan.Sum) (left []answer.Left) {
-	if sum.LacksDoubts {
-		left = append(left, answer.Left{Type: answer.LeftOlderNode, Kind: cmp.Or(sum.Kind, "*"), Key: "*",
-			Remedy: "a node of an earlier release has looked only at stored attributes: " + upgradeRemedy(ctx, door) + ", and erase again"})
-	}
-
+func LeftInDoubt(sum *scan.Sum) (left []answer.Left) {
 	for _, d := range sum.Doubts {
 		l := answer.Left{Type: answer.LeftNotBegun, Kind: d.Ref.Kind, Key: d.Ref.Key, HasValue: d.HasValue, Remedy: "the run has not begun, so it has no attributes"}
 		if d.Ended {
@@ -213,13 +204,11 @@ func LeftInDoubt(ctx context.Context, door Door, sum *scan.Sum) (left []answer.L
 
 // eraseSubjectInSources erases the records that sources keep for a subject of a topic, and returns their number.
 // Left is an error that names dead letters which stay. It must not stop the rest of the erasure.
-func eraseSubjectInSources(ctx context.Context, door Door, send sender, topic, subject string) (records int, left, _ *msg.Error) {
+func eraseSubjectInSources(ctx context.Context, send sender, topic, subject string) (records int, left, _ *msg.Error) {
 	result, err := erasure.Erase(ctx, erasure.Send(send), map[string][]string{erasure.Topic(topic): {subject}})
 	switch {
 	case err != nil && err.Code == msg.CodeNotFound: // the program has no sources
 		return 0, nil, nil
-	case err == nil && len(result.Older) > 0:
-		err = msg.Errorf(msg.CodeConflict, "the node of source %s cannot erase its records: %s, and erase again", result.Older[0], upgradeRemedy(ctx, door))
 	case len(result.Ambiguous) > 0:
 		left = msg.Errorf(msg.CodeConflict, "the events are erased, but not everything in source %s: %s", result.Ambiguous[0], ambiguousLetters)
 	}

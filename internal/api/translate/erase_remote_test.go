@@ -48,7 +48,11 @@ func (s failingShop) Do(_ context.Context, r *msg.Request) msg.Reply {
 		return msg.Reply{Payload: msg.Payload{ContentType: msg.ErasureContentType, Body: body}}
 	}
 
-	found := &msg.Findings{Partitions: 1, ListsDoubts: true}
+	if r.Operation == msg.OperationWaiting { // the search for the messages of erased runs
+		return msg.Reply{Payload: msg.Payload{Body: []byte(`{"Partitions":1}`)}}
+	}
+
+	found := &msg.Findings{Partitions: 1}
 	if r.Survey != nil && r.Survey.Subject == msg.SubjectRuns {
 		found.Rows = []msg.Row{{Place: msg.Place{Ref: msg.Ref{Kind: "order", Key: "1"}}}, {Place: msg.Place{Ref: msg.Ref{Kind: "order", Key: "2"}}}}
 	}
@@ -104,9 +108,7 @@ func TestFailedErasureByAttributeReportsTheRemoteRunsOfTheErasedOnes(t *testing.
 
 			var got []string
 			for _, l := range left {
-				if l.Type != "older_node" { // The Door cannot search for messages.
-					got = append(got, l.Kind+"/"+l.Key)
-				}
+				got = append(got, l.Kind+"/"+l.Key)
 			}
 			if !errors.Is(err, c.wantErr) || !slices.Equal(got, c.want) {
 				t.Errorf("got %v and the leftovers %q, want %v and %q", err, got, c.wantErr, c.want)

@@ -109,11 +109,7 @@ func (s *sentSearch) eachPage(ctx context.Context, at msg.Partition, in msg.Hold
 	q := msg.SentSearch{In: in, Senders: s.asked}
 	for more := true; more; { // each slice begins at a later place
 		var page msg.SentPage
-		switch reply := s.e.ask(ctx, q.Request(at)); {
-		case reply.Findings != nil:
-			s.e.leave(leftAnywhere(answer.LeftOlderNode, "a node of an earlier release cannot search for messages of erased runs: look with holdfast waiting"))
-			return
-		case reply.Err != nil || json.Unmarshal(reply.Payload.Body, &page) != nil:
+		if reply := s.e.ask(ctx, q.Request(at)); reply.Err != nil || json.Unmarshal(reply.Payload.Body, &page) != nil {
 			s.e.leave(leftAnywhere(answer.LeftWaiting, "the search for messages of erased runs has not ended: erase their ids again, or look with holdfast waiting"))
 			return
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 var feedHandlers = map[client.Operation]string{
@@ -46,8 +47,8 @@ func (c *conn) setFeed(ctx context.Context, request *msg.Request, r client.Reque
 		if len(r.Body) > 0 && json.Unmarshal(r.Body, &e) != nil {
 			return msg.Invalid("invalid endpoint: want a JSON object with some of url, secret, old_secret, receipt and after")
 		}
-		if err := AdmitReceipt(ctx, c.door, e.Receipt); err != nil {
-			return err
+		if err := post.CheckReceipt(e.Receipt); err != nil {
+			return msg.Invalid("%v", err)
 		}
 		e.Name = r.Handler
 		request.Payload.Body, _ = json.Marshal(e) // texts have a JSON form

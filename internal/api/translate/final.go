@@ -5,8 +5,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
-// This file recognises the errors that look temporary, although a retry would get them again. It needs only the
-// status of the reply, so it also works if a node of an earlier release owns the entity.
+// This file recognises the errors that look temporary, although a retry would get them again.
 
 // MarkFinal marks the error of a reply if it invites a retry, and is stored under the identity of the request. The identity must
 // be the caller's own identity, and not one that a node has added. The reply must have an error.

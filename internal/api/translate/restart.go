@@ -49,14 +49,6 @@ func completedChildren(options msg.RestartOptions) string {
 	return ""
 }
 
-// ExplainRestart returns an error, which may be nil. It rewords the refusal of msg.FailedStep by an older node.
-func ExplainRestart(err *msg.Error) *msg.Error {
-	if msg.IsNoStep(err, msg.FailedStep) {
-		return msg.Invalid("the node of the run cannot find its failed step: upgrade all nodes, or restart from a step's number")
-	}
-	return err
-}
-
 // DryRestart returns the steps that a restart of a run would repeat, or its refusal. It only reads journals.
 // A refusal because of undecided children comes with their list.
 func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request) (answer.Bulk, *msg.Error) {

@@ -21,7 +21,8 @@ const (
 // Restart is Door.Do for a restart. The run's partition asks for a plan if it needs one, after it has
 // recognised a repeated request and made its own checks.
 func Restart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
-	// An older node would ignore the operator's choice about completed children, so a read checks the format first.
+	// A node of release 0.9.0 keeps the rules with which it has opened a log group, although the data has been raised since.
+	// Under the old ones it would ignore the operator's choice about completed children, so a read checks them first.
 	if restart.Restart.HasAnswer() {
 		if _, err := readForRestart(ctx, d, restart.Target, restart.Restart); err != nil {
 			return msg.Reply{Err: err}
@@ -56,7 +57,7 @@ func Restart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
 	return reply
 }
 
-// readForRestart returns the history of a run. It refuses options that the format of its data cannot honour.
+// readForRestart returns the history of a run. It refuses options that the owner of the run would not honour.
 func readForRestart(ctx context.Context, d Door, target msg.Ref, options msg.RestartOptions) (msg.Reply, *msg.Error) {
 	reply := d.Do(ctx, historyRequest(msg.Holder{Workflow: target}))
 	switch {
@@ -65,8 +66,7 @@ func readForRestart(ctx context.Context, d Door, target msg.Ref, options msg.Res
 	case reply.Workflow == nil:
 		return reply, NeverBegun(target)
 	case options.HasAnswer() && !reply.Rules.Unified():
-		return reply, msg.Errorf(msg.CodeConflict,
-			"a choice about completed children needs format %d: upgrade all nodes, and start them without --keep-format", msg.ReaderRules)
+		return reply, msg.Errorf(msg.CodeConflict, "the node of %s cannot follow a choice about completed children: upgrade all nodes", target)
 	}
 	return reply, nil
 }

@@ -317,7 +317,7 @@ func addTask(shown *stepDetail, x *msg.Pending) {
 // that of a running one, so the refusal gets the state that a description of the run shows.
 func explainRetry(ctx context.Context, d Door, r *msg.Request, err *msg.Error) *msg.Error {
 	if r.Operation != msg.OperationRetryStep || err.Code != msg.CodeConflict {
-		return ExplainRestart(err)
+		return err
 	}
 	run := msg.Holder{Workflow: r.Target, Run: r.Holder.Run}
 	if run.Run == 0 {

@@ -88,7 +88,7 @@ func eraseEvents(ctx context.Context, door Door, send sender, r *msg.Request, su
 	}
 
 	topic := r.Target
-	records, left, err := eraseSubjectInSources(ctx, door, send, topic.Key, subject)
+	records, left, err := eraseSubjectInSources(ctx, send, topic.Key, subject)
 	if err != nil {
 		return client.Reply{}, err
 	}

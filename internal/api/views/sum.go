@@ -30,7 +30,7 @@ func (v *Views) sum(ctx context.Context, s Search) (Total, *msg.Error) {
 	return Total{all.Count, json.RawMessage(all.Sum.String())}, nil
 }
 
-// sumPages adds the rows of one merged page after the other. A limit needs that, and so does a node of release 0.3.0.
+// sumPages adds the rows of one merged page after the other. A limit needs that, and so does a page without a sum.
 func (v *Views) sumPages(ctx context.Context, s Search) (view.Page, *msg.Error) {
 	all := view.Page{Sum: new(view.Sum)}
 	for { // until the end of the span, or of ctx

@@ -14,8 +14,7 @@ const causesMax = 10_000
 type Sum struct {
 	msg.Survey
 	msg.Findings
-	Omitted     int  // failures that are in no tally, because there are too many causes
-	LacksDoubts bool // a node has ignored WithDoubts
+	Omitted int // failures that are in no tally, because there are too many causes
 
 	tallies map[tallyKey]int
 }
@@ -50,7 +49,6 @@ func (s *Sum) Add(f *msg.Findings) {
 	for n := range f.Tallies {
 		s.tally(&f.Tallies[n])
 	}
-	s.LacksDoubts = s.LacksDoubts || s.WithDoubts && s.Attribute != "" && !f.ListsDoubts
 	for _, d := range f.Doubts {
 		s.noteDoubt(d)
 	}

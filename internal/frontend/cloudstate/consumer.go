@@ -35,9 +35,6 @@ func (t *turn) follow(consumers []Consumer, until uint64) error {
 		if f.Until >= until {
 			continue
 		}
-		if c.isExporter() {
-			t.outcome.Reader = msg.ReaderQueues
-		}
 		if !f.Busy {
 			t.send(t.Message.Target, HandlerResult, &Told{Request: followerPrefix + c.Group})
 		}

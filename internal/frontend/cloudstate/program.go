@@ -132,9 +132,6 @@ func (p Program) Describe() program.Description {
 		d.Views = append(d.Views, program.View{Kind: kind, Show: show, Explain: explain})
 	}
 	d.Kinds = slices.Insert(d.Kinds, len(d.Kinds)-1, schemaKind())
-	if p.Bridge.Broker != "" {
-		d.Reader = msg.ReaderQueues
-	}
 	return d
 }
 

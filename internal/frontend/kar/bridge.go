@@ -39,7 +39,6 @@ func (a *actorTurn) replyByTopic() error {
 	}
 	f.Reply = a.o.Output.Body
 	a.o.Output = msg.Payload{}
-	a.o.Reader = msg.ReaderQueues
 	a.o.Tail = &msg.Outgoing{Target: topic.Ref(name), Handler: topic.HandlerFeed, Payload: payload(codec.Append(nil, &f))}
 	return err
 }

@@ -87,9 +87,6 @@ func (p *Program) Describe() program.Description {
 		Activities: []program.Activity{{Name: Activity, Remote: true}},
 		Index:      declared.Index(indexedState),
 	}
-	if p.config.Broker != "" {
-		d.Reader = msg.ReaderQueues
-	}
 	return d
 }
 

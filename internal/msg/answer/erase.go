@@ -17,7 +17,7 @@ type Erasure struct {
 type Left struct {
 	Type     string `json:"type"`
 	Kind     string `json:"kind"`                // a workflow or a kind of entities, or else the word source or sink
-	Key      string `json:"key"`                 // the key or id, the name of a source or sink, or * for LeftOlderNode
+	Key      string `json:"key"`                 // the key or id, the name of a source or sink, or * for any
 	HasValue bool   `json:"has_value,omitempty"` // the run has the value of the filter in its id, its input or another attribute
 	Remedy   string `json:"remedy"`
 }
@@ -29,9 +29,8 @@ const (
 	LeftOtherAttribute = "other_attribute" // a run that has the value under a name that the code does not declare
 	LeftNotDerived     = "not_derived"     // a run that has begun without a derived attribute, and whose input gives none
 	LeftEarlierRun     = "earlier_run"     // a restarted or replaced run that has the value, while the present run of its id is not selected
-	LeftOlderNode      = "older_node"      // the runs on nodes of an earlier release, which neither derive attributes nor list doubts
 	LeftSchedule       = "schedule"        // a stored schedule with its input, or a schedule whose last error stays
-	LeftSource         = "source"          // a source on a node of an earlier release, or with dead letters of an earlier rule
+	LeftSource         = "source"          // a source with dead letters of an earlier rule
 	LeftWaiting        = "waiting"         // an entity or a run at which inputs from erased runs wait
 	LeftLaterRun       = "later_run"       // a delayed start that waits at an id whose present run is not selected
 	LeftDeadLetter     = "dead_letter"     // an entity or a run with dead letters that erased runs have sent

@@ -1,5 +1,4 @@
-// Package rollout decides whether all members of a deployment know a format or a feature, and words the refusal.
-// It also lists those features, about which package members asks.
+// Package rollout decides whether all members of a deployment know a format, and words the refusal.
 //
 // Invariants:
 //
@@ -58,21 +57,4 @@ func Release(named string, knows int) string {
 		return "<=0.2.0"
 	}
 	return ""
-}
-
-// Refusal returns the answer to a request that needs a newer release on some members. A repeat does not help before
-// the operator has acted, so clients do not retry its code.
-func Refusal(older error) *msg.Error { return msg.Errorf(msg.CodeConflict, "%v", older) }
-
-// IsLacking reports whether an error may be the answer of release 0.3.0 or earlier to a request that it does not know.
-// Those releases have no code for that, and their words do not change any more.
-func IsLacking(e *msg.Error) bool {
-	switch e.Code {
-	case msg.CodeUnavailable:
-		return strings.HasPrefix(e.Message, "the node that owns the partition is too old for operation ") ||
-			strings.HasPrefix(e.Message, "the leader cannot read the request")
-	case msg.CodeNotFound:
-		return strings.HasPrefix(e.Message, "nothing serves ") && strings.Contains(e.Message, ` of kind \`)
-	}
-	return msg.IsNoStep(e, msg.FailedStep)
 }

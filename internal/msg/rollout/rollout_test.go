@@ -27,21 +27,3 @@ func TestReleaseFollowsFromTheAnnouncedNumber(t *testing.T) {
 		t.Errorf("got %q, want the named release", got)
 	}
 }
-
-func TestOnlyTheAnswersOfOlderReleasesAreLacking(t *testing.T) {
-	for e, want := range map[*msg.Error]bool{
-		msg.Errorf(msg.CodeUnavailable, "the node that owns the partition is too old for operation 40: deploy the version to all nodes"): true,
-		msg.Errorf(msg.CodeUnavailable, "the leader cannot read the request: run the same version on all replicas"):                      true,
-
-		msg.NotFound(`nothing serves append of kind \feed-inbox`): true,
-		msg.NoStep(msg.FailedStep, 2):                             true,
-		msg.NoStep(3, 2):                                          false,
-		msg.NotFound("nothing serves add of kind tally"):          false,
-		msg.NotFound("unknown endpoint"):                          false,
-		msg.Errorf(msg.CodeUnavailable, "the server is stopping"): false,
-	} {
-		if got := IsLacking(e); got != want {
-			t.Errorf("%v: got %t, want %t", e, got, want)
-		}
-	}
-}

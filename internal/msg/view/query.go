@@ -39,7 +39,7 @@ type Found struct {
 type Page struct {
 	Rows    []Found
 	Count   int
-	Sum     *Sum   // of the orders; nil if one is no number, or a node is too old to add them
+	Sum     *Sum   // of the orders; nil if one is no number
 	More    bool   // the span may have rows after Last
 	Last    string // place
 	Version string // of the indexes of the view

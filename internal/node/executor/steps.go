@@ -13,7 +13,7 @@ const stepWait = 10 * time.Second
 // advanceTime gives the turn of a workflow the time at which it really begins, which its journal then records.
 // Otherwise a wait for the log, for an executor or for the search after a crash would shorten its sleeps.
 func (p *Pool) advanceTime(t *msg.Turn) {
-	if p.config.Clock != nil && t.Rules.Unified() {
+	if p.config.Clock != nil {
 		t.Now = max(t.Now, p.config.Clock.Now())
 	}
 }

@@ -43,7 +43,6 @@ func (b Bridge) Publish(o *msg.Outcome, name string, event msg.Payload) {
 	if b.Broker != "" {
 		m.Target = b.Outlet(name)
 		m.Handler = topic.HandlerRelay
-		o.Reader = msg.ReaderQueues
 	}
 	o.Sends = append(o.Sends, m)
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // This file has the directory: one entity with the names of all sources and sinks, each with its From. So a
@@ -68,9 +67,6 @@ func runDirectory(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
 		o.Changes = []msg.Change{{Kind: msg.ChangeRemove, Field: e.Map, Key: e.Name}}
 	case e.From != string(before):
 		o.Root = &msg.Payload{Body: []byte("{}")}
-		if e.Map != topic.LaggingMap { // a reader of any format can do without that map
-			o.Reader = msg.ReaderQueues
-		}
 		o.Changes = []msg.Change{{Kind: msg.ChangePut, Field: e.Map, Key: e.Name, Value: []byte(e.From)}}
 	}
 	return nil

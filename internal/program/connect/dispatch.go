@@ -109,6 +109,14 @@ func (t *turn) take(records []broker.Record) {
 // holdsBack reports whether records wait for the end of a pause. Those of a broker are on their way by then.
 func (t *turn) holdsBack() bool { return t.Paused && t.own().rule.isHook() }
 
+// checkSending returns the reason why records have to wait, or nil. It has no text while the services are not read yet.
+func (t *turn) checkSending(rule *SourceRule) *msg.Error {
+	if rule.target().sort == toService {
+		return t.findCallee(rule)
+	}
+	return t.program.config.checkTarget(rule)
+}
+
 // wait keeps records for a retry. Their keys have the order of their partitions, however often they are refused.
 func (t *turn) wait(records []broker.Record, why string) {
 	why = msg.Shortened(why, reasonBytesMax)

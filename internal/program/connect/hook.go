@@ -42,7 +42,7 @@ func (t *turn) handlePush() error {
 		return nil
 	case t.mayRepeat() && verdict == "":
 		// A twin may have taken the delivery already. Operator.Receive finds that out, and pushes it again with a verdict.
-		t.outcome.Err = msg.Errorf(codeMayRepeat, "source %s may repeat another one: send the delivery again when all nodes are upgraded", t.name())
+		t.outcome.Err = msg.Errorf(codeMayRepeat, "source %s may repeat another one: send the delivery again", t.name())
 		t.outcome.Err.Class = msg.ClassUnavailable
 		return nil
 	case !t.hasRoom(1) || t.hasTooManyLetters():

@@ -18,7 +18,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/tracecontext"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/rollout"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
@@ -129,12 +128,6 @@ func (o Operator) SetSource(ctx context.Context, name string, rule SourceRule) (
 	rule.Tombstones = spelling.Fold(rule.Tombstones)
 	if err = o.Config.CheckSource(name, &rule); err != nil {
 		return err
-	}
-	if rule.OnConflict == conflictRenew {
-		// An older owner of the source would store the rule without this option.
-		if err = o.Config.Members.Admit(ctx, rollout.RunConditions); err != nil {
-			return err
-		}
 	}
 	if err = o.Config.checkCallee(ctx, &rule); err != nil {
 		return err
@@ -379,7 +372,7 @@ func (o Operator) Receive(ctx context.Context, hook string, r *broker.Record) *m
 	return o.pushWithVerdicts(ctx, fromHook+"/"+hook, taken, unsure, r)
 }
 
-// push returns the rule of the source as JSON if headerShowRule asks for it. Release 0.4.0 returns none.
+// push returns the rule of the source as JSON if headerShowRule asks for it.
 func (o Operator) push(ctx context.Context, source string, r *broker.Record, headers ...msg.Header) ([]byte, *msg.Error) {
 	trace := tracecontext.Read(client.Traceparent(ctx), client.Tracestate(ctx))
 	reply := o.Door.Do(ctx, &msg.Request{Hidden: true, Target: sourceRef(source), Handler: handlerPush, Payload: payload(r), Headers: headers, Traceparent: trace})

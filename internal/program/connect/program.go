@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
-	"github.com/holdfast-io/holdfast/internal/program/members"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
@@ -107,8 +106,6 @@ type Config struct {
 
 	EventLogs bool                         // the server has those of Cloudstate
 	Databases map[string]viewsink.Database // by name; a broker with that name is its outbox
-
-	Members *members.Gate // nil on a single server
 }
 
 // Limits bound a source. Only tests change the defaults, which zero values stand for.
@@ -144,7 +141,6 @@ func (p *Program) Describe() program.Description {
 	}
 	d := program.Description{App: "sources", Kinds: []msg.Kind{directoryKind(), source}, Activities: []program.Activity{{Name: activityRead, Remote: true}}}
 	for _, name := range slices.Sorted(maps.Keys(p.config.Sources)) {
-		d.Reader = msg.ReaderQueues
 		d.Startup = append(d.Startup, *newRequest(name, handlerSet, &request{Rule: new(p.config.Sources[name]), Startup: true}))
 	}
 	p.config.describeSinks(&d)

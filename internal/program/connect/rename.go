@@ -63,7 +63,7 @@ func (t *turn) setTwin(name string) {
 	}
 }
 
-// endCheck takes the result of the search for a twin. A node of release 0.4.0 reads instead, which does not count.
+// endCheck takes the result of the search for a twin. The result of a read does not count.
 func (t *turn) endCheck(r *search) {
 	if !r.Check {
 		return
@@ -172,8 +172,8 @@ func (o Operator) pushWithVerdicts(ctx context.Context, from string, taken map[s
 	var takers []SourceRule
 	for _, name := range slices.Sorted(maps.Keys(taken)) {
 		var rule SourceRule
-		if json.Unmarshal(taken[name], &rule) != nil { // its node has release 0.4.0
-			rule = rules[name]
+		if err := json.Unmarshal(taken[name], &rule); err != nil {
+			return msg.Errorf(msg.CodeFailed, "decode the rule of source %s: %v", name, err)
 		}
 		takers = append(takers, rule)
 	}

@@ -14,9 +14,6 @@ import (
 
 // handleSet makes a source, or changes its rule and keeps its position.
 func (t *turn) handleSet(r *request) (any, *msg.Error) {
-	if r.Rule.OnConflict == conflictRenew && !t.Rules.Unified() && !r.Startup {
-		return nil, msg.RenewTooEarly(msg.ConflictRenew)
-	}
 	own := t.own()
 	if t.State.Exists && r.Rule.From != own.rule.From && (r.Rule.IsLog() || own.rule.IsLog()) {
 		return nil, t.refuseFrom(r)
@@ -45,7 +42,6 @@ func (t *turn) handleSet(r *request) (any, *msg.Error) {
 		t.noteFormerKinds()
 	}
 	own.rule = *r.Rule
-	t.outcome.Novel = r.Rule.Whole && !r.Startup // a refusal must not stop a server that starts
 	t.put(fieldOwn, keyRule, jsonPayload(r.Rule).Body)
 
 	if r.Bounds != nil && own.position.ID == "" {

@@ -77,8 +77,6 @@ func (t *turn) findCallee(rule *SourceRule) (err *msg.Error) {
 		return &msg.Error{Code: msg.CodeUnavailable}
 	case err != nil:
 		return err
-	case !t.Facts:
-		return topic.ErrOldFormat
 	}
 	t.Refusal = "" // it would stay for as long as an invocation is open
 	return nil

@@ -79,7 +79,7 @@ func (c *Config) CheckSink(name string, r *SinkRule) *msg.Error {
 
 // SinkMessage returns the message with which a turn makes a sink, or sets its rule again. The sink exists before the
 // events that the same entity publishes later. Nothing checks the rule: one that does not work shows a problem. The
-// name must be valid (msg.ValidName), and have only this From. The turn's Outcome.Reader is msg.ReaderQueues.
+// name must be valid (msg.ValidName), and have only this From.
 func SinkMessage(name string, rule SinkRule) msg.Outgoing {
 	return rule.setting(name, rule.notice(name))
 }
@@ -123,7 +123,6 @@ func directoryRequest(handler string, e sinkEntry) *msg.Request {
 // describeSinks adds the requests of a start.
 func (c *Config) describeSinks(d *program.Description) {
 	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
-		d.Reader = msg.ReaderQueues
 		d.Startup = append(d.Startup, *directoryRequest(handlerSetSink, sinkEntry{Name: name, Rule: c.Sinks[name], Startup: true, Restored: c.Restored}))
 	}
 	if c.Restored != 0 { // last, so that the sinks above see whether this is the first start
@@ -162,7 +161,7 @@ func runSinks(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
 	case !found && e.Startup && e.Rule.checkStart(namesIn(fields, mapSinks, e.Rule.From)) != nil:
 		o.Unheard = []string{"sink " + e.Name + " is not set: " + e.Rule.checkStart(namesIn(fields, mapSinks, e.Rule.From)).Message}
 	case !found:
-		o.Root, o.Reader = &msg.Payload{Body: []byte("{}")}, msg.ReaderQueues
+		o.Root = &msg.Payload{Body: []byte("{}")}
 		o.Changes = []msg.Change{{Kind: msg.ChangePut, Field: mapSinks, Key: e.Name, Value: []byte(e.Rule.From)}}
 		fallthrough
 	case string(from) == e.Rule.From:

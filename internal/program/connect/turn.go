@@ -20,7 +20,7 @@ import (
 
 // The maps of a source. Numbers are keys of 16 hexadecimal digits.
 const (
-	fieldOwn     = "s" // keyRule, keyPosition, keyUpgraded, keyFormer and keyTwin
+	fieldOwn     = "s" // keyRule, keyPosition, keyFormer and keyTwin; releases up to 0.9.0 also stored "upgraded"
 	fieldSent    = "c" // sent, by the serial of a batch
 	fieldBatches = "b" // the records of such a batch, for dead letters
 	fieldWaiting = "w" // records that a target has had no room for, each as a batch
@@ -30,9 +30,8 @@ const (
 
 	keyRule     = "rule"
 	keyPosition = "position"
-	keyUpgraded = "upgraded" // is set once all nodes can send receipts for signals
-	keyFormer   = "former"   // the kinds of earlier rules for which the source may have records, with spaces between them
-	keyTwin     = "twin"     // twinUnknown, or the source for which this one has begun with a pause, until that ends
+	keyFormer   = "former" // the kinds of earlier rules for which the source may have records, with spaces between them
+	keyTwin     = "twin"   // twinUnknown, or the source for which this one has begun with a pause, until that ends
 )
 
 // Bounds of a source, which is in memory, and of a turn, whose record has 8 MiB. The escapes of JSON can make
@@ -133,7 +132,7 @@ func (t *turn) finish() {
 	if t.mayRead() {
 		t.startRead()
 	}
-	t.outcome.Root, t.outcome.Reader = new(payload(&t.root)), msg.ReaderQueues
+	t.outcome.Root = new(payload(&t.root))
 }
 
 func (t *turn) mayRead() bool {

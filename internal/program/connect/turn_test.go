@@ -115,13 +115,3 @@ func TestNoticeOfABatchIsLogged(t *testing.T) {
 		t.Errorf("got %+v, want the notice", o)
 	}
 }
-
-func TestRuleWithWholeRecordsIsNovelUnlessAServerStarts(t *testing.T) {
-	for _, c := range []struct{ whole, startup, want bool }{{true, false, true}, {false, false, false}, {true, true, false}} {
-		r := request{Rule: &SourceRule{From: "main/in", To: "topic/out", Whole: c.whole}, Startup: c.startup}
-		m := &msg.Message{Target: sourceRef("s"), Handler: handlerSet, Payload: jsonPayload(r)}
-		if o := New(Config{}).Turn(t.Context(), &msg.Turn{State: msg.Snapshot{Fields: field.ViewOf(nil)}, Message: m}); o.Root == nil || o.Novel != c.want {
-			t.Errorf("%+v: got %+v", c, o)
-		}
-	}
-}

@@ -92,7 +92,6 @@ func (s *stepper) take(m *msg.Message) *msg.Outcome {
 		clear(s.rows[fieldParts])
 		clear(s.reminders)
 	case o.Root != nil:
-		s.want("Novel", o.Novel, false)
 		s.state.Exists, s.state.Root = true, *o.Root
 	}
 	s.apply(o.Changes)

@@ -165,7 +165,7 @@ func (t *turn) handleWrite() error {
 	if t.outcome.Err != nil {
 		return nil //nolint:nilerr // the outcome has the refusal
 	}
-	if w.Activity != "" && t.Rules.Unified() { // all nodes know msg.OperationOpenStream
+	if w.Activity != "" {
 		t.outcome.Output.Body = []byte(w.Activity)
 	}
 

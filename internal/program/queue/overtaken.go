@@ -11,8 +11,7 @@ import (
 // This file supersedes a start from another application that arrives after a later start of its sender has left the
 // debounce. Each such start is retried on its own, so after an outage they arrive further apart than a debounce waits.
 //
-// A key notes the last place of each sender in key.Latest. A note has no ticket and a Work that no ticket has, so
-// release 0.8.0 ignores it.
+// A key notes the last place of each sender in key.Latest. A note has no ticket and a Work that no ticket has.
 
 const (
 	// notePrefix precedes the work in a note. No name of a workflow has it.

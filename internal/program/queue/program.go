@@ -152,7 +152,6 @@ func (p Program) Describe() program.Description {
 	for _, name := range slices.Sorted(maps.Keys(p.declared)) {
 		limits := msg.Payload{Body: codec.Append(nil, &settings{Options: p.declared[name]})}
 		d.Startup = append(d.Startup, msg.Request{Operation: msg.OperationCall, Target: Ref(name), Handler: handlerKeep, Payload: limits})
-		d.Reader = msg.ReaderQueues
 	}
 	return d
 }

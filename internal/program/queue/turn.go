@@ -120,7 +120,6 @@ func (t *turn) finish() {
 		}
 	}
 	o.Root = &msg.Payload{ContentType: codec.ContentType, Body: t.coder.Encode(&t.root)}
-	o.Reader = msg.ReaderQueues
 }
 
 // isUnused reports whether the queue has nothing but the limits of the code.

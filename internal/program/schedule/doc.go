@@ -21,6 +21,5 @@
 //  8. The work of a turn is bounded, however many times are due. Only their number may be too low.
 //  9. A pause holds all times that wait. Only a time that is asked for later starts before the resume.
 //  10. A held schedule knows when it looks at the code again, and looks at it in each turn.
-//  11. The turn is novel that first stores a rule which release 0.3.0 would need and cannot read. The turn at a start never is.
-//  12. A run that is asked for only if the schedule is idle never waits behind another one. The same turn checks and adds it.
+//  11. A run that is asked for only if the schedule is idle never waits behind another one. The same turn checks and adds it.
 package schedule

@@ -43,9 +43,8 @@ type Plan struct {
 
 // Policy decides which times of a rule run, and when. See holdfast.Plan.
 //
-// Its fields are stored in State. Plan.Reader and State.reader ask only for msg.ReaderQueues, whichever field is set, and
-// DecodeState ignores unknown fields. So a node of an older release would accept a schedule with a new field, and drop
-// the option silently. A new field needs a later format in both methods.
+// Its fields are stored in State, and DecodeState ignores unknown fields. So a node of the last release would accept a
+// schedule with a new field, and drop the option silently. A new field has to wait for newer msg.Rules.
 type Policy struct {
 	Overlap string        `json:"overlap,omitempty"`
 	CatchUp time.Duration `json:"catch_up,omitempty"`
@@ -114,17 +113,6 @@ func (p *Plan) Check(now msg.Time) error {
 		return err
 	}
 	return p.Policy.check()
-}
-
-// Reader returns the oldest format whose programs understand the plan; 0 means any.
-func (p *Plan) Reader() uint8 {
-	switch {
-	case p.normal() != Policy{}:
-		return msg.ReaderQueues
-	case p.Repeat != nil:
-		return p.Repeat.Reader()
-	}
-	return 0
 }
 
 // rule returns the same text for equal rules, and for no others. It is stored.

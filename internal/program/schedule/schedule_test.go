@@ -401,13 +401,11 @@ func TestPlainScheduleOfTheCodeKeepsItsFormat(t *testing.T) {
 	r := newRig(t, "")
 	r.declared = &Declared{Plan: Plan{Repeat: &msg.Schedule{Every: time.Hour}, Policy: Policy{Overlap: allow}}}
 	r.do(handlerKeep, "").down("13:40").wants("13:30", 0, 0)
-	if want := `{"schedule":"every 1h0m0s","last_run":"s@2026-11-26T13:30:00Z"}`; string(r.root) != want || r.last.Reader != 0 {
-		t.Errorf("got %s for reader %d, want %s for any", r.root, r.last.Reader, want)
+	if want := `{"schedule":"every 1h0m0s","last_run":"s@2026-11-26T13:30:00Z"}`; string(r.root) != want {
+		t.Errorf("got %s, want %s", r.root, want)
 	}
 	r.declared.Overlap = skip
-	if r.do(handlerKeep, "").until("15:40").wants("14:30", 0, 1); r.last.Reader != msg.ReaderQueues {
-		t.Errorf("with a policy, the reader is %d", r.last.Reader)
-	}
+	r.do(handlerKeep, "").until("15:40").wants("14:30", 0, 1)
 	r.declared.Overlap = ""
 	r.do(handlerKeep, "").until("17:40").wants("16:30, 17:30", 0, 1)
 }

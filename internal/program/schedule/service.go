@@ -30,9 +30,6 @@ var (
 	unescapeKey = strings.NewReplacer("%25", "%", "%2F", "/")
 )
 
-// errOldFormat refuses and holds these schedules while release 0.4.0 may run them: it would drop their scopes and invocations.
-var errOldFormat = msg.Errorf(msg.CodeConflict, "a schedule of a service needs format %d of the data: upgrade all nodes first", msg.ReaderFacts)
-
 // Key returns the key of a schedule of a workflow or an address. Those of one handler are neighbours.
 func Key(workflow, id string) string {
 	if a, err := invoke.ParseAddress(workflow); err == nil {
@@ -75,9 +72,6 @@ func FindCallee(d invoke.Directory, address string, input msg.Payload) (invoke.C
 func ServiceTurn(of *msg.Turn, d invoke.Directory) *msg.Outcome {
 	t := &turn{callee: new(invoke.Callee)}
 	t.refuse = func(address string, input msg.Payload) (err *msg.Error) {
-		if !of.Facts {
-			return errOldFormat
-		}
 		*t.callee, err = FindCallee(d, address, input)
 		return err
 	}

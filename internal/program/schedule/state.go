@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/zone"
@@ -25,7 +24,7 @@ type State struct {
 	// be 0 although there is one: that is the time of the reminder then.
 	Due       msg.Time `json:"due,omitempty"`
 	Held      bool     `json:"held,omitempty"` // the code could not start a run that was due
-	Hold      *refusal `json:"hold,omitempty"` // while Held; release 0.3.0 does not keep it
+	Hold      *refusal `json:"hold,omitempty"` // while Held
 	Running   *call    `json:"running,omitempty"`
 	Refused   *refusal `json:"refused,omitempty"`
 	Waiting   []span   `json:"waiting,omitempty"`
@@ -41,7 +40,7 @@ type State struct {
 type call struct {
 	ID       string `json:"id"`
 	Reason   reason `json:"reason,omitempty"`
-	Overlaps uint   `json:"overlaps,omitempty"` // times that were due to cancel it; release 0.3.0 does not keep it
+	Overlaps uint   `json:"overlaps,omitempty"` // times that were due to cancel it
 	Erased   bool   `json:"erased,omitempty"`   // its reply, which may be on its way, must leave no text
 
 	Invocation string `json:"invocation,omitempty"` // its id, if the run is one; ID is then its idempotency key
@@ -94,25 +93,8 @@ func (s *State) Phase() msg.Time {
 // isPlanned reports whether the state keeps the next time and counts the skipped ones.
 func (s *State) isPlanned() bool { return s.Stored || s.Policy != Policy{} }
 
-// reader is msg.Outcome.Reader for the state.
-func (s *State) reader() uint8 {
-	if s.isPlanned() || s.Running != nil || len(s.Waiting) > 0 {
-		return msg.ReaderQueues
-	}
-	return repeatOf(s.Rule).Reader()
-}
-
-// isNovel reports whether release 0.3.0 would need a rule that it cannot read. It never needs the rule of a
-// schedule of the code: each of its turns first adopts the rule of its own code, or deletes the schedule.
-func (s *State) isNovel() bool {
-	if s.Stored && repeatOf(s.Rule).Novel() {
-		return true
-	}
-	return slices.ContainsFunc(s.Waiting, func(w span) bool { return w.First < w.Last && repeatOf(w.Rule).Novel() })
-}
-
 // hasLostTimes reports whether release 0.3.0 has found no next time for a stored schedule, after a rollback.
-func (s *State) hasLostTimes() bool { return s.Stored && s.Due == 0 && repeatOf(s.Rule).Novel() }
+func (s *State) hasLostTimes() bool { return s.Stored && s.Due == 0 && repeatOf(s.Rule).HasDayOrLast() }
 
 // timesShown is the number of next times in an answer: enough to see a weekend or a change of the clocks.
 const timesShown = 5

@@ -100,7 +100,6 @@ func (t *turn) serve(of *msg.Turn) *msg.Outcome {
 		}
 
 		handler := of.Message.Handler
-		wasNovel := t.isNovel()
 		o.Exempt = !addsWork(handler)
 		o.Erases = handler == handlerErase
 		o.Err = t.run()
@@ -112,8 +111,7 @@ func (t *turn) serve(of *msg.Turn) *msg.Outcome {
 		t.startWaiting()
 		root, err := answer.Encode(&t.State)
 		if !bytes.Equal(root, of.State.Root.Body) {
-			o.Root, o.Reader = &msg.Payload{Body: root}, t.reader()
-			o.Novel = !wasNovel && t.isNovel()
+			o.Root = &msg.Payload{Body: root}
 		}
 
 		// The recorded answer outlives the schedule and the erasure of a run, so it
@@ -223,7 +221,7 @@ func (t *turn) put() *msg.Error {
 	if err != nil {
 		return err
 	}
-	if err := t.refuse(t.workflow, input); err != nil && (t.callee == nil || err == errOldFormat) { // the request has seen newer deployments than this node may have
+	if err := t.refuse(t.workflow, input); err != nil && t.callee == nil { // the request has seen newer deployments than this node may have
 		return err
 	}
 	if !t.Stored { // one that the code has dropped may be left, with a next time that the state does not have

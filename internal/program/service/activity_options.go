@@ -1,9 +1,6 @@
 package service
 
 import (
-	"context"
-
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
@@ -42,15 +39,5 @@ func (p *Program) completeCall(o *workflow.Options, bound *ActivityBinding) {
 		o.Mistake("WorkerKey needs an activity with a Pool; add that to its Handle, or remove the key")
 	case p.queuedActivities[bound.Activity.Name] != nil:
 		o.Mistake("it has WorkerKey and InQueue, whose permits would wait for one worker; remove one of them")
-	}
-}
-
-// dropWorkerKeys removes the keys from the tasks of a turn before msg.ReaderRules.
-func dropWorkerKeys(ctx context.Context, tasks []msg.Task) {
-	for n := range tasks {
-		if t := &tasks[n]; t.WorkerKey != 0 {
-			t.WorkerKey = 0
-			reportIgnored(ctx, "WorkerKey", t.Activity, "it needs data of format 7: upgrade all nodes, and start them without --keep-format")
-		}
 	}
 }

@@ -46,10 +46,7 @@ func (t *Turn) SendService(i Invocation) error {
 	if err != nil {
 		return err
 	}
-	if t.turn.Facts {
-		start = invoke.Book(in, start, false)
-	}
-	t.outcome.Sends = append(t.outcome.Sends, start)
+	t.outcome.Sends = append(t.outcome.Sends, invoke.Book(in, start, false))
 	return nil
 }
 

@@ -79,17 +79,11 @@ func (a *App) Program() *Program {
 	p.description.Unreadable = p.unreadable
 	p.Sources, p.Webhooks = a.sources, a.webhooks
 	p.description.Carried = a.carried()
-	if len(p.description.Carried) > 0 || slices.ContainsFunc(a.sources, func(s *SourceRule) bool { return s.OnConflict == Renew }) {
-		p.description.Reader = msg.ReaderRules
-	}
 	p.addQueues(a)
 	for _, e := range a.expected {
 		p.description.Expected = append(p.description.Expected, e.Codes...)
 	}
 	for _, b := range a.activities {
-		if b.Options.AtMostOnce {
-			p.description.Reader = msg.ReaderRules
-		}
 		if d := b.Activity; p.activities[d.Name] == nil {
 			p.activities[d.Name], p.activityInputs[d.Name] = b, shape.NewInput("activity "+d.Name, &d.Input)
 			p.description.Activities = append(p.description.Activities,
@@ -250,12 +244,6 @@ func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	o := p.turn(ctx, t)
 	if p.routed {
 		o = p.route(ctx, t, o)
-	}
-	if len(o.Sends) > 0 && !t.Rules.Unified() {
-		o = awaitingFormat(o)
-	}
-	if len(o.Tasks) > 0 && !t.Rules.Unified() {
-		dropWorkerKeys(ctx, o.Tasks)
 	}
 	publish.Stamp(ctx, p.description.App, t, o)
 	return p.checkAppends(t, o)

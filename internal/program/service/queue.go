@@ -106,7 +106,7 @@ func (p *Program) addQueues(a *App) {
 	}
 	p.queues = queue.New(declared)
 	own, d := p.queues.Describe(), &p.description
-	d.Kinds, d.Startup, d.Reader = append(d.Kinds, own.Kinds...), append(d.Startup, own.Startup...), max(d.Reader, own.Reader)
+	d.Kinds, d.Startup = append(d.Kinds, own.Kinds...), append(d.Startup, own.Startup...)
 }
 
 // claimOfActivity is workflow.Config.Claim.

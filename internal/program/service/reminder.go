@@ -61,8 +61,6 @@ func (t *Turn) Remind(h *Handler, name string, when *Schedule, r client.Request,
 		return
 	}
 	t.forgetReminder(name)
-	t.outcome.Reader = max(t.outcome.Reader, repeat.Reader())
-	t.outcome.Novel = t.outcome.Novel || repeat.Novel()
 	t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{
 		Name: name, Handler: h.Name, Due: due, Schedule: repeat,
 		Payload: msg.Payload{ContentType: r.ContentType, Body: r.Body},

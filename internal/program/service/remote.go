@@ -52,7 +52,6 @@ func (p *Program) addRemotes(a *App) {
 	d := &p.description
 	d.Kinds = append(d.Kinds, p.courier.Kinds()...)
 	d.Activities = append(d.Activities, p.courier.Activities()...)
-	d.Reader = max(d.Reader, msg.ReaderRules)
 }
 
 // addRemoteKind adds the types of a kind, by which replays and checks read the values in journals, and describes it.

@@ -52,13 +52,3 @@ func DelayedCondition(name string) *msg.Error {
 	}
 	return msg.Invalid("a delayed request cannot depend on the present run: remove the delay, or Renew and IfStarted")
 }
-
-// awaitingFormat returns the outcome of a turn before msg.ReaderRules. One with a renewing start has to wait.
-func awaitingFormat(o *msg.Outcome) *msg.Outcome {
-	for n := range o.Sends {
-		if policy := o.Sends[n].OnConflict; policy.Renews() {
-			return &msg.Outcome{Run: o.Run, Fault: msg.RenewTooEarly(policy).Message, Passing: true}
-		}
-	}
-	return o
-}

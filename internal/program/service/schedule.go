@@ -66,7 +66,6 @@ func (p *Program) addSchedules(workflow string, list []*RunSchedule) {
 		p.schedules[key] = &schedule.Declared{Plan: *s.When, Input: s.Input, InputErr: s.Err}
 		p.description.Planned = p.planned
 		p.description.Startup = append(p.description.Startup, schedule.Startup(key))
-		p.description.Reader = max(p.description.Reader, s.When.Reader())
 	}
 }
 

@@ -68,7 +68,6 @@ func (t *turn) handleFeed(f *Feed) error {
 	switch {
 	case subscribed && f.Start != nil:
 		t.root.Paced = true
-		t.outcome.Reader = msg.ReaderQueues
 		t.notify(f.Start)
 	case !subscribed && f.Stop != nil:
 		t.notify(f.Stop)

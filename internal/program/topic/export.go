@@ -68,7 +68,6 @@ func (t *turn) handleExport(e *Export) (err error) {
 	a := Exported{ID: e.ID}
 	m := msg.Outgoing{Target: t.Message.Sender, Handler: HandlerExported}
 	t.outcome.Exempt = true
-	t.outcome.Reader = msg.ReaderQueues
 	switch {
 	case e.ID != t.export():
 		a.Ended = true

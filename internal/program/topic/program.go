@@ -36,8 +36,8 @@ const (
 	HandlerPublish     = "publish"              // Event
 	HandlerBatch       = "batch"                // Batch
 	HandlerSubscribe   = "subscribe"            // Subscriber
-	HandlerSigned      = "subscribe-signed"     // Subscriber with Secrets, which HandlerSubscribe of release 0.3.0 would drop
-	HandlerKeepSecrets = "subscribe-kept"       // Subscriber, which keeps its Secrets; release 0.4.0 lacks the handler, and so refuses it
+	HandlerSigned      = "subscribe-signed"     // Subscriber with Secrets
+	HandlerKeepSecrets = "subscribe-kept"       // Subscriber, which keeps its Secrets
 	HandlerUnsubscribe = "unsubscribe"          // Subscriber
 	HandlerSkip        = "skip"                 // Subscriber
 	HandlerAck         = "ack"                  // Ack
@@ -121,10 +121,6 @@ type Config struct {
 	Brokers  map[string]broker.Conn // of sinks, by name; their owner closes them after the program
 	Restored msg.Time               // of the last restore, after all times in its data; 0: there was none
 
-	// PlainIDs reports, without waiting, whether a member may have release 0.4.0, which would repeat a write without the
-	// hashes in its ids. Nil means false.
-	PlainIDs func() bool
-
 	// Outlet returns the sink of a topic for HandlerRelay. No two sinks get the same unique text.
 	Outlet func(topic, unique string) *SinkRequest
 }
@@ -148,9 +144,6 @@ func New(c Config) *Program {
 	sender := post.New(post.Config{Prefixes: c.Prefixes, Loopback: c.Loopback, Transport: cmp.Or(c.Transport, post.Shared())})
 	return &Program{config: c, sender: sender, handlers: NewHandlers(c.Kinds)}
 }
-
-// mayHashIDs reports whether all members would repeat a delivery with the hash in its id.
-func (p *Program) mayHashIDs() bool { return p.config.PlainIDs == nil || !p.config.PlainIDs() }
 
 // serves reports whether a subscription names a handler of the application.
 func (p *Program) serves(s *Subscription) bool {

@@ -53,11 +53,8 @@ func (t *turn) handleErase() error {
 	}
 
 	o, r := t.outcome, &t.root
-	// Release 0.3.0 would deliver a gap as an empty event. A tail call does not ask the nodes again: it would
-	// stall the topic while one is down.
 	o.Erases = true
 	o.Exempt = true
-	o.Novel = x.Before == 0
 	r.Erasures++
 	r.Deleted = r.Deleted || !t.State.Exists
 	t.erased = map[uint64]bool{}
@@ -128,7 +125,6 @@ func (t *turn) handleAge() error {
 	if age == 0 {
 		t.outcome.Forget = []string{publish.HandlerExpire}
 	}
-	t.outcome.Novel = age > 0 // release 0.3.0 would forget it
 	return nil
 }
 

@@ -19,10 +19,7 @@ const DirectoryMap = "subscriptions"
 
 var directory = msg.Ref{Kind: `\connections`, Key: "all"}
 
-// ErrOldFormat is the reason why the invocations of sources and subscriptions wait while the data lacks msg.ReaderFacts.
-var ErrOldFormat = msg.Errorf(msg.CodeUnavailable, "a handler of a service needs data of format %d: upgrade all nodes", msg.ReaderFacts)
-
-// ToService returns a subscription of a handler. Release 0.4.0 takes it for that of a kind which its program lacks.
+// ToService returns a subscription of a handler.
 func ToService(a invoke.Address) Subscription {
 	return Subscription{Target: msg.Ref{Kind: invoke.AddressPrefix + a.Service, Key: a.Key}, Handler: a.Handler}
 }
@@ -64,9 +61,6 @@ func (e *Event) Argument(c *invoke.Callee) []byte {
 }
 
 func (t *turn) findCallee(s *Subscription) (invoke.Callee, *msg.Error) {
-	if !t.Facts {
-		return invoke.Callee{}, ErrOldFormat
-	}
 	return invoke.Find(t.program.handlers.services, s.address())
 }
 

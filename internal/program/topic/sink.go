@@ -189,9 +189,8 @@ func (k *Sink) noteRestore(at msg.Time) bool {
 // so it begins with each earlier batch from that position. The check of a mark needs that.
 func (t *turn) advanceSink(name string, s *Subscription) {
 	k := s.Sink
-	if !k.Hashes && !s.isBehind() { // a broker drops the repeat of a batch only if it has the same ids
-		plainIDs := t.program.config.PlainIDs
-		k.Hashes = plainIDs == nil || !plainIDs()
+	if !s.isBehind() { // a broker drops the repeat of a batch only if it has the same ids
+		k.Hashes = true
 	}
 
 	s.Next = max(s.Next, t.root.First)

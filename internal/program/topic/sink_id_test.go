@@ -28,13 +28,11 @@ func (l *idLog) Write(_ context.Context, records []broker.Record, _ broker.Mark)
 // Release 0.4.0 has begun a batch, whose ids have no hash. The broker may have it, so its repeat needs the same ids.
 func TestBatchOfAnOlderReleaseKeepsItsIDsUntilItIsAcknowledged(t *testing.T) {
 	s := &Subscription{Position: Position{Ticket: "old"}, Sink: &Sink{Incarnation: "i", Since: 1, Writing: true}}
-	hasOlder := false
-	config := Config{PlainIDs: func() bool { return hasOlder }}
 	var log idLog
 	var events [][]byte
 	acknowledge := func(a *Ack) {
 		events = append(events, codec.Append(nil, &Event{Number: uint64(len(events)), Body: []byte("1")}))
-		turn := &turn{Turn: &msg.Turn{Message: new(msg.Message)}, program: New(config), outcome: new(msg.Outcome),
+		turn := &turn{Turn: &msg.Turn{Message: new(msg.Message)}, program: New(Config{}), outcome: new(msg.Outcome),
 			root: Root{Next: uint64(len(events))}, added: events, moved: map[string]Position{}}
 		turn.ackSink(sinkPrefix+"s", s, a)
 		var w write
@@ -51,25 +49,13 @@ func TestBatchOfAnOlderReleaseKeepsItsIDsUntilItIsAcknowledged(t *testing.T) {
 	if got, want := fmt.Sprint(log.ids), "[i-0 i-1# i-1# i-2#]"; got != want {
 		t.Errorf("got the ids %s, want %s", got, want)
 	}
-
-	// A member of that release would repeat a batch without the hashes.
-	s.Sink.Hashes = false
-	log.ids = nil
-	hasOlder = true
-	acknowledge(&Ack{Incarnation: "i", Next: 3})
-	hasOlder = false
-	acknowledge(new(Ack))
-	acknowledge(&Ack{Incarnation: "i", Next: 5})
-	if got, want := fmt.Sprint(log.ids), "[i-3 i-3 i-4 i-5#]"; got != want {
-		t.Errorf("in a rolling upgrade: got the ids %s, want %s", got, want)
-	}
 }
 
 // idsOfBody publishes a body from KAR as the first event of a topic, and returns its ids for a URL and for a broker.
-func idsOfBody(t *testing.T, config Config, now msg.Time, body string) [2]string {
+func idsOfBody(t *testing.T, now msg.Time, body string) [2]string {
 	in := &msg.Turn{Now: now, Message: &msg.Message{Target: Ref("t"), Handler: HandlerPublish, Payload: payload(&Event{Body: []byte(body)})}}
 	in.State.Exists = true
-	changes := New(config).Turn(t.Context(), in).Changes
+	changes := New(Config{}).Turn(t.Context(), in).Changes
 	var posted Event
 	if err := codec.Decode("Event", changes[0].Value, &posted); err != nil {
 		t.Fatal(err)
@@ -80,16 +66,13 @@ func idsOfBody(t *testing.T, config Config, now msg.Time, body string) [2]string
 }
 
 func TestCopyOfTheDataGivesOtherIDsToOtherBodies(t *testing.T) {
-	first := idsOfBody(t, Config{}, 1, "a")
-	if again := idsOfBody(t, Config{}, 1, "a"); again != first {
+	first := idsOfBody(t, 1, "a")
+	if again := idsOfBody(t, 1, "a"); again != first {
 		t.Errorf("got %q and %q for one event", first, again)
 	}
-	for _, other := range [][2]string{idsOfBody(t, Config{}, 1, "b"), idsOfBody(t, Config{}, 2, "a")} {
+	for _, other := range [][2]string{idsOfBody(t, 1, "b"), idsOfBody(t, 2, "a")} {
 		if other[0] == first[0] || other[1] == first[1] {
 			t.Errorf("got %q and %q for two events", first, other)
 		}
-	}
-	if got := idsOfBody(t, Config{PlainIDs: func() bool { return true }}, 1, "a"); got != [2]string{"0", "i-0"} {
-		t.Errorf("in a rolling upgrade: got %q, want the ids of release 0.4.0", got)
 	}
 }

@@ -31,7 +31,7 @@ type Sink struct {
 	Paused      bool
 	Reason      string // of a pause that no operator has asked for
 	Writing     bool   // the ticket is that of a task
-	Hashes      bool   // the ids of its records have a hash; false while release 0.4.0 may write one of its batches, or has begun one
+	Hashes      bool   // the ids of its records have a hash; false until a batch has ended that an earlier release began without
 }
 
 // Fields implements codec.Noun.

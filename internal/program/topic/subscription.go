@@ -19,8 +19,8 @@ const (
 	deliveryBytes    = 512     // about, for the names and headers of a message
 )
 
-// KeepSecret in place of a secret in an HTTP request leaves the secrets of a subscription as they are. No message has it,
-// because release 0.4.0 would store it: see HandlerKeepSecrets.
+// KeepSecret in place of a secret in an HTTP request leaves the secrets of a subscription as they are. No message has it:
+// see HandlerKeepSecrets.
 const KeepSecret = "keep"
 
 // pauseMax is the longest pause between two tries, unless the receiver asks for more. A lasting refusal gets it at once.
@@ -68,9 +68,7 @@ func (t *turn) subscription(name string) (s Subscription, found bool, err error)
 func (t *turn) store(name string, s *Subscription) {
 	t.change(msg.ChangePut, fieldSubscriptions, name, codec.Append([]byte{}, s))
 	t.noteLag(s)
-	if t.noteMove(name, s.Position); s.Sink != nil {
-		t.outcome.Reader = msg.ReaderQueues
-	}
+	t.noteMove(name, s.Position)
 }
 
 func (t *turn) remove(name string) {
@@ -128,7 +126,6 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 	if before.Secret != "" && s.Secret == "" && s.URL != "" {
 		t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("subscription %s was set without its secret, so its posts are no longer signed", name))
 	}
-	t.outcome.Novel = s.Secret != "" // release 0.3.0 would forget it
 	t.noteAddress(name, before.address(), s.address())
 	if t.store(name, s); !found {
 		t.subscriptions++

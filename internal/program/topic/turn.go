@@ -102,7 +102,7 @@ func (t *turn) handleBatch(b *Batch) error {
 	for _, e := range b.Events {
 		e.Topic, e.Number, e.Stored = t.Message.Target.Key, t.root.Next, t.Now
 		e.Trace = t.traceToKeep(&e)
-		e.Hashed = len(e.Attributes) == 0 && t.program.mayHashIDs()
+		e.Hashed = len(e.Attributes) == 0
 		encoded := codec.Append(nil, &e)
 		t.change(msg.ChangePut, fieldEvents, eventKey(e.Number), encoded)
 		t.added, t.bytes = append(t.added, encoded), t.bytes+len(encoded)

@@ -128,7 +128,7 @@ func (f *flow) run(ctx context.Context, c Claim) (phase, error) {
 
 // awaitsHashes reports whether the ids lack a hash only because no attempt has begun with it. A broker drops a repeat only
 // if it has the same ids, so they change when all feeds have advanced past the written sets, or nothing is written yet.
-func (f *flow) awaitsHashes() bool { return !f.Hashes && (f.PlainIDs == nil || !f.PlainIDs()) }
+func (f *flow) awaitsHashes() bool { return !f.Hashes }
 
 // retry repeats work that fails for a short time.
 func (f *flow) retry(ctx context.Context, work func(context.Context) error) error {

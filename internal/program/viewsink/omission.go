@@ -172,7 +172,6 @@ func (f *flow) spared() (rows []Row) {
 
 // noteOmissions stores the omissions of an attempt. It sends the dead letters to the sink itself, because only an input can become one.
 func (t *turn) noteOmissions(r *result) {
-	t.outcome.Novel = slices.ContainsFunc(r.Omitted, func(o omission) bool { return !slices.ContainsFunc(t.Omitted, o.is) })
 	t.Omitted = r.Omitted
 	for _, problem := range r.Letters {
 		t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: t.Message.Target, Handler: handlerEnded, Payload: msg.Payload{Body: jsonOf(&result{Skipped: problem})}})

@@ -1,10 +1,8 @@
 package viewsink_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -26,28 +24,6 @@ func (r *rig) skipTo(ctx context.Context, name, user string) {
 func (r *rig) changeUsers(users ...string) {
 	r.n--
 	r.change("a", users...)
-}
-
-func TestOnlySkipsAndNewOmissionsNeedUpgradedNodes(t *testing.T) {
-	play(t, func(r *rig, ctx context.Context) {
-		var got []bool // for each novel turn: it stores an omission
-		r.onTurn = func(_ *msg.Turn, o *msg.Outcome) {
-			if o.Novel {
-				got = append(got, bytes.Contains(o.Changes[0].Value, []byte(`"omitted"`)))
-			}
-		}
-		r.skipTo(ctx, "table", "bad")
-		r.change("a", "eve")
-		r.wantCopied("table")
-		r.check(slices.Equal(got, []bool{false, true}), "got %v, want a skip and its omission", got)
-
-		got = nil
-		r.change("a", "bad")
-		r.awaitRefusal("table", "bad")
-		r.change("a", "zoe")
-		r.wantCopied("table")
-		r.check(slices.Equal(got, []bool{true}), "got %v, want the omission of the outdated row", got)
-	})
 }
 
 // crashAsOmissionEnds ends the process after the target has deleted a kept row, in the activity or in the turn that gets

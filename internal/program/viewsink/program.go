@@ -27,8 +27,7 @@ type Config struct {
 	Door      Door
 	Brokers   map[string]broker.Conn
 	Databases map[string]Database
-	Restored  msg.Time    // see topic.Config
-	PlainIDs  func() bool // likewise
+	Restored  msg.Time // see topic.Config
 
 	// Sleep waits, or returns an error when its context ends. Nil: it uses the real clock.
 	Sleep func(context.Context, time.Duration) error

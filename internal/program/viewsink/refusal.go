@@ -220,7 +220,7 @@ func (t *turn) skip(r *topic.SinkRequest) {
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "sink %s has no room for more than %d skipped rows: correct the refused row and some of them, or change the target and seek the sink to oldest", r.Name, len(t.Omitted))
 		return
 	}
-	shown.Skip, t.outcome.Novel = true, true
+	shown.Skip = true
 }
 
 // handleSkipped makes the dead letter of a row. The row is still in the view, so a redelivery, which has no number, copies the view.

@@ -89,7 +89,6 @@ type rig struct {
 	late     []func() error // transactions whose writers have given up
 	refused  int            // of those
 	broker   brokertest.Memory
-	hasOlder bool // a member has release 0.4.0
 
 	onRequest func(context.Context)         // runs before each request of a sink, unless it is nil
 	onTurn    func(*msg.Turn, *msg.Outcome) // runs after each turn of a sink, unless it is nil
@@ -116,8 +115,7 @@ func (r *rig) run(script func(ctx context.Context)) world.Result {
 		Databases: map[string]viewsink.Database{"db": func(_ string, c viewsink.Claim) viewsink.Table { return table{r, c} }}}
 	r.config.NewProgram = func(int) program.Program {
 		return program.Join(chat().Program(), connect.New(config),
-			watched{r, viewsink.New(viewsink.Config{Door: r.door, Sleep: world.Sleep, PageRows: 2, Brokers: config.Brokers, Databases: config.Databases,
-				PlainIDs: func() bool { return r.hasOlder }})})
+			watched{r, viewsink.New(viewsink.Config{Door: r.door, Sleep: world.Sleep, PageRows: 2, Brokers: config.Brokers, Databases: config.Databases})})
 	}
 	r.config.Program, r.config.Partitions, r.config.Bound = r.config.NewProgram(0), partitions, time.Hour
 	r.world, r.operator = world.New(r.config), connect.Operator{Door: r, Config: &config}

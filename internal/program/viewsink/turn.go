@@ -163,7 +163,6 @@ func (t *turn) finish() {
 	t.Serial = max(t.Serial+1, int64(t.Now)) // above the serials of a deleted sink with this name
 	o.Root = &msg.Payload{Body: []byte("{}")}
 	o.Changes = t.changes()
-	o.Reader = msg.ReaderQueues
 	if t.Paused {
 		return
 	}

@@ -17,8 +17,7 @@ const (
 	narrowStepsMax = 20
 	// searchedMax bounds the open activities that are compared. The oldest ones are, because they run first.
 	searchedMax = 10_000
-	// searchBatch is the number of steps in one request. It is that of the largest page, because a node of 0.6.0
-	// adds their inputs.
+	// searchBatch is the number of steps in one request. It is that of the largest page.
 	searchBatch = 1000
 )
 

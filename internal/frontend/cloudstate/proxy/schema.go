@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
 )
 
-// describePause is the time after which a server that has refused descriptors gets them again. It may be upgraded or
-// converted meanwhile.
+// describePause is the time after which a server that could not store descriptors gets them again.
 const describePause = 10 * time.Second
 
 // describe stores the descriptors of a function at the server, for views and sources.

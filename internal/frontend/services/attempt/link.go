@@ -79,7 +79,7 @@ func (l *link) refresh() error {
 	if err != nil {
 		return err
 	}
-	l.held = registry.Held{Queues: reply.Permits, Rules: reply.Rules}
+	l.held = registry.Held{Queues: reply.Permits}
 	if reply.Workflow != nil {
 		l.held.OfCallers = reply.Workflow.Permits
 	}

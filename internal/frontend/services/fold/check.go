@@ -77,13 +77,13 @@ func checkContent(c *frames.Command, sort invoke.Sort) error {
 	return nil
 }
 
-// checkTenant refuses a scope in a run that an earlier release may continue, which would compute other ids.
+// checkTenant refuses a scope in a run without a seed, which has begun before msg.ReaderFacts.
 func (c *Cursor) checkTenant(command *frames.Command) error {
 	if err := cmp.Or(invoke.CheckScope(command.Scope), invoke.CheckLimitKey(command.LimitKey)); err != nil {
 		return errors.New(err.Message)
 	}
 	if command.Scope != "" && c.fold.seed.IsZero() {
-		return fmt.Errorf("scopes need an invocation that began under format %d: upgrade all nodes, and restart it", msg.ReaderFacts)
+		return fmt.Errorf("scopes need an invocation that began under format %d or later: invoke the handler anew", msg.ReaderFacts)
 	}
 	return nil
 }

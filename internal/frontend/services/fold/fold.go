@@ -2,8 +2,7 @@
 //
 // Invariants:
 //
-//  1. A fold depends only on the run's id, its number, its seed, and the times and deliveries of its entries. Turn.Facts
-//     changes only the paths of messages, and no step.
+//  1. A fold depends only on the run's id, its number, its seed, and the times and deliveries of its entries.
 //  2. No command takes effect while an earlier change of state has no reply.
 //  3. A Cursor returns only recorded notifications, and none after the batch of another attempt.
 //  4. The numbers of steps and the order of notifications are a stored format: see testdata.
@@ -26,7 +25,6 @@ import (
 type Fold struct {
 	run     msg.Index
 	seed    msg.Fingerprint
-	facts   bool // of the last turn
 	id      invoke.ID
 	nonce   invoke.Nonce
 	target  invoke.Target
@@ -89,7 +87,6 @@ func (f *Fold) Bytes() int {
 // Turn folds the entries of t.State that f lacks, and then t.Deliveries. The fold is useless after a fault.
 func (f *Fold) Turn(t *msg.Turn) *msg.Outcome {
 	f.run, f.seed = t.Workflow.Run, t.Workflow.Seed
-	f.facts = t.Facts
 	o := &msg.Outcome{Run: t.Run}
 	err := f.catchUp(t.State.Fields)
 	if err == nil {
@@ -307,7 +304,7 @@ func (f *Fold) offer(p msg.Payload) error {
 // retain sets the retention of the run, and of the state of a workflow.
 func (f *Fold) retain(retention time.Duration) {
 	f.retention, f.attributes = retention, nil
-	if f.target.Sort == invoke.SortWorkflow && f.facts {
+	if f.target.Sort == invoke.SortWorkflow {
 		f.out.Sends = append(f.out.Sends, msg.Outgoing{Target: f.target.Object(), Handler: invoke.ObjectRetain,
 			Payload: msg.Payload{Body: strconv.AppendInt(nil, int64(retention), 10)}})
 	}

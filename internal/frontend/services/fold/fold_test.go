@@ -107,14 +107,14 @@ func TestMessagesForACalleeFollowItsStart(t *testing.T) {
 	a := r.begin().to(invoke.SortExclusive, invoke.SortExclusive)
 	o := r.turn(a.batch(send(1, 1), send(2, 60_000))).made("send send")
 	queued, _ := o.Steps[0].Addressee()
-	object, delayed := msg.Ref{Kind: invoke.ObjectKind, Key: "T/k"}, o.Sends[1].Target
-	equal(t, []msg.Time{o.Sends[0].NotBefore, o.Sends[1].NotBefore}, []msg.Time{0, 60 * second})
+	delayed, _ := o.Steps[1].Addressee()
+	object := msg.Ref{Kind: invoke.ObjectKind, Key: "T/k"}
+	equal(t, stepName(o.Sends[1].Target, o.Sends[1].Handler), stepName(object, invoke.ObjectSendLater))
 	a.hears(frames.InvocationID(1, queued.Key), frames.InvocationID(2, delayed.Key))
 	r.turn(a.batch(sendSignal(queued.Key, 1), command(frames.TypeAttach, 3, queued.Key), command(frames.TypeGetOutput, 4, queued.Key), sendSignal(delayed.Key, 1)))
-	for i, handler := range []string{invoke.ObjectCancel, invoke.ObjectAttach, invoke.ObjectOutput} {
+	for i, handler := range []string{invoke.ObjectCancel, invoke.ObjectAttach, invoke.ObjectOutput, invoke.ObjectCancel} {
 		equal(t, stepName(r.last.Sends[i].Target, r.last.Sends[i].Handler), stepName(object, handler))
 	}
-	equal(t, r.last.Sends[3], invoke.Cancel(delayed))
 }
 
 func TestCallsAndAttachesWithBadKeysAndIDsFail(t *testing.T) {

@@ -44,7 +44,7 @@ func folded(t *testing.T, journal msg.Journal) string {
 	return fmt.Sprintf("%sseed %d\n", &text, c.Begin().Seed)
 }
 
-// The files are never written again: open runs depend on them. The first has a run with everyCommand, the
+// The entries and frames in the files never change: open runs depend on them. The first has a run with everyCommand, the
 // second one with shared waits and sends to Go, the third the invocation of a delayed send to Go, and the fourth
 // cancellations of finished calls and a command without a receiver.
 func TestStoredJournalKeepsItsMeaning(t *testing.T) {

@@ -103,11 +103,9 @@ func (f *Fold) serviceCallee(e *effect, notBefore msg.Time) callee {
 	}
 	id := invoke.IDOf(target, e.IdempotencyKey, f.runName()+" "+strconv.FormatUint(uint64(f.steps+1), 10))
 	in := invoke.Input{ID: id, Target: target, IdempotencyKey: e.IdempotencyKey, Headers: invoke.WithLimitKey(e.Headers, e.LimitKey), Argument: e.Value}
-	out := invoke.Start(&in, e.Type == frames.TypeCall, notBefore)
+	waits := e.Type == frames.TypeCall
+	out := invoke.Book(&in, invoke.Start(&in, waits, notBefore), waits)
 	run := id.Ref()
-	if f.facts {
-		out = invoke.Book(&in, out, e.Type == frames.TypeCall)
-	}
 	key := e.Key
 	if !e.sort.IsGo() {
 		key = target.Object().Key

@@ -63,10 +63,10 @@ func TestDelayOfAClientCountsByTheClockOfTheObject(t *testing.T) {
 	const now = msg.Time(5 * time.Hour)
 	for want, marks := range map[msg.Time]msg.Marks{
 		now.Add(50 * time.Second): msg.MarksOf(msg.RareMarks{Start: msg.StartMarks{Delay: 50 * time.Second, HasDelay: true}}),
-		msg.Time(time.Hour):       {}, // from a handler, or from an older node
+		msg.Time(time.Hour):       {}, // from a handler
 	} {
 		m := &msg.Message{Handler: invoke.ObjectSendLater, Marks: marks, Payload: msg.Payload{Body: []byte(sendAt(1, time.Hour))}}
-		start := Turn(&msg.Turn{Now: now, Facts: true, State: newRig(t).snapshot(), Message: m}, time.Hour).Sends[0]
+		start := Turn(&msg.Turn{Now: now, State: newRig(t).snapshot(), Message: m}, time.Hour).Sends[0]
 		if start.NotBefore != want || start.Marks.Start() != (msg.StartMarks{}) {
 			t.Errorf("got a start at %d with %v, want one at %d without the delay", start.NotBefore, start.Marks.Start(), want)
 		}

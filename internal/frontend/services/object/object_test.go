@@ -56,7 +56,7 @@ func (r *rig) turn(run int, handler, body string) *msg.Outcome {
 	r.t.Helper()
 	r.read = 0
 	from := idOf(run).Ref()
-	o := Turn(&msg.Turn{Now: r.now, Facts: true, State: r.snapshot(), Message: &msg.Message{Sender: from, Handler: handler, Payload: msg.Payload{Body: []byte(body)},
+	o := Turn(&msg.Turn{Now: r.now, State: r.snapshot(), Message: &msg.Message{Sender: from, Handler: handler, Payload: msg.Payload{Body: []byte(body)},
 		ReplyTo: msg.ReplyTo{Target: from, Run: 1, Step: msg.StepNumber(run)}}}, time.Hour)
 	switch {
 	case o.Fault != "" || r.read > 3+2*min(r.Len(fieldDelayed), 1) || o.Size() > 8<<20:

@@ -58,7 +58,7 @@ func (t *turn) start() *msg.Error {
 // begin sends the start of a run, and gives the run a place or a booking.
 func (t *turn) begin(start msg.Outgoing, w waiter) *msg.Error {
 	switch count := t.stored.Len(fieldQueue) + t.root.Behind; {
-	case start.NotBefore != 0 && (!t.Facts || t.stored.Len(fieldDelayed) >= DelayedMax):
+	case start.NotBefore != 0 && t.stored.Len(fieldDelayed) >= DelayedMax:
 		t.outcome.Sends = append(t.outcome.Sends, start)
 	case start.NotBefore != 0:
 		t.book(start, w)

@@ -151,11 +151,7 @@ func (x exchange) submitInOrder(in *invoke.Input, request *msg.Request) (existed
 	}
 	booking := invoke.Request(msg.OperationCall, invoke.Book(in, invoke.Start(in, false, request.NotBefore), false))
 	booking.Marks = msg.MarksOf(msg.RareMarks{Start: msg.StartMarks{Delay: request.NotBefore.Std().Sub(x.Now()), HasDelay: true}})
-	existed, err = x.submit(in, booking)
-	if err != nil && err.Code == msg.CodeNotFound { // the object is on a node of release 0.4.0, which lacks the handler
-		return x.submit(in, request)
-	}
-	return existed, err
+	return x.submit(in, booking)
 }
 
 // submit returns when the run exists, so that the client can attach to it or cancel it at once.

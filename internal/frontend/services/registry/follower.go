@@ -20,7 +20,6 @@ type Follower struct {
 	door    invoke.Door
 	known   atomic.Pointer[versioned]
 	hasRead atomic.Bool // the table is not just the first, empty one
-	scoped  atomic.Bool // CheckScopes has succeeded
 }
 
 type versioned struct {

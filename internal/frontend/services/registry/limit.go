@@ -20,8 +20,7 @@ const LimitsMax = 1000
 // Held has the permits of an invocation.
 type Held struct {
 	Queues    []string
-	OfCallers string    // see msg.Workflow.Permits
-	Rules     msg.Rules // before msg.RulesUnified a run has one ticket, so the permit of a handler stands for both
+	OfCallers string // see msg.Workflow.Permits
 }
 
 // hasLimitedCaller reports whether a caller holds the permit of a handler of a service, and so may hold two.
@@ -65,8 +64,8 @@ func (f *Follower) MissingClaim(ctx context.Context, in *invoke.Input, held Held
 	// Callers may hold all permits of the service, so a callee runs under that of its own caller.
 	borrows := len(limits) == 2 && slices.Contains(strings.Split(held.OfCallers, "/"), limits[1])
 	switch missing := slices.IndexFunc(limits, func(name string) bool { return !slices.Contains(held.Queues, name) }); {
-	case missing < 0, missing == 1 && (borrows || !held.Rules.Unified()):
-		// Nothing is missing, or only the service's permit, which the invocation borrows or cannot take before format 7.
+	case missing < 0, missing == 1 && borrows:
+		// Nothing is missing, or only the service's permit, which the invocation borrows.
 		return nil, nil
 	case borrows:
 		return in.Claim(limits[0], msg.ClaimCallee), nil
@@ -103,7 +102,7 @@ func (t *Table) serveLimits(turn *msg.Turn, o *msg.Outcome) error {
 		tail.Handler = queue.HandlerLift
 	case !found:
 		next.Limits = slices.Insert(slices.Clone(t.Limits), at, c.Queue)
-		o.Err = t.checkNewLimit(&c, turn.Facts)
+		o.Err = t.checkNewLimit(&c)
 	}
 	if o.Err != nil {
 		return nil //nolint:nilerr // the outcome has the refusal
@@ -117,13 +116,11 @@ func (t *Table) serveLimits(turn *msg.Turn, o *msg.Outcome) error {
 }
 
 // checkNewLimit returns each error that the queue could return, which would come too late.
-func (t *Table) checkNewLimit(c *queue.Change, facts bool) *msg.Error {
+func (t *Table) checkNewLimit(c *queue.Change) *msg.Error {
 	service, handler, _ := msg.ParseServiceQueue(c.Queue)
 	switch d, h := t.Find("", service, handler); {
 	case d == nil, h == nil && handler != "":
 		return t.Missing("", service, handler)
-	case !facts:
-		return msg.Errorf(msg.CodeConflict, "a limit needs format %d of the data: upgrade all nodes first", msg.ReaderFacts)
 	case len(t.Limits) >= LimitsMax:
 		return msg.Errorf(msg.CodeResourceExhausted, "services have %d limits already: remove one", LimitsMax)
 	}

@@ -35,6 +35,9 @@ type Changed struct {
 	Existed bool   `json:"existed"`
 }
 
+// handlerScopes succeeds, and changes nothing. A node of release 0.9.0 calls it before its first invocation with a scope.
+const handlerScopes = "scopes"
+
 // Kind describes the registry.
 func Kind() msg.Kind {
 	return msg.Kind{Name: invoke.RegistryKind, Form: msg.FormEntity, Prompt: true, StateBytesMax: TableBytesMax,
@@ -46,7 +49,6 @@ func Kind() msg.Kind {
 func Turn(t *msg.Turn) *msg.Outcome {
 	return program.RunOwn(t, func(o *msg.Outcome) error {
 		if t.Message.Handler == handlerScopes {
-			o.Err = scopesError(t)
 			return nil
 		}
 
@@ -74,7 +76,6 @@ func Turn(t *msg.Turn) *msg.Outcome {
 		}
 
 		o.Root = new(payloadOf(next))
-		o.Novel = c.Deployment != nil
 		o.Exempt = c.Deployment == nil
 		if len(o.Root.Body) > TableBytesMax {
 			o.Err = msg.Errorf(msg.CodePayloadTooLarge, "the deployments would have more than %d bytes: remove old ones", TableBytesMax)

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -28,18 +29,18 @@ func TestAddressKeepsItsIDAndChangesOnlyByForce(t *testing.T) {
 		change       Change
 		want, newest string
 	}{
-		{Change{Deployment: deployment("1", "a", "h")}, `{"id":"1","existed":false} novel=true`, "1"},
-		{Change{Deployment: deployment("2", "b", "h")}, `{"id":"2","existed":false} novel=true`, "2"},
-		{Change{Deployment: deployment("3", "a", "h")}, `{"id":"1","existed":true} novel=false`, "2"},
+		{Change{Deployment: deployment("1", "a", "h")}, `{"id":"1","existed":false}`, "1"},
+		{Change{Deployment: deployment("2", "b", "h")}, `{"id":"2","existed":false}`, "2"},
+		{Change{Deployment: deployment("3", "a", "h")}, `{"id":"1","existed":true}`, "2"},
 		{Change{Deployment: deployment("3", "a", "other")}, msg.CodeConflict, "2"},
 		{Change{Deployment: withHeader}, msg.CodeConflict, "2"},
 		{Change{Deployment: deployment("3", "c", strings.Repeat("h", TableBytesMax))}, msg.CodePayloadTooLarge, "2"},
-		{Change{Deployment: deployment("3", "a", "other"), Force: true}, `{"id":"1","existed":true} novel=true`, "1"},
-		{Change{ID: "1"}, `{"id":"1","existed":true} novel=false`, "2"},
+		{Change{Deployment: deployment("3", "a", "other"), Force: true}, `{"id":"1","existed":true}`, "1"},
+		{Change{ID: "1"}, `{"id":"1","existed":true}`, "2"},
 		{Change{ID: "1"}, msg.CodeNotFound, "2"},
 	} {
 		o := Turn(&msg.Turn{State: state, Message: &msg.Message{Payload: payloadOf(row.change)}})
-		got := fmt.Sprintf("%s%s novel=%t", o.Fault, o.Output.Body, o.Novel)
+		got := o.Fault + string(o.Output.Body)
 		if o.Err != nil {
 			got = o.Err.Code
 		} else if o.Root != nil {
@@ -157,11 +158,20 @@ func TestPermitOfAHandlerCountsOnlyWhileItsLimitExists(t *testing.T) {
 		t.Fatal(err)
 	}
 	in := &invoke.Input{Target: invoke.Target{Service: "S", Handler: "h"}}
-	if claim, err := f.MissingClaim(t.Context(), in, Held{Queues: []string{handler}}); claim != nil || err != nil {
-		t.Errorf("with both limits: got %+v, %v, want no claim", claim, err)
+	if claim, err := f.MissingClaim(t.Context(), in, Held{Queues: []string{handler}}); err != nil || claim == nil || claim.Order != msg.ClaimSecond {
+		t.Errorf("with both limits: got %+v, %v, want the claim of a second permit", claim, err)
 	}
 	version, limits = 2, []string{whole}
-	if claim, err := f.MissingClaim(t.Context(), in, Held{Queues: []string{handler}}); err != nil || claim == nil || claim.Queue != whole {
-		t.Errorf("after the removal: got %+v, %v, want a claim in %s", claim, err, whole)
+	if claim, err := f.MissingClaim(t.Context(), in, Held{Queues: []string{handler}}); err != nil || claim == nil || claim.Queue != whole || claim.Order != msg.ClaimOnly {
+		t.Errorf("after the removal: got %+v, %v, want the claim of new work in %s", claim, err, whole)
+	}
+}
+
+// A node of release 0.9.0 refuses each invocation with a scope until this call has succeeded.
+func TestRegistryAnswersTheQuestionAboutScopes(t *testing.T) {
+	isServed := slices.ContainsFunc(Kind().Handlers, func(h msg.Handler) bool { return h.Name == "scopes" })
+	o := Turn(&msg.Turn{Message: &msg.Message{Handler: "scopes"}})
+	if !isServed || o.Err != nil || o.Fault != "" || o.Root != nil {
+		t.Errorf("served %t: got %+v, want a success that stores nothing", isServed, o)
 	}
 }

@@ -31,7 +31,6 @@ type Turn struct {
 // Result is the result of Erase.
 type Result struct {
 	Records   int
-	Older     []string // sources with records, on nodes of a release that cannot erase them
 	Ambiguous []string // sources with such a Turn
 }
 
@@ -113,13 +112,9 @@ func (to source) erase(ctx context.Context, keys map[string][]string, result *Re
 	kinds := append(strings.Fields(s.FormerKinds), KindOf(s.To))
 	slices.Sort(kinds)
 	for _, kind := range slices.Compact(kinds) {
-		switch err := to.eraseKeys(ctx, kind, keys[kind], result); {
-		case err == nil:
-		case err.Code != msg.CodeNotFound:
+		// A source that was deleted meanwhile has no records.
+		if err := to.eraseKeys(ctx, kind, keys[kind], result); err != nil && err.Code != msg.CodeNotFound {
 			return err
-		case s.Open > 0 || s.DeadLetters > 0: // the node does not have the handler
-			result.Older = append(result.Older, to.ref.Key)
-			return nil
 		}
 	}
 	return nil

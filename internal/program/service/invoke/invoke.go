@@ -49,7 +49,7 @@ const (
 	ObjectRefuse = "refuse" // Frames with one command that has no receiver; fails with the reason in its marks, for a dead letter
 	ObjectState  = "state"  // read: no input; the fields StartState and StartPartial of a frames.Message
 
-	// These two take an Input with Due. They have their own names, because release 0.4.0 would ignore that field.
+	// These two take an Input with Due.
 	ObjectCallLater = "call-later"
 	ObjectSendLater = "send-later"
 )
@@ -160,7 +160,7 @@ func Start(in *Input, wait bool, notBefore msg.Time) msg.Outgoing {
 }
 
 // Book returns a message of Start in the form that keeps the delayed invocations of a key in the order of their times:
-// it goes through the object. Other starts stay as they are. A stored message in this form needs msg.ReaderFacts.
+// it goes through the object. Other starts stay as they are.
 func Book(in *Input, start msg.Outgoing, wait bool) msg.Outgoing {
 	if in.Sort != SortExclusive || start.NotBefore == 0 {
 		return start

@@ -84,7 +84,6 @@ func value(headers []msg.Header, name string) string {
 func Stamp(ctx context.Context, app string, t *msg.Turn, o *msg.Outcome) {
 	for n := range o.Sends {
 		if m := &o.Sends[n]; m.Target.Kind == Kind {
-			o.Reader = max(o.Reader, msg.ReaderQueues) // older programs lack the handler
 			m.Headers = append(m.Headers, msg.Header{Name: prefix + "id", Value: program.NewID(ctx)},
 				msg.Header{Name: prefix + "source", Value: "/" + url.PathEscape(app) + "/" + url.PathEscape(t.Message.Target.Kind)},
 				msg.Header{Name: prefix + "time", Value: timeOf(t)})

@@ -3,13 +3,13 @@
 package scenarios
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // Goal: with Alias, a new name changes nothing for stored data. Method: all names change while a run is open.
@@ -97,27 +97,33 @@ func TestAMachineIsShownInThePresentNameOfItsState(t *testing.T) {
 
 // A deployment without Alias writes the journal that release 0.5.0 has written with it.
 func TestARunThatHasGoneOnWithoutARenamedSignalStillReplays(t *testing.T) {
-	deployed(t, func(d *deployment) {
-		deploy := func(name string, value int, opts ...holdfast.HandleOption) {
-			w := holdfast.NewWorkflow[void, []int]("listener")
-			signal := holdfast.NewSignal[int](w, name, opts...)
-			d.deploy(holdfast.NewApp("listeners", w.Handle(func(ctx *holdfast.WorkflowContext, _ void) ([]int, error) {
-				got := make([]int, 2)
-				err := ctx.Sleep(3 * time.Second)
-				for n := 0; n < len(got) && err == nil; n++ {
-					got[n], err = signal.Receive(ctx).Await(ctx)
-				}
-				return got, cmp.Or(err, ctx.Sleep(time.Second))
-			})))
-			_, err := w.Submit(d.client(), "r", void{})
-			d.must(err)
-			d.must(signal.Submit(d.client(), "r", value))
-			d.pass(2 * time.Second)
-		}
-		d.oldData = t.TempDir()
-		deploy("go", 1)
-		deploy("proceed", 2)
-		deploy("proceed", 3, holdfast.Alias("go"))
-		d.want("GET workflows/listener/r", http.StatusOK, "[2,3]")
-	})
+	listener := func(name string, opts ...holdfast.HandleOption) holdfast.Part {
+		w := holdfast.NewWorkflow[void, []int]("listener")
+		listen := holdfast.NewSignal[int](w, "listen")
+		signal := holdfast.NewSignal[int](w, name, opts...)
+		return w.Handle(func(ctx *holdfast.WorkflowContext, _ void) ([]int, error) {
+			got := make([]int, 2)
+			_, err := listen.Receive(ctx).Await(ctx)
+			for n := 0; n < len(got) && err == nil; n++ {
+				got[n], err = signal.Receive(ctx).Await(ctx)
+			}
+			return got, err
+		})
+	}
+	run := holdfast.Ref{Kind: "listener", Key: "r"}
+	p := newPlant(t, 0, listener("go"))
+	p.marked = true
+	p.tell(msg.OperationSubmit, run, msg.HandlerRun, "")
+	p.tell(msg.OperationSubmit, run, "go", "1")
+	p.deploy([]holdfast.Part{listener("proceed")})
+	p.tell(msg.OperationSubmit, run, "proceed", "2")
+	p.tell(msg.OperationSubmit, run, "listen", "0")
+
+	p.marked = false
+	p.deploy([]holdfast.Part{listener("proceed", holdfast.Alias("go"))})
+	got := p.tell(msg.OperationSubmit, run, "proceed", "3")
+
+	if output := string(got.Workflow.Output.Body); output != "[2,3]" {
+		t.Errorf("got %s, and parked as %v; want [2,3]", output, got.Parked)
+	}
 }

@@ -25,8 +25,6 @@ type deployment struct {
 	store  *memory.Store
 	server *server.Server
 	end    func() error // nil while no server runs
-
-	oldData string // if set, a directory that keeps a format of release 0.5.0, which data in memory cannot
 }
 
 // deployed runs a test in virtual time, with empty data.
@@ -42,13 +40,11 @@ func deployed(t *testing.T, test func(d *deployment)) {
 func (d *deployment) deploy(app *holdfast.App) {
 	d.t.Helper()
 	d.stop()
-	config := server.Config{App: app, DataDir: d.oldData, KeepFormat: d.oldData != "", Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
+	config := server.Config{App: app, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
 		VerboseErrors: new(true), Logger: slog.New(slog.DiscardHandler)}
 	var err error
-	if d.oldData == "" {
-		config.Host, err = d.store.Open()
-		d.must(err)
-	}
+	config.Host, err = d.store.Open()
+	d.must(err)
 	d.server, err = server.New(config)
 	if err != nil {
 		d.t.Fatal(err)

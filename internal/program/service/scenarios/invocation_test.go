@@ -44,7 +44,9 @@ func TestServiceHandlesSendTheStartsOfOtherCallers(t *testing.T) {
 			t.Errorf("got  %+v\nwant %+v", sends[i], want)
 		}
 	}
-	if sends[4].Target == sends[5].Target || sends[4].NotBefore != turn.Now.Add(time.Second) {
+	first, firstErr := invoke.DecodeInput(sends[4].Payload.Body)
+	second, secondErr := invoke.DecodeInput(sends[5].Payload.Body)
+	if firstErr != nil || secondErr != nil || first.ID == second.ID || first.Due != turn.Now.Add(time.Second) || sends[4].Handler != invoke.ObjectSendLater {
 		t.Errorf("got %+v, want two delayed runs", sends[4:])
 	}
 }

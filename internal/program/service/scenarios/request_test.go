@@ -293,14 +293,6 @@ func TestUntypedClientAsksAgain(t *testing.T) {
 	})
 }
 
-func TestRequestsNeedTheNewFormat(t *testing.T) {
-	p := newPlant(t, 0, clerks.Handle(serveClerk))
-	p.request(ask(msg.OperationSubmit, clerks.Ref("c"), msg.HandlerRun, `"take reply"`))
-	if err := p.request(ask(msg.OperationAsk, clerks.Ref("c"), "petition", `"a"`)).Err; err == nil || !strings.Contains(err.Message, "upgrade all nodes") {
-		t.Errorf("got %v, want a refusal while older nodes may read the data", err)
-	}
-}
-
 func TestValidateRefusesRequestsWithLocksOrATakenName(t *testing.T) {
 	w := holdfast.NewWorkflow[void, void]("w")
 	holdfast.NewSignal[void](w, "s")

@@ -291,7 +291,7 @@ func TestRestartFromTheFailedStepBeginsBeforeADeferredStop(t *testing.T) {
 	})
 }
 
-// While an earlier release may own the run, no task may carry the stop: that release would retry it.
+// Before msg.ReaderFacts no task has carried the stop, and a journal of that time has no outcome of such a task.
 func TestStopInAnEarlierFormatEndsItsActivitiesAtOnce(t *testing.T) {
 	attempts := 0
 	fail := func(context.Context, toil) (string, error) {
@@ -308,6 +308,7 @@ func TestStopInAnEarlierFormatEndsItsActivitiesAtOnce(t *testing.T) {
 		stop()
 		return textOrCode(retried.Await(ctx)), ctx.Sleep(time.Hour)
 	}))
+	p.marked = true
 	reply := p.request(ask(msg.OperationCall, scopedFlow.Ref("x"), msg.HandlerRun, ""))
 	if got := string(reply.Payload.Body); got != `"cancelled"` || attempts != 1 {
 		t.Errorf("got %s and %v after %d attempts, want a cancellation after one", got, reply.Err, attempts)

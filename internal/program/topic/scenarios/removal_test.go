@@ -193,11 +193,11 @@ func newStepper(t *testing.T, events int) *stepper {
 	return s
 }
 
-func TestOnlyTheFirstTurnOfAnErasureNeedsAllNodes(t *testing.T) {
+func TestEachTurnOfAnErasureErases(t *testing.T) {
 	s := newStepper(t, 2001)
 	first := s.erase()
-	if last := s.turn(first.Tail.Handler, first.Tail.Payload.Body); !first.Novel || last.Novel || !last.Erases {
-		t.Errorf("Novel is %v, then %v with Erases %v; want true, false, true", first.Novel, last.Novel, last.Erases)
+	if last := s.turn(first.Tail.Handler, first.Tail.Payload.Body); !first.Erases || !last.Erases {
+		t.Errorf("Erases is %v, then %v; want it set in both", first.Erases, last.Erases)
 	}
 }
 

@@ -11,8 +11,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/msg/codec"
-	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -70,15 +68,6 @@ func TestBadSecretIsRefusedAndNotShown(t *testing.T) {
 	} {
 		if got := r.do("PUT topics/t/subscriptions/a", body); !strings.HasPrefix(got, "400") || strings.Contains(got, "hush") {
 			t.Errorf("%s: got %s, want 400 without the secret", body, got)
-		}
-	}
-}
-
-func TestOnlyASignedSubscriptionNeedsAllNodes(t *testing.T) {
-	for handler, secret := range map[string]string{topic.HandlerSubscribe: "", topic.HandlerSigned: signingSecret} {
-		by := &topic.Subscriber{Name: "a", Subscription: topic.Subscription{URL: "http://receiver", Secrets: topic.Secrets{Secret: secret}}}
-		if o := newStepper(t, 1).turn(handler, codec.Append(nil, by)); o.Novel != (secret != "") {
-			t.Errorf("%s: Novel is %v", handler, o.Novel)
 		}
 	}
 }
