@@ -5,6 +5,7 @@ package embedded
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // writeFile replaces a file of a simulated disk.
@@ -58,8 +60,8 @@ func TestOpenErrorNamesProblemAndRemedy(t *testing.T) {
 			writeFile(t, d, "/data/FORMAT", string(sumLine([]byte("holdfast data directory\nformat 1\nreader 1\nhost raft\npartitions 4\n"))))
 		}, host.ErrIncompatible, []string{`host "raft"`, `this is host "embedded"`}},
 		{"a newer format", func(t *testing.T, d *simdisk.Disk, _ *Config) {
-			writeFile(t, d, "/data/FORMAT", string(sumLine([]byte("holdfast data directory\nformat 9\nreader 8\nsomething new\n"))))
-		}, host.ErrIncompatible, []string{"format 9", "reads format 8", "reads up to 7", "use the version of holdfast"}},
+			writeFile(t, d, "/data/FORMAT", string(sumLine([]byte("holdfast data directory\nformat 99\nreader 98\nsomething new\n"))))
+		}, host.ErrIncompatible, []string{"format 99", "reads format 98", fmt.Sprint("reads up to ", msg.ReaderNewest), "use the version of holdfast"}},
 		{"a damaged FORMAT", func(t *testing.T, d *simdisk.Disk, _ *Config) { writeFile(t, d, "/data/FORMAT", "holdfast") },
 			host.ErrCorrupt, []string{"/data/FORMAT", "checksum"}},
 		{"a missing FORMAT", func(t *testing.T, d *simdisk.Disk, _ *Config) { removeAll(t, d, "/data/FORMAT") },
