@@ -158,13 +158,13 @@ type Error struct {
 	Final bool
 
 	// RetryAfter is the delay that an update has asked for with holdfast.RetryAfter, rounded up to seconds. It is 0 for all
-	// other errors, and from a server before release 0.9.0. It only informs: no client or activity waits that long by itself.
+	// other errors. It only informs: no client or activity waits that long by itself.
 	RetryAfter time.Duration
 
 	// InTransit reports that no handler has given the error, and that an operator can mend its cause: the login, the
 	// permission, the host name or the certificate was refused, the source of tokens has failed, the server lacks the kind,
-	// handler or path, or a proxy has answered with an error that is not retried, other than 400, 413, 414 and 431. A server
-	// before release 0.9.0 does not mark its refusals. See [RetryInTransit].
+	// handler or path, or a proxy has answered with an error that is not retried, other than 400, 413, 414 and 431.
+	// See [RetryInTransit].
 	InTransit bool
 }
 

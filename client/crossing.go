@@ -91,7 +91,6 @@ func translateCrossing(r Request) (to *call, err error) {
 		return nil, err
 	}
 
-	// A server of 0.8.0 refuses this parameter before the request has any effect.
 	query := url.Values{"remote": {"true"}}
 	if start := r.Crossing.Start; start != "" && r.Operation == Cancel {
 		query.Set("start", start)

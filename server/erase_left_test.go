@@ -215,29 +215,6 @@ func TestErasureNamesAnEarlierRunOfAnotherCustomersID(t *testing.T) {
 	})
 }
 
-// olderDoor surveys like a node of release 0.4.0.
-type olderDoor struct{ translate.Door }
-
-func (d olderDoor) Do(ctx context.Context, r *msg.Request) msg.Reply {
-	if r.Operation == msg.OperationSurvey {
-		q := r.Surveyed()
-		q.WithDoubts = false
-		r = q.Request()
-	}
-	return d.Door.Do(ctx, r)
-}
-
-func TestErasureByAttributeNamesNodesOfAnEarlierRelease(t *testing.T) {
-	pay := holdfast.NewWorkflow[payable, bool]("pay")
-	owner := holdfast.NewDerivedAttribute(pay, "customer", func(in payable) string { return in.Customer })
-	config := memoryConfig(t)
-	config.App = payableApp(pay, func(*holdfast.WorkflowContext, payable) {})
-	s := startServer(t, config).waitReady()
-	c := holdfast.NewClient(translate.NewConnWith(translate.ConnConfig{Door: olderDoor{s.gate}}))
-	wantErased(t, c.With(t.Context()), owner, "c1", holdfast.Erased{}, "older_node *")
-	endAll(t, s)
-}
-
 func TestFindIgnoresTheEscapesOfJSON(t *testing.T) {
 	config := memoryConfig(t)
 	config.App = payableApp(holdfast.NewWorkflow[payable, bool]("pay"), func(*holdfast.WorkflowContext, payable) {})

@@ -268,7 +268,7 @@ func (n *ClusterNode) yieldGroup(to host.NodeID, number uint16, epoch msg.Epoch)
 	defer n.yielding.Add(-1)
 	began := time.Now()
 	n.mu.Lock()
-	// A node of an earlier release does not know that it is cut off, and asks those that it still reaches.
+	// A node may not know yet that it is cut off, and asks those that it still reaches.
 	agreed := n.member.Verdict[to] != fitness.CutOff && n.member.Yield(number, epoch)
 	g := n.groups[number]
 	n.mu.Unlock()
@@ -422,7 +422,7 @@ func (n *ClusterNode) announceLeave(ctx context.Context) (err error) {
 }
 
 // holdAllAttempts lets the remaining log groups wait for their attempts together, when the time is too short for one
-// after the other, which is how nodes up to release 0.7.0 take them.
+// after the other.
 // If none of those that the node owned has moved, they will probably stay, and need all phases of its stop.
 func (n *ClusterNode) holdAllAttempts(owned []*group) {
 	// Counting would not do, because log groups that the node had asked for may have arrived since.

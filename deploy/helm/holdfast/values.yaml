@@ -68,7 +68,7 @@ files:
   serviceAccountName: ""  # in place of keys: an account with a role for the bucket. Only the nodes get it
 
 # The memory for state, such as 256MiB; the rest is on disk. Give the pod half as much again, and at least 128Mi more.
-# Setting it converts older data, which older versions then refuse. Empty: half of the pod's limit, or of its machine.
+# Empty: half of the pod's limit, or of its machine.
 memory: ""
 
 resources:

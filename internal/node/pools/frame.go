@@ -44,9 +44,9 @@ type Task struct {
 	TellAfter time.Duration // as in msg.Ticket
 	Suspect   bool          // earlier attempts may have ended their workers
 	Rank      Rank          // if its activity has a Concurrency
-	RealRun   msg.Index     // if not 0, Task.Run is the task's nonce, so that an older worker computes the right id
+	RealRun   msg.Index     // if not 0, Task.Run is the task's nonce
 
-	Repeatable bool // it does not run at most once; an older owner does not tell
+	Repeatable bool // it does not run at most once
 }
 
 // Fields implements codec.Noun. The numbers are on the wire between versions, as those of the next nouns.
@@ -72,16 +72,16 @@ func (t *Task) Fields(v *codec.Visitor) {
 	v.Bool(19, &t.Repeatable)
 }
 
-// Cancel ends the context of an attempt. Older releases have it as a remote.Attempt, so the numbers 2 and 3 are taken.
+// Cancel ends the context of an attempt. The numbers 2 and 3 of its fields are retired.
 type Cancel struct {
 	Token     uint64
-	Requested bool // the engine has given up the step; an older owner does not tell
+	Requested bool // the engine has given up the step
 }
 
 // Fields implements codec.Noun.
 func (c *Cancel) Fields(v *codec.Visitor) {
 	codec.Number(v, 1, 64, &c.Token)
-	v.Bool(2290, &c.Requested) // not below msg.CriticalBelow, so that an older worker skips it
+	v.Bool(2290, &c.Requested)
 }
 
 // Progress has news of an attempt. Repeats are harmless.
@@ -98,8 +98,8 @@ type Progress struct {
 	Value     msg.Payload
 	Err       *msg.Error
 	Retryable bool
-	Uncertain bool   // an older worker does not tell
-	Stored    uint32 // likewise
+	Uncertain bool
+	Stored    uint32
 	Pause     time.Duration
 	Streams   []msg.Opened
 
@@ -107,7 +107,7 @@ type Progress struct {
 	Calling bool
 	Calls   []msg.Party
 
-	// Of names an attempt that was in a report, because a token does not lead to its task. An older worker leaves it out.
+	// Of names an attempt that was in a report, because a token does not lead to its task.
 	Of *msg.Party
 }
 

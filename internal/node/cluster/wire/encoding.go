@@ -40,8 +40,7 @@ func Append(b []byte, f *Frame) []byte {
 	return codec.Append(b[:begin], (*frame)(&refused))
 }
 
-// remoteBit in the operation of a request stands for Request.Remote. A node of 0.8.0 would skip a new field and serve
-// the request by its old rules, but it answers an unknown operation with msg.CodeUnavailable.
+// remoteBit in the operation of a request stands for Request.Remote. Release 0.9.0 sends and expects it there.
 const remoteBit msg.Operation = 0x80
 
 // hasFactsWithoutField reports whether encodeRequest would change a request.
