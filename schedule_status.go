@@ -87,7 +87,7 @@ func planOf(shown *answer.Schedule) (Plan, error) {
 	return p, nil
 }
 
-// ruleOf parses answer.Schedule.Rule. A server of release 0.8.0 has none for a declared schedule before its first turn.
+// ruleOf parses answer.Schedule.Rule. It is empty if neither the state nor the code has a rule.
 func ruleOf(rule, zone string) (Schedule, error) {
 	switch word, rest, _ := strings.Cut(rule, " "); word {
 	case "":

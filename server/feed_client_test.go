@@ -17,9 +17,6 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
-	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -139,17 +136,6 @@ func TestAppendWaitsUntilItsFeedIsBound(t *testing.T) {
 	}
 	followMemos(t, c, "ada", "")(2, "")
 	s.answerWith("workflows/memo/a/steps", `{"kind":"feed-memos","key":"ada"}`)
-}
-
-func TestAppendNeedsNoUpgradeOfOtherNodes(t *testing.T) {
-	fulltest.Slow(t, "starts a real database")
-	schema, config := newSchema(t, database.ForTest(t))
-	config.App = memoApp(memos.Options(holdfast.FeedOptions{}))
-	s := startServer(t, config).waitReady()
-	defer endAll(t, s)
-	announce(t, schema, msg.ReaderRows) // as release 0.3.0 does
-	s.does("POST entities/pad/a/jot 1")
-	followMemos(t, newPress(t).client(s), "ada", "")(1, "")
 }
 
 func TestRemoteFollowerContinuesAfterARestartOfItsServer(t *testing.T) {

@@ -5,16 +5,11 @@ package server
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // nested returns an application whose activity waits for a run of the same activity.
@@ -54,11 +49,8 @@ func TestAttemptThatWaitsForItsOwnRoomIsRetried(t *testing.T) {
 	}
 }
 
-func TestDeadlockInFinishEndsAfterTheLastUpgrade(t *testing.T) {
-	fulltest.Slow(t, "starts a real database")
-	var log livetest.Buffer
-	schema, c := newSchema(t, database.ForTest(t))
-	c.Logger = slog.New(slog.NewTextHandler(&log, nil))
+func TestDeadlockInFinishEndsWithAnError(t *testing.T) {
+	c := memoryConfig(t)
 	q := holdfast.NewQueue("one")
 	c.App = holdfast.NewApp("nested", q.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}), printJob.InQueue(q, nil),
 		printJob.Handle(func(ctx *holdfast.WorkflowContext, text string) (string, error) {
@@ -72,26 +64,7 @@ func TestDeadlockInFinishEndsAfterTheLastUpgrade(t *testing.T) {
 		}))
 	s := startServer(t, c).waitReady()
 	t.Cleanup(func() { s.ended <- s.end() })
-	announce(t, schema, msg.ReaderRows) // as release 0.3.0 does
 	p := newPress(t)
 	p.submit(s, "outer")
-	livetest.Eventually(t, "the end is postponed", func() bool { return strings.Contains(log.String(), "this feature is unknown to node") })
-	if status, err := printJob.Status(p.client(s), "outer"); err != nil || len(status.Pending) == 0 {
-		t.Errorf("got %+v, %v, want a run that waits", status, err)
-	}
-	announce(t, schema, msg.ReaderAnnounced)
 	p.expect(s, "outer", "refused")
-}
-
-// announce sets the format that the nodes of a cluster claim to read.
-func announce(t *testing.T, schema *database.Schema, reader int) {
-	t.Helper()
-	conn, err := schema.Connect(t.Context())
-	if err == nil {
-		_, err = conn.Exec(t.Context(), `UPDATE node SET format = $1`, reader)
-		err = errors.Join(err, conn.Close(t.Context()))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -118,7 +118,7 @@ func (s *Step) IsUnderLock() bool { return s.hasFlag(StepSend, outputUnderLock) 
 func (s *Step) SetUnderLock() { s.Output.Body = []byte(outputUnderLock) }
 
 // AwaitsAttempts reports whether the step stops activities that still get an outcome, when no function runs for
-// them. Otherwise they end at once, as they must while an earlier release may own the run.
+// them. Otherwise they end at once, as in the journals of earlier releases.
 func (s *Step) AwaitsAttempts() bool { return s.hasFlag(StepCancel, outputAwaited) }
 
 // SetAwaitsAttempts makes AwaitsAttempts true for a StepCancel.

@@ -29,10 +29,5 @@ const ReaderDefaults = 8
 // ReaderNewest is the newest format that this version reads. Its nodes announce it.
 const ReaderNewest = ReaderDefaults
 
-// ReaderName returns the words for a format or for ReaderAnnounced in an error.
-func ReaderName(reader int) string {
-	if reader == ReaderAnnounced {
-		return "this feature"
-	}
-	return "format " + strconv.Itoa(reader)
-}
+// ReaderName returns the words for a format in an error.
+func ReaderName(reader int) string { return "format " + strconv.Itoa(reader) }

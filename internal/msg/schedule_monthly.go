@@ -18,7 +18,7 @@ const (
 )
 
 // MonthlyIn returns the schedule for a day of each month, or the last day of a shorter month, at a time such as
-// "09:00" in a zone. Only the days 29 and 30 are novel. An error is an *Error with CodeInvalidArgument.
+// "09:00" in a zone. An error is an *Error with CodeInvalidArgument.
 func MonthlyIn(zone string, day int, clock string) (Schedule, error) {
 	at, err := time.Parse("15:04", clock)
 	if err != nil {

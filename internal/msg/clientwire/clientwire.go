@@ -22,7 +22,7 @@ import (
 const (
 	// Protocol is the value of the header Upgrade.
 	Protocol = "holdfast-client/1"
-	// Path is the path of the upgrade. Each login may read it, so an older server refuses nothing.
+	// Path is the path of the upgrade. Each login may read it.
 	Path = "/v1/whoami"
 	// HeaderNode has the id of the node that a client expects, if a server has named the address.
 	HeaderNode = "Holdfast-Node"

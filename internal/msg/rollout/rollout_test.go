@@ -8,7 +8,7 @@ import (
 
 func TestCheckNamesEachMemberInTheWay(t *testing.T) {
 	members := []Member{{Name: "a", Knows: 6}, {Name: "b", Knows: 3}, {Name: "c", Silence: "down"}, {Name: "d", Knows: 4, Silence: "down"}}
-	const want = "this feature is unknown to b: upgrade its Holdfast; c may not know this feature (down): start or remove it"
+	const want = "format 4 is unknown to b: upgrade its Holdfast; c may not know format 4 (down): start or remove it"
 	if err := Check(members, msg.ReaderAnnounced); err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

@@ -91,7 +91,7 @@ func (o Operator) unreadOfSources(ctx context.Context, from, id string) (offsets
 		}
 
 		if s.TopicID == id && len(s.Partitions) > 0 {
-			offsets = append(offsets, max(s.Unread, s.Partitions[0].Next)) // a node of release 0.5.0 shows only the latter
+			offsets = append(offsets, s.Unread)
 		}
 	}
 	return offsets, err

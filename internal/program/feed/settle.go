@@ -33,8 +33,8 @@ func (t *turn) handleSettle() error {
 	return t.finish()
 }
 
-// differsFrom reports whether readers have another execution than the recorded one. An older worker reports no
-// writer, so without one only the number of the attempt is proof.
+// differsFrom reports whether readers have another execution than the recorded one. A settlement may name no
+// writer, and then only the number of the attempt is proof.
 func (p *part) differsFrom(s *msg.Settlement) bool {
 	if s.Writer == "" {
 		return p.Attempt < uint64(s.Succeeded)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Goal: a policy gets no option that an older node would drop silently. Method: pin the fields that msg.ReaderQueues covers.
+// Goal: a policy gets no option that an older node would drop silently. Method: pin the fields that the last release knows.
 func TestPolicyHasOnlyFieldsThatItsReadersKnow(t *testing.T) {
 	want := []string{
 		"overlap,omitempty string",
