@@ -27,5 +27,8 @@
 // The page on SDKs imports a module that Holdfast does not require. Its Go blocks together
 // equal a file of the module internal/testkit/libraries, which builds and runs them.
 //
+// The Go snippets that the last release has shown its users must still pass the type check. They come from the
+// history of the repository.
+//
 // All code of the package is in its tests.
 package doctest

@@ -30,8 +30,14 @@ func inTutorial(b block) bool { return strings.HasPrefix(b.document, "docs/guide
 // files of "holdfast new shop".
 func stages(t *testing.T) map[block]snippets {
 	t.Helper()
-	files, texts, made := newProject(t), markdown(t), map[block]snippets{}
-	for _, b := range documents(t) {
+	return grow(t, newProject(t), markdown(t), documents(t))
+}
+
+// grow returns the files of a project after each Go block of the tutorial. The texts are those of the blocks' documents.
+func grow(t *testing.T, files, texts map[string]string, list []block) map[block]snippets {
+	t.Helper()
+	made := map[block]snippets{}
+	for _, b := range list {
 		if !inTutorial(b) || b.language != "go" {
 			continue
 		}
