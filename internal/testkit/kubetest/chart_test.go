@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/cli/scaffold"
 	"github.com/holdfast-io/holdfast/internal/testkit/kubetest"
+	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -45,7 +46,7 @@ func TestChartOnKubernetes(t *testing.T) {
 	t.Run("each variant gets its pods", s.testVariants)
 	t.Run("wrong values are refused", s.testRefusals)
 	t.Run("a release of the first chart is upgraded", s.testUpgrade)
-	t.Run("a release of 0.8.0 is upgraded and keeps its image", s.testUpgradeWithOldImage)
+	t.Run("the last release is upgraded and keeps its image", s.testUpgradeWithOldImage)
 	t.Run("the values of a new project are installed", s.testProject)
 	t.Run("replicas", s.testReplicas)
 	t.Run("operator", s.testOperator)
@@ -180,15 +181,9 @@ func (s suite) testRefusals(t *testing.T) {
 	s.refused(t, "needs Kubernetes 1.28", "template", "shop", s.chart, "--set", operator+"drainSeconds=0", "--kube-version=1.27.0")
 }
 
-// firstRelease is the commit of the oldest chart that users may have installed.
-const firstRelease = "2a95a3a"
-
 // With --reuse-values, the templates get none of the defaults that were added since.
 func (s suite) testUpgrade(t *testing.T) {
-	old := filepath.Join(t.TempDir(), "chart.tgz")
-	if output, err := exec.CommandContext(t.Context(), "git", "-C", "../../..", "archive", "--output", old, firstRelease+":deploy/helm").CombinedOutput(); err != nil {
-		t.Skipf("it needs the commit %s: fetch the whole history: %s", firstRelease, output)
-	}
+	old := chartIn(lastrelease.CheckOut(t))
 	for namespace, values := range map[string]string{"old-single": secure, "old-cluster": secure + ",databaseSecret=d,nodes=2"} {
 		before := names(t, s.install(t, namespace, old, "--set", values))
 		s.install(t, namespace, s.chart, "--reuse-values")

@@ -4,26 +4,21 @@ package kubetest_test
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 )
 
-// releaseWithoutCrashPause is the commit of 0.8.0, whose chart and program know no crash pause.
-const releaseWithoutCrashPause = "c5a5d308"
+func chartIn(tree string) string { return filepath.Join(tree, "deploy", "helm", "holdfast") }
 
 // The chart is upgraded, but the image stays: the old program must serve with the new pod's arguments and environment.
 func (s suite) testUpgradeWithOldImage(t *testing.T) {
-	tree := t.TempDir()
-	archive := filepath.Join(tree, "tree.tar")
-	if output, err := exec.CommandContext(t.Context(), "git", "-C", "../../..", "archive", "--output", archive, releaseWithoutCrashPause).CombinedOutput(); err != nil {
-		t.Skipf("it needs the commit %s: fetch the whole history: %s", releaseWithoutCrashPause, output)
-	}
-	run(t, "tar", "-C", tree, "-xf", archive)
+	tree := lastrelease.CheckOut(t)
 	s.program = filepath.Join(tree, "counter")
 	run(t, "go", "-C", tree, "build", "-trimpath", "-buildvcs=false", "-ldflags=-s", "-o", s.program, "./examples/counter")
-	oldChart := filepath.Join(tree, "deploy", "helm", "holdfast")
+	oldChart := chartIn(tree)
 
 	const single = secure + ",image=shop:old"
 	for _, c := range []struct {
@@ -45,14 +40,15 @@ func (s suite) testUpgradeWithOldImage(t *testing.T) {
 			if c.reuse {
 				values = "--reuse-values"
 			}
-			checkTexts(t, s.install(t, c.name, s.chart, values), []string{`image: "shop:old"`, defaultCrashPause}, []string{"minReadySeconds"})
+			const mark = "--set=env[0].name=UPGRADED,env[0].value=yes" // shows which pods have the new template
+			checkTexts(t, s.install(t, c.name, s.chart, values, mark), []string{`image: "shop:old"`, defaultCrashPause}, []string{"minReadySeconds"})
 
 			// Without a kubelet no pod gets ready, so the rollout needs help.
 			last := c.pods - 1
 			eventually(t, "the last pod is replaced", func() bool {
 				_ = s.Delete("/api/v1/namespaces/" + c.name + "/pods/" + pods[last].Metadata.Name) // The controller may have been faster.
 				pods = s.pods(t, c.name, c.pods)
-				return strings.Contains(fmt.Sprint(pods[last].Spec.Containers[0].Env), "HOLDFAST_CRASH_PAUSE")
+				return strings.Contains(fmt.Sprint(pods[last].Spec.Containers[0].Env), "UPGRADED")
 			})
 			g.kills[last]()
 			g.start(last, pods[last])

@@ -4,5 +4,5 @@
 // Invariants:
 //
 //  1. One script gives the same transcript with each kind of client, in each kind of deployment, and in the simulator.
-//  2. Beside a node or a worker of the last release, a request works or is refused.
+//  2. A server, a node or a worker of the last release does not change that transcript.
 package steering

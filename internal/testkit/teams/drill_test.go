@@ -5,8 +5,6 @@ package teams
 import (
 	"fmt"
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -189,33 +188,13 @@ func (f *fleet) moveGroups(app team) {
 	}
 }
 
-const releaseCommit = "c5a5d308"
-
-// buildRelease compiles testdata/release within release 0.8.0, and returns the program.
-func buildRelease(t *testing.T) string {
-	tree := t.TempDir()
-	run := func(dir, program string, arguments ...string) {
-		command := exec.CommandContext(t.Context(), program, arguments...)
-		command.Dir = dir
-		if output, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", command, err, output)
-		}
-	}
-
-	run("../../..", "git", "archive", "--output", filepath.Join(tree, "tree.tar"), releaseCommit)
-	run(tree, "tar", "-xf", "tree.tar")
-	run(".", "cp", "-r", "testdata/release", filepath.Join(tree, "teams"))
-	run(tree, "go", "build", "-trimpath", "-buildvcs=false", "-o", "program", "./teams")
-	return filepath.Join(tree, "program")
-}
-
-// Goal: a callee of release 0.8.0, whose answers have no mark, has no effect until it is upgraded, and then one. Method: that
-// release is built from the history, and gets each kind of request.
-func TestRequestsWaitForACalleeOfTheLastRelease(t *testing.T) {
+// Goal: each kind of request has one effect at a callee of the last release, and none again after its upgrade. Method: that
+// release is built from the history.
+func TestRequestsReachACalleeOfTheLastRelease(t *testing.T) {
 	if !fulltest.Named("LastRelease") {
-		t.Skip("it compiles release 0.8.0: -run LastRelease runs it")
+		t.Skip("it compiles the last release: -run LastRelease runs it")
 	}
-	program := buildRelease(t)
+	program := lastrelease.Build(t, "./testdata/release")
 
 	for name, prepare := range map[string]func(*fleet){"direct": func(*fleet) {}, "gateway": (*fleet).addGateways, "cluster": (*fleet).makeClusters} {
 		t.Run(name, func(t *testing.T) {
@@ -230,7 +209,7 @@ func TestRequestsWaitForACalleeOfTheLastRelease(t *testing.T) {
 }
 
 var upgradeScenario = scenario{
-	name:  "requests wait for the upgrade of their callee",
+	name:  "requests have one effect through the upgrade of their callee",
 	needs: lastRelease,
 	order: func(ctx flow, t ticket) (string, error) {
 		depots.enter.Send(ctx, t.ID+"/sent", "announced")
@@ -243,27 +222,23 @@ var upgradeScenario = scenario{
 		return shipped.Await(ctx)
 	},
 	play: func(s *stage) {
-		sent := []page{{shipping, depots, s.id + "/sent", "announced"}, {shipping, depots, s.id + "/sent/run", "packed lamp"}}
-		s.place()
-		s.wantCause("0.9.0")
-		s.linger()
-		s.wantOrder("running")
-		s.wantShipment("not_found")
-		for _, p := range slices.Concat(s.pages, sent) {
-			p.want = ""
-			s.wantPage(p)
+		wantEffects := func() {
+			s.wantOrder("completed: book")
+			s.wantShipment("completed: book")
+			s.wantAccount("charge")
+			s.wantDepot("packed book")
+			s.wantPage(page{shipping, depots, s.id + "/sent", "announced"})
+			s.wantPage(page{shipping, depots, s.id + "/sent/run", "packed lamp"})
 		}
+		s.place()
+		wantEffects()
 
 		callee := s.fleet.processes(shipping)
 		callee.stop()
 		callee.program = ""
 		s.fleet.start(shipping)
 
-		s.wantOrder("completed: book")
-		s.wantAccount("charge")
-		s.wantDepot("packed book")
-		for _, p := range sent {
-			s.wantPage(p)
-		}
+		s.linger()
+		wantEffects()
 	},
 }

@@ -33,7 +33,7 @@ const (
 	exactTime                    // virtual time without faults
 	directories                  // it copies the data of a server
 	severalApps                  // a monolith has nothing like it
-	lastRelease                  // its callee begins with release 0.8.0
+	lastRelease                  // its callee begins with the last release
 	oneProcess                   // its play changes the code of an order through a variable
 )
 

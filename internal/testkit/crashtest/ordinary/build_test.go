@@ -3,47 +3,30 @@
 package ordinary
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 )
 
-const (
-	lastRelease       = "0.8.0"
-	lastReleaseCommit = "c5a5d308"
-
-	root = "../../../.."
-	home = "internal/testkit/crashtest/ordinary"
-)
+const shopProgram = "./shop/program"
 
 // build is the shop with one version of Holdfast. The customers always use the client of this tree.
 type build struct {
 	name, program string
 }
 
-func buildShop(t *testing.T, name, tree string) build {
-	b := build{name: name, program: filepath.Join(t.TempDir(), "shop")}
-	runIn(t, tree, "go", "build", "-trimpath", "-buildvcs=false", "-o", b.program, "./"+home+"/shop/program")
-	return b
-}
-
-// checkOutLastRelease returns the tree of the last release, with today's shop in it.
-func checkOutLastRelease(t *testing.T) (tree string) {
-	tree = t.TempDir()
-	runIn(t, root, "git", "archive", "--output", filepath.Join(tree, "tree.tar"), lastReleaseCommit)
-	runIn(t, tree, "tar", "-xf", "tree.tar", "--exclude", home)
-	if err := os.CopyFS(filepath.Join(tree, home), os.DirFS(".")); err != nil {
-		t.Fatal(err)
-	}
-	return tree
-}
-
-func runIn(t *testing.T, dir, program string, arguments ...string) {
-	t.Helper()
-	command := exec.CommandContext(t.Context(), program, arguments...)
-	command.Dir = dir
+func buildShop(t *testing.T) build {
+	b := build{name: "tree", program: filepath.Join(t.TempDir(), "shop")}
+	command := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-o", b.program, shopProgram)
 	if output, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", command, err, output)
 	}
+	return b
+}
+
+// buildOldShop builds today's shop with the last release.
+func buildOldShop(t *testing.T) build {
+	return build{name: lastrelease.Version, program: lastrelease.Build(t, shopProgram)}
 }

@@ -7,8 +7,8 @@
 // machine, use -parallel 6 -rate 0.05 -gap 1s. The machine must have time to spare, or replicas lose their leader,
 // and short activities take longer than a stop waits. Package shop has the application and its traffic.
 //
-// Two more drills have the same subtests. With -upgrade, the day begins with the last release, upgrades, rolls back and
-// upgrades again. With -soak, it lasts for a given time with a short retention, and package trend judges the use of
+// Two more drills have the same subtests. With -upgrade, the day begins with the last release, upgrades, and deploys
+// once more. With -soak, it lasts for a given time with a short retention, and package trend judges the use of
 // memory, disk and goroutines. The commands are in docs/testing.md.
 //
 // With -scale, a cluster that is 2 ms from its database grows from two nodes to eight and shrinks again. Its subtests

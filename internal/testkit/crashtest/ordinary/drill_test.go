@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/shop"
+	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 )
 
 var (
@@ -17,7 +18,7 @@ var (
 	gap         = flag.Duration("gap", 5*time.Second, "the mean `time` between two deployments")
 	rate        = flag.Float64("rate", 1, "the `factor` of the traffic: 1 is 200 updates, 20 sagas and 20 payments a second")
 	heartbeat   = flag.Duration("heartbeat", 0, "the `time` for --heartbeat of replicas, which a busy machine must raise; 0 is their default")
-	compare     = flag.Bool("last-release", false, "repeat each day with release "+lastRelease+", and print its figures too")
+	compare     = flag.Bool("last-release", false, "repeat each day with release "+lastrelease.Version+", and print its figures too")
 	logs        = flag.String("logs", "", "the `directory` that keeps the logs and all findings")
 )
 
@@ -46,9 +47,9 @@ func TestDeploymentsCostNothing(t *testing.T) {
 	if *deployments == 0 {
 		t.Skip("a drill of several minutes: -deployments 5 runs it")
 	}
-	builds := []build{buildShop(t, "tree", root)}
+	builds := []build{buildShop(t)}
 	if *compare {
-		builds = append(builds, buildShop(t, lastRelease, checkOutLastRelease(t)))
+		builds = append(builds, buildOldShop(t))
 	}
 	inEachMode(t, func(t *testing.T, m mode) {
 		var days []*site

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
@@ -19,7 +18,6 @@ import (
 type fleet interface {
 	open() error
 	replace() error
-	rollBack() error // is replace for an older version
 	measureDisk(sample) error
 }
 
@@ -44,8 +42,6 @@ func (s *single) replace() error {
 	s.stop("server", s.running)
 	return s.open()
 }
-
-func (s *single) rollBack() error { return s.replace() }
 
 // replicas are restarted one after another, and the leader last.
 type replicas struct {
@@ -110,8 +106,6 @@ func (r *replicas) replace() error {
 	return nil
 }
 
-func (r *replicas) rollBack() error { return r.replace() }
-
 // pair is two nodes or workers. A new one is ready before an old one stops.
 type pair struct {
 	*site
@@ -154,22 +148,6 @@ func (c cluster) open() error {
 	})
 }
 
-// rollBack starts both older nodes, and then stops the newer ones together, because log groups prefer those.
-func (c cluster) rollBack() error {
-	newer := c.running
-	c.running = nil
-	if err := c.pair.open(); err != nil {
-		return err
-	}
-	var stops sync.WaitGroup
-	for _, p := range newer {
-		stops.Go(func() { c.stop(c.role, p) })
-		c.free = append(c.free, p.address)
-	}
-	stops.Wait()
-	return nil
-}
-
 const (
 	pool  = "shop"
 	slots = "512" // One worker can take all attempts at the full rate, also those that have waited.
@@ -206,5 +184,3 @@ func (p *pair) replace() error {
 	}
 	return nil
 }
-
-func (p *pair) rollBack() error { return p.replace() }

@@ -37,16 +37,17 @@ func TestGrowingAndShrinkingCostNothing(t *testing.T) {
 	if !*scale {
 		t.Skip("a drill of several minutes: -scale runs it")
 	}
-	tree := buildShop(t, "tree", root)
+	tree := buildShop(t)
 	six := slices.Repeat([]build{tree}, nodesMax-2)
 
 	t.Run("tree", func(t *testing.T) {
 		spendPeaks(t, "tree", tree, peak{six, [2]int{0, 1}}, peak{six, [2]int{6, 7}})
 	})
 
-	// First the older nodes receive all log groups, as in a rollback. Then both releases leave and receive.
+	// First the older nodes receive all log groups. Then both releases leave and receive.
+	// An older node always stays, or the others would raise the format.
 	t.Run("mixed", func(t *testing.T) {
-		old := buildShop(t, lastRelease, checkOutLastRelease(t))
+		old := buildOldShop(t)
 		both := []build{old, old, tree, tree, tree, tree}
 		spendPeaks(t, "mixed", old, peak{six, [2]int{0, 1}}, peak{both, [2]int{0, 7}})
 	})

@@ -132,7 +132,7 @@ func (s *site) step(verb, role, name string) (end func()) {
 	}
 }
 
-// deploy replaces each process once, by fleet.replace or fleet.rollBack.
+// deploy changes each fleet once, usually by fleet.replace.
 func (s *site) deploy(day *shop.Day, stage string, replace func(fleet) error) error {
 	s.stage = stage
 	s.times = nil

@@ -43,7 +43,7 @@ func TestSoakLevelsOff(t *testing.T) {
 		t.Fatal("-documents must not be negative")
 	}
 	t.Logf("-soak %v -retention %v -documents %d", *soakTime, *retention, *documents)
-	tree := buildShop(t, "tree", root)
+	tree := buildShop(t)
 	inEachMode(t, func(t *testing.T, m mode) {
 		s := &soak{site: newSite(t, m, "soak", tree), resources: resources, series: map[resource][]float64{}}
 		s.environment = append(s.environment, shop.RetentionVariable+"="+retention.String())

@@ -11,18 +11,19 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/shop"
+	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 )
 
-var upgrade = flag.Bool("upgrade", false, "run the drill of an upgrade from release "+lastRelease+" in each mode")
+var upgrade = flag.Bool("upgrade", false, "run the drill of an upgrade from release "+lastrelease.Version+" in each mode")
 
-// Goal: an upgrade and its rollback do no harm. Method: the day begins with the last release, and changes its build
-// three times. With -last-release, a second day stays with that release, for comparison.
-func TestUpgradeAndRollbackAddNoHarm(t *testing.T) {
+// Goal: an upgrade does no harm. Method: the day begins with the last release, upgrades, and deploys once more, by then in
+// the newest format. With -last-release, a second day stays with that release, for comparison.
+func TestUpgradeAddsNoHarm(t *testing.T) {
 	if !*upgrade {
 		t.Skip("a drill of several minutes: -upgrade runs it")
 	}
-	tree := buildShop(t, "tree", root)
-	old := buildShop(t, lastRelease, checkOutLastRelease(t))
+	tree := buildShop(t)
+	old := buildOldShop(t)
 	inEachMode(t, func(t *testing.T, m mode) {
 		days := []*site{spendUpgrade(newSite(t, m, "upgrade", old), tree)}
 		if *compare {
@@ -36,22 +37,13 @@ func TestUpgradeAndRollbackAddNoHarm(t *testing.T) {
 }
 
 func spendUpgrade(s *site, next build) *site {
-	stages := []struct {
-		name    string
-		build   build
-		replace func(fleet) error
-	}{
-		{"the upgrade", next, fleet.replace},
-		{"the rollback", s.build, fleet.rollBack},
-		{"the second upgrade", next, fleet.replace},
-	}
 	s.spend(func(day *shop.Day) error {
-		for _, stage := range stages {
-			s.build = stage.build
+		s.build = next
+		for _, stage := range []string{"the upgrade", "the next deployment"} {
 			if err := s.checkWorkflows(); err != nil {
 				return err
 			}
-			if err := s.deploy(day, stage.name, stage.replace); err != nil {
+			if err := s.deploy(day, stage, fleet.replace); err != nil {
 				return err
 			}
 			time.Sleep(s.nextGap())

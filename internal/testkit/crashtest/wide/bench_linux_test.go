@@ -3,10 +3,14 @@
 package wide
 
 import (
+	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 )
 
 // Run these benchmarks with -benchtime 1x. Their figures of memory are the peak resident sizes of servers.
@@ -17,6 +21,8 @@ const (
 	// quietTime is the time without a write after which a server counts as idle. It is longer than a run stays in memory unused.
 	quietTime = 8 * time.Second
 )
+
+var withLastRelease = flag.Bool("last-release", false, "also compile and measure release "+lastrelease.Version)
 
 // BenchmarkStop should add at most 32 MiB to the peak, and write less than 5 MiB.
 func BenchmarkStop(b *testing.B) {
@@ -80,29 +86,36 @@ func BenchmarkRestart(b *testing.B) {
 	}
 }
 
-// BenchmarkRestartOnReplicas should count no election. One follower runs the named release.
+// BenchmarkRestartOnReplicas should count no election.
 func BenchmarkRestartOnReplicas(b *testing.B) {
-	for _, follower := range releases(b) {
-		b.Run(follower.name, func(b *testing.B) {
-			var elections uint64
-			for b.Loop() {
-				s := newSite(b, replicas, encryption(b))
-				s.start(thisTree)
-				s.failLong(largeResults)
-				s.replaceFollower(follower)
-				s.awaitFollowers()
-				executions, term := len(s.lines("produced")), s.soundReplicas().Term
+	var elections uint64
+	for b.Loop() {
+		s := newSite(b, replicas, encryption(b))
+		s.start(thisTree)
+		s.failLong(largeResults)
+		s.restartFollower()
+		s.awaitFollowers()
+		executions, term := len(s.lines("produced")), s.soundReplicas().Term
 
-				s.must(s.restartLong())
-				command(b, "backup", "--to", b.TempDir(), "--server", s.addresses())
-				s.finishLong(largeResults, executions)
-				s.awaitFollowers()
-				elections += s.soundReplicas().Term - term
-				s.kill()
-			}
-			b.ReportMetric(float64(elections), "elections")
-		})
+		s.must(s.restartLong())
+		command(b, "backup", "--to", b.TempDir(), "--server", s.addresses())
+		s.finishLong(largeResults, executions)
+		s.awaitFollowers()
+		elections += s.soundReplicas().Term - term
+		s.kill()
 	}
+	b.ReportMetric(float64(elections), "elections")
+}
+
+// releases returns this tree, and with -last-release also that one.
+func releases(b *testing.B) []release {
+	if !*withLastRelease {
+		return []release{thisTree}
+	}
+
+	last := release{name: lastrelease.Version, program: filepath.Join(b.TempDir(), "wide")}
+	lastrelease.Go(b, "test", "-c", "-tags=integration", "-vet=off", "-trimpath", "-buildvcs=false", "-o", last.program, "app_test.go")
+	return []release{thisTree, last}
 }
 
 func measureReleases(b *testing.B, measure func(*testing.B, *site, release)) {

@@ -1,7 +1,7 @@
 // Package wide tests runs with many large inputs or results, and runs that stay on one worker, with real processes that
 // it kills: a single server, replicas and a cluster. Its benchmarks measure their memory. It has only tests.
 //
-// With the flag -last-release, it also compiles the last release from the history, and lets that take over.
+// With the flag -last-release, some benchmarks also measure the last release.
 //
 // Invariants:
 //

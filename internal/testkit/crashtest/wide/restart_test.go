@@ -43,10 +43,10 @@ func (s *site) finishLong(b batch, executions int) {
 	}
 }
 
-// replaceFollower lets a replica that does not lead run a release.
-func (s *site) replaceFollower(r release) {
+// restartFollower kills and starts a replica that does not lead.
+func (s *site) restartFollower() {
 	s.servers[s.soundReplicas().Leader%len(s.servers)].Kill()
-	s.start(r)
+	s.start(thisTree)
 }
 
 // awaitFollowers waits until all replicas have applied the frames that any has now.
@@ -69,34 +69,32 @@ func encryption(tb testing.TB) string {
 
 func TestRestartKeepsALongJournalThroughAKill(t *testing.T) {
 	fulltest.Drill(t)
-	for _, next := range releases(t) {
-		for _, c := range []struct {
-			mode  mode
-			batch batch
-		}{{single, manySteps}, {single, largeResults}, {replicas, largeResults}, {cluster, largeResults}} {
-			t.Run(fmt.Sprint(next.name, "/", c.mode, "/", c.batch.Count), func(t *testing.T) {
-				flags := []string{encryption(t)}
-				if c.mode == replicas { // A busy machine needs seconds for the one large record.
-					flags = append(flags, "--heartbeat", "2s")
-				}
-				s := newSite(t, c.mode, flags...)
-				s.start(thisTree)
-				if c.mode == replicas {
-					s.replaceFollower(next)
-				}
-				s.failLong(c.batch)
-				executions := len(s.lines("produced"))
+	for _, c := range []struct {
+		mode  mode
+		batch batch
+	}{{single, manySteps}, {single, largeResults}, {replicas, largeResults}, {cluster, largeResults}} {
+		t.Run(fmt.Sprint(c.mode, "/", c.batch.Count), func(t *testing.T) {
+			flags := []string{encryption(t)}
+			if c.mode == replicas { // A busy machine needs seconds for the one large record.
+				flags = append(flags, "--heartbeat", "2s")
+			}
+			s := newSite(t, c.mode, flags...)
+			s.start(thisTree)
+			if c.mode == replicas {
+				s.restartFollower()
+			}
+			s.failLong(c.batch)
+			executions := len(s.lines("produced"))
 
-				s.must(s.restartLong())
-				if c.mode == replicas {
-					s.awaitFollowers()
-				}
+			s.must(s.restartLong())
+			if c.mode == replicas {
+				s.awaitFollowers()
+			}
 
-				s.kill()
-				s.start(next)
-				s.finishLong(c.batch, executions)
-			})
-		}
+			s.kill()
+			s.start(thisTree)
+			s.finishLong(c.batch, executions)
+		})
 	}
 }
 
@@ -113,13 +111,11 @@ func TestBackupHasALongRestart(t *testing.T) {
 	command(t, "backup", "--to", archive, "--server", s.addresses())
 	s.kill()
 
-	for _, next := range releases(t) {
-		restored := newSite(t, single, keys)
-		restored.set("fixed")
-		command(t, "restore", "--from", archive, "--data", restored.servers[0].data)
-		restored.start(next)
-		restored.finishLong(largeResults, 0)
-	}
+	restored := newSite(t, single, keys)
+	restored.set("fixed")
+	command(t, "restore", "--from", archive, "--data", restored.servers[0].data)
+	restored.start(thisTree)
+	restored.finishLong(largeResults, 0)
 }
 
 func TestRestartRefusesMoreThanItsLimit(t *testing.T) {

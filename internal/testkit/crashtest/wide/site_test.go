@@ -6,12 +6,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,43 +23,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-const (
-	lastRelease       = "0.8.0"
-	lastReleaseCommit = "c5a5d308"
-
-	// siteTimeMax bounds the requests and waits of a test. It is far more than a busy machine needs.
-	siteTimeMax = 10 * time.Minute
-)
-
-var withLastRelease = flag.Bool("last-release", false, "also compile and run release "+lastRelease)
+// siteTimeMax bounds the requests and waits of a test. It is far more than a busy machine needs.
+const siteTimeMax = 10 * time.Minute
 
 // release is the program with one version of Holdfast.
 type release struct{ name, program string }
 
 var thisTree = release{name: "tree", program: os.Args[0]}
-
-// releases returns this tree, and with -last-release also that one.
-func releases(tb testing.TB) []release {
-	if !*withLastRelease {
-		tb.Logf("release %s is left out: -last-release compiles it", lastRelease)
-		return []release{thisTree}
-	}
-
-	tree := tb.TempDir()
-	run := func(dir, program string, arguments ...string) {
-		command := exec.CommandContext(tb.Context(), program, arguments...)
-		command.Dir = dir
-		if output, err := command.CombinedOutput(); err != nil {
-			tb.Fatalf("%v: %v\n%s", command, err, output)
-		}
-	}
-	run("../../../..", "git", "archive", "--output", filepath.Join(tree, "tree.tar"), lastReleaseCommit)
-	run(tree, "tar", "-xf", "tree.tar")
-	run(tree, "mkdir", "wide")
-	run(".", "cp", "app_test.go", filepath.Join(tree, "wide"))
-	run(tree, "go", "test", "-c", "-tags=integration", "-vet=off", "-trimpath", "-buildvcs=false", "-o", "program", "./wide")
-	return []release{thisTree, {name: lastRelease, program: filepath.Join(tree, "program")}}
-}
 
 type mode string
 

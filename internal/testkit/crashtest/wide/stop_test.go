@@ -57,22 +57,20 @@ func TestStopWritesNoLargeInput(t *testing.T) {
 
 func TestStoppedActivitiesEndAfterAKillWithoutTheirInputs(t *testing.T) {
 	fulltest.Drill(t)
-	for _, next := range releases(t) {
-		for _, m := range []mode{single, replicas, cluster} {
-			for _, how := range bindings {
-				if m != single && how.name != "plain" && how.name != "all" {
-					continue
-				}
-				t.Run(fmt.Sprint(next.name, "/", m, "/", how.name), func(t *testing.T) {
-					t.Parallel()
-					testKillAfterStop(t, m, how, next)
-				})
+	for _, m := range []mode{single, replicas, cluster} {
+		for _, how := range bindings {
+			if m != single && how.name != "plain" && how.name != "all" {
+				continue
 			}
+			t.Run(fmt.Sprint(m, "/", how.name), func(t *testing.T) {
+				t.Parallel()
+				testKillAfterStop(t, m, how)
+			})
 		}
 	}
 }
 
-func testKillAfterStop(t *testing.T, m mode, how binding, next release) {
+func testKillAfterStop(t *testing.T, m mode, how binding) {
 	s := newSite(t, m)
 	s.start(thisTree)
 	if how.pooled {
@@ -95,7 +93,7 @@ func testKillAfterStop(t *testing.T, m mode, how binding, next release) {
 		}
 	}
 
-	s.start(next)
+	s.start(thisTree)
 	s.awaitFan()
 }
 

@@ -22,26 +22,21 @@ type growth struct {
 
 func TestNameKeepsARunOnItsWorkerWhileThePoolGrows(t *testing.T) {
 	fulltest.Drill(t)
-	for _, next := range releases(t) {
-		for _, m := range []mode{single, replicas, cluster} {
-			for _, g := range []growth{
-				{name: "grows", runs: 40},
-				{name: "killed", runs: 20, killsServer: true},
-				{name: "leaves", runs: 20, killsServer: true, stopsWorker: true},
-			} {
-				if next != thisTree && (m != single || !g.killsServer) {
-					continue
-				}
-				t.Run(fmt.Sprint(next.name, "/", m, "/", g.name), func(t *testing.T) {
-					t.Parallel()
-					g.test(t, m, next)
-				})
-			}
+	for _, m := range []mode{single, replicas, cluster} {
+		for _, g := range []growth{
+			{name: "grows", runs: 40},
+			{name: "killed", runs: 20, killsServer: true},
+			{name: "leaves", runs: 20, killsServer: true, stopsWorker: true},
+		} {
+			t.Run(fmt.Sprint(m, "/", g.name), func(t *testing.T) {
+				t.Parallel()
+				g.test(t, m)
+			})
 		}
 	}
 }
 
-func (g growth) test(t *testing.T, m mode, next release) {
+func (g growth) test(t *testing.T, m mode) {
 	s := newSite(t, m)
 	s.start(thisTree)
 	first := s.addWorker()
@@ -61,7 +56,7 @@ func (g growth) test(t *testing.T, m mode, next release) {
 	}
 	if g.killsServer {
 		s.kill()
-		s.start(next)
+		s.start(thisTree)
 	}
 
 	stayed := 0
