@@ -30,7 +30,7 @@ jobs:
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # Linters and upgrade tests need earlier releases.
+          fetch-depth: 0 # Linters and upgrade tests need the history.
           persist-credentials: false
       - uses: actions/setup-go@v6
         with: {go-version: "1.26", check-latest: true, cache: false}

@@ -31,7 +31,7 @@ var layers = []string{
 var testOnly = []string{
 	"internal/frontend/cloudstate/tck", "internal/testkit/archtest", "internal/testkit/compiletest", "internal/testkit/consoletest",
 	"internal/testkit/crashtest/baddays", "internal/testkit/crashtest/hosts", "internal/testkit/crashtest/pipeline", "internal/testkit/crashtest/replicas",
-	"internal/testkit/crashtest/moving", "internal/testkit/crashtest/badcalls",
+	"internal/testkit/crashtest/moving", "internal/testkit/crashtest/badcalls", "internal/testkit/crashtest/rolling",
 	"internal/testkit/books", "internal/testkit/doctest", "internal/testkit/embedding", "internal/testkit/endings", "internal/testkit/junctions", "internal/testkit/laws", "internal/frontend/services/conformance",
 	"internal/testkit/steering", "internal/testkit/teams", "internal/testkit/transparency",
 }

@@ -33,9 +33,6 @@ func TestMain(m *testing.M) {
 	if file := os.Getenv(witnessVariable); file != "" {
 		server.Main(limitedApp(file))
 	}
-	if os.Getenv(feedVariable) != "" {
-		server.Main(feedApp())
-	}
 	if os.Getenv(powerVariable) != "" {
 		server.Main(powerApp(), s3.Files())
 	}

@@ -1,4 +1,4 @@
-// Starts is a server whose IDs get several runs. It also builds with release 0.8.0, if option.go declares no options.
+// Starts is a server whose IDs get several runs.
 package main
 
 import (
@@ -19,11 +19,10 @@ var (
 	add   = holdfast.NewUpdate[int, int](books, "add")
 	show  = holdfast.NewRead[void, []int](books, "show")
 
-	pay    = holdfast.NewWorkflow[int, int]("pay") // fails for 0
-	parent = holdfast.NewWorkflow[string, int]("parent")
+	pay = holdfast.NewWorkflow[int, int]("pay")
 
 	mailbox = holdfast.NewWorkflow[void, void]("mailbox")
-	mail    = holdfast.NewSignal[int](mailbox, "mail", mailOptions...)
+	mail    = holdfast.NewSignal[int](mailbox, "mail", holdfast.StartsRun())
 	rest    = holdfast.NewActivity[void, void]("rest")
 )
 
@@ -35,13 +34,7 @@ func main() {
 		}),
 		show.Handle(func(ctx *holdfast.ReadContext[[]int], _ void) ([]int, error) { return ctx.State, nil }),
 		pay.Handle(func(ctx flow, amount int) (int, error) {
-			if amount == 0 {
-				return 0, holdfast.ErrDenied
-			}
 			return add.Call(ctx, ctx.ID(), amount)
-		}),
-		parent.Handle(func(ctx flow, policy string) (int, error) {
-			return pay.Call(ctx, ctx.ID(), 1, holdfast.OnConflict(holdfast.ConflictPolicy(policy)))
 		}),
 		mailbox.Handle(workOff),
 		rest.Handle(func(context.Context, void) (void, error) {
