@@ -76,13 +76,13 @@ func (m *memory) Delete(_ context.Context, name string) error {
 	return m.changed()
 }
 
-func TestEveryMomentIsRestoredAcrossCheckpointsAndRestarts(t *testing.T) {
+func TestEveryMomentIsRestoredAcrossPublicationsAndRestarts(t *testing.T) {
 	t.Parallel()
 	m, to, moments := startMachine(t, t.TempDir(), 0), directoryFor(t), map[int]time.Time{}
 	for round := range 3 {
 		m.write(2)
 		moments[m.number] = time.Now()
-		if m.write(1); round == 0 { // the first backup finds checkpoints, and the whole log
+		if m.write(1); round == 0 { // the first backup finds files, and the whole log
 			must(source{server: m.serve, target: "0000000000000000"}.report(t.Context(), true, 0, 0))
 		}
 		m.advance()

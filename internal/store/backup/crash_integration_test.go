@@ -12,5 +12,5 @@ import (
 func TestKillsLoseNoRowsThatWereCopied(t *testing.T) {
 	fulltest.Drill(t)
 	t.Parallel()
-	killUnderLoad(t, fulltest.Count(3, 6), true)
+	killUnderLoad(t, fulltest.Count(3, 6), serveStored(t, dataWithCheckpoints(t)))
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -33,17 +31,17 @@ func overHTTP(address string) Server {
 	}
 }
 
-// runChild follows to a directory from an address. Without one, or with the word "rows", it serves the
+// runChild follows to a directory from an address. Without one, it serves the
 // directory on the port that is its standard input.
 func runChild(arguments []string) {
-	if len(arguments) == 2 && arguments[1] != "rows" {
+	if len(arguments) == 2 {
 		c := Config{Server: overHTTP(arguments[1]), To: Location{Name: arguments[0]}, Follow: true, pause: 5 * time.Millisecond, baseBytes: 1}
 		if exists(c.To.Name, catalogName) {
 			c.Keep = time.Second
 		}
 		panic(New(c).Run(context.Background()))
 	}
-	m := &machine{dir: arguments[0], logBytes: 256 << 10, converts: len(arguments) == 2}
+	m := &machine{dir: arguments[0], logBytes: 256 << 10}
 	m.start()
 	panic(http.Serve(must(net.FileListener(os.Stdin)), httpapi.New(httpapi.Config{Door: m.door, Backups: m.backups})))
 }
@@ -53,16 +51,18 @@ func runChild(arguments []string) {
 // end, both must have exactly the server's state.
 func TestKillsLoseNothingThatWasCopied(t *testing.T) {
 	t.Parallel()
-	killUnderLoad(t, fulltest.Count(3, 18), false)
+	m := startMachine(t, t.TempDir(), 0)
+	m.write(1)
+	killUnderLoad(t, fulltest.Count(3, 18), m)
 }
 
-func killUnderLoad(t *testing.T, rounds int, rows bool) {
+// killUnderLoad begins both targets from a machine, and continues its directory in a child process.
+func killUnderLoad(t *testing.T, rounds int, m *machine) {
 	listener := must(net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}))
 	address, port := listener.Addr().String(), must(listener.File())
 	check(listener.Close())
 	defer port.Close()
-	m, targets := startMachine(t, t.TempDir(), 0), []Location{directoryFor(t), directoryFor(t)}
-	m.write(1)
+	targets := []Location{directoryFor(t), directoryFor(t)}
 	must(m.backUp(Config{To: targets[0]}))
 	caughtUp, stop := m.follow(t, targets[1])
 	caughtUp()
@@ -72,9 +72,6 @@ func killUnderLoad(t *testing.T, rounds int, rows bool) {
 	var log child.Log
 	var processes [3]*child.Server
 	arguments := [3][]string{{targets[0].Name, address}, {targets[1].Name, address}, {m.dir}}
-	if rows {
-		arguments[2] = append(arguments[2], "rows")
-	}
 	start := func(i int) {
 		c := child.Config{Command: append([]string{os.Args[0], "child"}, arguments[i]...), Log: &log}
 		if i == 2 {
@@ -109,19 +106,15 @@ func killUnderLoad(t *testing.T, rounds int, rows bool) {
 		kill(i)
 	}
 
-	data := must(openData(m.dir)) // without a node, which would add records
-	f := feed.New(feed.Config{Host: data, Dir: m.dir, Logger: slog.Default()})
-	_, _, err := f.Host().Log().Acquire(t.Context())
-	check(err)
-	m.feed.Store(f)
+	m = serveStored(t, m.dir)
 	must(m.backUp(Config{To: targets[0]}))
 	must(m.backUp(Config{To: targets[1]}))
-	check(data.Close())
-	state, restored := dump, must(restore(t, targets[0], latest))
-	if rows {
-		state = func(dir string) string { return fmt.Sprint(len(filesIn(dir)) > 0, numberIn(t, dir)) }
+	m.stop()
+	if len(filesIn(m.dir)) == 0 {
+		t.Error("the server has no files of rows")
 	}
-	if want := state(m.dir); state(restored) != want || state(targets[1].Name) != want {
+	restored := must(restore(t, targets[0], latest))
+	if want := dump(m.dir); dump(restored) != want || dump(targets[1].Name) != want {
 		t.Error("the state of a target differs from the server's")
 	}
 }
@@ -134,7 +127,7 @@ func reportedUntil(t *testing.T, address string) time.Time {
 	return slices.MinFunc(all.Targets, func(a, b answer.BackupTarget) int { return a.Until.Compare(b.Until) }).Until
 }
 
-// writer runs the workload, with a checkpoint for about 40 numbers.
+// writer runs the workload, with a publication for about 40 numbers.
 type writer struct {
 	times atomic.Pointer[[]msg.Time] // of the acknowledgements
 	stop  func()

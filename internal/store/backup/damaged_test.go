@@ -20,12 +20,21 @@ func TestBackupAfterVerifyReplacesDamagedObjects(t *testing.T) {
 			return os.WriteFile(path, content, 0o600)
 		},
 	} {
-		for kind, converts := range map[string]bool{"checkpoints": false, "files": true} {
+		for kind, start := range map[string]func(*testing.T) *machine{
+			"checkpoints": func(t *testing.T) *machine {
+				m := serveStored(t, dataWithCheckpoints(t))
+				m.number = 14
+				return m
+			},
+			"files": func(t *testing.T) *machine {
+				m := startMachine(t, t.TempDir(), 0)
+				m.advance()
+				m.advance()
+				return m
+			},
+		} {
 			t.Run(name+" "+kind, func(t *testing.T) {
-				m, to := startMachine(t, t.TempDir(), 0), directoryFor(t)
-				m.converts = converts
-				m.advance()
-				m.advance()
+				m, to := start(t), directoryFor(t)
 				must(m.backUp(Config{To: to}))
 				before := time.Now()
 				parts := must(filepath.Glob(filepath.Join(to.Name, "*.slices")))

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,7 +13,11 @@ import (
 
 // Goal: no copy has data of a newer format than it names. Method: the format of a running node is raised.
 
-func (m *machine) raise() { check(host.Raise(context.Background(), m.feed.Load().Host(), 2)) }
+func (m *machine) raise() { check(host.Raise(context.Background(), m.feed.Load().Host(), 8)) }
+
+func startInFormat7(t *testing.T) *machine {
+	return (&machine{dir: t.TempDir(), keepFormat: true}).startFor(t)
+}
 
 func wantReader(t *testing.T, dir, want string) {
 	t.Helper()
@@ -25,46 +28,31 @@ func wantReader(t *testing.T, dir, want string) {
 
 func TestArchiveHasTheFormatOfEachMoment(t *testing.T) {
 	t.Parallel()
-	m := startMachine(t, t.TempDir(), 0)
-	store, to := newMemory()
+	m := startInFormat7(t)
+	_, to := newMemory()
 	m.write(3)
 	before := must(m.backUp(Config{To: to})).Until
 	m.raise()
 	m.write(2)
 
-	// An older program ignores the reader in the status, and sends none.
-	_, err := m.backUp(Config{To: to, Server: func(ctx context.Context, method, path string) (io.ReadCloser, error) {
-		body, err := m.serve(ctx, method, path)
-		if err != nil || strings.Contains(path, "/log") {
-			return body, err
-		}
-		return io.NopCloser(strings.NewReader(strings.Replace(string(must(io.ReadAll(body))), `"Reader"`, `"Unknown"`, 1))), nil
-	}})
-	if err == nil || !strings.Contains(err.Error(), "upgrade holdfast backup") || !strings.HasPrefix(string(store.objects[catalogName]), `{"Format":1,`) {
-		t.Fatalf("an older backup: got %v and the catalog %.12s, want a refusal and format 1", err, store.objects[catalogName])
-	}
-	wantRestored(t, to, latest, 3)
-
 	must(m.backUp(Config{To: to}))
-	if catalog := store.objects[catalogName]; !strings.HasPrefix(string(catalog), `{"Format":2,`) {
-		t.Errorf("got the catalog %.12s, want format 2", catalog)
-	}
-	wantReader(t, must(restore(t, to, before)), "1")
-	wantReader(t, must(restore(t, to, latest)), "2")
+	wantReader(t, must(restore(t, to, before)), "7")
+	wantReader(t, must(restore(t, to, latest)), "8")
+	wantRestored(t, to, before, 3)
 	wantRestored(t, to, latest, 5)
 
 	_, fresh := newMemory()
 	must(m.backUp(Config{To: fresh}))
-	wantReader(t, must(restore(t, fresh, before)), "2")
+	wantReader(t, must(restore(t, fresh, before)), "8")
 }
 
 func TestFollowersHaveTheFormatOfTheirServer(t *testing.T) {
 	t.Parallel()
-	m, running, fresh := startMachine(t, t.TempDir(), 0), directoryFor(t), directoryFor(t)
+	m, running, fresh := startInFormat7(t), directoryFor(t), directoryFor(t)
 	caughtUp, stop := m.follow(t, running)
 	m.write(1)
 	caughtUp()
-	wantReader(t, running.Name, "1")
+	wantReader(t, running.Name, "7")
 	m.raise()
 	m.write(1)
 	caughtUp()
@@ -73,6 +61,33 @@ func TestFollowersHaveTheFormatOfTheirServer(t *testing.T) {
 	caughtUp()
 	stop()
 	for _, dir := range []string{running.Name, fresh.Name, must(restore(t, running, time.Time{}))} {
-		wantReader(t, dir, "2")
+		wantReader(t, dir, "8")
 	}
+}
+
+func TestCatalogKeepsFormatOneAsLongAsTheData(t *testing.T) {
+	t.Parallel()
+	p := startPublisher(t)
+	store, to := newMemory()
+	wantCatalog := func(format string) {
+		t.Helper()
+		if catalog := string(store.objects[catalogName]); !strings.HasPrefix(catalog, `{"Format":`+format+",") {
+			t.Errorf("got the catalog %.12s, want format %s", catalog, format)
+		}
+	}
+	before := p.append(0)
+	must(p.backUp(Config{To: to}))
+	check(host.Raise(t.Context(), p.host, 2))
+	p.append(0)
+
+	if _, err := p.backUp(Config{To: to, Server: p.older}); err == nil || !strings.Contains(err.Error(), "upgrade holdfast backup") {
+		t.Fatalf("an older backup: got %v, want a refusal", err)
+	}
+	wantCatalog("1")
+	wantFiles(t, to, latest, "reader 1, files , frame 1")
+
+	must(p.backUp(Config{To: to}))
+	wantCatalog("2")
+	wantFiles(t, to, before, "reader 1, files , frame 1")
+	wantFiles(t, to, latest, "reader 2, files , frame 2")
 }

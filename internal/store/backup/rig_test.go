@@ -3,16 +3,18 @@ package backup
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"math"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"slices"
-	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -83,21 +85,25 @@ func openData(dir string) (*embedded.Host, error) {
 	return embedded.Open(c)
 }
 
-// machine is a node with small files. Each stop writes checkpoints and trims the log.
+// machine is a node with small files. Each stop publishes its rows and trims the log.
 type machine struct {
-	dir      string
-	logBytes int64 // default no limit
-	padding  int
-	converts bool // the data gets rows; data with rows keeps them anyway
-	number   int  // last one that was acknowledged
-	feed     atomic.Pointer[feed.Feed]
-	client   *holdfast.ClientContext
-	door     *ingress.Ingress
-	stop     func()
+	dir        string
+	logBytes   int64 // default no limit
+	padding    int
+	keepFormat bool
+	number     int // last one that was acknowledged
+	feed       atomic.Pointer[feed.Feed]
+	client     *holdfast.ClientContext
+	door       *ingress.Ingress
+	stop       func()
 }
 
 func startMachine(t *testing.T, dir string, logBytes int64) *machine {
-	m := &machine{dir: dir, logBytes: logBytes}
+	return (&machine{dir: dir, logBytes: logBytes}).startFor(t)
+}
+
+// startFor starts the machine, and stops it at the end of a test.
+func (m *machine) startFor(t *testing.T) *machine {
 	m.start()
 	t.Cleanup(func() { m.stop() })
 	return m
@@ -107,7 +113,7 @@ func (m *machine) start() {
 	ctx, logger, data := context.Background(), slog.New(slog.DiscardHandler), must(openData(m.dir))
 	f := feed.New(feed.Config{Host: data, Dir: m.dir, LogBytesMax: cmp.Or(m.logBytes, math.MaxInt64), Logger: logger})
 	stores := lsm.New(lsm.Config{Stores: 1})
-	c := node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, Loops: 1}
+	c := node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, Loops: 1, KeepFormat: m.keepFormat}
 	c.Rows = node.Rows{Open: stores.Open, Budget: node.NewBudget(1<<20, false), PublishBytes: 256 << 10}
 	n := must(node.Start(ctx, c))
 	m.feed.Store(f)
@@ -121,6 +127,22 @@ func (m *machine) start() {
 	}
 }
 
+// serveStored serves the backups of a directory without a node, which would convert it and add records.
+func serveStored(t *testing.T, dir string) *machine {
+	data := must(openData(dir))
+	f := feed.New(feed.Config{Host: data, Dir: dir, LogBytesMax: math.MaxInt64, Logger: slog.New(slog.DiscardHandler)})
+	m := &machine{dir: dir, stop: sync.OnceFunc(func() {
+		f.Close()
+		check(data.Close())
+	})}
+	t.Cleanup(m.stop)
+	m.feed.Store(f)
+
+	_, _, err := f.Host().Log().Acquire(t.Context())
+	check(err)
+	return m
+}
+
 // advance writes and restarts twice. The node then needs no earlier frame.
 func (m *machine) advance() {
 	for range 2 {
@@ -130,8 +152,11 @@ func (m *machine) advance() {
 	}
 }
 
+// write stores a number with about as many bytes as padding. They are random, because the log compresses large records.
 func write(c *holdfast.ClientContext, number, padding int) error {
-	_, err := put.Call(c, fmt.Sprint(number%cellCount), cell{number, strings.Repeat(fmt.Sprint(number%7), padding)})
+	random := make([]byte, base64.RawStdEncoding.DecodedLen(padding))
+	must(rand.NewChaCha8([32]byte(fmt.Appendf(nil, "%32d", number))).Read(random))
+	_, err := put.Call(c, fmt.Sprint(number%cellCount), cell{number, base64.RawStdEncoding.EncodeToString(random)})
 	return err
 }
 
@@ -232,7 +257,10 @@ func wantError(t *testing.T, got, want error) {
 func dump(dir string) (text string) {
 	data := must(openData(dir))
 	defer data.Close()
-	r := must(recovery.Begin(recovery.Config{Host: data}))
+	stores := lsm.New(lsm.Config{Stores: 1})
+	defer stores.Close()
+
+	r := must(recovery.Begin(recovery.Config{Host: data, Rows: recovery.Rows{Open: stores.Open}}))
 	for _, p := range data.Identity().Owned() {
 		check(r.Load(p))
 	}
