@@ -4,6 +4,7 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,12 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
-	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -105,11 +102,11 @@ func (s *kiosk) finish(id, payer string) []string {
 	return ids
 }
 
-func (s *kiosk) wantFormat(format string) {
+func (s *kiosk) awaitFormat(format int) {
 	s.t.Helper()
-	livetest.Eventually(s.t, "the data has format "+format, func() bool {
+	livetest.Eventually(s.t, fmt.Sprint("the data has format ", format), func() bool {
 		_, overview := s.ask("GET", "/v1/overview", "")
-		return strings.Contains(overview, `"format":`+format)
+		return strings.Contains(overview, fmt.Sprint(`"format":`, format))
 	})
 }
 
@@ -169,60 +166,28 @@ func TestNewInstallationsMakeDifferentIDs(t *testing.T) {
 
 func TestRepeatOfAnAttemptKeepsItsIDAndHasAnotherExecution(t *testing.T) {
 	t.Parallel()
+	wantRepeat := func(t *testing.T, dir string, first holdfast.Attempt) {
+		s := openKiosk(t, Config{DataDir: dir, ShutdownTimeout: time.Second})
+		s.wantFormatNow(msg.ReaderNewest)
+		if repeat := <-s.attempts; repeat.ID != first.ID || repeat.Execution == first.Execution || repeat.Execution == "" {
+			t.Errorf("got %+v and then %+v, want one ID and two executions", first, repeat)
+		}
+		t.Log("the stop of the second server:", s.end())
+	}
+
+	t.Run("from format 3", func(t *testing.T) {
+		// Release 0.9.0 gave this to the activity, and was stopped during it.
+		first := holdfast.Attempt{ID: "a1fc6e73fbe4b51a4015f8f5d2f07284", Execution: "22b7ba2c655e880095489435d9ed73a5"}
+		wantRepeat(t, storedData(t, "kiosk-format3-interrupted"), first)
+	})
 	for name, keep := range map[string]bool{"from before the raise": true, "from after the raise": false} {
 		t.Run(name, func(t *testing.T) {
-			c := Config{DataDir: t.TempDir(), Partitions: 1, KeepFormat: keep, ShutdownTimeout: time.Second}
-			s := openKiosk(t, c)
+			dir := t.TempDir()
+			s := openKiosk(t, Config{DataDir: dir, Partitions: 1, KeepFormat: keep, ShutdownTimeout: time.Second})
 			first := s.pay("slow")
-			s.wantFormat(map[bool]string{true: "3", false: "7"}[keep])
 			t.Log("the stop of the first server:", s.end())
 
-			c.KeepFormat = false
-			s = openKiosk(t, c)
-			s.wantFormat("7")
-			if repeat := <-s.attempts; repeat.ID != first.ID || repeat.Execution == first.Execution || repeat.Execution == "" {
-				t.Errorf("got %+v and then %+v, want one ID and two executions", first, repeat)
-			}
-			t.Log("the stop of the second server:", s.end())
+			wantRepeat(t, dir, first)
 		})
 	}
-}
-
-func TestProgramWithoutWorkflowsAndActivitiesKeepsItsFormat(t *testing.T) {
-	t.Parallel()
-	s := &kiosk{runningServer: startServer(t, Config{DataDir: t.TempDir(), Partitions: 1}).waitReady()}
-	s.wantFormat("3")
-	endAll(t, s.runningServer)
-}
-
-func TestClusterServesBesideAnOlderNodeAndRaisesItsFormatAfterIt(t *testing.T) {
-	fulltest.Slow(t, "starts a real database")
-	t.Parallel()
-	c := Config{Cluster: database.ForTest(t).URL(), Partitions: 2, Groups: 2, KeepFormat: true}
-	old := openKiosk(t, c)
-	conn, err := pgx.Connect(t.Context(), c.Cluster)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close(t.Context())
-	if _, err := conn.Exec(t.Context(), "UPDATE holdfast.node SET format = $1", msg.ReaderAnnounced); err != nil {
-		t.Fatal(err)
-	}
-	c.KeepFormat = false
-	newer := openKiosk(t, c)
-	livetest.Eventually(t, "the newer node has a log group", func() bool {
-		var owners int
-		return conn.QueryRow(t.Context(), "SELECT count(DISTINCT owner) FROM holdfast.log_group").Scan(&owners) == nil && owners == 2
-	})
-	for _, id := range []string{"a", "b", "c", "d"} {
-		newer.begin(id)
-	}
-	var format int
-	if err := conn.QueryRow(t.Context(), "SELECT format FROM holdfast.cluster").Scan(&format); err != nil || format != msg.ReaderRows {
-		t.Fatalf("got format %d, %v; want 3 while the older node runs", format, err)
-	}
-	endAll(t, old.runningServer)
-	newer.wantFormat("7")
-	wantDistinct(t, slices.Concat(newer.finish("a", "ann"), newer.finish("b", "ann")))
-	endAll(t, newer.runningServer)
 }

@@ -19,19 +19,19 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-// Goal: a server that fills its memory refuses work, starts again under the same limit, and loses
+// Goal: a server whose state exceeds its memory starts again under the same limit, and loses
 // nothing. Method: a child process with a resource limit, at which the kernel denies it memory. With -v
 // the test prints the peaks.
 
 var (
-	fillLimit = flag.Int("fill-limit", 96, "MiB of memory for TestFullServerStartsAgainUnderTheSameLimit")
+	fillLimit = flag.Int("fill-limit", 96, "MiB of memory for TestStateLargerThanMemorySurvivesKillsUnderTheSameLimit")
 	fillValue = flag.Int("fill-value", 20_000, "bytes of its entities")
 )
 
@@ -64,7 +64,7 @@ func serveLimited(dir string) error {
 		return err
 	}
 	type update = holdfast.UpdateContext[sheet]
-	app := holdfast.NewApp("tally", // the owner of olderData
+	app := holdfast.NewApp("sheets",
 		writeSheet.Handle(func(ctx *update, text string) (holdfast.Void, error) {
 			ctx.State.Text = text
 			return holdfast.None, nil
@@ -155,16 +155,20 @@ func sheetPath(n int) string { return fmt.Sprint("/v1/entities/sheet/", n) }
 
 func sheetText(n int) string { return fmt.Sprintf(`"%d%s"`, n, strings.Repeat("x", *fillValue)) }
 
-// fill writes sheets from a number on until all callers are refused.
+// fill writes as many bytes as the child has memory, from a number on. It repeats a write that a shortage refuses.
 func (s *limitedServer) fill(first int, stored *sync.Map) (end int) {
+	last := first + *fillLimit<<20 / *fillValue
 	return s.each(first, func(n int) bool {
 		status, answer := s.ask("POST", sheetPath(n)+"/write", sheetText(n))
-		if status/100 == 2 {
-			stored.Store(n, true)
-		} else if status != 429 || !strings.Contains(answer, "short of memory") {
-			s.t.Errorf("write sheet %d: got %d %s, want success or a refusal", n, status, answer)
+		for deadline := time.Now().Add(time.Minute); status == 429 && time.Now().Before(deadline); {
+			time.Sleep(10 * time.Millisecond)
+			status, answer = s.ask("POST", sheetPath(n)+"/write", sheetText(n))
 		}
-		return status/100 == 2
+		if status/100 != 2 {
+			s.t.Errorf("write sheet %d: got %d %s, want success", n, status, answer)
+		}
+		stored.Store(n, true)
+		return n < last
 	})
 }
 
@@ -201,7 +205,7 @@ func (s *limitedServer) note(when string) {
 		100*s.metric("holdfast_memory_used_bytes")/limit, limit/(1<<20), 100*s.metric("go_memstats_sys_bytes")/limit)
 }
 
-func TestFullServerStartsAgainUnderTheSameLimit(t *testing.T) {
+func TestStateLargerThanMemorySurvivesKillsUnderTheSameLimit(t *testing.T) {
 	if dir := os.Getenv(limitedVariable); dir != "" {
 		os.Exit(exitCode(os.Stderr, "sheets", serveLimited(dir)))
 	}
@@ -209,8 +213,7 @@ func TestFullServerStartsAgainUnderTheSameLimit(t *testing.T) {
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		t.Skip("the race detector takes several times the memory that Go's runtime counts")
 	}
-	// Rows would leave memory, and never fill it.
-	s := &limitedServer{t: t, dir: olderData(t, PartitionsDefault), client: http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: limitedCallers}}}
+	s := &limitedServer{t: t, dir: t.TempDir(), client: http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: limitedCallers}}}
 	t.Cleanup(func() {
 		if s.Server != nil {
 			s.Kill()
@@ -241,12 +244,7 @@ func TestFullServerStartsAgainUnderTheSameLimit(t *testing.T) {
 		stored.Delete(n)
 		return n < end/2
 	})
-	livetest.Eventually(t, "the shortage ends", func() bool { return s.metric("holdfast_memory_short") == 0 })
-	before := end
-	if end = s.fill(end, &stored); end-before < before/10 {
-		t.Errorf("got room for %d sheets after the deletion of %d, want at least %d", end-before, before/2, before/10)
-	}
-	s.note("half replaced")
+	s.note("half deleted")
 	s.restart()
 	s.note("started again")
 	s.check(end, &stored)

@@ -28,7 +28,6 @@ type refundRig struct {
 	*testing.T
 	server  *runningServer
 	charges atomic.Int64
-	closed  atomic.Bool // the sale fails before its payments
 }
 
 func (r *refundRig) open(c Config) *runningServer {
@@ -36,9 +35,10 @@ func (r *refundRig) open(c Config) *runningServer {
 	c.App = holdfast.NewApp("refunds",
 		salePayment.Handle(func(ctx *holdfast.WorkflowContext, _ int) (int, error) {
 			return holdfast.Step(ctx, "charge", func(context.Context) (int, error) { return int(r.charges.Add(1)), nil })
-		}),
+		}).Retain(ages),
 		refundedSale.Handle(func(ctx *holdfast.WorkflowContext, payments int) (int, error) {
-			if closed, _ := holdfast.Step(ctx, "look", func(context.Context) (bool, error) { return r.closed.Load(), nil }); closed {
+			// The shop is closed only in a stored journal.
+			if closed, _ := holdfast.Step(ctx, "look", func(context.Context) (bool, error) { return false, nil }); closed {
 				return 0, refused
 			}
 			ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error {
@@ -49,7 +49,7 @@ func (r *refundRig) open(c Config) *runningServer {
 				_, _ = salePayment.Call(ctx, fmt.Sprint(ctx.ID(), n), 0)
 			}
 			return 0, refused
-		}))
+		}).Retain(ages))
 	r.server = startServer(r.T, c).waitReady()
 	return r.server
 }
@@ -79,23 +79,13 @@ func (r *refundRig) wantRefusal(id string, answer holdfast.CompletedChildren, te
 	}
 }
 
-func TestRefundedChildRunsAgainBeforeAndAfterTheRaiseOfTheFormat(t *testing.T) {
+// The data has three refunded sales with one payment each. In format 6, "twice" was restarted and has paid again, and
+// "noted" was restarted while the shop was closed.
+func TestChildThatWasRefundedInFormat6RunsAgain(t *testing.T) {
 	t.Parallel()
 	r := &refundRig{T: t}
-	c := Config{DataDir: t.TempDir(), Partitions: 2, formatMax: msg.ReaderFacts}
-	r.open(c)
-	for _, id := range []string{"once", "twice", "noted"} {
-		r.sell(id, 1)
-	}
-	r.wantRefusal("twice", holdfast.KeepCompleted, "needs format 7")
-	r.wantCharges("twice", "", 1)
-	r.closed.Store(true)
-	r.wantCharges("noted", "", 0)
-	r.closed.Store(false)
-	endAll(t, r.server)
+	r.open(Config{DataDir: storedData(t, "refunds-format6")})
 
-	c.formatMax = 0
-	r.open(c)
 	r.wantCharges("once", "", 1)
 	r.wantCharges("noted", "", 1)
 	r.wantRefusal("twice", "", "sale-payment/twice0 (it has had several runs")

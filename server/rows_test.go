@@ -15,12 +15,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: an operator sees what the rows of a server do, and gets a clear error for each mistake. Method: real servers.
@@ -33,7 +31,7 @@ func (r *runningServer) overview() (o answer.Overview) {
 	return o
 }
 
-func TestMemoryMustFitTheProcessAndTheHost(t *testing.T) {
+func TestMemoryMustFitTheProcess(t *testing.T) {
 	const mebibyte = 1 << 20
 	for _, c := range []struct{ memory, limit, want int64 }{{0, 0, 4096}, {0, 384, 192}, {256, 0, 256}, {256, 384, 256}, {384, 384, 256}} {
 		config := Config{Memory: c.memory * mebibyte, Logger: slog.New(slog.DiscardHandler)}
@@ -45,9 +43,6 @@ func TestMemoryMustFitTheProcessAndTheHost(t *testing.T) {
 	err := startServer(t, Config{DataDir: t.TempDir(), Memory: 1536 * mebibyte, MemoryBytesMax: 384 * mebibyte}).wait()
 	if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want ErrInvalid with %q", err, want)
-	}
-	if _, err := New(Config{App: tallyApp(), Host: withoutFiles{openMemory(t)}, Memory: mebibyte}); err == nil || !strings.Contains(err.Error(), "has no files") {
-		t.Errorf("got %v, want that the host has no files", err)
 	}
 }
 
@@ -68,24 +63,6 @@ func TestNodeWithoutTablesOfFilesIsRefused(t *testing.T) {
 	err = startServer(t, Config{Cluster: schema.URL, Partitions: 1, Groups: 1}).wait()
 	if err == nil || !strings.Contains(err.Error(), "run host/postgres/files.sql in schema taken") {
 		t.Errorf("got %v, want a refusal with the remedy", err)
-	}
-}
-
-func TestOlderDataSaysThatItStaysInMemoryUntilItIsConverted(t *testing.T) {
-	dir := olderData(t, 4)
-	for _, c := range []struct {
-		memory        int64
-		format, lines int
-	}{{0, 1, 1}, {memoryMin, msg.ReaderRows, 0}, {0, msg.ReaderRows, 0}} {
-		var log livetest.Buffer
-		s := startServer(t, Config{DataDir: dir, Memory: c.memory, Logger: slog.New(slog.NewTextHandler(&log, nil))}).waitReady()
-		s.expect("POST", "/v1/entities/tally/a/get", "", 200, "40")
-		o, lines := s.overview(), strings.Count(log.String(), "start with --memory to convert it")
-		if o.Format != c.format || lines != c.lines || (o.Store == nil) != (c.lines == 1) {
-			t.Errorf("%+v: got format %d, the store %+v and the log\n%s", c, o.Format, o.Store, log.String())
-		}
-		s.expectWithin("GET", "/ui/", "", 200, map[bool]string{true: "all in memory", false: "State on disk"}[o.Store == nil])
-		s.mustEnd()
 	}
 }
 

@@ -11,37 +11,48 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 func TestSingleServerHasItsFormatWhenItIsReady(t *testing.T) {
 	t.Parallel()
 	pools := []string{"tugs"}
 	for name, test := range map[string]struct {
-		before, after Config
-		want          int
+		data   string // it has the run "open"
+		config Config
+		want   int
 	}{
-		"from format 3":            {Config{KeepFormat: true}, Config{}, msg.ReaderRules},
-		"from format 6":            {Config{formatMax: msg.ReaderFacts}, Config{}, msg.ReaderRules},
-		"from format 6 with pools": {Config{formatMax: msg.ReaderFacts}, Config{Pools: pools}, msg.ReaderRules},
-		"format 6 is kept":         {Config{formatMax: msg.ReaderFacts}, Config{KeepFormat: true}, msg.ReaderFacts},
-		"format 7 is kept":         {Config{}, Config{KeepFormat: true}, msg.ReaderRules},
+		"from format 3":            {"kiosk-format3", Config{}, msg.ReaderNewest},
+		"from format 6":            {"kiosk-format6", Config{}, msg.ReaderNewest},
+		"from format 6 with pools": {"kiosk-format6", Config{Pools: pools}, msg.ReaderNewest},
+		"from format 7":            {"kiosk-format7", Config{}, msg.ReaderNewest},
+		"format 3 is not kept":     {"kiosk-format3", Config{KeepFormat: true}, msg.ReaderRules},
+		"format 6 is not kept":     {"kiosk-format6", Config{KeepFormat: true}, msg.ReaderRules},
+		"format 7 is kept":         {"kiosk-format7", Config{KeepFormat: true}, msg.ReaderRules},
 	} {
 		t.Run(name, func(t *testing.T) {
-			test.before.Partitions = 1
-			test.before.DataDir = t.TempDir()
-			s := openKiosk(t, test.before)
-			s.begin("open")
-			endAll(t, s.runningServer)
+			test.config.DataDir = storedData(t, test.data)
+			s := openKiosk(t, test.config)
 
-			test.after.DataDir = test.before.DataDir
-			s = openKiosk(t, test.after)
-			if got := s.overview().Format; got != test.want {
-				t.Errorf("got format %d, want %d", got, test.want)
-			}
+			s.wantFormatNow(test.want)
 			wantDistinct(t, s.finish("open", "ann"))
-			endAll(t, s.runningServer)
+			s.mustEnd()
 		})
 	}
+}
+
+func TestKeepFormatDoesNotLowerTheFormat(t *testing.T) {
+	t.Parallel()
+	c := Config{DataDir: t.TempDir(), Partitions: 1}
+	s := openKiosk(t, c)
+	s.begin("open")
+	s.mustEnd()
+
+	c.KeepFormat = true
+	s = openKiosk(t, c)
+	s.wantFormatNow(msg.ReaderNewest)
+	wantDistinct(t, s.finish("open", "ann"))
+	s.mustEnd()
 }
 
 func TestClusterGetsTheNewestFormatThatAllNodesKnow(t *testing.T) {
@@ -54,17 +65,25 @@ func TestClusterGetsTheNewestFormatThatAllNodesKnow(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
-	if _, err := conn.Exec(t.Context(), "UPDATE holdfast.node SET format = $1", msg.ReaderFacts); err != nil {
+	if _, err := conn.Exec(t.Context(), "UPDATE holdfast.node SET format = $1", msg.ReaderRules); err != nil {
 		t.Fatal(err)
 	}
 	old.begin("a")
 
 	c.KeepFormat = false
 	newer := openKiosk(t, c)
-	newer.wantFormat("6")
+	livetest.Eventually(t, "the newer node has a log group", func() bool {
+		var owners int
+		return conn.QueryRow(t.Context(), "SELECT count(DISTINCT owner) FROM holdfast.log_group").Scan(&owners) == nil && owners == 2
+	})
 	newer.begin("b")
+	var format int
+	if err := conn.QueryRow(t.Context(), "SELECT format FROM holdfast.cluster").Scan(&format); err != nil || format != msg.ReaderRules {
+		t.Fatalf("got format %d, %v; want 7 while the older node runs", format, err)
+	}
+
 	endAll(t, old.runningServer)
-	newer.wantFormat("7")
+	newer.awaitFormat(msg.ReaderNewest)
 	wantDistinct(t, slices.Concat(newer.finish("a", "ann"), newer.finish("b", "ann")))
 	endAll(t, newer.runningServer)
 }
@@ -77,8 +96,8 @@ func TestNewOwnerOfALogGroupHasTheFormatOfTheLastOne(t *testing.T) {
 	keeping := openKiosk(t, c)
 	c.KeepFormat = false
 	raising := openKiosk(t, c)
-	raising.wantFormat("7")
+	raising.awaitFormat(msg.ReaderNewest)
 	endAll(t, raising.runningServer)
-	keeping.wantFormat("7")
+	keeping.awaitFormat(msg.ReaderNewest)
 	endAll(t, keeping.runningServer)
 }

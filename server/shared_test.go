@@ -6,12 +6,10 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/host/embedded"
 )
 
 // This file has the fixtures that the plain tests share with those behind the tag integration.
@@ -160,28 +158,11 @@ var (
 	_        = holdfast.NewQuery[string, string](cruises, "progress")
 )
 
-// withoutFiles is the wrapper of a user, whose server takes checkpoints.
-type withoutFiles struct{ host.Host }
-
 func (r *runningServer) mustEnd() {
 	r.t.Helper()
 	if err := r.end(); err != nil {
 		r.t.Fatalf("Run: %v", err)
 	}
-}
-
-// olderData returns a directory with checkpoints, in which the tally a is 40.
-func olderData(t *testing.T, partitions int) (dir string) {
-	t.Helper()
-	dir = t.TempDir()
-	h, err := embedded.Open(embedded.Config{Dir: dir, Identity: host.Identity{Partitions: partitions}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := startServer(t, Config{Host: withoutFiles{h}}).waitReady()
-	s.expect("POST", "/v1/entities/tally/a/add", "40", 200, "40")
-	s.mustEnd()
-	return dir
 }
 
 var (

@@ -115,7 +115,7 @@ func TestViewsAreSearchedAndCounted(t *testing.T) {
 	s.mustEnd()
 }
 
-func TestReplicasAndTheClusterSearchOrRefuseViews(t *testing.T) {
+func TestReplicasAndTheClusterSearchViews(t *testing.T) {
 	fulltest.Slow(t, "starts replicas and a real database")
 	t.Parallel()
 	replicas := replicaConfigs(t)
@@ -123,7 +123,6 @@ func TestReplicasAndTheClusterSearchOrRefuseViews(t *testing.T) {
 		replicas[i].App = scoreApp(1, nil)
 	}
 	db := database.ForTest(t)
-	checkRefusals(t, db)
 	node := Config{App: scoreApp(1, nil), Cluster: db.URL(), Partitions: 4, Groups: 2}
 	for _, configs := range [][]Config{replicas[:], {node, node}} {
 		nodes := startAll(t, configs)
@@ -223,44 +222,11 @@ func TestTokensAreLimitedByViewAndByAPrefixOfGroups(t *testing.T) {
 	s.mustEnd()
 }
 
-func wantRefusal(t *testing.T, c Config, remedy string) {
-	t.Helper()
-	c.App = scoreApp(1, nil)
-	if err := startServer(t, c).wait(); !errors.Is(err, ErrIncompatible) || !strings.Contains(err.Error(), "view names needs") || !strings.Contains(err.Error(), remedy) {
-		t.Errorf("got %v, want ErrIncompatible with the view and %q", err, remedy)
-	}
-}
-
-func TestViewsAreRefusedWithoutRows(t *testing.T) {
-	wantRefusal(t, Config{Host: withoutFiles{openMemory(t)}}, "use a data directory")
-	dir := olderData(t, 2)
-	wantRefusal(t, Config{DataDir: dir}, "start with --memory")
-	s := startServer(t, Config{DataDir: dir}).waitReady()
-	if s.expect("GET", "/v1/views", "", 200, `{"views":[]}`); s.overview().Format != 1 {
-		t.Errorf("got the format %d after the refusal, want 1", s.overview().Format)
-	}
-	s.mustEnd()
-	s = startServer(t, Config{App: scoreApp(1, nil), DataDir: dir, Memory: memoryMin}).waitReady()
+func TestViewIsBuiltFromConvertedData(t *testing.T) {
+	s := startServer(t, Config{App: scoreApp(1, nil), DataDir: oldTallies(t)}).waitReady()
 	s.awaitView("the view is built", isBuilt)
 	s.expectWithin("GET", "/v1/views/scores/a", "", 200, `"order":40`)
 	s.mustEnd()
-}
-
-// checkRefusals starts a replica with the data of a release, and a node without files.
-func checkRefusals(t *testing.T, db *database.Server) {
-	golden := readGolden(t, "testdata/releases/2a95a3a/replicas.txt")
-	wantRefusal(t, openReplicas(t, depotConfig(t, "replicas"), golden)[0], "start with --memory")
-
-	schema, c := newSchema(t, db)
-	conn, err := schema.Connect(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, err = conn.Exec(t.Context(), "CREATE TYPE store_slice AS ENUM ()") // the tables of files cannot be made
-	if err := errors.Join(err, conn.Close(t.Context())); err != nil {
-		t.Fatal(err)
-	}
-	wantRefusal(t, c, "files")
 }
 
 func TestRebuildContinuesAfterAKill(t *testing.T) {

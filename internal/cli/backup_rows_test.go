@@ -8,17 +8,23 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/testkit/golden"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -63,12 +69,39 @@ func TestRestoreNamesItsLastRecordAndWarnsOfTheFuture(t *testing.T) {
 	wantBackupOutput(t, "", 0, "in the future", "restore", "--from", late.Name, "--data", t.TempDir())
 }
 
+// serveBackups serves only the backups of a directory. Like a server of release 0.9.0, it does not convert the data.
+func serveBackups(t *testing.T, dir string) (address string, stop func()) {
+	t.Helper()
+	data, err := embedded.Open(embedded.Config{Dir: dir, Identity: host.Identity{Partitions: 2}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := feed.New(feed.Config{Host: data, Dir: dir, LogBytesMax: server.BackupLogBytesMaxDefault, Logger: slog.New(slog.DiscardHandler)})
+	web := httptest.NewServer(httpapi.Backups(func() (*feed.Feed, http.Handler, *msg.Error) { return f, nil, nil }))
+	stop = sync.OnceFunc(func() {
+		web.Close()
+		f.Close()
+		if err := data.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(stop)
+
+	if _, _, err := f.Host().Log().Acquire(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return web.Listener.Addr().String(), stop
+}
+
+// The data begins with checkpoints, in which the tally of classified is 100.
 func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
 	t.Parallel()
-	keys, data, to := filepath.Join(t.TempDir(), "keys"), t.TempDir(), t.TempDir()
-	wantBackupOutput(t, "", 0, "", "key", "add", "a", "--encryption-keys", keys)
-	var address string
-	stop := func() {}
+	data := golden.Unpack(t, golden.Read(t, "0.9.0/small/tally-format1-encrypted.txt"))
+	keys, to := filepath.Join(t.TempDir(), "keys"), t.TempDir()
+	if err := os.WriteFile(keys, []byte("a "+strings.Repeat("A", 43)+"=\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	address, stop := serveBackups(t, data)
 	restart := func(c server.Config) {
 		stop()
 		c.EncryptionKeys = keys
@@ -79,25 +112,17 @@ func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
 		wantBackupOutput(t, address, 0, fmt.Sprint(want), "call", "tally", key, "add", "100")
 		return time.Now().Format(time.RFC3339Nano)
 	}
-	old, err := embedded.Open(embedded.Config{Dir: data, Identity: host.Identity{Partitions: 2}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	restart(server.Config{Host: struct{ host.Host }{old}}) // without files, it writes checkpoints
-	add(classified, 100)
-	stop()
-	_ = old.Close()
 
-	restart(server.Config{DataDir: data})
 	wantBackupOutput(t, address, 0, "verified", "backup", "--to", to)
-	before := add(classified, 200)
-	converted := server.Config{DataDir: data, Memory: 1 << 20}
+	before := time.Now().Format(time.RFC3339Nano)
+
+	converted := server.Config{DataDir: data}
 	restart(converted)
-	after := add(classified, 300)
+	after := add(classified, 200)
 	wantBackupOutput(t, address, 0, `"files":`, "backup", "--to", to, "--json")
 	add("other", 100)
 	restart(converted)
-	add(classified, 400)
+	add(classified, 300)
 	second := backup.New(backup.Config{To: backup.Location{Name: to}, Server: aDayLater(address)})
 	if err := second.Run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -110,7 +135,11 @@ func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
 	for _, want := range []struct {
 		at                 string
 		reader, files, sum int
-	}{{before, 1, 0, 300}, {after, 3, 1, 400}, {time.Now().Format(time.RFC3339Nano), 3, second.Progress().Files + 1, 500}} {
+	}{
+		{before, 1, 0, 200},
+		{after, msg.ReaderNewest, 1, 300},
+		{time.Now().Format(time.RFC3339Nano), msg.ReaderNewest, second.Progress().Files + 1, 400},
+	} {
 		dir := t.TempDir()
 		wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", dir, "--at", want.at)
 		format, _ := os.ReadFile(filepath.Join(dir, "FORMAT"))

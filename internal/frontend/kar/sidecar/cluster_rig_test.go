@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/frontend"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/nodetest"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -86,9 +87,6 @@ func newCluster(t *testing.T, nodes int, config frontend.Config) *cluster {
 		if t.Failed() {
 			t.Logf("log:\n%s", c.log)
 		}
-		for len(c.nodes) > 0 {
-			c.crash(c.nodes[0])
-		}
 	})
 	for range nodes {
 		c.addNode()
@@ -126,13 +124,18 @@ func (c *cluster) addNode() *member {
 	first, l, err := enter(c.t.Context())
 	if err == nil {
 		m.ClusterNode, err = node.Join(c.t.Context(), node.ClusterConfig{
-			Config:  node.Config{Program: program.Join(actors, topic.New(topic.Config{})), Logger: logger},
+			Config:  node.Config{Program: program.Join(actors, topic.New(topic.Config{})), Logger: logger, Rows: nodetest.Rows(c.t)},
 			Cluster: first, Listener: l, Rejoin: enter, Observers: []node.Observer{m.frontend},
 		})
 	}
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	c.t.Cleanup(func() { // before its rows are closed
+		if slices.Contains(c.nodes, m) {
+			c.crash(m)
+		}
+	})
 	m.frontend.Open(m.Door(), logger)
 	c.nodes = append(c.nodes, m)
 	c.waitShares()

@@ -24,8 +24,6 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/cli/karcli"
@@ -34,6 +32,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/golden"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -60,15 +59,7 @@ func serve(arguments []string) {
 	var line server.CommandLine
 	set := flag.NewFlagSet("serve", flag.ExitOnError)
 	line.Register(set)
-	checkpoints := set.Bool("checkpoints", false, "write the data as a version without files does")
 	_ = set.Parse(arguments)
-	if *checkpoints {
-		h, err := embedded.Open(embedded.Config{Dir: line.Config.DataDir, Identity: host.Identity{Partitions: line.Config.Partitions}})
-		if err != nil {
-			panic(err)
-		}
-		line.Config.Host, line.Config.DataDir = struct{ host.Host }{h}, ""
-	}
 	line.Config.Frontends = []server.Frontend{server.KAR(server.KARConfig{})}
 	line.Config.ListenForReplicas = func(context.Context, string, string) (net.Listener, error) { return net.FileListener(os.Stdin) }
 	app := holdfast.NewApp("drill", ballasttest.Part(), add.Handle(func(ctx *holdfast.UpdateContext[counter], n int64) (int64, error) {
@@ -331,18 +322,13 @@ func TestKilledLeaderLosesAndRepeatsNothing(t *testing.T) {
 	}
 }
 
-// convert restarts replicas with --memory, and kills their leader when the data is converted.
-func (d *drill) convert(ids ...int) {
-	converted := func(id int) bool { return strings.Contains(d.machines[id].log.String(), "converted") }
-	if slices.ContainsFunc(ids, converted) {
-		d.Error("the data was converted without --memory")
-	}
+// evict restarts replicas with little memory, and kills their leader when rows have left it.
+func (d *drill) evict(ids ...int) {
 	ballasttest.Start(d, d.client.With(d.ctx))
 	for _, id := range ids {
 		d.kill(id)
 		d.start(id, ballasttest.Flag)
 	}
-	d.await("the conversion", func() bool { return slices.ContainsFunc(ids, converted) })
 	d.progress()
 	ballasttest.Prove(d, d.machines[d.healthy(ids[0])].process.Load().Address())
 	d.kill(d.healthy(ids[0]))
@@ -352,10 +338,8 @@ func (d *drill) convert(ids ...int) {
 func TestReplicasSurviveFreezesShutdownsAndReplacement(t *testing.T) {
 	fulltest.Drill(t)
 	d := newDrill(t)
-	single := filepath.Join(d.dir, "single") // its checkpoints must reach the new replica
-	d.run(1, "--data", single, "--checkpoints")
-	d.call(d.ctx, 0)
-	d.shutDown(1)
+	single := golden.Unpack(t, golden.Read(t, "0.9.0/small/counter-format1.txt")) // the first leader converts it
+	d.counts[0].Store(1)
 	for id := 1; id <= 3; id++ {
 		d.must(os.CopyFS(filepath.Join(d.dir, fmt.Sprint(id), "copy"), os.DirFS(single)))
 		d.start(id)
@@ -392,6 +376,6 @@ func TestReplicasSurviveFreezesShutdownsAndReplacement(t *testing.T) {
 		if got := d.command(4, "replicas"); !strings.Contains(got, d.machines[4].address) {
 			t.Errorf("got\n%s\nwant the address of replica 4", got)
 		}
-		d.convert(1, 2, 4)
+		d.evict(1, 2, 4)
 	})
 }
