@@ -96,7 +96,7 @@ func (f runRecord) closeActivities(tasks []*task, recall bool) {
 func (a activity) endClosed() {
 	if a.running {
 		err := msg.Errorf(msg.CodeCancelled, "activity %s was stopped, and attempt %d has not returned in time", a.Activity, a.Attempt)
-		a.p.reportUnheard(&msg.Message{Target: a.i.ref, Handler: msg.HandlerRun}, msg.StoppedPrefix+err.Message)
+		a.p.reportAbout(a.i.ref, msg.HandlerRun, msg.Unheard{Kind: msg.UnheardStopped, Reason: err.Message})
 		a.endIn(a.p.recordOf(a.i), err.WithImpact(msg.ImpactPossible))
 		return
 	}

@@ -43,7 +43,7 @@ func (in *input) reportLateSuccess(p *Partition) {
 	}
 	step := stepIn(journal, m.ReplyTo.Step)
 	if (step.Kind == msg.StepCall && !step.IsRead()) || (step.Kind == msg.StepChild && !step.IsAbandoned()) {
-		p.out.report(msg.Reply{Unheard: &msg.Unheard{Target: i.ref, Handler: msg.HandlerRun, Reason: msg.LateSuccessPrefix + step.Name}})
+		p.out.report(msg.Reply{Unheard: &msg.Unheard{Kind: msg.UnheardLateSuccess, Target: i.ref, Handler: msg.HandlerRun, Step: step.Name}})
 	}
 }
 

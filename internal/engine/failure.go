@@ -226,8 +226,15 @@ func (p *Partition) addDeadLetter(r *msg.Record, d msg.DeadLetter) {
 
 // reportUnheard reports to operators an error that no caller gets.
 func (p *Partition) reportUnheard(m *msg.Message, reason string) {
+	p.reportAbout(m.Target, m.Handler, msg.Unheard{Reason: reason})
+}
+
+// reportAbout is reportUnheard for a report of any sort.
+func (p *Partition) reportAbout(target msg.Ref, handler string, u msg.Unheard) {
+	u.Target = target
+	u.Handler = handler
 	p.stats.Unheard++
-	p.out.report(msg.Reply{Unheard: &msg.Unheard{Target: m.Target, Handler: m.Handler, Reason: reason}})
+	p.out.report(msg.Reply{Unheard: &u})
 }
 
 // deferInput sets an input aside whose handler has deferred it. The input waits until a run

@@ -37,8 +37,8 @@ func (p *Partition) completeInput(in *input, o *msg.Outcome) {
 		}
 		p.keepFailure(r, in, o)
 	}
-	for _, reason := range o.Unheard {
-		p.reportUnheard(in.message, reason)
+	for n := range o.Unheard {
+		p.reportAbout(in.message.Target, in.message.Handler, o.Unheard[n])
 	}
 	p.commitAndReply(r, in, o)
 	if kept && (o.Offer || o.Delete) {

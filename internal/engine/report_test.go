@@ -84,7 +84,7 @@ func TestFailureWithoutCallerIsADeadLetter(t *testing.T) {
 }
 
 func TestFailureOfAnAppliedMessageIsOnlyReported(t *testing.T) {
-	for want, o := range map[string]msg.Outcome{"add: no use": {Unheard: []string{"no use"}}, "add: spoilt: it is spoilt": {Err: spoil(nil).Err, Keep: true}} {
+	for want, o := range map[string]msg.Outcome{"add: no use": {Unheard: []msg.Unheard{{Reason: "no use"}}}, "add: spoilt: it is spoilt": {Err: spoil(nil).Err, Keep: true}} {
 		r := newRig(t, 1, Limits{}, thing("add"))
 		r.program["add"] = func(*msg.Turn) *msg.Outcome { return &o }
 		r.submit("a", "add", "")

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -22,8 +21,8 @@ func (f runRecord) passesOn(o *msg.Outcome) bool {
 // dropUnread takes the signals that no run will receive out of the outcome of a last turn, and reports them.
 // It also reports the errors that the run has not read.
 func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
-	for _, reason := range o.Unheard {
-		g.p.reportUnheard(&msg.Message{Target: g.i.ref, Handler: msg.HandlerRun}, reason)
+	for n := range o.Unheard {
+		g.p.reportAbout(g.i.ref, msg.HandlerRun, o.Unheard[n])
 	}
 	if (len(o.Begin) > 0 || g.i.carries()) && !f.passesOn(o) {
 		g.reportUnread(f, o.Begin, o.LateSignals)
@@ -84,12 +83,12 @@ func (u *unreadSignals) note(signal *msg.Delivery, isLate bool) bool {
 func (u *unreadSignals) report() {
 	p, i := u.f.p, u.f.i
 	for _, name := range slices.Sorted(maps.Keys(u.counts)) {
-		prefix := msg.UnreadPrefix
+		kind := msg.UnheardUnread
 		if i.kind.startsRun(name) {
-			prefix = msg.DroppedPrefix
+			kind = msg.UnheardDropped
 			p.stats.SignalsDropped += uint64(u.counts[name])
 		}
-		p.reportUnheard(&msg.Message{Target: i.ref, Handler: name}, fmt.Sprint(prefix, u.counts[name]))
+		p.reportAbout(i.ref, name, msg.Unheard{Kind: kind, Count: u.counts[name]})
 	}
 }
 

@@ -55,6 +55,6 @@ func (in *input) reportOldChild(out *Output, child *msg.Workflow) {
 		return
 	}
 	if child.StartedAt < renewedAt {
-		out.report(msg.Reply{Unheard: &msg.Unheard{Target: m.Sender, Handler: msg.HandlerRun, Reason: msg.OldChildPrefix + m.Target.String()}})
+		out.report(msg.Reply{Unheard: &msg.Unheard{Kind: msg.UnheardOldChild, Target: m.Sender, Handler: msg.HandlerRun, Child: m.Target}})
 	}
 }

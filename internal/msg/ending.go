@@ -86,15 +86,6 @@ func UnreadFailure(step StepNumber, err *Error) string {
 	return fmt.Sprintf("the run has ended without reading the error of its update in step %d: %v", step, err)
 }
 
-// StoppedPrefix begins the Unheard.Reason of work that a run has stopped without learning its result.
-const StoppedPrefix = "stopped work: "
-
-// UnreadPrefix begins the Unheard.Reason of signals that an ended run has not received.
-const UnreadPrefix = "unread signals: "
-
-// DroppedPrefix is UnreadPrefix for signals with StartsRun, which are reported only beyond the limits of dead letters.
-const DroppedPrefix = "dropped signals: "
-
 // BuriedAttribute is the attribute with the places of the starting signals that a run has left as dead letters. It is
 // no valid name, so no user has it.
 const BuriedAttribute = "@buried"

@@ -266,13 +266,6 @@ type Reply struct {
 	Read func() Reply `json:"-"`
 }
 
-// Unheard describes a failed input, or a part of one, whose error has no receiver.
-type Unheard struct {
-	Target  Ref
-	Handler string
-	Reason  string
-}
-
 // Status is the status of an invocation.
 type Status uint8
 
@@ -827,7 +820,7 @@ type Outcome struct {
 
 	// Replies that are later than the turn of their input.
 	Replies []LateReply
-	Unheard []string // errors without a receiver, for operators
+	Unheard []Unheard // for operators; the engine sets Target and Handler
 
 	// Only for machines.
 	DeadLetter string // reason why the input becomes a dead letter; the other fields are ignored

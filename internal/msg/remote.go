@@ -19,10 +19,6 @@ const HandlerRequest = "request"
 // RemotePage is the page of the guide that errors name.
 const RemotePage = "docs/guide/how-to/remote.md"
 
-// LateSuccessPrefix begins the Unheard.Reason of a step that has succeeded in another application, after its run had
-// ended without success. The name of the step follows.
-const LateSuccessPrefix = "late success: "
-
 // Remote describes another application.
 type Remote struct {
 	Name  string   // it has no dot

@@ -7,9 +7,6 @@ import (
 
 // This file has the nouns of starts whose policy renews (docs/adr/0189).
 
-// OldChildPrefix begins the Unheard.Reason of a run that has called an ended child of an earlier run. The child follows.
-const OldChildPrefix = "old child: "
-
 // StartKey returns the idempotency key of the start that precedes a request, or "" if that has none.
 func StartKey(request, key string) string {
 	if key == "" {

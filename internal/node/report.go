@@ -42,19 +42,19 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 	if f := r.Failing; len(f) > 0 && f[0].Activity != "" && f[0].Next != 0 && !(&msg.Kind{Name: f[0].Target.Kind}).Hidden() {
 		return // the pool of activities logs one line for all runs
 	}
-	if u := r.Unheard; u != nil && strings.HasPrefix(u.Reason, msg.OldChildPrefix) {
+	if u := r.Unheard; u != nil && u.Kind == msg.UnheardOldChild {
 		g.warnOfOldChild(u)
 		return
 	}
 	logger := g.config.Logger
-	if u := r.Unheard; u != nil && strings.HasPrefix(u.Reason, msg.DroppedPrefix) { // The run's dead letters have used up the limit below.
+	if u := r.Unheard; u != nil && u.Kind == msg.UnheardDropped { // The run's dead letters have used up the limit below.
 		logger.Warn("a run has left more starting signals than fit into its dead letters, and the rest is lost: handle each signal's error inside the run",
-			"kind", u.Target.Kind, "key", u.Target.Key, "signal", u.Handler, "count", strings.TrimPrefix(u.Reason, msg.DroppedPrefix))
+			"kind", u.Target.Kind, "key", u.Target.Key, "signal", u.Handler, "count", u.Count)
 		return
 	}
-	if u := r.Unheard; u != nil && strings.HasPrefix(u.Reason, msg.LateSuccessPrefix) { // Each of these may need a person, so none is left out.
+	if u := r.Unheard; u != nil && u.Kind == msg.UnheardLateSuccess { // Each of these may need a person, so none is left out.
 		logger.Warn("a request has succeeded in another application after its run had ended without success: check whether it must be undone",
-			"kind", u.Target.Kind, "key", u.Target.Key, "step", strings.TrimPrefix(u.Reason, msg.LateSuccessPrefix))
+			"kind", u.Target.Kind, "key", u.Target.Key, "step", u.Step)
 		return
 	}
 	if r.Findings != nil { // These are rare, and other problems must not hide the cause of a shortage.
@@ -106,7 +106,7 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 
 // warnOfOldChild logs once for each workflow, because a program may want the old result in each run.
 func (g *group) warnOfOldChild(u *msg.Unheard) {
-	child := msg.ParseRef(strings.TrimPrefix(u.Reason, msg.OldChildPrefix))
+	child := u.Child
 	if workflow := msg.WorkflowOfDeputy(child.Kind); workflow != child.Kind && g.passesOn(child.Kind) {
 		if _, known := g.warned.LoadOrStore(child.Kind, true); !known {
 			g.config.Logger.Warn("a run has called an ended child in another application, and gets the outcome that this one has kept: "+
@@ -118,7 +118,7 @@ func (g *group) warnOfOldChild(u *msg.Unheard) {
 	if _, known := g.warned.LoadOrStore(u.Target.Kind, true); !known {
 		g.config.Logger.Warn("a run has called an ended child of an earlier run or pass, which does not run again: "+
 			"if it should, give the child an empty id or OnConflict(RejectIfOpen)",
-			"kind", u.Target.Kind, "key", u.Target.Key, "child", strings.TrimPrefix(u.Reason, msg.OldChildPrefix))
+			"kind", u.Target.Kind, "key", u.Target.Key, "child", child.String())
 	}
 }
 
@@ -141,19 +141,18 @@ func (g *group) warnOfStoredAnswer(f *msg.Failing) {
 // logUnheard logs an error that no caller gets.
 func logUnheard(logger *slog.Logger, u *msg.Unheard) {
 	view, isOfView := strings.CutPrefix(u.Handler, "index of view ")
-	unread, isUnread := strings.CutPrefix(u.Reason, msg.UnreadPrefix)
 	switch h := msg.HiddenKindOf(u.Target.Kind); {
 	case isOfView:
 		logger.Warn("a view needs attention: see holdfast view show", "view", view, "kind", u.Target.Kind, "key", u.Target.Key, "reason", u.Reason)
 	case h != nil && h.Advice != "" && h.Family:
-		logger.Warn(h.Advice, h.Noun, h.Name(u.Target.Kind), "key", u.Target.Key, "reason", u.Reason)
+		logger.Warn(h.Advice, h.Noun, h.Name(u.Target.Kind), "key", u.Target.Key, "reason", u.Text())
 	case h != nil && h.Advice != "":
-		logger.Warn(h.Advice, h.Noun, u.Target.Key, "reason", u.Reason)
-	case strings.HasPrefix(u.Reason, msg.StoppedPrefix):
+		logger.Warn(h.Advice, h.Noun, u.Target.Key, "reason", u.Text())
+	case u.Kind == msg.UnheardStopped:
 		logger.Warn("a workflow has stopped work without getting its result: see its history", "kind", u.Target.Kind, "key", u.Target.Key,
-			"reason", strings.TrimPrefix(u.Reason, msg.StoppedPrefix))
-	case isUnread:
-		logger.Warn("a workflow has ended without receiving signals: see its history", "kind", u.Target.Kind, "key", u.Target.Key, "signal", u.Handler, "count", unread)
+			"reason", u.Reason)
+	case u.Kind == msg.UnheardUnread:
+		logger.Warn("a workflow has ended without receiving signals: see its history", "kind", u.Target.Kind, "key", u.Target.Key, "signal", u.Handler, "count", u.Count)
 	default:
 		logger.Warn("input failed and no caller waits for its result", "kind", u.Target.Kind, "key", u.Target.Key, "handler", u.Handler, "reason", u.Reason)
 	}

@@ -114,7 +114,7 @@ func (t *turn) endRetried(c *Command, commit *Commit) {
 		t.bury(c, why)
 		return
 	}
-	t.outcome.Unheard = append(t.outcome.Unheard, why+": it runs again")
+	t.outcome.Report(why + ": it runs again")
 	t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: t.Message.Target, Handler: HandlerInvoke, Payload: payload(c),
 		NotBefore: t.Now.Add(topic.PauseAfter(c.Failures))})
 }

@@ -26,7 +26,7 @@ func TestFailedCommandThatHasTakenEffectIsOnlyReported(t *testing.T) {
 		current := &turn{Turn: &msg.Turn{Message: new(msg.Message)}, outcome: new(msg.Outcome)}
 		c := &Command{Service: "s", Method: "m"}
 		if current.end(c, commit); c.GivenUp != "" || len(current.outcome.Unheard) != 1 {
-			t.Errorf("%+v: got the dead letter %q and the reports %q, want only a report", commit, c.GivenUp, current.outcome.Unheard)
+			t.Errorf("%+v: got the dead letter %q and the reports %+v, want only a report", commit, c.GivenUp, current.outcome.Unheard)
 		}
 	}
 }

@@ -92,7 +92,7 @@ func (t *turn) respond(p *Plan) {
 // reportFailure writes a failure that no caller gets to the log.
 func (t *turn) reportFailure(of string, r *Result) {
 	if r.Code != 0 {
-		t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("%s: %.*s", of, problemMax, r.Failure))
+		t.outcome.Report(fmt.Sprintf("%s: %.*s", of, problemMax, r.Failure))
 	}
 }
 

@@ -315,7 +315,7 @@ func (a *actorTurn) returnResult(to *remote.Address, path string, r *remote.Resu
 		return
 	}
 	if why := problem(r); why != "" {
-		a.o.Unheard = append(a.o.Unheard, fmt.Sprintf("%s of %s: %s", path, a.self, why))
+		a.o.Report(fmt.Sprintf("%s of %s: %s", path, a.self, why))
 	}
 }
 

@@ -159,7 +159,7 @@ func runSinks(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
 		o.Changes = []msg.Change{{Kind: msg.ChangeRemove, Field: mapSinks, Key: e.Name}}
 		o.Tail = new(toSink(string(from), topic.HandlerSinkDelete, &topic.SinkRequest{Name: e.Name}))
 	case !found && e.Startup && e.Rule.checkStart(namesIn(fields, mapSinks, e.Rule.From)) != nil:
-		o.Unheard = []string{"sink " + e.Name + " is not set: " + e.Rule.checkStart(namesIn(fields, mapSinks, e.Rule.From)).Message}
+		o.Report("sink " + e.Name + " is not set: " + e.Rule.checkStart(namesIn(fields, mapSinks, e.Rule.From)).Message)
 	case !found:
 		o.Root = &msg.Payload{Body: []byte("{}")}
 		o.Changes = []msg.Change{{Kind: msg.ChangePut, Field: mapSinks, Key: e.Name, Value: []byte(e.Rule.From)}}
@@ -170,7 +170,7 @@ func runSinks(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
 		o.Tail = new(toSink(e.Rule.From, topic.HandlerSinkSet, r))
 	case e.Startup:
 		// A refusal must not stop a server that starts, so it is only reported.
-		o.Unheard = []string{otherFrom(e.Name, string(from), e.Rule.From).Message}
+		o.Report(otherFrom(e.Name, string(from), e.Rule.From).Message)
 	default:
 		o.Err = otherFrom(e.Name, string(from), e.Rule.From)
 	}

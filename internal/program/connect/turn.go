@@ -82,7 +82,7 @@ func (t *turn) remove(field, key string) {
 
 // report logs a text for operators.
 func (t *turn) report(format string, args ...any) {
-	t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf(format, args...))
+	t.outcome.Report(fmt.Sprintf(format, args...))
 }
 
 // mustDecode panics at damaged data, which parks the source: see program.RunOwn.

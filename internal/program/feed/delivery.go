@@ -98,7 +98,7 @@ func (t *turn) begin(e *endpoint, a *attempt, after uint64, limit int) error {
 }
 
 func (t *turn) report(e *endpoint, format string, arguments ...any) {
-	t.outcome.Unheard = append(t.outcome.Unheard, "endpoint "+e.name+" "+fmt.Sprintf(format, arguments...))
+	t.outcome.Report("endpoint " + e.name + " " + fmt.Sprintf(format, arguments...))
 }
 
 func (t *turn) handlePosted(a *attempt) error {

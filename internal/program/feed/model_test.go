@@ -98,7 +98,10 @@ func (s *stepper) take(m *msg.Message) *msg.Outcome {
 	for _, r := range o.Remind {
 		s.reminders[r.Name] = r
 	}
-	s.tasks, s.logged = append(s.tasks, o.Tasks...), append(s.logged, o.Unheard...)
+	s.tasks = append(s.tasks, o.Tasks...)
+	for _, u := range o.Unheard {
+		s.logged = append(s.logged, u.Reason)
+	}
 	return o
 }
 

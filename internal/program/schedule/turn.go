@@ -331,4 +331,4 @@ func (t *turn) noteEnd() {
 }
 
 // report logs a text for operators.
-func (t *turn) report(text string) { t.outcome.Unheard = append(t.outcome.Unheard, text) }
+func (t *turn) report(text string) { t.outcome.Report(text) }

@@ -165,7 +165,7 @@ func (t *turn) expire() error {
 			return nil
 		case r.First >= needed: // the turn that moves the subscription continues here
 			if e != nil && (t.Message.Handler == publish.HandlerExpire || t.Message.Handler == publish.HandlerAge) {
-				t.outcome.Unheard = append(t.outcome.Unheard, overdue(slowest))
+				t.outcome.Report(overdue(slowest))
 			}
 			return nil
 		case examined.isFull() && examined.events > 1:

@@ -139,7 +139,7 @@ func (t *turn) seekSink(r *SinkRequest, s *Subscription) {
 	case r.To != nil:
 		to = r.To.Number
 	}
-	t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("sink %s: an operator has moved the position from %d to %d", r.Name, s.Next, to))
+	t.outcome.Report(fmt.Sprintf("sink %s: an operator has moved the position from %d to %d", r.Name, s.Next, to))
 	s.Position = Position{Next: to, Ticket: s.Ticket, Erasing: s.Erasing}
 	s.Sink.renew(t.newTicket(""))
 }
@@ -239,7 +239,7 @@ func (t *turn) ackSink(name string, s *Subscription, a *Ack) {
 	case a.Incarnation != s.Sink.Incarnation: // a pause has ended, or the position has moved meanwhile
 	case a.Diverged:
 		s.Sink.halt("paused, because the broker has events that this server has lost (its data was set back)", t.Now)
-		t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("subscription %s: %s", name, s.Sink.Reason))
+		t.outcome.Report(fmt.Sprintf("subscription %s: %s", name, s.Sink.Reason))
 	case a.Problem != "":
 		s.Next = max(s.Next, a.Next)
 		t.fail(name, s, a)

@@ -124,7 +124,7 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 		err = t.advance(name, s)
 	}
 	if before.Secret != "" && s.Secret == "" && s.URL != "" {
-		t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("subscription %s was set without its secret, so its posts are no longer signed", name))
+		t.outcome.Report(fmt.Sprintf("subscription %s was set without its secret, so its posts are no longer signed", name))
 	}
 	t.noteAddress(name, before.address(), s.address())
 	if t.store(name, s); !found {
@@ -189,7 +189,7 @@ func (t *turn) handleAck(a *Ack) error {
 // fail notes a failed delivery, which is tried again after a pause.
 func (t *turn) fail(name string, s *Subscription, a *Ack) {
 	if !a.Refused || a.Problem != s.Problem {
-		t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("subscription %s, event %d: %s", name, s.Next, a.Problem))
+		t.outcome.Report(fmt.Sprintf("subscription %s, event %d: %s", name, s.Next, a.Problem))
 	}
 	s.Failures, s.Problem, s.Refused = s.Failures+1, a.Problem, a.Refused
 	pause := PauseAfter(s.Failures)

@@ -83,6 +83,6 @@ func TestSinkOfAnEarlierReleaseWarnsThatItIsNotFenced(t *testing.T) {
 	ended := p.Perform(t.Context(), &msg.TaskRun{Task: msg.Task{Input: msg.Payload{Body: jsonOf(&sink.state)}}}, nil)
 	sink.Turn = &msg.Turn{Message: &msg.Message{Payload: ended.Output}}
 	if err := sink.handleEnded(); err != nil || len(sink.outcome.Unheard) != 1 || !sink.Warned || sink.Problem != "" || sink.Phase != phaseFollow {
-		t.Errorf("got %+v, the log %q and %v, want one warning and no problem", sink.state, sink.outcome.Unheard, err)
+		t.Errorf("got %+v, the log %+v and %v, want one warning and no problem", sink.state, sink.outcome.Unheard, err)
 	}
 }

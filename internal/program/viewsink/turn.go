@@ -274,7 +274,7 @@ func (t *turn) show(*topic.SinkRequest) {
 // report logs a text for operators.
 func (t *turn) report(text string) {
 	name, _, _ := strings.Cut(t.Message.Target.Key, "/")
-	t.outcome.Unheard = append(t.outcome.Unheard, "sink "+name+": "+text)
+	t.outcome.Report("sink " + name + ": " + text)
 }
 
 // handleEnded takes the result of the activity, and lets another one begin.

@@ -89,6 +89,8 @@ func appendValue(b []byte, v reflect.Value) []byte {
 	switch kind := v.Kind(); {
 	case v.Type() == reflect.TypeFor[msg.StepKind](), v.Type() == reflect.TypeFor[msg.DeliveryKind]():
 		return fmt.Append(b, v)
+	case v.Type() == reflect.TypeFor[msg.Unheard]():
+		return fmt.Appendf(b, "'%s'", new(v.Interface().(msg.Unheard)).Text())
 	case v.CanInt():
 		return strconv.AppendInt(b, v.Int(), 10)
 	case v.CanUint():

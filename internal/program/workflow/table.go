@@ -287,10 +287,10 @@ func (t *stepTable) noteFailure(f *Future) {
 const unreadMax = 100
 
 // unreadFailures describes the failures of updates that the code has not read.
-func (t *stepTable) unreadFailures() (reasons []string) {
+func (t *stepTable) unreadFailures() (reasons []msg.Unheard) {
 	for _, f := range t.failures {
 		if !f.reported && len(reasons) < unreadMax {
-			reasons = append(reasons, msg.UnreadFailure(f.step, f.err))
+			reasons = append(reasons, msg.Unheard{Reason: msg.UnreadFailure(f.step, f.err)})
 		}
 	}
 	return reasons
@@ -307,7 +307,7 @@ func (t *stepTable) noteStop(f *Future) {
 }
 
 // unawaitedStops describes the work that ends with the run or was stopped earlier, and for which no code has waited.
-func (t *stepTable) unawaitedStops() (reasons []string) {
+func (t *stepTable) unawaitedStops() (reasons []msg.Unheard) {
 	for _, step := range sorted(t.open) {
 		if f := t.open[step]; f.kind == msg.StepActivity {
 			t.noteStop(f)
@@ -316,7 +316,7 @@ func (t *stepTable) unawaitedStops() (reasons []string) {
 	for _, f := range t.stops {
 		if !f.awaited && (!f.done || f.err != nil) {
 			f.awaited = true // it may have been stopped twice
-			reasons = append(reasons, fmt.Sprintf("%sno code has waited for the %s in step %d", msg.StoppedPrefix, f.kind, f.step))
+			reasons = append(reasons, msg.Unheard{Kind: msg.UnheardStopped, Reason: fmt.Sprintf("no code has waited for the %s in step %d", f.kind, f.step)})
 		}
 	}
 	return reasons

@@ -67,8 +67,9 @@ func TestEveryFieldOfAFrameIsEncoded(t *testing.T) {
 	f.Probe.Runner, f.Probe.Err = msg.Party{}, nil                  // such a probe stays in its node
 	f.Reply.Err.Advice = msg.Advice{PauseSeconds: 7, Refusal: true} // No other advice leaves its node.
 	f.Probe.Search.Places = placesOf(f.Probe.Search)
-	f.Request.Children = false // It stays in its node.
-	f.Request.Starts = nil     // Only an await has them.
+	f.Reply.Unheard = &msg.Unheard{Kind: msg.UnheardUnread, Target: f.Request.Target, Handler: "go", Count: 2} // A sort uses one of its fields.
+	f.Request.Children = false                                                                                 // It stays in its node.
+	f.Request.Starts = nil                                                                                     // Only an await has them.
 	got, err := Decode(Append(nil, f))
 	if err != nil {
 		t.Fatal(err)

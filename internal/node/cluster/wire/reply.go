@@ -112,7 +112,14 @@ type unheard msg.Unheard
 func (u *unheard) Fields(v *codec.Visitor) {
 	codec.Stored(v, 1, &u.Target, msg.AppendRefField, (*msg.Decoder).Ref)
 	v.Text(2, &u.Handler)
-	v.Text(3, &u.Reason)
+
+	// The text has the sort, too. Only a decoder changes it.
+	own := (*msg.Unheard)(u).Text()
+	text := own
+	v.Text(3, &text)
+	if text != own {
+		(*msg.Unheard)(u).SetText(text)
+	}
 }
 
 type details msg.Details

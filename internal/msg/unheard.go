@@ -1,0 +1,79 @@
+package msg
+
+import (
+	"strconv"
+	"strings"
+)
+
+// UnheardKind is the sort of an Unheard.
+type UnheardKind uint8
+
+// The sorts, with the fields that they use.
+const (
+	UnheardFailure     UnheardKind = iota // Reason: an input, or a part of one, has failed, and its error has no receiver
+	UnheardStopped                        // Reason: a run has stopped work without learning its result
+	UnheardUnread                         // Count: an ended run has not received so many signals with the name Handler
+	UnheardDropped                        // Count: the same for signals with StartsRun, beyond the limits of dead letters
+	UnheardOldChild                       // Child: a run has called this ended child of an earlier run
+	UnheardLateSuccess                    // Step: it has succeeded in another application, after its run had ended without success
+)
+
+// Unheard tells operators of something that no caller learns.
+type Unheard struct {
+	Kind    UnheardKind
+	Target  Ref
+	Handler string
+
+	Reason string
+	Count  int
+	Child  Ref
+	Step   string // its name
+}
+
+// Report adds a failure without a receiver to an outcome.
+func (o *Outcome) Report(reason string) { o.Unheard = append(o.Unheard, Unheard{Reason: reason}) }
+
+// unheardPrefixes begin the results of Text. They are on the wire.
+var unheardPrefixes = [...]string{
+	UnheardStopped:     "stopped work: ",
+	UnheardUnread:      "unread signals: ",
+	UnheardDropped:     "dropped signals: ",
+	UnheardOldChild:    "old child: ",
+	UnheardLateSuccess: "late success: ",
+}
+
+// Text returns the sort and its field as one text, which is how they travel between nodes.
+func (u *Unheard) Text() string {
+	detail := u.Reason
+	switch u.Kind {
+	case UnheardUnread, UnheardDropped:
+		detail = strconv.Itoa(u.Count)
+	case UnheardOldChild:
+		detail = u.Child.String()
+	case UnheardLateSuccess:
+		detail = u.Step
+	}
+	return unheardPrefixes[u.Kind] + detail
+}
+
+// SetText is the inverse of Text. It keeps only Target and Handler.
+func (u *Unheard) SetText(text string) {
+	*u = Unheard{Target: u.Target, Handler: u.Handler}
+	for kind, prefix := range unheardPrefixes {
+		if strings.HasPrefix(text, prefix) {
+			u.Kind = UnheardKind(kind)
+		}
+	}
+
+	detail := text[len(unheardPrefixes[u.Kind]):]
+	switch u.Kind {
+	case UnheardUnread, UnheardDropped:
+		u.Count = int(numberIn(detail))
+	case UnheardOldChild:
+		u.Child = ParseRef(detail)
+	case UnheardLateSuccess:
+		u.Step = detail
+	default:
+		u.Reason = detail
+	}
+}
