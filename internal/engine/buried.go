@@ -2,10 +2,8 @@ package engine
 
 import (
 	"encoding/binary"
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -15,7 +13,7 @@ import (
 //
 // Invariants:
 //
-//  1. The record that makes such a letter also writes its id and the signal's place into msg.BuriedAttribute.
+//  1. The record that makes such a letter also writes its id and the signal's place into msg.Workflow.Buried.
 //  2. A restart delivers the signal only if its own record discards the letter. Otherwise the new run has no trace of it.
 
 // firstLetterID returns the id of the first dead letter that a run leaves. The index alone does not name the run,
@@ -32,24 +30,24 @@ func letterID(first msg.InvocationID, number int) msg.InvocationID {
 	return first
 }
 
-// signalPlaces returns the place of each signal among the deliveries of an entry, and "" for the others. Requests do not
-// count, because one that is withdrawn leaves its entry. The place of a carried signal is its key, which has no dot.
-func signalPlaces(entry int, deliveries []msg.Delivery) []string {
-	places := make([]string, len(deliveries))
+// signalPlaces returns the place of each signal among the deliveries of an entry, and zero for the others. Requests do not
+// count, because one that is withdrawn leaves its entry.
+func signalPlaces(entry int, deliveries []msg.Delivery) []msg.SignalPlace {
+	places := make([]msg.SignalPlace, len(deliveries))
 	count := 0
 	for n := range deliveries {
 		if d := &deliveries[n]; d.Kind == msg.DeliverySignal && d.By.RequestID().IsZero() {
-			places[n] = fmt.Sprint(entry, ".", count)
+			places[n] = msg.SignalPlace{InJournal: true, Entry: entry, Number: count}
 			count++
 		}
 	}
 	return places
 }
 
-// placesOf returns the place of each starting signal among the unreceived ones of a last turn, and "" for the others.
+// placesOf returns the place of each starting signal among the unreceived ones of a last turn, and zero for the others.
 // A run receives the signals of one name in their order, so the unreceived ones are the last.
-func (g *group) placesOf(unreceived []msg.Delivery) []string {
-	places := make([]string, len(unreceived))
+func (g *group) placesOf(unreceived []msg.Delivery) []msg.SignalPlace {
+	places := make([]msg.SignalPlace, len(unreceived))
 	missing := map[string][]int{} // positions in unreceived, by name
 	for n := range unreceived {
 		if name := unreceived[n].Name; g.i.kind.startsRun(name) {
@@ -67,7 +65,7 @@ func (g *group) placesOf(unreceived []msg.Delivery) []string {
 		for at, place := range slices.Backward(signalPlaces(entry, deliveries)) {
 			name := deliveries[at].Name
 			left := missing[name]
-			if place == "" || len(left) == 0 {
+			if !place.InJournal || len(left) == 0 {
 				continue
 			}
 			places[left[len(left)-1]] = place
@@ -81,30 +79,30 @@ func (g *group) placesOf(unreceived []msg.Delivery) []string {
 }
 
 // noteBuried writes the places of a run's dead letters into its header, in the order of their numbers. The letter of a
-// plain signal has the place "". The id of the first letter precedes them, because it has the partition in it: after
-// a repartition, a restart could not compute it again.
-func (f runRecord) noteBuried(places []string) {
-	if slices.ContainsFunc(places, func(place string) bool { return place != "" }) {
-		text := f.firstLetterID().String() + "," + strings.Join(places, ",")
-		buried := msg.Header{Name: msg.BuriedAttribute, Value: `"` + text + `"`} // a value is JSON
-		f.w.Attributes = msg.Inherit([]msg.Header{buried}, f.w.Attributes)
+// plain signal has no place.
+func (f runRecord) noteBuried(places []msg.SignalPlace) {
+	if slices.ContainsFunc(places, func(place msg.SignalPlace) bool { return place != msg.SignalPlace{} }) {
+		f.w.Buried = &msg.BuriedSignals{First: f.firstLetterID(), Places: places}
 	}
 }
 
 // reclaim is the decision of a restart about the buried starting signals of its run.
 type reclaim struct {
 	letters []msg.InvocationID // whose signals the new run gets
-	omitted []string           // the places of the others
+	omitted []msg.SignalPlace  // the places of the others
 }
 
 // reclaimOf decides about the buried signals of a run. A restart that would drop a signal leaves its letter alone.
 // A letter that is gone was redelivered or discarded, and that was the fate of its signal.
 func (q request) reclaimOf(w *msg.Workflow) (c reclaim) {
+	if w.Buried == nil {
+		return c
+	}
+
 	deliversSignals := len(q.Steps) > 0 && !q.Restart.Has(msg.RestartDropSignals)
-	first, places := w.Buried()
-	for number, place := range places {
-		switch id := letterID(first, number); {
-		case place == "":
+	for number, place := range w.Buried.Places {
+		switch id := letterID(w.Buried.First, number); {
+		case place == msg.SignalPlace{}:
 		case deliversSignals && q.p.deadLetters.Find(id) != nil:
 			c.letters = append(c.letters, id)
 		default:
@@ -147,8 +145,8 @@ func (c reclaim) write(r *msg.Record, i *instance) {
 		return
 	}
 	for _, place := range c.omitted {
-		if _, isCarried := i.fieldNamed(msg.CarriedField).Entries.Get(place); isCarried {
-			r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeRemove, Field: msg.CarriedField, Key: place})
+		if _, isCarried := i.fieldNamed(msg.CarriedField).Entries.Get(place.Key); isCarried {
+			r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeRemove, Field: msg.CarriedField, Key: place.Key})
 		}
 	}
 }

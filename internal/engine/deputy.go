@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 // This file has the engine's part in the calls to other applications (docs/adr/0230). Package courier has the rest.
@@ -78,11 +79,6 @@ func (i *instance) wasRefused() bool {
 		return false
 	}
 
-	// The end of an accepted start is the result of a step, even if its run has failed.
-	hasEnd := func(item []byte) bool {
-		entry, _ := msg.DecodeEntry(item) // The deliveries of a newer version are unknown.
-		return slices.ContainsFunc(entry.Deliveries, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryOutcome && d.Err == nil })
-	}
 	run := msg.Ref{Kind: msg.WorkflowOfDeputy(i.ref.Kind), Key: i.ref.Key}
-	return msg.IsStartConflict(w.Err, run) || !slices.ContainsFunc(i.journal(), hasEnd)
+	return msg.IsStartConflict(w.Err, run) || !crossing.FateOf(i.journal()).IsAccepted
 }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/base/value"
@@ -93,19 +92,7 @@ func (i *instance) relation() (r msg.Relation) {
 	if i.kind == nil || !i.kind.IsDeputy() {
 		return ""
 	}
-	for _, item := range i.journal() {
-		entry, _ := msg.DecodeEntry(item) // An unreadable entry has no deliveries.
-		for _, d := range entry.Deliveries {
-			var end crossing.End
-			switch {
-			case d.Kind != msg.DeliveryOutcome || json.Unmarshal(d.Payload.Body, &end) != nil:
-			case end.Own:
-				r = msg.RelationStarted
-			case end.Status != crossing.Unknown:
-				r = msg.RelationJoined
-			}
-		}
-	}
+	r = crossing.FateOf(i.journal()).Relation
 
 	// After a restart, the deputy may have joined the run that its own earlier start had begun.
 	if r == msg.RelationJoined && i.workflow().LineageOrZero().Earlier > 0 {

@@ -11,11 +11,7 @@ import (
 // This file serves the submissions and cancellations of other applications. Such a caller names a start by its
 // idempotency key, because the id may get a later run at any time. See docs/adr/0231.
 
-// remoteStartMark follows the partition in the invocation id of a remote start. The rest of the id is the end of the
-// start's identity. So its message and its answer tell that it is remote, without a field that older releases lack.
-const remoteStartMark = "\xfestart"
-
-// startHashAt is the place, in an identity and in such an id, of the eight bytes that they share.
+// startHashAt is the place, in the identity and in the invocation id of a remote start, of the eight bytes that they share.
 const startHashAt = 8
 
 // identityOfStart returns the identity of the start of a run with an idempotency key.
@@ -25,13 +21,8 @@ func identityOfStart(run msg.Ref, key string) answers.Identity {
 
 // invocationOfStart returns the invocation id of the remote start with an identity.
 func (p *Partition) invocationOfStart(id answers.Identity) msg.InvocationID {
-	invocation := p.derivedInvocation(id.ID)
-	copy(invocation[2:startHashAt], remoteStartMark)
-	return invocation
+	return p.derivedInvocation(id.ID).AsRemoteStart()
 }
-
-// isRemoteStart reports whether an invocation is a start of another application.
-func isRemoteStart(id msg.InvocationID) bool { return string(id[2:startHashAt]) == remoteStartMark }
 
 // starterOfStart returns the starter of the runs that a remote start owns, given its identity or its invocation id.
 func starterOfStart(id [16]byte) msg.Starter {
@@ -104,7 +95,7 @@ func (q request) rejectSubmission(index msg.Index, err *msg.Error) {
 
 	// Only this proves to the caller that no attempt with the key has had an effect. An erasure hides earlier ones.
 	if err.Code != msg.CodeErased {
-		err = err.With(msg.CodeUnapplied)
+		err = err.AsUnapplied()
 	}
 
 	body := q.body()
@@ -174,6 +165,6 @@ func (in *input) leaveFailureToSender(p *Partition, o *msg.Outcome) bool {
 	if m.Kind != msg.MessageSend || !m.Marks.Remote().Submitted || !p.isPending(in) {
 		return false
 	}
-	o.Err = o.Err.With(msg.CodeUnapplied)
-	return slices.Contains(o.Err.Also, msg.CodeUnapplied) // An error has room for only so many codes.
+	o.Err = o.Err.AsUnapplied()
+	return true
 }

@@ -212,7 +212,7 @@ func TestFullQueueIsTheOutcomeOfARemoteStart(t *testing.T) {
 		refusal := r.call(remoteStart("d", "now", msg.ConflictAttach, awaitPing))
 		want(t, refusal, msg.CodeResourceExhausted)
 		wantText(t, "status", "failed", refusal.Status)
-		wantText(t, "further codes", "["+msg.CodeUnapplied+"]", refusal.Err.Also)
+		wantText(t, "further codes", "[:unapplied]", refusal.Err.EncodedAlso())
 	}
 
 	// The queue refuses delayed starts long after their acknowledgement.

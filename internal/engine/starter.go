@@ -41,7 +41,7 @@ func (s starters) of(m *msg.Message) msg.Starter {
 	switch {
 	case !known:
 		return msg.StarterUnrecorded
-	case sender.Kind == "" && isRemoteStart(m.Invocation):
+	case sender.Kind == "" && m.Invocation.IsRemoteStart():
 		return starterOfStart(m.Invocation)
 	case sender.Kind == "" || !s.isWorkflow(sender.Kind):
 		return msg.StarterOutside

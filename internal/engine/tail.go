@@ -120,7 +120,7 @@ func isTailOfRun(m *msg.Message) bool {
 
 // lacksResult reports whether a start waits for the result of an ended run that has handed its caller on.
 func (in *input) lacksResult(w *msg.Workflow) bool {
-	return hasNoResult(w, in.handler) && (in.hasCaller() || isTailOfRun(in.message) || isRemoteStart(in.message.Invocation))
+	return hasNoResult(w, in.handler) && (in.hasCaller() || isTailOfRun(in.message) || in.message.Invocation.IsRemoteStart())
 }
 
 // hasNoResult reports whether a run has completed by handing its caller on, although its function has a result.

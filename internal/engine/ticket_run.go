@@ -198,10 +198,10 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 		w.Sent = w.Sent || isAcknowledged
 
 		// Another application finds the outcome only by its key, and never uses that key for a second start.
-		if isRemoteStart(a.Invocation) {
+		if a.Invocation.IsRemoteStart() {
 			a.Submitted = isAcknowledged
 			if !isAcknowledged {
-				a.Err = err.With(msg.CodeUnapplied) // see rejectSubmission
+				a.Err = err.AsUnapplied() // see rejectSubmission
 			}
 			continue
 		}
@@ -222,9 +222,9 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 
 	for _, s := range starts {
 		refusal := msg.Reply{Err: err}
-		if isRemoteStart(s.invocation) {
+		if s.invocation.IsRemoteStart() {
 			refusal.Status = msg.StatusFailed
-			refusal.Err = err.With(msg.CodeUnapplied)
+			refusal.Err = err.AsUnapplied()
 		}
 		p.out.reply(s.waiter, r.Index, refusal)
 	}

@@ -34,7 +34,7 @@ func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
 func (g *group) reportUnread(f runRecord, signals []msg.Delivery, late int) {
 	unread := unreadSignals{f: f}
 	places := g.placesOf(signals)
-	var buried []string
+	var buried []msg.SignalPlace
 
 	for n := range signals {
 		if unread.note(&signals[n], n >= len(signals)-late) {
@@ -46,7 +46,7 @@ func (g *group) reportUnread(f runRecord, signals []msg.Delivery, late int) {
 			key = ""
 		}
 		if unread.note(signal, false) {
-			buried = append(buried, key)
+			buried = append(buried, msg.SignalPlace{Key: key})
 		}
 		return true
 	})

@@ -94,7 +94,7 @@ func conflictErrorFor(m *msg.Message, i *instance) *msg.Error {
 	switch {
 	case w.Tombstone || i.wasStartedWith(m.Payload):
 		return conflictError(i, &m.Payload)
-	case m.Sender.Kind == "" && !m.OnConflict.IsConditional() && !isRemoteStart(m.Invocation): // Other callers read this stored answer as it is.
+	case m.Sender.Kind == "" && !m.OnConflict.IsConditional() && !m.Invocation.IsRemoteStart(): // Other callers read this stored answer as it is.
 		return conflictError(i, &m.Payload)
 	case w.Starter != msg.StarterOf(m.Sender):
 		return strangerConflict(i)

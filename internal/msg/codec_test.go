@@ -116,7 +116,9 @@ func snake(name string) string {
 // hasNoField reports whether the schema lacks a field. Advice is never stored. The others lie in other fields, and
 // marks_test.go checks them.
 func hasNoField(owner reflect.Type, field reflect.StructField) bool {
-	return slices.Contains([]string{"Error.Advice", "Message.Marks", "Delivery.Marks", "Delivery.OnConflict", "Task.InputFields"}, owner.Name()+"."+field.Name)
+	return slices.Contains([]string{
+		"Error.Advice", "Error.Unapplied", "Message.Marks", "Delivery.Marks", "Delivery.OnConflict", "Task.InputFields", "Workflow.Buried",
+	}, owner.Name()+"."+field.Name)
 }
 
 // drawStruct fills a struct at random; about a third of the fields stay zero.

@@ -357,7 +357,7 @@ func (d *Decoder) ErrorValue() *Error {
 		case 4:
 			e.Detail = s.Bytes()
 		case 5:
-			e.Also = append(e.Also, s.Text())
+			e.DecodeAlso(s.Text())
 		case 1030:
 			e.Impact = Impact(s.Uint16())
 		case 1031:

@@ -143,7 +143,7 @@ func (w *Workflow) ShownEdition() int {
 
 // OwnAttributes returns the attributes that the code of the run has set.
 func (w *Workflow) OwnAttributes() []Header {
-	isHidden := func(a Header) bool { return a.Name == EditionAttribute || a.Name == BuriedAttribute }
+	isHidden := func(a Header) bool { return a.Name == EditionAttribute }
 	if !slices.ContainsFunc(w.Attributes, isHidden) {
 		return w.Attributes
 	}

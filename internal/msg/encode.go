@@ -277,7 +277,7 @@ func appendErrorElement(b []byte, field FieldNumber, e *Error) []byte {
 	b = AppendUvarintField(b, 2, uint64(e.Class))
 	b = AppendStringField(b, 3, e.Message)
 	b = AppendBytesField(b, 4, e.Detail)
-	for _, code := range e.Also {
+	for _, code := range e.EncodedAlso() {
 		b = AppendStringElement(b, 5, code)
 	}
 	b = AppendUvarintField(b, 1030, uint64(e.Impact))

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // This file defines the facts that cancellations, restarts and erasures rely on: the starter of a run, the
@@ -84,26 +83,6 @@ func (e *Error) AfterAttempts(uncertain bool) *Error {
 // UnreadFailure returns the Unheard.Reason of an update whose error its run has not read.
 func UnreadFailure(step StepNumber, err *Error) string {
 	return fmt.Sprintf("the run has ended without reading the error of its update in step %d: %v", step, err)
-}
-
-// BuriedAttribute is the attribute with the places of the starting signals that a run has left as dead letters. It is
-// no valid name, so no user has it.
-const BuriedAttribute = "@buried"
-
-// Buried returns the id of the first dead letter that the run has left, and the place of each letter's signal, by the
-// letter's number. The place of a plain signal is empty.
-func (w *Workflow) Buried() (first InvocationID, places []string) {
-	parts := strings.Split(strings.Trim(HeaderOf(w.Attributes, BuriedAttribute), `"`), ",")
-	first, err := ParseInvocationID(parts[0])
-	if err != nil { // The run has no such attribute.
-		return InvocationID{}, nil
-	}
-	return first, parts[1:]
-}
-
-// BuriedFromJournal counts those places that are in the journal.
-func (w *Workflow) BuriedFromJournal() int {
-	return strings.Count(HeaderOf(w.Attributes, BuriedAttribute), ".")
 }
 
 // Sought tells the engine whether a run that has ended wants the signals with StartsRun that it has not received.

@@ -122,8 +122,13 @@ func ClassOf(code string) Class {
 // Error is an error as data: an outcome of a handler, or a refusal or fault of
 // the system. Two errors are the same kind if their codes are equal.
 type Error struct {
-	Code   string
-	Class  Class
+	Code  string
+	Class Class
+
+	// Unapplied says that a message, signal or start from another application has failed without any effect. Its key
+	// keeps that error, and the dead letter is the sender's.
+	Unapplied bool `json:"-"`
+
 	Impact Impact `json:"-"` // of the step that has ended with it
 
 	// PrivateFrom is one more than the length of the public part of Message; 0 means that it is not recorded. See Split.
@@ -149,16 +154,23 @@ const AlsoMax = 32
 // Has reports whether code is the code of the error, or one of its further codes.
 func (e *Error) Has(code string) bool { return e.Code == code || slices.Contains(e.Also, code) }
 
-// With returns a copy that has further codes, as many as AlsoMax allows.
+// With returns a copy that has further codes, as many as AlsoMax allows. No code can set Unapplied.
 func (e *Error) With(codes ...string) *Error {
 	with := *e
 	with.Also = slices.Clip(e.Also)
 	for _, code := range codes {
-		if code != "" && !with.Has(code) && len(with.Also) < AlsoMax {
+		if code != "" && code != codeUnapplied && !with.Has(code) && len(with.Also) < AlsoMax {
 			with.Also = append(with.Also, code)
 		}
 	}
 	return &with
+}
+
+// AsUnapplied returns a copy with Unapplied.
+func (e *Error) AsUnapplied() *Error {
+	unapplied := *e
+	unapplied.Unapplied = true
+	return &unapplied
 }
 
 // Wrapping returns a copy that also has the codes and the log of cause, which may be nil. It leaves out

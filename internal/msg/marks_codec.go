@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// This file has the bytes of marks. Logs, the wire and the hashes of steps have each mark as a header whose name
-// begins with a colon, so no name and no text here may change. A new fact gets a field number instead.
+// This file has the bytes of the facts that have no field number. Logs, the wire and the hashes of steps have each mark
+// as a header whose name begins with a colon. No name and no text here may change. A new fact gets a field number.
 
 // The names that the table below lacks, or that have a rule of their own.
 const (
@@ -352,4 +352,41 @@ func (t *Task) inputFieldsSize() int {
 		return 0
 	}
 	return len(headerFields) + len(t.InputFields)
+}
+
+// codeUnapplied stands for Error.Unapplied among the further codes of an error.
+const codeUnapplied = ":unapplied"
+
+// EncodedAlso returns the further codes that logs, the wire and clients get for an error. The result may be Also.
+func (e *Error) EncodedAlso() []string {
+	if !e.Unapplied {
+		return e.Also
+	}
+	return append(slices.Clip(e.Also), codeUnapplied)
+}
+
+// DecodeAlso adds results of EncodedAlso to a new error.
+func (e *Error) DecodeAlso(codes ...string) {
+	for _, code := range codes {
+		if code == codeUnapplied {
+			e.Unapplied = true
+		} else {
+			e.Also = append(e.Also, code)
+		}
+	}
+}
+
+// remoteStartMark follows the partition in the invocation id of a start from another application. So the message and
+// the stored answer of the start both have that fact.
+const remoteStartMark = "\xfestart"
+
+// AsRemoteStart returns an id for a start from another application, with the same partition and last eight bytes.
+func (id InvocationID) AsRemoteStart() InvocationID {
+	copy(id[2:], remoteStartMark)
+	return id
+}
+
+// IsRemoteStart reports whether an id is a result of AsRemoteStart.
+func (id InvocationID) IsRemoteStart() bool {
+	return string(id[2:][:len(remoteStartMark)]) == remoteStartMark
 }

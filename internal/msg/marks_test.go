@@ -247,3 +247,51 @@ func TestCallerIsEncodedAndCountedWithoutAllocations(t *testing.T) {
 		t.Errorf("got %v allocations, want none", got)
 	}
 }
+
+func TestBuriedSignalsHaveTheBytesAndTheSizeOfTheLastRelease(t *testing.T) {
+	places := []SignalPlace{{InJournal: true}, {}, {Key: "ff01"}, {InJournal: true, Entry: 12, Number: 3}, {}}
+	run := &Workflow{Attributes: []Header{{"1st", "1"}, {"tenant", "2"}}, Buried: &BuriedSignals{First: InvocationID{1, 15: 2}, Places: places}}
+	old := &Workflow{Attributes: []Header{{"1st", "1"}, {"@buried", `"01000000000000000000000000000002,0.0,,ff01,12.3,"`}, {"tenant", "2"}}}
+
+	encoded := AppendWorkflow(nil, run)
+	decoded, err := decodeWith((*Decoder).Workflow)(encoded)
+
+	if want := AppendWorkflow(nil, old); !bytes.Equal(encoded, want) || run.ProgressBytes() != old.ProgressBytes() {
+		t.Errorf("got %q of size %d, want %q of size %d", encoded, run.ProgressBytes(), want, old.ProgressBytes())
+	}
+	if err != nil || !reflect.DeepEqual(decoded, run) || decoded.Buried.InJournal() != 2 {
+		t.Errorf("got %+v and %v, want %+v with two signals in the journal", decoded, err, run)
+	}
+}
+
+func TestUnappliedErrorHasTheBytesAndTheSizeOfTheLastRelease(t *testing.T) {
+	m := &Message{Err: &Error{Code: "declined", Also: []string{"poor"}, Unapplied: true}}
+	old := &Message{Err: &Error{Code: "declined", Also: []string{"poor", ":unapplied"}}}
+
+	encoded := AppendMessage(nil, m)
+	decoded, err := decodeWith((*Decoder).Message)(encoded)
+
+	if want := AppendMessage(nil, old); !bytes.Equal(encoded, want) || m.Size() != old.Size() {
+		t.Errorf("got %q of size %d, want %q of size %d", encoded, m.Size(), want, old.Size())
+	}
+	if err != nil || !reflect.DeepEqual(decoded, m) {
+		t.Errorf("got %+v and %v, want %+v", decoded.Err, err, m.Err)
+	}
+}
+
+// The sender would repeat the message under a new key, although it may have had its effect.
+func TestCodeOfAUserCannotMakeAnErrorUnapplied(t *testing.T) {
+	if got := Invalid("no").With(":unapplied").EncodedAlso(); len(got) > 0 {
+		t.Errorf("got the further codes %q, want none", got)
+	}
+}
+
+func TestIDOfARemoteStartHasTheBytesOfTheLastRelease(t *testing.T) {
+	plain := InvocationID([]byte("PPabcdefLASTBYTE"))
+
+	got := plain.AsRemoteStart()
+
+	if string(got[:]) != "PP\xfestartLASTBYTE" || !got.IsRemoteStart() || plain.IsRemoteStart() {
+		t.Errorf("got %q, remote: %v, and for the plain id: %v", got[:], got.IsRemoteStart(), plain.IsRemoteStart())
+	}
+}

@@ -83,10 +83,6 @@ func RestartOfDeputy(run Ref) *Error {
 	return Errorf(CodeDenied, "%s is only the copy of a child in another application: restart its parent with --restart-children", run)
 }
 
-// CodeUnapplied in Error.Also says that a message with RemoteMarks.Submitted, or a signal or start of another application, has failed without
-// any effect. Its key keeps that error, and it has no dead letter.
-const CodeUnapplied = ":unapplied"
-
 // Serial tells a workflow's message from all others of its run to the same target and handler. It is not stored.
 // The zero value means none.
 type Serial struct {

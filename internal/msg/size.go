@@ -32,7 +32,7 @@ func (e *Error) Size() int {
 		return 0
 	}
 	n := len(e.Code) + len(e.Message) + len(e.Detail) + len(e.Log)
-	for _, code := range e.Also {
+	for _, code := range e.EncodedAlso() {
 		n += len(code)
 	}
 	return n

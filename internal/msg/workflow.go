@@ -99,31 +99,32 @@ type Workflow struct {
 	EndedAt     Time
 	Output      Payload
 	Err         *Error
-	Locks       []LockKey   // that the run holds or waits for, in locking order
-	Chain       []Holder    // the runs that hold locks and wait for this run, directly or not
-	Hold        Holder      // the run under whose locks this run was started; may be zero
-	Follows     bool        // a tail call to its own id has begun it; release 0.5.0 has not recorded this
-	FromBackup  bool        // it is older than a restore, although a delay or a restart has moved StartedAt past that
-	Tombstone   bool        // its retention time has passed, or it was erased; only its id and status are stored
-	Traceparent string      // of the message that started it, or of the run that it restarts
-	Joined      bool        // a workflow that has not started it waits for it
-	Marked      bool        // each step of a compensation in the journal has Step.Undo; earlier versions did not set it
-	Lineage     *Lineage    // may be nil; replaced and never changed
-	Due         Time        // of a delayed start; 0 once the run has begun
-	Deadline    Time        // with Due or Queued: the run fails if it has not begun by then; 0 means none
-	Next        Ref         // the target of the tail call with which the function has returned; may be zero
-	NextCaller  Fingerprint // of the address to which Next replies; zero if Next is an entity, or was asked to stop
-	Unfinished  bool        // as the last Entry: the next turn is due without an input
-	Yielded     bool        // the next turn is due, and takes inputs. With Unfinished a local step has ended the last one, and queries wait
-	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the start in Turn.Deliveries
-	Sent        bool        // with Queued: another instance has sent a start, and may not read the result
-	GaveWay     bool        // with Queued: it has returned a permit with which it could not begin, or is older than its queue, so its next ticket is not refused
-	Permits     string      // the queues whose permits are held by the runs that wait for it, each with a slash behind it
-	Progress    *Payload    // the last value that the run has published; may be nil; replaced and never changed
-	Attributes  []Header    // that the run has set, as JSON, sorted; replaced and never changed
-	Seed        Fingerprint // secret from which its ids follow. It is zero if the run began before ReaderFacts; its journal then has no draws
-	Starter     Starter     // of the id's run; Tail to itself and a restart keep it
-	Closed      StepNumber  // the activities up to this step begin no further attempt
+	Locks       []LockKey      // that the run holds or waits for, in locking order
+	Chain       []Holder       // the runs that hold locks and wait for this run, directly or not
+	Hold        Holder         // the run under whose locks this run was started; may be zero
+	Follows     bool           // a tail call to its own id has begun it; release 0.5.0 has not recorded this
+	FromBackup  bool           // it is older than a restore, although a delay or a restart has moved StartedAt past that
+	Tombstone   bool           // its retention time has passed, or it was erased; only its id and status are stored
+	Traceparent string         // of the message that started it, or of the run that it restarts
+	Joined      bool           // a workflow that has not started it waits for it
+	Marked      bool           // each step of a compensation in the journal has Step.Undo; earlier versions did not set it
+	Lineage     *Lineage       // may be nil; replaced and never changed
+	Due         Time           // of a delayed start; 0 once the run has begun
+	Deadline    Time           // with Due or Queued: the run fails if it has not begun by then; 0 means none
+	Next        Ref            // the target of the tail call with which the function has returned; may be zero
+	NextCaller  Fingerprint    // of the address to which Next replies; zero if Next is an entity, or was asked to stop
+	Unfinished  bool           // as the last Entry: the next turn is due without an input
+	Yielded     bool           // the next turn is due, and takes inputs. With Unfinished a local step has ended the last one, and queries wait
+	Queued      bool           // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the start in Turn.Deliveries
+	Sent        bool           // with Queued: another instance has sent a start, and may not read the result
+	GaveWay     bool           // with Queued: it has returned a permit with which it could not begin, or is older than its queue, so its next ticket is not refused
+	Permits     string         // the queues whose permits are held by the runs that wait for it, each with a slash behind it
+	Progress    *Payload       // the last value that the run has published; may be nil; replaced and never changed
+	Attributes  []Header       // that the run has set, as JSON, sorted; replaced and never changed
+	Buried      *BuriedSignals // nil unless it has left starting signals as dead letters
+	Seed        Fingerprint    // secret from which its ids follow. It is zero if the run began before ReaderFacts; its journal then has no draws
+	Starter     Starter        // of the id's run; Tail to itself and a restart keep it
+	Closed      StepNumber     // the activities up to this step begin no further attempt
 }
 
 // AttributeBytesMax limits the names and values of a run's attributes together. Each record that changes the header contains them.
@@ -134,7 +135,7 @@ const ProgressBytesMax = 4 << 10
 
 // ProgressBytes returns the size of the progress and the attributes.
 func (w *Workflow) ProgressBytes() (bytes int) {
-	for _, a := range w.Attributes {
+	for _, a := range w.storedAttributes() {
 		bytes += len(a.Name) + len(a.Value)
 	}
 	if w.Progress == nil {

@@ -91,7 +91,7 @@ func (w *Workflow) decodeOptional(d *Decoder) {
 	case 1010:
 		w.Progress = new(d.Payload())
 	case 1011:
-		w.Attributes = append(w.Attributes, d.Header())
+		w.addStoredAttribute(d.Header())
 	case 1012:
 		w.GaveWay = d.Bool()
 	case 1013:

@@ -47,8 +47,9 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 		open, mark := OpenMessage(b, 1010, len(w.Progress.Body)) // also if it is empty
 		b = CloseMessage(AppendBytesField(AppendStringField(open, 1, w.Progress.ContentType), 2, w.Progress.Body), mark)
 	}
-	for i := range w.Attributes {
-		b = AppendHeaderField(b, 1011, &w.Attributes[i])
+	attributes := w.storedAttributes()
+	for i := range attributes {
+		b = AppendHeaderField(b, 1011, &attributes[i])
 	}
 	b = AppendBoolField(b, 1012, w.GaveWay)
 	b = AppendTimeField(b, 1013, w.InputAt)

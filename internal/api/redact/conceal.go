@@ -104,6 +104,7 @@ func (c *concealer) error(e *msg.Error, outcome bool, target msg.Ref, handler st
 
 	shown := &msg.Error{Code: e.Code, Class: e.Class, Also: e.Also, Message: public + "the reason is in the server's log with error_id " + id}
 	shown.Advice = e.Advice
+	shown.Unapplied = e.Unapplied
 	switch {
 	case e.IsPlain():
 	case e.Has(invoke.CodeTerminal):

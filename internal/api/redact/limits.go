@@ -84,7 +84,9 @@ func (l limits) limitRun(r *msg.Request, reply *msg.Reply) {
 func concealInputs(r *msg.Request, reply *msg.Reply) {
 	conceal := func(e *msg.Error, run msg.Ref) *msg.Error {
 		if msg.IsStartConflict(e, run) && !e.Has(msg.CodeAlreadyExists) {
-			return msg.StartConflict(run, "with another input; use another id").WithAdvice(e.Advice).With(e.Also...)
+			concealed := msg.StartConflict(run, "with another input; use another id").WithAdvice(e.Advice).With(e.Also...)
+			concealed.Unapplied = e.Unapplied
+			return concealed
 		}
 		return e
 	}

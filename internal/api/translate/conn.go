@@ -303,7 +303,7 @@ func failure(operation msg.Operation, reply *msg.Reply) *msg.Error {
 // clientError converts an error for the caller.
 func clientError(e *msg.Error, unknown bool) *client.Error {
 	return &client.Error{
-		Code: e.Code, Class: uint8(e.Class), Message: e.Message, Detail: e.Detail, Also: e.Also,
+		Code: e.Code, Class: uint8(e.Class), Message: e.Message, Detail: e.Detail, Also: e.EncodedAlso(),
 		Retryable: e.Retryable(), Unknown: unknown, Final: e.Advice.Final,
 		RetryAfter: time.Duration(e.Advice.PauseSeconds) * time.Second, InTransit: e.Advice.Refusal,
 	}

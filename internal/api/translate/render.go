@@ -180,7 +180,7 @@ func Failure(e *msg.Error) *answer.Failure {
 
 // errorOf returns an error without its class.
 func errorOf(e *msg.Error) answer.Error {
-	shown := answer.Error{Code: e.Code, Message: e.Message, Also: e.Also}
+	shown := answer.Error{Code: e.Code, Message: e.Message, Also: e.EncodedAlso()}
 	shown.SetDetail(e.Detail)
 	return shown
 }

@@ -120,7 +120,7 @@ func countStartingSignals(kinds []msg.Kind, workflow string, w *msg.Workflow, st
 			}
 		}
 	}
-	return count - w.BuriedFromJournal()
+	return count - w.Buried.InJournal()
 }
 
 // CalleesOfRestart returns the children and the tail call's target that a run calls again after a restart.

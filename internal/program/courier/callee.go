@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -47,6 +46,9 @@ func (c *callee) activity(verb string) string { return c.FerryKind() + "." + ver
 
 // invoke makes one attempt of a request.
 func (c *callee) invoke(ctx context.Context, r client.Request) (client.Reply, error) {
+	if r.Header == nil { // The connection may be a wrapper that adds headers.
+		r.Header = map[string]string{}
+	}
 	if r.Crossing == nil {
 		r.Crossing = new(crossing.Marks)
 	}
@@ -85,16 +87,15 @@ func (c *callee) deliver(ctx context.Context, input msg.Payload) workflow.Verdic
 
 // failureOf returns the error for the other application's answer.
 func (e *ferryEntry) failureOf(refusal *client.Error) *msg.Error {
-	failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail, Also: refusal.Also}
+	failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail}
+	failure.DecodeAlso(refusal.Also...)
 	size := failure.Size()
 	if size <= errorBytesMax {
 		return failure
 	}
 
 	short := tooLarge(msg.Ref{Kind: e.Kind, Key: e.Key}, failure, size, errorBytesMax)
-	if failure.Has(msg.CodeUnapplied) {
-		return short.With(msg.CodeUnapplied)
-	}
+	short.Unapplied = failure.Unapplied
 	return short
 }
 
@@ -114,7 +115,7 @@ func (c *callee) send(ctx context.Context, e *ferryEntry) (client.Reply, error) 
 	}
 
 	reply, err := c.invoke(ctx, e.forClient())
-	if failure, ok := errors.AsType[*client.Error](err); ok && !failure.InTransit && !slices.Contains(failure.Also, msg.CodeUnapplied) {
+	if failure, ok := errors.AsType[*client.Error](err); ok && !failure.InTransit && !e.failureOf(failure).Unapplied {
 		return client.Reply{}, nil // A redelivery from here would repeat its effect.
 	}
 	return reply, err

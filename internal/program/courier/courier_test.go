@@ -219,7 +219,7 @@ func TestFailedMessageIsRedeliveredUnderAnotherKey(t *testing.T) {
 			return client.Reply{}, nil
 		}
 		keys = append(keys, r.IdempotencyKey)
-		return client.Reply{}, &client.Error{Code: "declined", Also: []string{msg.CodeUnapplied}}
+		return client.Reply{}, &client.Error{Code: "declined", Also: []string{":unapplied"}}
 	})
 	ferry.charge(msg.MessageCall, 1, text(1))
 	o, _ := ferry.perform()
@@ -256,9 +256,9 @@ func TestOnlyAMessageWithoutAnEffectGetsANewKey(t *testing.T) {
 		want             string
 	}{
 		"a refused submission":        {submission: &client.Error{Code: msg.CodePayloadTooLarge}, want: oldKey},
-		"a large error":               {call: &client.Error{Code: "declined", Detail: make([]byte, errorBytesMax), Also: []string{msg.CodeUnapplied}}, want: newKey},
-		"an error of the handler":     {call: &client.Error{Code: "declined", Also: []string{msg.CodeUnapplied}}, want: newKey},
-		"a handler that says erased":  {call: &client.Error{Code: msg.CodeErased, Also: []string{msg.CodeUnapplied}}, want: newKey},
+		"a large error":               {call: &client.Error{Code: "declined", Detail: make([]byte, errorBytesMax), Also: []string{":unapplied"}}, want: newKey},
+		"an error of the handler":     {call: &client.Error{Code: "declined", Also: []string{":unapplied"}}, want: newKey},
+		"a handler that says erased":  {call: &client.Error{Code: msg.CodeErased, Also: []string{":unapplied"}}, want: newKey},
 		"an error after an effect":    {call: &client.Error{Code: "declined"}, want: "no letter"},
 		"an erasure after an attempt": {submission: &client.Error{Code: msg.CodeErased}, want: "no letter"},
 		"a result beyond the limit":   {result: resultBytesMax + 1, want: "no letter"},

@@ -90,7 +90,8 @@ func failureOf(end *crossing.End) *msg.Error {
 	if e == nil {
 		return msg.Errorf(msg.CodeFailed, "the run has ended with the status %.64q", end.Status)
 	}
-	return &msg.Error{Code: e.Code, Class: msg.Class(*cmp.Or(e.Class, new(uint8))), Message: e.Message, Detail: e.DetailBytes(), Also: e.Also}
+	failure := &msg.Error{Code: e.Code, Class: msg.Class(*cmp.Or(e.Class, new(uint8))), Message: e.Message, Detail: e.DetailBytes()}
+	return failure.With(e.Also...)
 }
 
 // deputyRequest returns the request for a message of a deputy: a start, or the cancellation of one.
@@ -142,24 +143,19 @@ func earlierEnds(fields msg.Fields) (ends []crossing.End) {
 	if fields == nil {
 		return nil
 	}
-	note := func(index int, item []byte) bool {
-		if index == 0 { // This is the header of the run.
-			ends = append(ends, crossing.End{})
-			return true
-		}
-		entry, _ := msg.DecodeEntry(item) // An unreadable entry has no deliveries.
-		for _, d := range entry.Deliveries {
-			if end, err := decode[crossing.End](d.Payload.Body); d.Kind == msg.DeliveryOutcome && err == nil {
-				ends[len(ends)-1] = end
-			}
-		}
-		return true
-	}
 
 	for _, name := range fields.Names() {
-		if msg.IsEarlierField(name) {
-			fields.Items(name, note)
+		if !msg.IsEarlierField(name) {
+			continue
 		}
+		var fate crossing.Fate
+		fields.Items(name, func(index int, item []byte) bool {
+			if index > 0 { // The first item is the header of the run.
+				fate.Add(item)
+			}
+			return true
+		})
+		ends = append(ends, fate.Last)
 	}
 	return ends
 }

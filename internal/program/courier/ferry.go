@@ -2,7 +2,6 @@ package courier
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -145,13 +144,13 @@ func (l ferry) passOn(e *ferryEntry) {
 	}
 }
 
-// withoutMark returns an error, which may be nil, without CodeUnapplied. It reports whether the error has had that code.
+// withoutMark returns an error, which may be nil, without Unapplied. It reports whether the error has had it.
 func withoutMark(e *msg.Error) (*msg.Error, bool) {
-	if e == nil || !e.Has(msg.CodeUnapplied) {
+	if e == nil || !e.Unapplied {
 		return e, false
 	}
 	plain := *e
-	plain.Also = slices.DeleteFunc(slices.Clone(e.Also), func(code string) bool { return code == msg.CodeUnapplied })
+	plain.Unapplied = false
 	return &plain, true
 }
 

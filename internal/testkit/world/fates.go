@@ -76,7 +76,7 @@ func (v verdict) ofHandled(m *msg.Message) Fate {
 	switch err := v.errorFor(m); {
 	case err != nil && isAwaited(m):
 		return v.toCaller(m)
-	case err != nil && slices.Contains(err.Also, msg.CodeUnapplied): // Another application awaits it, and makes the dead letter.
+	case err != nil && err.Unapplied: // Another application awaits it, and makes the dead letter.
 		return Reported
 	case m.Kind == msg.MessageEventAbort:
 		return vanished

@@ -24,8 +24,13 @@ func (f *filler) fill(v reflect.Value) {
 		v.Set(reflect.New(v.Type().Elem()))
 		f.fill(v.Elem())
 	case reflect.Struct:
-		if d, ok := v.Addr().Interface().(*msg.Delivery); ok {
-			defer func() { d.OnConflict = msg.ConflictRejectIfOpen }() // it has no other policies than conditional ones
+		switch filled := v.Addr().Interface().(type) {
+		case *msg.Delivery: // It has no other policies than conditional ones.
+			defer func() { filled.OnConflict = msg.ConflictRejectIfOpen }()
+		case *msg.SignalPlace: // It is either in the journal or has a key.
+			defer func() { filled.Key = "" }()
+		case *msg.Workflow: // Its attributes are sorted.
+			defer func() { filled.Attributes = []msg.Header{{Name: "a", Value: "1"}, {Name: "b", Value: "2"}} }()
 		}
 		for i := range v.NumField() {
 			if v.Type().Field(i).IsExported() && v.Field(i).Type() != reflect.TypeFor[msg.Advice]() {
