@@ -39,7 +39,8 @@ func readBucket(ctx context.Context, q rowQuerier) (address, prefix string, err 
 	return address, prefix, nil
 }
 
-// refuseUnconverted keeps a conversion away from the bucket.
+// refuseUnconverted keeps a conversion away from the bucket. Its answer holds until the switch, because converted
+// data stays so.
 func refuseUnconverted(ctx context.Context, tx pgx.Tx) error {
 	groups, err := unconvertedGroups(ctx, tx)
 	if len(groups) > 0 {
@@ -159,9 +160,6 @@ func (b *bucket) trySwitch(ctx context.Context) (obstacle, err error) {
 
 // storeAddress does nothing at a node that counts as dead, or after the switch. The tables are locked.
 func (b *bucket) storeAddress(ctx context.Context, tx pgx.Tx) error {
-	if err := refuseUnconverted(ctx, tx); err != nil {
-		return err
-	}
 	_, err := tx.Exec(ctx, `WITH raised AS (UPDATE cluster SET format = greatest(format, $1)
 			WHERE NOT EXISTS (SELECT FROM bucket) AND EXISTS (SELECT FROM node WHERE id = $2) RETURNING id)
 		INSERT INTO bucket SELECT $3, `+longestKeepSQL+`, now(), `+homeSQL+`, '', $4, now(), 'epoch', 0 FROM raised`,

@@ -112,7 +112,7 @@ type timeText struct{ pflag.Value }
 // Set implements pflag.Value.
 func (t timeText) Set(text string) error {
 	if d, err := spelling.Duration(text); err == nil {
-		text = d.String() // servers of earlier releases read no days
+		text = d.String() // spelling.Time takes 0s, but not 0 alone
 	}
 	if _, err := spelling.Time(text, time.Now(), spelling.Past); err != nil && text != "" { // the command judges an empty one
 		return err
