@@ -62,26 +62,25 @@ type drill struct {
 	client *holdfast.ClientContext
 	stop   chan struct{}
 	users  sync.WaitGroup
+	stored storedLedger // empty for a new market
 
 	mu sync.Mutex
 	ledger
 	kills, audits, sittings int
 }
 
-// The market begins with checkpoints. After a quarter of the time its data is converted, and from then
-// on most of it is not in memory.
+// The market begins with stored checkpoints, and is killed while it converts them. From then on most of its data is
+// not in memory.
 func TestKilledMarketIsInOrder(t *testing.T) {
 	fulltest.Slow(t, "kills processes")
 	t.Parallel()
-	converted, convertAt := false, time.Now().Add(*killFor/4)
-	runDrill(t, crashtest.StartWithCheckpoints, func(s *crashtest.Server, _ *rand.Rand) {
-		if converted || time.Now().Before(convertAt) {
-			s.Kill()
-			return
+	hasEvicted := false
+	runDrill(t, resume, func(s *crashtest.Server, _ *rand.Rand) {
+		if !hasEvicted {
+			s.ProveEvictions()
+			hasEvicted = true
 		}
-		converted = true
-		t.Logf("%d kills during the conversion", s.Convert())
-		s.ProveEvictions()
+		s.Kill()
 	})
 }
 
@@ -89,7 +88,7 @@ func TestKilledMarketIsInOrder(t *testing.T) {
 func TestMovedMarketIsInOrder(t *testing.T) {
 	fulltest.Drill(t)
 	postgres := database.ForTest(t)
-	runDrill(t, crashtest.Start, func(s *crashtest.Server, r *rand.Rand) {
+	runDrill(t, begin, func(s *crashtest.Server, r *rand.Rand) {
 		url := fmt.Sprintf("%s?schema=s%d", postgres.URL(), r.Uint64())
 		s.Move(func(from, to string) {
 			for _, step := range []server.Transfer{{DataDir: from}, {DataDir: to, Export: true}} {
@@ -103,13 +102,13 @@ func TestMovedMarketIsInOrder(t *testing.T) {
 }
 
 // runDrill lets the users work while kill replaces the process again and again.
-func runDrill(t *testing.T, start func(*testing.T, uint64) *crashtest.Server, kill func(*crashtest.Server, *rand.Rand)) {
+func runDrill(t *testing.T, start func(*testing.T, uint64) *drill, kill func(*crashtest.Server, *rand.Rand)) {
 	seed := *killSeed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("-kill-seed=%d", seed)
-	d := begin(t, start(t, seed))
+	d := start(t, seed)
 	for n, user := range d.roles() {
 		d.users.Go(func() { d.work(user, rand.New(rand.NewPCG(seed, uint64(n)))) })
 	}
@@ -123,15 +122,17 @@ func runDrill(t *testing.T, start func(*testing.T, uint64) *crashtest.Server, ki
 	}
 	close(d.stop)
 	d.answerUntilUsersEnd(random)
+	if !d.sawEverything() {
+		t.Error("want at least one completed order, failed order, applied exchange and audit")
+	}
+
+	d.addStored()
 	d.settle()
 	for _, fault := range d.faults() {
 		t.Error(fault)
 	}
 	t.Logf("market: %d kills, %d orders completed and %d not, %d exchanges applied and %d refused, %d censuses, %d audits, %d locks taken away",
 		d.kills, len(d.completed), len(d.failed), len(d.applied), len(d.refused), d.diary.Censuses.Len(), d.audits, d.sittings)
-	if !d.sawEverything() {
-		t.Error("want at least one completed order, failed order, applied exchange and audit")
-	}
 }
 
 // answerUntilUsersEnd keeps the desk open. Otherwise the last large orders wait for approvalTime.
@@ -153,9 +154,13 @@ func (d *drill) sawEverything() bool {
 	return len(d.completed) > 0 && len(d.failed) > 0 && len(d.applied) > 0 && d.audits > 0
 }
 
+func newDrill(t *testing.T, s *crashtest.Server) *drill {
+	return &drill{T: t, server: s, client: s.Client(), stop: make(chan struct{}), ledger: newLedger()}
+}
+
 // begin opens wallets and shops.
-func begin(t *testing.T, s *crashtest.Server) *drill {
-	d := &drill{T: t, server: s, client: s.Client(), stop: make(chan struct{}), ledger: newLedger()}
+func begin(t *testing.T, seed uint64) *drill {
+	d := newDrill(t, crashtest.Start(t, seed))
 	if _, err := Hold.Call(d.client, "nobody", Claim{}); !errors.Is(err, holdfast.ErrNotFound) {
 		t.Errorf("a wallet that is not open: %v, want %v", err, holdfast.ErrNotFound)
 	}

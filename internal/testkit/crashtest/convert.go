@@ -8,29 +8,20 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 )
 
-// The values of memoryVariable, beside the empty one for the default.
-const (
-	memoryWhole = "whole" // the host has no files, so the data has checkpoints
-	memoryTiny  = "tiny"
-)
+// memoryTiny is the value of memoryVariable for the least memory. The empty one gives the default.
+const memoryTiny = "tiny"
 
 // convertingMax is the longest time between the beginning of a conversion and the first kill. It doubles
 // with each kill, so that kills hit all parts of a conversion on any machine.
 const convertingMax = 4 * time.Millisecond
 
-// StartWithCheckpoints is Start for data in the format of the releases that have all state in memory.
-func StartWithCheckpoints(t *testing.T, seed uint64) *Server {
+// Convert is Start for a directory with checkpoints, and with the least memory. It kills the processes while they
+// convert the data, until one has finished. It returns the number of these kills.
+func Convert(t *testing.T, seed uint64, dir string) (s *Server, kills int) {
 	t.Helper()
-	return start(t, seed, memoryWhole)
-}
-
-// Convert kills the process. Later ones have the least memory, so they convert data with checkpoints. Convert
-// kills them while they do that, until one has finished. It returns the number of these kills.
-func (s *Server) Convert() (kills int) {
-	s.t.Helper()
+	s = newServer(t, seed, dir)
 	s.memory = memoryTiny
 	for alive := convertingMax; ; alive, kills = 2*alive, kills+1 {
-		s.process.Kill()
 		began := make(chan bool, 1) // false: it serves without a conversion
 		s.message = func(message string) {
 			if converts := strings.HasPrefix(message, "converting the data"); converts || message == "serving" {
@@ -43,14 +34,18 @@ func (s *Server) Convert() (kills int) {
 		s.startProcess()
 		select {
 		case converts := <-began:
+			if !converts && kills == 0 {
+				t.Fatal("the server has found nothing to convert")
+			}
 			if !converts || alive > time.Minute {
 				s.waitServing()
-				return kills
+				return s, kills
 			}
 		case <-s.process.Exited():
-			s.t.Fatalf("the server has ended before its conversion: %v", s.process.Err())
+			t.Fatalf("the server has ended before its conversion: %v", s.process.Err())
 		}
 		<-time.After(alive/2 + time.Duration(s.random.Int64N(int64(alive/2))))
+		s.process.Kill()
 	}
 }
 

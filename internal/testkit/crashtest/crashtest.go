@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
@@ -49,15 +47,8 @@ func Main(m *testing.M, app *holdfast.App) {
 
 func serve(app *holdfast.App) error {
 	c := server.Config{App: app, DataDir: os.Getenv(dataVariable), Listen: os.Getenv(listenVariable), Logger: slog.New(slog.NewJSONHandler(os.Stderr, nil))}
-	switch os.Getenv(memoryVariable) {
-	case memoryTiny:
+	if os.Getenv(memoryVariable) == memoryTiny {
 		c.Memory = ballasttest.Memory
-	case memoryWhole:
-		data, err := embedded.Open(embedded.Config{Dir: c.DataDir, Identity: host.Identity{Partitions: server.PartitionsDefault}})
-		if err != nil {
-			return err
-		}
-		c.DataDir, c.Host = "", struct{ host.Host }{data}
 	}
 	s, err := server.New(c)
 	if err != nil {
@@ -84,12 +75,16 @@ type Server struct {
 // the test. The seed decides when Survive kills.
 func Start(t *testing.T, seed uint64) *Server {
 	t.Helper()
-	return start(t, seed, "")
+	s := newServer(t, seed, t.TempDir())
+	s.startProcess()
+	s.waitServing()
+	return s
 }
 
-func start(t *testing.T, seed uint64, memory string) *Server {
+// newServer returns a server without a process.
+func newServer(t *testing.T, seed uint64, dir string) *Server {
 	t.Helper()
-	s := &Server{t: t, memory: memory, dir: t.TempDir(), address: livetest.FreeAddress(t), random: rand.New(rand.NewPCG(seed, 1))}
+	s := &Server{t: t, dir: dir, address: livetest.FreeAddress(t), random: rand.New(rand.NewPCG(seed, 1))}
 	input, parent, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -104,8 +99,6 @@ func start(t *testing.T, seed uint64, memory string) *Server {
 			t.Logf("log of the server:\n%s", &s.log)
 		}
 	})
-	s.startProcess()
-	s.waitServing()
 	return s
 }
 
