@@ -3,7 +3,6 @@
 package server
 
 import (
-	"flag"
 	"maps"
 	"slices"
 	"testing"
@@ -14,8 +13,6 @@ import (
 // From 0.7.0 on, each release extends the application of the golden data in a file that is named after its version.
 // Several releases share a format, so the JSON file beside the data lists the additions that the data has.
 
-var oldestReader = flag.String("oldest-reader", "", "write data without the additions of the releases after this `version`")
-
 // addition stores the things that a release is the first to store. Only data of format 7 or later has additions.
 type addition struct {
 	app    func(*pier) *holdfast.App
@@ -23,20 +20,18 @@ type addition struct {
 	finish func(stevedore) // checks the data of fill, and continues it
 }
 
-// additions has a key for each version. Each file registers itself, so that an older release compiles without it.
+// additions has a key for each version. Each file registers itself.
 var additions = map[string]addition{}
 
 // additionsNote is the name of the list in the JSON file.
 const additionsNote = "additions"
 
-// chooseAdditions selects the additions of new data.
+// chooseAdditions gives new data all additions.
 func (p *pier) chooseAdditions() {
 	chosen := logbook{}
 	for _, release := range slices.Sorted(maps.Keys(additions)) {
-		if *oldestReader == "" || !isLaterRelease(release, *oldestReader) {
-			chosen[release] = "written"
-			p.additions = append(p.additions, additions[release])
-		}
+		chosen[release] = "written"
+		p.additions = append(p.additions, additions[release])
 	}
 	p.note(additionsNote, chosen)
 }
@@ -47,7 +42,7 @@ func (p *pier) findAdditions(t *testing.T) {
 	for _, release := range slices.Sorted(maps.Keys(p.noted(additionsNote))) {
 		a, ok := additions[release]
 		if !ok {
-			t.Fatalf("the data has the addition of %s, which this build lacks: write it with -oldest-reader", release)
+			t.Fatalf("the data has the addition of %s, which this build lacks", release)
 		}
 		p.additions = append(p.additions, a)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/bucket"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -30,7 +31,7 @@ func inBucket(t *testing.T, c Config) (Config, host.Bucket) {
 }
 
 func writeBucket(t *testing.T, c Config, w writing) []byte {
-	db := restoreSchema(t, nil)
+	db := database.ForTest(t)
 	c, objects := inBucket(t, onDatabase(c, db))
 	c.Groups = 2
 	return fillDepot(t, []Config{c}, w, func(s *runningServer) []byte {

@@ -4,15 +4,17 @@ package server
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
-// Goal: data does not depend on the version of Go that has built the program, and the last release can open it. Method:
+// Goal: data does not depend on the version of Go that has built the program. Method:
 // one build writes the data of a release into a directory, and another one continues a copy of it.
 
 var (
@@ -31,7 +33,7 @@ func TestDataOfAnotherBuildIsOpenedAndContinued(t *testing.T) {
 
 func handOverData(t *testing.T, storage string) {
 	t.Parallel()
-	file := storage + "-format7.txt"
+	file := fmt.Sprint(storage, formatSuffix, msg.ReaderNewest, ".txt")
 	to, from := *writeDataTo, *readDataFrom
 	if to == "" && from == "" {
 		to = t.TempDir()
@@ -47,6 +49,6 @@ func handOverData(t *testing.T, storage string) {
 		})
 	}
 	if from != "" && !t.Failed() {
-		t.Run("read", func(t *testing.T) { continueRelease(t, "another build", filepath.Join(from, file), 2*soon, false) })
+		t.Run("read", func(t *testing.T) { continueRelease(t, "another build", filepath.Join(from, file), 2*soon) })
 	}
 }

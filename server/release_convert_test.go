@@ -5,10 +5,14 @@ package server
 import (
 	"errors"
 	"fmt"
-	"log/slog"
+	"math"
 	"math/rand/v2"
 	"os"
+	"path"
+	"slices"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -22,15 +26,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/lsm"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/internal/testkit/golden"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 )
 
 // Goal: a conversion to rows changes no state, and one that fails leaves the old data. Method: compare the dumps of
-// all partitions, for golden data, and on a simulated disk that ends the process or is full.
+// all partitions of stored data, also on a simulated disk that ends the process or is full.
 
 // withRecovery calls work with the configuration of a recovery by a program, and closes the host.
-func withRecovery(t *testing.T, h *embedded.Host, c Config, work func(recovery.Config, msg.FrameNumber) error) error {
+func withRecovery(t *testing.T, h *embedded.Host, c Config, work func(recovery.Conversion) error) error {
 	t.Helper()
 	keys, err := keyring.Read(c.EncryptionKeys)
 	if err != nil {
@@ -40,27 +44,28 @@ func withRecovery(t *testing.T, h *embedded.Host, c Config, work func(recovery.C
 	r := recovery.Config{Host: h, Description: withKeys{c.App.Program(), keys}.Describe(), Rows: recovery.Rows{Open: stores.Open}}
 	var last host.Frame
 	if r.Rows.Epoch, last, err = h.Log().Acquire(t.Context()); err == nil {
-		err = work(r, last.Number)
+		err = work(recovery.Conversion{Config: r, Last: last.Number, Fault: stores.Fault})
 	}
 	return errors.Join(err, stores.Close(), h.Close())
 }
 
+// convertHost lets a host pass the door.
 func convertHost(t *testing.T, h *embedded.Host, c Config) error {
-	return withRecovery(t, h, c, func(r recovery.Config, last msg.FrameNumber) error {
-		return recovery.Convert(t.Context(), recovery.Conversion{Config: r, Last: last})
+	return withRecovery(t, h, c, func(conversion recovery.Conversion) error {
+		return recovery.Enter(t.Context(), conversion, func() error { return nil })
 	})
 }
 
 // dumpHost returns the state of all partitions, and whether it is in rows.
 func dumpHost(t *testing.T, config embedded.Config, c Config) (dump string, hasRows bool) {
 	t.Helper()
-	err := withRecovery(t, openHost(t, config), c, func(config recovery.Config, last msg.FrameNumber) error {
-		r, err := recovery.Begin(config)
+	err := withRecovery(t, openHost(t, config), c, func(data recovery.Conversion) error {
+		r, err := recovery.Begin(data.Config)
 		if err != nil {
 			return err
 		}
-		from, err := r.From(last)
-		for _, p := range config.Host.Identity().Owned() {
+		from, err := r.From(data.Last)
+		for _, p := range data.Host.Identity().Owned() {
 			err = errors.Join(err, r.Load(p))
 		}
 		err = errors.Join(err, r.Read(from, func(_ msg.Position, record []byte) error { return r.Fold(record) }, func(*host.Frame) error { return nil }))
@@ -109,20 +114,6 @@ func compareConverted(t *testing.T, c Config) {
 	}
 }
 
-// convertAll lets servers convert their data with the least memory, and stops them.
-func convertAll(t *testing.T, configs []Config) {
-	t.Helper()
-	if c := configs[0]; c.Cluster == "" {
-		compareConverted(t, c)
-	}
-	for n := range configs {
-		configs[n].Memory = memoryMin
-	}
-	servers := startAll(t, configs)
-	depot{servers[0], "", soon / 2}.await("dead-letters", `"log"`) // of all log groups
-	endAll(t, servers...)
-}
-
 // wantRows fails unless a stopped server has published rows in each log group.
 func wantRows(t *testing.T, configs []Config) {
 	t.Helper()
@@ -149,8 +140,7 @@ func wantRows(t *testing.T, configs []Config) {
 
 func TestPartlyEncryptedDataOfAReleaseIsConverted(t *testing.T) {
 	t.Parallel()
-	golden := readGolden(t, "testdata/releases/0.1.0.txt")
-	c := Config{App: cellarApp(), DataDir: unpack(t, golden), Memory: memoryMin}
+	c := Config{App: cellarApp(), DataDir: unpack(t, golden.Read(t, "0.1.0.txt")), Memory: memoryMin}
 	endAll(t, startServer(t, c).waitReady())
 	wantRows(t, []Config{c})
 	s := startServer(t, c).waitReady()
@@ -165,12 +155,26 @@ var (
 	weigh = holdfast.NewRead[holdfast.Void, int](heaps, "weigh")
 )
 
-// heapApp stores bytes that cannot be compressed.
+// heapOf returns bytes that cannot be compressed. All heaps begin alike, which keeps their packed files small.
+func heapOf(bytes int) []byte {
+	heap := make([]byte, bytes)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(heap) // it cannot fail
+	return heap
+}
+
+// heapApp has stored the data of storedHeaps. Never change what it stores.
 func heapApp() *holdfast.App {
-	return holdfast.NewApp("heaps", pour.Handle(func(ctx *holdfast.UpdateContext[[]byte], bytes int) (int, error) {
-		ctx.State = make([]byte, bytes)
-		return rand.NewChaCha8([32]byte(fmt.Appendf(nil, "%32d", bytes))).Read(ctx.State)
-	}), weigh.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[[]byte]) (int, error) { return len(ctx.State), nil })))
+	return holdfast.NewApp("heaps",
+		pour.Handle(func(ctx *holdfast.UpdateContext[[]byte], bytes int) (int, error) {
+			ctx.State = heapOf(bytes)
+			return bytes, nil
+		}),
+		weigh.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[[]byte]) (int, error) {
+			if !slices.Equal(ctx.State, heapOf(len(ctx.State))) {
+				return 0, errLost.Withf("the bytes of heap %s", ctx.Key())
+			}
+			return len(ctx.State), nil
+		})))
 }
 
 func onSimulated(disk *simdisk.Disk) embedded.Config {
@@ -178,72 +182,161 @@ func onSimulated(disk *simdisk.Disk) embedded.Config {
 		FrameBytesMax: 64 << 10, SegmentBytes: 128 << 10, Background: func(work func()) { work() }}
 }
 
-// oldHeaps returns a disk with entities in checkpoints, and one more in the log after them.
-func oldHeaps(t *testing.T, count, bytes int) (disk *simdisk.Disk) {
-	first := simdisk.NewDisk(1)
-	for _, span := range [][2]int{{0, count}, {count, count + 1}} {
-		s := startServer(t, Config{App: heapApp(), Host: struct{ host.Host }{openHost(t, onSimulated(first))}}).waitReady()
-		for n := span[0]; n < span[1]; n++ {
-			if _, err := pour.Call(s.Client().With(t.Context()), fmt.Sprint(n), bytes+n); err != nil {
-				t.Fatal(err)
-			}
+// storedHeaps is a directory of format 1. Its checkpoints have the heaps below count, and the log after them has one
+// more. Heap n has bytes+n bytes.
+type storedHeaps struct {
+	file         string
+	count, bytes int
+}
+
+var (
+	lightHeaps = storedHeaps{"0.9.0/small/heaps-light-format1.txt", 20, 1000}
+	heavyHeaps = storedHeaps{"0.9.0/small/heaps-heavy-format1.txt", 150, 20_000} // more than the store buffers, so its writes wait
+)
+
+// disk returns a simulated disk that has the directory durably.
+func (h storedHeaps) disk(t *testing.T) *simdisk.Disk {
+	t.Helper()
+	disk := simdisk.NewDisk(1)
+	for name, stored := range readTree(t, unpack(t, golden.Read(t, h.file))) {
+		if stored.Mode.IsDir() {
+			continue
 		}
-		disk = first.Clone()
-		endAll(t, s)
+		name = path.Join(onSimulated(disk).Dir, name)
+		if err := disk.MkdirAll(path.Dir(name)); err != nil {
+			t.Fatal(err)
+		}
+		file, err := disk.OpenFile(name, os.O_CREATE|os.O_WRONLY)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = file.WriteAt(stored.Data, 0)
+		if err := errors.Join(err, file.Datasync(), file.Close(), disk.SyncDir(path.Dir(name))); err != nil {
+			t.Fatal(err)
+		}
 	}
-	disk.Crash()
 	return disk
+}
+
+// wantServed starts a server on a disk, and checks each heap.
+func (h storedHeaps) wantServed(t *testing.T, disk *simdisk.Disk) {
+	t.Helper()
+	s := startServer(t, Config{App: heapApp(), Host: openHost(t, onSimulated(disk)), Memory: memoryMin}).waitReady()
+	for n := range h.count + 1 {
+		s.expect("POST", fmt.Sprintf("/v1/entities/heap/%d/weigh", n), "", 200, fmt.Sprint(h.bytes+n))
+	}
+	wantFormat(t, []*runningServer{s}, msg.ReaderNewest)
+	endAll(t, s)
+}
+
+// wantWhole checks the heaps on a disk after an attempt at their conversion, and again after the next attempt.
+func wantWhole(t *testing.T, disk *simdisk.Disk, want string, isConverted bool) {
+	t.Helper()
+	c := Config{App: heapApp()}
+	if got, hasRows := dumpHost(t, onSimulated(disk), c); got != want || isConverted && !hasRows {
+		t.Fatalf("got rows %v and\n%s\nwant\n%s", hasRows, got, want)
+	}
+
+	h := openHost(t, onSimulated(disk))
+	if err := convertHost(t, h, c); err != nil || host.ReaderOf(h) != msg.ReaderRules {
+		t.Fatalf("the next attempt: got format %d and %v, want %d", host.ReaderOf(h), err, msg.ReaderRules)
+	}
+	if got, hasRows := dumpHost(t, onSimulated(disk), c); got != want || !hasRows {
+		t.Fatalf("after the next attempt: got rows %v and\n%s\nwant\n%s", hasRows, got, want)
+	}
+}
+
+// measureConversion returns the state on a disk without rows, and the operations that its conversion needs.
+func measureConversion(t *testing.T, old *simdisk.Disk) (dump string, operations int64) {
+	t.Helper()
+	disk, c := old.Clone(), Config{App: heapApp()}
+	dump, hasRows := dumpHost(t, onSimulated(old.Clone()), c)
+	h := openHost(t, onSimulated(disk))
+	before := disk.Operations()
+	if err := convertHost(t, h, c); err != nil || hasRows {
+		t.Fatalf("got rows %v and %v, want data that can be converted", hasRows, err)
+	}
+	return dump, disk.Operations() - before
 }
 
 func TestConversionSurvivesAnEndAtEachOperationOfTheDisk(t *testing.T) {
 	t.Parallel()
-	old, c := oldHeaps(t, 20, 1000), Config{App: heapApp()}
-	want, _ := dumpHost(t, onSimulated(old.Clone()), c)
+	old := lightHeaps.disk(t)
+	lightHeaps.wantServed(t, old.Clone())
+	want, operations := measureConversion(t, old)
+
 	for name, end := range map[string]func(*simdisk.Disk){"kill": (*simdisk.Disk).Crash, "power cut": func(d *simdisk.Disk) { d.PowerCut(nil) }} {
-		for n, done := 0, false; !done; n += fulltest.Count(3, 1) {
-			disk := old.Clone()
-			h := openHost(t, onSimulated(disk))
-			disk.StopAfter(int64(n))
-			done = convertHost(t, h, c) == nil
-			end(disk)
-			got, hasRows := dumpHost(t, onSimulated(disk), c)
-			if got != want || done && !hasRows {
-				t.Fatalf("%s after %d operations: got rows %v and\n%s\nwant\n%s", name, n, hasRows, got, want)
-			}
-			if hasRows {
-				continue
-			}
-			err := convertHost(t, openHost(t, onSimulated(disk)), c)
-			if got, _ = dumpHost(t, onSimulated(disk), c); got != want || err != nil {
-				t.Fatalf("%s after %d operations, and a repeat: got %v and\n%s\nwant\n%s", name, n, err, got, want)
-			}
+		for n := operations; n >= 0; n -= int64(fulltest.Count(3, 1)) {
+			t.Run(fmt.Sprintf("%s after %d", name, n), func(t *testing.T) {
+				disk := old.Clone()
+				h := openHost(t, onSimulated(disk))
+				disk.StopAfter(n)
+				err := convertHost(t, h, Config{App: heapApp()})
+				end(disk)
+				wantWhole(t, disk, want, err == nil)
+			})
 		}
 	}
 }
 
-// TestFullDiskLeavesTheOldFormatAndAServer has more data than the store buffers, so that its writes wait.
-func TestFullDiskLeavesTheOldFormatAndAServer(t *testing.T) {
+func TestConversionSurvivesAFullDiskAtEachOperation(t *testing.T) {
+	t.Parallel()
+	old := lightHeaps.disk(t)
+	want, operations := measureConversion(t, old)
+
+	for n := range operations {
+		t.Run(fmt.Sprint("full after ", n), func(t *testing.T) {
+			var lastWithRoom atomic.Int64
+			lastWithRoom.Store(math.MaxInt64)
+			disk := old.Clone()
+			disk.Intercept(func(op simdisk.Op) (fault simdisk.Fault) {
+				if op.Number > lastWithRoom.Load() && slices.Contains(needRoom, op.Kind) {
+					fault.Err = syscall.ENOSPC
+				}
+				return fault
+			})
+
+			h := openHost(t, onSimulated(disk))
+			lastWithRoom.Store(disk.Operations() + n)
+			err := convertHost(t, h, Config{App: heapApp()})
+			if n == 0 && !errors.Is(err, syscall.ENOSPC) {
+				t.Errorf("got %v without any room, want ENOSPC", err)
+			}
+
+			lastWithRoom.Store(math.MaxInt64)
+			disk.Crash()
+			wantWhole(t, disk, want, err == nil)
+		})
+	}
+}
+
+// needRoom are the operations that fail on a full disk.
+var needRoom = []simdisk.OpKind{simdisk.OpCreate, simdisk.OpWrite, simdisk.OpAllocate, simdisk.OpMakeDir}
+
+func TestFullDiskRefusesTheStartAndLeavesTheOldData(t *testing.T) {
 	fulltest.Slow(t, "waits until the store gives up")
 	t.Parallel()
-	const count, bytes = 100, 30_000
-	old := oldHeaps(t, count, bytes)
+	old := heavyHeaps.disk(t)
 	for _, free := range []int64{1 << 20, 3 << 20} {
-		disk, log := old.Clone(), new(livetest.Buffer)
+		disk := old.Clone()
 		disk.SetCapacity(disk.Used() + free)
 		h := openHost(t, onSimulated(disk))
-		s := startServer(t, Config{App: heapApp(), Host: roomy{h}, Memory: memoryMin, Logger: slog.New(slog.NewTextHandler(log, nil))}).waitReady()
-		for _, n := range []int{0, count} {
-			s.expect("POST", fmt.Sprintf("/v1/entities/heap/%d/weigh", n), "", 200, fmt.Sprint(bytes+n))
+		err := startServer(t, Config{App: heapApp(), Host: roomy{h}, Memory: memoryMin}).wait()
+		if !errors.Is(err, recovery.ErrNotConverted) || !strings.Contains(err.Error(), "no space left") {
+			t.Fatalf("%d free bytes: got %v, want a refusal with its reason", free, err)
 		}
-		if got := host.ReaderOf(h); got >= msg.ReaderRows || !strings.Contains(log.String(), "no space left") {
-			t.Errorf("%d free bytes: got reader %d, want the old one and the reason: %s", free, got, log)
+		if got := host.ReaderOf(h); got != 1 {
+			t.Errorf("%d free bytes: got format %d, want 1", free, got)
 		}
-		_ = s.end() // its last checkpoints may not fit
 		for _, f := range disk.Files() {
 			if strings.Contains(f.Name, "rows-") {
 				t.Errorf("%d free bytes: %s is left", free, f.Name)
 			}
 		}
+
+		disk.Crash()
+		disk.SetCapacity(1 << 30)
+		heavyHeaps.wantServed(t, disk)
 	}
 }
 

@@ -3,13 +3,10 @@
 package server
 
 import (
-	"archive/zip"
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"flag"
 	"fmt"
@@ -35,6 +32,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/golden"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -51,19 +49,18 @@ var releaseNumbers = map[string]string{"72538dc": "0.1.0", "2a95a3a": "0.2.0"}
 // storedFormat writes and opens golden data. Both get a configuration without a place for the data.
 type storedFormat struct {
 	write func(t *testing.T, c Config, w writing) []byte
-	open  func(t *testing.T, c Config, golden []byte) []Config
-	old   string // the file of release 0.2.0 that write continues for the formats 1 and 2
+	open  func(t *testing.T, c Config, data []byte) []Config
 }
 
 // storedFormats has the first word of each file's name. Suffixes follow it.
 var storedFormats = map[string]storedFormat{
-	"directory": {writeDirectory, openDirectory, "directory"},
-	"replicas":  {writeReplicas, openReplicas, "replicas"},
-	"postgres":  {writeSchema, openSchema, "postgres"},
-	"bucket":    {writeBucket, openBucket, ""},
-	"export":    {writeExport, openDirectory, "postgres"},
-	"archive":   {func(t *testing.T, c Config, w writing) []byte { return writeBackup(t, c, w, false) }, openArchive, "directory"},
-	"follower":  {func(t *testing.T, c Config, w writing) []byte { return writeBackup(t, c, w, true) }, openDirectory, "directory"},
+	"directory": {writeDirectory, openDirectory},
+	"replicas":  {writeReplicas, openReplicas},
+	"postgres":  {writeSchema, openSchema},
+	"bucket":    {writeBucket, openBucket},
+	"export":    {writeExport, openDirectory},
+	"archive":   {func(t *testing.T, c Config, w writing) []byte { return writeBackup(t, c, w, false) }, openArchive},
+	"follower":  {func(t *testing.T, c Config, w writing) []byte { return writeBackup(t, c, w, true) }, openDirectory},
 }
 
 const (
@@ -80,13 +77,15 @@ var releaseFiles = []string{
 	"bucket-format7", "directory-format7" + encryptedSuffix, "postgres" + encryptedSuffix,
 }
 
-// nextReleaseFiles are the files that the next release writes. Every clone carries them for good, so they are only the
-// four promised storages in the newest format. Add another file for one release if its format is new or its writer has changed.
-var nextReleaseFiles = []string{"directory-format7", "replicas-format7", "postgres-format7", "archive-format7",
-	"directory-format1", "directory-format2", "directory-format3", "directory-format6"}
+// nextReleaseFiles are the files that the next release writes. Every clone carries them for good, so they are usually only
+// the four promised storages: the first four. The others are for a release whose format is new, or whose writer has changed.
+var nextReleaseFiles = []string{
+	"directory-format8", "replicas-format8", "postgres-format8", "archive-format8",
+	"export-format8", "follower-format8", "bucket-format8", "directory-format8" + encryptedSuffix,
+}
 
-// depotKeys name the two parts of the data. A restart lies between them. New data has format 3 or more, so a release
-// writes the older formats by adding the parts laterKeys to the data of release 0.2.0.
+// depotKeys name the two parts of the data. A restart lies between them. The files of the formats 1 and 2 continue the
+// data of release 0.2.0, and so also have the parts laterKeys.
 var (
 	depotKeys = []string{"checkpoint", "log"}
 	laterKeys = []string{"later-checkpoint", "later-log"}
@@ -94,11 +93,7 @@ var (
 
 // writing says how the data of a file comes about.
 type writing struct {
-	format int      // 0: the newest, without the wharf
-	old    []byte   // the golden data to begin with, or nil
-	keys   []string // of the parts to write
-	pier   *pier
-
+	pier    *pier
 	stopped bool // the data is taken after its servers have stopped
 }
 
@@ -114,7 +109,7 @@ func parseName(name string) (_ storedFormat, format int) {
 func continuesOldData(format int) bool { return format == 1 || format == 2 }
 
 func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
-	skipInModuleCache(t)
+	golden.Releases(t)   // skips the test in the module's zip
 	patience := soon / 2 // a timer that begins anew is too late
 	if *addRelease != "" {
 		patience = 2 * soon
@@ -133,22 +128,10 @@ func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 			if release != latestRelease(files, name) {
 				skipUnderRace(t, "opens the data of an older release")
 			}
-			continueRelease(t, release, file, patience, false)
-		})
-		if isInRows(release, name) {
-			continue
-		}
-		t.Run(release+"/"+name+"/converted", func(t *testing.T) {
-			if file != convertedUnderRace {
-				skipUnderRace(t, "converts one of many copies of the depot")
-			}
-			continueRelease(t, release, file, patience, true)
+			continueRelease(t, release, file, patience)
 		})
 	}
 }
-
-// convertedUnderRace is the only file that is converted under the race detector.
-const convertedUnderRace = "testdata/releases/2a95a3a/directory.txt"
 
 // latestRelease returns the highest version that has one of the releaseFiles, and "" for any other name.
 func latestRelease(files []string, name string) (latest string) {
@@ -175,7 +158,7 @@ func skipUnderRace(t *testing.T, reason string) {
 	}
 }
 
-// isInRows reports whether a file has format 3.
+// isInRows reports whether a file has format 3 or a later one.
 func isInRows(release, name string) bool {
 	if _, format := parseName(name); format != 0 {
 		return format >= 3
@@ -183,12 +166,11 @@ func isInRows(release, name string) bool {
 	return !slices.Contains([]string{"0.1.0", "0.2.0", "24ee1d43", "format-2"}, release)
 }
 
-// continueRelease opens golden data, checks it and finishes its runs. If it converts, a restart with the least
-// memory comes first.
-func continueRelease(t *testing.T, release, file string, patience time.Duration, converts bool) {
+// continueRelease opens golden data, checks it and finishes its runs. Whatever its format was, it ends with the newest.
+func continueRelease(t *testing.T, release, file string, patience time.Duration) {
 	name := strings.TrimSuffix(filepath.Base(file), ".txt")
 	quick := name == "directory"+yardSuffix || name == "directory-format3"
-	if !quick && (converts || !slices.Contains([]string{"0.1.0", "0.2.0", "format-2"}, release)) {
+	if !quick && !slices.Contains([]string{"0.1.0", "0.2.0", "format-2"}, release) {
 		fulltest.Slow(t, "opens one of many copies of the depot")
 	}
 	t.Parallel()
@@ -206,10 +188,10 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration,
 	if configs[0].Files.Address != "" {
 		wantTablesOfABucket(t, configs[0].Cluster, format)
 	}
-	if converts {
-		convertAll(t, configs)
-		wantRows(t, configs)
+	if !isInRows(release, name) && configs[0].Cluster == "" {
+		compareConverted(t, configs[0])
 	}
+
 	servers := startAll(t, configs)
 	if p != nil {
 		p.server.Store(servers[0])
@@ -247,50 +229,30 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration,
 			}
 		}
 	}
-	if !converts {
-		wantFormat(t, servers, raisedFormat(format))
-	}
+
+	wantFormat(t, servers, msg.ReaderNewest)
 	endAll(t, servers...)
+	wantRows(t, configs)
 }
 
-// raisedFormat returns the format that data gets from a program with workflows.
-func raisedFormat(format int) int {
-	if format >= msg.ReaderRows {
-		return msg.ReaderRules
-	}
-	return format
-}
-
-// wantFormat checks the format of the data, unless the wanted one is 0. Of replicas, only the leader reports it.
+// wantFormat checks the format of the data. Of replicas, only the leader reports it.
 func wantFormat(t *testing.T, servers []*runningServer, format int) {
 	t.Helper()
 	livetest.Eventually(t, fmt.Sprint("the data has format ", format), func() bool {
-		return format == 0 || slices.ContainsFunc(servers, func(s *runningServer) bool { return s.overview().Format == format })
+		return slices.ContainsFunc(servers, func(s *runningServer) bool { return s.overview().Format == format })
 	})
-}
-
-// skipInModuleCache skips a test that needs the data of releases. Anywhere else, missing data is a failure.
-func skipInModuleCache(t testing.TB) {
-	t.Helper()
-	module, err := filepath.Abs("..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat("testdata/releases"); err != nil && strings.HasPrefix(filepath.Base(module), "holdfast@v") {
-		t.Skip("the module's zip leaves out the data of releases: run this test in a clone")
-	}
 }
 
 func readGolden(t testing.TB, file string) []byte {
 	t.Helper()
 	if strings.HasPrefix(file, "testdata/releases/") {
-		skipInModuleCache(t)
+		golden.Releases(t) // skips the test in the module's zip
 	}
-	golden, err := os.ReadFile(file)
+	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return golden
+	return text
 }
 
 // writeFormats writes the files that a release lacks, so that a repeat completes it.
@@ -315,19 +277,15 @@ func writeFormats(t *testing.T) {
 // writeData writes a file with the data that its name asks for, and the file with the values that its runs have seen.
 func writeData(t *testing.T, file string, write func(*testing.T, Config, writing) []byte) {
 	name := strings.TrimSuffix(filepath.Base(file), ".txt")
-	stored, format := parseName(name)
-	w := writing{format: format, keys: depotKeys}
-	if continuesOldData(format) {
-		w.old, w.keys = readGolden(t, "testdata/releases/2a95a3a/"+stored.old+".txt"), laterKeys
+	if _, format := parseName(name); format != msg.ReaderNewest {
+		t.Fatalf("%s: this version writes only format %d", name, msg.ReaderNewest)
 	}
 	c := depotConfig(t, name)
-	c.KeepFormat = format != 0 && format < msg.ReaderFacts
-	c.formatMax = uint8(format)
-	w.pier = newPier(c.App, file, w.keys)
-	golden := write(t, w.pier.configure(t, c, pierVersion), w)
+	w := writing{pier: newPier(c.App, file)}
+	data := write(t, w.pier.configure(t, c, pierVersion), w)
 	seen, err := json.MarshalIndent(w.pier.seen, "", "\t")
 	if err == nil && !t.Failed() {
-		err = errors.Join(os.WriteFile(seenFile(file), append(seen, '\n'), 0o644), os.WriteFile(file, golden, 0o644))
+		err = errors.Join(os.WriteFile(seenFile(file), append(seen, '\n'), 0o644), os.WriteFile(file, data, 0o644))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -369,25 +327,23 @@ func startAll(t *testing.T, configs []Config) (servers []*runningServer) {
 
 // fillDepot writes both parts of the data, and calls take while the servers are idle after the second.
 // For stopped data, it calls take later, without a server.
-func fillDepot(t *testing.T, configs []Config, w writing, take func(*runningServer) []byte) (golden []byte) {
+func fillDepot(t *testing.T, configs []Config, w writing, take func(*runningServer) []byte) (data []byte) {
 	t.Helper()
-	w.pier.fillOlder(t, configs, w)
+	w.pier.fillOlder(t, configs)
 	began := time.Now()
-	fillPart(t, configs, w, w.keys[0], func(stevedore) {})
+	fillPart(t, configs, w, depotKeys[0], func(stevedore) {})
 	if w.stopped {
-		fillPart(t, configs, w, w.keys[1], func(stevedore) {})
+		fillPart(t, configs, w, depotKeys[1], func(stevedore) {})
 		return take(nil)
 	}
-	fillPart(t, configs, w, w.keys[1], func(v stevedore) {
-		golden = take(v.runningServer)
-		if w.pier.hasSlipway {
-			v.wantEndingsOpen()
-		}
+	fillPart(t, configs, w, depotKeys[1], func(v stevedore) {
+		data = take(v.runningServer)
+		v.wantEndingsOpen()
 	})
 	if time.Since(began) > soon-10*time.Second {
 		t.Fatal("the writing was so slow that timers may have fired: repeat it")
 	}
-	return golden
+	return data
 }
 
 // fillPart starts the servers, writes one part of the data, and calls whenIdle before it stops them.
@@ -398,20 +354,13 @@ func fillPart(t *testing.T, configs []Config, w writing, key string, whenIdle fu
 	v := stevedore{depot{servers[0], key, soon}, w.pier}
 	v.fill()
 	v.fillTopic()
-	if w.format != 0 {
-		v.fillWharf(w.format)
-	}
+	v.fillWharf()
 	v.fillPier()
-	wantFormat(t, servers, w.format)
-	if w.pier.hasJetty {
-		v.fillJetty()
-	}
+	v.fillJetty()
 	for _, a := range w.pier.additions {
 		a.fill(v)
 	}
-	if w.pier.hasSlipway {
-		v.fillSlipway()
-	}
+	v.fillSlipway()
 	time.Sleep(3 * time.Second) // until the servers write no more
 	whenIdle(v)
 	close(w.pier.holds[key])
@@ -421,44 +370,22 @@ func fillPart(t *testing.T, configs []Config, w writing, key string, whenIdle fu
 // pack returns a directory as text.
 func pack(t *testing.T, dir string) []byte {
 	t.Helper()
-	return packFiles(t, os.DirFS(dir))
+	return golden.Pack(t, os.DirFS(dir))
 }
 
-func packFiles(t *testing.T, files fs.FS) []byte {
-	t.Helper()
-	var packed bytes.Buffer
-	archive := zip.NewWriter(&packed)
-	if err := errors.Join(archive.AddFS(files), archive.Close()); err != nil {
-		t.Fatal(err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "ZIP", Bytes: packed.Bytes()})
-}
-
-// unpack returns a new directory with the files of pack, or an empty one for nil.
+// unpack returns a new directory with the files of pack.
 func unpack(t *testing.T, text []byte) string {
 	t.Helper()
-	if text == nil {
-		return t.TempDir()
-	}
-	packed, _ := pem.Decode(text)
-	archive, err := zip.NewReader(bytes.NewReader(packed.Bytes), int64(len(packed.Bytes)))
-	dir := t.TempDir()
-	if err == nil {
-		err = os.CopyFS(dir, archive)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dir
+	return golden.Unpack(t, text)
 }
 
 func writeDirectory(t *testing.T, c Config, w writing) []byte {
-	c.DataDir = unpack(t, w.old)
+	c.DataDir = t.TempDir()
 	return fillDepot(t, []Config{c}, w, func(*runningServer) []byte { return pack(t, c.DataDir) })
 }
 
-func openDirectory(t *testing.T, c Config, golden []byte) []Config {
-	c.DataDir = unpack(t, golden)
+func openDirectory(t *testing.T, c Config, data []byte) []Config {
+	c.DataDir = unpack(t, data)
 	return []Config{c}
 }
 
@@ -470,13 +397,12 @@ func replicasIn(t *testing.T, c Config, dir string) []Config {
 		r.App, r.Frontends, r.Retention, r.DataDir = c.App, c.Frontends, c.Retention, filepath.Join(dir, strconv.Itoa(i+1))
 		r.Hooks, r.Brokers, r.Drivers, r.Pools = c.Hooks, c.Brokers, c.Drivers, c.Pools
 		r.Services, r.AllowedURLs, r.KeepFormat = c.Services, c.AllowedURLs, c.KeepFormat
-		r.formatMax = c.formatMax
 	}
 	return configs[:]
 }
 
 func writeReplicas(t *testing.T, c Config, w writing) []byte {
-	dir := unpack(t, w.old)
+	dir := t.TempDir()
 	return fillDepot(t, replicasIn(t, c, dir), w, func(*runningServer) []byte { return packAtRest(t, dir) })
 }
 
@@ -489,7 +415,7 @@ func packAtRest(t *testing.T, dir string) []byte {
 		files = readTree(t, dir)
 		return reflect.DeepEqual(before, files)
 	})
-	return packFiles(t, files)
+	return golden.Pack(t, files)
 }
 
 // readTree copies a directory into memory. Unlike compressing it, that fits between two writes on a busy machine.
@@ -511,12 +437,12 @@ func readTree(t *testing.T, dir string) fstest.MapFS {
 	return files
 }
 
-func openReplicas(t *testing.T, c Config, golden []byte) []Config {
-	return replicasIn(t, c, unpack(t, golden))
+func openReplicas(t *testing.T, c Config, data []byte) []Config {
+	return replicasIn(t, c, unpack(t, data))
 }
 
 func writeSchema(t *testing.T, c Config, w writing) []byte {
-	db := restoreSchema(t, w.old)
+	db := database.ForTest(t)
 	c = onDatabase(c, db)
 	c.Groups = 2
 	return fillDepot(t, []Config{c}, w, func(*runningServer) []byte {
@@ -528,9 +454,9 @@ func writeSchema(t *testing.T, c Config, w writing) []byte {
 	})
 }
 
-func openSchema(t *testing.T, c Config, golden []byte) []Config {
+func openSchema(t *testing.T, c Config, data []byte) []Config {
 	fulltest.Slow(t, "starts a real database")
-	return []Config{onDatabase(c, restoreSchema(t, golden))}
+	return []Config{onDatabase(c, restoreSchema(t, data))}
 }
 
 // onDatabase returns a node of a cluster. If it has brokers, the database is one of them, for the sink of a view.
@@ -542,12 +468,9 @@ func onDatabase(c Config, db *database.Server) Config {
 	return c
 }
 
-// restoreSchema returns a new database with a dump, or an empty one for nil.
-func restoreSchema(t *testing.T, golden []byte) *database.Server {
+// restoreSchema returns a new database with a dump.
+func restoreSchema(t *testing.T, data []byte) *database.Server {
 	db := database.ForTest(t)
-	if golden == nil {
-		return db
-	}
 	conn, err := pgx.Connect(t.Context(), db.URL())
 	if err != nil {
 		t.Fatal(err)
@@ -556,7 +479,7 @@ func restoreSchema(t *testing.T, golden []byte) *database.Server {
 	// Another program may have the ports of the node in the dump.
 	gone := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(gone.Close)
-	_, restored := conn.Exec(t.Context(), string(golden))
+	_, restored := conn.Exec(t.Context(), string(data))
 	_, moved := conn.Exec(t.Context(), "UPDATE holdfast.node SET address = $1, url = $2", gone.Listener.Addr().String(), gone.URL)
 	if err := errors.Join(restored, moved); err != nil {
 		t.Fatal(err)
@@ -565,7 +488,7 @@ func restoreSchema(t *testing.T, golden []byte) *database.Server {
 }
 
 func writeExport(t *testing.T, c Config, w writing) []byte {
-	c.Cluster, c.Groups = restoreSchema(t, w.old).URL(), 2
+	c.Cluster, c.Groups = database.ForTest(t).URL(), 2
 	fillDepot(t, []Config{c}, w, func(*runningServer) []byte { return nil })
 	export := Transfer{Export: true, Cluster: c.Cluster, DataDir: t.TempDir(), EncryptionKeys: c.EncryptionKeys}
 	if err := export.Run(t.Context(), c.App, io.Discard, io.Discard); err != nil {
@@ -576,7 +499,7 @@ func writeExport(t *testing.T, c Config, w writing) []byte {
 
 // writeBackup returns an archive or a follower.
 func writeBackup(t *testing.T, c Config, w writing, follow bool) []byte {
-	c.DataDir = unpack(t, w.old)
+	c.DataDir = t.TempDir()
 	return fillDepot(t, []Config{c}, w, func(s *runningServer) []byte {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // a follower has no end
 		defer cancel()
@@ -596,8 +519,8 @@ func writeBackup(t *testing.T, c Config, w writing, follow bool) []byte {
 	})
 }
 
-func openArchive(t *testing.T, c Config, golden []byte) []Config {
-	restore := backup.Restore{From: backup.Location{Name: unpack(t, golden)}, Dir: t.TempDir()}
+func openArchive(t *testing.T, c Config, data []byte) []Config {
+	restore := backup.Restore{From: backup.Location{Name: unpack(t, data)}, Dir: t.TempDir()}
 	if _, err := restore.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}

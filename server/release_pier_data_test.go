@@ -46,15 +46,13 @@ func pierOf(depot *holdfast.App, file string) *pier {
 // seenFile returns the name of the file with the values that belong to golden data.
 func seenFile(file string) string { return strings.TrimSuffix(file, ".txt") + ".json" }
 
-func newPier(depot *holdfast.App, file string, keys []string) *pier {
+func newPier(depot *holdfast.App, file string) *pier {
 	p := pierOf(depot, file)
 	p.holds = map[string]chan struct{}{}
-	for _, key := range keys {
+	for _, key := range depotKeys {
 		p.holds[key] = make(chan struct{})
 	}
-	if p.hasJetty {
-		p.chooseAdditions()
-	}
+	p.chooseAdditions()
 	return p
 }
 
@@ -80,14 +78,14 @@ func (p *pier) configure(t *testing.T, c Config, version int) Config {
 }
 
 // fillOlder serves version 0 of the pier once, for all keys.
-func (p *pier) fillOlder(t *testing.T, configs []Config, w writing) {
+func (p *pier) fillOlder(t *testing.T, configs []Config) {
 	t.Helper()
 	configs = slices.Clone(configs)
 	for n := range configs {
 		configs[n].App = p.app(0)
 	}
 	servers := startAll(t, configs)
-	for _, key := range w.keys {
+	for _, key := range depotKeys {
 		v := stevedore{depot{servers[0], key, soon}, p}
 		for _, entity := range []string{"tariff/KEY-old", "tariff/KEY-half", "fare/KEY-old", "fare/KEY-new"} {
 			v.do("POST entities/"+entity+"/charge", `{"a":1,"b":2}`, "")
@@ -96,13 +94,9 @@ func (p *pier) fillOlder(t *testing.T, configs []Config, w writing) {
 		v.await("entities/rack/KEY-old-way", `["old"]`)
 		v.awaitNotes("old-way")
 		v.await("workflows/voyage/KEY-old-way/history", `"kind":"signal"`)
-		if p.hasSlipway {
-			v.startRepaint("1")
-		}
+		v.startRepaint("1")
 	}
-	if p.hasSlipway { // otherwise the first part would have only runs from before the raise
-		wantFormat(t, servers, w.format)
-	}
+	wantFormat(t, servers, msg.ReaderNewest) // otherwise the first part would have only runs from before the raise
 	endAll(t, servers...)
 }
 

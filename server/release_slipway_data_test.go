@@ -43,9 +43,6 @@ func (v stevedore) fillSlipway() {
 	v.awaitValue("stopped", "others")
 	v.awaitValue("timeouts", "1ms")
 	v.await("feeds/shanty/KEY", "old "+stubborn)
-	if !v.pier.hasJetty { // from format 7 on, a pass waits for its open call
-		v.await("workflows/scrape/KEY-scrape", `"parked"`)
-	}
 	v.fillCurios()
 	v.fillCrane()
 	if v.hasTables() {

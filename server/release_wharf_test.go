@@ -88,35 +88,33 @@ func rackRecord(key, value string) broker.Record {
 	return broker.Record{Key: []byte(key + "-source"), Value: []byte(value)}
 }
 
-// fillWharf stores what a format adds to the depot. Each sink is paused with something that it has not written.
-func (d depot) fillWharf(format int) {
+// fillWharf stores what all formats add to the depot. Each sink is paused with something that it has not written.
+func (d depot) fillWharf() {
 	d.t.Helper()
 	d.do("POST workflows/tow/KEY-light", `"light"`, "")
 	d.do("POST workflows/tow/KEY-heavy", `"heavy"`, "")
 	d.await("workflows/tow/KEY-light", `"completed"`)
 	d.await("workflows/tow/KEY-heavy", tugs)
-	if format >= 2 {
-		d.fillYard()
-		d.do("PUT sources/KEY", `{"from":"main/KEY-in","to":"entity/rack/stow"}`, "")
-		d.await("entities/rack/KEY-source", `["old"]`)
-		d.await("sources/KEY/letters", `"offset":1`)
-		d.do("POST topics/KEY-out", eventText("written"), "")
-		d.do("PUT sinks/KEY", `{"from":"topic/KEY-out","to":"main/KEY-out"}`, "")
-		d.await("sinks/KEY", `"lag":0`, `"next":1`)
-		d.do("POST sinks/KEY/pause", "", "")
-		d.do("POST topics/KEY-out", eventText("held"), "")
+
+	d.fillYard()
+	d.do("PUT sources/KEY", `{"from":"main/KEY-in","to":"entity/rack/stow"}`, "")
+	d.await("entities/rack/KEY-source", `["old"]`)
+	d.await("sources/KEY/letters", `"offset":1`)
+	d.do("POST topics/KEY-out", eventText("written"), "")
+	d.do("PUT sinks/KEY", `{"from":"topic/KEY-out","to":"main/KEY-out"}`, "")
+	d.await("sinks/KEY", `"lag":0`, `"next":1`)
+	d.do("POST sinks/KEY/pause", "", "")
+	d.do("POST topics/KEY-out", eventText("held"), "")
+
+	to := "topic/KEY-rows"
+	if d.hasTables() {
+		to = "db/holdfast.tows_KEY" // in the schema that is dumped
 	}
-	if format >= 3 {
-		to := "topic/KEY-rows"
-		if d.hasTables() {
-			to = "db/holdfast.tows_KEY" // in the schema that is dumped
-		}
-		d.do("PUT sinks/KEY-rows", `{"from":"view/tows","to":"`+to+`"}`, "")
-		d.awaitSunk("light")
-		d.do("POST sinks/KEY-rows/pause", "", "")
-		d.do("POST workflows/tow/KEY-held", `"held"`, "")
-		d.await("workflows/tow/KEY-held", `"completed"`)
-	}
+	d.do("PUT sinks/KEY-rows", `{"from":"view/tows","to":"`+to+`"}`, "")
+	d.awaitSunk("light")
+	d.do("POST sinks/KEY-rows/pause", "", "")
+	d.do("POST workflows/tow/KEY-held", `"held"`, "")
+	d.await("workflows/tow/KEY-held", `"completed"`)
 }
 
 // finishWharf checks the data of fillWharf, and continues it. It follows finishEntities.
