@@ -77,7 +77,7 @@ func TestCauseOfAWaitPointsAtAMistakeInTheAddress(t *testing.T) {
 	address := node(t, new(atomic.Int32), response{403, "refusal", failureWith("denied")}.ServeHTTP)
 	host := strings.TrimPrefix(address, "http://")
 	plain := crossingCall()
-	plain.Header = nil
+	plain.Crossing = nil
 
 	for dialled, want := range map[string]struct{ cause, plainCode string }{
 		address:                     {"denied: m; the address is " + address, "denied"},
@@ -112,7 +112,7 @@ func TestRequestThatCrossesGoesOnToTheNextServer(t *testing.T) {
 
 	_, err := HTTP(addresses).Invoke(t.Context(), cancel)
 
-	if err != nil || away.Load() != 1 || served.Load() != 1 || len(cancel.Header) != 3 {
+	if err != nil || away.Load() != 1 || served.Load() != 1 || len(cancel.Header) != 1 {
 		t.Errorf("got %v after %d and %d attempts, and the headers %v", err, away.Load(), served.Load(), cancel.Header)
 	}
 }
