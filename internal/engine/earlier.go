@@ -9,7 +9,7 @@ import (
 )
 
 // This file keeps the runs that a restart or a replacing start has ended. Each is a list of the instance,
-// so checkpoints, the archive and exports contain it, and no record contains its journal a second time.
+// so rows and exports contain it, and no record contains its journal a second time.
 
 // earlierRuns returns the lists with the earlier runs, oldest first.
 func (i *instance) earlierRuns() []*field.Field {
@@ -129,13 +129,4 @@ func (i *instance) oldestRun() *msg.Workflow {
 		return earlierHeader(earlier[0])
 	}
 	return i.workflow()
-}
-
-// wholeView returns a view of all fields. The view of a snapshot has no earlier runs.
-func (i *instance) wholeView() *field.View {
-	if len(i.earlierRuns())+i.viewFields() > 0 {
-		return field.ViewOf(i.fields)
-	}
-	i.snapshot()
-	return i.view
 }

@@ -276,7 +276,7 @@ func (q request) admit(id answers.Identity) bool {
 		err = q.refuseAt(i)
 	}
 	if err == nil {
-		err = q.p.answers.RefuseWork(id, q.p.now)
+		err = q.p.answers.RefuseWork(id)
 	}
 	if err != nil {
 		q.refuse(err)

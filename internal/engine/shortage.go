@@ -116,14 +116,14 @@ func (i *instance) reminderGrowth(o *msg.Outcome) (bytes int) {
 // pruneCrowded deletes the answers that have expired. It writes a record of its own, because
 // there may be no other one while the disk is full.
 func (p *Partition) pruneCrowded() {
-	if upTo := p.answers.Prunable(p.now, false); upTo > 0 {
+	if upTo := p.prunable(); upTo > 0 {
 		r := p.record(msg.RecordStep)
 		r.Pruned = upTo
 		p.commit(r)
 	}
 }
 
-// refuseCompaction answers in place of a node that has no files of rows to compact.
+// refuseCompaction answers a request that has bypassed the node, which alone has files to compact.
 func (q request) refuseCompaction() {
-	q.refuse(msg.Errorf(msg.CodeConflict, "partition %d keeps all state in memory, and has no files to compact: convert the data with serve --memory", q.p.config.Partition))
+	q.refuse(msg.Errorf(msg.CodeConflict, "partition %d has no files to compact: send the request to a server", q.p.config.Partition))
 }

@@ -251,7 +251,7 @@ func (t *Table) Prune(upTo msg.Index) {
 const pruneBatch = 8
 
 // Prunable returns the index up to which entries may be pruned now, or 0.
-func (t *Table) Prunable(now msg.Time, _ ...bool) (upTo msg.Index) {
+func (t *Table) Prunable(now msg.Time) (upTo msg.Index) {
 	if t.rows != nil {
 		return t.rows.prunable(now, t.limits.Retention)
 	}
@@ -268,7 +268,7 @@ func (t *Table) Prunable(now msg.Time, _ ...bool) (upTo msg.Index) {
 
 // RefuseWork returns an error if there is no room for the answer to another request. A
 // request without identity needs none.
-func (t *Table) RefuseWork(id Identity, _ msg.Time) *msg.Error {
+func (t *Table) RefuseWork(id Identity) *msg.Error {
 	if id.IsZero() || t.PendingLen() < t.limits.SubmissionsMax {
 		return nil
 	}

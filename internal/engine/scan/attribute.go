@@ -64,7 +64,6 @@ func (f Filter) text() string {
 
 // hasAttribute reports whether a run has the attribute that the survey searches, and notes a doubt.
 func (s *Scan) hasAttribute(i *Instance) bool {
-	s.load(i)
 	has, d := s.judge(i)
 	if d != nil {
 		if d.HasValue || !d.Ended || d.Underived {
@@ -77,7 +76,6 @@ func (s *Scan) hasAttribute(i *Instance) bool {
 
 // hasEdition reports whether a run has the edition that the survey searches.
 func (s *Scan) hasEdition(i *Instance) bool {
-	s.load(i)
 	return i.Workflow.Edition(i.Journal) == s.Edition
 }
 

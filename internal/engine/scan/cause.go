@@ -42,14 +42,6 @@ func CauseOf(condition msg.Condition, at msg.Ref, handler string, err *msg.Error
 	return msg.Cause(h | 1) // never 0
 }
 
-// RunCause returns the cause of an ended run, or 0 unless it has failed.
-func RunCause(ref msg.Ref, w *msg.Workflow) msg.Cause {
-	if w.Status != msg.WorkflowFailed {
-		return 0
-	}
-	return CauseOf(msg.ConditionFailed, ref, "", w.Err)
-}
-
 // IsExpected reports whether the error of a failed run has one of the expected codes or that of a debounce, and no
 // compensation or clean-up has failed after it. Runs with one cause have one answer.
 func IsExpected(codes []string, err *msg.Error) bool {

@@ -8,8 +8,7 @@
 //  2. The slices of a survey visit each instance at most once, and every instance that exists
 //     from the first slice to the last.
 //  3. The slices of a view show the durable state at the first one, or the view fails.
-//  4. A survey changes nothing. An archived run stays in the archive, and is read only if the
-//     survey needs more than its entry.
+//  4. A survey changes nothing.
 //
 // A survey that the index of runs answers (index.go) reads that outside of the loop, in its first slice.
 package scan

@@ -26,10 +26,6 @@ type Instance struct {
 	Faults  uint32
 	Parked  *msg.Parked
 	Culprit *msg.Message
-
-	// An archived run has only Ref, Bytes, the status and times in Workflow, and these.
-	Cause msg.Cause
-	Load  func(*Instance) // replaces the instance by the whole one
 }
 
 // Parts reads the parts of an instance that few surveys need.
@@ -51,14 +47,6 @@ const (
 	// frame between nodes.
 	StateBytesMax = 32 << 20
 )
-
-// load reads an archived run.
-func (s *Scan) load(i *Instance) {
-	if i.Load != nil {
-		s.work += loadWork + i.Bytes/bytesPerWork
-		i.Load(i)
-	}
-}
 
 // input returns the input of a run.
 func (s *Scan) input(i *Instance) msg.Payload {
@@ -103,12 +91,11 @@ func (s *Scan) failing(i *Instance) *msg.Task {
 }
 
 // trouble returns the tally of one instance that has failed, is parked, or retries an activity.
-// For other instances it is zero. Cause is computed only if the survey needs it. An archived run
-// may have no Err.
+// For other instances it is zero. Cause is computed only if the survey needs it.
 func (s *Scan) trouble(i *Instance) (t msg.Tally) {
 	switch w := i.Workflow; {
 	case w != nil && w.Status == msg.WorkflowFailed:
-		t = msg.Tally{Condition: msg.ConditionFailed, Cause: i.Cause, Err: w.Err, First: w.EndedAt}
+		t = msg.Tally{Condition: msg.ConditionFailed, Err: w.Err, First: w.EndedAt}
 	case w != nil && w.Status.Ended():
 		return t
 	case i.Parked != nil:
@@ -121,7 +108,7 @@ func (s *Scan) trouble(i *Instance) (t msg.Tally) {
 		t = msg.Tally{Condition: msg.ConditionRetrying, Handler: task.Activity, Err: task.Err, First: task.Asked, Attempts: int(task.Attempt) - 1, Due: task.Due}
 	}
 	t.Kind, t.Key, t.Count, t.Last = i.Ref.Kind, i.Ref.Key, 1, t.First
-	if t.Cause == 0 && (s.Cause != 0 || s.Depth != msg.DepthPlace || s.Subject == msg.SubjectOverview) {
+	if s.Cause != 0 || s.Depth != msg.DepthPlace || s.Subject == msg.SubjectOverview {
 		s.work += textWork
 		t.Cause = CauseOf(t.Condition, i.Ref, t.Handler, t.Err)
 	}
@@ -180,7 +167,6 @@ func (s *Scan) detail(i *Instance) *msg.Detail {
 	if s.Depth == msg.DepthPlace {
 		return nil
 	}
-	s.load(i)
 	s.work += textWork
 	d := &msg.Detail{Version: i.Version, Touched: i.Touched, Waiting: i.Waiting, Parked: i.Parked}
 	if i.Workflow != nil {

@@ -39,13 +39,11 @@ func (s *Scan) evenCauseOf(t *msg.Tally) msg.Cause {
 // wantsOutage reports whether the survey selects its rows by an outage or an exact cause.
 func (s *Scan) wantsOutage() bool { return s.Cause != 0 && s.Cause&1 == 0 }
 
-// addFailedActivity adds the error and the failed activity to the tally of a failed run, if the survey needs them.
+// addFailedActivity adds the failed activity to the tally of a failed run, if the survey needs them.
 func (s *Scan) addFailedActivity(t *msg.Tally, i *Instance) {
 	if s.Subject != msg.SubjectOverview && !s.wantsOutage() {
 		return
 	}
-	s.load(i)
-	t.Err = i.Workflow.Err
 	if i.Bytes > outageBytesMax {
 		return
 	}

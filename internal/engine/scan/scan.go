@@ -12,7 +12,6 @@ import (
 // The unit of work is a look at one instance, 0.5 to 1 µs: it is seldom in the cache.
 const (
 	sliceWork    = 2048 // of one slice
-	loadWork     = 8    // of reading an archived run from the page cache
 	textWork     = 1    // of hashing or searching a text, or making a row
 	bytesPerWork = 512  // so that a slice has about 1 MiB
 )
@@ -53,11 +52,6 @@ func (s *Scan) Start() msg.Ref {
 		start.Key = max(start.Key, s.After.Ref.Key)
 	}
 	return start
-}
-
-// WantsRuns reports whether the survey is about archived runs, too.
-func (s *Scan) WantsRuns() bool {
-	return s.Subject == msg.SubjectRuns || s.Subject == msg.SubjectOverview
 }
 
 // WantsPlacesOfRuns reports whether the header of an ended run is enough for the survey.
@@ -110,10 +104,8 @@ func (s *Scan) examine(i *Instance) {
 	if !s.matchesKey(i.Ref.Key) && !s.SeeksTarget(i.Ref.Kind) {
 		return
 	}
-	if s.View != 0 {
-		if s.load(i); i.Index > s.index { // Views.Before has examined it
-			return
-		}
+	if s.View != 0 && i.Index > s.index { // Views.Before has examined it
+		return
 	}
 	subjects[s.Subject](s, i)
 }
@@ -225,7 +217,7 @@ func (s *Scan) matchesOnlyLater(since msg.Time) bool {
 }
 
 func (s *Scan) findsRun(i *Instance, err *msg.Error) bool {
-	if s.load(i); err == nil {
+	if err == nil {
 		err = i.Workflow.Err
 	}
 	return s.finds(i.Ref.Key, s.input(i), err)
