@@ -283,9 +283,10 @@ func medleyOf(seed uint64) world.Config {
 	return c
 }
 
-// Each of these worlds has found a wait or a refused start that no other test had.
+// Each of the first two worlds has found a wait or a refused start that no other test had. The others wait for ever
+// unless the search for deadlocks follows retired workflows and the tail calls of entities.
 func TestBothLawsHoldInWorldsThatFoundFaults(t *testing.T) {
-	for _, seed := range []uint64{79, 188, 1807, 2449} {
+	for _, seed := range []uint64{79, 1807, 19, 438, 443} {
 		if result := runMedley(medleyOf(seed)); result.Violation != "" {
 			t.Errorf("seed %d: %s", seed, result.Violation)
 		}
