@@ -73,9 +73,6 @@ func (p *Publisher) firstFrame() msg.FrameNumber {
 	first := p.checkpoints[0].Frame
 	for _, c := range p.checkpoints {
 		first = min(first, c.Frame)
-		if invariant.Mutated(invariant.ApplyPastHole) {
-			first = max(first, c.Frame)
-		}
 	}
 	return first
 }
@@ -110,6 +107,9 @@ func (p *Publisher) Write(loop int, b partition.Batch) {
 
 	p.checkpoints[int(b.Checkpoint.Partition)/max(p.identity.Groups, 1)] = b.Checkpoint
 	p.logBytes += b.LogBytes
+	if invariant.Mutated(invariant.ApplyPastHole) {
+		_ = p.Host.Log().Trim(b.Checkpoint.Frame) // a failure only hides the planted bug
+	}
 	if !b.Asked {
 		return
 	}
