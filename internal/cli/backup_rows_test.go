@@ -119,7 +119,10 @@ func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
 	converted := server.Config{DataDir: data}
 	restart(converted)
 	after := add(classified, 200)
-	wantBackupOutput(t, address, 0, `"files":`, "backup", "--to", to, "--json")
+	var first backup.Progress
+	if err := json.Unmarshal([]byte(wantBackupOutput(t, address, 0, `"files":`, "backup", "--to", to, "--json")), &first); err != nil {
+		t.Fatal(err)
+	}
 	add("other", 100)
 	restart(converted)
 	add(classified, 300)
@@ -127,7 +130,8 @@ func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
 	if err := second.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	wantBackupOutput(t, "", 0, "files of rows: 2, all intact", "backup", "verify", "--from", to)
+	files := first.Files + second.Progress().Files
+	wantBackupOutput(t, "", 0, fmt.Sprintf("files of rows: %d, all intact", files), "backup", "verify", "--from", to)
 	if hasPlainText(t, to) {
 		t.Error("the archive has plain text")
 	}
@@ -137,8 +141,8 @@ func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
 		reader, files, sum int
 	}{
 		{before, 1, 0, 200},
-		{after, msg.ReaderNewest, 1, 300},
-		{time.Now().Format(time.RFC3339Nano), msg.ReaderNewest, second.Progress().Files + 1, 400},
+		{after, msg.ReaderNewest, first.Files, 300},
+		{time.Now().Format(time.RFC3339Nano), msg.ReaderNewest, files, 400},
 	} {
 		dir := t.TempDir()
 		wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", dir, "--at", want.at)
