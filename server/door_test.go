@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/golden"
 )
 
-// Goal: whatever its program, flags and host, a server has rows and at least format 7, or does not start. Method: real
+// Goal: with any program, flags and host, a server has rows and at least format 7, or does not start. Method: real
 // servers, on new directories and on small ones that release 0.9.0 has written.
 
 // storedData returns a copy of a directory that release 0.9.0 has written.
