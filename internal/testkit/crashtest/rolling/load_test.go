@@ -19,7 +19,7 @@ const (
 	callers = 6
 
 	// callPause leaves most of a small machine to the starts of processes.
-	callPause = 50 * time.Millisecond
+	callPause = 100 * time.Millisecond
 
 	// attemptTime is the wait for a reply, after which a caller repeats its call at the next server.
 	attemptTime = 3 * time.Second
