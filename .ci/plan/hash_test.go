@@ -154,7 +154,7 @@ func TestRealJobsHaveTheirHiddenInputs(t *testing.T) {
 	}{
 		{"internal/cli/karcli", "examples/kar-js/bank.js", true},
 		{"internal/store/lsm", "internal/store/lsm/zstd/go.mod", true},
-		{"internal/testkit/crashtest/rolling", "internal/testkit/lastrelease/lastrelease.go", true},
+		{"internal/testkit/crashtest/rolling", "internal/testkit/releasetest/releasetest.go", true},
 		{"internal/testkit/crashtest/rolling", "server/release_formats_test.go", false},
 		{"internal/testkit/crashtest/ordinary", "server/stop.go", true},
 		{"internal/testkit/crashtest/ordinary", "server/release_formats_test.go", false},

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 )
 
 // Goal: a program that follows the documents of the last release still builds. Method: the Go blocks of those
 // documents are type-checked against this tree.
 func TestGoSnippetsOfTheLastReleaseStillBuild(t *testing.T) {
-	tree := os.DirFS(lastrelease.CheckOut(t))
+	tree := os.DirFS(releasetest.CheckOut(t))
 	texts := readFiles(t, tree, "README.md", "docs/guide/*.md", "docs/guide/*/*.md", "docs/kar/*.md", "docs/cloudstate/*.md", "docs/replica/*.md")
 	var all []block
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
@@ -32,10 +32,10 @@ func TestGoSnippetsOfTheLastReleaseStillBuild(t *testing.T) {
 	if len(list) == 0 || len(tutorial) == 0 {
 		t.Fatalf("found %d programs and %d stages of the tutorial, want some of both", len(list), len(tutorial))
 	}
-	t.Logf("release %s has %d programs, and %d stages of the tutorial", lastrelease.Version, len(list), len(tutorial))
+	t.Logf("release %s has %d programs, and %d stages of the tutorial", releasetest.Version, len(list), len(tutorial))
 
 	for _, err := range typeCheck(t, slices.AppendSeq(list, maps.Values(tutorial))) {
-		t.Errorf("in release %s: %v", lastrelease.Version, err)
+		t.Errorf("in release %s: %v", releasetest.Version, err)
 	}
 }
 

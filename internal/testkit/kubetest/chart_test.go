@@ -18,8 +18,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/cli/scaffold"
 	"github.com/holdfast-io/holdfast/internal/testkit/kubetest"
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 )
 
 // secure has the values of a server with TLS and tokens.
@@ -183,7 +183,7 @@ func (s suite) testRefusals(t *testing.T) {
 
 // With --reuse-values, the templates get none of the defaults that were added since.
 func (s suite) testUpgrade(t *testing.T) {
-	old := chartIn(lastrelease.CheckOut(t))
+	old := chartIn(releasetest.CheckOut(t))
 	for namespace, values := range map[string]string{"old-single": secure, "old-cluster": secure + ",databaseSecret=d,nodes=2"} {
 		before := names(t, s.install(t, namespace, old, "--set", values))
 		s.install(t, namespace, s.chart, "--reuse-values")

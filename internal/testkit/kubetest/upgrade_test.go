@@ -8,14 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 )
 
 func chartIn(tree string) string { return filepath.Join(tree, "deploy", "helm", "holdfast") }
 
 // The chart is upgraded, but the image stays: the old program must serve with the new pod's arguments and environment.
 func (s suite) testUpgradeWithOldImage(t *testing.T) {
-	tree := lastrelease.CheckOut(t)
+	tree := releasetest.CheckOut(t)
 	s.program = filepath.Join(tree, "counter")
 	run(t, "go", "-C", tree, "build", "-trimpath", "-buildvcs=false", "-ldflags=-s", "-o", s.program, "./examples/counter")
 	oldChart := chartIn(tree)

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -45,7 +45,7 @@ func TestRequestsWorkBesideTheLastRelease(t *testing.T) {
 	if !fulltest.Named("LastRelease") {
 		t.Skip("it compiles the last release: -run LastRelease runs it")
 	}
-	r := release(lastrelease.Build(t, "./testdata/release"))
+	r := release(releasetest.Build(t, "./testdata/release"))
 	for name, test := range map[string]func(*testing.T){"server": r.testServer, "cluster": r.testCluster, "worker": r.testWorker} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

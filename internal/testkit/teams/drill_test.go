@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 )
 
 // This file plays the table on real processes.
@@ -194,7 +194,7 @@ func TestRequestsReachACalleeOfTheLastRelease(t *testing.T) {
 	if !fulltest.Named("LastRelease") {
 		t.Skip("it compiles the last release: -run LastRelease runs it")
 	}
-	program := lastrelease.Build(t, "./testdata/release")
+	program := releasetest.Build(t, "./testdata/release")
 
 	for name, prepare := range map[string]func(*fleet){"direct": func(*fleet) {}, "gateway": (*fleet).addGateways, "cluster": (*fleet).makeClusters} {
 		t.Run(name, func(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 )
 
 const shopProgram = "./shop/program"
@@ -28,5 +28,5 @@ func buildShop(t *testing.T) build {
 
 // buildOldShop builds today's shop with the last release.
 func buildOldShop(t *testing.T) build {
-	return build{name: lastrelease.Version, program: lastrelease.Build(t, shopProgram)}
+	return build{name: releasetest.Version, program: releasetest.Build(t, shopProgram)}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/shop"
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 )
 
 var (
@@ -18,7 +18,7 @@ var (
 	gap         = flag.Duration("gap", 5*time.Second, "the mean `time` between two deployments")
 	rate        = flag.Float64("rate", 1, "the `factor` of the traffic: 1 is 200 updates, 20 sagas and 20 payments a second")
 	heartbeat   = flag.Duration("heartbeat", 0, "the `time` for --heartbeat of replicas, which a busy machine must raise; 0 is their default")
-	compare     = flag.Bool("last-release", false, "repeat each day with release "+lastrelease.Version+", and print its figures too")
+	compare     = flag.Bool("last-release", false, "repeat each day with release "+releasetest.Version+", and print its figures too")
 	logs        = flag.String("logs", "", "the `directory` that keeps the logs and all findings")
 )
 

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ordinary/shop"
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 )
 
-var upgrade = flag.Bool("upgrade", false, "run the drill of an upgrade from release "+lastrelease.Version+" in each mode")
+var upgrade = flag.Bool("upgrade", false, "run the drill of an upgrade from release "+releasetest.Version+" in each mode")
 
 // Goal: an upgrade does no harm. Method: the day begins with the last release, upgrades, and deploys once more, by then in
 // the newest format. With -last-release, a second day stays with that release, for comparison.

@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 )
 
 // patience is far longer than a busy machine needs for a request or a stop.
@@ -41,8 +41,8 @@ func buildReleases(t *testing.T) (old, ours release) {
 	if !fulltest.Named("LastRelease") {
 		t.Skip("it compiles the last release: -run LastRelease runs it")
 	}
-	old = release{name: lastrelease.Version, program: filepath.Join(t.TempDir(), "office")}
-	lastrelease.Go(t, "test", "-c", "-tags=integration", "-vet=off", "-trimpath", "-buildvcs=false", "-o", old.program, "app_test.go")
+	old = release{name: releasetest.Version, program: filepath.Join(t.TempDir(), "office")}
+	releasetest.Go(t, "test", "-c", "-tags=integration", "-vet=off", "-trimpath", "-buildvcs=false", "-o", old.program, "app_test.go")
 	return old, release{name: "tree", program: os.Args[0]}
 }
 

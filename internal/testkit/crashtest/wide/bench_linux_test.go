@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/testkit/lastrelease"
+	"github.com/holdfast-io/holdfast/internal/testkit/releasetest"
 )
 
 // Run these benchmarks with -benchtime 1x. Their figures of memory are the peak resident sizes of servers.
@@ -22,7 +22,7 @@ const (
 	quietTime = 8 * time.Second
 )
 
-var withLastRelease = flag.Bool("last-release", false, "also compile and measure release "+lastrelease.Version)
+var withLastRelease = flag.Bool("last-release", false, "also compile and measure release "+releasetest.Version)
 
 // BenchmarkStop should add at most 32 MiB to the peak, and write less than 5 MiB.
 func BenchmarkStop(b *testing.B) {
@@ -113,8 +113,8 @@ func releases(b *testing.B) []release {
 		return []release{thisTree}
 	}
 
-	last := release{name: lastrelease.Version, program: filepath.Join(b.TempDir(), "wide")}
-	lastrelease.Go(b, "test", "-c", "-tags=integration", "-vet=off", "-trimpath", "-buildvcs=false", "-o", last.program, "app_test.go")
+	last := release{name: releasetest.Version, program: filepath.Join(b.TempDir(), "wide")}
+	releasetest.Go(b, "test", "-c", "-tags=integration", "-vet=off", "-trimpath", "-buildvcs=false", "-o", last.program, "app_test.go")
 	return []release{thisTree, last}
 }
 

@@ -1,4 +1,4 @@
-// Package lastrelease gives tests the code of the last release, from the history of the repository.
+// Package releasetest gives tests the code of the last release, from the history of the repository.
 //
 // Invariants:
 //
@@ -6,7 +6,7 @@
 //  2. A clone that lacks the commit fails the test. A skip would hide that no upgrade is tested.
 //
 // Only tests import the package.
-package lastrelease
+package releasetest
 
 import (
 	"os"
