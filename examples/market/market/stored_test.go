@@ -5,6 +5,7 @@ package market
 import (
 	"encoding/json"
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
@@ -14,6 +15,10 @@ import (
 // storedMarket is a directory of format 1, with checkpoints and a log after them. Release 0.9.0 has written it for the
 // users of the drill, and was killed with open orders. A change of the market has to continue these runs.
 const storedMarket = "0.9.0/small/market-format1"
+
+// completedUnseen begins the names of those open orders of the ledger that had completed before the kill. Their results
+// are gone once their retention is over.
+const completedUnseen = "stored-open-0-"
 
 // storedLedger is what those users have seen.
 type storedLedger struct {
@@ -30,6 +35,12 @@ func resume(t *testing.T, seed uint64) *drill {
 	d := newDrill(t, s)
 	if err := json.Unmarshal(golden.Read(t, storedMarket+".json"), &d.stored); err != nil {
 		t.Fatal(err)
+	}
+	for name, o := range d.stored.Open {
+		if strings.HasPrefix(name, completedUnseen) {
+			d.stored.Completed[name] = o
+			delete(d.stored.Open, name)
+		}
 	}
 	for name, o := range d.stored.Open {
 		d.users.Go(func() { d.awaitStored(name, o) })
