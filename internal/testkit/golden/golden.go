@@ -71,8 +71,7 @@ func EachRelease(t *testing.T, name string, test func(t *testing.T, dir string))
 		t.Fatalf("no release has the file %s: %v", name, err)
 	}
 	for _, file := range files {
-		release, _, _ := strings.Cut(file, "/")
-		t.Run(release, func(t *testing.T) { test(t, Unpack(t, Read(t, file))) })
+		t.Run(file, func(t *testing.T) { test(t, Unpack(t, Read(t, file))) })
 	}
 }
 

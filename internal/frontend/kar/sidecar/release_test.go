@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/testkit/golden"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
@@ -22,7 +23,9 @@ import (
 var addRelease = flag.String("add-release", "", "write the golden data of this `version`")
 
 const (
-	releaseFile = "frontends/kar.txt"
+	releaseFile = "frontends/kar-patient.txt"
+	// expiredFile is like releaseFile, but its sidecar let a call wait for only 10 seconds, which are over.
+	expiredFile = "frontends/kar.txt"
 
 	ages = 90 * 365 * 24 * time.Hour
 	// soon is longer than the writing of the data takes. It is over when a later version opens it.
@@ -37,12 +40,15 @@ func TestActorsOfEachReleaseAreOpenedAndContinued(t *testing.T) {
 	if *addRelease != "" {
 		t.Run("write", writeRelease)
 	}
-	golden.EachRelease(t, releaseFile, func(t *testing.T, dir string) {
-		p := serveRelease(t, dir).join(diary(false))
-		for _, part := range releaseParts {
-			p.finishRelease(part)
-		}
-	})
+	for _, file := range []string{releaseFile, expiredFile} {
+		golden.EachRelease(t, file, func(t *testing.T, dir string) {
+			p := serveRelease(t, dir).join(diary(false))
+			for _, part := range releaseParts {
+				p.finishRelease(part)
+				p.finishBusyActor(part, file == expiredFile)
+			}
+		})
+	}
 }
 
 // serveRelease starts a server with both frontends, as holdfast serve does.
@@ -79,7 +85,7 @@ func diary(holds bool) *app {
 func writeRelease(t *testing.T) {
 	began, dir := time.Now(), t.TempDir()
 	r := serveRelease(t, dir)
-	p := r.join(diary(true))
+	p := r.join(diary(true), func(c *sidecar.Config) { c.BusyTimeout = ages })
 	p.fillRelease(releaseParts[0])
 	r.restart()
 	p.fillRelease(releaseParts[1])
@@ -145,12 +151,31 @@ func (p *process) finishRelease(part string) {
 	p.store("PUT", actor+"-latecomer/events/news", `{"path":"/note","topic":"`+part+`","offsetOldest":"true"}`)
 	p.awaitNotes(part+"-latecomer", `["old"]["new"]`)
 
-	for name, count := range map[string]int{"kept": 1, "open": 4} {
-		promise := p.store("GET", actor+"-promises/state/"+name, "")
-		want(p.t, p.ask("POST", "/kar/v1/await", promise), 200, actorJSON, value(count))
-	}
-	p.awaitNotes(part+"-busy", `["first"]["tail"]["told"]["promised"]`)
+	want(p.t, p.awaitStored(part, "kept"), 200, actorJSON, value(1))
 	want(p.t, p.invoke(part+"-prompt", "note", `["new"]`), 200, actorJSON, value(2))
+}
+
+// finishBusyActor checks the invocations that were under way or waiting. Only a call can expire, and then it does not run.
+func (p *process) finishBusyActor(part string, hasExpired bool) {
+	p.t.Helper()
+	got := p.awaitStored(part, "open")
+	if !hasExpired {
+		want(p.t, got, 200, actorJSON, value(4))
+		p.awaitNotes(part+"-busy", `["first"]["tail"]["told"]["promised"]`)
+		return
+	}
+
+	if got.status != 500 || !strings.Contains(got.body, "timed out waiting in instance queue for 10s") {
+		p.t.Errorf("the expired call of %s: got %v, want its timeout", part, got)
+	}
+	want(p.t, p.invoke(part+"-busy", "note", `["new"]`), 200, actorJSON, value(4))
+	p.awaitNotes(part+"-busy", `["first"]["tail"]["told"]["new"]`)
+}
+
+// awaitStored returns the result of a promise of fillRelease.
+func (p *process) awaitStored(part, name string) response {
+	p.t.Helper()
+	return p.ask("POST", "/kar/v1/await", p.store("GET", "actor/A/"+part+"-promises/state/"+name, ""))
 }
 
 func (p *process) awaitNotes(id, notes string) {
