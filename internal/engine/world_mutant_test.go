@@ -41,7 +41,7 @@ var mutants = []mutant{{
 		}
 	}},
 }, {
-	name: "messages are processed in the order of their arrival", noticed: " does plan |two outcomes",
+	name: "messages are processed in the order of their arrival", noticed: " does plan |two outcomes", sort: 4,
 	mutation: mutation{before: func(_ *world, p *Partition, c *msg.Command) {
 		if c.Kind == msg.CommandDeliver && !p.channels.Consumed[c.Message.ID.Source].Has(c.Message.ID.Number) && !ages(p, c.Message.ID) {
 			inlet := &p.channels.Inlets[c.Message.ID.Source]
