@@ -28,8 +28,6 @@ type Budget struct {
 	looking, short   atomic.Bool
 	watched          atomic.Int32 // see loads.watched
 
-	converting sync.Mutex // held during the conversion of a log group
-
 	mu       sync.Mutex
 	accounts map[*account]struct{}
 	over     int // looks in a row that have found too much

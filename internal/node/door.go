@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -28,9 +29,10 @@ func (e *entry) isNew() bool {
 // enter acquires the log, passes the door, and recovers the partitions. See open for yield. The caller closes g.store.
 func (g *group) enter(ctx context.Context, yield func(context.Context) error) (*entry, error) {
 	c := &g.config
+	turn := &conversionTurn{of: g.conversions}
+	defer turn.release()
 	if yield != nil {
-		// The owner keeps a group that this node could not convert.
-		if err := recovery.CheckMemory(c.Host, c.Memory.Status().Limit.Bytes); err != nil {
+		if err := g.prepareTake(ctx, turn); err != nil {
 			return nil, err
 		}
 		if err := yield(ctx); err != nil {
@@ -45,7 +47,7 @@ func (g *group) enter(ctx context.Context, yield func(context.Context) error) (*
 	e := &entry{epoch: epoch, last: last}
 	format := host.ReaderOf(c.Host)
 
-	err = recovery.Enter(ctx, g.conversion(epoch, last.Number), func() (err error) {
+	err = recovery.Enter(ctx, g.conversion(ctx, turn, epoch, last.Number), func() (err error) {
 		if e.partitions, err = g.recover(ctx, epoch, &e.last); err != nil {
 			return err
 		}
@@ -62,8 +64,24 @@ func (g *group) enter(ctx context.Context, yield func(context.Context) error) (*
 	return e, nil
 }
 
+// prepareTake returns when a group that has an owner can pass the door at once. The owner serves the group meanwhile,
+// and keeps one that this node could not convert.
+func (g *group) prepareTake(ctx context.Context, turn *conversionTurn) error {
+	c := &g.config
+	if hasRows, err := recovery.HasRows(c.Host); hasRows || err != nil {
+		return err
+	}
+	if err := g.conversions.recentFailure(c.Host.Identity().Group); err != nil {
+		return err
+	}
+	if err := recovery.CheckMemory(c.Host, c.Memory.Status().Limit.Bytes); err != nil {
+		return err
+	}
+	return turn.take(ctx)
+}
+
 // conversion says how the group gets rows, if it has none.
-func (g *group) conversion(epoch msg.Epoch, last msg.FrameNumber) recovery.Conversion {
+func (g *group) conversion(ctx context.Context, turn *conversionTurn, epoch msg.Epoch, last msg.FrameNumber) recovery.Conversion {
 	c := &g.config
 	conversion := recovery.Conversion{
 		Config: g.recoveryConfig(epoch), Last: last, Fault: c.Rows.Fault,
@@ -72,18 +90,21 @@ func (g *group) conversion(epoch msg.Epoch, last msg.FrameNumber) recovery.Conve
 
 	logger := c.Logger.With("group", c.Host.Identity().Group)
 	var began, logged time.Time
-	conversion.Begin = func() (end func(error)) {
-		// Each conversion may use the whole budget, so those of a node take turns.
-		c.Rows.Budget.converting.Lock()
+	conversion.Begin = func() (end func(error), err error) {
+		if err := turn.take(ctx); err != nil {
+			return nil, err
+		}
 		began = time.Now()
 		logged = began
 		logger.Info("converting the data, so that state need not fit into memory: older versions of Holdfast will refuse it")
 		return func(err error) {
-			c.Rows.Budget.converting.Unlock()
+			turn.release()
 			if err == nil {
 				logger.Info("converted", "took_ms", time.Since(began).Milliseconds())
+			} else if ctx.Err() == nil && !errors.Is(err, host.ErrFenced) {
+				g.conversions.noteFailure(c.Host.Identity().Group, err)
 			}
-		}
+		}, nil
 	}
 	conversion.Progress = func(done, total int) {
 		if time.Since(logged) > progressEvery {

@@ -2,6 +2,12 @@
 
 package node
 
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
 // BlockLoops makes a loop of each log group stand still at its next report, as it does in a step that waits for a read.
 func (n *ClusterNode) BlockLoops() (release func()) {
 	groups := n.local()
@@ -29,4 +35,17 @@ func (n *ClusterNode) HoldAllAttempts(exchanged bool) (held int) {
 		}
 	}
 	return held
+}
+
+// NewTaker returns a function that takes log groups through the door, as one node does.
+func NewTaker() func(context.Context, Config, func(context.Context) error) error {
+	shared := newConversions()
+	return func(ctx context.Context, c Config, yield func(context.Context) error) error {
+		g := newGroup(c.withDefaults())
+		g.conversions = shared
+		g.adoptTime = func(msg.Time) {}
+		defer g.closeStore()
+		_, err := g.enter(ctx, yield)
+		return err
+	}
 }

@@ -94,47 +94,48 @@ func (c Config) withDefaults() Config {
 // group runs the partitions of a log group: their loops, the committer, executors and
 // activities.
 type group struct {
-	config     Config
-	epoch      msg.Epoch
-	neighbours *neighbours  // nil: there is no other log group
-	fails      func(error)  // called once when the log has failed; may be nil
-	release    func() error // closes the host of a cluster's group
-	unlisten   func()       // ends the announcements of Config.Memory
-	unhold     func()       // ends those of Config.Hold
-	unmark     func()       // see Work.Unmark; set before run
-	loops      []*partition.Loop
-	buffer     *driver.Buffer
-	driver     *driver.Driver
-	executors  *executor.Pool
-	activities activities      // set before run
-	scope      *activity.Scope // has the attempts of activities
-	workers    *live.Scope     // nil without Config.Workers
-	search     *search         // set before run
-	gate       *pace.Gate      // of the node; set before run
-	pooled     program.Program // as executors call it
-	publisher  *publisher
-	store      rows.Store // nil only if Inventory reads checkpoints
-	account    *account   // nil without a budget
-	loads      *loads
-	partitions []partition.Recovered
-	stopping   atomic.Bool // the store is closed, so its errors are no failures
-	announcing sync.Mutex  // keeps announcements of shortages in order
-	raiser     raiser
-	revisions  *revisions
-	check      *runCheck
-	builds     *buildLog
-	checking   chan struct{} // has an element while a log group of the node checks runs
-	compactor  *compactor    // nil without a store that compacts
-	compacting chan struct{} // has an element while a log group of the node compacts
-	published  publications
-	observed   []observed // by loop
-	problems   []problems // by loop
-	recovery   Recovery
-	prompt     byname.Table[bool]  // kinds whose turns run on the loop
-	first      []*partition.Output // by loop: its output of before the first turn
-	suspects   []suspects.Suspect
-	seized     bool                        // the last owner may have died without leaving marks; if not, only attempts with permits are Inherited
-	recovered  map[msg.Partition]msg.Index // the last record of each partition before this epoch
+	config      Config
+	epoch       msg.Epoch
+	neighbours  *neighbours  // nil: there is no other log group
+	fails       func(error)  // called once when the log has failed; may be nil
+	release     func() error // closes the host of a cluster's group
+	unlisten    func()       // ends the announcements of Config.Memory
+	unhold      func()       // ends those of Config.Hold
+	unmark      func()       // see Work.Unmark; set before run
+	loops       []*partition.Loop
+	buffer      *driver.Buffer
+	driver      *driver.Driver
+	executors   *executor.Pool
+	activities  activities      // set before run
+	scope       *activity.Scope // has the attempts of activities
+	workers     *live.Scope     // nil without Config.Workers
+	search      *search         // set before run
+	gate        *pace.Gate      // of the node; set before run
+	pooled      program.Program // as executors call it
+	publisher   *publisher
+	store       rows.Store // nil only if Inventory reads checkpoints
+	account     *account   // nil without a budget
+	loads       *loads
+	partitions  []partition.Recovered
+	stopping    atomic.Bool // the store is closed, so its errors are no failures
+	announcing  sync.Mutex  // keeps announcements of shortages in order
+	raiser      raiser
+	revisions   *revisions
+	check       *runCheck
+	builds      *buildLog
+	checking    chan struct{} // has an element while a log group of the node checks runs
+	compactor   *compactor    // nil without a store that compacts
+	compacting  chan struct{} // has an element while a log group of the node compacts
+	conversions *conversions  // of the node
+	published   publications
+	observed    []observed // by loop
+	problems    []problems // by loop
+	recovery    Recovery
+	prompt      byname.Table[bool]  // kinds whose turns run on the loop
+	first       []*partition.Output // by loop: its output of before the first turn
+	suspects    []suspects.Suspect
+	seized      bool                        // the last owner may have died without leaving marks; if not, only attempts with permits are Inherited
+	recovered   map[msg.Partition]msg.Index // the last record of each partition before this epoch
 
 	duty      *duty
 	ask       func(context.Context, *msg.Request) msg.Reply // reaches all log groups; nil: there is no other
@@ -206,7 +207,7 @@ func newGroup(c Config) *group {
 		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}),
 		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program, checking: make(chan struct{}, 1),
 		compacting: make(chan struct{}, 1), started: make(chan struct{}),
-		warned: new(sync.Map),
+		warned: new(sync.Map), conversions: newConversions(),
 	}
 	g.raiser.config = &g.config
 	if c.Rows.Budget != nil {

@@ -135,6 +135,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	g := newGroup(c.withDefaults())
 	g.release, g.checking, g.compacting = h.Close, n.checking, n.compacting
 	g.gate = n.gate
+	g.conversions = n.conversions
 	g.adoptTime = n.adoptTime
 	g.warned = &n.warned
 	self := n.config.Cluster.Self()

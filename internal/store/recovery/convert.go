@@ -23,11 +23,11 @@ const CheckpointGrowth = 5
 type Conversion struct {
 	Config      // Rows.Epoch is that of the caller, who has acquired the log
 	Last        msg.FrameNumber
-	RoundBytes  int64                       // of the checkpoints that are in memory together; at least one is
-	MemoryBytes int64                       // the limit of the process; 0: it has none
-	Begin       func() (end func(error))    // is called unless the data is new, and end with the result; may be nil
-	Progress    func(partitions, total int) // may be nil
-	Fault       func() error                // of the store, such as a full disk, which ends the conversion; may be nil
+	RoundBytes  int64                               // of the checkpoints that are in memory together; at least one is
+	MemoryBytes int64                               // the limit of the process; 0: it has none
+	Begin       func() (end func(error), err error) // is called unless the data is new, and end with the result; may be nil
+	Progress    func(partitions, total int)         // may be nil
+	Fault       func() error                        // of the store, such as a full disk, which ends the conversion; may be nil
 }
 
 // HasRows reports whether the state of a host is in rows.
@@ -75,7 +75,10 @@ func Convert(ctx context.Context, c Conversion) (err error) {
 	if isNew := c.Last == 0 && len(checkpoints) == 0; isNew { // it only gets its first manifest
 		c.Progress = nil
 	} else if c.Begin != nil {
-		end := c.Begin()
+		end, refusal := c.Begin()
+		if refusal != nil {
+			return fmt.Errorf("%w: %w", ErrNotConverted, refusal)
+		}
 		defer func() { end(err) }()
 	}
 
