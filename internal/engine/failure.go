@@ -229,6 +229,11 @@ func (p *Partition) reportUnheard(m *msg.Message, reason string) {
 	p.reportAbout(m.Target, m.Handler, msg.Unheard{Reason: reason})
 }
 
+// reportView reports to operators that the index of a view needs attention.
+func (p *Partition) reportView(source msg.Ref, view, reason string) {
+	p.reportAbout(source, "", msg.Unheard{Kind: msg.UnheardView, View: view, Reason: reason})
+}
+
 // reportAbout is reportUnheard for a report of any sort.
 func (p *Partition) reportAbout(target msg.Ref, handler string, u msg.Unheard) {
 	u.Target = target

@@ -22,7 +22,7 @@ import (
 //  3. The sorted rows are those in the hidden maps of the instances.
 type indexer struct {
 	config *Config
-	report func(m *msg.Message, reason string)
+	report func(source msg.Ref, view, reason string)
 
 	supplied []msg.Change // by the turn whose record is the next one
 	reported bool         // a source that could not be indexed
@@ -169,7 +169,7 @@ func (d *indexer) callIndex(i *instance, call *view.Call) (result view.Result) {
 	for n := 0; n < len(result.Changes) && !d.reported; n++ {
 		if reason := view.Failure(&result.Changes[n]); reason != "" {
 			d.reported = true
-			d.report(&msg.Message{Target: i.ref, Handler: "index of view " + x.View}, reason)
+			d.report(i.ref, x.View, reason)
 		}
 	}
 	return result

@@ -171,7 +171,7 @@ func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	if c.Index != nil {
 		indexed.Kinds = c.Kinds
 	}
-	p.indexes, p.indexer, p.builder = views.New(indexed), indexer{config: &p.config, report: p.reportUnheard}, builder{p: p}
+	p.indexes, p.indexer, p.builder = views.New(indexed), indexer{config: &p.config, report: p.reportView}, builder{p: p}
 	return p
 }
 

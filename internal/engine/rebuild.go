@@ -152,7 +152,7 @@ func (u *builder) noteDifference(b *view.Build, found []rebuilt) {
 		reason = "the index makes other rows at each call, so no change of it is repaired: let it depend only on its arguments"
 	}
 	u.p.indexes.NoteDifference(b, views.Difference{Key: found[0].ref.Key, IsOutdated: !isUnstable && slices.ContainsFunc(found, rebuilt.hasRows)})
-	u.p.reportUnheard(&msg.Message{Target: found[0].ref, Handler: "index of view " + b.View}, reason)
+	u.p.reportView(found[0].ref, b.View, reason)
 }
 
 // repeatsMax bounds the calls that look for an unstable index. A Go map with two entries changes its order in about one of eight.

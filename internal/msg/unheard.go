@@ -16,6 +16,7 @@ const (
 	UnheardDropped                        // Count: the same for signals with StartsRun, beyond the limits of dead letters
 	UnheardOldChild                       // Child: a run has called this ended child of an earlier run
 	UnheardLateSuccess                    // Step: it has succeeded in another application, after its run had ended without success
+	UnheardView                           // View, Reason: the index of a view has failed for Target, or differs from its rows
 )
 
 // Unheard tells operators of something that no caller learns.
@@ -28,6 +29,7 @@ type Unheard struct {
 	Count  int
 	Child  Ref
 	Step   string // its name
+	View   string
 }
 
 // Report adds a failure without a receiver to an outcome.
@@ -40,9 +42,21 @@ var unheardPrefixes = [...]string{
 	UnheardDropped:     "dropped signals: ",
 	UnheardOldChild:    "old child: ",
 	UnheardLateSuccess: "late success: ",
+	UnheardView:        "", // see viewPrefix
 }
 
-// Text returns the sort and its field as one text, which is how they travel between nodes.
+// viewPrefix begins the handler of an UnheardView on the wire.
+const viewPrefix = "index of view "
+
+// Texts returns the report without its target, as it travels between nodes.
+func (u *Unheard) Texts() (handler, text string) {
+	if u.Kind == UnheardView {
+		return viewPrefix + u.View, u.Reason
+	}
+	return u.Handler, u.Text()
+}
+
+// Text returns the sort and its field as one text.
 func (u *Unheard) Text() string {
 	detail := u.Reason
 	switch u.Kind {
@@ -56,11 +70,16 @@ func (u *Unheard) Text() string {
 	return unheardPrefixes[u.Kind] + detail
 }
 
-// SetText is the inverse of Text. It keeps only Target and Handler.
-func (u *Unheard) SetText(text string) {
-	*u = Unheard{Target: u.Target, Handler: u.Handler}
+// SetTexts is the inverse of Texts. It keeps only Target.
+func (u *Unheard) SetTexts(handler, text string) {
+	if view, ok := strings.CutPrefix(handler, viewPrefix); ok {
+		*u = Unheard{Kind: UnheardView, Target: u.Target, View: view, Reason: text}
+		return
+	}
+
+	*u = Unheard{Target: u.Target, Handler: handler}
 	for kind, prefix := range unheardPrefixes {
-		if strings.HasPrefix(text, prefix) {
+		if prefix != "" && strings.HasPrefix(text, prefix) {
 			u.Kind = UnheardKind(kind)
 		}
 	}

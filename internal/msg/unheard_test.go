@@ -12,10 +12,21 @@ func TestEachSortOfReportHasTheTextOfTheLastRelease(t *testing.T) {
 		"late success: bank/a pay": {Kind: UnheardLateSuccess, Step: "bank/a pay"},
 	} {
 		var got Unheard
-		got.SetText(text)
+		got.SetTexts("", text)
 
 		if got != want || want.Text() != text {
 			t.Errorf("%s: got %+v and the text %q, want %+v", text, got, want.Text(), want)
 		}
+	}
+}
+
+func TestReportAboutAViewHasTheTextsOfTheLastRelease(t *testing.T) {
+	var got Unheard
+	got.SetTexts("index of view open", "stopped work: it panics")
+	handler, text := got.Texts()
+
+	want := Unheard{Kind: UnheardView, View: "open", Reason: "stopped work: it panics"}
+	if got != want || handler != "index of view open" || text != want.Reason {
+		t.Errorf("got %+v with the texts %q and %q, want %+v", got, handler, text, want)
 	}
 }

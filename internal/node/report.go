@@ -2,7 +2,6 @@ package node
 
 import (
 	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -140,10 +139,9 @@ func (g *group) warnOfStoredAnswer(f *msg.Failing) {
 
 // logUnheard logs an error that no caller gets.
 func logUnheard(logger *slog.Logger, u *msg.Unheard) {
-	view, isOfView := strings.CutPrefix(u.Handler, "index of view ")
 	switch h := msg.HiddenKindOf(u.Target.Kind); {
-	case isOfView:
-		logger.Warn("a view needs attention: see holdfast view show", "view", view, "kind", u.Target.Kind, "key", u.Target.Key, "reason", u.Reason)
+	case u.Kind == msg.UnheardView:
+		logger.Warn("a view needs attention: see holdfast view show", "view", u.View, "kind", u.Target.Kind, "key", u.Target.Key, "reason", u.Reason)
 	case h != nil && h.Advice != "" && h.Family:
 		logger.Warn(h.Advice, h.Noun, h.Name(u.Target.Kind), "key", u.Target.Key, "reason", u.Text())
 	case h != nil && h.Advice != "":

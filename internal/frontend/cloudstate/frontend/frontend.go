@@ -115,7 +115,7 @@ func (f Frontend) call(s *pool.Session, r *remote.Request) {
 	q := &msg.Request{Operation: msg.OperationCall, Target: msg.Ref{Kind: r.Target.Type, Key: r.Target.ID}, Handler: r.Name,
 		Payload: msg.Payload{ContentType: codec.ContentType, Body: r.Body}}
 	if i := r.Invocation; i != nil {
-		q.Identity.IdempotencyKey, q.Headers = i.Request, i.Headers
+		q.Identity.IdempotencyKey, q.Headers = i.Request, msg.WithoutForgedMarks(i.Headers)
 	}
 	if r.Name == cloudstate.HandlerCommit {
 		q.Headers = append(q.Headers, f.brokers.exports.headers(q.Target)...)

@@ -111,14 +111,14 @@ type unheard msg.Unheard
 
 func (u *unheard) Fields(v *codec.Visitor) {
 	codec.Stored(v, 1, &u.Target, msg.AppendRefField, (*msg.Decoder).Ref)
-	v.Text(2, &u.Handler)
 
-	// The text has the sort, too. Only a decoder changes it.
-	own := (*msg.Unheard)(u).Text()
-	text := own
+	// The texts have the sort, too. Only a decoder changes them.
+	ownHandler, ownText := (*msg.Unheard)(u).Texts()
+	handler, text := ownHandler, ownText
+	v.Text(2, &handler)
 	v.Text(3, &text)
-	if text != own {
-		(*msg.Unheard)(u).SetText(text)
+	if handler != ownHandler || text != ownText {
+		(*msg.Unheard)(u).SetTexts(handler, text)
 	}
 }
 
