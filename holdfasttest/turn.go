@@ -63,7 +63,7 @@ func nameOf(fn any) string {
 
 func newTurn(mode msg.Mode, handler string, opts []TurnOption) *msg.Turn {
 	t := &msg.Turn{
-		Mode: mode, Attempt: 1, Rules: msg.RulesUnified,
+		Mode: mode, Attempt: 1, Rules: msg.RulesNewest,
 		Now:     msg.TimeOf(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)),
 		Message: &msg.Message{Kind: msg.MessageCall, Target: msg.Ref{Key: "key"}, Handler: handler},
 	}

@@ -16,5 +16,8 @@ const (
 	RulesDefaults
 )
 
+// RulesNewest are the rules of data that has ReaderNewest.
+const RulesNewest = RulesDefaults
+
 // Unified reports whether the rules include RulesUnified.
 func (r Rules) Unified() bool { return r >= RulesUnified }

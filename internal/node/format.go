@@ -33,7 +33,7 @@ type raiser struct {
 // rules returns the rules that the format of the data allows. It is safe for concurrent use.
 func (r *raiser) rules() msg.Rules {
 	if r.raised.Load() {
-		return msg.RulesDefaults
+		return msg.RulesNewest
 	}
 	return msg.RulesUnified
 }
