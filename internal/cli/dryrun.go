@@ -13,8 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -29,16 +27,11 @@ func isDryRun(cmd *cobra.Command) bool {
 	return dry
 }
 
-// dryRunOf returns the dry run of an action. A server without dry runs refuses the unknown parameter.
+// dryRunOf returns the dry run of an action.
 func dryRunOf(path string, parameters url.Values) httpRequest {
 	values := url.Values{"dry_run": {"true"}}
 	maps.Copy(values, parameters)
 	return httpRequest{method: http.MethodPost, path: path + "?" + values.Encode(), repeatable: true}
-}
-
-func lacksDryRuns(err error) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && msg.LacksParameter(coded(refused), "dry_run")
 }
 
 // printDryRun prints the dry run of an action. Like the action, it fails if one row would.
@@ -57,10 +50,7 @@ func (c *commands) printDryRunWith(cmd *cobra.Command, path string, parameters u
 			printCompletedChildren(w, b)
 		}
 	})
-	switch {
-	case lacksDryRuns(err):
-		return errors.New("the server has no dry runs, and has done nothing: upgrade it")
-	case err == nil && result.Failed > 0:
+	if err == nil && result.Failed > 0 {
 		return fmt.Errorf("the action would fail for %d of %d", result.Failed, result.Matched)
 	}
 	return err
@@ -82,15 +72,10 @@ func (c *commands) confirmRepeats(cmd *cobra.Command, path string, parameters ur
 	if !counted.AsOf.IsZero() {
 		parameters.Set("until", counted.AsOf.Format(time.RFC3339Nano))
 	}
-	switch {
-	case lacksDryRuns(err):
-		fmt.Fprint(c.process.Stdout, "The server cannot count the successful activities that would run again.")
-	case err != nil || !repeatsSteps(&counted):
+	if err != nil || !repeatsSteps(&counted) {
 		return err
-	default:
-		fmt.Fprintf(c.process.Stdout, "%s.", counted.Repeats)
 	}
-	fmt.Fprint(c.process.Stdout, " Continue? [y/N] ")
+	fmt.Fprintf(c.process.Stdout, "%s. Continue? [y/N] ", counted.Repeats)
 	typed, _ := bufio.NewReader(c.process.Stdin).ReadString('\n') // no answer means no
 	typed = strings.ToLower(strings.TrimSpace(typed))
 	if typed != "y" && typed != "yes" {

@@ -7,8 +7,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -134,19 +132,4 @@ func TestMisspeltNameInAFilterIsNotFound(t *testing.T) {
 	} {
 		r.want(line+" bills", "", 1, `did you mean "bill"?`)
 	}
-}
-
-func TestDryRunIsNotRepeatedAsTheActionAtAnOlderServer(t *testing.T) {
-	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-		if !request.URL.Query().Has("dry_run") {
-			t.Errorf("got %s, want only dry runs", request.URL)
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusBadRequest)
-		fmt.Fprint(w, `{"error":{"code":"invalid_argument","message":"unknown parameter \"dry_run\": it takes only name"}}`)
-	}))
-	defer older.Close()
-	r := &repairRig{T: t, address: older.URL}
-	r.want("bulk workflows terminate --name bill --dry-run", "", 1, "has done nothing")
-	r.want("bulk workflows restart --name bill", "\n", 1, "cannot count", "nothing was restarted")
 }

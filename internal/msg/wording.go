@@ -100,11 +100,6 @@ func NoStep(step, steps StepNumber) *Error {
 	return Invalid("the run has no step %d: it has %d steps", step, steps)
 }
 
-// LacksParameter reports whether an error is that of an earlier release for a parameter that it does not know.
-func LacksParameter(e *Error, name string) bool {
-	return e.says(CodeInvalidArgument, "unknown parameter "+strconv.Quote(name))
-}
-
 const (
 	mismatchWords = " does not match its journal: "
 	acceptWords   = "holdfast workflow accept"

@@ -25,7 +25,6 @@ func TestPredicatesKnowTheirErrorsAndTheGoldenWords(t *testing.T) {
 		{"again", again(LaterCleanup), "declined; cleanup: failed: down", HasFailedAgain},
 		{"not begun", NotBegun(run, "queued"), "bill/a has not begun: it is queued", IsNotBegun},
 		{"absent", Absent(run), "bill/a does not exist: it was never used, or it was deleted", func(e *Error) bool { return IsAbsent(e.Message) }},
-		{"parameter", Invalid(`unknown parameter "dry_run"`), `unknown parameter "dry_run"`, func(e *Error) bool { return LacksParameter(e, "dry_run") }},
 		{"mismatch", Errorf(CodeFailed, "%s", Acceptable(Mismatch(run, "step 3 differs"))),
 			"workflow bill/a does not match its journal: step 3 differs; deploy the earlier code, or accept the difference with: holdfast workflow accept",
 			func(e *Error) bool {

@@ -111,8 +111,7 @@ func (p Program) convert(descriptors, input []byte, o *msg.Outcome) error {
 
 		size += len(text)
 		if e.Later && len(descriptors) == 0 {
-			// The server stores descriptors only in data that has a row store, so a running proxy may not be enough.
-			e.Problem = "the server has no descriptors of the application: start its proxy; the data must be converted (--memory)"
+			e.Problem = "the server has no descriptors of the application: start its proxy"
 		}
 	}
 

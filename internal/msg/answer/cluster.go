@@ -65,7 +65,7 @@ type ClusterNode struct {
 	Groups  int    `json:"groups"`
 	Release string `json:"release,omitempty"` // of its Holdfast; empty if it is unknown
 
-	Files        string `json:"files,omitempty"` // ClusterFiles.State at that node; empty if it names no bucket, or has release 0.4.0
+	Files        string `json:"files,omitempty"` // ClusterFiles.State at that node; empty if it names no bucket
 	FilesProblem string `json:"files_problem,omitempty"`
 
 	Unfit     string   `json:"unfit,omitempty"`     // why other nodes get its log groups: peers, unsteady or bucket

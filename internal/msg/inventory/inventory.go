@@ -65,7 +65,7 @@ type Page struct {
 	HasFeeds   bool    // always set: without it, a check of release 0.9.0 warns that the entries of feeds are missing
 
 	Ended     []Instance    // the runs whose functions have returned, if their workflows have queries
-	HasEnded  bool          // the pages have all of those, unlike the pages of release 0.5.0
+	HasEnded  bool          // the pages have all of those, unlike those of release 0.9.0 with checkpoints
 	Retention time.Duration // of the runs of a workflow that sets none
 }
 

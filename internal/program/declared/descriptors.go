@@ -50,7 +50,7 @@ func Declare(ctx context.Context, do func(context.Context, *msg.Request) msg.Rep
 	switch {
 	case size == 0:
 		return nil, msg.Errorf(msg.CodeConflict, "the server has no descriptors of the application: "+
-			"check app, and start its proxy first; the data must be converted (--memory)")
+			"check app, and start its proxy first")
 	case size > DescriptorBytesMax || len(apps) > appsMax:
 		return nil, msg.Invalid("%d applications have %d bytes of descriptors: the limits are %d and %d; set app", len(apps), size, appsMax, DescriptorBytesMax)
 	}

@@ -59,9 +59,6 @@ func messageCodec() MessageCodec {
 	return nil
 }
 
-// HasMessageCodec reports whether a codec is installed.
-func HasMessageCodec() bool { return messageCodec() != nil }
-
 // IsMessage reports whether an installed codec takes the values of a type.
 func IsMessage(t reflect.Type) bool { return messageCodec() != nil && isGenerated(t) }
 
