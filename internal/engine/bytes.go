@@ -166,7 +166,7 @@ func (f runRecord) withoutRefused(tasks []msg.Task) []msg.Task {
 }
 
 // owesMessages reports whether a run has messages left that did not fit into the record of its end: signals
-// for the next run, or replies. It then takes no input, and is neither archived nor forgotten.
+// for the next run, or replies. It then takes no input, and is not forgotten.
 func (i *instance) owesMessages() bool {
 	w := i.workflow()
 	return w != nil && ((w.Status.Ended() && len(w.Callers) > 0) || i.owesSignals())

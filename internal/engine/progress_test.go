@@ -74,7 +74,7 @@ func TestWatcherOfProgressWakesOnlyForItsValueAndStatus(t *testing.T) {
 	r.sameAfterReplay()
 }
 
-func TestProgressOutlastsItsRunInTheStoreAndTheArchive(t *testing.T) {
+func TestProgressOutlastsItsRunInTheStore(t *testing.T) {
 	test := func(t *testing.T, r *rig) {
 		r.submitOnce("w", action{Do: "await"})
 		r.signalOnce("w", "7")

@@ -15,7 +15,7 @@ import (
 )
 
 // Goal: a restart loses nothing that it should keep, and the runs before it stay readable. Method:
-// scripts on partitions that are driven by hand, with crashes, checkpoints and the archive.
+// scripts on partitions that are driven by hand, with crashes and evictions.
 
 func flowRig(t *testing.T) *rig { return newFlowRig(t, Limits{}) }
 
