@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/testkit/golden"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 )
 
 // Goal: with any program, flags and host, a server has rows and at least format 7, or does not start. Method: real
@@ -25,7 +25,7 @@ import (
 // storedData returns a copy of a directory that release 0.9.0 has written.
 func storedData(t *testing.T, name string) (dir string) {
 	t.Helper()
-	return golden.Unpack(t, golden.Read(t, "0.9.0/small/"+name+".txt"))
+	return goldentest.Unpack(t, goldentest.Read(t, "0.9.0/small/"+name+".txt"))
 }
 
 // oldTallies returns a directory of format 1 with two partitions. Its checkpoints have the tallies a with 30 and b with

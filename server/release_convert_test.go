@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/lsm"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/golden"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 )
 
@@ -140,7 +140,7 @@ func wantRows(t *testing.T, configs []Config) {
 
 func TestPartlyEncryptedDataOfAReleaseIsConverted(t *testing.T) {
 	t.Parallel()
-	c := Config{App: cellarApp(), DataDir: unpack(t, golden.Read(t, "0.1.0.txt")), Memory: memoryMin}
+	c := Config{App: cellarApp(), DataDir: unpack(t, goldentest.Read(t, "0.1.0.txt")), Memory: memoryMin}
 	endAll(t, startServer(t, c).waitReady())
 	wantRows(t, []Config{c})
 	s := startServer(t, c).waitReady()
@@ -198,7 +198,7 @@ var (
 func (h storedHeaps) disk(t *testing.T) *simdisk.Disk {
 	t.Helper()
 	disk := simdisk.NewDisk(1)
-	for name, stored := range readTree(t, unpack(t, golden.Read(t, h.file))) {
+	for name, stored := range readTree(t, unpack(t, goldentest.Read(t, h.file))) {
 		if stored.Mode.IsDir() {
 			continue
 		}

@@ -32,7 +32,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/golden"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -109,8 +109,8 @@ func parseName(name string) (_ storedFormat, format int) {
 func continuesOldData(format int) bool { return format == 1 || format == 2 }
 
 func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
-	golden.Releases(t)   // skips the test in the module's zip
-	patience := soon / 2 // a timer that begins anew is too late
+	goldentest.Releases(t) // skips the test in the module's zip
+	patience := soon / 2   // a timer that begins anew is too late
 	if *addRelease != "" {
 		patience = 2 * soon
 		t.Run("write", writeFormats)
@@ -166,7 +166,7 @@ func isInRows(release, name string) bool {
 	return !slices.Contains([]string{"0.1.0", "0.2.0", "24ee1d43", "format-2"}, release)
 }
 
-// continueRelease opens golden data, checks it and finishes its runs. Whatever its format was, it ends with the newest.
+// continueRelease opens golden data, checks it and finishes its runs. Data of each format ends with the newest.
 func continueRelease(t *testing.T, release, file string, patience time.Duration) {
 	name := strings.TrimSuffix(filepath.Base(file), ".txt")
 	quick := name == "directory"+yardSuffix || name == "directory-format3"
@@ -246,7 +246,7 @@ func wantFormat(t *testing.T, servers []*runningServer, format int) {
 func readGolden(t testing.TB, file string) []byte {
 	t.Helper()
 	if strings.HasPrefix(file, "testdata/releases/") {
-		golden.Releases(t) // skips the test in the module's zip
+		goldentest.Releases(t) // skips the test in the module's zip
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -370,13 +370,13 @@ func fillPart(t *testing.T, configs []Config, w writing, key string, whenIdle fu
 // pack returns a directory as text.
 func pack(t *testing.T, dir string) []byte {
 	t.Helper()
-	return golden.Pack(t, os.DirFS(dir))
+	return goldentest.Pack(t, os.DirFS(dir))
 }
 
 // unpack returns a new directory with the files of pack.
 func unpack(t *testing.T, text []byte) string {
 	t.Helper()
-	return golden.Unpack(t, text)
+	return goldentest.Unpack(t, text)
 }
 
 func writeDirectory(t *testing.T, c Config, w writing) []byte {
@@ -415,7 +415,7 @@ func packAtRest(t *testing.T, dir string) []byte {
 		files = readTree(t, dir)
 		return reflect.DeepEqual(before, files)
 	})
-	return golden.Pack(t, files)
+	return goldentest.Pack(t, files)
 }
 
 // readTree copies a directory into memory. Unlike compressing it, that fits between two writes on a busy machine.

@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
-	"github.com/holdfast-io/holdfast/internal/testkit/golden"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -96,7 +96,7 @@ func serveBackups(t *testing.T, dir string) (address string, stop func()) {
 // The data begins with checkpoints, in which the tally of classified is 100.
 func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
 	t.Parallel()
-	data := golden.Unpack(t, golden.Read(t, "0.9.0/small/tally-format1-encrypted.txt"))
+	data := goldentest.Unpack(t, goldentest.Read(t, "0.9.0/small/tally-format1-encrypted.txt"))
 	keys, to := filepath.Join(t.TempDir(), "keys"), t.TempDir()
 	if err := os.WriteFile(keys, []byte("a "+strings.Repeat("A", 43)+"=\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/store/flat"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/golden"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 )
 
-// Goal: a node that takes a log group while its owner still converts it loses nothing, whatever that owner does later.
+// Goal: a node that takes a log group while its owner still converts it loses nothing, also if that owner goes on.
 // Method: the first conversion of stored checkpoints waits until a second node has served all log groups.
 
 // storedCells are the keys of the cells in the stored checkpoints. Each has one word.
@@ -34,7 +34,7 @@ type storedCheckpoint struct {
 func (r *clusterRig) publishStoredCells() {
 	r.t.Helper()
 	var groups [clusterGroups][]storedCheckpoint
-	if err := json.Unmarshal(golden.Read(r.t, "0.9.0/small/cells-checkpoints.json"), &groups); err != nil {
+	if err := json.Unmarshal(goldentest.Read(r.t, "0.9.0/small/cells-checkpoints.json"), &groups); err != nil {
 		r.t.Fatal(err)
 	}
 	old := r.store.Join(host.NodeID{0, 1}, "127.0.0.1:1")

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/node"
-	"github.com/holdfast-io/holdfast/internal/node/nodetest"
+	"github.com/holdfast-io/holdfast/internal/store/lsm"
 )
 
 func start(t testing.TB, dir string) (*node.Node, *holdfast.ClientContext, func()) {
@@ -25,7 +25,10 @@ func start(t testing.TB, dir string) (*node.Node, *holdfast.ClientContext, func(
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := node.Start(context.Background(), node.Config{Host: h, Program: bank.App().Program(), Rows: nodetest.Rows(t), Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	stores := lsm.New(lsm.Config{Bytes: 16 << 20, Stores: 1})
+	t.Cleanup(func() { _ = stores.Close() })
+	rows := node.Rows{Open: stores.Open, Budget: node.NewBudget(1<<30, false)}
+	n, err := node.Start(context.Background(), node.Config{Host: h, Program: bank.App().Program(), Rows: rows, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
-	"github.com/holdfast-io/holdfast/internal/testkit/golden"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 )
 
 // storedMarket is a directory of format 1, with checkpoints and a log after them. Release 0.9.0 has written it for the
@@ -29,11 +29,11 @@ type storedLedger struct {
 
 // resume converts the stored market under kills, and lets customers wait for its open orders.
 func resume(t *testing.T, seed uint64) *drill {
-	s, kills := crashtest.Convert(t, seed, golden.Unpack(t, golden.Read(t, storedMarket+".txt")))
+	s, kills := crashtest.Convert(t, seed, goldentest.Unpack(t, goldentest.Read(t, storedMarket+".txt")))
 	t.Logf("%d kills during the conversion", kills)
 
 	d := newDrill(t, s)
-	if err := json.Unmarshal(golden.Read(t, storedMarket+".json"), &d.stored); err != nil {
+	if err := json.Unmarshal(goldentest.Read(t, storedMarket+".json"), &d.stored); err != nil {
 		t.Fatal(err)
 	}
 	for name, o := range d.stored.Open {

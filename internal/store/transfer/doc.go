@@ -1,6 +1,6 @@
 // Package transfer moves the data of a stopped deployment from one site to another: from a data
 // directory to a cluster, back, or to another directory. It recovers all partitions, places the entities anew if necessary,
-// and writes them as rows, whatever the format of the source. The log of the target begins empty.
+// and writes them as rows, also if the source has checkpoints. The log of the target begins empty.
 //
 // Invariants:
 //

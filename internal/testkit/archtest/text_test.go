@@ -21,8 +21,9 @@ var (
 		around: []string{"os.ReadFile", "os.Open", "io/fs.ReadFile", "crypto/tls.LoadX509KeyPair"}, through: "textfile.Read",
 		exempt: []string{
 			"internal/base/textfile",
-			"internal/base/zone",         // its files are binary, and in the program
-			"internal/cli/karcli/pod.go", // it copies the program
+			"internal/base/zone",          // its files are binary, and in the program
+			"internal/testkit/goldentest", // it reads the data of releases
+			"internal/cli/karcli/pod.go",  // it copies the program
 			// Holdfast or the kernel has written these files, or they are directories to sync.
 			"host/embedded", "host/raft/directory.go", "host/raft/roster.go", "internal/base/filecache",
 			"internal/api/access/tokens_unix.go", "internal/store/backup/feed", "internal/store/backup/follower.go",

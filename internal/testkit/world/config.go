@@ -24,6 +24,8 @@ type Config struct {
 	Start      msg.Time // of virtual time; default the beginning of 2026 in UTC
 	Memory     bool     // use the host in memory, not a simulated disk: faster, without most faults of disks
 
+	// KeepFormat lets turns follow the rules of the last release, like the server's option.
+	KeepFormat bool
 	// CacheBytes is the memory for the rows of a partition; 0: the seed decides.
 	CacheBytes int
 

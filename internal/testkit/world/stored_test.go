@@ -2,7 +2,7 @@
 
 package world
 
-// Goal: a program without Remote stores the same bytes as under release 0.8.0. Method: one world without faults runs
+// Goal: in format 7, a program without Remote stores the same bytes as under release 0.8.0. Method: one world without faults runs
 // a program that uses the API of that release. Each record of its log and each row of its state must equal a line of
 // testdata/stored-0.8.0.txt. This file has written those lines in a checkout of 0.8.0, with
 //
@@ -117,7 +117,7 @@ func (steady) Uint64() uint64 { return 0x9e3779b97f4a7c15 }
 
 // storedBySmallShop returns a line for each record, and for each row in the middle and at the end.
 func storedBySmallShop(t *testing.T) (lines []string) {
-	w := New(Config{Seed: 1, Program: smallShop(), Partitions: 2, Memory: true, CacheBytes: 1})
+	w := New(Config{Seed: 1, Program: smallShop(), Partitions: 2, Memory: true, CacheBytes: 1, KeepFormat: true})
 	w.random = rand.New(steady{})
 	opened := func() *group { return w.machines[0].process.groups[0] }
 

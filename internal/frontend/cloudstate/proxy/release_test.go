@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
-	"github.com/holdfast-io/holdfast/internal/testkit/golden"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -52,7 +52,7 @@ func TestEntitiesOfEachReleaseAreOpenedAndContinued(t *testing.T) {
 	if *addRelease != "" {
 		t.Run("write", writeRelease)
 	}
-	golden.EachRelease(t, releaseFile, func(t *testing.T, dir string) {
+	goldentest.EachRelease(t, releaseFile, func(t *testing.T, dir string) {
 		r := serveRelease(t, dir)
 		p := r.join(proxy.Config{})
 		for _, part := range releaseParts {
@@ -94,7 +94,7 @@ func writeRelease(t *testing.T) {
 		p.want("", sourced(part+"-sender", "effect "+to("stalled", part+"1"), "effect "+to("stalled", part+"2")))
 	}
 	livetest.Eventually(t, "the first side effect runs", func() bool { return len(p.f.commands("stalled")) > 0 })
-	golden.Write(t, *addRelease+"/"+releaseFile, golden.Pack(t, os.DirFS(dir)))
+	goldentest.Write(t, *addRelease+"/"+releaseFile, goldentest.Pack(t, os.DirFS(dir)))
 }
 
 func (p *process) fillRelease(part string) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/testkit/golden"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -41,7 +41,7 @@ func TestActorsOfEachReleaseAreOpenedAndContinued(t *testing.T) {
 		t.Run("write", writeRelease)
 	}
 	for _, file := range []string{releaseFile, expiredFile} {
-		golden.EachRelease(t, file, func(t *testing.T, dir string) {
+		goldentest.EachRelease(t, file, func(t *testing.T, dir string) {
 			p := serveRelease(t, dir).join(diary(false))
 			for _, part := range releaseParts {
 				p.finishRelease(part)
@@ -90,11 +90,11 @@ func writeRelease(t *testing.T) {
 	r.restart()
 	p.fillRelease(releaseParts[1])
 
-	data := golden.Pack(t, os.DirFS(dir))
+	data := goldentest.Pack(t, os.DirFS(dir))
 	if time.Since(began) >= soon {
 		t.Fatal("the writing was so slow that reminders may have fired: repeat it")
 	}
-	golden.Write(t, *addRelease+"/"+releaseFile, data)
+	goldentest.Write(t, *addRelease+"/"+releaseFile, data)
 }
 
 // store makes a request below /kar/v1 that must succeed, and returns the body of its response.

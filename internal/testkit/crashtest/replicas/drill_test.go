@@ -32,7 +32,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
-	"github.com/holdfast-io/holdfast/internal/testkit/golden"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -338,7 +338,7 @@ func (d *drill) evict(ids ...int) {
 func TestReplicasSurviveFreezesShutdownsAndReplacement(t *testing.T) {
 	fulltest.Drill(t)
 	d := newDrill(t)
-	single := golden.Unpack(t, golden.Read(t, "0.9.0/small/counter-format1.txt")) // the first leader converts it
+	single := goldentest.Unpack(t, goldentest.Read(t, "0.9.0/small/counter-format1.txt")) // the first leader converts it
 	d.counts[0].Store(1)
 	for id := 1; id <= 3; id++ {
 		d.must(os.CopyFS(filepath.Join(d.dir, fmt.Sprint(id), "copy"), os.DirFS(single)))

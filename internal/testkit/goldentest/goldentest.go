@@ -1,10 +1,10 @@
-// Package golden keeps directories as text files, so that tests can begin from the data that a release has stored.
+// Package goldentest keeps directories as text files, so that tests can begin from the data that a release has stored.
 //
 // Invariants:
 //
 //  1. Unpack returns the files that Pack was given.
 //  2. Missing data fails a test. Only in the module's zip, which leaves out the data of releases, is the test skipped.
-package golden
+package goldentest
 
 import (
 	"archive/zip"
