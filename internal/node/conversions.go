@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/holdfast-io/holdfast/host"
 )
 
 // failedConversionPause is the time for which a node leaves a log group with its owner after it has failed to convert
@@ -15,6 +18,7 @@ const failedConversionPause = 5 * time.Minute
 // It is safe for concurrent use.
 type conversions struct {
 	turn     chan struct{} // has an element while a log group has the turn
+	unserved atomic.Int32  // the log groups that wait for the turn while no node serves them
 	failures sync.Map      // from the number of a log group to its last failedConversion
 }
 
@@ -43,6 +47,28 @@ func (c *conversions) recentFailure(group uint16) error {
 type conversionTurn struct {
 	of     *conversions
 	isHeld bool
+}
+
+// errUnservedFirst ends a take that would delay a log group which no node serves. It is no fault of the node.
+var errUnservedFirst = fmt.Errorf("%w: a log group that no node serves is converted first", host.ErrFenced)
+
+// takeServed waits for the turn of a log group that its owner still serves. It gives way to those that none serves.
+func (t *conversionTurn) takeServed(ctx context.Context) error {
+	if err := t.take(ctx); err != nil {
+		return err
+	}
+	if t.of.unserved.Load() > 0 {
+		t.release()
+		return errUnservedFirst
+	}
+	return nil
+}
+
+// takeUnserved waits for the turn of a log group whose log this node has acquired.
+func (t *conversionTurn) takeUnserved(ctx context.Context) error {
+	t.of.unserved.Add(1)
+	defer t.of.unserved.Add(-1)
+	return t.take(ctx)
 }
 
 // take waits for the turn, unless the log group has it.

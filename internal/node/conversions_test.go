@@ -83,3 +83,35 @@ func TestOwnerKeepsALogGroupThatWaitsForItsConversionOrHasFailedIt(t *testing.T)
 		}
 	})
 }
+
+func TestLogGroupThatNoNodeServesIsConvertedBeforeThoseThatWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newClusterRig(t)
+		r.publishStoredCells()
+		member := r.store.Join(host.NodeID{1}, "127.0.0.1:2")
+		defer member.Close()
+		take, owner, gate := node.NewTaker(), new(keeper), make(chan struct{})
+		begin := func(group uint16, yield func(context.Context) error) chan error {
+			config := r.takeConfig(member, group, func(f host.Files, m host.Manifest, e msg.Epoch) (rows.Store, error) {
+				<-gate
+				return openLocked(f, m, e)
+			})
+			result := make(chan error, 1)
+			go func() { result <- take(t.Context(), config, yield) }()
+			synctest.Wait()
+			return result
+		}
+
+		converting := begin(0, owner.yield)
+		served := begin(1, owner.yield)
+		unserved := begin(2, nil)
+		close(gate)
+
+		if err := errors.Join(<-converting, <-unserved); err != nil {
+			t.Error(err)
+		}
+		if err := <-served; !errors.Is(err, host.ErrFenced) || owner.yields.Load() != 1 {
+			t.Errorf("got %v after %d yields, want the second log group to stay with its owner", err, owner.yields.Load())
+		}
+	})
+}

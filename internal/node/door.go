@@ -77,7 +77,7 @@ func (g *group) prepareTake(ctx context.Context, turn *conversionTurn) error {
 	if err := recovery.CheckMemory(c.Host, c.Memory.Status().Limit.Bytes); err != nil {
 		return err
 	}
-	return turn.take(ctx)
+	return turn.takeServed(ctx)
 }
 
 // conversion says how the group gets rows, if it has none.
@@ -91,7 +91,7 @@ func (g *group) conversion(ctx context.Context, turn *conversionTurn, epoch msg.
 	logger := c.Logger.With("group", c.Host.Identity().Group)
 	var began, logged time.Time
 	conversion.Begin = func() (end func(error), err error) {
-		if err := turn.take(ctx); err != nil {
+		if err := turn.takeUnserved(ctx); err != nil {
 			return nil, err
 		}
 		began = time.Now()
