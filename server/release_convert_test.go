@@ -322,7 +322,7 @@ func TestFullDiskRefusesTheStartAndLeavesTheOldData(t *testing.T) {
 		disk.SetCapacity(disk.Used() + free)
 		h := openHost(t, onSimulated(disk))
 		err := startServer(t, Config{App: heapApp(), Host: roomy{h}, Memory: memoryMin}).wait()
-		if !errors.Is(err, recovery.ErrNotConverted) || !strings.Contains(err.Error(), "no space left") {
+		if !errors.Is(err, recovery.ErrNotConverted) || !errors.Is(err, ErrNoSpace) || !strings.Contains(err.Error(), "second copy") {
 			t.Fatalf("%d free bytes: got %v, want a refusal with its reason", free, err)
 		}
 		if got := host.ReaderOf(h); got != 1 {

@@ -96,7 +96,7 @@ func (g *group) conversion(ctx context.Context, turn *conversionTurn, epoch msg.
 		}
 		began = time.Now()
 		logged = began
-		logger.Info("converting the data, so that state need not fit into memory: older versions of Holdfast will refuse it")
+		logger.Info("converting the data, so that state need not fit into memory")
 		return func(err error) {
 			turn.release()
 			if err == nil {

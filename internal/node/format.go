@@ -45,6 +45,9 @@ func (r *raiser) open(ctx context.Context, isNew bool) {
 
 	// The last owner may have raised the format, and a run must not return to older rules.
 	r.raised.Store(host.ReaderOf(c.Host) >= msg.ReaderNewest)
+	if c.KeepFormat && r.raised.Load() {
+		c.Logger.Warn("--keep-format has no effect: the data was raised before, and the last release refuses it", "format", msg.ReaderNewest)
+	}
 
 	if r.wantsRaise() && (isNew || !c.Shared) {
 		_ = r.raise(ctx) // awaitFormat tries again, and reports
@@ -105,9 +108,12 @@ func (r *raiser) stop() {
 	r.waiting.Wait()
 }
 
+// firstReleases has the oldest release that opens each format to which a node raises data.
+var firstReleases = map[int]string{msg.ReaderRules: "0.6.0", msg.ReaderDefaults: "0.10.0"}
+
 // logRaise reports that the data has left an earlier format, if it has.
 func (c *Config) logRaise(before int) {
 	if format := host.ReaderOf(c.Host); format > before {
-		c.Logger.Info("the data has a newer format: older versions of Holdfast refuse it", "format", format)
+		c.Logger.Info("the data has a newer format: older versions of Holdfast refuse it", "format", format, "opens_from", firstReleases[format])
 	}
 }

@@ -94,6 +94,9 @@ func TestKeepFormatOnlyPreventsTheLastRaise(t *testing.T) {
 		r.wantRules(start.format, start.rules)
 		r.stop()
 	}
+	if got := strings.Count(r.log.String(), "--keep-format has no effect"); got != 1 {
+		t.Errorf("got %d warnings, want one at the last start: %s", got, r.log)
+	}
 }
 
 func TestGroupThatCannotPassTheDoorIsNotServed(t *testing.T) {

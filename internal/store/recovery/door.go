@@ -2,7 +2,9 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"syscall"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -24,7 +26,11 @@ func Enter(ctx context.Context, c Conversion, load func() error) error {
 		return fmt.Errorf("read the manifest: %w", err)
 	}
 	if !hasRows {
-		if err := Convert(ctx, c); err != nil {
+		err := Convert(ctx, c)
+		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, host.ErrFull) {
+			return fmt.Errorf("convert the data: %w; a conversion needs room for a second copy of the state", err)
+		}
+		if err != nil {
 			return fmt.Errorf("convert the data: %w", err)
 		}
 	}
