@@ -40,7 +40,9 @@ func (c *nodeCollector) describeWrites(o *answer.Overview) {
 		defer cancel()
 		s := n.Stats(ctx)
 		o.Format = s.Format
-		o.Store = c.stores.describe(&s)
+		if o.Format > 0 { // a replica that follows has no log group open
+			o.Store = c.stores.describe(&s)
+		}
 		o.Overload = describeOverload(&s)
 		o.CrashPause = s.CrashPause
 		log := s.Totals().Log

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/share"
@@ -28,5 +29,17 @@ func TestOverviewHasTheWritesAndTheLastCheckpoint(t *testing.T) {
 	err := watchedFiles{publishing{}, watchedHost{published: &c.checkpoint}}.Publish(host.Manifest{})
 	if describe(o); err != nil || o.SavedAt.IsZero() {
 		t.Errorf("got %+v, %v, want the time of the checkpoint", o, err)
+	}
+}
+
+func TestOverviewHasAStoreOnlyWhileALogGroupIsOpen(t *testing.T) {
+	for _, format := range []int{0, msg.ReaderNewest} {
+		c, o := newNodeCollector(), new(answer.Overview)
+		c.stores = new(stores)
+		c.watch(counted{stats: node.Stats{Format: format}}, nil)
+		c.describeWrites(o)
+		if o.Format != format || (o.Store != nil) != (format > 0) {
+			t.Errorf("format %d: got format %d and the store %+v", format, o.Format, o.Store)
+		}
 	}
 }
