@@ -1,6 +1,7 @@
 package holdfasttest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"reflect"
@@ -46,9 +47,9 @@ func Header(name, value string) TurnOption {
 	}
 }
 
-// Caller sets the name of the client that has logged in.
+// Caller sets the name of the client that has logged in. As with a Header, the first one counts.
 func Caller(name string) TurnOption {
-	return func(t *msg.Turn) { t.Message.Marks.SetCaller(name) }
+	return func(t *msg.Turn) { t.Message.Marks.SetCaller(cmp.Or(t.Message.Marks.Caller(), name)) }
 }
 
 // Attempt sets the number of the attempt; the default is 1.
