@@ -198,7 +198,6 @@ const (
 
 // Request is a request to a partition.
 type Request struct {
-	Operation   Operation
 	Target      Ref
 	Handler     string
 	Payload     Payload
@@ -210,13 +209,8 @@ type Request struct {
 	At          Time // the date that the caller has named for that, even a past one; see ChangeClock
 	Deadline    Time // do not run the handler later
 	Invocation  InvocationID
-	After       string // of lists: only keys after this one or, for parked instances, dead letters and locks, places after it
-	Limit       int    // of lists: maximum number of entries; 0 means no limit, except for OperationList
-	Wait        bool   // OperationResult, OperationDescribe, OperationRaise: reply after the end; OperationWatch: after a change
-	Mode        Mode   // not 0: Target must be a workflow, and Handler must have this mode
-	OnConflict  ConflictPolicy
-	Status      WorkflowStatus // OperationList: only runs with this status; WorkflowNone means all
-	Parked      bool           // OperationList: only parked runs
+	After       string         // of lists: only keys after this one or, for parked instances, dead letters and locks, places after it
+	Limit       int            // of lists: maximum number of entries; 0 means no limit, except for OperationList
 	Promise     PromiseID      // OperationResolve; Target is its workflow
 	Err         *Error         // OperationResolve: rejects the promise
 	Version     Index          // OperationWatch: the last one seen; 0 means that the target did not exist
@@ -227,13 +221,21 @@ type Request struct {
 	Steps       []StepNumber   // OperationPending, OperationRestart, OperationRetryStep, OperationFailStep
 	Plan        *RestartPlan   // OperationRestart; nil until a refusal with Reply.Workflow has asked for it
 	Restart     RestartOptions // OperationRestart
-	Exact       bool           // refuse an input with unknown fields
-	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
-	Hidden      bool           // a node has chosen Target, whose kind is hidden from callers
-	Bare        bool           // OperationWatch: the reply needs only Version. OperationPending: activities need no values and errors
-	IfStarted   bool           // OperationSubmit of a signal: refuse it unless the id has a run or an accepted start
-	Remote      bool           // another application sends it: a start owns the run that it begins, and a refused submission is remembered
-	Children    bool           // OperationErase of a bulk action: also the children of the runs; it stays in its process
+
+	// The small fields stand together, because a Request above 512 bytes is dearer to allocate.
+	Operation  Operation
+	Wait       bool // OperationResult, OperationDescribe, OperationRaise: reply after the end; OperationWatch: after a change
+	Mode       Mode // not 0: Target must be a workflow, and Handler must have this mode
+	OnConflict ConflictPolicy
+	Status     WorkflowStatus // OperationList: only runs with this status; WorkflowNone means all
+	Parked     bool           // OperationList: only parked runs
+	Exact      bool           // refuse an input with unknown fields
+	Anonymous  bool           // a node has made Identity: a repeat by the caller gets another one
+	Hidden     bool           // a node has chosen Target, whose kind is hidden from callers
+	Bare       bool           // OperationWatch: the reply needs only Version. OperationPending: activities need no values and errors
+	IfStarted  bool           // OperationSubmit of a signal: refuse it unless the id has a run or an accepted start
+	Remote     bool           // another application sends it: a start owns the run that it begins, and a refused submission is remembered
+	Children   bool           // OperationErase of a bulk action: also the children of the runs; it stays in its process
 }
 
 // Reply is the reply to a request. The operation determines the fields that are set.

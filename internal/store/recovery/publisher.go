@@ -23,6 +23,7 @@ import (
 //  3. The log is trimmed only up to the frames of a publication that has succeeded.
 type Publisher struct {
 	PublisherConfig
+	log         host.Log // of Host, which each request and each step asks
 	identity    host.Identity
 	checkpoints []host.Checkpoint // by the place of a partition in its log group
 
@@ -61,7 +62,7 @@ type logMark struct {
 
 // NewPublisher returns the Publisher of recovered partitions.
 func NewPublisher(c PublisherConfig, recovered []partition.Recovered) *Publisher {
-	p := &Publisher{PublisherConfig: c, identity: c.Host.Identity()}
+	p := &Publisher{PublisherConfig: c, log: c.Host.Log(), identity: c.Host.Identity()}
 	for _, r := range recovered {
 		p.checkpoints = append(p.checkpoints, r.Checkpoint)
 	}
@@ -79,7 +80,7 @@ func (p *Publisher) firstFrame() msg.FrameNumber {
 
 // Room returns the result of host.Log.Room, and then calls WatchRoom.
 func (p *Publisher) Room() error {
-	err := p.Host.Log().Room()
+	err := p.log.Room()
 	p.WatchRoom()
 	return err
 }
@@ -87,7 +88,7 @@ func (p *Publisher) Room() error {
 // WatchRoom asks for a publication if the disk was full since the last call, so that the log can be trimmed. Each loop
 // calls it after a step, because timers and activities make the log grow without a call of Room.
 func (p *Publisher) WatchRoom() {
-	now, before := p.Host.Log().Shortages(), p.shortages.Load()
+	now, before := p.log.Shortages(), p.shortages.Load()
 	if now == before || !p.shortages.CompareAndSwap(before, now) {
 		return
 	}
@@ -108,7 +109,7 @@ func (p *Publisher) Write(loop int, b partition.Batch) {
 	p.checkpoints[int(b.Checkpoint.Partition)/max(p.identity.Groups, 1)] = b.Checkpoint
 	p.logBytes += b.LogBytes
 	if invariant.Mutated(invariant.ApplyPastHole) {
-		_ = p.Host.Log().Trim(b.Checkpoint.Frame) // a failure only hides the planted bug
+		_ = p.log.Trim(b.Checkpoint.Frame) // a failure only hides the planted bug
 	}
 	if !b.Asked {
 		return
@@ -155,7 +156,7 @@ func (p *Publisher) beginRound() {
 	}
 
 	p.awaited = len(p.checkpoints)
-	crowded := p.round.reasons&partition.ReasonRoom != 0 && p.Host.Log().Room() != nil
+	crowded := p.round.reasons&partition.ReasonRoom != 0 && p.log.Room() != nil
 	for loop := range p.Loops {
 		p.Send(loop, partition.Input{Kind: partition.InputBatches, Command: msg.Command{Short: crowded}})
 	}
