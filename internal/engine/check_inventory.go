@@ -103,7 +103,7 @@ func (p *Partition) Inventory(from inventory.Cursor) func() (*inventory.Page, er
 			return false
 		})
 	default:
-		if rest := p.ascend(from.Ref, isUnlisted, func(i *instance) bool { return l.addInstance(p, i, from) }); rest.Kind != "" {
+		if rest := p.ascend(from.Ref, isUnlisted, func(i *instance) bool { return l.addInstance(i, from) }); rest.Kind != "" {
 			l.Next = &inventory.Cursor{Part: inventory.PartState, Ref: rest}
 		}
 	}
@@ -167,7 +167,7 @@ func (l *lister) addDeadLetters(p *Partition, from string) bool {
 }
 
 // addInstance adds the values of an instance that are not before a cursor.
-func (l *lister) addInstance(p *Partition, i *instance, from inventory.Cursor) bool {
+func (l *lister) addInstance(i *instance, from inventory.Cursor) bool {
 	if i.ref != from.Ref {
 		from = inventory.Cursor{Part: inventory.PartState}
 	}

@@ -23,7 +23,7 @@ func hasKind(d Door, name string) bool {
 }
 
 // setFeed is Translate for an operation on a feed.
-func (c *conn) setFeed(ctx context.Context, request *msg.Request, r client.Request) *msg.Error {
+func (c *conn) setFeed(request *msg.Request, r client.Request) *msg.Error {
 	operation := r.Operation
 	r.Operation, r.OneWay = client.Call, false
 	if err := Translate(request, &r, c.retry.Now); err != nil {
@@ -59,7 +59,7 @@ func (c *conn) setFeed(ctx context.Context, request *msg.Request, r client.Reque
 // invokeFeed is Invoke for an operation on a feed.
 func (c *conn) invokeFeed(ctx context.Context, r client.Request) (client.Reply, error) {
 	request := &msg.Request{Traceparent: traceOf(ctx)}
-	if err := c.setFeed(ctx, request, r); err != nil {
+	if err := c.setFeed(request, r); err != nil {
 		return client.Reply{}, clientError(err, false)
 	}
 

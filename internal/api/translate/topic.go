@@ -52,7 +52,7 @@ func changeTopic(ctx context.Context, door Door, send sender, p *Parsed, now fun
 	}
 	r.Hidden = true
 	if p.Operation == client.EraseEvents {
-		return eraseEvents(ctx, door, send, r, p.Key)
+		return eraseEvents(ctx, send, r, p.Key)
 	}
 	age, err := ageIn(p.Body)
 	if err != nil {
@@ -82,7 +82,7 @@ func ageIn(body []byte) (time.Duration, *msg.Error) {
 }
 
 // eraseEvents erases the events before their dead letters, so that the topic makes no further ones.
-func eraseEvents(ctx context.Context, door Door, send sender, r *msg.Request, subject string) (client.Reply, *msg.Error) {
+func eraseEvents(ctx context.Context, send sender, r *msg.Request, subject string) (client.Reply, *msg.Error) {
 	if subject == "" || !utf8.ValidString(subject) {
 		return client.Reply{}, msg.Invalid("the subject is %.100q: name that of the events to erase, in UTF-8", subject)
 	}

@@ -317,7 +317,7 @@ func (s *shell) checkPackages(words []string) error {
 	var integration bool
 	for i := 0; i < len(words); i++ {
 		switch {
-		case words[i] == "-race", words[i] == "-v", words[i] == "-append", strings.HasPrefix(words[i], "-seeds="), strings.HasPrefix(words[i], "-kill-for="):
+		case words[i] == "-race", words[i] == "-v", words[i] == "-rewrite", strings.HasPrefix(words[i], "-seeds="), strings.HasPrefix(words[i], "-kill-for="):
 		case words[i] == "-ldflags=-s":
 		case words[i] == "-hosts": // of the drill in network namespaces
 		case words[i] == "-scale", strings.HasPrefix(words[i], "-nodes="): // of simulated clusters

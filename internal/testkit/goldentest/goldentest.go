@@ -89,13 +89,13 @@ func Pack(t testing.TB, files fs.FS) []byte {
 // Unpack returns a new directory with the files in a result of Pack.
 func Unpack(t testing.TB, text []byte) string {
 	t.Helper()
-	packed, _ := pem.Decode(text)
-	if packed == nil {
-		t.Fatal("the text has no packed files")
+	var packed []byte // without a block, the reader fails
+	if block, _ := pem.Decode(text); block != nil {
+		packed = block.Bytes
 	}
 
 	dir := t.TempDir()
-	archive, err := zip.NewReader(bytes.NewReader(packed.Bytes), int64(len(packed.Bytes)))
+	archive, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
 	if err == nil {
 		err = os.CopyFS(dir, archive)
 	}
