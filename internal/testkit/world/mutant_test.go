@@ -174,9 +174,10 @@ func TestExplorationFindsPlantedBugs(t *testing.T) {
 func TestFailurePrintsACommandThatRepeatsIt(t *testing.T) {
 	defer invariant.Plant(invariant.None)
 	invariant.Plant(invariant.ReleaseEarly)
-	result := run(sorts(1))
-	text := explain(1, result)
-	command := regexp.MustCompile(`repeat with: go test -tags integration ./internal/testkit/world -run 'TestSeeds\$' -seed=1 -only=(\S+) -operations=(\d+) -events`).FindStringSubmatch(text)
+	const seed = 17 // its world shows the bug at once; a late consequence needs most faults before it
+	result := run(sorts(seed))
+	text := explain(seed, result)
+	command := regexp.MustCompile(`repeat with: go test -tags integration ./internal/testkit/world -run 'TestSeeds\$' -seed=17 -only=(\S+) -operations=(\d+) -events`).FindStringSubmatch(text)
 	if command == nil || !strings.Contains(text, "shrunk from") || !strings.Contains(text, "VIOLATION") {
 		t.Fatalf("got %s", text)
 	}
@@ -185,7 +186,7 @@ func TestFailurePrintsACommandThatRepeatsIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	operations, _ := strconv.Atoi(command[2])
-	c, clients, each := sorts(1)
+	c, clients, each := sorts(seed)
 	if again := run(scheduled(c, fault.Schedule{Faults: list, Operations: operations}), clients, each); again.Violation == "" {
 		t.Errorf("the shrunk schedule, %s with %d operations, does not fail", command[1], operations)
 	}
