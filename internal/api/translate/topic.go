@@ -20,13 +20,13 @@ const lettersAtOnce = 32
 
 // ExchangeTopic is Exchange for client.EraseEvents and client.SetTopic.
 func ExchangeTopic(ctx context.Context, d Door, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
-	return changeTopic(ctx, d, func(ctx context.Context, r *msg.Request) msg.Reply { return do(ctx, d, r) }, p, now)
+	return changeTopic(ctx, func(ctx context.Context, r *msg.Request) msg.Reply { return do(ctx, d, r) }, p, now)
 }
 
 // invokeTopic is Invoke for those operations.
 func (c *conn) invokeTopic(ctx context.Context, r client.Request) (client.Reply, error) {
 	var unknown bool
-	answered, err := changeTopic(ctx, c.door, func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
+	answered, err := changeTopic(ctx, func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 		reply, unknown = c.send(ctx, r)
 		return reply
 	}, &Parsed{Request: r, Traceparent: traceOf(ctx)}, c.retry.Now)
@@ -36,7 +36,7 @@ func (c *conn) invokeTopic(ctx context.Context, r client.Request) (client.Reply,
 	return answered, nil
 }
 
-func changeTopic(ctx context.Context, door Door, send sender, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
+func changeTopic(ctx context.Context, send sender, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
 	if err := msg.ValidKey(p.Kind); err != nil {
 		return client.Reply{}, msg.Invalid("invalid name of a topic: %v", err)
 	}
