@@ -184,3 +184,12 @@ func TestTakeRunsOrRefusesAnEvent(t *testing.T) {
 		t.Errorf("got %+v, want a refusal that changes nothing", r)
 	}
 }
+
+func TestFirstCallerOfATurnCounts(t *testing.T) {
+	r := holdfasttest.Turn(func(ctx *holdfast.UpdateContext[int], _ int) (string, error) {
+		return ctx.Caller(), nil
+	}, 0, 0, holdfasttest.Caller("ada"), holdfasttest.Caller("bob"))
+	if r.Err != nil || r.Out != "ada" {
+		t.Errorf("got %q and %v, want ada", r.Out, r.Err)
+	}
+}
