@@ -43,14 +43,14 @@ type Facts struct {
 	Secret msg.Fingerprint // random, and new at each recovery
 
 	// Rules returns, without waiting, the newest rules that the format of the data allows. They never go back.
-	// Nil means msg.RulesUnified.
+	// Nil means msg.RulesNewest.
 	Rules func() msg.Rules
 }
 
 // rules returns the rules for new turns. The fold must not ask.
 func (f *Facts) rules() msg.Rules {
 	if f.Rules == nil {
-		return msg.RulesUnified
+		return msg.RulesNewest
 	}
 	return f.Rules()
 }

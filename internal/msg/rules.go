@@ -21,3 +21,6 @@ const RulesNewest = RulesDefaults
 
 // Unified reports whether the rules include RulesUnified.
 func (r Rules) Unified() bool { return r >= RulesUnified }
+
+// Defaults reports whether the rules include RulesDefaults.
+func (r Rules) Defaults() bool { return r >= RulesDefaults }
