@@ -184,8 +184,8 @@ func (w *World) recover(s storage, p *process) (_ *recovered, err error) {
 
 func (w *World) recoveryOf(code program.Program, h host.Host, epoch msg.Epoch) recovery.Config {
 	facts := engine.Facts{Secret: msg.FingerprintOf(fmt.Sprint(w.config.Seed, w.clock, epoch))}
-	if !w.config.KeepFormat {
-		facts.Rules = func() msg.Rules { return msg.RulesNewest }
+	if w.config.KeepFormat {
+		facts.Rules = func() msg.Rules { return msg.RulesUnified }
 	}
 	return recovery.Config{Facts: facts, Host: h, Description: underOneName(code), Limits: w.config.Limits, Rows: w.rowsOf(epoch)}
 }
