@@ -30,7 +30,7 @@ func (i *instance) shownWorkflow() *msg.Workflow {
 	return &shown
 }
 
-// storedTag returns the msg.RestoredTag of an open promise, or nil.
+// storedTag returns the recorded tag of an open promise, or nil.
 func (i *instance) storedTag(step msg.StepNumber) []byte {
 	f := i.fieldNamed(msg.PromisesField)
 	if f == nil {
@@ -40,15 +40,32 @@ func (i *instance) storedTag(step msg.StepNumber) []byte {
 	return tag
 }
 
+// promiseReply returns a reply with the header of a workflow, and with the tags of its open promises.
+func (i *instance) promiseReply(id msg.InvocationID) msg.Reply {
+	reply := msg.Reply{Invocation: id, Workflow: i.shownWorkflow()}
+	if i.fieldNamed(msg.PromisesField) != nil {
+		reply.State = new(i.snapshot())
+	}
+	return reply
+}
+
 // hasTagOf reports whether an id has the tag of the run's promise with its step. It reads the journal only for
 // a promise that is not open, or for a wrong tag.
-func (i *instance) hasTagOf(id msg.PromiseID) bool {
-	own := i.workflow().Promise(i.ref, id.Step)
+func (i *instance) hasTagOf(id msg.PromiseID, restored msg.Time) bool {
+	w := i.workflow()
+	own := w.Promise(i.ref, id.Step)
 	if own.WithTag(i.storedTag(id.Step)).Tag == id.Tag {
 		return true
 	}
-	step := i.stepNumbered(id.Step)
-	return step != nil && step.Kind == msg.StepPromise && own.WithTag(step.PromiseTag()).Tag == id.Tag
+	if step := i.stepNumbered(id.Step); step != nil {
+		return step.Kind == msg.StepPromise && own.WithTag(step.PromiseTag()).Tag == id.Tag
+	}
+
+	// Local code may hand out an id before its step is recorded. The data remembers a restore for longer than the program does.
+	willHave := func(restored msg.Time) bool {
+		return own.WithTag(msg.OwnTag(w.Seed, w.Run, id.Step, restored)).Tag == id.Tag
+	}
+	return willHave(restored) || willHave(0)
 }
 
 // openPromises writes the new promises of a turn into its record.

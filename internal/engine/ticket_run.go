@@ -466,6 +466,6 @@ func (q permits) confirmStarts() {
 		return
 	}
 	for _, s := range q.takeStarts() {
-		p.out.reply(s.waiter, p.index, msg.Reply{Invocation: s.invocation, Workflow: i.shownWorkflow()})
+		p.out.reply(s.waiter, p.index, i.promiseReply(s.invocation))
 	}
 }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
@@ -97,16 +96,12 @@ func (q request) startReply(id msg.InvocationID) msg.Reply {
 		}
 		return msg.Reply{Invocation: id, Workflow: own}
 	}
-	reply := msg.Reply{Invocation: id}
 	if i := q.p.findInstance(q.Target); i != nil && i.workflow() != nil {
 		if later := q.NotBefore > q.p.now && q.OnConflict == msg.ConflictReplace; !later || i.wasStartedWith(q.Payload) {
-			reply.Workflow = i.shownWorkflow()
-			if slices.ContainsFunc(reply.Workflow.Promises, func(step msg.StepNumber) bool { return len(i.storedTag(step)) > 0 }) {
-				reply.State = new(i.snapshot()) // it has the tags
-			}
+			return i.promiseReply(id)
 		}
 	}
-	return reply
+	return msg.Reply{Invocation: id}
 }
 
 // describe replies with the header of a workflow, or with its result once it has ended.
@@ -318,7 +313,7 @@ func (q request) resolvePromise() {
 	record := p.record(msg.RecordAccept)
 	record.Instance = i.ref
 	switch known := i.workflow(); {
-	case !i.hasTagOf(q.Promise):
+	case !i.hasTagOf(q.Promise, p.checks.fields.RestoredAt()):
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "%s has no such promise: its run has ended, or a restore has lost it", q.Target)})
 		return
 	case known.Status.Ended() || known.Run != q.Promise.Run && !rewind.Kept(q.Promise.Step, q.Promise.Run, i.journal()):

@@ -124,8 +124,8 @@ func (s *Step) AwaitsAttempts() bool { return s.hasFlag(StepCancel, outputAwaite
 // SetAwaitsAttempts makes AwaitsAttempts true for a StepCancel.
 func (s *Step) SetAwaitsAttempts() { s.Output.Body = []byte(outputAwaited) }
 
-// PromiseTag returns the RestoredTag of a StepPromise. It is empty if the promise has the tag of its run.
+// PromiseTag returns the stored tag of a StepPromise. It is empty if the promise has the tag of its run.
 func (s *Step) PromiseTag() []byte { return s.Output.Body }
 
-// SetPromiseTag gives a StepPromise its RestoredTag.
+// SetPromiseTag gives a StepPromise its stored tag.
 func (s *Step) SetPromiseTag(tag []byte) { s.Output.Body = tag }

@@ -844,7 +844,7 @@ type Outcome struct {
 	Accept        *Delivery    // with Unfit: lets the run continue all the same; nil if nothing does
 	Claim         *Claim       // the only result of the turn of a run that is Queued; nil if the code has no queue for it
 
-	PromiseTags map[StepNumber][]byte // of those Promises that have a RestoredTag
+	PromiseTags map[StepNumber][]byte // of those Promises that record their tags
 	Received    []InvocationID        // requests that the code has received, unless RequestsField says so already
 
 	// The small fields stand together, because each turn allocates an Outcome.

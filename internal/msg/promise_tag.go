@@ -2,14 +2,21 @@ package msg
 
 import (
 	"encoding/binary"
+	"fmt"
 	"strconv"
 )
 
-// This file has the tags of the promises that a run makes after a restore. The lost server may have given the same step
-// to another question, so such a promise has a tag of its own. See docs/adr/0134.
+// This file has the tags that promises record. The promise's step has the tag as its output, and PromisesField as its
+// value. A promise without one has the tag of its run. See docs/adr/0243.
 
-// RestoredTag returns the stored form of the tag for the promises of a run in data that was restored at a time.
-// The promise's step has it as its output, and PromisesField as its value.
+// OwnTag returns the stored form of the tag that only one promise has, so that its id gives away no other one.
+// Restored is the time of the data's last restore, or 0: the lost server may have given the same step to another question.
+func OwnTag(seed Fingerprint, run Index, step StepNumber, restored Time) []byte {
+	sum := FingerprintOf("own promise", string(seed[:]), fmt.Sprint(run, step, int64(restored)))
+	return sum[:tagBytes]
+}
+
+// RestoredTag is OwnTag before RulesDefaults. Only promises in restored data record it, and those of a run share it.
 func RestoredTag(seed Fingerprint, restored Time) []byte {
 	sum := FingerprintOf("promise", string(seed[:]), strconv.FormatInt(int64(restored), 10))
 	return sum[:tagBytes]

@@ -595,7 +595,7 @@ type PromiseID struct {
 	Target Ref
 	Run    Index
 	Step   StepNumber
-	Tag    uint64 // see PromiseTag
+	Tag    uint64 // see OwnTag and PromiseTag
 }
 
 // PromiseTag returns the tag in the promise ids of a run with a seed, or 0 if it has none. After a restore another run
@@ -608,7 +608,7 @@ func PromiseTag(seed Fingerprint) uint64 {
 	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
-// Promise returns the id of the promise of a step.
+// Promise returns the id of the promise of a step, with the tag of the run. See WithTag.
 func (w *Workflow) Promise(target Ref, step StepNumber) PromiseID {
 	return PromiseID{Target: target, Run: w.Run, Step: step, Tag: PromiseTag(w.Seed)}
 }

@@ -7,7 +7,7 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 
 // restoring is the part of a run that concerns restores.
 type restoring struct {
-	tags       map[msg.StepNumber][]byte // of promises; see msg.RestoredTag
+	tags       map[msg.StepNumber][]byte // of promises, which a restart opens again
 	fromBackup bool                      // it began before the last restore
 	hasResult  bool                      // a step has returned a value since then
 	warned     bool
@@ -39,19 +39,4 @@ func (r *run) warnOfRepeat() {
 	r.restore.warned = true
 	r.logger().Warn("a run from the backup makes an id that lost work may have had: check its partner for a skipped request",
 		"kind", r.target.Kind, "key", r.target.Key, "step", r.cursor.Steps()+1)
-}
-
-// tagPromise returns the stored tag of the promise in the last step, or nil. It gives a new step its tag.
-func (r *run) tagPromise(step *msg.Step) []byte {
-	if !r.cursor.Replaying() && r.runtime.restored != 0 && r.ids.HasSeed() {
-		step.SetPromiseTag(msg.RestoredTag(r.ids.Seed(), r.runtime.restored))
-	}
-	if len(step.PromiseTag()) == 0 {
-		return nil
-	}
-	if r.restore.tags == nil {
-		r.restore.tags = map[msg.StepNumber][]byte{}
-	}
-	r.restore.tags[r.cursor.Steps()] = step.PromiseTag()
-	return step.PromiseTag()
 }

@@ -408,7 +408,10 @@ func (x *execution) step(ctx flowContext, s *script.Node) (int, error) {
 	case "receive":
 		return withTimeout(ctx, s, x.flowOf(x.named(ctx.ID())).signal.Receive(ctx))
 	case "promise":
-		promise := holdfast.NewPromise[task](ctx)
+		if s.Has("twin") {
+			x.newPromise(ctx)
+		}
+		promise := x.newPromise(ctx)
 		x.promises.Store(ctx.ID(), promise.Ref())
 		return withTimeout(ctx, s, &promise.Future)
 	case "scope", "shield", "guard", "stop":

@@ -42,6 +42,7 @@ type workflowSite struct {
 
 	mu      sync.Mutex
 	records []history.Record
+	secrets []history.Promise
 }
 
 // runWorkflows runs a case, and returns its history.
@@ -245,6 +246,7 @@ func (s *workflowSite) finish() *history.History {
 		}
 		count = len(s.recorded())
 	}
+	h.Promises = s.madePromises()
 	var locks answer.LockPage
 	s.must(s.request("GET /v1/locks", "", &locks))
 	h.Locks = len(locks.Locks)

@@ -24,7 +24,8 @@ func TestAnswerToAPromiseThatIsNotRecordedYetCanBeRepeated(t *testing.T) {
 	p.request(ask(msg.OperationSubmit, ref, msg.HandlerRun, ""))
 	family{plant: p}.pass(time.Minute)
 	answer := ask(msg.OperationResolve, ref, "", `"yes"`)
-	answer.Promise = p.request(ask(msg.OperationDescribe, ref, "", "")).Workflow.Promise(answer.Target, 2)
+	run := p.request(ask(msg.OperationDescribe, ref, "", "")).Workflow
+	answer.Promise = run.Promise(answer.Target, 2).WithTag(msg.OwnTag(run.Seed, run.Run, 2, 0))
 	if err := p.request(answer).Err; err == nil || err.Code != msg.CodeUnavailable {
 		t.Fatalf("got %v before the promise, want unavailable", err)
 	}

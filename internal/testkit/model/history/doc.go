@@ -13,7 +13,8 @@
 //	            meet continues a call with a workflow that waits for the statement greet
 //	Activities  activity (takes, flaky, timeout, local, huge), step, post (Send); a deaf one ignores its context, an
 //	            early one has its effect first; count is a request through ClientFrom, with a heartbeat
-//	Waits       sleep, receive, promise, finish, all, any, select, go, await (the oldest async statement)
+//	Waits       sleep, receive, promise, finish, all, any, select, go, await (the oldest async statement);
+//	            a promise with twin follows another one that is never answered
 //	Scopes      scope (within) stops at its end, or at a stop in it; shield (WithoutCancel); guard is a mutex made of When;
 //	            poll asks whether the oldest async statement is Ready; any statement may have a label
 //	Values      id, rand, now, patch; added and removed name the deployment that changes the code

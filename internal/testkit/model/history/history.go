@@ -64,6 +64,8 @@ type History struct {
 	Letters  []int             // the lines of the statements whose requests are dead letters
 	Locks    int               // the number of keys that are still locked
 
+	Promises []Promise // all ids that the code has got
+
 	// StepErrors has the codes that a run's history shows for the steps of its children, by the name of the run.
 	// Records lack those that arrive after the function has returned.
 	StepErrors map[string][]string
@@ -153,6 +155,7 @@ var laws = []struct {
 	{"no attempt follows the stop of its scope", (*judge).stoppedActivitiesRest},
 	{"a stopped scope starts nothing", (*judge).stoppedScopesStartNothing},
 	{"a stop ends waits", (*judge).stopsEndWaits},
+	{"the id of a promise opens no other", (*judge).promisesHaveOwnTags},
 	{"a stop closes promises", (*judge).stoppedPromisesClose},
 	{"a condition holds when its strand runs", (*judge).guardsExclude},
 	{"a paused or terminated run does nothing", (*judge).stoppedRunsRest},

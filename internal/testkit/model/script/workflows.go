@@ -174,8 +174,11 @@ func (g *workflowGenerator) complete(n *Node, s scope) *Node {
 	case "sleep":
 		n.set("for", g.delay())
 		g.maybe(n, 20, "absolute")
-	case "receive", "promise":
+	case "receive":
 		n.set("for", g.delay())
+	case "promise":
+		n.set("for", g.delay())
+		g.maybe(n, 50, "twin")
 	case "signal":
 		n.set("to", oneOf(g.generator, g.runs...))
 	case "join":
