@@ -112,6 +112,7 @@ func translateCrossing(r Request) (to *call, err error) {
 		return nil, err
 	}
 
+	to.header.Set(crossing.HeaderLossless, "true")
 	separator := "?"
 	if strings.Contains(to.path, "?") {
 		separator = "&"

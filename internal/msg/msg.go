@@ -230,6 +230,7 @@ type Request struct {
 	Status     WorkflowStatus // OperationList: only runs with this status; WorkflowNone means all
 	Parked     bool           // OperationList: only parked runs
 	Exact      bool           // refuse an input with unknown fields
+	Lossless   bool           // refuse an input with a value in an unknown field, until a deployment reads or drops it
 	Anonymous  bool           // a node has made Identity: a repeat by the caller gets another one
 	Hidden     bool           // a node has chosen Target, whose kind is hidden from callers
 	Bare       bool           // OperationWatch: the reply needs only Version. OperationPending: activities need no values and errors

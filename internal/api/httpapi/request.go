@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/tracecontext"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 // Names of headers in canonical form.
@@ -126,6 +127,8 @@ func (h *Handler) readHeader(r *http.Request, asked *translate.Parsed) (err *msg
 		case headerExact:
 			asked.Exact, err = booleanHeader(name, values)
 			asked.ExactFor = nil
+		case crossing.HeaderLossless:
+			asked.Lossless, err = booleanHeader(name, values)
 		default:
 			addHeader(&asked.Request, name, values)
 		}

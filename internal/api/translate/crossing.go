@@ -19,6 +19,7 @@ import (
 // setRemote completes the request of another application, and checks it.
 func (p *Parsed) setRemote(request *msg.Request) *msg.Error {
 	request.Remote = true
+	request.Lossless = p.Lossless
 	if err := crossing.Check(string(p.Operation), p.Wait); err != nil {
 		return msg.Invalid("%v", err)
 	}
@@ -116,7 +117,7 @@ func (c *conn) attemptCrossing(ctx context.Context, r *client.Request) (client.R
 		return encode(report)
 	}
 
-	p := Parsed{Request: *r, Remote: true, Start: r.Crossing.Start, Place: r.Crossing.Place, Restarted: r.Crossing.Restarted, Traceparent: traceOf(ctx)}
+	p := Parsed{Request: *r, Remote: true, Lossless: true, Start: r.Crossing.Start, Place: r.Crossing.Place, Restarted: r.Crossing.Restarted, Traceparent: traceOf(ctx)}
 	result, err := Exchange(ctx, c.door, &p, c.retry.Now)
 
 	// The engine shares the body, and the caller may write to it.

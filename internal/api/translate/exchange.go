@@ -23,6 +23,7 @@ type Parsed struct {
 	Remote        bool          // another application sends it
 	Start         string        // of Cancel: the idempotency key of the start that must own the run; it needs Remote
 	Place         string        // of Start: its place among the starts of its sender; it needs Remote
+	Lossless      bool          // see msg.Request; it needs Remote
 	Restarted     bool          // of Start: a restart has started the child over; it needs Remote
 
 	ExactFor func(kind, handler string) bool // selects inputs that are exact without Exact; may be nil

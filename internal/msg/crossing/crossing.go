@@ -24,6 +24,10 @@ type Marks struct {
 	Restarted bool   // of a start: a restart has started its child over
 }
 
+// HeaderLossless is the header of an HTTP request that sets msg.Request.Lossless. Each request that crosses has it. It is
+// no parameter, because release 0.9.0 would refuse that.
+const HeaderLossless = "Holdfast-Lossless"
+
 // Await is the client.Operation that waits for the end of starts. Its Kind is the workflow, its Body is a [Question],
 // and its reply is a [Report]. With Wait, the server holds it until a start has ended, or for 25 seconds.
 // Within a process, Delay may name a longer time.
