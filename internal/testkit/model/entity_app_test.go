@@ -25,13 +25,17 @@ type order struct{ Line, Amount int }
 // renamedOrder is order after a careless change.
 type renamedOrder struct{ Line, Sum int }
 
+// mendedOrder reads both.
+type mendedOrder struct{ Line, Amount, Sum int }
+
 type input interface {
-	order | renamedOrder
+	order | renamedOrder | mendedOrder
 	plain() order
 }
 
 func (o order) plain() order        { return o }
 func (o renamedOrder) plain() order { return order{o.Line, o.Sum} }
+func (o mendedOrder) plain() order  { return order{o.Line, o.Amount + o.Sum} }
 
 func inputOf[In input](n *script.Node) (in In) {
 	switch in := any(&in).(type) {
@@ -39,6 +43,8 @@ func inputOf[In input](n *script.Node) (in In) {
 		*in = order{n.Line, n.Line}
 	case *renamedOrder:
 		*in = renamedOrder{n.Line, n.Line}
+	case *mendedOrder:
+		*in = mendedOrder{Line: n.Line, Amount: n.Line}
 	}
 	return in
 }
@@ -69,6 +75,8 @@ func (r release) program(s *entitySite) entityProgram {
 		return newEntityApp[renamedState, order](s, r)
 	case "input":
 		return newEntityApp[usualState, renamedOrder](s, r)
+	case "mended":
+		return newEntityApp[usualState, mendedOrder](s, r)
 	}
 	return newEntityApp[usualState, order](s, r)
 }

@@ -197,6 +197,11 @@ func (s *entitySite) restart(n *script.Node) {
 		s.deploy(n)
 	}
 	s.record(exact.Entry{Kind: exact.Start, Since: since})
+	if n.Op == "mend" {
+		s.release.layout, s.unfit = "mended", false
+		s.program = s.release.program(s)
+		s.record(exact.Entry{Kind: exact.Mended})
+	}
 	s.startAll()
 }
 
@@ -277,14 +282,37 @@ func (s *entitySite) redeliver() {
 	if len(letters) == 0 || s.unfit || s.release.deaf {
 		return
 	}
-	l := letters[0]
+	s.redeliverLetter(letters[0])
+}
+
+func (s *entitySite) redeliverLetter(l letter) {
 	s.record(exact.Entry{Kind: exact.Redeliver, Node: l.node, Target: l.Kind + "/" + l.Key})
 	s.must(l.site.request("POST /v1/dead-letters/"+l.ID+"/redeliver", "", nil))
+}
+
+// mend deploys code that reads the inputs from before and after a rename, and redelivers those that were refused.
+// So each message between the two applications has to arrive in the end.
+func (s *entitySite) mend() {
+	s.settle(chainTime)
+	s.expectDelay(retriesTime)
+	s.restart(script.New("mend"))
+	s.settle(retriesTime)
+
+	for _, l := range s.letters() {
+		if strings.Contains(l.Reason, "invalid_argument") {
+			s.redeliverLetter(l)
+			s.settle(pace)
+		}
+	}
 }
 
 // finish lets all work end, and looks at every entity that the case names.
 func (s *entitySite) finish() {
 	s.locked(func() { s.trip = 0 })
+	if s.other != nil && s.release.layout == "input" {
+		s.mend()
+	}
+
 	s.observe("read")
 	s.settle(chainTime)
 	for !s.unfit && s.delay() > 0 && s.now() < 10*time.Minute { // machines with a TTL can stay busy for ever

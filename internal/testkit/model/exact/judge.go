@@ -36,6 +36,7 @@ const (
 	Turn      Kind = "turn"      // a handler of Target has seen Text; Node is set for an event
 	Deploy    Kind = "deploy"    // the code of Node replaces the former one
 	Unfit     Kind = "unfit"     // from now on the code may be unable to read the data, and entities may be parked
+	Mended    Kind = "mended"    // from now on the code reads all data again
 	Start     Kind = "start"     // a server has started, after a stop at Since
 	Quiet     Kind = "quiet"     // nothing keeps the server from work that is due
 	Aged      Kind = "aged"      // several TTLs have passed since the last request
@@ -206,7 +207,7 @@ func concerned(e *Entry, w *world) (targets []string) {
 		case e.Kind == Turn && slices.Contains(in.to, e.Target) && (in.node == e.Node || !in.isEvent()),
 			e.Kind == Answer && in.caller == e.Node.Line,
 			e.Kind == Redeliver && in.node == e.Node,
-			e.Kind == Deploy && !in.deferred && in.ready <= e.At:
+			(e.Kind == Deploy || e.Kind == Mended) && !in.deferred && in.ready <= e.At:
 			targets = append(targets, in.to...)
 		}
 	}
@@ -229,6 +230,8 @@ func (j *judge) after(position int, w *world) []*world {
 		return j.afterTurn(position, w)
 	case Deploy, Unfit:
 		w = j.deploy(w, e)
+	case Mended:
+		w = w.mended()
 	case Start:
 		w = w.started(e, w.unfit || j.root.Contains("hold"))
 	case Redeliver:
@@ -312,10 +315,9 @@ func (j *judge) deploy(w *world, e *Entry) *world {
 	}
 	next.deaf = e.Node.Has("deaf") && !j.root.Has("affinity")
 
-	// Another application refuses an input that it cannot read, so that becomes a dead letter and blocks nothing.
 	for i := range next.pending {
-		if in := &next.pending[i]; in.across != "" && e.Node.Word("rename") == "input" {
-			in.unsure = true
+		if in := &next.pending[i]; in.across != "" && in.rank == 0 && e.Node.Word("rename") == "input" {
+			in.unreadable = true
 		}
 	}
 
@@ -327,6 +329,16 @@ func (j *judge) deploy(w *world, e *Entry) *world {
 		stored.older = append(slices.Clip(stored.older), stored.data)
 		stored.data = stored.data.Migrated(e.Node)
 		next.entities[target] = stored
+	}
+	return next
+}
+
+// mended returns the world in which no input is refused or parked for its type, so each pending one has to run.
+func (w *world) mended() *world {
+	next := w.clone()
+	next.unfit = false
+	for i := range next.pending {
+		next.pending[i].unreadable = false
 	}
 	return next
 }

@@ -32,6 +32,10 @@ type input struct {
 	caller int      // the line of the request that waits for the answer; 0: none
 	across string   // its sender, if that is in the other application
 
+	// unreadable marks an input from the other application whose type has changed on its way. It becomes a dead letter,
+	// unless its target has accepted it before or another request holds it up. Then it waits for code that reads it.
+	unreadable bool
+
 	ready    time.Duration // it must not run before
 	queued   time.Duration // it is in the queue by then
 	deadline time.Duration // 0: none

@@ -20,7 +20,7 @@
 //	Values      id, rand, now, patch; added and removed name the deployment that changes the code
 //	Ends        undo (OnFailure), cleanup, fail (panic); a step with refuse fails, and with tolerate the run goes on
 //	Splits      a run with far is in a second application, and with far at the root so are the ledgers; a crash or restart
-//	            may hit only one side. Only the law about safe restarts reads far
+//	            may hit only one side. Only the laws about accepted and refused restarts read far
 //
 // Invariants:
 //

@@ -141,6 +141,7 @@ var laws = []struct {
 	{"work happens or fails visibly", (*judge).workHappens},
 	{"a restart repeats the failed steps", (*judge).restartRepeatsFailures},
 	{"a safe restart is accepted", (*judge).safeRestartIsAccepted},
+	{"the error of a remote update needs force", (*judge).remoteErrorNeedsForce},
 	{"requests keep their order", (*judge).requestsKeepOrder},
 	{"signals arrive once and in order", (*judge).signalsKeepOrder},
 	{"holders exclude each other", (*judge).holdersExclude},

@@ -182,24 +182,48 @@ func (j *judge) restartRepeatsFailures() string {
 	return ""
 }
 
+// onlyFailure returns the outcome of the last step before a restart, if that is the only one that has failed, and has
+// ended a sequential run. Otherwise it returns nil.
+func (j *judge) onlyFailure(retry *Record) *Record {
+	r := retry.run
+	if r == nil || !isSequential(r) || r.Contains("receive", "promise") || j.mayPark(r) || j.wasDown(0, retry.At) {
+		return nil
+	}
+	if r.Status.Status != "failed" && r.lives == 0 {
+		return nil
+	}
+
+	outcomes := j.all(func(e *Record) bool { return e.Kind == Ended && e.run == r && e.life == 0 && e.index < retry.index })
+	failed := slices.IndexFunc(outcomes, func(e *Record) bool { return e.Error != "" })
+	if retry.life > 0 || failed < 0 || failed != len(outcomes)-1 || outcomes[failed].Node.Has("tolerate") {
+		return nil
+	}
+	return outcomes[failed]
+}
+
+// isRemoteCall reports whether a record is about an update in the other application.
+func (j *judge) isRemoteCall(r *Record) bool {
+	return r.Node.Op == "call" && r.run.isFar() != j.root.Has(script.Far)
+}
+
 // safeRestartIsAccepted is about runs whose last step is the only one that has failed, and was refused.
 func (j *judge) safeRestartIsAccepted() string {
 	for _, retry := range j.of(Command, "retry") {
-		r := retry.run
-		if retry.Error == "" || r == nil || r.Status.Status != "failed" || r.EndedAt >= retry.At || r.lives > 0 || !isSequential(r) {
+		last := j.onlyFailure(retry)
+		if last == nil || retry.Error == "" || retry.run.EndedAt >= retry.At || retry.run.lives > 0 {
 			continue
 		}
-		outcomes := j.all(func(e *Record) bool { return e.Kind == Ended && e.run == r })
-		failed := slices.IndexFunc(outcomes, func(e *Record) bool { return e.Error != "" })
-		if failed < 0 || failed != len(outcomes)-1 || r.Contains("receive", "promise") || j.mayPark(r) {
-			continue
+		if last.Error == Refused && last.Node.Has("refuse") && !j.isRemoteCall(last) || last.Node.Has("huge") {
+			return fmt.Sprintf("%v\n%v", last, retry)
 		}
-		last := outcomes[failed]
+	}
+	return ""
+}
 
-		// The guide asks for --force after the error of a remote update, which may have taken effect.
-		isRemote := last.Node.Op == "call" && r.isFar() != j.root.Has(script.Far)
-		harmless := last.Error == Refused && last.Node.Has("refuse") && !isRemote || last.Node.Has("huge")
-		if harmless && !last.Node.Has("tolerate") && !j.wasDown(0, retry.At) {
+// remoteErrorNeedsForce demands the refusal of a restart after the error of a remote update, which may have taken effect.
+func (j *judge) remoteErrorNeedsForce() string {
+	for _, retry := range j.of(Command, "retry") {
+		if last := j.onlyFailure(retry); last != nil && retry.Error == "" && last.Error == Refused && j.isRemoteCall(last) {
 			return fmt.Sprintf("%v\n%v", last, retry)
 		}
 	}

@@ -55,6 +55,12 @@ func (g *entityGenerator) split() *Node {
 		}
 		keepWithinApplications(root, action, self)
 	}
+
+	// A change of the input's type matters most while messages are between the applications.
+	if g.on("deploy") && g.on("rename") && g.chance(50) {
+		actions := slices.IndexFunc(root.Body, func(n *Node) bool { return n.Op != "state" })
+		root.Body = slices.Insert(root.Body, g.between(actions+1, len(root.Body)), New("deploy", "rename=input"))
+	}
 	return root
 }
 
