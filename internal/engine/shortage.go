@@ -50,7 +50,7 @@ func (q request) refuseNewRun() bool {
 		return false
 	}
 	i := q.p.findInstance(q.Target)
-	answered := i != nil && i.workflow() != nil && (!succeeds(q.OnConflict, i.workflow()) || i.isJoinedBy(q.OnConflict, q.Payload))
+	answered := i != nil && i.workflow() != nil && !i.isReplacedBy(q.OnConflict, q.Marks, q.Payload)
 	return !answered && q.refuseIfShort()
 }
 

@@ -78,7 +78,7 @@ func (in *input) awaitsOwnQueue(w *msg.Workflow, same bool) bool {
 	if w == nil || w.AwaitsPermit() {
 		return true
 	}
-	return (w.Status.Ended() && renews(m, w)) || (succeeds(m.OnConflict, w) && !same)
+	return (w.Status.Ended() && renews(m, w)) || (succeeds(in.target.policyFor(m.OnConflict, m.Marks), w) && !same)
 }
 
 // admitRun writes into a record that a run waits no longer.

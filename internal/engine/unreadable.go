@@ -23,5 +23,5 @@ func (q request) joinsRun() bool {
 		return false
 	}
 	i := q.p.findInstance(q.Target)
-	return i != nil && i.workflow() != nil && i.isJoinedBy(q.OnConflict, q.Payload)
+	return i != nil && i.workflow() != nil && i.isJoinedBy(i.policyFor(q.OnConflict, q.Marks), q.Payload)
 }

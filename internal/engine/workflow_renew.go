@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -18,25 +19,35 @@ func (k *kind) refusalOfStart(policy msg.ConflictPolicy, headers []msg.Header) *
 	return k.Carried.Check(headers)
 }
 
-// policyAt returns the policy that a start has at a run, which may be nil.
-func policyAt(policy msg.ConflictPolicy, w *msg.Workflow) msg.ConflictPolicy {
-	if w == nil {
+// policyFor returns the policy that a start with marks has at the present run, if there is one.
+func (i *instance) policyFor(policy msg.ConflictPolicy, marks msg.Marks) msg.ConflictPolicy {
+	w := i.workflow()
+	switch {
+	case w == nil:
 		return policy
+	case policy == msg.ConflictRenewIfFailed && marks.Remote().Restarted && w.Status == msg.WorkflowFailed:
+		return msg.ConflictRenew // an operator has asked for it, by restarting the children of a run in another application
 	}
-	return policy.At(w.Status)
+	return policy.At(w)
 }
 
-// isJoinedBy reports whether a start is one for the present run.
+// isJoinedBy reports whether a start is one for the present run. The policy is from policyFor.
 func (i *instance) isJoinedBy(policy msg.ConflictPolicy, input msg.Payload) bool {
-	if policy.At(i.workflow().Status) == msg.ConflictRenew {
+	if policy == msg.ConflictRenew {
 		return !i.workflow().Status.Ended()
 	}
 	return i.wasStartedWith(input)
 }
 
-// succeeds reports whether a start that does not join a run takes its place.
+// succeeds reports whether a start that does not join a run takes its place. The policy is from policyFor.
 func succeeds(policy msg.ConflictPolicy, w *msg.Workflow) bool {
-	return policy == msg.ConflictReplace || (policy.At(w.Status) == msg.ConflictRenew && !w.Tombstone)
+	return policy == msg.ConflictReplace || (policy == msg.ConflictRenew && !w.Tombstone)
+}
+
+// isReplacedBy reports whether a start begins a new run in place of the present one.
+func (i *instance) isReplacedBy(policy msg.ConflictPolicy, marks msg.Marks, input msg.Payload) bool {
+	policy = i.policyFor(policy, marks)
+	return succeeds(policy, i.workflow()) && !i.isJoinedBy(policy, input)
 }
 
 // keepPolicy writes a conditional policy into the first delivery of a run that follows another one into a queue. Such
@@ -63,8 +74,8 @@ func startPolicyOf(w *msg.Workflow) msg.ConflictPolicy {
 // that. Clients repeat such a start many times, and would otherwise displace the runs that have done work.
 func (i *instance) makeWayFor(r *msg.Record, start *msg.Message) msg.Lineage {
 	w := i.workflow()
-	isRefused := w != nil && w.Queued && w.Status == msg.WorkflowFailed && w.Err.Code == msg.CodeResourceExhausted
-	if !isRefused || !start.OnConflict.IsConditional() || w.Tombstone || i.entries() > 0 || !w.LineageOrZero().Replaced {
+	isRefused := w != nil && w.IsRefusedStart() && w.Err.Code == msg.CodeResourceExhausted
+	if !isRefused || !start.OnConflict.IsConditional() || i.entries() > 0 {
 		return i.retireRun(r, start.Sender, start.Marks)
 	}
 	return msg.Lineage{Earlier: w.Lineage.Earlier, RestartedBy: msg.OriginOf(start.Sender, start.Marks), Replaced: true}
@@ -84,12 +95,12 @@ func (q request) refusalOfCondition(i *instance) *msg.Error {
 	if err := q.p.kinds[q.Target.Kind].refusalOfStart(policy, q.Headers); err != nil {
 		return err
 	}
-	return q.conflictWithNextRun(i)
+	return cmp.Or(q.conflictWithStandingRun(i), q.conflictWithNextRun(i))
 }
 
 // joinsOpenRun reports whether a renewing start would join the open run of an instance, and not conflict with it.
 func (q request) joinsOpenRun(i *instance) bool {
-	return q.OnConflict != msg.ConflictRejectIfOpen && i.isJoinedBy(q.OnConflict, q.Payload)
+	return q.OnConflict != msg.ConflictRejectIfOpen && i.isJoinedBy(i.policyFor(q.OnConflict, q.Marks), q.Payload)
 }
 
 // conflictWithNextRun returns the conflict of a conditional start with a run that an earlier message is about to begin,
@@ -123,7 +134,7 @@ func (i *instance) nextStart(now msg.Time) *msg.Message {
 		if !i.isStart(m) || (m.Deadline > 0 && now > m.Deadline) {
 			return false
 		}
-		return w == nil || (m.NotBefore <= now && (renews(m, w) || (succeeds(m.OnConflict, w) && !i.isJoinedBy(m.OnConflict, m.Payload))))
+		return w == nil || (m.NotBefore <= now && (renews(m, w) || (i.isReplacedBy(m.OnConflict, m.Marks, m.Payload) && i.standingOutcome(m) == nil)))
 	}
 
 	for n := 0; i.live != nil && n < i.live.queue.Len(); n++ {

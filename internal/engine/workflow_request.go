@@ -63,7 +63,7 @@ func (q request) refuseForWorkflow(h *handler) bool {
 		q.rejectSubmission(i.index, handedOverError(i))
 	case h.Mode == msg.ModeWorkflow:
 		same := i.wasStartedWith(q.Payload)
-		policy := q.OnConflict.At(known.Status)
+		policy := i.policyFor(q.OnConflict, q.Marks)
 		if succeeds(policy, known) || policy == msg.ConflictAttach && same && !known.Tombstone {
 			return false
 		}

@@ -27,8 +27,13 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.joinRepaired(in, w)
 		return
 	}
+	if o := in.target.standingOutcome(m); o != nil {
+		in.repeats = !msg.IsStartConflict(o.Err, m.Target)
+		p.completeInput(in, o)
+		return
+	}
 
-	policy := policyAt(m.OnConflict, w)
+	policy := in.target.policyFor(m.OnConflict, m.Marks)
 	same := w != nil && in.target.isJoinedBy(policy, m.Payload)
 	foreign := in.target.kind.isForeign()
 	ofObject := foreign && m.ReplyTo.Target.Kind == objectKind // any reply frees the run's place in the queue of the object

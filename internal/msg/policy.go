@@ -7,7 +7,7 @@ import "slices"
 // The conditional policies start a new run only after certain ends.
 const (
 	ConflictRejectIfOpen  = ConflictRenew + 1 // refuse while the run is open, and start a new one after its end
-	ConflictRenewIfFailed = ConflictRenew + 2 // start a new run after a failed one, and otherwise act as ConflictAttach
+	ConflictRenewIfFailed = ConflictRenew + 2 // start a new run after one that IsRenewable, and otherwise act as ConflictAttach
 )
 
 var conflictPolicyNames = [...]string{
@@ -41,15 +41,44 @@ func (p ConflictPolicy) Renews() bool { return p >= ConflictRenew }
 // IsConditional reports whether the policy is ConflictRejectIfOpen or ConflictRenewIfFailed.
 func (p ConflictPolicy) IsConditional() bool { return p > ConflictRenew }
 
-// At returns the policy that a conditional one amounts to at a run with a status. It returns any other policy as it is.
-func (p ConflictPolicy) At(status WorkflowStatus) ConflictPolicy {
+// At returns the policy that a conditional one amounts to at a run. It returns any other policy as it is.
+func (p ConflictPolicy) At(w *Workflow) ConflictPolicy {
 	switch {
 	case !p.IsConditional():
 		return p
-	case status == WorkflowFailed, p == ConflictRejectIfOpen && status.Ended():
+	case w.IsRenewable(), p == ConflictRejectIfOpen && w.Status.Ended():
 		return ConflictRenew
 	case p == ConflictRejectIfOpen:
 		return ConflictReject
 	}
 	return ConflictAttach
+}
+
+// IsRenewable reports whether a run has failed, and its error shows no effect that may stand.
+func (w *Workflow) IsRenewable() bool {
+	mayStand := w.Err != nil && (w.Err.Has(CodeOutcomeUnknown) || HasFailedCompensation(w.Err))
+	return w.Status == WorkflowFailed && !mayStand
+}
+
+// IsRefusedStart reports whether a run only stands for a start that a queue has refused or debounced, and that has followed another run.
+func (w *Workflow) IsRefusedStart() bool {
+	if !w.Queued || w.Status != WorkflowFailed || w.Tombstone || !w.LineageOrZero().Replaced {
+		return false
+	}
+	return w.Err.Code == CodeResourceExhausted || w.Err.Code == CodeSuperseded
+}
+
+// StandingRun returns the earlier run that ConflictRenewIfFailed must not repeat although refused starts have followed
+// it, or nil. The list has the runs of an id, oldest first. A restart lifts this with Verdict.Repeats on a refused start.
+func StandingRun(runs []*Workflow) *Workflow {
+	for n, w := range slices.Backward(runs) {
+		switch {
+		case w.IsRefusedStart() && !w.Lineage.Verdict.Repeats:
+		case n == len(runs)-1, w.IsRenewable():
+			return nil
+		default:
+			return w
+		}
+	}
+	return nil
 }

@@ -111,7 +111,7 @@ func TestPanicInACompensationEndsAWorkflowWithPanicFails(t *testing.T) {
 	e := s.engine()
 	i := e.Start("w", "1", "")
 	e.Run()
-	ended(t, i, "panic: panic in workflow w/1: undo")
+	ended(t, i, "panic: panic in workflow w/1; compensation: undo")
 }
 
 func TestContextPanicsAfterTheEndAndInAnswers(t *testing.T) {

@@ -75,7 +75,11 @@ func (r *run) broken(c *coroutine) {
 	if !r.cursor.Replaying() {
 		r.logger().Error("workflow panicked", "kind", r.target.Kind, "key", r.target.Key, "panic", text, "stack", stack)
 	}
-	err := msg.Errorf(msg.CodePanic, "panic in workflow %v: %s", r.target, text)
+	opening := ": "
+	if c.undo.From > 0 && !c.undo.Cleanup && r.rules.Defaults() {
+		opening = msg.LaterCompensation.Opening()
+	}
+	err := msg.Errorf(msg.CodePanic, "panic in workflow %v%s%s", r.target, opening, text)
 	err.Log = attempt.PanicLog(stack.Place)
 
 	// The place changes with each deployment, so compensations must not see it. Earlier advice belongs to the error that the panic replaces.

@@ -153,7 +153,7 @@ func followsRun(start *msg.Message, w *msg.Workflow) bool {
 		isRepaired := w.LineageOrZero().Verdict == msg.VerdictRepaired && start.Marks.Restart().Repeat
 		return w.Status.Ended() && !isRepaired
 	default:
-		return policy == msg.ConflictRenewIfFailed && w.Status == msg.WorkflowFailed
+		return policy == msg.ConflictRenewIfFailed && w.IsRenewable() && !w.IsRefusedStart()
 	}
 }
 

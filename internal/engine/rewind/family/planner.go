@@ -102,7 +102,7 @@ func (p *planner) calleeOf(by caller, call rewind.Call, present *run) callee {
 		return c
 	}
 	c.joined = c.Refused || !p.isOwn(by, c.present)
-	if c.joined {
+	if c.joined && (c.Refused || !c.present.hidesRun) { // the starter of a refused start says nothing about the run that was called
 		c.Cover = rewind.Uncovered
 	}
 	c.superseded = by.supersedes && c.Awaited && !c.joined && (!c.present.status.Ended() || c.present.handedOver)

@@ -16,8 +16,10 @@ func (p *planner) isRenewedByPolicy(c callee) bool {
 		return false
 	case c.policy == msg.ConflictRejectIfOpen: // an open run may have ended by then, and the call fails otherwise
 		return true
+	case c.present.hidesRun: // the call gets the outcome of that run, unless the restart says that it may have been undone
+		return c.Cover != rewind.Uncovered
 	}
-	return c.present.status == msg.WorkflowFailed
+	return c.present.renewable
 }
 
 // isRepaired reports whether an operator has restarted the run of a call with RejectIfOpen that has not succeeded.
@@ -60,6 +62,9 @@ func (p *planner) visitRenewed(c callee) {
 	}
 	if child.status == msg.WorkflowCompleted {
 		p.noteRepeated(child)
+	}
+	if child.hidesRun {
+		p.addVerdict(child, msg.Verdict{Unread: msg.AllRead, Repeats: true})
 	}
 	p.startOver(c, child)
 }

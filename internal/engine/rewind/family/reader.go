@@ -25,6 +25,8 @@ type run struct {
 	kept       []msg.Index // the runs of its id
 	lastStart  msg.Index   // the latest of those that a start has begun, and no restart
 	tombstone  bool
+	renewable  bool // see msg.Workflow.IsRenewable
+	hidesRun   bool // it is a refused start, and its id has a msg.StandingRun
 	cancelling bool
 	handedOver bool
 	hidesIDs   bool // see rewind.MayHideIDs
@@ -95,6 +97,8 @@ func (r *reader) digest(ref msg.Ref, h History, from msg.StepNumber) *run {
 		calls: ledger.Calls(from), entries: len(journal), tombstone: w.Tombstone, cancelling: w.Cancelling,
 		handedOver: w.HandedOver(), hidesIDs: rewind.MayHideIDs(w, journal), once: ledger.Unrepeatables(from, 0, r.once),
 	}
+	found.renewable = w.IsRenewable()
+	found.hidesRun = msg.StandingRun(h.Kept) != nil
 	found.policies = ledger.Policies(from)
 	found.hidesCalls = err != nil || mayFollowPass(found, h, journal)
 	for _, kept := range h.Kept {

@@ -35,7 +35,8 @@
 // Reuses also have only actions on one ID. Each start has a policy and an input:
 //
 //	Starts  open (by a client), call (by a new parent), post (by a handler); retry (the nth open)
-//	Ends    finish (fails), cancel, terminate, leave (cancels the nth parent); crash and stop
+//	Ends    finish (fails; after: a timeout, a doubt, a refund or a refused_refund), cancel, terminate,
+//	        leave (cancels the nth parent); crash and stop
 //
 // The root of mailboxes is a workflow that its signals start. Each action comes after its time:
 //

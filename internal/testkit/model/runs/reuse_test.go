@@ -3,9 +3,11 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -21,12 +23,20 @@ type offer struct {
 	Input  int
 }
 
+// farewell tells a run how to end.
+type farewell struct {
+	Fails bool
+	After string
+}
+
 var (
-	booking = holdfast.NewWorkflow[int, string]("booking")
-	finish  = holdfast.NewSignal[bool](booking, "finish")
-	broker  = holdfast.NewWorkflow[offer, string]("broker")
-	desks   = holdfast.NewEntity[int]("desk")
-	post    = holdfast.NewUpdate[offer, holdfast.Void](desks, "post")
+	booking   = holdfast.NewWorkflow[int, string]("booking")
+	finish    = holdfast.NewSignal[farewell](booking, "finish")
+	stall     = holdfast.NewActivity[holdfast.Void, holdfast.Void]("stall")
+	stallOnce = holdfast.NewActivity[holdfast.Void, holdfast.Void]("stall-once")
+	broker    = holdfast.NewWorkflow[offer, string]("broker")
+	desks     = holdfast.NewEntity[int]("desk")
+	post      = holdfast.NewUpdate[offer, holdfast.Void](desks, "post")
 )
 
 func policyOf(n *script.Node) holdfast.Option { return holdfast.OnConflict(offerOf(n).Policy) }
@@ -40,12 +50,14 @@ func bookingApp(context.Context) *holdfast.App {
 	return holdfast.NewApp("bookings", holdfast.Carry("line"),
 		booking.Handle(func(ctx flow, in int) (string, error) {
 			name := runName(holdfast.HeaderFrom(ctx.Context(), "line"), in)
-			fails, err := finish.Receive(ctx).Await(ctx)
-			if fails {
-				return "", errRefused.Withf("%s", name)
+			end, err := finish.Receive(ctx).Await(ctx)
+			if end.Fails {
+				return "", errors.Join(errRefused.Withf("%s", name), prepareFailure(ctx, end.After))
 			}
 			return name, err
 		}),
+		stall.Handle(holdfast.Plain(awaitTimeout), holdfast.Timeout(moment), holdfast.Retry{Attempts: 2, First: moment}),
+		stallOnce.Handle(holdfast.Plain(awaitTimeout), holdfast.Timeout(moment), holdfast.AtMostOnce()),
 		broker.Handle(func(ctx flow, o offer) (string, error) {
 			return booking.Call(ctx, firstID, o.Input, holdfast.OnConflict(o.Policy))
 		}),
@@ -54,6 +66,29 @@ func bookingApp(context.Context) *holdfast.App {
 			return nil
 		})))
 }
+
+func awaitTimeout(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// prepareFailure does the work after which a run fails, and returns the error of that work.
+func prepareFailure(ctx flow, after string) error {
+	switch after {
+	case script.AfterTimeout:
+		return errorOf(stall.Call(ctx, holdfast.None))
+	case script.AfterDoubt:
+		return errorOf(stallOnce.Call(ctx, holdfast.None))
+	case script.AfterRefund:
+		ctx.OnFailure(func(flow) error { return nil })
+	case script.AfterRefusedRefund:
+		ctx.OnFailure(func(flow) error { return holdfast.ErrDenied })
+	}
+	return nil
+}
+
+// runNames finds the result of runName in the message of an error.
+var runNames = regexp.MustCompile(`run of line \d+ with \d+`)
 
 func runName(line string, input int) string {
 	return fmt.Sprintf("run of line %s with %d", line, input)
@@ -77,7 +112,7 @@ func reuse(s *site) history {
 		pass(time.Second)
 		b.compareStatus(n.Line)
 	}
-	b.end("terminate", false)
+	b.end("terminate", farewell{})
 	for _, compare := range b.atEnd {
 		compare()
 	}
@@ -109,7 +144,7 @@ func (b *booker) act(n *script.Node) {
 		b.shutDown()
 		b.start(bookingApp)
 	default:
-		b.end(n.Op, n.Has("fails"))
+		b.end(n.Op, farewell{n.Has("fails"), n.Word("after")})
 	}
 }
 
@@ -152,7 +187,7 @@ func (b *booker) leave(parent *script.Node) {
 }
 
 // end ends the run, if one is open.
-func (b *booker) end(way string, fails bool) {
+func (b *booker) end(way string, end farewell) {
 	run := b.twin.present
 	if run == nil || run.status != "running" {
 		return
@@ -165,8 +200,9 @@ func (b *booker) end(way string, fails bool) {
 		run.status = "terminated"
 		b.must(booking.Terminate(b.client, firstID))
 	default:
-		run.status = map[bool]string{false: "completed", true: "failed"}[fails]
-		b.must(finish.Submit(b.client, firstID, fails))
+		run.status = map[bool]string{false: "completed", true: "failed"}[end.Fails]
+		run.mayStand = end.Fails && (end.After == script.AfterDoubt || end.After == script.AfterRefusedRefund)
+		b.must(finish.Submit(b.client, firstID, end))
 	}
 }
 
@@ -188,7 +224,7 @@ func (s *site) outcomeOf(result string, err error) string {
 		s.must(err)
 		return result
 	case errors.Is(err, errRefused):
-		return "failed: " + failure.Message
+		return "failed: " + cmp.Or(runNames.FindString(failure.Message), failure.Message)
 	}
 	return failure.Code
 }

@@ -31,6 +31,8 @@ type twinRun struct {
 	line   int // of the start that has begun it
 	input  int
 	status string
+
+	mayStand bool // it has failed with an unknown outcome, or its compensation has failed
 }
 
 // outcome returns the outcome of a start with this run. Nil stands for a refused start.
@@ -63,6 +65,9 @@ func (b *bookingTwin) start(n *script.Node, line int) *twinRun {
 	effect := begins
 	if b.present != nil {
 		effect = reactions[n.Word("policy")][b.present.status]
+		if n.Word("policy") == script.RenewIfFailed && b.present.mayStand {
+			effect = attaches
+		}
 	}
 
 	switch {

@@ -12,6 +12,14 @@ const (
 	RenewIfFailed = "renew_if_failed"
 )
 
+// The events after which a run of a reused ID fails.
+const (
+	AfterTimeout       = "timeout"        // of an ordinary activity
+	AfterDoubt         = "doubt"          // the timeout of an activity with AtMostOnce
+	AfterRefund        = "refund"         // a compensation succeeds
+	AfterRefusedRefund = "refused_refund" // a compensation fails
+)
+
 // policy may give a child a conditional policy.
 func (g *runGenerator) policy(child *Node, percent int) {
 	g.maybe(child, percent, "policy", oneOf(g.generator, RejectIfOpen, RenewIfFailed))
@@ -19,7 +27,7 @@ func (g *runGenerator) policy(child *Node, percent int) {
 
 // reuse generates starts of one ID by clients, parents and handlers, and ends its runs in all four ways.
 func (g *runGenerator) reuse(root *Node) {
-	g.need("open", "finish", "fails")
+	g.need("open", "finish", "fails", "after")
 	g.maybe(root, 50, "disk", 20)
 	root.Body = g.several(6, 18, func() *Node {
 		n := g.pick(reuseActions)
@@ -34,7 +42,9 @@ func (g *runGenerator) reuse(root *Node) {
 			n.set("policy", oneOf(g.generator, RejectIfOpen, RejectIfOpen, RenewIfFailed, RenewIfFailed, "attach", "reject"))
 			n.set("input", g.between(1, 2))
 		case "finish":
-			g.maybe(n, 60, "fails")
+			if g.maybe(n, 70, "fails") {
+				g.maybe(n, 60, "after", oneOf(g.generator, AfterTimeout, AfterDoubt, AfterRefund, AfterRefusedRefund))
+			}
 		case "retry", "leave":
 			n.set("n", g.between(0, 9))
 		}
