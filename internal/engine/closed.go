@@ -14,7 +14,8 @@ import (
 
 // This file ends the activities of a run that has stopped its work (docs/adr/0119). Each gets an outcome
 // as soon as no function runs for it. The run bounds its wait, and then ends the others itself.
-// It also ends the activities and promises of a stopped scope (docs/adr/0158). The engine bounds the wait for those.
+// It also ends the activities and promises of a stopped scope (docs/adr/0158), and the activities of a cancelled run
+// (docs/adr/0238). The engine bounds the wait for those.
 
 // inheritedPause is the time between two looks at a closed activity that an earlier owner may still run.
 // Its run ends it before.
@@ -72,7 +73,7 @@ func (a activity) neededBy() (first msg.Time) {
 }
 
 // closeActivities ends the closed ones among some activities that wait for an attempt. With recall, it ends the
-// contexts of those that run.
+// contexts of those that run, now or after their grace.
 func (f runRecord) closeActivities(tasks []*task, recall bool) {
 	p, i := f.p, f.i
 	for _, t := range tasks {
@@ -82,18 +83,58 @@ func (f runRecord) closeActivities(tasks []*task, recall bool) {
 			p.timers.Disarm(t.timer)
 			a.scheduleAt(atOnce)
 		case recall:
-			t.recalled = true
-			p.out.interrupt(&msg.TaskRun{Target: i.ref, Task: t.Task, Recalled: true})
-			if t.StoppedAt != 0 {
-				p.timers.Disarm(t.timer)
-				a.scheduleAt(max(t.givenUpAt(), atOnce))
-			}
+			a.recall()
 		}
 	}
 }
 
-// endClosed ends a closed activity in place of its next attempt, or gives up the running attempt of a stopped one.
+// recall ends the context of a requested attempt. Within the grace it only withdraws an attempt that has not begun.
+func (a activity) recall() {
+	p := a.p
+	spared := a.hasGrace()
+	a.recalled = a.recalled || !spared
+	p.out.interrupt(&msg.TaskRun{Target: a.i.ref, Task: a.Task, Recalled: true, Spared: spared})
+	if a.StoppedAt == 0 {
+		return
+	}
+
+	next := a.givenUpAt()
+	if spared {
+		next = a.StoppedAt
+	}
+	p.timers.Disarm(a.timer)
+	a.scheduleAt(max(next, atOnce))
+}
+
+// hasGrace reports whether the run is cancelled, and a running attempt may still finish undisturbed.
+func (a activity) hasGrace() bool { return a.StoppedAt > a.p.now }
+
+// sendsHeartbeats reports whether the function of a task is known to send heartbeats. It has then chosen the
+// points at which it can stop, and needs no grace.
+func sendsHeartbeats(t *msg.Task) bool { return t.Heartbeat > 0 || len(t.Detail.Body) > 0 }
+
+// recordHeartbeat records the detail of a heartbeat, which also ends the grace.
+func (a activity) recordHeartbeat(detail msg.Payload) {
+	next := a.Task
+	next.Detail = detail
+	a.changed = a.p.now
+	if !a.hasGrace() {
+		a.recordTask(next)
+		return
+	}
+
+	next.StoppedAt = a.p.now
+	a.recordTask(next)
+	a.recall()
+}
+
+// endClosed ends a closed activity in place of its next attempt. It recalls the running attempt of a stopped one
+// at the end of its grace, and later gives it up.
 func (a activity) endClosed() {
+	if a.running && a.p.now < a.givenUpAt() {
+		a.recall()
+		return
+	}
 	if a.running {
 		err := msg.Errorf(msg.CodeCancelled, "activity %s was stopped, and attempt %d has not returned in time", a.Activity, a.Attempt)
 		a.p.reportAbout(a.i.ref, msg.HandlerRun, msg.Unheard{Kind: msg.UnheardStopped, Reason: err.Message})
@@ -142,7 +183,7 @@ func (t *task) noteReturn(set *timers.Set[*Partition]) {
 	}
 }
 
-// stops is the record of a turn, for the steps in it that stop scopes.
+// stops is the record of a turn, for its cancellation and the steps in it that stop scopes.
 type stops struct {
 	*msg.Record
 	i   *instance
@@ -158,18 +199,35 @@ func (f stops) write(o *msg.Outcome) (earlier []*task) {
 			earlier = append(earlier, f.writeStop(s, o.Promises)...)
 		}
 	}
+
+	// A scope's stop acts at once, so it comes last and replaces the grace of a cancellation in the same turn.
+	var cancelled []*task
 	for _, step := range o.Drain {
-		if t := f.i.task(msg.TaskName{Run: f.w.Run, Step: step}); t != nil {
-			earlier = append(earlier, t)
+		// The turn may have got the outcome after the cancellation. Written again, the task would get a second one.
+		t := f.i.task(msg.TaskName{Run: f.w.Run, Step: step})
+		if t != nil && !slices.Contains(f.TasksEnded, t.Name()) {
+			cancelled = append(cancelled, t)
+			f.writeStopped(t, o.Grace && !sendsHeartbeats(&t.Task))
 		}
 	}
 	for _, t := range earlier {
-		next := t.Task
-		f.markStopped(&next)
-		next.Due = min(t.Due, f.now)
-		f.Tasks = append(f.Tasks, next)
+		f.writeStopped(t, false)
 	}
-	return earlier
+	return append(earlier, cancelled...)
+}
+
+// writeStopped writes a task of an earlier turn as stopped.
+func (f stops) writeStopped(t *task, grace bool) {
+	next := t.Task
+	f.markStopped(&next)
+	if grace {
+		next.StoppedAt = f.now.Add(msg.StopFinishTime)
+	}
+	if t.StoppedAt != 0 {
+		next.StoppedAt = min(next.StoppedAt, t.StoppedAt)
+	}
+	next.Due = min(t.Due, f.now)
+	f.Tasks = append(f.Tasks, next)
 }
 
 // markStopped marks a task of the record as stopped.
@@ -183,7 +241,7 @@ func (f stops) markStopped(t *msg.Task) {
 	}
 }
 
-// isStopped reports whether the stop of its scope has closed a task. Such a task may lack its input.
+// isStopped reports whether its scope or a cancellation has closed a task. Such a task may lack its input.
 func isStopped(t *msg.Task) bool { return t.StoppedAt != 0 && endsWithRun(t) }
 
 // writeStop is write for one step, but does not write the tasks that it returns. The new tasks and promises

@@ -12,9 +12,6 @@ import (
 // This file carries cancellations, signals and callers over the tail call of a workflow. See
 // docs/adr/0052.
 
-// inherited is the Name of a cancellation that an earlier run has received.
-const inherited = "inherited"
-
 // hopsMax bounds the runs that pass one signal on. Ended runs may name each other as their next.
 const hopsMax = 256
 
@@ -22,7 +19,7 @@ const hopsMax = 256
 // run gets that request before its first step.
 func beginning(start msg.Delivery, cancelling bool) []msg.Delivery {
 	if cancelling && !invariant.Mutated(invariant.DropCancelAtTail) {
-		return []msg.Delivery{start, {Kind: msg.DeliveryCancel, Name: inherited}}
+		return []msg.Delivery{start, {Kind: msg.DeliveryCancel, Name: msg.InheritedCancellation}}
 	}
 	return []msg.Delivery{start}
 }
@@ -54,7 +51,7 @@ func (i *instance) knowsCancellation() bool {
 // ignoresCancellation reports whether a run that makes a tail call has inherited a cancellation.
 // None of its waits would block, so a loop that ignores errors would spin for ever.
 func (f runRecord) ignoresCancellation() bool {
-	return f.w.Cancelling && f.i.hasCancellation(func(name string) bool { return name == inherited })
+	return f.w.Cancelling && f.i.hasCancellation(func(name string) bool { return name == msg.InheritedCancellation })
 }
 
 // handOver writes the tail call of another instance, and the signals that the run has not

@@ -280,10 +280,7 @@ func (p *Partition) stepHeartbeat(c *msg.Command) {
 	case c.Task.Calls != nil:
 		p.deadlocks.searchFromCalls(a, *c.Task.Calls)
 	case !a.refuseDetail(c.Task.Output):
-		next := a.Task
-		next.Detail = c.Task.Output
-		a.changed = p.now
-		a.recordTask(next)
+		a.recordHeartbeat(c.Task.Output)
 	}
 }
 

@@ -874,6 +874,7 @@ type Outcome struct {
 	AwaitsFinish bool       // see Entry
 	NoneReceived bool       // see Entry
 	Recall       bool       // end the contexts of the running attempts of Closed
+	Grace        bool       // a cancellation has caused Drain, so running attempts keep their contexts for StopFinishTime
 	Unmarked     bool       // the journal has a step of a compensation without Step.Undo
 	Unfit        bool       // with Fault: the journal does not fit the code
 	Closed       StepNumber // see Workflow; each of those activities gets an outcome. 0 means unchanged

@@ -232,8 +232,11 @@ type Delivery struct {
 	By         *Origin  // of a signal, a request to stop, a restart, or an outcome from outside; may be nil
 	Restart    *Restart // DeliveryRestart; nil in journals of earlier versions
 	Headers    []Header // of a start or a starting signal: the carried ones; they need ReaderRules
-	Marks      Marks    // of a start: its place while the run is in a queue, and those that a deputy needs
+	Marks      Marks    // of a start: its place while the run is in a queue. Of a start or a cancellation: those that a deputy needs
 }
+
+// InheritedCancellation is the Name of a DeliveryCancel that an earlier run or pass has received. It is stored.
+const InheritedCancellation = "inherited"
 
 // Retries describes the failed attempts of an activity before its last one.
 type Retries struct {
@@ -465,7 +468,7 @@ type Task struct {
 	Handler     string     // of the entity that receives the outcome; empty if a workflow does, or none
 	Claim       *Claim     // each attempt needs a permit; nil means none does
 	Nonce       uint64     // takes the place of Run in the token; 0 in tasks from before ReaderFacts
-	StoppedAt   Time       // of the stop of its scope, after which no attempt begins; 0 means none
+	StoppedAt   Time       // not 0: a scope or a cancellation has stopped it, and no attempt begins. The context of a running one ends at this time
 	ScopeTimer  StepNumber // the timer that stops its scope; no attempt begins while that is overdue; 0 means none
 	Streams     []Ref      // the keys that earlier attempts have opened; at most StreamsMax
 }
@@ -500,6 +503,7 @@ type TaskRun struct {
 	Blamed    bool      // the engine has counted crashes against the task, so it needs the Survival; false in a worker
 	Unwanted  bool      // with Ticket: the task has ended. The runner does not begin the attempt, and interrupts one that it adopts
 	Recalled  bool      // EffectInterrupt: the task waits for the attempt, so the runner reports an outcome when the function has returned
+	Spared    bool      // with Recalled: an attempt that has begun keeps its context
 	NeededBy  Time      // a timer of its run may then end the wait for it; 0 means none. It is only a hint for pacing and the crash pause
 
 	FieldLog *FieldLog // of the log group; nil in a worker

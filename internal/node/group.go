@@ -168,6 +168,7 @@ type activities interface {
 	Submit([]*msg.TaskRun)
 	Interrupt(msg.TaskID)
 	Recall(msg.TaskID)
+	RecallWaiting(msg.TaskID)
 	LacksRoom(msg.TaskID) bool
 	RunningFor(msg.TaskID) (time.Duration, bool)
 	deadlock.Runner

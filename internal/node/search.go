@@ -143,9 +143,12 @@ func (s *search) interrupt(g *group, r *msg.TaskRun) {
 			g.activities.Submit([]*msg.TaskRun{waiting})
 		}
 	}
-	if r.Recalled {
+	switch {
+	case r.Spared:
+		g.activities.RecallWaiting(r.ID())
+	case r.Recalled:
 		g.activities.Recall(r.ID())
-	} else {
+	default:
 		g.activities.Interrupt(r.ID())
 	}
 }

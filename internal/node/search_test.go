@@ -58,8 +58,9 @@ func (r *searchRig) Submit(runs []*msg.TaskRun) {
 	}
 }
 
-func (*searchRig) Interrupt(msg.TaskID) {}
-func (*searchRig) Recall(msg.TaskID)    {}
+func (*searchRig) Interrupt(msg.TaskID)     {}
+func (*searchRig) Recall(msg.TaskID)        {}
+func (*searchRig) RecallWaiting(msg.TaskID) {}
 
 func (r *searchRig) request(runs ...*msg.TaskRun) { r.group.search.submitTasks(r.group, runs) }
 

@@ -11,6 +11,15 @@ func (p *Pool) Recall(task msg.TaskID) {
 	p.recall(task)
 }
 
+// RecallWaiting is Recall, but leaves an attempt alone that has begun.
+func (p *Pool) RecallWaiting(task msg.TaskID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if a := p.attempts[task]; a != nil && a.state == stateWaiting {
+		p.recall(task)
+	}
+}
+
 // recall is Recall for a caller that holds the lock.
 func (p *Pool) recall(task msg.TaskID) {
 	switch a := p.attempts[task]; {
@@ -26,3 +35,6 @@ func (p *Pool) recall(task msg.TaskID) {
 
 // Recall is Pool.Recall.
 func (s *Scope) Recall(task msg.TaskID) { s.pool.Recall(task) }
+
+// RecallWaiting is Pool.RecallWaiting.
+func (s *Scope) RecallWaiting(task msg.TaskID) { s.pool.RecallWaiting(task) }

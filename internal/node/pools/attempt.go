@@ -50,6 +50,7 @@ type attempt struct {
 	expiry   *timer
 	silent   bool // it has had its outcome, or none is wanted
 	recalled bool // its context ends, and it does not run anew
+	last     bool // it keeps its context, but does not run anew
 	givenUp  bool // by the engine, with its step
 	lost     bool // it may have run on a worker, without an outcome
 	asked    bool // for the consent to begin, which it has not returned
@@ -188,7 +189,7 @@ func (a *attempt) again(began bool, ago time.Duration) {
 		a.returnConsent()
 	}
 
-	if a.recalled && !a.silent {
+	if (a.recalled || a.last) && !a.silent {
 		a.answerRecall()
 	}
 	if a.isUsedUp() && !a.silent {

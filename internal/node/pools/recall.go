@@ -9,6 +9,11 @@ func (g *Group) Stop(r *msg.TaskRun) {
 		return
 	}
 
+	if r.Spared && (a.stage == stageHeld || a.stage == stageInherited) {
+		a.last = true
+		return
+	}
+
 	a.givenUp = true
 	if !r.Recalled {
 		g.Interrupt(r.ID())

@@ -308,7 +308,7 @@ func (h *holding) returned(later bool) {
 		s.full[place] = true
 		s.group.after(restTime, func() { s.full[place] = false })
 		a.again(false, 0)
-	case later && !a.silent && !a.recalled:
+	case later && !a.silent && !a.recalled && !a.last:
 		// A worker runs only one suspect at a time, so this one waits aside while its line goes on.
 		a.rest()
 	default:

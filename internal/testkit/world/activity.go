@@ -221,7 +221,7 @@ func (a *activities) interruptAll() {
 // recall ends the context of a task's attempt, which keeps its outcome. One that has not begun has its outcome at once.
 func (a *activities) recall(r *msg.TaskRun) {
 	switch one := a.current[r.ID()]; {
-	case one == nil:
+	case one == nil, one.code != nil && r.Spared:
 	case one.code != nil:
 		one.code.interrupt()
 	default:

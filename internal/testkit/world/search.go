@@ -49,7 +49,9 @@ func (s *search) interrupt(g *group, r *msg.TaskRun) {
 	if waiting := s.gate.Interrupt(r); waiting != nil {
 		g.activities.submit(waiting)
 	}
-	g.activities.requestCancel(r)
+	if !r.Spared {
+		g.activities.requestCancel(r)
+	}
 	if r.Recalled {
 		g.activities.recall(r)
 	} else {

@@ -119,10 +119,22 @@ func (w *Writer) DrainActivity(step msg.StepNumber) {
 	}
 }
 
+// FinishActivity is DrainActivity, but a running attempt gets some time before its context ends. A turn uses only one of the two.
+func (w *Writer) FinishActivity(step msg.StepNumber) {
+	if o := w.outcome; o != nil {
+		o.Drain, o.Grace = append(o.Drain, step), true
+	}
+}
+
 // RevokeStops takes back each StopActivity and DrainActivity of the turn.
 func (w *Writer) RevokeStops() {
-	if o := w.outcome; o != nil {
-		o.Stop, o.Drain = nil, nil
+	o := w.outcome
+	if o == nil {
+		return
+	}
+	o.Stop = nil
+	if !o.Grace {
+		o.Drain = nil
 	}
 }
 
