@@ -112,6 +112,11 @@ func (p *Plan) Check(now msg.Time) error {
 	if _, _, err := p.Next(now); err != nil {
 		return err
 	}
+	if p.Repeat != nil {
+		if err := checkDays(*p.Repeat); err != nil {
+			return err
+		}
+	}
 	return p.Policy.check()
 }
 

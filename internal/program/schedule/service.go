@@ -110,7 +110,6 @@ func invocationError(run *call, err *msg.Error) string {
 // services is the program of NewProgram.
 type services struct {
 	description program.Description
-	adviser     *Adviser
 }
 
 var _ program.Program = services{}
@@ -118,7 +117,7 @@ var _ program.Program = services{}
 // NewProgram returns the program that adds a directory to the description of an application. It also serves the
 // schedules if the application has no workflows.
 func NewProgram(app program.Description, d invoke.Directory) program.Program {
-	s := services{program.Description{App: "schedules", Services: d, Kinds: []msg.Kind{Kind()}}, new(Adviser)}
+	s := services{program.Description{App: "schedules", Services: d, Kinds: []msg.Kind{Kind()}}}
 	for n := range app.Kinds {
 		if app.Kinds[n].Name == program.ScheduleKind {
 			s.description.Kinds = nil
@@ -131,11 +130,9 @@ func NewProgram(app program.Description, d invoke.Directory) program.Program {
 func (s services) Describe() program.Description { return s.description }
 
 // Turn implements program.Program.
-func (s services) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+func (s services) Turn(_ context.Context, t *msg.Turn) *msg.Outcome {
 	if IsOfService(t.Message.Target.Key) {
-		o := ServiceTurn(t, s.description.Services)
-		s.adviser.Review(ctx, t, o)
-		return o
+		return ServiceTurn(t, s.description.Services)
 	}
 	return Turn(t, nil, func(workflow string, _ msg.Payload) *msg.Error { return NoWorkflow(workflow) })
 }

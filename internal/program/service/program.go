@@ -46,8 +46,6 @@ type Program struct {
 	queues                            queue.Program
 	queuedActivities, queuedWorkflows map[string]*InQueue // by name
 
-	scheduleAdviser schedule.Adviser
-
 	app     *App
 	courier *courier.Courier // nil: the app has no Remote
 	routed  bool             // it has a courier, or is made of several apps
@@ -252,7 +250,7 @@ func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	m := t.Message
 	if m.Target.Kind == program.ScheduleKind && p.schedules != nil {
-		return p.scheduleTurn(ctx, t)
+		return p.scheduleTurn(t)
 	}
 	k := p.kinds.Get(m.Target.Kind)
 	if k == nil && m.Target.Kind == msg.QueueKind {

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -80,15 +79,12 @@ func (p *Program) planned(key string) []byte {
 // UseServices lets schedules start the handlers of services. It must precede the first turn.
 func (p *Program) UseServices(d invoke.Directory) { p.services = d }
 
-func (p *Program) scheduleTurn(ctx context.Context, t *msg.Turn) (o *msg.Outcome) {
+func (p *Program) scheduleTurn(t *msg.Turn) *msg.Outcome {
 	key := t.Message.Target.Key
 	if schedule.IsOfService(key) {
-		o = schedule.ServiceTurn(t, p.services)
-	} else {
-		o = schedule.Turn(t, p.schedules[key], p.refuseStart)
+		return schedule.ServiceTurn(t, p.services)
 	}
-	p.scheduleAdviser.Review(ctx, t, o)
-	return o
+	return schedule.Turn(t, p.schedules[key], p.refuseStart)
 }
 
 // refuseStart returns why the code cannot start a workflow with an input, or nil.

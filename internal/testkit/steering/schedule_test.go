@@ -17,12 +17,11 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/holdfasttest"
-	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/server"
 )
 
 // Goal: ScheduleStatus never passes a wrong input for the stored one, RunScheduleIfIdle decides in the schedule's turn, and
-// a rule that looks like "the first Monday" gets a warning.
+// a rule that looks like "the first Monday" is refused.
 
 // boxCodec puts JSON behind a prefix, and encodes an empty job as no bytes.
 type boxCodec struct{}
@@ -151,13 +150,10 @@ func TestRequestsIfIdleStartOneRunThroughFaults(t *testing.T) {
 	}, holdfasttest.AllFaults(), holdfasttest.Seeds(20))
 }
 
-func TestWeekWithAWeekdayGetsANoteAndOneWarningForEachWorkflow(t *testing.T) {
+func TestWeekWithAWeekdayIsRefused(t *testing.T) {
 	t.Parallel()
-	stored := holdfast.NewWorkflow[int, int]("stored")
-	right := holdfast.NewWorkflow[int, int]("right")
-	declared := holdfast.NewWorkflow[int, int]("declared")
-	n := serve(t, holdfast.NewApp("rules", stored.Handle(idle[int]), right.Handle(idle[int]).Schedule("a", holdfast.Cron("0 9 * * MON#1"), 0),
-		declared.Handle(idle[int]).Schedule("a", holdfast.Cron("0 9 1-7 * MON"), 0).Schedule("b", holdfast.Cron("0 9 8-14 * MON"), 0)), server.Config{})
+	report := holdfast.NewWorkflow[int, int]("report")
+	n := serve(t, holdfast.NewApp("rules", report.Handle(idle[int])), server.Config{})
 	c := n.Client().With(bounded(t))
 
 	for rule, meant := range map[string]string{
@@ -165,23 +161,19 @@ func TestWeekWithAWeekdayGetsANoteAndOneWarningForEachWorkflow(t *testing.T) {
 		"0 9 22-28 * THU": "THU#4", "0 9 25-31 * FRI": "FRI#L", "0 9 1-7,15-21 * SAT": "SAT#1", "0 9 1-7 * WED#1": "WED#1",
 		"0 0 1,15 * MON": "", "0 9 * * MON#1": "", "0 9 1-7 * *": "", "0 9 1-6,L * MON": "", "0 9 1-7 * */7": "", "0 9 1-14/2 * MON": "", "@weekly": "",
 	} {
-		workflow, name := stored, "stored"
-		if meant == "" {
-			workflow, name = right, "right"
-		}
-		must(t, workflow.PutSchedule(c, rule, holdfast.Cron(rule), 0))
-		reply, err := n.Client().Conn().Invoke(c, client.Request{Operation: client.DescribeSchedule, Kind: name, Key: rule})
-		must(t, err)
-		var shown answer.Schedule
-		must(t, json.Unmarshal(reply.Body, &shown))
-		if !strings.Contains(shown.Note, meant) || (meant == "") != (shown.Note == "") {
-			t.Errorf("%s: got the note %q, want %q", rule, shown.Note, meant)
-		}
-	}
+		declared := holdfast.NewApp("rules", report.Handle(idle[int]).Schedule("a", holdfast.Cron(rule), 0)).Validate()
+		put := report.PutSchedule(c, rule, holdfast.Cron(rule), 0)
+		_, described := n.Client().Conn().Invoke(c, client.Request{Operation: client.DescribeSchedule, Kind: "report", Key: rule})
 
-	for name, want := range map[string]int{"stored": 1, "declared": 1, "right": 0} {
-		if got := strings.Count(n.log.String(), `matches either" kind=`+name); got != want {
-			t.Errorf("%s: got %d warnings, want %d:\n%s", name, got, want, n.log)
+		if meant == "" {
+			must(t, errors.Join(declared, put, described))
+			continue
+		}
+		if declared == nil || !strings.Contains(declared.Error(), meant) {
+			t.Errorf("%s: Validate got %v, want an error with %s", rule, declared, meant)
+		}
+		if !errors.Is(put, holdfast.ErrInvalidArgument) || !strings.Contains(put.Error(), meant) || described == nil {
+			t.Errorf("%s: got %v and then %v, want a refusal with %s and no schedule", rule, put, described, meant)
 		}
 	}
 }
