@@ -14,11 +14,12 @@ import (
 const (
 	unusedWhenText    = "When only returns a future, and does not wait: call Await on it"
 	unusedReceiveText = "Receive only returns a future, and neither waits nor takes anything: call Await on it"
+	unusedStartText   = "an activity whose future is dropped is stopped when the run ends, and may never begin: await it, or use Send"
 	lostSignalText    = "Ready takes a signal or request, which is lost because the body awaits another Receive: " +
 		"keep the future in a variable, and await that"
 )
 
-// misusedFutures reports the futures of When and Receive that code drops.
+// misusedFutures reports the futures of When, Receive and activities that code drops.
 func (s *survey) misusedFutures(allowed *allowances) (found []analysis.Diagnostic) {
 	report := func(at ast.Node, text string) {
 		if text != "" && !allowed.silence(at.Pos()) {
@@ -44,10 +45,13 @@ func (s *survey) misusedFutures(allowed *allowances) (found []analysis.Diagnosti
 // unusedFuture returns the finding for an expression whose value is dropped, or "". Timers and promises are left alone:
 // they are steps, so removing one could park open runs.
 func (s *survey) unusedFuture(e ast.Expr) string {
-	if call, ok := ast.Unparen(e).(*ast.CallExpr); ok && is(s.callee(call), root, "When") {
+	switch call, ok := ast.Unparen(e).(*ast.CallExpr); {
+	case !ok:
+	case s.callsOneOf(call, "When"):
 		return unusedWhenText
-	}
-	if s.signalOf(e) != nil {
+	case s.callsOneOf(call, "Activity.Start"):
+		return unusedStartText
+	case s.signalOf(e) != nil:
 		return unusedReceiveText
 	}
 	return ""
