@@ -70,8 +70,10 @@ func (c *ClientContext) invokeAs(r *client.Request, reads bool) (client.Reply, e
 	if err := service.CheckConditions(r, false); err != nil {
 		return client.Reply{}, received(err)
 	}
+	if err := service.CheckGuarantees(r, false); err != nil {
+		return client.Reply{}, received(err)
+	}
 	service.AddHeaders(c.Context, r)
-	service.ReportIgnored(c.Context, r, false)
 	reply, key, err := c.invokeWithKey(r, reads)
 	if err != nil {
 		err = c.markIfRead(err, reads || !r.Operation.Changes() && r.Operation != client.WriteStream)

@@ -13,7 +13,7 @@ import (
 func (f runRecord) addLineage(m *msg.Message) {
 	l := f.w.Lineage
 	if l != nil || f.w.Follows {
-		f.addRenewedAt(m)
+		f.markLaterStart(m)
 	}
 	if l == nil {
 		return

@@ -84,6 +84,7 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 		f.lendLocks(m)
 	}
 	f.addLineage(m)
+	f.spareOwnChild(m, o.Steps)
 	p.channels.Send(f.Record, m, p.partitionOf(tail.Target, tail.Affinity))
 	f.sendSignals(tail.Target, f.carry(o.Begin))
 

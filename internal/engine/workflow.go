@@ -241,7 +241,7 @@ func isForWorkflow(m *msg.Message) bool {
 func (in *input) delivery() msg.Delivery {
 	switch m := in.message; m.Kind {
 	case msg.MessageReply, msg.MessageActivityOutcome:
-		d := msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err}
+		d := msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err, OldChild: m.OldChild}
 		if !m.Marks.IsZero() {
 			d.By = msg.OriginOf(msg.Ref{}, m.Marks)
 			d.SetChildRun(m.Marks.Run())

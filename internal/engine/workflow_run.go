@@ -58,12 +58,13 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	case same && policy == msg.ConflictRenew && needsOwnRun(m):
 		p.completeInput(in, &msg.Outcome{Err: msg.StartConflict(m.Target, "and is "+w.ShownStatus())})
 	case policy == msg.ConflictReject || !same || w.Tombstone:
-		in.reportOldChild(p.out, w)
 		p.completeInput(in, &msg.Outcome{Err: conflictErrorFor(m, in.target)})
+	case isTailOfRun(m) && in.meetsOldChild(p):
+		in.repeats = false
+		p.completeInput(in, &msg.Outcome{Err: oldChildError(m.Target)})
 	case in.lacksResult(w):
 		p.completeInput(in, &msg.Outcome{Err: handedOverError(in.target)})
 	case w.Status.Ended():
-		in.reportOldChild(p.out, w)
 		p.completeInput(in, &msg.Outcome{Output: w.Output, Err: w.Err})
 	case in.target.isResultFor(&m.ReplyTo):
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeConflict, "the tail calls of %s have led back to it: use another id", m.Target)})

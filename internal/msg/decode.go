@@ -165,6 +165,8 @@ func (d *Decoder) Message() *Message {
 			m.Hops = s.Uint32()
 		case 1410:
 			m.Unawaited = s.Bool()
+		case 1620:
+			m.OldChild = s.Bool()
 		default:
 			s.Unknown()
 		}

@@ -113,7 +113,8 @@ func AppendMessage(b []byte, m *Message) []byte {
 	b = AppendBoolField(b, 21, m.Sent)
 	b = AppendBoolField(b, 22, m.Cancelling)
 	b = AppendUvarintField(b, 23, uint64(m.Hops))
-	return AppendBoolField(b, 1410, m.Unawaited)
+	b = AppendBoolField(b, 1410, m.Unawaited)
+	return AppendBoolField(b, 1620, m.OldChild)
 }
 
 // AppendMessageField appends a message as a sub-message.

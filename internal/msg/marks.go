@@ -43,9 +43,9 @@ type CallMarks struct {
 
 // StartMarks describes a start. See docs/adr/0189 for those whose policy renews.
 type StartMarks struct {
-	// RenewedAt is a time before which an earlier run or pass of the parent's id may have started this child. It only
-	// serves a warning.
-	RenewedAt Time
+	// OldAfter marks the start of a parent that follows another run or pass. An ended run that the parent's id has begun
+	// after this time may be a child of those. Earlier ones belong to a run that the parent repeats.
+	OldAfter Time
 
 	// Delay, with HasDelay, is that of an invocation which a client books at an object. It replaces the time in the
 	// input, which is by the clock of the node that the client has asked.

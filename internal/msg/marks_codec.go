@@ -37,7 +37,7 @@ var markCodecs = [...]markCodec{
 	flagMark(":waits", func(r *RareMarks) *bool { return &r.Call.StillWaits }),
 	flagMark(":retired", func(r *RareMarks) *bool { return &r.Call.LacksKind }),
 
-	timeMark(":renewed-at", func(r *RareMarks) *Time { return &r.Start.RenewedAt }),
+	timeMark(":renewed-at", func(r *RareMarks) *Time { return &r.Start.OldAfter }),
 	{":delay", encodeDelay, decodeDelay},
 	flagMark(":own-run", func(r *RareMarks) *bool { return &r.Start.OwnRun }),
 	flagMark(":no-wait", func(r *RareMarks) *bool { return &r.Start.NoWait }),

@@ -418,6 +418,7 @@ type Message struct {
 	Sent       bool   // of events and tail calls: the sender does not wait; ReplyTo only records the result
 	Cancelling bool   // MessageTailCall: the run that has made it was asked to stop
 	Unawaited  bool   // of calls and their tail calls: the code that has started it has returned, so an error may stay unread; of a reply: its error has no dead letter
+	OldChild   bool   // MessageReply: see Delivery
 	Detour     uint32 // of events: if not 0, the event holds nothing, and starts again when Keys[Detour-1] is free
 	Hops       uint32 // MessageSignal: number of runs that have passed it on after their tail calls
 }

@@ -14,7 +14,6 @@ const (
 	UnheardStopped                        // Reason: a run has stopped work without learning its result
 	UnheardUnread                         // Count: an ended run has not received so many signals with the name Handler
 	UnheardDropped                        // Count: the same for signals with StartsRun, beyond the limits of dead letters
-	UnheardOldChild                       // Child: a run has called this ended child of an earlier run
 	UnheardLateSuccess                    // Step: it has succeeded in another application, after its run had ended without success
 	UnheardView                           // View, Reason: the index of a view has failed for Target, or differs from its rows
 )
@@ -27,7 +26,6 @@ type Unheard struct {
 
 	Reason string
 	Count  int
-	Child  Ref
 	Step   string // its name
 	View   string
 }
@@ -40,7 +38,6 @@ var unheardPrefixes = [...]string{
 	UnheardStopped:     "stopped work: ",
 	UnheardUnread:      "unread signals: ",
 	UnheardDropped:     "dropped signals: ",
-	UnheardOldChild:    "old child: ",
 	UnheardLateSuccess: "late success: ",
 	UnheardView:        "", // see viewPrefix
 }
@@ -62,8 +59,6 @@ func (u *Unheard) Text() string {
 	switch u.Kind {
 	case UnheardUnread, UnheardDropped:
 		detail = strconv.Itoa(u.Count)
-	case UnheardOldChild:
-		detail = u.Child.String()
 	case UnheardLateSuccess:
 		detail = u.Step
 	}
@@ -88,8 +83,6 @@ func (u *Unheard) SetTexts(handler, text string) {
 	switch u.Kind {
 	case UnheardUnread, UnheardDropped:
 		u.Count = int(numberIn(detail))
-	case UnheardOldChild:
-		u.Child = ParseRef(detail)
 	case UnheardLateSuccess:
 		u.Step = detail
 	default:

@@ -8,7 +8,6 @@ func TestEachSortOfReportHasTheTextOfTheLastRelease(t *testing.T) {
 		"stopped work: step 3":     {Kind: UnheardStopped, Reason: "step 3"},
 		"unread signals: 2":        {Kind: UnheardUnread, Count: 2},
 		"dropped signals: 7":       {Kind: UnheardDropped, Count: 7},
-		"old child: ship/a/b":      {Kind: UnheardOldChild, Child: Ref{Kind: "ship", Key: "a/b"}},
 		"late success: bank/a pay": {Kind: UnheardLateSuccess, Step: "bank/a pay"},
 	} {
 		var got Unheard

@@ -224,6 +224,7 @@ func (k DeliveryKind) String() string {
 type Delivery struct {
 	Kind       DeliveryKind
 	OnConflict ConflictPolicy // of a start, while its run follows another one into a queue; conditional or zero
+	OldChild   bool           // of an outcome: the start has met an ended run that the parent's id began; see StartMarks.OldAfter
 	Step       StepNumber
 	Name       string
 	Payload    Payload

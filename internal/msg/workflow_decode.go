@@ -195,6 +195,8 @@ func (d *Decoder) Delivery() (v Delivery) {
 			v.Restart = s.restart()
 		case 9:
 			v.Headers = append(v.Headers, s.Header())
+		case 1620:
+			v.OldChild = s.Bool()
 		default:
 			s.Unknown()
 		}

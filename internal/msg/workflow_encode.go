@@ -108,6 +108,7 @@ func AppendDeliveryField(b []byte, field FieldNumber, d *Delivery) []byte {
 	if len(d.Headers) > 0 || hasMarkHeaders(d.Marks, d.OnConflict) {
 		b = appendHeaderFields(b, 9, d.Headers, d.Marks, d.OnConflict)
 	}
+	b = AppendBoolField(b, 1620, d.OldChild)
 	return CloseMessage(b, mark)
 }
 

@@ -145,7 +145,7 @@ type group struct {
 	unwatch   func()              // ends the calls of wakeLoops
 
 	publishedLast atomic.Bool // see Work.PublishLast
-	warned        *sync.Map   // the things of which the node has warned; see warnOfOldChild and warnOfUnrecorded
+	warned        *sync.Map   // the things of which the node has warned; see warnOfUnrecorded
 
 	// These are set in a cluster.
 	busy   *driver.Busy // time in steps and handlers since the last report

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
 const (
@@ -40,10 +39,6 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 	}
 	if f := r.Failing; len(f) > 0 && f[0].Activity != "" && f[0].Next != 0 && !(&msg.Kind{Name: f[0].Target.Kind}).Hidden() {
 		return // the pool of activities logs one line for all runs
-	}
-	if u := r.Unheard; u != nil && u.Kind == msg.UnheardOldChild {
-		g.warnOfOldChild(u)
-		return
 	}
 	logger := g.config.Logger
 	if u := r.Unheard; u != nil && u.Kind == msg.UnheardDropped { // The run's dead letters have used up the limit below.
@@ -101,29 +96,6 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 	if last {
 		logger.Warn("too many problems, more are not logged for a minute: see /v1/parked, /v1/dead-letters and /metrics")
 	}
-}
-
-// warnOfOldChild logs once for each workflow, because a program may want the old result in each run.
-func (g *group) warnOfOldChild(u *msg.Unheard) {
-	child := u.Child
-	if workflow := msg.WorkflowOfDeputy(child.Kind); workflow != child.Kind && g.passesOn(child.Kind) {
-		if _, known := g.warned.LoadOrStore(child.Kind, true); !known {
-			g.config.Logger.Warn("a run has called an ended child in another application, and gets the outcome that this one has kept: "+
-				"if the child should run again, give it a new id", "kind", u.Target.Kind, "key", u.Target.Key, "child", workflow+"/"+child.Key)
-		}
-		return
-	}
-
-	if _, known := g.warned.LoadOrStore(u.Target.Kind, true); !known {
-		g.config.Logger.Warn("a run has called an ended child of an earlier run or pass, which does not run again: "+
-			"if it should, give the child an empty id or OnConflict(RejectIfOpen)",
-			"kind", u.Target.Kind, "key", u.Target.Key, "child", child.String())
-	}
-}
-
-// passesOn reports whether a kind passes requests on to another application.
-func (g *group) passesOn(kind string) bool {
-	return courier.ApplicationAmong(g.config.Program.Describe().Kinds, kind) != ""
 }
 
 // warnOfStoredAnswer logs once for each activity that a retry has got the same stored answer as the attempt before.

@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // Door processes requests.
@@ -127,9 +126,6 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	}
 	if r.Crossing != nil {
 		return c.invokeCrossing(ctx, &r)
-	}
-	if len(r.Header) > 0 {
-		service.ReportDroppedHeaders(ctx, &r, c.door.Describe().Carried)
 	}
 	t := newTrip()
 	defer t.free()

@@ -147,6 +147,9 @@ func (c *Check) execute(ctx context.Context, t *msg.Turn) *service.Notes {
 	c.values.Notes = service.NewNotes()
 	o := c.program.Turn(program.WithLogger(ctx, slog.New(slog.DiscardHandler)), t)
 	if o.Fault == "" {
+		for _, mistake := range o.Unheard {
+			c.add(t.Message.Target, Finding{Warning: true, Problem: "the run has made a mistake, and is parked if it repeats it, " + mistake.Reason})
+		}
 		return new(c.values.Notes)
 	}
 

@@ -190,12 +190,6 @@ func markStart(t *msg.Turn, out *msg.Outgoing) {
 	out.Marks.Update(func(marks *msg.RareMarks) {
 		// The key comes from the parent's step, because a restore may lose the deputy and repeat that step.
 		marks.Remote = msg.RemoteMarks{StartKey: stepKey(t, out.Target, out), Kept: out.Kept, Follows: w.LineageOrZero().Earlier > 0}
-
-		// This one lets the engine warn if an ended deputy answers. The engine itself marks the starts of runs with
-		// a predecessor, because it knows which of those follow a restart.
-		if w.Lineage == nil && !w.Follows {
-			marks.Start.RenewedAt = t.Now + 1
-		}
 	})
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -79,17 +78,5 @@ func AddHeaders(ctx context.Context, r *client.Request) {
 func InheritHeaders(ctx context.Context, r *client.Request) {
 	if inherited := program.Headers(ctx); len(inherited) > 0 {
 		r.Header = headerMap(msg.Inherit(headersOf(r.Header), inherited))
-	}
-}
-
-// ReportDroppedHeaders logs that a start or a signal has a header which no workflow can read.
-func ReportDroppedHeaders(ctx context.Context, r *client.Request, carried msg.Carried) {
-	if len(r.Header) == 0 || (r.Operation != client.Start && r.Operation != client.Signal) {
-		return
-	}
-	for name := range r.Header {
-		if name != prelude.Header && !slices.Contains(carried, strings.ToLower(name)) {
-			reportIgnored(ctx, "Header", r.Kind+"/"+r.Handler, "a workflow reads only the carried headers of its start: name the header in Carry")
-		}
 	}
 }

@@ -8,31 +8,20 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
-	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
 
 // Step runs code within the turn, whose result has a shape; see workflow.Context.Local.
 func (r *Run) Step(name string, output *shape.Shape, o *workflow.Options, code workflow.Code) (msg.Payload, *msg.Error) {
-	if o.Concurrency != 0 {
-		reportIgnored(r.Std(), "Concurrency", name, "it is an option of an activity's Handle: set it there")
-	}
 	if o.Pool != "" {
 		o.Mistake("a Step runs in the turn, not in pool %s; use an activity", o.Pool)
 	}
 	r.program.completeCall(o, nil)
-	return r.inline(name, msg.Payload{}, o, code, func(result msg.Payload) {
+	return r.LocalThen(name, msg.Payload{}, o, code, func(result msg.Payload) {
 		if earlier := r.EarlierFields(output); earlier != "" {
 			r.ParkIfRenamed("the result of step "+name, output, result, earlier)
 		}
 		r.NoteResult(nil, output, result)
 	})
-}
-
-func (r *Run) inline(name string, input msg.Payload, o *workflow.Options, code workflow.Code, inspect func(msg.Payload)) (msg.Payload, *msg.Error) {
-	if o.Timeout == 0 && o.Within > attempt.LocalWithinMax {
-		reportIgnored(r.Std(), "Within", name, "a Step or Local activity ends after 30s: use an activity without Local for longer work")
-	}
-	return r.LocalThen(name, input, o, code, inspect)
 }
 
 // localCode returns the code of a Local activity, with the interceptors and the bound on its

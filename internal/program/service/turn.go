@@ -176,9 +176,11 @@ func (t *Turn) Send(r client.Request) {
 			r.Key = client.RunID(r.Kind, r.IdempotencyKey)
 		}
 	}
-	ReportIgnored(t.live().context, &r, true)
-	ReportDroppedHeaders(t.context, &r, t.handler.carried)
-	out, err := outgoing(t.turn.Now, r)
+	if err := CheckGuarantees(&r, true); err != nil {
+		t.Fail(err)
+		return
+	}
+	out, err := outgoing(t.live().turn.Now, r)
 	if err != nil {
 		t.Fail(fmt.Errorf("send to %s/%s %s: %w", r.Kind, r.Key, r.Handler, err))
 		return

@@ -241,6 +241,7 @@ func (r *run) awaitChildren() {
 // work ends with the run.
 func (r *run) stopRest(tails bool) {
 	if !r.end.failed { // a strand could take signals that a tail call must pass on
+		r.parkIfUnwaited()
 		r.strands.freezeStrands()
 		r.markUnawaited(false)
 	}

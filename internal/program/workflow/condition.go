@@ -45,6 +45,7 @@ func (x *Context) Ready(f *Future) bool {
 	}
 	r.hear([]*Future{f, {}}) // as in a Select, the code goes on without the input
 	if f.done {
+		x.parkIfOld(f)
 		r.strands.current.choose(f)
 	}
 	return f.done || f.state == stepCancelled

@@ -81,6 +81,7 @@ func (x *Context) postpone(q *request, obstacles []*Future) *Future {
 		f := x.startLate(q)
 		r.outlast(f)
 		ended.kind, ended.batch = f.kind, f.batch
+		r.mistakes.children.passOn(f, ended)
 		ended.complete(f.Outcome())
 	})
 	return ended

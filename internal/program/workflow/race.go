@@ -1,17 +1,18 @@
 package workflow
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file warns of a loop that takes Select or Any for a selector which fires each future once. A future stays
+// This file parks a run whose loop takes Select or Any for a selector which fires each future once. A future stays
 // ready, so such a loop counts one result many times, or never waits.
 
-const (
-	repeatedSelectText = "Select has returned the same future again: if each should count once, remove a ready future from the arguments"
-	repeatedAnyText    = "Any has returned the result of the same future again: if each should count once, use Select, and remove a ready future from the arguments"
+var (
+	errRepeatedSelect = errors.New("a Select has returned the same future again: remove a ready future from the arguments, or keep the first result in a variable")
+	errRepeatedAny    = errors.New("an Any has returned the same result again: use Select and remove a ready future from the arguments, or keep the first result in a variable")
 )
 
 // winsKept is the number of winners that a strand remembers. One round of a loop may have several races, also in helpers.
@@ -74,9 +75,9 @@ func (f *Future) isWork() bool {
 	return f.kind != msg.StepTimer && f.signal == nil && f.condition == nil
 }
 
-// noteWin logs a text if the strand has had the same win before. It keeps the slice.
-func (x *Context) noteWin(of []*Future, winner int, text string) {
+// noteWin parks the run with an error if the strand has had the same win before. It keeps the slice.
+func (x *Context) noteWin(of []*Future, winner int, ifRepeated error) {
 	if x.run.strands.current.wins.add(win{winner: of[winner], of: of}) {
-		x.WarnOnce(text)
+		x.FailOrReport(ifRepeated)
 	}
 }

@@ -208,7 +208,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	switch {
 	case run.failure != nil:
 	case t.Checks():
-		outcome = &msg.Outcome{Run: t.Run}
+		outcome = &msg.Outcome{Run: t.Run, Unheard: run.mistakes.replayed}
 	case t.Mode == msg.ModeQuery:
 		outcome = &msg.Outcome{Run: t.Run}
 		run.answerQuery(t.Message, outcome)
@@ -293,6 +293,7 @@ func (r *Runtime) freshRun(ctx context.Context, d *Definition, t *msg.Turn) *run
 	r.counts.executed.Add(1)
 	run := newRun(r, d, t.Message.Target, t.Workflow.Run, r.config.Logger(ctx))
 	run.partition = t.Partition
+	run.mistakes = mistakes{reports: t.Checks(), children: childrenOf(t.Workflow)}
 	run.ids = ids.NewSource(t.Workflow.Seed, t.Workflow.Run)
 	run.inherits, run.past = inheritsLocks(t), isPast(t.Workflow)
 	return run

@@ -294,6 +294,9 @@ func (x *execution) statement(ctx flowContext, s *script.Node) error {
 	}
 	if s.Has("async") {
 		future := x.begin(ctx, s)
+		if s.Op == "activity" {
+			future.Ready(ctx) // The run may end before this activity begins, and the code shows that it means that.
+		}
 		x.started = append(x.started, started{s, future})
 		return nil
 	}

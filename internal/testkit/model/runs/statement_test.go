@@ -210,7 +210,12 @@ func (s *strand) group(ctx flow, n *script.Node) error {
 		awaitables = append(awaitables, begun)
 	}
 	switch {
-	case n.Op == "start" || len(futures) == 0:
+	case len(futures) == 0:
+		return nil
+	case n.Op == "start":
+		if n.Body[0].Op == "activity" {
+			futures[0].Ready(ctx) // The run may end before this activity begins, and the code shows that it means that.
+		}
 		return nil
 	case n.Op == "any":
 		return errorOf(holdfast.Any(ctx, futures...))
