@@ -40,6 +40,9 @@ func (p *Partition) saveHead(b []byte, start msg.Index) []byte {
 	b = msg.AppendTimeField(b, 3, p.time)
 	b = msg.AppendUvarintField(b, 4, uint64(p.epoch))
 	b = msg.AppendUvarintField(b, 5, uint64(p.config.Partitions))
+	if p.config.Facts.rules().Defaults() {
+		b = msg.AppendTimeField(b, 2440, p.answers.Dropped)
+	}
 	b = msg.CloseMessage(b, mark)
 	b = p.channels.Save(b, sliceConsumed, sliceOutbox)
 	p.rules.Scan(func(_ string, r msg.KindRule) bool {

@@ -74,6 +74,8 @@ func (l *loader) header() {
 			if n := d.Uvarint(); n != uint64(p.config.Partitions) {
 				d.Fail(fmt.Errorf("it was taken with %d partitions, this program has %d", n, p.config.Partitions))
 			}
+		case 2440:
+			p.answers.Dropped = d.Time()
 		default:
 			d.Unknown()
 		}

@@ -64,6 +64,7 @@ func (f *Refill) Begin(old []*Partition) {
 	tables := make([]*views.Table, len(old))
 	for n := range old {
 		tables[n] = &old[n].indexes
+		p.answers.Dropped = max(p.answers.Dropped, old[n].answers.Dropped) // any of them may have had a key of this one
 	}
 	p.cache.settings = append(p.indexes.DeclaredSettings(), p.indexes.Inherit(tables)...)
 }

@@ -69,7 +69,13 @@ var operations = [...]func(request){
 
 // stepRequest calls the method of the requested operation.
 func (p *Partition) stepRequest(c *msg.Command) {
-	switch q := (request{c.Request, p, c.Waiter}); q.Operation {
+	q := request{c.Request, p, c.Waiter}
+	if q.OnlyRepeat {
+		q.answerOnlyRepeat()
+		return
+	}
+
+	switch q.Operation {
 	case msg.OperationCall, msg.OperationDelete:
 		q.call(c)
 	case msg.OperationPeek:
@@ -123,7 +129,7 @@ func (q request) call(c *msg.Command) {
 		return
 	}
 	id, body := q.identity(h), q.body()
-	if q.isRepeat(id, body) || c.Shed && q.refuseShed(h) {
+	if q.isRepeat(id, body) || q.refuseInDoubt() || c.Shed && q.refuseShed(h) {
 		return
 	}
 	if h != nil && h.Mode == msg.ModeWorkflow && (q.refuseUnreadable() || q.refuseNewRun()) || !q.admitCall(id, h) {
@@ -155,7 +161,7 @@ func (q request) submit() {
 	if q.Remote && q.answerRemoteRepeat(h, id, body) {
 		return
 	}
-	if q.isRepeat(id, body) || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || q.refuseUnreadable() {
+	if q.isRepeat(id, body) || q.refuseInDoubt() || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || q.refuseUnreadable() {
 		return
 	}
 	if q.refuseSubmission(h) || !q.admit(id) || !q.admitSubmission() {

@@ -212,7 +212,7 @@ type Request struct {
 	After       string         // of lists: only keys after this one or, for parked instances, dead letters and locks, places after it
 	Limit       int            // of lists: maximum number of entries; 0 means no limit, except for OperationList
 	Promise     PromiseID      // OperationResolve; Target is its workflow
-	Err         *Error         // OperationResolve: rejects the promise
+	Err         *Error         // OperationResolve: rejects the promise; with OnlyRepeat: the refusal of the input
 	Version     Index          // OperationWatch: the last one seen; 0 means that the target did not exist
 	Survey      *Survey        // OperationSurvey, OperationWaiting
 	Refs        []Ref          // OperationRaise
@@ -221,6 +221,7 @@ type Request struct {
 	Steps       []StepNumber   // OperationPending, OperationRestart, OperationRetryStep, OperationFailStep
 	Plan        *RestartPlan   // OperationRestart; nil until a refusal with Reply.Workflow has asked for it
 	Restart     RestartOptions // OperationRestart
+	AgeSeconds  uint32         // with Remote: the time since the first attempt that may have arrived; 0 means that none has
 
 	// The small fields stand together, because a Request above 512 bytes is dearer to allocate.
 	Operation  Operation
@@ -236,6 +237,7 @@ type Request struct {
 	Bare       bool           // OperationWatch: the reply needs only Version. OperationPending: activities need no values and errors
 	IfStarted  bool           // OperationSubmit of a signal: refuse it unless the id has a run or an accepted start
 	Remote     bool           // another application sends it: a start owns the run that it begins, and a refused submission is remembered
+	OnlyRepeat bool           // the program refuses the input, so the request gets the answer of one that it repeats, or else Err
 	Children   bool           // OperationErase of a bulk action: also the children of the runs; it stays in its process
 }
 
@@ -797,6 +799,7 @@ type Outgoing struct {
 	Unawaited  bool // see Message
 	StartsRun  bool // it is a signal that may begin a run, and so inherits carried headers
 	Crosses    bool // it goes to another application, and so gets a Serial
+	Drawn      bool // with Crosses: it starts a run whose id a strand of Go has generated since the last restore
 	Serial     Serial
 	// The deadline in the hash of the step: its nanoseconds since 1970, modulo 2^64. Journals
 	// have this number also for a deadline outside the range of Time.

@@ -104,6 +104,7 @@ type Workflow struct {
 	Hold        Holder         // the run under whose locks this run was started; may be zero
 	Follows     bool           // a tail call to its own id has begun it; release 0.5.0 has not recorded this
 	FromBackup  bool           // it is older than a restore, although a delay or a restart has moved StartedAt past that
+	Approved    Time           // the restore after which an operator has let its strands start remote runs; 0 means none
 	Tombstone   bool           // its retention time has passed, or it was erased; only its id and status are stored
 	Traceparent string         // of the message that started it, or of the run that it restarts
 	Joined      bool           // a workflow that has not started it waits for it

@@ -104,6 +104,8 @@ func (w *Workflow) decodeOptional(d *Decoder) {
 		w.Follows = d.Bool()
 	case 1101:
 		w.FromBackup = d.Bool()
+	case 44:
+		w.Approved = d.Time()
 	default:
 		d.Unknown()
 	}

@@ -33,6 +33,7 @@ type Table struct {
 	ByInvocation  map[msg.InvocationID]*Entry
 	Ended         List
 	Pending       List
+	Dropped       msg.Time // of the newest entry that was pruned; 0 means none
 
 	callers
 	recent *Entry // nil, or the last one that was found in BySession: a request looks for its session three times
@@ -238,10 +239,11 @@ func (t *Table) unlinkSession(a *Entry) {
 // Prune removes the ended entries that were put at or before the index.
 func (t *Table) Prune(upTo msg.Index) {
 	if t.rows != nil {
-		t.rows.prune(upTo)
+		t.Dropped = max(t.Dropped, t.rows.prune(upTo))
 		return
 	}
 	for a := t.Ended.Front(); a != nil && a.Index <= upTo; a = t.Ended.Front() {
+		t.Dropped = max(t.Dropped, a.Time)
 		t.Remove(a)
 	}
 }

@@ -289,10 +289,13 @@ func (r *Rows) prunable(now msg.Time, retention time.Duration) (upTo msg.Index) 
 	return upTo
 }
 
-func (r *Rows) prune(upTo msg.Index) {
+// prune returns the time of the newest entry in the periods that it removes, or 0.
+func (r *Rows) prune(upTo msg.Index) (newest msg.Time) {
 	for r.pruned = max(r.pruned, upTo); len(r.periods) > 0 && r.periods[0].index <= upTo; r.periods = r.periods[1:] {
 		r.expired += r.periods[0].count
+		newest = max(newest, r.periods[0].last)
 	}
+	return newest
 }
 
 // Changed returns the number of changes that no batch has.

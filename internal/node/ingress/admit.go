@@ -228,10 +228,24 @@ func (i *Ingress) admitHandler(kind *served, h *msg.Handler, r *msg.Request) *ms
 	if r.NotBefore > 0 && r.NotBefore > i.config.Now().Add(delayMax) {
 		return msg.Invalid("the request is delayed until %s, want at most 100 years", r.NotBefore.Std().Format(time.RFC3339))
 	}
-	if err := i.checkInput(r); err != nil || !writes {
-		return err
+	switch refusal := i.checkInput(r); {
+	case !writes:
+		return refusal
+	case refusal != nil:
+		return admitOnlyRepeat(r, refusal)
 	}
 	return i.checkRoom()
+}
+
+// admitOnlyRepeat returns the refusal of an input, unless the request may repeat one that an earlier program has
+// accepted. Only its partition knows that, and gives it the stored answer or the refusal.
+func admitOnlyRepeat(r *msg.Request, refusal *msg.Error) *msg.Error {
+	if r.Identity.IsZero() {
+		return refusal
+	}
+	r.OnlyRepeat = true
+	r.Err = refusal
+	return nil
 }
 
 func (i *Ingress) checkBody(r *msg.Request) *msg.Error {
@@ -241,7 +255,7 @@ func (i *Ingress) checkBody(r *msg.Request) *msg.Error {
 	return nil
 }
 
-// checkInput returns an error if the program cannot decode the input.
+// checkInput returns an error if the program refuses the input.
 func (i *Ingress) checkInput(r *msg.Request) *msg.Error {
 	if i.config.Description.Refuse == nil || r.Operation == msg.OperationAnswer { // it names a handler, but has no input
 		return nil

@@ -1,10 +1,12 @@
 package ingress
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // This file checks events and operations on locks.
@@ -20,9 +22,19 @@ func (i *Ingress) admitRaise(r *msg.Request) *msg.Error {
 	if err := i.checkBody(r); err != nil {
 		return err
 	}
-	if err := i.checkInput(r); err != nil {
-		return err
+
+	refusal := i.checkInput(r)
+	if err := i.placeEvent(event, r); err != nil {
+		return cmp.Or(refusal, err)
 	}
+	if refusal != nil {
+		return admitOnlyRepeat(r, refusal)
+	}
+	return i.checkRoomFor(r)
+}
+
+// placeEvent sets the entities and the target of an event.
+func (i *Ingress) placeEvent(event *program.Event, r *msg.Request) *msg.Error {
 	if len(r.Refs) == 0 && event.Touches != nil {
 		refs, err := event.Touches(r.Payload)
 		if err != nil {
@@ -36,7 +48,7 @@ func (i *Ingress) admitRaise(r *msg.Request) *msg.Error {
 	r.Refs = slices.Clone(r.Refs)
 	slices.SortFunc(r.Refs, msg.Ref.Compare)
 	r.Target = r.Refs[0]
-	return i.checkRoomFor(r)
+	return nil
 }
 
 // checkRefs returns an error if the entities of an event are invalid.

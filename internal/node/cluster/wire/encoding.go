@@ -43,9 +43,15 @@ func Append(b []byte, f *Frame) []byte {
 // remoteBit in the operation of a request stands for Request.Remote. Release 0.9.0 sends and expects it there.
 const remoteBit msg.Operation = 0x80
 
+// onlyRepeatBit stands for Request.OnlyRepeat. Release 0.9.0 would skip a field, and store the invalid input. It refuses
+// an operation that it does not know.
+const onlyRepeatBit msg.Operation = 0x40
+
+var _ [onlyRepeatBit - msg.OperationCount]struct{} // No operation may reach that bit.
+
 // hasFactsWithoutField reports whether encodeRequest would change a request.
 func hasFactsWithoutField(r *msg.Request) bool {
-	return r.Remote || !r.Marks.IsZero() || r.OnConflict.IsConditional() || len(r.Starts) > 0
+	return r.Remote || r.OnlyRepeat || !r.Marks.IsZero() || r.OnConflict.IsConditional() || len(r.Starts) > 0
 }
 
 // encodeRequest returns a request whose operation and headers have the facts that the wire has no field for.
@@ -62,13 +68,17 @@ func encodeRequest(r msg.Request) *msg.Request {
 	if r.Remote {
 		r.Operation |= remoteBit
 	}
+	if r.OnlyRepeat {
+		r.Operation |= onlyRepeatBit
+	}
 	return &r
 }
 
 // decodeRequest is the inverse of encodeRequest.
 func decodeRequest(r *msg.Request) {
 	r.Remote = r.Operation&remoteBit != 0
-	r.Operation &^= remoteBit
+	r.OnlyRepeat = r.Operation&onlyRepeatBit != 0
+	r.Operation &^= remoteBit | onlyRepeatBit
 
 	// The id of a run may look like the name of a mark.
 	if r.Operation == msg.OperationAwait {

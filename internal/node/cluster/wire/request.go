@@ -41,6 +41,10 @@ func (r *request) Fields(v *codec.Visitor) {
 	codec.OptionalAs(v, 40, &r.Survey, func(s *msg.Survey) codec.Noun { return (*survey)(s) })
 	v.Time(1400, &r.At)
 	v.Bool(2450, &r.Lossless)
+	codec.Number(v, 2440, 32, &r.AgeSeconds)
+	if r.Err != nil {
+		v.Bool(2441, &r.Err.Advice.Refusal)
+	}
 }
 
 type restartPlan msg.RestartPlan
