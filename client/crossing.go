@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
+	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -28,6 +31,8 @@ func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error)
 	o := outgoing{request: &r, call: to, crosses: true, trace: Traceparent(ctx), traceState: Tracestate(ctx)}
 	var reply Reply
 	var failure *Error
+	var sent sendings
+	ctx = sent.watch(ctx)
 	for left := len(c.servers.urls); left > 0; left-- {
 		_, used := c.servers.current()
 		path := to.path
@@ -35,6 +40,7 @@ func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error)
 		reply, failure = c.attempt(ctx, &o)
 		if failure != nil && !o.last.answered {
 			addAddress(failure, o.last.server)
+			sent.noteFailure(failure)
 		}
 		switch _, next := c.servers.current(); {
 		case failure == nil:
@@ -50,6 +56,34 @@ func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error)
 		}
 	}
 	return Reply{}, inTransit(failure)
+}
+
+// sendings finds the requests of an attempt that have left without a response. Go's transport repeats one whose connection
+// has broken, and reports only the last error. After the crash of a server, that is a refused connection.
+type sendings struct{ isOpen, wasLost atomic.Bool }
+
+func (s *sendings) watch(ctx context.Context) context.Context {
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn:              func(string) { s.noteEnd() },
+		GotConn:              func(httptrace.GotConnInfo) { s.isOpen.Store(true) },
+		GotFirstResponseByte: func() { s.isOpen.Store(false) },
+	})
+}
+
+// noteEnd notes that the last request gets no further response.
+func (s *sendings) noteEnd() {
+	if s.isOpen.Swap(false) {
+		s.wasLost.Store(true)
+	}
+}
+
+// noteFailure sets Unknown in the error of a request if that or an earlier one may have been accepted.
+func (s *sendings) noteFailure(e *Error) {
+	s.noteEnd()
+	if e.Unknown && !crossing.IsTurnedAway(e.RetryAfter, e.Also) {
+		s.wasLost.Store(true)
+	}
+	e.Unknown = s.wasLost.Load()
 }
 
 // addAddress makes an error name the server that has not answered, because a wrong address can cause any refusal.
@@ -73,7 +107,9 @@ func addAddress(e *Error, server string) {
 // connectionError is the function of that name for a request that may cross. Plain requests keep their released codes.
 func (o *outgoing) connectionError(err error) *Error {
 	if o.crosses && errors.Is(err, http.ErrSchemeMismatch) {
-		return errorOf(msg.Errorf(msg.CodeUnavailable, "the server does not speak TLS: give it a certificate, or dial it with http://").AsRefusal())
+		failure := errorOf(msg.Errorf(msg.CodeUnavailable, "the server does not speak TLS: give it a certificate, or dial it with http://").AsRefusal())
+		failure.Unknown = false
+		return failure
 	}
 	return connectionError(err)
 }
@@ -113,6 +149,10 @@ func translateCrossing(r Request) (to *call, err error) {
 	}
 
 	to.header.Set(crossing.HeaderLossless, "true")
+	if age := r.Crossing.AgeSeconds; age > 0 {
+		to.header.Set(crossing.HeaderAge, strconv.FormatUint(uint64(age), 10))
+	}
+
 	separator := "?"
 	if strings.Contains(to.path, "?") {
 		separator = "&"

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"strconv"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
@@ -29,6 +30,15 @@ const questionBytesMax = 8 << 20
 
 // isRemote reports whether a request has ?remote=true.
 func (c *call) isRemote() bool { return c.values.Get(parameterRemote) == "true" }
+
+// ageOf returns the value of crossing.HeaderAge.
+func ageOf(value string) (uint32, *msg.Error) {
+	seconds, err := strconv.ParseUint(value, 10, 32)
+	if err != nil {
+		return 0, msg.Invalid("%s is %.100q, want a number of seconds", crossing.HeaderAge, value)
+	}
+	return uint32(seconds), nil
+}
 
 // serveRemote serves a request that has the parameter remote, and marks its answer.
 func serveRemote(c call) int {

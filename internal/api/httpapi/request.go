@@ -124,6 +124,8 @@ func (h *Handler) readHeader(r *http.Request, asked *translate.Parsed) (err *msg
 			asked.Deadline, err = deadline(values[0], h.now())
 		case headerReason:
 			asked.Reason = reasonOf(values[0])
+		case crossing.HeaderAge:
+			asked.AgeSeconds, err = ageOf(values[0])
 		case headerExact:
 			asked.Exact, err = booleanHeader(name, values)
 			asked.ExactFor = nil

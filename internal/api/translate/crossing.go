@@ -20,6 +20,7 @@ import (
 func (p *Parsed) setRemote(request *msg.Request) *msg.Error {
 	request.Remote = true
 	request.Lossless = p.Lossless
+	request.AgeSeconds = p.AgeSeconds
 	if err := crossing.Check(string(p.Operation), p.Wait); err != nil {
 		return msg.Invalid("%v", err)
 	}
@@ -94,6 +95,7 @@ func (c *conn) invokeCrossing(ctx context.Context, r *client.Request) (client.Re
 
 	failure := clientError(err, err.Unknown())
 	failure.InTransit = OutcomeOf(err) != crossing.Answer
+	failure.Unknown = failure.Unknown && !crossing.IsTurnedAway(failure.RetryAfter, failure.Also)
 	if failure.InTransit && ctx.Err() != nil {
 		return client.Reply{}, fmt.Errorf("wait for the reply of %s: %w; last attempt: %w", r.Kind, ctx.Err(), failure)
 	}
@@ -118,6 +120,7 @@ func (c *conn) attemptCrossing(ctx context.Context, r *client.Request) (client.R
 	}
 
 	p := Parsed{Request: *r, Remote: true, Lossless: true, Start: r.Crossing.Start, Place: r.Crossing.Place, Restarted: r.Crossing.Restarted, Traceparent: traceOf(ctx)}
+	p.AgeSeconds = r.Crossing.AgeSeconds
 	result, err := Exchange(ctx, c.door, &p, c.retry.Now)
 
 	// The engine shares the body, and the caller may write to it.

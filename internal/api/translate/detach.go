@@ -6,7 +6,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/byname"
-	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -35,7 +34,9 @@ func (c *conn) detach(r *client.Request) {
 	}
 
 	if c := r.Crossing; c != nil {
-		r.Crossing = &crossing.Marks{Start: strings.Clone(c.Start), Place: strings.Clone(c.Place), Restarted: c.Restarted}
+		r.Crossing = new(*c)
+		r.Crossing.Start = strings.Clone(c.Start)
+		r.Crossing.Place = strings.Clone(c.Place)
 	}
 
 	r.Refs = slices.Clone(r.Refs)

@@ -25,6 +25,7 @@ type Parsed struct {
 	Place         string        // of Start: its place among the starts of its sender; it needs Remote
 	Lossless      bool          // see msg.Request; it needs Remote
 	Restarted     bool          // of Start: a restart has started the child over; it needs Remote
+	AgeSeconds    uint32        // see crossing.Marks; it needs Remote
 
 	ExactFor func(kind, handler string) bool // selects inputs that are exact without Exact; may be nil
 }

@@ -5,6 +5,7 @@
 //  1. It makes one attempt. The caller repeats the request, and shows why.
 //  2. It returns a reply only if the server has marked it as an answer.
 //  3. A client.Error lacks InTransit only if it is such an answer, or if the request can never be sent.
+//  4. One with InTransit lacks Unknown only if no server can have accepted the request.
 package crossing
 
 import (
@@ -22,11 +23,18 @@ type Marks struct {
 
 	Place     string // of a start: its place among the starts of its sender; see package burst
 	Restarted bool   // of a start: a restart has started its child over
+
+	// AgeSeconds is the time since the first attempt that may have arrived, or 0 if none has. A server that may have
+	// forgotten the key since then answers with msg.CodeOutcomeUnknown, and does not mark that as final.
+	AgeSeconds uint32
 }
 
 // HeaderLossless is the header of an HTTP request that sets msg.Request.Lossless. Each request that crosses has it. It is
 // no parameter, because release 0.9.0 would refuse that.
 const HeaderLossless = "Holdfast-Lossless"
+
+// HeaderAge is the header of an HTTP request that has Marks.AgeSeconds. Release 0.9.0 would refuse a parameter.
+const HeaderAge = "Holdfast-Age"
 
 // Await is the client.Operation that waits for the end of starts. Its Kind is the workflow, its Body is a [Question],
 // and its reply is a [Report]. With Wait, the server holds it until a start has ended, or for 25 seconds.

@@ -3,6 +3,10 @@ package crossing
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // HeaderOutcome is the header of an HTTP response that has its [Outcome].
@@ -40,6 +44,12 @@ func OutcomeIn(header map[string][]string) Outcome {
 		}
 	}
 	return Unmarked
+}
+
+// IsTurnedAway reports whether an error, given by its pause and its further codes, says that the request has had no
+// effect, although its own code leaves that open: the update has said "later", or its entity is parked.
+func IsTurnedAway(retryAfter time.Duration, also []string) bool {
+	return retryAfter > 0 || slices.Contains(also, msg.CodeParked)
 }
 
 // Check returns an error if a request with a client.Operation cannot cross.
