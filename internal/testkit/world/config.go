@@ -26,6 +26,8 @@ type Config struct {
 
 	// KeepFormat lets turns follow the rules of the last release, like the server's option.
 	KeepFormat bool
+	// RaisesRules lets them do so until a moment that the seed picks, as around an upgrade. A short world may end before it.
+	RaisesRules bool
 	// CacheBytes is the memory for the rows of a partition; 0: the seed decides.
 	CacheBytes int
 
