@@ -43,7 +43,7 @@ func (l *List[V]) Len() int {
 	return l.items.Len()
 }
 
-// All yields copies of the items in order, with those that are added meanwhile.
+// All yields copies of the items in order, with those that are added meanwhile. A [List.Clear] in the loop ends it.
 func (l *List[V]) All() iter.Seq[V] {
 	return func(yield func(V) bool) {
 		if l.items == nil {

@@ -20,7 +20,7 @@ type List struct {
 	// The key is the item as its type writes it. The members stay if the list is written
 	// again.
 	partial map[string][][]byte
-	cleared bool
+	clears  int    // how often the items were replaced as a whole
 	lost    losses // see Loss
 }
 
@@ -81,7 +81,7 @@ func (l *List) Writable(method string) *List {
 
 // Append adds an item to a writable list.
 func (l *List) Append(item []byte) {
-	if was := l.partial[string(item)]; l.cleared && len(was) > 0 {
+	if was := l.partial[string(item)]; l.clears > 0 && len(was) > 0 {
 		l.partial[string(item)] = was[1:]
 		item = was[0]
 	}
@@ -93,7 +93,8 @@ func (l *List) Append(item []byte) {
 
 // Clear removes all items of a writable list in one change.
 func (l *List) Clear() {
-	l.source, l.added, l.cleared, l.lost = nil, nil, true, losses{}
+	l.source, l.added, l.lost = nil, nil, losses{}
+	l.clears++
 	if l.turn != nil {
 		l.turn.Change(msg.Change{Kind: msg.ChangeClear, Field: l.site.Field})
 	}
@@ -133,7 +134,7 @@ func (l *List) Len() int {
 	return l.stored() + len(l.added)
 }
 
-// Each yields the items in order, also those that are appended meanwhile.
+// Each yields the items in order, also those that are appended meanwhile. A Clear ends it.
 func (l *List) Each(yield func(index int, item []byte) bool) { l.Range(0, math.MaxInt, yield) }
 
 // Range is Each from one index up to another, which is left out. The bounds may lie outside of the list.
@@ -141,6 +142,7 @@ func (l *List) Range(from, before int, yield func(index int, item []byte) bool) 
 	l.live()
 	from = max(from, 0)
 	stored := l.stored()
+	clears := l.clears
 	more := from < before
 
 	// The loops end with the last item of the range, because the next one may cost a read or be unreadable.
@@ -150,12 +152,12 @@ func (l *List) Range(from, before int, yield func(index int, item []byte) bool) 
 			if err != nil {
 				l.Unreadable(index, err)
 			}
-			more = yield(index, item) && index+1 < before
+			more = yield(index, item) && index+1 < before && l.clears == clears
 			return more
 		})
 	}
 	for i := max(from-stored, 0); more && i < len(l.added); i++ {
-		more = yield(stored+i, l.added[i]) && stored+i+1 < before
+		more = yield(stored+i, l.added[i]) && stored+i+1 < before && l.clears == clears
 	}
 }
 
@@ -190,7 +192,8 @@ func (l *List) replace(by *List) {
 		if l.Len() > 0 && !l.turn.ReadOnly() {
 			l.turn.Change(msg.Change{Kind: msg.ChangeClear, Field: l.site.Field})
 		}
-		l.source, l.added, l.cleared = nil, nil, true
+		l.source, l.added = nil, nil
+		l.clears++
 	}
 	for _, item := range items {
 		l.Append(item)

@@ -84,3 +84,28 @@ func TestRangeOfAListReadsOnlyItsItems(t *testing.T) {
 		}
 	}
 }
+
+func TestClearEndsALoopOverAList(t *testing.T) {
+	const stored, added = 3, 3
+	for at := range stored + added {
+		l := BindList(nil, &Site{Field: "Log"}, &numbered{name: "Log", length: stored}, nil)
+		for n := range added {
+			l.Append(fmt.Append(nil, stored+n))
+		}
+
+		yielded := 0
+		l.Each(func(index int, _ []byte) bool {
+			yielded++
+			if index == at {
+				l.Clear()
+				for range stored + added {
+					l.Append([]byte("0"))
+				}
+			}
+			return true
+		})
+		if yielded != at+1 {
+			t.Errorf("a Clear at item %d: got %d items, want %d", at, yielded, at+1)
+		}
+	}
+}
