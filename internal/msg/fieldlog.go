@@ -154,7 +154,14 @@ func (l *FieldLog) At(s Slot, t Time) (paths []string) {
 // changeTo returns the change from the last recorded fields of a slot to those of a program.
 func (l *FieldLog) changeTo(f SlotFields) fieldChange {
 	before := l.At(f.Slot, LatestTime)
-	c := fieldChange{Slot: f.Slot, Added: PathsWithout(f.Paths, before), Removed: PathsWithout(before, f.Paths)}
+	if slices.ContainsFunc(before, isOpaqueMark) {
+		return l.changeToOutline(f)
+	}
+	return l.changeBetween(f.Slot, before, f.Paths)
+}
+
+func (l *FieldLog) changeBetween(s Slot, before, after []string) fieldChange {
+	c := fieldChange{Slot: s, Added: PathsWithout(after, before), Removed: PathsWithout(before, after)}
 	c.Strict = len(c.Removed) > 0 && !l.IsFull() // a full log does not show which release has made the change
 	return c
 }

@@ -33,7 +33,7 @@ func (s Slot) Label() string {
 
 // fieldEntry is a change that asks for room.
 type fieldEntry struct {
-	slot     Slot
+	SlotFields
 	rule     KindRule
 	limit    int // the size of the log that it may not pass
 	admitted bool
@@ -64,50 +64,74 @@ func (l *FieldLog) Changes(program []SlotFields, now Time) []KindRule {
 	return rules
 }
 
-// Deploy is Changes, and also returns the slots that are left out for their size. A full log has none of those.
+// Deploy is Changes, and also returns the slots that are left out for their size, as a whole or but for their outlines.
+// A full log has none of those.
 func (l *FieldLog) Deploy(program []SlotFields, now Time) (rules []KindRule, leftOut []Slot) {
 	var entries []*fieldEntry
 	for _, f := range program {
-		c := l.changeTo(f)
-		if len(c.Added)+len(c.Removed) == 0 {
-			continue
+		if c := l.changeTo(f); len(c.Added)+len(c.Removed) > 0 {
+			rule := l.ruleAt(c, now)
+			entries = append(entries, &fieldEntry{SlotFields: f, rule: rule, limit: l.limitOf(f.Slot, len(rule.Kind))})
+		} else if l.IsOutlined(f.Slot) {
+			leftOut = append(leftOut, f.Slot)
 		}
-		if l.Has(f.Slot) {
-			c.Time = max(now, l.last+1)
-		}
-		rule := c.rule()
-		entries = append(entries, &fieldEntry{slot: f.Slot, rule: rule, limit: l.limitOf(f.Slot, len(rule.Kind))})
 	}
 
-	full := l.admit(entries)
+	used, full := l.admit(entries)
 	for _, e := range entries {
 		if e.admitted {
 			rules = append(rules, e.rule)
-		} else if !full {
-			leftOut = append(leftOut, e.slot)
 		}
 	}
+	if full {
+		if !l.IsFull() {
+			rules = append(rules, fieldChange{Slot: fullSlot, Added: []string{"log"}}.rule())
+		}
+		return rules, nil
+	}
 
-	if full && !l.IsFull() {
-		rules = append(rules, fieldChange{Slot: fullSlot, Added: []string{"log"}}.rule())
+	for _, e := range entries {
+		isOutline := l.IsOutlined(e.Slot) && e.hasLargePart()
+		if isOutline || !e.admitted {
+			leftOut = append(leftOut, e.Slot)
+		}
+		if isOutline || e.admitted || !e.hasLargePart() {
+			continue
+		}
+		if rule := l.ruleAt(l.changeToOutline(e.SlotFields), now); used+len(rule.Kind) <= outlineLimit {
+			rules = append(rules, rule)
+			used += len(rule.Kind)
+		}
 	}
 	return rules, leftOut
 }
 
-// admit gives room to as many entries as it can, and reports whether the log is full afterwards.
-func (l *FieldLog) admit(entries []*fieldEntry) (full bool) {
+func (e *fieldEntry) hasLargePart() bool {
+	return slices.ContainsFunc(outlineOf(e.Paths), isOpaqueMark)
+}
+
+// ruleAt returns the rule of a change that a program makes at a time.
+func (l *FieldLog) ruleAt(c fieldChange, now Time) KindRule {
+	if l.Has(c.Slot) {
+		c.Time = max(now, l.last+1)
+	}
+	return c.rule()
+}
+
+// admit gives room to as many entries as it can, and returns the size of the log afterwards, and whether it is full.
+func (l *FieldLog) admit(entries []*fieldEntry) (used int, full bool) {
 	byClaim := func(a, b *fieldEntry) int { return cmp.Or(b.limit-a.limit, len(a.rule.Kind)-len(b.rule.Kind)) }
-	used := l.bytes
+	used = l.bytes
 	full = l.IsFull()
 
 	for _, e := range slices.SortedStableFunc(slices.Values(entries), byClaim) {
 		fits := !full && used+len(e.rule.Kind) <= e.limit
-		if fits || e.slot == OwnerSlot {
+		if fits || e.Slot == OwnerSlot {
 			e.admitted = true
 			used += len(e.rule.Kind)
 		} else if e.limit == fieldLogBytesMax {
 			full = true
 		}
 	}
-	return full
+	return used, full
 }

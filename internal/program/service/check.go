@@ -88,7 +88,7 @@ func (c *Checker) read(s *slot, v Value) {
 	}
 	switch {
 	case len(reading.Unread) == 0 && !reading.Opaque:
-	case c.Log.Has(s.name) && (v.Writer != ByProgram || reading.Opaque):
+	case c.hasRecord(s) && (v.Writer != ByProgram || reading.Opaque):
 		for _, l := range s.losses(reading, c.Log, v.Time) {
 			c.reportField(s, v, l.path, l.doubt)
 		}
@@ -101,9 +101,12 @@ func (c *Checker) read(s *slot, v Value) {
 	}
 }
 
+// hasRecord reports whether the field log has all fields of a slot. An outline would hide a loss within a large type.
+func (c *Checker) hasRecord(s *slot) bool { return c.Log.Has(s.name) && !c.Log.IsOutlined(s.name) }
+
 // hasChanged reports whether the type of a value was another one when it was accepted.
 func (c *Checker) hasChanged(s *slot, v Value) bool {
-	return c.Log.Has(s.name) && !slices.Equal(c.Log.At(s.name, v.Time), s.paths())
+	return c.hasRecord(s) && !slices.Equal(c.Log.At(s.name, v.Time), s.paths())
 }
 
 // worstNarrowing returns the first loss in a field that is not dropped, or else the first rounding that PlainJSON accepts.
