@@ -97,6 +97,14 @@ func (i *Ingress) AdmitForwarded(r *msg.Request) *msg.Error {
 		return msg.Errorf(msg.CodeUnavailable,
 			"the node that owns %s has another version of the program, without %s: deploy the version to all nodes", r.Target, r.Handler)
 	}
+
+	// This node's code gets the input, and may lack a field that the other node has. Such a refusal ends no request, so
+	// it needs no look at the key: a repeat gets its answer once both nodes have the same version.
+	if r.Lossless && !r.OnlyRepeat && r.Operation.RunsHandler() {
+		if err := i.checkInput(r); err != nil && err.Advice.Refusal {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -11,6 +11,14 @@ import (
 
 // refuse is program.Description.Refuse.
 func (p *Program) refuse(r *msg.Request) *msg.Error {
+	if err := p.refuseInvalid(r); err != nil {
+		return err
+	}
+	return p.refuseLoss(r)
+}
+
+// refuseInvalid returns the final error of a request, or nil.
+func (p *Program) refuseInvalid(r *msg.Request) *msg.Error {
 	if err := p.description.Carried.Check(r.Headers); err != nil {
 		return err
 	}
