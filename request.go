@@ -60,7 +60,12 @@ func request(c Caller, h *service.Handler, op client.Operation, key string, inpu
 	if err != nil {
 		return err
 	}
-	if err := h.DecodeReply(body, judged(c, output)); err != nil {
+
+	err = h.DecodeReply(body, judged(c, output))
+	if w, ok := c.(*WorkflowContext); ok {
+		w.run.CheckResult(h, body, err)
+	}
+	if err != nil {
 		return unlessRecorded(c, err)
 	}
 	return nil

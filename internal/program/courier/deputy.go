@@ -2,6 +2,7 @@ package courier
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -31,10 +32,16 @@ func (d deputy) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.E
 	}
 
 	output, unreadable := d.kind.Output(end.Result)
-	if unreadable != nil {
-		return msg.Payload{}, msg.Errorf(msg.CodeFailed, "read the result of %s/%s from application %s: %v", d.kind.Name, end.ID, d.to.Name, unreadable)
+	if unreadable == nil {
+		return output, nil
 	}
-	return output, nil
+
+	// The run has completed, so its parent must not get an error.
+	failure := msg.Errorf(msg.CodeFailed, "read the result of %s/%s from application %s: %v", d.kind.Name, end.ID, d.to.Name, unreadable)
+	if rules, _ := x.Entry(); rules.Defaults() {
+		x.FailUnlessReplaying(fmt.Errorf("cannot %s; deploy code that can", failure.Message))
+	}
+	return msg.Payload{}, failure
 }
 
 // startOrJoin returns the end of the deputy's start. The one after a restart is refused if another run with this input

@@ -88,10 +88,16 @@ func (h *Handler) readShownOutput(shown []byte) (msg.Payload, error) {
 	switch {
 	case h.Output.Void || len(shown) == 0:
 		return msg.Payload{}, nil
-	case h.Output.Codec != nil:
-		return shape.Unwrap(shown)
+	case h.Output.Codec == nil:
+		return msg.Payload{Body: shown}, nil
 	}
-	return msg.Payload{Body: shown}, nil
+
+	// Any object unwraps to an empty body, which a codec may read as zero.
+	p, err := shape.Unwrap(shown)
+	if err == nil && p.ContentType == "" && string(shown) != "null" {
+		err = fmt.Errorf("it is JSON, want %s", h.Output.Codec.ContentType())
+	}
+	return p, err
 }
 
 // route returns the outcome of a turn with its messages to other applications on their way.

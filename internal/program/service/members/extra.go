@@ -95,7 +95,20 @@ func (f *Form) Extras(text []byte) []Extra {
 	return s.found
 }
 
+// Substitutes is Extras for the members whose struct lacks a field that the type's own values always have. Absent has
+// only such fields.
+func (f *Form) Substitutes(text []byte) []Extra {
+	if f.Knows(text) {
+		return nil
+	}
+	s := extraSearch{size: cap(text), seen: map[string]bool{}, needsGap: true}
+	s.value(f, text, "")
+	return s.found
+}
+
 type extraSearch struct {
+	needsGap bool // see Substitutes
+
 	size  int // the capacity of the text, from which that of a part differs by its offset
 	seen  map[string]bool
 	found []Extra
@@ -150,15 +163,21 @@ func (x *extraSearch) members(f *Form, all []member, prefix string) {
 		if at := slices.Index(taken, &all[n]); at >= 0 {
 			x.value(f.fields[at].inner(), m.value, prefix+f.fields[at].name+".")
 		} else if path := prefix + string(m.name); !x.seen[path] && !m.isZero() {
-			x.seen[path] = true
-			x.found = append(x.found, Extra{path, x.size - cap(m.text) + len(`"`), f.absent(taken, prefix), f.find(m.name, n) >= 0})
+			x.add(Extra{path, x.size - cap(m.text) + len(`"`), x.absent(f, taken, prefix), f.find(m.name, n) >= 0})
 		}
 	}
 }
 
-func (f *Form) absent(taken []*member, prefix string) (paths []string) {
+func (x *extraSearch) add(e Extra) {
+	if !x.needsGap || len(e.Absent) > 0 {
+		x.seen[e.Path] = true
+		x.found = append(x.found, e)
+	}
+}
+
+func (x *extraSearch) absent(f *Form, taken []*member, prefix string) (paths []string) {
 	for n, m := range taken {
-		if m == nil {
+		if m == nil && (!x.needsGap || f.fields[n].expected) {
 			paths = append(paths, prefix+f.fields[n].name)
 		}
 	}

@@ -46,6 +46,7 @@ type field struct {
 	dropped bool  // known, and removed from stored values
 
 	optional bool // the type may leave it out
+	expected bool // it is not optional, and neither a pointer nor embedded through one
 	quoted   bool // it has the option "string"
 }
 
@@ -205,11 +206,17 @@ func isVolatile(f reflect.StructField) bool { return f.Tag.Get("holdfast") == "v
 func newField(f *gojson.Field) field {
 	c := field{name: f.Member, source: f.StructField, lead: lead(f.Member), dropped: isVolatile(f.StructField)}
 	c.optional = c.dropped || strings.Contains(f.Options, "omit")
+	c.expected = !c.optional && !hasPointer(f)
 	if here, other := gojson.Names(f.StructField); here != other {
 		c.aliases = []string{here, other}
 	}
 	c.quoted = strings.Contains(f.Options, "string")
 	return c
+}
+
+// hasPointer reports whether a field, or a field that it is promoted from, is a pointer. The field may be nil.
+func hasPointer(f *gojson.Field) bool {
+	return f != nil && (f.Type.Kind() == reflect.Pointer || hasPointer(f.Outer))
 }
 
 // addForm gives a field the form of its value or its entries.
