@@ -22,6 +22,8 @@ const (
 	lawSleep      = "5: no sleep is short"
 	lawDeadline   = "5: no attempt begins after its deadline"
 	lawDeployment = "6: a harmless deployment stops nothing and changes no value"
+	lawPrices     = "6: two applications that deploy other types apart get each value once, as it was meant"
+	lawOrders     = "6: a call between them waits only while its value cannot be read, and never fails for that"
 	lawHeaders    = "7: every attempt has the headers of the first start"
 	lawDrain      = "8: a drain lets no attempt begin, and changes neither status nor effects"
 	lawRenewal    = "9: an ID has one run at a time, and a retry gets its first response"
@@ -54,6 +56,8 @@ var laws = []law{
 	{lawSleep, script.Clocks, judgeSleeps},
 	{lawDeadline, script.Clocks, judgeDeadlines},
 	{lawDeployment, script.Deployments, judgeValues},
+	{lawPrices, script.Contracts, judgePrices},
+	{lawOrders, script.Contracts, judgePriceOrders},
 	{lawHeaders, script.Carriers, judgeHeaders},
 	{lawDrain, script.Drains, judgeDrains},
 	{lawRenewal, script.Renewals, judgeValues},

@@ -29,7 +29,7 @@ var (
 	showSeed = flag.Bool("seeds", false, "print each seed before its case, to find one that ends the process")
 )
 
-var families = []string{script.Wrappings, script.Outages, script.Sagas, script.Races, script.Clocks, script.Deployments,
+var families = []string{script.Wrappings, script.Outages, script.Sagas, script.Races, script.Clocks, script.Deployments, script.Contracts,
 	script.Carriers, script.Drains, script.Renewals, script.Wires, script.Passes, script.Repairs, script.Reuses, script.Mailboxes}
 
 // shrunkenMax bounds the failures of one law that a test shrinks and prints.

@@ -41,6 +41,8 @@ func execute(t *testing.T, root *script.Node) (h history) {
 		switch root.Op {
 		case script.Deployments:
 			h = deploy(newSite(t, root))
+		case script.Contracts:
+			h = deployApart(newSite(t, root))
 		case script.Renewals:
 			h = converse(newSite(t, root))
 		case script.Reuses:

@@ -13,6 +13,7 @@ const (
 	Races       = "races"
 	Clocks      = "clocks"
 	Deployments = "deployments"
+	Contracts   = "contracts"
 	Carriers    = "carriers"
 	Drains      = "drains"
 	Renewals    = "renewals"
@@ -30,6 +31,7 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Races:       (*runGenerator).race,
 	Clocks:      (*runGenerator).clock,
 	Deployments: (*runGenerator).deployment,
+	Contracts:   (*runGenerator).contract,
 	Carriers:    (*runGenerator).carrier,
 	Drains:      (*runGenerator).drain,
 	Renewals:    (*runGenerator).renewal,

@@ -39,6 +39,7 @@ func TestEachOperationIsGeneratedUnlessItIsExcluded(t *testing.T) {
 		Reuses:      reuseActions,
 		Mailboxes:   mailboxActions,
 		Deployments: slices.Concat(harmlessChanges, storedValues),
+		Contracts:   contractActions,
 	} {
 		generated := map[string]bool{}
 		for seed := range uint64(150) {
