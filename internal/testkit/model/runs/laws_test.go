@@ -35,6 +35,7 @@ const (
 	lawMail       = "14: a starting signal is received once and in order, or is a dead letter for a reason"
 	lawIdleness   = "14: no run or pass begins without a signal, and none stays open"
 	lawApproval   = "14: a plain signal reaches no later pass"
+	lawMistakes   = "15: a run is parked exactly at its mistakes, and corrected code gives it the right effects"
 )
 
 // precision is the few milliseconds to within which the laws state times.
@@ -69,6 +70,7 @@ var laws = []law{
 	{lawMail, script.Mailboxes, judgeMail},
 	{lawIdleness, script.Mailboxes, judgeIdleness},
 	{lawApproval, script.Mailboxes, judgeApprovals},
+	{lawMistakes, script.Mistakes, judgeValues},
 }
 
 // history is all that a law sees of one execution of a case.

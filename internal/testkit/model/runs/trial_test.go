@@ -49,6 +49,8 @@ func execute(t *testing.T, root *script.Node) (h history) {
 			h = reuse(newSite(t, root))
 		case script.Mailboxes:
 			h = deliver(newSite(t, root))
+		case script.Mistakes:
+			h = develop(newSite(t, root))
 		case script.Passes:
 			h = subscribe(newSite(t, root))
 		default:

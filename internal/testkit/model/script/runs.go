@@ -40,6 +40,7 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Repairs:     (*runGenerator).repair,
 	Reuses:      (*runGenerator).reuse,
 	Mailboxes:   (*runGenerator).mailbox,
+	Mistakes:    (*runGenerator).mistake,
 }
 
 var (

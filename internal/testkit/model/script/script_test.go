@@ -38,6 +38,7 @@ func TestEachOperationIsGeneratedUnlessItIsExcluded(t *testing.T) {
 		Races:       lostRaces,
 		Reuses:      reuseActions,
 		Mailboxes:   mailboxActions,
+		Mistakes:    mistakeStatements,
 		Deployments: slices.Concat(harmlessChanges, storedValues),
 		Contracts:   contractActions,
 	} {
