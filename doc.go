@@ -53,8 +53,8 @@
 //  6. An error keeps its meaning on its way: a final one is not retried, and errors.Is finds
 //     the declared errors in its tree; see [Error].
 //  7. No time or duration wraps around: it saturates, or is refused.
-//  8. An option has its effect wherever it compiles. Otherwise the request is refused, or the
-//     log says once that the option has no effect.
+//  8. An option has its effect wherever it compiles. Otherwise the request is refused, unless
+//     ignoring the option does no harm.
 package holdfast
 
 // Users compile the generic code of this package again for each of their types. Generic methods therefore leave their

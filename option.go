@@ -32,7 +32,7 @@ func (o option) forSend(r *client.Request) { o(r) }
 //
 // Updates and workflows deliver each message once without a key. There a key joins a call,
 // message or signal with those of other turns and of clients, and gives its id to a run that is
-// started without one. It has no effect on their events and activities, and the log says so.
+// started without one. On their events and activities it fails the update, or parks the run.
 func IdempotencyKey(key string) Option {
 	return option(func(r *client.Request) { r.IdempotencyKey = key })
 }
@@ -50,7 +50,7 @@ func Header(name, value string) Option {
 
 // Deadline makes a request that has not begun by t fail with [ErrDeadline]; a message
 // becomes a dead letter. A call may be retried with the same idempotency key, a message
-// or an event needs a new one. Signals have no deadline.
+// or an event needs a new one. A signal with a deadline is [ErrInvalidArgument], or parks its sender.
 func Deadline(t time.Time) Option {
 	return option(func(r *client.Request) { r.Deadline = t })
 }
