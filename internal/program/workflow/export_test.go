@@ -2,3 +2,6 @@ package workflow
 
 // AwaitReads lets the end of a run wait for open reads, so that a test gets the journals of release 0.6.0. No replay asks for it.
 func (r *Runtime) AwaitReads() { r.awaitsReads = true }
+
+// ForgetWins lets the current strand repeat a Select or Any, as the programs with recorded outcomes do.
+func (x *Context) ForgetWins() { x.run.strands.current.wins = nil }

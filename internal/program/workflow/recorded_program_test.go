@@ -231,6 +231,7 @@ func (e *execution) control(x *workflow.Context, s *statement) *msg.Error {
 		}
 		return err
 	case "select", "all", "any":
+		x.ForgetWins()
 		waits := map[string]func([]*workflow.Future) (int, *msg.Error){"select": x.Select, "all": x.All, "any": x.Any}
 		index, err := waits[s.Verb](append(recent, in(x, s.duration())))
 		e.see(index)

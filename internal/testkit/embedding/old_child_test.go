@@ -3,39 +3,39 @@
 package embedding
 
 import (
-	"fmt"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
 )
 
-// Goal: a pass that gets the child of an earlier pass is logged once, and a pass whose child runs is not.
+// Goal: a pass that gets the child of an earlier pass is parked, unless its start has a policy or no outcome.
 
-func TestChildOfAnEarlierPassIsLoggedOnce(t *testing.T) {
+func TestChildOfAnEarlierPassParksOnlyAStartWithoutAPolicy(t *testing.T) {
 	type start func(ctx flow, pass string) error
 	calls := func(policy holdfast.ConflictPolicy) start {
 		return func(ctx flow, _ string) error { return errorOf(child.Call(ctx, "c", "", holdfast.OnConflict(policy))) }
 	}
 	for name, c := range map[string]struct {
-		start          start
-		runs, warnings int
+		start  start
+		runs   int
+		parked bool
 	}{
-		"a fixed ID":                {calls(holdfast.Attach), 1, 1},
-		"Replace with one input":    {calls(holdfast.Replace), 1, 1},
-		"a refusal that is ignored": {func(ctx flow, pass string) error { _, _ = child.Call(ctx, "c", pass); return nil }, 1, 1},
-		"a sent start":              {func(ctx flow, _ string) error { child.Send(ctx, "c", ""); return nil }, 1, 1},
+		"a fixed ID":                {func(ctx flow, _ string) error { return errorOf(child.Call(ctx, "c", "")) }, 1, true},
+		"a refusal that is ignored": {func(ctx flow, pass string) error { _, _ = child.Call(ctx, "c", pass); return nil }, 1, true},
 
-		"RejectIfOpen":        {calls(holdfast.RejectIfOpen), 7, 0},
-		"RenewIfFailed":       {calls(holdfast.RenewIfFailed), 1, 0},
-		"a sent Renew":        {func(ctx flow, _ string) error { child.Send(ctx, "c", "", renew); return nil }, 7, 0},
-		"an empty ID":         {func(ctx flow, _ string) error { return errorOf(child.Call(ctx, "", "")) }, 7, 0},
-		"an ID for each pass": {func(ctx flow, pass string) error { return errorOf(child.Call(ctx, pass, "")) }, 7, 0},
+		"Attach":                 {calls(holdfast.Attach), 1, false},
+		"Replace with one input": {calls(holdfast.Replace), 1, false},
+		"a sent start":           {func(ctx flow, _ string) error { child.Send(ctx, "c", ""); return nil }, 1, false},
+		"RejectIfOpen":           {calls(holdfast.RejectIfOpen), 7, false},
+		"RenewIfFailed":          {calls(holdfast.RenewIfFailed), 1, false},
+		"a sent Renew":           {func(ctx flow, _ string) error { child.Send(ctx, "c", "", renew); return nil }, 7, false},
+		"an empty ID":            {func(ctx flow, _ string) error { return errorOf(child.Call(ctx, "", "")) }, 7, false},
+		"an ID for each pass":    {func(ctx flow, pass string) error { return errorOf(child.Call(ctx, pass, "")) }, 7, false},
 		"Replace with the pass": {func(ctx flow, pass string) error {
 			return errorOf(child.Call(ctx, "c", pass, holdfast.OnConflict(holdfast.Replace)))
-		}, 7, 0},
+		}, 7, false},
 	} {
 		loop := holdfast.NewLoop[int]("loop")
 		for _, parent := range []string{"job", "loop"} {
@@ -58,11 +58,13 @@ func TestChildOfAnEarlierPassIsLoggedOnce(t *testing.T) {
 							return job.Tail(ctx, ctx.ID(), strconv.Itoa(number))
 						})))
 
-					matches(t, r.send("POST /v1/workflows/"+parent+"/1?wait=1m", map[string]string{"job": `"0"`, "loop": "0"}[parent]), `"completed"`)
+					want := `"completed"`
+					if c.parked {
+						want = `old_child_test.go:\d+: child child/c has ended in an earlier run or pass`
+					}
+					r.send("POST /v1/workflows/"+parent+"/1?wait=1m", map[string]string{"job": `"0"`, "loop": "0"}[parent])
+					matches(t, r.send("GET /v1/workflows/"+parent+"/1", ""), want)
 					equal(t, y.of(""), c.runs)
-					warning := fmt.Sprintf(`OnConflict(RejectIfOpen)" kind=%s key=1 child=child/c`, parent)
-					equal(t, strings.Count(r.log.String(), "ended child"), c.warnings)
-					equal(t, strings.Count(r.log.String(), warning), c.warnings)
 				})
 			})
 		}

@@ -125,9 +125,6 @@ func (y *tally) checkPolicies(t *testing.T, nodes ...*rig) {
 		is(t, release.Submit(c, id, holdfast.None), nil)
 		equal(t, must(child.Result(c, id)), "2")
 	}
-	for _, r := range nodes {
-		lacks(t, r.log.String(), "ended child")
-	}
 }
 
 func TestRacingStartsGiveAnIDOneNewRun(t *testing.T) {

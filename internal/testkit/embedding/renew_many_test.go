@@ -3,7 +3,6 @@
 package embedding
 
 import (
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -24,30 +23,28 @@ func shipsTwice() *holdfast.App {
 
 func checkOldChildren(t *testing.T, nodes ...*rig) {
 	c := nodes[0].c
-	warnings := func() (count int) {
-		for _, r := range nodes {
-			count += strings.Count(r.log.String(), "ended child of an earlier run")
-		}
-		return count
-	}
 	must(job.Call(c, "other", "shared"))
 	for _, id := range []string{"", "", "shared", "a", "b"} {
 		must(job.Call(c, "1", id, renew))
 	}
 	is(t, job.Restart(c, "1"), nil)
 	must(job.Result(c, "1"))
-	equal(t, warnings(), 0)
-	for range 2 {
-		must(job.Call(c, "1", "a", renew))
-		equal(t, warnings(), 1)
+
+	must(job.Submit(c, "1", "a", renew))
+	for must(job.Status(c, "1")).Parked == "" {
+		if status := must(job.Status(c, "1")); status.Status != "running" {
+			t.Fatalf("got %+v, want a parked run", status)
+		}
+		time.Sleep(10 * time.Millisecond)
 	}
+	matches(t, must(job.Status(c, "1")).Parked, "child/a has ended in an earlier run")
 }
 
-func TestChildOfAnEarlierRunIsLoggedOnce(t *testing.T) {
+func TestChildOfAnEarlierRunParksTheLaterOne(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) { checkOldChildren(t, r.start(shipsTwice())) })
 }
 
-func TestChildOfAnEarlierRunIsLoggedOnceInACluster(t *testing.T) {
+func TestChildOfAnEarlierRunParksTheLaterOneInACluster(t *testing.T) {
 	checkOldChildren(t, twoNodes(t, shipsTwice)...)
 }
 

@@ -6,14 +6,13 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
 )
 
-// Goal: a loop that takes Select for a selector gets one warning, and keeps its result. A right loop gets none. Method: the
+// Goal: a loop that takes Select for a selector is parked, and a right loop gets its result. Method: the
 // activity sleeps for as many seconds as its input says, and returns that number.
 
 var (
@@ -80,38 +79,38 @@ func lateIn(ctx flow, late holdfast.Awaitable, others ...holdfast.Awaitable) int
 }
 
 var selections = map[string]struct {
-	warns  string // the function that the warning names
-	result int
+	parks  string // the function that the reason names
+	result int    // of a run that is not parked
 	run    func(ctx flow) int
 }{
-	"same arguments": {"Select", 3, func(ctx flow) int {
+	"same arguments": {"Select", 0, func(ctx flow) int {
 		p := startQuotes(ctx)
 		return thrice(func(int) int { return firstOf(ctx, p[0], p[1], p[2]) })
 	}},
-	"another order": {"Select", 3, func(ctx flow) int {
+	"another order": {"Select", 0, func(ctx flow) int {
 		p := startQuotes(ctx)
 		return thrice(func(n int) int { return firstOf(ctx, p[n], p[(n+1)%3], p[(n+2)%3]) })
 	}},
-	"two in each round": {"Select", 6, func(ctx flow) int {
+	"two in each round": {"Select", 0, func(ctx flow) int {
 		p := startQuotes(ctx)
 		return thrice(func(int) int { return firstOf(ctx, p[0], p[1]) + firstOf(ctx, Quote.Start(ctx, 1), p[2]) })
 	}},
-	"a list that only grows": {"Select", 3, func(ctx flow) int {
+	"a list that only grows": {"Select", 0, func(ctx flow) int {
 		open := []holdfast.Awaitable{Quote.Start(ctx, 1)}
 		return thrice(func(int) int {
 			open = append(open, Quote.Start(ctx, 20))
 			return firstOf(ctx, open...)
 		})
 	}},
-	"any": {"Any", 3, func(ctx flow) int {
+	"any": {"Any", 0, func(ctx flow) int {
 		p := startQuotes(ctx)
 		return thrice(func(int) int { return must(holdfast.Any(ctx, p...)) })
 	}},
-	"a reminder": {"Select", 3, func(ctx flow) int {
+	"a reminder": {"Select", 0, func(ctx flow) int {
 		slow, late := Quote.Start(ctx, 20), ctx.Timer(time.Second)
 		return thrice(func(int) int { return lateIn(ctx, late, slow) })
 	}},
-	"a reminder beside a new Receive, in a strand": {"Select", 3, func(ctx flow) int {
+	"a reminder beside a new Receive, in a strand": {"Select", 0, func(ctx flow) int {
 		slow, late := Quote.Start(ctx, 20), ctx.Timer(time.Second)
 		return must(holdfast.Go(ctx, func(ctx flow) (int, error) {
 			return thrice(func(int) int { return lateIn(ctx, late, slow, next.Receive(ctx)) }), nil
@@ -144,22 +143,19 @@ var selections = map[string]struct {
 	}},
 }
 
-func TestSelectWarnsOnceOfALoopThatKeepsItsWinner(t *testing.T) {
+func TestSelectParksALoopThatKeepsItsWinner(t *testing.T) {
 	for name, c := range selections {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, r *rig) {
 				r.start(appOf(quoting, job.Handle(func(ctx flow, _ string) (string, error) { return strconv.Itoa(c.run(ctx)), nil })))
 
-				for _, id := range []string{"a", "b"} {
-					equal(t, codeOf(job.Call(r.c, id, "")), strconv.Itoa(c.result))
-				}
-				time.Sleep(time.Minute) // The activities that have lost must end within the bubble.
+				must(job.Submit(r.c, "a", ""))
+				time.Sleep(5 * time.Minute)
 
-				if log := r.log.String(); c.warns == "" {
-					lacks(t, log, "same future again")
+				if c.parks == "" {
+					equal(t, codeOf(job.Call(r.c, "a", "")), strconv.Itoa(c.result))
 				} else {
-					equal(t, strings.Count(log, "same future again"), 1)
-					matches(t, log, c.warns+" has returned .*remove a ready future.* kind=job ")
+					matches(t, must(job.Status(r.c, "a")).Parked, `select_test.go:\d+: an? `+c.parks+" has returned .*remove a ready future")
 				}
 			})
 		})

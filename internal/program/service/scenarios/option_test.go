@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,13 +15,12 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
-	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // These tests try each option at each place that accepts it. In each cell the option has its
-// effect, or the request is refused, or the log says that the option has no effect.
+// effect, or the request is refused, or the option does no harm and is ignored.
 
-// cells makes names unique, because a process reports an option once for each name.
+// cells makes names unique.
 var cells atomic.Int64
 
 // A hit is one run of the code that a request was for.
@@ -177,14 +175,14 @@ var requestOptions = []struct {
 	{"IdempotencyKey", holdfast.IdempotencyKey("k"),
 		func(x *targets, place string) bool { return len(x.hits) == 1 },
 		func(place, from string) bool {
-			return from != "client" && (is(place, "Workflow") || is(place, "Event") || is(place, "Activity"))
+			return from != "client" && is(place, "Workflow")
 		}},
 	{"Header", holdfast.Header("H", "v"),
 		func(x *targets, _ string) bool { return len(x.hits) > 0 && x.hits[0].header == "v" },
 		func(place, _ string) bool { return is(place, "Workflow") || is(place, "Signal") }},
 	{"Deadline", holdfast.Deadline(time.Unix(1, 0)),
 		func(x *targets, _ string) bool { return len(x.hits) == 0 },
-		func(place, _ string) bool { return is(place, "Signal") }},
+		func(string, string) bool { return false }},
 	{"After", holdfast.After(time.Hour), delayed, func(string, string) bool { return false }},
 	{"At", holdfast.At(worldBegins.Add(time.Hour)), delayed, func(string, string) bool { return false }},
 	{"OnConflict", holdfast.OnConflict(holdfast.Replace),
@@ -196,6 +194,14 @@ var requestOptions = []struct {
 }
 
 func is(place, kind string) bool { return strings.HasPrefix(place, kind+".") }
+
+// isMistake reports whether an option would promise too much at a place. Package endings has the tests of those.
+func isMistake(option, place, from string) bool {
+	if option == "IdempotencyKey" {
+		return from != "client" && (is(place, "Event") || is(place, "Activity"))
+	}
+	return option == "Deadline" && is(place, "Signal")
+}
 
 func delayed(x *targets, _ string) bool {
 	return len(x.hits) > 0 && x.hits[0].at.Sub(worldBegins) >= time.Hour
@@ -235,7 +241,7 @@ func (x *targets) twice(t *testing.T, p place, from string, options []any) {
 	})
 }
 
-func TestEachOptionOfARequestWorksOrIsReported(t *testing.T) {
+func TestEachOptionOfARequestWorksOrIsIgnored(t *testing.T) {
 	contexts := map[string]any{"client": new(holdfast.ClientContext), "entity": new(holdfast.UpdateContext[int]), "workflow": new(holdfast.WorkflowContext)}
 	for _, o := range requestOptions {
 		for name, p := range places {
@@ -244,25 +250,24 @@ func TestEachOptionOfARequestWorksOrIsReported(t *testing.T) {
 				if o.name == "IdempotencyKey" && is(name, "Workflow") {
 					options = append(options, holdfast.OnConflict(holdfast.Replace)) // or the id would join the two
 				}
-				if p.from(nil, ctx, options) == nil {
+				if p.from(nil, ctx, options) == nil || isMistake(o.name, name, from) {
 					continue
 				}
 				t.Run(o.name+" of "+name+" from "+from, func(t *testing.T) {
 					x := newTargets()
-					log := captured(t, func() { x.twice(t, p, from, options) })
-					reports, effect := strings.Count(log, "option="+o.name), o.effect(x, name)
+					x.twice(t, p, from, options)
 					switch {
 					case o.ignored(name, from):
-						if reports != 1 || len(x.hits) == 0 {
-							t.Errorf("got the hits %v and the log %q, want hits and one report", x.hits, log)
+						if len(x.hits) == 0 {
+							t.Error("got no hits, want the request to work without the option")
 						}
 					case o.name == "IdempotencyKey" && is(name, "Read"): // there is no effect to repeat
 					case name == "Event.Submit" && (o.name == "After" || o.name == "At"):
 						if !errors.Is(x.err, holdfast.ErrInvalidArgument) || len(x.hits) > 0 {
 							t.Errorf("got the hits %v and error %v, want a refusal", x.hits, x.err)
 						}
-					case !effect || reports > 0:
-						t.Errorf("got the hits %v and the log %q, want the effect and no report", x.hits, log)
+					case !o.effect(x, name):
+						t.Errorf("got the hits %v, want the effect", x.hits)
 					}
 				})
 			}
@@ -273,29 +278,27 @@ func TestEachOptionOfARequestWorksOrIsReported(t *testing.T) {
 // ways are the places of the options of activities, without those that the engine serves.
 var ways = []string{"Step", "Local at the call", "Local at the binding"}
 
-// inTurn runs code within the turn of a workflow. It returns the error and the log.
-func inTurn(t *testing.T, way string, code func(context.Context) error, options ...holdfast.ActivityOption) (log string, err error) {
+// inTurn runs code within the turn of a workflow. It returns the error.
+func inTurn(t *testing.T, way string, code func(context.Context) error, options ...holdfast.ActivityOption) (err error) {
 	name := fmt.Sprint("activity", cells.Add(1))
 	activity, flow := holdfast.NewActivity[void, void](name), holdfast.NewWorkflow[void, void]("flow")
 	var atBinding, atCall []holdfast.ActivityOption
 	if atCall = append(options, holdfast.Local()); way == "Local at the binding" {
 		atBinding, atCall = atCall, nil
 	}
-	log = captured(t, func() {
-		e := twin(t, false,
-			activity.Handle(func(ctx context.Context, v void) (void, error) { return v, code(ctx) }, atBinding...),
-			flow.Handle(func(ctx *holdfast.WorkflowContext, v void) (void, error) {
-				if way == "Step" {
-					_, err = holdfast.Step(ctx, name, func(ctx context.Context) (void, error) { return v, code(ctx) }, options...)
-				} else {
-					_, err = activity.Call(ctx, v, atCall...)
-				}
-				return v, nil
-			}))
-		e.Start("flow", "x", "null")
-		e.Run()
-	})
-	return log, err
+	e := twin(t, false,
+		activity.Handle(func(ctx context.Context, v void) (void, error) { return v, code(ctx) }, atBinding...),
+		flow.Handle(func(ctx *holdfast.WorkflowContext, v void) (void, error) {
+			if way == "Step" {
+				_, err = holdfast.Step(ctx, name, func(ctx context.Context) (void, error) { return v, code(ctx) }, options...)
+			} else {
+				_, err = activity.Call(ctx, v, atCall...)
+			}
+			return v, nil
+		}))
+	e.Start("flow", "x", "null")
+	e.Run()
+	return err
 }
 
 func TestEachOptionOfAnActivityWorksWithinATurn(t *testing.T) {
@@ -310,40 +313,35 @@ func TestEachOptionOfAnActivityWorksWithinATurn(t *testing.T) {
 		code    func(context.Context) error
 		took    time.Duration
 		err     error
-		report  string
 	}{
-		"none":               {nil, hang, 10 * time.Second, holdfast.ErrDeadline, ""},
-		"Timeout":            {options{holdfast.Timeout(time.Second)}, hang, time.Second, holdfast.ErrDeadline, ""},
-		"Within":             {options{holdfast.Within(20 * time.Second)}, hang, 20 * time.Second, holdfast.ErrDeadline, ""},
-		"Within and Timeout": {options{holdfast.Within(time.Hour), holdfast.Timeout(time.Second)}, hang, time.Second, holdfast.ErrDeadline, ""},
-		"a long Within":      {options{holdfast.Within(time.Hour)}, hang, 30 * time.Second, holdfast.ErrDeadline, "Within"},
+		"none":               {nil, hang, 10 * time.Second, holdfast.ErrDeadline},
+		"Timeout":            {options{holdfast.Timeout(time.Second)}, hang, time.Second, holdfast.ErrDeadline},
+		"Within":             {options{holdfast.Within(20 * time.Second)}, hang, 20 * time.Second, holdfast.ErrDeadline},
+		"Within and Timeout": {options{holdfast.Within(time.Hour), holdfast.Timeout(time.Second)}, hang, time.Second, holdfast.ErrDeadline},
+		"a long Within":      {options{holdfast.Within(time.Hour)}, hang, 30 * time.Second, holdfast.ErrDeadline},
 		"Within and Retry": {options{holdfast.Within(200 * time.Millisecond), holdfast.Retry{First: 20 * time.Millisecond}},
-			fail, (20 + 40 + 80) * time.Millisecond, errSecond, ""},
-		"Retry":             {options{holdfast.Retry{First: time.Second, Max: 2 * time.Second, Factor: 3, Attempts: 4}}, fail, 5 * time.Second, errSecond, ""},
-		"the longest pause": {options{holdfast.Retry{First: 1<<63 - 1}}, fail, 0, errSecond, ""},
+			fail, (20 + 40 + 80) * time.Millisecond, errSecond},
+		"Retry":             {options{holdfast.Retry{First: time.Second, Max: 2 * time.Second, Factor: 3, Attempts: 4}}, fail, 5 * time.Second, errSecond},
+		"the longest pause": {options{holdfast.Retry{First: 1<<63 - 1}}, fail, 0, errSecond},
 		"HeartbeatTimeout": {options{holdfast.HeartbeatTimeout(2 * time.Second)}, func(ctx context.Context) error {
 			time.Sleep(time.Second)
 			return errors.Join(holdfast.Heartbeat(ctx, 1), hang(ctx))
-		}, 3 * time.Second, holdfast.ErrDeadline, ""},
+		}, 3 * time.Second, holdfast.ErrDeadline},
 		"HeartbeatDetail": {options{holdfast.Retry{First: time.Second, Factor: 1}}, func(ctx context.Context) error {
 			if done, _ := holdfast.HeartbeatDetail[int](ctx); done < 2 {
 				return errors.Join(holdfast.Heartbeat(ctx, done+1), errSecond)
 			}
 			return nil
-		}, 2 * time.Second, nil, ""},
-		"Concurrency": {options{holdfast.Concurrency(1)}, fail, 0, errSecond, "Concurrency"},
+		}, 2 * time.Second, nil},
+		"Concurrency": {options{holdfast.Concurrency(1)}, fail, 0, errSecond},
 	} {
 		for _, way := range ways {
 			t.Run(name+", "+way, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					began := time.Now()
-					log, err := inTurn(t, way, c.code, c.options...)
+					err := inTurn(t, way, c.code, c.options...)
 					if took := time.Since(began); took != c.took || !errors.Is(err, c.err) {
 						t.Errorf("got %v after %v, want %v after %v", err, took, c.err, c.took)
-					}
-					reported := c.report != "" && (name != "Concurrency" || way != "Local at the binding")
-					if strings.Contains(log, "option="+c.report) != reported {
-						t.Errorf("got the log %q, want a report of %q: %v", log, c.report, reported)
 					}
 				})
 			})
@@ -403,26 +401,21 @@ func TestEachOptionOfAnActivityReachesItsTask(t *testing.T) {
 			})),
 			flow.Handle(func(ctx *holdfast.WorkflowContext, v void) (void, error) {
 				if strings.HasPrefix(way, "at") {
-					activity.Start(ctx, v, atCall...)
-				} else {
-					activity.Send(ctx, v)
+					return activity.Call(ctx, v, atCall...)
 				}
+				activity.Send(ctx, v)
 				return v, nil
 			})).Program()
 		turn := turnOf("send", "null", "{}")
 		if way != "sent by an entity" {
 			turn = firstTurn("flow")
 		}
-		var log strings.Builder
-		o := p.Turn(program.WithLogger(t.Context(), slog.New(slog.NewTextHandler(&log, nil))), turn)
+		o := p.Turn(t.Context(), turn)
 		if len(o.Tasks) != 1 {
 			t.Fatalf("%s: got %+v, want one task", way, o)
 		}
 		if k := o.Tasks[0]; k.Timeout != 1 || k.Heartbeat != 2 || k.Deadline != turn.Now.Add(time.Hour) || k.Retry.Attempts != 4 {
 			t.Errorf("%s: got %+v, want each option", way, k)
-		}
-		if strings.Contains(log.String(), "option=Local") != (way == "Local and sent") {
-			t.Errorf("%s: got the log %q", way, log.String())
 		}
 	}
 }
