@@ -17,6 +17,8 @@ func (w Workflow[In, Out]) remoteKind() *service.Kind { return w.runnable() }
 // The requests of one sender to one key arrive in their order. Only the code of this app uses the client, so its own
 // clients cannot reach those kinds.
 //
+// A request waits while that application lacks a field that its input has set. A result that this app cannot read parks its run.
+//
 // The name is stored with open requests, so it must stay. The address and the login of the client may change.
 // The other application needs Holdfast 0.9.0 or later. docs/guide/how-to/remote.md lists the requests that cannot cross.
 func Remote(name string, c *Client, kinds ...RemoteKind) Part {
