@@ -363,8 +363,10 @@ func printNoCode(w io.Writer, all []answer.Trouble) (others []answer.Trouble) {
 	return others
 }
 
-// printRemotes prints the applications that do not answer, with their whole errors, and returns the other troubles.
+// printRemotes prints the applications that do not answer or have requests in doubt, with their whole errors, and returns
+// the other troubles.
 func printRemotes(w io.Writer, all []answer.Trouble) (others []answer.Trouble) {
+	all = printDoubts(w, all)
 	header := "\nAPPLICATION\tRETRIED REQUESTS\tOPEN CHILDREN\tLAST ERROR\n"
 	for _, t := range all {
 		if t.Type != answer.TroubleRemote {
@@ -377,6 +379,21 @@ func printRemotes(w io.Writer, all []answer.Trouble) (others []answer.Trouble) {
 		// The first text is that of the row.
 		for n := 1; n < min(len(t.Texts), textsShown); n++ {
 			fmt.Fprintf(w, "\t\t\t  %d like %s\n", t.Texts[n].Count, reason(t.Texts[n].Message))
+		}
+	}
+	return others
+}
+
+// printDoubts prints the requests in doubt, and returns the other troubles.
+func printDoubts(w io.Writer, all []answer.Trouble) (others []answer.Trouble) {
+	for _, t := range all {
+		if t.Type != answer.TroubleInDoubt {
+			others = append(others, t)
+			continue
+		}
+		fmt.Fprintf(w, "\nrequests in doubt: %d; see holdfast waiting --kind %s\n  %s\n", t.Count, cell(t.Kind), reason(t.Error.Message))
+		for n := 1; n < min(len(t.Texts), textsShown); n++ {
+			fmt.Fprintf(w, "  %d like %s\n", t.Texts[n].Count, reason(t.Texts[n].Message))
 		}
 	}
 	return others

@@ -152,7 +152,7 @@ func headline(o answer.Overview, pausedQueues int) (clauses []clause) {
 	if len(o.EntriesMissed) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: answer.EndpointMissed, Count: len(o.EntriesMissed)})
 	}
-	for _, troubleType := range []string{answer.TroubleParked, answer.TroubleDeadLetter, answer.TroubleRemote, answer.TroubleRetrying, answer.TroubleFailed, answer.TroubleNoCode} {
+	for _, troubleType := range []string{answer.TroubleParked, answer.TroubleDeadLetter, answer.TroubleInDoubt, answer.TroubleRemote, answer.TroubleRetrying, answer.TroubleFailed, answer.TroubleNoCode} {
 		c := clause{Separator: ", ", Type: troubleType, Causes: troublesOf(o, troubleType)}
 		for _, t := range c.Causes {
 			c.Count += t.Count

@@ -35,12 +35,14 @@ type page struct {
 
 // Stuck returns the number of causes that stop something until an operator acts.
 func (p *page) Stuck() int {
-	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter, answer.TroubleRemote)) + len(p.Overview.UnservedPools) + len(p.Overview.Connections) + len(p.Overview.EndpointsOff) +
+	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter)) + len(p.Remotes()) + len(p.Overview.UnservedPools) + len(p.Overview.Connections) + len(p.Overview.EndpointsOff) +
 		len(p.Overview.EndpointsRestored) + len(p.Overview.EntriesMissed) + len(p.Overview.UnreceivedRequests)
 }
 
-// Remotes returns the troubles of the other applications that do not answer.
-func (p *page) Remotes() []answer.Trouble { return troublesOf(p.Overview, answer.TroubleRemote) }
+// Remotes returns the troubles of the other applications that do not answer, or have requests in doubt.
+func (p *page) Remotes() []answer.Trouble {
+	return troublesOf(p.Overview, answer.TroubleInDoubt, answer.TroubleRemote)
+}
 
 // Unavailable returns the log groups whose data is missing in the page.
 func (p *page) Unavailable() []answer.UnavailableGroup { return p.api.unavailable }

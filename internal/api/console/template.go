@@ -115,6 +115,7 @@ var symbols = map[string]symbol{
 	hasProblem:               {"stop", "stop", "has a problem"},
 	answer.IsCancelled:       {"soft", "fail", "cancelled"},
 	answer.IsTerminated:      {"soft", "stop", "terminated"},
+	answer.TroubleInDoubt:    {"stop", "stop", "in doubt"},
 	answer.TroubleRemote:     {"again", "again", "does not answer"},
 	answer.TroubleNoCode:     {"stop", "stop", "has no code"},
 	answer.TroubleDeadLetter: {"stop", "stop", "given up"},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
@@ -73,31 +74,47 @@ func (r *Reader) withoutDeputies(q msg.Survey, rows []msg.Row) []msg.Row {
 	return slices.DeleteFunc(rows, func(row msg.Row) bool { return deputies[row.Ref.Kind] })
 }
 
-// remoteTroubles returns one trouble for each application to which requests are retried.
+// remoteTroubles returns one trouble for each application to which requests are in doubt, and then one for each to which
+// they are retried.
 func (r *Reader) remoteTroubles(c *census) (troubles []answer.Trouble) {
-	for _, to := range r.remotes() {
-		trouble := answer.Trouble{Type: answer.TroubleRemote, Kind: to.FerryKind(), Application: to.Name, First: c.asOf.UTC(), Last: c.asOf.UTC()}
-		var texts scan.Sum
-		for _, t := range c.Tallies {
-			switch {
-			case t.Kind == to.FerryKind() && t.Condition == msg.ConditionRetrying:
-				addRetries(&trouble, to, &t)
-
-				// Deliveries and waits fail with the same texts.
-				t.Handler = ""
-				t.Cause = scan.CauseOf(t.Condition, msg.Ref{Kind: t.Kind}, "", t.Err)
-				texts.Add(&msg.Findings{Tallies: []msg.Tally{t}})
-			case t.Cause == 0 && t.Condition != msg.ConditionNone && isLive(t.Condition) && r.applicationOf(t.Kind) == to.Name:
-				trouble.Waiting += t.Count
+	for _, troubleType := range []string{answer.TroubleInDoubt, answer.TroubleRemote} {
+		for _, to := range r.remotes() {
+			if trouble := r.remoteTrouble(c, to, troubleType); trouble.Count > 0 {
+				troubles = append(troubles, trouble)
 			}
-		}
-
-		if trouble.Count > 0 {
-			addTexts(&trouble, texts.Tallies)
-			troubles = append(troubles, trouble)
 		}
 	}
 	return troubles
+}
+
+// remoteTrouble returns the trouble of a type with an application. Its count may be 0.
+func (r *Reader) remoteTrouble(c *census, to *msg.Remote, troubleType string) answer.Trouble {
+	trouble := answer.Trouble{Type: troubleType, Kind: to.FerryKind(), Application: to.Name, First: c.asOf.UTC(), Last: c.asOf.UTC()}
+	wantsDoubts := troubleType == answer.TroubleInDoubt
+	var texts scan.Sum
+	for _, t := range c.Tallies {
+		switch {
+		case courier.IsDoubt(to, t.Handler) != wantsDoubts:
+		case t.Kind == to.FerryKind() && t.Condition == msg.ConditionRetrying:
+			addRetries(&trouble, to, &t)
+
+			// Deliveries and waits fail with the same texts.
+			t.Handler = ""
+			t.Cause = scan.CauseOf(t.Condition, msg.Ref{Kind: t.Kind}, "", t.Err)
+			texts.Add(&msg.Findings{Tallies: []msg.Tally{t}})
+		case t.Cause == 0 && t.Condition != msg.ConditionNone && isLive(t.Condition) && r.applicationOf(t.Kind) == to.Name:
+			trouble.Waiting += t.Count
+		}
+	}
+
+	if wantsDoubts { // Its attempts send nothing.
+		trouble.Attempts = 0
+		trouble.NextTry = time.Time{}
+	}
+	if trouble.Count > 0 {
+		addTexts(&trouble, texts.Tallies)
+	}
+	return trouble
 }
 
 func addRetries(trouble *answer.Trouble, to *msg.Remote, t *msg.Tally) {

@@ -238,7 +238,8 @@ type OldestInput struct {
 const (
 	TroubleParked     = "parked"
 	TroubleDeadLetter = "dead_letter"
-	TroubleRemote     = "remote" // all retried requests to one application; it has no Cause and no Key, and Waiting counts the open children there
+	TroubleInDoubt    = "in_doubt" // the first request in doubt of each key in one application; it has no Cause and no Key
+	TroubleRemote     = "remote"   // all retried requests to one application; it has no Cause and no Key, and Waiting counts the open children there
 	TroubleRetrying   = "retrying"
 	TroubleFailed     = "failed"
 	TroubleNoCode     = "no_code" // stored data uses a name that the program lacks; it has no Cause, and its times are those of the count

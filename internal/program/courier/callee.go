@@ -4,23 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/base/tracecontext"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
-	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
-// This file has the activities, which speak to the other application. Each error that is not its answer is retried.
+// This file speaks to the other application, and has the activities that ask about starts. Each error that is not its answer is retried.
 
 const (
 	// questionTime limits a question about starts, which the other application holds for 25 seconds.
@@ -30,19 +25,23 @@ const (
 	// simulatedHoldMax bounds a wait in a simulation, where each is twice as long as the last. Otherwise a run that
 	// sleeps for a virtual year would cost a million questions.
 	simulatedHoldMax = 30 * 24 * time.Hour
-	// oldRetry is the age from which the log warns of a request. The other application remembers an idempotency key
-	// for a day by default.
-	oldRetry = 24 * time.Hour
 )
 
 // callee is another application.
 type callee struct {
 	*msg.Remote
-	conn     client.Conn  // see Application
-	warnedAt atomic.Int64 // the msg.Time of the last warning of an old request
+	conn client.Conn // see Application
 }
 
 func (c *callee) activity(verb string) string { return c.FerryKind() + "." + verb }
+
+// now returns the present time. In a simulation it returns 0, and the time for which an attempt is due has to do.
+func (c *callee) now() msg.Time {
+	if c.conn == nil {
+		return 0
+	}
+	return msg.TimeOf(time.Now())
+}
 
 // invoke makes one attempt of a request.
 func (c *callee) invoke(ctx context.Context, r client.Request) (client.Reply, error) {
@@ -56,83 +55,6 @@ func (c *callee) invoke(ctx context.Context, r client.Request) (client.Reply, er
 		return client.FromContext(ctx).Invoke(ctx, r)
 	}
 	return c.conn.Invoke(ctx, r)
-}
-
-// deliver is the activity of a ferry.
-func (c *callee) deliver(ctx context.Context, input msg.Payload) workflow.Verdict {
-	e, err := decode[ferryEntry](input.Body)
-	if err != nil {
-		return c.retried(err)
-	}
-	if parent, state := tracecontext.Split(e.Traceparent); parent != "" {
-		ctx = client.WithTracestate(client.WithTraceparent(ctx, parent), state)
-	}
-
-	reply, err := c.send(ctx, &e)
-	refusal, isTyped := errors.AsType[*client.Error](err)
-	switch {
-	case err != nil && (!isTyped || refusal.InTransit || ctx.Err() != nil):
-		return c.retried(err)
-	case err != nil:
-		return workflow.Verdict{Err: e.failureOf(refusal)}
-	case e.Operation != client.Call, e.ReplyTo == nil, e.Sent: // No code reads the result.
-		return workflow.Verdict{}
-	case len(reply.Body) > resultBytesMax:
-		return workflow.Verdict{Err: tooLarge(msg.Ref{Kind: e.Kind, Key: e.Key}, nil, len(reply.Body), resultBytesMax)}
-	case shape.IsJSON(reply.ContentType):
-		return workflow.Verdict{Output: msg.Payload{Body: reply.Body}}
-	}
-	return workflow.Verdict{Output: msg.Payload{ContentType: reply.ContentType, Body: reply.Body}}
-}
-
-// failureOf returns the error for the other application's answer.
-func (e *ferryEntry) failureOf(refusal *client.Error) *msg.Error {
-	failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail}
-	failure.DecodeAlso(refusal.Also...)
-	size := failure.Size()
-	if size <= errorBytesMax {
-		return failure
-	}
-
-	short := tooLarge(msg.Ref{Kind: e.Kind, Key: e.Key}, failure, size, errorBytesMax)
-	short.Unapplied = failure.Unapplied
-	return short
-}
-
-// send makes one attempt at the request of an entry.
-//
-// An update whose error no code reads is submitted, so that the other engine treats it as a message: it repeats a
-// panic, honours Keep, and has the dead letter of a failed tail call. A call with the same key then waits for its end.
-func (c *callee) send(ctx context.Context, e *ferryEntry) (client.Reply, error) {
-	if e.Operation != client.Call || !e.Sent {
-		return c.invoke(ctx, e.forClient())
-	}
-
-	submission := e.forClient()
-	submission.Operation = client.Submit
-	if _, err := c.invoke(ctx, submission); err != nil {
-		return client.Reply{}, err
-	}
-
-	reply, err := c.invoke(ctx, e.forClient())
-	if failure, ok := errors.AsType[*client.Error](err); ok && !failure.InTransit && !e.failureOf(failure).Unapplied {
-		return client.Reply{}, nil // A redelivery from here would repeat its effect.
-	}
-	return reply, err
-}
-
-// forClient returns the request of an entry.
-func (e *ferryEntry) forClient() client.Request {
-	r := client.Request{
-		Operation: e.Operation, Kind: e.Kind, Key: e.Key, Handler: e.Handler, Body: e.body(), ContentType: e.ContentType,
-		IdempotencyKey: e.IdempotencyKey, OnConflict: e.OnConflict, Header: maps.Clone(e.Headers),
-	}
-	policy, _ := msg.ConflictPolicyNamed(e.OnConflict)
-	r.Crossing = &crossing.Marks{Start: e.Start, Place: e.Place, Restarted: e.OfChild && policy.IsConditional()} // see policyAfter
-	if e.NotBefore != 0 {
-		r.NotBefore = e.NotBefore.Std()
-	}
-	return r
 }
 
 // retried returns the verdict on an attempt without an answer. Operators read its text as the cause of the wait.
@@ -249,16 +171,4 @@ func fitting(kind string, ends []crossing.End) []crossing.End {
 		}
 	}
 	return ends
-}
-
-// warnOfOldRetry logs once a day that a request has been retried for longer than a day.
-func (c *callee) warnOfOldRetry(ctx context.Context, t *msg.TaskRun) {
-	now, last := t.Task.Due, c.warnedAt.Load()
-	isDue := t.Task.Asked.Add(oldRetry) < now && msg.Time(last).Add(oldRetry) < now
-	if isDue && t.Task.Activity == c.activity(verbDeliver) && c.warnedAt.CompareAndSwap(last, int64(now)) {
-		r, _ := ReadRequest(t.Task.Input.Body) // If that fails, each attempt reports it.
-		program.Logger(ctx).WarnContext(ctx, "a request to another application has been retried for more than a day: "+
-			"if an early attempt took effect, and that application has forgotten its key, it takes effect again; check its --retention",
-			"application", c.Name, "kind", t.Target.Kind, "key", r.Target.String(), "since", t.Task.Asked.Std())
-	}
 }

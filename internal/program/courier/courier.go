@@ -42,6 +42,7 @@ const (
 // The last parts of the stored names of the activities.
 const (
 	verbDeliver = "deliver"
+	verbDoubt   = "doubt"
 	verbAwait   = "await"
 	verbFind    = "find"
 )
@@ -56,10 +57,13 @@ type Courier struct {
 	kinds      []msg.Kind
 	activities []program.Activity
 
-	routes map[string][]route       // by the kind of the other application; several only in a simulation
-	own    map[string]*ownKind      // by the kind of a ferry or deputy
-	codes  map[string]workflow.Code // by activity
+	routes map[string][]route  // by the kind of the other application; several only in a simulation
+	own    map[string]*ownKind // by the kind of a ferry or deputy
+	codes  map[string]code     // by activity
 }
+
+// code runs an attempt of an activity.
+type code func(context.Context, *msg.TaskRun) *msg.TaskOutcome
 
 // route leads some callers to a kind of another application.
 type route struct {
@@ -76,7 +80,7 @@ type ownKind struct {
 
 // New returns the courier to some applications. Its deputies share the runtime with the workflows of the program.
 func New(applications []Application, runtime *workflow.Runtime) *Courier {
-	c := &Courier{runtime: runtime, routes: map[string][]route{}, own: map[string]*ownKind{}, codes: map[string]workflow.Code{}}
+	c := &Courier{runtime: runtime, routes: map[string][]route{}, own: map[string]*ownKind{}, codes: map[string]code{}}
 	for _, a := range applications {
 		to := c.calleeOf(&a)
 		for _, k := range a.Kinds {
@@ -109,14 +113,23 @@ func (c *Courier) calleeOf(a *Application) *callee {
 	c.kinds = append(c.kinds, kind)
 	c.own[kind.Name] = &ownKind{to: to}
 
-	add := func(verb string, concurrency int, code workflow.Code) {
+	add := func(verb string, concurrency int, run code) {
 		c.activities = append(c.activities, program.Activity{Name: to.activity(verb), Concurrency: concurrency, Remote: true})
-		c.codes[to.activity(verb)] = code
+		c.codes[to.activity(verb)] = run
 	}
-	add(verbDeliver, deliveriesMax, to.deliver)
-	add(verbAwait, 0, to.await)
-	add(verbFind, deliveriesMax, to.find)
+	add(verbDeliver, deliveriesMax, func(ctx context.Context, t *msg.TaskRun) *msg.TaskOutcome {
+		d := newDelivery(to, t, to.now())
+		return d.withArrival(c.runtime.Perform(ctx, t, d.attempt, nil))
+	})
+	add(verbDoubt, 0, c.codeOf(to.showDoubt))
+	add(verbAwait, 0, c.codeOf(to.await))
+	add(verbFind, deliveriesMax, c.codeOf(to.find))
 	return to
+}
+
+// codeOf returns the code of an activity that needs only its input.
+func (c *Courier) codeOf(run workflow.Code) code {
+	return func(ctx context.Context, t *msg.TaskRun) *msg.TaskOutcome { return c.runtime.Perform(ctx, t, run, nil) }
 }
 
 func (c *Courier) addDeputy(to *callee, k Kind, carried msg.Carried) {
@@ -164,14 +177,9 @@ func (c *Courier) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 
 // Perform runs an attempt for a kind that the courier serves.
 func (c *Courier) Perform(ctx context.Context, t *msg.TaskRun) *msg.TaskOutcome {
-	code := c.codes[t.Task.Activity]
-	if code == nil {
+	run := c.codes[t.Task.Activity]
+	if run == nil {
 		return program.NotServed(t, "nothing")
 	}
-
-	o := c.runtime.Perform(ctx, t, code, nil)
-	if o.Retryable {
-		c.own[t.Target.Kind].to.warnOfOldRetry(ctx, t)
-	}
-	return o
+	return run(ctx, t)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strconv"
@@ -16,7 +15,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
-	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
@@ -282,25 +280,6 @@ func TestOnlyAMessageWithoutAnEffectGetsANewKey(t *testing.T) {
 	ferry.task = nil
 	ended := ferry.step(msg.Message{Handler: handlerAnswered, Err: msg.Errorf(msg.CodeFailed, "on request")})
 	want(t, "a message that an operator has ended", letterKey(ended), oldKey)
-}
-
-func TestLogWarnsOnceADayOfAnOldRequest(t *testing.T) {
-	ferry := newEntity(t, func(client.Request) (client.Reply, error) {
-		return client.Reply{}, &client.Error{Code: msg.CodeUnavailable, InTransit: true}
-	})
-	ferry.charge(msg.MessageCall, 1, text(1))
-	var log strings.Builder
-	ctx := program.WithLogger(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
-
-	var counts []int
-	for _, hours := range []time.Duration{23, 25, 26, 50} {
-		task := *ferry.task
-		task.Asked = ferry.now
-		task.Due = ferry.now.Add(hours * time.Hour)
-		ferry.courier.Perform(ctx, &msg.TaskRun{Target: msg.Ref{Kind: "remote.other"}, Task: task})
-		counts = append(counts, strings.Count(log.String(), "retried for more than a day"))
-	}
-	want(t, "warnings", fmt.Sprint(counts), "[0 1 1 2]")
 }
 
 func TestDeputyStartsOverOnlyARunThatItHasOwned(t *testing.T) {

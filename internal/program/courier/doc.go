@@ -21,6 +21,7 @@
 //  6. No record of a ferry or lookout exceeds the limit of the engine, even with the largest answer of the other application.
 //  7. A journal has a request as the code has made it. Only the step of a child names a deputy.
 //  8. Starts of different ids do not wait for each other. Each carries its place among those of its sender, for a debounce.
+//  9. A request that may be a repeat which the other application cannot recognise is in doubt, and is not sent again.
 //
 // The names, the JSON of the stored types, and the steps of a deputy are stored formats.
 package courier

@@ -2,6 +2,7 @@ package courier
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -25,6 +26,12 @@ type ferryRoot struct {
 	Head  uint64   `json:"head"`
 	Tail  uint64   `json:"tail"`
 	Since msg.Time `json:"since"` // of the first entry, so that a metric reads no entries
+
+	Doubt doubt `json:"doubt,omitempty"` // of the first entry
+
+	// Suspects has the runs whose generated keys may be those of other requests, by request.origin. A run's entries
+	// below its number are in doubt.
+	Suspects map[string]uint64 `json:"suspects,omitempty"`
 }
 
 // ferryEntry is a request in a ferry, and the input of the activity that delivers it.
@@ -36,6 +43,7 @@ type ferryEntry struct {
 	ReplyTo     *address          `json:"reply_to,omitempty"`
 	Sent        bool              `json:"sent,omitempty"`  // no code may read its error
 	Place       string            `json:"place,omitempty"` // of a start, for a debounce; a dead letter has none
+	Aged        bool              `json:"aged,omitempty"`  // its attempts note whether they may have arrived; not before msg.RulesDefaults
 }
 
 // ferry is a turn of a ferry.
@@ -64,8 +72,7 @@ func (l ferry) accept() error {
 	}
 
 	if root.Head == root.Tail {
-		root.Since = entry.Since
-		l.deliver(&entry, stored)
+		l.begin(&root, &entry, stored)
 	}
 	l.outcome.Changes = []msg.Change{{Kind: msg.ChangePut, Field: ferryField, Key: entryKey(root.Tail), Value: stored.Body}}
 	root.Tail++
@@ -79,6 +86,7 @@ func (l ferry) newEntry() (ferryEntry, error) {
 	m := l.turn.Message
 	r, err := decode[request](m.Payload.Body)
 	entry := ferryEntry{request: r, Since: l.turn.Now, Traceparent: m.Traceparent, ReplyTo: addressOf(m.ReplyTo), Headers: map[string]string{}}
+	entry.Aged = l.turn.Rules.Defaults() && !r.Reads && r.Operation != client.Cancel // Those two may be repeated.
 	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited)
 	if r.Operation == client.Start && r.NotBefore <= l.turn.Now { // A delayed start counts from its time.
 		entry.Place = m.Marks.Queue().Place
@@ -101,7 +109,17 @@ func (l ferry) settle() error {
 	if err != nil {
 		return err
 	}
-	l.passOn(&first)
+
+	switch found := doubtIn(l.turn.Message.Payload); {
+	case root.Doubt != "": // Only an operator ends its activity.
+		l.giveUp(&root, &first)
+	case found != "":
+		l.hold(&root, &first, found)
+		l.outcome.Root = new(encode(root))
+		return nil
+	default:
+		l.passOn(&first)
+	}
 
 	root.Head++
 	if root.Head == root.Tail {
@@ -114,11 +132,23 @@ func (l ferry) settle() error {
 	if err != nil {
 		return err
 	}
-	root.Since = next.Since
+	l.begin(&root, &next, stored)
 	l.outcome.Changes = []msg.Change{{Kind: msg.ChangeRemove, Field: ferryField, Key: entryKey(root.Head - 1)}}
 	l.outcome.Root = new(encode(root))
-	l.deliver(&next, stored)
 	return nil
+}
+
+// begin starts the activity for the first entry.
+func (l ferry) begin(root *ferryRoot, e *ferryEntry, stored msg.Payload) {
+	root.Since = e.Since
+	root.Doubt = ""
+	maps.DeleteFunc(root.Suspects, func(_ string, end uint64) bool { return end <= root.Head })
+
+	if e.Run != 0 && root.Suspects[e.origin()] > 0 {
+		l.hold(root, e, doubtBehind)
+		return
+	}
+	l.start(verbDeliver, e, stored)
 }
 
 // passOn gives the answer to a request to those who need it.
@@ -155,14 +185,15 @@ func withoutMark(e *msg.Error) (*msg.Error, bool) {
 }
 
 // bury makes the dead letter of a message.
-func (l ferry) bury(e *ferryEntry, failure *msg.Error, isUnapplied bool) {
+func (l ferry) bury(e *ferryEntry, failure *msg.Error, isKeySpent bool) {
 	letter := e.request
 	letter.OfChild = false
 
-	// The other application remembers its refusal under the key, so a redelivery needs another one. Letters with one
-	// key get the same, and so still take effect once. After any other error, such as an invalid input or an operator's
-	// command, an earlier attempt may have taken effect, so the key stays.
-	if isUnapplied {
+	// The other application remembers its refusal or another request under a spent key, so a redelivery needs another one.
+	// Letters with one key get the same, and so still take effect once. After any other error, such as an invalid input or an
+	// operator's command, an earlier attempt may have taken effect, so the key stays.
+	if isKeySpent {
+		letter.Run = 0
 		letter.IdempotencyKey = fmt.Sprintf("%x", msg.FingerprintOf("redelivery", e.IdempotencyKey))
 	}
 
@@ -184,10 +215,10 @@ func (r *request) subject() string {
 	return r.Handler
 }
 
-// deliver begins the activity for an entry. Its trace goes on to the reply or the dead letter.
-func (l ferry) deliver(e *ferryEntry, stored msg.Payload) {
+// start begins an activity for an entry. Its trace goes on to the reply or the dead letter.
+func (l ferry) start(verb string, e *ferryEntry, input msg.Payload) {
 	l.outcome.Tasks = []msg.Task{{
-		Activity: l.to.activity(verbDeliver), Handler: handlerAnswered, Input: stored, Traceparent: e.Traceparent,
+		Activity: l.to.activity(verb), Handler: handlerAnswered, Input: input, Traceparent: e.Traceparent,
 		Timeout: deliveryTime, Retry: msg.Retry{Max: deliveryPauseMax},
 	}}
 }

@@ -61,7 +61,11 @@ func (c *Courier) Route(ctx context.Context, t *msg.Turn, o *msg.Outcome) *msg.O
 		for n := 0; own.deputy != nil && n < len(o.Sends); n++ {
 			out := &o.Sends[n]
 			out.Kept = out.Marks.Remote().Kept
-			enclose(out, new(deputyRequest(t, out)))
+			next := deputyRequest(t, out)
+			if next.OfChild {
+				next.noteStepKey(t)
+			}
+			enclose(out, &next)
 		}
 		return o
 	}
@@ -169,6 +173,7 @@ func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 	case next.IdempotencyKey != "" || next.Reads:
 	case out.Serial.Count > 0:
 		next.IdempotencyKey = stepKey(t, target, out)
+		next.noteStepKey(t)
 	default:
 		next.IdempotencyKey = program.NewID(ctx)
 	}

@@ -70,10 +70,13 @@ func ApplicationAmong(served []msg.Kind, kind string) string {
 	return application
 }
 
-// IsDelivery reports whether an activity is that of the ferries to an application.
+// IsDelivery reports whether an activity is one of the ferries to an application. Its input has a request.
 func IsDelivery(to *msg.Remote, activity string) bool {
-	return activity == to.FerryKind()+"."+verbDeliver
+	return activity == to.FerryKind()+"."+verbDeliver || IsDoubt(to, activity)
 }
+
+// IsDoubt reports whether an activity is that of the requests to an application which are in doubt.
+func IsDoubt(to *msg.Remote, activity string) bool { return activity == to.FerryKind()+"."+verbDoubt }
 
 // SurveysOfFerries returns surveys that together list the ferries to an application. They end before the lookouts,
 // so runs that are only awaited cost nothing. If the name of one kind begins with that of another, rows may repeat.

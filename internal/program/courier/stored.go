@@ -40,6 +40,9 @@ type request struct {
 	NotBefore      msg.Time `json:"not_before,omitempty"`
 	OfChild        bool     `json:"of_child,omitempty"` // of a start: its reply is the end of the run
 	Start          string   `json:"start,omitempty"`    // of a cancellation: the idempotency key of its start
+
+	// Run is the run of Sender from whose steps the idempotency key follows. It is 0 for any other key, and before msg.RulesDefaults.
+	Run msg.Index `json:"run,omitempty"`
 }
 
 func (r *request) setInput(p msg.Payload) {

@@ -1,0 +1,31 @@
+package client
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
+)
+
+// Go's transport repeats a request with an idempotency key whose connection has broken, and shows only the second response.
+func TestRefusalHidesNoCopyThatMayHaveArrived(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) == 2 {
+			panic(http.ErrAbortHandler)
+		}
+		w.WriteHeader(http.StatusTooManyRequests)
+	}))
+	defer server.Close()
+
+	conn := HTTP(server.URL)
+	for n, want := range []bool{false, true, false} {
+		_, err := conn.Invoke(t.Context(), Request{Kind: "account", Key: "a", Handler: "charge", IdempotencyKey: "k", Crossing: new(crossing.Marks)})
+		if failure, ok := errors.AsType[*Error](err); !ok || !failure.InTransit || failure.Unknown != want {
+			t.Errorf("attempt %d: got %#v, want an error in transit with Unknown %t", n+1, err, want)
+		}
+	}
+}
