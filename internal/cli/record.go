@@ -322,6 +322,7 @@ var messageKindNames = [...]string{
 var changeKindNames = [...]string{
 	msg.ChangeRoot: "root", msg.ChangePatch: "patch", msg.ChangePut: "put", msg.ChangeRemove: "remove",
 	msg.ChangeClear: "clear", msg.ChangeAppend: "append", msg.ChangeDelete: "delete", msg.ChangeRetire: "retire", msg.ChangeCarry: "carry",
+	msg.ChangeBury: "bury",
 }
 
 // nameOf returns the name of a number, or its digits if it has none.

@@ -310,7 +310,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	printCauses(w, o)
 }
 
-// printCauses prints the troubles of an overview, and its expected failures.
+// printCauses prints the troubles of an overview, its expected failures, and the runs with unreceived signals.
 func printCauses(w io.Writer, o *answer.Overview) {
 	failures := printRemotes(w, printNoCode(w, o.Troubles))
 	if len(failures) > 0 {
@@ -328,6 +328,12 @@ func printCauses(w io.Writer, o *answer.Overview) {
 	}
 	if o.Omitted > 0 {
 		fmt.Fprintf(w, "and %d failures with other causes\n", o.Omitted)
+	}
+	if len(o.UnreceivedSignals) > 0 {
+		fmt.Fprintln(w, "\nCAUSE\tENDED WITH\tCOUNT\tWORKFLOW\tSINCE")
+	}
+	for _, u := range o.UnreceivedSignals {
+		fmt.Fprintf(w, "%s\tunreceived signals\t%d\t%s\t%s\n", u.Cause, u.Count, u.Workflow, clock(u.First))
 	}
 }
 

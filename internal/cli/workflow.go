@@ -235,6 +235,9 @@ func (c *commands) printRun(r *history) error {
 	for _, name := range slices.Sorted(maps.Keys(r.Attributes)) {
 		row("attribute", printable(name)+" "+compact(r.Attributes[name]))
 	}
+	for _, name := range slices.Sorted(maps.Keys(r.UnreceivedSignals)) {
+		row("unreceived", fmt.Sprintf("%d of signal %s", r.UnreceivedSignals[name], printable(name)))
+	}
 	if r.Parked != nil {
 		row("parked", paragraph(r.Parked.Reason))
 	}

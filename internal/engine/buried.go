@@ -13,20 +13,23 @@ import (
 //
 // Invariants:
 //
-//  1. The record that makes such a letter also writes its id and the signal's place into msg.Workflow.Buried.
+//  1. The record that ends the run notes in the header how to find the letter and its signal.
 //  2. A restart delivers the signal only if its own record discards the letter. Otherwise the new run has no trace of it.
 
 // firstLetterID returns the id of the first dead letter that a run leaves. The index alone does not name the run,
 // because a repartition brings together runs with the same one.
 func (f runRecord) firstLetterID() msg.InvocationID {
 	run := msg.FingerprintOf("unread", f.i.ref.String(), strconv.FormatUint(uint64(f.w.Run), 10))
-	return letterID(f.p.derivedInvocation(run), 0)
+	id := f.p.derivedInvocation(run)
+	clear(id[len(id)-2:]) // release 0.9.0 puts the number there
+	return id
 }
 
 // letterID returns the id of any letter of a run. These have one time, and lists and bulk actions then go by the id.
-// So the id ends with the letter's number.
+// So the ids count up.
 func letterID(first msg.InvocationID, number int) msg.InvocationID {
-	binary.BigEndian.PutUint16(first[len(first)-2:], uint16(number))
+	end := first[len(first)-8:]
+	binary.BigEndian.PutUint64(end, binary.BigEndian.Uint64(end)+uint64(number))
 	return first
 }
 
@@ -36,7 +39,7 @@ func signalPlaces(entry int, deliveries []msg.Delivery) []msg.SignalPlace {
 	places := make([]msg.SignalPlace, len(deliveries))
 	count := 0
 	for n := range deliveries {
-		if d := &deliveries[n]; d.Kind == msg.DeliverySignal && d.By.RequestID().IsZero() {
+		if deliveries[n].IsSignal() {
 			places[n] = msg.SignalPlace{InJournal: true, Entry: entry, Number: count}
 			count++
 		}
@@ -44,77 +47,57 @@ func signalPlaces(entry int, deliveries []msg.Delivery) []msg.SignalPlace {
 	return places
 }
 
-// placesOf returns the place of each starting signal among the unreceived ones of a last turn, and zero for the others.
-// A run receives the signals of one name in their order, so the unreceived ones are the last.
-func (g *group) placesOf(unreceived []msg.Delivery) []msg.SignalPlace {
-	places := make([]msg.SignalPlace, len(unreceived))
-	missing := map[string][]int{} // positions in unreceived, by name
-	for n := range unreceived {
-		if name := unreceived[n].Name; g.i.kind.startsRun(name) {
-			missing[name] = append(missing[name], n)
-		}
-	}
-
-	journal := g.i.journal()
-	for entry := len(journal); entry >= 0 && len(missing) > 0; entry-- {
-		deliveries := g.deliveries // the entry of this turn is not in the journal yet
-		if entry < len(journal) {
-			decoded, _ := msg.DecodeEntry(journal[entry]) // the run has executed it
-			deliveries = decoded.Deliveries
-		}
-		for at, place := range slices.Backward(signalPlaces(entry, deliveries)) {
-			name := deliveries[at].Name
-			left := missing[name]
-			if !place.InJournal || len(left) == 0 {
-				continue
-			}
-			places[left[len(left)-1]] = place
-			missing[name] = left[:len(left)-1]
-			if len(left) == 1 {
-				delete(missing, name)
+// eachBuried visits the letters of the run's starting signals. The name of the signal is empty before msg.RulesDefaults.
+func (i *instance) eachBuried(visit func(id msg.InvocationID, name string, place msg.SignalPlace)) {
+	w := i.workflow()
+	if w.Buried != nil {
+		for number, place := range w.Buried.Places {
+			if place != (msg.SignalPlace{}) {
+				visit(letterID(w.Buried.First, number), "", place)
 			}
 		}
 	}
-	return places
-}
-
-// noteBuried writes the places of a run's dead letters into its header, in the order of their numbers. The letter of a
-// plain signal has no place.
-func (f runRecord) noteBuried(places []msg.SignalPlace) {
-	if slices.ContainsFunc(places, func(place msg.SignalPlace) bool { return place != msg.SignalPlace{} }) {
-		f.w.Buried = &msg.BuriedSignals{First: f.firstLetterID(), Places: places}
+	if letters := w.SignalsOrZero().Letters; letters != nil {
+		for number, signal := range i.heldFor(letters).selectedBy(letters) {
+			if i.kind.startsRun(signal.Name) {
+				visit(letterID(letters.First, number), signal.Name, signal.place)
+			}
+		}
 	}
 }
 
 // reclaim is the decision of a restart about the buried starting signals of its run.
 type reclaim struct {
 	letters []msg.InvocationID // whose signals the new run gets
-	omitted []msg.SignalPlace  // the places of the others
+
+	// The other signals.
+	places    map[msg.SignalPlace]bool // in the journal and the header
+	delivered msg.SignalCounts         // the numbers of those
+	carried   []string                 // keys in msg.CarriedField
 }
 
 // reclaimOf decides about the buried signals of a run. A restart that would drop a signal leaves its letter alone.
 // A letter that is gone was redelivered or discarded, and that was the fate of its signal.
-func (q request) reclaimOf(w *msg.Workflow) (c reclaim) {
-	if w.Buried == nil {
-		return c
-	}
-
+func (q request) reclaimOf(i *instance) reclaim {
+	c := reclaim{places: map[msg.SignalPlace]bool{}}
 	deliversSignals := len(q.Steps) > 0 && !q.Restart.Has(msg.RestartDropSignals)
-	for number, place := range w.Buried.Places {
-		switch id := letterID(w.Buried.First, number); {
-		case place == msg.SignalPlace{}:
+	i.eachBuried(func(id msg.InvocationID, name string, place msg.SignalPlace) {
+		switch {
 		case deliversSignals && q.p.deadLetters.Find(id) != nil:
 			c.letters = append(c.letters, id)
+		case place.InJournal:
+			c.places[place] = true
+			c.delivered.Add(name, 1)
 		default:
-			c.omitted = append(c.omitted, place)
+			c.carried = append(c.carried, place.Key)
 		}
-	}
+	})
 	return c
 }
 
 // journalWithout returns a journal without the omitted signals. The code has not received them, so it replays alike.
 func (c reclaim) journalWithout(journal [][]byte) [][]byte {
-	if len(c.omitted) == 0 {
+	if len(c.places) == 0 {
 		return journal
 	}
 
@@ -124,18 +107,22 @@ func (c reclaim) journalWithout(journal [][]byte) [][]byte {
 		if err != nil { // the restart reports it
 			continue
 		}
-		var kept []msg.Delivery
-		for at, place := range signalPlaces(n, entry.Deliveries) {
-			if !slices.Contains(c.omitted, place) {
-				kept = append(kept, entry.Deliveries[at])
-			}
-		}
-		if len(kept) < len(entry.Deliveries) {
+		if kept := c.without(n, entry.Deliveries); len(kept) < len(entry.Deliveries) {
 			entry.Deliveries = kept
 			journal[n] = msg.AppendEntry(nil, &entry)
 		}
 	}
 	return journal
+}
+
+// without returns the deliveries of an entry, or those that follow the last one, without the omitted signals.
+func (c reclaim) without(entry int, deliveries []msg.Delivery) (kept []msg.Delivery) {
+	for at, place := range signalPlaces(entry, deliveries) {
+		if !c.places[place] {
+			kept = append(kept, deliveries[at])
+		}
+	}
+	return kept
 }
 
 // write adds the decision to the record of the restart.
@@ -144,9 +131,13 @@ func (c reclaim) write(r *msg.Record, i *instance) {
 	if !i.carries() {
 		return
 	}
-	for _, place := range c.omitted {
-		if _, isCarried := i.fieldNamed(msg.CarriedField).Entries.Get(place.Key); isCarried {
-			r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeRemove, Field: msg.CarriedField, Key: place.Key})
+	if len(c.carried) == i.fieldNamed(msg.CarriedField).Len() {
+		i.dropCarried(r)
+		return
+	}
+	for _, key := range c.carried {
+		if _, isCarried := i.fieldNamed(msg.CarriedField).Entries.Get(key); isCarried {
+			r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeRemove, Field: msg.CarriedField, Key: key})
 		}
 	}
 }

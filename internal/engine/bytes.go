@@ -166,10 +166,10 @@ func (f runRecord) withoutRefused(tasks []msg.Task) []msg.Task {
 }
 
 // owesMessages reports whether a run has messages left that did not fit into the record of its end: signals
-// for the next run, or replies. It then takes no input, and is not forgotten.
+// for the next run, dead letters, or replies. It then takes no input, and is not forgotten.
 func (i *instance) owesMessages() bool {
 	w := i.workflow()
-	return w != nil && ((w.Status.Ended() && len(w.Callers) > 0) || i.owesSignals())
+	return w != nil && ((w.Status.Ended() && len(w.Callers) > 0) || i.owesSignals() || i.owesLetters())
 }
 
 func (i *instance) owesSignals() bool { return i.workflow().Next.Kind == i.ref.Kind && i.carries() }
@@ -191,15 +191,20 @@ func (p *Partition) sendRest(i *instance) {
 	w := *i.workflow()
 	f := runRecord{p.recordOf(i), p, i, &w}
 	var end *ending
-	if i.owesSignals() {
+	switch {
+	case i.owesLetters():
+		f.buryNextPart()
+	case i.owesSignals():
 		g := group{p: p, i: i}
 		g.addCarried()
 		g.consumeCarried(f.Record)
 		f.sendSignals(w.Next, g.deliveries)
-	} else {
+	default:
 		end = f.replyCallers()
 	}
-	f.Workflow = &w
+	if !i.runsFunction() { // the header of a later run or pass may have megabytes
+		f.Workflow = &w
+	}
 	p.commit(f.Record)
 	p.replyEnd(i, end, f.Index)
 }

@@ -32,9 +32,9 @@ func (f runRecord) carry(deliveries []msg.Delivery) []msg.Delivery {
 }
 
 // clearJournal writes into the record of a tail call that the journal is empty. It drops the turn's
-// entry, unless signals are carried from it.
+// entry, unless the fold copies signals from it.
 func (f runRecord) clearJournal() {
-	if !slices.ContainsFunc(f.Changes, func(c msg.Change) bool { return c.Kind == msg.ChangeCarry }) {
+	if !slices.ContainsFunc(f.Changes, func(c msg.Change) bool { return c.Kind == msg.ChangeCarry || c.Kind == msg.ChangeBury }) {
 		f.Changes = slices.DeleteFunc(f.Changes, func(c msg.Change) bool { return c.Field != msg.CarriedField && c.Field != msg.RequestsField })
 	}
 	f.Changes = append(f.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
@@ -80,13 +80,7 @@ func (g *group) addCarried() {
 
 // eachUndelivered visits the carried signals that the group lacks, in their order, until visit returns false.
 func (g *group) eachUndelivered(visit func(key string, signal *msg.Delivery) bool) {
-	if !g.i.carries() {
-		return
-	}
-	g.i.fieldNamed(msg.CarriedField).Entries.Scan(func(key string, value []byte) bool {
-		_, delivered := slices.BinarySearch(g.carried, key)
-		return delivered || visit(key, decodeCarried(value))
-	})
+	heldSignals{i: g.i, taken: g.carried}.eachCarried(visit)
 }
 
 // carriedSignal returns the carried signal with a key, which must exist.

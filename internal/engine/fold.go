@@ -31,7 +31,7 @@ func (p *Partition) Apply(r *msg.Record) (err error) {
 // checkRecord returns an error if fold cannot apply a record.
 func (p *Partition) checkRecord(r *msg.Record) error {
 	for n := range r.Changes {
-		if kind := r.Changes[n].Kind; kind < msg.ChangeRoot || kind > msg.ChangeCarry {
+		if kind := r.Changes[n].Kind; kind < msg.ChangeRoot || kind > msg.ChangeBury {
 			return fmt.Errorf("has a change of unknown kind %d", kind)
 		}
 	}
@@ -296,6 +296,8 @@ func (f folding) applyChange(c *msg.Change) {
 		f.retire()
 	case msg.ChangeCarry:
 		f.carrySignals(c)
+	case msg.ChangeBury:
+		f.oweLetters(c)
 	}
 }
 

@@ -41,7 +41,7 @@ func (q request) restart() {
 		return
 	}
 	p.queueInbox(i) // it may have outcomes of kept steps
-	buried := q.reclaimOf(i.workflow())
+	buried := q.reclaimOf(i)
 	cut, err := q.beginning(i, buried)
 	if err == nil {
 		err = rewind.RefuseOpenChild(q.Restart, i.workflow(), i.journal(), i.undelivered())
@@ -56,7 +56,7 @@ func (q request) restart() {
 		p.startNext(i)
 		return
 	}
-	record, ended := q.writeRestart(i, &cut)
+	record, ended := q.writeRestart(i, &cut, buried)
 	buried.write(record, i)
 	q.rememberReply(record, id, body)
 	p.commit(record)
@@ -66,7 +66,7 @@ func (q request) restart() {
 }
 
 // writeRestart returns the record of a restart, and the answers of the requests and signals that it ends.
-func (q request) writeRestart(i *instance, cut *rewind.Cut) (*msg.Record, []msg.Answer) {
+func (q request) writeRestart(i *instance, cut *rewind.Cut, buried reclaim) (*msg.Record, []msg.Answer) {
 	p := q.p
 	p.stopTurn(i)
 	known, record := *i.workflow(), p.recordOf(i)
@@ -79,6 +79,7 @@ func (q request) writeRestart(i *instance, cut *rewind.Cut) (*msg.Record, []msg.
 		runRecord{record, p, i, &known}.seizeKeys()
 	}
 	abandoned := runRecord{record, p, i, &known}.abandonRequests(stop{})
+	signals := runRecord{record, p, i, &known}.signalsAfterRestart(cut, q.Restart, buried)
 	lineage := q.lineage(record, i, cut.From)
 	for _, entry := range cut.Journal {
 		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: entry})
@@ -98,6 +99,7 @@ func (q request) writeRestart(i *instance, cut *rewind.Cut) (*msg.Record, []msg.
 	record.Workflow.Starter = known.Starter
 	record.Workflow.FromBackup = p.checks.isFromBackup(&known)
 	record.Workflow.SetLineage(lineage)
+	record.Workflow.SetSignals(signals)
 	if len(q.Payload.Body) == 0 {
 		p.checks.dateInput(record.Workflow, known.InputTime())
 	}
@@ -158,7 +160,8 @@ func (q request) beginning(i *instance, buried reclaim) (cut rewind.Cut, err *ms
 		if err := rewind.CheckRepair(q.Request, q.p.config.AtMostOnce, i.workflow(), i.journal(), i.undelivered()); err != nil {
 			return cut, err
 		}
-		cut, err = rewind.Before(q.Steps[0], q.Restart, i.workflow(), i.withoutRefused(buried.journalWithout(i.journal())), i.undelivered())
+		journal, waiting := i.withoutRefused(buried.journalWithout(i.journal())), buried.without(i.entries(), i.undelivered())
+		cut, err = rewind.Before(q.Steps[0], q.Restart, i.workflow(), journal, waiting)
 		if err == nil {
 			cut.Begin[len(cut.Begin)-1].By = q.origin()
 		}

@@ -16,7 +16,7 @@ import (
 //  1. A starting signal whose turn comes at a free id begins a run, and stays in the queue for that run.
 //  2. A run that succeeds continues with another pass if it has looked for a starting signal that it has not received.
 //  3. Only those signals, and requests, reach that pass. So no run continues for ever without receiving one.
-//  4. A function that ends otherwise leaves its starting signals as dead letters, or they are counted.
+//  4. A function that ends otherwise leaves its starting signals as dead letters.
 
 const (
 	// siftedSignalsMax bounds the carried signals that one record removes for invariant 3. Their keys take about 400 KiB.
@@ -127,13 +127,15 @@ func (g *group) continueForSignals(r *msg.Record, o *msg.Outcome) {
 		return
 	}
 
-	unread := unreadSignals{f: runRecord{r, p, i, w}}
-	o.Begin = g.sift(o, &unread)
+	unread := g.unread(runRecord{r, p, i, new(*w)}) // no restart follows a pass, so its header needs no note of letters
+	o.Begin = g.sift(o, unread)
 	for _, key := range strays {
-		unread.note(i.carriedSignal(key), false)
+		unread.noteCarried(key, i.carriedSignal(key))
+	}
+	g.sifted = unread.end().Unreceived
+	for _, key := range strays {
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeRemove, Field: msg.CarriedField, Key: key})
 	}
-	unread.report()
 	o.Tail = &msg.Outgoing{Target: i.ref, Handler: msg.HandlerRun}
 
 	if p.sifted == nil {
@@ -203,7 +205,7 @@ func (g *group) sift(o *msg.Outcome, unread *unreadSignals) (kept []msg.Delivery
 		if isRequest || g.isSought(o, signal) {
 			kept = append(kept, *signal)
 		} else {
-			unread.note(signal, early <= 0)
+			unread.noteDelivered(signal.Name, 1, early <= 0)
 		}
 		if !isRequest {
 			early--

@@ -38,11 +38,12 @@ type group struct {
 	run         run
 	inputs      []*input // may be empty in the first turn of a run
 	deliveries  []msg.Delivery
-	bytes       int             // of the deliveries
-	carried     []string        // keys of the deliveries that come from msg.CarriedField
-	turn        *msg.Turn       // its executor may advance its time
-	fingerprint msg.Fingerprint // zero if the partition has counted no attempts
-	input       [1]*input       // memory for the usual group
+	bytes       int              // of the deliveries
+	carried     []string         // keys of the deliveries that come from msg.CarriedField
+	sifted      msg.SignalCounts // that end with the pass, and are no dead letters
+	turn        *msg.Turn        // its executor may advance its time
+	fingerprint msg.Fingerprint  // zero if the partition has counted no attempts
+	input       [1]*input        // memory for the usual group
 }
 
 // groupsMax bounds the free groups that a partition keeps. Few turns end in one step.
@@ -519,7 +520,8 @@ func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	cancelling := w.Cancelling || g.cancels()
 	lineage := g.lineageAfter(w)
 	changed = len(w.Begin) > 0 || o.Ended || w.Marked == o.Unmarked || lineage != w.LineageOrZero() || cancelling != w.Cancelling || o.Unfinished != w.Unfinished
-	changed = changed || o.Closed > 0 || o.Yielded != w.Yielded
+	signals, signalsChanged := g.notesAfter(w, o)
+	changed = changed || o.Closed > 0 || o.Yielded != w.Yielded || signalsChanged
 	progress, attributes := progressAfter(w, o), attributesAfter(w, o)
 	if changed = changed || progress != w.Progress || !slices.Equal(attributes, w.Attributes); !changed && o.Lock == nil {
 		return w, false
@@ -529,5 +531,6 @@ func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	header.Marked, header.Progress, header.Attributes = !o.Unmarked, progress, attributes
 	header.Closed, header.Yielded = max(w.Closed, o.Closed), o.Yielded
 	header.SetLineage(lineage)
+	header.SetSignals(signals)
 	return &header, changed
 }

@@ -416,6 +416,9 @@ func (p *Partition) stopRun(i *instance, s stop, note func(*msg.Record)) msg.Ind
 	if f.mayUseBorrowedKeys() {
 		f.revoke(s.err)
 	}
+	if s.err.Code != msg.CodeErased {
+		f.endSignals(true)
+	}
 	abandoned := f.abandonRequests(s)
 	end := f.endRun(s.status, msg.Payload{}, s.err)
 	f.Workflow = &w

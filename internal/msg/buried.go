@@ -6,6 +6,7 @@ import (
 )
 
 // This file defines and encodes the note of a run about the signals that it has left as dead letters (docs/adr/0228).
+// From RulesDefaults on, a run has RunSignals instead.
 
 // BuriedSignals ties the dead letters of a run to the starting signals that the run still has.
 type BuriedSignals struct {
@@ -16,7 +17,7 @@ type BuriedSignals struct {
 // SignalPlace tells where a run has a signal: in its journal, or in CarriedField. The zero value means no place.
 type SignalPlace struct {
 	InJournal bool
-	Entry     int    // of the journal, from 0
+	Entry     int    // of the journal, from 0; Workflow.Begin counts as the next one
 	Number    int    // among the signals of that entry, from 0
 	Key       string // in CarriedField
 }

@@ -285,7 +285,7 @@ func (d *Decoder) Change() (c Change) {
 	for s := range d.nested("Change") {
 		switch s.Field() {
 		case 1:
-			c.Kind = ChangeKind(s.Enum(uint8(ChangeCarry)))
+			c.Kind = ChangeKind(s.Enum(uint8(ChangeBury)))
 		case 2:
 			c.Field = s.Text()
 		case 3:

@@ -116,6 +116,7 @@ func goldenWorkflows(account Ref) []goldenRecord {
 		{"workflow-restarted-safely", goldenSafeRestart()},
 		{"workflow-verdicts", goldenVerdicts()},
 		{"workflow-headers", goldenHeaders()},
+		{"workflow-signals", goldenSignals()},
 		{"workflow-from-backup", &Record{Kind: RecordStep, Index: 41, Instance: account, Workflow: &Workflow{Run: 19, FromBackup: true}}},
 		{"task-once", &Record{Kind: RecordAttempt, Index: 40, Instance: account,
 			Tasks: []Task{{Run: 19, Step: 1, Activity: "wire", Attempt: 1, Once: OnceBegun, WorkerKey: WorkerKeyOf("o-1")}}}},
@@ -444,4 +445,12 @@ func goldenSafeRestart() *Record {
 				Restart: &Restart{Options: RestartForce | RestartChildren, Undone: 1, Skipped: []Undo{undo}, Drops: []Drop{{Step: 2, Signals: 3}}}}},
 			Lineage: &Lineage{Earlier: 1, From: 2, Options: RestartForce | RestartChildren, RestartedBy: by, CancelledBy: by, TerminatedBy: by,
 				Renewal: "order/7 22", Superseded: true}}}
+}
+
+func goldenSignals() *Record {
+	letters := &SignalLetters{First: InvocationID{1}, Delivered: SignalCounts{{"change", 150}}, WithBegin: true, Carried: SignalCounts{{"change", 7}}}
+	return &Record{Kind: RecordStep, Index: 42, Instance: Ref{Kind: "reconcile", Key: "a"},
+		Changes: []Change{{Kind: ChangeBury, Field: LettersField, Value: AppendSignalLetters(nil, letters), Offset: 100}},
+		Workflow: &Workflow{Run: 19, Signals: &RunSignals{
+			Waiting: SignalCounts{{"approve", 1}, {"change", 150}}, Unreceived: SignalCounts{{"approve", 1}}, Letters: letters}}}
 }

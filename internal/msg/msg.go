@@ -542,6 +542,7 @@ const (
 	ChangeDelete                       // state, maps, lists and reminders are deleted
 	ChangeRetire                       // the header and the journal of a workflow become an earlier run; the record has the next header
 	ChangeCarry                        // the last Offset signals named Key in the journal come to the front of map Field
+	ChangeBury                         // the signals that the SignalLetters in Value select, from number Offset on, are copied to map Field
 )
 
 // Change is one change to the state of an instance.
@@ -842,6 +843,7 @@ type Outcome struct {
 	Unawaited     []StepNumber // see Entry
 	Begin         []Delivery   // with Ended: the signals that the run has not received; a Tail to the same workflow passes them on
 	LateSignals   int          // the last so many of those have come after the last wait, and count as sent to an ended run
+	Waiting       SignalCounts // see RunSignals; only with RulesDefaults
 	Sought        *Sought      // with Ended, if the workflow has signals with StartsRun
 	Drain         []StepNumber // activities of earlier turns to stop, as a scope does
 	Progress      *Payload     // the last value that the code has set, also in an earlier turn; may be nil

@@ -13,7 +13,7 @@ const (
 	UnheardFailure     UnheardKind = iota // Reason: an input, or a part of one, has failed, and its error has no receiver
 	UnheardStopped                        // Reason: a run has stopped work without learning its result
 	UnheardUnread                         // Count: an ended run has not received so many signals with the name Handler
-	UnheardDropped                        // Count: the same for signals with StartsRun, beyond the limits of dead letters
+	UnheardDoubtful                       // Count: a run was stopped, and its journal cannot tell whether it has received so many of those
 	UnheardLateSuccess                    // Step: it has succeeded in another application, after its run had ended without success
 	UnheardView                           // View, Reason: the index of a view has failed for Target, or differs from its rows
 )
@@ -37,7 +37,7 @@ func (o *Outcome) Report(reason string) { o.Unheard = append(o.Unheard, Unheard{
 var unheardPrefixes = [...]string{
 	UnheardStopped:     "stopped work: ",
 	UnheardUnread:      "unread signals: ",
-	UnheardDropped:     "dropped signals: ",
+	UnheardDoubtful:    "doubtful signals: ",
 	UnheardLateSuccess: "late success: ",
 	UnheardView:        "", // see viewPrefix
 }
@@ -57,7 +57,7 @@ func (u *Unheard) Texts() (handler, text string) {
 func (u *Unheard) Text() string {
 	detail := u.Reason
 	switch u.Kind {
-	case UnheardUnread, UnheardDropped:
+	case UnheardUnread, UnheardDoubtful:
 		detail = strconv.Itoa(u.Count)
 	case UnheardLateSuccess:
 		detail = u.Step
@@ -81,7 +81,7 @@ func (u *Unheard) SetTexts(handler, text string) {
 
 	detail := text[len(unheardPrefixes[u.Kind]):]
 	switch u.Kind {
-	case UnheardUnread, UnheardDropped:
+	case UnheardUnread, UnheardDoubtful:
 		u.Count = int(numberIn(detail))
 	case UnheardLateSuccess:
 		u.Step = detail

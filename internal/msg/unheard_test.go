@@ -7,7 +7,7 @@ func TestEachSortOfReportHasTheTextOfTheLastRelease(t *testing.T) {
 		"failed: no use":           {Reason: "failed: no use"},
 		"stopped work: step 3":     {Kind: UnheardStopped, Reason: "step 3"},
 		"unread signals: 2":        {Kind: UnheardUnread, Count: 2},
-		"dropped signals: 7":       {Kind: UnheardDropped, Count: 7},
+		"doubtful signals: 7":      {Kind: UnheardDoubtful, Count: 7},
 		"late success: bank/a pay": {Kind: UnheardLateSuccess, Step: "bank/a pay"},
 	} {
 		var got Unheard

@@ -122,7 +122,8 @@ type Workflow struct {
 	Permits     string         // the queues whose permits are held by the runs that wait for it, each with a slash behind it
 	Progress    *Payload       // the last value that the run has published; may be nil; replaced and never changed
 	Attributes  []Header       // that the run has set, as JSON, sorted; replaced and never changed
-	Buried      *BuriedSignals // nil unless it has left starting signals as dead letters
+	Buried      *BuriedSignals // nil unless it has left starting signals as dead letters before RulesDefaults
+	Signals     *RunSignals    // may be nil
 	Seed        Fingerprint    // secret from which its ids follow. It is zero if the run began before ReaderFacts; its journal then has no draws
 	Starter     Starter        // of the id's run; Tail to itself and a restart keep it
 	Closed      StepNumber     // the activities up to this step begin no further attempt

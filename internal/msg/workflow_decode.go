@@ -80,6 +80,8 @@ func (w *Workflow) decodeField(d *Decoder) {
 		w.Seed = d.Fixed16()
 	case 31:
 		w.Yielded = d.Bool()
+	case 40:
+		w.Signals = d.runSignals()
 	default:
 		w.decodeOptional(d)
 	}

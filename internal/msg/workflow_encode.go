@@ -43,6 +43,7 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendBoolField(b, 29, w.Sent)
 	b = AppendFixed16Field(b, 30, w.Seed)
 	b = AppendBoolField(b, 31, w.Yielded)
+	b = appendRunSignalsField(b, 40, w.Signals)
 	b = AppendTimeField(b, 44, w.Approved)
 	if w.Progress != nil {
 		open, mark := OpenMessage(b, 1010, len(w.Progress.Body)) // also if it is empty

@@ -41,8 +41,8 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 		return // the pool of activities logs one line for all runs
 	}
 	logger := g.config.Logger
-	if u := r.Unheard; u != nil && u.Kind == msg.UnheardDropped { // The run's dead letters have used up the limit below.
-		logger.Warn("a run has left more starting signals than fit into its dead letters, and the rest is lost: handle each signal's error inside the run",
+	if u := r.Unheard; u != nil && u.Kind == msg.UnheardDoubtful { // The run's dead letters may use up the limit below.
+		logger.Warn("a run without a turn since the upgrade was stopped, and may not have received its last signals: see its history",
 			"kind", u.Target.Kind, "key", u.Target.Key, "signal", u.Handler, "count", u.Count)
 		return
 	}

@@ -49,8 +49,19 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 	}
 	o.Troubles = append(o.Troubles, r.noCode(c)...)
 	o.Expected = r.largest(o, own, expected)
+	o.UnreceivedSignals = r.unreceivedSignals(own)
 	r.addInvocations(ctx, c, o)
 	return o, nil
+}
+
+// unreceivedSignals counts the runs of each workflow that have ended with unreceived signals.
+func (r *Reader) unreceivedSignals(tallies []msg.Tally) (groups []answer.UnreceivedSignals) {
+	for _, t := range tallies {
+		if scan.IsUnreceived(&t) && r.shownKind(t.Kind) == t.Kind {
+			groups = append(groups, answer.UnreceivedSignals{Workflow: t.Kind, Cause: causeText(t.Cause), Count: t.Count, First: t.First.Std(), Last: t.Last.Std()})
+		}
+	}
+	return groups
 }
 
 func heavyRuns(found []msg.HeavyRun) (runs []answer.HeavyRun) {

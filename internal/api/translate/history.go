@@ -77,6 +77,7 @@ func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 	w := reply.Workflow
 	run := summarise(target, w)
 	run.Progress, run.Attributes = publishedBy(w), attributesOf(w)
+	run.UnreceivedSignals = unreceivedSignalsOf(w)
 	if w.HandedOver() {
 		run.TailCall = &answer.Target{Kind: w.Next.Kind, Key: w.Next.Key}
 	}
@@ -97,6 +98,17 @@ func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 		}
 	}
 	return run
+}
+
+// unreceivedSignalsOf returns the counts of the signals that have ended with a run or its passes, or nil.
+func unreceivedSignalsOf(w *msg.Workflow) (counts map[string]int) {
+	for _, c := range w.SignalsOrZero().Unreceived {
+		if counts == nil {
+			counts = map[string]int{}
+		}
+		counts[c.Name] = int(c.Count)
+	}
+	return counts
 }
 
 // attributesOf returns the attributes of a run by their names, or nil.

@@ -78,7 +78,7 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 		err = rewind.RefuseOpenChild(restart.Restart, w, stored, nil)
 	}
 	counted := answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: r.Activities, Others: r.Others}}
-	if len(restart.Steps) == 0 {
+	if len(restart.Steps) == 0 && (len(stored) > 0 || !reply.Rules.Defaults()) {
 		counted.Repeats.DroppedSignals = countStartingSignals(description.Kinds, target.Kind, w, stored)
 	}
 	if err != nil || !reply.Rules.Unified() || isForeign(d, target.Kind) {
@@ -94,6 +94,7 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 }
 
 // countStartingSignals counts the starting signals that have reached a run, except those that it has left as dead letters.
+// It counts none if the run has recorded which are unreceived, because a restart makes dead letters of those.
 func countStartingSignals(kinds []msg.Kind, workflow string, w *msg.Workflow, stored [][]byte) (count int) {
 	at := slices.IndexFunc(kinds, func(k msg.Kind) bool { return k.Name == workflow })
 	if at < 0 {
@@ -113,6 +114,9 @@ func countStartingSignals(kinds []msg.Kind, workflow string, w *msg.Workflow, st
 	}
 
 	journal, _ := rewind.Decode(stored) // the dry run reports the error
+	if len(journal) > 0 && journal[len(journal)-1].Rules.Defaults() {
+		return 0
+	}
 	for _, entry := range append(journal, msg.Entry{Deliveries: w.Begin}) {
 		for _, d := range entry.Deliveries {
 			if d.Kind == msg.DeliverySignal && starting[d.Name] {

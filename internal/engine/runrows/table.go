@@ -14,12 +14,15 @@ type Class uint8
 
 // The marks of a class.
 const (
-	Troubled  Class = 1 << 6 // the run has failed, or retries an activity
-	Scheduled Class = 1 << 7 // its start is delayed
+	Unreceived Class = 1 << 5 // the run has ended with unreceived signals, which only RulesDefaults record
+	Troubled   Class = 1 << 6 // the run has failed, or retries an activity
+	Scheduled  Class = 1 << 7 // its start is delayed
 )
 
 // Condition returns the class without its marks.
-func (c Class) Condition() msg.Condition { return msg.Condition(c &^ (Troubled | Scheduled)) }
+func (c Class) Condition() msg.Condition {
+	return msg.Condition(c &^ (Unreceived | Troubled | Scheduled))
+}
 
 // HasValue reports whether the rows of the class have a Value.
 func (c Class) HasValue() bool {

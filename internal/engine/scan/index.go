@@ -21,6 +21,9 @@ func RowOf(i *Instance) (runrows.Listing, runrows.Value) {
 	if t.Cause != 0 {
 		class |= runrows.Troubled
 	}
+	if hasUnreceived(i.Workflow) {
+		class |= runrows.Unreceived
+	}
 	if i.Workflow.Scheduled() {
 		class |= runrows.Scheduled
 	}
@@ -76,10 +79,13 @@ func oldest(r *runrows.Reader, g *runrows.Group, span runrows.Span) (started msg
 	return started, found
 }
 
-// tallyGroup adds a group to the overview. It reads all its rows only if they have troubles.
+// tallyGroup adds a group to the overview. It reads all its rows only if they have troubles or unreceived signals.
 func (s *Scan) tallyGroup(r *runrows.Reader, g *runrows.Group, errorOf func([][]byte) *msg.Error) {
 	first, _ := oldest(r, g, runrows.Span{})
 	s.tally(&msg.Tally{Kind: g.Kind, Condition: g.Class.Condition(), Count: g.Count, Bytes: g.Bytes, First: first})
+	if g.Class&runrows.Unreceived != 0 {
+		s.tallyUnreceivedGroup(r, g)
+	}
 	if g.Class&runrows.Troubled == 0 {
 		return
 	}

@@ -160,6 +160,9 @@ func (s *Scan) overview(i *Instance) {
 	switch w := i.Workflow; {
 	case w != nil:
 		s.tally(&msg.Tally{Kind: i.Ref.Kind, Condition: s.condition(i, trouble.Condition), Count: 1, Bytes: i.Bytes, First: w.StartedAt})
+		if hasUnreceived(w) {
+			s.tallyUnreceived(i.Ref, w.EndedAt)
+		}
 	case i.Exists:
 		marks := msg.EndpointMarksOf(i.Root.ContentType)
 		t := msg.Tally{Kind: i.Ref.Kind, Count: 1, Bytes: i.Bytes, Restored: marks.Restored, Missed: marks.Missed, Failing: marks.Failing, Paused: marks.Paused}
@@ -190,6 +193,9 @@ func (s *Scan) run(i *Instance) {
 func (s *Scan) presentRun(i *Instance) {
 	trouble := s.trouble(i)
 	r := msg.Row{Place: msg.Place{Time: i.Workflow.StartedAt, Ref: i.Ref}, Condition: s.condition(i, trouble.Condition), Cause: trouble.Cause}
+	if s.Cause != 0 && hasUnreceived(i.Workflow) && s.Cause == causeOfUnreceived(i.Ref.Kind) {
+		r.Cause = s.Cause
+	}
 	if !s.matches(&r) || s.Edition != 0 && !s.hasEdition(i) {
 		return
 	}

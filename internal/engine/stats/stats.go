@@ -8,20 +8,19 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 // Partition holds the statistics of a partition. Fields of type uint64 count events since
 // the process started. The others describe the present.
 type Partition struct {
-	Turns, Reads   uint64 // ended runs of updates, and of reads
-	Outcomes       uint64 // turns whose handler returned an error
-	Panics         uint64
-	Faults         uint64 // attempts that consumed no input
-	DeadLettered   uint64
-	Unheard        uint64 // failures that no caller was waiting for
-	SignalsDropped uint64 // signals with StartsRun that have ended unreceived, beyond the limits of dead letters
-	Deferred       uint64 // turns that deferred their input
-	TasksAsked     uint64 // attempts of activities
-	TaskRetries    uint64
-	TaskFaults     uint64 // attempts whose activity is not bound
-	TasksUnknown   uint64 // activities that have ended with msg.CodeOutcomeUnknown
-	Deadlocks      uint64 // deadlocks that were resolved
-	Erasures       uint64 // entities and ids of workflows
+	Turns, Reads uint64 // ended runs of updates, and of reads
+	Outcomes     uint64 // turns whose handler returned an error
+	Panics       uint64
+	Faults       uint64 // attempts that consumed no input
+	DeadLettered uint64
+	Unheard      uint64 // failures that no caller was waiting for
+	Deferred     uint64 // turns that deferred their input
+	TasksAsked   uint64 // attempts of activities
+	TaskRetries  uint64
+	TaskFaults   uint64 // attempts whose activity is not bound
+	TasksUnknown uint64 // activities that have ended with msg.CodeOutcomeUnknown
+	Deadlocks    uint64 // deadlocks that were resolved
+	Erasures     uint64 // entities and ids of workflows
 
 	// Of rows.
 	Hits                uint64 // requests and messages that needed no load
@@ -56,7 +55,6 @@ func (s Partition) Add(o Partition) Partition {
 	s.Faults += o.Faults
 	s.DeadLettered += o.DeadLettered
 	s.Unheard += o.Unheard
-	s.SignalsDropped += o.SignalsDropped
 	s.Deferred += o.Deferred
 	s.Aside += o.Aside
 	s.OutboxBytes += o.OutboxBytes

@@ -22,7 +22,7 @@ func Encode(answer any) ([]byte, error) {
 	case *Entity:
 		return a.appendTo(nil), nil
 	case *Workflow:
-		if a.Error == nil && a.Parked == nil && a.Promises == nil && a.TailCall == nil && a.Queued == nil && a.Attributes == nil {
+		if a.Error == nil && a.Parked == nil && a.Promises == nil && a.TailCall == nil && a.Queued == nil && a.Attributes == nil && a.UnreceivedSignals == nil {
 			return a.appendTo(nil), nil
 		}
 	}
@@ -55,7 +55,7 @@ func (e *Entity) appendTo(b []byte) []byte {
 	return append(b, '}')
 }
 
-// appendTo omits Attributes, Error, Parked, Queued, Promises and TailCall: Encode uses it for runs without them.
+// appendTo omits Attributes, Error, Parked, Queued, Promises, TailCall and UnreceivedSignals: Encode uses it for runs without them.
 func (w *Workflow) appendTo(b []byte) []byte {
 	b = slices.Grow(b, len(w.ID)+len(w.Name)+len(w.Progress)+len(w.Result)+200) // enough for the usual members
 	b = AppendString(append(b, `{"id":`...), w.ID)

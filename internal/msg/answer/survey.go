@@ -148,6 +148,7 @@ type Overview struct {
 	WaitingInternal int `json:"waiting_internal,omitempty"` // those of Waiting at the server's own entities, which no list of waiting work has
 
 	UnreceivedRequests []UnreceivedRequests `json:"unreceived_requests,omitempty"`
+	UnreceivedSignals  []UnreceivedSignals  `json:"unreceived_signals,omitempty"` // the largest group first
 
 	Unanswered []UnansweredPart `json:"unanswered,omitempty"`
 	Warnings   []string         `json:"warnings,omitempty"` // about the command line of the node that answers
@@ -160,6 +161,15 @@ type UnreceivedRequests struct {
 	ID       string    `json:"id"` // of its run
 	Request  string    `json:"request"`
 	Since    time.Time `json:"since"`
+}
+
+// UnreceivedSignals counts the runs of a workflow that have ended with unreceived signals. They are no trouble.
+type UnreceivedSignals struct {
+	Workflow string    `json:"workflow"`
+	Cause    string    `json:"cause"` // selects them in a list
+	Count    int       `json:"count"`
+	First    time.Time `json:"first"` // of their ends
+	Last     time.Time `json:"last"`
 }
 
 // UnansweredPart is a part that an overview leaves out, because it did not answer.

@@ -32,6 +32,8 @@ type Workflow struct {
 	InvocationID string          `json:"invocation_id,omitempty"` // of the start
 
 	Attributes map[string]json.RawMessage `json:"attributes,omitempty"` // that the run has set
+
+	UnreceivedSignals map[string]int `json:"unreceived_signals,omitempty"` // by name; they are no dead letters
 }
 
 // Progress is the status of a run with the last value that it has published. Version changes if and only

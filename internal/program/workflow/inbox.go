@@ -28,6 +28,7 @@ type queued struct {
 // signal has the signals of one name.
 type signal struct {
 	queue   []queued
+	counts  msg.SignalCounts // of the queue, without requests
 	waiters []*coroutine
 	sought  bool // the code would have taken one at some point of this pass
 }
@@ -36,7 +37,14 @@ func (s *signal) dequeue() queued {
 	q := s.queue[0]
 	s.queue[0] = queued{}
 	s.queue = s.queue[1:]
+	s.count(&q, -1)
 	return q
+}
+
+func (s *signal) count(q *queued, change int) {
+	if q.by.RequestID().IsZero() {
+		s.counts.Add(q.name, change)
+	}
 }
 
 func (in *inbox) signal(name string) *signal {
@@ -55,6 +63,7 @@ func (in *inbox) signal(name string) *signal {
 func (in *inbox) add(name string, d *msg.Delivery) {
 	s := in.signal(name)
 	s.queue = append(s.queue, queued{in.arrived, d.Name, d.Payload, d.By, d.Headers})
+	s.count(&s.queue[len(s.queue)-1], 1)
 	in.arrived++
 	wakeAll(s.waiters)
 }
@@ -69,7 +78,9 @@ func (in *inbox) dropSignals(lastStep msg.StepNumber) {
 			return false
 		}
 		for _, s := range in.signals {
-			s.queue = slices.DeleteFunc(s.queue, func(q queued) bool { return q.order < drop.Signals })
+			for len(s.queue) > 0 && s.queue[0].order < drop.Signals {
+				s.dequeue()
+			}
 		}
 		return true
 	})
@@ -87,6 +98,17 @@ func (in *inbox) awaitedSignals() (names []string) {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// waiting counts the unreceived signals, without requests.
+func (in *inbox) waiting() (counts msg.SignalCounts) {
+	if len(in.signals) == 0 {
+		return nil
+	}
+	for _, s := range in.signals {
+		counts = counts.Plus(s.counts)
+	}
+	return counts
 }
 
 // countSince returns the number of unreceived signals, without requests, that have followed some others.

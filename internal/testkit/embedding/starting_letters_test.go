@@ -175,8 +175,8 @@ func TestRedeliveredSignalIsBeyondTheReachOfARestart(t *testing.T) {
 	})
 }
 
-// The ballast leaves most signals outside the journal, and the dead letters have room for only ten of them.
-func TestRestartDeliversTheSignalsBeyondTheDeadLettersToo(t *testing.T) {
+// The ballast leaves most signals outside the journal, and a part of the dead letters has room for only ten of them.
+func TestRestartDeliversTheSignalsOfAllPartsOfTheDeadLetters(t *testing.T) {
 	for _, ballast := range []int{0, 100_000} {
 		inBubble(t, func(t *testing.T, r *rig) {
 			numbers := numbersBelow(120)
@@ -185,6 +185,7 @@ func TestRestartDeliversTheSignalsBeyondTheDeadLettersToo(t *testing.T) {
 				texts = append(texts, text+" "+strings.Repeat("x", ballast))
 			}
 			r.failsAtBad(texts...)
+			time.Sleep(time.Second)
 			matches(t, r.send("DELETE /v1/dead-letters/"+r.letterIDs()[3], ""), "^20")
 
 			matches(t, r.send(restartMailbox+"?from=failed", ""), "^202")
@@ -215,20 +216,21 @@ func TestRestartLeavesACarriedSignalToItsDeadLetter(t *testing.T) {
 			r.mailAll("gather")
 			time.Sleep(time.Millisecond)
 			r.mailAll("bad")
-			for range 4 { // these are too large for a letter, and fill the first turn
+			for range 4 { // these fill the first turn
 				r.mailAll("large " + strings.Repeat("x", 1<<20))
 			}
 			r.mailAll("x", "y", "z")
 			is(t, errorOf(mailbox.Result(r.c, "1")), errDeclined)
 			mended.Store(true)
-			matches(t, r.send("DELETE /v1/dead-letters/"+r.letterIDs()[1], ""), "^20")
+			time.Sleep(time.Second)
+			matches(t, r.send("DELETE /v1/dead-letters/"+r.letterIDs()[5], ""), "^20")
 
 			matches(t, r.send(restartMailbox+options, ""), "^202")
 			must(mailbox.Result(r.c, "1"))
 			equal(t, r.deadLetters() > 0, wantLetters)
 			matches(t, r.send(redeliverMail, ""), "^200")
 			time.Sleep(time.Minute)
-			matches(t, strings.Join(must(entries.Call(r.c, "1", holdfast.None)), " "), "^gather bad( large)* x z$")
+			matches(t, strings.Join(must(entries.Call(r.c, "1", holdfast.None)), " "), "^gather bad( large){4} x z$")
 		})
 	}
 }
@@ -289,16 +291,16 @@ func TestRestartAndItsDeadLettersStayTogetherUnderFaults(t *testing.T) {
 	holdfasttest.Run(t, app, test, holdfasttest.AllFaults(), holdfasttest.Nodes(2), holdfasttest.Seeds(5))
 }
 
-func TestRestartFromTheBeginningWarnsOfTheStartingSignalsThatItDrops(t *testing.T) {
+func TestRestartFromTheBeginningWarnsOfStartingSignalsOnlyIfItMayDropThem(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) {
 		r.failsAtBad("a", "bad", "buried")
-		matches(t, r.send(restartMailbox+"?dry_run=true", ""), `^200 .*"dropped_signals":2`)
-		lacks(t, r.send(restartMailbox+"?dry_run=true&from=failed", ""), "dropped_signals")
+		lacks(t, r.send(restartMailbox+"?dry_run=true", ""), "dropped_signals")
 	})
 
-	r := newRig(t).start(mailApp(func(ctx flow) error { return errorOf(approve.Receive(ctx).Await(ctx)) }), onLoopback)
+	r := newRig(t).start(mailApp(func(ctx flow) error { return errorOf(approve.Receive(ctx).Await(ctx)) }), onLoopback, inLastFormat)
 	r.mailAll("a", "b")
 	livetest.Eventually(t, "the warning", func() bool {
 		return strings.Contains(r.command("workflow restart mailbox 1 --dry-run"), "2 starting signals would be dropped")
 	})
+	lacks(t, r.send(restartMailbox+"?dry_run=true&from=1", ""), "dropped_signals")
 }

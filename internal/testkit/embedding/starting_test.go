@@ -416,7 +416,7 @@ func TestSignalInTheJournalUnderAFormerNameGetsItsPass(t *testing.T) {
 	})
 }
 
-func TestStartingSignalsBeyondTheDeadLettersAreCounted(t *testing.T) {
+func TestEachStartingSignalThatARunLeavesIsADeadLetter(t *testing.T) {
 	for _, end := range []string{"cancelled", "failed", "completed"} {
 		inBubble(t, func(t *testing.T, r *rig) {
 			r.start(mailApp(func(ctx flow) error {
@@ -432,9 +432,7 @@ func TestStartingSignalsBeyondTheDeadLettersAreCounted(t *testing.T) {
 
 			time.Sleep(time.Minute)
 			equal(t, must(mailbox.Status(r.c, "1")).Status, end)
-			equal(t, r.deadLetters(), 100)
-			matches(t, r.log.String(), "more starting signals than fit.*kind=mailbox key=1 signal=mail count=199")
-			matches(t, r.send("GET /metrics", ""), "\nholdfast_starting_signals_dropped_total 199\n")
+			equal(t, r.deadLetters(), 299)
 		})
 	}
 }

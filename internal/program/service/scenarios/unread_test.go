@@ -16,7 +16,7 @@ func TestUnreadSignalsBecomeDeadLettersOnRequest(t *testing.T) {
 	for _, c := range []struct {
 		buries        bool
 		sent, letters int
-	}{{false, 3, 0}, {true, 3, 2}, {true, 120, 100}} {
+	}{{false, 3, 0}, {true, 3, 2}, {true, 120, 119}} {
 		first := holdfast.NewWorkflow[void, int]("first")
 		bid := holdfast.NewSignal[int](first, "bid")
 		binding := first.Handle(func(ctx *holdfast.WorkflowContext, _ void) (int, error) {

@@ -44,7 +44,7 @@
 //	         ends a pass that had work with Tail), far (the workflows and entities that send are in a second application)
 //	Signals  signal (by: a workflow or an entity; burst, flood and heavy: several; delayed; fails: the run; unsought: it has
 //	         another name); retry (the nth of them); approve (a plain signal)
-//	Others   cancel, crash and stop
+//	Others   cancel, terminate, crash and stop
 //
 // The root of passes is a loop with three passes. Its actions are crash, stop and change (a signal; with asks, a request), each
 // after its time. Repairs have the action repair, which is a restart from the failed step, and these statements:

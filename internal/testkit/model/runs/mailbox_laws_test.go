@@ -14,9 +14,9 @@ func (t *trial) hasAny(features ...string) bool {
 	return slices.ContainsFunc(t.root.Features(), func(feature string) bool { return slices.Contains(features, feature) })
 }
 
-// judgeMail requires one fate for each starting signal. Only a run that fails, is cancelled or does not look leaves dead letters.
+// judgeMail requires one fate for each starting signal. Only a run that fails, is stopped or does not look leaves dead letters.
 func judgeMail(t *trial) error {
-	mayBury := t.hasAny("fails", "cancel", "deaf", "unsought")
+	mayBury := t.hasAny("fails", "cancel", "terminate", "deaf", "unsought")
 	fates := map[string][]event{}
 	for _, r := range slices.Concat(t.all(received), t.all(buried)) {
 		fates[r.Key] = append(fates[r.Key], r.event)
@@ -51,7 +51,7 @@ func judgeIdleness(t *trial) error {
 		most *= 2
 	}
 	for _, n := range t.root.Body {
-		if n.Op == "cancel" { // it may overtake the signal of its run
+		if n.Op == "cancel" || n.Op == "terminate" { // it may overtake the signal of its run
 			most++
 		}
 	}

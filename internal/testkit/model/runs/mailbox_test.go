@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"time"
 
@@ -244,8 +245,12 @@ func (p *postman) act(n *script.Node) {
 			p.must(err)
 			p.partner.note(record{request: request{Key: key}, event: operated})
 		}
-	case "cancel":
-		if err := mailbox.Cancel(p.client, firstID); !errors.Is(err, holdfast.ErrConflict) && !errors.Is(err, holdfast.ErrNotFound) {
+	case "cancel", "terminate":
+		end := mailbox.Cancel
+		if n.Op == "terminate" {
+			end = mailbox.Terminate
+		}
+		if err := end(p.client, firstID); !errors.Is(err, holdfast.ErrConflict) && !errors.Is(err, holdfast.ErrNotFound) {
 			p.must(err)
 		}
 	case "crash":
@@ -312,14 +317,20 @@ func (s *site) countWaiting() int {
 }
 
 func (s *site) deadLetters() (letters []letter) {
-	response := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/dead-letters?limit=1000", nil))
-	var page struct {
-		Letters []struct{ Input letter } `json:"dead_letters"`
+	for after := ""; ; {
+		response := httptest.NewRecorder()
+		s.server.Handler().ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/dead-letters?limit=1000"+after, nil))
+		var page struct {
+			Letters []struct{ Input letter } `json:"dead_letters"`
+			Next    string
+		}
+		s.must(json.Unmarshal(response.Body.Bytes(), &page))
+		for _, l := range page.Letters {
+			letters = append(letters, l.Input)
+		}
+		if page.Next == "" {
+			return letters
+		}
+		after = "&after=" + url.QueryEscape(page.Next)
 	}
-	s.must(json.Unmarshal(response.Body.Bytes(), &page))
-	for _, l := range page.Letters {
-		letters = append(letters, l.Input)
-	}
-	return letters
 }

@@ -2,7 +2,7 @@ package script
 
 // This file generates the cases of signals that start their run.
 
-var mailboxActions = []choice{{"signal", 12}, {"retry", 2}, {"approve", 2}, {"cancel", 1}, {"crash", 1}, {"stop", 1}}
+var mailboxActions = []choice{{"signal", 12}, {"retry", 2}, {"approve", 2}, {"cancel", 1}, {"terminate", 1}, {"crash", 1}, {"stop", 1}}
 
 // mailbox generates a workflow that works off its signals, and signals that arrive at any time.
 func (g *runGenerator) mailbox(root *Node) {
@@ -12,14 +12,10 @@ func (g *runGenerator) mailbox(root *Node) {
 	g.maybe(root, 60, "cleanup", oneOf(g.generator, 5, 400, 3000))
 	g.maybe(root, 40, "disk", 20)
 	g.maybe(root, 20, "again")
-
-	// A run leaves at most 100 dead letters, or 1 MiB. So a case has either large bursts, or ends that leave letters.
-	if g.chance(60) {
-		g.forbid("fails", "cancel", "deaf", "unsought")
-	} else {
-		g.forbid("flood", "heavy")
-	}
 	g.maybe(root, 15, "deaf")
+	if g.chance(40) { // the law then allows no dead letter
+		g.forbid("fails", "cancel", "terminate", "unsought")
+	}
 
 	root.Body = g.several(4, 14, func() *Node {
 		n := g.pick(mailboxActions)
