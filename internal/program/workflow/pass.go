@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // This file has the part of a run's end that concerns the next pass. It adds no wait, step or mark, so no replay depends on it.
@@ -17,8 +16,8 @@ func (x *Context) EncodeAtEnd(encode func() (msg.Payload, error)) {
 	}
 }
 
-// lastState calls the function of EncodeAtEnd, and returns the result of the run. If that state cannot be stored, the one
-// from the function's return stays: it is too late to compensate, and programs of 0.6.0 went on with that one.
+// lastState calls the function of EncodeAtEnd, and returns the result of the run. If that state cannot be stored, the run
+// parks: it is too late to compensate, and an earlier state would lack signals and requests that the code has received.
 func (r *run) lastState(output msg.Payload) msg.Payload {
 	stored, limit := &output, r.writer.ResultBytesMax()
 	if r.end.tail != nil {
@@ -28,15 +27,10 @@ func (r *run) lastState(output msg.Payload) msg.Payload {
 	if err == nil && limit != 0 && len(state.Body) > max(limit, len(stored.Body)) { // The engine refuses a state that was too large before.
 		err = msg.TooLarge("the state of "+r.target.String(), len(state.Body), limit)
 	}
-	switch {
-	case err == nil:
-		*stored = state
-	case program.IsOutage(err):
-		r.fail(fmt.Errorf("encode the state of the loop after its cleanups and strands: %w", err))
-	default:
-		r.logger().Error("a loop drops the changes that followed the return of its function, because their state cannot be stored",
-			"kind", r.target.Kind, "key", r.target.Key, "error", err.Error())
+	if err != nil {
+		r.fail(fmt.Errorf("store the state of the loop after its cleanups and strands: %w", err))
 	}
+	*stored = state
 	return output
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"math"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -53,7 +54,7 @@ func (b brittle) MarshalJSON() ([]byte, error) {
 	return json.Marshal(false)
 }
 
-func TestLoopKeepsItsEarlierStateIfTheLastCannotBeStored(t *testing.T) {
+func TestLoopParksIfItsLastStateCannotBeStored(t *testing.T) {
 	type state struct {
 		Passes, Cleaned int
 		Text            string
@@ -62,30 +63,40 @@ func TestLoopKeepsItsEarlierStateIfTheLastCannotBeStored(t *testing.T) {
 	}
 	loop := holdfast.NewLoop[state]("loop")
 	for name, test := range map[string]struct {
-		change  func(*state)
-		dropped int
+		change func(*state)
+		parks  bool
 	}{
-		"it fits":          {func(now *state) { now.Text = strings.Repeat("x", 1<<20) }, 0},
-		"it is too large":  {func(now *state) { now.Text = strings.Repeat("x", 9<<20) }, 2},
-		"it has no JSON":   {func(now *state) { now.Ratio = math.NaN() }, 2},
-		"its method fails": {func(now *state) { now.Broken = true }, 2},
+		"it fits":          {func(now *state) { now.Text = strings.Repeat("x", 1<<20) }, false},
+		"it is too large":  {func(now *state) { now.Text = strings.Repeat("x", 9<<20) }, true},
+		"it has no JSON":   {func(now *state) { now.Ratio = math.NaN() }, true},
+		"its method fails": {func(now *state) { now.Broken = true }, true},
 	} {
 		inSite(t, func(s *site) {
+			var mended atomic.Bool
 			s.serve(loop.Handle(func(ctx flow, now *state) (bool, error) {
 				ctx.OnFailure(noting("refund", 0))
 				ctx.Cleanup(func(ctx flow) error {
-					now.Cleaned++
-					test.change(now)
+					if now.Cleaned++; !mended.Load() {
+						test.change(now)
+					}
 					return noting("tidy", time.Second)(ctx)
 				})
 				now.Passes++
 				return now.Passes == 2, nil
 			}))
-			if got, err := loop.Call(s.c, "1", state{}); got.Passes != 2 || got.Cleaned != 2-test.dropped || err != nil {
-				s.Errorf("%s: got %d passes, %d cleanups and %v; want 2 and %d", name, got.Passes, got.Cleaned, err, 2-test.dropped)
+			s.must(errorOf(loop.Submit(s.c, "1", state{})))
+			time.Sleep(time.Minute)
+			status, err := loop.Status(s.c, "1")
+			if s.must(err); strings.Contains(status.Parked, "store the state of the loop") != test.parks {
+				s.Errorf("%s: got %+v, want it parked: %v", name, status, test.parks)
+			}
+
+			mended.Store(true)
+			s.crash()
+			if got, err := loop.Result(s.c, "1"); got.Passes != 2 || got.Cleaned != 2 || err != nil {
+				s.Errorf("%s: got %d passes, %d cleanups and %v; want 2 of each", name, got.Passes, got.Cleaned, err)
 			}
 			s.wantEffects("tidy, tidy")
-			s.wantLogged("a loop drops the changes", test.dropped)
 		})
 	}
 }
