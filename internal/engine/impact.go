@@ -25,6 +25,19 @@ func (a activity) withImpact(err *msg.Error) *msg.Error {
 	return err.AfterAttempts(a.lost || a.mayRunElsewhere() || a.Err.HidesEffect())
 }
 
+// withToken returns the error, or nil, with which a task ends. For a step, it tells a restart which token the repeat needs.
+func (a activity) withToken(err *msg.Error) *msg.Error {
+	if err == nil || !endsWithRun(&a.Task) || !a.p.config.Facts.rules().Defaults() {
+		return err
+	}
+
+	// The token also names the task's part in each stream, and a settled part takes no further writer.
+	if len(a.streams()) > 0 {
+		return err.OfTask(msg.TaskToken{}, a.stored != 0)
+	}
+	return err.OfTask(a.TokenParts(), a.stored != 0)
+}
+
 // markRepeatedSteps gives an impact to the failed local steps of a turn that may have been interrupted before. No record
 // precedes a local step, so each turn counts that was due at the recovery.
 func (g *group) markRepeatedSteps(o *msg.Outcome) {

@@ -238,6 +238,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 		}
 		return
 	}
+	a.stored = o.Stored
 	a.endTask(o.Output, o.Err)
 }
 
@@ -359,7 +360,7 @@ func (a activity) endWith(r *msg.Record, output msg.Payload, err *msg.Error) {
 	a.countUnknown(err)
 	r.TasksEnded = []msg.TaskName{a.Name()}
 	if !a.Silent {
-		r.Accepted = &msg.Message{Kind: msg.MessageActivityOutcome, Target: a.i.ref, Handler: cmp.Or(a.Handler, msg.HandlerRun), Err: err,
+		r.Accepted = &msg.Message{Kind: msg.MessageActivityOutcome, Target: a.i.ref, Handler: cmp.Or(a.Handler, msg.HandlerRun), Err: a.withToken(err),
 			Payload: output, Traceparent: a.Traceparent, ReplyTo: msg.ReplyTo{Target: a.i.ref, Run: a.Run, Step: a.Step}}
 		if a.Handler != "" {
 			r.Accepted.Invocation = p.derivedInvocation(a.fingerprint()) // names its dead letter, if it becomes one
@@ -389,7 +390,7 @@ func (a activity) deliverOutcome(output msg.Payload, err *msg.Error) {
 	e := p.externals.take()
 	m := &e.message
 	m.Kind, m.Target, m.Handler = msg.MessageActivityOutcome, i.ref, cmp.Or(a.Handler, msg.HandlerRun)
-	m.Payload, m.Err, m.Traceparent = output, err, a.Traceparent
+	m.Payload, m.Err, m.Traceparent = output, a.withToken(err), a.Traceparent
 	m.ReplyTo.Target, m.ReplyTo.Run, m.ReplyTo.Step = i.ref, a.Run, a.Step
 	if a.Handler != "" {
 		m.Invocation = p.derivedInvocation(a.fingerprint()) // names its dead letter, if it becomes one

@@ -228,7 +228,7 @@ func (a activity) fail(r *msg.Record, by *msg.Request) {
 	r.TasksEnded = []msg.TaskName{a.Name()}
 	r.Accepted = &msg.Message{
 		Kind: msg.MessageActivityOutcome, Target: a.i.ref, Handler: msg.HandlerRun, Headers: by.Headers, Marks: by.Marks, Traceparent: a.Traceparent,
-		Err: a.failedByOperator(cmp.Or(a.Err, err)), ReplyTo: msg.ReplyTo{Target: a.i.ref, Run: a.Run, Step: a.Step},
+		Err: a.withToken(a.failedByOperator(cmp.Or(a.Err, err))), ReplyTo: msg.ReplyTo{Target: a.i.ref, Run: a.Run, Step: a.Step},
 	}
 
 	a.p.commitOutcome(a.i, r)

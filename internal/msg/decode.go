@@ -368,6 +368,12 @@ func (d *Decoder) ErrorValue() *Error {
 			e.PrivateFrom = s.Uint32()
 		case 1500:
 			e.Log = s.Text()
+		case 2390:
+			e.Token.Nonce = s.Uvarint()
+		case 2391:
+			e.Token.Step = StepNumber(s.Uvarint())
+		case 2392:
+			e.Stored = s.Bool()
 		default:
 			s.Unknown()
 		}

@@ -142,6 +142,10 @@ type Error struct {
 	// Log has the last lines that the failed attempt has logged, and the place of a panic. It is private, and only shown.
 	Log string `json:"-"`
 
+	// Of the activity or local step that has ended with it; see OfTask.
+	Token  TaskToken `json:"-"` // that a repeat of the step should have; may be zero
+	Stored bool      `json:"-"` // it has passed on the stored answer to one of its requests
+
 	Advice Advice `json:"-"`
 }
 

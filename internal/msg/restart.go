@@ -64,7 +64,7 @@ type RestartOptions uint32
 
 // The options of restarts.
 const (
-	RestartForce           RestartOptions = 1 << iota // keep steps that were undone, and repeat compensations
+	RestartForce           RestartOptions = 1 << iota // repeat steps that may have taken effect, and keep steps that were undone
 	RestartDropSignals                                // leave out the signals that were not received before the step
 	RestartChildren                                   // start failed children anew
 	RestartKeepCompleted                              // completed children that may have been undone keep their results
@@ -84,7 +84,8 @@ type Restart struct {
 	Undone  StepNumber // the earliest kept step that an earlier run may have undone; 0 means none
 	Skipped []Undo     // compensations after the cut that have succeeded in an earlier run
 	Drops   []Drop
-	Draws   []Draw // after the cut, for steps that have failed; the new run gets their values again
+	Draws   []Draw      // after the cut, for steps that have failed; the new run gets their values again
+	Tokens  []KeptToken // likewise, in the order of the steps
 }
 
 // Drop removes signals from a run.

@@ -71,6 +71,9 @@ func appendRestartField(b []byte, field FieldNumber, r *Restart) []byte {
 		b = appendDropElement(b, 4, drop)
 	}
 	b = appendDraws(b, 5, r.Draws)
+	for i := range r.Tokens {
+		b = appendKeptTokenElement(b, 6, &r.Tokens[i])
+	}
 	return CloseMessage(b, mark)
 }
 
@@ -88,6 +91,8 @@ func (d *Decoder) restart() *Restart {
 			r.Drops = append(r.Drops, s.drop())
 		case 5:
 			r.Draws = append(r.Draws, s.draw())
+		case 6:
+			r.Tokens = append(r.Tokens, s.keptToken())
 		default:
 			s.Unknown()
 		}

@@ -151,7 +151,7 @@ func (t *Task) size() int {
 
 // Size returns about how many bytes a delivery needs in a journal.
 func (d *Delivery) Size() int {
-	total := changeBytes + len(d.Name) + len(d.Payload.Body) + d.Err.Size() + d.Retries.size() + d.By.Size() + headersSize(d.Headers)
+	total := changeBytes + len(d.Name) + len(d.Payload.Body) + d.Err.Size() + d.Retries.size() + d.By.Size() + headersSize(d.Headers) + d.Restart.tokensSize()
 	if hasMarkHeaders(d.Marks, d.OnConflict) {
 		total += marksSize(d.Marks, d.OnConflict)
 	}

@@ -471,6 +471,7 @@ type Task struct {
 	Handler     string     // of the entity that receives the outcome; empty if a workflow does, or none
 	Claim       *Claim     // each attempt needs a permit; nil means none does
 	Nonce       uint64     // takes the place of Run in the token; 0 in tasks from before ReaderFacts
+	TokenStep   StepNumber // takes the place of Step in the token, after a restart; 0 means that Step does
 	StoppedAt   Time       // not 0: a scope or a cancellation has stopped it, and no attempt begins. The context of a running one ends at this time
 	ScopeTimer  StepNumber // the timer that stops its scope; no attempt begins while that is overdue; 0 means none
 	Streams     []Ref      // the keys that earlier attempts have opened; at most StreamsMax
@@ -548,6 +549,7 @@ func (r *TaskRun) ID() TaskID { return TaskID{r.Target, r.Task.Name()} }
 func (r *TaskRun) Token() string {
 	point := r.Point()
 	point.Run = cmp.Or(Index(r.Task.Nonce), point.Run)
+	point.Number = uint64(r.Task.TokenParts().Step)
 	f := point.Fingerprint()
 	return hex.EncodeToString(f[:])
 }

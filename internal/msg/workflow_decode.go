@@ -316,6 +316,8 @@ func (d *Decoder) Task() (t Task) {
 			t.StoppedAt = s.Time()
 		case 1470:
 			t.ScopeTimer = StepNumber(s.Uvarint())
+		case 2393:
+			t.TokenStep = StepNumber(s.Uvarint())
 		default:
 			s.Unknown()
 		}

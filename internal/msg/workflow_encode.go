@@ -171,7 +171,8 @@ func AppendTask(b []byte, t *Task) []byte {
 	b = AppendUvarintField(b, 22, uint64(t.Once))
 	b = AppendUvarintField(b, 23, uint64(t.WorkerKey))
 	b = AppendTimeField(b, 1401, t.StoppedAt)
-	return AppendUvarintField(b, 1470, uint64(t.ScopeTimer))
+	b = AppendUvarintField(b, 1470, uint64(t.ScopeTimer))
+	return AppendUvarintField(b, 2393, uint64(t.TokenStep))
 }
 
 // AppendTaskField appends a task as a sub-message.
