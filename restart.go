@@ -13,8 +13,8 @@ import (
 )
 
 // FailedStep is the step of a restart that stands for the step at which the run has failed. A run that has
-// failed in its own code keeps all steps. The restart returns [ErrConflict] if the run has not failed or,
-// without Force, if another step that may have taken effect would run again.
+// failed in its own code keeps all steps. The restart returns [ErrConflict] if the run has not failed.
+// The failed step keeps its [Attempt.ID], unless it has got a final answer or a compensation covers it.
 const FailedStep = client.FailedStep
 
 // RestartOptions are the options of [Workflow.RestartWith].
@@ -23,9 +23,9 @@ type RestartOptions struct {
 	// With 0, nothing is kept but the input. See also [FailedStep].
 	From uint64
 
-	// Force allows a restart that keeps a step which a compensation may have undone, or that
-	// repeats a compensation. With FailedStep, it allows only that successful steps run again.
-	// It also lets any restart keep an activity whose scope was stopped.
+	// Force allows a restart that repeats a step which has succeeded or may have taken effect, or that keeps an
+	// activity whose scope was stopped. With the number of a step, it also allows one that keeps a step which a
+	// compensation may have undone, or that repeats a compensation.
 	Force bool
 
 	// DropSignals leaves out the signals that the run had not received when it started the step From.
@@ -50,9 +50,9 @@ const (
 )
 
 // RestartWith ends a run and starts another with the same id and input; durable when RestartWith
-// returns without an error. The error is [ErrConflict] if an earlier step than From is a lock, has an
-// effect and no result, or may have been undone by [WorkflowContext.OnFailure] or Cleanup. Its text
-// names a step from which the restart is safe. It is also ErrConflict if a child needs CompletedChildren.
+// returns without an error. The error is [ErrConflict] if an earlier step than From is a lock, or has an
+// effect and no result. It is also ErrConflict, with all reasons in its text, if the restart needs Force or
+// CompletedChildren.
 func (w Workflow[In, Out]) RestartWith(c *ClientContext, id string, o RestartOptions) error {
 	return restartWith(c, w.declaration, id, o)
 }

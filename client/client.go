@@ -118,7 +118,7 @@ type Request struct {
 
 	Reason          string // Cancel, Terminate, Erase, Restart, Signal, Resolve, Reject: shown in the history, up to 1 KiB
 	Run             uint64 // History: an earlier run, from KeptRuns; Restart: refuse unless this is the present run
-	Force           bool   // Restart: also keep steps that a compensation may have undone, and repeat compensations
+	Force           bool   // Restart: repeat steps that may have taken effect, and keep steps that a compensation may have undone
 	DropSignals     bool   // Restart: leave out the signals that were not received before Step
 	RestartChildren bool   // Restart: start failed, cancelled and terminated children anew
 	Children        bool   // Erase, EraseRuns: also the workflows that the runs have started

@@ -79,7 +79,7 @@ func TestRestartRenewsAnIDOnlyIfItNamesTheFailedChild(t *testing.T) {
 		for _, mode := range []int{plain, named} {
 			id := fmt.Sprint("r", mode)
 			_, first := restarted.Call(c, id, mode)
-			if err := restarted.RestartFrom(c, id, 1); err != nil || first == nil {
+			if err := restarted.RestartWith(c, id, holdfast.RestartOptions{From: 1, Force: true}); err != nil || first == nil {
 				w.Fatalf("got %v, and %v from the restart", first, err)
 			}
 			if _, second := restarted.Result(c, id); second == nil || (second.Error() == first.Error()) != (mode == plain) {

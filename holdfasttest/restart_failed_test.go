@@ -146,7 +146,7 @@ func TestRestartFromFailedRepeatsNoStepOfATailTarget(t *testing.T) {
 		_ = note("charge")(ctx)
 		return "paid", failsUntil(ctx, mended)
 	}, func(s saga) {
-		s.wantNoRestartFromFailed("/next may start anew")
+		s.wantNoRestartFromFailed("/next has not completed")
 		s.must(restartAfterCrashes(s.c, "next", fromFailed))
 		s.restart(holdfast.RestartOptions{From: holdfast.FailedStep, Force: true})
 		s.wantResult("paid")

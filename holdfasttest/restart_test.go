@@ -73,7 +73,7 @@ func TestRestartsRepeatExactlyTheStepsFromTheCut(t *testing.T) {
 					want += fmt.Sprint(done[step-1 : step+1])
 				}
 			}
-			err = errors.Join(err, restarted.RestartFrom(c, "r", uint64(from+1)))
+			err = errors.Join(err, restarted.RestartWith(c, "r", holdfast.RestartOptions{From: uint64(from + 1), Force: true}))
 			if got, failure := restarted.Result(c, "r"); got != want || err != nil {
 				w.Fatalf("from step %d: got %q, %v, %v; want %q", from+1, got, failure, err, want)
 			}
@@ -108,7 +108,7 @@ func TestRestartKeepsSignalsTimersAndPromises(t *testing.T) {
 			w.Fatalf("the first run: %v", errors.Join(started, signalled, err))
 		}
 		ids, _ := readNotes.Call(c, "promises", holdfast.None)
-		err := restarted.RestartFrom(c, "r", 4) // the promise may be resolved before the first turn
+		err := restarted.RestartWith(c, "r", holdfast.RestartOptions{From: 4, Force: true}) // the promise may be resolved before the first turn
 		if err = errors.Join(err, holdfast.PromiseRef[string]{ID: ids[0]}.Resolve(c, "value")); err != nil {
 			w.Fatalf("restart and resolve: %v", err)
 		}
@@ -131,7 +131,7 @@ func TestRestartKeepsAnOutcomeThatWaitsAtAPausedRun(t *testing.T) {
 		_, err := restarted.Submit(c, "r", 0)
 		w.Sleep(c, time.Hour)
 		ids, _ := readNotes.Call(c, "promises", holdfast.None)
-		err = errors.Join(err, restarted.Pause(c, "r"), holdfast.PromiseRef[string]{ID: ids[0]}.Resolve(c, "value"), restarted.RestartFrom(c, "r", 2))
+		err = errors.Join(err, restarted.Pause(c, "r"), holdfast.PromiseRef[string]{ID: ids[0]}.Resolve(c, "value"), restarted.RestartWith(c, "r", holdfast.RestartOptions{From: 2, Force: true}))
 		if got, _ := restarted.Result(c, "r"); got != "value" || err != nil {
 			w.Fatalf("got %q, %v", got, err)
 		}
@@ -156,7 +156,7 @@ func TestRestartIsRefusedAfterALockOrAStepWithoutResult(t *testing.T) {
 					w.Fatalf("from step %d: got %v, want invalid_argument", unknown, err)
 				}
 			}
-			if err := errors.Join(restarted.RestartFrom(c, id, 1), restarted.Terminate(c, id)); err != nil {
+			if err := errors.Join(restarted.RestartWith(c, id, holdfast.RestartOptions{From: 1, Force: true}), restarted.Terminate(c, id)); err != nil {
 				w.Fatalf("from step 1: %v", err)
 			}
 		}

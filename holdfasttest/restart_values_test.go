@@ -151,7 +151,7 @@ func TestRestartRepeatsACompletedChildOnlyIfItWasUndone(t *testing.T) {
 		s.wantNotes("check do undo do undo")
 		s.restart(holdfast.RestartOptions{})
 		s.wantNotes("check do undo do undo do undo")
-		s.must(restarted.RestartWith(c, "grandchild", holdfast.RestartOptions{}))
+		s.must(restarted.RestartWith(c, "grandchild", holdfast.RestartOptions{Force: true}))
 		s.restart(forced) // an operator has done the work again
 		s.wantNotes("check do undo do undo do undo do undo")
 	})

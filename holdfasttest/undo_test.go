@@ -44,8 +44,13 @@ func (s saga) must(err error) {
 func (s saga) restart(o holdfast.RestartOptions) { s.must(restartAfterCrashes(s.c, "r", o)) }
 
 // restartAfterCrashes forces a restart that is refused only for the failed Step, which a crash may have interrupted.
+// It forces one from a number or from the beginning that is refused only for its repeats: other reasons name a safe step.
 func restartAfterCrashes(c *holdfast.ClientContext, id string, o holdfast.RestartOptions) error {
 	err := restarted.RestartWith(c, id, o)
+	if o.From != holdfast.FailedStep && errors.Is(err, holdfast.ErrConflict) && !strings.Contains(err.Error(), "restart from step") {
+		o.Force = true
+		return restarted.RestartWith(c, id, o)
+	}
 	for _, step := range []string{"pay", "mark"} {
 		if o.From == holdfast.FailedStep && err != nil && strings.Contains(err.Error(), "(local "+step+") may have taken effect") {
 			o.Force = true
@@ -117,7 +122,7 @@ func TestRestartDoesNotRunACompensationTwiceWithoutForce(t *testing.T) {
 func TestRestartOfACancelledRunIsRefusedAndThatOfATerminatedOneIsNot(t *testing.T) {
 	runSaga(t, approval, func(s saga) {
 		s.must(restarted.Terminate(s.c.WithReason("stuck"), "r"))
-		s.must(restarted.RestartFrom(s.c.WithReason("mended"), "r", 4))
+		s.must(restartAfterCrashes(s.c.WithReason("mended"), "r", holdfast.RestartOptions{From: 4}))
 		s.must(restarted.Cancel(s.c.WithReason("not wanted"), "r"))
 		s.wantRefused(4, 2, "may have undone step 2")
 		runs, err := restarted.Runs(s.c, "r")

@@ -208,10 +208,10 @@ func TestRunWhoseInputHasLostAFieldIsParkedUntilItIsDropped(t *testing.T) {
 	s.shows("/v1/workflows/bill/later/history", `"entries":[]`)
 	s.does(`POST workflows/bill/both {"Cents":7,"Amount":7}`)
 	s.answerWith("workflows/bill/both", `"promises"`)
-	s.does("POST workflows/bill/begun/restart")
+	s.does("POST workflows/bill/begun/restart?force=true")
 	s.answerWith("workflows/bill/begun", lost)
 	wantFindings(t, checked(t, c.App, 1, "--server", s.Addr()), "later: the input", "begun: the input", "both: the input of the run may")
-	s.does(`POST workflows/bill/begun/restart {"Amount":0}`)
+	s.does(`POST workflows/bill/begun/restart?force=true {"Amount":0}`)
 	s.answerWith("workflows/bill/begun", `"promises"`)
 
 	deploy(feeApp[feeAsAmount](0, holdfast.Drops("Cents")))
@@ -219,7 +219,7 @@ func TestRunWhoseInputHasLostAFieldIsParkedUntilItIsDropped(t *testing.T) {
 	s.answerWith("workflows/queued/later", `"promises"`)
 
 	deploy(feeApp[feeInCents](0)) // the type did not have Amount when this input came
-	s.does("POST workflows/bill/lenient/restart")
+	s.does("POST workflows/bill/lenient/restart?force=true")
 	s.answerWith("workflows/bill/lenient", `"promises"`)
 	endAll(t, s)
 }
@@ -304,7 +304,7 @@ func TestRestartParksARunWhoseKeptValueHasARenamedField(t *testing.T) {
 	s.does("POST workflows/order/result true", "POST workflows/order/signal false", `POST workflows/order/signal/signals/paid {"Cents":777}`)
 	both(`"status":"failed"`)
 	s = s.deploy(t, quoteApp(feeAsAmount{777}))
-	s.does("POST workflows/order/result/restart?from=2", "POST workflows/order/signal/restart?from=2")
+	s.does("POST workflows/order/result/restart?force=true&from=2", "POST workflows/order/signal/restart?force=true&from=2")
 	both("has lost a field")
 	s = s.deploy(t, quoteApp(feeAsAmount{777}, holdfast.Drops("Cents")))
 	both(`"status":"failed"`)

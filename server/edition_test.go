@@ -94,7 +94,7 @@ func TestRestartedRunShowsItsEditionBeforeItsNextTurn(t *testing.T) {
 		s.expect("POST", "/v1/workflows/talk/"+id, `"hello"`, 202, "")
 		awaitAnswer(t, s, "/v1/workflows?edition=2&is=active", fmt.Sprintf(`"total":%d`, n+1))
 	}
-	if code, answer := s.ask("POST", "/v1/workflows/talk/a/restart?from=2", ""); code >= 300 {
+	if code, answer := s.ask("POST", "/v1/workflows/talk/a/restart?force=true&from=2", ""); code >= 300 {
 		t.Fatalf("got %d %s", code, answer)
 	}
 	awaitAnswer(t, s, "/v1/workflows/talk/a", "queued") // The restart is acknowledged before the run asks for its permit.

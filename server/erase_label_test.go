@@ -31,7 +31,7 @@ func TestErasureRemovesLabels(t *testing.T) {
 	config := Config{DataDir: t.TempDir(), App: app}
 	s := startServer(t, config).waitReady()
 	m := marking{marker: marker, c: s.Client().With(t.Context()), fatalf: t.Fatalf}
-	m.want(nil, errorOnly(refund.Call(m.c, "ended", false)), refund.Restart(m.c, "ended"), errorOnly(refund.Result(m.c, "ended")))
+	m.want(nil, errorOnly(refund.Call(m.c, "ended", false)), refund.RestartWith(m.c, "ended", holdfast.RestartOptions{Force: true}), errorOnly(refund.Result(m.c, "ended")))
 	m.want(nil, errorOnly(refund.Submit(m.c, "open", true)))
 	shown := strings.Fields("workflows/refund/open workflows/refund/open/steps workflows/refund/open/history workflows/refund/ended/steps")
 	has := func(path string) bool {

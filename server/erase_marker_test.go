@@ -132,7 +132,7 @@ func (m *marking) write() {
 	m.invocation, err = enrolPatron.Submit(m.c, "p", m.marker)
 	m.want(nil, err, patronMoved.Raise(m.c, m.marker))
 	m.want(holdfast.ErrFailed, errorOnly(dunning.Call(m.c, "failed", m.marker)))
-	m.want(nil, dunning.Restart(m.c.WithReason(m.marker), "failed"))
+	m.want(nil, dunning.RestartWith(m.c.WithReason(m.marker), "failed", holdfast.RestartOptions{Force: true}))
 	m.want(holdfast.ErrFailed, errorOnly(dunning.Result(m.c, "failed")))
 	m.want(nil, m.repeatable()...)
 	m.want(nil, errorOnly(enrolPatron.Call(m.c, "p", m.marker)))

@@ -71,7 +71,7 @@ func TestActionRefusesAnAttributeWithoutAValue(t *testing.T) {
 		s.says("POST", "/v1/bulk/workflows/erase?until=0s&attribute=customer=%22%22", "", http.StatusBadRequest, "names no customer")
 		m.want(holdfast.ErrInvalidArgument, errorOnly(owner.Erase(m.c, "")))
 		s.says("GET", "/v1/workflows?attribute=customer=", "", http.StatusOK, "ownerless")
-		s.says("POST", "/v1/bulk/workflows/restart?until=0s&attribute=customer=%22%22", "", http.StatusOK, `"done":1`)
+		s.says("POST", "/v1/bulk/workflows/restart?force=true&until=0s&attribute=customer=%22%22", "", http.StatusOK, `"done":1`)
 	})
 }
 

@@ -92,7 +92,7 @@ func (v stevedore) fillVerdict() {
 	v.t.Helper()
 	v.refloat("refit", "rebuilt", "fail")
 	v.await("workflows/refit/KEY-rebuilt", `"status":"failed"`)
-	v.do("POST workflows/refit/KEY-rebuilt/restart?drop_signals=true", "", "KEY-rebuild")
+	v.do("POST workflows/refit/KEY-rebuilt/restart?force=true&drop_signals=true", "", "KEY-rebuild")
 	v.await("workflows/refit/KEY-rebuilt", `"refloat"`)
 }
 

@@ -163,7 +163,7 @@ func (v stevedore) fillVoyages() {
 	v.do("POST events/tide/send", `"KEY"`, "")
 	v.do("POST entities/rack/KEY-shared/stow/send", crateText("behind the share"), "")
 	v.await("entities/rack/KEY-restarted", `"Count":2`)
-	v.do("POST workflows/voyage/KEY-restarted/restart?from=2", "", "KEY-restart")
+	v.do("POST workflows/voyage/KEY-restarted/restart?force=true&from=2", "", "KEY-restart")
 	v.await("entities/rack/KEY-restarted", `"Count":3`)
 	v.await("workflows/voyage/KEY-aground", `"status":"failed"`)
 	v.await("workflows/voyage/KEY-shallow", "too shallow")

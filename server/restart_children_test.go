@@ -62,7 +62,7 @@ func (r *refundRig) sell(id string, payments int) { _, _ = refundedSale.Call(r.c
 func (r *refundRig) wantCharges(id string, answer holdfast.CompletedChildren, want int64) {
 	r.Helper()
 	before := r.charges.Load()
-	if err := refundedSale.RestartWith(r.client(), id, holdfast.RestartOptions{CompletedChildren: answer}); err != nil {
+	if err := refundedSale.RestartWith(r.client(), id, holdfast.RestartOptions{Force: true, CompletedChildren: answer}); err != nil {
 		r.Fatal(err)
 	}
 	_, _ = refundedSale.Result(r.client(), id)
@@ -135,12 +135,12 @@ func TestRefundedChildRunsAgainOnceIfRunsChangeAfterTheyWereRead(t *testing.T) {
 	restart := func(changes int, changed holdfast.Workflow[int, int], id string) (charges int64, _ *msg.Error) {
 		door := meddlingDoor{r.server.gate, func() {
 			if changes--; changes >= 0 {
-				_ = changed.Restart(r.client(), id)
+				_ = changed.RestartWith(r.client(), id, holdfast.RestartOptions{Force: true})
 				_, _ = changed.Result(r.client(), id)
 			}
 			r.charges.Store(0)
 		}}
-		reply := translate.Restart(t.Context(), door, &msg.Request{Operation: msg.OperationRestart, Target: msg.Ref{Kind: "refunded-sale", Key: "s"}})
+		reply := translate.Restart(t.Context(), door, &msg.Request{Operation: msg.OperationRestart, Restart: msg.RestartForce, Target: msg.Ref{Kind: "refunded-sale", Key: "s"}})
 		_, _ = refundedSale.Result(r.client(), "s")
 		return r.charges.Load(), reply.Err
 	}

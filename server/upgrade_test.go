@@ -135,7 +135,7 @@ func TestUnfitRunsAreCountedAtTheStartAndCanBeAccepted(t *testing.T) {
 		s.shows("/v1/workflows/send/"+id+"?wait=20s", `"result":"approved"`)
 	}
 	s.shows("/v1/workflows/send/heavy-2/history", `"kind":"accept"`, `["Kilos of activity book"]`)
-	s.expect("POST", "/v1/workflows/send/heavy-2/restart?from=2", "", 202, "")
+	s.expect("POST", "/v1/workflows/send/heavy-2/restart?force=true&from=2", "", 202, "")
 	s.shows("/v1/workflows/send/heavy-2?wait=20s", `"result":"approved"`)
 	if err := s.end(); err != nil {
 		t.Fatal(err)

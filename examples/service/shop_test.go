@@ -87,7 +87,7 @@ func TestRestartedOrderPaysAgainAndKeepsItsShipment(t *testing.T) {
 	holdfasttest.Once(t, shop.App(), func(w *holdfasttest.World, c *holdfast.ClientContext) {
 		_, placed := Order.Submit(c, "1", Purchase{Item: "tea", Cents: 500})
 		w.Sleep(c, confirmWithin+time.Hour)
-		restarted := Order.Restart(c, "1")
+		restarted := Order.RestartWith(c, "1", holdfast.RestartOptions{Force: true})
 		confirmed := Confirm.Submit(c, "1", holdfast.Void{})
 		w.Sleep(c, time.Minute)
 		if err := errors.Join(placed, restarted, confirmed, Order.Cancel(c, "1")); err != nil {

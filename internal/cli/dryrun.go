@@ -1,15 +1,12 @@
 package cli
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -54,32 +51,4 @@ func (c *commands) printDryRunWith(cmd *cobra.Command, path string, parameters u
 		return fmt.Errorf("the action would fail for %d of %d", result.Failed, result.Matched)
 	}
 	return err
-}
-
-// repeatsSteps reports whether a dry run has found a restart that is not refused, and repeats steps.
-func repeatsSteps(b *answer.Bulk) bool {
-	return b.Repeats != answer.Repeats{} && (b.Failed == 0 || b.Failed < b.Matched)
-}
-
-// confirmRepeats asks a person at a terminal before a restart that repeats steps. It sets the parameter "until"
-// of a bulk action, so that the action spares the runs that the question has not counted.
-func (c *commands) confirmRepeats(cmd *cobra.Command, path string, parameters url.Values) error {
-	if yes, _ := cmd.Flags().GetBool("yes"); yes || c.json || !c.attended {
-		c.warnOfRepeats(cmd, path, parameters)
-		return nil
-	}
-	counted, err := c.dryRun(cmd, path, parameters)
-	if !counted.AsOf.IsZero() {
-		parameters.Set("until", counted.AsOf.Format(time.RFC3339Nano))
-	}
-	if err != nil || !repeatsSteps(&counted) {
-		return err
-	}
-	fmt.Fprintf(c.process.Stdout, "%s. Continue? [y/N] ", counted.Repeats)
-	typed, _ := bufio.NewReader(c.process.Stdin).ReadString('\n') // no answer means no
-	typed = strings.ToLower(strings.TrimSpace(typed))
-	if typed != "y" && typed != "yes" {
-		return errors.New("nothing was restarted: answer y, pass --yes, or keep the successful steps with --from failed")
-	}
-	return nil
 }

@@ -85,18 +85,20 @@ func (r *repairRig) onlyCause() string {
 	return o.Troubles[0].Cause
 }
 
-func TestRestartChargesAgainOnlyAfterAYesOrInAScript(t *testing.T) {
+func TestRestartChargesAgainOnlyAfterAYesOrByForce(t *testing.T) {
 	r := newRepairRig(t, holdfast.Retry{Attempts: 1})
 	r.awaitAll("failed", 6)
 	all := "bulk workflows restart --cause " + r.onlyCause()
 	r.mended.Store(true)
-	r.want(all+" --dry-run", "", 0, "3 matched", "6 successful activities would run again")
-	r.want(all+" --dry-run --from 3 --json", "", 0, `"done":0`, `"repeats":{"activities":1,"others":0}`)
+	r.want(all+" --dry-run", "", 1, "would fail for 3 of 3", "has succeeded, and would run again")
+	r.want(all+" --dry-run --force", "", 0, "3 matched", "6 successful activities would run again")
+	r.want(all+" --dry-run --force --from 3 --json", "", 0, `"done":0`, `"repeats":{"activities":1,"others":0}`)
 	r.want(all+" --dry-run --from 4", "", 1, "would fail for 1 of 3")
 	r.want(all+" --dry-run --from failed", "", 0, "0 successful activities")
-	r.want(all, "\n", 1, "6 successful activities would run again. Continue?")
-	r.want("workflow restart bill beta --dry-run", "", 0, "2 successful activities")
-	r.want("workflow restart bill beta", "n\n", 1, "nothing was restarted")
+	r.want(all, "\n", 1, "6 successful activities would run again. Force 3 of the 3 restarts?")
+	r.want(all+" --force", "\n", 1, "6 successful activities would run again. Continue?")
+	r.want("workflow restart bill beta --dry-run --force", "", 0, "2 successful activities")
+	r.want("workflow restart bill beta", "n\n", 1, "has succeeded", "Force the restart?", "nothing was restarted")
 	r.want("workflow restart bill beta --from last", "", 2, "or failed")
 	r.want("workflow restart bill beta --from Failed", "", 0)
 	r.want(all+" --from failed", "", 0, "2 matched, 2 done")
@@ -104,10 +106,12 @@ func TestRestartChargesAgainOnlyAfterAYesOrInAScript(t *testing.T) {
 
 	r.want("bulk workflows restart --name bill", "y\n", 0, "3 done")
 	r.awaitAll("completed", 12)
-	r.want("bulk workflows restart --name bill --yes", "", 0, "3 done")
+	r.want("bulk workflows restart --name bill --yes", "", 1, "0 done, 3 failed")
+	r.want("bulk workflows restart --name bill --yes --force", "", 0, "3 done")
 	r.awaitAll("completed", 18)
-	wantTexts(t, runAt(t, r.address, "", "bulk", "workflows", "restart", "--name", "bill").stdout, "3 done")
-	r.awaitAll("completed", 24)
+	wantTexts(t, runAt(t, r.address, "", "bulk", "workflows", "restart", "--name", "bill").stdout, "0 done, 3 failed")
+	r.want("workflow restart bill beta", "y\n", 0)
+	r.awaitAll("completed", 20)
 }
 
 func TestOutageIsOneCauseThatCanBeRetriedNow(t *testing.T) {

@@ -67,9 +67,8 @@ func (*answerFlag) Type() string { return "answer" }
 func addRestartFlags(cmd *cobra.Command, r *client.Request) {
 	set := cmd.Flags()
 	set.Var((*stepFlag)(&r.Step), "from", "first `step` that a restart runs again: its number, or failed")
-	set.BoolVar(&r.Force, "force", false, "let a restart keep steps that a compensation may have undone, repeat compensations,\n"+
-		"and take a parent's keys from the run's open children;\n"+
-		"with --from failed, let it repeat successful steps")
+	set.BoolVar(&r.Force, "force", false, "let a restart repeat steps that have succeeded or may have taken effect, and take a parent's keys\n"+
+		"from the run's open children; with a step's number, also let it keep undone steps and repeat compensations")
 	set.BoolVar(&r.DropSignals, "drop-signals", false, "on a restart, drop the signals that were not received before its first step")
 	set.BoolVar(&r.RestartChildren, "restart-children", false, "on a restart, start failed, cancelled and terminated children again")
 	set.Var((*answerFlag)(&r.CompletedChildren), "completed-children", "`answer` for the completed children about which a restart cannot decide: keep or repeat")
@@ -99,11 +98,11 @@ func (c *commands) workflowRestart() *cobra.Command {
 			"With --from, the new run keeps the results of the earlier steps, and gets all signals again.\n" +
 			"It is refused if a compensation may have undone one of those steps. holdfast workflow steps\n" +
 			"prints the numbers, and holdfast workflow runs the earlier runs.\n\n" +
-			"--from failed begins at the step at which the run has failed, and is refused if a successful step\n" +
-			"would run again. On a terminal, a restart that reruns such steps asks first; otherwise it prints a warning.\n\n" +
+			"--from failed begins at the step at which the run has failed. Any restart that would repeat a step\n" +
+			"which has succeeded or may have taken effect needs --force. On a terminal, the command asks.\n\n" +
 			"A completed child runs again if compensations have undone it. If that is not certain, the restart\n" +
 			"is refused: list the children with --dry-run, and answer with --completed-children.",
-		Example: "  holdfast workflow restart order 7 --from failed\n  holdfast workflow restart order 7 --from 3 --drop-signals --reason 'rejected by mistake'",
+		Example: "  holdfast workflow restart order 7 --from failed\n  holdfast workflow restart order 7 --from 3 --force --drop-signals --reason 'rejected by mistake'",
 		Args:    positional(2, "NAME", "ID", "INPUT"),
 		RunE: func(cmd *cobra.Command, arguments []string) (err error) {
 			if cmd.Flags().Changed("from") && request.Step == 0 {
@@ -122,6 +121,7 @@ func (c *commands) workflowRestart() *cobra.Command {
 				return c.printDryRunWith(cmd, path, options, request.Body)
 			}
 			if err = c.confirmRepeats(cmd, path, options); err == nil {
+				request.Force = options.Get("force") == "true"
 				_, err = c.invoke(cmd.Context(), request)
 			}
 			return c.printDone(err, map[string]any{"name": request.Kind, "id": request.Key, "restarted": true})

@@ -111,19 +111,6 @@ func (c *commands) warnOfAnyValue(cmd *cobra.Command, arguments []string) {
 	c.warnf("--attribute %s has no value, so %s takes the runs with any value, and %s: to select one value, write %[1]s=VALUE", printable(name), arguments[0], count)
 }
 
-// warnOfRepeats prints the steps that a restart runs again, if there is no prompt. The restart reports its own errors.
-func (c *commands) warnOfRepeats(cmd *cobra.Command, path string, parameters url.Values) {
-	counted, err := c.dryRun(cmd, path, parameters)
-	if err != nil || !repeatsSteps(&counted) {
-		return
-	}
-	if parameters.Get("from") == "failed" {
-		c.warnf("%s; restarting because of --force", counted.Repeats)
-		return
-	}
-	c.warnf("%s; restarting anyway: --from failed keeps the successful steps, and --dry-run only counts them", counted.Repeats)
-}
-
 // openInvocations returns the number of invocations that need a deployment.
 func (c *commands) openInvocations(cmd *cobra.Command, id string) (int, error) {
 	counted, err := c.dryRun(cmd, pathOf("bulk", "workflows", "cancel"), url.Values{"is": {"active"}, "attribute": {"deployment=" + id}, "until": {"0s"}})

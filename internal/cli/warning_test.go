@@ -87,17 +87,6 @@ func TestRemovalOfADeploymentWarnsOfItsOpenInvocations(t *testing.T) {
 	wantWarning(t, r.Addr(), "service remove "+busy, "whose attempts now fail: 1 (")
 }
 
-func TestRestartInAScriptSaysHowManyStepsRunAgain(t *testing.T) {
-	t.Parallel()
-	r := newRepairRig(t, holdfast.Retry{Attempts: 1})
-	r.awaitAll("failed", 6)
-	r.mended.Store(true)
-	wantWarning(t, r.address, "workflow restart bill alpha --from failed", "")
-	wantWarning(t, r.address, "workflow restart bill beta", "2 successful activities would run again; restarting anyway: --from failed")
-	wantWarning(t, r.address, "bulk workflows restart --is failed --yes --json", `{"warning":"3 successful activities`)
-	r.awaitAll("completed", 11)
-}
-
 func TestTerminationOfACopyWarnsUnlessTheServerRunsThatWorkflowItself(t *testing.T) {
 	t.Parallel()
 	const kind = `{"kinds":[{"name":"remote.ssh.job",%s}]}`

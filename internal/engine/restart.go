@@ -43,15 +43,11 @@ func (q request) restart() {
 	p.queueInbox(i) // it may have outcomes of kept steps
 	buried := q.reclaimOf(i)
 	cut, err := q.beginning(i, buried)
+	refusal := &msg.Reply{Err: err}
 	if err == nil {
-		err = rewind.RefuseOpenChild(q.Restart, i.workflow(), i.journal(), i.undelivered())
+		refusal = q.refusalOf(i, &cut)
 	}
-	if err != nil {
-		q.reply(i.index, msg.Reply{Err: err})
-		p.startNext(i)
-		return
-	}
-	if refusal := (verdicts{p}).checkPlan(q.Plan, i, &cut); refusal != nil {
+	if refusal != nil {
 		q.reply(i.index, *refusal)
 		p.startNext(i)
 		return
@@ -63,6 +59,23 @@ func (q request) restart() {
 	replyAnswered(p, ended, record.Index)
 	q.reply(record.Index, msg.Reply{Found: true})
 	p.startNext(i)
+}
+
+// refusalOf returns the reply to a restart that lacks its plan or force, or nil. The maker of a plan judges the children,
+// and adds the run's own reasons to its refusal, so the plan comes first.
+func (q request) refusalOf(i *instance, cut *rewind.Cut) *msg.Reply {
+	if refusal := (verdicts{q.p}).checkPlan(q.Plan, i, cut); refusal != nil {
+		return refusal
+	}
+
+	var children []string
+	if q.Plan == nil {
+		children = cut.Repeats.CallReasons()
+	}
+	if err := cut.Refusal(q.Restart, children); err != nil {
+		return &msg.Reply{Err: err}
+	}
+	return nil
 }
 
 // writeRestart returns the record of a restart, and the answers of the requests and signals that it ends.
@@ -172,8 +185,9 @@ func (q request) beginning(i *instance, buried reclaim) (cut rewind.Cut, err *ms
 	case len(q.Payload.Body) > 0:
 		begin.Payload = q.Payload
 	}
-	begin = withoutQueueMarks(begin)
-	return rewind.Cut{Begin: []msg.Delivery{begin}}, nil
+	cut = rewind.Whole(q.Restart, i.workflow(), i.journal(), i.undelivered())
+	cut.Begin = []msg.Delivery{withoutQueueMarks(begin)}
+	return cut, nil
 }
 
 // journal returns the encoded entries of a run.

@@ -19,10 +19,10 @@ import (
 
 func flowRig(t *testing.T) *rig { return newFlowRig(t, Limits{}) }
 
-// restartFlow restarts a run as the caller ann. The key makes it happen once despite crashes.
+// restartFlow forces a restart as the caller ann. The key makes it happen once despite crashes.
 func (r *rig) restartFlow(id, key string, options msg.RestartOptions, from ...msg.StepNumber) {
 	r.t.Helper()
-	r.restartWithPlan(msg.Request{Operation: msg.OperationRestart, Target: flowRef(id), Restart: options, Steps: from,
+	r.restartWithPlan(msg.Request{Operation: msg.OperationRestart, Target: flowRef(id), Restart: options | msg.RestartForce, Steps: from,
 		Marks: byAnn(key)}, key)
 }
 

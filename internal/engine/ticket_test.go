@@ -209,7 +209,7 @@ func TestRetryHoldsNoPermitDuringItsPauseAndKeepsItsAge(t *testing.T) {
 func TestEveryEndOfAnActivityReleasesItsTicket(t *testing.T) {
 	operate := func(op msg.Operation) func(*rig) {
 		return func(r *rig) {
-			want(r.t, r.call(msg.Request{Operation: op, Target: flowRef("w"), Payload: script(action{Do: "await"}), Steps: map[msg.Operation][]msg.StepNumber{msg.OperationFailStep: {1}}[op]}), "")
+			want(r.t, r.call(msg.Request{Operation: op, Target: flowRef("w"), Restart: msg.RestartForce, Payload: script(action{Do: "await"}), Steps: map[msg.Operation][]msg.StepNumber{msg.OperationFailStep: {1}}[op]}), "")
 		}
 	}
 	for name, end := range map[string]func(*rig){

@@ -91,7 +91,7 @@ func TestOperatorFailsASentActivityAfterTheEndOfItsRun(t *testing.T) {
 		"ended":   func(*rig) {},
 		"expired": func(r *rig) { r.advance(8 * 24 * time.Hour) },
 		"restarted": func(r *rig) {
-			want(r.t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("p"), Payload: script(action{Do: "await"})}), "")
+			want(r.t, r.call(msg.Request{Operation: msg.OperationRestart, Restart: msg.RestartForce, Target: flowRef("p"), Payload: script(action{Do: "await"})}), "")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -121,7 +121,7 @@ func TestOperatorFailsASentActivityAfterTheEndOfItsRun(t *testing.T) {
 func TestStepOfThePresentRunNamesNoActivityOfAnEarlierOne(t *testing.T) {
 	r := newQueueRig(t, false)
 	r.submitFlow("p", sentMail("old"))
-	want(t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("p"), Payload: script(sentMail("new"))}), "")
+	want(t, r.call(msg.Request{Operation: msg.OperationRestart, Restart: msg.RestartForce, Target: flowRef("p"), Payload: script(sentMail("new"))}), "")
 	want(t, r.stepOf(msg.OperationFailStep, "p", 2), msg.CodeConflict)
 	want(t, r.stepOf(msg.OperationFailStep, "p", 1), "")
 	r.wantBuried("operator", "new")

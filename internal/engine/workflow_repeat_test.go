@@ -23,7 +23,7 @@ func TestRepeatedRestartIsDoneOnce(t *testing.T) {
 		r.startFlow("w", action{Do: "activity", Name: "pay"})
 		restart := func(nth uint64) msg.Index {
 			t.Helper()
-			want(t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("w"), Identity: identity(nth)}), "")
+			want(t, r.call(msg.Request{Operation: msg.OperationRestart, Restart: msg.RestartForce, Target: flowRef("w"), Identity: identity(nth)}), "")
 			return r.describe("w").Run
 		}
 		first := restart(1)
@@ -133,7 +133,7 @@ func TestLateRepetitionDoesNotStopTheNextRun(t *testing.T) {
 			r := newFlowRig(t, Limits{})
 			r.startFlow("w", action{Do: "await"})
 			stop := msg.Request{Operation: operation, Target: flowRef("w"), Identity: identities[0]}
-			again := msg.Request{Operation: msg.OperationRestart, Target: flowRef("w"), Identity: identities[1]}
+			again := msg.Request{Operation: msg.OperationRestart, Restart: msg.RestartForce, Target: flowRef("w"), Identity: identities[1]}
 			want(t, r.call(stop), "")
 			want(t, r.call(stop), "") // an early repetition gets the same answer
 			want(t, r.call(again), "")
@@ -160,7 +160,7 @@ func TestSecondCancellationDoesNotStopTheNextRun(t *testing.T) {
 	want(t, r.call(second), "")
 	r.holding[msg.HandlerRun] = false
 	r.drain()
-	want(t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("w")}), "")
+	want(t, r.call(msg.Request{Operation: msg.OperationRestart, Restart: msg.RestartForce, Target: flowRef("w")}), "")
 	r.call(second)
 	if got := r.describe("w"); got.Status != msg.WorkflowRunning || got.Cancelling {
 		t.Errorf("a repetition has stopped the next run: %+v", got)

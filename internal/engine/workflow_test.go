@@ -50,7 +50,11 @@ func (r *rig) signal(id, text string) msg.Reply {
 
 func (r *rig) operate(op msg.Operation, id string) msg.Reply {
 	r.t.Helper()
-	return r.call(msg.Request{Operation: op, Target: flowRef(id)})
+	q := msg.Request{Operation: op, Target: flowRef(id)}
+	if op == msg.OperationRestart {
+		q.Restart = msg.RestartForce
+	}
+	return r.call(q)
 }
 
 // performed ends the requested attempt of an activity.

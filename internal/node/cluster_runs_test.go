@@ -31,7 +31,9 @@ func TestEveryNodeShowsEarlierRunsAfterTheirGroupHasMoved(t *testing.T) {
 	first := join()
 	do(first, flow(msg.OperationCall, "w", plan{Activities: []string{"pay"}}))
 	before := do(first, about(msg.OperationHistory, 0))
-	do(first, about(msg.OperationRestart, 0))
+	restart := about(msg.OperationRestart, 0)
+	restart.Restart = msg.RestartForce
+	do(first, restart)
 	r.stop(first)
 	nodes := []*clusterMember{join(), join()}
 	r.waitShares(2, 2)

@@ -321,7 +321,7 @@ func (d *drill) audit(r *rand.Rand, name string) {
 // a lock from its holder.
 func (d *drill) operate(r *rand.Rand, name string) {
 	d.must(again(func() error { return second(Nap.Submit(d.client, name, 1)) }))
-	d.must(again(func() error { return Nap.Restart(d.client, name) }))
+	d.must(again(func() error { return Nap.RestartWith(d.client, name, holdfast.RestartOptions{Force: true}) }))
 	d.must(again(func() error { return Nap.Terminate(d.client, name) }))
 	bench := fmt.Sprint("bench-", r.IntN(2))
 	d.must(again(func() error { return second(Squat.Submit(d.client, name, bench)) }))

@@ -15,14 +15,14 @@ import (
 var (
 	dropSignals     = option{Name: "drop_signals", Label: "Leave out the signals that the run had not received before this step"}
 	restartChildren = option{Name: "restart_children", Label: "Rerun children that have failed or were stopped"}
-	force           = option{Name: "force", Label: "Restart even if a step that is kept was undone, or a compensation runs again"}
+	force           = option{Name: "force", Label: "Restart even if a step that is kept was undone, or steps and compensations run again"}
 	repeat          = option{Name: "force", Label: "Restart even if steps that may have taken effect run again"}
 
 	completedChildren = option{Name: "completed_children", Label: "Completed children that may have been undone", Choices: []string{"keep", "repeat"}}
 )
 
 func restart(v *visit, form url.Values) (*plan, error) {
-	p, err := runs.action("restart", plan{Command: "Restart %s", done: "Restarted %s", Options: []option{restartChildren, completedChildren}, repeats: true,
+	p, err := runs.action("restart", plan{Command: "Restart %s", done: "Restarted %s", Options: []option{repeat, restartChildren, completedChildren}, repeats: true,
 		Effect: "The present run ends, and another one begins with the same input. It does all steps again, and gets none of the earlier signals."})(v, form)
 	if err == nil && len(p.Subjects) == 1 {
 		p.NewInput = true
@@ -102,10 +102,11 @@ func (v *visit) warnOfRepeats(p *plan) {
 	switch {
 	case sum == answer.Repeats{}:
 	case slices.ContainsFunc(p.Options, func(o option) bool { return o.Label == repeat.Label }):
-		p.Warning = fmt.Sprintf("With the option below, %s.", sum)
+		warning := fmt.Sprintf("With the option below, %s.", sum)
 		if sum.Others > 0 {
-			p.Warning += " An activity that has panicked runs again also without it."
+			warning += " An activity that has panicked may run again also without it."
 		}
+		p.Warning = strings.TrimSpace(warning + " " + p.Warning)
 	default:
 		p.Warning = fmt.Sprintf("%s. %s", sum, p.Warning)
 		p.Harmful = true
@@ -123,7 +124,9 @@ func restartFrom(v *visit, form url.Values) (*plan, error) {
 	p := plan{Command: "Restart %s", done: "Restarted %s", then: ui("workflows", t.kind, t.key), Warning: restartWarning(&last, from),
 		Options: []option{dropSignals, restartChildren, completedChildren}, repeats: true,
 		Effect: "A new run keeps the results of the earlier steps, and does this step and all later ones again. It gets the same signals."}
-	if from > last.RestartSafe {
+	if from <= last.RestartSafe {
+		p.Options = append(p.Options, repeat)
+	} else {
 		p.Options = append(p.Options, force)
 		if len(at.Steps) > 0 && at.Steps[0].RestartHazard != "" {
 			p.Warning = fmt.Sprintf("This restart is not safe: %s. One from step %d is. %s", at.Steps[0].RestartHazard, last.RestartSafe, p.Warning)

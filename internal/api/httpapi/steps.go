@@ -70,7 +70,7 @@ func restartParameters() []object {
 	return []object{
 		described(queryParameter("from", object{"anyOf": []object{numberSchema, {"type": "string", "enum": []string{"failed"}}}}),
 			"Keep the results of the steps before this one, or before the one at which the run has failed"),
-		flagParameter("force", "Also keep steps that a compensation may have undone, and repeat compensations"),
+		flagParameter("force", "Repeat steps that have succeeded or may have taken effect. With the number of a step, also keep steps that a compensation may have undone, and repeat compensations"),
 		flagParameter("drop_signals", "Leave out the signals that were not received before the step"),
 		flagParameter("restart_children", "Start failed, cancelled and terminated children anew"),
 		described(queryParameter("completed_children", object{"type": "string", "enum": []string{client.KeepCompleted, client.RepeatCompleted}}),

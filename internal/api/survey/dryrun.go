@@ -14,8 +14,6 @@ func (r *Reader) DryRun(ctx context.Context, q msg.Survey, shared msg.Request) (
 	q.WithDoubts = shared.Operation == msg.OperationErase
 	predict := func(row *msg.Row) (answer.Bulk, *msg.Error) {
 		switch shared.Operation {
-		case msg.OperationRestart:
-			return translate.DryRestart(ctx, r.config.Door, row.Ref, &shared)
 		case msg.OperationPause, msg.OperationResume, msg.OperationAccept, msg.OperationCancel, msg.OperationTerminate:
 			if q.Subject == msg.SubjectRuns {
 				return answer.Bulk{}, r.refusal(ctx, row, shared.Operation)
@@ -32,7 +30,9 @@ func (r *Reader) DryRun(ctx context.Context, q msg.Survey, shared msg.Request) (
 
 	switch shared.Operation {
 	case msg.OperationRestart:
-		result, err = r.childrenFirst(ctx, q, &shared, predict)
+		result, err = r.childrenFirst(ctx, q, &shared, func(row *msg.Row, children []msg.Ref) (answer.Bulk, *msg.Error) {
+			return translate.DryRestart(ctx, r.config.Door, row.Ref, &shared, children)
+		})
 	case msg.OperationErase:
 		_, result, err = r.selectRows(ctx, q)
 	default:

@@ -50,8 +50,8 @@ func completedChildren(options msg.RestartOptions) string {
 }
 
 // DryRestart returns the steps that a restart of a run would repeat, or its refusal. It only reads journals.
-// A refusal because of undecided children comes with their list.
-func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request) (answer.Bulk, *msg.Error) {
+// A refusal because of undecided children comes with their list. Repaired has the children that would be restarted before.
+func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request, repaired []msg.Ref) (answer.Bulk, *msg.Error) {
 	reply, err := readForRestart(ctx, d, target, restart.Restart)
 	w := reply.Workflow
 	switch {
@@ -73,24 +73,31 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 		return answer.Bulk{}, err
 	}
 
-	r, err := repeatsOf(restart, w, stored)
-	if err == nil && !w.Paused { // the journal of a paused run may lack the end of a child
-		err = rewind.RefuseOpenChild(restart.Restart, w, stored, nil)
+	cut, err := cutOf(restart, w, stored)
+	if w.Paused { // its journal may lack the end of a child
+		cut.OpenChild = ""
 	}
-	counted := answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: r.Activities, Others: r.Others}}
+	counted := answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: cut.Repeats.Activities, Others: cut.Repeats.Others}}
 	if len(restart.Steps) == 0 && (len(stored) > 0 || !reply.Rules.Defaults()) {
 		counted.Repeats.DroppedSignals = countStartingSignals(description.Kinds, target.Kind, w, stored)
 	}
 	if err != nil || !reply.Rules.Unified() || isForeign(d, target.Kind) {
-		return counted, err
+		counted.Repeats.Others += len(cut.Repeats.Calls)
+		return counted, cmp.Or(err, cut.Refusal(restart.Restart, cut.Repeats.CallReasons()))
 	}
 
-	_, children, err := planRestart(ctx, d, target, restart, &reply)
+	plan, err := planRestart(ctx, d, target, restart, &reply, cut)
 	if err != nil {
 		return counted, err
 	}
-	counted.AddChildren(children)
-	return counted, refuseUndecided(children)
+	plan.Objections = slices.DeleteFunc(plan.Objections, func(o family.Objection) bool { return o.Futile && slices.Contains(repaired, o.Run) })
+	for _, o := range plan.Objections {
+		if !o.Futile {
+			counted.Repeats.Others++
+		}
+	}
+	counted.AddChildren(plan.children)
+	return counted, plan.refusal(restart.Restart)
 }
 
 // countStartingSignals counts the starting signals that have reached a run, except those that it has left as dead letters.
@@ -143,22 +150,12 @@ func CalleesOfRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.
 	return ledger.Callees(step), err
 }
 
-// firstStep returns the step from which a restart that is not refused begins, or 0 for the beginning.
-func firstStep(restart *msg.Request, old family.History) msg.StepNumber {
+// cutOf returns the cut that the partition of a run makes for a restart.
+func cutOf(restart *msg.Request, w *msg.Workflow, stored [][]byte) (rewind.Cut, *msg.Error) {
 	if len(restart.Steps) == 0 {
-		return 0
+		return rewind.Whole(restart.Restart, w, stored, w.Begin), nil
 	}
-	cut, _ := rewind.Before(restart.Steps[0], restart.Restart, old.Workflow, old.Journal, old.Workflow.Begin)
-	return cut.From
-}
-
-func repeatsOf(restart *msg.Request, w *msg.Workflow, stored [][]byte) (rewind.Repeats, *msg.Error) {
-	if len(restart.Steps) > 0 {
-		cut, err := rewind.Before(restart.Steps[0], restart.Restart, w, stored, w.Begin)
-		return cut.Repeats, err
-	}
-	journal, err := rewind.Decode(stored)
-	return rewind.Read(w, journal, w.Begin).Repeats(0, restart.Restart), err
+	return rewind.Before(restart.Steps[0], restart.Restart, w, stored, w.Begin)
 }
 
 // SetReason adds a caller's reason to a request for a workflow, unless it is empty. It shortens a long one.

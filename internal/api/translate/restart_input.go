@@ -51,7 +51,7 @@ func DryRestartOf(ctx context.Context, d Door, p *Parsed, now func() time.Time) 
 	if err != nil {
 		return answer.Bulk{}, err
 	}
-	counted, err := DryRestart(ctx, d, request.Target, request)
+	counted, err := DryRestart(ctx, d, request.Target, request, nil)
 	if err == nil || len(counted.Children) == 0 {
 		return counted, err
 	}

@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,9 +37,11 @@ func Restart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
 			return reply
 		}
 
-		plan, children, err := planRestart(ctx, d, restart.Target, restart, &reply)
+		stored, _ := storedEntries(reply.State)
+		cut, _ := cutOf(restart, reply.Workflow, stored) // the partition has made the same one
+		plan, err := planRestart(ctx, d, restart.Target, restart, &reply, cut)
 		if err == nil {
-			err = refuseUndecided(children)
+			err = plan.refusal(restart.Restart)
 		}
 		if err != nil {
 			return msg.Reply{Err: err}
@@ -80,23 +83,39 @@ func storedRun(reply *msg.Reply) family.History {
 	return family.History{Workflow: reply.Workflow, Journal: journal, Kept: reply.Workflows}
 }
 
+// restartPlan is a plan with all that the operator gets to see of it.
+type restartPlan struct {
+	family.Plan
+	cut      rewind.Cut
+	reader   descendants
+	children []answer.CompletedChild
+}
+
 // planRestart decides about the descendants of the run in a reply.
-func planRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request, reply *msg.Reply) (*family.Plan, []answer.CompletedChild, *msg.Error) {
-	old := storedRun(reply)
+func planRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request, reply *msg.Reply, cut rewind.Cut) (*restartPlan, *msg.Error) {
 	reader := descendants{door: d, denied: map[msg.Ref]bool{}}
 	description := d.Describe()
 	asked := family.Restart{
-		Target: target, Old: old, From: firstStep(restart, old), Options: restart.Restart, Kinds: description.Kinds,
+		Target: target, Old: storedRun(reply), From: cut.From, Repairs: rewind.IsRepair(restart), Options: restart.Restart, Kinds: description.Kinds,
 		Read: func(run msg.Holder) (family.History, *msg.Error) { return reader.read(ctx, run) },
 	}
-	if rewind.IsRepair(restart) {
+	if asked.Repairs {
 		asked.AtMostOnce = description.Unrepeatable()
 	}
 	plan, err := family.Decide(asked)
 	if err == nil {
 		err = rewind.RefuseRepeats(reader.showRepeats(plan.Repeaters), asked.From)
 	}
-	return &plan, each(plan.Children, reader.show), err
+	return &restartPlan{plan, cut, reader, each(plan.Children, reader.show)}, err
+}
+
+// refusal returns the error of a restart that lacks an answer about completed children, or force, or both. It may be nil.
+func (p *restartPlan) refusal(options msg.RestartOptions) *msg.Error {
+	undecided, unforced := refuseUndecided(p.children), p.cut.Refusal(options, p.reader.showObjections(p.Objections))
+	if undecided == nil || unforced == nil {
+		return cmp.Or(undecided, unforced)
+	}
+	return msg.Errorf(msg.CodeConflict, "%s; %s", undecided.Message, unforced.Message)
 }
 
 // descendants reads runs for a restart. The decision must not depend on the caller's limits, so it also
@@ -140,6 +159,22 @@ func (r descendants) showRepeats(children []family.Repeater) (list []rewind.Unre
 		}
 	}
 	return list
+}
+
+func (r descendants) showObjections(objections []family.Objection) (reasons []string) {
+	for _, o := range objections {
+		if r.denied[o.Run] {
+			reasons = append(reasons, "a child outside your limits "+cmp.Or(o.Reason, "would repeat steps that may have taken effect"))
+			continue
+		}
+		if o.Reason != "" {
+			reasons = append(reasons, o.Run.String()+" "+o.Reason)
+		}
+		for _, step := range o.Steps {
+			reasons = append(reasons, step.Reason(o.Run.String()))
+		}
+	}
+	return reasons
 }
 
 // refuseUndecided returns the refusal of a restart with undecided children, or nil.

@@ -79,7 +79,7 @@ func TestRestartedChildIsRevokedAfterAMove(t *testing.T) {
 		r := newRig(t, seed, 4)
 		r.request(msg.Request{Operation: msg.OperationSubmit, Target: flow(lender), Handler: msg.HandlerRun})
 		r.work(400)
-		r.request(msg.Request{Operation: msg.OperationRestart, Target: flow(borrower)})
+		r.request(msg.Request{Operation: msg.OperationRestart, Restart: msg.RestartForce, Target: flow(borrower)})
 		r.work(int(seed))
 		r.move(2 + int(seed%6))
 		r.work(800)

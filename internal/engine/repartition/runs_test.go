@@ -39,7 +39,7 @@ func TestEarlierRunsFollowTheirWorkflow(t *testing.T) {
 	r.work(200)
 	first := r.header(ref).Run
 	for n, partitions := range []int{7, 2, 2} {
-		restart := msg.Request{Operation: msg.OperationRestart, Target: ref}
+		restart := msg.Request{Operation: msg.OperationRestart, Restart: msg.RestartForce, Target: ref}
 		restart.Marks.SetCaller("ann")
 		r.request(restart)
 		r.work(200)

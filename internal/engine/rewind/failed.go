@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file finds the step at which a run has failed, and the effects that a restart would repeat.
+// This file finds the step at which a run has failed, and tells which steps may have had an effect.
 
 // Failed returns the step that has caused the error of a failed run, or 0: the first one whose error the function has returned.
 func (l *Ledger) Failed() msg.StepNumber {
@@ -75,7 +75,7 @@ func (l *Ledger) FromFailed(options msg.RestartOptions) msg.StepNumber {
 
 	seen := l.voids().seen
 	if slices.ContainsFunc(l.steps[seen-1:step-1], func(s ledgerStep) bool { return s.mayHaveEffect() }) {
-		return step // see refuseVoided
+		return step // Before refuses it: the caller has not allowed the repeat of the effect that follows the id
 	}
 	return seen
 }
@@ -88,73 +88,13 @@ func (l *Ledger) ShownFailed() msg.StepNumber {
 	return 0
 }
 
-// resolve returns the step of a restart from msg.FailedStep, or refuses the restart.
+// resolve returns the step of a restart from msg.FailedStep, or an error if the run has not failed.
 func (l *Ledger) resolve(w *msg.Workflow, options msg.RestartOptions) (msg.StepNumber, *msg.Error) {
 	step := l.FromFailed(options)
 	if step == 0 {
 		return 0, msg.Errorf(msg.CodeConflict, "the run is %s, so it has no failed step: restart from %s", w.ShownStatus(), l.adviseStep(w))
 	}
-
-	first := l.Repeats(step, options).first
-	if first == 0 || options.Has(msg.RestartForce) {
-		return step, nil
-	}
-	if int(first) > len(l.steps) {
-		return 0, msg.Errorf(msg.CodeConflict, "the tail call of %s may start anew: if that is a workflow, restart it; %s", l.tail, adviseForce(options))
-	}
-
-	s := &l.steps[first-1]
-	repeat := fmt.Sprintf("step %d (%s %s)", first, s.kind, s.name)
-	switch {
-	case s.isRemoteChild() && !s.hasSucceeded():
-		return 0, msg.Errorf(msg.CodeConflict, "%s runs in another application, and may start anew: %s", repeat, s.adviseRemoteRepair())
-	case s.kind == msg.StepChild && !s.ended: // the restart would cancel it while it runs, and start it anew
-		return 0, msg.Errorf(msg.CodeConflict, "%s has no result: restart the child if it was stopped, and let it complete; %s", repeat, adviseForce(options))
-	case s.kind == msg.StepChild && s.err != nil:
-		return 0, msg.Errorf(msg.CodeConflict, "%s may start anew: restart the child unless it has completed; %s", repeat, adviseForce(options))
-	case s.hasSucceeded():
-		return 0, msg.Errorf(msg.CodeConflict, "%s has succeeded, and would run again%s: force the restart if that is safe", repeat, l.undoNote(first))
-	}
-	return 0, msg.Errorf(msg.CodeConflict, "%s may have taken effect, and would run again%s: force the restart if that is safe", repeat, l.undoNote(first))
-}
-
-// undoNote returns the words for a step that the run may have undone, or "". Without them, the repeat of a
-// refunded charge would read as a second charge.
-func (l *Ledger) undoNote(step msg.StepNumber) string {
-	if l.steps[step-1].undo.From > 0 {
-		return ""
-	}
-
-	functions := l.functions()
-	switch functions.covering(step).cover {
-	case Uncovered:
-		return ""
-	case CleanedUp:
-		return ", but a cleanup may have undone it"
-	default:
-		return ", but a compensation may have undone it"
-	}
-}
-
-// adviseForce returns the last step of the repair of a child.
-func adviseForce(options msg.RestartOptions) string {
-	// The new run makes another id, and so would not find the repaired one.
-	const unlessGenerated = "; if its id was generated, only force this restart, or its work is done twice"
-	if options.Has(msg.RestartChildren) {
-		return "then force this restart, without restarting children" + unlessGenerated
-	}
-	return "then force this restart" + unlessGenerated
-}
-
-// adviseRemoteRepair returns the repair of a child in another application. Its deputy cannot be restarted, and keeps
-// its error until the parent restarts its children.
-func (s *ledgerStep) adviseRemoteRepair() string {
-	const force = "force this restart with --restart-children"
-	if !s.ended || s.err.Code == msg.CodeCancelled {
-		return force + " if that is safe; a cancelled child then runs again from its beginning, even if it was repaired there"
-	}
-	return "restart the child there, or it begins again with all its steps; then " + force +
-		"; if its id was generated, only force this restart, or its work is done twice"
+	return step, nil
 }
 
 // adviseStep names the step at which a run was stopped, unless a restart from there repeats a successful one.
@@ -188,51 +128,9 @@ func (l *Ledger) Callees(step msg.StepNumber) (list []msg.Ref) {
 	return list
 }
 
-// Repeats counts the steps that a restart does not keep although they may have taken effect.
-type Repeats struct {
-	Activities int // that have succeeded, including local steps
-	Others     int // calls, messages, events, children, and activities whose result is unknown
-
-	first msg.StepNumber // that needs force; a panic needs none, because a restart is its usual repair
-}
-
-// Repeats returns the repeats of a restart from a step; 0 stands for the beginning.
-func (l *Ledger) Repeats(step msg.StepNumber, options msg.RestartOptions) (r Repeats) {
-	undoesTwice := step > 0 && l.stepHazard(step, options) != ""
-	closing := l.isClosing(step, options) // the failed compensations run again
-
-	for n := max(step, 1); n <= msg.StepNumber(len(l.steps)); n++ {
-		s := &l.steps[n-1]
-		switch {
-		case !s.mayHaveEffect() && !s.hasPanicked(), s.undo.From > 0 && !undoesTwice && (!closing || s.err == nil):
-			continue
-		case s.isActivity() && s.hasSucceeded():
-			r.Activities++
-		default:
-			r.Others++
-		}
-		if s.mayHaveEffect() {
-			r.first = earliest(r.first, n)
-		}
-	}
-
-	// The tail call follows the last step, and no restart keeps it.
-	if l.tail.Kind != "" {
-		r.Others++
-		r.first = earliest(r.first, msg.StepNumber(len(l.steps)+1))
-	}
-	return r
-}
-
 func (s *ledgerStep) isEffect() bool     { return s.kind.HasEffect() && !s.reads }
 func (s *ledgerStep) isActivity() bool   { return s.kind == msg.StepActivity || s.kind == msg.StepLocal }
 func (s *ledgerStep) hasSucceeded() bool { return s.ended && s.err == nil }
-
-// isRemoteChild reports whether a step starts a deputy. Only its name tells, so this is good only for advice.
-func (s *ledgerStep) isRemoteChild() bool {
-	kind := msg.ParseRef(s.name).Kind
-	return s.kind == msg.StepChild && msg.WorkflowOfDeputy(kind) != kind
-}
 
 // mayHaveEffect reports whether a step may have changed something.
 func (s *ledgerStep) mayHaveEffect() bool {

@@ -26,9 +26,10 @@ func TestFailedStepIsNeitherAHandledErrorNorACompensation(t *testing.T) {
 
 func TestStepThatHasTimedOutIsRepeatedOnlyByForce(t *testing.T) {
 	w, l := failedRun("late", nil, msg.Errorf(msg.CodeDeadlineExceeded, "late"))
-	_, refusal := l.resolve(w, 0)
-	if step, err := l.resolve(w, msg.RestartForce); refusal == nil || step != 2 || err != nil {
-		t.Errorf("got %v, and by force step %d, %v; want a refusal and step 2", refusal, step, err)
+	step, err := l.resolve(w, 0)
+	cut := Cut{Repeats: l.Repeats(step, 0)}
+	if step != 2 || err != nil || cut.Refusal(0, nil) == nil || cut.Refusal(msg.RestartForce, nil) != nil {
+		t.Errorf("got step %d, %v and %+v; want step 2, and a refusal only without force", step, err, cut.Repeats)
 	}
 }
 
@@ -52,14 +53,33 @@ func TestActivityWithAnUnknownEffectCountsAsARepeat(t *testing.T) {
 		{refund, msg.CodeFailed, "", 0, false},
 		{refund, msg.CodeDeadlineExceeded, "", 1, true},
 	} {
-		w := &msg.Workflow{Status: msg.WorkflowFailed, Err: &msg.Error{Code: c.code}, Marked: true}
+		w := &msg.Workflow{Status: msg.WorkflowFailed, Err: (&msg.Error{Code: c.code}).OfTask(msg.TaskToken{Nonce: 1, Step: 2}, false), Marked: true}
 		if c.step.Kind == msg.StepCall {
 			w.Err.Impact = msg.ImpactNone
 		}
 		outcome := msg.Delivery{Kind: msg.DeliveryOutcome, Step: 2, Err: w.Err, Retries: &msg.Retries{Err: &msg.Error{Code: c.before}}}
 		l := Read(w, []msg.Entry{{Steps: []msg.Step{{Kind: msg.StepLocal}, c.step}}}, []msg.Delivery{outcome})
-		if _, err := l.resolve(w, 0); (err != nil) != c.refused || l.Repeats(2, 0).Others != c.repeats {
-			t.Errorf("%+v: got %v and %+v", c, err, l.Repeats(2, 0))
+		if got := l.Repeats(2, 0); (len(got.Steps) > 0) != c.refused || got.Others != c.repeats {
+			t.Errorf("%+v: got %+v", c, got)
 		}
+	}
+}
+
+func TestPlainErrorWithoutATokenIsRepeatedOnlyByForce(t *testing.T) {
+	// Release 0.9.0 has recorded no tokens, so the repeat gets a new one.
+	_, l := failedRun("reset", msg.Errorf(msg.CodeFailed, "reset").WithImpact(msg.ImpactNone))
+	if got := l.Repeats(1, 0).Steps; len(got) != 1 || got[0].Effect != Unanswered {
+		t.Errorf("got %+v, want the failed step", got)
+	}
+}
+
+func TestEqualStepBeforeTheFailedOneDoesNotTakeItsToken(t *testing.T) {
+	token := msg.TaskToken{Nonce: 7, Step: 2}
+	_, l := failedRun("reset", nil, msg.Errorf(msg.CodeFailed, "reset").OfTask(token, false), nil)
+	rule := l.tokensAt(1, 0)
+	rule.repairs = true // as after a lock
+
+	if got := rule.offers(); len(got) != 2 || got[0].Token.Nonce != 0 || got[1].Token != token {
+		t.Errorf("got %+v, want an empty offer, and then the token", got)
 	}
 }

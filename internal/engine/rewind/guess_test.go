@@ -22,8 +22,8 @@ func TestFailedStepWithoutAnImpactNeedsForceInDoubt(t *testing.T) {
 		w := &msg.Workflow{Status: msg.WorkflowFailed, Err: &msg.Error{Code: msg.CodeFailed, Message: c.text}, Marked: true}
 		outcome := msg.Delivery{Kind: msg.DeliveryOutcome, Step: 1, Err: w.Err, By: c.by}
 		l := Read(w, []msg.Entry{{Steps: []msg.Step{{Kind: c.kind}}}}, []msg.Delivery{outcome})
-		if _, err := l.resolve(w, 0); (err != nil) != c.refused {
-			t.Errorf("%s: got %v, want a refusal: %t", name, err, c.refused)
+		if got := l.steps[0].mayHaveEffect(); got != c.refused {
+			t.Errorf("%s: got an effect: %t, want %t", name, got, c.refused)
 		}
 	}
 }

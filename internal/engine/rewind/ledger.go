@@ -46,8 +46,10 @@ type ledgerStep struct {
 	kind       msg.StepKind
 	undo       msg.Undo
 	name       string
-	input      []byte // may be an outline
-	opaque     bool   // the journal does not show all values that it has used
+	hash       msg.Fingerprint
+	token      msg.TaskToken // see msg.Error
+	input      []byte        // may be an outline
+	opaque     bool          // the journal does not show all values that it has used
 	reads      bool
 	abandoned  bool      // it is a child that outlives the run
 	childRun   msg.Index // see msg.Delivery.ChildRun
@@ -130,10 +132,11 @@ func (l *Ledger) add(s *msg.Step) {
 	ended := s.Kind == msg.StepLocal || s.Kind == msg.StepSend
 	opaque := s.InputBytes > msg.StepInputMax || (s.Kind == msg.StepLocal && s.InputBytes == 0)
 	l.steps = append(l.steps, ledgerStep{
-		kind: s.Kind, undo: s.Undo, ended: ended, name: s.Name, err: s.Err, retries: s.Retries,
+		kind: s.Kind, undo: s.Undo, ended: ended, name: s.Name, hash: s.Hash, err: s.Err, retries: s.Retries,
 		input: s.Input.Body, opaque: opaque, reads: s.IsRead(), underLock: s.IsUnderLock(), abandoned: s.IsAbandoned(),
 	})
 
+	l.steps[len(l.steps)-1].noteToken(s.Err)
 	l.notePolicy(s)
 
 	number := msg.StepNumber(len(l.steps))
@@ -169,6 +172,7 @@ func (l *Ledger) deliver(deliveries []msg.Delivery) {
 			}
 			s.ended = true
 			s.err = d.Err
+			s.noteToken(d.Err)
 			s.retries = d.Retries
 			s.endedAfter = msg.StepNumber(len(l.steps))
 			s.byOperator = d.By != nil
@@ -207,7 +211,7 @@ func (l *Ledger) Max() msg.StepNumber {
 	return msg.StepNumber(len(l.steps) + 1)
 }
 
-// Safe returns the last step up to which no restart needs force.
+// Safe returns the last step up to which no restart has a Hazard.
 func (l *Ledger) Safe() msg.StepNumber {
 	return earliest(earliest(l.lastIntact(), l.voids().seen), l.firstStopped())
 }
@@ -224,9 +228,20 @@ func (l *Ledger) lastIntact() msg.StepNumber {
 	return safe
 }
 
-// Hazard returns the reason why a restart from a step needs force, or "".
+// Hazard returns the reason why a restart from a step needs force even if it has no Repeats, or "".
 func (l *Ledger) Hazard(step msg.StepNumber, options msg.RestartOptions) string {
 	return cmp.Or(l.stepHazard(step, options), l.idHazard(step, options), l.stopHazard(step))
+}
+
+// undoHazards returns stepHazard and idHazard as the reasons of a refusal.
+func (l *Ledger) undoHazards(step msg.StepNumber, options msg.RestartOptions) (reasons []string) {
+	if hazard := l.stepHazard(step, options); hazard != "" {
+		reasons = append(reasons, fmt.Sprintf("%s: restart from step %d, or force the restart", hazard, l.Safe()))
+	}
+	if hazard := l.idHazard(step, options); hazard != "" {
+		reasons = append(reasons, fmt.Sprintf("%s: restart from step %d, which makes a new one, or force a restart from step %d to keep it", hazard, l.Safe(), step))
+	}
+	return reasons
 }
 
 // stepHazard is the part of Hazard that concerns undone steps and compensations.
@@ -304,10 +319,7 @@ func (l *Ledger) restart(step msg.StepNumber, options msg.RestartOptions) (*msg.
 
 	r := &msg.Restart{Options: options}
 	hazard := l.stepHazard(step, options)
-	switch forced := options.Has(msg.RestartForce); {
-	case hazard != "" && !forced:
-		return nil, msg.Errorf(msg.CodeConflict, "%s: restart from step %d, or force the restart", hazard, l.Safe())
-	case hazard == "" && l.isClosing(step, options):
+	if hazard == "" && l.isClosing(step, options) {
 		r.Skipped, _ = l.succeeded(step)
 	}
 

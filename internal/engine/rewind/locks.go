@@ -37,23 +37,15 @@ func (l *Ledger) hasOpenRequest() bool {
 	})
 }
 
-// RefuseOpenChild returns an error if a restart that is not forced would take borrowed keys away from an open child of
-// the run. The child could not compensate, and the new run would repeat its work. See docs/adr/0144.
-func RefuseOpenChild(options msg.RestartOptions, w *msg.Workflow, stored [][]byte, waiting []msg.Delivery) *msg.Error {
-	if options.Has(msg.RestartForce) || w.Hold.IsZero() || len(w.Locks) == 0 {
-		return nil
-	}
-	journal, err := Decode(stored)
-	if err != nil {
-		return err
-	}
-	for _, s := range Read(w, journal, waiting).steps {
-		if s.kind == msg.StepChild && (!s.ended || s.err.IsOngoing()) {
-			return msg.Errorf(msg.CodeConflict,
-				"the child %s could not compensate without the keys of the run: pause the run, cancel that child and let it end, or force the restart", s.name)
+// openChildHazard returns the reason for force if a restart would take borrowed keys away from an open child of the
+// run, or "". The child could not compensate, and the new run would repeat its work. See docs/adr/0144.
+func (l *Ledger) openChildHazard() string {
+	for _, s := range l.steps {
+		if l.borrows && s.kind == msg.StepChild && s.isOpen() {
+			return "the child " + s.name + " could not compensate without the keys of the run: pause the run, cancel that child and let it end, or force the restart"
 		}
 	}
-	return nil
+	return ""
 }
 
 // refuseEarlierLock returns an error if a restart from a step would keep only locks that the run has given back.

@@ -61,9 +61,6 @@ func IsRepair(restart *msg.Request) bool {
 	return len(restart.Steps) > 0 && restart.Steps[0] == msg.FailedStep
 }
 
-// namedMax bounds the steps in a refusal, which then has a few KiB. The history has all of them.
-const namedMax = 100
-
 // RefuseRepeats returns the refusal of a repair that would begin at a step, or nil if the list is empty.
 func RefuseRepeats(list []Unrepeatable, from msg.StepNumber) *msg.Error {
 	if len(list) == 0 {
@@ -71,18 +68,15 @@ func RefuseRepeats(list []Unrepeatable, from msg.StepNumber) *msg.Error {
 	}
 
 	var names []string
-	for _, u := range list[:min(len(list), namedMax)] {
+	for _, u := range list {
 		name := fmt.Sprintf("step %d (%s)", u.Step, u.Activity)
 		if u.Child != "" {
 			name += " of " + u.Child
 		}
 		names = append(names, name)
 	}
-	if len(list) > namedMax {
-		names = append(names, fmt.Sprintf("and %d more", len(list)-namedMax))
-	}
 
 	return msg.Errorf(msg.CodeConflict,
-		"successful activities with AtMostOnce would run again: %s; do the missing work in a new run, or restart from step %d to repeat them",
-		strings.Join(names, ", "), from)
+		"successful activities with AtMostOnce would run again: %s; do the missing work in a new run, or force a restart from step %d to repeat them",
+		strings.Join(firstOf(names, namedMax), ", "), from)
 }

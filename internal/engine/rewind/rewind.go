@@ -10,17 +10,22 @@
 //     The exception is a child that still holds keys of its parent, which the new run takes over.
 //  4. Without force, no restart keeps a step that a compensation may have undone, and none repeats a
 //     step of a compensation that has not failed. A journal without marks counts as undone.
-//  5. Without force, a restart from msg.FailedStep keeps each step of the run's function that has succeeded or has no result,
-//     and repeats no tail call.
+//  5. Without force, no restart repeats a step of the run's function that has succeeded or may have taken effect. Package
+//     family judges the children.
 //  6. Only a forced restart from a step's number lets the run's function go on with an id that a compensation may have voided.
 //  7. Without force, no restart keeps a stopped activity that may have taken effect, or a stopped step without its stop.
 //  8. Even with force, CheckRepair lets no restart from msg.FailedStep repeat a successful activity with AtMostOnce that was not undone.
+//  9. A restart from a failed step keeps that step's token, unless the step has got a final answer or a compensation covers it.
+//
+// The rules about force hold once the caller has checked Cut.Refusal.
 //
 // See docs/adr/0036-restart-from-a-step.md.
 package rewind
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -31,7 +36,12 @@ type Cut struct {
 	Begin      []msg.Delivery
 	Cancelling bool // the kept entries have a request to stop
 	From       msg.StepNumber
-	Repeats    Repeats
+
+	// The reasons for force; see Refusal.
+	Repeats   Repeats
+	Hazards   []string
+	OpenChild string // depends on the outcomes that wait
+	advice    string
 }
 
 // Decode decodes the entries of a journal.
@@ -52,13 +62,13 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	if err != nil {
 		return Cut{}, err
 	}
-	ledger, forced := Read(w, journal, waiting), options.Has(msg.RestartForce)
-	if step == msg.FailedStep {
+	ledger, isRepair := Read(w, journal, waiting), step == msg.FailedStep
+	if isRepair {
 		ledger.startsAnew = false // the code has failed after the cancellation, and continues there
 		if step, err = ledger.resolve(w, options); err != nil {
 			return Cut{}, err
 		}
-		options &^= msg.RestartForce // it has allowed repeats and stopped steps, and nothing else
+		options &^= msg.RestartForce // it allows repeats and stopped steps, and nothing else
 	}
 	c := cutter{step: step, drops: options.Has(msg.RestartDropSignals)}
 	for n, entry := range journal {
@@ -85,20 +95,23 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	if err != nil {
 		return Cut{}, err
 	}
-	if err := ledger.refuseVoided(step, options); err != nil {
-		return Cut{}, err
+	c.Hazards = ledger.undoHazards(step, options)
+	if isRepair && len(c.Hazards) > 0 {
+		return Cut{}, msg.Errorf(msg.CodeConflict, "%s", strings.Join(c.Hazards, "; "))
 	}
-	if err := ledger.refuseStopped(step, forced); err != nil {
-		return Cut{}, err
+	if hazard := ledger.stopHazard(step); hazard != "" {
+		c.Hazards = append(c.Hazards, fmt.Sprintf("%s: force the restart to keep it as cancelled, or restart from step %d", hazard, ledger.Safe()))
 	}
 	c.Begin = append(c.Begin, ledger.missingOutcomes(step)...)
 	restart.Drops = c.dropsAfter(ledger.earlier.Drops)
 	restart.Draws = ledger.offers(step, journal)
+	restart.Tokens = ledger.tokensAt(step, options).offers()
 	if err := ledger.renewIDs(step, w.Run, journal, c.Journal); err != nil {
 		return Cut{}, err
 	}
 	c.Begin = append(c.Begin, msg.Delivery{Kind: msg.DeliveryRestart, Step: step, Restart: restart})
 	c.From, c.Repeats = step, ledger.Repeats(step, options)
+	c.OpenChild, c.advice = ledger.openChildHazard(), ledger.adviseRepair(step, options)
 	return c.Cut, nil
 }
 

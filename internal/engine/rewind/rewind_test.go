@@ -16,13 +16,22 @@ func journalOf(steps ...msg.Step) (journal [][]byte) {
 	return journal
 }
 
+// hazardsOf returns the reasons for force that a restart from a step has, apart from its repeats.
+func hazardsOf(t *testing.T, step msg.StepNumber, w *msg.Workflow, journal [][]byte, waiting []msg.Delivery) string {
+	t.Helper()
+	cut, err := Before(step, 0, w, journal, waiting)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Join(cut.Hazards, "; ")
+}
+
 func TestJournalWithoutMarksIsCutOnlyWhereNothingCanBeRepeated(t *testing.T) {
 	call, timer := msg.Step{Kind: msg.StepCall}, msg.Step{Kind: msg.StepTimer}
 	journal, w := journalOf(timer, call, call, timer), &msg.Workflow{Run: 1, Status: msg.WorkflowFailed}
 	for step, refused := range map[msg.StepNumber]bool{1: false, 2: false, 3: true, 4: false, 5: false} {
-		_, err := Before(step, 0, w, journal, nil)
-		if refused != (err != nil) || refused && !strings.Contains(err.Message, "restart from step 2, or force") {
-			t.Errorf("from step %d: got %v, want a refusal: %t", step, err, refused)
+		if got := hazardsOf(t, step, w, journal, nil); refused != (got != "") || refused && !strings.Contains(got, "restart from step 2, or force") {
+			t.Errorf("from step %d: got %q, want a hazard: %t", step, got, refused)
 		}
 	}
 	cut, err := Before(3, msg.RestartForce, w, journal, nil)
@@ -30,7 +39,7 @@ func TestJournalWithoutMarksIsCutOnlyWhereNothingCanBeRepeated(t *testing.T) {
 		t.Fatal(err)
 	}
 	w = &msg.Workflow{Run: 2, Status: msg.WorkflowRunning, Marked: true}
-	if _, err := Before(3, 0, w, cut.Journal, cut.Begin); err == nil {
+	if hazardsOf(t, 3, w, cut.Journal, cut.Begin) == "" {
 		t.Error("got no refusal after a forced restart, want one: step 2 may still be undone")
 	}
 }
@@ -45,9 +54,9 @@ func TestCompensationThatHasSucceededInPartIsNotRepeated(t *testing.T) {
 	}
 	entry.Deliveries[0].Err = msg.Errorf(msg.CodeFailed, "down")
 	journal[2] = msg.AppendEntry(nil, &entry)
-	_, err := Before(2, 0, &msg.Workflow{Run: 1, Status: msg.WorkflowFailed, Marked: true}, journal, nil)
-	if err == nil || !strings.Contains(err.Message, "step 3 has succeeded") {
-		t.Errorf("got %v, want a refusal for step 3", err)
+	got := hazardsOf(t, 2, &msg.Workflow{Run: 1, Status: msg.WorkflowFailed, Marked: true}, journal, nil)
+	if !strings.Contains(got, "step 3 has succeeded") {
+		t.Errorf("got %q, want a hazard for step 3", got)
 	}
 }
 

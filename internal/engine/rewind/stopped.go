@@ -35,6 +35,7 @@ func (s *ledgerStep) isStoppedActivity() bool { return s.stoppedBy > 0 && s.kind
 func (s *ledgerStep) noteLateOutcome(d *msg.Delivery) {
 	s.answered = true
 	s.succeededLate = d.Err == nil
+	s.noteToken(d.Err)
 	if d.Err != nil && !d.Err.HidesEffect() {
 		s.err = s.err.WithImpact(msg.ImpactNone)
 	}
@@ -62,15 +63,6 @@ func (l *Ledger) firstStopped() (first msg.StepNumber) {
 		}
 	}
 	return first
-}
-
-// refuseStopped refuses a restart that has a stopHazard, unless it is forced.
-func (l *Ledger) refuseStopped(step msg.StepNumber, forced bool) *msg.Error {
-	hazard := l.stopHazard(step)
-	if hazard == "" || forced {
-		return nil
-	}
-	return msg.Errorf(msg.CodeConflict, "%s: force the restart to keep it as cancelled, or restart from step %d", hazard, l.Safe())
 }
 
 // missingOutcomes returns an outcome for each stopped activity before a step that has none. Its task ends

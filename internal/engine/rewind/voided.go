@@ -104,13 +104,3 @@ func (l *Ledger) idHazard(step msg.StepNumber, options msg.RestartOptions) strin
 	}
 	return ""
 }
-
-// refuseVoided refuses a restart that would keep a voided id. It does not move the restart, since the caller has not allowed
-// the repeat of the effect that follows the id.
-func (l *Ledger) refuseVoided(step msg.StepNumber, options msg.RestartOptions) *msg.Error {
-	hazard := l.idHazard(step, options)
-	if hazard == "" || options.Has(msg.RestartForce) {
-		return nil
-	}
-	return msg.Errorf(msg.CodeConflict, "%s: restart from step %d, which makes a new one, or force a restart from step %d to keep it", hazard, l.Safe(), step)
-}

@@ -22,9 +22,9 @@ func TestLedgerAdvisesNoStepThatKeepsAVoidedID(t *testing.T) {
 		t.Errorf("got the safe step %d and the failed one %d, want 1 and none", l.Safe(), l.ShownFailed())
 	}
 	for _, step := range []msg.StepNumber{1, 2} {
-		_, err := Before(step, 0, w, [][]byte{msg.AppendEntry(nil, &entry)}, nil)
-		if hazard := l.Hazard(step, 0); (err != nil) != (step == 2) || (hazard != "") != (step == 2) {
-			t.Errorf("step %d: got the hazard %q and the error %v, want both only for step 2", step, hazard, err)
+		got := hazardsOf(t, step, w, [][]byte{msg.AppendEntry(nil, &entry)}, nil)
+		if hazard := l.Hazard(step, 0); (got != "") != (step == 2) || (hazard != "") != (step == 2) {
+			t.Errorf("step %d: got the hazard %q and the refusal %q, want both only for step 2", step, hazard, got)
 		}
 	}
 }

@@ -207,7 +207,7 @@ func (w *world) plan(tag string) []*msg.Request {
 	requests := []*msg.Request{invoke.Request(msg.OperationCall, invoke.Start(in, in.Handler == "add", 0))}
 	switch run := in.ID.Ref(); in.Handler {
 	case "hold":
-		restart, kill := &msg.Request{Operation: msg.OperationRestart, Target: run}, &msg.Request{Operation: msg.OperationTerminate, Target: run}
+		restart, kill := &msg.Request{Operation: msg.OperationRestart, Restart: msg.RestartForce, Target: run}, &msg.Request{Operation: msg.OperationTerminate, Target: run}
 		return append(requests, &msg.Request{Operation: msg.OperationWatch, Target: run, Wait: true}, restart, kill, restart, kill)
 	case "fan":
 		w.tags = append(w.tags, tag+".1", tag+".2", tag+".late")

@@ -28,7 +28,7 @@ type StepPage[Pending any] struct {
 	FailedStep    uint64                `json:"failed_step,omitempty"`    // the probable cause of the run's error
 	Expected      bool                  `json:"expected,omitempty"`       // the run has failed with an error that the app expects
 	RestartMax    uint64                `json:"restart_max"`              // the last step from which a restart is possible
-	RestartSafe   uint64                `json:"restart_safe"`             // up to this step, no restart needs force
+	RestartSafe   uint64                `json:"restart_safe"`             // up to this step, a restart needs force only for the steps that it repeats
 	RestartFailed uint64                `json:"restart_failed,omitempty"` // the step at which a restart from "failed" begins
 
 	Headers map[string]string `json:"headers,omitempty"` // the carried ones
@@ -88,7 +88,7 @@ type StepDetail[Pending any] struct {
 
 	Application   string        `json:"application,omitempty"` // that has Target, unless this one does
 	Compensation  *Compensation `json:"compensation,omitempty"`
-	RestartHazard string        `json:"restart_hazard,omitempty"` // why a restart from it needs force
+	RestartHazard string        `json:"restart_hazard,omitempty"` // why a restart from it needs force, apart from the steps that it repeats
 }
 
 // RunEvent is a signal, a request to stop, a restart from a step, or the acceptance of differences.

@@ -115,7 +115,7 @@ func (c *callee) find(ctx context.Context, input msg.Payload) workflow.Verdict {
 		return c.retried(fmt.Errorf("%s was lost, and has not ended since", run))
 	case report.Starts[0].Status == crossing.Unknown:
 		return c.retried(fmt.Errorf("%s is lost, by a restore or at the end of its retention: restore it there, "+
-			"give it up with holdfast workflow fail %s %s, or start it again with holdfast workflow restart PARENT ID --from STEP",
+			"give it up with holdfast workflow fail %s %s, or start it again with holdfast workflow restart PARENT ID --from STEP --force",
 			run, c.DeputyKind(run.Kind), shellWord(run.Key)))
 	}
 	return workflow.Verdict{Output: encode(&report.Starts[0])}

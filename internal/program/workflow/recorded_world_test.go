@@ -199,7 +199,7 @@ func (w *recording) restart() bool {
 	}
 	options := pick(w.dice, 0, 0, msg.RestartForce, msg.RestartForce|msg.RestartDropSignals)
 	cut, err := rewind.Before(step, options, &w.header, w.journal, w.arrived)
-	if err != nil {
+	if err != nil || (!options.Has(msg.RestartForce) && isRisky(&cut, step)) {
 		return false
 	}
 	w.header = msg.Workflow{Run: w.header.Run + 1, Status: msg.WorkflowRunning, Marked: true, Begin: cut.Begin, Cancelling: cut.Cancelling,
@@ -208,6 +208,12 @@ func (w *recording) restart() bool {
 	w.arrived = nil
 	w.open, w.timers = nil, nil
 	return true
+}
+
+// isRisky reports whether the recorded operator leaves out a restart that it does not force.
+func isRisky(cut *rewind.Cut, step msg.StepNumber) bool {
+	repeats := slices.ContainsFunc(slices.Concat(cut.Repeats.Steps, cut.Repeats.Calls), func(r rewind.Repeat) bool { return r.Effect != rewind.Unanswered })
+	return len(cut.Hazards) > 0 || (step == msg.FailedStep && repeats)
 }
 
 // arrive lets a partner answer, a timer fire, or a client send a signal.

@@ -247,7 +247,7 @@ func TestLostRunStartsAgainAfterARestartOfItsParent(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 
 		s.want("GET /v1/workflows/purchase/a$b", `fail remote.partner.parcel 'a\$b', .*holdfast workflow restart PARENT ID --from STEP`)
-		s.want("POST /v1/workflows/purchase/a$b/restart?from=1", "^20")
+		s.want("POST /v1/workflows/purchase/a$b/restart?force=true&from=1", "^20")
 		time.Sleep(2 * time.Minute)
 		s.must(arrived.Submit(p.client(s), "a$b", 7))
 		time.Sleep(time.Minute)

@@ -21,11 +21,11 @@ var (
 	batch  = holdfast.NewWorkflow[void, void]("batch")
 	paying = holdfast.NewWorkflow[void, void]("payment")
 
-	anew      = holdfast.RestartOptions{}
+	anew      = holdfast.RestartOptions{Force: true}
 	forced    = holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}
-	renewing  = holdfast.RestartOptions{RestartChildren: true}
-	keeping   = holdfast.RestartOptions{CompletedChildren: holdfast.KeepCompleted}
-	repeating = holdfast.RestartOptions{CompletedChildren: holdfast.RepeatCompleted}
+	renewing  = holdfast.RestartOptions{Force: true, RestartChildren: true}
+	keeping   = holdfast.RestartOptions{Force: true, CompletedChildren: holdfast.KeepCompleted}
+	repeating = holdfast.RestartOptions{Force: true, CompletedChildren: holdfast.RepeatCompleted}
 )
 
 type statement = func(flow) error

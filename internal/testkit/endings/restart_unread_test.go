@@ -85,7 +85,7 @@ func TestSecondRestartKeepsALoopThatOnlyTheFirstHadToRepeat(t *testing.T) {
 			}))
 		s.failOnce(batch)
 		for range 2 {
-			s.restart(batch, holdfast.RestartOptions{RestartChildren: true, CompletedChildren: holdfast.RepeatCompleted})
+			s.restart(batch, holdfast.RestartOptions{Force: true, RestartChildren: true, CompletedChildren: holdfast.RepeatCompleted})
 		}
 		s.wantEffects("charge, refund, charge, check, charge, refund, check, charge, refund")
 	})

@@ -77,7 +77,7 @@ func (Terminated) befall(s *site) error { return s.steer("terminate", "/terminat
 // Restarted is for work whose run is restarted from its beginning.
 type Restarted fate
 
-func (Restarted) befall(s *site) error { return s.steer("restart", "/restart", "") }
+func (Restarted) befall(s *site) error { return s.steer("restart", "/restart?force=true", "") }
 
 // Replaced is for work whose run is replaced by one with another input.
 type Replaced fate

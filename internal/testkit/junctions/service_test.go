@@ -80,7 +80,7 @@ func (s *site) services() server.Services {
 // checkKeyIsFree runs the subject again. An object whose notice of an end was skipped needs that dead letter first.
 func (s *site) checkKeyIsFree(letters []string) {
 	s.mend(letters)
-	s.must("POST "+keyedRun+"/restart", "")
+	s.must("POST "+keyedRun+"/restart?force=true", "")
 	if seen := s.observe(); seen.open != "" {
 		s.t.Errorf("got after a restart\n%swant a free key", seen.open)
 	}

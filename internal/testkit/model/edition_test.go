@@ -161,7 +161,7 @@ func (s *editionSite) act(action, id string) {
 		s.must(err)
 		s.begin(id)
 	case action == "restart":
-		s.must(s.request("POST /v1/workflows/talk/"+id+"/restart", "", nil))
+		s.must(s.request("POST /v1/workflows/talk/"+id+"/restart?force=true", "", nil))
 		s.begin(id)
 	case action == "set":
 		s.setEdition(id, 1+s.random.IntN(editionsMax))
@@ -170,7 +170,7 @@ func (s *editionSite) act(action, id string) {
 	case action == "repeat" && id != lockingID:
 		s.repeatFirstQuestion(id, run)
 	case action == "repeat second" && id != lockingID && run.code > 1:
-		s.must(s.request(fmt.Sprintf("POST /v1/workflows/talk/%s/restart?from=%d&drop_signals=true", id, min(run.first, 2)+1), "", nil))
+		s.must(s.request(fmt.Sprintf("POST /v1/workflows/talk/%s/restart?force=true&from=%d&drop_signals=true", id, min(run.first, 2)+1), "", nil))
 		run.ended = false
 		s.runs[id] = run
 	case action == "tail" && !run.ended:
@@ -202,7 +202,7 @@ func (s *editionSite) setEdition(id string, edition int) {
 // repeatFirstQuestion restarts a run from the step after its edition. A run of the first edition has no such step.
 func (s *editionSite) repeatFirstQuestion(id string, run modelRun) {
 	step := min(run.first, 2)
-	s.must(s.request(fmt.Sprintf("POST /v1/workflows/talk/%s/restart?from=%d&drop_signals=true", id, step), "", nil))
+	s.must(s.request(fmt.Sprintf("POST /v1/workflows/talk/%s/restart?force=true&from=%d&drop_signals=true", id, step), "", nil))
 	s.begin(id)
 	if step > 1 {
 		s.runs[id] = modelRun{first: run.first, code: run.code, prompt: s.prompt, edition: run.edition}

@@ -270,7 +270,7 @@ func (s *requestSite) command(n *script.Node) (err error) {
 	case "resume":
 		return counterFlow.Resume(s.client, id)
 	case "rerun":
-		return counterFlow.Restart(s.client, id)
+		return counterFlow.RestartWith(s.client, id, holdfast.RestartOptions{Force: true})
 	case "retry":
 		s.mu.Lock()
 		s.retried = true

@@ -136,6 +136,7 @@ func (o operator) steerRun(run msg.Row) {
 	switch r.IntN(10) {
 	case 0:
 		request.Operation, request.Step, request.DropSignals, request.RestartChildren = client.Restart, r.Uint64N(3), r.IntN(3) == 0, r.IntN(3) == 0
+		request.Force = request.Step < 2 // from a later step, force could keep one that was undone
 	case 1:
 		request.Operation, request.OnConflict, request.Body = client.Start, "replace", fmt.Appendf(nil, `{"Seed":%d,"Depth":1}`, r.IntN(1000))
 	case 2:

@@ -116,7 +116,7 @@ func startVoyage(w *world.World, c *world.Client, door *holdfast.ClientContext, 
 		expect(w, voyages.Terminate(door, id), holdfast.ErrConflict)
 		return true
 	case 3:
-		expect(w, voyages.Restart(door, id))
+		expect(w, voyages.RestartWith(door, id, holdfast.RestartOptions{Force: true}))
 	case 4:
 		expect(w, cranes.SetLimits(door, h.Tenant, holdfast.Limits{Concurrency: 1 + c.Random.IntN(2), Weight: 2}))
 	case 5:

@@ -256,13 +256,13 @@ func (h *warehouse) ship(c *world.Client, door *holdfast.ClientContext) {
 		do(func() error { return w.Cancel(door, id) })
 	case 2:
 		do(func() error {
-			if err := w.RestartFrom(door, id, uint64(1+tails)); !errors.Is(err, holdfast.ErrInvalidArgument) { // it may lack the step
+			if err := w.RestartWith(door, id, holdfast.RestartOptions{From: uint64(1 + tails), Force: true}); !errors.Is(err, holdfast.ErrInvalidArgument) { // it may lack the step
 				return err
 			}
 			return nil
 		})
 	case 3:
-		do(func() error { return w.Restart(door, id) })
+		do(func() error { return w.RestartWith(door, id, holdfast.RestartOptions{Force: true}) })
 	case 4:
 		do(func() error { return w.Pause(door, id) })
 		defer do(func() error { return w.Resume(door, id) })

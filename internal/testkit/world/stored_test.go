@@ -103,7 +103,7 @@ func shop(w *World, c *Client, pause func()) {
 	pause()
 
 	// The restart cancels the open children, and starts them over.
-	must(nil, sales.Restart(ctx, "s"))
+	must(nil, sales.RestartWith(ctx, "s", holdfast.RestartOptions{Force: true}))
 	c.Sleep(time.Hour)
 	must(nil, handOver.Submit(ctx, "awaited", "ann"))
 	must(sales.Result(ctx, "s"))

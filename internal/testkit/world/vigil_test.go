@@ -99,7 +99,7 @@ func (l *ledger) vigil(w *world.World, c *world.Client, door *holdfast.ClientCon
 func (v *vigil) act(c *world.Client, n int) {
 	switch kind := c.Random.IntN(10); {
 	case v.want != "running" || kind == 0:
-		options := holdfast.RestartOptions{DropSignals: n%2 == 1, RestartChildren: n%3 == 1}
+		options := holdfast.RestartOptions{Force: true, DropSignals: n%2 == 1, RestartChildren: n%3 == 1}
 		if options.DropSignals {
 			v.gone = append(v.gone, v.must...)
 		}

@@ -27,6 +27,7 @@ type Restart struct {
 	Target  msg.Ref
 	Old     History // its Workflow.Begin has the outcomes that the journal lacks
 	From    msg.StepNumber
+	Repairs bool // From stands for msg.FailedStep
 	Options msg.RestartOptions
 	Kinds   []msg.Kind
 
@@ -69,6 +70,8 @@ type Plan struct {
 	Children   []Child         // in the order of their first calls
 
 	Repeaters []Repeater // the plan must not be sent if it has any
+
+	Objections []Objection // the plan must not be sent if it has any, unless the restart is forced
 }
 
 // Decide reads the descendants that would start over, and decides about their completed children.
@@ -76,12 +79,13 @@ func Decide(r Restart) (Plan, *msg.Error) {
 	p := &planner{
 		reader: newReader(r), root: r.Target, lineage: r.Old.Workflow.LineageOrZero(), options: r.Options,
 		walked: map[caller]bool{}, childAt: map[msg.Ref]int{}, verdictAt: map[msg.Holder]int{},
-		renewed: map[msg.Ref]bool{},
+		renewed: map[msg.Ref]bool{}, again: map[msg.Ref][]*run{}, repairs: r.Repairs,
 	}
-	old := p.digest(r.Target, r.Old, r.From)
+	old := p.digest(r.Target, r.Old, r.From, r.Options)
 	p.plan.Basis = rewind.BasisOf(r.Old.Workflow, old.calls)
 	p.plan.LooseBasis = rewind.LooseBasisOf(r.Old.Workflow, old.calls)
 	p.walk(caller{run: old, named: old, supersedes: !old.status.Ended() || !r.Old.Workflow.NextCaller.IsZero()})
+	p.object(old, map[msg.Ref]bool{r.Target: true})
 	if p.err == nil {
 		p.err = p.hidden.addTo(&p.plan)
 	}

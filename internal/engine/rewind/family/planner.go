@@ -2,6 +2,7 @@ package family
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -36,10 +37,12 @@ type planner struct {
 	root      msg.Ref
 	options   msg.RestartOptions
 	lineage   msg.Lineage // of the old run
+	repairs   bool        // see Restart
 	plan      Plan
 	hidden    hiddenRuns
 	walked    map[caller]bool
 	renewed   map[msg.Ref]bool   // the children that a policy starts again
+	again     map[msg.Ref][]*run // the runs whose functions run again
 	childAt   map[msg.Ref]int    // places in plan.Children
 	verdictAt map[msg.Holder]int // places in plan.Verdicts
 }
@@ -70,6 +73,9 @@ func (p *planner) walk(by caller) {
 		return
 	}
 	p.walked[by] = true
+	if id := by.run.id.Workflow; !slices.Contains(p.again[id], by.run) {
+		p.again[id] = append(p.again[id], by.run)
+	}
 	if len(by.run.once) > 0 && by.cover != rewind.Compensated && by.run.id.Workflow != p.root { // its partition checks the root
 		p.plan.Repeaters = append(p.plan.Repeaters, Repeater{by.run.id.Workflow, by.run.once})
 		by.run.once = nil

@@ -21,6 +21,7 @@ type run struct {
 	calls      []rewind.Call
 	policies   map[int]msg.ConflictPolicy // the conditional ones, by the place of the call
 	once       []rewind.Unrepeatable      // that the plan does not have yet
+	repeats    rewind.Repeats
 	entries    int
 	kept       []msg.Index // the runs of its id
 	lastStart  msg.Index   // the latest of those that a start has begun, and no restart
@@ -79,14 +80,14 @@ func (r *reader) read(ref msg.Ref, number msg.Index) *run {
 	if err != nil {
 		r.err = err
 	} else if history.Workflow != nil {
-		found = r.digest(ref, history, 0)
+		found = r.digest(ref, history, 0, 0)
 	}
 	r.runs[id] = found
 	return found
 }
 
 // digest returns the facts about a run that starts over from a step.
-func (r *reader) digest(ref msg.Ref, h History, from msg.StepNumber) *run {
+func (r *reader) digest(ref msg.Ref, h History, from msg.StepNumber, options msg.RestartOptions) *run {
 	w := h.Workflow
 	journal, err := rewind.Decode(h.Journal)
 	ledger := rewind.Read(w, journal, w.Begin)
@@ -97,6 +98,7 @@ func (r *reader) digest(ref msg.Ref, h History, from msg.StepNumber) *run {
 		calls: ledger.Calls(from), entries: len(journal), tombstone: w.Tombstone, cancelling: w.Cancelling,
 		handedOver: w.HandedOver(), hidesIDs: rewind.MayHideIDs(w, journal), once: ledger.Unrepeatables(from, 0, r.once),
 	}
+	found.repeats = ledger.Repeats(from, options)
 	found.renewable = w.IsRenewable()
 	found.hidesRun = msg.StandingRun(h.Kept) != nil
 	found.policies = ledger.Policies(from)

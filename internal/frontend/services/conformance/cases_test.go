@@ -218,7 +218,7 @@ var cases = []struct {
 		u.send("Object/$/run", `[["await","$b"],["append","a",2]]`)
 		u.control("kill", id)
 		u.reached("$b")
-		u.command("workflow", "restart", "invocation", id)
+		u.command("workflow", "restart", "invocation", id, "--force")
 		u.call("Plain/run", `[["raise","`+id+`","s",5]]`, `[]`)
 		u.resolve("$b", "0")
 		u.is(u.attach(id), `[5]`)

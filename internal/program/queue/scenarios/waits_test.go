@@ -417,7 +417,7 @@ func TestReplacingStartAndRestartPassAFullBacklog(t *testing.T) {
 			_, err := w.Submit(o.door, "a", []act{finish}, holdfast.OnConflict(holdfast.Replace))
 			return err
 		})
-		o.must(func() error { return w.Restart(o.door, "b") })
+		o.must(func() error { return w.RestartWith(o.door, "b", holdfast.RestartOptions{Force: true}) })
 		o.await("three waiting tickets", func() bool { s, _ := q.Status(o.door, ""); return s.Waiting == 3 })
 		o.proceed("w/h")
 		o.results("w/a", "w/b", "w/n")

@@ -188,7 +188,7 @@ func TestRestartFromAStepLeavesOutUnhandledRequests(t *testing.T) {
 		d.does("POST workflows/clerk/c/cancel")
 		first.want("A", nil)
 		second.want("", holdfast.ErrUnhandled)
-		d.does("POST workflows/clerk/c/restart?from=1")
+		d.does("POST workflows/clerk/c/restart?force=true&from=1")
 		d.pass(time.Minute)
 		d.does("POST workflows/clerk/c/signals/wake")
 		d.want("GET workflows/clerk/c/steps", http.StatusOK, `"A"`)

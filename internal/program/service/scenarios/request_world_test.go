@@ -106,9 +106,9 @@ func disturbTill(w *holdfasttest.World, c *holdfast.ClientContext) {
 	case 1:
 		_ = tills.Terminate(operator, "t")
 	case 2:
-		_ = tills.Restart(operator, "t")
+		_ = tills.RestartWith(operator, "t", holdfast.RestartOptions{Force: true})
 	case 3:
-		_ = tills.RestartFrom(operator, "t", 1+uint64(w.Rand().IntN(3)))
+		_ = tills.RestartWith(operator, "t", holdfast.RestartOptions{From: 1 + uint64(w.Rand().IntN(3)), Force: true})
 	case 4:
 		_, _ = tills.Submit(operator, "t", till{saleCount + 1}, holdfast.OnConflict(holdfast.Replace))
 	}

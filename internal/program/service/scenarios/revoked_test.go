@@ -175,6 +175,10 @@ func TestRestartOfAChildLetsItsChildCompensateFirst(t *testing.T) {
 	f.request(ask(msg.OperationPause, f.d.run.Ref("1"), "", ""))
 	f.request(ask(msg.OperationCancel, f.d.run.Ref("late"), "", ""))
 	f.pass(time.Minute)
+	if err := f.request(restart).Err; err == nil || strings.Contains(err.Message, "could not compensate") {
+		t.Fatalf("got %v, want a refusal only for the repeats", err)
+	}
+	restart.Restart |= msg.RestartForce
 	if err := f.request(restart).Err; err != nil {
 		t.Fatal(err)
 	}

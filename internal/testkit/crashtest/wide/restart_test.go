@@ -130,6 +130,6 @@ func TestRestartRefusesMoreThanItsLimit(t *testing.T) {
 	}
 
 	// The error advises an earlier step.
-	s.must(longFlow.RestartFrom(s.client, "x", 17))
+	s.must(longFlow.RestartWith(s.client, "x", holdfast.RestartOptions{From: 17, Force: true}))
 	s.finishLong(tooLarge, tooLarge.Count+1)
 }

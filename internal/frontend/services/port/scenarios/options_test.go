@@ -43,7 +43,7 @@ func TestWorkflowWithoutRetentionRunsAgainWithOtherAwakeables(t *testing.T) {
 	r.awakeableOf(id) // of the last attempt
 	r.want("POST /X/k/wait/send", accepted)
 	second := r.awakeableOf(id)
-	r.want("POST main/v1/workflows/invocation/"+id+"/restart", `^20`)
+	r.want("POST main/v1/workflows/invocation/"+id+"/restart?force=true", `^20`)
 	if got := r.awakeableOf(id); got != second || got == first {
 		t.Fatalf("got the awakeables %s, %s, and %s after a restart; want only the last two equal", first, second, got)
 	}

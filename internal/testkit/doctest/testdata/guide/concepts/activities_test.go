@@ -40,7 +40,7 @@ func TestRestartedOrderChargesOnce(t *testing.T) {
 		}
 
 		losesResponses = false
-		for _, restart := range []holdfast.RestartOptions{{From: holdfast.FailedStep}, {}} {
+		for _, restart := range []holdfast.RestartOptions{{From: holdfast.FailedStep}, {Force: true}} {
 			check.NoError(t, orders.RestartWith(c, "7", restart))
 			_, err := orders.Result(c, "7")
 			check.NoError(t, err)

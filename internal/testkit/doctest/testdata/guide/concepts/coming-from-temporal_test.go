@@ -60,7 +60,7 @@ func TestRestartedPaymentChargesOnce(t *testing.T) {
 		_, err := payInvoice(c, "i-1", Payment{Card: "visa", Cents: 500})
 		check.NoError(t, err)
 
-		check.NoError(t, Pay.Restart(c, "i-1"))
+		check.NoError(t, Pay.RestartWith(c, "i-1", holdfast.RestartOptions{Force: true}))
 		if _, err := Pay.Result(c, "i-1"); err != nil || charges.total() != 500 {
 			t.Errorf("got %v and charges of %d, want 500", err, charges.total())
 		}
