@@ -31,14 +31,18 @@ func (c *Client) Conn() client.Conn { return c.conn }
 // With binds a context, which has the deadline and the trace of requests. Its end ends
 // the wait, not accepted work. An overloaded server drops a call that it has not accepted by then.
 //
-// The client repeats a request whose answer was lost, and the server processes it once. This does not cover a repeat of
-// the calling code. In an activity or a [Step], give each change an [IdempotencyKey] made from [Attempt.ID], or the next
-// attempt applies it again; the log warns of a change without one. Only [ClientFrom] adds keys by itself. To call another
-// application from a workflow, see docs/guide/how-to/remote.md.
+// The client repeats a request whose answer was lost, and the server processes it once. With the context of an activity
+// or a [Step], so it does if another attempt repeats the request: each one that would take effect again gets an idempotency
+// key, as with [ClientFrom]. If every attempt must send it anew, as one that polls with an update or takes a lease, pass an
+// [IdempotencyKey] made from [Attempt.Execution] and a count. To call another application from a workflow, see
+// docs/guide/how-to/remote.md.
 func (c *Client) With(ctx context.Context) *ClientContext {
 	with := &ClientContext{Context: ctx, conn: c.conn}
 	if ctx != nil {
 		with.dialled = workflow.DialledOf(ctx)
+	}
+	if with.dialled != nil {
+		with.sender = with.dialled.NewSender(c.conn)
 	}
 	return with
 }
@@ -49,6 +53,7 @@ type ClientContext struct {
 	conn client.Conn
 
 	dialled *workflow.Dialled // of the attempt in whose context With was called; nil outside of one
+	sender  *workflow.Sender  // nil if no request gets an automatic key
 }
 
 func (c *ClientContext) invoke(r client.Request) (client.Reply, error) { return c.invokeAt(&r) }
@@ -74,10 +79,10 @@ func (c *ClientContext) invokeAs(r *client.Request, reads bool) (client.Reply, e
 		return client.Reply{}, received(err)
 	}
 	service.AddHeaders(c.Context, r)
-	reply, key, err := c.invokeWithKey(r, reads)
+	reply, err := c.invokeWithKey(r, reads)
 	if err != nil {
 		err = c.markIfRead(err, reads || !r.Operation.Changes() && r.Operation != client.WriteStream)
-		return reply, arrived(c.noteFinal(err, r, key), c.Err())
+		return reply, arrived(c.noteFinal(err, r), c.Err())
 	}
 	return reply, nil
 }
@@ -91,21 +96,12 @@ func (c *ClientContext) markIfRead(err error, isRead bool) error {
 	return err
 }
 
-// invokeWithKey makes a request, and also returns its idempotency key, which the connection of an attempt may have added.
-func (c *ClientContext) invokeWithKey(r *client.Request, reads bool) (client.Reply, string, error) {
-	if attempt, addsKeys := c.conn.(*attemptConn); addsKeys {
-		return attempt.invokeWatched(c.Context, r)
+// invokeConn gives a request to the connection. An attempt follows the requests of the program's own clients.
+func (c *ClientContext) invokeConn(r *client.Request, reads bool) (client.Reply, error) {
+	if c.dialled == nil {
+		return c.conn.Invoke(c.Context, *r)
 	}
-	if c.dialled != nil {
-		reply, err := c.invokeDialled(r, reads)
-		return reply, r.IdempotencyKey, err
-	}
-	reply, err := c.conn.Invoke(c.Context, *r)
-	return reply, r.IdempotencyKey, err
-}
 
-// invokeDialled makes the request of an attempt that uses a client of its own.
-func (c *ClientContext) invokeDialled(r *client.Request, reads bool) (client.Reply, error) {
 	changes := !reads && r.Operation.Changes()
 	if changes {
 		c.dialled.WarnIfUnkeyed(c.Context, r)
@@ -117,12 +113,12 @@ func (c *ClientContext) invokeDialled(r *client.Request, reads bool) (client.Rep
 }
 
 // noteFinal adds a cause to the stored error of an activity's request. The server warns if two attempts fail with the same one.
-func (c *ClientContext) noteFinal(err error, r *client.Request, key string) error {
+func (c *ClientContext) noteFinal(err error, r *client.Request) error {
 	failure, ok := errors.AsType[*client.Error](err)
-	if !ok || !failure.Final || key == "" || workflow.AttemptOf(c.Context) == nil {
+	if !ok || !failure.Final || r.IdempotencyKey == "" || workflow.AttemptOf(c.Context) == nil {
 		return err
 	}
-	return errors.Join(err, service.StoredAnswerTo(r.Kind, r.Key, r.Handler, key))
+	return errors.Join(err, service.StoredAnswerTo(r.Kind, r.Key, r.Handler, r.IdempotencyKey))
 }
 
 func (c *ClientContext) canWait(r client.Request) ([]byte, error) {
@@ -140,6 +136,8 @@ type Invocation[Out any] struct {
 	output   *shape.Shape `holdfast:"volatile"` // nil: JSON
 	answer   []byte       `holdfast:"volatile"` // the reply to Submit, or nil
 	start    string       `holdfast:"volatile"` // the invocation of a start whose policy renews, so that its id may get a later run
+
+	refusal *workflow.StoredRefusal `holdfast:"volatile"` // for its error, if every attempt of an activity gets this invocation; or nil
 }
 
 // invocation has the fields of every Invocation, and the code that does not depend on the type of the result.
@@ -191,6 +189,9 @@ func (r invocation) await(c *ClientContext, out any) error {
 			failure := failureOf(status.Error)
 			if workflow.AttemptOf(c.Context) != nil { // See noteFinal.
 				failure.cause = errors.Join(failure.cause, service.StoredAnswerTo(r.workflow, r.ID, r.start))
+			}
+			if r.refusal != nil {
+				failure.cause = errors.Join(failure.cause, r.refusal)
 			}
 			return failure
 		case status.Status == msg.StatusCompleted.String():

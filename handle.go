@@ -50,7 +50,7 @@ func sendTo(s Sender, h *service.Handler, key string, input any, opts []SendOpti
 // is durable when Submit returns without an error, and then runs exactly once.
 func (u Update[K, S, In, Out]) Submit(c *ClientContext, key K, in In, opts ...SendOption) (Invocation[Out], error) {
 	id, err := submitTo(c, u.declaration, string(key), &in, opts)
-	return Invocation[Out]{ID: id, output: &u.declaration.Output}, err
+	return Invocation[Out]{ID: id, output: &u.declaration.Output, refusal: c.storedRefusalOfSubmit(opts)}, err
 }
 
 // Tail ends the current handler and lets this update reply to its caller. The handler

@@ -175,7 +175,7 @@ func (s *streamBench) emit(ctx context.Context, p answerPlan) error {
 	case p.Stalled:
 		return s.stall(ctx)
 	case p.Entries:
-		c := s.typed.With(ctx) // the keys of ClientFrom would make an entry dearer
+		c := s.typed.With(context.Background()) // the keys of an attempt would make an entry dearer
 		return p.pace(ctx, func() error {
 			_, err := tokenFeed.Submit(c, p.Key, token)
 			return err

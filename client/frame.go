@@ -22,6 +22,7 @@ type outgoing struct {
 	plain      bool          // it fits into the frame of a call
 	crosses    bool          // it goes to another application; see package crossing
 	does       msg.Operation // of a plain call
+	lasting    bool          // see retry.IsLasting
 	last       attempted
 	away       int // attempts over HTTP whose answer was that the server is away
 }
@@ -53,6 +54,9 @@ func (o *outgoing) overHTTP() *call {
 	}
 	if o.session != nil && o.call.header["Holdfast-Session"] == nil {
 		o.call.header.Set("Holdfast-Session", o.session.String())
+	}
+	if o.lasting {
+		o.call.header.Set("Holdfast-Lasting", "true")
 	}
 	return o.call
 }

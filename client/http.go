@@ -141,6 +141,9 @@ func (c *httpConn) Invoke(ctx context.Context, r Request) (_ Reply, err error) {
 // MakesFreshErrors implements readerr.Source.
 func (c *httpConn) MakesFreshErrors() {}
 
+// ServerAddress lets an attempt tell equal requests to different applications apart.
+func (c *httpConn) ServerAddress() string { return strings.Join(c.servers.urls, ",") }
+
 // markRead records that a request without an answer was a read.
 func markRead(err *error) {
 	if failure, ok := errors.AsType[*Error](*err); ok && failure.Unknown {
@@ -155,6 +158,10 @@ func (c *httpConn) invokeOnce(ctx context.Context, r *Request) (reply Reply, err
 	if o.trace != "" {
 		o.traceState = Tracestate(ctx)
 		o.plain = o.plain && o.traceState == "" // the frame of a call has no field for it
+	}
+	if r.IdempotencyKey != "" && retry.IsLasting(ctx) {
+		o.lasting = true
+		o.plain = false // the frame of a call cannot say so
 	}
 	changes := o.does != msg.OperationPeek
 	if !o.plain {

@@ -21,8 +21,10 @@ type (
 	Attempt = attempt.Attempt
 	// Keys makes the idempotency keys of one attempt.
 	Keys = attempt.Keys
-	// Scope has the kind, key, handler and promise of an attempt's request.
-	Scope = attempt.Scope
+	// Sender gives the requests of one client of an attempt their automatic keys.
+	Sender = attempt.Sender
+	// StoredRefusal is a cause of an error that is stored under such a key.
+	StoredRefusal = attempt.StoredRefusal
 	// Dialled records the requests that an attempt makes with clients of its own.
 	Dialled = attempt.Dialled
 )
@@ -32,6 +34,9 @@ func AsReadError(err error, from client.Conn) error { return attempt.AsReadError
 
 // DialledOf returns the record of the attempt that runs in ctx, or nil.
 func DialledOf(ctx context.Context) *Dialled { return attempt.DialledOf(ctx) }
+
+// NewSender returns the Sender for holdfast.ClientFrom, or nil outside of an attempt.
+func NewSender(ctx context.Context) *Sender { return attempt.NewSender(ctx) }
 
 // AttemptOf returns the attempt that runs in ctx, or nil.
 func AttemptOf(ctx context.Context) *Attempt { return attempt.Of(ctx) }

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
-// Goal: an activity that calls another application with a client of its own gets a warning where that goes wrong, and no
+// Goal: an activity that calls another application with a client of its own has its effect once, and no
 // restart repeats its request unasked. Method: two servers, and a proxy between them that fails on demand.
 
 const (
@@ -122,7 +122,7 @@ var replacing = holdfast.Intercept(func(ctx context.Context, _ holdfast.Invocati
 	return nil
 })
 
-func TestChangeThatAnAttemptWouldRepeatGetsOneWarning(t *testing.T) {
+func TestOwnClientAddsAKeyWhereARepeatWouldApplyAgain(t *testing.T) {
 	type code = func(c *holdfast.ClientContext) error
 	plain := func(c *holdfast.ClientContext) error { return errorOf(debit.Call(c, "w", "")) }
 	start := func(id string, options ...holdfast.SendOption) code {
@@ -133,44 +133,60 @@ func TestChangeThatAnAttemptWouldRepeatGetsOneWarning(t *testing.T) {
 	must(parcels.Call(other.c, "old", ""))
 	for name, c := range map[string]struct {
 		dialling
-		warns bool
+		keyed bool
 	}{
-		"a call":                  {dialling{code: plain}, true},
-		"a call in a step":        {dialling{code: plain, asStep: true}, true},
-		"a local call":            {dialling{code: plain, options: with(holdfast.Local())}, true},
-		"a call with one attempt": {dialling{code: plain, options: with(holdfast.Retry{Attempts: 1})}, true},
-		"a call with a reason":    {dialling{code: func(c *holdfast.ClientContext) error { return plain(c.WithReason("due")) }}, true},
-		"a call in the process":   {dialling{code: func(c *holdfast.ClientContext) error { return plain(other.Client().With(c)) }}, true},
-		"a submission":            {dialling{code: func(c *holdfast.ClientContext) error { return errorOf(debit.Submit(c, "w", "")) }}, true},
-		"a signal":                {dialling{code: func(c *holdfast.ClientContext) error { return redirect.Submit(c, "later", "") }}, true},
-		"a restart":               {dialling{code: func(c *holdfast.ClientContext) error { return parcels.Restart(c, "old") }}, true},
-		"a start without an id":   {dialling{code: start("")}, true},
-		"a start that renews":     {dialling{code: start("renewed", renew)}, true},
-		"a start that replaces":   {dialling{code: start("replaced", holdfast.OnConflict(holdfast.Replace))}, true},
+		"a call":                {dialling{code: plain}, true},
+		"a call in a step":      {dialling{code: plain, asStep: true}, true},
+		"a local call":          {dialling{code: plain, options: with(holdfast.Local())}, true},
+		"a call with a reason":  {dialling{code: func(c *holdfast.ClientContext) error { return plain(c.WithReason("due")) }}, true},
+		"a submission":          {dialling{code: func(c *holdfast.ClientContext) error { return errorOf(debit.Submit(c, "w", "")) }}, true},
+		"a signal":              {dialling{code: func(c *holdfast.ClientContext) error { return redirect.Submit(c, "later", "") }}, true},
+		"a start without an id": {dialling{code: start("")}, true},
+		"a start that renews":   {dialling{code: start("renewed", renew)}, true},
+		"a start that replaces": {dialling{code: start("replaced", holdfast.OnConflict(holdfast.Replace))}, true},
 
-		"a call with a key":   {dialling{code: keyedDebit}, false},
-		"a call at most once": {dialling{code: plain, options: with(holdfast.AtMostOnce())}, false},
-		"a read":              {dialling{code: func(c *holdfast.ClientContext) error { return errorOf(debits.Call(c, "w", "")) }}, false},
-		"a result":            {dialling{code: func(c *holdfast.ClientContext) error { return errorOf(parcels.Result(c, "old")) }}, false},
-		"a cancellation":      {dialling{code: func(c *holdfast.ClientContext) error { _ = parcels.Cancel(c, "old"); return nil }}, false},
-		"a start with an id":  {dialling{code: start("own")}, false},
-		"a start with a key":  {dialling{code: func(c *holdfast.ClientContext) error { return start("", attemptKey(c))(c) }}, false},
-		"ClientFrom":          {dialling{part: showsTenant, code: func(c *holdfast.ClientContext) error { return errorOf(touch.Call(holdfast.ClientFrom(c), "b", "")) }}, false},
+		"a call at most once":     {dialling{code: plain, options: with(holdfast.AtMostOnce())}, false},
+		"a read":                  {dialling{code: func(c *holdfast.ClientContext) error { return errorOf(debits.Call(c, "w", "")) }}, false},
+		"a result":                {dialling{code: func(c *holdfast.ClientContext) error { return errorOf(parcels.Result(c, "old")) }}, false},
+		"a cancellation":          {dialling{code: func(c *holdfast.ClientContext) error { _ = parcels.Cancel(c, "old"); return nil }}, false},
+		"a start with an id":      {dialling{code: start("own")}, false},
+		"a start after a failure": {dialling{code: start("retried", holdfast.OnConflict(holdfast.RenewIfFailed))}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := c.start(t, other.dial(other.token))
+			spy := &keySpy{Conn: other.dial(other.token).Conn()}
+			r := c.start(t, holdfast.NewClient(spy))
 
-			must(job.Call(r.c, "first", ""))
-			must(job.Call(r.c, "second", ""))
+			must(job.Call(r.c, "j", ""))
 
-			if !c.warns {
-				lacks(t, r.log.String(), unkeyedWarning)
-				return
-			}
-			equal(t, strings.Count(r.log.String(), unkeyedWarning), 1)
-			matches(t, r.log.String(), unkeyedWarning+`.*IdempotencyKey.* activity="?work.* kind=(wallet|parcel) handler=`)
+			equal(t, spy.keyed.Load(), c.keyed)
+			lacks(t, r.log.String(), unkeyedWarning)
 		})
 	}
+}
+
+// keySpy is a connection that notes whether a request has had an idempotency key.
+type keySpy struct {
+	client.Conn
+	keyed atomic.Bool
+}
+
+func (s *keySpy) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
+	s.keyed.CompareAndSwap(false, r.IdempotencyKey != "")
+	return s.Conn.Invoke(ctx, r)
+}
+
+func TestChangeThatTakesNoKeyGetsOneWarning(t *testing.T) {
+	other := startOtherApp(t)
+	must(parcels.Call(other.c, "old", ""))
+	r := dialling{code: func(c *holdfast.ClientContext) error {
+		return parcels.RestartWith(c, "old", holdfast.RestartOptions{Force: true})
+	}}.start(t, other.dial(other.token))
+
+	must(job.Call(r.c, "first", ""))
+	must(job.Call(r.c, "second", ""))
+
+	equal(t, strings.Count(r.log.String(), unkeyedWarning), 1)
+	matches(t, r.log.String(), unkeyedWarning+`.*AtMostOnce.* activity=work kind=parcel handler=restart`)
 }
 
 func TestErrorInTransitThatEndsAnActivityGetsOneWarning(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,10 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 )
 
-// Goal: a caller that gets "later" learns how to call again. Method: a ledger refuses each item within 250 ms of the last
+// Goal: an activity that gets "later" enters each item once, also if it calls again. Method: a ledger refuses each item within 250 ms of the last
 // one. The first attempt of an activity fails after its work, so that a second one repeats the requests.
-
-const refusedWarning = "has repeated a request that was refused for now"
 
 var (
 	Ledgers = holdfast.NewEntity[[]string]("ledger")
@@ -87,7 +86,7 @@ func entering(refusal error, enter func(context.Context, []string) error, option
 			err = errors.New("another reason")
 		}
 		return "", err
-	}, append(options, holdfast.Retry{First: time.Second, Attempts: 8})...)}
+	}, append(options, holdfast.Retry{First: time.Second, Attempts: 12})...)}
 }
 
 func (r *rig) entered() string {
@@ -129,7 +128,7 @@ func skipping(ctx context.Context, items []string) (err error) {
 	return err
 }
 
-func TestActivityThatRepeatsARefusedRequestGetsOneWarning(t *testing.T) {
+func TestActivityThatRepeatsARefusedRequestEntersEachItemOnce(t *testing.T) {
 	submitsInstead := insisting(func(c *holdfast.ClientContext, item string) error {
 		if enterOne(c, item) == nil {
 			return nil
@@ -137,74 +136,118 @@ func TestActivityThatRepeatsARefusedRequestGetsOneWarning(t *testing.T) {
 		return errorOf(Enter.Submit(c, "main", item))
 	})
 
+	withReason := insisting(func(c *holdfast.ClientContext, item string) error { return enterOne(c.WithReason("due"), item) })
+
 	for name, c := range map[string]struct {
-		refusal  error
-		enter    func(context.Context, []string) error
-		items    string
-		exact    bool
-		warnings int
+		refusal error
+		enter   func(context.Context, []string) error
+		items   string
 	}{
-		"it waits":             {later(errTooFast), insisting(enterOne), "abc", false, 1},
-		"equal items":          {later(errTooFast), insisting(enterOne), "aaa", false, 1},
-		"it submits instead":   {later(errTooFast), submitsInstead, "abc", false, 1},
-		"it returns the error": {later(errTooFast), returningTheError, "aab", true, 0},
-		"its own keys":         {later(errTooFast), withOwnKeys, "aab", true, 0},
-		"a stored refusal":     {errTooFast, insisting(enterOne), "aab", true, 0},
-		"it skips":             {later(errTooFast), skipping, "abc", true, 0},
-		"it skips equal items": {later(errTooFast), skipping, "aab", true, 0},
+		"it waits":             {later(errTooFast), insisting(enterOne), "abc"},
+		"equal items":          {later(errTooFast), insisting(enterOne), "aaa"},
+		"it submits instead":   {later(errTooFast), submitsInstead, "abc"},
+		"it gives a reason":    {later(errTooFast), withReason, "abc"},
+		"it returns the error": {later(errTooFast), returningTheError, "aab"},
+		"its own keys":         {later(errTooFast), withOwnKeys, "aab"},
+		"a stored refusal":     {errTooFast, insisting(enterOne), "aab"},
+		"it skips":             {later(errTooFast), skipping, "abc"},
+		"it skips equal items": {later(errTooFast), skipping, "aab"},
 
 		// These are the calls of an activity that waits. The key of the refused request would lose an item here.
-		"it skips before an equal item": {later(errTooFast), skipping, "aaa", true, 1},
+		"it skips before an equal item": {later(errTooFast), skipping, "aaa"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, r *rig) {
 				r.start(appOf(entering(c.refusal, c.enter)))
 
-				_, err := job.Call(r.c, "first", c.items)
-				if c.exact {
-					is(t, err, nil)
-					equal(t, r.entered(), c.items)
-				}
-				time.Sleep(time.Second)
-				_, _ = job.Call(r.c, "second", c.items)
+				is(t, errorOf(job.Call(r.c, "j", c.items)), nil)
 
-				equal(t, strings.Count(r.log.String(), refusedWarning), c.warnings)
-				if c.warnings > 0 {
-					matches(t, r.log.String(), refusedWarning+".*return the error, or pass an IdempotencyKey.* activity=work kind=ledger ")
-				}
+				equal(t, r.entered(), c.items)
 			})
 		})
 	}
 }
 
-func TestRepeatedStartAfterAFullBacklogGetsTheWarning(t *testing.T) {
-	for name, c := range map[string]struct {
-		id       string
-		ownKey   bool
-		warnings int
-	}{"no id": {"", false, 1}, "an id": {"c", false, 1}, "its own key": {"", true, 0}} {
+func TestRepeatOfARefusedRequestFailsTheAttemptWithTheRefusal(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		var calls atomic.Int32
+		refuses := Enter.Handle(func(*holdfast.UpdateContext[[]string], string) (int, error) {
+			calls.Add(1)
+			return 0, later(errTooFast)
+		})
+		r.start(appOf(refuses, doing(func(ctx context.Context) error {
+			is(t, enterOne(holdfast.ClientFrom(ctx), "a"), errTooFast)
+			is(t, enterOne(holdfast.ClientFrom(ctx), "a"), context.Canceled)
+			<-ctx.Done()
+			equal(t, holdfast.CancelRequested(ctx), false)
+			return nil
+		}, holdfast.Retry{Attempts: 3})))
+
+		is(t, errorOf(job.Call(r.c, "j", "")), errTooFast)
+
+		equal(t, calls.Load(), 3)
+	})
+}
+
+func TestCodeWithOneAttemptMayCallAgain(t *testing.T) {
+	enter := func(c *holdfast.ClientContext) error {
+		for item := range strings.SplitSeq("ab", "") {
+			if enterOne(c, item) != nil {
+				time.Sleep(time.Second)
+				return enterOne(c, item)
+			}
+		}
+		return errors.New("nothing was refused")
+	}
+	inActivity := func(ctx context.Context) error { return enter(holdfast.ClientFrom(ctx)) }
+
+	for name, part := range map[string]func(r *rig) holdfast.Part{
+		"at most once": func(*rig) holdfast.Part { return doing(inActivity, holdfast.AtMostOnce()) },
+		"one attempt":  func(*rig) holdfast.Part { return doing(inActivity, holdfast.Retry{Attempts: 1}) },
+		"a step": func(r *rig) holdfast.Part {
+			return job.Handle(func(ctx flow, _ string) (string, error) {
+				return holdfast.Step(ctx, "enter", func(ctx context.Context) (string, error) { return "", enter(r.Client().With(ctx)) })
+			})
+		},
+	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, r *rig) {
-				narrow := holdfast.NewQueue("narrow")
-				start := insisting(func(activity *holdfast.ClientContext, item string) error {
-					var options []holdfast.SendOption
-					if c.ownKey {
-						options = append(options, holdfast.IdempotencyKey(holdfast.AttemptFrom(activity).ID+"-0"))
-					}
-					return errorOf(child.Submit(activity, c.id, item, options...))
-				})
-				r.start(appOf(entering(nil, start), child.Handle(func(ctx flow, _ string) (string, error) { return "", ctx.Sleep(3 * time.Minute) }),
-					narrow.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1, Backlog: 1}}),
-					child.InQueue(narrow, func(string) holdfast.Ticket { return holdfast.Ticket{} })))
-				must(child.Submit(r.c, "running", ""))
-				must(child.Submit(r.c, "waiting", ""))
+				r.start(appOf(Enter.Handle(slowLedger(later(errTooFast))), part(r)))
 
-				_, _ = job.Call(r.c, "j", "a")
+				is(t, errorOf(job.Call(r.c, "j", "")), nil)
 
-				equal(t, strings.Count(r.log.String(), refusedWarning), c.warnings)
+				equal(t, r.entered(), "ab")
 			})
 		})
 	}
+}
+
+func TestStartThatIsRepeatedAfterAFullBacklogBeginsOneRun(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		var begun atomic.Int32
+		narrow := holdfast.NewQueue("narrow")
+		start := insisting(func(c *holdfast.ClientContext, item string) error { return errorOf(child.Submit(c, "", item)) })
+		r.start(appOf(doing(func(ctx context.Context) error {
+			_ = start(ctx, []string{"counted"})
+			if holdfast.AttemptFrom(ctx).Number < 10 {
+				return errPartnerDown
+			}
+			return nil
+		}), child.Handle(func(ctx flow, in string) (string, error) {
+			if in == "" {
+				return "", ctx.Sleep(3 * time.Minute)
+			}
+			return holdfast.Step(ctx, "count", func(context.Context) (string, error) { return fmt.Sprint(begun.Add(1)), nil })
+		}), narrow.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1, Backlog: 1}}),
+			child.InQueue(narrow, func(string) holdfast.Ticket { return holdfast.Ticket{} })))
+		must(child.Submit(r.c, "running", ""))
+		must(child.Submit(r.c, "waiting", ""))
+
+		must(job.Call(r.c, "j", ""))
+		time.Sleep(time.Hour)
+
+		equal(t, begun.Load(), 1)
+	})
 }
 
 func TestOwnKeysEnterEachItemOnceThroughARestartOfTheServer(t *testing.T) {
@@ -221,20 +264,25 @@ func TestOwnKeysEnterEachItemOnceThroughARestartOfTheServer(t *testing.T) {
 	})
 }
 
-func TestWorkerLearnsTheDelayAndWarnsOfARepeat(t *testing.T) {
+func TestWorkerLearnsTheDelayAndRepeatsOnlyInItsNextAttempt(t *testing.T) {
+	var delays sync.Map
 	app := new(quota).app(spender.Handle(func(ctx flow, in string) (string, error) { return work.Call(ctx, in) }),
 		work.Handle(func(ctx context.Context, key string) (string, error) {
 			_, err := spend.Call(holdfast.ClientFrom(ctx), key, "")
-			return delayOf(err).String(), errorOf(spend.Call(holdfast.ClientFrom(ctx), key, ""))
+			delays.LoadOrStore(key, delayOf(err).String())
+			count, err := spend.Call(holdfast.ClientFrom(ctx), key, "")
+			return fmt.Sprint("attempt ", holdfast.AttemptFrom(ctx).Number, ", count ", count), err
 		}, holdfast.Pool("p")))
 	r := newRig(t).start(app, onLoopback)
 	defer r.startWorker(app)()
 
-	equal(t, codeOf(spender.Call(r.c, "", "declared")), "0s")
-	lacks(t, r.log.String(), refusedWarning)
+	equal(t, codeOf(spender.Call(r.c, "", "declared")), "attempt 1, count 1")
+	equal(t, codeOf(spender.Call(r.c, "", "later")), "attempt 2, count 2")
 
-	equal(t, codeOf(spender.Call(r.c, "", "later")), "7s")
-	equal(t, strings.Count(r.log.String(), refusedWarning), 1)
+	for key, want := range map[string]any{"declared": "0s", "later": "7s"} {
+		got, _ := delays.Load(key)
+		equal(t, got, want)
+	}
 }
 
 func delayOf(err error) time.Duration {

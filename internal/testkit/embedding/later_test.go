@@ -222,30 +222,49 @@ func TestFullBacklogIsFinalOnlyAfterATailCall(t *testing.T) {
 	})
 }
 
-// spendings are activities that make one request. Those in vain get a stored answer in each attempt.
+// ending is the way in which an activity with four attempts ends.
+type ending int
+
+const (
+	succeeds      ending = iota
+	failsAtOnce          // with a refusal that is stored under an automatic key
+	retriesInVain        // with a warning, because the program has chosen the key or the id
+)
+
+// spendings are activities that are refused.
 var spendings = map[string]struct {
-	inVain bool
+	ending ending
 	call   func(c *holdfast.ClientContext, id string) error
 }{
-	"later":    {false, spendOnce},
-	"declared": {true, spendOnce},
-	"own":      {true, spendOnce},
-	"away":     {true, func(c *holdfast.ClientContext, id string) error { return errorOf(useAccount.Call(c, id, "")) }},
-	"run":      {true, func(c *holdfast.ClientContext, _ string) error { return errorOf(child.Call(c, "", "")) }},
-	"request": {true, func(c *holdfast.ClientContext, id string) error {
+	"later":    {succeeds, spendOnce},
+	"declared": {failsAtOnce, spendOnce},
+	"own":      {failsAtOnce, spendOnce},
+	"away":     {failsAtOnce, func(c *holdfast.ClientContext, id string) error { return errorOf(useAccount.Call(c, id, "")) }},
+	"run":      {failsAtOnce, func(c *holdfast.ClientContext, _ string) error { return errorOf(child.Call(c, "", "")) }},
+	"request": {failsAtOnce, func(c *holdfast.ClientContext, id string) error {
 		return errors.Join(errorOf(job.Submit(c, id, "")), errorOf(ask.Call(c, id, "")))
 	}},
-	"own-key": {true, func(c *holdfast.ClientContext, id string) error {
+	"declared-submitted": {failsAtOnce, func(c *holdfast.ClientContext, id string) error {
+		return errorOf(must(spend.Submit(c, id, "")).Await(c))
+	}},
+	"named-run": {retriesInVain, func(c *holdfast.ClientContext, id string) error { return errorOf(child.Call(c, id, "")) }},
+	"own-key": {retriesInVain, func(c *holdfast.ClientContext, id string) error {
 		return errorOf(spend.Call(c, id, "", holdfast.IdempotencyKey("k")))
 	}},
-	"resumed": {false, func(c *holdfast.ClientContext, _ string) error { // Each heartbeat gives the next attempt new keys.
+	"declared-fallback": {succeeds, func(c *holdfast.ClientContext, id string) error { // A retry can mend the second error.
+		if err := spendOnce(c, id); holdfast.AttemptFrom(c).Number == 1 {
+			return errors.Join(err, errPartnerDown)
+		}
+		return nil
+	}},
+	"resumed": {succeeds, func(c *holdfast.ClientContext, _ string) error { // Each heartbeat gives the next attempt new keys.
 		item, _ := holdfast.HeartbeatDetail[int](c)
 		if item == 3 {
 			return nil
 		}
 		return errors.Join(errorOf(spend.Call(c, "always", fmt.Sprint(item))), holdfast.Heartbeat(c, item+1))
 	}},
-	"own-new": {false, func(c *holdfast.ClientContext, id string) error {
+	"own-new": {succeeds, func(c *holdfast.ClientContext, id string) error {
 		return errorOf(spend.Call(c, id, "", holdfast.IdempotencyKey(fmt.Sprint(holdfast.AttemptFrom(c).Number))))
 	}},
 }
@@ -269,39 +288,36 @@ func (q *quota) spendingApp(options ...holdfast.ActivityOption) *holdfast.App {
 	return q.app(parts...)
 }
 
-// checkWarnings runs each activity twice.
-func checkWarnings(t *testing.T, nodes ...*rig) {
+// checkEndings runs each activity twice.
+func checkEndings(t *testing.T, nodes ...*rig) {
 	for name, s := range spendings {
 		for _, id := range []string{name + "-1", name + "-2"} {
-			if _, err := spender.Call(nodes[0].c, id, name); s.inVain {
-				matches(t, fmt.Sprint(err), "attempt 4")
-			} else {
-				is(t, err, nil)
-			}
+			want := [...]string{succeeds: "<nil>", failsAtOnce: "attempt 1: .*holdfast.RetryAfter", retriesInVain: "attempt 4"}[s.ending]
+			matches(t, fmt.Sprint(name, ": ", errorOf(spender.Call(nodes[0].c, id, name))), want)
 		}
 
 		most := 0
 		for _, r := range nodes {
 			most = max(most, len(regexp.MustCompile(storedWarning+".*RetryAfter.* activity="+name+" ").FindAllString(r.log.String(), -1)))
 		}
-		if most > 1 || (most == 1) != s.inVain {
-			t.Errorf("%s: got %d warnings of a node, want one: %t", name, most, s.inVain)
+		if inVain := s.ending == retriesInVain; most > 1 || (most == 1) != inVain {
+			t.Errorf("%s: got %d warnings of a node, want one: %t", name, most, inVain)
 		}
 	}
 }
 
-func TestRetriesForAStoredAnswerGoOnWithOneWarning(t *testing.T) {
-	inBubble(t, func(t *testing.T, r *rig) { checkWarnings(t, r.start(new(quota).spendingApp())) })
+func TestStoredRefusalEndsAnActivityUnlessItHasChosenTheKey(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) { checkEndings(t, r.start(new(quota).spendingApp())) })
 }
 
-func TestRetriesOnAWorkerGetTheWarningOfTheServer(t *testing.T) {
+func TestStoredRefusalEndsAnActivityOnAWorker(t *testing.T) {
 	app := new(quota).spendingApp(holdfast.Pool("p"))
 	r := newRig(t).start(app, onLoopback)
 	defer r.startWorker(app)()
-	checkWarnings(t, r)
+	checkEndings(t, r)
 }
 
-func TestRetriesInAClusterGetOneWarningOfEachNode(t *testing.T) {
+func TestStoredRefusalEndsAnActivityInACluster(t *testing.T) {
 	var q quota
-	checkWarnings(t, twoNodes(t, func() *holdfast.App { return q.spendingApp() })...)
+	checkEndings(t, twoNodes(t, func() *holdfast.App { return q.spendingApp() })...)
 }

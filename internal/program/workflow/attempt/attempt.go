@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -74,7 +75,11 @@ type attemptContext struct {
 	lines   atomic.Pointer[lastLines] // nil until the code asks for its logger
 	dialled atomic.Pointer[Dialled]   // nil until the code uses a client of its own
 
+	cancellable atomic.Pointer[cancellable] // nil until the code waits for the context
+	imposed     atomic.Pointer[Verdict]     // see end
+
 	atMostOnce bool
+	single     bool // no attempt follows a failed one
 
 	named     sync.Once
 	execution string // see ExecutionOf
@@ -98,6 +103,12 @@ func (c *attemptContext) Value(key any) any {
 	if key == (executionKey{}) {
 		c.named.Do(func() { c.execution = program.NewID(c.Context) })
 		return c.execution
+	}
+	if key == (retry.LastingKey{}) {
+		return c
+	}
+	if own := c.cancellable.Load(); own != nil {
+		return own.Value(key)
 	}
 	return c.Context.Value(key)
 }
@@ -139,6 +150,7 @@ func (r Runner) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartbea
 		Number: int(t.Task.Attempt), Detail: t.Task.Detail, Heartbeat: heartbeat, target: t.Target, task: t.Task.Name(),
 		nonce: t.Task.Nonce,
 	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger, Warned: r.Warned}, atMostOnce: t.Task.Once != 0}
+	own.single = own.atMostOnce || t.Task.Retry.Attempts == 1
 	ctx = own
 	if t.Task.Timeout > 0 {
 		var cancel context.CancelFunc
@@ -164,11 +176,16 @@ func (r Runner) attempt(ctx context.Context, name string, target msg.Ref, input 
 			v = Verdict{Err: msg.Errorf(msg.CodePanic, "panic in activity %s: %s", name, PanicText(p)), Retryable: true}
 			contextOf(ctx).ensureLines().add(PanicLog(stack.Place))
 		}
+
+		own := contextOf(ctx)
+		defer own.release()
+		if imposed := own.imposed.Load(); imposed != nil {
+			v = *imposed
+		}
 		if v.Err == nil {
 			return
 		}
 
-		own := contextOf(ctx)
 		v.Err = own.withLines(v.Err)
 		if dialled := own.dialled.Load(); dialled != nil {
 			dialled.judge(ctx, &v)
@@ -183,7 +200,8 @@ func (r Runner) attempt(ctx context.Context, name string, target msg.Ref, input 
 
 // Beat sends a heartbeat. An error means that the attempt should stop.
 func (a *Attempt) Beat(ctx context.Context, detail msg.Payload) error {
-	if a.Heartbeat != nil {
+	// Code that ignores the end of its attempt may report a position beyond the request that was not sent.
+	if a.Heartbeat != nil && !contextOf(ctx).hasEnded() {
 		a.Heartbeat(KeysOf(ctx).Save(detail))
 	}
 	if err := context.Cause(ctx); err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
-// This file follows the requests that an attempt makes with a client of its own, such as that of holdfast.Dial. Such a
-// client adds no idempotency keys, and its errors need not be answers. See docs/adr/0232.
+// This file follows the requests that an attempt makes with a client of its own, such as that of holdfast.Dial. Its errors
+// need not be answers. See docs/adr/0232.
 
 const (
 	// openChangesMax bounds the changes without an answer that an attempt remembers, to 2 KiB. After more, it stays in doubt.
@@ -66,20 +66,19 @@ func appliesAgain(r *client.Request) bool {
 	return false
 }
 
-// WarnIfUnkeyed logs a change that another attempt would apply again, once for each activity and handler. The request must not be a read.
+// takesKey reports whether the typed API has a key for a request for which appliesAgain holds.
+func takesKey(r *client.Request) bool {
+	return r.Operation != client.Restart && r.Operation != client.RunSchedule
+}
+
+// WarnIfUnkeyed logs a change that another attempt would apply again, once for each activity and operation. The request must not be a read.
 func (d *Dialled) WarnIfUnkeyed(ctx context.Context, r *client.Request) {
 	if d.attempt.atMostOnce || !appliesAgain(r) {
 		return
 	}
-
-	handler := r.Handler
-	cure := "pass an IdempotencyKey made from AttemptFrom(ctx).ID, or call the other application with holdfast.Remote"
-	if r.Operation == client.Restart || r.Operation == client.RunSchedule {
-		handler = string(r.Operation)
-		cure = "it takes no IdempotencyKey, so send it from an activity with AtMostOnce"
-	}
-	d.warn(ctx, "an activity has sent a change without a key, so another attempt would apply it again: "+cure,
-		[]slog.Attr{slog.String("kind", strings.Clone(r.Kind)), slog.String("handler", strings.Clone(handler))})
+	d.warn(ctx, "an activity has sent a change without a key, so another attempt would apply it again: "+
+		"it takes no IdempotencyKey, so send it from an activity with AtMostOnce",
+		[]slog.Attr{slog.String("kind", strings.Clone(r.Kind)), slog.String("handler", string(r.Operation))})
 }
 
 // NoteResult records the error of a request, or nil.

@@ -17,6 +17,9 @@ func Direct(parent context.Context) context.Context {
 	if earlier, ok := parent.Value(lastBeatKey{}).(*atomic.Pointer[msg.Payload]); ok {
 		a = *Of(parent)
 		a.Detail = *earlier.Load()
+		if contextOf(parent).hasEnded() {
+			parent = context.WithoutCancel(parent)
+		}
 	}
 	a.Number++
 	lastBeat := new(atomic.Pointer[msg.Payload])

@@ -7,6 +7,7 @@
 //  2. A panic of the code is a retryable error of its attempt.
 //  3. The attempts of a local step share one deadline. The engine retries other activities.
 //  4. The error of an attempt has msg.ImpactPossible if a change that it has sent with a client of its own has no answer.
+//  5. An attempt that may be repeated never sends a refused request again with another automatic key. It fails instead.
 //
 // The package knows neither runs nor journals.
 package attempt

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // This file numbers the requests of an attempt, for their idempotency keys. Each scope has a count, so the order of
@@ -47,7 +48,7 @@ type Keys struct {
 	saved    msg.Payload              // the last detail, with its counts
 	changed  bool                     // a request has ended since the counts were encoded
 	repeated map[scopedKey]int        // see Unique
-	refused  []uint64                 // see NoteRefusal
+	refused  []refusal
 }
 
 // requestCount counts the requests of a scope.
@@ -72,10 +73,18 @@ type firstRequest struct {
 	content   uint64 // a hash of the scope and the body
 	number    uint64 // in its scope
 	ended     bool
+	refused   bool // its key has no stored answer
+	skipped   bool // this attempt has taken a request for its repeat, which thus had no effect
 	loops     bool // an attempt has sent the same content before and after a new detail, or loopRequestsMin times
 	inherited bool // from an earlier attempt
 	sentAt    int  // 1 + resumption.details when this attempt first sent the content, or 0
 }
+
+// The states of a first request in a heartbeat, besides 0.
+const (
+	savedLoops   = 1
+	savedRefused = 2
+)
 
 // guess is the decision about a request that equals one of an earlier attempt.
 type guess string
@@ -100,8 +109,8 @@ func KeysOf(ctx context.Context) *Keys {
 }
 
 // Begin returns the end of the key for the next request of a scope, and a function to call when that request has ended.
-// The position counts the requests of one client.
-func (k *Keys) Begin(ctx context.Context, scope Scope, position uint64, body []byte) (suffix string, end func()) {
+// That learns whether the key has stayed without a stored answer. The position counts the requests of one client.
+func (k *Keys) Begin(ctx context.Context, scope Scope, position uint64, body []byte) (suffix string, end func(refused bool)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 
@@ -114,26 +123,41 @@ func (k *Keys) Begin(ctx context.Context, scope Scope, position uint64, body []b
 	prefix := prefixOf(hash)
 
 	request := k.describe(scope, position, body)
-	number, guessed := k.match(request, count)
+	index, guessed := k.match(request, count)
 	k.warn(ctx, scope, guessed)
 	if guessed == guessRepeat {
 		// A repeat gets the key that it had in the earlier attempt, so it has no second effect.
-		k.noteRepeat(count, number)
-		return prefix + strconv.FormatUint(number, 10), func() {}
+		first := &k.resumed.first[index]
+		first.skipped = !first.refused
+		k.noteRepeat(count, first.number)
+		return prefix + strconv.FormatUint(first.number, 10), func(refused bool) {
+			k.mu.Lock()
+			defer k.mu.Unlock()
+			k.resumed.first[index].refused = refused && !k.resumed.first[index].skipped
+			k.changed = true
+		}
 	}
 
 	count.begun++
 	count.last, request.number = count.begun, count.begun
-	index := k.remember(request)
-	return prefix + strconv.FormatUint(count.begun, 10), func() {
+	index = k.remember(request)
+	return prefix + strconv.FormatUint(count.begun, 10), func(refused bool) {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		count.ended++
 		k.changed = true
 		if index >= 0 {
 			k.resumed.first[index].ended = true
+			k.resumed.first[index].refused = refused
 		}
 	}
+}
+
+// HasLostRequest reports whether a request that was taken for a repeat has since turned out to be the round of a loop.
+func (k *Keys) HasLostRequest() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.resumed != nil && slices.ContainsFunc(k.resumed.first, func(r firstRequest) bool { return r.skipped && r.loops })
 }
 
 // prefixOf returns the part of a key that precedes the number of a request in its scope.
@@ -172,12 +196,13 @@ func (k *Keys) describe(scope Scope, position uint64, body []byte) firstRequest 
 	return request
 }
 
-// match compares a request with the first ones. It is a repeat, with the returned number, if an earlier attempt has
+// match compares a request with the first ones. It is a repeat of the one with the returned index if an earlier attempt has
 // sent the same content at the same place. The exception is content that loops, and all that follows in a scope once
 // the code has moved on.
-func (k *Keys) match(request firstRequest, count *requestCount) (number uint64, guessed guess) {
+func (k *Keys) match(request firstRequest, count *requestCount) (index int, guessed guess) {
+	index = -1
 	if k.resumed == nil {
-		return 0, guessNone
+		return index, guessNone
 	}
 
 	// The loop visits all entries, because it also notes which contents loop.
@@ -186,7 +211,7 @@ func (k *Keys) match(request firstRequest, count *requestCount) (number uint64, 
 		equal := first.content == request.content
 		if first.inherited && first.place == request.place {
 			count.movedOn = count.movedOn || first.loops || !equal
-			number = first.number
+			index = i
 		}
 		if equal && first.inherited && request.place != 0 {
 			guessed = guessNew
@@ -199,10 +224,10 @@ func (k *Keys) match(request firstRequest, count *requestCount) (number uint64, 
 		first.loops = first.loops || (equal && first.sentAt < request.sentAt)
 	}
 
-	if number > 0 && !count.movedOn {
-		return number, guessRepeat
+	if index >= 0 && !count.movedOn {
+		return index, guessRepeat
 	}
-	return 0, guessed
+	return -1, guessed
 }
 
 // noteRepeat lets all counts begin anew after the last repeat that match can recognise.
@@ -253,10 +278,15 @@ func (k *Keys) warn(ctx context.Context, scope Scope, guessed guess) {
 	if guessed == guessNone || slices.Contains(k.resumed.warned, guessed) {
 		return
 	}
+	logger := program.Logger
+	if k.Logger != nil {
+		logger = k.Logger
+	}
+
 	k.resumed.warned = append(k.resumed.warned, guessed)
-	k.Logger(ctx).WarnContext(ctx, "a request after HeartbeatDetail equals one of an earlier attempt: "+
+	logger(ctx).WarnContext(ctx, "a request after HeartbeatDetail equals one of an earlier attempt: "+
 		"give it an IdempotencyKey made from AttemptFrom(ctx).ID, or send it before HeartbeatDetail if every attempt does",
-		"activity", k.Activity, "kind", scope[0], "key", scope[1], "handler", scope[2], "treated_as", string(guessed))
+		"activity", k.Activity, "kind", strings.TrimPrefix(scope[0], dialledPrefix), "key", scope[1], "handler", scope[2], "treated_as", string(guessed))
 }
 
 // Resume continues with the counts in the detail of an earlier attempt. Only its first call has an effect.
@@ -279,7 +309,8 @@ func (k *Keys) Resume(detail msg.Payload) {
 	}
 	for numbers := range slices.Chunk(decodeNumbers(first, 4), 4) {
 		k.resumed.first = append(k.resumed.first, firstRequest{
-			place: numbers[0], content: numbers[1], number: numbers[2], loops: numbers[3] == 1, ended: true, inherited: true,
+			place: numbers[0], content: numbers[1], number: numbers[2], ended: true, inherited: true,
+			loops: numbers[3] == savedLoops, refused: numbers[3] == savedRefused,
 		})
 	}
 }
@@ -328,12 +359,14 @@ func (k *Keys) encode() string {
 
 func (r *resumption) encode() (b []byte) {
 	for _, first := range r.first {
-		var loops uint64
+		var state uint64
 		if first.loops {
-			loops = 1
+			state = savedLoops
+		} else if first.refused {
+			state = savedRefused
 		}
 		if first.ended {
-			b = appendNumbers(b, first.place, first.content, first.number, loops)
+			b = appendNumbers(b, first.place, first.content, first.number, state)
 		}
 	}
 	return b

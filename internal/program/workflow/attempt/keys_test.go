@@ -17,7 +17,7 @@ import (
 func request(keys *attempt.Keys, target int) string {
 	keys.Logger = func(context.Context) *slog.Logger { return slog.New(slog.DiscardHandler) }
 	suffix, end := keys.Begin(context.Background(), attempt.Scope{"kind", fmt.Sprint(target), "add"}, 1, nil)
-	end()
+	end(false)
 	return suffix
 }
 
@@ -49,9 +49,12 @@ func TestResumedAttemptRepeatsOnlyTheKeysAfterTheHeartbeat(t *testing.T) {
 	}
 }
 
+// lostEffects is the result of runAttempts if an attempt notices that it has lost a request.
+const lostEffects = -1
+
 // runAttempts runs the attempts of a script, which blanks separate. It returns the number of requests that take effect,
 // and the log. A letter is a request with that body, and capitals have a second target. "?" reads the detail, "." is a
-// heartbeat with a new detail, "=" is one with the last detail, and "/" makes a new client.
+// heartbeat with a new detail, "=" is one with the last detail, and "/" makes a new client. The request "!" is refused.
 func runAttempts(t *testing.T, script string) (effects int, log string) {
 	t.Helper()
 	var lines strings.Builder
@@ -75,7 +78,10 @@ func runAttempts(t *testing.T, script string) (effects int, log string) {
 			default:
 				position++
 				suffix, end := keys.Begin(t.Context(), attempt.Scope{"kind", fmt.Sprint(unicode.IsUpper(call)), "add"}, position, []byte(string(call)))
-				end()
+				if keys.HasLostRequest() {
+					return lostEffects, lines.String()
+				}
+				end(call == '!')
 				if body, used := bodies[suffix]; used && body != call {
 					t.Errorf("%s: %c has the key of %c", script, call, body)
 				}
@@ -130,9 +136,15 @@ func TestResumedAttemptTellsRepeatsFromNewRequests(t *testing.T) {
 		{"a loop in which a request returns", "?a.b.c. ?d.b.", 5, fresh},
 		{"a loop that returns to a target", "?a.A. ?A.", 3, fresh},
 
-		// These are the same calls as those of a setup, so the loop loses requests.
-		{"equal requests, resumed after the first round", "?a. ?a.a.", 2, repeat},
-		{"equal requests, resumed after a first batch of two", "?aa. ?aa.", 2, repeat},
+		{"a refused request that later rounds equal", "?!. ?!.!.", 2, repeat},
+
+		// A loop that has looked like a setup is noticed at its next round.
+		{"equal requests, resumed after the first round", "?a. ?a.a.", lostEffects, repeat},
+		{"equal requests, resumed after a first batch of two", "?aa. ?aa.a", lostEffects, repeat},
+		{"a third equal request in a batch", "?aa. ?aaa", lostEffects, repeat},
+
+		// These are the same calls as those of a setup.
+		{"a loop that ends with its second batch", "?aa. ?aa.", 2, repeat},
 	} {
 		effects, log := runAttempts(t, c.script)
 		if effects != c.effects {

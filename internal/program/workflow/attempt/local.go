@@ -42,6 +42,7 @@ type Result struct {
 // inline is the part of an attempt that only a local step has.
 type inline struct {
 	cancel context.CancelFunc
+	single bool         // the step has no retries
 	waited atomic.Int64 // see Result; the code may use other goroutines
 }
 
@@ -53,12 +54,12 @@ func (r Runner) Inline(turn context.Context, name string, attempt Attempt, input
 	end := timer.Now().Add(o.localLimit())
 	ctx, cancel := timer.WithDeadline(turn, end)
 	defer cancel()
-	attempt.inline = &inline{cancel: cancel}
 
 	policy := o.retry()
 	if o.Retry == nil {
 		policy.Attempts = 1
 	}
+	attempt.inline = &inline{cancel: cancel, single: policy.Attempts == 1}
 
 	for n := uint32(1); ; n++ {
 		attempt.Number = int(n)
@@ -139,5 +140,6 @@ func (r Runner) localAttempt(ctx context.Context, name string, attempt Attempt, 
 		ctx, end = observe(ctx, name, attempt.task.Step, uint32(attempt.Number))
 		defer func() { end(v.Err) }()
 	}
-	return r.attempt(&attemptContext{Context: ctx, attempt: attempt, keys: Keys{Activity: name, Warned: r.Warned}}, name, attempt.target, input, code)
+	own := &attemptContext{Context: ctx, attempt: attempt, keys: Keys{Activity: name, Warned: r.Warned}, single: attempt.inline.single}
+	return r.attempt(own, name, attempt.target, input, code)
 }

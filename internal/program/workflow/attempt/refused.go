@@ -1,58 +1,69 @@
 package attempt
 
 import (
-	"context"
 	"slices"
-	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file warns of an attempt that repeats a refused request by itself. The refusal has used up a number and left its
-// key free. A later attempt may succeed with that key, and so have the effect a second time. Giving the repeat the
-// refused key would break an activity that skips a refused item, and whose next item is equal.
+// This file remembers the refusals of requests with automatic keys. See docs/adr/0240.
 
-// refusedMax bounds the refusals that an attempt remembers, to 2 KiB.
+// refusedMax bounds the refusals that an attempt remembers. Code that is refused more often has passed over most of them.
 const refusedMax = 256
 
-// refusedActivity is the key of the warning in Keys.Warned.
-type refusedActivity string
+// refusal is the error of a request whose key has no stored answer.
+type refusal struct {
+	request uint64 // a hash of the server, the scope and the body
+	err     *msg.Error
+}
 
-// NoteRefusal remembers a request with an automatic key, whose error is not stored under that key.
-func (k *Keys) NoteRefusal(scope Scope, body []byte) {
-	content := contentOf(scope, body)
-
+func (k *Keys) noteRefusal(r refusal) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 
 	// The first refusals stay for code that repeats a batch in its order, and the latest for code that repeats at once.
-	k.refused = append(k.refused[:min(len(k.refused), refusedMax-1)], content)
+	k.refused = append(k.refused[:min(len(k.refused), refusedMax-1)], r)
 }
 
-// HasRefusals reports whether the attempt has called NoteRefusal.
-func (k *Keys) HasRefusals() bool {
+// refusalOf returns the error that a request has got earlier in the attempt, or nil. Most attempts have no refusal, and
+// need no hash.
+func (k *Keys) refusalOf(request func() uint64) *msg.Error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return len(k.refused) > 0
+	if len(k.refused) == 0 {
+		return nil
+	}
+
+	hash := request()
+	if n := slices.IndexFunc(k.refused, func(r refusal) bool { return r.request == hash }); n >= 0 {
+		return k.refused[n].err
+	}
+	return nil
 }
 
-// WarnIfRefused logs a request that equals one of NoteRefusal, once for each activity.
-func (k *Keys) WarnIfRefused(ctx context.Context, scope Scope, body []byte) {
-	content := contentOf(scope, body)
+// StoredRefusal is a cause of an error that is stored under an automatic key.
+type StoredRefusal struct {
+	keys    *Keys
+	resumed bool // the request has followed the reading of the detail
+	details int  // resumption.details at that time
+}
 
+func (k *Keys) newStoredRefusal() *StoredRefusal {
 	k.mu.Lock()
-	isRepeat := slices.Contains(k.refused, content)
-	k.mu.Unlock()
-	if !isRepeat || k.Warned == nil {
-		return
+	defer k.mu.Unlock()
+	if k.resumed == nil {
+		return &StoredRefusal{keys: k}
 	}
-
-	if _, known := k.Warned.LoadOrStore(refusedActivity(strings.Clone(k.Activity)), true); !known {
-		k.Logger(ctx).WarnContext(ctx, "an activity has repeated a request that was refused for now, so another attempt can repeat its effect: "+
-			"return the error, or pass an IdempotencyKey made from AttemptFrom(ctx).ID and the item's place",
-			"activity", k.Activity, "kind", strings.Clone(scope[0]), "key", strings.Clone(scope[1]), "handler", strings.Clone(scope[2]))
-	}
+	return &StoredRefusal{keys: k, resumed: true, details: k.resumed.details}
 }
 
-// HasMade reports whether the end of a key is one that Begin returns for a scope.
-func (k *Keys) HasMade(scope Scope, suffix string) bool {
-	return strings.HasPrefix(suffix, prefixOf(hashOf(scope[:]...))) || strings.HasPrefix(suffix, prefixOf(sharedScope))
+// Error implements error.
+func (*StoredRefusal) Error() string { return "the answer is stored under a key of the activity" }
+
+// ComesAgain reports whether the next attempt would get the same error. One that resumes from a later heartbeat
+// does not repeat the request.
+func (s *StoredRefusal) ComesAgain() bool {
+	s.keys.mu.Lock()
+	defer s.keys.mu.Unlock()
+	return !s.resumed || s.keys.resumed.details == s.details
 }

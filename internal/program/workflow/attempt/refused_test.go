@@ -1,29 +1,24 @@
 package attempt
 
 import (
-	"context"
-	"log/slog"
-	"strconv"
-	"strings"
-	"sync"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 func TestAttemptKeepsItsFirstRefusalsAndTheLatest(t *testing.T) {
 	const count = 4 * refusedMax
-	for repeated, want := range map[int]int{0: 1, refusedMax - 2: 1, refusedMax: 0, count - 1: 1} {
-		var log strings.Builder
-		logger := slog.New(slog.NewTextHandler(&log, nil))
-		keys := Keys{Activity: "import", Logger: func(context.Context) *slog.Logger { return logger }, Warned: new(sync.Map)}
-		scope := Scope{"ledger", "main", "enter"}
-		for n := range count {
-			keys.NoteRefusal(scope, []byte(strconv.Itoa(n)))
-		}
+	var keys Keys
+	for n := range uint64(count) {
+		keys.noteRefusal(refusal{request: n, err: msg.Overloaded()})
+	}
 
-		keys.WarnIfRefused(t.Context(), scope, []byte(strconv.Itoa(repeated)))
-
-		if got := strings.Count(log.String(), "\n"); got != want || len(keys.refused) != refusedMax {
-			t.Errorf("request %d: got %d warnings and %d hashes, want %d and %d", repeated, got, len(keys.refused), want, refusedMax)
+	for repeated, want := range map[uint64]bool{0: true, refusedMax - 2: true, refusedMax: false, count - 1: true} {
+		if got := keys.refusalOf(func() uint64 { return repeated }) != nil; got != want {
+			t.Errorf("request %d: got refused %t, want %t", repeated, got, want)
 		}
+	}
+	if len(keys.refused) != refusedMax {
+		t.Errorf("got %d refusals, want %d", len(keys.refused), refusedMax)
 	}
 }

@@ -1,0 +1,170 @@
+//go:build integration
+
+package embedding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// Goal: the request of an activity takes effect once, with any client. Method: an entity counts its debits, and the activity fails after them.
+
+var errPartnerDown = errors.New("the partner is down")
+
+var showsDebits = debits.Handle(func(ctx *holdfast.ReadContext[int], _ string) (int, error) { return ctx.State, nil })
+
+var countsDebits = holdfast.Parts{
+	debit.Handle(func(ctx *holdfast.UpdateContext[int], _ string) (int, error) {
+		ctx.State++
+		return ctx.State, nil
+	}),
+	showsDebits,
+}
+
+func doing(code func(context.Context) error, options ...holdfast.ActivityOption) holdfast.Part {
+	return holdfast.Parts{callsWork, work.Handle(func(ctx context.Context, _ string) (string, error) { return "", code(ctx) }, options...)}
+}
+
+// crash cuts the power of the server, and starts it again.
+func (r *rig) crash(app *holdfast.App, stop func() error, options ...server.Option) {
+	r.store.Crash()
+	synctest.Wait()
+	r.t.Log("the crashed server:", stop())
+	r.start(app, options...)
+}
+
+// dial returns a client that reaches a handler over HTTP, without a socket.
+func dial(t *testing.T, address string, handler http.Handler) *holdfast.Client {
+	port := new(livetest.Port)
+	port.Open(handler)
+	t.Cleanup(port.Close)
+	return holdfast.Dial(address, client.WithHTTPClient(port.Client()))
+}
+
+func TestOwnClientDebitsOnceThroughACrash(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		payments := newRig(t).start(holdfast.NewApp("payments", countsDebits))
+		dialled := dial(t, "localhost", payments.Handler())
+		app := appOf(doing(func(ctx context.Context) error {
+			_, err := debit.Call(dialled.With(ctx), "w", "")
+			time.Sleep(time.Minute)
+			return err
+		}))
+		stop := livetest.Serve(t, r.prepare(app, impatiently).Server)
+		must(job.Submit(r.c, "j", ""))
+		time.Sleep(time.Second)
+
+		r.crash(app, stop)
+
+		must(job.Result(r.c, "j"))
+		equal(t, must(debits.Call(payments.c, "w", "")), 1)
+	})
+}
+
+func TestOwnClientMovesNoKeyOfClientFrom(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		r.start(appOf(countsDebits, doing(func(ctx context.Context) error {
+			if holdfast.AttemptFrom(ctx).Number == 1 {
+				return errors.Join(errorOf(debit.Call(holdfast.ClientFrom(ctx), "w", "from")), errPartnerDown)
+			}
+			return errors.Join(errorOf(debit.Call(r.Client().With(ctx), "w", "own")), errorOf(debit.Call(holdfast.ClientFrom(ctx), "w", "from")))
+		})))
+
+		must(job.Call(r.c, "j", ""))
+
+		equal(t, must(debits.Call(r.c, "w", "")), 2)
+	})
+}
+
+func TestOwnClientStartsAFailedRunAgainInEachAttempt(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		mended := time.Now().Add(time.Minute)
+		r.start(appOf(doing(func(ctx context.Context) error {
+			return errorOf(child.Call(r.Client().With(ctx), "c", "", holdfast.OnConflict(holdfast.RenewIfFailed)))
+		}), child.Handle(func(ctx flow, _ string) (string, error) {
+			if ctx.Now().Before(mended) {
+				return "", errTooFast
+			}
+			return "", nil
+		})))
+
+		is(t, errorOf(job.Call(r.c, "j", "")), nil)
+	})
+}
+
+func TestRefusalOfOneServerDoesNotStopTheRequestToAnother(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		busy := newRig(t).start(holdfast.NewApp("east", showsDebits,
+			debit.Handle(func(*holdfast.UpdateContext[int], string) (int, error) { return 0, later(errTooFast) })))
+		free := newRig(t).start(holdfast.NewApp("west", countsDebits))
+		east, west := dial(t, "localhost:1", busy.Handler()), dial(t, "localhost:2", free.Handler())
+		r.start(appOf(doing(func(ctx context.Context) error {
+			is(t, errorOf(debit.Call(east.With(ctx), "w", "")), errTooFast)
+			return errorOf(debit.Call(west.With(ctx), "w", ""))
+		}, holdfast.Retry{Attempts: 2})))
+
+		is(t, errorOf(job.Call(r.c, "j", "")), nil)
+	})
+}
+
+func TestCancelledCallHidesNoOtherError(t *testing.T) {
+	for name, c := range map[string]struct {
+		other error
+		want  int32
+	}{
+		"a transient error": {errPartnerDown, 3},
+		"a declared outage": {holdfast.ErrUnavailable, 3},
+		"a final error":     {errNoFunds, 1},
+		"no other error":    {nil, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, r *rig) {
+				var attempts atomic.Int32
+				r.start(appOf(child.Handle(func(ctx flow, _ string) (string, error) { return "", ctx.Sleep(time.Hour) }), doing(func(ctx context.Context) error {
+					attempts.Add(1)
+					group, cancel := context.WithCancel(ctx)
+					defer time.AfterFunc(time.Second, cancel).Stop()
+					_, cancelled := child.Call(holdfast.ClientFrom(group), "c", "")
+					is(t, cancelled, holdfast.ErrCancelled)
+					return errors.Join(cancelled, c.other)
+				}, holdfast.Retry{Attempts: 3})))
+
+				is(t, errorOf(job.Call(r.c, "j", "")), holdfast.ErrCancelled)
+
+				equal(t, attempts.Load(), c.want)
+			})
+		})
+	}
+}
+
+func TestLoopThatHasLostAnEqualRequestFails(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		r.start(appOf(countsDebits, doing(func(ctx context.Context) error {
+			for done, _ := holdfast.HeartbeatDetail[int](ctx); done < 5; done++ {
+				_, _ = debit.Call(holdfast.ClientFrom(ctx), "w", "")
+				_ = holdfast.Heartbeat(ctx, done+1)
+				if done == 0 {
+					return errPartnerDown
+				}
+			}
+			return nil
+		})))
+
+		_, err := job.Call(r.c, "j", "")
+
+		is(t, err, holdfast.ErrUnprocessable)
+		matches(t, fmt.Sprint(err), "has lost a request to debit of wallet.*IdempotencyKey")
+		equal(t, must(debits.Call(r.c, "w", "")), 1)
+	})
+}
