@@ -129,6 +129,7 @@ func (p *Partition) unpark(i *instance) {
 		p.checks.unfit--
 	}
 	i.live.parked, i.live.culprit, i.live.missing, i.live.faults, i.live.retryAt = nil, nil, nil, 0, 0
+	i.live.doubted = false
 }
 
 // giveUpInput consumes an input whose attempts have failed. A message becomes a dead

@@ -153,6 +153,9 @@ func (a activity) hold() {
 // resumeParked unparks an instance for an operator. If a held task has parked it, that task may now begin. Other held
 // tasks stay so, because the operator has not seen them.
 func (q request) resumeParked(i *instance) {
+	if i.live.doubted {
+		q.approveStarts(i)
+	}
 	a := activity{i.live.missing, i, q.p}
 	q.p.unpark(i)
 	if a.task != nil && a.Once == msg.OnceHeld && i.task(a.Name()) == a.task {

@@ -385,6 +385,8 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		g.i.live.faults = 0
 		permits{p, g.i}.askForRun(o.Claim, g.fingerprint)
 		g.free()
+	case g.doubtfulStart(o) != nil:
+		g.parkBefore(g.doubtfulStart(o))
 	case p.bound.refuse(o) != nil:
 		g.handleFault(p.bound.refuse(o).Message, true)
 	case p.checkEvents(o.Sends) != nil:

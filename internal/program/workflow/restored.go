@@ -8,6 +8,7 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 // restoring is the part of a run that concerns restores.
 type restoring struct {
 	tags       map[msg.StepNumber][]byte // of promises, which a restart opens again
+	drawn      map[string]bool           // the beginnings of the ids that strands of Go have generated since the last restore
 	fromBackup bool                      // it began before the last restore
 	hasResult  bool                      // a step has returned a value since then
 	warned     bool
@@ -28,6 +29,29 @@ func (r *run) noteRestored(d *msg.Delivery) {
 			r.restore.hasResult = true
 		}
 	}
+}
+
+// noteID notes a generated id. All strands take their ids from one sequence, in the order in which their results arrive.
+// So the lost server may have given this one to other work.
+func (r *run) noteID(id string) {
+	if r.runtime.restored == 0 || r.now < r.runtime.restored || r.strands.current.result == nil {
+		return
+	}
+	if r.restore.drawn == nil {
+		r.restore.drawn = map[string]bool{}
+	}
+	r.restore.drawn[id[:msg.NamingDigits]] = true
+}
+
+// IsDrawnByStrand reports whether the id of a run contains one that a strand of Go has generated since the last restore.
+func (x *Context) IsDrawnByStrand(id string) bool {
+	drawn := x.run.restore.drawn
+	for n := 0; drawn != nil && n+msg.NamingDigits <= len(id); n++ {
+		if drawn[id[n:n+msg.NamingDigits]] {
+			return true
+		}
+	}
+	return false
 }
 
 // warnOfRepeat warns if a new id does not depend on all that the run has received since the restore. Other work
