@@ -103,7 +103,7 @@ func (c *nodeCollector) addTurns() {
 	c.counterOf(failures, failuresHelp, "reason", "fault", func(s *node.Stats) float64 { return float64(s.Partitions.Faults) })
 	c.counterOf(failures, failuresHelp, "reason", "abandoned", func(s *node.Stats) float64 { return float64(s.Executors.Abandoned) })
 	c.counter("holdfast_dead_letters_total", "Messages that became dead letters.", func(s *node.Stats) float64 { return float64(s.Partitions.DeadLettered) })
-	c.counter("holdfast_unknown_outcomes_total", "Activities with AtMostOnce that have ended with an unknown outcome.", func(s *node.Stats) float64 { return float64(s.Partitions.TasksUnknown) })
+	c.counter("holdfast_unknown_outcomes_total", "Activities with AtMostOnce or one attempt that have ended with an unknown outcome.", func(s *node.Stats) float64 { return float64(s.Partitions.TasksUnknown) })
 	c.counter("holdfast_erasures_total", "Entities and ids of workflows that were erased.", func(s *node.Stats) float64 { return float64(s.Partitions.Erasures) })
 	c.counter("holdfast_unheard_failures_total", "Errors without a waiting caller that are no dead letters, and deleted dead letters.", func(s *node.Stats) float64 { return float64(s.Partitions.Unheard) })
 }

@@ -289,7 +289,7 @@ func uploads(process string, upload func(context.Context) error) *holdfast.App {
 	return holdfast.NewApp("uploads", line.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}), printPage.InQueue(line, nil),
 		printPage.Handle(func(ctx context.Context, _ string) (string, error) {
 			return fmt.Sprint(process, ", attempt ", holdfast.AttemptFrom(ctx).Number), upload(ctx)
-		}, holdfast.Pool("printers"), holdfast.Retry{Attempts: 1}),
+		}, holdfast.Pool("printers"), holdfast.Retry{Never: []*holdfast.Error{holdfast.ErrFailed, holdfast.ErrUnavailable}}),
 		printJob.Handle(func(ctx *holdfast.WorkflowContext, text string) (string, error) { return printPage.Call(ctx, text) }),
 		add.Handle(func(*holdfast.UpdateContext[tally], int64) (int64, error) { return 0, nil }),
 		get.Handle(holdfast.NoInput(func(*holdfast.ReadContext[tally]) (int64, error) { return 0, nil })))

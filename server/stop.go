@@ -93,11 +93,11 @@ func (s *Server) finishUnrepeatable(ctx context.Context, n running) {
 	begun := func() int { return len(n.Work().Attempts(isFirst)) + workers.Unrepeatable() }
 
 	if count := begun(); count > 0 {
-		s.config.Logger.Info("waiting for activities with AtMostOnce", "attempts", count)
+		s.config.Logger.Info("waiting for activities with AtMostOnce or one attempt", "attempts", count)
 	}
 	if left := node.AwaitNone(ctx, n.Failed(), begun); left > 0 {
 		s.gate.overdue.Store(true)
-		s.config.Logger.Warn("activities with AtMostOnce have not finished: their outcomes may become unknown; allow more time with --shutdown-timeout",
+		s.config.Logger.Warn("activities with AtMostOnce or one attempt have not finished: their outcomes may become unknown; allow more time with --shutdown-timeout",
 			"attempts", left)
 	}
 }

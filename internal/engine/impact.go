@@ -17,9 +17,9 @@ func (a activity) withImpact(err *msg.Error) *msg.Error {
 	switch {
 	case err == nil || !endsWithRun(&a.Task):
 		return err
-	case a.mayHaveBegun():
+	case a.mayHaveBegun() && (a.IsAtMostOnce() || err.Has(msg.CodeOutcomeUnknown)):
 		return err.WithImpact(msg.ImpactPossible)
-	case a.Once != 0:
+	case a.IsAtMostOnce():
 		return err.WithImpact(msg.ImpactNone)
 	}
 	return err.AfterAttempts(a.lost || a.mayRunElsewhere() || a.Err.HidesEffect())

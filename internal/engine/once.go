@@ -7,13 +7,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file has the activities that run at most once (docs/adr/0196).
+// This file has the activities that run at most once: those with AtMostOnce (docs/adr/0196), and those whose policy
+// has one attempt (docs/adr/0241).
 //
 // Invariants:
 //
 //  1. A runner gets the consent to begin only with the record that changes msg.OnceReady to msg.OnceBegun.
 //  2. Only that runner can change it back, and only while this partition remembers its consent.
-//  3. No task from a backup gets a consent, and no later one of a run from a backup without an operator.
+//  3. No task with AtMostOnce from a backup gets a consent, and no later one of a run from a backup without an operator.
 
 const (
 	// parkPause is the time between two tries to park the run of a held task, while that has a turn or is parked for another reason.
@@ -24,23 +25,35 @@ const (
 
 const reasonRestored = "the data is from a backup, and the lost server may have got further"
 
-// isFromBackup reports whether the task runs at most once, and is older than the last restore.
-func (a activity) isFromBackup() bool { return a.Once != 0 && a.Asked < a.p.checks.fields.RestoredAt() }
+// guardOneAttempt keeps a new task whose policy has one attempt from beginning again after an interruption.
+func (p *Partition) guardOneAttempt(t *msg.Task) {
+	if t.Retry.Attempts == 1 && t.Once == 0 && p.config.Facts.rules().Defaults() {
+		t.Once, t.OneAttempt = msg.OnceReady, true
+	}
+}
+
+// isFromBackup reports whether the task has AtMostOnce, and is older than the last restore.
+func (a activity) isFromBackup() bool {
+	return a.IsAtMostOnce() && a.Asked < a.p.checks.fields.RestoredAt()
+}
 
 // mayHaveBegun reports whether the task runs at most once, and may have used that up.
 func (a activity) mayHaveBegun() bool { return a.Once > msg.OnceReady || a.isFromBackup() }
 
 // orUnknown returns the error of a task that ends without the result of its function.
 func (a activity) orUnknown(err *msg.Error) *msg.Error {
-	if a.mayHaveBegun() {
-		return a.OutcomeUnknown(err)
+	switch {
+	case !a.mayHaveBegun():
+		return err
+	case a.OneAttempt:
+		return err.With(msg.CodeOutcomeUnknown)
 	}
-	return err
+	return a.OutcomeUnknown(err)
 }
 
 // judgeOnce keeps the error of an attempt that may have had its effect from passing for a known failure.
 func (a activity) judgeOnce(o *msg.TaskOutcome) {
-	if o.Err == nil || !a.mayHaveBegun() {
+	if o.Err == nil || !a.mayHaveBegun() || a.OneAttempt {
 		return
 	}
 
@@ -125,10 +138,10 @@ func (c *checks) isFromBackup(w *msg.Workflow) bool {
 	return w.FromBackup || (w.StartedAt != 0 && w.StartedAt < c.fields.RestoredAt())
 }
 
-// holdAfterRestore holds the new tasks of a run from a backup that run at most once.
+// holdAfterRestore holds the new tasks of a run from a backup that have AtMostOnce.
 func (c *checks) holdAfterRestore(w *msg.Workflow, tasks []msg.Task) {
 	for n := range tasks {
-		if tasks[n].Once != 0 && c.isFromBackup(w) {
+		if tasks[n].IsAtMostOnce() && c.isFromBackup(w) {
 			tasks[n].Once = msg.OnceHeld
 		}
 	}
@@ -167,7 +180,7 @@ func (q request) resumeParked(i *instance) {
 
 // letterMarks returns the marks of the task's dead letter.
 func (t *task) letterMarks() msg.Marks {
-	letter := msg.LetterMarks{AtMostOnce: t.Once != 0, InputFields: t.InputFields}
+	letter := msg.LetterMarks{AtMostOnce: t.IsAtMostOnce(), InputFields: t.InputFields}
 	if t.Claim != nil {
 		letter.Claim = *t.Claim
 	}

@@ -448,6 +448,7 @@ func (p *Partition) addTasks(r *msg.Record, run msg.Index, tasks []msg.Task) {
 	for n := range tasks {
 		t := &tasks[n]
 		t.Run, t.Attempt, t.Asked = run, 1, p.now
+		p.guardOneAttempt(t)
 	}
 	r.Tasks = tasks
 }

@@ -25,6 +25,10 @@ func (t *Task) SetAtMostOnce() {
 	t.Retry = Retry{Attempts: 1}
 }
 
+// IsAtMostOnce reports whether a task has that option. One with OneAttempt never begins twice either, but its own
+// errors and timeouts count as known, and a restore does not hold it.
+func (t *Task) IsAtMostOnce() bool { return t.Once != 0 && !t.OneAttempt }
+
 // OutcomeUnknown returns the error of a task whose function may have run. The reason is a text or an *Error.
 // The result lacks the codes of that error, since CodeDeadlineExceeded tells a workflow that the function has not begun.
 func (t *Task) OutcomeUnknown(reason any) *Error {

@@ -468,6 +468,7 @@ type Task struct {
 	FailedAt    []Time     // of the last attempts; only shown
 	Silent      bool       // the outcome has no receiver
 	Once        Once       // not 0: the function begins at most once
+	OneAttempt  bool       // only its Retry has given it Once, so it is not IsAtMostOnce; it needs ReaderDefaults
 	Handler     string     // of the entity that receives the outcome; empty if a workflow does, or none
 	Claim       *Claim     // each attempt needs a permit; nil means none does
 	Nonce       uint64     // takes the place of Run in the token; 0 in tasks from before ReaderFacts

@@ -312,6 +312,8 @@ func (d *Decoder) Task() (t Task) {
 			t.Once = Once(s.Enum(uint8(OnceBegun)))
 		case 23:
 			t.WorkerKey = s.Uint32()
+		case 24:
+			t.OneAttempt = s.Bool()
 		case 1401:
 			t.StoppedAt = s.Time()
 		case 1470:

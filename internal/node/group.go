@@ -371,7 +371,6 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 		g.startTurns(o.Turns)
 	}
 	if len(o.Tasks) > 0 {
-		g.warnOfInherited(o.Tasks)
 		hold := g.config.Hold
 		g.search.submitTasks(g, hold.Admit(g.workers.Submit(hold.AdmitToWorkers(o.Tasks))))
 	}

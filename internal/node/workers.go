@@ -14,7 +14,7 @@ func (g *group) openWorkers() {
 			g.driver.Command(p, msg.Command{Kind: msg.CommandTask, Task: o})
 		}
 		identity := g.config.Host.Identity()
-		g.workers = hub.Open(remote.Claim{Group: identity.Group, Epoch: uint64(g.epoch)}, g.now, done, g.heartbeat, g.warnOfOneAttempt, identity)
+		g.workers = hub.Open(remote.Claim{Group: identity.Group, Epoch: uint64(g.epoch)}, g.now, done, g.heartbeat, identity)
 	}
 }
 

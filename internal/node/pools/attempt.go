@@ -197,9 +197,6 @@ func (a *attempt) again(began bool, ago time.Duration) {
 		return
 	}
 
-	if began && !a.silent && a.group.Repeated != nil {
-		a.group.Repeated(a.run)
-	}
 	if a.silent || (a.run.Ticket != nil && (began || a.run.Inherited)) {
 		a.end(began, ago)
 		return
@@ -226,7 +223,7 @@ func (a *attempt) lose(worker string) {
 		a.end(true, 0)
 		return
 	}
-	if a.run.Task.Once != 0 {
+	if a.run.Task.IsAtMostOnce() {
 		a.endWith(a.run.Task.OutcomeUnknown("its worker "+worker+" was lost"), true, 0)
 		return
 	}
@@ -242,6 +239,9 @@ func (a *attempt) lose(worker string) {
 		o.Err.Detail = fmt.Appendf(nil, "%s%d}", lossesPrefix, losses)
 	} else {
 		o.Err = msg.Errorf(msg.CodeQuarantined, "activity %s was given up: its worker ended in each of %d attempts", a.line.Name, losses)
+	}
+	if a.run.Task.OneAttempt {
+		o.Err = o.Err.With(msg.CodeOutcomeUnknown)
 	}
 
 	o.Use = a.use(true, true, 0)
@@ -278,7 +278,7 @@ func (a *attempt) task() *Task {
 	}
 
 	t.Repeatable = t.Task.Once == 0
-	t.Task.Once = 0 // the owner has the consent
+	t.Task.Once, t.Task.OneAttempt = 0, false // the owner has the consent
 	if t.Task.Nonce != 0 {
 		t.RealRun, t.Task.Run = t.Task.Run, msg.Index(t.Task.Nonce)
 	}

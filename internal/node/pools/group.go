@@ -19,8 +19,6 @@ type GroupConfig struct {
 	remote.Claim
 	Groups          int // of the cluster, or 1
 	Done, Heartbeat func(msg.Partition, *msg.TaskOutcome)
-	// Repeated reports an attempt that runs again, although a worker may have begun it. It may be nil.
-	Repeated func(*msg.TaskRun)
 	// Waiter returns the waiter of an outcome or a consent. Its answer calls durable in a step of the table.
 	Waiter func(durable func(msg.Reply)) msg.Waiter
 	// Place returns the partition of an instance. It reports false unless that is certainly one of the group.

@@ -65,9 +65,12 @@ func (t *Table) BeginStop() {
 	}
 }
 
-// Unrepeatable returns the number of attempts that run at most once, may have begun, and have no outcome yet. It follows BeginStop.
+// Unrepeatable returns the number of attempts that have AtMostOnce, may have begun, and have no outcome yet. It follows
+// BeginStop. Those with msg.Task.OneAttempt do not count, because one that reserves its worker never ends by itself.
 func (t *Table) Unrepeatable() int {
-	t.unrepeatable = slices.DeleteFunc(t.unrepeatable, func(a *attempt) bool { return a.silent || a.group.closed || !a.isUsedUp() })
+	t.unrepeatable = slices.DeleteFunc(t.unrepeatable, func(a *attempt) bool {
+		return a.silent || a.group.closed || !a.isUsedUp() || a.run.Task.OneAttempt
+	})
 	return len(t.unrepeatable)
 }
 

@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast"
 )
 
-var oneAttempt = holdfast.Retry{Attempts: 1}
+// failsFast shows an attempt that counts as failed, and lets an interrupted one run again.
+var failsFast = holdfast.Retry{Never: []*holdfast.Error{holdfast.ErrFailed, holdfast.ErrDeadline, holdfast.ErrUnavailable, holdfast.ErrCancelled}}
 
 func TestDrainHoldsRunsAndServesTheRest(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) {
@@ -26,7 +27,7 @@ func TestDrainHoldsRunsAndServesTheRest(t *testing.T) {
 			attempts.Add(1)
 			time.Sleep(10 * time.Second)
 			return in, ctx.Err()
-		}, holdfast.Concurrency(1), oneAttempt))
+		}, holdfast.Concurrency(1), failsFast))
 		r.start(app)
 		must(job.Call(r.c, "ended", "ended"))
 		waits := make(chan error)
@@ -77,7 +78,7 @@ func TestDrainAdmitsQueuedRunsAndCreatesEntities(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			return in, nil
 		}
-		app := appOf(showsTenant, callsWork, load.Handle(slow), work.Handle(slow, oneAttempt, holdfast.Concurrency(1)),
+		app := appOf(showsTenant, callsWork, load.Handle(slow), work.Handle(slow, failsFast, holdfast.Concurrency(1)),
 			boxes.Options(holdfast.EntityOptions[string]{OnCreate: func(ctx *holdfast.InitContext) (string, error) { return load.Call(ctx, "") }}),
 			runs.Options(holdfast.QueueOptions{}), job.InQueue(runs, ticket),
 			attempts.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 2}}), work.InQueue(attempts, ticket))
@@ -102,7 +103,7 @@ func TestOwnClientEndsAtOnceAndFailsNoRun(t *testing.T) {
 	for _, name := range []string{"stop", "stop local", "stop detached", "stop local detached", "drain", "drain local", "drain detached", "drain local detached"} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, r *rig) {
-				options := []holdfast.ActivityOption{oneAttempt}
+				options := []holdfast.ActivityOption{failsFast}
 				if strings.Contains(name, "local") {
 					options = append(options, holdfast.Local())
 				}
@@ -134,7 +135,7 @@ func TestOwnClientEndsAtOnceAndFailsNoRun(t *testing.T) {
 }
 
 func TestFailureWithoutARefusalCountsDuringADrain(t *testing.T) {
-	for _, options := range [][]holdfast.ActivityOption{{oneAttempt}, {oneAttempt, holdfast.Local()}} {
+	for _, options := range [][]holdfast.ActivityOption{{failsFast}, {failsFast, holdfast.Local()}} {
 		inBubble(t, func(t *testing.T, r *rig) {
 			calls := 0
 			app := appOf(callsWork, work.Handle(func(context.Context, string) (string, error) {

@@ -72,7 +72,7 @@ func TestTimedOutAttemptKeepsItsLastLinesUntilItsErasure(t *testing.T) {
 			holdfast.LogFrom(ctx).Warn(strings.Repeat("é", 5000))
 			<-ctx.Done()
 			return "", ctx.Err()
-		}, oneAttempt, holdfast.Timeout(time.Second)))
+		}, failsFast, holdfast.Timeout(time.Second)))
 		is(t, errorOf(job.Call(r.start(app).c, "1", "", tenant("acme"))), holdfast.ErrDeadline)
 		r.stop()
 		r.start(app)

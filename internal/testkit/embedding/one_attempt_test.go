@@ -18,8 +18,10 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
-// Goal: an activity with one attempt does not run twice in silence, and no other activity gets that warning. Method: the
-// first execution waits until its server or worker ends, and the next one returns.
+// Goal: an activity with one attempt does not run twice, and local code with one attempt does not do so in silence.
+// Method: the first execution waits until its server or worker ends, and the next one returns.
+
+var oneAttempt = holdfast.Retry{Attempts: 1}
 
 const oneAttemptWarning = "with one attempt may be running again"
 
@@ -44,65 +46,8 @@ func (s *stalling) awaitBegun(t *testing.T, n int32) {
 
 func impatiently(c *server.Config) { c.ShutdownTimeout = time.Second }
 
-func TestRestartWarnsOnceOfAnActivityWithOneAttempt(t *testing.T) {
-	line := holdfast.NewQueue("line")
-	sendsWork := job.Handle(func(ctx flow, in string) (string, error) {
-		work.Send(ctx, in)
-		return in, nil
-	})
-	type options = []holdfast.ActivityOption
-
-	for name, c := range map[string]struct {
-		bound      options
-		parts      []holdfast.Part
-		executions int32
-		warnings   int
-	}{
-		"at the binding": {options{oneAttempt}, []holdfast.Part{callsWork}, 4, 1},
-		"at the call":    {nil, []holdfast.Part{callsWorkWith(oneAttempt)}, 4, 1},
-		"sent":           {options{oneAttempt}, []holdfast.Part{sendsWork}, 4, 1},
-		"in a queue": {options{oneAttempt}, []holdfast.Part{callsWork, line.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 2}}),
-			work.InQueue(line, func(string) holdfast.Ticket { return holdfast.Ticket{} })}, 4, 1},
-
-		"the default":      {nil, []holdfast.Part{callsWork}, 4, 0},
-		"more at the call": {options{oneAttempt}, []holdfast.Part{callsWorkWith(holdfast.Retry{Attempts: 2})}, 4, 0},
-		"at most once":     {options{holdfast.AtMostOnce()}, []holdfast.Part{callsWork}, 2, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T, r *rig) {
-				s := stalling{stalls: 2}
-				app := func() *holdfast.App { return appOf(holdfast.Parts(c.parts), work.Handle(s.run, c.bound...)) }
-				r.start(app(), impatiently).submitEach("a", "b")
-				s.awaitBegun(t, 2)
-				r.stop()
-				lacks(t, r.log.String(), oneAttemptWarning)
-
-				r.start(app())
-				time.Sleep(time.Minute)
-
-				equal(t, s.begun.Load(), c.executions)
-				equal(t, strings.Count(r.log.String(), oneAttemptWarning), c.warnings)
-				if c.warnings > 0 {
-					matches(t, r.log.String(), oneAttemptWarning+".*replace its Retry by AtMostOnce.* activity=work ")
-				}
-			})
-		})
-	}
-}
-
-func TestOneAttemptThatHasEndedGetsNoWarning(t *testing.T) {
-	inBubble(t, func(t *testing.T, r *rig) {
-		app := func() *holdfast.App { return appOf(callsWork, work.Handle(new(stalling).run, oneAttempt)) }
-		must(job.Call(r.start(app()).c, "before", ""))
-		r.stop()
-		must(job.Call(r.start(app()).c, "after", ""))
-
-		lacks(t, r.log.String(), oneAttemptWarning)
-	})
-}
-
-func TestStopOfAWorkerWarnsOfAnActivityWithOneAttempt(t *testing.T) {
-	for attempts, warnings := range map[int]int{1: 1, 2: 0} {
+func TestStopOfAWorkerRepeatsNoActivityWithOneAttempt(t *testing.T) {
+	for attempts, want := range map[int]string{1: "outcome_unknown", 2: "done"} {
 		s := stalling{stalls: 1}
 		app := appOf(callsWork, work.Handle(s.run, holdfast.Pool("p"), holdfast.Retry{Attempts: attempts}))
 		r := newRig(t).start(app, onLoopback)
@@ -111,51 +56,33 @@ func TestStopOfAWorkerWarnsOfAnActivityWithOneAttempt(t *testing.T) {
 		go func() {
 			ended <- server.Work(ctx, server.WorkConfig{App: app, Pool: "p", Server: r.Addr(), ShutdownTimeout: time.Millisecond})
 		}()
-		must(job.Submit(r.c, "a", ""))
+		must(job.Submit(r.c, "a", "done"))
 		s.awaitBegun(t, 1)
 
 		stopWorker()
 		is(t, <-ended, nil)
 		stopNext := r.startWorker(app)
-		must(job.Result(r.c, "a"))
+		equal(t, codeOf(job.Result(r.c, "a")), want)
 		stopNext()
 
-		equal(t, s.begun.Load(), 2)
-		equal(t, strings.Count(r.log.String(), oneAttemptWarning), warnings)
+		equal(t, int(s.begun.Load()), attempts)
 	}
 }
 
-func TestNextReplicaWarnsOfAnActivityWithOneAttempt(t *testing.T) {
-	fulltest.Drill(t)
-	s := stalling{stalls: 1}
-	ranOn := make(chan *rig, 16)
-	replicas := startReplicas(t, func(r *rig) *holdfast.App {
-		return appOf(callsWork, work.Handle(func(ctx context.Context, in string) (string, error) {
-			ranOn <- r
-			return s.run(ctx, in)
-		}, oneAttempt))
-	})
-	must(job.Submit(replicas[0].c, "a", ""))
-
-	(<-ranOn).stop()
-
-	matches(t, (<-ranOn).log.String(), oneAttemptWarning+".* activity=work ")
-}
-
-func TestNextNodeWarnsOfAnActivityWithOneAttempt(t *testing.T) {
+func TestNextNodeRepeatsNoActivityWithOneAttempt(t *testing.T) {
 	fulltest.Drill(t)
 	s := stalling{stalls: 1}
 	app := func() *holdfast.App { return appOf(callsWork, work.Handle(s.run, oneAttempt)) }
 	inCluster := inNewCluster(t)
-	first := newRig(t).start(app(), inCluster)
+	first := newRig(t).start(app(), inCluster, impatiently)
 	must(job.Submit(first.c, "a", ""))
 	s.awaitBegun(t, 1)
 	second := newRig(t).start(app(), inCluster)
 
 	first.stop()
-	must(job.Result(second.c, "a"))
 
-	equal(t, strings.Count(second.log.String(), oneAttemptWarning), 1)
+	is(t, errorOf(job.Result(second.c, "a")), holdfast.ErrOutcomeUnknown)
+	equal(t, s.begun.Load(), 1)
 }
 
 // mortalVariable makes a process a server or worker of mortalApp. If it is "stall", the work of that app does not end.
@@ -216,9 +143,9 @@ func (m *mortal) await(t *testing.T, text string) {
 	}
 }
 
-func TestKillWarnsOfWorkWithOneAttempt(t *testing.T) {
+func TestKillRepeatsOnlyLocalWorkWithOneAttempt(t *testing.T) {
 	fulltest.Drill(t)
-	for way, warnings := range map[string]int{"activity": 1, "local": 1, "step": 1, "plain step": 0} {
+	for way, warnings := range map[string]int{"activity": 0, "local": 1, "step": 1, "plain step": 0} {
 		t.Run(way, func(t *testing.T) {
 			address := livetest.FreeAddress(t)
 			serve := []string{"serve", "--listen", address, "--data", t.TempDir()}
@@ -231,6 +158,11 @@ func TestKillWarnsOfWorkWithOneAttempt(t *testing.T) {
 
 			first.kill()
 			second := startMortal(t, "return", serve...)
+			if way == "activity" {
+				is(t, errorOf(job.Result(c, "a")), holdfast.ErrOutcomeUnknown)
+				lacks(t, second.output.String(), "the work has begun")
+				return
+			}
 			second.await(t, "the work has begun") // The warning precedes this line.
 
 			equal(t, codeOf(job.Result(c, "a")), "done")

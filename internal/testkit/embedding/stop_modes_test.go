@@ -81,7 +81,7 @@ func TestStoppingWorkerHandsALongAttemptOnAtItsHeartbeat(t *testing.T) {
 		}
 		ended <- at
 		return strconv.Itoa(at), nil
-	}, holdfast.Pool("p"), oneAttempt))
+	}, holdfast.Pool("p"), failsFast))
 	r := newRig(t).start(app, onLoopback)
 	must(job.Submit(r.c, "a", ""))
 	// The first worker cancels the young attempt at its timeout. The others would keep the test for an hour.

@@ -102,7 +102,7 @@ func TestStopServesThePaymentOfANewEntity(t *testing.T) {
 }
 
 func TestStopServesEntitiesAndStartsWhileItWaits(t *testing.T) {
-	for _, options := range [][]holdfast.ActivityOption{{oneAttempt}, {oneAttempt, holdfast.Local(), holdfast.Timeout(time.Minute)}} {
+	for _, options := range [][]holdfast.ActivityOption{{failsFast}, {failsFast, holdfast.Local(), holdfast.Timeout(time.Minute)}} {
 		inBubble(t, func(t *testing.T, r *rig) {
 			var calls livetest.Buffer
 			app := appOf(appends, callsWork, work.Handle(func(ctx context.Context, in string) (string, error) {
@@ -170,7 +170,7 @@ func TestStopEndsTheWaitsOfItsAttemptsAndUsesNoRetry(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, r *rig) {
 				waits := func(ctx context.Context, _ string) (string, error) { return c.wait(holdfast.ClientFrom(ctx)) }
-				app := appOf(appends, locksBox, callsWork, work.Handle(waits, oneAttempt))
+				app := appOf(appends, locksBox, callsWork, work.Handle(waits, failsFast))
 				must(child.Submit(r.start(app).c, "holder", "locked"))
 				synctest.Wait()
 				r.submitEach("a")
@@ -212,7 +212,7 @@ func TestRefusedWaitOverHTTPRepeatsNoFailedAttempt(t *testing.T) {
 			calls.Add(1)
 			time.Sleep(time.Second)
 			return "", errors.New("the card is declined")
-		}, oneAttempt))
+		}, failsFast))
 		r.start(app).submitEach("a")
 		seconds := r.beginStop()
 		matches(t, r.send("GET /v1/workflows/job/a?wait=1m", ""), "^503")
@@ -249,9 +249,9 @@ func TestStopCancelsOnlyALongAttemptThatResumes(t *testing.T) {
 		age        int // in seconds; ten more are needed
 		seconds    int
 	}{
-		"old":          {false, oneAttempt, 30, 0},
-		"young":        {false, oneAttempt, 5, 10},
-		"starts over":  {true, oneAttempt, 30, 10},
+		"old":          {false, failsFast, 30, 0},
+		"young":        {false, failsFast, 5, 10},
+		"starts over":  {true, failsFast, 30, 10},
 		"at most once": {false, holdfast.AtMostOnce(), 30, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -307,7 +307,7 @@ func TestHeartbeatAtTheEndOfTheTimeoutIsStored(t *testing.T) {
 			}
 			<-ctx.Done()
 			return "", holdfast.Heartbeat(ctx, "saved")
-		}, oneAttempt, holdfast.Timeout(time.Hour)))
+		}, failsFast, holdfast.Timeout(time.Hour)))
 		r.start(app).submitEach("a")
 		equal(t, r.beginStop()(), 25)
 		equal(t, codeOf(job.Result(r.start(app).c, "a")), "saved")

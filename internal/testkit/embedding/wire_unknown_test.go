@@ -119,6 +119,8 @@ func replyForEver(ctx flow, reply string) error {
 
 func TestWireThatMayHaveGoneOutMatchesOutcomeUnknown(t *testing.T) {
 	outcomes := map[string]string{
+		"error":              "failed, unknown",
+		"reworded error":     "failed, unknown",
 		"client timeout":     "failed, unknown",
 		"connection timeout": "failed, unknown",
 		"system timeout":     "failed, unknown",
@@ -130,8 +132,6 @@ func TestWireThatMayHaveGoneOutMatchesOutcomeUnknown(t *testing.T) {
 		"reworded success":   "failed, unknown",
 
 		"success":                     "sent",
-		"error":                       "failed",
-		"reworded error":              "failed",
 		"declared timeout":            "declined",
 		"refused input":               "invalid_argument",
 		"timeout before the function": "failed",
@@ -141,8 +141,8 @@ func TestWireThatMayHaveGoneOutMatchesOutcomeUnknown(t *testing.T) {
 		app     *holdfast.App
 		unknown int
 	}{
-		"server":            {outcomeApp(holdfast.AtMostOnce()), 9},
-		"worker":            {outcomeApp(holdfast.AtMostOnce(), pool), 9},
+		"server":            {outcomeApp(holdfast.AtMostOnce()), 11},
+		"worker":            {outcomeApp(holdfast.AtMostOnce(), pool), 11},
 		"ordinary activity": {outcomeApp(holdfast.Retry{Attempts: 1}, pool), 0},
 	} {
 		t.Run(name, func(t *testing.T) {

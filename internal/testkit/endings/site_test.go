@@ -49,13 +49,14 @@ type site struct {
 	*testing.T
 	c *holdfast.ClientContext
 
-	app      *holdfast.App
-	store    *memory.Store
-	wrap     func(host.Host) host.Host // may be nil
-	patience time.Duration             // of a stop; default one second
-	server   *server.Server
-	stop     func() error
-	log      livetest.Buffer
+	app        *holdfast.App
+	store      *memory.Store
+	wrap       func(host.Host) host.Host // may be nil
+	patience   time.Duration             // of a stop; default one second
+	keepFormat bool                      // the next server follows the rules of the last release
+	server     *server.Server
+	stop       func() error
+	log        livetest.Buffer
 
 	mutex   sync.Mutex
 	effects []string
@@ -98,7 +99,7 @@ func (s *site) start() {
 		data = s.wrap(data)
 	}
 	s.server, err = server.New(server.Config{App: s.app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
-		ShutdownTimeout: cmp.Or(s.patience, time.Second), Logger: s.logger()})
+		ShutdownTimeout: cmp.Or(s.patience, time.Second), KeepFormat: s.keepFormat, Logger: s.logger()})
 	s.must(err)
 	s.stop = livetest.Serve(s.T, s.server)
 	s.c = s.server.Client().With(context.Background())

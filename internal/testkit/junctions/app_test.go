@@ -214,7 +214,8 @@ func (b *build) bindJob() {
 }
 
 func (b *build) bindActivity() {
-	options := []holdfast.ActivityOption{holdfast.Retry{Attempts: 1}} // so that an attempt which counts as failed shows
+	// Without retries, an attempt that counts as failed shows.
+	options := []holdfast.ActivityOption{holdfast.Retry{Never: []*holdfast.Error{holdfast.ErrFailed, holdfast.ErrDeadline, holdfast.ErrUnavailable, holdfast.ErrCancelled}}}
 	if b.work.onWorker {
 		options = append(options, holdfast.Pool(pool))
 	}

@@ -84,7 +84,6 @@ var (
 	twice = holdfast.Retry{First: time.Millisecond, Attempts: 2}
 
 	retried        = verdict{Attempts: 2, Failed: true}
-	failedOnce     = verdict{Attempts: 1, Failed: true}
 	outcomeUnknown = verdict{Attempts: 1, Failed: true, Unknown: true}
 )
 
@@ -101,7 +100,7 @@ func TestErrorsOfHTTPLibrariesReachTheWorkflow(t *testing.T) {
 	}{
 		{"timeout at most once", neverReply, clientTimeout, holdfast.AtMostOnce(), outcomeUnknown},
 		{"timeout", neverReply, clientTimeout, twice, retried},
-		{"rejection at most once", rejection, 0, holdfast.AtMostOnce(), failedOnce},
+		{"rejection at most once", rejection, 0, holdfast.AtMostOnce(), outcomeUnknown},
 		{"rejection", rejection, 0, twice, retried},
 		{"page in Latin-1", latin1Page, 0, twice, retried},
 	} {
@@ -131,9 +130,9 @@ func TestAStatusOfGRPCIsRetriedLikeAnyPlainError(t *testing.T) {
 	requireVerdict(t, call, twice, retried)
 }
 
-// TestADeadlineOfGRPCIsAnUnknownOutcomeOnlyIfHoldfastSetIt covers the status of gRPC, which
+// TestADeadlineOfGRPCIsAnUnknownOutcome covers the status of gRPC, which
 // does not match context.DeadlineExceeded.
-func TestADeadlineOfGRPCIsAnUnknownOutcomeOnlyIfHoldfastSetIt(t *testing.T) {
+func TestADeadlineOfGRPCIsAnUnknownOutcome(t *testing.T) {
 	call := dialPartner(t, func(ctx context.Context) (*grpcResponse, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -144,7 +143,7 @@ func TestADeadlineOfGRPCIsAnUnknownOutcomeOnlyIfHoldfastSetIt(t *testing.T) {
 			ctx, cancel := context.WithTimeout(ctx, clientTimeout)
 			defer cancel()
 			return call(ctx)
-		}, holdfast.AtMostOnce(), failedOnce)
+		}, holdfast.AtMostOnce(), outcomeUnknown)
 	})
 
 	for _, where := range places {

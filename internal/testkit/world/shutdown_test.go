@@ -73,6 +73,9 @@ func (k *kiosk) follow(ctx context.Context) error {
 	return nil
 }
 
+// failsFast shows an attempt that counts as failed, and lets an interrupted one run again.
+var failsFast = holdfast.Retry{Never: []*holdfast.Error{holdfast.ErrFailed, holdfast.ErrDeadline, holdfast.ErrUnavailable, holdfast.ErrCancelled}}
+
 // job returns 1 if its work has happened once.
 func (k *kiosk) job(ctx *holdfast.WorkflowContext, what string) (int, error) {
 	switch what {
@@ -81,7 +84,7 @@ func (k *kiosk) job(ctx *holdfast.WorkflowContext, what string) (int, error) {
 	case "nap", "lock":
 		return 1, ctx.Sleep(kioskOpen)
 	}
-	return kioskChore.Call(ctx, what, holdfast.Retry{Attempts: 1})
+	return kioskChore.Call(ctx, what, failsFast)
 }
 
 func (k *kiosk) program(int) program.Program {

@@ -160,7 +160,7 @@ func TestPlannedStopsOfWorkersUseUpNoAttempt(t *testing.T) {
 		return holdfast.NewApp("mill", stones.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 2}}), grind.InQueue(stones, nil),
 			grind.Handle(func(ctx context.Context, _ string) (int, error) { return holdfast.AttemptFrom(ctx).Number, nil }, holdfast.Pool("stones")),
 			millOrder.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (int, error) {
-				return grind.Call(ctx, ctx.ID(), holdfast.Retry{Attempts: 1})
+				return grind.Call(ctx, ctx.ID(), failsFast)
 			})).Program()
 	}
 	var stops ordeal = func(seed uint64, _ bool) world.Result {

@@ -17,13 +17,11 @@ type Scope struct {
 	now   func() msg.Time
 }
 
-// Open adds a log group whose engine has a clock. The callbacks are as those of an activity.Config and a pools.GroupConfig.
-func (h *Hub) Open(k remote.Claim, now func() msg.Time, done, heartbeat func(msg.Partition, *msg.TaskOutcome), repeated func(*msg.TaskRun),
-	identity host.Identity) *Scope {
+// Open adds a log group whose engine has a clock. The callbacks are as those of an activity.Config.
+func (h *Hub) Open(k remote.Claim, now func() msg.Time, done, heartbeat func(msg.Partition, *msg.TaskOutcome), identity host.Identity) *Scope {
 	h.lock()
 	defer h.unlock()
 	c := pools.GroupConfig{Groups: 1, Done: done, Heartbeat: heartbeat, Waiter: func(durable func(msg.Reply)) msg.Waiter { return &waiter{h, durable} }}
-	c.Repeated = repeated
 	c.Place = pools.Placing(h.config.Description.Kinds, identity.Partitions, identity.Owns)
 	if h.view != nil { // the claim of a single server is empty
 		c.Claim, c.Groups = k, int(h.view.Groups)

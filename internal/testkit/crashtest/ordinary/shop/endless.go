@@ -21,12 +21,15 @@ const (
 	itemTime = 100 * time.Millisecond
 )
 
+// failsFast shows an attempt that counts as failed, and lets an interrupted one run again.
+var failsFast = holdfast.Retry{Never: []*holdfast.Error{holdfast.ErrFailed, holdfast.ErrDeadline, holdfast.ErrUnavailable, holdfast.ErrCancelled}}
+
 func endlessParts(p *process) []holdfast.Part {
 	return []holdfast.Part{
 		export.Handle(func(ctx *holdfast.WorkflowContext, in holdfast.Void) (holdfast.Void, error) {
 			return sendItems.Call(ctx, in)
 		}).Retain(p.retention),
-		sendItems.Handle(holdfast.Plain(p.sendItems), p.options(holdfast.Retry{Attempts: 1})...),
+		sendItems.Handle(holdfast.Plain(p.sendItems), p.options(failsFast)...),
 	}
 }
 
