@@ -71,6 +71,8 @@ type Error struct {
 	steps []msg.StepNumber `holdfast:"volatile"` // of the step that has ended with it, in a workflow
 
 	private []string `holdfast:"volatile"` // the texts of received panics and plain errors that Message may have
+
+	inTransit bool `holdfast:"volatile"` // see client.Error
 }
 
 // NewError declares an error, usually as a package variable.
@@ -141,6 +143,10 @@ var userErrors = service.Errors{Encode: outcomeOf, Decode: func(e *msg.Error) er
 			return e
 		}
 		return nil
+	},
+	InTransit: func(err error) bool {
+		e := declared(err)
+		return e != nil && e.inTransit
 	}}
 
 // declared returns the first Error in the tree of err, or nil.
@@ -286,5 +292,6 @@ func arrived(err, ended error) error {
 		return err
 	}
 	private := privateOf(&msg.Error{Code: e.Code, Class: msg.Class(e.Class), Message: e.Message})
-	return &Error{Code: e.Code, Class: Class(e.Class), Message: e.Message, Detail: e.Detail, cause: errors.Join(err, ended, errorsOf(e.Also)), private: private}
+	return &Error{Code: e.Code, Class: Class(e.Class), Message: e.Message, Detail: e.Detail, cause: errors.Join(err, ended, errorsOf(e.Also)),
+		private: private, inTransit: e.InTransit}
 }

@@ -164,7 +164,7 @@ type Error struct {
 	// InTransit reports that no handler has given the error, and that an operator can mend its cause: the login, the
 	// permission, the host name or the certificate was refused, the source of tokens has failed, the server lacks the kind,
 	// handler or path, or a proxy has answered with an error that is not retried, other than 400, 413, 414 and 431.
-	// See [RetryInTransit].
+	// An activity that returns such an error is retried. For other clients, see [RetryInTransit].
 	InTransit bool
 }
 

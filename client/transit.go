@@ -7,10 +7,9 @@ import (
 )
 
 // RetryInTransit treats each error with [Error.InTransit] as an outage. The error gets the code unavailable, with its own
-// code in Also. So the connection retries the request, and an activity that returns the error is retried, too.
+// code in Also. So the connection retries the request. A handler's own error stays final with any code.
 //
-// Use it when an activity calls another server. Without it, an expired token or a proxy's 404 ends the activity for
-// good, as if the other side had rejected the request. A handler's own error stays final with any code.
+// It is for clients outside of activities. An activity that returns such an error is retried without it.
 func RetryInTransit() HTTPOption { return func(c *httpConn) { c.retriesInTransit = true } }
 
 // becomeOutage makes an error temporary.

@@ -11,9 +11,10 @@ import (
 
 // Errors converts between the errors of user code and errors as data.
 type Errors struct {
-	Encode   func(error) *msg.Error // never returns nil
-	Decode   func(*msg.Error) error // of nil: nil
-	Declared func(error) error      // the first error with a code in the tree, or nil
+	Encode    func(error) *msg.Error // never returns nil
+	Decode    func(*msg.Error) error // of nil: nil
+	Declared  func(error) error      // the first error with a code in the tree, or nil
+	InTransit func(error) bool       // that error is a client's, and no handler has given it
 }
 
 // ErrTailed is the error that a handler returns after it has used Tail.

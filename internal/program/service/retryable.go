@@ -49,11 +49,11 @@ func (e Errors) decidingReasons(err error) []error {
 	return others
 }
 
-// invitesRetry reports whether some reasons ask for another attempt. The first declared one decides. An error without
-// a code is a fault, although it has the code "failed" as data.
+// invitesRetry reports whether some reasons ask for another attempt. The first answer decides. An error without
+// a code is a fault, although it has the code "failed" as data, and so is one in transit.
 func (e Errors) invitesRetry(reasons []error) bool {
 	for _, reason := range reasons {
-		if e.Declared(reason) != nil {
+		if e.Declared(reason) != nil && !e.InTransit(reason) {
 			return e.Encode(reason).Class.InvitesRetry()
 		}
 	}

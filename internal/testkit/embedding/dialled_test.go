@@ -23,10 +23,7 @@ import (
 // Goal: an activity that calls another application with a client of its own has its effect once, and no
 // restart repeats its request unasked. Method: two servers, and a proxy between them that fails on demand.
 
-const (
-	unkeyedWarning   = "has sent a change without a key"
-	inTransitWarning = "is not the other application's answer"
-)
+const unkeyedWarning = "has sent a change without a key"
 
 var (
 	wallets     = holdfast.NewEntity[int]("wallet")
@@ -114,6 +111,8 @@ func (d dialling) start(t *testing.T, c *holdfast.Client) *rig {
 
 func with(options ...holdfast.ActivityOption) []holdfast.ActivityOption { return options }
 
+var twoAttempts = holdfast.Retry{Attempts: 2, First: time.Millisecond}
+
 // replacing is an interceptor that returns an error of its own for each failure.
 var replacing = holdfast.Intercept(func(ctx context.Context, _ holdfast.InvocationInfo, next func(context.Context) error) error {
 	if next(ctx) != nil {
@@ -189,7 +188,7 @@ func TestChangeThatTakesNoKeyGetsOneWarning(t *testing.T) {
 	matches(t, r.log.String(), unkeyedWarning+`.*AtMostOnce.* activity=work kind=parcel handler=restart`)
 }
 
-func TestErrorInTransitThatEndsAnActivityGetsOneWarning(t *testing.T) {
+func TestErrorInTransitIsRetriedUnlessTheActivityMakesItFinal(t *testing.T) {
 	wrapped := func(wrap func(error) error) dialling {
 		return dialling{code: func(c *holdfast.ClientContext) error { return wrap(keyedDebit(c)) }}
 	}
@@ -203,35 +202,41 @@ func TestErrorInTransitThatEndsAnActivityGetsOneWarning(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		dialling
-		want  error
-		warns bool
+		want     error
+		attempts int32
 	}{
-		"returned":          {dialling{code: keyedDebit}, holdfast.ErrUnauthenticated, true},
-		"wrapped":           {wrapped(func(err error) error { return fmt.Errorf("charge: %w", err) }), holdfast.ErrUnauthenticated, true},
-		"only its text":     {wrapped(func(err error) error { return errNotTaken.Withf("%s", err.Error()) }), errNotTaken, true},
-		"in a step":         {dialling{code: keyedDebit, asStep: true}, holdfast.ErrUnauthenticated, true},
-		"at most once":      {dialling{code: keyedDebit, options: with(holdfast.AtMostOnce())}, holdfast.ErrUnauthenticated, true},
-		"by an interceptor": {dialling{code: keyedDebit, part: replacing}, errNotTaken, true},
+		"returned": {dialling{code: keyedDebit}, holdfast.ErrUnauthenticated, 2},
+		"wrapped":  {wrapped(func(err error) error { return fmt.Errorf("charge: %w", err) }), holdfast.ErrUnauthenticated, 2},
+		"local":    {dialling{code: keyedDebit, options: with(twoAttempts, holdfast.Local())}, holdfast.ErrUnauthenticated, 2},
 		"another context": {dialling{code: func(*holdfast.ClientContext) error {
 			return errorOf(debit.Call(other.dial("removed").With(t.Context()), "w", ""))
-		}}, holdfast.ErrUnauthenticated, true},
+		}}, holdfast.ErrUnauthenticated, 2},
 
-		"handled":                 {wrapped(func(error) error { return nil }), nil, false},
-		"then an answer":          {answered("too much"), errNoFunds, false},
-		"then a handler's denial": {answered("stranger"), holdfast.ErrUnauthenticated, false},
+		"declared":          {wrapped(func(err error) error { return errNotTaken.Withf("%w", err) }), errNotTaken, 1},
+		"by an interceptor": {dialling{code: keyedDebit, part: replacing}, errNotTaken, 1},
+		"at most once":      {dialling{code: keyedDebit, options: with(holdfast.AtMostOnce())}, holdfast.ErrUnauthenticated, 1},
+		"named in Never": {dialling{code: keyedDebit, options: with(holdfast.Retry{Never: []*holdfast.Error{holdfast.ErrUnauthenticated}})},
+			holdfast.ErrUnauthenticated, 1},
+
+		"handled":                 {wrapped(func(error) error { return nil }), nil, 1},
+		"then an answer":          {answered("too much"), errNoFunds, 1},
+		"then a handler's denial": {answered("stranger"), holdfast.ErrUnauthenticated, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := c.start(t, other.dial("removed"))
-
-			is(t, errorOf(job.Call(r.c, "first", "")), c.want)
-			is(t, errorOf(job.Call(r.c, "second", "")), c.want)
-
-			if !c.warns {
-				lacks(t, r.log.String(), inTransitWarning)
-				return
+			var attempts atomic.Int32
+			counted := c.dialling
+			counted.code = func(ctx *holdfast.ClientContext) error {
+				attempts.Add(1)
+				return c.code(ctx)
 			}
-			equal(t, strings.Count(r.log.String(), inTransitWarning), 1)
-			matches(t, r.log.String(), inTransitWarning+`.*holdfast.Remote.*client.RetryInTransit.* activity="?work.* code=unauthenticated`)
+			if counted.options == nil {
+				counted.options = with(twoAttempts)
+			}
+			r := counted.start(t, other.dial("removed"))
+
+			is(t, errorOf(job.Call(r.c, "j", "")), c.want)
+
+			equal(t, attempts.Load(), c.attempts)
 		})
 	}
 }
@@ -277,6 +282,9 @@ func TestRestartDoesNotRepeatARequestWithoutAnAnswer(t *testing.T) {
 			other := startOtherApp(t)
 			other.losses.Store(c.losses)
 			c.code = func(dialled *holdfast.ClientContext) error { return c.run(dialled, other) }
+			if name != "in an earlier attempt" {
+				c.options = append(c.options, oneAttempt)
+			}
 			r := c.start(t, other.dial(other.token))
 			equal(t, errorOf(job.Call(r.c, "j", "")) != nil, true)
 
@@ -303,16 +311,14 @@ func TestLostAnswerIsAnUnknownOutcomeAtMostOnce(t *testing.T) {
 	is(t, err, holdfast.ErrOutcomeUnknown)
 }
 
-func TestRetryInTransitDebitsOnceWithoutAWarning(t *testing.T) {
+func TestErrorPagesOfAProxyFailNoRunAndDebitOnce(t *testing.T) {
 	other := startOtherApp(t)
-	r := dialling{code: keyedDebit}.start(t, other.dial(other.token, client.RetryInTransit(), client.RetryFor(time.Millisecond)))
-	other.losses.Store(4)
+	r := dialling{code: func(c *holdfast.ClientContext) error { return errorOf(debit.Call(c, "w", "")) }}.start(t, other.dial(other.token))
+	other.losses.Store(2)
 
 	must(job.Call(r.c, "j", ""))
 
 	equal(t, other.debited(), 1)
-	lacks(t, r.log.String(), inTransitWarning)
-	lacks(t, r.log.String(), unkeyedWarning)
 }
 
 func TestOnlyTheErrorOfAChangeLeavesItInDoubt(t *testing.T) {

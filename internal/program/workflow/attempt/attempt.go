@@ -188,7 +188,7 @@ func (r Runner) attempt(ctx context.Context, name string, target msg.Ref, input 
 
 		v.Err = own.withLines(v.Err)
 		if dialled := own.dialled.Load(); dialled != nil {
-			dialled.judge(ctx, &v)
+			dialled.judge(&v)
 		}
 	}()
 	v = code(ctx, input)

@@ -30,10 +30,10 @@ type Dialled struct {
 	attempt *attemptContext
 
 	mu        sync.Mutex
-	open      []uint64      // a hash of each change without an answer, which a repeat of it can still get
-	inDoubt   bool          // a change has no answer, and can get none
-	changed   bool          // a server may have accepted a change
-	inTransit *client.Error // the error of the last request or of the function, if it has arisen on the way
+	open      []uint64 // a hash of each change without an answer, which a repeat of it can still get
+	inDoubt   bool     // a change has no answer, and can get none
+	changed   bool     // a server may have accepted a change
+	inTransit bool     // the error of the last request or of the function has arisen on the way
 }
 
 // DialledOf returns the record of the attempt that runs in ctx, or nil.
@@ -88,17 +88,14 @@ func (d *Dialled) NoteResult(r *client.Request, changes bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	d.inTransit = nil
-	if isFinalInTransit(failure) {
-		d.inTransit = failure
-	}
+	d.inTransit = isFinalInTransit(failure)
 	if !changes {
 		return
 	}
 
 	// A request that waits for a run takes several round trips, so a refusal may have met only a later one.
 	waits := r.Wait || r.Operation == client.Ask
-	d.changed = d.changed || err == nil || (waits && d.inTransit != nil)
+	d.changed = d.changed || err == nil || (waits && d.inTransit)
 
 	change := hashOf(string(r.Operation), r.Kind, r.Key, r.Handler, r.Promise, r.IdempotencyKey)
 	switch {
@@ -143,9 +140,7 @@ func NoteError(ctx context.Context, err error) (inDoubt bool) {
 	defer d.mu.Unlock()
 
 	for _, failure := range failures {
-		if isFinalInTransit(failure.err) {
-			d.inTransit = failure.err
-		}
+		d.inTransit = d.inTransit || isFinalInTransit(failure.err)
 		inDoubt = inDoubt || (failure.err.Unknown && !failure.isRead)
 	}
 	d.inDoubt = d.inDoubt || inDoubt
@@ -196,21 +191,14 @@ func appendFailures(failures []failedRequest, err error, isRead bool) []failedRe
 }
 
 // judge completes the verdict of an attempt that has failed. It runs outside of the interceptors, which may replace the error.
-func (d *Dialled) judge(ctx context.Context, v *Verdict) {
+func (d *Dialled) judge(v *Verdict) {
 	d.mu.Lock()
-	inTransit := d.inTransit
-	mayHaveEffect := d.inDoubt || len(d.open) > 0 || (d.changed && inTransit != nil)
+	mayHaveEffect := d.inDoubt || len(d.open) > 0 || (d.changed && d.inTransit)
 	d.mu.Unlock()
 
 	// The code of the error would otherwise pass for proof that nothing has happened, and a restart would repeat the change.
 	if mayHaveEffect {
 		v.Err = v.Err.WithImpact(msg.ImpactPossible)
-	}
-
-	if inTransit != nil && (!v.Retryable || d.attempt.atMostOnce) {
-		d.warn(ctx, "an activity has failed for good after an error that is not the other application's answer: "+
-			"to retry such errors, call it with holdfast.Remote, or dial with client.RetryInTransit",
-			[]slog.Attr{slog.String("code", inTransit.Code)}, slog.String("error", inTransit.Message))
 	}
 }
 
@@ -220,8 +208,8 @@ type (
 	dialledWarnings struct{}
 )
 
-// warn logs a text once for each activity and subject. The details are those of the first occasion.
-func (d *Dialled) warn(ctx context.Context, text string, subject []slog.Attr, details ...slog.Attr) {
+// warn logs a text once for each activity and subject.
+func (d *Dialled) warn(ctx context.Context, text string, subject []slog.Attr) {
 	keys := &d.attempt.keys
 	if keys.Warned == nil {
 		return
@@ -247,7 +235,7 @@ func (d *Dialled) warn(ctx context.Context, text string, subject []slog.Attr, de
 	}
 	if _, known := keys.Warned.LoadOrStore(key, true); !known {
 		count.Add(1)
-		attributes := slices.Concat([]slog.Attr{slog.String("activity", keys.Activity)}, subject, details)
+		attributes := slices.Concat([]slog.Attr{slog.String("activity", keys.Activity)}, subject)
 		program.Advice(ctx).LogAttrs(ctx, slog.LevelWarn, text, attributes...)
 	}
 }
