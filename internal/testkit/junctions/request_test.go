@@ -44,15 +44,17 @@ func (b *build) bindRequest() {
 		b.panicAs(job)
 		next, end := request.Receive(ctx), ctx.Timer(due.Sub(ctx.Now())+time.Second)
 		if b.work.receives {
-			if _, err := holdfast.Select(ctx, next, end); err != nil {
+			if first, err := holdfast.Select(ctx, next, end); first != next {
 				return err
 			}
 		}
 		if err := ctx.Until(due); err != nil {
 			return err
 		}
-		if first, err := holdfast.Select(ctx, next, end); first != next {
-			return err
+		if !b.work.receives {
+			if first, err := holdfast.Select(ctx, next, end); first != next {
+				return err
+			}
 		}
 		asked, err := next.Await(ctx)
 		switch {
