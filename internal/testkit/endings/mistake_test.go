@@ -26,6 +26,7 @@ import (
 var (
 	careless = holdfast.NewWorkflow[int, string]("careless") // its input is the number of its pass
 	wakeUp   = holdfast.NewSignal[void](careless, "wake")
+	hurry    = holdfast.NewSignal[void](careless, "hurry")
 	stageOf  = holdfast.NewQuery[void, string](careless, "stage")
 	parcel   = holdfast.NewWorkflow[string, string]("parcel")
 	estimate = holdfast.NewActivity[int, int]("estimate") // it returns its input
@@ -122,9 +123,9 @@ var mistakes = map[string]mistake{
 	"key of a raised event": {"event rung cannot have an IdempotencyKey", "raised", func(ctx flow, _ int, mended bool) (string, error) {
 		return "raised", rung.Raise(ctx, void{}, unless[holdfast.CallOption](mended, sameKey)...)
 	}},
-	"deadline of a signal": {"signal wake cannot have a Deadline", "sent", func(ctx flow, _ int, mended bool) (string, error) {
-		wakeUp.Send(ctx, "other", void{}, unless[holdfast.SendOption](mended, holdfast.Deadline(ctx.Now().Add(time.Hour)))...)
-		return "sent", nil
+	"deadline of a signal": {"signal hurry cannot have a Deadline", "sent", func(ctx flow, _ int, mended bool) (string, error) {
+		hurry.Send(ctx, ctx.ID(), void{}, unless[holdfast.SendOption](mended, holdfast.Deadline(ctx.Now().Add(time.Hour)))...)
+		return "sent", errorOf(hurry.Receive(ctx).Await(ctx))
 	}},
 }
 
