@@ -58,12 +58,13 @@ func TestChildOfAnEarlierPassParksOnlyAStartWithoutAPolicy(t *testing.T) {
 							return job.Tail(ctx, ctx.ID(), strconv.Itoa(number))
 						})))
 
-					want := `"completed"`
+					got := r.send("POST /v1/workflows/"+parent+"/1?wait=1m", map[string]string{"job": `"0"`, "loop": "0"}[parent])
 					if c.parked {
-						want = `old_child_test.go:\d+: child child/c has ended in an earlier run or pass`
+						matches(t, r.log.String(), `old_child_test.go:\d+: child child/c has ended in an earlier run or pass`)
+						matches(t, r.send("GET /v1/workflows/"+parent+"/1", ""), `"parked"`)
+					} else {
+						matches(t, got, `"completed"`)
 					}
-					r.send("POST /v1/workflows/"+parent+"/1?wait=1m", map[string]string{"job": `"0"`, "loop": "0"}[parent])
-					matches(t, r.send("GET /v1/workflows/"+parent+"/1", ""), want)
 					equal(t, y.of(""), c.runs)
 				})
 			})

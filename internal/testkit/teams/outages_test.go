@@ -110,7 +110,7 @@ var outageScenarios = []scenario{{
 		s.wantDepot("packed book, delivered")
 	},
 }, {
-	name:  "an ID that is used again after its retention runs again, or the log warns",
+	name:  "an ID that is used again after its retention runs again, unless the caller still keeps its outcome",
 	needs: outages,
 	order: func(ctx flow, t ticket) (string, error) { return express.Call(ctx, t.ID, parcel{Item: "book"}) },
 	play: func(s *stage) {
@@ -120,9 +120,6 @@ var outageScenarios = []scenario{{
 		s.placeNumber(1)
 		s.wantOrderNumber(1, "completed: book")
 		s.wantDepot(s.either("packed book, packed book", "packed book"))
-		if s.isSplit {
-			s.wantWarning("express", s.id)
-		}
 	},
 }, {
 	name:  "a turn that signals, starts and signals is replayed",
