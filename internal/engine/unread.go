@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -91,6 +92,10 @@ func (u *unreadSignals) endRun() {
 func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
 	for n := range o.Unheard {
 		g.p.reportAbout(g.i.ref, msg.HandlerRun, o.Unheard[n])
+	}
+	if o.DeadLetter != "" {
+		id := g.p.derivedInvocation(msg.FingerprintOf("unread error", g.i.ref.String(), strconv.FormatUint(uint64(f.w.Run), 10)))
+		g.p.addDeadLetter(f.Record, msg.DeadLetter{ID: id, Reason: o.DeadLetter, Message: msg.Message{Kind: msg.MessageReply, Target: g.i.ref, Handler: msg.HandlerRun}})
 	}
 	if (len(o.Begin) == 0 && !g.i.carries()) || f.passesOn(o) {
 		return

@@ -830,8 +830,9 @@ type Outcome struct {
 	Replies []LateReply
 	Unheard []Unheard // for operators; the engine sets Target and Handler
 
-	// Only for machines.
-	DeadLetter string // reason why the input becomes a dead letter; the other fields are ignored
+	// DeadLetter is the reason why the input of a machine becomes a dead letter; the other fields are then ignored.
+	// With Ended, it is that of a letter which only names the run.
+	DeadLetter string
 
 	// ModeWorkflow.
 	Steps         []Step       // new steps for the journal

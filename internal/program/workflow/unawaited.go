@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -58,14 +59,25 @@ func (e *ending) hasOpenOrphan() bool {
 var buriedCodes = []string{msg.CodeQuarantined, msg.CodePanic, msg.CodeUnhandled}
 
 // buryOrphans sends the failed updates back that markUnawaited could not mark any more. Their targets keep them as dead letters.
+// The redelivery of an update that has had an effect would repeat it, so those get one letter without an input.
 func (r *run) buryOrphans() {
+	var afterEffects []string
 	for _, u := range r.end.orphans {
 		f, m := u.future, &u.message
-		if f.awaited || f.err == nil || f.err.Impact != msg.ImpactNone || f.err.IsOngoing() || m.Kind != 0 || slices.Contains(buriedCodes, f.err.Code) {
+		if f.awaited || f.err == nil || f.err.IsOngoing() || m.Kind != 0 || slices.Contains(buriedCodes, f.err.Code) {
 			continue
 		}
+		if f.err.Impact != msg.ImpactNone {
+			if r.rules.Defaults() && len(afterEffects) < unreadMax {
+				f.reported = true
+				afterEffects = append(afterEffects, msg.UnreadFailure(f.step, f.err))
+			}
+			continue
+		}
+
 		f.reported = true
 		marks := msg.MarksOf(msg.RareMarks{Letter: msg.LetterMarks{Failure: msg.Shortened(f.err.Error(), msg.ReasonBytesMax)}})
 		r.writer.Send(&msg.Outgoing{Target: m.Target, Affinity: m.Affinity, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers, Marks: marks})
 	}
+	r.writer.Outcome().DeadLetter = strings.Join(afterEffects, "; ")
 }
