@@ -87,7 +87,6 @@ func TestCancelledShipmentIsPaidOnlyIfItHasLeft(t *testing.T) {
 }
 
 func TestRefusedRefundOfACancelledOrderCanBeRepeated(t *testing.T) {
-	const refundStep = 4 // as the page shows
 	app, bank, parcels := newShop(0)
 	unconfirmed := Charge.Handle(func(ctx context.Context, p Payment) (holdfast.Void, error) {
 		bank.Do(ctx, p)
@@ -111,7 +110,7 @@ func TestRefusedRefundOfACancelledOrderCanBeRepeated(t *testing.T) {
 		}
 
 		refuses = false
-		check.NoError(t, Order.RestartFrom(c, "7", refundStep))
+		check.NoError(t, Order.RestartWith(c, "7", holdfast.RestartOptions{From: holdfast.FailedStep}))
 		if _, err := Order.Result(c, "7"); !errors.Is(err, holdfast.ErrCancelled) || bank.Count() != 0 || parcels.Count() != 0 {
 			t.Errorf("got %v, %d payments and %d parcels; want only the refund", err, bank.Count(), parcels.Count())
 		}
