@@ -153,6 +153,7 @@ var laws = []struct {
 	{"no step follows its compensation", (*judge).noStepFollowsCompensation},
 	{"a cancellation has a cause", (*judge).cancellationsHaveCauses},
 	{"a cancellation ends waits", (*judge).cancellationsEndWaits},
+	{"a cancellation hides no result", (*judge).cancellationsHideNothing},
 	{"no attempt follows the stop of its scope", (*judge).stoppedActivitiesRest},
 	{"a stopped scope starts nothing", (*judge).stoppedScopesStartNothing},
 	{"a stop ends waits", (*judge).stopsEndWaits},

@@ -35,6 +35,9 @@ const (
 	lawMail       = "14: a starting signal is received once and in order, or is a dead letter for a reason"
 	lawIdleness   = "14: no run or pass begins without a signal, and none stays open"
 	lawApproval   = "14: a plain signal reaches no later pass"
+	lawPaid       = "16: a cancelled order that registers each refund after its payment is paid exactly if it completes"
+	lawGrace      = "16: a cancellation cuts no short attempt in half"
+	lawContext    = "16: the context for libraries has ended exactly if the order is cancelled"
 	lawMistakes   = "15: a run is parked exactly at its mistakes, and corrected code gives it the right effects"
 )
 
@@ -70,6 +73,9 @@ var laws = []law{
 	{lawMail, script.Mailboxes, judgeMail},
 	{lawIdleness, script.Mailboxes, judgeIdleness},
 	{lawApproval, script.Mailboxes, judgeApprovals},
+	{lawPaid, script.Cancellations, judgeCancelledBooks},
+	{lawGrace, script.Cancellations, judgeGrace},
+	{lawContext, script.Cancellations, judgeLibraryContext},
 	{lawMistakes, script.Mistakes, judgeValues},
 }
 

@@ -31,6 +31,7 @@ var (
 
 var families = []string{script.Wrappings, script.Outages, script.Sagas, script.Races, script.Clocks, script.Deployments, script.Contracts,
 	script.Carriers, script.Drains, script.Renewals, script.Wires, script.Passes, script.Repairs, script.Reuses, script.Mailboxes,
+	script.Cancellations,
 	script.Mistakes}
 
 // shrunkenMax bounds the failures of one law that a test shrinks and prints.

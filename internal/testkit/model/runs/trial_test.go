@@ -51,6 +51,8 @@ func execute(t *testing.T, root *script.Node) (h history) {
 			h = deliver(newSite(t, root))
 		case script.Mistakes:
 			h = develop(newSite(t, root))
+		case script.Cancellations:
+			h = cancelOrder(newSite(t, root))
 		case script.Passes:
 			h = subscribe(newSite(t, root))
 		default:

@@ -22,6 +22,8 @@ const (
 	Repairs     = "repairs"
 	Reuses      = "reuses"
 	Mailboxes   = "mailboxes"
+
+	Cancellations = "cancellations"
 )
 
 var runFamilies = map[string]func(*runGenerator, *Node){
@@ -40,7 +42,9 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Repairs:     (*runGenerator).repair,
 	Reuses:      (*runGenerator).reuse,
 	Mailboxes:   (*runGenerator).mailbox,
-	Mistakes:    (*runGenerator).mistake,
+
+	Cancellations: (*runGenerator).cancellation,
+	Mistakes:      (*runGenerator).mistake,
 }
 
 var (

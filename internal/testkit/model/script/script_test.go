@@ -40,7 +40,9 @@ func TestEachOperationIsGeneratedUnlessItIsExcluded(t *testing.T) {
 		Mailboxes:   mailboxActions,
 		Mistakes:    mistakeStatements,
 		Deployments: slices.Concat(harmlessChanges, storedValues),
-		Contracts:   contractActions,
+
+		Cancellations: slices.Concat(storedPayments, attemptedPayments, orderActions),
+		Contracts:     contractActions,
 	} {
 		generated := map[string]bool{}
 		for seed := range uint64(150) {
