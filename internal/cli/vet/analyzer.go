@@ -20,7 +20,7 @@ I/O, goroutines, channels, locks, the order of maps and package variables are
 reported, each with its replacement. In handlers of entities and machines, and in the
 function of InQueue, only operations that wait are reported. A Tail to another
 target is reported if it drops compensations. So are a When or Receive that nothing
-awaits, a Ready that loses a signal, and a cleanup that expects ctx.Context() to end.
+awaits, and a Ready that loses a signal.
 //holdfast:allow with a reason silences one finding.`,
 	Run:       run,
 	FactTypes: []analysis.Fact{(*behaviour)(nil)},
@@ -46,7 +46,6 @@ func run(pass *analysis.Pass) (any, error) {
 	b.diagnostics = append(b.diagnostics, s.misfitEditions()...)
 	b.diagnostics = append(b.diagnostics, s.droppedCompensations(allowed)...)
 	b.diagnostics = append(b.diagnostics, s.misusedFutures(allowed)...)
-	b.diagnostics = append(b.diagnostics, s.blindCleanups(allowed)...)
 	slices.SortStableFunc(b.diagnostics, func(a, b analysis.Diagnostic) int { return cmp.Compare(a.Pos, b.Pos) })
 	for _, d := range b.diagnostics {
 		pass.Report(d)

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
-func TestDroppedFuturesAndBlindCleanupsAreFound(t *testing.T) {
+func TestDroppedFuturesAreFound(t *testing.T) {
 	fulltest.Slow(t, "analyses the standard library from source")
-	analysistest.Run(t, analysistest.TestData(), vet.Analyzer, "example.com/futures", "example.com/cleanups")
+	analysistest.Run(t, analysistest.TestData(), vet.Analyzer, "example.com/futures")
 }
