@@ -18,7 +18,7 @@ func ExampleRemote() {
 
 	order := holdfast.NewWorkflow[int, int]("order")
 	placeOrder := func(ctx *holdfast.WorkflowContext, cents int) (int, error) {
-		return charge.Call(ctx.WithoutCancel(), "ada", cents) // or a cancelled order may have charged
+		return charge.Call(ctx, "ada", cents)
 	}
 
 	serveClient(payments, func(_ context.Context, toPayments *holdfast.Client) {

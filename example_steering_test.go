@@ -119,7 +119,7 @@ func ExampleCancelRequested() {
 				news <- "keeping " + file + " for the next attempt"
 			}
 			return holdfast.None, ctx.Err()
-		}))
+		}, holdfast.HeartbeatTimeout(time.Minute))) // without heartbeats, the context would end ten seconds later
 
 	serve(app, func(c *holdfast.ClientContext) {
 		if _, err := export.Submit(c, "1", "orders.csv"); err != nil {

@@ -216,17 +216,13 @@ func ExampleWorkflow() {
 			if count < 1 {
 				return "", holdfast.ErrInvalidArgument
 			}
-			reservation := reserve.Start(ctx, "anvils", count)
-			ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error { // a compensation
-				if _, err := reservation.Await(ctx); err == nil {
-					_, err := reserve.Call(ctx, "anvils", -count)
-					return err
-				}
-				return nil // it was refused, so there is nothing to give back
-			})
-			if _, err := reservation.Await(ctx); err != nil {
+			if _, err := reserve.Call(ctx, "anvils", count); err != nil {
 				return "", err
 			}
+			ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error { // a compensation
+				_, err := reserve.Call(ctx, "anvils", -count)
+				return err
+			})
 			// The workflow may wait for days, and survives restarts meanwhile.
 			payment, late := paid.Receive(ctx), ctx.Timer(7*24*time.Hour)
 			if first, err := holdfast.Select(ctx, payment, late); err != nil || first == late {

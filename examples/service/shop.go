@@ -75,9 +75,7 @@ func order(ctx *holdfast.WorkflowContext, p Purchase) (parcel string, err error)
 	if _, err := Confirm.Receive(waiting).Await(waiting); err != nil {
 		return "", err
 	}
-
-	// From here on, a cancellation could refund a parcel that has left.
-	return Ship.Call(ctx.WithoutCancel(), "", p.Item) // a generated ID gives each run its own shipment
+	return Ship.Call(ctx, "", p.Item) // a generated ID gives each run its own shipment
 }
 
 func ship(ctx *holdfast.WorkflowContext, item string) (parcel string, err error) {

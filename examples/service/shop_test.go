@@ -81,7 +81,9 @@ func TestRestartedOrderPaysAgainAndKeepsItsShipment(t *testing.T) {
 		charges = append(charges, p)
 		return holdfast.Void{}, nil
 	})
-	slowShip := Ship.Handle(func(ctx *holdfast.WorkflowContext, _ string) (string, error) { return "parcel", ctx.Sleep(time.Hour) })
+	slowShip := Ship.Handle(func(ctx *holdfast.WorkflowContext, _ string) (string, error) {
+		return "parcel", ctx.WithoutCancel().Sleep(time.Hour) // the parcel has left
+	})
 
 	shop := &Shop{Payments: new(mockPayments)}
 	holdfasttest.Once(t, shop.App(), func(w *holdfasttest.World, c *holdfast.ClientContext) {

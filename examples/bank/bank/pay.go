@@ -41,30 +41,15 @@ func pay(ctx *holdfast.WorkflowContext, p Payment) (left int64, err error) {
 	if err := p.check(); err != nil {
 		return 0, err
 	}
-	var deposit *holdfast.Future[int64]
-	withdrawal := Withdraw.Start(ctx, p.From, p.Amount)
-	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error { return p.giveBack(ctx, withdrawal, deposit) })
-	if left, err = withdrawal.Await(ctx); err != nil {
+	if left, err = Withdraw.Call(ctx, p.From, p.Amount); err != nil {
 		return 0, err
 	}
-	deposit = Deposit.Start(ctx, p.To, p.Amount)
-	_, err = deposit.Await(ctx)
+	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error {
+		_, err := Deposit.Call(ctx, p.From, p.Amount)
+		return err
+	})
+	_, err = Deposit.Call(ctx, p.To, p.Amount)
 	return left, err
-}
-
-// giveBack undoes a withdrawal without its deposit. A cancellation ends waits, but not the
-// updates: so giveBack waits for the results of both.
-func (p Payment) giveBack(ctx *holdfast.WorkflowContext, withdrawal, deposit *holdfast.Future[int64]) error {
-	if _, err := withdrawal.Await(ctx); err != nil {
-		return nil // the withdrawal was refused
-	}
-	if deposit != nil {
-		if _, err := deposit.Await(ctx); err == nil {
-			return nil // the deposit has arrived
-		}
-	}
-	_, err := Deposit.Call(ctx, p.From, p.Amount)
-	return err
 }
 
 // moved runs at both accounts. Its change is kept if the other account does not refuse.

@@ -107,31 +107,25 @@ func (o *order) screen(ctx *holdfast.WorkflowContext) error {
 	return err
 }
 
-// reserve holds the money and takes the article. After a cancellation the results may still
-// come: the compensations wait for them.
+// reserve holds the money and takes the article.
 func (o *order) reserve(ctx *holdfast.WorkflowContext) error {
 	o.stage = "reserving"
-	held := Hold.Start(ctx, o.Wallet, Claim{Order: o.id, Shop: o.Shop, Amount: price})
+	if _, err := Hold.Call(ctx, o.Wallet, Claim{Order: o.id, Shop: o.Shop, Amount: price}); err != nil {
+		return err
+	}
 	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error {
-		if _, err := held.Await(ctx); err != nil {
-			return nil
-		}
 		_, err := Free.Call(ctx, o.Wallet, o.id)
 		return err
 	})
-	if _, err := held.Await(ctx); err != nil {
+
+	if _, err := Take.Call(ctx, o.Shop, o.Article); err != nil {
 		return err
 	}
-	taken := Take.Start(ctx, o.Shop, o.Article)
 	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error {
-		if _, err := taken.Await(ctx); err != nil {
-			return nil
-		}
 		_, err := PutBack.Call(ctx, o.Shop, o.Article)
 		return err
 	})
-	_, err := taken.Await(ctx)
-	return err
+	return nil
 }
 
 // approve waits for the desk, or for the customer to withdraw the order.
@@ -188,16 +182,14 @@ func (o *order) choose(ctx *holdfast.WorkflowContext) (string, error) {
 
 func (o *order) pay(ctx *holdfast.WorkflowContext) error {
 	o.stage = "paying"
-	paid := Pay.Start(ctx, o.Wallet, Claim{Order: o.id, Shop: o.Shop})
+	if _, err := Pay.Call(ctx, o.Wallet, Claim{Order: o.id, Shop: o.Shop}); err != nil {
+		return err
+	}
 	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error {
-		if _, err := paid.Await(ctx); err != nil {
-			return nil
-		}
 		_, err := GiveBack.Call(ctx, o.Shop, o.id)
 		return err
 	})
-	_, err := paid.Await(ctx)
-	return err
+	return nil
 }
 
 // deliver sends the parcel, and returns when it has arrived and all messages are handled.

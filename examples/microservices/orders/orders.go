@@ -35,19 +35,12 @@ func Monolith() *holdfast.App {
 }
 
 func order(ctx *holdfast.WorkflowContext, p Purchase) (tracking string, err error) {
-	// A cancellation ends the wait for the charge, but not the charge. So the refund asks for its outcome again.
-	charge := payments.Charge.Start(ctx, p.Customer, p.Cents)
+	if _, err := payments.Charge.Call(ctx, p.Customer, p.Cents); err != nil {
+		return "", err
+	}
 	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error {
-		if _, err := charge.Await(ctx); err != nil {
-			return nil //nolint:nilerr // the charge was refused, so there is nothing to give back
-		}
 		_, err := payments.Refund.Call(ctx, p.Customer, p.Cents)
 		return err
 	})
-	if _, err := charge.Await(ctx); err != nil {
-		return "", err
-	}
-
-	// From here on, a cancellation could refund a parcel that has left.
-	return shipping.Shipment.Call(ctx.WithoutCancel(), "", shipping.Parcel{Customer: p.Customer, Address: p.Address})
+	return shipping.Shipment.Call(ctx, "", shipping.Parcel{Customer: p.Customer, Address: p.Address})
 }

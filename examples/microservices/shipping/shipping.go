@@ -51,9 +51,7 @@ func ship(ctx *holdfast.WorkflowContext, p Parcel) (tracking string, err error) 
 	if err := ctx.Sleep(packingTime); err != nil {
 		return "", err
 	}
-
-	// A parcel that has left cannot be called back, so a cancellation must not hide it.
-	number, err := dispatch.Call(ctx.WithoutCancel(), p.Customer, holdfast.None)
+	number, err := dispatch.Call(ctx, p.Customer, holdfast.None)
 	if err != nil {
 		return "", err
 	}
