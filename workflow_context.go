@@ -2,6 +2,8 @@ package holdfast
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	mathrand "math/rand/v2"
 	"time"
@@ -67,8 +69,18 @@ func (c *WorkflowContext) Log() *slog.Logger {
 func (c *WorkflowContext) UnlessReplaying(fn func()) { c.run.UnlessReplaying(fn) }
 
 // Context returns a context for libraries that need one. It has the values of the turn
-// and the carried headers of the run, and never ends.
+// and the carried headers of the run. It ends once a wait or a start of the calling strand has returned the
+// run's cancellation, and returning its error then counts as returning [ErrCancelled]. It never ends under
+// [WorkflowContext.WithoutCancel], or in a compensation or cleanup. Do not block on it.
 func (c *WorkflowContext) Context() context.Context { return c.run.ForLibraries() }
+
+// resultError returns the error, or nil, of a workflow's function or strand, with [ErrCancelled] for that of Context.
+func (c *WorkflowContext) resultError(err error) error {
+	if err == nil || !c.run.HasEndedContexts() || !errors.Is(err, context.Canceled) || declared(err) != nil {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrCancelled, err)
+}
 
 // Value returns the value of [WorkflowContext.WithValue], or nil.
 func (c *WorkflowContext) Value(key any) any { return c.run.Value(key) }
@@ -113,15 +125,13 @@ func (c *WorkflowContext) Finish() error { return received(c.run.Finish()) }
 func (c *WorkflowContext) Patch(name string) bool { return c.run.Patch(name) }
 
 // OnFailure registers a compensation. If the workflow ends with an error, compensations
-// run in reverse order, and cancellation does not interrupt them. Register it before the
-// step that it undoes: a step may be done although [ErrCancelled] has ended the wait for
-// it. It then also runs if the step was refused, so it must undo only what has happened.
-// For an update, use Start, register the compensation, and let it await that future first,
-// as the example of [Workflow] does. For an activity, undo by a token from NewID.
+// run in reverse order, and cancellation does not interrupt them. Register it after an
+// update or a child has succeeded: a cancellation hides neither result. Register it before an
+// activity, whose failed attempt may have had its effect, and undo by a token from NewID.
 //
 // Before the first one, the run stops the work of its function: activities get no further
-// attempt, strands start no step, and children are cancelled. It waits up to 40 seconds for
-// the steps that are under way.
+// attempt, strands start no step, and children are cancelled. It waits for the updates, events
+// and children that its strands await, and up to 40 seconds for the other steps that are under way.
 func (c *WorkflowContext) OnFailure(undo func(ctx *WorkflowContext) error) {
 	c.run.OnFailure(c.atEnd(undo))
 }

@@ -40,6 +40,7 @@ func (g *group) gather(w *msg.Workflow) bool {
 		case gatherTake:
 			g.inputs = append(g.inputs, p.queues.removeBehind(i, n))
 			g.add(in.delivery())
+			g.noteStillWaits(in)
 		case gatherWait:
 			n++
 			i.live.passed = n

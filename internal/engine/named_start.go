@@ -142,6 +142,10 @@ func (q request) sparesRun() bool {
 			q.refuse(msg.Errorf(msg.CodeUnavailable, "%s is about to begin: try again", q.Target))
 			return true
 		}
+		if !i.isOwnedBy(start) {
+			q.reply(p.index, msg.SparedReply())
+			return true
+		}
 	}
 	q.reply(p.index, msg.Reply{Found: true})
 	return true

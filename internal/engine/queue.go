@@ -175,6 +175,9 @@ func (p *Partition) enqueue(in *input) {
 	p.queueInbox(in.target)
 	p.pushInput(in)
 	p.startNext(in.target)
+	if in.queued && in.message.Kind == msg.MessageCancel {
+		starters{p}.releaseFromParked(in)
+	}
 	if in.queued && !p.locks.IsIdle() {
 		in.keepPlace(p)
 	}

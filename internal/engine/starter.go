@@ -100,7 +100,7 @@ func (s starters) releaseJoiner(in *input, w *msg.Workflow) {
 
 	next.Callers = nil
 	for _, to := range w.Callers {
-		if isCancelledWait(m, to) {
+		if isCancelledWait(m, to) || s.isSparedWait(in, to) {
 			replier{p, msg.ImpactNone}.send(r, i.ref, &to, &msg.Answer{Err: leftError(i.ref)}, m.Traceparent)
 		} else {
 			next.Callers = append(next.Callers, to)
@@ -112,6 +112,32 @@ func (s starters) releaseJoiner(in *input, w *msg.Workflow) {
 	}
 	if !isEmpty(r) {
 		p.commit(r)
+	}
+}
+
+// releaseFromParked lets a workflow leave a parked run that it has joined. Its cancellation would otherwise wait
+// in the queue, and the workflow with it, until an operator has mended a run that it does not own.
+func (s starters) releaseFromParked(cancel *input) {
+	i, m := cancel.target, cancel.message
+	w := i.workflow()
+	isOpen := w != nil && !w.Status.Ended() && !w.HandedOver()
+	if !isOpen || i.kind == nil || i.live.parked == nil || !isFromJoiner(m, w) || stillWaits(m) {
+		return
+	}
+
+	// The start may be in the queue, too. One that would not join the run needs the cancellation behind it.
+	var starts []*input
+	for n := range i.live.queue.Len() {
+		if in := *i.live.queue.At(n); in.mode() == msg.ModeWorkflow && in.message.Sender == m.Sender {
+			starts = append(starts, in)
+		}
+	}
+	if slices.ContainsFunc(starts, func(in *input) bool { return in.message.OnConflict != msg.ConflictAttach }) {
+		return
+	}
+	for _, in := range append(starts, cancel) {
+		s.p.queues.withdraw(in)
+		s.p.processWithoutTurn(in)
 	}
 }
 

@@ -56,3 +56,11 @@ func (r *Reply) Unavailable() int { return int(r.Version) }
 
 // SetUnavailable sets the result of Unavailable.
 func (r *Reply) SetUnavailable(starts int) { r.Version = Index(starts) }
+
+// SparedReply returns the reply to the cancellation of a pending start that has only joined its run.
+func SparedReply() Reply {
+	return Reply{Found: true, Workflow: &Workflow{Status: WorkflowRunning, Joined: true}}
+}
+
+// IsSpared reports whether the reply to OperationCancel is SparedReply.
+func (r *Reply) IsSpared() bool { return r.Workflow != nil && r.Workflow.Joined }

@@ -68,7 +68,8 @@ func serveRemote(c call) int {
 func cancelRoute() route {
 	x := control(client.Cancel, "Ask a run to stop")
 	start := described(queryParameter("start", idempotencyKeySchema("")),
-		"The idempotency key of a start with ?remote=true. Nothing happens unless that start is pending, and has begun the run")
+		"The idempotency key of a start with ?remote=true. Nothing happens unless that start is pending, and has begun the run. "+
+			`If it has only joined the run, the answer has the body {"joined":true}`)
 	x.takes = append(x.takes, start, remoteParameter)
 	x.serve = func(c call) (any, *msg.Error) {
 		p := c.request(client.Cancel)

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -119,6 +120,10 @@ func Answer(r *msg.Request, reply *msg.Reply, details Details) (client.Reply, *m
 		return encode(&answer.Reminders{Reminders: each(reply.Reminders, reminderOf)})
 	case msg.OperationResult:
 		return invocationOf(r.Invocation, reply)
+	case msg.OperationCancel:
+		if reply.IsSpared() {
+			return encode(&crossing.Spared{Joined: true})
+		}
 	}
 	if r.Operation.IsList() {
 		return encode(pageOf(r, reply, details.Kinds))

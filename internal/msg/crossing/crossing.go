@@ -36,6 +36,12 @@ const HeaderLossless = "Holdfast-Lossless"
 // HeaderAge is the header of an HTTP request that has Marks.AgeSeconds. Release 0.9.0 would refuse a parameter.
 const HeaderAge = "Holdfast-Age"
 
+// Spared is the body of the answer to a cancellation whose start has only joined a run, and still waits for it.
+// Other answers have no body, and neither has any of release 0.9.0.
+type Spared struct {
+	Joined bool `json:"joined"`
+}
+
 // Await is the client.Operation that waits for the end of starts. Its Kind is the workflow, its Body is a [Question],
 // and its reply is a [Report]. With Wait, the server holds it until a start has ended, or for 25 seconds.
 // Within a process, Delay may name a longer time.

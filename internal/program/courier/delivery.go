@@ -116,6 +116,8 @@ func (d *delivery) attempt(ctx context.Context, input msg.Payload) workflow.Verd
 		return workflow.Verdict{Output: e.doubtAfter(refusal).payload()}
 	case err != nil:
 		return workflow.Verdict{Err: e.failureOf(refusal)}
+	case e.Operation == client.Cancel:
+		return workflow.Verdict{Output: sparedOutput(reply.Body)}
 	case e.Operation != client.Call, e.ReplyTo == nil, e.Sent: // No code reads the result.
 		return workflow.Verdict{}
 	case len(reply.Body) > resultBytesMax:

@@ -66,7 +66,7 @@ func (d deputy) startAndWait(x *workflow.Context, run msg.Ref, key string, input
 	start := sure.Call(msg.Outgoing{Target: ferry, Handler: msg.HandlerRequest, Payload: input, Marks: named})
 
 	// The other application decides how a cancelled run ends, so the deputy goes on waiting.
-	if cancelled := x.Await(start); cancelled != nil {
+	if cancelled := x.AwaitUntilCancelled(start); cancelled != nil {
 		sure.Send(msg.Outgoing{Kind: msg.MessageSignal, Target: ferry, Handler: msg.HandlerRequest, Marks: named})
 	}
 	return endOf(sure, start)

@@ -159,6 +159,10 @@ func (l ferry) passOn(e *ferryEntry) {
 		return
 	}
 
+	if e.Operation == client.Cancel && isSpared(answer.Payload.Body) {
+		l.releaseParent(e)
+	}
+
 	failure, isUnapplied := withoutMark(answer.Err)
 	o.Replies = []msg.LateReply{{To: e.ReplyTo.replyTo(), Payload: answer.Payload, Err: failure}}
 	if failure == nil || !e.Sent {

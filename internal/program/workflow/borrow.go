@@ -68,6 +68,10 @@ func (r *run) givesWay(on []*Future) bool {
 func (r *run) withoutKeys(wait func() *msg.Error) *msg.Error {
 	r.writer.Lock(msg.LockKeys{Release: true})
 	cancelled := wait()
+
+	// The wait for the lock uses the room in which the caller still has its future.
+	c := r.strands.current
+	defer func(awaited *Future) { c.wait[0] = awaited }(c.wait[0])
 	if err := (&Context{run: r, shielded: true}).lock(r.held.borrowed, borrowedSuffix); err != nil {
 		clear(r.held.shared)
 		r.held.unused = false

@@ -122,7 +122,7 @@ func (r *run) stopBeforeFunctions() {
 	}
 
 	if r.takesStop(!r.leavesReads() && (goesOn || r.isFollowed())) {
-		r.stop(!r.cancelled)
+		r.stop(!r.cancelled || r.patient)
 	}
 }
 
@@ -245,8 +245,9 @@ func (r *run) stopRest(tails bool) {
 		r.strands.freezeStrands()
 		r.markUnawaited(false)
 	}
-	if r.hasStoppable() && r.takesStop(!r.leavesReads() && (tails || r.held != nil || r.isFollowed() || r.strands.others() > 0)) {
-		r.stop(false)
+	grace := r.patient && r.work.hasFinishing() // the end of the run would end those attempts' contexts
+	if r.hasStoppable() && r.takesStop(!r.leavesReads() && (grace || tails || r.held != nil || r.isFollowed() || r.strands.others() > 0)) {
+		r.stop(grace)
 	} else if r.end.failed {
 		r.letStrandsRun()
 	}

@@ -39,6 +39,9 @@ func (x *Context) When(holds func() bool) *Future {
 // Ready reports whether a future has its result. It takes a signal, and evaluates a condition.
 func (x *Context) Ready(f *Future) bool {
 	r := x.live()
+	if f.signal != nil && !f.done && x.isDeaf() {
+		return false
+	}
 	f.awaited, f.early = true, false
 	if !f.poll() && f.condition != nil {
 		r.evaluate(f)

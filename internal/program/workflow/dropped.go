@@ -18,6 +18,9 @@ func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
 	}
 
 	f.state = stepRefused
+	if r.patient && kind.HasEffect() {
+		r.strands.current.notice.noteRefused()
+	}
 	if lasting || (r.held != nil && kind.HasEffect()) {
 		r.end.drop(f, journal.StepText(kind, name))
 	}

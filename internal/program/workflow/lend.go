@@ -92,7 +92,7 @@ func (r *run) spawnForChild(result *Future, body func()) {
 	c := r.branch(r.strands.current, body)
 	c.undo, c.undoHeard = r.strands.current.undo, r.strands.current.undoHeard
 	c.result, result.place = result, r.strands.current.position.Place()
-	result.strand = r.strands.current.result
+	result.runner, result.strand = c, r.strands.current.result
 	c.postponed = true
 }
 

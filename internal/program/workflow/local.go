@@ -30,7 +30,7 @@ func (x *Context) Local(name string, input msg.Payload, options *Options, code C
 func (x *Context) LocalThen(name string, input msg.Payload, options *Options, code Code, inspect func(msg.Payload)) (msg.Payload, *msg.Error) {
 	r := x.live()
 	if x.isCancelled(r) {
-		return msg.Payload{}, x.stopError()
+		return msg.Payload{}, x.noteError(x.stopError())
 	}
 
 	x.check(name, options)
@@ -53,6 +53,7 @@ func (x *Context) LocalThen(name string, input msg.Payload, options *Options, co
 	if r.pace.yielded { // unless a use of the context in inspect has ended the turn already
 		r.suspend()
 	}
+	x.noteOutlasted()
 	return output, err
 }
 

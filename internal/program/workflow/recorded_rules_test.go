@@ -23,8 +23,21 @@ func newUnifiedRecording(seed int) *recording {
 }
 
 func TestEachJournalOfTheUnifiedRulesFitsItsCode(t *testing.T) {
-	for seed := range fulltest.Count(300, programsFull) {
+	checkEachJournal(t, newUnifiedRecording)
+}
+
+// Every second run gets the newest rules in its middle, perhaps during a cancellation or an ending.
+func TestEachJournalOfTheNewestRulesFitsItsCode(t *testing.T) {
+	checkEachJournal(t, func(seed int) *recording {
 		w := newUnifiedRecording(seed)
+		w.defaultsFrom = 1 + uint64(seed%2*w.dice.below(16))
+		return w
+	})
+}
+
+func checkEachJournal(t *testing.T, recordingOf func(seed int) *recording) {
+	for seed := range fulltest.Count(300, programsFull) {
+		w := recordingOf(seed)
 		if w.header.Seed.IsZero() && w.code.Locks { // see TestGeneratedRunsThatHaveEndedFitTheirCode
 			continue
 		}

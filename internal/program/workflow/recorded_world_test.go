@@ -37,6 +37,7 @@ type recording struct {
 	cancels, deploys, forgets bool
 	restarts                  int    // that are left
 	unifiedFrom               uint64 // the turn from which data with facts has msg.ReaderRules; 0 means never
+	defaultsFrom              uint64 // likewise for msg.ReaderDefaults
 	afterTurn                 func() // may be nil
 
 	header   msg.Workflow
@@ -135,6 +136,9 @@ func (w *recording) ask(mode msg.Mode, handler string, deliveries []msg.Delivery
 	rules := msg.RulesMarked
 	if w.facts && w.unifiedFrom > 0 && w.turns >= w.unifiedFrom {
 		rules = msg.RulesUnified
+		if w.defaultsFrom > 0 && w.turns >= w.defaultsFrom {
+			rules = msg.RulesDefaults
+		}
 	}
 	o := w.runtime.Turn(program.WithDurability(context.Background(), w), &w.definition, &msg.Turn{
 		Run: w.turns, Previous: w.previous, Mode: mode, Now: w.now, Deliveries: deliveries,

@@ -17,6 +17,7 @@ const (
 	stepNormal    stepState = iota
 	stepRefused             // the run was cancelled before the step began
 	stepCancelled           // the run's cancellation has ended it, and the code will get no result
+	stepFinishing           // the run's cancellation has ended its retries, and the code will get its outcome
 	stepStopped             // its scope has ended or refused it
 	stepDraining            // its scope has ended it, but an attempt may still run; user code never has such a future
 )
@@ -133,6 +134,33 @@ func (t *stepTable) cancel(f *Future) {
 		t.cancelled = map[msg.StepNumber]*Future{}
 	}
 	t.cancelled[f.step] = f
+}
+
+// letFinish notes that the cancellation of a patient run has ended the retries of an activity.
+func (t *stepTable) letFinish(f *Future) {
+	f.state = stepFinishing
+	f.awaited = true // as in cancel
+}
+
+// hasFinishing reports whether such an activity has no outcome yet.
+func (t *stepTable) hasFinishing() bool {
+	for _, f := range t.open {
+		if f.state == stepFinishing {
+			return true
+		}
+	}
+	return false
+}
+
+// endsByItself reports whether an open step is an update, an event, or a child that was asked to stop. The run cannot
+// keep any of those from taking effect.
+func (t *stepTable) endsByItself(f *Future) bool {
+	if c := t.children[f.step]; c != nil {
+		// Another application spares a joined run, and says so only at the first request, which was that of the scope.
+		mayBeJoined := c.askedToStop && msg.WorkflowOfDeputy(c.target.Kind) != c.target.Kind
+		return c.cancelSent && !mayBeJoined
+	}
+	return f.kind == msg.StepEvent || (f.kind == msg.StepCall && f.batch > 0)
 }
 
 // reopenCancelled opens the cancelled activities again, so that the end of the run can wait for their attempts.

@@ -112,23 +112,31 @@ func TestFailedRunEndsTheContextOfALongAttempt(t *testing.T) {
 	})
 }
 
+// bookBesideASleep is bookOrUndo with a wait that a cancellation ends at once.
+func bookBesideASleep(ctx flow, _ void) (void, error) {
+	ctx.OnFailure(noting("undo", 0))
+	return void{}, errorOf(holdfast.Select(ctx, book.Start(ctx, void{}), ctx.Timer(time.Hour)))
+}
+
 func TestRefundDoesNotOvertakeTheChargeOfACancelledRun(t *testing.T) {
 	queue := holdfast.NewQueue("partner")
 	for name, serve := range map[string]func(s *site){
 		"in the server": func(s *site) {
-			s.serve(order.Handle(bookOrUndo), book.Handle(s.booking(2500*time.Millisecond)))
+			s.serve(order.Handle(bookBesideASleep), book.Handle(s.booking(2500*time.Millisecond)))
 		},
 		"with a permit": func(s *site) {
-			s.serve(order.Handle(bookOrUndo), book.Handle(s.booking(2500*time.Millisecond)), book.InQueue(queue, nil),
+			s.serve(order.Handle(bookBesideASleep), book.Handle(s.booking(2500*time.Millisecond)), book.InQueue(queue, nil),
 				queue.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}))
 		},
 		"on a worker": func(s *site) {
-			s.serve(order.Handle(bookOrUndo), book.Handle(s.booking(2500*time.Millisecond), holdfast.Pool(pool)))
+			s.serve(order.Handle(bookBesideASleep), book.Handle(s.booking(2500*time.Millisecond), holdfast.Pool(pool)))
 			s.startWorker()
 		},
 		"in a child without compensations": func(s *site) {
 			s.serve(book.Handle(s.booking(2500*time.Millisecond)),
-				child.Handle(func(ctx flow, _ void) (void, error) { return void{}, errorOf(book.Call(ctx, void{})) }),
+				child.Handle(func(ctx flow, _ void) (void, error) {
+					return void{}, errorOf(holdfast.Select(ctx, book.Start(ctx, void{}), ctx.Timer(time.Hour)))
+				}),
 				order.Handle(func(ctx flow, _ void) (void, error) {
 					ctx.OnFailure(noting("undo", 0))
 					return child.Call(ctx, "c", void{})
@@ -155,7 +163,7 @@ func TestCancelledRunDoesNotWaitForAnAttemptThatHasNotBegun(t *testing.T) {
 				s.serve(order.Handle(bookOrUndo), book.Handle(func(ctx context.Context, _ void) (string, error) {
 					<-ctx.Done()
 					return "", ctx.Err()
-				}, option))
+				}, option, holdfast.HeartbeatTimeout(time.Hour)))
 				s.submit(order, "1", time.Minute)
 				s.submit(order, "2", time.Second)
 				for _, id := range []string{"2", "1"} {
@@ -173,10 +181,12 @@ func TestWaitForAnAttemptIsBoundedAndReported(t *testing.T) {
 		s.serve(order.Handle(bookOrUndo), book.Handle(s.booking(time.Minute)))
 		s.submit(order, "1", time.Second)
 		s.must(order.Cancel(s.c, "1"))
-		time.Sleep(31 * time.Second)
+		time.Sleep(39 * time.Second)
+		s.wantStatus(order, "1", "running")
+		time.Sleep(2 * time.Second)
 		s.wantStatus(order, "1", "cancelled")
 		s.wantEffects("undo, book")
-		if log := s.log.String(); !strings.Contains(log, "may take effect after its compensations") {
+		if log := s.log.String(); !strings.Contains(log, "attempt 1 has not returned in time") {
 			s.Errorf("got no warning in:\n%s", log)
 		}
 	})

@@ -51,7 +51,7 @@ var endingScenarios = []scenario{{
 	},
 }, {
 	name:  "a compensation waits for the end of the cancelled shipment",
-	needs: exactTime, // it waits for only 30 seconds
+	needs: exactTime,
 	order: func(ctx flow, t ticket) (string, error) {
 		ctx.OnFailure(func(ctx flow) error { return errorOf(depots.enter.Call(ctx, t.ID, "written off")) })
 		return ship(ctx, t)

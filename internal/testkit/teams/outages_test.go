@@ -88,8 +88,8 @@ var outageScenarios = []scenario{{
 			s.must(errorOf(shipment.Submit(s.shipping(), s.id, oneScan, renew)))
 			s.wantDepot("packed book, delivered, packed book")
 			s.must(order.Cancel(s.orders(), s.id))
-			s.wantOrder("cancelled")
 		})
+		s.wantOrder("cancelled")
 		s.fleet.awaitRest()
 
 		s.scan("too")
@@ -165,12 +165,34 @@ var outageScenarios = []scenario{{
 		s.wantOrder("completed: [book 0: announced][book 1: announced][book 2: announced]")
 	},
 }, {
+	name:  "an order that is cancelled during an outage waits for its charge, and refunds it",
+	needs: outages | exactTime,
+	order: func(ctx flow, t ticket) (string, error) {
+		diaries.enter.Send(ctx, t.ID, "charging")
+		if _, err := accounts.enter.Call(ctx, t.ID, "charge"); err != nil {
+			return "", err
+		}
+		ctx.OnFailure(func(ctx flow) error { return errorOf(accounts.enter.Call(ctx, t.ID, "refund")) })
+		return "", hold(ctx)
+	},
+	play: func(s *stage) {
+		s.whileCutOff(payments, func() {
+			s.place()
+			s.wantDiary("charging")
+			s.must(order.Cancel(s.orders(), s.id))
+			s.sleep(2 * stopGrace)
+			s.wantOrder("running")
+		})
+		s.wantOrder("cancelled")
+		s.wantAccount("charge, refund")
+	},
+}, {
 	name:  "a charge that arrives after the cancellation of its order is reported",
 	needs: outages,
 	order: func(ctx flow, t ticket) (string, error) {
 		charged := accounts.enter.Start(ctx, t.ID, "charge")
 		diaries.enter.Send(ctx, t.ID, "charging")
-		if _, err := charged.Await(ctx); err != nil {
+		if _, err := holdfast.Select(ctx, charged, ctx.Timer(time.Hour)); err != nil {
 			return "", err
 		}
 		return "", hold(ctx)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -113,7 +114,8 @@ func (v verdict) ofCancellation(m *msg.Message) Fate {
 		return TookEffect
 	case r == nil:
 		return vanished
-	case r.Status.Ended(), r.HandedOver(), len(m.Payload.Body) > 0, // the payload names the caller of another run
+	case strings.HasPrefix(m.Sender.Kind, msg.RemotePrefix), // a ferry releases only a parent that still waits for its deputy
+		r.Status.Ended(), r.HandedOver(), len(m.Payload.Body) > 0, // the payload names the caller of another run
 		v.seen.replaced[m.Target], v.isWorkflow(m.Sender) && r.Starter != msg.StarterOf(m.Sender): // the sender has only joined the run
 		return NothingToStop
 	}

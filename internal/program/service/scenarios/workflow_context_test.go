@@ -51,7 +51,7 @@ func TestUntilAndValuesOfTheTurn(t *testing.T) {
 		e := twin(t, cold, w.Handle(func(ctx *holdfast.WorkflowContext, _ void) (string, error) {
 			began := ctx.Now()
 			err := errors.Join(ctx.Until(began.Add(-time.Hour)), ctx.Sleep(-1), ctx.Until(began.Add(time.Hour)))
-			return fmt.Sprint(ctx.Now().Sub(began), ctx.Context().Value(key{}), ctx.Context().Done() == nil), err
+			return fmt.Sprint(ctx.Now().Sub(began), ctx.Context().Value(key{}), ctx.Context().Err() == nil), err
 		}))
 		e.Context = context.WithValue(context.Background(), key{}, "value")
 		i := e.Start("w", "1", "null")

@@ -1,0 +1,28 @@
+package courier
+
+import (
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
+)
+
+// This file tells a deputy that its cancellation has spared a run which its start has only joined. The engine then
+// releases the cancelled parent, which would otherwise wait for the end of a stranger's run.
+
+// sparedOutput returns the output of the delivery of a cancellation, given the body of its answer.
+func sparedOutput(body []byte) msg.Payload {
+	if !isSpared(body) {
+		return msg.Payload{}
+	}
+	return encode(&crossing.Spared{Joined: true})
+}
+
+func isSpared(body []byte) bool {
+	answer, err := decode[crossing.Spared](body)
+	return err == nil && answer.Joined
+}
+
+// releaseParent sends that message to the deputy of a cancellation.
+func (l ferry) releaseParent(e *ferryEntry) {
+	deputy := msg.Ref{Kind: l.to.DeputyKind(e.Kind), Key: e.Key}
+	l.outcome.Sends = append(l.outcome.Sends, msg.Outgoing{Target: deputy, Kind: msg.MessageCancel})
+}

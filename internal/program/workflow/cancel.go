@@ -1,0 +1,167 @@
+package workflow
+
+import (
+	"context"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file delivers the cancellation of a run, and keeps track of the strands that have learnt of it. The waits that
+// outlast it are in patience.go. See docs/adr/0238.
+//
+// Invariants, for a patient run:
+//
+//  1. An activity that was under way gets its outcome.
+//  2. A strand that has gone on with a result, and has not got the cancellation yet, takes no signal. Its next
+//     step would be refused, and the signal would be lost.
+//  3. The context for libraries ends only when its strand has got the cancellation, because the run may still complete.
+
+// notice is what a strand knows of the cancellation of a patient run.
+type notice struct {
+	outlasted bool // one of its waits has returned a result in place of the cancellation
+	told      bool // one of its waits has returned the cancellation
+	refused   bool // the cancellation has refused one of its effects
+
+	lifetime context.Context // of its contexts for libraries; nil until it is needed
+	end      context.CancelFunc
+}
+
+// cancel refuses further steps, ends timers and retries, and asks the children to stop. It passes over shielded steps
+// and abandoned children. Calls and events continue. A run or pass that has inherited the cancellation may follow
+// a wait that has outlasted it.
+func (r *run) cancel(inherited bool) {
+	if r.cancelled {
+		return
+	}
+	r.cancelled = true
+	r.patient = r.rules.Defaults() && (r.end.phase == phaseRunning || r.end.rules.Defaults())
+
+	for _, step := range sorted(r.work.open) {
+		f := r.work.open[step]
+		if f.shielded {
+			continue
+		}
+		switch f.kind {
+		case msg.StepActivity:
+			r.cancelActivity(f)
+		case msg.StepTimer:
+			r.work.cancel(f)
+			r.writer.ForgetTimer(step)
+		case msg.StepChild:
+			r.cancelChild(step)
+		}
+	}
+	r.cancelUnawaited(CloseWait)
+
+	for _, c := range r.strands.coroutines {
+		c.notice.outlasted = inherited && r.patient
+	}
+	r.strands.wakeAll()
+}
+
+func (r *run) cancelActivity(f *Future) {
+	switch {
+	case r.patient:
+		r.work.letFinish(f)
+		r.writer.FinishActivity(f.step)
+	case r.rules.Unified():
+		r.work.cancel(f)
+		r.writer.DrainActivity(f.step)
+	default:
+		r.work.cancel(f)
+		r.writer.StopActivity(f.step)
+	}
+}
+
+func errCancelled() *msg.Error {
+	return msg.Errorf(msg.CodeCancelled, "the workflow was cancelled")
+}
+
+// isPatient reports whether the cancellation of a patient run has reached the context.
+func (x *Context) isPatient() bool { return x.run.patient && !x.shielded }
+
+// noteOutlasted notes that the current strand goes on with the result of some work.
+func (x *Context) noteOutlasted() {
+	if x.isPatient() {
+		x.run.strands.current.notice.outlasted = true
+	}
+}
+
+// noteError notes the error, or nil, with which a wait or a local step of the context has ended.
+func (x *Context) noteError(err *msg.Error) *msg.Error {
+	if x.isPatient() && err != nil && err.Code == msg.CodeCancelled {
+		x.run.strands.current.notice.tell()
+	}
+	return err
+}
+
+// hasCancellation reports whether the outcome of a future is the cancellation of a patient run.
+func (r *run) hasCancellation(f *Future) bool {
+	if !r.patient || f.err == nil || f.err.Code != msg.CodeCancelled {
+		return false
+	}
+	return f.state == stepFinishing || (!f.shielded && f.state != stepStopped)
+}
+
+// noteOutcome notes that the current strand gets the outcome of a future.
+func (r *run) noteOutcome(f *Future) {
+	if r.hasCancellation(f) {
+		r.strands.current.notice.tell()
+	}
+}
+
+func (n *notice) tell() {
+	n.told = true
+	n.endLifetime()
+}
+
+// noteRefused notes a start that the code need not await, so that it may not know of the cancellation yet.
+func (n *notice) noteRefused() {
+	n.refused = true
+	n.endLifetime()
+}
+
+func (n *notice) endLifetime() {
+	if n.end != nil {
+		n.end()
+	}
+}
+
+// context returns a context without values that ends when the strand has got the cancellation.
+func (n *notice) context() context.Context {
+	if n.lifetime == nil {
+		n.lifetime, n.end = context.WithCancel(context.Background())
+	}
+	if n.told || n.refused {
+		n.end()
+	}
+	return n.lifetime
+}
+
+// isDeaf reports whether the strand takes no signals: see invariant 2.
+func (n *notice) isDeaf() bool { return n.outlasted && !n.told }
+
+func (x *Context) isDeaf() bool { return x.isPatient() && x.run.strands.current.notice.isDeaf() }
+
+// waitWithoutSignals is wait for a strand that takes no signals.
+func (x *Context) waitWithoutSignals(on []*Future, ready func() bool) *msg.Error {
+	return x.wait(on, func() bool {
+		for _, f := range on {
+			f.hidden = f.signal != nil
+		}
+		over := ready()
+		for _, f := range on {
+			f.hidden = false
+		}
+		return over
+	})
+}
+
+// HasEndedContexts reports whether a context of ForLibraries may have ended.
+func (x *Context) HasEndedContexts() bool { return x.run.patient }
+
+// isAwaitedDespiteCancellation reports whether the strand keeps a cancelled wait of another one from ending.
+func (c *coroutine) isAwaitedDespiteCancellation() bool {
+	return c.result != nil && slices.ContainsFunc(c.result.waiters, func(waiter *coroutine) bool { return waiter.outlasts != nil })
+}

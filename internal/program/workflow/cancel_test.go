@@ -1,0 +1,83 @@
+package workflow_test
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// Goal: the rules of the turn that gets a cancellation decide about it for good, also in each replay.
+
+func TestCancellationKeepsTheRulesUnderWhichItBegan(t *testing.T) {
+	for name, c := range map[string]struct {
+		oldTurns int
+		want     string
+	}{
+		"new run":                   {0, "[doed x cancelled true]"},
+		"started under older rules": {1, "[doed x cancelled true]"},
+		"cancelled under them":      {2, "[cancelled cancelled false]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+				update := call(x, "x")
+				_ = x.Await(x.Receive("never"))
+				_ = x.WithoutCancel().Await(x.Receive("go"))
+				first, second := get(x, update), get(x, call(x, "y"))
+				if x.ForLibraries().Err() != nil {
+					return list(first, second, "true"), nil
+				}
+				return list(first, second, "false"), nil
+			})
+			e := s.engine()
+			e.Before = s.runtime.Evict
+			i := e.Start("w", "1", "")
+
+			e.Unified = c.oldTurns > 0
+			e.Deliver(i, 1)
+			e.Cancel(i)
+			e.Unified = c.oldTurns > 1
+			e.Deliver(i, 1)
+			e.Unified = false
+			e.Signal(i, "go", "")
+			e.Deliver(i, 1)
+			e.Run()
+
+			ended(t, i, c.want)
+			if err := e.Check(i, s); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestEndingKeepsItsRulesWhenACancellationFollowsTheUpgrade(t *testing.T) {
+	for older, want := range map[bool]string{true: "cancelled", false: "doed x"} {
+		var got string
+		s := serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+			x.Go(func(x *workflow.Context) *msg.Error {
+				got = get(x, call(x, "x"))
+				return nil
+			})
+			x.Cleanup(func(x *workflow.Context) *msg.Error { return x.Await(x.Receive("go")) })
+			return "done", nil
+		})
+		e := s.engine()
+		e.Before = s.runtime.Evict
+		i := e.Start("w", "1", "")
+
+		e.Unified = older
+		e.Deliver(i, 1)
+		e.Unified = false
+		e.Cancel(i)
+		e.Deliver(i, 1)
+		e.Run()
+		e.Signal(i, "go", "")
+		e.Run()
+
+		ended(t, i, "done")
+		if got != want {
+			t.Errorf("older rules %v: the strand got %q, want %q", older, got, want)
+		}
+	}
+}
