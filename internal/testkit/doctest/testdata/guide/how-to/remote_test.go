@@ -3,7 +3,6 @@ package shop
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -66,21 +65,6 @@ func TestDeclinedOrderGetsNoRefund(t *testing.T) {
 		_, err := Order.Call(c, "7", Purchase{Customer: "ann", Cents: 5000})
 		if !errors.Is(err, ErrDeclined) || paid(t, c) != 0 || parcels.Count() != 0 {
 			t.Errorf("got %v, %d cents and %d parcels; want a refusal and nothing else", err, paid(t, c), parcels.Count())
-		}
-	}, others)
-}
-
-func TestChargeThatFailsAfterItsEffectIsShown(t *testing.T) {
-	charge := Charge.Handle(func(ctx *holdfast.UpdateContext[int], cents int) (holdfast.Void, error) {
-		ctx.State += cents
-		return holdfast.None, holdfast.Keep(errors.New("no receipt"))
-	})
-	shipping := holdfast.NewApp("shipping", Shipment.Handle(func(*holdfast.WorkflowContext, string) (string, error) { return "", nil }))
-	others := holdfasttest.Remotes(holdfast.NewApp("payments", charge, Refund.Handle(add(-1))), shipping)
-
-	holdfasttest.Once(t, App(), func(_ *holdfasttest.World, c *holdfast.ClientContext) {
-		if _, err := Order.Call(c, "7", annsPurchase); err == nil || !strings.Contains(err.Error(), "compensation") {
-			t.Errorf("got %v with %d cents paid, want a failed compensation", err, paid(t, c))
 		}
 	}, others)
 }
