@@ -50,7 +50,7 @@ var Reserve = holdfast.NewUpdate[string, int](holdfast.NewEntity[[]string]("stoc
 
 func reserveOnce(ctx *holdfast.WorkflowContext, order string) (int, error) {
 	for try := 1; ; try++ {
-		count, err := Reserve.Call(ctx.WithoutCancel(), "main", order, holdfast.IdempotencyKey(fmt.Sprint(order, "/", try)))
+		count, err := Reserve.Call(ctx, "main", order, holdfast.IdempotencyKey(fmt.Sprint(order, "/", try)))
 		if !errors.Is(err, ErrTooFast) {
 			return count, err
 		}

@@ -36,7 +36,7 @@ const triesMax = 20
 
 func insist(ctx *holdfast.WorkflowContext, try Try) (string, error) {
 	for tries := 1; ; tries++ {
-		seat, err := Book.Call(ctx.WithoutCancel(), ctx.ID(), try, holdfast.OnConflict(holdfast.RenewIfFailed))
+		seat, err := Book.Call(ctx, ctx.ID(), try, holdfast.OnConflict(holdfast.RenewIfFailed))
 
 		mayHaveEffects := errors.Is(err, holdfast.ErrOutcomeUnknown) || errors.Is(err, ErrNotUndone)
 		if !errors.Is(err, ErrNoSeat) || mayHaveEffects || tries == triesMax {

@@ -40,8 +40,6 @@ func rent(ctx *holdfast.WorkflowContext, in Contract) (string, error) {
 		return "ended", err
 	}
 
-	ctx = ctx.WithoutCancel() // or a cancelled run may have billed
-
 	return Bill.Call(ctx, "rent/"+ctx.ID(), Invoice{Customer: in.Customer}) // a schedule of Bill may have the same ID
 }
 
