@@ -73,6 +73,8 @@ var laws = []law{
 	{lawMail, script.Mailboxes, judgeMail},
 	{lawIdleness, script.Mailboxes, judgeIdleness},
 	{lawApproval, script.Mailboxes, judgeApprovals},
+	{lawIdentity, script.Doubts, judgeIdentities},
+	{lawEvidence, script.Doubts, judgeEvidence},
 	{lawPaid, script.Cancellations, judgeCancelledBooks},
 	{lawGrace, script.Cancellations, judgeGrace},
 	{lawContext, script.Cancellations, judgeLibraryContext},

@@ -53,6 +53,8 @@ func execute(t *testing.T, root *script.Node) (h history) {
 			h = develop(newSite(t, root))
 		case script.Cancellations:
 			h = cancelOrder(newSite(t, root))
+		case script.Doubts:
+			h = trade(newSite(t, root))
 		case script.Passes:
 			h = subscribe(newSite(t, root))
 		default:

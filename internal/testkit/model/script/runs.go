@@ -22,6 +22,7 @@ const (
 	Repairs     = "repairs"
 	Reuses      = "reuses"
 	Mailboxes   = "mailboxes"
+	Doubts      = "doubts"
 
 	Cancellations = "cancellations"
 )
@@ -42,6 +43,7 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Repairs:     (*runGenerator).repair,
 	Reuses:      (*runGenerator).reuse,
 	Mailboxes:   (*runGenerator).mailbox,
+	Doubts:      (*runGenerator).doubt,
 
 	Cancellations: (*runGenerator).cancellation,
 	Mistakes:      (*runGenerator).mistake,
