@@ -13,7 +13,8 @@ func (w Workflow[In, Out]) remoteKind() *service.Kind { return w.runnable() }
 // Start and Send on their handles as if the kinds were its own.
 //
 // Each request is stored, and is retried until that application answers it: through outages, refused logins and the
-// errors of proxies. It takes effect once, unless a retry arrives after that application's --retention, a day by default.
+// errors of proxies. It takes effect once. If that application may have had it, but cannot recognise it, as after its
+// --retention, the request waits for an operator, who ends it with [ErrOutcomeUnknown].
 // The requests of one sender to one key arrive in their order. Only the code of this app uses the client, so its own
 // clients cannot reach those kinds.
 //
