@@ -30,6 +30,7 @@ func (q request) ask() {
 	}
 
 	id, body := q.identity(h), q.body()
+	q.renewKey(id)
 	if known := p.answers.Find(id); known != nil {
 		if !known.IsErased() && !answers.HasBody(q.Request, body, &known.Answer) {
 			q.refuse(answers.OtherBody())

@@ -158,6 +158,7 @@ func (q request) submit() {
 		return
 	}
 	id, body := q.identity(h), q.body()
+	q.renewKey(id) // also that of a rejection, which isRepeat does not reach
 	if q.Remote && q.answerRemoteRepeat(h, id, body) {
 		return
 	}
@@ -230,6 +231,7 @@ func setMessage(m *msg.Message, r *msg.Request, h *handler, kind msg.MessageKind
 // isRepeat reports whether the request repeats an earlier one. If so, the waiter gets the
 // reply to the earlier one, now or later.
 func (q request) isRepeat(id answers.Identity, body msg.Fingerprint) bool {
+	q.renewKey(id)
 	repeated, index, reply := q.p.answers.Repeat(q.Request, id, body, q.waiter)
 	switch {
 	case reply == nil:

@@ -238,6 +238,7 @@ type Request struct {
 	IfStarted  bool           // OperationSubmit of a signal: refuse it unless the id has a run or an accepted start
 	Remote     bool           // another application sends it: a start owns the run that it begins, and a refused submission is remembered
 	OnlyRepeat bool           // the program refuses the input, so the request gets the answer of one that it repeats, or else Err
+	Lasting    bool           // its caller may retry for longer than the retention, so a repeat renews the idempotency key
 	Children   bool           // OperationErase of a bulk action: also the children of the runs; it stays in its process
 }
 

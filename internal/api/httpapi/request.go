@@ -28,6 +28,7 @@ const (
 	headerRequestTimeout = "Request-Timeout"
 	headerTraceparent    = "Traceparent"
 	headerExact          = "Holdfast-Exact"
+	headerLasting        = "Holdfast-Lasting"
 	headerPartial        = "Holdfast-Partial"
 	headerReason         = "Holdfast-Reason"
 	headerPrefix         = "X-Holdfast-Header-"
@@ -126,6 +127,8 @@ func (h *Handler) readHeader(r *http.Request, asked *translate.Parsed) (err *msg
 			asked.Reason = reasonOf(values[0])
 		case crossing.HeaderAge:
 			asked.AgeSeconds, err = ageOf(values[0])
+		case headerLasting:
+			asked.Lasting, err = booleanHeader(name, values)
 		case headerExact:
 			asked.Exact, err = booleanHeader(name, values)
 			asked.ExactFor = nil

@@ -187,6 +187,7 @@ func (c *conn) sendTrip(ctx context.Context, t *trip) (unknown bool) {
 		return false
 	}
 	if request.Identity.IdempotencyKey != "" {
+		request.Lasting = retry.IsLasting(ctx)
 		return !c.repeat(ctx, t)
 	}
 	session := c.takeSession(request)

@@ -20,6 +20,7 @@ type Parsed struct {
 	Holder        msg.Holder    // of ReleaseLock; zero means all holders
 	WaitMax       time.Duration // for an end or a change; after it the answer shows the current state
 	Journal       bool          // a history includes the entries in their stored form
+	Lasting       bool          // see msg.Request
 	Remote        bool          // another application sends it
 	Start         string        // of Cancel: the idempotency key of the start that must own the run; it needs Remote
 	Place         string        // of Start: its place among the starts of its sender; it needs Remote
@@ -111,6 +112,7 @@ func (p *Parsed) translate(now func() time.Time) (*msg.Request, *msg.Error) {
 	request.Identity.Session = p.Session
 	request.Identity.SessionNumber = p.SessionNumber
 	request.Traceparent = p.Traceparent
+	request.Lasting = p.Lasting
 	request.Exact = p.IsExact(request.Target.Kind, request.Handler)
 	if p.Operation == ReleaseLock {
 		request.Holder = p.Holder

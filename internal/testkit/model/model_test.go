@@ -59,7 +59,7 @@ func TestGeneratedCasesKeepThePromisesOfTheGuide(t *testing.T) {
 	} else if *first == 0 {
 		seed = uint64(rand.Uint32())
 	}
-	for _, family := range []string{script.Entities, script.Workflows, script.Streams, script.Retries, script.SplitEntities, script.SplitWorkflows} {
+	for _, family := range []string{script.Entities, script.Workflows, script.Streams, script.Retries, script.Attempts, script.SplitEntities, script.SplitWorkflows} {
 		t.Run(family, func(t *testing.T) {
 			t.Parallel()
 			search(t, family, seed, count)
@@ -200,6 +200,9 @@ func check(t *testing.T, root *script.Node) (r result) {
 	}
 	if root.Op == script.Retries {
 		return checkRetries(t, root)
+	}
+	if root.Op == script.Attempts {
+		return checkAttempts(t, root)
 	}
 	if root.Contains("rush") { // so that the crowd is too large on any machine; no parallel test has such a case
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

@@ -46,6 +46,8 @@ type site struct {
 	port  livetest.Port
 	other *site // of the other application; nil if the case has only one
 
+	retention time.Duration // of idempotency keys; 0 means the default
+
 	server   *server.Server
 	client   *holdfast.ClientContext // its requests end with the server
 	requests sync.WaitGroup
@@ -83,7 +85,7 @@ func (s *site) tryStart(app *holdfast.App) error {
 		logger = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
 	made, err := server.New(server.Config{App: app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
-		Console: server.ConsoleOff, Executors: 2, ShutdownTimeout: shutdownTimeout, Logger: logger})
+		Console: server.ConsoleOff, Executors: 2, ShutdownTimeout: shutdownTimeout, Retention: s.retention, Logger: logger})
 	s.must(err)
 	requests, cut := context.WithCancel(context.Background())
 	running := livetest.Start(made)

@@ -40,6 +40,7 @@ func (r *request) Fields(v *codec.Visitor) {
 	v.Bool(35, &r.IfStarted)
 	codec.OptionalAs(v, 40, &r.Survey, func(s *msg.Survey) codec.Noun { return (*survey)(s) })
 	v.Time(1400, &r.At)
+	v.Bool(2400, &r.Lasting)
 	v.Bool(2450, &r.Lossless)
 	codec.Number(v, 2440, 32, &r.AgeSeconds)
 	if r.Err != nil {

@@ -31,6 +31,9 @@ func Generate(family string, seed uint64, excluded []string) *Node {
 	if family == Retries {
 		return g.retries()
 	}
+	if family == Attempts {
+		return g.attempts()
+	}
 	if family == Rushes {
 		return (&entityGenerator{generator: g}).rushes()
 	}
