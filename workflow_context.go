@@ -138,7 +138,8 @@ func (c *WorkflowContext) OnFailure(undo func(ctx *WorkflowContext) error) {
 
 // Cleanup registers a function that runs at every end of the workflow but Terminate, in
 // reverse order and after all compensations; cancellation does not interrupt it. Its error
-// fails a workflow that has not failed, and is joined to the error of one that has. It starts no compensation.
+// changes no status, and starts no compensation. It is joined to the error of a run that has one,
+// and becomes a dead letter unless the run has failed.
 func (c *WorkflowContext) Cleanup(fn func(ctx *WorkflowContext) error) {
 	c.run.Cleanup(c.atEnd(fn))
 }

@@ -466,8 +466,8 @@ func (q request) redeliver() {
 		return
 	}
 	m := deadletter.MessageOf(d)
-	if m.Kind == msg.MessageReply { // see refuseInput
-		q.refuse(msg.Errorf(msg.CodeConflict, "dead letter %s has no input, because that was too large: discard it", d.ID))
+	if m.Kind == msg.MessageReply { // see refuseInput and buryCleanup
+		q.refuse(msg.Errorf(msg.CodeConflict, "dead letter %s has no input to deliver, only a reason: discard it", d.ID))
 		return
 	}
 	m.NotBefore, m.Deadline, m.ID, m.Reminder = 0, 0, msg.MessageID{}, ""

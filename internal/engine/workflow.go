@@ -457,6 +457,9 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	if changed {
 		r.Workflow = w
 	}
+	if o.CleanupErr != nil {
+		f.buryCleanup(o.CleanupErr)
+	}
 	if o.Ended && i.initialising() {
 		p.endInitialiser(r, i, o)
 		return

@@ -850,6 +850,7 @@ type Outcome struct {
 	Drain         []StepNumber // activities of earlier turns to stop, as a scope does
 	Progress      *Payload     // the last value that the code has set, also in an earlier turn; may be nil
 	Attributes    []Header     // that the code has set, also in an earlier turn; sorted
+	CleanupErr    *Error       // with Ended: of the cleanups, unless the run fails with it; it becomes a dead letter
 	Accept        *Delivery    // with Unfit: lets the run continue all the same; nil if nothing does
 	Claim         *Claim       // the only result of the turn of a run that is Queued; nil if the code has no queue for it
 

@@ -139,10 +139,28 @@ func (r *run) runFunctions(err *msg.Error) *msg.Error {
 		if e.failed && len(e.compensations) > 0 {
 			err = joined(err, msg.LaterCompensation, r.runLast(&e.compensations))
 		} else {
-			err = joined(err, msg.LaterCleanup, r.runLast(&e.cleanups))
+			err = r.afterCleanup(err, r.runLast(&e.cleanups))
 		}
 	}
 	return err
+}
+
+// afterCleanup returns the error of the run after a cleanup. Both errors may be nil.
+func (r *run) afterCleanup(err, failure *msg.Error) *msg.Error {
+	e := &r.end
+
+	// Operators do not look at completed or cancelled runs, and the next pass of a loop drops the history.
+	isUnseen := err == nil || (err.Code == msg.CodeCancelled && r.cancelled)
+	if !isUnseen || !e.rules.Defaults() {
+		return joined(err, msg.LaterCleanup, failure)
+	}
+	e.cleanupErr = joined(e.cleanupErr, msg.LaterCleanup, failure)
+
+	// The work of the function stands, and an error would make its caller take it for undone.
+	if err == nil {
+		return nil
+	}
+	return joined(err, msg.LaterCleanup, failure)
 }
 
 // runLast removes and runs the last compensation of a list, unless an earlier run has done so.
@@ -292,7 +310,7 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 	}
 
 	r.buryOrphans()
-	o.Ended = true
+	o.Ended, o.CleanupErr = true, r.end.cleanupErr
 	o.Unheard = r.work.unreadFailures()
 	if r.end.rules.Unified() {
 		o.Unheard = append(o.Unheard, r.work.unawaitedStops()...)
@@ -323,6 +341,7 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 func (r *run) warnOfCompensations(err *msg.Error) {
 	switch e := &r.end; {
 	case len(e.compensations) == 0:
+	case err != nil && e.rules.Defaults(): // only a panic leads here, and that is logged
 	case err != nil:
 		r.logger().Warn("a workflow has failed after its function returned, and its compensations have not run",
 			"kind", r.target.Kind, "key", r.target.Key, "error", err)

@@ -35,6 +35,7 @@ type ending struct {
 	undos         []msg.Undo    // all that were registered
 	skipped       []msg.Undo    // those that have succeeded in an earlier run
 	tail          *msg.Outgoing // may be nil
+	cleanupErr    *msg.Error    // see msg.Outcome
 	dropped       []droppedStart
 	lastFailed    msg.StepNumber
 	sent          []sentUpdate

@@ -31,11 +31,6 @@ func TestRunWarnsOfWorkThatDoesNotHappen(t *testing.T) {
 			ctx.OnFailure(noting("refund", 0))
 			return child.Tail(ctx, "c", void{})
 		}, "completed", "Tail drops the compensations"},
-		"compensations after a failed cleanup": {func(ctx flow, _ void) (void, error) {
-			ctx.OnFailure(noting("refund", 0))
-			ctx.Cleanup(func(ctx flow) error { return errorOf(refuse.Call(ctx, 0)) })
-			return void{}, nil
-		}, "failed", `its compensations have not run" kind=order key=1`},
 		"a refund that is only started": {func(ctx flow, _ void) (void, error) {
 			ctx.OnFailure(func(ctx flow) error {
 				note.Start(ctx, "refund")

@@ -82,8 +82,7 @@ var treeWays = map[string]func(ctx *holdfast.WorkflowContext) error{
 	},
 	"cleanup": func(ctx *holdfast.WorkflowContext) error {
 		ctx.Cleanup(func(*holdfast.WorkflowContext) error { return errors.Join(errSecond, errThird) })
-		ctx.Cleanup(func(*holdfast.WorkflowContext) error { return errFirst })
-		return nil
+		return errFirst
 	},
 	"promise": func(ctx *holdfast.WorkflowContext) error {
 		p := holdfast.NewPromise[void](ctx)

@@ -154,12 +154,6 @@ func (j *judge) statusesAreTrue() string {
 			continue
 		}
 		want := returned.Error
-		failed := j.first(func(e *Record) bool {
-			return e.Kind == Ended && e.run == r && e.life == r.lives && e.Error != "" && j.places[e.Node].atEnd
-		})
-		if want == "" && failed != nil {
-			want = failed.Error
-		}
 		if r.Status.Status == cancelled && j.mayHaveLostAStart(r) {
 			continue
 		}
