@@ -293,7 +293,7 @@ func (f runRecord) finishRun(o *msg.Outcome) *ending {
 	switch {
 	case o.Err == nil:
 		return f.endRun(msg.WorkflowCompleted, o.Output, nil)
-	case o.Err.Code == msg.CodeCancelled && w.Cancelling:
+	case o.Err.Code == msg.CodeCancelled && w.Cancelling && !o.UndoFailed:
 		return f.endRun(msg.WorkflowCancelled, o.Output, o.Err)
 	default:
 		return f.endRun(msg.WorkflowFailed, o.Output, o.Err)

@@ -874,6 +874,7 @@ type Outcome struct {
 
 	// Those of ModeWorkflow.
 	Ended        bool       // the workflow has ended with Output or Err, or Tail begins a new run
+	UndoFailed   bool       // with Ended: Err has the error of a compensation, so the run fails even if it was cancelled
 	Unfinished   bool       // see Entry
 	Yielded      bool       // see Workflow
 	Undoing      Undo       // see Entry

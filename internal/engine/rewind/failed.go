@@ -53,6 +53,11 @@ func (l *Ledger) FromFailed(options msg.RestartOptions) msg.StepNumber {
 		return 0
 	}
 
+	// An earlier step would drop the cancellation, and carry out work that nobody wants.
+	if l.givenUp {
+		return cmp.Or(l.failedUndo(), msg.StepNumber(len(l.steps)+1))
+	}
+
 	isSafe := func(step msg.StepNumber) bool { return step <= l.Max() && l.stepHazard(step, options) == "" }
 	if number := l.failedUndo(); number > 0 && isSafe(number) {
 		return number

@@ -26,6 +26,7 @@ type Ledger struct {
 	failure    string  // code and message of the error of a failed run
 	tail       msg.Ref // the target of the run's tail call; may be zero
 
+	givenUp bool             // the failed run was cancelled, and would have that status but for a compensation
 	message string           // of the error of a failed run
 	causes  []msg.StepNumber // see msg.Error.Steps
 
@@ -77,6 +78,7 @@ func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger 
 	l.borrows = !w.Hold.IsZero() && len(w.Locks) > 0
 	if w.Status == msg.WorkflowFailed && w.Err != nil {
 		l.failure = l.ending
+		l.givenUp = w.Cancelling && w.Err.Code == msg.CodeCancelled
 		l.message, l.causes = w.Err.Message, w.Err.Steps
 	}
 

@@ -137,7 +137,9 @@ func (r *run) runFunctions(err *msg.Error) *msg.Error {
 	}
 	for e.hasDueFunction() {
 		if e.failed && len(e.compensations) > 0 {
-			err = joined(err, msg.LaterCompensation, r.runLast(&e.compensations))
+			failure := r.runLast(&e.compensations)
+			e.undoFailed = e.undoFailed || failure != nil
+			err = joined(err, msg.LaterCompensation, failure)
 		} else {
 			err = r.afterCleanup(err, r.runLast(&e.cleanups))
 		}
@@ -150,7 +152,7 @@ func (r *run) afterCleanup(err, failure *msg.Error) *msg.Error {
 	e := &r.end
 
 	// Operators do not look at completed or cancelled runs, and the next pass of a loop drops the history.
-	isUnseen := err == nil || (err.Code == msg.CodeCancelled && r.cancelled)
+	isUnseen := err == nil || (err.Code == msg.CodeCancelled && r.cancelled && !e.undoFailed)
 	if !isUnseen || !e.rules.Defaults() {
 		return joined(err, msg.LaterCleanup, failure)
 	}
@@ -311,6 +313,13 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 
 	r.buryOrphans()
 	o.Ended, o.CleanupErr = true, r.end.cleanupErr
+
+	// The status is no part of a replay, so an ending that began under older rules gets the true one, too.
+	o.UndoFailed = r.end.undoFailed && r.rules.Defaults()
+	if o.UndoFailed {
+		r.warn("a compensation has failed, so the work that it should undo may stand: fix the cause, and restart the run from its failed step", "error", err)
+	}
+
 	o.Unheard = r.work.unreadFailures()
 	if r.end.rules.Unified() {
 		o.Unheard = append(o.Unheard, r.work.unawaitedStops()...)

@@ -25,6 +25,7 @@ const (
 type ending struct {
 	phase         phase
 	failed        bool       // the compensations are due; an error of a cleanup does not count
+	undoFailed    bool       // a compensation has returned an error
 	wasCancelled  bool       // when phaseUndoing began
 	waitsOnUse    bool       // the next use of a context waits for the stopped attempts; see runLast
 	leftReads     bool       // see leavesReads
