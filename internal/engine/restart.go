@@ -116,6 +116,7 @@ func (q request) writeRestart(i *instance, cut *rewind.Cut, buried reclaim) (*ms
 	if len(q.Payload.Body) == 0 {
 		p.checks.dateInput(record.Workflow, known.InputTime())
 	}
+	p.recallSchedule(record, i)
 	verdicts{p}.send(record, q.verdictsToSend(i, cut))
 	return record, slices.Concat(abandoned, q.dropSignals(record, i))
 }

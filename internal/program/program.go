@@ -225,7 +225,7 @@ type Activity struct {
 
 // ScheduleKind is the hidden kind of schedules. A key is the workflow, a slash and the schedule's id: see schedule.Key.
 // Description.Startup has a request for each schedule of the code.
-const ScheduleKind = `\schedule`
+const ScheduleKind = msg.ScheduleKind
 
 // The handlers of a schedule for operators.
 const (

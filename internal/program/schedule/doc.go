@@ -12,7 +12,8 @@
 //  2. Only another rule sets the times anew. Another policy or input moves none.
 //  3. Only a request deletes a stored schedule. While the code cannot start its runs, its times
 //     count as missed. A schedule of the code ends with its first turn after the code has dropped it.
-//  4. Unless runs may overlap, the schedule calls each run, and starts no other before the reply.
+//  4. Unless runs may overlap, the schedule calls each run, and starts no other before the reply. A run that
+//     is restarted after its end replies again, and counts like one that was asked for.
 //  5. Waiting times start oldest first, at most startsMax in a turn. A time that was asked for, or
 //     one of several that are caught up, is never skipped or cancelled.
 //  6. A schedule of the code without policies, backfills and newer cron syntax stores what it did

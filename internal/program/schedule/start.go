@@ -2,7 +2,6 @@ package schedule
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"math/bits"
 	"time"
@@ -168,7 +167,7 @@ func (t *turn) start(due msg.Time, why reason) {
 	}
 	t.LastRun, run.Reason = run.shownID(), why
 	if t.Overlap != "" {
-		t.Running, out.Step = run, hash(run.ID)
+		t.Running, out.Step = run, msg.ScheduleStep(run.ID)
 	} else {
 		t.Refused = nil // no reply will clear it
 	}
@@ -183,7 +182,7 @@ func (t *turn) noteRefusal(run *call) {
 		t.report("the schedule waits for room in a queue: " + t.LastError)
 	}
 	pause := min(max(time.Duration(t.now-t.Refused.Since), refusedPauseMin), refusedPauseMax)
-	t.Refused.Retry = t.now.Add(pause - time.Duration(hash(run.ID))%(pause/2))
+	t.Refused.Retry = t.now.Add(pause - time.Duration(msg.ScheduleStep(run.ID))%(pause/2))
 	t.putBack(dueOf(run.ID), run.Reason)
 }
 
@@ -257,11 +256,5 @@ func (t *turn) withJitter(due msg.Time) msg.Time {
 	if next := repeatOf(t.Rule).Next(due, due); next != 0 {
 		width = min(width, time.Duration(next-due))
 	}
-	return due.Add(time.Duration(hash(runID(t.id, due))) % width)
-}
-
-// hash returns a number from 1 to 2⁶² for the id of a run. It is stored as the step of a call.
-func hash(runID string) msg.StepNumber {
-	f := msg.FingerprintOf(runID)
-	return msg.StepNumber(binary.BigEndian.Uint64(f[:])>>2 + 1)
+	return due.Add(time.Duration(msg.ScheduleStep(runID(t.id, due))) % width)
 }

@@ -26,6 +26,7 @@ type State struct {
 	Held      bool     `json:"held,omitempty"` // the code could not start a run that was due
 	Hold      *refusal `json:"hold,omitempty"` // while Held
 	Running   *call    `json:"running,omitempty"`
+	Restarted []string `json:"restarted,omitempty"` // the ids of further open runs, which were restarted beside Running
 	Refused   *refusal `json:"refused,omitempty"`
 	Waiting   []span   `json:"waiting,omitempty"`
 	Skipped   int64    `json:"skipped,omitempty"`

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -48,6 +47,7 @@ func Kind() msg.Kind {
 	for _, name := range []string{
 		msg.HandlerReplied, program.ScheduleBackfill, program.ScheduleDelete, program.ScheduleDrop, handlerErase, handlerKeep, handlerMore,
 		program.SchedulePause, program.SchedulePut, program.ScheduleResume, program.ScheduleRun, program.ScheduleRunIfIdle, handlerTick,
+		msg.HandlerRestarted,
 	} {
 		k.Handlers = append(k.Handlers, msg.Handler{Name: name, Mode: msg.ModeUpdate, Steers: !addsWork(name)})
 	}
@@ -138,7 +138,7 @@ func (t *turn) run() *msg.Error {
 		if changed := t.adopt(&t.declared.Plan); changed && handler == handlerTick {
 			return nil // of the old rule
 		}
-	case handler == handlerTick || handler == handlerMore || handler == handlerKeep || handler == handlerErase || handler == msg.HandlerReplied:
+	case handler == handlerTick || handler == handlerMore || handler == handlerKeep || handler == handlerErase || handler == msg.HandlerReplied || handler == msg.HandlerRestarted:
 		// The code has dropped the schedule, so any of these messages deletes it.
 		t.outcome.Delete = true
 		return nil
@@ -161,6 +161,8 @@ func (t *turn) handle() *msg.Error {
 		t.erase(string(t.message.Payload.Body))
 	case msg.HandlerReplied:
 		t.noteEnd()
+	case msg.HandlerRestarted:
+		t.noteRestart(string(t.message.Payload.Body))
 	case program.ScheduleRun:
 		return t.runNow()
 	case program.ScheduleRunIfIdle:
@@ -225,7 +227,7 @@ func (t *turn) put() *msg.Error {
 		return err
 	}
 	if !t.Stored { // one that the code has dropped may be left, with a next time that the state does not have
-		t.State = State{Stored: true, Running: t.Running}
+		t.State = State{Stored: true, Running: t.Running, Restarted: t.Restarted}
 	}
 	t.SetInput(input)
 	t.adopt(plan)
@@ -239,7 +241,7 @@ func (t *turn) delete() *msg.Error {
 	case t.declared == nil:
 		return NoSchedule(t.message.Target.Key)
 	case t.Stored: // see Shadowed
-		t.State = State{Running: t.Running}
+		t.State = State{Running: t.Running, Restarted: t.Restarted}
 		t.adopt(&t.declared.Plan)
 	default:
 		return t.inCode()
@@ -297,8 +299,9 @@ func (t *turn) ask(times span) *msg.Error {
 // noteEnd processes the reply of a run. A start that was refused has one, too.
 func (t *turn) noteEnd() {
 	err := t.message.Err
-	if t.Running == nil || string(t.message.Payload.Body) != strconv.FormatUint(uint64(hash(t.Running.ID)), 10) {
-		return // a deleted schedule with this id has called it
+	if t.Running == nil || !t.isReplyOf(t.Running.ID) {
+		t.noteRestartedEnd() // or a deleted schedule with this id has called it
+		return
 	}
 	if err != nil && invariant.Mutated(invariant.MissFailedEnd) {
 		return
@@ -327,7 +330,7 @@ func (t *turn) noteEnd() {
 	} else {
 		t.Refused = nil
 	}
-	t.Running = nil
+	t.Running = t.takeRestarted()
 }
 
 // report logs a text for operators.

@@ -1,0 +1,31 @@
+package msg
+
+import (
+	"encoding/binary"
+	"strings"
+	"time"
+)
+
+// This file ties a run to the schedule that has given it its id.
+
+// ScheduleKind is the hidden kind of schedules. A key is the workflow, a slash and the schedule's id.
+const ScheduleKind = `\schedule`
+
+// HandlerRestarted tells a schedule that an ended run, whose id is the payload, is open again, and will reply once more.
+// It needs RulesDefaults.
+const HandlerRestarted = "restarted"
+
+// ScheduleOf returns the schedule that would give a run its id, and reports whether the id has such a form.
+func ScheduleOf(run Ref) (schedule Ref, ok bool) {
+	at := strings.LastIndexByte(run.Key, '@')
+	if _, err := time.Parse(time.RFC3339Nano, run.Key[at+1:]); at <= 0 || err != nil {
+		return Ref{}, false
+	}
+	return Ref{Namespace: run.Namespace, Kind: ScheduleKind, Key: run.Kind + "/" + run.Key[:at]}, true
+}
+
+// ScheduleStep returns a number from 1 to 2⁶² for the id of a run. It is stored as the step of the schedule's call.
+func ScheduleStep(runID string) StepNumber {
+	f := FingerprintOf(runID)
+	return StepNumber(binary.BigEndian.Uint64(f[:])>>2 + 1)
+}
