@@ -92,11 +92,11 @@ func TestRestartChargesAgainOnlyAfterAYesOrByForce(t *testing.T) {
 	r.mended.Store(true)
 	r.want(all+" --dry-run", "", 1, "would fail for 3 of 3", "has succeeded, and would run again")
 	r.want(all+" --dry-run --force", "", 0, "3 matched", "6 successful activities would run again")
-	r.want(all+" --dry-run --force --from 3 --json", "", 0, `"done":0`, `"repeats":{"activities":1,"others":0}`)
+	r.want(all+" --dry-run --force --from 3 --json", "", 0, `"done":0`, `"repeats":{"activities":1,"others":1}`)
 	r.want(all+" --dry-run --from 4", "", 1, "would fail for 1 of 3")
 	r.want(all+" --dry-run --from failed", "", 0, "0 successful activities")
-	r.want(all, "\n", 1, "6 successful activities would run again. Force 3 of the 3 restarts?")
-	r.want(all+" --force", "\n", 1, "6 successful activities would run again. Continue?")
+	r.want(all, "\n", 1, "6 successful activities would run again", "Force 3 of the 3 restarts?")
+	r.want(all+" --force", "\n", 1, "6 successful activities would run again", "Continue?")
 	r.want("workflow restart bill beta --dry-run --force", "", 0, "2 successful activities")
 	r.want("workflow restart bill beta", "n\n", 1, "has succeeded", "Force the restart?", "nothing was restarted")
 	r.want("workflow restart bill beta --from last", "", 2, "or failed")
@@ -119,7 +119,7 @@ func TestOutageIsOneCauseThatCanBeRetriedNow(t *testing.T) {
 	r.awaitAll("retrying", 6)
 	cause := r.onlyCause()
 	r.mended.Store(true)
-	for _, action := range []string{"pause", "resume", "cancel", "terminate", "restart", "retry", "accept"} {
+	for _, action := range []string{"pause", "resume", "cancel", "terminate", "restart --force", "retry", "accept"} {
 		r.want("bulk workflows "+action+" --dry-run --cause "+cause, "", 0, "dry run: 3 matched")
 	}
 	r.want("bulk waiting end --kind bill --dry-run", "", 0, "dry run: 3 matched")

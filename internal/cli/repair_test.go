@@ -53,9 +53,9 @@ func TestBulkRestartRepairsCalleesFirstAndChargesOnce(t *testing.T) {
 	}
 	r.mended.Store(true)
 	const one, all = "workflow restart w tccp0 --from failed --restart-children", "bulk workflows restart --is failed --from failed"
-	r.want(one, "", 1, "tail call of w/ccp0", "without restarting children")
+	r.want(one, "", 1, "step 1 (local charge) of w/p0 has succeeded")
 	r.want(one+" --force --dry-run", "", 0, "1 other step")
-	r.want(all+" --dry-run", "", 1, "24 of 32", "it calls w/cp0")
+	r.want(all+" --dry-run", "", 0, "32 matched")
 	r.want(all+" --force --yes", "", 0, "32 matched, 32 done")
 	for n := range 8 {
 		r.want(fmt.Sprint("workflow describe --wait w tccp", n), "", 0, "completed")

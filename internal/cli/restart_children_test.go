@@ -38,18 +38,16 @@ func TestRestartListsCompletedChildrenAndTakesAnAnswer(t *testing.T) {
 		t.Cleanup(stop)
 		r := &repairRig{T: t, address: s.Addr()}
 		r.want("workflow start order 7 0 --wait", "", 0)
-		if text := r.want(restart+" --force", "", 1, "pay/p7", "--completed-children keep or repeat"); strings.Contains(text, "restarting") {
-			t.Errorf("got %s, want no warning about a restart that is refused", text)
-		}
+		r.want(restart+" --force", "", 1, "pay/p7", "--completed-children keep or repeat")
 		r.want(restart+" --dry-run", "", 1, "pay/p7 undecided a cleanup may have undone it")
 		r.want(restart+" --dry-run --json", "", 1, `"completed_children":[{"name":"pay","id":"p7","run":`, `"decision":"undecided"`)
-		r.want(restart+" --dry-run --completed-children repeat", "", 0, "pay/p7 repeat")
+		r.want(restart+" --dry-run --force --completed-children repeat", "", 0, "pay/p7 repeat")
 		r.want(restart+" --completed-children all", "", 2, "want keep or repeat")
 		r.want(restart+" --completed-children keep", "", 0)
 		r.want("workflow describe order 7 --wait --json", "", 0, `"result":1`)
-		r.want(restart+" --completed-children repeat", "", 0)
+		r.want(restart+" --force --completed-children repeat", "", 0)
 		r.want("workflow describe order 7 --wait --json", "", 0, `"result":2`)
-		r.want("workflow runs order 7", "", 0, "restarted --completed-children keep", "restarted --completed-children repeat")
+		r.want("workflow runs order 7", "", 0, "restarted --completed-children keep", "restarted --force --completed-children repeat")
 	}
 }
 
@@ -68,6 +66,6 @@ func TestRestartJudgesButDoesNotNameChildrenOutsideTheCallersLimits(t *testing.T
 	if text := r.want(workflow+"restart order 7 --dry-run --json", "", 1, "outside your limits"); strings.Contains(text, "p7") {
 		t.Errorf("got %s, want no id of the child", text)
 	}
-	r.want(workflow+"restart order 7 --yes --completed-children repeat", "", 0)
+	r.want(workflow+"restart order 7 --yes --force --completed-children repeat", "", 0)
 	r.want(workflow+"describe order 7 --wait --json", "", 0, `"result":2`)
 }

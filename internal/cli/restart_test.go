@@ -84,12 +84,12 @@ func TestCommandsTellTheStoryOfARestartedRun(t *testing.T) {
 	want("ann", "workflow restart order 7 --from 2", 1, "may have undone step 1.*restart from step 1, or force")
 	want("ann", "bulk workflows restart --name order --from 2", 1, "0 done, 1 failed.*may have undone step 1")
 	want("ann", "bulk workflows cancel --name order --force", 2, "only for the action restart")
-	want("ann", "bulk workflows restart --name order --from 1 --drop-signals --reason 100%wrong", 0, "1 done")
+	want("ann", "bulk workflows restart --name order --from 1 --force --drop-signals --reason 100%wrong", 0, "1 done")
 	awaitsApproval()
 
 	var kept answer.KeptRuns
 	var run answer.Workflow
-	want("ann", "workflow runs order 7", 0, `1 +\d+ +failed .*rejected.*\n2 +\d+ +running .*restarted from step 1 --drop-signals by ann \(100%wrong\)`)
+	want("ann", "workflow runs order 7", 0, `1 +\d+ +failed .*rejected.*\n2 +\d+ +running .*restarted from step 1 --force --drop-signals by ann \(100%wrong\)`)
 	if err := json.Unmarshal([]byte(want("ann", "workflow runs order 7 --json", 0, "")), &kept); err != nil {
 		t.Fatal(err)
 	}

@@ -312,7 +312,7 @@ func TestNumberedKeysOfAWorkflowReserveOnceThroughARestart(t *testing.T) {
 
 		// The first try was refused. The stock is free now, so only the stored refusal keeps that try from reserving again.
 		time.Sleep(time.Hour)
-		is(t, order.Restart(r.c, "o"), nil)
+		is(t, order.RestartWith(r.c, "o", holdfast.RestartOptions{Force: true}), nil)
 
 		equal(t, must(order.Result(r.c, "o")), 2)
 		is(t, errorOf(Reserve.Call(r.c, "main", "order-1", holdfast.IdempotencyKey("order-1/1"))), errTooFast)

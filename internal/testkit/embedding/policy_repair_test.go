@@ -107,7 +107,7 @@ func TestOnlyTheRepeatedCallGetsARepairedChild(t *testing.T) {
 
 		// After its call has succeeded, a restart repeats the child as its policy says.
 		for _, want := range []string{"1", "2"} {
-			is(t, parent.Restart(r.c, "again"), nil)
+			is(t, parent.RestartWith(r.c, "again", holdfast.RestartOptions{Force: true}), nil)
 			equal(t, codeOf(parent.Result(r.c, "again")), want)
 		}
 
@@ -144,7 +144,7 @@ func TestRepairedChildIsFoundOnceUnderFaults(t *testing.T) {
 		w.Do(func(c *holdfast.ClientContext) {
 			c = w.UntilAnswered(c)
 			is(t, errorOf(parent.Call(c, "1", "")), errDeclined)
-			is(t, child.Restart(c, "1"), nil)
+			is(t, child.RestartWith(c, "1", holdfast.RestartOptions{Force: true}), nil)
 			is(t, parent.RestartWith(c, "1", forcedRepair), nil)
 			if got := codeOf(parent.Result(c, "1")); got != "xx xxx" {
 				w.Fatalf("got %s, want the results of the runs 2 and 3", got)

@@ -52,7 +52,7 @@ func (b *bank) checkRepairs(t *testing.T, r *rig, prefix string) {
 				matches(t, r.send(restart+options, ""), "^409")
 			}
 			matches(t, r.send(restart+allowed, ""), refusal, "restart from step 1 ")
-			allowed = "1"
+			allowed = "1&force=true"
 		}
 		matches(t, r.send(restart+allowed, ""), "^202")
 		is(t, errorOf(job.Result(r.c, id)), holdfast.ErrFailed)

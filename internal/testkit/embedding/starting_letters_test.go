@@ -95,7 +95,7 @@ func TestRestartOrDeadLetterDeliversAStartingSignalButNeverBoth(t *testing.T) {
 				}
 				r.stop()
 
-				matches(t, r.start(app).send(restartMailbox+c.options, ""), "^202")
+				matches(t, r.start(app).send(restartMailbox+"?force=true"+strings.Replace(c.options, "?", "&", 1), ""), "^202")
 				r.wantDiary(strings.Fields(c.restart)...)
 				equal(t, r.deadLetters(), len(strings.Fields(c.rest)))
 

@@ -6,7 +6,7 @@ import "github.com/holdfast-io/holdfast"
 
 // This file has the scenarios in which an operator restarts an order or a shipment.
 
-var withChildren = holdfast.RestartOptions{RestartChildren: true}
+var withChildren = holdfast.RestartOptions{Force: true, RestartChildren: true}
 
 func (s *stage) restartOrder(o holdfast.RestartOptions) {
 	s.must(order.RestartWith(s.orders(), s.id, o))
@@ -168,7 +168,7 @@ var restartScenarios = []scenario{{
 	order: ship,
 	play: func(s *stage) {
 		s.cancelAtShipping()
-		s.must(shipment.Restart(s.shipping(), s.id))
+		s.must(shipment.RestartWith(s.shipping(), s.id, holdfast.RestartOptions{Force: true}))
 		s.scan("delivered")
 		s.wantShipment("completed: book delivered")
 
@@ -187,7 +187,7 @@ var restartScenarios = []scenario{{
 	order: ship,
 	play: func(s *stage) {
 		s.placeUntilPacked()
-		s.must(shipment.Restart(s.shipping(), s.id))
+		s.must(shipment.RestartWith(s.shipping(), s.id, holdfast.RestartOptions{Force: true}))
 		s.wantDepot("packed book, packed book")
 		s.scan("delivered")
 		s.wantOrder("completed: book delivered")
@@ -198,7 +198,7 @@ var restartScenarios = []scenario{{
 	order: ship,
 	play: func(s *stage) {
 		s.placeUntilPacked()
-		s.must(shipment.Restart(s.shipping(), s.id))
+		s.must(shipment.RestartWith(s.shipping(), s.id, holdfast.RestartOptions{Force: true}))
 		s.wantDepot("packed book, packed book")
 		s.must(order.Cancel(s.orders(), s.id))
 		s.wantOrder("cancelled")
