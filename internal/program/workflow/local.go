@@ -36,9 +36,13 @@ func (x *Context) LocalThen(name string, input msg.Payload, options *Options, co
 	x.check(name, options)
 	r.recordInputs(options)
 	number, step := r.addActivity(msg.StepLocal, name, input)
+	token, isKept := r.ids.KeptToken(number, step)
 	if !r.cursor.Replaying() {
+		if !isKept {
+			token = msg.TaskToken{Nonce: r.ids.LocalNonce(r.number, &r.strands.current.position), Step: number}
+		}
 		x.labelStep()
-		x.perform(name, input, options, code)
+		x.perform(name, token, input, options, code)
 	}
 
 	output, err := step.Output, r.end.stepError(number, step.Err)
@@ -58,7 +62,7 @@ func (x *Context) LocalThen(name string, input msg.Payload, options *Options, co
 }
 
 // perform runs the code of the last step, and writes its result into the step.
-func (x *Context) perform(name string, input msg.Payload, options *Options, code Code) {
+func (x *Context) perform(name string, token msg.TaskToken, input msg.Payload, options *Options, code Code) {
 	r := x.run
 	clock := program.ClockOf(x.run.context)
 	deadline := x.deadline()
@@ -70,7 +74,7 @@ func (x *Context) perform(name string, input msg.Payload, options *Options, code
 	result := attempt.Result{Last: attempt.Verdict{Retryable: true}}
 	if began < deadline {
 		r.warnOfOneAttempt(name, options)
-		result = r.attemptUntil(deadline, name, input, options, code)
+		result = r.attemptUntil(deadline, name, token, input, options, code)
 	}
 	ended := now()
 	if ended >= deadline && result.Last.Retryable {
@@ -80,6 +84,9 @@ func (x *Context) perform(name string, input msg.Payload, options *Options, code
 	step, retries := r.writer.LastStep(), result.Retries
 	step.Output, step.Err = r.writer.Limited("step", name, result.Last.Output, result.Last.Err, retries)
 	step.Err = step.Err.AfterAttempts(retries != nil && retries.Err.HidesEffect())
+	if r.rules.Defaults() {
+		step.Err = step.Err.OfTask(token, result.Last.Stored != 0)
+	}
 	step.Retries = retries
 	r.delivered += len(step.Output.Body)
 	r.restore.hasResult = r.restore.hasResult || len(step.Output.Body) > 0
@@ -108,7 +115,7 @@ func (x *Context) deadline() msg.Time {
 }
 
 // attemptUntil makes the attempts of the last step. It does not return if the turn has to be discarded.
-func (r *run) attemptUntil(deadline msg.Time, name string, input msg.Payload, options *Options, code Code) attempt.Result {
+func (r *run) attemptUntil(deadline msg.Time, name string, token msg.TaskToken, input msg.Payload, options *Options, code Code) attempt.Result {
 	ctx := program.WithHeaders(r.context, r.headers)
 	if deadline != msg.Never {
 		var cancel context.CancelFunc
@@ -118,7 +125,7 @@ func (r *run) attemptUntil(deadline msg.Time, name string, input msg.Payload, op
 	r.inside = name
 	defer func() { r.inside = "" }()
 	task := msg.TaskName{Run: r.number, Step: r.cursor.Steps()}
-	first := attempt.Local(r.target, task, r.ids.LocalNonce(r.number, &r.strands.current.position))
+	first := attempt.Local(r.target, task, token)
 	result, err := r.runtime.runner().Inline(ctx, name, first, input, options, code)
 	r.needDurable(cmp.Or(err, r.context.Err()))
 	return result

@@ -22,7 +22,7 @@ type Attempt struct {
 
 	target msg.Ref
 	task   msg.TaskName
-	nonce  uint64
+	token  msg.TaskToken
 	inline *inline // of a local step; otherwise nil
 }
 
@@ -30,7 +30,7 @@ type Attempt struct {
 func (a *Attempt) Target() msg.Ref { return a.target }
 
 // HasNonce reports whether the task began with msg.ReaderFacts, so that no attempt has run in an older release.
-func (a *Attempt) HasNonce() bool { return a.nonce != 0 }
+func (a *Attempt) HasNonce() bool { return a.token.Nonce != 0 }
 
 // ID returns an id that is the same for all attempts. It is not a field because most
 // code does not need it.
@@ -61,7 +61,9 @@ func (a *Attempt) Interrupt() bool {
 
 // TaskRun returns the attempt as one of an activity with a name.
 func (a *Attempt) TaskRun(name string) *msg.TaskRun {
-	return &msg.TaskRun{Target: a.target, Task: msg.Task{Run: a.task.Run, Step: a.task.Step, Activity: name, Attempt: uint32(a.Number), Nonce: a.nonce}}
+	run := &msg.TaskRun{Target: a.target, Task: msg.Task{Run: a.task.Run, Step: a.task.Step, Activity: name, Attempt: uint32(a.Number)}}
+	run.Task.SetToken(a.token)
+	return run
 }
 
 type attemptKey struct{}
@@ -148,7 +150,7 @@ type Runner struct {
 func (r Runner) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartbeat func(msg.Payload)) *msg.TaskOutcome {
 	own := &attemptContext{Context: ctx, attempt: Attempt{
 		Number: int(t.Task.Attempt), Detail: t.Task.Detail, Heartbeat: heartbeat, target: t.Target, task: t.Task.Name(),
-		nonce: t.Task.Nonce,
+		token: t.Task.TokenParts(),
 	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger, Warned: r.Warned}, atMostOnce: t.Task.Once != 0}
 	own.single = own.atMostOnce || t.Task.Retry.Attempts == 1
 	ctx = own

@@ -13,7 +13,7 @@ type lastBeatKey struct{}
 // Direct returns the context of an attempt that no server runs, for a test. If the parent is such a context, too,
 // the result is that of the next attempt.
 func Direct(parent context.Context) context.Context {
-	a := Attempt{target: msg.Ref{Kind: "test", Key: program.NewID(parent)}, task: msg.TaskName{Step: 1}, nonce: 1}
+	a := Attempt{target: msg.Ref{Kind: "test", Key: program.NewID(parent)}, task: msg.TaskName{Step: 1}, token: msg.TaskToken{Nonce: 1, Step: 1}}
 	if earlier, ok := parent.Value(lastBeatKey{}).(*atomic.Pointer[msg.Payload]); ok {
 		a = *Of(parent)
 		a.Detail = *earlier.Load()

@@ -28,8 +28,8 @@ func (o *Options) localLimit() time.Duration {
 }
 
 // Local returns the attempt of a local step, for Inline.
-func Local(target msg.Ref, task msg.TaskName, nonce uint64) Attempt {
-	return Attempt{target: target, task: task, nonce: nonce}
+func Local(target msg.Ref, task msg.TaskName, token msg.TaskToken) Attempt {
+	return Attempt{target: target, task: task, token: token}
 }
 
 // Result describes the attempts of a local step.

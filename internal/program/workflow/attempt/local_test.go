@@ -13,7 +13,7 @@ import (
 
 func TestLocalStepRetriesAPanicWithTheSameID(t *testing.T) {
 	runner := attempt.Runner{Logger: func(context.Context) *slog.Logger { return slog.New(slog.DiscardHandler) }}
-	step := attempt.Local(msg.Ref{Kind: "w", Key: "1"}, msg.TaskName{Run: 1, Step: 2}, 3)
+	step := attempt.Local(msg.Ref{Kind: "w", Key: "1"}, msg.TaskName{Run: 1, Step: 2}, msg.TaskToken{Nonce: 3, Step: 2})
 	options := &attempt.Options{Timeout: time.Hour, Retry: &msg.Retry{First: time.Nanosecond}}
 	var seen []string
 	result, err := runner.Inline(t.Context(), "step", step, text("in"), options, func(ctx context.Context, input msg.Payload) attempt.Verdict {

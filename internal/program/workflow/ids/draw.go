@@ -15,10 +15,11 @@ import (
 
 // drawing is the part of a run that concerns its draws. Runs without draws, signals and promises have none.
 type drawing struct {
-	recorded []msg.Draw // of the executed entry, without the values that the code has taken
-	offered  []msg.Draw // see msg.Restart
-	hearing  []input    // see Hear
-	selects  bool       // a wait for a signal or a promise could have ended in another way
+	recorded []msg.Draw      // of the executed entry, without the values that the code has taken
+	offered  []msg.Draw      // see msg.Restart
+	tokens   []msg.KeptToken // likewise, without those that steps have taken
+	hearing  []input         // see Hear
+	selects  bool            // a wait for a signal or a promise could have ended in another way
 	exposure exposure
 	streams  [msg.DrawKey + 1]stream
 	shifted  *journal.Mismatch // the first place at which a value may have gone to another call
@@ -98,11 +99,12 @@ func (s *Source) drawNew(at *msg.Draw, strand *Position) Value {
 
 // Offer takes the values that a restart has kept. Later ones must differ from those of the earlier run.
 func (s *Source) Offer(restart *msg.Restart) {
-	if restart == nil || (s.draws == nil && len(restart.Draws) == 0) {
+	if restart == nil || (s.draws == nil && len(restart.Draws)+len(restart.Tokens) == 0) {
 		return
 	}
 	d := s.drawing()
 	d.offered = restart.Draws
+	d.tokens = slices.Clone(restart.Tokens)
 	for kind := range d.streams {
 		d.streams[kind].seed = msg.Fingerprint{}
 	}
