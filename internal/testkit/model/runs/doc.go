@@ -49,7 +49,8 @@
 // The root of passes is a loop with three passes. Its actions are crash, stop and change (a signal; with asks, a request), each
 // after its time. Repairs have the action repair, which is a restart from the failed step, and these statements:
 //
-//	Payrolls  wire (AtMostOnce; with refunds at the root, it has a compensation), batch (awaits each member), sweep (a cleanup)
+//	Payrolls  wire (AtMostOnce; with refunds at the root, it has a compensation), batch (awaits each member), sweep (a cleanup),
+//	          bill (local; it charges, and fails with a plain error until a repair has mend)
 //
 // Invariants:
 //

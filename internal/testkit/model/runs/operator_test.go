@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -138,18 +139,22 @@ func (o *operator) restartInner(action, order *script.Node, path string) {
 	}
 }
 
-// restartRun restarts one run. The operator accepts a refusal.
+// restartRun restarts one run. The operator tries without force first, and accepts a refusal.
 func (o *operator) restartRun(n *script.Node, w workflow, id string) {
 	pass(n.Time("pause"))
 	options := holdfast.RestartOptions{From: uint64(n.Int("from")), RestartChildren: n.Has("children")}
 	if n.Has("failed") || n.Op == "repair" {
 		options.From = holdfast.FailedStep
-		options.Force = n.Has("force") || n.Has("upwards")
 	}
 	if n.Has("answer") || n.Has("upwards") {
 		options.CompletedChildren = o.answer()
 	}
 	err := w.RestartWith(o.client, id, options)
+	if errors.Is(err, holdfast.ErrConflict) && forces(n, options, err) {
+		o.partner.note(record{event: forced, request: request{Key: id}})
+		options.Force = true
+		err = w.RestartWith(o.client, id, options)
+	}
 	o.noteAction(fmt.Sprintf("%s of %s in line %d: error %v", n.Head(), id, n.Line, err))
 	if !errors.Is(err, holdfast.ErrConflict) && !errors.Is(err, holdfast.ErrInvalidArgument) {
 		o.must(err)
@@ -158,6 +163,13 @@ func (o *operator) restartRun(n *script.Node, w workflow, id string) {
 		o.crash()
 		o.start(o.app)
 	}
+}
+
+// forces reports whether the operator overrides a refusal. With the number of a step, force could also keep a payment
+// that was refunded. The refusal then names a safe step, because it lists all its reasons.
+func forces(n *script.Node, options holdfast.RestartOptions, refusal error) bool {
+	keepsUndone := options.From != holdfast.FailedStep && strings.Contains(refusal.Error(), "restart from step")
+	return (n.Has("force") || n.Has("upwards")) && !keepsUndone
 }
 
 // answer is true to the program: a failed order refunds each payment, and no prepayment.

@@ -42,7 +42,8 @@ const (
 	failsOnce manner = "flaky"
 	staysDown manner = "down"
 	hangs     manner = "hangs"
-	ships     manner = "ship" // refuses until it is mended
+	ships     manner = "ship"     // refuses until it is mended
+	hangsUp   manner = "hangs up" // has its effect, and breaks the connection until it is mended
 )
 
 // request is the input of every activity and step.
@@ -136,6 +137,9 @@ func (p *partner) serve(ctx, process context.Context, r request) error {
 		effect.id = holdfast.AttemptFrom(ctx).ID
 	}
 	p.note(effect)
+	if r.Manner == hangsUp && !p.mended.Load() {
+		return errDown
+	}
 	return nil
 }
 

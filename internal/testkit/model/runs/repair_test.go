@@ -35,6 +35,17 @@ func (s *strand) wire(ctx flow, n *script.Node) error {
 	return err
 }
 
+// bill charges with the attempt's ID, and gets no response until the partner is mended.
+func (s *strand) bill(ctx flow, n *script.Node) error {
+	r := chargeOf(n)
+	r.Manner = hangsUp
+	options := []holdfast.ActivityOption{holdfast.Retry{Attempts: 2}}
+	if n.Has("local") {
+		options = append(options, holdfast.Local())
+	}
+	return errorOf(work.Call(ctx, r, options...))
+}
+
 // batch awaits all its members even after an error, so that steps can succeed after the failed one.
 func (s *strand) batch(ctx flow, n *script.Node) (err error) {
 	var futures []future

@@ -65,6 +65,8 @@ func (s *strand) statement(ctx flow, n *script.Node) error {
 		return s.pay(ctx, n)
 	case "wire":
 		return s.wire(ctx, n)
+	case "bill":
+		return s.bill(ctx, n)
 	case "batch":
 		return s.batch(ctx, n)
 	case "sweep":

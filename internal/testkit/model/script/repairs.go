@@ -2,10 +2,10 @@ package script
 
 // repair generates a payroll whose wires run at most once, and restarts from its failed step.
 func (g *runGenerator) repair(root *Node) {
-	g.need("wire", "ship", "batch", "force", "mend", "anonymous", "policy")
+	g.need("wire", "bill", "ship", "batch", "force", "mend", "anonymous", "policy")
 	g.maybe(root, 20, "locks")
 	if g.maybe(root, 30, "refunds") { // a compensation covers all later steps, so it must not precede a wire that stays
-		g.forbid("child")
+		g.forbid("child", "bill")
 	}
 	root.Body = g.payroll(1)
 	if g.on("crash") && g.chance(60) {
@@ -16,7 +16,7 @@ func (g *runGenerator) repair(root *Node) {
 	}
 	root.Body = append(root.Body, g.several(1, 2, func() *Node {
 		n := New("repair")
-		g.maybe(n, 85, "force")
+		g.maybe(n, 75, "force")
 		g.maybe(n, 70, "mend")
 		g.maybe(n, 40, "children")
 		g.maybe(n, 40, "answer")
@@ -26,7 +26,7 @@ func (g *runGenerator) repair(root *Node) {
 
 func (g *runGenerator) payroll(depth int) []*Node {
 	return g.several(2, 3, func() *Node {
-		choices := []choice{{"wire", 6}, {"ship", 2}, {"sweep", 2}}
+		choices := []choice{{"wire", 6}, {"bill", 4}, {"ship", 2}, {"sweep", 2}}
 		if depth < runDepthMax {
 			choices = append(choices, choice{"batch", 4}, choice{"child", 3})
 		}
@@ -40,6 +40,9 @@ func (g *runGenerator) payroll(depth int) []*Node {
 			}
 			n.Body = g.payroll(depth + 1)
 		default:
+			if n.Op == "bill" {
+				g.maybe(n, 30, "local")
+			}
 			n.set("for", g.between(100, 3000))
 		}
 		return n

@@ -2,7 +2,7 @@ package script
 
 // saga generates an order whose refunds and cleanups work, and the restarts of its operator.
 func (g *runGenerator) saga(root *Node) {
-	g.need("pay", "prepay", "ship", "restart", "mend", "delegated", "child", "children")
+	g.need("pay", "prepay", "ship", "restart", "mend", "delegated", "child", "children", "force")
 	if g.chance(25) {
 		// A compensation would make a restart repeat the prepayment, and a failed All would cancel it halfway.
 		g.forbid("pay", "all")
@@ -83,7 +83,6 @@ func (g *runGenerator) purchase(n *Node) *Node {
 	return n
 }
 
-// restart never forces a numbered step, because that may keep a payment which was refunded.
 func (g *runGenerator) restart() *Node {
 	n := g.pick([]choice{{"restart", 1}})
 	if n == nil {
@@ -95,9 +94,8 @@ func (g *runGenerator) restart() *Node {
 	g.maybe(n, 30, "pause", g.between(1, 130_000))
 	g.maybe(n, 50, "crashes")
 	upwards := g.maybe(n, 60, "upwards")
-	if g.maybe(n, 40, "failed") {
-		g.maybe(n, 60, "force")
-	} else if !upwards { // a refusal would leave a paid order inside of a failed one
+	g.maybe(n, 70, "force")
+	if !g.maybe(n, 40, "failed") && !upwards { // a refusal would leave a paid order inside of a failed one
 		g.maybe(n, 40, "from", g.between(1, 5))
 	}
 	return n
