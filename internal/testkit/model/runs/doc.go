@@ -52,6 +52,13 @@
 //	Payrolls  wire (AtMostOnce; with refunds at the root, it has a compensation), batch (awaits each member), sweep (a cleanup),
 //	          bill (local; it charges, and fails with a plain error until a repair has mend)
 //
+// The root of mistakes has three rounds, which are passes, tails or runs. With retried, the first one fails once, and with
+// far, the children are in a second application. The arguments fixed, keeps, keyed and dropped are mistakes:
+//
+//	Statements  order (a child; fixed: its ID; attach, twice, announced: by Send); sum (a loop of Select; keeps: its winner);
+//	            post (a sent activity; keyed); linger (a start before a sleep); receipt (the last activity; dropped, stopped)
+//	Actions     crash
+//
 // Invariants:
 //
 //  1. Programs and the operator use only the public API.
