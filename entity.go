@@ -194,7 +194,8 @@ type EntityOptions[S any] struct {
 	// OnCreate returns the state of a new entity, instead of Initial. It may run
 	// activities and wait. It runs once, before the first update; its result is durable.
 	// Other requests wait. If it fails, the first request gets the error and the next
-	// one with another idempotency key runs it again.
+	// one with another idempotency key runs it again. If it returns ErrOutcomeUnknown
+	// after an activity with AtMostOnce, the entity is parked instead.
 	// A read of an entity that does not exist is ErrNotFound.
 	OnCreate func(ctx *InitContext) (S, error)
 

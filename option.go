@@ -150,6 +150,7 @@ func Alias(name string) HandleOption {
 // On a handler, signal, event or activity, Drops declares that its input or result has lost these
 // fields on purpose; on a workflow, that any value in its runs has. Without it, the command
 // "workflow check" fails for stored values with such a field, and a run with such an input is parked.
+// A request through [Remote] waits while it has a value in a field that its receiver neither has nor drops.
 func Drops(fields ...string) HandleOption {
 	return handleOption(func(to *service.Contract) { to.Drops = append(to.Drops, fields...) })
 }
