@@ -25,6 +25,12 @@
 //	Changes   add and remove (a field of an input), recase (the input), retag (the state), alias (an update and a signal)
 //	Requests  call, send and signal (delayed; old: by so many deployments); own, put and append change the state
 //
+// Contracts have a caller and a second application, and only actions:
+//
+//	Orders  take (passes a price; by: a send or a child; zero: its new field is not set) and give (asks for one; by: a read
+//	        or a child; late: it reads the child's result after a sleep; lingers: it sleeps after the read)
+//	Others  upgrade (far: the second application; type: grown, renamed or retyped) and crash
+//
 // Carriers start any of the first programs with a header. Drains are outages with the action drain, which a stop follows.
 // The activities of wires have AtMostOnce, and with narrow they share one slot.
 // Renewals have only actions, on one ID:
