@@ -17,7 +17,7 @@ import (
 
 var (
 	depot       = holdfast.NewEntity[int]("depot")
-	sendParcel  = holdfast.NewUpdate[void, int](depot, "send")
+	sendParcel  = holdfast.NewUpdate[void, int](depot, "dispatch")
 	shipByProxy = holdfast.NewActivity[void, int]("ship-by-proxy")
 	parcelOrder = holdfast.NewWorkflow[void, int]("parcel-order")
 )

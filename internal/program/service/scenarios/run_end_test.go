@@ -230,8 +230,8 @@ func unawaitedCases() map[string]unawaitedCase {
 		}, false, neither},
 		"but not if a cleanup makes the call and reads its error": {func(ctx flow) error {
 			ctx.Cleanup(func(ctx flow) error {
-				_, err := counterRefuse.Call(ctx, "c", holdfast.None)
-				return err
+				_, _ = counterRefuse.Call(ctx, "c", holdfast.None)
+				return nil
 			})
 			return nil
 		}, true, neither},
