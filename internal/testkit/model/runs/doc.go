@@ -1,4 +1,4 @@
-// Package runs consists of tests that judge generated programs by fourteen laws. Each case runs on a real server in
+// Package runs consists of tests that judge generated programs by laws. Each case runs on a real server in
 // virtual time, where local steps take time, partners stay down, and stops and crashes fall inside turns.
 // See docs/testing.md.
 //
@@ -32,7 +32,8 @@
 //	Others  upgrade (far: the second application; type: grown, renamed or retyped) and crash
 //
 // Carriers start any of the first programs with a header. Drains are outages with the action drain, which a stop follows.
-// The activities of wires have AtMostOnce, and with narrow they share one slot.
+// The activities of wires have AtMostOnce, or with single one attempt. With narrow they share one slot, and one with resets
+// has its effect before a plain error.
 // Renewals have only actions, on one ID:
 //
 //	Requests  say (with OrStart; last: it ends the run), open (a start) and nudge (a signal with IfStarted); retry (the nth of them)
@@ -64,6 +65,12 @@
 //	Statements  order (a child; fixed: its ID; attach, twice, announced: by Send); sum (a loop of Select; keeps: its winner);
 //	            post (a sent activity; keyed); linger (a start before a sleep); receipt (the last activity; dropped, stopped)
 //	Actions     crash
+//
+// The root of statuses is an order (nested: in a parent; repair: the operator restarts it if it fails after its cancellation):
+//
+//	Statements  pay (stuck: its refund is refused until the repair); sweep (a cleanup; refused); sleep;
+//	            activity (refused; proxied: its first attempt fails in transit)
+//	Actions     cancel and crash, each after its time
 //
 // Invariants:
 //

@@ -27,14 +27,16 @@ const (
 	lawHeaders    = "7: every attempt has the headers of the first start"
 	lawDrain      = "8: a drain lets no attempt begin, and changes neither status nor effects"
 	lawRenewal    = "9: an ID has one run at a time, and a retry gets its first response"
-	lawOnce       = "10: an activity with AtMostOnce begins once at most"
-	lawOutcome    = "10: its outcome is true, and unknown only after an interruption"
+	lawOnce       = "10: an activity with AtMostOnce or one attempt begins once at most"
+	lawOutcome    = "10: its outcome is true, and unknown only after an interruption or a plain error of AtMostOnce"
 	lawPass       = "11: a pass hands on all that it has received"
 	lawRepair     = "12: no repair repeats a successful activity with AtMostOnce that was not undone"
 	lawReuse      = "13: a start joins the run, begins one or conflicts, as the table of policies says"
 	lawMail       = "14: a starting signal is received once and in order, or is a dead letter for a reason"
 	lawIdleness   = "14: no run or pass begins without a signal, and none stays open"
 	lawApproval   = "14: a plain signal reaches no later pass"
+	lawStatus     = "18: the status of an order says what stands"
+	lawCleanup    = "18: a failed cleanup is a dead letter, unless its run has failed"
 	lawPaid       = "16: a cancelled order that registers each refund after its payment is paid exactly if it completes"
 	lawGrace      = "16: a cancellation cuts no short attempt in half"
 	lawContext    = "16: the context for libraries has ended exactly if the order is cancelled"
@@ -75,6 +77,8 @@ var laws = []law{
 	{lawMail, script.Mailboxes, judgeMail},
 	{lawIdleness, script.Mailboxes, judgeIdleness},
 	{lawApproval, script.Mailboxes, judgeApprovals},
+	{lawStatus, script.Statuses, judgeStatus},
+	{lawCleanup, script.Statuses, judgeCleanups},
 	{lawIdentity, script.Doubts, judgeIdentities},
 	{lawEvidence, script.Doubts, judgeEvidence},
 	{lawPaid, script.Cancellations, judgeCancelledBooks},

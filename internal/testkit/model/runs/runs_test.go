@@ -30,7 +30,8 @@ var (
 )
 
 var families = []string{script.Wrappings, script.Outages, script.Sagas, script.Races, script.Clocks, script.Deployments, script.Contracts,
-	script.Carriers, script.Drains, script.Renewals, script.Wires, script.Passes, script.Repairs, script.Reuses, script.Mailboxes, script.Doubts,
+	script.Carriers, script.Drains, script.Renewals, script.Wires, script.Passes, script.Repairs, script.Reuses, script.Mailboxes,
+	script.Statuses, script.Doubts,
 	script.Cancellations,
 	script.Mistakes}
 

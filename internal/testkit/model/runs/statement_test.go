@@ -114,6 +114,9 @@ func (s *strand) request(ctx flow, n *script.Node) request {
 			r.Manner = m
 		}
 	}
+	if n.Has("resets") {
+		r.Manner = hangsUp
+	}
 	if n.Has("within") {
 		r.Deadline = s.deadlineAfter(ctx, n.Time("within"))
 	}

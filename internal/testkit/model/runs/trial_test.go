@@ -55,6 +55,8 @@ func execute(t *testing.T, root *script.Node) (h history) {
 			h = cancelOrder(newSite(t, root))
 		case script.Doubts:
 			h = trade(newSite(t, root))
+		case script.Statuses:
+			h = sell(newSite(t, root))
 		case script.Passes:
 			h = subscribe(newSite(t, root))
 		default:

@@ -35,9 +35,16 @@ func judgeOutcomes(t *trial) error {
 	for n, r := range t.records {
 		_, begun := t.first(attempted, r.Key)
 		_, effective := t.first(done, r.Key)
-		interrupted := r.Deadline != 0 && r.at >= r.Deadline ||
-			slices.ContainsFunc(t.records[:n], func(action record) bool { return action.Key == "crash" || action.Key == "stop" })
-		isTrue := map[event]bool{succeeded: effective, failed: begun && !effective, expired: !begun, unknown: interrupted}
+		wasEnded := slices.ContainsFunc(t.records[:n], func(action record) bool { return action.Key == "crash" || action.Key == "stop" })
+		interrupted := wasEnded || (r.Deadline != 0 && r.at >= r.Deadline)
+
+		isPlain := r.Manner != "" && r.Manner != refuses
+		isTrue := map[event]bool{succeeded: effective, failed: begun && !effective && !isPlain, expired: !begun, unknown: interrupted || isPlain}
+		if t.root.Has("single") { // its errors and timeouts are those of an ordinary activity
+			isTrue[failed] = begun && !effective
+			isTrue[expired] = r.Deadline != 0 && r.at+precision >= r.Deadline
+			isTrue[unknown] = wasEnded
+		}
 		if holds, isOutcome := isTrue[r.event]; isOutcome && !holds {
 			return fmt.Errorf("%s has the outcome %s at %v; begun: %v, effect: %v", r.Key, r.event, r.at, begun, effective)
 		}

@@ -12,7 +12,10 @@ import (
 // This file has the family whose activities run at most once.
 
 func (p *program) bindingOptions() (options []holdfast.ActivityOption) {
-	if p.root.Op == script.Wires {
+	switch {
+	case p.root.Has("single"):
+		options = append(options, holdfast.Retry{Attempts: 1})
+	case p.root.Op == script.Wires:
 		options = append(options, holdfast.AtMostOnce())
 	}
 	if p.root.Has("narrow") {

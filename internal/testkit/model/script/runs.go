@@ -22,6 +22,7 @@ const (
 	Repairs     = "repairs"
 	Reuses      = "reuses"
 	Mailboxes   = "mailboxes"
+	Statuses    = "statuses"
 	Doubts      = "doubts"
 
 	Cancellations = "cancellations"
@@ -43,6 +44,7 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Repairs:     (*runGenerator).repair,
 	Reuses:      (*runGenerator).reuse,
 	Mailboxes:   (*runGenerator).mailbox,
+	Statuses:    (*runGenerator).status,
 	Doubts:      (*runGenerator).doubt,
 
 	Cancellations: (*runGenerator).cancellation,
@@ -121,8 +123,16 @@ func (g *runGenerator) wire(root *Node) {
 	g.statements = slices.Concat(awaitedWork, awaitedWork, localWork, endings, childRuns, overlapping)
 	g.maybe(root, 60, "disk", 20)
 	g.maybe(root, 50, "narrow")
+	g.need("single", "resets")
+	isSingle := g.maybe(root, 40, "single")
 	g.runOptions(root)
 	g.program(root)
+	for _, n := range root.All() {
+		// The own errors of an activity with one attempt count as known, so they must be true.
+		if n.Op == "activity" && !isSingle {
+			g.maybe(n, 20, "resets")
+		}
+	}
 	for _, n := range g.several(1, 3, g.interruption) {
 		if g.chance(35) {
 			n.Op = "drain"
