@@ -58,7 +58,7 @@ func TestEachActionHasItsEffect(t *testing.T) {
 		{retrying, "Pause…", "", "", retrying, "Paused:"},
 		{retrying, "Resume", "", "", retrying, "Under way"},
 		{retrying, "Let it fail…", "", "", retrying, "It failed"},
-		{retrying, "Run again…", "", `json={"cents":99000}`, retrying, "waits for an answer"},
+		{retrying, "Run again…", "", `force=true&json={"cents":99000}`, retrying, "waits for an answer"},
 		{retrying, "Reject…", "", "reason=too dear", retrying, "rejected: too dear"},
 		{awaiting, "Answer…", "json=false", "", awaiting, "declined"},
 		{"/ui/workflows/new?name=march", "Start march…", "id=m&in.input=150", "", "/ui/workflows/march/m", "It completed"},

@@ -25,8 +25,9 @@ func TestRestartAfterACompensationNeedsTheOverride(t *testing.T) {
 		}
 	}
 	run := s.errand("undo", "It failed").has("pay compensation").has("store-the-parcel clean-up").has("A restart from here is not safe")
-	run.lacks("Restart from here").lacks("Restart from step 2").press("Restart from step 1", "").lacksHTML(`name="force"`).confirm("")
-	s.until(run.address, "2nd run from step 1 failed")
+	repeating := run.lacks("Restart from here").lacks("Restart from step 2").press("Restart from step 1", "")
+	repeating.has("the restart will be refused").has("has succeeded, and would run again").confirm("force=true")
+	s.until(run.address, "2nd run from step 1, by force failed")
 	wantCents(0)
 	run = s.open(run.address) // the page above may have read its steps before the end
 	question := run.press("Force it from here", "force=true").has("a compensation may have undone step 1")
@@ -49,9 +50,9 @@ func TestEarlierRunsAreReadableAndSayWhoDidWhat(t *testing.T) {
 	run := s.errand("a", "waits for the signal agree").has("Run1stTrace").lacks("Runs of this id")
 	run.press("Send agree", "handler=agree").confirm("reason=a slip")
 	run = s.until(run.address+"?step=1", "It failed").has("signal agree false by olga a slip")
-	run.press("Restart from here", "").confirm("drop_signals=true&reason=" + url.QueryEscape(hostile))
+	run.press("Restart from here", "").confirm("force=true&drop_signals=true&reason=" + url.QueryEscape(hostile))
 	run = s.until(run.address, "waits for the signal agree").has("Run2ndTrace").has("restarted here by olga " + hostile).lacksHTML("<script>")
-	run.has("2nd run from step 1, without later signals by olga")
+	run.has("2nd run from step 1, by force, without later signals by olga")
 	run.follow("1st run").has("This is the 1st run").has("it was not agreed").has("signal agree false").lacksHTML("formaction").follow("Show the present run").has("Under way")
 	run.press("Cancel", "").confirm("reason=too late")
 	s.until(run.address, "It was cancelled").has("asked to stop by olga too late").has("Cancelledby olga too late")
@@ -67,7 +68,7 @@ func TestRestartStartsAFailedChildAnewIfAsked(t *testing.T) {
 	const child = "/ui/workflows/errand/child"
 	parent := s.errand("parent", "errand/child")
 	s.until(child, "waits for the signal agree").press("Send agree", "handler=agree").confirm("")
-	s.until(parent.address, "It failed").press("Restart from here", "").confirm("restart_children=true")
+	s.until(parent.address, "It failed").press("Restart from here", "").confirm("force=true&restart_children=true")
 	s.until(child, "Run2ndTrace")
 	s.open(parent.address).has("with failed children rerun")
 }

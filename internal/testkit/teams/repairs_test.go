@@ -93,7 +93,7 @@ var repairScenarios = []scenario{{
 	order: ship,
 	play: func(s *stage) {
 		s.failAtClosedDepot()
-		query := s.either("is=failed", "is=failed&restart_children=true")
+		query := s.either("is=failed", "is=failed&restart_children=true") + "&force=true"
 		matched := s.either(`"matched":2`, `"matched":1`)
 		s.wantBulk("restart", query+"&dry_run=true", matched, `"failed":0`)
 		s.changeInBulk("restart", query, matched, `"failed":0`)
@@ -113,7 +113,7 @@ var repairScenarios = []scenario{{
 		}
 
 		failed := "is=failed&" + s.untilNow()
-		s.changeInBulk("restart", failed, `"matched":1,"done":1,"failed":0`)
+		s.changeInBulk("restart", failed+"&force=true", `"matched":1,"done":1,"failed":0`)
 		s.wantDiary("closed, closed")
 
 		// The order has failed again, but a repeat of the same request spares it.
@@ -136,8 +136,8 @@ var repairScenarios = []scenario{{
 	order: ship,
 	play: func(s *stage) {
 		s.failAtClosedDepot()
-		s.wantRefusedRestart(s.either("restart the child unless it has completed; then force this restart;",
-			"restart the child there, or it begins again with all its steps; then force this restart with --restart-children;"))
+		s.wantRefusedRestart(s.either("restart the child first",
+			"restart the child there, or it begins again with all its steps; then add --restart-children"))
 
 		s.must(shipment.RestartFrom(s.shipping(), s.id, holdfast.FailedStep))
 		s.wantDelivery()
@@ -150,7 +150,7 @@ var repairScenarios = []scenario{{
 	order: ship,
 	play: func(s *stage) {
 		s.cancelAtShipping()
-		s.wantRefusedRestart("force this restart with --restart-children if that is safe; a cancelled child then runs again")
+		s.wantRefusedRestart("with --restart-children it runs again from its beginning")
 
 		s.restartOrder(holdfast.RestartOptions{From: holdfast.FailedStep, Force: true, RestartChildren: true})
 		s.wantDepot("packed book, recalled, packed book")

@@ -39,7 +39,7 @@ var restartScenarios = []scenario{{
 	order: ship,
 	play: func(s *stage) {
 		s.placeUntilPacked()
-		s.restartOrder(holdfast.RestartOptions{})
+		s.restartOrder(holdfast.RestartOptions{Force: true})
 		s.wantDepot("packed book, recalled, packed book")
 		s.scan("delivered")
 		s.wantOrder("completed: book delivered")
@@ -50,7 +50,7 @@ var restartScenarios = []scenario{{
 	order: ship,
 	play: func(s *stage) {
 		s.placeUntilPacked()
-		s.restartOrder(holdfast.RestartOptions{})
+		s.restartOrder(holdfast.RestartOptions{Force: true})
 		s.wantDepot("packed book, recalled, packed book")
 		s.must(order.Cancel(s.orders(), s.id))
 		s.wantOrder("cancelled")
@@ -86,7 +86,7 @@ var restartScenarios = []scenario{{
 		ends("failed: closed", "charge, refund", "packed book, returned")(s)
 		s.must(errorOf(diaries.setClosed.Call(s.orders(), s.id, false)))
 
-		s.restartOrder(holdfast.RestartOptions{})
+		s.restartOrder(holdfast.RestartOptions{Force: true})
 		s.wantOrder("completed: book")
 		s.wantAccount("charge, refund, charge")
 		s.wantDepot("packed book, returned, packed book")
@@ -114,7 +114,7 @@ var restartScenarios = []scenario{{
 	order: noteAndShip,
 	play: func(s *stage) {
 		s.failAtClosedDepot()
-		s.restartOrder(holdfast.RestartOptions{})
+		s.restartOrder(holdfast.RestartOptions{Force: true})
 		s.wantDiary("closed, closed")
 		s.wantOrder("failed: closed")
 	},

@@ -29,6 +29,7 @@ type run struct {
 	renewable  bool // see msg.Workflow.IsRenewable
 	hidesRun   bool // it is a refused start, and its id has a msg.StandingRun
 	cancelling bool
+	cancelled  bool // its error has that code, which a deputy also gets from the other application
 	handedOver bool
 	hidesIDs   bool // see rewind.MayHideIDs
 	hidesCalls bool // its journal is unreadable, or lacks earlier passes
@@ -99,6 +100,7 @@ func (r *reader) digest(ref msg.Ref, h History, from msg.StepNumber, options msg
 		handedOver: w.HandedOver(), hidesIDs: rewind.MayHideIDs(w, journal), once: ledger.Unrepeatables(from, 0, r.once),
 	}
 	found.repeats = ledger.Repeats(from, options)
+	found.cancelled = w.Err != nil && w.Err.Code == msg.CodeCancelled
 	found.renewable = w.IsRenewable()
 	found.hidesRun = msg.StandingRun(h.Kept) != nil
 	found.policies = ledger.Policies(from)

@@ -103,7 +103,7 @@ func (p *planner) objectionToNewRun(kind *msg.Kind, child *run) Objection {
 }
 
 func remoteReason(deputy *run) string {
-	if deputy.status == msg.WorkflowCancelled || deputy.cancelling {
+	if deputy.cancelled || deputy.cancelling {
 		return objectionRemoteCancelled
 	}
 	return objectionRemote

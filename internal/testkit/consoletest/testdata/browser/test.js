@@ -246,7 +246,7 @@ async function actions() {
     ['workflows/order/o-2', 'Restart where it failed…', 'shipped with label 2'],
     ['workflows/order/o-4', 'Resume', 'It waits for an answer'],
     ['workflows/order/o-4', 'Reject…', 'It failed'],
-    ['workflows/order/o-4', 'Run again…', 'It waits for an answer'],
+    ['workflows/order/o-4', 'Run again…', 'It waits for an answer', null, () => page.getByLabel('Restart even if').check()],
     ['workflows/order/o-4', 'Answer…', 'It completed', () => fill('json', 'true')],
     ['workflows/order/o-3', 'Try now', 'Started an attempt'],
     ['workflows/order/o-3', 'Let it fail…', 'It failed'],
