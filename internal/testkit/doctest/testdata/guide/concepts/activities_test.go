@@ -40,12 +40,13 @@ func TestRestartedOrderChargesOnce(t *testing.T) {
 		}
 
 		losesResponses = false
-		for _, restart := range []holdfast.RestartOptions{{From: holdfast.FailedStep}, {Force: true}} {
-			check.NoError(t, orders.RestartWith(c, "7", restart))
-			_, err := orders.Result(c, "7")
-			check.NoError(t, err)
+		check.NoError(t, orders.RestartFrom(c, "7", holdfast.FailedStep))
+		_, err := orders.Result(c, "7")
+		check.NoError(t, err)
+		if err := orders.Restart(c, "7"); !errors.Is(err, holdfast.ErrConflict) {
+			t.Errorf("got %v, want a refusal to charge again", err)
 		}
-		_, err := orders.Call(c, "8", Payment{Card: "visa", Cents: 1})
+		_, err = orders.Call(c, "8", Payment{Card: "visa", Cents: 1})
 		check.NoError(t, err)
 	}, holdfasttest.Fakes(charge))
 
