@@ -41,7 +41,7 @@ func newClub() *club {
 	show := holdfast.NewRead[void, string](c.members, "show")
 	c.create = func(ctx *holdfast.InitContext) (m member, err error) {
 		m.ID = ctx.NewID()
-		if m.Score, err = rate.Call(ctx, ctx.Key(), holdfast.Retry{Attempts: 1}); err != nil {
+		if m.Score, err = rate.Call(ctx, ctx.Key(), holdfast.Retry{Never: []*holdfast.Error{holdfast.ErrFailed}}); err != nil {
 			return m, err
 		}
 		bonus, err := holdfast.Step(ctx, "bonus", func(context.Context) (int, error) { return 7, nil })
