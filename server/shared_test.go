@@ -255,7 +255,10 @@ const sleeperVariable = "HOLDFAST_TEST_SLEEPER"
 
 var verses = holdfast.NewStream[string]("verses")
 
-// recitals returns an application whose activity has one attempt, and streams the name of its process. It calls
+// failsFast shows an attempt that counts as failed, and lets an interrupted one run again.
+var failsFast = holdfast.Retry{Never: []*holdfast.Error{holdfast.ErrFailed, holdfast.ErrDeadline, holdfast.ErrUnavailable, holdfast.ErrCancelled}}
+
+// recitals returns an application whose activity fails fast, and streams the name of its process. It calls
 // wait before Open, and done with the error of Close.
 func recitals(process string, wait func(context.Context), done func(context.Context, error)) *holdfast.App {
 	return holdfast.NewApp("recitals", verses.Options(holdfast.FeedOptions{}),
@@ -267,7 +270,7 @@ func recitals(process string, wait func(context.Context), done func(context.Cont
 			err := out.Close()
 			done(ctx, err)
 			return process, err
-		}, holdfast.Pool("printers"), holdfast.Retry{Attempts: 1}))
+		}, holdfast.Pool("printers"), failsFast))
 }
 
 // sleepAsChild is the command work with an activity that opens its stream after a line of input.
@@ -289,7 +292,7 @@ func uploads(process string, upload func(context.Context) error) *holdfast.App {
 	return holdfast.NewApp("uploads", line.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}), printPage.InQueue(line, nil),
 		printPage.Handle(func(ctx context.Context, _ string) (string, error) {
 			return fmt.Sprint(process, ", attempt ", holdfast.AttemptFrom(ctx).Number), upload(ctx)
-		}, holdfast.Pool("printers"), holdfast.Retry{Never: []*holdfast.Error{holdfast.ErrFailed, holdfast.ErrUnavailable}}),
+		}, holdfast.Pool("printers"), failsFast),
 		printJob.Handle(func(ctx *holdfast.WorkflowContext, text string) (string, error) { return printPage.Call(ctx, text) }),
 		add.Handle(func(*holdfast.UpdateContext[tally], int64) (int64, error) { return 0, nil }),
 		get.Handle(holdfast.NoInput(func(*holdfast.ReadContext[tally]) (int64, error) { return 0, nil })))
