@@ -181,7 +181,9 @@ var outageScenarios = []scenario{{
 			s.wantDiary("charging")
 			s.must(order.Cancel(s.orders(), s.id))
 			s.sleep(2 * stopGrace)
-			s.wantOrder("running")
+			if s.isSplit { // nothing cuts a monolith off from itself
+				s.wantOrder("running")
+			}
 		})
 		s.wantOrder("cancelled")
 		s.wantAccount("charge, refund")

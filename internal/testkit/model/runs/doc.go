@@ -72,6 +72,13 @@
 //	            activity (refused; proxied: its first attempt fails in transit)
 //	Actions     cancel and crash, each after its time
 //
+// The root of cancellations is an order that registers each refund after its payment (far: purses and children are remote):
+//
+//	Payments  charge (an activity), swipe (a step), withdraw (an update), levy (an event) and subcontract (a child; lingers:
+//	          it can still be cancelled). Another run locks the purse of the last three for their time
+//	Others    all and beside (strands that are awaited at once, or at the end); sleep
+//	Actions   cancel, crash and stop (lasts; there: of the second application), each after its time
+//
 // Invariants:
 //
 //  1. Programs and the operator use only the public API.
