@@ -152,7 +152,7 @@ func (a activity) scheduleAt(due msg.Time) {
 // perform requests an attempt, with a timeout that ends no later than the deadline
 // for all attempts.
 func (a activity) perform(index msg.Index) {
-	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited, NeededBy: a.neededBy(), FieldLog: a.p.checks.fields}
+	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited, WasDue: a.inherited, NeededBy: a.neededBy(), FieldLog: a.p.checks.fields}
 	run.Task = a.Task
 	run.Blamed = a.p.attempts.Len() > 0 && a.p.attempts.Has(a.fingerprint())
 	if a.InputFields != "" {

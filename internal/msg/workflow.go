@@ -505,6 +505,7 @@ type TaskRun struct {
 	Partition Partition // of the target; its loop sets it
 	Trial     Trial     // set before the activity runs
 	Inherited bool      // it was due when its partition was recovered, so an earlier owner may have begun it
+	WasDue    bool      // the same, also where the node clears Inherited, as after a restart of a single server
 	Blamed    bool      // the engine has counted crashes against the task, so it needs the Survival; false in a worker
 	Unwanted  bool      // with Ticket: the task has ended. The runner does not begin the attempt, and interrupts one that it adopts
 	Recalled  bool      // EffectInterrupt: the task waits for the attempt, so the runner reports an outcome when the function has returned

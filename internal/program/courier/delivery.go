@@ -49,7 +49,7 @@ func newDelivery(to *callee, t *msg.TaskRun, now msg.Time) *delivery {
 
 	// No record precedes an attempt, so the last process may have made this one when it was due.
 	d.first = d.recorded
-	if t.Inherited && d.first == 0 {
+	if t.WasDue && d.first == 0 {
 		d.first = max(t.Task.Due, t.Task.Asked)
 	}
 	return d

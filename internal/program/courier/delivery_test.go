@@ -58,7 +58,7 @@ func TestAgeCountsFromTheFirstAttemptThatMayHaveArrived(t *testing.T) {
 		for _, a := range c.attempts {
 			next = a.err
 			now := task.Due.Add(a.downtime)
-			d := newDelivery(to, &msg.TaskRun{Task: task, Inherited: a.downtime > 0}, now)
+			d := newDelivery(to, &msg.TaskRun{Task: task, WasDue: a.downtime > 0}, now)
 			v := d.attempt(t.Context(), task.Input)
 			task.Err = d.withArrival(&msg.TaskOutcome{Err: v.Err, Retryable: v.Retryable}).Err
 			task.Due = now.Add(10 * time.Second)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -206,6 +207,32 @@ func TestRepeatAfterTheRetentionIsInDoubt(t *testing.T) {
 					x.must(order.RestartWith(x.c, "1", holdfast.RestartOptions{From: 1, Force: true}))
 				}
 				x.wantEffects(c.effect + ", " + c.effect)
+			})
+		})
+	}
+}
+
+func TestRepeatOfAnAttemptThatTheShopHasNotOutlivedIsInDoubt(t *testing.T) {
+	for name, end := range map[string]func(*trade){
+		"a crash": func(x *trade) { x.kill(x.site) },
+		"a stop":  func(x *trade) { x.must(x.stop()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inTrade(t, func(ctx flow, _ void) (void, error) { return void{}, debitLine(ctx, 1) }, func(x *trade) {
+				handler := x.payments.server.Handler()
+				x.fault.Store(new(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+					handler.ServeHTTP(httptest.NewRecorder(), r)
+					<-r.Context().Done() // The answer is still on its way when the shop ends.
+				})))
+				x.openShop()
+				x.submit(order, "1", time.Second)
+				end(x)
+				x.fault.Store(nil)
+				x.outlastKeys()
+
+				x.openShop()
+				x.wantEffects("debit 1")
+				x.endDoubt("--retention")
 			})
 		})
 	}
