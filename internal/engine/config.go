@@ -55,6 +55,9 @@ func (f *Facts) rules() msg.Rules {
 	return f.Rules()
 }
 
+// Rules returns the newest rules that the format of the data allows.
+func (p *Partition) Rules() msg.Rules { return p.config.Facts.rules() }
+
 // seed returns the seed of a new run. A restart of an invocation keeps the seed, and thus the ids of its awakeables.
 func (f *Facts) seed(i *instance, run msg.Index) msg.Fingerprint {
 	if w := i.workflow(); w != nil && i.kind.isForeign() {

@@ -236,6 +236,9 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 		return err
 	}
 	g.raiser.open(ctx, e.isNew())
+	if err := g.addOutlines(e); err != nil {
+		return err
+	}
 	g.warnOfUnrecorded(e.kinds)
 	g.logCensus(e.partitions)
 
