@@ -30,13 +30,7 @@ func (q request) ask() {
 	}
 
 	id, body := q.identity(h), q.body()
-	q.renewKey(id)
-	if known := p.answers.Find(id); known != nil {
-		if !known.IsErased() && !answers.HasBody(q.Request, body, &known.Answer) {
-			q.refuse(answers.OtherBody())
-			return
-		}
-		q.replyAnswer(known)
+	if q.isRepeatedAsk(id, body) {
 		return
 	}
 
@@ -68,6 +62,21 @@ func (q request) ask() {
 	if record.Accepted != nil {
 		p.queueAccepted(record)
 	}
+}
+
+// isRepeatedAsk is isRepeat for a request to a run, whose caller need not wait for a pending answer.
+func (q request) isRepeatedAsk(id answers.Identity, body msg.Fingerprint) bool {
+	q.renewKey(id)
+	known := q.p.answers.Find(id)
+	switch {
+	case known == nil:
+		return false
+	case known.IsErased() || answers.HasBody(q.Request, body, &known.Answer):
+		q.replyAnswer(known)
+	default:
+		q.refuse(answers.OtherBody())
+	}
+	return true
 }
 
 // refusalOfAsk returns the error of a new request that leaves no trace, or nil. The instance may be nil.

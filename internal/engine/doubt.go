@@ -24,7 +24,7 @@ func (q request) answerOnlyRepeat() {
 	}
 }
 
-// isAnyRepeat is isRepeat for a call, a submission or an event.
+// isAnyRepeat is isRepeat for a call, a submission, a request to a run or an event.
 func (q request) isAnyRepeat() bool {
 	body := q.body()
 	if q.Operation == msg.OperationRaise {
@@ -36,6 +36,9 @@ func (q request) isAnyRepeat() bool {
 		return false
 	}
 	id := q.identity(h)
+	if q.Operation == msg.OperationAsk {
+		return q.isRepeatedAsk(id, body)
+	}
 	if q.Remote && q.Operation == msg.OperationSubmit && q.answerRemoteRepeat(h, id, body) {
 		return true
 	}
