@@ -240,17 +240,22 @@ func (i *Ingress) admitHandler(kind *served, h *msg.Handler, r *msg.Request) *ms
 	case !writes:
 		return refusal
 	case refusal != nil:
-		return admitOnlyRepeat(r, refusal)
+		return i.admitOnlyRepeat(r, refusal)
 	}
 	return i.checkRoom()
 }
 
 // admitOnlyRepeat returns the refusal of an input, unless the request may repeat one that an earlier program has
-// accepted. Only its partition knows that, and gives it the stored answer or the refusal.
-func admitOnlyRepeat(r *msg.Request, refusal *msg.Error) *msg.Error {
-	if r.Identity.IsZero() {
+// accepted. Only its partition knows that, and gives it the stored answer or the refusal. Like any repeat it
+// needs room, because it may wait there with its body, and renew its key.
+func (i *Ingress) admitOnlyRepeat(r *msg.Request, refusal *msg.Error) *msg.Error {
+	if r.Identity.IsZero() || !r.Operation.NeedsIdentity() {
 		return refusal
 	}
+	if err := i.checkRoom(); err != nil {
+		return err
+	}
+
 	r.OnlyRepeat = true
 	r.Err = refusal
 	return nil

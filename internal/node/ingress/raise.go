@@ -28,7 +28,7 @@ func (i *Ingress) admitRaise(r *msg.Request) *msg.Error {
 		return cmp.Or(refusal, err)
 	}
 	if refusal != nil {
-		return admitOnlyRepeat(r, refusal)
+		return i.admitOnlyRepeat(r, refusal)
 	}
 	return i.checkRoomFor(r)
 }
