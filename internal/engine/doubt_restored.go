@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file parks a run from a backup before it starts a remote run under an id that one of its strands has generated.
+// This file parks a run from a backup before it starts work in another application under an id that a strand has generated.
 // The lost server may have started the same work under another id, which no application can recognise. See docs/adr/0244.
 
 // doubtfulStart returns the first such start in the outcome of the turn, or nil.
@@ -37,8 +37,8 @@ func (i *instance) hasEntryBefore(at msg.Time) bool {
 
 // parkBefore discards the turn with a doubtful start, and parks its run.
 func (g *group) parkBefore(start *msg.Outgoing) {
-	g.handleFault(fmt.Sprintf("a strand starts %s under a generated id, and may have done so under another one before the restore: "+
-		"look for that run in the other application; workflow resume lets all strands start theirs", msg.WorkflowOfDeputy(start.Target.Kind)), true)
+	g.handleFault(fmt.Sprintf("a strand starts work in %s under a generated id, and may have done so under another one before the restore: "+
+		"look for that work in the other application; workflow resume lets all strands start theirs", msg.WorkflowOfDeputy(start.Target.Kind)), true)
 	g.i.live.doubted = true
 }
 

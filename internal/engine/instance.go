@@ -109,7 +109,7 @@ type live struct {
 	link     chain.Link[*instance] // in instances.liveRuns
 	missing  *task                 // the unbound or held activity that parked the instance; nil: another reason
 	awaited  bool                  // msg.Turn.Awaited of a workflow's next turn
-	doubted  bool                  // the start of a remote run has parked it after a restore; see doubt_restored.go
+	doubted  bool                  // the start of remote work has parked it after a restore; see doubt_restored.go
 
 	// See overload.go.
 	shedUntil, turnAt msg.Time

@@ -801,7 +801,7 @@ type Outgoing struct {
 	Unawaited  bool // see Message
 	StartsRun  bool // it is a signal that may begin a run, and so inherits carried headers
 	Crosses    bool // it goes to another application, and so gets a Serial
-	Drawn      bool // it starts a run whose id a strand of Go has generated since the last restore
+	Drawn      bool // a strand of Go has generated the key of its target, or its idempotency key, since the last restore
 	Serial     Serial
 	// The deadline in the hash of the step: its nanoseconds since 1970, modulo 2^64. Journals
 	// have this number also for a deadline outside the range of Time.

@@ -129,6 +129,7 @@ func (r *Run) prepareRemoteCall(out *msg.Outgoing) {
 		r.FailUnlessReplaying(courier.Refusal("a call under locks", to))
 	}
 	out.Reads = out.Reads || (out.Kind == 0 && k.Handler(out.Handler).Mode == msg.ModeRead)
+	out.Drawn = out.Drawn && !out.Reads
 	out.Crosses = true
 }
 

@@ -43,11 +43,11 @@ func (r *run) noteID(id string) {
 	r.restore.drawn[id[:msg.NamingDigits]] = true
 }
 
-// IsDrawnByStrand reports whether the id of a run contains one that a strand of Go has generated since the last restore.
-func (x *Context) IsDrawnByStrand(id string) bool {
+// IsDrawnByStrand reports whether a key contains an id that a strand of Go has generated since the last restore.
+func (x *Context) IsDrawnByStrand(key string) bool {
 	drawn := x.run.restore.drawn
-	for n := 0; drawn != nil && n+msg.NamingDigits <= len(id); n++ {
-		if drawn[id[n:n+msg.NamingDigits]] {
+	for n := 0; drawn != nil && n+msg.NamingDigits <= len(key); n++ {
+		if drawn[key[n:n+msg.NamingDigits]] {
 			return true
 		}
 	}

@@ -7,9 +7,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast"
 )
 
-// Goal: a restored run starts no remote child that the lost server may have started under another ID.
+// Goal: a restored run starts no remote work that the lost server may have started under another ID.
 
 func TestRunFromABackupParksBeforeAStrandStartsARemoteChild(t *testing.T) {
 	for name, then := range map[string]func(flow, int) error{
@@ -20,11 +22,35 @@ func TestRunFromABackupParksBeforeAStrandStartsARemoteChild(t *testing.T) {
 			inTrade(t, inTwoStrands(then), func(x *trade) {
 				x.loseAndRestore(0)
 				status, err := order.Status(x.c, "1")
-				if x.must(err); !strings.Contains(status.Parked, "a strand starts dispatch under a generated id") {
+				if x.must(err); !strings.Contains(status.Parked, "a strand starts work in dispatch under a generated id") {
 					x.Errorf("got %+v, want the run parked before its child", status)
 				}
 				if got := x.count("dispatch 0") + x.count("dispatch 1"); got != 1 {
 					x.Errorf("got %d dispatches, want only that of the lost server", got)
+				}
+			})
+		})
+	}
+}
+
+func TestRunFromABackupParksBeforeAStrandUsesAGeneratedRemoteKey(t *testing.T) {
+	for name, then := range map[string]func(flow, int) error{
+		"a call": func(ctx flow, line int) error { return errorOf(debit.Call(ctx, ctx.NewID(), line)) },
+		"a message": func(ctx flow, line int) error {
+			debit.Send(ctx, ctx.NewID(), line)
+			return nil
+		},
+		"an idempotency key": func(ctx flow, line int) error {
+			return errorOf(debit.Call(ctx, "ann", line, holdfast.IdempotencyKey(ctx.NewID())))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inTrade(t, inTwoStrands(then), func(x *trade) {
+				x.loseAndRestore(0)
+				x.wantEffects("debit 0")
+				status, err := order.Status(x.c, "1")
+				if x.must(err); !strings.Contains(status.Parked, "a strand starts work in remote.payments under a generated id") {
+					x.Errorf("got %+v, want the run parked before its request", status)
 				}
 			})
 		})
