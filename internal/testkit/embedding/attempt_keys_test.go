@@ -168,3 +168,24 @@ func TestLoopThatHasLostAnEqualRequestFails(t *testing.T) {
 		equal(t, must(debits.Call(r.c, "w", "")), 1)
 	})
 }
+
+func TestRepairOfAnActivityWithOneAttemptRepeatsNoRequestOfItsOwnClient(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		payments := newRig(t).start(holdfast.NewApp("payments", countsDebits))
+		dialled, upAgain := dial(t, "localhost", payments.Handler()), time.Now().Add(time.Minute)
+		r.start(appOf(doing(func(ctx context.Context) error {
+			_, err := debit.Call(dialled.With(ctx), "w", "")
+			if err == nil && time.Now().Before(upAgain) {
+				return errPartnerDown
+			}
+			return err
+		}, holdfast.Retry{Attempts: 1})))
+		is(t, errorOf(job.Call(r.c, "j", "")), holdfast.ErrFailed)
+		time.Sleep(time.Minute)
+
+		matches(t, r.send("POST /v1/workflows/job/j/restart?from=failed", ""), "^202")
+
+		must(job.Result(r.c, "j"))
+		equal(t, must(debits.Call(payments.c, "w", "")), 1)
+	})
+}

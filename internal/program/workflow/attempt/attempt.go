@@ -151,7 +151,7 @@ func (r Runner) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartbea
 	own := &attemptContext{Context: ctx, attempt: Attempt{
 		Number: int(t.Task.Attempt), Detail: t.Task.Detail, Heartbeat: heartbeat, target: t.Target, task: t.Task.Name(),
 		token: t.Task.TokenParts(),
-	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger, Warned: r.Warned}, atMostOnce: t.Task.Once != 0}
+	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger, Warned: r.Warned}, atMostOnce: t.Task.IsAtMostOnce()}
 	own.single = own.atMostOnce || t.Task.Retry.Attempts == 1
 	ctx = own
 	if t.Task.Timeout > 0 {
