@@ -71,7 +71,8 @@ func (s *Sender) Begin(ctx context.Context, r *client.Request) (end func(refused
 	if refused := c.keys.refusalOf(hash); refused != nil {
 		c.end(Verdict{Err: refused, Retryable: true})
 	}
-	if c.hasEnded() {
+	if imposed := c.imposed.Load(); imposed != nil {
+		c.end(*imposed) // another goroutine may not have cancelled the context yet
 		return nil, c.Err()
 	}
 
