@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -40,11 +41,12 @@ func (i *instance) storedTag(step msg.StepNumber) []byte {
 	return tag
 }
 
-// promiseReply returns a reply with the header of a workflow, and with the tags of its open promises.
+// promiseReply returns a reply with the header of a workflow, and with the tags of its open promises. It leaves out
+// the journal, which may be too large for another node.
 func (i *instance) promiseReply(id msg.InvocationID) msg.Reply {
 	reply := msg.Reply{Invocation: id, Workflow: i.shownWorkflow()}
-	if i.fieldNamed(msg.PromisesField) != nil {
-		reply.State = new(i.snapshot())
+	if f := i.fieldNamed(msg.PromisesField); f != nil {
+		reply.State = &msg.Snapshot{Fields: field.ViewOf([]*field.Field{f})}
 	}
 	return reply
 }
