@@ -64,7 +64,8 @@ func (s *Sender) Begin(ctx context.Context, r *client.Request) (end func(refused
 	if s.dialled {
 		scope[0] = dialledPrefix + r.Kind
 	}
-	hash := func() uint64 { return hashOf(append(scope[:], s.server, string(r.Body))...) }
+	body := r.Body // a closure with r would move each request of every client to the heap
+	hash := func() uint64 { return hashOf(append(scope[:], s.server, string(body))...) }
 
 	// With the next key, the request could take effect now, and again when another attempt uses the first key.
 	// With the first key, it would be lost if it is a further item that only equals the refused one.
