@@ -159,7 +159,7 @@ func (c *httpConn) invokeOnce(ctx context.Context, r *Request) (reply Reply, err
 		o.traceState = Tracestate(ctx)
 		o.plain = o.plain && o.traceState == "" // the frame of a call has no field for it
 	}
-	if r.IdempotencyKey != "" && retry.IsLasting(ctx) {
+	if r.IdempotencyKey != "" && retry.IsLasting(ctx, r.IdempotencyKey) {
 		o.lasting = true
 		o.plain = false // the frame of a call cannot say so
 	}

@@ -187,7 +187,7 @@ func (c *conn) sendTrip(ctx context.Context, t *trip) (unknown bool) {
 		return false
 	}
 	if request.Identity.IdempotencyKey != "" {
-		request.Lasting = retry.IsLasting(ctx)
+		request.Lasting = retry.IsLasting(ctx, request.Identity.IdempotencyKey)
 		return !c.repeat(ctx, t)
 	}
 	session := c.takeSession(request)

@@ -84,8 +84,11 @@ func TestRepeatsOfAnAttemptKeepEachSortOfKey(t *testing.T) {
 	}
 
 	for name, request := range map[string]func(c *holdfast.ClientContext) error{
-		"a call":              func(c *holdfast.ClientContext) error { return errorOf(touch.Call(c, "b", "")) },
-		"its own key":         func(c *holdfast.ClientContext) error { return errorOf(touch.Call(c, "b", "", attemptKey(c))) },
+		"a call":      func(c *holdfast.ClientContext) error { return errorOf(touch.Call(c, "b", "")) },
+		"its own key": func(c *holdfast.ClientContext) error { return errorOf(touch.Call(c, "b", "", attemptKey(c))) },
+		"a key of the program": func(c *holdfast.ClientContext) error {
+			return errorOf(touch.Call(c, "b", "", holdfast.IdempotencyKey("k")))
+		},
 		"a refusal":           func(c *holdfast.ClientContext) error { _, _ = touch.Call(c, "b", "refuse"); return nil },
 		"a submission":        func(c *holdfast.ClientContext) error { return errorOf(touch.Submit(c, "b", "")) },
 		"a start that renews": func(c *holdfast.ClientContext) error { return errorOf(child.Call(c, "c", "", renew)) },
@@ -121,6 +124,20 @@ func TestKeyOfAnotherCallerExpiresDespiteItsRepeats(t *testing.T) {
 		for range 15 {
 			must(debit.Call(r.c, "w", "", holdfast.IdempotencyKey("k")))
 			must(debit.Call(r.c, "other", "")) // Only a record drops old keys.
+			time.Sleep(time.Minute)
+		}
+
+		equal(t, must(debits.Call(r.c, "w", "")), 2)
+	})
+}
+
+func TestKeyThatActivitiesShareExpiresIfNoneIsRetried(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		r.inOnePartition().start(appOf(countsDebits, doing(func(ctx context.Context) error {
+			return errorOf(debit.Call(holdfast.ClientFrom(ctx), "w", "", holdfast.IdempotencyKey("reminder")))
+		})), keepingKeys(10*time.Minute))
+		for n := range 15 {
+			must(job.Call(r.c, fmt.Sprint(n), ""))
 			time.Sleep(time.Minute)
 		}
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,6 +36,10 @@ func (a *Attempt) HasNonce() bool { return a.token.Nonce != 0 }
 // ID returns an id that is the same for all attempts. It is not a field because most
 // code does not need it.
 func (a *Attempt) ID() string { return a.TaskRun("").Token() }
+
+// MayRepeat implements retry.Lasting. A first attempt does not renew a key that other activities can have too, because
+// their program may count on its expiry.
+func (a *Attempt) MayRepeat(key string) bool { return a.Number > 1 || strings.Contains(key, a.ID()) }
 
 // LastingID is ID for user code. In a local step it waits until a crash cannot change the id.
 // If the log fails meanwhile, it cancels the step, because a repeat of the run may get another id.
@@ -107,7 +112,7 @@ func (c *attemptContext) Value(key any) any {
 		return c.execution
 	}
 	if key == (retry.LastingKey{}) {
-		return c
+		return &c.attempt
 	}
 	if own := c.cancellable.Load(); own != nil {
 		return own.Value(key)
