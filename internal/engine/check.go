@@ -201,4 +201,5 @@ func (p *Partition) continueWith(i *instance, w *msg.Workflow) {
 func (p *Partition) parkRun(i *instance, reason string, unfit bool) {
 	p.parkAs(i, nil, msg.Parked{Reason: reason, Unfit: unfit})
 	p.acceptOutcomes(i)
+	starters{p}.releaseQueued(i)
 }

@@ -125,19 +125,34 @@ func (s starters) releaseFromParked(cancel *input) {
 		return
 	}
 
-	// The start may be in the queue, too. One that would not join the run needs the cancellation behind it.
+	// The start may be in the queue, too. One that would replace the run needs the cancellation behind it.
 	var starts []*input
-	for n := range i.live.queue.Len() {
+	for n := range i.placeInQueue(cancel) {
 		if in := *i.live.queue.At(n); in.mode() == msg.ModeWorkflow && in.message.Sender == m.Sender {
 			starts = append(starts, in)
 		}
 	}
-	if slices.ContainsFunc(starts, func(in *input) bool { return in.message.OnConflict != msg.ConflictAttach }) {
+	if slices.ContainsFunc(starts, func(in *input) bool { return in.message.OnConflict == msg.ConflictReplace }) {
 		return
 	}
 	for _, in := range append(starts, cancel) {
 		s.p.queues.withdraw(in)
 		s.p.processWithoutTurn(in)
+	}
+}
+
+// releaseQueued is releaseFromParked for the cancellations that have come before a run was parked.
+func (s starters) releaseQueued(i *instance) {
+	var cancels []*input
+	for n := range i.live.queue.Len() {
+		if in := *i.live.queue.At(n); in.message.Kind == msg.MessageCancel {
+			cancels = append(cancels, in)
+		}
+	}
+	for _, in := range cancels {
+		if in.queued {
+			s.releaseFromParked(in)
+		}
 	}
 }
 

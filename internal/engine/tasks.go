@@ -331,8 +331,7 @@ func (a activity) waitForBinding(o *msg.TaskOutcome) {
 		}
 	case l == nil || l.running == nil && l.parked == nil:
 		p.instances.ensureLive(i).missing = a.task
-		p.park(i, nil, fmt.Sprintf("step %d cannot run: %s", a.Step, reason.Message))
-		p.acceptOutcomes(i)
+		p.parkRun(i, fmt.Sprintf("step %d cannot run: %s", a.Step, reason.Message), false)
 	}
 	a.scheduleAt(p.now.Add(min(time.Duration(a.faults)*notServedPause, p.config.Limits.RetryDelayMax)))
 }
