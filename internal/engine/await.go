@@ -56,6 +56,9 @@ func (p *Partition) endOfStart(run msg.Ref, start answers.Identity) (end msg.Sta
 	if i != nil {
 		end.Own = i.isOwnedBy(start)
 		index = max(index, i.index)
+		if w := i.workflow(); known != nil && known.OldChild && w != nil {
+			end.OldStartedAt, end.OldEndedAt = w.StartedAt, w.EndedAt
+		}
 	}
 	if known != nil {
 		return end, index, true

@@ -254,6 +254,7 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 		}
 		p.channels.Send(r, m, in.message.ReplyTo.Origin)
 	case p.isPending(in):
+		answer.OldChild = in.meetsOldChildOfFarSender(p)
 		p.answers.Complete(r, answer)
 	}
 	if in.ran && in.isKeyed() {

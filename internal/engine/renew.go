@@ -12,7 +12,7 @@ import (
 // restarts.
 func (f runRecord) addLineage(m *msg.Message) {
 	l := f.w.Lineage
-	if l != nil || f.w.Follows {
+	if l != nil || f.w.Follows || f.w.Anew {
 		f.markLaterStart(m)
 	}
 	if l == nil {

@@ -58,7 +58,7 @@ func isFree(w *msg.Workflow) bool {
 
 // startOfSignal returns the start that a signal stands for. It has no sender, so that the run has no parent.
 func startOfSignal(signal *msg.Message) *msg.Message {
-	return &msg.Message{Kind: msg.MessageSend, Target: signal.Target, Handler: msg.HandlerRun,
+	return &msg.Message{Kind: msg.MessageSend, Target: signal.Target, Handler: msg.HandlerRun, OnConflict: msg.ConflictRenew,
 		Headers: signal.Headers, Marks: signal.Marks, Traceparent: signal.Traceparent}
 }
 

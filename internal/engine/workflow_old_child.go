@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/burst"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
 // This file notices a start that meets an ended child of an earlier run or pass of its sender (docs/adr/0242). The reply
@@ -18,7 +20,7 @@ func (f runRecord) markLaterStart(m *msg.Message) {
 
 	var after msg.Time
 	switch replaced := f.w.LineageOrZero().Replaced; {
-	case replaced && f.isStartedAnew(), !replaced && f.w.Follows:
+	case f.w.Anew, replaced && f.isStartedAnew(), !replaced && f.w.Follows:
 		after = msg.AnyTime
 	case f.w.Follows: // A loop that repeats another one keeps that one's children, but not those of its own passes.
 		after = f.w.StartedAt
@@ -28,20 +30,35 @@ func (f runRecord) markLaterStart(m *msg.Message) {
 	m.Marks.Update(func(marks *msg.RareMarks) { marks.Start.OldAfter = after })
 }
 
-// isStartedAnew reports whether a run that has replaced another one is known to be no repeat of it. A run after a failed one
-// is a retry, and the restart of an ancestor repeats its descendants.
-func (f runRecord) isStartedAnew() bool {
-	earlier := f.i.earlierRuns()
-	if l := f.w.Lineage; l.Renewal != "" || l.Redoes != 0 || len(earlier) == 0 {
-		return false
+// beginsAnew returns msg.Workflow.Anew for the run that a start is about to begin. The last run may have expired, while its
+// children have not. The policy then tells whether the start would have followed a completed one.
+func (i *instance) beginsAnew(next *msg.Workflow, start *msg.Message) bool {
+	if last := i.workflow(); last != nil {
+		return !isRepeatOf(next, last)
 	}
 
-	last := earlierHeader(earlier[len(earlier)-1])
-	if last.Status == msg.WorkflowFailed {
-		return false
-	}
+	policy := start.OnConflict
+	followsCompleted := policy == msg.ConflictReplace || policy == msg.ConflictRenew || policy == msg.ConflictRejectIfOpen
+	return followsCompleted && !isRedone(next) && !start.Marks.Restart().Repeat && !start.Marks.Remote().Restarted
+}
+
+// isStartedAnew is msg.Workflow.Anew for a run that has replaced another one, and may have begun before msg.RulesDefaults.
+func (f runRecord) isStartedAnew() bool {
+	earlier := f.i.earlierRuns()
+	return len(earlier) > 0 && !isRepeatOf(f.w, earlierHeader(earlier[len(earlier)-1]))
+}
+
+// isRepeatOf reports whether a run does the work of the one that it replaces. A run after a failed one is a retry, and
+// the restart of an ancestor repeats its descendants.
+func isRepeatOf(next, last *msg.Workflow) bool {
 	l := last.LineageOrZero()
-	return f.w.Starter == msg.StarterOutside || (!l.Superseded && !l.Verdict.Repeats)
+	return isRedone(next) || last.Status == msg.WorkflowFailed || (next.Starter != msg.StarterOutside && (l.Superseded || l.Verdict.Repeats))
+}
+
+// isRedone reports whether the start of a run has named the restart of an ancestor.
+func isRedone(w *msg.Workflow) bool {
+	l := w.LineageOrZero()
+	return l.Renewal != "" || l.Redoes != 0
 }
 
 // spareOwnChild removes the mark from a tail call whose target the run itself has started. Last has the steps of the
@@ -73,6 +90,45 @@ func (in *input) meetsOldChild(p *Partition) bool {
 	}
 	w := in.target.workflow()
 	return w != nil && w.Status.Ended() && w.Starter == msg.StarterOf(in.message.Sender) && w.StartedAt > after
+}
+
+// farStarterOf returns msg.Workflow.FarStarter for the run that a start begins.
+func (p *Partition) farStarterOf(start *msg.Message) msg.Starter {
+	if !start.Invocation.IsRemoteStart() || !p.config.Facts.rules().Defaults() {
+		return 0
+	}
+	return burst.FarStarter(start.Marks.Queue().Place)
+}
+
+// meetsOldChildOfFarSender is meetsOldChild for a start from another application, whose deputy may have expired before the run.
+func (in *input) meetsOldChildOfFarSender(p *Partition) bool {
+	m, w := in.message, in.target.workflow()
+	return w != nil && w.FarStarter != 0 && w.Status.Ended() && m.OnConflict == msg.ConflictAttach && w.FarStarter == p.farStarterOf(m)
+}
+
+// isOldRemoteChildOf reports whether an ending run is the deputy of a marked start of a caller, and has met such a run.
+func (f runRecord) isOldRemoteChildOf(caller msg.Ref) bool {
+	if !f.i.kind.isDeputy() || f.w.Starter != msg.StarterOf(caller) || !f.p.config.Facts.rules().Defaults() {
+		return false
+	}
+	start, _ := f.i.firstDelivery()
+	after := start.Marks.Start().OldAfter
+	if after == 0 {
+		return false
+	}
+
+	fate := crossing.FateOf(f.i.journal())
+	for n := range f.Changes {
+		if c := &f.Changes[n]; c.Kind == msg.ChangeAppend && c.Field == msg.JournalField {
+			fate.Add(c.Value)
+		}
+	}
+
+	// A run that has ended lately would still have its deputy, unless a restore has lost that, and the parent now repeats
+	// its own start. The other half of the retention is left for the difference between the clocks.
+	lately := f.w.StartedAt.Add(-f.p.config.Limits.WorkflowRetention / 2)
+	old := fate.Last.Old
+	return old != nil && msg.TimeOf(old.StartedAt) > after && msg.TimeOf(old.EndedAt) < lately
 }
 
 // oldChildError returns the error of a tail call that meets such a run.

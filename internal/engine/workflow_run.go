@@ -157,11 +157,12 @@ func (p *Partition) beginRun(in *input) {
 		Cancelling: m.Cancelling, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent, Queued: i.kind.isQueued(),
 		Seed: p.config.Facts.seed(i, p.index+1),
 	}
-	r.Workflow.Starter = starters{p}.of(m)
+	r.Workflow.Starter, r.Workflow.FarStarter = starters{p}.of(m), p.farStarterOf(m)
 	p.checks.dateInput(r.Workflow, in.acceptedAt())
 	p.noteStart(r.Workflow, in)
 	p.setDue(r.Workflow, m)
 	r.Workflow.SetLineage(lineage)
+	r.Workflow.Anew = p.config.Facts.rules().Defaults() && i.beginsAnew(r.Workflow, m)
 	if to := p.postponeReply(r, in); !to.IsZero() {
 		r.Workflow.Callers = append(r.Workflow.Callers, to)
 	}
@@ -343,6 +344,7 @@ func (f runRecord) replyCallers() *ending {
 		if !p.isHere(to) {
 			m := replyMessage(f.i.ref, to, &answer, w.Traceparent, msg.ImpactPossible)
 			verdicts{p}.nameRun(m, w)
+			m.OldChild = f.isOldRemoteChildOf(to.Target)
 			p.channels.Send(f.Record, m, to.Origin)
 			continue
 		}

@@ -20,6 +20,9 @@ type StartEnd struct {
 	Own     bool // it has begun the present run of its id
 	Output  Payload
 	Err     *Error
+
+	// The times of the run, if the start has met it ended, and its sender's id had begun it. Otherwise both are 0.
+	OldStartedAt, OldEndedAt Time
 }
 
 // Size returns the bytes of the values in an end.
@@ -32,6 +35,7 @@ func (r *Reply) AddEnd(e StartEnd) {
 		run = EndedWith(e.Output, e.Err)
 	}
 	run.Joined = !e.Own
+	run.StartedAt, run.EndedAt = e.OldStartedAt, e.OldEndedAt
 
 	r.Keys = append(r.Keys, e.Key+"\n"+e.ID) // An idempotency key is one line.
 	r.Workflows = append(r.Workflows, run)
@@ -46,6 +50,7 @@ func (r *Reply) TakeEnds() []StartEnd {
 	for n, run := range r.Workflows {
 		key, id, _ := strings.Cut(r.Keys[n], "\n")
 		ends[n] = StartEnd{ID: id, Key: key, Known: run.Status.Ended(), Own: !run.Joined, Output: run.Output, Err: run.Err}
+		ends[n].OldStartedAt, ends[n].OldEndedAt = run.StartedAt, run.EndedAt
 	}
 	r.Keys, r.Workflows = nil, nil
 	return ends

@@ -231,6 +231,8 @@ func (d *Decoder) answerOf(instance Ref) (a Answer) {
 			a.Target = cmp.Or(s.Ref(), instance)
 		case 1070:
 			a.Verbatim = s.Uvarint()
+		case 1620:
+			a.OldChild = s.Bool()
 		default:
 			s.Unknown()
 		}

@@ -144,7 +144,8 @@ func AppendReminderField(b []byte, field FieldNumber, r *Reminder) []byte {
 // AppendAnswer appends the fields of an answer.
 func AppendAnswer(b []byte, a *Answer) []byte {
 	b = AppendRefField(appendUntargeted(b, a), 10, &a.Target)
-	return AppendUvarintField(b, 1070, a.Verbatim)
+	b = AppendUvarintField(b, 1070, a.Verbatim)
+	return AppendBoolField(b, 1620, a.OldChild)
 }
 
 // appendAnswerOf appends an answer in a record about an instance. An empty target stands for that instance.

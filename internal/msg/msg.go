@@ -514,6 +514,7 @@ type Answer struct {
 	Invocation InvocationID
 	Status     Status
 	Submitted  bool // OperationResult can read it
+	OldChild   bool // of a start from another application: it has met an ended run that its sender's id began
 	Payload    Payload
 	Err        *Error
 

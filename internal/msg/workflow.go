@@ -103,6 +103,7 @@ type Workflow struct {
 	Chain       []Holder       // the runs that hold locks and wait for this run, directly or not
 	Hold        Holder         // the run under whose locks this run was started; may be zero
 	Follows     bool           // a tail call to its own id has begun it; release 0.5.0 has not recorded this
+	Anew        bool           // its start has asked for new work, and it is not known to repeat another run; not before RulesDefaults
 	FromBackup  bool           // it is older than a restore, although a delay or a restart has moved StartedAt past that
 	Approved    Time           // the restore after which an operator has let its strands start remote runs; 0 means none
 	Tombstone   bool           // its retention time has passed, or it was erased; only its id and status are stored
@@ -126,6 +127,7 @@ type Workflow struct {
 	Signals     *RunSignals    // may be nil
 	Seed        Fingerprint    // secret from which its ids follow. It is zero if the run began before ReaderFacts; its journal then has no draws
 	Starter     Starter        // of the id's run; Tail to itself and a restart keep it
+	FarStarter  Starter        // like Starter, for the sender in another application whose start owns the run; may be 0
 	Closed      StepNumber     // the activities up to this step begin no further attempt
 }
 

@@ -108,6 +108,10 @@ func (w *Workflow) decodeOptional(d *Decoder) {
 		w.FromBackup = d.Bool()
 	case 44:
 		w.Approved = d.Time()
+	case 1620:
+		w.Anew = d.Bool()
+	case 1621:
+		w.FarStarter = Starter(d.Uvarint())
 	default:
 		d.Unknown()
 	}

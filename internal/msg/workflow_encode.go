@@ -58,7 +58,9 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendUvarintField(b, 1030, uint64(w.Starter))
 	b = AppendUvarintField(b, 1031, uint64(w.Closed))
 	b = AppendBoolField(b, 1100, w.Follows)
-	return AppendBoolField(b, 1101, w.FromBackup)
+	b = AppendBoolField(b, 1101, w.FromBackup)
+	b = AppendBoolField(b, 1620, w.Anew)
+	return AppendUvarintField(b, 1621, uint64(w.FarStarter))
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.

@@ -82,6 +82,10 @@ func reportOf(reply *msg.Reply) (*crossing.Report, *msg.Error) {
 
 func endOf(end *msg.StartEnd) crossing.End {
 	shown := crossing.End{Start: crossing.Start{ID: end.ID, Key: end.Key}, Own: end.Own}
+	if end.OldEndedAt != 0 {
+		shown.Old = &crossing.OldRun{StartedAt: end.OldStartedAt.Std().UTC(), EndedAt: end.OldEndedAt.Std().UTC()}
+	}
+
 	switch {
 	case !end.Known:
 		shown.Status = crossing.Unknown

@@ -53,6 +53,14 @@ func Crossed(caller, place string) (string, bool) {
 // HasCrossed reports whether a place is a result of Crossed.
 func HasCrossed(place string) bool { return strings.HasPrefix(place, crossedMark) }
 
+// FarStarter returns the starter that stands for the sender in a result of Crossed, or 0 for any other place.
+func FarStarter(place string) msg.Starter {
+	if !HasCrossed(place) || len(place) != Digits {
+		return 0
+	}
+	return msg.StarterOf(msg.Ref{Key: place[:senderDigits]})
+}
+
 // CrossedAfter reports whether a place is a result of Crossed, and has a time after the given one.
 func CrossedAfter(place string, at msg.Time) bool {
 	return HasCrossed(place) && len(place) == Digits && place[senderDigits:][:timeDigits] > fmt.Sprintf("%016x", uint64(at))

@@ -84,4 +84,11 @@ type End struct {
 	Own    bool            `json:"own,omitempty"` // the start owns the present run of its id
 	Result json.RawMessage `json:"result,omitempty"`
 	Error  *answer.Error   `json:"error,omitempty"` // with its class
+	Old    *OldRun         `json:"old,omitempty"`
+}
+
+// OldRun describes a run that had ended when a start met it, and that an earlier start of the same sender owns.
+type OldRun struct {
+	StartedAt time.Time `json:"started_at"`
+	EndedAt   time.Time `json:"ended_at"`
 }

@@ -19,9 +19,9 @@ type laterChildren struct {
 	futures map[*Future]msg.Ref        // those with the outcome of such a child
 }
 
-// childrenOf returns nil for the first run of an id, which so pays nothing.
+// childrenOf returns nil for most first runs of an id, which so pay nothing.
 func childrenOf(w *msg.Workflow) *laterChildren {
-	if !w.Follows && w.LineageOrZero().Earlier == 0 {
+	if !w.Follows && !w.Anew && w.LineageOrZero().Earlier == 0 {
 		return nil
 	}
 	return new(laterChildren)
@@ -36,12 +36,15 @@ func (c *laterChildren) noteMessage(step msg.StepNumber, o *msg.Outgoing) {
 		*c = laterChildren{map[msg.Ref]msg.StepNumber{}, map[msg.StepNumber]msg.Ref{}, map[msg.Ref]bool{}, map[*Future]msg.Ref{}}
 	}
 
+	// A remote child goes to its deputy, and a sent start to the workflow itself.
+	child := msg.Ref{Kind: msg.WorkflowOfDeputy(o.Target.Kind), Key: o.Target.Key}
+
 	// A start with another policy may begin a new run, which the later ones then join.
-	if c.first[o.Target] == 0 || o.OnConflict != msg.ConflictAttach {
-		c.first[o.Target] = step
-		delete(c.old, o.Target)
+	if c.first[child] == 0 || o.OnConflict != msg.ConflictAttach {
+		c.first[child] = step
+		delete(c.old, child)
 	}
-	c.targets[step] = o.Target
+	c.targets[step] = child
 }
 
 // noteOld notes that the engine has marked the outcome of a step. The future is nil if the step is not open.
@@ -82,7 +85,7 @@ func (x *Context) parkIfOld(futures ...*Future) {
 		if child, isOld := c.futures[f]; isOld && !f.allowsOld {
 			x.FailOrReport(fmt.Errorf("child %s/%s has ended in an earlier run or pass, and has not run again: "+
 				"add OnConflict(Attach) to take its old outcome, or give it a new id and restart the run from that step",
-				msg.WorkflowOfDeputy(child.Kind), child.Key))
+				child.Kind, child.Key))
 		}
 	}
 }

@@ -1,0 +1,174 @@
+//go:build integration
+
+package endings
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/holdfasttest"
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+)
+
+// Goal: an old child parks its parent also if it has outlasted its deputy, or the parent's earlier run.
+
+const (
+	pastDeputy      = 8 * 24 * time.Hour
+	parentRetention = time.Hour
+)
+
+var (
+	recurring = holdfast.NewWorkflow[void, void]("recurring")
+	recur     = holdfast.NewSignal[void](recurring, "recur", holdfast.StartsRun())
+)
+
+func keptParcel() holdfast.Part {
+	return parcel.Handle(func(_ flow, item string) (string, error) { return item, nil }).Retain(365 * 24 * time.Hour)
+}
+
+// afterPause runs some code before and after a pause.
+func afterPause(pause time.Duration, first, second func(flow) (string, error)) func(flow) (string, error) {
+	return func(ctx flow) (string, error) {
+		if err := errors.Join(errorOf(first(ctx)), ctx.Sleep(pause)); err != nil {
+			return "", err
+		}
+		return second(ctx)
+	}
+}
+
+func doNothing(flow) (string, error) { return "", nil }
+
+// hasMetOldChild reports whether a run is parked for an old child if it should be, and has otherwise completed.
+func hasMetOldChild(status *holdfast.WorkflowStatus, parks bool) bool {
+	if parks {
+		return strings.Contains(status.Parked, "child parcel/p "+oldChild)
+	}
+	return status.Status == "completed"
+}
+
+func TestRemoteChildThatOutlastsItsDeputyParksOnlyALaterPassOfItsParent(t *testing.T) {
+	ship := shipping("book")
+	send := func(ctx flow) (string, error) { parcel.Send(ctx, "p", "book"); return "", nil }
+	attach := func(ctx flow) (string, error) {
+		return parcel.Call(ctx, "p", "book", holdfast.OnConflict(holdfast.Attach))
+	}
+	delegate := func(ctx flow) (string, error) { return "", errorOf(child.Call(ctx, "c", void{})) }
+
+	for name, c := range map[string]struct {
+		run   func(flow, int) (string, error)
+		parks bool
+	}{
+		"the child of the last pass":  {inTwoPasses(ship, afterPause(pastDeputy, doNothing, ship)), true},
+		"with Attach":                 {inTwoPasses(ship, afterPause(pastDeputy, doNothing, attach)), false},
+		"its own child, twice":        {inTwoPasses(doNothing, afterPause(pastDeputy, ship, ship)), false},
+		"a child that it has sent":    {inTwoPasses(doNothing, afterPause(pastDeputy, send, ship)), false},
+		"the child of another parent": {inTwoPasses(delegate, afterPause(pastDeputy, doNothing, ship)), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			app := holdfast.NewApp("shop", careless.Handle(c.run), holdfast.Remote("shipping", holdfast.Dial("localhost"), parcel),
+				child.Handle(func(ctx flow, _ void) (void, error) { return void{}, errorOf(ship(ctx)) }))
+			holdfasttest.Run(t, app, func(w *holdfasttest.World) {
+				w.Do(func(client *holdfast.ClientContext) {
+					client = w.UntilAnswered(client)
+					_, err := careless.Submit(client, "1", 0)
+					w.Sleep(client, pastDeputy+24*time.Hour)
+					status, unread := careless.Status(client, "1")
+					if err = errors.Join(err, unread); err != nil || !hasMetOldChild(&status, c.parks) {
+						w.Fatalf("got %+v and %v, want parked = %v", status, err, c.parks)
+					}
+
+					// No run may be left parked.
+					if c.parks {
+						_ = careless.Terminate(client, "1")
+					}
+				})
+			}, holdfasttest.Remotes(holdfast.NewApp("shipping", keptParcel())), holdfasttest.AllFaults(), holdfasttest.Seeds(fulltest.Count(3, 20)))
+		})
+	}
+}
+
+func TestRemoteChildThatOutlastsItsDeputyParksItsParentOnAServer(t *testing.T) {
+	inSite(t, func(s *site) {
+		other := &site{T: s.T, store: memory.New(memory.Config{Identity: host.Identity{Partitions: 4}})}
+		other.serve(keptParcel())
+		s.serve(careless.Handle(inTwoPasses(shipping("book"), afterPause(pastDeputy, doNothing, shipping("book")))),
+			holdfast.Remote("shipping", other.server.Client(), parcel))
+		s.must(errorOf(careless.Submit(s.c, "1", 0)))
+
+		time.Sleep(pastDeputy)
+		s.wantCarelessParked(oldChild)
+		s.crash()
+		s.wantCarelessParked(oldChild)
+	})
+}
+
+func (s *site) wantRecurring(parks bool) {
+	s.Helper()
+	time.Sleep(time.Minute)
+	status, err := recurring.Status(s.c, "1")
+	if s.must(err); !hasMetOldChild(&status, parks) {
+		s.Fatalf("got %+v, want parked = %v", status, parks)
+	}
+}
+
+func startRecurring(options ...holdfast.SendOption) func(*site) error {
+	return func(s *site) error { return errorOf(recurring.Submit(s.c, "1", void{}, options...)) }
+}
+
+func TestChildThatOutlastsAnEarlierRunParksOnlyARunForNewWork(t *testing.T) {
+	for name, c := range map[string]struct {
+		start func(*site) error
+		parks bool
+	}{
+		"RejectIfOpen":      {startRecurring(holdfast.OnConflict(holdfast.RejectIfOpen)), true},
+		"Renew":             {startRecurring(holdfast.OnConflict(holdfast.Renew)), true},
+		"a starting signal": {func(s *site) error { return recur.Submit(s.c, "1", void{}) }, true},
+		"RenewIfFailed":     {startRecurring(holdfast.OnConflict(holdfast.RenewIfFailed)), false},
+		"no policy":         {startRecurring(), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.serve(keptParcel(), recurring.Handle(func(ctx flow, _ void) (void, error) {
+					recur.Receive(ctx).Ready(ctx)
+					return void{}, errorOf(afterPause(time.Second, shipping("book"), shipping("book"))(ctx))
+				}).Retain(parentRetention))
+				s.must(c.start(s))
+				s.wantRecurring(false)
+
+				time.Sleep(2 * parentRetention)
+				s.must(c.start(s))
+				s.crash()
+				s.wantRecurring(c.parks)
+			})
+		})
+	}
+}
+
+func TestRunKnowsWhetherItIsARetryAfterTheEarlierOneHasExpired(t *testing.T) {
+	for name, failure := range map[string]error{"completed": nil, "failed": errRefused} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				secondStart := time.Now().Add(time.Minute)
+				s.serve(keptParcel(), recurring.Handle(func(ctx flow, _ void) (void, error) {
+					if ctx.Now().Before(secondStart) {
+						return void{}, errors.Join(errorOf(shipping("book")(ctx)), failure)
+					}
+					return void{}, errorOf(afterPause(2*parentRetention, doNothing, shipping("book"))(ctx))
+				}).Retain(parentRetention))
+				for range 2 {
+					s.must(startRecurring(holdfast.OnConflict(holdfast.RejectIfOpen))(s))
+					time.Sleep(time.Minute)
+				}
+
+				s.crash()
+				time.Sleep(2 * parentRetention)
+				s.wantRecurring(failure == nil)
+			})
+		})
+	}
+}
