@@ -382,7 +382,7 @@ func TestSchemaAndGoStructsHaveTheSameFields(t *testing.T) {
 		Answer{}, AttemptCount{}, DeadLetter{}, Change{}, KindRule{},
 		Workflow{}, Delivery{}, Step{}, Entry{}, Task{}, Retry{}, Retries{}, TaskName{},
 		Holder{}, LockKey{}, LockChange{}, LockHolder{}, Prepared{}, Lineage{}, Verdict{}, RunVerdict{}, Origin{}, Undo{}, Restart{}, Drop{}, Claim{}, Ticket{}, Draw{},
-		RunSignals{}, SignalLetters{}, SignalCount{},
+		RunSignals{}, SignalLetters{}, SignalCount{}, KeptToken{}, TaskToken{},
 	} {
 		owner := reflect.TypeOf(v)
 		message := messages.ByName(protoreflect.Name(owner.Name()))
@@ -399,7 +399,7 @@ func TestSchemaAndGoStructsHaveTheSameFields(t *testing.T) {
 			t.Errorf("message %s of the schema has %d fields, the Go struct has %d", owner.Name(), got, want)
 		}
 	}
-	if got, want := messages.Len(), 42; got != want { // MessageIDs has no struct of its own
+	if got, want := messages.Len(), 44; got != want { // MessageIDs has no struct of its own
 		t.Errorf("the schema has %d messages, this test knows %d", got, want)
 	}
 }

@@ -371,9 +371,7 @@ func (d *Decoder) ErrorValue() *Error {
 		case 1500:
 			e.Log = s.Text()
 		case 2390:
-			e.Token.Nonce = s.Uvarint()
-		case 2391:
-			e.Token.Step = StepNumber(s.Uvarint())
+			e.Token = s.taskToken()
 		case 2392:
 			e.Stored = s.Bool()
 		default:

@@ -286,8 +286,7 @@ func appendErrorElement(b []byte, field FieldNumber, e *Error) []byte {
 	b = AppendPackedField(b, 1031, e.Steps)
 	b = AppendUvarintField(b, 1080, uint64(e.PrivateFrom))
 	b = AppendStringField(b, 1500, e.Log)
-	b = AppendUvarintField(b, 2390, e.Token.Nonce)
-	b = AppendUvarintField(b, 2391, uint64(e.Token.Step))
+	b = appendTaskTokenField(b, 2390, e.Token)
 	b = AppendBoolField(b, 2392, e.Stored)
 	return CloseMessage(b, mark)
 }

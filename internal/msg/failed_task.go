@@ -74,9 +74,31 @@ func appendKeptTokenElement(b []byte, field FieldNumber, k *KeptToken) []byte {
 	b = AppendUvarintField(b, 1, uint64(k.Step))
 	b = AppendStringField(b, 2, k.Name)
 	b = AppendFixed16Field(b, 3, k.Hash)
-	b = AppendUvarintField(b, 4, k.Token.Nonce)
-	b = AppendUvarintField(b, 5, uint64(k.Token.Step))
+	return CloseMessage(appendTaskTokenField(b, 4, k.Token), mark)
+}
+
+func appendTaskTokenField(b []byte, field FieldNumber, t TaskToken) []byte {
+	if t == (TaskToken{}) {
+		return b
+	}
+	b, mark := OpenMessage(b, field, 0)
+	b = AppendUvarintField(b, 1, t.Nonce)
+	b = AppendUvarintField(b, 2, uint64(t.Step))
 	return CloseMessage(b, mark)
+}
+
+func (d *Decoder) taskToken() (t TaskToken) {
+	for s := range d.nested("TaskToken") {
+		switch s.Field() {
+		case 1:
+			t.Nonce = s.Uvarint()
+		case 2:
+			t.Step = StepNumber(s.Uvarint())
+		default:
+			s.Unknown()
+		}
+	}
+	return t
 }
 
 func (d *Decoder) keptToken() (k KeptToken) {
@@ -89,9 +111,7 @@ func (d *Decoder) keptToken() (k KeptToken) {
 		case 3:
 			k.Hash = s.Fixed16()
 		case 4:
-			k.Token.Nonce = s.Uvarint()
-		case 5:
-			k.Token.Step = StepNumber(s.Uvarint())
+			k.Token = s.taskToken()
 		default:
 			s.Unknown()
 		}

@@ -239,6 +239,9 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Lineage.redoes":       true,
 	"holdfast.log.v1.Lineage.replaced":     true, // without it, the run is shown as restarted
 	"holdfast.log.v1.Origin.request":       true, // only data of format 6 has requests
+	"holdfast.log.v1.Error.token":          true, // without these two, the repeat of a step needs force
+	"holdfast.log.v1.Error.stored":         true,
+	"holdfast.log.v1.Task.token_step":      true, // a worker of release 0.9.0 must still get the task
 	"holdfast.log.v1.Error.log":            true,
 	"holdfast.log.v1.Error.impact":         true, // without it, the code decides
 	"holdfast.log.v1.Error.steps":          true, // without them, the text decides
