@@ -33,9 +33,9 @@ func (a activity) withToken(err *msg.Error) *msg.Error {
 
 	// The token also names the task's part in each stream, and a settled part takes no further writer.
 	if len(a.streams()) > 0 {
-		return err.OfTask(msg.TaskToken{}, a.stored != 0)
+		return err.OfTask(msg.TaskToken{}, a.stored != 0, a.retryable)
 	}
-	return err.OfTask(a.TokenParts(), a.stored != 0)
+	return err.OfTask(a.TokenParts(), a.stored != 0, a.retryable)
 }
 
 // markRepeatedSteps gives an impact to the failed local steps of a turn that may have been interrupted before. No record

@@ -29,6 +29,7 @@ type task struct {
 	recalled  bool       // the context of the running attempt has ended; see closed.go
 	lost      bool       // the attempt may have run before, without an outcome
 	consented bool       // the runner that has asked last may begin; see once.go
+	retryable bool       // the error with which the task ends is that of an attempt, and has invited another one
 	faults    uint32     // number of attempts in a row that found no bound activity
 	stored    uint32     // msg.TaskOutcome.Stored of the previous attempt
 }
@@ -238,7 +239,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 		}
 		return
 	}
-	a.stored = o.Stored
+	a.stored, a.retryable = o.Stored, o.Retryable
 	a.endTask(o.Output, o.Err)
 }
 

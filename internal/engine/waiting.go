@@ -224,6 +224,7 @@ func (a activity) fail(r *msg.Record, by *msg.Request) {
 	}
 
 	a.countUnknown(err)
+	a.retryable = a.Err != nil
 	r.Kind = msg.RecordAccept
 	r.TasksEnded = []msg.TaskName{a.Name()}
 	r.Accepted = &msg.Message{

@@ -44,16 +44,19 @@ func (e *Error) isAnswer() bool {
 	return !e.Class.InvitesRetry() && !slices.Contains(unansweredCodes, e.Code)
 }
 
+// OnlySeemsAnswer reports whether an error of OfTask has the code of an answer and is none, as one in transit.
+func (e *Error) OnlySeemsAnswer() bool { return e.Token.Nonce != 0 && e.isAnswer() }
+
 // OfTask returns the error, or nil, with which an activity or a local step ends. Stored is true if it comes from the
-// stored answer to a request.
-func (e *Error) OfTask(token TaskToken, stored bool) *Error {
+// stored answer to a request, and retryable if the runner has taken it for no answer.
+func (e *Error) OfTask(token TaskToken, stored, retryable bool) *Error {
 	if e == nil {
 		return nil
 	}
 
 	of := *e
 	of.Token, of.Stored = TaskToken{}, stored
-	if !stored && !e.isAnswer() && token.Nonce != 0 {
+	if !stored && (retryable || !e.isAnswer()) && token.Nonce != 0 {
 		of.Token = token
 	}
 	return &of

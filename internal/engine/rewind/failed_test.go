@@ -53,7 +53,7 @@ func TestActivityWithAnUnknownEffectCountsAsARepeat(t *testing.T) {
 		{refund, msg.CodeFailed, "", 0, false},
 		{refund, msg.CodeDeadlineExceeded, "", 1, true},
 	} {
-		w := &msg.Workflow{Status: msg.WorkflowFailed, Err: (&msg.Error{Code: c.code}).OfTask(msg.TaskToken{Nonce: 1, Step: 2}, false), Marked: true}
+		w := &msg.Workflow{Status: msg.WorkflowFailed, Err: (&msg.Error{Code: c.code}).OfTask(msg.TaskToken{Nonce: 1, Step: 2}, false, false), Marked: true}
 		if c.step.Kind == msg.StepCall {
 			w.Err.Impact = msg.ImpactNone
 		}
@@ -75,7 +75,7 @@ func TestPlainErrorWithoutATokenIsRepeatedOnlyByForce(t *testing.T) {
 
 func TestEqualStepBeforeTheFailedOneDoesNotTakeItsToken(t *testing.T) {
 	token := msg.TaskToken{Nonce: 7, Step: 2}
-	_, l := failedRun("reset", nil, msg.Errorf(msg.CodeFailed, "reset").OfTask(token, false), nil)
+	_, l := failedRun("reset", nil, msg.Errorf(msg.CodeFailed, "reset").OfTask(token, false, false), nil)
 	rule := l.tokensAt(1, 0)
 	rule.repairs = true // as after a lock
 

@@ -54,7 +54,7 @@ func (s *ledgerStep) hasPlainError() bool {
 	if !s.isActivity() || s.err == nil || s.err.Stored {
 		return false
 	}
-	return isPlain(s.err) || (s.err.Class.InvitesRetry() && s.retries != nil && isPlain(s.retries.Err))
+	return isPlain(s.err) || s.err.OnlySeemsAnswer() || (s.err.Class.InvitesRetry() && s.retries != nil && isPlain(s.retries.Err))
 }
 
 // offers returns msg.Restart.Tokens.

@@ -85,7 +85,7 @@ func (x *Context) perform(name string, token msg.TaskToken, input msg.Payload, o
 	step.Output, step.Err = r.writer.Limited("step", name, result.Last.Output, result.Last.Err, retries)
 	step.Err = step.Err.AfterAttempts(retries != nil && retries.Err.HidesEffect())
 	if r.rules.Defaults() {
-		step.Err = step.Err.OfTask(token, result.Last.Stored != 0)
+		step.Err = step.Err.OfTask(token, result.Last.Stored != 0, result.Last.Retryable)
 	}
 	step.Retries = retries
 	r.delivered += len(step.Output.Body)
