@@ -202,15 +202,26 @@ func (l *Ledger) noteStop(steps msg.StepNumber) {
 	}
 }
 
-// Max returns the last step from which a restart is possible, also by force.
-func (l *Ledger) Max() msg.StepNumber {
+// Max returns the last step from which a restart is possible, also by force. See onlyCompensates for the exception.
+func (l *Ledger) Max() msg.StepNumber { return l.firstUnkept(false) }
+
+// firstUnkept returns the first step that no restart can keep, or the number after the last one. With
+// onlyCompensates, the steps of the run's function need no results.
+func (l *Ledger) firstUnkept(onlyCompensates bool) msg.StepNumber {
 	keepsLocks := l.heldSince() > 0
 	for n, s := range l.steps {
-		if (s.kind.HasEffect() && !s.ended) || (s.kind == msg.StepLock && !keepsLocks) {
+		lacksResult := s.kind.HasEffect() && !s.ended && (!onlyCompensates || s.undo.From > 0)
+		if lacksResult || (s.kind == msg.StepLock && !keepsLocks) {
 			return msg.StepNumber(n + 1)
 		}
 	}
 	return msg.StepNumber(len(l.steps) + 1)
+}
+
+// onlyCompensates reports whether a restart finishes the compensations of a cancelled run. That run has ended without
+// the results that it lacks, so the new one can, too. No earlier step could take its place, because that drops the cancellation.
+func (l *Ledger) onlyCompensates(step msg.StepNumber, options msg.RestartOptions) bool {
+	return l.givenUp && step >= cmp.Or(l.closeAt, msg.StepNumber(len(l.steps)+1)) && !options.Has(msg.RestartDropSignals)
 }
 
 // Safe returns the last step up to which no restart has a Hazard.
@@ -308,12 +319,16 @@ func (l *Ledger) succeeded(step msg.StepNumber) (list []msg.Undo, hazard string)
 
 // restart returns what the new run has to know about compensations, or refuses the restart.
 func (l *Ledger) restart(step msg.StepNumber, options msg.RestartOptions) (*msg.Restart, *msg.Error) {
-	if last := l.Max(); step > last {
+	if last := l.firstUnkept(l.onlyCompensates(step, options)); step > last {
 		kind, reason := l.steps[last-1].kind, "has no result"
 		if kind == msg.StepLock {
 			reason = "cannot be kept"
 		}
-		return nil, msg.Errorf(msg.CodeConflict, "the %s in step %d %s: restart from step %d", kind, last, reason, l.Safe())
+		advice := fmt.Sprintf("restart from step %d", l.Safe())
+		if l.givenUp && l.Safe() <= max(l.cancelAt, 1) {
+			advice = "finish the compensations in a new run, because a " + advice + " may drop the cancellation and do the work again"
+		}
+		return nil, msg.Errorf(msg.CodeConflict, "the %s in step %d %s: %s", kind, last, reason, advice)
 	}
 	if err := l.refuseEarlierLock(step); err != nil {
 		return nil, err

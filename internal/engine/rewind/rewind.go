@@ -3,7 +3,7 @@
 // Invariants:
 //
 //  1. No kept step is done again, and each gets the outcome that it had. A cut after a step whose
-//     effect is unknown is refused.
+//     effect is unknown is refused, unless it only finishes the compensations of a cancelled run.
 //  2. The new run gets all signals of the old one, in their order, unless the restart drops those
 //     that were not received before the step. A dropped signal does not return with a later restart.
 //  3. A cut after a lock is refused: others may have changed the data that the kept steps have read.
