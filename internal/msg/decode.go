@@ -374,6 +374,8 @@ func (d *Decoder) ErrorValue() *Error {
 			e.Token = s.taskToken()
 		case 2392:
 			e.Stored = s.Bool()
+		case 2394:
+			e.Compensations = Compensations(s.Uint16())
 		default:
 			s.Unknown()
 		}

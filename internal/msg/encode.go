@@ -288,6 +288,7 @@ func appendErrorElement(b []byte, field FieldNumber, e *Error) []byte {
 	b = AppendStringField(b, 1500, e.Log)
 	b = appendTaskTokenField(b, 2390, e.Token)
 	b = AppendBoolField(b, 2392, e.Stored)
+	b = AppendUvarintField(b, 2394, uint64(e.Compensations))
 	return CloseMessage(b, mark)
 }
 

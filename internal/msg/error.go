@@ -146,6 +146,8 @@ type Error struct {
 	Token  TaskToken `json:"-"` // that a repeat of the step should have; may be zero
 	Stored bool      `json:"-"` // it has passed on the stored answer to one of its requests
 
+	Compensations Compensations `json:"-"` // of the run that has ended with it
+
 	Advice Advice `json:"-"`
 }
 

@@ -54,7 +54,7 @@ func (p ConflictPolicy) At(w *Workflow) ConflictPolicy {
 	return ConflictAttach
 }
 
-// IsRenewable reports whether a run has failed, and its error shows no effect that may stand.
+// IsRenewable reports whether a run has failed, and its error records no effect that may stand.
 func (w *Workflow) IsRenewable() bool {
 	mayStand := w.Err != nil && (w.Err.Has(CodeOutcomeUnknown) || HasFailedCompensation(w.Err))
 	return w.Status == WorkflowFailed && !mayStand

@@ -22,7 +22,7 @@ func EndedWith(output Payload, err *Error) *Workflow {
 	switch {
 	case err == nil:
 		return &Workflow{Status: WorkflowCompleted, Output: output}
-	case err.Code == CodeCancelled && !HasFailedCompensation(err):
+	case err.Code == CodeCancelled && err.Compensations != CompensationsFailed:
 		return &Workflow{Status: WorkflowCancelled, Err: err}
 	}
 	return &Workflow{Status: WorkflowFailed, Err: err}

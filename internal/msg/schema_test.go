@@ -242,6 +242,7 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Error.token":          true, // without these two, the repeat of a step needs force
 	"holdfast.log.v1.Error.stored":         true,
 	"holdfast.log.v1.Task.token_step":      true, // a worker of release 0.9.0 must still get the task
+	"holdfast.log.v1.Error.compensations":  true, // without it, the text decides
 	"holdfast.log.v1.Error.log":            true,
 	"holdfast.log.v1.Error.impact":         true, // without it, the code decides
 	"holdfast.log.v1.Error.steps":          true, // without them, the text decides

@@ -72,12 +72,7 @@ func (w LaterWork) Opening() string { return "; " + string(w) + ": " }
 
 // HasFailedAgain reports whether an error has an Opening. Only the words show that if both have one code.
 func HasFailedAgain(e *Error) bool {
-	return HasFailedCompensation(e) || strings.Contains(e.Message, LaterCleanup.Opening())
-}
-
-// HasFailedCompensation reports whether the error of a run has that of a compensation: its own, or that of a child.
-func HasFailedCompensation(e *Error) bool {
-	return strings.Contains(e.Message, LaterCompensation.Opening())
+	return quotesCompensation(e) || strings.Contains(e.Message, LaterCleanup.Opening())
 }
 
 const notBegunWords = " has not begun"

@@ -140,7 +140,7 @@ func (c *Courier) addDeputy(to *callee, k Kind, carried msg.Carried) {
 		Handlers: []msg.Handler{{Name: msg.HandlerRequest, Mode: msg.ModeSignal}, run},
 	}
 	c.kinds = append(c.kinds, kind)
-	c.own[kind.Name] = &ownKind{to: to, deputy: &workflow.Definition{Name: kind.Name, Run: deputy{to: to, kind: k}.run}}
+	c.own[kind.Name] = &ownKind{to: to, deputy: &workflow.Definition{Name: kind.Name, Run: deputy{to: to, kind: k}.run, Relays: true}}
 }
 
 // Kinds returns the kinds that the courier serves.

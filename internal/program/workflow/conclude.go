@@ -339,6 +339,9 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 	switch {
 	case err != nil:
 		o.Err = withAdvice(err, r.end.advice)
+		if r.rules.Defaults() && !r.definition.Relays {
+			o.Err = o.Err.WithCompensations(r.end.fate())
+		}
 	case r.end.tail == nil:
 		o.Output = output
 	default:

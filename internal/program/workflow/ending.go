@@ -23,24 +23,25 @@ const (
 
 // ending has the functions that run at the end of a run, and the facts that decide its result.
 type ending struct {
-	phase         phase
-	failed        bool       // the compensations are due; an error of a cleanup does not count
-	undoFailed    bool       // a compensation has returned an error
-	wasCancelled  bool       // when phaseUndoing began
-	waitsOnUse    bool       // the next use of a context waits for the stopped attempts; see runLast
-	leftReads     bool       // see leavesReads
-	rules         msg.Rules  // of the entry in which the function has returned
-	coroutine     *coroutine // that ends the run
-	compensations undoStack
-	cleanups      undoStack
-	undos         []msg.Undo    // all that were registered
-	skipped       []msg.Undo    // those that have succeeded in an earlier run
-	tail          *msg.Outgoing // may be nil
-	cleanupErr    *msg.Error    // see msg.Outcome
-	dropped       []droppedStart
-	lastFailed    msg.StepNumber
-	sent          []sentUpdate
-	orphans       []sentUpdate // those of sent that no code can read any more
+	phase           phase
+	failed          bool       // the compensations are due; an error of a cleanup does not count
+	undoFailed      bool       // a compensation has returned an error
+	childUndoFailed bool       // a child has failed, and so has a compensation of it or of a descendant
+	wasCancelled    bool       // when phaseUndoing began
+	waitsOnUse      bool       // the next use of a context waits for the stopped attempts; see runLast
+	leftReads       bool       // see leavesReads
+	rules           msg.Rules  // of the entry in which the function has returned
+	coroutine       *coroutine // that ends the run
+	compensations   undoStack
+	cleanups        undoStack
+	undos           []msg.Undo    // all that were registered
+	skipped         []msg.Undo    // those that have succeeded in an earlier run
+	tail            *msg.Outgoing // may be nil
+	cleanupErr      *msg.Error    // see msg.Outcome
+	dropped         []droppedStart
+	lastFailed      msg.StepNumber
+	sent            []sentUpdate
+	orphans         []sentUpdate // those of sent that no code can read any more
 
 	encodeState  func() (msg.Payload, error) // see EncodeAtEnd; may be nil
 	lastReported msg.StepNumber              // see warnOfKeptChildren
@@ -50,6 +51,19 @@ type ending struct {
 // hasDueFunction reports whether a compensation or a cleanup has to run.
 func (e *ending) hasDueFunction() bool {
 	return len(e.cleanups) > 0 || (e.failed && len(e.compensations) > 0)
+}
+
+// fate returns what has become of the compensations of a run that ends with an error. A panic leaves the function that
+// it has interrupted in the coroutine, and the later ones on their stack.
+func (e *ending) fate() msg.Compensations {
+	interrupted := e.coroutine.undo.From > 0 && !e.coroutine.undo.Cleanup
+	switch {
+	case e.undoFailed, interrupted, len(e.compensations) > 0:
+		return msg.CompensationsFailed
+	case e.childUndoFailed:
+		return msg.CompensationsFailedInChild
+	}
+	return msg.CompensationsIntact
 }
 
 // compensation is a function of OnFailure or Cleanup.

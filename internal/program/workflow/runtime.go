@@ -59,6 +59,8 @@ type Definition struct {
 	PanicFails bool
 	// LocatesPanic ends that outcome's message with the place. It is for a run that leaves no history to show it.
 	LocatesPanic bool
+	// Relays says that Run returns the error of a run in another application, which brings no msg.Compensations.
+	Relays bool
 
 	// CheckInput returns an error if the type of a run's input has lost one of its fields. Missing is a field that the
 	// input of a recorded step has lost, or empty. A run is under way if it follows a pass, or has a journal that fits.
