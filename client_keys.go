@@ -44,7 +44,7 @@ func refusalOfAttempt(failure *client.Error) *msg.Error {
 		return nil
 	}
 
-	refused := outcomeOf(fmt.Errorf("%w; the activity has called again, which only its next attempt may do without an IdempotencyKey of its own",
+	refused := outcomeOf(fmt.Errorf("%w; the activity has called again: leave that to its next attempt, or pass an IdempotencyKey",
 		arrived(failure, nil)))
 	if failure.Unknown {
 		return refused.WithImpact(msg.ImpactPossible)

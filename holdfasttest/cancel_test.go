@@ -24,7 +24,7 @@ var (
 	moveMoney   = holdfast.NewActivity[holdfast.Void, int]("move-money")
 )
 
-// tillParts has the tills. That of the shop can be locked, so that a payment takes virtual time.
+// tillParts has the tills. The shop's till can be locked, so that a payment takes virtual time.
 func tillParts() holdfast.Part {
 	return holdfast.Parts{
 		addToTill.Handle(func(ctx *holdfast.UpdateContext[int], cents int) (int, error) {

@@ -7,7 +7,7 @@ import (
 )
 
 // This file ends the wait of a cancelled parent whose start has only joined a run of another application
-// (docs/adr/0238). That application spares the run, and says so. The ferry then sends a cancellation of its own to the
+// (docs/adr/0238). The other application spares the run, and says so. The ferry then sends a cancellation of its own to the
 // deputy, which releases the parent as it does a joiner. The deputy stays open, because other parents may want the result.
 
 // noteStillWaits marks the last delivery of a deputy's group if its input is the stop of a scope.

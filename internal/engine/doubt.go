@@ -59,7 +59,7 @@ func (q request) refuseInDoubt() bool {
 		return false
 	}
 
-	err := msg.Errorf(msg.CodeOutcomeUnknown, "an attempt may have arrived %v ago, and the keys of that time have expired", age)
+	err := msg.Errorf(msg.CodeOutcomeUnknown, "an attempt may have arrived %v ago: the keys of that time have expired", age)
 	err.Class = msg.ClassConflict
 	q.refuse(err)
 	return true

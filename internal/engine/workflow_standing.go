@@ -2,7 +2,7 @@ package engine
 
 import "github.com/holdfast-io/holdfast/internal/msg"
 
-// This file lets RenewIfFailed look past a start that a queue has refused. That start is stored as a failed run, and
+// This file lets RenewIfFailed look past a start that a queue has refused. Such a start is stored as a failed run, and
 // would otherwise hide a completed one.
 
 // standingRun returns msg.StandingRun for a start with RenewIfFailed, and nil for any other.

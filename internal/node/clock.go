@@ -61,7 +61,7 @@ func (n *ClusterNode) announceTime(peer host.NodeID) {
 // wakeLoops lets the loops set their timers again.
 func (g *group) wakeLoops() { g.driver.TellAll(partition.Input{Kind: partition.InputNudge}) }
 
-// stepClock is the clock of local steps.
+// stepClock is the clock of local steps and attempts.
 type stepClock struct{ clock *share.Clock }
 
 var _ program.Clock = stepClock{}

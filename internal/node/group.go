@@ -178,7 +178,8 @@ type activities interface {
 
 // activityConfig returns the configuration of a node's pool, without callbacks and marks.
 func (c *Config) activityConfig(p program.Program) activity.Config {
-	return activity.Config{Program: p, RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Clock.Now, Logger: c.Logger, StopWait: c.Hold.StopWait}
+	return activity.Config{Program: p, RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Clock.Now, Clock: stepClock{c.Clock},
+		Logger: c.Logger, StopWait: c.Hold.StopWait}
 }
 
 // newGate returns the gate of a node, or nil.

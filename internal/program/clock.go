@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Clock measures local steps, in the time of msg.Turn.Now. A simulation has its own, so that no real time decides.
+// Clock measures local steps and the age of remote requests, in the time of msg.Turn.Now. A simulation has its own,
+// so that no real time decides.
 type Clock interface {
 	Now() msg.Time
 
@@ -17,7 +18,7 @@ type Clock interface {
 
 type clockKey struct{}
 
-// WithClock returns a context with a Clock, which may be nil, for Turn.
+// WithClock returns a context with a Clock, which may be nil, for Turn or Perform.
 func WithClock(ctx context.Context, c Clock) context.Context {
 	return context.WithValue(ctx, clockKey{}, c)
 }

@@ -53,7 +53,7 @@ func (l *Ledger) FromFailed(options msg.RestartOptions) msg.StepNumber {
 		return 0
 	}
 
-	// An earlier step would drop the cancellation, and carry out work that nobody wants.
+	// An earlier step would drop the cancellation, and carry out work that was called off.
 	if l.givenUp {
 		return cmp.Or(l.failedUndo(), msg.StepNumber(len(l.steps)+1))
 	}

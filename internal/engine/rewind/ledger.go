@@ -218,7 +218,7 @@ func (l *Ledger) firstUnkept(onlyCompensates bool) msg.StepNumber {
 	return msg.StepNumber(len(l.steps) + 1)
 }
 
-// onlyCompensates reports whether a restart finishes the compensations of a cancelled run. That run has ended without
+// onlyCompensates reports whether a restart finishes the compensations of a cancelled run. Such a run has ended without
 // the results that it lacks, so the new one can, too. No earlier step could take its place, because that drops the cancellation.
 func (l *Ledger) onlyCompensates(step msg.StepNumber, options msg.RestartOptions) bool {
 	return l.givenUp && step >= cmp.Or(l.closeAt, msg.StepNumber(len(l.steps)+1)) && !options.Has(msg.RestartDropSignals)

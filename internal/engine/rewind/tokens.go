@@ -75,7 +75,7 @@ func (t *tokenRule) offers() (list []msg.KeptToken) {
 	return list
 }
 
-// noteToken notes the token in the error, or nil, of a step. That of a child belongs to one of the child's own steps.
+// noteToken notes the token in the error, or nil, of a step. A child's token belongs to one of the child's own steps.
 func (s *ledgerStep) noteToken(err *msg.Error) {
 	if err != nil && s.isActivity() {
 		s.token = err.Token

@@ -35,14 +35,6 @@ type callee struct {
 
 func (c *callee) activity(verb string) string { return c.FerryKind() + "." + verb }
 
-// now returns the present time. In a simulation it returns 0, and the time for which an attempt is due has to do.
-func (c *callee) now() msg.Time {
-	if c.conn == nil {
-		return 0
-	}
-	return msg.TimeOf(time.Now())
-}
-
 // invoke makes one attempt of a request.
 func (c *callee) invoke(ctx context.Context, r client.Request) (client.Reply, error) {
 	if r.Header == nil { // The connection may be a wrapper that adds headers.

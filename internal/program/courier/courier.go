@@ -118,7 +118,7 @@ func (c *Courier) calleeOf(a *Application) *callee {
 		c.codes[to.activity(verb)] = run
 	}
 	add(verbDeliver, deliveriesMax, func(ctx context.Context, t *msg.TaskRun) *msg.TaskOutcome {
-		d := newDelivery(to, t, to.now())
+		d := newDelivery(to, t, program.ClockOf(ctx).Now()) // 0 in a simulation, where the time for which it is due has to do
 		return d.withArrival(c.runtime.Perform(ctx, t, d.attempt, nil))
 	})
 	add(verbDoubt, 0, c.codeOf(to.showDoubt))

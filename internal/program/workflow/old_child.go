@@ -71,7 +71,7 @@ func (c *laterChildren) passOn(from, to *Future) {
 	}
 }
 
-// AllowOldChild lets the code read the outcome of a child of an earlier run or pass. That is no part of the step, so
+// AllowOldChild lets the code read the outcome of a child of an earlier run or pass. The permission is no part of the step, so
 // code that adds it frees a parked run.
 func (f *Future) AllowOldChild() { f.allowsOld = true }
 

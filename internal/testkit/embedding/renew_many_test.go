@@ -97,7 +97,7 @@ func TestCleanupKeepsTheRunsOfAnIDApart(t *testing.T) {
 		began := time.Now()
 		r.submitEach("slow")
 		is(t, job.Cancel(r.c, "slow"), nil)
-		is(t, errorOf(job.Result(r.c, "slow")), holdfast.ErrCancelled)
+		equal(t, must(job.Result(r.c, "slow")), "slow") // The last step was under way, so the run completes.
 		equal(t, time.Since(began).Round(time.Second), time.Second)
 	})
 }

@@ -171,7 +171,7 @@ func awaitTwoPromises(ctx flow) (string, error) {
 	return strings.Join(answers, " "), err
 }
 
-// readTwoChanges receives two starting signals, and fails when it is told to.
+// readTwoChanges receives two starting signals, and fails at a plain one.
 func readTwoChanges(ctx flow, _ void) (void, error) {
 	for range 2 {
 		if _, err := inboxChange.Receive(ctx).Await(ctx); err != nil {

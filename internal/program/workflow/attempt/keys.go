@@ -109,7 +109,7 @@ func KeysOf(ctx context.Context) *Keys {
 }
 
 // Begin returns the end of the key for the next request of a scope, and a function to call when that request has ended.
-// That learns whether the key has stayed without a stored answer. The position counts the requests of one client.
+// The function learns whether the key has stayed without a stored answer. The position counts the requests of one client.
 func (k *Keys) Begin(ctx context.Context, scope Scope, position uint64, body []byte) (suffix string, end func(refused bool)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -31,7 +31,7 @@ func (j *judge) hasHiddenResult(child *run) bool {
 }
 
 // mayLoseAttempt reports whether an attempt of an outcome's activity may have ended between its effect and its result:
-// by its timeout, by a stop of the server, or because it sends heartbeats and so is told at once.
+// by its timeout, by a stop of the server, or because it sends heartbeats and so learns of it at once.
 func (j *judge) mayLoseAttempt(outcome *Record) bool {
 	n := outcome.Node
 	return n.Op == "activity" && (n.Has("timeout") || n.Contains("count") || j.wasDown(0, outcome.At))
