@@ -196,7 +196,10 @@ type MachineContext[S any] struct {
 	machine *service.MachineTurn
 }
 
-func (m *MachineContext[S]) tail(r client.Request) { m.machine.Tail(r) }
+func (m *MachineContext[S]) tail(r client.Request) *msg.Error {
+	m.machine.Tail(r)
+	return nil
+}
 
 // Goto leaves the present state for another.
 func (m *MachineContext[S]) Goto(to State[S]) { m.machine.Goto(to.declaration) }

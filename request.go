@@ -21,7 +21,7 @@ type Sender interface {
 	newID() string
 	sendActivity(*service.Activity, msg.Payload, client.Request)
 	sendService(service.Invocation) error
-	tail(client.Request)
+	tail(client.Request) (refusal *msg.Error)
 }
 
 // Caller is a context that may wait for a reply: [WorkflowContext] or
@@ -164,6 +164,8 @@ func tail(s Sender, r client.Request, err error) error {
 		}
 		return err
 	}
-	s.tail(r)
+	if cancelled := s.tail(r); cancelled != nil {
+		return received(cancelled)
+	}
 	return service.ErrTailed
 }

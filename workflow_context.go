@@ -165,11 +165,11 @@ func (c *WorkflowContext) canWait(r client.Request) ([]byte, error) {
 	return payload.Body, received(failure)
 }
 
-func (c *WorkflowContext) canSend(r client.Request) { c.run.SendMessage(r) }
-func (c *WorkflowContext) fail(err error)           { c.run.Park(err) }
-func (c *WorkflowContext) newID() string            { return c.run.NewKey() }
-func (c *WorkflowContext) tail(r client.Request)    { c.run.TailCall(r) }
-func (c *WorkflowContext) checkAddress(kind string) { c.run.CheckAddress(kind) }
+func (c *WorkflowContext) canSend(r client.Request)         { c.run.SendMessage(r) }
+func (c *WorkflowContext) fail(err error)                   { c.run.Park(err) }
+func (c *WorkflowContext) newID() string                    { return c.run.NewKey() }
+func (c *WorkflowContext) tail(r client.Request) *msg.Error { return c.run.TailCall(r) }
+func (c *WorkflowContext) checkAddress(kind string)         { c.run.CheckAddress(kind) }
 
 func (c *WorkflowContext) sendActivity(a *service.Activity, input msg.Payload, r client.Request) {
 	c.run.SendActivity(a, input, r)

@@ -54,10 +54,10 @@ func (p ConflictPolicy) At(w *Workflow) ConflictPolicy {
 	return ConflictAttach
 }
 
-// IsRenewable reports whether a run has failed, and its error records no effect that may stand.
+// IsRenewable reports whether a run has failed without a request to stop, and its error records no effect that may stand.
 func (w *Workflow) IsRenewable() bool {
 	mayStand := w.Err != nil && (w.Err.Has(CodeOutcomeUnknown) || HasFailedCompensation(w.Err))
-	return w.Status == WorkflowFailed && !mayStand
+	return w.Status == WorkflowFailed && !w.Cancelling && !mayStand
 }
 
 // IsRefusedStart reports whether a run only stands for a start that a queue has refused or debounced, and that has followed another run.

@@ -120,7 +120,7 @@ func Whole(options msg.RestartOptions, w *msg.Workflow, stored [][]byte, waiting
 	}
 
 	l := Read(w, journal, waiting)
-	return Cut{Repeats: l.Repeats(0, options), OpenChild: l.openChildHazard(), advice: l.adviseRepair(0, options)}
+	return Cut{Repeats: l.Repeats(0, options), OpenChild: l.openChildHazard(), revives: hasFailedAfterCancellation(w), advice: l.adviseRepair(0, options)}
 }
 
 // adviseRepair returns the end of a refusal that names the restart from the failed step, if that repeats nothing.
@@ -139,12 +139,16 @@ func (c *Cut) Refusal(options msg.RestartOptions, children []string) *msg.Error 
 		return nil
 	}
 
-	reasons := slices.Clone(c.Hazards)
+	reasons, advice := slices.Clone(c.Hazards), c.advice
+	if c.revives {
+		reasons = append(reasons, "the run was asked to cancel, and would go on without that request: force the restart if its work is still wanted")
+		advice = ""
+	}
 	if c.OpenChild != "" {
 		reasons = append(reasons, c.OpenChild)
 	}
 	if repeats := slices.Concat(reasonsOf(c.Repeats.Steps), children); len(repeats) > 0 {
-		reasons = append(reasons, strings.Join(firstOf(repeats, explainedMax), "; ")+": force the restart if that is safe"+c.advice)
+		reasons = append(reasons, strings.Join(firstOf(repeats, explainedMax), "; ")+": force the restart if that is safe"+advice)
 	}
 
 	if len(reasons) == 0 {

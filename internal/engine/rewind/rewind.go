@@ -16,6 +16,7 @@
 //  7. Without force, no restart keeps a stopped activity that may have taken effect, or a stopped step without its stop.
 //  8. Even with force, CheckRepair lets no restart from msg.FailedStep repeat a successful activity with AtMostOnce that was not undone.
 //  9. A restart from a failed step keeps that step's token, unless the step has got a final answer or a compensation covers it.
+//  10. Without force, no restart runs the function of a failed run on after a request to stop.
 //
 // The rules about force hold once the caller has checked Cut.Refusal.
 //
@@ -35,12 +36,14 @@ type Cut struct {
 	Journal    [][]byte
 	Begin      []msg.Delivery
 	Cancelling bool // the kept entries have a request to stop
+	Unwanted   bool // the new run only repairs a compensation of a run that has got such a request, perhaps after the cut
 	From       msg.StepNumber
 
 	// The reasons for force; see Refusal.
 	Repeats   Repeats
 	Hazards   []string
 	OpenChild string // depends on the outcomes that wait
+	revives   bool   // it drops the cancellation of a failed run
 	advice    string
 }
 
@@ -112,7 +115,15 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	c.Begin = append(c.Begin, msg.Delivery{Kind: msg.DeliveryRestart, Step: step, Restart: restart})
 	c.From, c.Repeats = step, ledger.Repeats(step, options)
 	c.OpenChild, c.advice = ledger.openChildHazard(), ledger.adviseRepair(step, options)
+	c.Unwanted = hasFailedAfterCancellation(w) && ledger.failedUndo() > 0 && ledger.isClosing(step, options)
+	c.revives = hasFailedAfterCancellation(w) && !c.Cancelling && !c.Unwanted
 	return c.Cut, nil
+}
+
+// hasFailedAfterCancellation reports whether a run was asked to stop, but looks like any other failed one to an
+// operator and to a bulk restart.
+func hasFailedAfterCancellation(w *msg.Workflow) bool {
+	return w.Status == msg.WorkflowFailed && w.Cancelling
 }
 
 func isCancellation(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel }

@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -14,7 +15,7 @@ import (
 //
 //  1. An activity that was under way gets its outcome.
 //  2. A strand that has gone on with a result, and has not got the cancellation yet, takes no signal. Its next
-//     step would be refused, and the signal would be lost.
+//     step would be refused, and the signal would be lost. A future whose signal waits is ready with the cancellation.
 //  3. The context for libraries ends only when its strand has got the cancellation, because the run may still complete.
 
 // notice is what a strand knows of the cancellation of a patient run.
@@ -156,6 +157,47 @@ func (x *Context) waitWithoutSignals(on []*Future, ready func() bool) *msg.Error
 		}
 		return over
 	})
+}
+
+// withhold is poll for a strand that takes no signals. If one waits that has made no other future ready, it ends
+// the future with the cancellation, and reports true.
+func (f *Future) withhold() bool {
+	if !f.hasSignal() {
+		return false
+	}
+
+	s := f.signal
+	next, _ := slices.BinarySearchFunc(s.queue, s.shown, func(q queued, order uint64) int { return cmp.Compare(q.order, order) })
+	switch {
+	case f.hasRequest():
+		// No replay may depend on an unreceived request (docs/adr/0183). Its caller gets an error, so it is not lost.
+		f.takeSignal()
+	case next == len(s.queue):
+		return false
+	default:
+		s.shown = s.queue[next].order + 1
+	}
+	f.complete(msg.Payload{}, errCancelled())
+	return true
+}
+
+// hasPassedOverSignal reports whether one of some futures would have won a race if the strand took signals.
+func (x *Context) hasPassedOverSignal(before []*Future) bool {
+	if !x.isDeaf() || !slices.ContainsFunc(before, (*Future).withhold) {
+		return false
+	}
+	x.run.hear(before)
+	return true
+}
+
+// RefuseTail returns the cancellation if that refuses a tail call, or nil. Another workflow would inherit the
+// cancellation without the compensations, so nothing would finish or undo the work. The work of a pass is complete.
+func (x *Context) RefuseTail(o *msg.Outgoing) *msg.Error {
+	r := x.live()
+	if !x.isPatient() || len(r.end.compensations) == 0 || o.Handler != msg.HandlerRun || o.Target.Kind == r.target.Kind {
+		return nil
+	}
+	return x.noteError(x.stopError())
 }
 
 // HasEndedContexts reports whether a context of ForLibraries may have ended.

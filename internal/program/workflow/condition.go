@@ -39,11 +39,10 @@ func (x *Context) When(holds func() bool) *Future {
 // Ready reports whether a future has its result. It takes a signal, and evaluates a condition.
 func (x *Context) Ready(f *Future) bool {
 	r := x.live()
-	if f.signal != nil && !f.done && x.isDeaf() {
-		return false
-	}
 	f.awaited, f.early = true, false
-	if !f.poll() && f.condition != nil {
+	if f.signal != nil && x.isDeaf() {
+		f.withhold()
+	} else if !f.poll() && f.condition != nil {
 		r.evaluate(f)
 	}
 	r.hear([]*Future{f, {}}) // as in a Select, the code goes on without the input

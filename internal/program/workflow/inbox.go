@@ -30,7 +30,8 @@ type signal struct {
 	queue   []queued
 	counts  msg.SignalCounts // of the queue, without requests
 	waiters []*coroutine
-	sought  bool // the code would have taken one at some point of this pass
+	sought  bool   // the code would have taken one at some point of this pass
+	shown   uint64 // those of a lower order have made a future ready; see withhold
 }
 
 func (s *signal) dequeue() queued {

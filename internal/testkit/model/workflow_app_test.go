@@ -233,8 +233,10 @@ func (a *workflowApp) run(ctx flowContext, in task) (result int, err error) {
 	err = x.block(ctx, n)
 	if last := len(n.Body) - 1; err == nil && last >= 0 && n.Body[last].Op == "handover" {
 		next := n.Body[last]
-		x.note(ctx, history.Returned, n, "", holdfast.NewError(history.Tailed, holdfast.Failed))
-		return x.flowOf(next).Tail(ctx, next.Word("run"), taskOf(next))
+		if result, err = x.flowOf(next).Tail(ctx, next.Word("run"), taskOf(next)); !errors.Is(err, holdfast.ErrCancelled) {
+			x.note(ctx, history.Returned, n, "", holdfast.NewError(history.Tailed, holdfast.Failed))
+			return result, err
+		}
 	}
 	x.note(ctx, history.Returned, n, "", err)
 	if codeOf(err) == holdfast.ErrPanic.Code && errors.Is(err, errGivenUp) {

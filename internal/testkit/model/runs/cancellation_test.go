@@ -19,10 +19,16 @@ import (
 const (
 	orderOpened event = "opened"
 	orderUndone event = "undone" // by a deferred function that has asked the context for libraries
+
+	hintOverlooked event = "overlooked" // Ready has denied a signal that waits
+	handedOverLate event = "late"       // the order has asked for its tail call after its cancellation
 )
 
 var (
 	plainOrder = holdfast.NewWorkflow[task, task]("order")
+	orderHint  = holdfast.NewSignal[task](plainOrder, "hint")
+	orderGo    = holdfast.NewSignal[task](plainOrder, "go") // follows the hint
+	forwarder  = holdfast.NewWorkflow[task, task]("forwarder")
 
 	purses        = holdfast.NewEntity[[]event]("purse")
 	enterInPurse  = holdfast.NewUpdate[event, task](purses, "enter")
@@ -46,7 +52,8 @@ func (c *canceller) shopApp(process context.Context) *holdfast.App {
 	}
 	attempt := func(ctx context.Context, r request) (task, error) { return task{}, c.partner.serve(ctx, process, r) }
 	order := func(ctx flow, in task) (task, error) { return in, c.order(ctx, attempt) }
-	return holdfast.NewApp("shop", bank, work.Handle(attempt), plainOrder.Handle(order))
+	forward := func(_ flow, in task) (task, error) { return in, nil }
+	return holdfast.NewApp("shop", bank, work.Handle(attempt), plainOrder.Handle(order), forwarder.Handle(forward))
 }
 
 func (c *canceller) purseOf(in task) []holdfast.Ref {
@@ -90,6 +97,12 @@ func (c *canceller) order(ctx flow, attempt attempter) error {
 		}
 	}()
 
+	if c.root.Has("looks") {
+		if _, err := orderGo.Receive(ctx).Await(ctx); err != nil {
+			return err
+		}
+	}
+
 	var beside []future
 	for _, n := range c.root.Body {
 		var err error
@@ -108,7 +121,25 @@ func (c *canceller) order(ctx flow, attempt attempter) error {
 			return err
 		}
 	}
-	return errorOf(holdfast.All(ctx, beside...))
+	if _, err := holdfast.All(ctx, beside...); err != nil {
+		return err
+	}
+	return c.finishOrder(ctx)
+}
+
+// finishOrder does the last part of a paid order, which has no wait.
+func (c *canceller) finishOrder(ctx flow) error {
+	if c.root.Has("looks") && !orderHint.Receive(ctx).Ready(ctx) {
+		enterInPurse.Send(ctx, itemOf(c.root), hintOverlooked)
+	}
+	if !c.root.Has("hands_over") {
+		return nil
+	}
+
+	if isRefused := ctx.Timer(time.Hour).Ready(ctx); isRefused {
+		enterInPurse.Send(ctx, itemOf(c.root), handedOverLate)
+	}
+	return errorOf(forwarder.Tail(ctx, firstID, task{}))
 }
 
 func (c *canceller) payInStrands(ctx flow, group *script.Node, attempt attempter) (strands []future) {
@@ -166,6 +197,9 @@ func cancelOrder(s *site) history {
 	}
 	pass(time.Second)
 	c.must(errorOf(plainOrder.Submit(c.client, firstID, task{})))
+	if s.root.Has("looks") {
+		c.must(errors.Join(orderHint.Submit(c.client, firstID, task{}), orderGo.Submit(c.client, firstID, task{})))
+	}
 	for _, n := range s.root.Body {
 		c.act(n)
 	}
@@ -250,6 +284,20 @@ func judgeGrace(t *trial) error {
 		if attempts, charges := t.timesOf(attempted, n), t.timesOf(charged, n); attempts > charges {
 			return fmt.Errorf("line %d has %d attempts and %d charges", n.Line, attempts, charges)
 		}
+	}
+	return nil
+}
+
+func judgeReady(t *trial) error {
+	if t.timesOf(hintOverlooked, t.root) > 0 {
+		return errors.New("the order has not seen the signal that was waiting")
+	}
+	return nil
+}
+
+func judgeHandover(t *trial) error {
+	if t.timesOf(handedOverLate, t.root) > 0 && len(paymentsOf(t.root)) > 0 && t.status != "cancelled" {
+		return fmt.Errorf("the order has handed over after its cancellation, and is %s", t.status)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@
 // Reuses also have only actions on one ID. Each start has a policy and an input:
 //
 //	Starts  open (by a client), call (by a new parent), post (by a handler); retry (the nth open)
-//	Ends    finish (fails; after: a timeout, a doubt, a refund or a refused_refund), cancel, terminate,
+//	Ends    finish (fails; after: a timeout, a doubt, a refund, a refused_refund or a cancellation), cancel, terminate,
 //	        leave (cancels the nth parent); crash and stop
 //
 // The root of mailboxes is a workflow that its signals start. Each action comes after its time:
@@ -72,7 +72,8 @@
 //	            activity (refused; proxied: its first attempt fails in transit)
 //	Actions     cancel and crash, each after its time
 //
-// The root of cancellations is an order that registers each refund after its payment (far: purses and children are remote):
+// The root of cancellations is an order that registers each refund after its payment (far: purses and children are remote;
+// looks: it asks Ready for a signal at its end; hands_over: it ends with a tail call to another workflow):
 //
 //	Payments  charge (an activity), swipe (a step), withdraw (an update), levy (an event) and subcontract (a child; lingers:
 //	          it can still be cancelled). Another run locks the purse of the last three for their time

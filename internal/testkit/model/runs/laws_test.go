@@ -40,6 +40,8 @@ const (
 	lawPaid       = "16: a cancelled order that registers each refund after its payment is paid exactly if it completes"
 	lawGrace      = "16: a cancellation cuts no short attempt in half"
 	lawContext    = "16: the context for libraries has ended exactly if the order is cancelled"
+	lawReady      = "16: Ready sees a waiting signal, also after a cancellation"
+	lawHandover   = "16: a cancelled order does not leave its refunds behind in a tail call"
 	lawMistakes   = "15: a run is parked exactly at its mistakes, and corrected code gives it the right effects"
 )
 
@@ -84,6 +86,8 @@ var laws = []law{
 	{lawPaid, script.Cancellations, judgeCancelledBooks},
 	{lawGrace, script.Cancellations, judgeGrace},
 	{lawContext, script.Cancellations, judgeLibraryContext},
+	{lawReady, script.Cancellations, judgeReady},
+	{lawHandover, script.Cancellations, judgeHandover},
 	{lawMistakes, script.Mistakes, judgeValues},
 }
 

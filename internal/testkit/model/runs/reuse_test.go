@@ -83,6 +83,8 @@ func prepareFailure(ctx flow, after string) error {
 		ctx.OnFailure(func(flow) error { return nil })
 	case script.AfterRefusedRefund:
 		ctx.OnFailure(func(flow) error { return holdfast.ErrDenied })
+	case script.AfterCancellation:
+		_ = ctx.Sleep(time.Hour)
 	}
 	return nil
 }
@@ -203,6 +205,9 @@ func (b *booker) end(way string, end farewell) {
 		run.status = map[bool]string{false: "completed", true: "failed"}[end.Fails]
 		run.mayStand = end.Fails && (end.After == script.AfterDoubt || end.After == script.AfterRefusedRefund)
 		b.must(finish.Submit(b.client, firstID, end))
+		if run.unwanted = end.Fails && end.After == script.AfterCancellation; run.unwanted {
+			b.must(booking.Cancel(b.client, firstID))
+		}
 	}
 }
 

@@ -33,6 +33,7 @@ type twinRun struct {
 	status string
 
 	mayStand bool // it has failed with an unknown outcome, or its compensation has failed
+	unwanted bool // it has failed after its cancellation
 }
 
 // outcome returns the outcome of a start with this run. Nil stands for a refused start.
@@ -65,7 +66,7 @@ func (b *bookingTwin) start(n *script.Node, line int) *twinRun {
 	effect := begins
 	if b.present != nil {
 		effect = reactions[n.Word("policy")][b.present.status]
-		if n.Word("policy") == script.RenewIfFailed && b.present.mayStand {
+		if n.Word("policy") == script.RenewIfFailed && (b.present.mayStand || b.present.unwanted) {
 			effect = attaches
 		}
 	}

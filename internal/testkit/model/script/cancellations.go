@@ -55,6 +55,8 @@ func (g *runGenerator) cancellation(root *Node) {
 		}
 		root.Body = append(root.Body, n)
 	}
+	g.maybe(root, 40, "looks")
+	g.maybe(root, 40, "hands_over")
 }
 
 // payment returns one of some ways to pay, or nil. An attempt ends within its grace, and the others often take longer

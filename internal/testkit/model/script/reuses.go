@@ -18,6 +18,7 @@ const (
 	AfterDoubt         = "doubt"          // the timeout of an activity with AtMostOnce
 	AfterRefund        = "refund"         // a compensation succeeds
 	AfterRefusedRefund = "refused_refund" // a compensation fails
+	AfterCancellation  = "cancellation"   // the run answers it with an error of its own
 )
 
 // policy may give a child a conditional policy.
@@ -43,7 +44,7 @@ func (g *runGenerator) reuse(root *Node) {
 			n.set("input", g.between(1, 2))
 		case "finish":
 			if g.maybe(n, 70, "fails") {
-				g.maybe(n, 60, "after", oneOf(g.generator, AfterTimeout, AfterDoubt, AfterRefund, AfterRefusedRefund))
+				g.maybe(n, 60, "after", oneOf(g.generator, AfterTimeout, AfterDoubt, AfterRefund, AfterRefusedRefund, AfterCancellation))
 			}
 		case "retry", "leave":
 			n.set("n", g.between(0, 9))

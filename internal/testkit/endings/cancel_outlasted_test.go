@@ -1,0 +1,310 @@
+//go:build integration
+
+package endings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// Goal: a run whose step has outlasted its cancellation overlooks no signal, keeps no money, and is not revived.
+
+var (
+	backlog  = holdfast.NewWorkflow[void, void]("backlog")
+	enqueued = holdfast.NewSignal[string](backlog, "enqueued", holdfast.StartsRun())
+	objected = holdfast.NewRequest[string, void](order, "objected")
+)
+
+// cancelWithChanges cancels the order while its update waits for the wallet, and crashes before the answer.
+func (s *site) cancelWithChanges(f function, changes int, parts ...holdfast.Part) {
+	s.Helper()
+	s.serveWallet(time.Minute, order.Handle(f), holdfast.Parts(parts))
+	s.submit(order, "1", time.Second)
+	for range changes {
+		s.must(changed.Submit(s.c, "1", "change"))
+	}
+	s.must(order.Cancel(s.c, "1"))
+	time.Sleep(time.Second)
+	s.crash()
+}
+
+// crashAfterPayment makes a replay pass the code that follows the payment.
+func (s *site) crashAfterPayment() {
+	time.Sleep(90 * time.Second)
+	s.crash()
+}
+
+func TestReadyCountsTheSignalsThatWaitAtACancelledRun(t *testing.T) {
+	for _, inherits := range []bool{false, true} {
+		for _, changes := range []int{0, 1, 3} {
+			inSite(t, func(s *site) {
+				s.cancelWithChanges(func(ctx flow, _ void) (void, error) {
+					if isCancelled := ctx.Timer(time.Hour).Ready(ctx); !isCancelled {
+						if err := payByUpdate(ctx); inherits && err == nil {
+							return order.Tail(ctx, ctx.ID(), void{})
+						}
+					}
+
+					count := 0
+					for changed.Receive(ctx).Ready(ctx) {
+						count++
+					}
+					note.Send(ctx, fmt.Sprint("saw ", count))
+					_ = ctx.WithoutCancel().Sleep(2 * time.Minute)
+					return void{}, ctx.Sleep(time.Hour)
+				}, changes)
+				s.crashAfterPayment()
+
+				s.wantEffects(fmt.Sprint("saw ", changes))
+				s.wantStatus(order, "1", "cancelled")
+			})
+		}
+	}
+}
+
+func TestWaitingSignalGivesTheCancellationAndStays(t *testing.T) {
+	type text = *holdfast.Future[string]
+	for name, look := range map[string]func(ctx flow, next, done text) error{
+		"ready": func(ctx flow, next, _ text) error {
+			if !next.Ready(ctx) || !next.Ready(ctx) {
+				return nil
+			}
+			return errorOf(next.Await(ctx))
+		},
+		"select": func(ctx flow, next, done text) error { return errorOf(holdfast.Select(ctx, next, done)) },
+		"any":    func(ctx flow, next, done text) error { return errorOf(holdfast.Any(ctx, next, done)) },
+		"when": func(ctx flow, next, _ text) error {
+			isReady := next.Ready(ctx)
+			if !holdfast.When(ctx, func() bool { return isReady }).Ready(ctx) {
+				return nil
+			}
+			return errorOf(holdfast.Select(ctx, next))
+		},
+	} {
+		for changes, want := range map[int]string{0: "completed", 1: "cancelled"} {
+			t.Run(name+", "+want, func(t *testing.T) {
+				inSite(t, func(s *site) {
+					s.cancelWithChanges(func(ctx flow, _ void) (void, error) {
+						done := holdfast.Go(ctx, func(flow) (string, error) { return "", nil })
+						_ = payByUpdate(ctx)
+						err := look(ctx, changed.Receive(ctx), done)
+						if err != nil {
+							change, _ := changed.Receive(ctx).Await(ctx)
+							note.Send(ctx, change)
+						}
+						return void{}, err
+					}, changes)
+
+					s.wantEffects(strings.Repeat("change", changes))
+					s.wantStatus(order, "1", want)
+				})
+			})
+		}
+	}
+}
+
+func TestRequestThatACancelledRunHasSeenGetsAnError(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.cancelWithChanges(func(ctx flow, _ void) (void, error) {
+			_ = payByUpdate(ctx)
+			next := objected.Receive(ctx)
+			if !next.Ready(ctx) {
+				return void{}, nil
+			}
+			return void{}, errorOf(next.Await(ctx))
+		}, 0)
+
+		if _, err := objected.Call(s.c, "1", "no"); !errors.Is(err, holdfast.ErrUnanswered) {
+			s.Errorf("got %v, want it unanswered", err)
+		}
+		s.wantStatus(order, "1", "cancelled")
+	})
+}
+
+func TestCancelledLoopLeavesItsOtherStartingSignalsAsDeadLetters(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serveWallet(time.Minute, backlog.Handle(func(ctx flow, _ void) (none void, err error) {
+			for next := enqueued.Receive(ctx); err == nil && next.Ready(ctx); next = enqueued.Receive(ctx) {
+				if _, err = next.Await(ctx); err == nil {
+					err = payByUpdate(ctx)
+				}
+			}
+			return none, err
+		}))
+		for range 3 {
+			s.must(enqueued.Submit(s.c, "1", "change"))
+		}
+		time.Sleep(time.Second)
+		s.must(backlog.Cancel(s.c, "1"))
+		s.crash()
+
+		time.Sleep(5 * time.Minute)
+		s.wantStatus(backlog, "1", "cancelled")
+		s.wantBalance(-5)
+		if letters := s.get("/v1/dead-letters"); strings.Count(letters, `"handler":"enqueued"`) != 2 {
+			s.Errorf("got %s, want two dead letters", letters)
+		}
+	})
+}
+
+func TestCancellationRefusesOnlyATailCallThatWouldDropARefund(t *testing.T) {
+	ship := holdfast.NewUpdate[void, void](holdfast.NewEntity[int]("depot"), "ship")
+	toChild := func(ctx flow) (void, error) { return child.Tail(ctx, "", void{}) }
+	for name, c := range map[string]struct {
+		tail            func(flow) (void, error)
+		noRefund        bool
+		effects, status string
+	}{
+		"another workflow": {tail: toChild, effects: "refund", status: "cancelled"},
+		"no compensation":  {tail: toChild, noRefund: true, effects: "target", status: "completed"},
+		"shielded":         {tail: func(ctx flow) (void, error) { return toChild(ctx.WithoutCancel()) }, effects: "target", status: "completed"},
+		"update":           {tail: func(ctx flow) (void, error) { return ship.Tail(ctx, "a", void{}) }, effects: "target", status: "completed"},
+		"next pass":        {tail: func(ctx flow) (void, error) { return order.Tail(ctx, ctx.ID(), void{}) }, status: "cancelled"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.cancelWithChanges(func(ctx flow, _ void) (void, error) {
+					if err := payByUpdate(ctx); err != nil {
+						return void{}, err
+					}
+					if !c.noRefund {
+						ctx.OnFailure(noting("refund", 2*time.Minute))
+					}
+					return c.tail(ctx)
+				}, 0, child.Handle(func(ctx flow, _ void) (void, error) { return note.Call(ctx.WithoutCancel(), "target") }),
+					ship.Handle(func(ctx *holdfast.UpdateContext[int], _ void) (void, error) {
+						note.Send(ctx, "target")
+						return void{}, nil
+					}))
+				s.crashAfterPayment()
+
+				s.wantEffects(c.effects)
+				s.wantStatus(order, "1", c.status)
+			})
+		})
+	}
+}
+
+func TestTailCallBeforeTheUpgradeStandsInAReplay(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.keepFormat = true
+		s.serve(child.Handle(func(ctx flow, _ void) (void, error) { return note.Call(ctx.WithoutCancel(), "target") }),
+			order.Handle(func(ctx flow, _ void) (void, error) {
+				ctx.OnFailure(noting("refund", 0))
+				ctx.Cleanup(noting("cleanup", time.Minute))
+				_ = ctx.Sleep(time.Hour)
+				return child.Tail(ctx, "", void{})
+			}))
+		s.cancelSoon()
+		time.Sleep(time.Second)
+
+		s.keepFormat = false
+		s.crash()
+
+		s.wantEffects("cleanup, target")
+	})
+}
+
+const askedToCancel = "the run was asked to cancel"
+
+// declinedUntil returns an order whose charge is declined after three seconds, before a time.
+func declinedUntil(mended time.Time) function {
+	return func(ctx flow, _ void) (void, error) {
+		if ctx.Now().Before(mended) {
+			return void{}, errorOf(refuse.Call(ctx, 3*time.Second))
+		}
+		return note.Call(ctx, "ship")
+	}
+}
+
+func TestOrderThatFailsAfterItsCancellationGoesOnOnlyByForce(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(order.Handle(func(ctx flow, _ void) (void, error) {
+			if _, err := book.Call(ctx, void{}); err != nil {
+				return void{}, err
+			}
+			return note.Call(ctx, "ship")
+		}), book.Handle(declinedAtFirst(time.Now().Add(time.Minute))))
+		s.cancelSoon()
+		time.Sleep(time.Hour)
+		s.crash()
+		s.wantStatus(order, "1", "failed")
+
+		for _, o := range []holdfast.RestartOptions{{}, {From: 1}, fromFailedStep} {
+			s.wantRefusal(o, askedToCancel)
+		}
+		for _, query := range []string{"", "&dry_run=true"} {
+			if got := s.post("/v1/bulk/workflows/restart?is=failed&until=0s&from=failed" + query); !strings.Contains(got, askedToCancel) {
+				s.Errorf("in bulk%s: got %s, want the refusal", query, got)
+			}
+		}
+		if _, err := order.Call(s.c, "1", void{}, renewIfFailed); !errors.Is(err, errRefused) {
+			s.Errorf("got %v, want the old error", err)
+		}
+		s.wantEffects("")
+
+		s.must(order.RestartWith(s.c, "1", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}))
+		s.wantEffects("ship")
+	})
+}
+
+func TestRefundOfAnOrderThatFailsAfterItsCancellationIsRepairedWithoutForce(t *testing.T) {
+	for _, cancelsAfter := range []time.Duration{time.Second, 4 * time.Second} { // during the charge, and during the refund
+		inSite(t, func(s *site) {
+			mended := time.Now().Add(time.Minute)
+			s.serve(book.Handle(declinedAtFirst(mended)), order.Handle(func(ctx flow, _ void) (void, error) {
+				ctx.OnFailure(func(ctx flow) error {
+					if err := payByBooking(ctx); err != nil {
+						return err
+					}
+					return errorOf(note.Call(ctx, "refund"))
+				})
+				return void{}, errorOf(refuse.Call(ctx, 3*time.Second))
+			}))
+			s.submit(order, "1", cancelsAfter)
+			s.must(order.Cancel(s.c, "1"))
+			time.Sleep(time.Hour)
+
+			s.must(order.RestartWith(s.c, "1", fromFailedStep))
+			s.wantEffects("refund")
+
+			s.crash()
+			s.wantRefusal(fromFailedStep, askedToCancel)
+		})
+	}
+}
+
+func TestRestartRenewsAChildThatHasFailedAfterItsParentCancelledIt(t *testing.T) {
+	for _, policy := range [][]holdfast.CallOption{nil, {renewIfFailed}} {
+		inSite(t, func(s *site) {
+			mended := time.Now().Add(time.Minute)
+			s.serve(child.Handle(declinedUntil(mended)), order.Handle(func(ctx flow, _ void) (void, error) {
+				shipping := child.Start(ctx, "c", void{}, policy...)
+				if ctx.Now().Before(mended) {
+					return void{}, errorOf(refuse.Call(ctx, time.Second))
+				}
+				return shipping.Await(ctx)
+			}))
+			s.submit(order, "1", time.Hour)
+			s.wantStatus(child, "c", "failed")
+
+			s.must(order.RestartWith(s.c, "1", holdfast.RestartOptions{RestartChildren: true}))
+			s.wantEffects("ship")
+			s.wantStatus(order, "1", "completed")
+		})
+	}
+}
+
+// declinedAtFirst returns an activity that takes three seconds, and is refused before a time.
+func declinedAtFirst(mended time.Time) func(context.Context, void) (string, error) {
+	return func(ctx context.Context, _ void) (string, error) {
+		time.Sleep(3 * time.Second)
+		return "", errorOf(failingUntil(mended)(ctx))
+	}
+}
