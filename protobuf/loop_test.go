@@ -1,9 +1,10 @@
 package protobuf
 
 import (
+	"strings"
 	"testing"
+	"time"
 
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/holdfast-io/holdfast"
@@ -11,9 +12,7 @@ import (
 	pb "github.com/holdfast-io/holdfast/internal/testkit/pipelinepb"
 )
 
-// Goal: a late change that the codec refuses costs a loop nothing but its late changes.
-
-func TestRefusedChangeOfACleanupKeepsTheOneofsOfALoop(t *testing.T) {
+func TestLoopIsParkedIfTheCodecRefusesTheChangeOfItsCleanup(t *testing.T) {
 	loop := holdfast.NewLoop[*pb.Row]("loop")
 	app := holdfast.NewApp("loop", holdfast.WithCodec(Codec()), loop.Handle(func(ctx *holdfast.WorkflowContext, state **pb.Row) (bool, error) {
 		row := *state
@@ -24,10 +23,17 @@ func TestRefusedChangeOfACleanupKeepsTheOneofsOfALoop(t *testing.T) {
 		row.Values = append(row.Values, cell(7))
 		return len(row.Values) == 2, nil
 	}))
-	holdfasttest.Once(t, app, func(_ *holdfasttest.World, c *holdfast.ClientContext) {
-		want := &pb.Row{Values: []*pb.Cell{cell(7), cell(7)}}
-		if got, err := loop.Call(c, "1", new(pb.Row)); err != nil || !proto.Equal(got, want) {
-			t.Errorf("got %v and %v, want %v", got, err, want)
+	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		if _, err := loop.Submit(c, "1", new(pb.Row)); err != nil {
+			w.Fatalf("start: %v", err)
+		}
+		w.Sleep(c, time.Minute)
+
+		if status, err := loop.Status(c, "1"); err != nil || !strings.Contains(status.Parked, "not.Linked") {
+			t.Errorf("got %+v and %v, want the run parked for the type that is not linked", status, err)
+		}
+		if err := loop.Terminate(c, "1"); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -152,6 +152,8 @@ func (p partner) checkEntities() {
 	p.want(sent, "answer")
 	p.want(p.vault("debit", "after it"), "answer 3")
 	sent.Body = []byte("7")
+	p.want(sent, "final unprocessable")
+	sent.IdempotencyKey = "new"
 	p.want(sent, "final invalid_argument")
 }
 

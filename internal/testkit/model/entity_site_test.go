@@ -282,28 +282,18 @@ func (s *entitySite) redeliver() {
 	if len(letters) == 0 || s.unfit || s.release.deaf {
 		return
 	}
-	s.redeliverLetter(letters[0])
-}
-
-func (s *entitySite) redeliverLetter(l letter) {
+	l := letters[0]
 	s.record(exact.Entry{Kind: exact.Redeliver, Node: l.node, Target: l.Kind + "/" + l.Key})
 	s.must(l.site.request("POST /v1/dead-letters/"+l.ID+"/redeliver", "", nil))
 }
 
-// mend deploys code that reads the inputs from before and after a rename, and redelivers those that were refused.
-// So each message between the two applications has to arrive in the end.
+// mend deploys code that reads the inputs from before and after a rename. So each message between the two
+// applications has to arrive in the end.
 func (s *entitySite) mend() {
 	s.settle(chainTime)
-	s.expectDelay(retriesTime)
+	s.expectDelay(exact.RemotePause + retriesTime)
 	s.restart(script.New("mend"))
-	s.settle(retriesTime)
-
-	for _, l := range s.letters() {
-		if strings.Contains(l.Reason, "invalid_argument") {
-			s.redeliverLetter(l)
-			s.settle(pace)
-		}
-	}
+	s.settle(exact.RemotePause)
 }
 
 // finish lets all work end, and looks at every entity that the case names.

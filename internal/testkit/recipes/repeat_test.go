@@ -28,8 +28,7 @@ var (
 	Reserve = holdfast.NewActivity[Try, string]("reserve")
 	Release = holdfast.NewActivity[Try, holdfast.Void]("release")
 
-	ErrNoSeat    = holdfast.NewError("no_seat", holdfast.Conflict)
-	ErrNotUndone = holdfast.NewError("not_undone", holdfast.Conflict)
+	ErrNoSeat = holdfast.NewError("no_seat", holdfast.Conflict)
 )
 
 const triesMax = 20
@@ -37,9 +36,7 @@ const triesMax = 20
 func insist(ctx *holdfast.WorkflowContext, try Try) (string, error) {
 	for tries := 1; ; tries++ {
 		seat, err := Book.Call(ctx, ctx.ID(), try, holdfast.OnConflict(holdfast.RenewIfFailed))
-
-		mayHaveEffects := errors.Is(err, holdfast.ErrOutcomeUnknown) || errors.Is(err, ErrNotUndone)
-		if !errors.Is(err, ErrNoSeat) || mayHaveEffects || tries == triesMax {
+		if !errors.Is(err, ErrNoSeat) || tries == triesMax {
 			return seat, err
 		}
 		if err := ctx.Sleep(time.Minute); err != nil {
@@ -51,10 +48,8 @@ func insist(ctx *holdfast.WorkflowContext, try Try) (string, error) {
 func book(ctx *holdfast.WorkflowContext, try Try) (string, error) {
 	try.Token = ctx.NewID()
 	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error {
-		if _, err := Release.Call(ctx, try); err != nil {
-			return ErrNotUndone.Withf("release: %v", err)
-		}
-		return nil
+		_, err := Release.Call(ctx, try)
+		return err
 	})
 	return Reserve.Call(ctx, try)
 }
@@ -169,7 +164,7 @@ func TestRetriesEndUnlessAnotherTryIsSafe(t *testing.T) {
 	}{
 		"another error":       {holdfast.ErrNotFound, nil, holdfast.ErrNotFound, 1},
 		"unknown outcome":     {errors.Join(ErrNoSeat, holdfast.ErrOutcomeUnknown), nil, holdfast.ErrOutcomeUnknown, 1},
-		"failed compensation": {ErrNoSeat, holdfast.ErrConflict, ErrNotUndone, 1},
+		"failed compensation": {ErrNoSeat, holdfast.ErrConflict, ErrNoSeat, 1},
 		"last try":            {ErrNoSeat, nil, ErrNoSeat, triesMax},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -207,7 +207,7 @@ func concerned(e *Entry, w *world) (targets []string) {
 		case e.Kind == Turn && slices.Contains(in.to, e.Target) && (in.node == e.Node || !in.isEvent()),
 			e.Kind == Answer && in.caller == e.Node.Line,
 			e.Kind == Redeliver && in.node == e.Node,
-			(e.Kind == Deploy || e.Kind == Mended) && !in.deferred && in.ready <= e.At:
+			e.Kind == Deploy && !in.deferred && in.ready <= e.At:
 			targets = append(targets, in.to...)
 		}
 	}
@@ -231,7 +231,7 @@ func (j *judge) after(position int, w *world) []*world {
 	case Deploy, Unfit:
 		w = j.deploy(w, e)
 	case Mended:
-		w = w.mended()
+		w = w.mended(e.At)
 	case Start:
 		w = w.started(e, w.unfit || j.root.Contains("hold"))
 	case Redeliver:
@@ -315,12 +315,7 @@ func (j *judge) deploy(w *world, e *Entry) *world {
 	}
 	next.deaf = e.Node.Has("deaf") && !j.root.Has("affinity")
 
-	for i := range next.pending {
-		if in := &next.pending[i]; in.across != "" && in.rank == 0 && e.Node.Word("rename") == "input" {
-			in.unreadable = true
-		}
-	}
-
+	next.renamed = e.Node.Word("rename") == "input"
 	if !Migrates(e.Node) {
 		return next
 	}
@@ -334,11 +329,13 @@ func (j *judge) deploy(w *world, e *Entry) *world {
 }
 
 // mended returns the world in which no input is refused or parked for its type, so each pending one has to run.
-func (w *world) mended() *world {
+func (w *world) mended(now time.Duration) *world {
 	next := w.clone()
-	next.unfit = false
+	next.unfit, next.renamed = false, false
 	for i := range next.pending {
-		next.pending[i].unreadable = false
+		if in := &next.pending[i]; in.across != "" {
+			in.queued = max(in.queued, now+RemotePause)
+		}
 	}
 	return next
 }

@@ -209,10 +209,6 @@ func (j *judge) applyTurns(w *world, index, position int, onlySure bool) []*worl
 func (j *judge) unseenSteps(w *world, target string, now time.Duration) (worlds []*world) {
 	for index := range w.pending {
 		in := &w.pending[index]
-		if in.unreadable && in.to[0] == target && in.ready <= now {
-			worlds = append(worlds, j.refuse(w, index, "invalid_argument", now)...)
-		}
-
 		switch {
 		case !slices.Contains(in.to, target):
 		case in.unsure && (in.isEvent() || isLook(in.node) && in.node.Op != "delete"): // it would change nothing

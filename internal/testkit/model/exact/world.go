@@ -13,6 +13,9 @@ import (
 // Slack is the time within which an idle server has queued an input that is due.
 const Slack = 500 * time.Millisecond
 
+// RemotePause exceeds the longest pause between two attempts at a request to another application.
+const RemotePause = 20 * time.Second
+
 // outside is the sender of the requests of clients.
 const outside = "client"
 
@@ -31,10 +34,6 @@ type input struct {
 	sender string   // "": it has no order among the inputs of its sender
 	caller int      // the line of the request that waits for the answer; 0: none
 	across string   // its sender, if that is in the other application
-
-	// unreadable marks an input from the other application whose type has changed on its way. It becomes a dead letter,
-	// unless its target has accepted it before or another request holds it up. Then it waits for code that reads it.
-	unreadable bool
 
 	ready    time.Duration // it must not run before
 	queued   time.Duration // it is in the queue by then
@@ -67,6 +66,7 @@ type world struct {
 	migrated bool // a deployment has raised the version
 	deaf     bool // the kind tag has no handler for events
 	unfit    bool // the code may be unable to read the data
+	renamed  bool // an application may refuse the inputs of the other, which then wait at their senders
 }
 
 func (w *world) clone() *world {
@@ -101,7 +101,11 @@ func (w *world) mayRun(index int, at string, now time.Duration) bool {
 		return false
 	}
 	for i := range w.pending {
-		if other := &w.pending[i]; i != index && slices.Contains(other.to, at) && precedes(other, in, i < index) {
+		other := &w.pending[i]
+		if w.renamed && other.across != "" && (other.sender == "" || other.sender != in.sender) {
+			continue
+		}
+		if i != index && slices.Contains(other.to, at) && precedes(other, in, i < index) {
 			return false
 		}
 	}
