@@ -198,7 +198,7 @@ func TestRestartDeliversTheSignalsOfAllPartsOfTheDeadLetters(t *testing.T) {
 
 // A pass that fails in its first turn leaves carried signals that no turn has got.
 func TestRestartLeavesACarriedSignalToItsDeadLetter(t *testing.T) {
-	for options, wantLetters := range map[string]bool{"?from=failed": false, "": true} {
+	for options, wantLetters := range map[string]bool{"?from=failed": false, "?force=true": true} {
 		inBubble(t, func(t *testing.T, r *rig) {
 			var mended atomic.Bool
 			r.start(mailApp(func(ctx flow) error {

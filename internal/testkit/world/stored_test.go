@@ -2,9 +2,9 @@
 
 package world
 
-// Goal: in format 7, a program without Remote stores the same bytes as under release 0.8.0. Method: one world without faults runs
+// Goal: in format 7, a program without Remote stores the same bytes as under release 0.9.0. Method: one world without faults runs
 // a program that uses the API of that release. Each record of its log and each row of its state must equal a line of
-// testdata/stored-0.8.0.txt. This file has written those lines in a checkout of 0.8.0, with
+// testdata/stored-0.9.0.txt. This file has written those lines in a checkout of 0.9.0, with
 //
 //	go test -tags integration ./internal/testkit/world -run StoresTheBytes -write-stored FILE
 //
@@ -154,7 +154,7 @@ func storedBySmallShop(t *testing.T) (lines []string) {
 	return lines
 }
 
-func TestProgramWithoutRemoteStoresTheBytesOfRelease080(t *testing.T) {
+func TestProgramWithoutRemoteStoresTheBytesOfRelease090(t *testing.T) {
 	got := strings.Join(storedBySmallShop(t), "\n") + "\n"
 	if *writeStored != "" {
 		if err := os.WriteFile(*writeStored, []byte(got), 0o644); err != nil {
@@ -163,7 +163,7 @@ func TestProgramWithoutRemoteStoresTheBytesOfRelease080(t *testing.T) {
 		return
 	}
 
-	want, err := os.ReadFile("testdata/stored-0.8.0.txt")
+	want, err := os.ReadFile("testdata/stored-0.9.0.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
