@@ -21,7 +21,7 @@ func TestCancelledOrderIsNeitherPaidNorShipped(t *testing.T) {
 			_, err := bank.Do(ctx, p.Token)
 			return "receipt", err
 		}),
-		Ship.Handle(func(ctx *holdfast.WorkflowContext, _ Order) (string, error) {
+		Ship.Handle(func(ctx *holdfast.WorkflowContext, _ Payment) (string, error) {
 			parcels[ctx.ID()] = true
 			return "parcel", ctx.WithoutCancel().Sleep(5 * time.Millisecond) // the parcel has left
 		}))
@@ -41,7 +41,7 @@ func TestCancelledOrderIsNeitherPaidNorShipped(t *testing.T) {
 func refuseAll[Out any](t *testing.T, function func(*holdfast.WorkflowContext, Order) (Out, error)) {
 	workflow := holdfast.NewWorkflow[Order, Out]("tested")
 	app := holdfast.NewApp("shop", workflow.Handle(function),
-		Ship.Handle(func(*holdfast.WorkflowContext, Order) (string, error) { return "", ErrDeclined }),
+		Ship.Handle(func(*holdfast.WorkflowContext, Payment) (string, error) { return "", ErrDeclined }),
 		Withdraw.Handle(func(*holdfast.UpdateContext[int64], int64) (int64, error) { return 0, ErrDeclined }),
 		Deposit.Handle(func(ctx *holdfast.UpdateContext[int64], cents int64) (int64, error) {
 			t.Errorf("%s got %d cents that nobody has paid", ctx.Key(), cents)
@@ -57,7 +57,9 @@ func refuseAll[Out any](t *testing.T, function func(*holdfast.WorkflowContext, O
 }
 
 func TestRefusalMakesNoMoney(t *testing.T) {
-	refuseAll(t, both)
+	refuseAll(t, func(ctx *holdfast.WorkflowContext, o Order) ([]string, error) {
+		return both(ctx, Payment{Token: "books", Order: o}, Payment{Token: "toys", Order: o})
+	})
 	refuseAll(t, pay)
 }
 

@@ -114,3 +114,27 @@ func TestSecondAttemptDoesNotChargeAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusedRefundIsRepeatedWithForce(t *testing.T) {
+	refuses := true
+	refund := func(ctx *holdfast.UpdateContext[int], cents int) (holdfast.Void, error) {
+		if refuses {
+			return holdfast.None, ErrDeclined
+		}
+		return add(-1)(ctx, cents)
+	}
+	others := holdfasttest.Remotes(holdfast.NewApp("payments", Charge.Handle(add(+1)), Refund.Handle(refund)),
+		holdfast.NewApp("shipping", Shipment.Handle(func(*holdfast.WorkflowContext, string) (string, error) { return "", errNoStock })))
+
+	holdfasttest.Once(t, App(), func(_ *holdfasttest.World, c *holdfast.ClientContext) {
+		if _, err := Order.Call(c, "7", annsPurchase); !errors.Is(err, errNoStock) || paid(t, c) != 500 {
+			t.Fatalf("got %v and %d cents, want a failed order that is paid", err, paid(t, c))
+		}
+
+		refuses = false
+		check.NoError(t, Order.RestartWith(c, "7", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}))
+		if _, err := Order.Result(c, "7"); !errors.Is(err, errNoStock) || paid(t, c) != 0 {
+			t.Errorf("got %v and %d cents, want only the refund", err, paid(t, c))
+		}
+	}, others)
+}

@@ -16,7 +16,7 @@ import (
 func newShop(failures int) (app *holdfast.App, bank check.Provider[Payment], parcels check.Provider[string]) {
 	bank = check.Provider[Payment]{}
 	parcels = check.Provider[string]{}
-	ship := func(ctx *holdfast.WorkflowContext, _ string) (string, error) {
+	ship := func(ctx *holdfast.WorkflowContext, _ Parcel) (string, error) {
 		if failures > 0 {
 			failures--
 			return "", ErrNoStock

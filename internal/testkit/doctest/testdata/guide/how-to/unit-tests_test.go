@@ -20,7 +20,7 @@ func TestMockRefundsOnlyWhatItHasCharged(t *testing.T) {
 func TestEachParcelHasItsOwnPayment(t *testing.T) {
 	bank := check.Provider[Payment]{}
 	parcels := check.Provider[string]{}
-	ship := Ship.Handle(func(ctx *holdfast.WorkflowContext, _ string) (string, error) {
+	ship := Ship.Handle(func(ctx *holdfast.WorkflowContext, _ Parcel) (string, error) {
 		parcels[ctx.ID()] = true
 		return "parcel", ctx.WithoutCancel().Sleep(5 * time.Millisecond) // the parcel has left
 	})
