@@ -25,6 +25,9 @@ func TestPagesShowTheCodeThatIsTested(t *testing.T) {
 	for _, c := range []struct{ page, heading, file string }{
 		{"how-to/repeat.md", "Retry a whole workflow", "repeat_test.go"},
 		{"how-to/repeat.md", "Keep the history of passes", "repeat_test.go"},
+		{"how-to/repeat.md", "Bill a subscription", "subscription_test.go"},
+		{"how-to/sagas.md", "Undo steps with a saga", "saga_test.go"},
+		{"how-to/sagas.md", "Let a child clean up", "saga_test.go"},
 		{"how-to/schedules.md", "End a schedule", "schedule_test.go"},
 		{"how-to/workers.md", "Keep related activities on one worker", "worker_test.go"},
 		{"how-to/workers.md", "Reserve a worker for a run", "../embedding/reserved_test.go"},
@@ -33,7 +36,7 @@ func TestPagesShowTheCodeThatIsTested(t *testing.T) {
 		{"reference/errors.md", "A workflow with its own key", "../embedding/later_repeat_test.go"},
 		{"concepts/coming-from-actors.md", "A rate limiter", "actor_test.go"},
 	} {
-		_, section, _ := strings.Cut(read("../../../docs/guide/"+c.page), "## "+c.heading+"\n")
+		_, section, _ := strings.Cut(read("../../../docs/guide/"+c.page), "# "+c.heading+"\n")
 		if block := firstBlock.FindStringSubmatch(section); block == nil || !strings.Contains(read(c.file), block[1]) {
 			t.Errorf("%s: the code under %q is not in %s", c.page, c.heading, c.file)
 		}
