@@ -135,7 +135,7 @@ func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, s
 		}
 		if shared.Operation == msg.OperationRestart {
 			request.Holder.Run = now.Workflow.Run
-			return translate.Restart(ctx, r.config.Door, request).Err
+			return translate.SendRestart(ctx, r.config.Door, request).Err
 		}
 	}
 	return r.config.Door.Do(ctx, request).Err

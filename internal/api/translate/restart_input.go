@@ -52,6 +52,9 @@ func DryRestartOf(ctx context.Context, d Door, p *Parsed, now func() time.Time) 
 		return answer.Bulk{}, err
 	}
 	counted, err := DryRestart(ctx, d, request.Target, request, nil)
+	if refusal := refuseChild(ctx, d, request); refusal != nil {
+		err = refusal
+	}
 	if err == nil || len(counted.Children) == 0 {
 		return counted, err
 	}

@@ -19,9 +19,17 @@ const (
 	exactPlansMax = 3 // of those. A run that outdates them all is busy, and may go on while its children are read
 )
 
-// Restart is Door.Do for a restart. The run's partition asks for a plan if it needs one, after it has
-// recognised a repeated request and made its own checks.
+// Restart is Door.Do for a restart.
 func Restart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
+	if err := refuseChild(ctx, d, restart); err != nil {
+		return msg.Reply{Err: err}
+	}
+	return SendRestart(ctx, d, restart)
+}
+
+// SendRestart is Restart for a caller that has asked Parents. The run's partition asks for a plan if it needs one, after
+// it has recognised a repeated request and made its own checks.
+func SendRestart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
 	// A node of release 0.9.0 keeps the rules with which it has opened a log group, although the data has been raised since.
 	// Under the old ones it would ignore the operator's choice about completed children, so a read checks them first.
 	if restart.Restart.HasAnswer() {
