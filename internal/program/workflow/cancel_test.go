@@ -1,6 +1,7 @@
 package workflow_test
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -24,10 +25,7 @@ func TestCancellationKeepsTheRulesUnderWhichItBegan(t *testing.T) {
 				_ = x.Await(x.Receive("never"))
 				_ = x.WithoutCancel().Await(x.Receive("go"))
 				first, second := get(x, update), get(x, call(x, "y"))
-				if x.ForLibraries().Err() != nil {
-					return list(first, second, "true"), nil
-				}
-				return list(first, second, "false"), nil
+				return list(first, second, strconv.FormatBool(x.ForLibraries().Err() != nil)), nil
 			})
 			e := s.engine()
 			e.Before = s.runtime.Evict

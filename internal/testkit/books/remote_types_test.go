@@ -125,10 +125,11 @@ func reading[Out any](vendor *team, r reader) *holdfast.App {
 				got, err = shipment.Call(ctx, way, void{})
 				_ = ctx.Sleep(time.Hour)
 			}
+			outcome := fmt.Sprint(got)
 			if err != nil {
-				return "refunded: " + err.Error(), nil
+				outcome = "refunded: " + err.Error()
 			}
-			return fmt.Sprint(got), nil
+			return outcome, nil
 		}))
 }
 

@@ -2,6 +2,7 @@ package members
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -24,11 +25,11 @@ func TestSubstituteSharesAStructWithAnExpectedFieldThatIsAbsent(t *testing.T) {
 		`{"Cents":5,"Lines":[],"Payer":{"City":"a","Code":"b"}}`:            "Payer.Code[Payer.Zip]",
 		`{"Lines":[{"Article":"a","Count":1,"N":1},{"Article":"b","N":2}]}`: "Lines.N[Lines.Count]",
 	} {
-		got := ""
+		var found strings.Builder
 		for _, e := range formOf[invoice]().Substitutes([]byte(text)) {
-			got += fmt.Sprint(e.Path, e.Absent)
+			fmt.Fprint(&found, e.Path, e.Absent)
 		}
-		if got != want {
+		if got := found.String(); got != want {
 			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
 	}

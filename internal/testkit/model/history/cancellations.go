@@ -10,6 +10,14 @@ func (j *judge) cancellationsHideNothing() string {
 		if ended.Error != cancelled || ended.run.lives > 0 || j.mayComeFromScope(ended) || j.mayBeOfAnotherStep(ended) {
 			continue
 		}
+
+		// In a cancelled run, the timeout of a scope still ends a wait, and its error is the cancellation.
+		timeout := *ended
+		timeout.Error = timedOut
+		if j.mayComeFromScope(&timeout) {
+			continue
+		}
+
 		if ended.Node.Op == "child" {
 			if child := j.named(ended.Node.Word("run")); j.hasHiddenResult(child) {
 				return fmt.Sprintf("its child has completed: %v", ended)

@@ -32,7 +32,7 @@ func (t *trial) timesOf(e event, n *script.Node) (times int) {
 func judgeCancelledBooks(t *trial) error {
 	want, hasEnded := map[string]int{"completed": 1, "cancelled": 0}[t.status]
 	if !hasEnded {
-		return fmt.Errorf("the order is %s, with the error %v", t.status, t.err)
+		return fmt.Errorf("the order is %s, with the error %s", t.status, fmt.Sprint(t.err))
 	}
 	for _, n := range paymentsOf(t.root) {
 		charges, refunds := t.timesOf(charged, n), t.timesOf(refunded, n)
