@@ -275,7 +275,7 @@ func TestRestartAndItsDeadLettersStayTogetherUnderFaults(t *testing.T) {
 			is(t, approve.Submit(c, "1", "", holdfast.IdempotencyKey("go")), nil)
 			is(t, errorOf(mailbox.Result(c, "1")), errDeclined)
 
-			is(t, mailbox.RestartFrom(c, "1", 1), nil)
+			is(t, mailbox.RestartWith(c, "1", holdfast.RestartOptions{From: 1, Force: true}), nil)
 			var got []string
 			for len(got) < len(want) {
 				w.Sleep(c, time.Minute)
