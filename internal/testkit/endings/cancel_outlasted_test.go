@@ -18,7 +18,8 @@ import (
 var (
 	backlog  = holdfast.NewWorkflow[void, void]("backlog")
 	enqueued = holdfast.NewSignal[string](backlog, "enqueued", holdfast.StartsRun())
-	objected = holdfast.NewRequest[string, void](order, "objected")
+	dispute  = holdfast.NewWorkflow[void, void]("dispute") // a request would rule out locks for order
+	objected = holdfast.NewRequest[string, void](dispute, "objected")
 )
 
 // cancelWithChanges cancels the order while its update waits for the wallet, and crashes before the answer.
@@ -111,19 +112,23 @@ func TestWaitingSignalGivesTheCancellationAndStays(t *testing.T) {
 
 func TestRequestThatACancelledRunHasSeenGetsAnError(t *testing.T) {
 	inSite(t, func(s *site) {
-		s.cancelWithChanges(func(ctx flow, _ void) (void, error) {
+		s.serveWallet(time.Minute, dispute.Handle(func(ctx flow, _ void) (void, error) {
 			_ = payByUpdate(ctx)
 			next := objected.Receive(ctx)
 			if !next.Ready(ctx) {
 				return void{}, nil
 			}
 			return void{}, errorOf(next.Await(ctx))
-		}, 0)
+		}))
+		s.submit(dispute, "1", time.Second)
+		s.must(dispute.Cancel(s.c, "1"))
+		time.Sleep(time.Second)
+		s.crash()
 
 		if _, err := objected.Call(s.c, "1", "no"); !errors.Is(err, holdfast.ErrUnanswered) {
 			s.Errorf("got %v, want it unanswered", err)
 		}
-		s.wantStatus(order, "1", "cancelled")
+		s.wantStatus(dispute, "1", "cancelled")
 	})
 }
 

@@ -296,7 +296,6 @@ func TestStrandThatHasNotBegunStartsNoStep(t *testing.T) {
 }
 
 func TestFailedRunUnderLocksUndoesItsChildFirstAndDropsAPostponedOne(t *testing.T) {
-	locker := holdfast.NewWorkflow[void, void]("locker") // order has a request, so it cannot have locks
 	box := holdfast.NewEntity[int]("box")
 	add := holdfast.NewUpdate[void, void](box, "add")
 	keys := func(void) []holdfast.Ref { return []holdfast.Ref{box.Ref("a")} }
@@ -307,15 +306,15 @@ func TestFailedRunUnderLocksUndoesItsChildFirstAndDropsAPostponedOne(t *testing.
 		}), child.Handle(func(ctx flow, _ void) (void, error) {
 			ctx.OnFailure(noting("undo child", time.Second))
 			return void{}, ctx.Sleep(time.Hour)
-		}).Locks(keys), locker.Handle(func(ctx flow, _ void) (void, error) {
+		}).Locks(keys), order.Handle(func(ctx flow, _ void) (void, error) {
 			ctx.OnFailure(noting("undo", 0))
 			child.Start(ctx, "first", void{})
 			child.Start(ctx, "second", void{})
 			add.Start(ctx, "a", void{})
 			return void{}, errorOf(refuse.Call(ctx, time.Second))
 		}).Locks(keys))
-		s.submit(locker, "1", 5*time.Second)
-		s.wantStatus(locker, "1", "failed")
+		s.submit(order, "1", 5*time.Second)
+		s.wantStatus(order, "1", "failed")
 		s.wantEffects("add, undo child, undo") // either child may get the key, and the parent's call waits for neither
 	})
 }
