@@ -34,6 +34,7 @@ type Parents struct {
 	wanted map[msg.Starter]bool // by the next search
 	found  map[msg.Starter]msg.Ref
 	lost   map[msg.Ref]map[msg.Ref]bool // see rewind.Ledger.LostChildren; of all kept runs of an id
+	heirs  map[msg.Ref]msg.Starter      // the targets of hasReplacedHeir, with the starters of their senders
 }
 
 // NewParents returns the Parents for a restart, whose target does not matter.
@@ -41,6 +42,7 @@ func NewParents(d Door, restart *msg.Request) *Parents {
 	return &Parents{
 		door: d, restart: restart, reader: descendants{door: d, denied: map[msg.Ref]bool{}},
 		wanted: map[msg.Starter]bool{}, found: map[msg.Starter]msg.Ref{}, lost: map[msg.Ref]map[msg.Ref]bool{},
+		heirs: map[msg.Ref]msg.Starter{},
 	}
 }
 
@@ -89,6 +91,10 @@ func (p *Parents) Refusal(ctx context.Context, child msg.Ref, starter msg.Starte
 			return "", err
 		}
 		lost, err := p.lostBy(ctx, parent)
+		if next := p.heirs[child]; err == nil && next != 0 {
+			child, starter = parent, next
+			continue
+		}
 		replaced, isLost := lost[child]
 		switch {
 		case err != nil || !isLost:
@@ -143,7 +149,20 @@ func (p *Parents) lostBy(ctx context.Context, parent msg.Ref) (map[msg.Ref]bool,
 	}
 	maps.Copy(lost, ledgerOf(present).LostChildren(present.Workflow.Status.Ended()))
 	p.lost[parent] = lost
+	if hasReplacedHeir(parent, present) {
+		p.heirs[present.Workflow.Next] = present.Workflow.Starter
+	}
 	return lost, nil
+}
+
+// hasReplacedHeir reports whether a child has handed its parent on with a tail call, to a target that is replaced if
+// the child is. Such a child has completed, so only its parent knows of the target's failure.
+func hasReplacedHeir(child msg.Ref, h family.History) bool {
+	w := h.Workflow
+	if w.Status != msg.WorkflowCompleted || !w.HandedOver() || w.Starter <= msg.StarterOutside || !generatedID.MatchString(child.Key) {
+		return false
+	}
+	return strings.Contains(w.Next.Key, child.Key) || ledgerOf(h).FreshIDs(0).Name(w.Next)
 }
 
 // find returns the id of a starter, which is zero if it has no run.

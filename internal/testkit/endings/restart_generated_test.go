@@ -146,6 +146,48 @@ func TestChildNamedAfterAGeneratedParentIsReplacedWithIt(t *testing.T) {
 	})
 }
 
+func TestTargetOfATailCallIsReplacedWithItsGeneratedSender(t *testing.T) {
+	middle := holdfast.NewWorkflow[void, void]("middle")
+	for name, tail := range map[string]function{
+		"generated":   func(ctx flow, _ void) (void, error) { return child.Tail(ctx, "", void{}) },
+		"named after": func(ctx flow, _ void) (void, error) { return child.Tail(ctx, ctx.ID()+"-parcel", void{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.failOrder(func(ctx flow, _ void) (void, error) {
+					_, _ = note.Call(ctx, "charge")
+					ctx.OnFailure(noting("refund", 0))
+					return middle.Call(ctx, "", void{})
+				}, middle.Handle(tail))
+
+				s.wantBulk("", `"failed":2`, throughOrder)
+				s.wantEffects("charge, refund")
+
+				s.wantBulk("&force=true", `"failed":1`, throughOrder)
+				s.wantEffects("charge, refund, charge, ship")
+			})
+		})
+	}
+}
+
+func TestTargetOfATailCallWithoutASuccessorIsRestartedByItself(t *testing.T) {
+	middle := holdfast.NewWorkflow[void, void]("middle")
+	for name, c := range map[string]struct{ sender, target string }{
+		"a fixed sender": {sender: strings.Repeat("0123abcd", 4)},
+		"a fixed target": {target: strings.Repeat("0123abcd", 4)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				id := s.failOrder(func(ctx flow, _ void) (void, error) { return middle.Call(ctx, c.sender, void{}) },
+					middle.Handle(func(ctx flow, _ void) (void, error) { return child.Tail(ctx, c.target, void{}) }))
+
+				s.must(child.RestartWith(s.c, id, fromFailed))
+				s.wantEffects("ship")
+			})
+		})
+	}
+}
+
 func TestOtherChildrenAreRestartedByThemselves(t *testing.T) {
 	for name, body := range map[string]function{
 		"a fixed ID that looks generated": func(ctx flow, _ void) (void, error) {
