@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -11,11 +12,16 @@ import (
 // The engine marks the outcome of a child that had ended, and that the run's id has started. It cannot tell whether the run
 // itself has done so, without reading the journal or comparing two clocks. So the run remembers its starts.
 
+// sentLately is the time for which a start that was sent to another application cannot be the cause of a mark. Such a
+// start has no deputy, and that application marks only a run that has ended days ago.
+const sentLately = time.Hour
+
 // laterChildren has the starts of a run that follows another run or pass. Its methods accept nil, which has none.
 type laterChildren struct {
 	first   map[msg.Ref]msg.StepNumber // the first start of each child
 	targets map[msg.StepNumber]msg.Ref // of all starts
 	old     map[msg.Ref]bool           // the first start has met an ended child
+	sentAt  map[msg.Ref]msg.Time       // the first start was sent to another application, so no outcome of its own is marked
 	futures map[*Future]msg.Ref        // those with the outcome of such a child
 }
 
@@ -28,21 +34,29 @@ func childrenOf(w *msg.Workflow) *laterChildren {
 }
 
 // noteMessage notes the message of a step, if it starts a workflow.
-func (c *laterChildren) noteMessage(step msg.StepNumber, o *msg.Outgoing) {
+func (c *laterChildren) noteMessage(step msg.StepNumber, o *msg.Outgoing, now msg.Time) {
 	if c == nil || o.Handler != msg.HandlerRun {
 		return
 	}
 	if c.first == nil {
-		*c = laterChildren{map[msg.Ref]msg.StepNumber{}, map[msg.StepNumber]msg.Ref{}, map[msg.Ref]bool{}, map[*Future]msg.Ref{}}
+		*c = laterChildren{
+			first: map[msg.Ref]msg.StepNumber{}, targets: map[msg.StepNumber]msg.Ref{}, old: map[msg.Ref]bool{},
+			sentAt: map[msg.Ref]msg.Time{}, futures: map[*Future]msg.Ref{},
+		}
 	}
 
 	// A remote child goes to its deputy, and a sent start to the workflow itself.
 	child := msg.Ref{Kind: msg.WorkflowOfDeputy(o.Target.Kind), Key: o.Target.Key}
 
 	// A start with another policy may begin a new run, which the later ones then join.
-	if c.first[child] == 0 || o.OnConflict != msg.ConflictAttach {
+	sentAt, isSent := c.sentAt[child]
+	if c.first[child] == 0 || o.OnConflict != msg.ConflictAttach || (isSent && now < sentAt.Add(sentLately)) {
 		c.first[child] = step
 		delete(c.old, child)
+		delete(c.sentAt, child)
+		if o.Crosses && o.Target.Kind == child.Kind {
+			c.sentAt[child] = now
+		}
 	}
 	c.targets[step] = child
 }
