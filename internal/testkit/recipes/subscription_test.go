@@ -15,7 +15,8 @@ import (
 
 type Subscription struct {
 	Customer string
-	Next     time.Time // the start of the first unpaid period
+	Began    time.Time
+	Paid     int // months
 }
 
 type Period struct{ Customer, Key string }
@@ -27,10 +28,11 @@ var (
 )
 
 func subscribe(ctx *holdfast.WorkflowContext, s *Subscription) (done bool, err error) {
-	if err := ctx.Until(s.Next); err != nil {
+	due := s.Began.UTC().AddDate(0, s.Paid, 0) // early in March for February 31
+	if err := ctx.Until(due); err != nil {
 		return false, err
 	}
-	period := Period{Customer: s.Customer, Key: ctx.ID() + "/" + s.Next.Format(time.DateOnly)}
+	period := Period{Customer: s.Customer, Key: ctx.ID() + "/" + due.Format(time.DateOnly)}
 
 	ctx = ctx.WithoutCancel() // a period that has begun is paid and delivered
 	if _, err := Collect.Call(ctx, period); err != nil {
@@ -39,7 +41,7 @@ func subscribe(ctx *holdfast.WorkflowContext, s *Subscription) (done bool, err e
 	if _, err := Deliver.Call(ctx, period); err != nil {
 		return false, err
 	}
-	s.Next = s.Next.AddDate(0, 1, 0)
+	s.Paid++
 	return false, nil
 }
 
@@ -48,7 +50,7 @@ var errDeclined = holdfast.NewError("declined", holdfast.Denied)
 // subscriber has the partners of a subscription that begins on the first day of virtual time.
 type subscriber struct{ bank, carrier *partner }
 
-var firstPeriod = Subscription{Customer: "ada", Next: time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)}
+var firstPeriod = Subscription{Customer: "ada", Began: time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)}
 
 func (b subscriber) app() *holdfast.App {
 	return holdfast.NewApp("subscriptions", Subscribe.Handle(subscribe),
@@ -111,7 +113,7 @@ func TestSubscriptionBillsEachMonthOnceThroughCrashes(t *testing.T) {
 		Deliver.Handle(func(context.Context, Period) (holdfast.Void, error) { return holdfast.None, nil }), counting)
 
 	withFaults(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
-		_, err := Subscribe.Submit(c, "ada", Subscription{Customer: "ada", Next: w.Now().AddDate(0, 0, -75)})
+		_, err := Subscribe.Submit(c, "ada", Subscription{Customer: "ada", Began: w.Now().AddDate(0, 0, -75)})
 		must(w, err)
 		w.Sleep(c, time.Hour)
 		must(w, Subscribe.Cancel(c, "ada"))
