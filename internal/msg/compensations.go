@@ -1,7 +1,5 @@
 package msg
 
-import "strings"
-
 // This file has the fact that a run has failed to undo its work. It needs RulesDefaults.
 
 // Compensations tells what has become of the compensations of the run that has ended with an error. The numbers are stored.
@@ -21,10 +19,6 @@ func HasFailedCompensation(e *Error) bool {
 		return quotesCompensation(e)
 	}
 	return e.Compensations != CompensationsIntact
-}
-
-func quotesCompensation(e *Error) bool {
-	return strings.Contains(e.Message, LaterCompensation.Opening())
 }
 
 // WithCompensations returns a copy of the error of a run. Most errors need no record, and so keep their size.

@@ -67,6 +67,11 @@ const (
 	LaterCleanup      LaterWork = "cleanup"
 )
 
+// quotesCompensation reports whether the message of a run's error includes that of a compensation.
+func quotesCompensation(e *Error) bool {
+	return strings.Contains(e.Message, LaterCompensation.Opening())
+}
+
 // Opening returns the words between the error of a run and that of the later work.
 func (w LaterWork) Opening() string { return "; " + string(w) + ": " }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file refuses the restart of a child that is repaired through its parent. Nobody would get the child's result,
+// This file refuses the restart of a child that is repaired through its parent. No run would get the child's result,
 // and its work would be done again by the successor that the parent's restart starts (docs/adr/0239).
 
 // generatedID matches the ids that may contain msg.NamingDigits of a generated one. Other runs cost no read.
