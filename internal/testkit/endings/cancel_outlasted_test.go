@@ -73,7 +73,7 @@ func TestWaitingSignalGivesTheCancellationAndStays(t *testing.T) {
 	type text = *holdfast.Future[string]
 	for name, look := range map[string]func(ctx flow, next, done text) error{
 		"ready": func(ctx flow, next, _ text) error {
-			if !next.Ready(ctx) || !next.Ready(ctx) {
+			if first, again := next.Ready(ctx), next.Ready(ctx); !first || !again {
 				return nil
 			}
 			return errorOf(next.Await(ctx))
