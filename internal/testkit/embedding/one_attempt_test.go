@@ -74,12 +74,14 @@ func TestNextNodeRepeatsNoActivityWithOneAttempt(t *testing.T) {
 	s := stalling{stalls: 1}
 	app := func() *holdfast.App { return appOf(callsWork, work.Handle(s.run, oneAttempt)) }
 	inCluster := inNewCluster(t)
-	first := newRig(t).start(app(), inCluster, impatiently)
+	first := newRig(t).prepare(app(), inCluster, impatiently)
+	stop := livetest.Serve(t, first.Server)
 	must(job.Submit(first.c, "a", ""))
 	s.awaitBegun(t, 1)
 	second := newRig(t).start(app(), inCluster)
 
-	first.stop()
+	// The stop waits for such an attempt until its timeout, and may then report it as unfinished.
+	t.Log("the stop:", stop())
 
 	is(t, errorOf(job.Result(second.c, "a")), holdfast.ErrOutcomeUnknown)
 	equal(t, s.begun.Load(), 1)
