@@ -68,18 +68,20 @@ func TestOverviewShowsMissedEntries(t *testing.T) {
 	receiver.Start()
 	t.Cleanup(receiver.Close)
 	config := memoryConfig(t)
-	config.App, config.AllowedURLs = holdfast.NewApp("shop", customerFeed.Options(holdfast.FeedOptions{Keep: 1})), []string{receiver.URL}
+	config.App, config.AllowedURLs = holdfast.NewApp("shop", customerFeed.Options(holdfast.FeedOptions{For: 50 * time.Millisecond})), []string{receiver.URL}
 	s := startServer(t, config).waitReady()
 	defer endAll(t, s)
 	s.addTenants(0, 2, receiver.URL)
-	s.answerWith("overview", `"endpoints_off":{"customer":2}`)
+	s.answerWith("overview", `"endpoints_off":{"customer":2},"entries_missed":{"customer":2}`)
+	s.says("POST", "/v1/feeds/customer/0/endpoints/default/resume", "", 200, `"missed":1`)
 	for range 3 {
 		s.says("POST", "/v1/feeds/customer/1", "7", 200, "id")
 	}
-	s.answerWith("overview", `"endpoints_off":{"customer":2},"entries_missed":{"customer":3}`)
-	s.says("GET", "/ui/stuck", "", 200, "has trimmed 3 entries before their delivery")
+	s.answerWith("overview", `"endpoints_off":{"customer":1},"entries_missed":{"customer":4}`)
+	s.says("GET", "/metrics", "", 200, `holdfast_feed_missed_entries_total{feed="customer"} 5`)
+	s.says("GET", "/ui/stuck", "", 200, "has trimmed 4 entries before their delivery")
 	s.says("GET", "/v1/feeds/customer?state=missed", "", 200, `{"keys":[{"key":"1",`)
-	s.says("POST", "/v1/feeds/customer/1/endpoints/default/resume", "", 200, `"missed":3`)
+	s.says("POST", "/v1/feeds/customer/1/endpoints/default/resume", "", 200, `"missed":4`)
 	if _, overview := s.ask("GET", "/v1/overview", ""); strings.Contains(overview, "entries_missed") {
 		t.Errorf("got %s, want no missed entries after the resume", overview)
 	}

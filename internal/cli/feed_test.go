@@ -151,7 +151,7 @@ func TestOperatorSteersAnEndpoint(t *testing.T) {
 	for range 4 {
 		c.expect(`feed append inbox ada "late"`, "id")
 	}
-	c.expect(list, `paused +2-\w+ +4 +0 `) // only an endpoint that is off loses entries to Keep
+	c.expect(list, `paused +2-\w+ +4 +0 `)
 	c.expect("feed endpoint replay inbox ada --after now", `paused +6-\w+ +0 `)
 	c.expect("feed endpoint resume inbox ada", "active")
 	c.expect(`feed append inbox ada "bad"`, "7-")
@@ -159,8 +159,7 @@ func TestOperatorSteersAnEndpoint(t *testing.T) {
 	for range 3 {
 		c.expect(`feed append inbox ada "late"`, "id")
 	}
-	c.expect(list, `off +7-\w+ +3 +1 `)
-	c.awaitMetrics(`missed_entries_total\S+ 1\n`)
+	c.expect(list, `off +6-\w+ +4 +0 `) // more than Keep
 	c.expect("feed endpoint remove inbox ada", "^$")
 	c.expect("feed endpoint remove inbox ada", "no endpoint")
 }

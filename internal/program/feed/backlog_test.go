@@ -19,6 +19,7 @@ func TestKeepSparesTheBacklogOfAnEndpoint(t *testing.T) {
 	for name, disturb := range map[string]func(*stepper){
 		"healthy": func(*stepper) {},
 		"failing": func(s *stepper) { s.status = 503; s.pass(0); s.posts = nil },
+		"off":     func(s *stepper) { s.status = 410; s.expect("off", "a1"); s.posts = nil },
 		"paused":  func(s *stepper) { s.do(HandlerEndpointPause, "{}") },
 	} {
 		s := following(t, Feed{Keep: 3}, 200)
@@ -55,9 +56,11 @@ func TestBacklogEndsAtTheBoundsOfAKey(t *testing.T) {
 }
 
 func TestMissedEntriesShowUntilAnOperatorResumes(t *testing.T) {
-	s := following(t, Feed{Keep: 3}, 410)
+	s := following(t, Feed{For: time.Hour}, 410)
 	s.expect("off", "a1")
-	s.add(4, 8)
+	s.add(4, 5)
+	s.pass(2 * time.Hour)
+	s.add(6, 8)
 	marks := msg.EndpointMarksOf(s.state.Root.ContentType)
 	off, missed := marks.Off, marks.Missed
 	s.want("off and missed", []any{off, missed}, "[true 5]")

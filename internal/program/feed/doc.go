@@ -6,7 +6,7 @@
 //  1. A position is good if it names a kept entry, or the last trimmed one. After a good position a page has the
 //     next entries in order. After any other it has Reset, and begins with the oldest kept entry.
 //  2. An id has a random tag, so it never names another entry after a deletion or a restore.
-//  3. A read stores nothing, and no reader keeps an entry from being trimmed. An endpoint that is not off keeps
+//  3. A read stores nothing, and no reader keeps an entry from being trimmed. An endpoint in any state keeps
 //     the entries that it needs beyond Feed.Keep, but not beyond Feed.For, KeepMax or the bytes of a key.
 //  4. An endpoint gets each entry after its position, in order and at least once, or counts it as missed, or an operator
 //     skips it. It has one attempt at a time. Each try of an entry has the same webhook-id.

@@ -132,14 +132,12 @@ func (t *turn) finish() error {
 	return err
 }
 
-// entriesToKeep returns Feed.Keep, or more while an endpoint needs them. A failing or paused one counts too: a
-// single failure during a burst must not cost it its backlog.
+// entriesToKeep returns Feed.Keep, or more while an endpoint needs them. A halted one counts too: a single wrong
+// response must not cost it its backlog.
 func (t *turn) entriesToKeep() uint64 {
 	keep := t.feed.Keep
 	for _, e := range t.endpoints {
-		if e.Halted != answer.EndpointOff {
-			keep = max(keep, min(t.root.Last.Number-e.Done, KeepMax))
-		}
+		keep = max(keep, min(t.root.Last.Number-e.Done, KeepMax))
 	}
 	return keep
 }
