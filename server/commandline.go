@@ -16,7 +16,6 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/base/emptyflag"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
@@ -108,6 +107,7 @@ func serveFlags(name string, options []Option) (*CommandLine, *flag.FlagSet, err
 			return nil
 		})
 	}
+	spelling.RefuseEmpty(set)
 	return line, set, c.addOwnFlags(set)
 }
 
@@ -156,12 +156,12 @@ type CommandLine struct {
 	LogLevel  slog.Level
 
 	clusterFile string
-	given       map[string]string // see emptyflag.Watch
 }
 
 // Register adds the flags to a set. Its durations and sizes then accept units, as in 7d and 2GiB.
+// The added flags refuse an empty value.
 func (l *CommandLine) Register(set *flag.FlagSet) {
-	defer func() { l.given = emptyflag.Watch(set) }()
+	defer spelling.RefuseEmpty(set, spelling.Names(set)...)
 	defer spelling.Flags(set)
 	c := &l.Config
 	set.StringVar(&c.DataDir, "data", DataDirDefault, "`directory` for the data; created if it does not exist")
@@ -228,10 +228,6 @@ func (l *CommandLine) Serve(ctx context.Context, app *holdfast.App, stderr io.Wr
 	config := l.Config
 	config.App, config.WithoutApp, config.Logger = app, app == nil, logger
 	config.signals = true
-	config.warnings = emptyflag.Warnings(l.given)
-	for _, warning := range config.warnings {
-		logger.Warn("an empty flag has switched a protection off", "problem", warning)
-	}
 	if config.Cluster, err = clusterAddress(config.Cluster, l.clusterFile); err != nil {
 		return err
 	}

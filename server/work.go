@@ -206,8 +206,9 @@ func (c workerCollector) Collect(to chan<- prometheus.Metric) {
 	c.rows.collectActivities(new(c.runner.Stats()), to)
 }
 
-// Register adds the flags of the command work to a set, without those of the login and the log.
+// Register adds the flags of the command work to a set, without those of the login and the log. They refuse an empty value.
 func (c *WorkConfig) Register(set *flag.FlagSet) {
+	defer spelling.RefuseEmpty(set, spelling.Names(set)...)
 	defer spelling.Flags(set)
 	set.StringVar(&c.Server, "server", ListenDefault, "`address` of the server, or comma-separated addresses of replicas or nodes (environment: HOLDFAST_SERVER)")
 	set.StringVar(&c.Pool, "pool", "", "`name` of the pool whose activities this process runs")
@@ -233,6 +234,7 @@ func runWork(ctx context.Context, app *holdfast.App, name string, arguments []st
 	c.Server = cmp.Or(os.Getenv("HOLDFAST_SERVER"), c.Server)
 	credentials.Register(set)
 	log.registerLog(set)
+	spelling.RefuseEmpty(set)
 	var own Config
 	own.applyOptions(options)
 	if err := own.addOwnFlags(set); err != nil {

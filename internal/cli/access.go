@@ -12,6 +12,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -39,7 +41,6 @@ func (c *commands) addLogin(root *cobra.Command) {
 		if c.login, err = flags.Login(c.process.Getenv); err != nil {
 			return err
 		}
-		c.warnOfEmptyFlags(cmd)
 		c.login.Reason = *reason
 		c.parsed, c.server, c.http = true, c.login.Addresses(c.server), c.login.Client()
 		cmd.SetContext(context.WithValue(cmd.Context(), commandsKey{}, c))
@@ -142,14 +143,13 @@ func (c *commands) addToken(file *string) *cobra.Command {
 		Example: "  holdfast token add ada --role operate --tokens tokens\n" +
 			"  holdfast token add shop --role call --kind cart --handler order/run --tokens tokens",
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			if l.prefix == "" && cmd.Flags().Changed("prefix") { // an unset variable of the shell
-				return usagef("--prefix is empty, which would allow all keys: name one, or leave the flag out")
+			if l.expires <= 0 && cmd.Flags().Changed("expires") {
+				return usagef("--expires is %v: want a time above zero, or leave the flag out for a token that never expires", l.expires)
 			}
 			entry, err := l.entry(arguments[0])
 			if err != nil {
 				return usagef("%v", err)
 			}
-			c.warnOfToken(cmd, &l)
 			switch token, err := access.AddToken(*file, entry); {
 			case err != nil:
 				return err
@@ -165,7 +165,7 @@ func (c *commands) addToken(file *string) *cobra.Command {
 	f.StringArrayVar(&l.kinds, "kind", nil, "limit the token to this `kind` of entities or workflows; limits may be repeated, and add up")
 	f.StringArrayVar(&l.handlers, "handler", nil, "limit it to `KIND/HANDLER`; a HANDLER alone narrows each --kind")
 	f.StringArrayVar(&l.cancels, "cancel", nil, "add the limit `WORKFLOW`/cancel, with which the role call cancels its runs")
-	f.StringVar(&l.prefix, "prefix", "", "narrow it to the keys and ids that begin with this `text`")
+	f.StringVar(&l.prefix, "prefix", "", "narrow it to the keys and ids that begin with this `text`, which ends with a separator or *")
 	f.StringArrayVar(&l.topics, "topic", nil, "limit it to a topic: `NAME`, NAME/publish or NAME/read")
 	f.StringArrayVar(&l.feeds, "feed", nil, "limit it to a feed: `NAME`, NAME/read or NAME/append; with NAME/endpoints the role call manages endpoints")
 	f.StringArrayVar(&l.events, "event", nil, "limit it to raising the event with this `name`")
@@ -177,7 +177,11 @@ func (c *commands) addToken(file *string) *cobra.Command {
 }
 
 func (l *tokenLine) entry(name string) (access.Entry, error) {
-	e := access.Entry{Name: name, Grant: access.Grant{Role: access.Role(l.role), Prefix: l.prefix}, Certificate: l.certificate}
+	prefix, err := parsePrefix(l.prefix)
+	if err != nil {
+		return access.Entry{}, err
+	}
+	e := access.Entry{Name: name, Grant: access.Grant{Role: access.Role(l.role), Prefix: prefix}, Certificate: l.certificate}
 	add := func(prefix string, names []string, suffix string) {
 		for _, name := range names {
 			e.Only = append(e.Only, prefix+name+suffix)
@@ -204,12 +208,23 @@ func (l *tokenLine) entry(name string) (access.Entry, error) {
 	if l.metrics {
 		e.Only = append(e.Only, access.Metrics)
 	}
-	if l.expires < 0 {
-		return e, fmt.Errorf("--expires is %v, want a time above zero", l.expires)
-	} else if l.expires > 0 {
+	if l.expires > 0 {
 		e.Expires = time.Now().Add(l.expires).UTC().Round(time.Millisecond)
 	}
 	return e, e.Validate()
+}
+
+// parsePrefix returns the prefix for the text of --prefix. A prefix that ends within a word also opens the keys of
+// tenants with longer names, so it needs a wildcard.
+func parsePrefix(text string) (string, error) {
+	if prefix, found := strings.CutSuffix(text, "*"); found && prefix != "" {
+		return prefix, nil
+	}
+	if last, _ := utf8.DecodeLastRuneInString(text); unicode.In(last, unicode.Letter, unicode.Mark, unicode.Number) {
+		return "", fmt.Errorf("--prefix %q also matches keys such as %q: end it with a separator, as in %q, or write '%s*' to match those too",
+			text, text+"2", text+"/", text)
+	}
+	return text, nil
 }
 
 func (c *commands) listTokens(file string) error {

@@ -40,7 +40,7 @@ func TestTokensOfTheCommandLineLogInAtARunningServer(t *testing.T) {
 	}
 	want(1, "already has", "token add ada --role call")
 	want(2, "want call, operate or worker", "token add bob")
-	want(2, "want KIND or KIND/HANDLER", "token add bob --role call --kind=")
+	want(2, "--kind is empty", "token add bob --role call --kind=")
 	want(2, "cannot have limits", "token add bob --role worker --kind cart")
 	want(0, `{"name":"ada","role":"operate","only":["cart/add",`, "token list --json")
 	want(1, "set HOLDFAST_TOKEN", "whoami")
@@ -50,9 +50,9 @@ func TestTokensOfTheCommandLineLogInAtARunningServer(t *testing.T) {
 		t.Errorf("got %s, want the reason", site.Audit())
 	}
 	want(2, "--prefix is empty", "token add bob --role call --prefix=")
-	want(2, "has no keys", "token add bob --role call --prefix a --topic news")
+	want(2, "has no keys", "token add bob --role call --prefix a/ --topic news")
 	want(2, "NAME/append", "token add bob --role call --feed inbox/ada")
-	want(2, "cannot have limits", "token add bob --role worker --prefix a")
+	want(2, "cannot have limits", "token add bob --role worker --prefix a/")
 	acme := want(0, "holdfast_", "token add acme --role call --kind order --cancel order --prefix acme/")
 	want(0, `call for order,order/cancel with the prefix "acme/"`, "whoami --token "+acme)
 	want(0, "removed", "token remove ada")

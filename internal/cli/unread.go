@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/unread"
 )
 
@@ -38,6 +39,9 @@ const localAnnotation = "local"
 
 // checkUnread refuses a command line of which a destructive command would ignore a part. It warns of other such parts.
 func (c *commands) checkUnread(cmd *cobra.Command) error {
+	if err := checkEmptyFlags(cmd, c.line); err != nil {
+		return err
+	}
 	for _, name := range repeatedFlags(cmd, c.line) {
 		shared := cmd.Root().PersistentFlags().Lookup(name) == cmd.Flag(name) // an alias may set --server
 		if !shared && !isHarmless(cmd) {
@@ -54,21 +58,50 @@ func (c *commands) checkUnread(cmd *cobra.Command) error {
 	return nil
 }
 
-// repeatedFlags returns the flags that keep one value, and have two in a command line.
-func repeatedFlags(cmd *cobra.Command, line []string) []string {
-	if cmd.DisableFlagParsing {
+// protectingCommands serve or grant access, so an absent flag may mean less protection.
+var protectingCommands = []string{"holdfast serve", "holdfast cloudstate run", "holdfast kubernetes run", "holdfast token add"}
+
+// checkEmptyFlags refuses an empty value in the command line of such a command.
+func checkEmptyFlags(cmd *cobra.Command, line []string) (err error) {
+	if !slices.Contains(protectingCommands, cmd.CommandPath()) {
 		return nil
 	}
+	eachFlag(cmd, line, func(f *pflag.Flag, value string) {
+		if value == "" && err == nil {
+			err = usagef("--%s is empty: %v", f.Name, spelling.ErrEmpty)
+		}
+	})
+	return err
+}
+
+// repeatedFlags returns the flags that keep one value, and have two in a command line.
+func repeatedFlags(cmd *cobra.Command, line []string) []string {
 	var repeats unread.Repeats
-	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	set.AddFlagSet(cmd.Flags())
-	_ = set.ParseAll(line, func(f *pflag.Flag, value string) error { // cobra has accepted the line
+	eachFlag(cmd, line, func(f *pflag.Flag, value string) {
 		if singleType.MatchString(f.Value.Type()) {
 			repeats.Note(f.Name, value)
 		}
-		return nil
 	})
 	return repeats.Names
+}
+
+// eachFlag visits each use of a flag in a command line that cobra has accepted.
+func eachFlag(cmd *cobra.Command, line []string, visit func(f *pflag.Flag, value string)) {
+	if cmd.DisableFlagParsing {
+		return
+	}
+
+	// The arguments may be the command line of another program, with flags of its own.
+	if strings.Contains(cmd.Use, "[-- ") {
+		line = line[:len(line)-cmd.Flags().NArg()]
+	}
+
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	set.AddFlagSet(cmd.Flags())
+	_ = set.ParseAll(line, func(f *pflag.Flag, value string) error {
+		visit(f, value)
+		return nil
+	})
 }
 
 func (c *commands) warn(format string, arguments ...any) {

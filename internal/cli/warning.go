@@ -8,13 +8,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"github.com/holdfast-io/holdfast/internal/base/emptyflag"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -57,28 +53,6 @@ func (c *commands) warnOfTerminatedCopy(cmd *cobra.Command, workflow string) {
 	}
 	c.warnf("this ends only the copy of a child: its run of %s in %s continues, although its parent gets an error; "+
 		"cancel that run there, and next time use cancel, which reaches it", printable(there), application)
-}
-
-// warnOfEmptyFlags warns of the protections that a command line switches off. The command serve logs them itself.
-func (c *commands) warnOfEmptyFlags(cmd *cobra.Command) {
-	if cmd.CommandPath() == "holdfast serve" || cmd.Flags().Lookup("insecure") == nil { // only servers have that flag
-		return
-	}
-	given := map[string]string{}
-	cmd.Flags().Visit(func(f *pflag.Flag) { given[f.Name] = f.Value.String() })
-	for _, warning := range emptyflag.Warnings(given) {
-		c.warnf("%s", warning)
-	}
-}
-
-// warnOfToken warns of a new token that allows more than its flags suggest.
-func (c *commands) warnOfToken(cmd *cobra.Command, l *tokenLine) {
-	if l.expires == 0 && cmd.Flags().Changed("expires") {
-		c.warnf("--expires is 0, so the token never expires: give a time such as 720h, or leave the flag out")
-	}
-	if last, _ := utf8.DecodeLastRuneInString(l.prefix); unicode.IsLetter(last) || unicode.IsDigit(last) {
-		c.warnf("--prefix %q also matches keys such as %q: end it with a separator, as in %q", l.prefix, l.prefix+"2", l.prefix+"/")
-	}
 }
 
 // dryRun returns the counts of an action.

@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -25,21 +24,6 @@ func wantWarning(t *testing.T, address, line, text string) {
 	got := runAt(t, address, "", strings.Fields(line)...)
 	if got.code != 0 || !strings.Contains(got.stderr, text) || text == "" && got.stderr != "" || strings.Contains(got.stdout, "warning") {
 		t.Errorf("%s: got %+v, want success and the warning %q", line, got, text)
-	}
-}
-
-func TestTokenThatAllowsMoreThanItsFlagsSuggestIsAddedWithAWarning(t *testing.T) {
-	t.Parallel()
-	file := filepath.Join(t.TempDir(), "tokens")
-	for n, c := range [][2]string{
-		{"--expires 0s", "warning: --expires is 0, so the token never expires"},
-		{"--expires 0s --json", `{"warning":"--expires is 0`},
-		{"--prefix acme", `also matches keys such as "acme2"`},
-		{"--prefix café", `also matches keys such as "café2"`},
-		{"--prefix acme/ --expires 1h", ""},
-		{"--prefix acme-", ""},
-	} {
-		wantWarning(t, "", fmt.Sprintf("token add t%d --role call --tokens %s %s", n, file, c[0]), c[1])
 	}
 }
 
@@ -135,38 +119,4 @@ func TestEventWithTooManyEntitiesFailsAtOnceAndForGood(t *testing.T) {
 	if !errors.Is(err, holdfast.ErrInvalidArgument) || !errors.Is(err, holdfast.ErrResourceExhausted) {
 		t.Errorf("got %v, want invalid_argument that still matches its former code", err)
 	}
-}
-
-// startServe runs the command serve until the test ends, and returns its address and the file with its log.
-func startServe(t *testing.T, flags ...string) (address, log string) {
-	t.Helper()
-	address, log = livetest.FreeAddress(t), filepath.Join(t.TempDir(), "log")
-	stderr, err := os.Create(log)
-	if err != nil {
-		t.Fatal(err)
-	}
-	arguments := append([]string{"serve", "--data", t.TempDir(), "--partitions", "2", "--listen", address, "--log-level", "warn"}, flags...)
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan int, 1)
-	go func() {
-		ended <- Run(ctx, Process{Arguments: arguments, Getenv: func(string) string { return "" }, Stdout: io.Discard, Stderr: stderr})
-	}()
-	t.Cleanup(func() {
-		stop()
-		if code, err := <-ended, stderr.Close(); code != 0 || err != nil {
-			t.Errorf("got the exit code %d and %v", code, err)
-		}
-	})
-	livetest.Eventually(t, "the server answers", func() bool { return runAt(t, address, "", "overview").code == 0 })
-	return address, log
-}
-
-func TestServerWithAnEmptyTokensFlagStartsAndWarns(t *testing.T) {
-	const warning = "--tokens is empty, so requests need no credentials"
-	address, log := startServe(t, "--tokens", "")
-	if text, err := os.ReadFile(log); !strings.Contains(string(text), warning) || strings.Count(string(text), " is empty") != 1 {
-		t.Errorf("got the log %s and %v, want one warning", text, err)
-	}
-	wantBackupOutput(t, address, 0, warning, "overview")
-	(&connected{T: t, address: address}).request(http.MethodGet, "/ui/", "", warning)
 }

@@ -88,6 +88,7 @@ func parseFlags(args []string, output io.Writer, logger *slog.Logger) (config Co
 	printKey := flags.Bool("key", false, "print the key of this node, for --peers, and end")
 	insecure := flags.Bool("insecure", false, "allow addresses beyond loopback without a key")
 	spelling.Flags(flags)
+	spelling.RefuseEmpty(flags)
 	if err := flags.Parse(args); err != nil {
 		return config, "", err
 	}

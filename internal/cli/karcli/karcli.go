@@ -142,6 +142,9 @@ func (c *command) do(ctx context.Context, p Process, arguments []string) int {
 		c.flags(s)
 	}
 	spelling.Flags(s.set)
+	if c.name == "run" {
+		s.refuseEmptyFlags()
+	}
 	err := s.set.Parse(arguments)
 	switch {
 	case errors.Is(err, flag.ErrHelp):

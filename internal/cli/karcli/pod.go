@@ -25,6 +25,7 @@ func FlagsOfRun(arguments []string) (names []string, err error) {
 	s.globalFlags()
 	runFlags(s)
 	spelling.Flags(s.set)
+	s.refuseEmptyFlags()
 	if err := s.set.Parse(arguments); err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package karcli
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
@@ -44,6 +46,18 @@ func runFlags(s *settings) {
 	f.BoolVar(&s.noOverloadControl, "no_overload_control", false, "send tells, reminders and events at once, even to a busy application; with -data, also applies to the server")
 	f.BoolVar(&s.trustClosed, "trust_closed_connections", false, "retry a callback whose connection has closed without ending the application; only if its code has ended by then")
 	f.DurationVar(&s.idle, "idle", 0, "stop the application after this time without work, and start it for the next; 0: never")
+}
+
+// refuseEmptyFlags makes an empty value an error for the flags that Holdfast adds. The scripts and manifests
+// of KAR may leave its own flags empty.
+func (s *settings) refuseEmptyFlags() {
+	ofKAR := []string{"app", "service", "actors", "hostname", "v"}
+	s.set.VisitAll(func(f *flag.Flag) {
+		if strings.HasPrefix(f.Usage, "ignored") {
+			ofKAR = append(ofKAR, f.Name)
+		}
+	})
+	spelling.RefuseEmpty(s.set, ofKAR...)
 }
 
 // dismissWait bounds the wait for running methods after SIGTERM, with -kubernetes_mode, -idle or -drain. A call that has

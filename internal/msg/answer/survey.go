@@ -151,7 +151,7 @@ type Overview struct {
 	UnreceivedSignals  []UnreceivedSignals  `json:"unreceived_signals,omitempty"` // the largest group first
 
 	Unanswered []UnansweredPart `json:"unanswered,omitempty"`
-	Warnings   []string         `json:"warnings,omitempty"` // about the command line of the node that answers
+	Warnings   []string         `json:"warnings,omitempty"` // about the clock of the node that answers
 }
 
 // UnreceivedRequests counts the requests that the runs of a workflow have left waiting for a minute, and names the oldest.
