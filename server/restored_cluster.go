@@ -19,6 +19,7 @@ import (
 type RestoreMark struct {
 	Cluster     string // as in Config
 	ClusterFile string // has the value of Cluster
+	Activate    bool   // the nodes do not hold the data
 }
 
 // Run stores the mark, and returns its time. It can be repeated.

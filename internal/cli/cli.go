@@ -177,7 +177,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 	add(groupWorkflow, "Promises and services:", c.promise(), c.service())
 	add(groupOperator, "Operations:", c.waiting(), c.parked(), c.deadLetters(), c.locks(), c.queues(), c.pools(), c.demand(), c.source(), c.sink(), c.cluster(), c.replicas(), c.erase(), c.compact(), c.whoami())
 	copies := &backups{commands: c}
-	add(groupBackup, "Backups:", copies.backupCommand(), local(copies.restoreCommand()))
+	add(groupBackup, "Backups:", copies.backupCommand(), local(copies.restoreCommand()), c.activate())
 	add(groupLocal, "Local commands:", local(WithoutTimeout(c.serve(), "it runs until a signal; see --shutdown-timeout")),
 		WithoutTimeout(c.cloudstate(), "it runs until a signal; see --command-timeout"),
 		WithoutTimeout(c.kubernetes(), "it runs until a signal"),

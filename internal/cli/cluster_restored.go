@@ -23,6 +23,7 @@ func (c *commands) clusterMarkRestored() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&mark.Cluster, "cluster", "", "`URL` of the PostgreSQL database of the cluster")
 	cmd.Flags().StringVar(&mark.ClusterFile, "cluster-file", "", "`file` with the value of --cluster, to keep the password off the command line")
+	cmd.Flags().BoolVar(&mark.Activate, "activate", false, activateHelp)
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		at, err := mark.Run(cmd.Context())

@@ -250,6 +250,7 @@ func printCrashPause(w io.Writer, pause *answer.CrashPause) {
 }
 
 func printOverview(w io.Writer, o *answer.Overview) {
+	printHeld(w, o.Held)
 	for _, g := range o.Unavailable {
 		fmt.Fprintf(w, "left out\tlog group %d, %s", g.Group, g.State)
 		if !g.Since.IsZero() {

@@ -193,6 +193,8 @@ const (
 	OperationFrontend                     // ask the frontend of the kind of Target, at the node that owns the partition in Survey
 	OperationOpenStream                   // store a key of a stream in a task of Target; see OpeningRequest
 	OperationAwait                        // return the ends of Starts; with Wait, when one may have ended; see StartEnd
+	OperationActivate                     // end the hold of restored data in the log group of the partition in Survey; its node answers, with Found if the data was held
+	OperationHeld                         // as OperationActivate, but only report the hold
 	OperationCount                        // number of operations
 )
 

@@ -85,6 +85,8 @@ var operations = [OperationCount]struct {
 	OperationRebuild:     {"rebuild", ScopeNone, 0},
 	OperationFrontend:    {"frontend", ScopeNone, 0},
 	OperationAwait:       {"await", ScopeStarts, 0},
+	OperationActivate:    {"activate", ScopeSurvey, 0},
+	OperationHeld:        {"held", ScopeSurvey, 0},
 }
 
 // Name returns the name of the operation. Like the other methods, it panics unless o is below

@@ -29,6 +29,7 @@ type Config struct {
 	SQL          survey.SQL                                     // serves /v1/query; default: the answer says how to get it
 	DescribeNode func(*answer.Overview)                         // sets the members about the process
 	Backups      Backups                                        // default: the paths do not exist
+	Restore      Restore                                        // default: the data is never held
 	Hooks        Hooks                                          // default: there are none
 	Resume       translate.Resumer                              // default: there are no services
 	Metrics      http.Handler                                   // serves /metrics; default: the path does not exist
@@ -53,6 +54,7 @@ type Handler struct {
 	sql          survey.SQL
 	describeNode func(*answer.Overview)
 	backups      Backups
+	restore      Restore
 	hooks        Hooks
 	resume       translate.Resumer
 	metrics      http.Handler
@@ -79,6 +81,7 @@ func New(c Config) *Handler {
 		sql:          c.SQL,
 		describeNode: c.DescribeNode,
 		backups:      c.Backups,
+		restore:      c.Restore,
 		hooks:        c.Hooks,
 		resume:       c.Resume,
 		metrics:      c.Metrics,

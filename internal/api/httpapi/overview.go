@@ -46,6 +46,8 @@ func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
 		asking.Go(func() { schedules, schedulesErr = h.survey.HeldSchedules(ctx) })
 		asking.Go(func() { requestsErr = h.addRequests(ctx, o) })
 	}
+	var heldErr *msg.Error
+	asking.Go(func() { heldErr = h.addHeld(ctx, o) })
 	poolsErr := h.addPools(ctx, o)
 	asking.Wait()
 
@@ -60,6 +62,7 @@ func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
 			o.Queues = append(o.Queues, q)
 		}
 	}
+	note("hold of restored data", heldErr)
 	note("limits of services", namesErr)
 	note("pools", poolsErr)
 	note("sources and sinks", connectionsErr)

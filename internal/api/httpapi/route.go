@@ -58,7 +58,7 @@ type call struct {
 
 // serverRoutes returns the routes that do not depend on the program.
 func serverRoutes() []route {
-	return slices.Concat(backupRoutes(), bulkRoutes(), clusterRoutes(), compactRoutes(), demandRoutes(), eraseRoutes(),
+	return slices.Concat(activateRoutes(), backupRoutes(), bulkRoutes(), clusterRoutes(), compactRoutes(), demandRoutes(), eraseRoutes(),
 		eventRoutes(), feedRoutes(), hookRoutes(), inventoryRoutes(), invocationRoutes(), operatorRoutes(), poolRoutes(),
 		processRoutes(), promiseRoutes(), queueRoutes(), replicaRoutes(), scheduleRoutes(), sinkRoutes(), sourceRoutes(),
 		sqlRoutes(), surveyRoutes(), topicRoutes(), viewRoutes(), waitingRoutes())

@@ -39,6 +39,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.FilesCheck]():                      "FilesCheck",
 	reflect.TypeFor[answer.Compaction]():                      "Compaction",
 	reflect.TypeFor[answer.CompactionStatus]():                "CompactionStatus",
+	reflect.TypeFor[answer.Activation]():                      "Activation",
 	reflect.TypeFor[answer.Erasure]():                         "Erasure",
 	reflect.TypeFor[answer.Pools]():                           "Pools",
 	reflect.TypeFor[demand.Answer]():                          "Demand",

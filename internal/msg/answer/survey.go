@@ -98,6 +98,8 @@ type Overview struct {
 	MemoryLimitBytes int64 `json:"memory_limit_bytes,omitempty"` // of that node; 0 if it has none
 	MemoryShort      bool  `json:"memory_short,omitempty"`       // some node refuses new work because it is short of memory
 
+	Held *Held `json:"held,omitempty"` // nil unless the data is restored, and not activated yet
+
 	HeavyRuns []HeavyRun `json:"heavy_runs,omitempty"` // the largest first
 
 	Writes            uint64    `json:"writes"`            // frames that that node has written and synced since its start

@@ -32,6 +32,8 @@ type Restore struct {
 	At    time.Time    // zero or after the end of the backup: its end
 	Bytes atomic.Int64 // written so far
 	Left  atomic.Int64 // bytes of the files that are not complete yet
+
+	Activate bool // a server does not hold the data
 }
 
 // Restored is the result of a restore.
@@ -144,11 +146,11 @@ func (r *Restore) write(ctx context.Context, d directory, c *cut) error {
 		err = r.writeCheckpoints(data, c)
 	}
 	if err == nil {
-		err = markRestored(d.path(unfinishedName), c.until)
+		err = markRestored(d.path(unfinishedName), c.until, !r.Activate)
 	}
 	if err == nil {
 		// An earlier attempt may have moved files up. They would look foreign once finish has removed the rest.
-		err = errors.Join(d.removeNames(d.Name()), feed.SyncDir(d.Name()))
+		err = errors.Join(d.removeNames(d.Name()), os.RemoveAll(d.path(heldName)), feed.SyncDir(d.Name()))
 	}
 	if err == nil {
 		return d.finish(data)

@@ -20,9 +20,13 @@ import (
 // stays. The log cannot have the time: it is a prefix of the server's, and may be encrypted.
 const restoredName = "RESTORED"
 
+// heldName is a file beside that one if servers hold the data until its activation. Release 0.9.0 could not read
+// the time if the same file said so.
+const heldName = "HELD"
+
 // markRestored writes the present time, or one after the data if the clock is behind that.
-func markRestored(dir string, until msg.Time) error {
-	return writeRestored(dir, max(msg.TimeOf(time.Now()), until+1))
+func markRestored(dir string, until msg.Time, holds bool) error {
+	return WriteMark(dir, max(msg.TimeOf(time.Now()), until+1), holds)
 }
 
 // markPromoted is markRestored for a follower, whose records may be later than this machine's clock.
@@ -32,7 +36,7 @@ func (f *follower) markPromoted() error {
 	if err != nil {
 		return err
 	}
-	return markRestored(f.Name(), latest)
+	return markRestored(f.Name(), latest, true)
 }
 
 // LatestIn returns the time of the latest record in a log, or the start of 1970. It needs no keys. It reads all
@@ -51,7 +55,14 @@ func LatestIn(log host.Log) (time.Time, error) {
 	return time.Unix(0, int64(latest)), nil
 }
 
-func writeRestored(dir string, at msg.Time) error {
+// WriteMark marks a data directory as restored at a time. The hold is durable first, so no crash leaves a mark without it.
+func WriteMark(dir string, at msg.Time, holds bool) error {
+	if holds {
+		const text = "This data was restored. Servers hold it until its log has the record of holdfast activate.\n"
+		if err := feed.WriteFile(filepath.Join(dir, heldName), []byte(text)); err != nil {
+			return err
+		}
+	}
 	return feed.WriteFile(filepath.Join(dir, restoredName), []byte(at.Std().UTC().Format(time.RFC3339Nano)+"\n"))
 }
 
@@ -78,6 +89,9 @@ func RestoredAt(dir string) (msg.Time, error) {
 	return msg.TimeOf(at), nil
 }
 
+// Holds reports whether the mark of a data directory holds its data until the restore is recorded. That of a follower will.
+func Holds(dir string) (bool, error) { return openfiles.Exists(dir, heldName, followerName) }
+
 // Successor is the target of a transfer from the directory From. It gets the same RestoredAt.
 type Successor struct {
 	*embedded.Site
@@ -88,7 +102,7 @@ type Successor struct {
 func (s Successor) Finish(ctx context.Context, t host.Transfer) error {
 	at, err := RestoredAt(s.From)
 	if at != 0 {
-		err = writeRestored(s.Name(), at)
+		err = WriteMark(s.Name(), at, false)
 	}
 	if err != nil {
 		return err

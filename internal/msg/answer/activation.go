@@ -1,0 +1,13 @@
+package answer
+
+import "time"
+
+// Held describes restored data that waits for its activation. Until then, the server only reads.
+type Held struct {
+	RestoredAt time.Time `json:"restored_at"`
+}
+
+// Activation is the result of an activation.
+type Activation struct {
+	Activated bool `json:"activated"` // false: the data was not held
+}
