@@ -147,7 +147,7 @@ func (r *rig) crash() {
 func (r *rig) request(line, body string) (int, string) {
 	method, path, _ := strings.Cut(line, " ")
 	w := httptest.NewRecorder()
-	r.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(r.Context(), method, "http://localhost/v1/"+path, strings.NewReader(body)))
+	livetest.Direct(r.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(r.Context(), method, "http://localhost/v1/"+path, strings.NewReader(body)))
 	return w.Code, w.Body.String()
 }
 

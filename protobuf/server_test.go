@@ -42,7 +42,7 @@ func serve(t *testing.T, app *holdfast.App, dir string) *live {
 func (l *live) request(method, path, body, want string) {
 	l.t.Helper()
 	response := httptest.NewRecorder()
-	l.Handler().ServeHTTP(response, httptest.NewRequest(method, "http://"+l.Addr()+path, strings.NewReader(body)))
+	livetest.Direct(l.Handler()).ServeHTTP(response, httptest.NewRequest(method, "http://"+l.Addr()+path, strings.NewReader(body)))
 	if !strings.Contains(response.Body.String(), want) {
 		l.t.Errorf("%s %s %s: got %s, want %s in it", method, path, body, response.Body, want)
 	}

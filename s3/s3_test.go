@@ -61,7 +61,7 @@ func TestSingleServerHasNoClaimAndNoMetricsOfABucket(t *testing.T) {
 	livetest.Serve(t, s)
 	for request, want := range map[[2]string]int{{"POST", claimPath}: 404, {"GET", claimPath}: 405, {"GET", "/metrics"}: 200} {
 		w := httptest.NewRecorder()
-		s.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), request[0], "http://"+s.Addr()+request[1], nil))
+		livetest.Direct(s.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), request[0], "http://"+s.Addr()+request[1], nil))
 		if w.Code != want || strings.Contains(w.Body.String(), "holdfast_files") {
 			t.Errorf("%s: got %d %.300s, want %d", request, w.Code, w.Body, want)
 		}

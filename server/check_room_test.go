@@ -48,7 +48,7 @@ func TestLargeResultsLeaveAStateItsProtection(t *testing.T) {
 		stop := livetest.Serve(t, s)
 
 		w := httptest.NewRecorder()
-		s.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, "http://localhost/v1/entities/account/a/add", strings.NewReader("100")))
+		livetest.Direct(s.Handler()).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "http://localhost/v1/entities/account/a/add", strings.NewReader("100")))
 		if err := stop(); err != nil {
 			t.Fatal(err)
 		}

@@ -68,7 +68,7 @@ func wantRetriesToMatch(t *testing.T, servers []*runningServer, key string) {
 		w := httptest.NewRecorder()
 		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://localhost/v1/entities/tally/"+key+"/add/send?delay=1h", strings.NewReader("1"))
 		request.Header.Set("Idempotency-Key", key)
-		s.Handler().ServeHTTP(w, request)
+		livetest.Direct(s.Handler()).ServeHTTP(w, request)
 		receipts[w.Body.String()] = true
 		if w.Code != http.StatusAccepted || len(receipts) != 1 {
 			t.Errorf("got status %d and the responses %v, want one invocation", w.Code, receipts)

@@ -138,7 +138,7 @@ func askWithin(t *testing.T, s *Server, timeout, method, path, body string) *htt
 	w := httptest.NewRecorder()
 	request := httptest.NewRequestWithContext(t.Context(), method, "http://localhost"+path, strings.NewReader(body))
 	request.Header.Set("Request-Timeout", timeout)
-	s.Handler().ServeHTTP(w, request)
+	livetest.Direct(s.Handler()).ServeHTTP(w, request)
 	return w
 }
 

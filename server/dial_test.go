@@ -77,9 +77,10 @@ func TestCallersShareOneConnectionAndCountAsHTTP(t *testing.T) {
 
 func TestDialUsesHTTPWhereEachRequestMustBeSeen(t *testing.T) {
 	t.Parallel()
-	config := memoryConfig(t)
+	config, proxied := memoryConfig(t), memoryConfig(t)
 	config.OnlyHTTP = true
-	s, only := startServer(t, memoryConfig(t)).waitReady(), startServer(t, config).waitReady()
+	proxied.Access.Insecure = true
+	s, only := startServer(t, proxied).waitReady(), startServer(t, config).waitReady()
 	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr()})) // it passes upgrades
 	defer proxy.Close()
 	mounted := httptest.NewServer(s.Handler())

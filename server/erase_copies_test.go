@@ -72,7 +72,7 @@ func (r *runningServer) postParcel(hook, to, text string) {
 	fmt.Fprintf(mac, "%d.%s", at, body)
 	request, w := httptest.NewRequestWithContext(r.t.Context(), "POST", "/v1/hooks/"+hook, strings.NewReader(body)), httptest.NewRecorder()
 	request.Header.Set("Stripe-Signature", fmt.Sprintf("t=%d,v1=%x", at, mac.Sum(nil)))
-	if r.Handler().ServeHTTP(w, request); w.Code >= http.StatusMultipleChoices {
+	if livetest.Direct(r.Handler()).ServeHTTP(w, request); w.Code >= http.StatusMultipleChoices {
 		r.t.Fatalf("hook %s: got %d %s", hook, w.Code, w.Body)
 	}
 }
@@ -120,7 +120,7 @@ func checkErasureOfCopies(t *testing.T, schema *database.Schema, configs []Confi
 		r.Host = s.Addr()
 		r.Header.Set("Idempotency-Key", fmt.Sprint(len(text)))
 		w := httptest.NewRecorder()
-		s.Handler().ServeHTTP(w, r)
+		livetest.Direct(s.Handler()).ServeHTTP(w, r)
 		return w.Body.String()
 	}
 	put(m.marker)

@@ -213,7 +213,7 @@ func checkErasure(t *testing.T, schema *database.Schema, configs []Config) {
 		r.Host = last.Addr()
 		r.Header.Set("Idempotency-Key", "put")
 		w := httptest.NewRecorder()
-		if last.Handler().ServeHTTP(w, r); !strings.Contains(w.Body.String(), `"input":"`+m.marker) {
+		if livetest.Direct(last.Handler()).ServeHTTP(w, r); !strings.Contains(w.Body.String(), `"input":"`+m.marker) {
 			t.Errorf("got %d %s, want the schedule with its input", w.Code, w.Body)
 		}
 	}

@@ -115,7 +115,7 @@ func TestFeedStreamResumesOrResets(t *testing.T) {
 	for accept, want := range map[string]int{"text/event-stream": 200, "*/*": 503} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, linesPath+"a?watch", nil)
 		r.Header.Set("Accept", accept)
-		s.Handler().ServeHTTP(w, r)
+		livetest.Direct(s.Handler()).ServeHTTP(w, r)
 		if w.Code != want {
 			t.Errorf("Accept %s: got %d, want %d", accept, w.Code, want)
 		}

@@ -13,6 +13,7 @@ import (
 func TestServerRefusesUnknownHosts(t *testing.T) {
 	config := memoryConfig(t)
 	config.Hosts = []string{"given.example"}
+	config.Access.Insecure = true
 	s := startServer(t, config).waitReady()
 	for host, want := range map[string]int{s.Addr(): 200, "given.example": 200, "rebound.example": 403} {
 		for _, method := range []string{"POST /v1/entities/tally/a/add", "GET /openapi.json"} {

@@ -120,7 +120,7 @@ func (k *kiosk) rush(t *testing.T, keys int) (held, refused int) {
 // metric returns the value of a metric for the tills, or 0 if it has none.
 func (k *kiosk) metric(t *testing.T, name string) (value int) {
 	w := httptest.NewRecorder()
-	k.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/metrics", nil))
+	livetest.Direct(k.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/metrics", nil))
 	_, text, found := strings.Cut(w.Body.String(), name+`{kind="till"}`)
 	if _, err := fmt.Sscan(text, &value); w.Code != http.StatusOK || found && err != nil {
 		t.Errorf("read %s: got status %d and error %v", name, w.Code, err)

@@ -43,7 +43,7 @@ func TestMetricsForAnAutoscalerRiseInOverloadAndFallAfterIt(t *testing.T) {
 	livetest.Serve(t, s)
 	isPositive := func(metric string) bool {
 		w := httptest.NewRecorder()
-		s.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/metrics", nil))
+		livetest.Direct(s.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/metrics", nil))
 		return regexp.MustCompile(metric + `\{.*\} [1-9]`).Match(w.Body.Bytes())
 	}
 

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 func voyageApp() *holdfast.App {
@@ -105,7 +106,7 @@ func TestTokenForProgressReadsNothingElse(t *testing.T) {
 	} {
 		r, w := httptest.NewRequestWithContext(t.Context(), c.method, "/v1/workflows/"+c.path, strings.NewReader(`"tea"`)), httptest.NewRecorder()
 		r.Header.Set("Authorization", "Bearer "+c.token)
-		if s.Handler().ServeHTTP(w, r); w.Code != c.want {
+		if livetest.Direct(s.Handler()).ServeHTTP(w, r); w.Code != c.want {
 			t.Errorf("%s %s: got %d %s, want %d", c.method, c.path, w.Code, w.Body, c.want)
 		}
 	}

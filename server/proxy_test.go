@@ -74,6 +74,7 @@ func overBothTransports(t *testing.T, withLogin bool, test func(*testing.T, *fro
 			defer cancel()
 			released, config, listener := make(chan struct{}), memoryConfig(t), livetest.Listen(t)
 			f := &fronted{binary: directives != "", ctx: ctx, site: accesstest.NewSite(t), release: sync.OnceFunc(func() { close(released) })}
+			config.Access.Insecure = true
 			if withLogin {
 				f.site.Token("first", access.Operate)
 				config.Access = Access{Tokens: f.site.Tokens}
@@ -332,6 +333,7 @@ func TestProxyOfTheEnvironmentCarriesAWorker(t *testing.T) {
 		t.Run(way, func(t *testing.T) {
 			p, config, listener := newPress(t), memoryConfig(t), livetest.Listen(t)
 			config.Hosts = []string{"0.0.0.0"}
+			config.Access.Insecure = true
 			s := serveApp(t, config, uploads("server", uploadAtOnce))
 			server, proxy := livetest.Listen(t).Addr().String(), listener.Addr().String() // the first never answers
 			switch way {

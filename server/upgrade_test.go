@@ -187,7 +187,7 @@ func TestAnEqualValueIsTheSameRequestOfAKey(t *testing.T) {
 		request := httptest.NewRequest("POST", "http://127.0.0.1/v1/entities/parcels/all/add", strings.NewReader(c[0]))
 		request.Header.Set("Idempotency-Key", "k")
 		response := httptest.NewRecorder()
-		if s.Handler().ServeHTTP(response, request); !strings.Contains(response.Body.String(), c[1]) || (response.Code == 200) != (c[1] == "1") {
+		if livetest.Direct(s.Handler()).ServeHTTP(response, request); !strings.Contains(response.Body.String(), c[1]) || (response.Code == 200) != (c[1] == "1") {
 			t.Errorf("%s: got %d %s, want %s", c[0], response.Code, response.Body, c[1])
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 var (
@@ -92,7 +93,7 @@ func TestEventSourceGetsAnEmptyStreamWhileTheServerIsUnavailable(t *testing.T) {
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/"+c.path, nil)
 		r.Header.Set("Accept", c.accept)
-		s.Handler().ServeHTTP(w, r)
+		livetest.Direct(s.Handler()).ServeHTTP(w, r)
 		if got := fmt.Sprintln(w.Code, w.Header().Get("Content-Type"), w.Body); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s, Accept %s: got %s, want %s", c.path, c.accept, got, c.want)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 type sale struct {
@@ -62,7 +63,7 @@ func (r *runningServer) deliver(id, secret string, age time.Duration, want int) 
 	fmt.Fprintf(mac, "%d.%s", at, body)
 	request, w := httptest.NewRequest("POST", "/v1/hooks/shop", strings.NewReader(body)), httptest.NewRecorder()
 	request.Header.Set("Stripe-Signature", fmt.Sprintf("t=%d,v1=%x", at, mac.Sum(nil)))
-	if r.Handler().ServeHTTP(w, request); w.Code != want {
+	if livetest.Direct(r.Handler()).ServeHTTP(w, request); w.Code != want {
 		r.t.Errorf("%s with the secret %s: got %d %s, want %d", id, secret, w.Code, w.Body, want)
 	}
 }

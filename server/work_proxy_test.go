@@ -145,6 +145,7 @@ func TestPayloadsAboveTheLimitOfNginxReachAPollingWorker(t *testing.T) {
 	}
 	config, listener := memoryConfig(t), livetest.Listen(t)
 	config.App, config.WorkerLease = app(), time.Hour
+	config.Access.Insecure = true
 	s := startServer(t, config).waitReady()
 	defer func() { s.ended <- s.end() }()
 	livetest.Nginx(t, listener, "location /below/ { proxy_pass http://"+s.Addr()+"/; }")

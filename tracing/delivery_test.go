@@ -164,7 +164,7 @@ func (d *depot) request(method, path, body string, header http.Header) (string, 
 	if header != nil {
 		r.Header = header
 	}
-	if d.server.Handler().ServeHTTP(w, r); w.Code >= 300 {
+	if livetest.Direct(d.server.Handler()).ServeHTTP(w, r); w.Code >= 300 {
 		return "", fmt.Errorf("%s %s: %d %s", method, path, w.Code, w.Body)
 	}
 	return w.Body.String(), nil

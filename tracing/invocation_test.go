@@ -26,7 +26,7 @@ func TestInvocationContinuesTheTraceOfItsCaller(t *testing.T) {
 	defer service.Close()
 	spans := serve(t, t.TempDir(), func(s *server.Server, c *holdfast.ClientContext) error {
 		body := strings.NewReader(`{"uri":"` + service.URL + `","use_http_11":true}`)
-		s.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/deployments", body))
+		livetest.Direct(s.Handler()).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/deployments", body))
 		_, err := nested.Call(c, "o-1", 0)
 		return err
 	}, func(c *server.Config) {

@@ -116,6 +116,6 @@ func TestEachMessageToAnotherApplicationKeepsItsTraceWhenItIsRedelivered(t *test
 // answers reports whether the answer to a request has a text.
 func answers(s *server.Server, method, path, text string) bool {
 	w := httptest.NewRecorder()
-	s.Handler().ServeHTTP(w, httptest.NewRequestWithContext(context.Background(), method, "http://localhost"+path, nil))
+	livetest.Direct(s.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(context.Background(), method, "http://localhost"+path, nil))
 	return strings.Contains(w.Body.String(), text)
 }

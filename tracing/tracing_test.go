@@ -150,7 +150,7 @@ func TestRunIsOneTraceAcrossARestartAndReplayReportsNothing(t *testing.T) {
 		promise, err := untilPromise(c)
 		err = errors.Join(err, promise.Resolve(c, 0), goOn.Submit(c, "o-1", 0))
 		_, failure := orders.Result(c, "o-1")
-		s.Handler().ServeHTTP(steps, httptest.NewRequest(http.MethodGet, "/v1/workflows/order/o-1/steps", nil))
+		livetest.Direct(s.Handler()).ServeHTTP(steps, httptest.NewRequest(http.MethodGet, "/v1/workflows/order/o-1/steps", nil))
 		return errors.Join(err, failure)
 	})...)
 	expect(t, spans, "activity ship 1 failed", "activity ship 2", "activity weigh 1 panic", "activity weigh 2", "run order 0", "till pay 1",

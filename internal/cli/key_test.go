@@ -72,14 +72,14 @@ func visitVault(t *testing.T, c server.Config, id string, during func()) error {
 	var answer *httptest.ResponseRecorder
 	for _, path := range []string{id + "/signals/word", id + "?wait=1m", "first?wait=1s"} {
 		answer = httptest.NewRecorder()
-		s.Handler().ServeHTTP(answer, httptest.NewRequest(http.MethodPost, "/v1/workflows/visit/"+path, strings.NewReader(`"`+classified+`"`)))
+		livetest.Direct(s.Handler()).ServeHTTP(answer, httptest.NewRequest(http.MethodPost, "/v1/workflows/visit/"+path, strings.NewReader(`"`+classified+`"`)))
 	}
 	if !strings.Contains(answer.Body.String(), `"result":"`+classified) {
 		t.Errorf("after the visit %s, the first is %s", id, answer.Body)
 	}
 	// A short request without identity is the only one whose mark could have the input itself.
 	answer = httptest.NewRecorder()
-	s.Handler().ServeHTTP(answer, httptest.NewRequest(http.MethodPost, "/v1/entities/vault/"+classified+"/put", strings.NewReader(`"`+classified+`"`)))
+	livetest.Direct(s.Handler()).ServeHTTP(answer, httptest.NewRequest(http.MethodPost, "/v1/entities/vault/"+classified+"/put", strings.NewReader(`"`+classified+`"`)))
 	if answer.Code != http.StatusOK {
 		t.Errorf("after the visit %s, a call returns %s", id, answer.Body)
 	}

@@ -117,7 +117,7 @@ func startNode(tb testing.TB, config server.Config) *node {
 	must(tb, err)
 
 	running := livetest.Start(s)
-	n := &node{tb: tb, client: s.Client().With(tb.Context()), handler: s.Handler(), stop: sync.OnceValue(running.Stop)}
+	n := &node{tb: tb, client: s.Client().With(tb.Context()), handler: livetest.Direct(s.Handler()), stop: sync.OnceValue(running.Stop)}
 	tb.Cleanup(func() { _ = n.stop() }) // a node that was cut off fails
 	must(tb, running.AwaitReady())
 	return n

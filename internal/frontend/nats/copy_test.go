@@ -29,7 +29,7 @@ func (x *trial) publishFrom(dir, value string) {
 		if method == http.MethodPost {
 			r.Header.Set("Content-Type", "application/cloudevents+json")
 		}
-		s.Handler().ServeHTTP(w, r)
+		livetest.Direct(s.Handler()).ServeHTTP(w, r)
 		if w.Code/100 != 2 {
 			x.t.Fatalf("%s %s: got %d %s", method, path, w.Code, w.Body)
 		}

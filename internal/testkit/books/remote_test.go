@@ -113,7 +113,7 @@ func (p *partner) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	arriving := httptest.NewRequestWithContext(r.Context(), r.Method, r.URL.String(), r.Body)
 	arriving.Header = r.Header
-	p.server.Load().Handler().ServeHTTP(w, arriving)
+	livetest.Direct(p.server.Load().Handler()).ServeHTTP(w, arriving)
 	if err := r.Context().Err(); err != nil {
 		return nil, err
 	}

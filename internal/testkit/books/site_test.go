@@ -115,7 +115,7 @@ func (s *site) want(request, pattern string, headers ...string) string {
 		r.Header.Add(name, value)
 	}
 	w := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(w, r)
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, r)
 	got := fmt.Sprint(w.Code, " ", w.Body)
 	match := regexp.MustCompile("(?s)" + pattern).FindStringSubmatch(got)
 	if match == nil {

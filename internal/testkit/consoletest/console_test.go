@@ -242,7 +242,7 @@ func TestInABrowser(t *testing.T) {
 		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
 	}
 	receiver, allowed := goneReceiver(t)
-	s := serve(t, query.SQL(), withErrands(1), withQueues(t), withPools, withBroker, withViews, allowed).troubled().crowded().shortOfWorkers().connected().indexed(3)
+	s := serve(t, query.SQL(), withErrands(1), withQueues(t), withPools, withBroker, withViews, allowed, trustsProxy).troubled().crowded().shortOfWorkers().connected().indexed(3)
 	s.switchedOff(strings.Repeat("k", 1024), receiver)
 	s.errand("long", "It failed")
 	s.errand("undo", "It failed")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/console"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/query"
 )
 
@@ -47,7 +48,7 @@ func (r *recording) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 func TestPagesMatchTheirGoldens(t *testing.T) {
 	api := &recording{Answers: map[string]json.RawMessage{}}
 	if *record {
-		api.server, api.Now = serve(t, query.SQL()).troubled().server.Handler(), time.Now().Add(time.Second).Round(0)
+		api.server, api.Now = livetest.Direct(serve(t, query.SQL()).troubled().server.Handler()), time.Now().Add(time.Second).Round(0)
 		defer func() { must(0, os.WriteFile(recordingFile, must(json.MarshalIndent(api, "", " ")), 0o644)) }()
 	} else {
 		must(0, json.Unmarshal(must(os.ReadFile(recordingFile)), api))

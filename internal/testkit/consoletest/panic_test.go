@@ -33,7 +33,7 @@ func TestPanicIsExplainedInABrowser(t *testing.T) {
 	if !*browser {
 		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
 	}
-	s := serve(t, withPayouts)
+	s := serve(t, withPayouts, trustsProxy)
 	must(payouts.Submit(s.client, "p", 500, holdfast.Header("request-id", "request-7")))
 	s.until("/ui/workflows/payout/p", "Parked")
 	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.behindProxy(), must(exec.LookPath("chromium")), "panic")

@@ -87,7 +87,7 @@ func TestUserInManyGroupsLogsInAtAllNodes(t *testing.T) {
 
 func TestForwardedPrefixIsAPathOfThisHost(t *testing.T) {
 	t.Parallel()
-	handler := http.StripPrefix("/in", serve(t).server.Handler())
+	handler := http.StripPrefix("/in", serve(t, trustsProxy).server.Handler())
 	for prefix, want := range map[string]string{
 		"": "/in/ui/", "/": "/in/ui/", "/a/": "/a/in/ui/", "/a, /b.c": "/a/b.c/in/ui/",
 		"a": "", "//other.example": "", `/\other.example`: "", "/a/../b": "", "/a;b": "", `/a"`: "", "/" + strings.Repeat("a", 128): "",
@@ -101,7 +101,10 @@ func TestForwardedPrefixIsAPathOfThisHost(t *testing.T) {
 	}
 }
 
-// behindProxy returns the URL of the server below a path of a proxy that serves no other path.
+// trustsProxy lets a server without a login serve the clients of a proxy.
+func trustsProxy(c *server.Config) { c.Access.Insecure = true }
+
+// behindProxy returns the URL of the server below a path of a proxy that serves no other path. It needs trustsProxy.
 func (s *site) behindProxy() string {
 	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(s.url)))
 	mounted := httptest.NewServer(http.StripPrefix("/below", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -43,7 +43,7 @@ type partner struct {
 
 func servePartner(t *testing.T) *partner {
 	refusal := holdfast.NewError("broke", holdfast.Conflict)
-	callee := serve(t, func(c *server.Config) {
+	callee := serve(t, trustsProxy, func(c *server.Config) {
 		c.App = holdfast.NewApp("partner",
 			debit.Handle(func(_ *holdfast.UpdateContext[int], cents int) (int, error) {
 				if cents < 0 {
@@ -225,7 +225,7 @@ func TestOutageOfAnotherApplicationIsShownInABrowser(t *testing.T) {
 		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
 	}
 	p := servePartner(t)
-	s := serve(t, p.caller)
+	s := serve(t, p.caller, trustsProxy)
 	s.cutOffFrom(p)
 	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.behindProxy(), must(exec.LookPath("chromium")), "remote")
 	script.Env = append(os.Environ(), "PARTNER="+p.url)

@@ -198,7 +198,7 @@ func TestPartsAreFoundInABrowser(t *testing.T) {
 	if !*browser {
 		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
 	}
-	s := serve(t, withSnapshots())
+	s := serve(t, withSnapshots(), trustsProxy)
 	defer s.snapshot(troubledTable)()
 	s.findsTroubledParts()
 	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.behindProxy(), must(exec.LookPath("chromium")), "wide")

@@ -107,7 +107,7 @@ func (r *rig) post(path, input, key string) string {
 		request.Header.Set("Idempotency-Key", key)
 	}
 	w := httptest.NewRecorder()
-	r.Handler().ServeHTTP(w, request)
+	livetest.Direct(r.Handler()).ServeHTTP(w, request)
 	return fmt.Sprintf("%d %v %s", w.Code, w.Header()["Retry-After"], strings.TrimSpace(w.Body.String()))
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -52,5 +53,5 @@ func TestAcceptedHeaderFailsNoLaterRequest(t *testing.T) {
 	is(t, err, nil)
 	equal(t, got, "a\tb")
 	padded := holdfast.WithHeader(t.Context(), "tenant", "acme ")
-	matches(t, send(padded, r.Handler(), "POST /v1/workflows/job/2", `""`), "^400 .*outer spaces")
+	matches(t, send(padded, livetest.Direct(r.Handler()), "POST /v1/workflows/job/2", `""`), "^400 .*outer spaces")
 }

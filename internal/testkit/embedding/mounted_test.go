@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/reusetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -30,7 +31,7 @@ func TestRunsSurviveTheReuseOfTheirCallersStrings(t *testing.T) {
 	ctx := holdfast.WithHeader(t.Context(), memory.String("tenant"), memory.String("acme"))
 
 	run := must(job.Submit(r.Client().With(ctx), memory.String("client"), ""))
-	for id, handler := range map[string]http.Handler{"site": site, "mounted": r.Handler()} {
+	for id, handler := range map[string]http.Handler{"site": site, "mounted": livetest.Direct(r.Handler())} {
 		reusing := http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 			request.URL.Path = memory.String(request.URL.Path)
 			handler.ServeHTTP(w, request)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -151,7 +150,5 @@ func send(ctx context.Context, h http.Handler, route, body string, headers ...st
 }
 
 func (r *rig) send(route, body string, headers ...string) string {
-	// A handler without a login warns if it cannot tell where a request has arrived.
-	ctx := context.WithValue(r.t.Context(), http.LocalAddrContextKey, &net.UnixAddr{Name: "rig", Net: "unix"})
-	return send(ctx, r.Handler(), route, body, headers...)
+	return send(r.t.Context(), livetest.Direct(r.Handler()), route, body, headers...)
 }

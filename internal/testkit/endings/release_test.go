@@ -188,7 +188,7 @@ func TestOpenRunsOfTheLastRulesReplayAndFinish(t *testing.T) {
 
 func (s *storedServer) get(path string) string {
 	w := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(s.Context(), http.MethodGet, "http://localhost"+path, http.NoBody))
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(s.Context(), http.MethodGet, "http://localhost"+path, http.NoBody))
 	return w.Body.String()
 }
 

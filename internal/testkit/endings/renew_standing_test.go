@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: RenewIfFailed repeats no run whose effects may stand, and still repeats any other failed one.
@@ -74,7 +75,7 @@ func TestRenewIfFailedLooksPastAStartThatAQueueHasRefused(t *testing.T) {
 		s.must(errorOf(pay.Submit(s.c, "waiting", "wait")))
 		for _, id := range []string{"paid", "failed"} {
 			w := httptest.NewRecorder()
-			s.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(s.Context(), http.MethodPost,
+			livetest.Direct(s.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(s.Context(), http.MethodPost,
 				"http://localhost/v1/workflows/pay/"+id+"?on_conflict=reject_if_open", strings.NewReader(`"other"`)))
 			if w.Code != http.StatusTooManyRequests {
 				s.Fatalf("got %d %s, want the refusal of the queue", w.Code, w.Body)

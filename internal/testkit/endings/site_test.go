@@ -129,7 +129,7 @@ func (s *site) crash() {
 func (s *site) startWorker() {
 	code := s.app.Program()
 	runner := live.NewRunner(live.RunnerConfig{
-		Session: session.ClientConfig{Server: "localhost:7070", Local: s.server.Handler(), Logger: s.logger()},
+		Session: session.ClientConfig{Server: "localhost:7070", Local: livetest.Direct(s.server.Handler()), Logger: s.logger()},
 		Program: code, WithClient: func(client.Conn) program.Program { return code },
 		Name: "worker", Pool: pool, Slots: 2, DrainMax: time.Second,
 	})
@@ -156,7 +156,7 @@ func (s *site) get(path string) string { return s.exchange(http.MethodGet, path)
 func (s *site) exchange(method, path string) string {
 	s.Helper()
 	w := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(s.Context(), method, "http://localhost"+path, http.NoBody))
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(s.Context(), method, "http://localhost"+path, http.NoBody))
 	if w.Code >= http.StatusMultipleChoices {
 		s.Fatalf("%s %s: got %d %s", method, path, w.Code, w.Body)
 	}

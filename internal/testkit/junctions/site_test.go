@@ -151,7 +151,7 @@ func (s *site) startServer(life, cut context.Context) func() error {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.handler.Store(new(until(cut, made.Handler())))
+	s.handler.Store(new(until(cut, livetest.Direct(made.Handler()))))
 	return func() error { return made.Run(life) }
 }
 

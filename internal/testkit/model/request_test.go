@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/history"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 )
@@ -306,7 +307,7 @@ func (s *requestSite) call(n *script.Node, first bool) {
 	if first && n.Has("orstart") && at >= 0 {
 		start = new(taskOf(s.lines[1].Body[at]))
 	}
-	c, handler := s.client, s.server.Handler()
+	c, handler := s.client, livetest.Direct(s.server.Handler())
 	s.requests.Go(func() {
 		var value string
 		var err error

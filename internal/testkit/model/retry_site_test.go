@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 )
 
@@ -255,7 +256,7 @@ func (s *retrySite) post(p purchase) (text string, lasts bool) {
 	r := httptest.NewRequestWithContext(s.client, http.MethodPost, "http://localhost/v1/entities/shop/"+p.Shop+"/buy", strings.NewReader(body))
 	r.Header.Set("Idempotency-Key", p.Name)
 	w := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(w, r)
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, r)
 
 	var failure answer.Failure
 	if json.Unmarshal(w.Body.Bytes(), &failure) == nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/exact"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 )
@@ -115,7 +116,7 @@ func (s *entitySite) call(n *script.Node) {
 
 func (s *entitySite) heldCalls() (count int) {
 	w := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/metrics", nil))
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/metrics", nil))
 	_, value, _ := strings.Cut(w.Body.String(), `holdfast_overload_held_calls{kind="box"}`)
 	_, err := fmt.Sscan(value, &count)
 	s.must(err)

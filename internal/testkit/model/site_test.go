@@ -127,7 +127,7 @@ func (s *site) crashStore() {
 func (s *site) request(line, body string, into any) error {
 	method, path, _ := strings.Cut(line, " ")
 	w := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(s.client, method, "http://localhost"+path, strings.NewReader(body)))
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(s.client, method, "http://localhost"+path, strings.NewReader(body)))
 	if w.Code >= http.StatusMultipleChoices {
 		var failure struct {
 			Error struct{ Code, Message string }

@@ -83,7 +83,7 @@ func (d *deployment) ask(request string) (status int, answer string) {
 	parts := strings.SplitN(request+" ", " ", 3)
 	r := httptest.NewRequestWithContext(d.t.Context(), parts[0], "http://localhost/v1/"+parts[1], strings.NewReader(strings.TrimSpace(parts[2])))
 	w := httptest.NewRecorder()
-	d.server.Handler().ServeHTTP(w, r)
+	livetest.Direct(d.server.Handler()).ServeHTTP(w, r)
 	synctest.Wait()
 	return w.Code, strings.TrimSpace(w.Body.String())
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // countingApp counts the requests to its update "pay", and the events "paid".
@@ -32,7 +33,7 @@ func (d *deployment) postWithKey(path, body string) (status int, answer string) 
 	r := httptest.NewRequestWithContext(d.t.Context(), http.MethodPost, "http://localhost/v1/"+path, strings.NewReader(body))
 	r.Header.Set("Idempotency-Key", "k")
 	w := httptest.NewRecorder()
-	d.server.Handler().ServeHTTP(w, r)
+	livetest.Direct(d.server.Handler()).ServeHTTP(w, r)
 	d.pass(time.Second)
 	return w.Code, w.Body.String()
 }

@@ -173,7 +173,7 @@ func textOrCode[T any](v T, err error) string {
 func (s *scopeSite) request(line, body string) (int, string) {
 	method, path, _ := strings.Cut(line, " ")
 	w := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(s.client, method, "http://localhost"+path, strings.NewReader(body)))
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(s.client, method, "http://localhost"+path, strings.NewReader(body)))
 	return w.Code, w.Body.String()
 }
 

@@ -133,7 +133,7 @@ func (s *site) request(line, body string, into any) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	w := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body)))
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body)))
 	switch {
 	case w.Code >= http.StatusMultipleChoices:
 		return &refusal{line, w.Code, w.Body.String()}

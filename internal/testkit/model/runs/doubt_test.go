@@ -305,7 +305,7 @@ func (x *trader) endDoubts() (found bool) {
 
 func (x *trader) operate(method, path string) []byte {
 	w := httptest.NewRecorder()
-	x.server.Handler().ServeHTTP(w, httptest.NewRequestWithContext(x.t.Context(), method, "http://localhost"+path, http.NoBody))
+	livetest.Direct(x.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(x.t.Context(), method, "http://localhost"+path, http.NoBody))
 	if w.Code >= http.StatusMultipleChoices {
 		x.must(fmt.Errorf("%s %s: %d %s", method, path, w.Code, w.Body))
 	}

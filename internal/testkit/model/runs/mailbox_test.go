@@ -310,7 +310,7 @@ func (p *postman) settle() (status string) {
 
 func (s *site) countWaiting() int {
 	response := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/waiting", nil))
+	livetest.Direct(s.server.Handler()).ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/waiting", nil))
 	var page struct{ Total int }
 	s.must(json.Unmarshal(response.Body.Bytes(), &page))
 	return page.Total
@@ -319,7 +319,7 @@ func (s *site) countWaiting() int {
 func (s *site) deadLetters() (letters []letter) {
 	for after := ""; ; {
 		response := httptest.NewRecorder()
-		s.server.Handler().ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/dead-letters?limit=1000"+after, nil))
+		livetest.Direct(s.server.Handler()).ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/dead-letters?limit=1000"+after, nil))
 		var page struct {
 			Letters []struct{ Input letter } `json:"dead_letters"`
 			Next    string

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 )
 
@@ -152,7 +153,7 @@ func (s *site) repairRefunds() {
 
 func (s *site) noteLetters() {
 	response := httptest.NewRecorder()
-	s.server.Handler().ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/dead-letters", nil))
+	livetest.Direct(s.server.Handler()).ServeHTTP(response, httptest.NewRequestWithContext(s.client, http.MethodGet, "http://localhost/v1/dead-letters", nil))
 	var page struct {
 		Letters []answer.DeadLetter `json:"dead_letters"`
 	}

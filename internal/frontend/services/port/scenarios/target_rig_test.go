@@ -206,7 +206,7 @@ func (s *site) start() {
 	if s.server, err = server.New(s.config); err != nil {
 		s.t.Fatal(err)
 	}
-	s.handler = s.server.Handler()
+	s.handler = livetest.Direct(s.server.Handler())
 	stop := livetest.Serve(s.t, s.server)
 	s.stop = func() { _ = stop() } // it has an error after a crash
 }
