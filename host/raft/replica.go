@@ -138,6 +138,7 @@ func (r *Replica) startNode(listener net.Listener) (err error) {
 	r.node, err = live.Start(system, live.Config{
 		Self: r.label.id, Peers: r.peers, Dir: filepath.Join(r.config.Dir, raftName), Log: r.config.disk,
 		Listener: listener, Dial: r.config.Dial, Accept: r.accept, Introductions: true, DropStale: true, Logger: r.config.Logger,
+		Insecure: true, // package server checks the keys in Config.Replicas, and the stored members have passed that check
 	}, func(struct{}) {})
 	if err != nil {
 		_ = listener.Close()

@@ -18,7 +18,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
-	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
@@ -86,7 +85,7 @@ func parseFlags(args []string, output io.Writer, logger *slog.Logger) (config Co
 	flags.StringVar(&config.Dir, "data", "", "`directory` of this node (default n1 for --id 1)")
 	flags.StringVar(&record, "record", "", "write a recording to this `file`")
 	printKey := flags.Bool("key", false, "print the key of this node, for --peers, and end")
-	insecure := flags.Bool("insecure", false, "allow addresses beyond loopback without a key")
+	flags.BoolVar(&config.Insecure, "insecure", false, "allow addresses beyond loopback without a key")
 	spelling.Flags(flags)
 	spelling.RefuseEmpty(flags)
 	if err := flags.Parse(args); err != nil {
@@ -112,7 +111,7 @@ func parseFlags(args []string, output io.Writer, logger *slog.Logger) (config Co
 	if config.Peers[config.Self] == "" {
 		return config, "", fmt.Errorf("--id %d has no address: add one to --peers %s", *id, *peers)
 	}
-	if err = checkKeys(config.Peers); err != nil && *insecure {
+	if err = checkKeys(config.Peers); err != nil && config.Insecure {
 		logger.Warn("--insecure: nodes without a key in --peers are trusted at their first connection")
 		err = nil
 	}
@@ -132,12 +131,12 @@ func parseNodes(list string) (nodes []replica.ID, err error) {
 	return nodes, nil
 }
 
-// checkKeys returns an error if a valid address beyond loopback has no key. The first process that
-// answers there would take the ID.
+// checkKeys returns an error if an address lacks its key. That of this node counts too, because all nodes
+// get the same --peers.
 func checkKeys(peers map[replica.ID]string) error {
 	for _, id := range slices.Sorted(maps.Keys(peers)) {
-		if key, endpoint, _ := splitAddress(peers[id]); key == "" && !login.IsLoopback(endpoint) {
-			return fmt.Errorf("%s is beyond loopback and needs its key: write KEY@HOST:PORT with the result of live --key, or use --insecure", endpoint)
+		if lacksKey(peers[id]) {
+			return fmt.Errorf("%s is beyond loopback and needs its key: write KEY@HOST:PORT with the result of live --key, or use --insecure", peers[id])
 		}
 	}
 	return nil

@@ -27,8 +27,10 @@ type Config struct {
 	Self replica.ID
 	// Peers has the addresses of the nodes, this one included. An address is HOST:PORT or
 	// KEY@HOST:PORT, with the result of Key. Without a key, the first node that answers
-	// there under the ID keeps it. Context.Reach takes the same forms.
+	// there under the ID keeps it, so a peer beyond loopback needs one. Context.Reach takes the same forms.
 	Peers map[replica.ID]string
+	// Insecure allows Peers beyond loopback without a key.
+	Insecure bool
 	// Nodes is the result of Context.Nodes; default the IDs of Peers without Clients.
 	Nodes []replica.ID
 	// Clients has the Peers that never become members, and may lie. Four messages of each may wait
@@ -75,6 +77,12 @@ func (c Config) Validate() error {
 	for _, id := range ids {
 		if _, _, err := splitAddress(c.Peers[id]); err != nil {
 			mistakes = append(mistakes, fmt.Errorf("Peers has for %v an %w", id, err))
+		}
+	}
+	for _, id := range ids {
+		if id != c.Self && !c.Insecure && lacksKey(c.Peers[id]) {
+			mistakes = append(mistakes, fmt.Errorf("Peers has %s, which is beyond loopback and needs its key: "+
+				"write KEY@HOST:PORT with the result of live.Key, or set Config.Insecure", c.Peers[id]))
 		}
 	}
 	if slices.Contains(ids, 0) {
@@ -142,14 +150,20 @@ func ParsePeers(list string) (map[replica.ID]string, error) {
 // CheckAddress returns an error unless an address is safe to give to a new member. Beyond loopback
 // it needs a key, because the first process that answers there would otherwise take the ID.
 func CheckAddress(address string) error {
-	key, endpoint, err := splitAddress(address)
-	if err != nil || strings.ContainsAny(address, ",=") {
+	if _, _, err := splitAddress(address); err != nil || strings.ContainsAny(address, ",=") {
 		return fmt.Errorf("invalid Address %q: want HOST:PORT or KEY@HOST:PORT", address)
 	}
-	if key == "" && !login.IsLoopback(endpoint) {
+	if lacksKey(address) {
 		return fmt.Errorf("%s is beyond loopback and needs its key: write KEY@HOST:PORT with the result of live --key", address)
 	}
 	return nil
+}
+
+// lacksKey reports whether a valid address is beyond loopback and has no key. The first process that answers
+// there would take the ID.
+func lacksKey(address string) bool {
+	key, endpoint, err := splitAddress(address)
+	return err == nil && key == "" && !login.IsLoopback(endpoint)
 }
 
 // splitAddress returns the key of an address, if it has one, and its HOST:PORT.

@@ -70,7 +70,8 @@ func (c *cluster) config(self replica.ID, others ...replica.ID) Config {
 	}
 	return Config{
 		Self: self, Peers: peers, Dir: c.t.TempDir(), Log: must(memory.New(memory.Config{}).Open()).Log(), Logger: slog.New(slog.DiscardHandler),
-		silence: time.Hour, // a slow machine must not cost a connection, and with it messages
+		Insecure: true,      // the addresses are names that Dial resolves
+		silence:  time.Hour, // a slow machine must not cost a connection, and with it messages
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			port, ok := c.ports.Load(address)
 			if !ok {
