@@ -34,7 +34,7 @@ func (c *commands) addLogin(root *cobra.Command) {
 	var flags login.Flags
 	root.PersistentFlags().AddGoFlagSet(flagSet(flags.Register))
 	reason := root.PersistentFlags().String("reason", "", "`text` for the server's audit log and the history of a run")
-	root.PersistentPreRunE = func(cmd *cobra.Command, arguments []string) (err error) {
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if err = c.checkUnread(cmd); err != nil {
 			return err
 		}
@@ -44,10 +44,7 @@ func (c *commands) addLogin(root *cobra.Command) {
 		c.login.Reason = *reason
 		c.parsed, c.server, c.http = true, c.login.Addresses(c.server), c.login.Client()
 		cmd.SetContext(context.WithValue(cmd.Context(), commandsKey{}, c))
-		if err = c.startTimeout(cmd); err == nil {
-			c.warnOfAnyValue(cmd, arguments)
-		}
-		return err
+		return c.startTimeout(cmd)
 	}
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -51,4 +52,13 @@ func (c *commands) printDryRunWith(cmd *cobra.Command, path string, parameters u
 		return fmt.Errorf("the action would fail for %d of %d", result.Failed, result.Matched)
 	}
 	return err
+}
+
+// dryRun returns the counts of an action.
+func (c *commands) dryRun(cmd *cobra.Command, path string, parameters url.Values) (counted answer.Bulk, err error) {
+	body, err := c.sendHTTP(cmd.Context(), dryRunOf(path, parameters))
+	if err == nil {
+		err = json.Unmarshal(body, &counted)
+	}
+	return counted, err
 }

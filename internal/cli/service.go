@@ -86,20 +86,41 @@ func (c *commands) listServices() *cobra.Command {
 }
 
 func (c *commands) removeService() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "remove ID", Short: "Remove a deployment",
-		Long: "Remove a deployment. The attempts of its open invocations then fail, so look for those first:\n" +
-			"holdfast workflows --is active --attribute deployment=ID. The command warns if there are any.",
+		Long:    "Remove a deployment. The command refuses one that has open invocations.",
 		Example: "  holdfast service remove dp_1f3a", Args: positional(1, "ID"),
-		RunE: func(cmd *cobra.Command, arguments []string) error {
-			open, uncounted := c.openInvocations(cmd, arguments[0])
-			_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: "/deployments/" + url.PathEscape(arguments[0]) + "?force=true"})
-			if err == nil {
-				c.warnOfOrphans(arguments[0], open, uncounted)
-			}
-			return c.printDone(adviseOnServices(err), map[string]any{"id": arguments[0], "removed": true})
-		},
 	}
+	force := cmd.Flags().Bool("force", false, "remove it with open invocations, whose attempts then fail until its address is registered again")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		id := arguments[0]
+		if !*force {
+			if err := c.checkUnused(cmd, id); err != nil {
+				return err
+			}
+		}
+		_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: "/deployments/" + url.PathEscape(id) + "?force=true"})
+		return c.printDone(adviseOnServices(err), map[string]any{"id": id, "removed": true})
+	}
+	return cmd
+}
+
+// checkUnused returns an error unless a deployment is known to have no open invocations.
+func (c *commands) checkUnused(cmd *cobra.Command, id string) error {
+	// Unlike a list, a dry run fails while a log group is unavailable.
+	filters := url.Values{"is": {"active"}, "attribute": {"deployment=" + id}, "until": {"0s"}}
+	open, err := c.dryRun(cmd, pathOf("bulk", "workflows", "cancel"), filters)
+	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Code == msg.CodeNotFound {
+		return nil // the server has no run with that attribute
+	}
+	if err != nil {
+		return &advisedError{fmt.Errorf("count the open invocations: %w", err), "--force removes the deployment without that check"}
+	}
+	if open.Matched > 0 {
+		return fmt.Errorf("deployment %s has open invocations, whose attempts would fail: %d; "+
+			"wait until holdfast workflows --is active --attribute deployment=%[1]s is empty, or pass --force", printable(id), open.Matched)
+	}
+	return nil
 }
 
 // adviseOnServices adds advice to the error for an unknown path or deployment.

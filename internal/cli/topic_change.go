@@ -138,7 +138,7 @@ func (c *commands) setTopic() *cobra.Command {
 func (c *commands) subscribe() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "subscribe NAME SUBSCRIPTION", Short: "Deliver the events of a topic to a handler or a URL", Args: positional(2, "NAME", "SUBSCRIPTION"),
-		Long: "Create a subscription, which starts with the next event, or replace its receiver and keep its position.",
+		Long: "Create a subscription, which starts with the next event, or replace its receiver and keep its position and secrets.",
 		Example: "  holdfast topic subscribe sales count --kind counter --handler add\n  holdfast topic subscribe paid mail --url https://hooks.example/shop/paid --from 0" +
 			"\n  holdfast topic subscribe paid receipts --to service/Mail/send",
 	}
@@ -146,7 +146,8 @@ func (c *commands) subscribe() *cobra.Command {
 	to, flags := new(topic.Receiver), cmd.Flags()
 	flags.StringVar(&to.URL, "url", "", "post each event to this `URL`")
 	secretFile := flags.String("secret-file", "", "sign the posts with the secret in this `file`; a second line has the old one during a rotation")
-	keep := flags.Bool("keep-secret", false, "keep the secrets of an existing subscription; without this flag or --secret-file, the signing ends")
+	keep := flags.Bool("keep-secret", false, "fail unless the subscription has secrets to keep")
+	unsigned := flags.Bool("unsigned", false, "end the signing (default: an existing subscription keeps its secrets)")
 	flags.StringVar(&to.Receipt, "receipt", "", receiptHelp)
 	flags.StringVar(&to.Kind, "kind", "", "`kind` of the entities that get the events")
 	flags.StringVar(&to.Handler, "handler", "", "`name` of their update or message")
@@ -164,8 +165,10 @@ func (c *commands) subscribe() *cobra.Command {
 		}
 
 		switch {
-		case *keep && flags.Changed("secret-file"):
-			return usagef("want one of --secret-file and --keep-secret")
+		case *keep && *unsigned, (*keep || *unsigned) && flags.Changed("secret-file"):
+			return usagef("want one of --secret-file, --keep-secret and --unsigned")
+		case *unsigned:
+			to.Secret = topic.NoSecret
 		case *keep:
 			to.Secret = topic.KeepSecret
 		case flags.Changed("secret-file"):
@@ -174,14 +177,10 @@ func (c *commands) subscribe() *cobra.Command {
 			}
 		}
 
-		endsSigning := to.URL != "" && to.Secret == "" && c.isSigned(cmd, arguments[0], arguments[1])
 		body, _ := json.Marshal(to) // texts have a JSON form
 		path := pathOf("topics", arguments[0], "subscriptions", arguments[1]) + "?" + changedFlags(cmd, "from").Encode()
 		if _, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPut, path: path, body: body, repeatable: !flags.Changed("from")}); err != nil {
 			return err
-		}
-		if endsSigning {
-			c.warnf("the posts of subscription %q are no longer signed: set it again with --secret-file, and use --keep-secret next time", arguments[1])
 		}
 		return c.showTopic(cmd, arguments)
 	}

@@ -117,8 +117,20 @@ func (c *collection) action(verb string, texts plan) planner {
 		}
 		p := texts.about(c.count(total), post(pass(v1("bulk", c.path, verb), form, filters...), nil))
 		p.bulk = c
+		if err == nil {
+			err = v.checkAnyValue(p, form.Get("attribute"))
+		}
 		return p, err
 	}
+}
+
+// checkAnyValue returns the server's refusal of an action on the runs with any value of an attribute, so that
+// the user is not asked to confirm it first.
+func (v *visit) checkAnyValue(p *plan, attribute string) error {
+	if attribute == "" || strings.Contains(attribute, "=") {
+		return nil
+	}
+	return v.api.read(post(set(p.calls[0].address, "dry_run", true), nil), new(struct{}))
 }
 
 // countMatches returns the number of rows that an action on all that match takes.

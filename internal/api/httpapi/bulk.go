@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -47,10 +48,13 @@ func (l bulkList) route(action string, operation msg.Operation, options ...objec
 		serve: func(c call) (any, *msg.Error) { return c.actOnAll(l.subject, operation) }}
 }
 
-// emptyAttributePattern matches the filters that translate.CheckSelection refuses.
+// emptyAttributePattern matches the filters that translate.CheckSelection and translate.CheckAnyValue refuse.
 func emptyAttributePattern(operation msg.Operation) string {
 	if operation == msg.OperationErase {
-		return `^[^=]*=(""|null)?$`
+		return `^[^=]*(=(""|null)?)?$`
+	}
+	if translate.IsDestructive(operation) {
+		return `^[^=]*=?$`
 	}
 	return `^[^=]*=$`
 }
@@ -65,6 +69,9 @@ func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg
 	q.Subject = subject
 	if q.Until == 0 {
 		return nil, msg.Invalid("?until= is missing: pass the as_of of the list, or 0s for now")
+	}
+	if err := translate.CheckAnyValue(q, operation); err != nil {
+		return nil, err
 	}
 	if c.values.Has("deployment") { // only the route that resumes runs takes it
 		if c.resume == nil {

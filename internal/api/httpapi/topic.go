@@ -50,7 +50,7 @@ func topicRoutes() []route {
 			body:  requiredBody("max_age is a duration such as 30d, or 0 for no limit", closedSchema(object{"max_age": nameSchema}, "max_age")),
 			gives: changed, serve: onTopic((*topicRequest).set)},
 		{pattern: "PUT " + subscription, id: "subscribe", summary: "Deliver the events of a topic to a handler or a URL", takes: []object{from},
-			body: requiredBody("Either url, maybe with secret and old_secret to sign by Standard Webhooks (the secret keep retains both) and with receipt (required or none), or kind and handler, "+
+			body: requiredBody("Either url, maybe with secret and old_secret to sign by Standard Webhooks (without a secret or with keep, the subscription retains both; the secret none ends the signing) and with receipt (required or none), or kind and handler, "+
 				"or to for the handler of a service; the key defaults to the subject of each event", reference("Receiver")),
 			gives: changed, serve: onTopic((*topicRequest).subscribe)},
 		{pattern: "DELETE " + subscription, id: "unsubscribe", summary: "Delete a subscription",
@@ -187,11 +187,14 @@ func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
 		s = topic.ToService(address)
 	}
 
-	handler := topic.HandlerSubscribe
-	if s.Secret == topic.KeepSecret {
+	handler := topic.HandlerSigned
+	switch s.Secret {
+	case "":
+		handler = topic.HandlerSubscribe
+	case topic.KeepSecret:
 		handler, s.Secret = topic.HandlerKeepSecrets, ""
-	} else if s.Secret != "" {
-		handler = topic.HandlerSigned
+	case topic.NoSecret:
+		s.Secret = ""
 	}
 
 	return t.invoke(handler, &topic.Subscriber{Name: name, Subscription: s, From: t.from})
@@ -207,7 +210,8 @@ func (t *topicRequest) checkReceiver(to *topic.Receiver) *msg.Error {
 	if to.URL == "" && to.Secret != "" {
 		return msg.Invalid("invalid receiver: only a url takes a secret")
 	}
-	if err := to.Check(); err != nil && to.Secrets != (topic.Secrets{Secret: topic.KeepSecret}) {
+	isWord := to.OldSecret == "" && (to.Secret == topic.KeepSecret || to.Secret == topic.NoSecret)
+	if err := to.Check(); err != nil && !isWord {
 		return msg.Invalid("invalid receiver: %v", err)
 	}
 

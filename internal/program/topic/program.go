@@ -35,9 +35,9 @@ const (
 	HandlerDelete      = "delete"               // remote.Answer with Found
 	HandlerPublish     = "publish"              // Event
 	HandlerBatch       = "batch"                // Batch
-	HandlerSubscribe   = "subscribe"            // Subscriber
-	HandlerSigned      = "subscribe-signed"     // Subscriber with Secrets
-	HandlerKeepSecrets = "subscribe-kept"       // Subscriber, which keeps its Secrets
+	HandlerSubscribe   = "subscribe"            // Subscriber; a URL keeps the Secrets that it has
+	HandlerSigned      = "subscribe-signed"     // Subscriber, whose Secrets count even if they are empty
+	HandlerKeepSecrets = "subscribe-kept"       // Subscriber, which must have Secrets to keep
 	HandlerUnsubscribe = "unsubscribe"          // Subscriber
 	HandlerSkip        = "skip"                 // Subscriber
 	HandlerAck         = "ack"                  // Ack

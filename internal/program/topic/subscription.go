@@ -19,9 +19,11 @@ const (
 	deliveryBytes    = 512     // about, for the names and headers of a message
 )
 
-// KeepSecret in place of a secret in an HTTP request leaves the secrets of a subscription as they are. No message has it:
-// see HandlerKeepSecrets.
-const KeepSecret = "keep"
+// Words in place of a secret in an HTTP request. No message has them: each selects a handler.
+const (
+	KeepSecret = "keep" // the subscription must have secrets, and keeps them
+	NoSecret   = "none" // ends the signing
+)
 
 // pauseMax is the longest pause between two tries, unless the receiver asks for more. A lasting refusal gets it at once.
 const pauseMax = 30 * time.Second
@@ -96,14 +98,13 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 	if s.URL != "" {
 		s.Receipt = post.NextReceipt(before.Receipt, s.Receipt)
 	}
-	keeps := t.Message.Handler == HandlerKeepSecrets
-	if keeps {
+	if s.URL != "" && t.Message.Handler != HandlerSigned {
 		s.Secrets = before.Secrets
 	}
 	switch {
 	case err != nil:
 		return err
-	case keeps && s.Secret == "":
+	case t.Message.Handler == HandlerKeepSecrets && s.Secret == "":
 		t.outcome.Err = msg.Invalid("subscription %q has no secret to keep: give one, or none", name)
 		return nil
 	case !found && by.Actor == "" && t.subscriptions >= subscriptionsMax:
@@ -111,6 +112,9 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 		return nil
 	case by.From != nil && by.From.Number > t.root.Next:
 		t.outcome.Err = msg.Invalid("the topic has no event %d: start at %d or earlier", by.From.Number, t.root.Next)
+		return nil
+	case by.From != nil && by.From.Number != 0 && by.From.Number < t.root.First:
+		t.outcome.Err = msg.Invalid("event %d is gone: start at %d or later, or at the oldest event with --from 0", by.From.Number, t.root.First)
 		return nil
 	case by.From != nil:
 		s.Position = Position{Next: by.From.Number}
@@ -122,9 +126,6 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 		s.Position = before.Position
 	case s.Oldest:
 		err = t.advance(name, s)
-	}
-	if before.Secret != "" && s.Secret == "" && s.URL != "" {
-		t.outcome.Report(fmt.Sprintf("subscription %s was set without its secret, so its posts are no longer signed", name))
 	}
 	t.noteAddress(name, before.address(), s.address())
 	if t.store(name, s); !found {
