@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -254,6 +255,7 @@ func (to *call) request(ctx context.Context, base string) (*http.Request, error)
 		request.Body = http.NoBody
 	}
 	request.Header = web.CloneValues(to.headerNow())
+	proxied.AskPlain(request.Header)
 	return request, nil
 }
 

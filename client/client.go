@@ -161,6 +161,10 @@ type Error struct {
 	// other errors. It only informs: no client or activity waits that long by itself.
 	RetryAfter time.Duration
 
+	// Pause is the delay that a proxy has asked for with Retry-After, at most five minutes. Only a request with
+	// [Request.Crossing] has it, because the connection waits by itself before it repeats another one.
+	Pause time.Duration
+
 	// InTransit reports that no handler has given the error, and that an operator can mend its cause: the login, the
 	// permission, the host name or the certificate was refused, the source of tokens has failed, the server lacks the kind,
 	// handler or path, or a proxy has answered with an error that is not retried, other than 400, 413, 414 and 431.

@@ -41,6 +41,7 @@ func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error)
 		if failure != nil && !o.last.answered {
 			addAddress(failure, o.last.server)
 			sent.noteFailure(failure)
+			failure.Pause = o.last.pause
 		}
 		switch _, next := c.servers.current(); {
 		case failure == nil:
@@ -178,6 +179,10 @@ func (o *outgoing) decodeCrossing(r *http.Response, body []byte, mark crossing.O
 	isSuccess := r.StatusCode/100 == 2
 	if isSuccess && mark == crossing.Answer {
 		return o.call.decode(r.StatusCode, r.Status, Reply{Body: body, ContentType: r.Header.Get("Content-Type")})
+	}
+
+	if mark != crossing.Answer && mark != crossing.Refusal {
+		o.last.pause = proxied.RetryAfter(r.Header)
 	}
 
 	failure := serverError(r.StatusCode, body)

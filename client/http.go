@@ -103,7 +103,6 @@ func newTransport(secure *tls.Config) *http.Transport {
 		DialContext:         dialer.DialContext,
 		MaxIdleConnsPerHost: idleConnectionsMax,
 		IdleConnTimeout:     90 * time.Second,
-		DisableCompression:  true,
 		TLSClientConfig:     secure,
 		TLSHandshakeTimeout: 5 * time.Second,
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -43,6 +44,10 @@ func (a attempted) result(failure *Error) retry.Result {
 
 // decodeHTTP returns the reply or the error in an answer of a server or of a proxy.
 func (o *outgoing) decodeHTTP(r *http.Response, body []byte) (Reply, *Error) {
+	if encoding := proxied.Encoding(r); encoding != "" && len(body) > 0 {
+		o.last.byProxy, o.last.pause = true, proxied.RetryAfter(r.Header)
+		return Reply{}, encodingError(r, encoding)
+	}
 	if o.crosses {
 		return o.decodeCrossing(r, body, crossing.OutcomeIn(r.Header))
 	}
@@ -105,6 +110,15 @@ func proxyError(r *http.Response, body []byte) *Error {
 	if r.StatusCode < http.StatusMultipleChoices || r.StatusCode >= http.StatusInternalServerError {
 		failure.Unknown = true // the proxy may have passed the request on
 	}
+	return failure
+}
+
+// encodingError returns the error for an answer that a proxy has compressed. It may be that of a server, with any outcome.
+func encodingError(r *http.Response, encoding string) *Error {
+	failure := proxyError(r, nil)
+	failure.Message = fmt.Sprintf("HTTP %s has the encoding %.40q, which the client does not accept: let the proxy heed Accept-Encoding", r.Status, encoding)
+	failure.InTransit = !failure.Retryable
+	failure.Unknown = true
 	return failure
 }
 

@@ -127,10 +127,20 @@ func IsRejected(err error) bool {
 // Client returns an HTTP client with the credentials.
 func (l Login) Client() *http.Client {
 	const silence = 15 * time.Second // of a handshake, and of HTTP/2 before a ping, which may take as long
-	return l.Wrap(&http.Client{Transport: &http.Transport{
-		Proxy: http.ProxyFromEnvironment, TLSClientConfig: l.TLS, DisableCompression: true,
+	return l.Wrap(&http.Client{Transport: plainTransport{&http.Transport{
+		Proxy: http.ProxyFromEnvironment, TLSClientConfig: l.TLS,
 		TLSHandshakeTimeout: silence, HTTP2: &http.HTTP2Config{SendPingTimeout: silence},
-	}})
+	}}})
+}
+
+// plainTransport asks for answers that are not compressed. A proxy that compresses a stream would hold back its lines.
+type plainTransport struct{ *http.Transport }
+
+// RoundTrip implements http.RoundTripper.
+func (t plainTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	proxied.AskPlain(r.Header)
+	return t.Transport.RoundTrip(r)
 }
 
 // Wrap returns an HTTP client that is like c, sends the token and the reason, and follows only

@@ -49,6 +49,17 @@ func Redirects(own func(*http.Request, []*http.Request) error) func(*http.Reques
 	}
 }
 
+// AskPlain forbids a proxy to compress the answer to a request. Without the header, HTTP allows any encoding.
+func AskPlain(request http.Header) { request["Accept-Encoding"] = []string{"identity"} }
+
+// Encoding returns the encoding in which a proxy has put the body of an answer, or "".
+func Encoding(r *http.Response) string {
+	if encoding := r.Header.Get("Content-Encoding"); !strings.EqualFold(encoding, "identity") {
+		return encoding
+	}
+	return ""
+}
+
 // IsHTML reports whether a content type is that of HTML.
 func IsHTML(contentType string) bool { return strings.HasPrefix(contentType, "text/html") }
 

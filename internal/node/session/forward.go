@@ -106,7 +106,7 @@ func openTunnel(conn net.Conn, address string, user *url.Userinfo) error {
 
 // pollTransport returns the transport for the polls of an address, and the scheme of their URL.
 func (c *ClientConfig) pollTransport(address string) (_ *http.Transport, scheme string) {
-	t := &http.Transport{DisableCompression: true, IdleConnTimeout: pollIdle}
+	t := &http.Transport{IdleConnTimeout: pollIdle}
 	if c.proxy == nil {
 		t.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return c.dialNetwork(ctx, address) } // has TLS
 		return t, "http"

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 )
 
 // misdirectedMax bounds the attempts of a request that a balancer gives to other servers. With a
@@ -79,6 +80,7 @@ func (p *polled) post(ctx context.Context, step string, body []byte) (_ []byte, 
 		return nil, 0, err
 	}
 	request.Header = p.header.Clone()
+	proxied.AskPlain(request.Header)
 	request.Header.Set(pollHeader, step)
 	request.Header.Set("Content-Type", "application/octet-stream")
 

@@ -46,7 +46,17 @@ func (c *callee) invoke(ctx context.Context, r client.Request) (client.Reply, er
 	if c.conn == nil {
 		return client.FromContext(ctx).Invoke(ctx, r)
 	}
-	return c.conn.Invoke(ctx, r)
+
+	reply, err := c.conn.Invoke(ctx, r)
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Pause > 0 {
+		// A proxy asks for a least pause. A short one must not undo the back-off of a long outage.
+		backOff := msg.Retry{Max: deliveryPauseMax}
+		if r.Operation == crossing.Await {
+			backOff.Max = roundPauseMax
+		}
+		e.Pause = max(e.Pause, backOff.Pause(uint32(workflow.AttemptOf(ctx).Number)))
+	}
+	return reply, err
 }
 
 // retried returns the verdict on an attempt without an answer. Operators read its text as the cause of the wait.
@@ -54,7 +64,7 @@ func (c *callee) retried(cause error) workflow.Verdict {
 	// The cause may have an internal address, or the page of a proxy.
 	v := workflow.Verdict{Err: msg.Unanswered(c.Name, cause).MarkQuotes(cause.Error()), Retryable: true}
 	if e, ok := errors.AsType[*client.Error](cause); ok {
-		v.Pause = e.RetryAfter
+		v.Pause = max(e.RetryAfter, e.Pause)
 	}
 	return v
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -81,7 +82,7 @@ func newTransport(http1 bool, idleTimeout time.Duration) *http.Transport {
 	p.SetHTTP2(!http1)
 	p.SetUnencryptedHTTP2(!http1)
 	return &http.Transport{Protocols: &p, DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, TLSHandshakeTimeout: connectTimeout,
-		IdleConnTimeout: idleTimeout, MaxIdleConnsPerHost: streamsMax, MaxResponseHeaderBytes: headerBytesMax, DisableCompression: true}
+		IdleConnTimeout: idleTimeout, MaxIdleConnsPerHost: streamsMax, MaxResponseHeaderBytes: headerBytesMax}
 }
 
 // Send checks the address, signs, and sends a request with the deployment's headers: GET without a body, else POST.
@@ -111,6 +112,7 @@ func (c *Client) send(ctx context.Context, via *route, d *registry.Deployment, p
 	if password, ok := r.URL.User.Password(); ok {
 		r.SetBasicAuth(r.URL.User.Username(), password)
 	}
+	proxied.AskPlain(r.Header)
 	for name, value := range d.Headers {
 		r.Header.Set(name, value)
 	}
