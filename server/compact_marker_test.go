@@ -62,7 +62,8 @@ func startSecrets(t *testing.T, configs ...Config) (servers []*runningServer) {
 			echoSecret.Handle(func(_ update, text string) (string, error) { return text, nil }),
 			passSecret.Handle(func(ctx update, text string) (int, error) { keepSecret.Send(ctx, "kept", text); return 0, nil }))
 		servers = append(servers, startServer(t, c, func(s *Server) {
-			s.wrap = func(p program.Program) program.Program { return wiping{p} }
+			withKeys := s.wrap
+			s.wrap = func(p program.Program) program.Program { return withKeys(wiping{p}) }
 			if c.Host != nil { // in virtual time
 				s.config.Listen = ListenOff
 			}
@@ -247,12 +248,10 @@ func TestCompactionNamesAReplicaThatIsDownAndEndsWhenItReturns(t *testing.T) {
 	endAll(t, servers...)
 }
 
-func TestCompactionKeepsTheLogForABackupAndSaysSo(t *testing.T) {
-	fulltest.Slow(t, "waits for a backup in real time")
-	c := Config{DataDir: t.TempDir(), Partitions: 2}
-	s := startSecrets(t, c)[0]
-	to := backup.Config{To: backup.Location{Name: t.TempDir()}, Server: func(ctx context.Context, method, path string) (io.ReadCloser, error) {
-		request, _ := http.NewRequestWithContext(ctx, method, "http://"+s.Addr()+path, nil)
+// newTarget returns the configuration of a backup to a new archive.
+func (r *runningServer) newTarget() backup.Config {
+	return backup.Config{To: backup.Location{Name: r.t.TempDir()}, Server: func(ctx context.Context, method, path string) (io.ReadCloser, error) {
+		request, _ := http.NewRequestWithContext(ctx, method, "http://"+r.Addr()+path, nil)
 		request.Close = true
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
@@ -260,6 +259,13 @@ func TestCompactionKeepsTheLogForABackupAndSaysSo(t *testing.T) {
 		}
 		return response.Body, nil
 	}}
+}
+
+func TestCompactionKeepsTheLogForABackupAndSaysSo(t *testing.T) {
+	fulltest.Slow(t, "waits for a backup in real time")
+	c := Config{DataDir: t.TempDir(), Partitions: 2}
+	s := startSecrets(t, c)[0]
+	to := s.newTarget()
 	backUp := func(ctx context.Context) {
 		if err := backup.New(to).Run(ctx); err != nil {
 			t.Error(err)

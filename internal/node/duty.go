@@ -95,6 +95,18 @@ func (g *group) noteErasure() {
 	g.duty.change(func(s *dutyState) { s.add(now); s.newest = max(s.newest+1, now) })
 }
 
+// noteOldKey treats the records of an earlier key, or of none, as erased data. The log shows them to each next owner
+// until a publication has let it be trimmed, and that publication stores the duty.
+func (g *group) noteOldKey() {
+	isOld, err := recovery.HasOldKey(g.config.Host.Log(), g.config.Program.Describe().Keys)
+	if err != nil { // The recovery has not needed that frame, so the start goes on.
+		g.config.Logger.Warn("the key of the oldest record is not known, so a compaction follows", "error", err)
+	}
+	if isOld || err != nil {
+		g.duty.change(func(s *dutyState) { s.add(g.now()) })
+	}
+}
+
 // pendingErasure returns the age of the oldest pending erasure; 0 if there is none.
 func (g *group) pendingErasure() time.Duration {
 	if oldest := g.duty.look().oldest; oldest != 0 {

@@ -250,6 +250,7 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 	if g.duty, err = openDuty(g.store, e.partitions, g.now()); err != nil {
 		return err
 	}
+	g.noteOldKey()
 
 	identity := c.Host.Identity()
 	loop := partition.Config{CheckpointBytes: c.publishBytes(), Foreign: func(p msg.Partition) bool { return !identity.Owns(p) }}

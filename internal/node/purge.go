@@ -25,7 +25,15 @@ const (
 	// obstacleWaitMax lets a replica answer again. purgeWaitMax lets it fetch tens of gigabytes.
 	obstacleWaitMax = 5 * time.Second
 	purgeWaitMax    = 10 * time.Minute
+	// backupWaitMax is the time for which an erasure waits for a backup. A weekly one may be a day late.
+	backupWaitMax = 8 * 24 * time.Hour
 )
+
+// releaser is a log that keeps frames for the targets of backups; see package feed.
+type releaser interface {
+	// Release stops keeping them for the targets that lack data from before a time.
+	Release(before time.Time)
+}
 
 var errUnacknowledged = errors.New("messages to other log groups are not acknowledged: look for a node that is down or cut off")
 
@@ -159,6 +167,7 @@ func (c *compactor) removeFiles(ctx context.Context) error {
 		if err := c.publish(ctx, partition.ReasonFlush); err != nil {
 			return err
 		}
+		c.releaseBackups()
 		err := host.Purge(ctx, c.group.config.Host.Log(), c.before)
 		if errors.Is(err, host.ErrPurging) {
 			unhindered = time.Now()
@@ -168,6 +177,15 @@ func (c *compactor) removeFiles(ctx context.Context) error {
 		}
 		c.setStep(err.Error())
 		retry.Sleep(ctx, pause)
+	}
+}
+
+// releaseBackups ends the wait for backups that have stopped. The time counts from the erasure, because until then a
+// backup can still copy the state before an erasure that was wrong.
+func (c *compactor) releaseBackups() {
+	g := c.group
+	if log, ok := g.config.Host.Log().(releaser); ok && g.pendingErasure() >= backupWaitMax {
+		log.Release(g.now().Add(-backupWaitMax).Std())
 	}
 }
 

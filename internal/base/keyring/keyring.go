@@ -119,6 +119,15 @@ func offsets(stored []byte) (saltEnd, end int) {
 	return saltEnd, saltEnd + stampBytes
 }
 
+// UsesLast reports whether a stored value is encrypted with the last key.
+func (r *Ring) UsesLast(stored []byte) bool {
+	if _, encrypted := PartitionOf(stored); !encrypted {
+		return false
+	}
+	saltEnd, _ := offsets(stored)
+	return len(stored) >= saltEnd && string(stored[idOffset:saltEnd-saltBytes]) == r.last
+}
+
 // StampOf returns the index and the time of a record that PartitionOf reports as encrypted.
 func StampOf(stored []byte) (index uint64, time int64, err error) {
 	begin, end := offsets(stored)

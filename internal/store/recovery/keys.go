@@ -36,3 +36,28 @@ func (c KeyCheck) Slice(slice []byte) error {
 	}
 	return nil
 }
+
+// HasOldKey reports whether the oldest record of a log is plain, or encrypted with another key than the last one.
+// It is false without keys.
+func HasOldKey(log host.Log, keys *keyring.Ring) (isOld bool, err error) {
+	if keys == nil {
+		return false, nil
+	}
+
+	var reader partition.Reader
+	for f, err := range log.Frames(log.Oldest()) {
+		if err == nil {
+			err = reader.Read(&f, func(_ msg.Position, record []byte) error {
+				isOld = !keys.UsesLast(record)
+				return errChecked
+			})
+		}
+		if errors.Is(err, errChecked) {
+			break
+		}
+		if err != nil {
+			return false, fmt.Errorf("read the oldest record: %w", err)
+		}
+	}
+	return isOld, nil
+}

@@ -4,7 +4,8 @@
 // Invariants:
 //
 //  1. Only durable frames are sent. Status.Last covers all that was acknowledged before Status.Time.
-//  2. The log is kept for a target only up to Config.LogBytesMax, and only while the disk has room.
+//  2. The log is kept for a target only up to Config.LogBytesMax, only while the disk has room, and only until the
+//     node releases it for an erasure.
 //  3. Status.Known is true only if the last frame of the target is part of this history.
 //  4. A target gets no data of a newer format than its request names.
 //  5. Files are held for a target only while it reads them: a hold ends after holdIdleMax without a read.
