@@ -258,7 +258,7 @@ func (c *cache) wakeDue() msg.Time {
 	switch {
 	case c.wakeUp != nil && c.wakeUp.IsDone():
 		return atOnce
-	case c.wakeUp != nil, c.runs.isFull(), c.inboxes.asleep.Len() > 0, c.isStalled():
+	case c.inactive, c.wakeUp != nil, c.runs.isFull(), c.inboxes.asleep.Len() > 0, c.isStalled():
 		return 0
 	case c.reviewFrom != "":
 		return max(c.wakeAt, atOnce)

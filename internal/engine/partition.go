@@ -44,6 +44,7 @@ type Partition struct {
 	runs                       runTable
 	queues                     queues
 	standstill                 standstill
+	activation                 activation
 	aging                      chain.List[*input] // inputs whose messages are only in the outboxes of their senders, oldest first
 	parked                     sorted.Map[*instance]
 	checks                     checks
@@ -81,6 +82,8 @@ type present struct {
 	now     msg.Time  // of the step in progress
 	started msg.Time  // of Recover; 0 before
 	out     *Output   // nil between steps, and while records are replayed
+
+	inactive bool // see activation
 }
 
 // kind is a kind that the application serves.
@@ -213,6 +216,9 @@ var steps = [msg.CommandCount]func(*Partition, *msg.Command){
 	msg.CommandShortage:  (*Partition).stepShortage,
 	msg.CommandHold:      stepHold,
 	msg.CommandSettle:    stepSettle,
+
+	msg.CommandRecordRestore: stepRecordRestore,
+	msg.CommandActivate:      stepActivate,
 }
 
 // Step executes a command. It adds records and effects to out. The records are already
@@ -221,9 +227,11 @@ var steps = [msg.CommandCount]func(*Partition, *msg.Command){
 func (p *Partition) Step(c *msg.Command, out *Output) {
 	p.beginStep(c.Now, out)
 	p.load = stepLoad{records: len(out.Records)}
-	if p.cache != nil {
+	switch {
+	case p.inactive && p.activation.intercept(c):
+	case p.cache != nil:
 		p.holding.step(c)
-	} else {
+	default:
 		steps[c.Kind](p, c)
 	}
 	p.out = nil
@@ -260,6 +268,9 @@ func (p *Partition) recordOf(i *instance) *msg.Record {
 // the caller of Step writes it to the log. Every change of durable state goes through here.
 // Then commit delivers the messages that may leave now.
 func (p *Partition) commit(r *msg.Record) {
+	if invariant.Enabled {
+		invariant.Check(!p.inactive || r.Kind == msg.RecordKinds, "a record before the activation")
+	}
 	if p.tickets.concernsTickets(r) {
 		permits{p, p.instance(r.Instance)}.settleTickets(r)
 	}
@@ -299,10 +310,18 @@ func (p *Partition) commit(r *msg.Record) {
 }
 
 // prunable returns the index up to which the next record deletes answers, or 0.
-func (p *Partition) prunable() msg.Index { return p.answers.Prunable(p.now) }
+func (p *Partition) prunable() msg.Index {
+	if p.inactive {
+		return 0
+	}
+	return p.answers.Prunable(p.now)
+}
 
 // deliverOutbox sends the messages to a partition that the window of the channel allows.
 func (p *Partition) deliverOutbox(destination msg.Partition) {
+	if p.inactive {
+		return
+	}
 	for m := p.channels.Deliverable(destination); m != nil; m = p.channels.Deliverable(destination) {
 		p.out.deliver(m)
 	}

@@ -45,7 +45,7 @@ func (q request) read(memory *msg.Turn) {
 			return
 		}
 	}
-	if target.mustRecordUse(p.now) {
+	if target.mustRecordUse(p.now) && !p.inactive {
 		p.commit(p.recordOf(target))
 	}
 	p.out.run(q.beginRead(target, h, memory))
@@ -132,7 +132,7 @@ func (p *Partition) stepRead(c *msg.Command) {
 
 // forgetAttempts records that an input has returned, which ends the count of its attempts.
 func (p *Partition) forgetAttempts(f msg.Fingerprint) {
-	if p.attempts.Has(f) {
+	if p.attempts.Has(f) && !p.inactive {
 		r := p.record(msg.RecordAttempt)
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: f})
 		p.commit(r)

@@ -39,21 +39,25 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 			line{p, i.ref}.restore(i)
 		}
 	}
-	if p.cache != nil {
+	if p.cache != nil && !p.inactive {
 		p.builder.startBuilds()
 	}
 	p.deadlocks.watchQueues()
 	p.checks.done = p.stats.Workflows == 0
+	p.deliverOutboxes()
+	p.out = nil
+}
+
+func (p *Partition) deliverOutboxes() {
 	for i := range p.channels.Outboxes {
 		p.deliverOutbox(msg.Partition(i))
 	}
-	p.out = nil
 }
 
 // countInterrupted records an attempt of each interrupted input, and deletes the counts of
 // inputs that are consumed.
 func (p *Partition) countInterrupted(epoch msg.Epoch, interrupted []msg.Fingerprint, busy []*instance) {
-	if len(interrupted) == 0 && p.attempts.Len() == 0 {
+	if p.inactive || len(interrupted) == 0 && p.attempts.Len() == 0 {
 		return
 	}
 	accepted := map[msg.Fingerprint]bool{}

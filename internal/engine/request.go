@@ -70,6 +70,9 @@ var operations = [...]func(request){
 // stepRequest calls the method of the requested operation.
 func (p *Partition) stepRequest(c *msg.Command) {
 	q := request{c.Request, p, c.Waiter}
+	if p.inactive && q.answerInactive() {
+		return
+	}
 	if q.OnlyRepeat {
 		q.answerOnlyRepeat()
 		return

@@ -55,7 +55,7 @@ func (c *cache) beginRunIndex() {
 
 // mayBeginRunIndex is false while the page of another review is loading, whose end would move the new one.
 func (c *cache) mayBeginRunIndex() bool {
-	return c.runIndex.State == runrows.Absent && (c.wakeUp == nil || c.reviewFrom == "")
+	return c.runIndex.State == runrows.Absent && !c.inactive && (c.wakeUp == nil || c.reviewFrom == "")
 }
 
 // lacksListing reports whether a run needs a batch to get into the index.

@@ -32,7 +32,7 @@ func (q request) survey() {
 	f.Rules = q.retiredRules()
 	if f.Partitions = p.config.Partitions; f.Next.Kind == "" {
 		f.Turns, f.Reads, f.Activities, f.Records = p.stats.Turns, p.stats.Reads, p.stats.TasksAsked, uint64(p.index)
-		f.Unfit, f.Checking, f.Short = p.checks.unfit, !p.checks.done, p.short
+		f.Unfit, f.Checking, f.Short = p.checks.unfit, !p.checks.done && !p.inactive, p.short
 		if s.Subject == msg.SubjectOverview {
 			f.Heavy = p.listHeavy()
 		}

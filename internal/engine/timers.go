@@ -21,6 +21,9 @@ const tickBatch = 64
 // stepTick fires timers that are due, accepts messages that have waited long, and records
 // acknowledgements that no other record contains.
 func (p *Partition) stepTick(*msg.Command) {
+	if p.inactive {
+		return
+	}
 	p.stopLeftovers()
 	for count := 0; count < tickBatch && !p.runs.isFull() && !p.isStepFull() && p.queueNextInbox(); count++ {
 	}
@@ -43,6 +46,7 @@ const atOnce msg.Time = 1
 // NextDue returns the time at which the partition needs a CommandTick, or 0 for none.
 func (p *Partition) NextDue() (due msg.Time) {
 	switch full := p.runs.isFull(); {
+	case p.inactive: // only its cache has work
 	case len(p.channels.Blocked) > 0 || p.leftovers.Len() > 0 || p.inboxes.asleep.Len() > 0 && !full:
 		return atOnce
 	case !full: // otherwise the end of a run lets timers fire
@@ -56,6 +60,9 @@ func (p *Partition) NextDue() (due msg.Time) {
 			return atOnce
 		}
 		due = earlier(due, earlier(cacheDue, p.holding.RetryDue()))
+	}
+	if p.inactive {
+		return due
 	}
 	due = earlier(due, p.channels.AckDue())
 	if oldest := p.aging.First(); oldest != nil {

@@ -913,22 +913,24 @@ type CommandKind uint8
 
 // The command kinds.
 const (
-	CommandRequest   CommandKind = iota // Request, Waiter; Turn: nil, or from NewRead for a read of an entity
-	CommandDeliver                      // Message, from any partition
-	CommandAck                          // Ack
-	CommandOutcome                      // Outcome; Turn, if its memory is free
-	CommandAbandon                      // Run: the turn has not ended in time
-	CommandTick                         // for timers
-	CommandLeave                        // Waiter no longer waits
-	CommandTask                         // TaskOutcome
-	CommandHeartbeat                    // TaskOutcome: Output is the detail of a heartbeat
-	CommandRead                         // Turn, Outcome: of a read whose reply must wait
-	CommandProbe                        // Probe
-	CommandResend                       // Partition: messages to it may be lost
-	CommandShortage                     // Short; it is repeated during a shortage
-	CommandHold                         // Drain: the process has begun to hold its runs, so refuse the calls that wait for them
-	CommandSettle                       // Waiter: hold the runs, and reply once all is durable: Found if one has a turn, StatusPending if a call advances
-	CommandCount                        // number of kinds
+	CommandRequest       CommandKind = iota // Request, Waiter; Turn: nil, or from NewRead for a read of an entity
+	CommandDeliver                          // Message, from any partition
+	CommandAck                              // Ack
+	CommandOutcome                          // Outcome; Turn, if its memory is free
+	CommandAbandon                          // Run: the turn has not ended in time
+	CommandTick                             // for timers
+	CommandLeave                            // Waiter no longer waits
+	CommandTask                             // TaskOutcome
+	CommandHeartbeat                        // TaskOutcome: Output is the detail of a heartbeat
+	CommandRead                             // Turn, Outcome: of a read whose reply must wait
+	CommandProbe                            // Probe
+	CommandResend                           // Partition: messages to it may be lost
+	CommandShortage                         // Short; it is repeated during a shortage
+	CommandHold                             // Drain: the process has begun to hold its runs, so refuse the calls that wait for them
+	CommandSettle                           // Waiter: hold the runs, and reply once all is durable: Found if one has a turn, StatusPending if a call advances
+	CommandRecordRestore                    // Waiter: record the rules of an activation, and reply once they are durable
+	CommandActivate                         // Waiter: end the hold of restored data, and reply
+	CommandCount                            // number of kinds
 )
 
 // Command is an input of a partition. It contains the time and random ids, so that the

@@ -28,6 +28,7 @@ const (
 	needsRoom
 	runsHandler
 	worksOnViews
+	onlyReads
 )
 
 // operations has a row for each operation. Metrics show the names.
@@ -38,53 +39,53 @@ var operations = [OperationCount]struct {
 }{
 	OperationCall:        {"call", ScopeEntity, runsHandler | needsIdentity},
 	OperationSubmit:      {"submit", ScopeEntity, runsHandler | needsIdentity},
-	OperationPeek:        {"peek", ScopeEntity, runsHandler},
-	OperationInspect:     {"inspect", ScopeEntity, worksOnViews},
-	OperationExists:      {"exists", ScopeEntity, worksOnViews},
+	OperationPeek:        {"peek", ScopeEntity, runsHandler | onlyReads},
+	OperationInspect:     {"inspect", ScopeEntity, worksOnViews | onlyReads},
+	OperationExists:      {"exists", ScopeEntity, worksOnViews | onlyReads},
 	OperationDelete:      {"delete", ScopeEntity, needsIdentity | needsRoom},
-	OperationReminders:   {"reminders", ScopeEntity, worksOnViews},
-	OperationList:        {"list", ScopeKind, worksOnViews},
-	OperationResult:      {"result", ScopeInvocation, 0},
-	OperationParked:      {"parked", ScopeAll, 0},
+	OperationReminders:   {"reminders", ScopeEntity, worksOnViews | onlyReads},
+	OperationList:        {"list", ScopeKind, worksOnViews | onlyReads},
+	OperationResult:      {"result", ScopeInvocation, onlyReads},
+	OperationParked:      {"parked", ScopeAll, onlyReads},
 	OperationResume:      {"resume", ScopeInstance, needsIdentity},
 	OperationSkip:        {"skip", ScopeInstance, needsIdentity},
-	OperationDeadLetters: {"dead_letters", ScopeAll, 0},
+	OperationDeadLetters: {"dead_letters", ScopeAll, onlyReads},
 	OperationRedeliver:   {"redeliver", ScopeInvocation, needsRoom},
 	OperationDiscard:     {"discard", ScopeInvocation, 0},
-	OperationDescribe:    {"describe", ScopeWorkflow, 0},
-	OperationHistory:     {"history", ScopeWorkflow, 0},
+	OperationDescribe:    {"describe", ScopeWorkflow, onlyReads},
+	OperationHistory:     {"history", ScopeWorkflow, onlyReads},
 	OperationCancel:      {"cancel", ScopeWorkflow, needsIdentity},
 	OperationTerminate:   {"terminate", ScopeWorkflow, needsIdentity},
 	OperationPause:       {"pause", ScopeWorkflow, needsIdentity},
 	OperationRestart:     {"restart", ScopeWorkflow, needsIdentity | needsRoom},
 	OperationResolve:     {"resolve", ScopeWorkflow, needsIdentity | needsRoom},
 	OperationRaise:       {"raise", ScopeEvent, needsIdentity | needsRoom},
-	OperationLocks:       {"locks", ScopeAll, 0},
+	OperationLocks:       {"locks", ScopeAll, onlyReads},
 	OperationRelease:     {"release", ScopeLock, 0},
-	OperationPending:     {"pending", ScopeSteps, 0},
-	OperationSurvey:      {"survey", ScopeSurvey, 0},
+	OperationPending:     {"pending", ScopeSteps, onlyReads},
+	OperationSurvey:      {"survey", ScopeSurvey, onlyReads},
 	OperationRetryStep:   {"retry_step", ScopeEntity, 0},            // always has a Mode
 	OperationFailStep:    {"fail_step", ScopeEntity, needsIdentity}, // always has a Mode
-	OperationWatch:       {"watch", ScopeEntity, worksOnViews},
-	OperationDetails:     {"details", ScopeEntity, worksOnViews},
+	OperationWatch:       {"watch", ScopeEntity, worksOnViews | onlyReads},
+	OperationDetails:     {"details", ScopeEntity, worksOnViews | onlyReads},
 	OperationCheck:       {"check", ScopeNone, 0},
 	OperationAccept:      {"accept", ScopeEntity, 0}, // always has a Mode
-	OperationProgress:    {"progress", ScopeWorkflow, 0},
-	OperationFind:        {"find", ScopeSurvey, 0},
+	OperationProgress:    {"progress", ScopeWorkflow, onlyReads},
+	OperationFind:        {"find", ScopeSurvey, onlyReads},
 	OperationViews:       {"views", ScopeSurvey, 0},
-	OperationWaiting:     {"waiting", ScopeSurvey, 0},
+	OperationWaiting:     {"waiting", ScopeSurvey, onlyReads},
 	OperationEnd:         {"end", ScopeInstance, 0},
 	OperationCompact:     {"compact", ScopeSurvey, 0},
 	OperationErase:       {"erase", ScopeInstance, 0}, // each step may be repeated
-	OperationInventory:   {"inventory", ScopeSurvey, 0},
+	OperationInventory:   {"inventory", ScopeSurvey, onlyReads},
 	OperationAsk:         {"ask", ScopeWorkflow, runsHandler | needsIdentity},
-	OperationAnswer:      {"answer", ScopeWorkflow, 0},
+	OperationAnswer:      {"answer", ScopeWorkflow, onlyReads},
 	OperationSetEdition:  {"set_edition", ScopeWorkflow, 0},
 	OperationTryEdition:  {"try_edition", ScopeWorkflow, 0},
 	OperationOpenStream:  {"open_stream", ScopeInstance, 0},
 	OperationRebuild:     {"rebuild", ScopeNone, 0},
 	OperationFrontend:    {"frontend", ScopeNone, 0},
-	OperationAwait:       {"await", ScopeStarts, 0},
+	OperationAwait:       {"await", ScopeStarts, onlyReads},
 	OperationActivate:    {"activate", ScopeSurvey, 0},
 	OperationHeld:        {"held", ScopeSurvey, 0},
 }
@@ -113,3 +114,6 @@ func (o Operation) RunsHandler() bool { return operations[o].properties&runsHand
 // WorksOnViews reports whether the target may be a view of a hidden kind, which callers can
 // only list and inspect.
 func (o Operation) WorksOnViews() bool { return operations[o].properties&worksOnViews != 0 }
+
+// OnlyReads reports whether no request with the operation changes anything.
+func (o Operation) OnlyReads() bool { return operations[o].properties&onlyReads != 0 }

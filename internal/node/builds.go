@@ -45,6 +45,9 @@ func startBuildLog(g *group) *buildLog {
 
 	go func() {
 		defer close(b.done)
+		if !g.activation.await(ctx) {
+			return
+		}
 		for ctx.Err() == nil {
 			b.look(ctx)
 			b.rebuildOutdated(ctx)

@@ -34,6 +34,9 @@ func startCheck(g *group) *runCheck {
 	c := &runCheck{group: g, replies: make(chan msg.Reply, 1), stop: stop, done: make(chan struct{})}
 	go func() {
 		defer close(c.done)
+		if !g.activation.await(ctx) { // it parks runs
+			return
+		}
 		for left := g.config.Host.Identity().Owned(); len(left) > 0 && ctx.Err() == nil; {
 			left = c.slice(ctx, left)
 		}

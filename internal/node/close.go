@@ -14,6 +14,7 @@ import (
 // close waits for running activities until work ends, and then for handlers. Last, it
 // publishes the rows, so that the next start is fast.
 func (g *group) close(ctx, work context.Context) error {
+	g.activation.close()
 	g.check.close()
 	g.builds.close()
 	unfinished := g.activities.Close(work)
@@ -46,6 +47,7 @@ func (g *group) stop() {
 	g.unlisten()
 	g.unhold()
 	g.unwatch()
+	g.activation.close()
 	g.check.close()
 	g.builds.close()
 	g.compactor.cancel()

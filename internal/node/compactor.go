@@ -95,6 +95,10 @@ func (c *compactor) request(s *msg.Survey, w msg.Waiter) {
 	case answer.CompactNotice:
 		queue = c.notices
 	}
+	if c.group.activation.isHeld() {
+		w.Answer(msg.Reply{Err: msg.ErrNotActivated})
+		return
+	}
 	select {
 	case queue <- compaction{new(*s), w}:
 	default:
@@ -127,6 +131,10 @@ func passPause(took time.Duration, seen, now writes) time.Duration {
 }
 
 func (c *compactor) run(ctx context.Context) {
+	if !c.group.activation.await(ctx) { // a purge writes records
+		return
+	}
+
 	var seen writes
 	var passed msg.Position  // 0 at first, because the last owner may have left garbage
 	var lasted time.Duration // the last pass

@@ -14,6 +14,7 @@
 //  5. A log group that serves has passed recovery.Enter. A turn gets only the rules that the host's format allows.
 //  6. The indexes of a program cannot end or keep a loop.
 //  7. The clock of a log group is no earlier than its data. The nodes of a cluster share one time.
+//  8. A log group with held data writes no record, and runs only reads, until its activation.
 //
 // The package opens no port: a ClusterNode gets its listener from the caller.
 package node

@@ -60,6 +60,10 @@ type Config struct {
 	// Workflows is the part of Program that keeps runs in memory. It may be nil.
 	Workflows program.WorkflowCache
 
+	// MarkHolds reports, without waiting, whether the mark of the program's restore holds data that has not recorded it.
+	// It may be nil.
+	MarkHolds func() bool
+
 	// Hold keeps workflows and activities back before a stop. It may be nil.
 	Hold *quiesce.Hold
 	// RebuildView begins the rebuild of a view in all partitions, also in those of other nodes. If it is nil, an index
@@ -120,6 +124,7 @@ type group struct {
 	stopping    atomic.Bool // the store is closed, so its errors are no failures
 	announcing  sync.Mutex  // keeps announcements of shortages in order
 	raiser      raiser
+	activation  *activation // nil unless the group has opened with held data
 	revisions   *revisions
 	check       *runCheck
 	builds      *buildLog
@@ -240,6 +245,7 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 	if err := g.addOutlines(e); err != nil {
 		return err
 	}
+	g.holdRestored(e)
 	g.warnOfUnrecorded(e.kinds)
 	g.logCensus(e.partitions)
 
@@ -313,6 +319,9 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 	}
 	if c.Kind == msg.CommandRequest && c.Turn != nil {
 		g.driver.Read(p, &c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
+		return
+	}
+	if c.Kind == msg.CommandRequest && g.activation.serve(c.Request, c.Waiter) {
 		return
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationDetails && !c.Request.Bare {

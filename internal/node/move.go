@@ -50,6 +50,9 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	g.unmark = n.ledger.unmarkAttempts
 	g.search.inherit(g)
 	g.run(func() {
+		if g.activation != nil { // before stopGroup can find the group, and wait for this task
+			n.activateLater(g)
+		}
 		n.relay.Open(a.Group, g.epoch, g.command) // before stopGroup can find the group, and close the route
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -62,7 +65,10 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	n.config.Logger.Info("log group opened", "group", a.Group, "epoch", uint64(g.epoch), "from", a.From.String(), "reason", string(g.reason),
 		"took_ms", time.Since(began).Milliseconds(), "entities", r.Entities, "frames", r.Frames, "records", r.Records)
 	n.hurryBeat()
-	n.runStartup(g)
+	if g.activation == nil {
+		n.runStartup(n.running, g)
+		n.dropStaleHold()
+	}
 }
 
 // notOpened notes that a log group was not opened.
@@ -92,11 +98,11 @@ const startupPause = time.Second
 
 // runStartup makes the startup requests of a log group until they succeed or the group stops.
 // They fail in a long outage of the database, and schedules would not begin without them.
-func (n *ClusterNode) runStartup(g *group) {
+func (n *ClusterNode) runStartup(ctx context.Context, g *group) {
 	identity := g.config.Host.Identity()
 	for first := true; slices.Contains(n.local(), g); first = false {
-		err := n.ingress.RunStartup(n.running, identity.Owns)
-		if err == nil || !retry.Sleep(n.running, startupPause) {
+		err := n.ingress.RunStartup(ctx, identity.Owns)
+		if err == nil || !retry.Sleep(ctx, startupPause) {
 			return
 		}
 		if first {

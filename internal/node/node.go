@@ -36,7 +36,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	}
 	n.ingress = ingress.New(ingress.Config{
 		Description: c.Program.Describe(), Partitions: c.Host.Identity().Partitions, Room: func() error { return n.publisher.Room() },
-		Command: n.command, Stuck: n.stuck,
+		Command: n.command, Stuck: n.unready,
 		Now: n.now, Nonce: nonce(), BodyBytesMax: c.BodyBytesMax,
 	})
 	n.fails, n.search = n.fail, newSearch(c.Program, n.suspects)
@@ -55,7 +55,9 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	n.scope = n.pool.Scope()
 	c.Workers.Watch(n.pool)
 	n.run(func() {})
-	if err := n.runStartup(ctx); err != nil {
+	if n.activation != nil {
+		n.activation.start(func(ctx context.Context) error { return n.ingress.RunStartup(ctx, c.Host.Identity().Owns) }, n.failActivation)
+	} else if err := n.runStartup(ctx); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
 	}
 	n.ingress.Open()
@@ -83,7 +85,15 @@ func nonce() uint64 {
 // fail handles a failure of the log: all waiting callers get an error.
 func (n *Node) fail(err error) {
 	n.ingress.Fail(fmt.Errorf("the node's log has failed: %w", err))
-	n.failed <- err
+	n.noteFailure(err)
+}
+
+// noteFailure gives an error to the reader of Failed, unless one waits there.
+func (n *Node) noteFailure(err error) {
+	select {
+	case n.failed <- err:
+	default:
+	}
 }
 
 // Door returns the ingress, which accepts requests.

@@ -131,6 +131,15 @@ func (d *Driver) Read(p msg.Partition, c *msg.Command, start func(*msg.Turn)) {
 	}
 }
 
+// Exclude calls do while no loop has a turn.
+func (d *Driver) Exclude(do func()) {
+	for _, desk := range d.desks {
+		inner := do
+		do = func() { desk.Exclude(inner) }
+	}
+	do()
+}
+
 // Tell sends an input to a loop.
 func (d *Driver) Tell(loop int, in partition.Input) { d.desks[loop].Put(&in) }
 
