@@ -51,6 +51,9 @@ func (c *Context) Self() ID { return c.node.setup.Self }
 // Nodes returns the nodes with which the system began. The caller must not change them.
 func (c *Context) Nodes() []ID { return c.node.setup.Nodes }
 
+// IsLive reports whether the node runs on a real disk, which may have been lost or mixed up with another.
+func (c *Context) IsLive() bool { return c.node.setup.Live }
+
 // Now returns the time from the start of the node to this step, by the node's own clock.
 func (c *Context) Now() time.Duration {
 	c.Check(!c.node.setup.Timeless, "Now has no result in this runtime: count the calls of a Timer")
@@ -92,6 +95,11 @@ func (c *Context) Note(format string, args ...any) {
 	if c.node.setup.Notes {
 		c.node.effects.Notes = append(c.node.effects.Notes, Note{c.path, fmt.Sprintf(format, args...)})
 	}
+}
+
+// Warn reports a state that needs an operator. A live node logs it, and a trace shows it.
+func (c *Context) Warn(format string, args ...any) {
+	c.node.effects.Warnings = append(c.node.effects.Warnings, Note{c.path, fmt.Sprintf(format, args...)})
 }
 
 // Reach gives the runtime the address of a node. An empty address makes it forget the node.

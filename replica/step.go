@@ -90,6 +90,7 @@ type Effects struct {
 	Alarms      []Alarm   // in order
 	Notes       []Note
 	Accusations []Accusation
+	Warnings    []Note
 }
 
 // Write appends a record to a store, or removes all its records.
@@ -115,7 +116,7 @@ type Alarm struct {
 	Stop  bool
 }
 
-// Note is a call of Context.Note.
+// Note is a call of Context.Note or Context.Warn.
 type Note struct{ Path, Text string }
 
 // Reach is a call of Context.Reach.
@@ -137,6 +138,9 @@ func (e *Effects) Lines() (lines []string) {
 	}
 	for _, n := range e.Notes {
 		lines = append(lines, inPath(n.Path, n.Text))
+	}
+	for _, w := range e.Warnings {
+		lines = append(lines, inPath(w.Path, "warns: "+w.Text))
 	}
 	for _, a := range e.Accusations {
 		lines = append(lines, inPath(a.Path, fmt.Sprintf("accuses %v: %s", a.Accused, a.Why)))

@@ -47,6 +47,7 @@ type Setup struct {
 	Bounds   bool // check all bounds after each step
 	Notes    bool // fill Effects.Notes
 	Timeless bool // Context.Now is a bug
+	Live     bool // for Context.IsLive
 }
 
 // Boot returns a node whose first input must be of the kind Start.

@@ -144,7 +144,7 @@ func (r *rig) startSpied(s *spy) { r.startWith(3, func(c *Config) { c.KeyCheck =
 
 // spied returns when replica 1 or 2 leads, and all have some frames.
 func (r *rig) spied() (s *spy, leader replica.ID) {
-	r.start(1, 2)
+	r.beginWithoutThird()
 	s, leader = &spy{}, r.lead()
 	r.startSpied(s)
 	r.append(3)
@@ -268,7 +268,7 @@ func TestDeposedLeaderChangesNoFile(t *testing.T) {
 func TestOlderReplicaKeepsFilesOutAndIsKeptOutByThem(t *testing.T) {
 	simulate(t, func(r *rig) {
 		older := func(c *Config) { c.knows = msg.ReaderRows - 1 }
-		r.start(1, 2)
+		r.beginWithoutThird()
 		r.lead()
 		r.append(3)
 		r.wantError(host.Raise(r.Context(), r.host, msg.ReaderRows), host.ErrOlderNode, "replica 3 at 127.0.0.1:3 may not know format 3")
@@ -298,9 +298,9 @@ func TestOlderReplicaKeepsFilesOutAndIsKeptOutByThem(t *testing.T) {
 	})
 }
 
-func TestNewDataGetsFilesBeforeAllReplicasRun(t *testing.T) {
+func TestNewDataGetsFilesWhileAReplicaIsDown(t *testing.T) {
 	simulate(t, func(r *rig) {
-		r.start(1, 2)
+		r.beginWithoutThird()
 		r.lead()
 		r.must(host.Raise(r.Context(), r.host, msg.ReaderRows))
 		r.publish()

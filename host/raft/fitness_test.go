@@ -139,7 +139,7 @@ func TestLeaderReportsAStallWhileItLasts(t *testing.T) {
 
 func TestLeaderWritesAgainAfterAFailedHandOver(t *testing.T) {
 	simulate(t, func(r *rig) {
-		r.start(1, 2)
+		r.beginWithoutThird()
 		r.lead()
 		r.host.replica.handOver(r.Context(), 3)
 		defer time.AfterFunc(time.Minute, func() { r.host.end(errors.New("the entry was lost")) }).Stop()

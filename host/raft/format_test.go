@@ -39,7 +39,7 @@ func TestRaiseWaitsForEachMember(t *testing.T) {
 	simulate(t, func(r *rig) {
 		raise := func(reader int) error { return host.Raise(r.Context(), r.host, reader) }
 		newest := msg.ReaderName(msg.ReaderNewest)
-		r.start(1, 2)
+		r.beginWithoutThird()
 		r.lead()
 		r.append(1)
 		r.wantError(raise(msg.ReaderNewest), host.ErrOlderNode, "replica 3 at 127.0.0.1:3 may not know "+newest)
@@ -64,7 +64,7 @@ func TestRaiseWaitsForEachMember(t *testing.T) {
 
 func TestNextLeaderRaisesWithoutAMemberThatHasAnsweredBefore(t *testing.T) {
 	simulate(t, func(r *rig) {
-		r.start(1, 2)
+		r.beginWithoutThird()
 		leader := r.lead()
 		r.start(3)
 		r.append(1)
@@ -84,7 +84,7 @@ func TestReplicaThatMissedARaiseGetsItWithTheFramesUnlessItIsOlder(t *testing.T)
 	for name, trimmed := range map[string]bool{"frames": false, "a new copy": true} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(r *rig) {
-				r.start(1, 2)
+				r.beginWithoutThird()
 				r.lead()
 				r.start(3)
 				r.append(3)
@@ -138,7 +138,7 @@ func (r *rig) loseThird(knows int) {
 
 func TestLastAnswerOfALostMemberSurvivesRestarts(t *testing.T) {
 	simulate(t, func(r *rig) {
-		r.start(1, 2)
+		r.beginWithoutThird()
 		r.lead()
 		r.loseThird(msg.ReaderNewest)
 		r.must(r.host.CheckRaise(r.Context(), msg.ReaderNewest))
@@ -149,7 +149,7 @@ func TestLastAnswerOfALostMemberSurvivesRestarts(t *testing.T) {
 
 func TestSnapshotCarriesTheRaiseThatItReplaces(t *testing.T) {
 	simulate(t, func(r *rig) {
-		r.start(1, 2)
+		r.beginWithoutThird()
 		r.lead()
 		r.start(3)
 		r.append(3)

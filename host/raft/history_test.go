@@ -20,38 +20,36 @@ func (r *rig) loseAllButTheKey(id replica.ID) {
 	delete(r.stores, id)
 }
 
-// The leader and replica 2 acknowledge frames that the third lacks. Then 2 loses its data, and starts with the third.
+// The leader and a follower acknowledge frames that the third lacks. Then that follower loses its data, and starts with the third.
 func TestReplicaWithOnlyItsKeyElectsNoLeader(t *testing.T) {
 	for name, met := range map[string]bool{"the other one has met it": true, "the other one has not": false} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(r *rig) {
-				r.start(1, 3)
-				r.lead()
+				r.start(1, 2, 3)
+				keeper := r.lead()
+				stale, emptied := keeper%3+1, (keeper+1)%3+1
 				r.append(1)
-				if !met {
-					r.kill(4 - r.leader())
-				}
-				r.start(2)
-				time.Sleep(300 * time.Millisecond)
+				time.Sleep(2 * time.Second) // the followers connect to each other
 				r.settle()
-				keeper := r.leader()
-				stale := 4 - keeper
 				r.kill(stale)
 				r.append(10)
-				r.kill(keeper, 2)
+				r.kill(keeper, emptied)
 
-				r.loseAllButTheKey(2)
-				r.start(2, stale)
+				if !met {
+					r.must(os.Remove(filepath.Join(r.dir, stale.String(), raftName, "histories")))
+				}
+				r.loseAllButTheKey(emptied)
+				r.start(emptied, stale)
 				time.Sleep(10 * time.Second)
 				if leader, _ := r.replicas[stale].Leader(); leader != 0 {
 					r.Fatalf("%v leads without the acknowledged frames", leader)
 				}
-				r.wantProblem(stale, 2, map[bool]string{true: "has lost its data", false: "has no history"}[met])
+				r.wantProblem(stale, emptied, map[bool]string{true: "has lost its data", false: "has no history"}[met])
 				r.start(keeper)
 				r.lead()
 				r.append(1)
 				if met {
-					r.awaitEnd(2, live.ErrReplaced, "")
+					r.awaitEnd(emptied, live.ErrReplaced, "")
 				}
 			})
 		})

@@ -15,7 +15,7 @@ func (slicesRefused) Slice([]byte) error      { return host.ErrIncompatible }
 
 func TestFollowerReportsACheckpointThatItCannotDecryptAndStillVotes(t *testing.T) {
 	simulate(t, func(r *rig) {
-		r.start(1, 2)
+		r.beginWithoutThird()
 		leader := r.lead()
 		config := r.config(3)
 		config.KeyCheck = slicesRefused{}

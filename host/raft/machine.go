@@ -24,7 +24,7 @@ func (r *Replica) newMachine(c *replica.Context, _ func(struct{})) *machine {
 	m.state = r.label.first
 	m.log = raft.New(c.In("log"), raft.Config{
 		Apply: m.apply, Snapshot: m.snapshot, Restore: m.restore, Accept: m.accept, Changed: m.changed,
-		Join: !r.peers.areFirst(), Wary: true, Addresses: r.peers, Heartbeat: r.config.Heartbeat, SnapshotBytes: r.config.snapshotBytes,
+		Join: !r.peers.areFirst(), Initial: r.label.first.data(), Addresses: r.peers, Heartbeat: r.config.Heartbeat, SnapshotBytes: r.config.snapshotBytes,
 	})
 	return m
 }

@@ -69,9 +69,10 @@ type report struct {
 	Release    string          // Config.Release
 	Clock      msg.Time        // of its machine; 0 if the member is silent
 	Offer      offer
-	Leaderless bool // it knows no leader
-	Blank      bool // it has no history
-	silent     bool // there was no answer; not sent
+	Leaderless bool   // it knows no leader
+	Blank      bool   // it has no history
+	First      *state // its first data, while it waits for the group to begin
+	silent     bool   // there was no answer; not sent
 }
 
 // describe returns the problem of a member, for a replica that has a leader or has none.
@@ -82,7 +83,7 @@ func (a report) describe(hasLeader bool) string {
 	case hasLeader:
 		return "does not hear the leader: check the network between them"
 	case a.Blank:
-		return "has no history: it votes only for other new replicas, until a leader has reached it"
+		return "has no history: it counts only after a leader has reached it, or if all replicas are new"
 	}
 	return ""
 }
@@ -108,6 +109,7 @@ func (r *Replica) Status(ctx context.Context) (Status, error) {
 	}
 	var asking sync.WaitGroup
 	clocks := make([]clockRange, len(s.Members))
+	firsts := make([]*state, len(s.Members))
 	began := time.Now()
 	for i := range s.Members {
 		m := &s.Members[i]
@@ -117,10 +119,18 @@ func (r *Replica) Status(ctx context.Context) (Status, error) {
 			clocks[i] = clockRange{answer.Clock.Add(-time.Since(began)), answer.Clock}
 			m.Frame, m.Problem = answer.Frame, answer.describe(s.Leader != 0)
 			m.Release = r.releaseOf(m.ID, answer)
+			firsts[i] = answer.First
+			if i < len(own.Members) && own.Members[i].Foreign {
+				m.Problem = "has run with other replicas: " + replaceIt
+			}
 		})
 	}
 	asking.Wait()
-	s.Problem = s.explain(own.Role)
+	if own.Waiting != "" {
+		s.Problem = s.explainWaiting(own.Waiting, r.label.first, firsts)
+	} else {
+		s.Problem = s.explain(own.Role)
+	}
 	s.noteClocks(clocks) // afterwards, because no election depends on them
 	return s, nil
 }
@@ -152,7 +162,7 @@ func (s *Status) explain(role raft.Role) string {
 			problems += fmt.Sprintf("; replica %d: %s", m.ID, m.Problem)
 		}
 	}
-	return fmt.Sprintf("no leader: %d of the %d voters must run and reach each other%s", voters/2+1, voters, problems)
+	return fmt.Sprintf("no leader: %d of the %d voters must run and reach each other%s", voters/2+1, voters, problems+ifLost)
 }
 
 // keepWarning logs why there is no leader, until the replica stops.
@@ -280,6 +290,9 @@ func (m *machine) answer(q question) report {
 	answer.Offer = m.replica.offer(q)
 	answer.Leaderless = m.log.Leader() == 0
 	answer.Blank = !m.log.HasHistory()
+	if answer.Leaderless && m.log.Status().Waiting != "" {
+		answer.First = &m.replica.label.first
+	}
 	if err := m.replica.Unfit(); err != nil {
 		answer.Problem = "unfit to lead: " + err.Error()
 	} else if failure := m.replica.copyFailure.Load(); failure != nil {

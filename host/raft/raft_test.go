@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/hosttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/replica"
@@ -131,7 +130,7 @@ func TestProposalOfAFrozenLeaderDoesNotReachTheNextOne(t *testing.T) {
 
 func TestNextHostOfATermAcquiresAfterTheLastFrameOfTheOneBefore(t *testing.T) {
 	simulate(t, func(r *rig) {
-		r.start(1, 2)
+		r.beginWithoutThird()
 		follower := r.replicas[3-r.lead()]
 		r.must(follower.call(r.Context(), func(_ *machine, done func(error)) { done(nil); time.Sleep(2 * HeartbeatDefault) }))
 		old, f := r.host, r.next(1)
@@ -311,30 +310,9 @@ func TestNewReplicaMayTakeTheAddressThatAnotherHasLeft(t *testing.T) {
 	})
 }
 
-// Replicas 1 and 2 begin with a frame of a single server, and 3 without.
-func TestReplicasMustBeginWithTheSameData(t *testing.T) {
-	simulate(t, func(r *rig) {
-		first := r.next(1)
-		for id := range replica.ID(2) {
-			c := r.config(id + 1)
-			c.copy.Dir, c.copy.Identity.Partitions = filepath.Join(c.Dir, CopyName), 8
-			single, err := embedded.Open(c.copy)
-			r.must(err)
-			_, _, err = single.Log().Acquire(r.Context())
-			r.must(errors.Join(err, single.Log().Append(first), single.Close()))
-		}
-		r.last = *first
-		r.start(1, 2)
-		r.lead()
-		r.append(1)
-		r.start(3)
-		r.awaitEnd(3, host.ErrIncompatible, "this replica has 8 partitions and 0 frames")
-	})
-}
-
 func TestStartChecksTheDirectory(t *testing.T) {
 	simulate(t, func(r *rig) {
-		r.start(1, 2)
+		r.beginWithoutThird()
 		r.lead()
 		r.append(20)
 		r.settle()

@@ -67,6 +67,12 @@ func trailerOf(b []byte) (t trailer) {
 	return t
 }
 
+// data returns the encoded state without its epoch.
+func (s state) data() []byte {
+	s.Epoch = 0
+	return s.append(nil)
+}
+
 // sameData reports whether two states differ at most in their epochs.
 func (s state) sameData(other state) bool {
 	other.Epoch = s.Epoch

@@ -180,6 +180,9 @@ func (l *loop) report(e *replica.Effects) {
 			l.warn("message dropped", "peer", e.Input.From, "path", e.Input.Path, "error", e.Dropped)
 		}
 	}
+	for _, w := range e.Warnings {
+		l.config.Logger.Warn("node needs attention", "path", w.Path, "reason", w.Text)
+	}
 	for _, a := range e.Accusations {
 		l.warn("peer accused", "peer", a.Accused, "path", a.Path, "reason", a.Why)
 	}

@@ -45,6 +45,9 @@ type peer struct {
 	snapshotLeft int // ticks until its snapshot has failed; 0: none is on its way
 	askingLeft   int // ticks for which it may wait for a forwarded request or a change of members
 
+	objection string // why it has refused this node's last pre-vote; see noteObjection
+	foreign   bool   // it has run in another group
+
 	inPieces bool     // the library waits for the end of a transfer in pieces
 	catchUp  *catchUp // nil: the leader keeps no entries for it
 
@@ -64,6 +67,7 @@ func (l *Log) tick() {
 	l.clock.ticker.Set(l.config.Heartbeat)
 	l.tickPeers()
 	l.excuseLeader()
+	l.warnOfWaiting()
 	if l.leader == l.context.Self() {
 		l.excusePeers()
 		l.node.Tick()
@@ -105,6 +109,7 @@ func (l *Log) campaign() {
 	if l.node.BasicStatus().RaftState == etcd.StateCandidate {
 		l.clock.failures = min(l.clock.failures+1, failuresMax)
 	}
+	l.forgetGrants()
 	must(l.node.Campaign())
 	l.planElection()
 	l.advance(nil)

@@ -17,6 +17,8 @@
 //  6. A snapshot without an answer is reported to the library as failed, and sent again.
 //  7. A snapshot that exceeds a message travels in pieces. The leader keeps that snapshot, and
 //     the entries after it, until the receiver has caught up.
+//  8. With Config.Wary, nodes without entries elect a leader only if no first voter has one.
+//  9. With Config.Wary, a node with entries takes no message from another group.
 //
 // Its bounds are the entries of two snapshot intervals, 64 MiB of uncommitted entries, and
 // 65,536 waiting proposals and reads each. A member that is further behind than four times the

@@ -47,8 +47,9 @@ type Member struct {
 // Progress is a member as the leader sees it. On other nodes, only Member is set.
 type Progress struct {
 	Member
-	Stored uint64 // index up to which it has the leader's entries
-	Active bool   // it has answered within the last 20 heartbeats
+	Stored  uint64 // index up to which it has the leader's entries
+	Active  bool   // it has answered within the last 20 heartbeats
+	Foreign bool   // it has run in another group, and gets no entries
 }
 
 // Status is one node's view of a log.
@@ -59,6 +60,8 @@ type Status struct {
 	Role    Role // of this node
 	Applied uint64
 	Members []Progress // in the order of their IDs
+	// Waiting says for whom a first voter waits that has neither entries nor a leader; see Config.Wary.
+	Waiting string
 }
 
 // Leader returns the node that leads, as far as this one knows; 0 if it knows none.
@@ -72,6 +75,7 @@ func (l *Log) leading() bool {
 func (l *Log) Status() Status {
 	self := l.context.Self()
 	s := Status{Leader: l.leader, Term: l.storage.ballot.Term, Leading: l.leading(), Role: l.membership.role(self), Applied: l.applied}
+	s.Waiting = l.waiting()
 	if l.removed {
 		s.Role = Removed
 	}
@@ -81,6 +85,7 @@ func (l *Log) Status() Status {
 		p := Progress{Member: m}
 		if l.leader == self {
 			p.Stored, p.Active = stored[m.ID], m.ID == self || l.peers[m.ID].silent < quorumTicks
+			p.Foreign = l.peers[m.ID].foreign
 		}
 		s.Members = append(s.Members, p)
 	}
@@ -96,6 +101,9 @@ func (l *Log) Status() Status {
 func (l *Log) Change(m Member) error {
 	if !l.leading() {
 		return ErrNotLeader
+	}
+	if p := l.peers[m.ID]; p != nil && p.foreign && m.Role != Removed {
+		return foreignError(m.ID)
 	}
 	now := l.membership.role(m.ID)
 	if m.Role == Voter || m.Role == Joining {

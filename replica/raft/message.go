@@ -9,8 +9,12 @@ import (
 	"github.com/holdfast-io/holdfast/replica"
 )
 
-// kindRemoved answers a candidate that is no member any more. The library's kinds are far below it.
-const kindRemoved raftpb.MessageType = 100
+// The kinds of this package. The library's kinds are far below them.
+const (
+	kindRemoved   raftpb.MessageType = 100 // answers a candidate that is no member any more
+	kindObjection raftpb.MessageType = 101 // refuses a pre-vote with an origin; has none if the voter has entries
+	kindForeign   raftpb.MessageType = 102 // answers a message of another group
+)
 
 // message is a message of the library with plain fields, which runtimes can encode and print.
 type message struct {
@@ -21,6 +25,8 @@ type message struct {
 	RejectHint                   uint64
 	Context                      []byte
 	Snapshot                     *snapshot
+	Group                        groupName
+	Origin                       *origin // of a new node, in a pre-vote and its answer
 }
 
 // entry is an entry of the log.
@@ -42,6 +48,10 @@ func (m message) String() string {
 	switch {
 	case m.Kind == kindRemoved:
 		return "Removed"
+	case m.Kind == kindObjection:
+		return "Objection"
+	case m.Kind == kindForeign:
+		return "Foreign"
 	case m.Snapshot != nil:
 		return fmt.Sprintf("Snap{term:%d index:%d}", m.Term, m.Snapshot.Index)
 	}
@@ -49,11 +59,16 @@ func (m message) String() string {
 		strings.TrimPrefix(m.Kind.String(), "Msg"), m.Term, m.Index, m.Commit, len(m.Entries), m.Reject)
 }
 
-func messageOf(m *raftpb.Message) message {
-	return message{
+func (l *Log) messageOf(m *raftpb.Message) message {
+	converted := message{
 		Kind: m.GetType(), Term: m.GetTerm(), LogTerm: m.GetLogTerm(), Index: m.GetIndex(), Commit: m.GetCommit(),
 		Entries: entriesOf(m.Entries), Reject: m.GetReject(), RejectHint: m.GetRejectHint(), Context: m.Context,
+		Group: l.group(),
 	}
+	if converted.Kind == raftpb.MsgPreVote || converted.isGrant() {
+		converted.Origin = l.origin()
+	}
+	return converted
 }
 
 func (m *message) toLibrary(from, to replica.ID) *raftpb.Message {

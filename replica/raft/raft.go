@@ -49,9 +49,13 @@ type Config struct {
 	// Join makes a node without data wait until the leader adds it. Otherwise the first voters
 	// are Context.Nodes.
 	Join bool
-	// Wary makes a node without entries vote only for candidates that have none either, because it may have lost
-	// its disk. A first voter that starts late then counts only after a leader has reached it.
+	// Wary guards against nodes that have lost their disks, and is always on in package live. A group then
+	// begins only when all first voters run and have no entries, and it refuses nodes of other groups.
+	// A node that has neither entries nor voted counts for later elections only after a leader has reached it.
 	Wary bool
+	// Initial identifies the state before the first entry, if nodes could differ in it. Wary nodes begin
+	// a group only if all have the same.
+	Initial []byte
 	// Addresses are the addresses that the runtime knows already. Nodes that join learn those of
 	// the first voters. The log passes the addresses of all other members to Context.Reach.
 	Addresses map[replica.ID]string
@@ -88,7 +92,8 @@ type Log struct {
 	reads   reads
 	pace    pace
 
-	patience patience
+	patience  patience
+	beginning beginning
 
 	batch      []*raftpb.Entry // proposals that wait for batchTimer
 	batchBytes int
@@ -109,12 +114,13 @@ type Log struct {
 func New(c *replica.Context, config Config) *Log {
 	c.Check(config.Apply != nil && config.Snapshot != nil && config.Restore != nil, "raft.Config needs Apply, Snapshot and Restore")
 	l := &Log{context: c, config: config.withDefaults()}
+	l.config.Wary = config.Wary || c.IsLive()
 	l.link = replica.NewLink(c, l.receive)
 	l.pieces = pieces.New(c, pieces.Config[message]{Wants: l.wantsSnapshot, Receive: l.receiveSnapshot})
 	l.batchTimer = replica.NewTimer(c.In("batch"), l.submit)
 	l.departure = replica.NewTimer(c.In("departure"), l.disconnect)
 	l.pace.timer = replica.NewTimer(c.In("pace"), l.endPause)
-	l.storage.open(c, l.firstSnapshot())
+	l.storage.open(c, l.firstSnapshot(), l.drawGroupName)
 	l.restore(l.storage.snapshot)
 	var err error
 	l.node, err = etcd.NewRawNode(&etcd.Config{
@@ -177,12 +183,17 @@ func (l *Log) dropBatch() {
 
 // receive passes a message to the library.
 func (l *Log) receive(from replica.ID, m message) {
-	if !l.admit(from, &m) {
-		return
+	switch {
+	case l.isForeign(&m):
+		l.refuseForeign(from, &m)
+	case m.isGrant() && l.isNew():
+		l.collectGrant(from, &m)
+	case l.admit(from, &m):
+		l.adoptGroup(&m)
+		_ = l.node.Step(m.toLibrary(from, l.context.Self())) // a refused message counts as lost
+		l.advance(&m)
+		l.heard(from, &m)
 	}
-	_ = l.node.Step(m.toLibrary(from, l.context.Self())) // a refused message counts as lost
-	l.advance(&m)
-	l.heard(from, &m)
 }
 
 // admit reports whether a message is for the library.
@@ -191,14 +202,21 @@ func (l *Log) admit(from replica.ID, m *message) bool {
 	case kindRemoved:
 		l.changed, l.removed = l.changed || !l.removed, true
 		return false
+	case kindObjection:
+		l.noteObjection(from, m)
+		return false
+	case kindForeign: // for an earlier life of this ID
+		return false
 	case raftpb.MsgPreVote:
 		if m.Term > l.storage.ballot.Term { // a candidate does not lead any more
 			l.NoteGone(from)
 		}
-		if l.membership.role(from) == Removed {
-			l.link.Send(from, message{Kind: kindRemoved})
+		if l.membership.role(from) == Removed && l.hasEntries() { // the first voters alone prove no removal
+			l.link.Send(from, message{Kind: kindRemoved, Group: l.group()})
 		}
-		return l.mayVote(m)
+		return l.admitPreVote(from, m)
+	case raftpb.MsgPreVoteResp:
+		l.noteRejection(from, m)
 	case raftpb.MsgVote:
 		return l.mayVote(m)
 	case raftpb.MsgHeartbeat:
@@ -214,14 +232,6 @@ func (l *Log) admit(from replica.ID, m *message) bool {
 	}
 	return true
 }
-
-// mayVote reports whether the node can judge the log of a candidate; see Config.Wary.
-func (l *Log) mayVote(request *message) bool {
-	return !l.config.Wary || l.HasHistory() || request.Index <= firstIndex
-}
-
-// HasHistory reports whether this node has got an entry from a leader, or has voted in its term.
-func (l *Log) HasHistory() bool { return l.storage.last() > firstIndex || l.storage.ballot.Vote != 0 }
 
 // advance does all that the library asks for. Cause is the message that it has received, if any.
 func (l *Log) advance(cause *message) {
@@ -254,7 +264,7 @@ func (l *Log) advance(cause *message) {
 func (l *Log) write(ready *etcd.Ready, cause *message) {
 	if ready.HardState != nil {
 		l.changed = l.changed || ready.GetTerm() != l.storage.ballot.Term
-		l.storage.ballot = ballot{Term: ready.GetTerm(), Vote: ready.GetVote(), Commit: ready.GetCommit()}
+		l.storage.setBallot(ballot{Term: ready.GetTerm(), Vote: ready.GetVote(), Commit: ready.GetCommit()})
 	}
 	if !etcd.IsEmptySnap(ready.Snapshot) {
 		l.storage.install(*cause.Snapshot)
@@ -300,15 +310,15 @@ func (l *Log) route(m *raftpb.Message) {
 	case raftpb.MsgStorageAppendResp, raftpb.MsgStorageApplyResp:
 		must(l.node.Step(m))
 	case raftpb.MsgSnap:
-		l.offerSnapshot(to, messageOf(m))
+		l.offerSnapshot(to, l.messageOf(m))
 	case raftpb.MsgApp:
-		l.sendEntries(to, messageOf(m))
+		l.sendEntries(to, l.messageOf(m))
 	case raftpb.MsgHeartbeat:
 		l.link.SendNow(to, l.heartbeatOf(m))
 	case raftpb.MsgHeartbeatResp, raftpb.MsgProp, raftpb.MsgReadIndexResp:
-		l.link.SendNow(to, messageOf(m))
+		l.link.SendNow(to, l.messageOf(m))
 	default:
-		l.link.Send(to, messageOf(m))
+		l.link.Send(to, l.messageOf(m))
 	}
 }
 

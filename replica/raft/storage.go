@@ -21,6 +21,7 @@ type record struct {
 	Ballot   ballot
 	Entries  []entry
 	Snapshot *snapshot // only in the first record
+	Group    groupName
 }
 
 // storage keeps the log on the disk, and in memory for the library.
@@ -29,6 +30,8 @@ type storage struct {
 	memory   *etcd.MemoryStorage
 	starts   uint64 // of this node, with the current one
 	ballot   ballot
+	voted    bool // in any term; a node without entries has all its records, which show it
+	group    groupName
 	snapshot snapshot
 
 	intervalStart uint64 // index from which entries count for the next snapshot
@@ -39,11 +42,12 @@ type storage struct {
 	backlog         int // entries before the last interval that are kept for a member
 }
 
-// open reads the disk. If it is empty, the log begins with a snapshot.
-func (s *storage) open(c *replica.Context, first snapshot) {
+// open reads the disk. If it is empty, the log begins with a snapshot and a name.
+func (s *storage) open(c *replica.Context, first snapshot, drawName func(membership) groupName) {
 	s.memory = etcd.NewMemoryStorage()
 	s.store = replica.NewStore(c, func(r record) {
-		s.starts, s.ballot = r.Starts, r.Ballot
+		s.starts, s.group = r.Starts, r.Group
+		s.setBallot(r.Ballot)
 		if r.Snapshot != nil {
 			s.load(*r.Snapshot)
 		}
@@ -51,6 +55,7 @@ func (s *storage) open(c *replica.Context, first snapshot) {
 	})
 	if s.starts++; s.starts == 1 {
 		s.ballot = ballot{Term: first.Term, Commit: first.Index}
+		s.group = drawName(first.Membership)
 		s.install(first)
 	} else {
 		s.append(nil)
@@ -59,10 +64,15 @@ func (s *storage) open(c *replica.Context, first snapshot) {
 	must(s.memory.SetHardState(&raftpb.HardState{Term: &b.Term, Vote: &b.Vote, Commit: &b.Commit}))
 }
 
+func (s *storage) setBallot(b ballot) {
+	s.ballot = b
+	s.voted = s.voted || b.Vote != 0
+}
+
 // append writes entries and the ballot.
 func (s *storage) append(entries []*raftpb.Entry) {
 	must(s.memory.Append(entries))
-	s.store.Append(record{Starts: s.starts, Ballot: s.ballot, Entries: entriesOf(entries)})
+	s.store.Append(record{Starts: s.starts, Ballot: s.ballot, Entries: entriesOf(entries), Group: s.group})
 }
 
 // load replaces all entries in memory with a snapshot.
@@ -92,7 +102,7 @@ func (s *storage) compact(own snapshot, drop uint64) {
 
 // rewrite replaces all records with the snapshot and the entries after it.
 func (s *storage) rewrite() {
-	s.store.Replace(record{Starts: s.starts, Ballot: s.ballot, Snapshot: new(s.snapshot), Entries: s.after(s.snapshot.Index)})
+	s.store.Replace(record{Starts: s.starts, Ballot: s.ballot, Snapshot: new(s.snapshot), Entries: s.after(s.snapshot.Index), Group: s.group})
 }
 
 // after returns the entries after an index.

@@ -41,6 +41,8 @@ func (w *world) newList(c *replica.Context, _ func(struct{})) *list {
 		Changed: func(s Status) { l.status = s },
 		Join:    int(c.Self()) == len(c.Nodes())+1, // later nodes forget it
 
+		Wary:            w.wary,
+		Initial:         []byte(w.initial[c.Self()]),
 		SnapshotEntries: snapshotEntries,
 	})
 	if w.padding > 0 {
@@ -78,6 +80,8 @@ type options struct {
 	sync, delay    time.Duration
 	faults         replica.Faults // within 5 s, in place of loss
 	padding        int            // bytes that are added to each snapshot, which then travels in pieces
+	wary           bool
+	initial        map[replica.ID]string
 }
 
 type world struct {
@@ -94,17 +98,20 @@ type world struct {
 	reading  int // reads without an answer
 	refusals int // snapshots that are still to be refused
 
+	wary    bool
+	initial map[replica.ID]string
+
 	padding   int
 	snapshots int // taken by all nodes
 }
 
 func newWorld(t *testing.T, seed uint64, o options) *world {
-	w := &world{T: t, random: rand.New(rand.NewPCG(seed, 1)), lists: map[replica.ID]*list{}, padding: o.padding}
+	w := &world{T: t, random: rand.New(rand.NewPCG(seed, 1)), lists: map[replica.ID]*list{}, padding: o.padding, wary: o.wary, initial: o.initial}
 	config := sim.Config{Seed: seed, Nodes: o.nodes, Sync: o.sync, Delay: o.delay, Faults: cmp.Or(o.faults, replica.Faults{Loss: o.loss, Repetition: o.loss, Reordering: o.loss})}
 	if o.loss > 0 {
 		config.Storm = time.Hour
 	}
-	w.sim = sim.New(replica.NewSystem(w.newList, func(l *list, do func(*list)) { do(l) }), config)
+	w.sim = sim.New(w.system(), config)
 	for i := range o.nodes + o.joiners {
 		if w.ids = append(w.ids, replica.ID(i+1)); i >= o.nodes {
 			w.sim.Add()
@@ -118,6 +125,10 @@ func newWorld(t *testing.T, seed uint64, o options) *world {
 	})
 	w.run(0)
 	return w
+}
+
+func (w *world) system() replica.System[func(*list), struct{}] {
+	return replica.NewSystem(w.newList, func(l *list, do func(*list)) { do(l) })
 }
 
 func (w *world) upTo(d time.Duration) time.Duration { return time.Duration(w.random.Int64N(int64(d))) }

@@ -52,6 +52,7 @@ type Start struct {
 	Self   replica.ID
 	Nodes  []replica.ID
 	Stores replica.Stores
+	Live   bool
 }
 
 // Writer writes a recording.
@@ -63,7 +64,7 @@ type Writer struct {
 
 // NewWriter returns the writer for a node that boots with a setup.
 func NewWriter(file io.Writer, setup replica.Setup) *Writer {
-	w := &Writer{file: bufio.NewWriterSize(file, bufferBytes), start: &Start{setup.Self, setup.Nodes, setup.Stores}}
+	w := &Writer{file: bufio.NewWriterSize(file, bufferBytes), start: &Start{setup.Self, setup.Nodes, setup.Stores, setup.Live}}
 	_, w.err = w.file.WriteString(magic)
 	return w
 }
@@ -128,7 +129,7 @@ func Parse(file []byte) (rows []Row, err error) {
 func Replay[In, Out any](system replica.System[In, Out], rows []Row, visit func(*replica.Node, *replica.Effects) bool) error {
 	var choices []int
 	start := rows[0].Start
-	node := system.Boot(replica.Setup{Self: start.Self, Nodes: start.Nodes, Stores: start.Stores, Notes: true, Choose: func(n int) (choice int) {
+	node := system.Boot(replica.Setup{Self: start.Self, Nodes: start.Nodes, Stores: start.Stores, Live: start.Live, Notes: true, Choose: func(n int) (choice int) {
 		if len(choices) > 0 {
 			choice, choices = min(choices[0], n-1), choices[1:]
 		}
