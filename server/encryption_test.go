@@ -10,6 +10,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -18,8 +19,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // keyFile returns a file with keys, or no name without ids. An id with a ! gets another secret.
@@ -179,6 +182,27 @@ func replicaConfigs(t *testing.T) (configs [3]Config) {
 	return configs
 }
 
+// beginReplicas holds the first election, which needs all replicas, without a server. So none of them gets a frame.
+func beginReplicas(t *testing.T, configs []Config) {
+	t.Helper()
+	var replicas []*raft.Replica
+	for _, c := range configs {
+		c.Logger = slog.New(slog.DiscardHandler)
+		r, err := raft.Open(t.Context(), c.replicaConfig())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Close()
+		replicas = append(replicas, r)
+	}
+	for _, r := range replicas {
+		livetest.Eventually(t, "the first leader", func() bool {
+			s, err := r.Status(t.Context())
+			return err == nil && s.Leader != 0
+		})
+	}
+}
+
 // awaitAnswer repeats a request until its answer has a text, and returns the status.
 func (r *runningServer) awaitAnswer(path, text string) int {
 	r.t.Helper()
@@ -196,6 +220,7 @@ func TestReplicaWithoutTheKeyIsNotReadyAndDoesNotStartAgain(t *testing.T) {
 	fulltest.Slow(t, "waits for elections in real time")
 	t.Parallel()
 	c := replicaConfigs(t)
+	beginReplicas(t, c[:])
 	first, second := startWithKeys(t, c[0], "old"), startWithKeys(t, c[1], "old")
 	first.awaitAnswer("/readyz", `"ready"`)
 	first.count("a", 1)

@@ -48,10 +48,11 @@ func TestLeaderWithADamagedFileHandsOverToASoundReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	beginReplicas(t, configs[:])
 	flipByte(t, filepath.Join(configs[0].DataDir, raft.CopyName))
 	flipByte(t, filepath.Join(configs[1].DataDir, raft.CopyName))
 	servers := startAll(t, configs[:2])
-	// A replica serves before the first election, which the sound one must not win.
+	// A replica serves before the election, which the sound one must not win.
 	livetest.Eventually(t, "a leader with a damaged file", func() bool {
 		return slices.ContainsFunc(servers, func(s *runningServer) bool { return s.replica().term.Load() != nil })
 	})

@@ -525,12 +525,9 @@ func TestForgottenNamesAreReplacedAndExpiredCommandsAreNotRepeated(t *testing.T)
 func TestMemberIsReplacedAndTheRemovedOneRefusesCalls(t *testing.T) {
 	t.Parallel()
 	group := networks(t, 4)
-	for i := range group {
-		group[i].Nodes = []replica.ID{1, 2, 3}
-		if i < 3 {
-			group[i].Peers = maps.Clone(group[i].Peers)
-			delete(group[i].Peers, 4)
-		}
+	for i := range 3 {
+		group[i].Peers = maps.Clone(group[i].Peers)
+		delete(group[i].Peers, 4)
 	}
 	nodes := startCounters(t, group)
 	wantResult(t, nodes[0].Do, 1, 1)

@@ -5,7 +5,6 @@ package large
 import (
 	"bytes"
 	"log/slog"
-	"net"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -26,6 +25,7 @@ type machine struct {
 	state    []byte
 	applied  atomic.Int64
 	restored atomic.Bool
+	begun    atomic.Bool // a raft log has applied its first entry
 }
 
 func (m *machine) apply(uint64, []byte) { m.applied.Add(1) }
@@ -62,7 +62,8 @@ const (
 
 var components = map[string]func(*replica.Context, *machine) (propose func([]byte) bool){
 	"raft": func(c *replica.Context, m *machine) func([]byte) bool {
-		return raft.New(c, raft.Config{Apply: m.apply, Snapshot: m.snapshot, Restore: m.restore, SnapshotEntries: 5}).Propose
+		changed := func(s raft.Status) { m.begun.Store(s.Applied > 1) }
+		return raft.New(c, raft.Config{Apply: m.apply, Snapshot: m.snapshot, Restore: m.restore, Changed: changed, SnapshotEntries: 5}).Propose
 	},
 	"vr": func(c *replica.Context, m *machine) func([]byte) bool {
 		return vr.New(c, vr.Config{Apply: m.apply, Snapshot: m.snapshot, Restore: m.restore, SnapshotEntries: 5}).Propose
@@ -102,17 +103,16 @@ func TestNodeThatIsBehindGetsAStateAboveAMessage(t *testing.T) {
 			if name == "byzantine" {
 				count = 4
 			}
-			listeners, peers := map[replica.ID]net.Listener{}, map[replica.ID]string{}
+			dirs, peers := map[replica.ID]string{}, map[replica.ID]string{}
 			for id := range count {
-				listeners[id+1] = livetest.Listen(t)
-				peers[id+1] = listeners[id+1].Addr().String()
+				dirs[id+1], peers[id+1] = t.TempDir(), livetest.FreeAddress(t)
 			}
 			var nodes []*live.Node[[]byte]
 			start := func(id replica.ID) *machine {
 				m := &machine{state: state}
 				system := replica.NewSystem(func(c *replica.Context, _ func(struct{})) func([]byte) bool { return open(c, m) },
 					func(propose func([]byte) bool, data []byte) { propose(data) })
-				config := live.Config{Self: id, Peers: peers, Dir: t.TempDir(), Listener: listeners[id], Logger: slog.New(slog.DiscardHandler)}
+				config := live.Config{Self: id, Peers: peers, Dir: dirs[id], Logger: slog.New(slog.DiscardHandler)}
 				node, err := live.Start(system, config, func(struct{}) {})
 				if err != nil {
 					t.Fatal(err)
@@ -134,6 +134,12 @@ func TestNodeThatIsBehindGetsAStateAboveAMessage(t *testing.T) {
 			var early []*machine
 			for id := count - 1; id > 0; id-- {
 				early = append(early, start(id))
+			}
+			if name == "raft" { // its first election needs all nodes
+				all := append(slices.Clone(early), start(count))
+				await("the first entry", func() bool { return !slices.ContainsFunc(all, func(m *machine) bool { return !m.begun.Load() }) })
+				_ = nodes[count-1].Close() // await has reported its error
+				nodes = nodes[:count-1]
 			}
 			await("several snapshots", func() bool {
 				time.Sleep(50 * time.Millisecond) // lets each entry have its own slot

@@ -1,0 +1,32 @@
+//go:build integration
+
+package rolling
+
+import (
+	"fmt"
+	"testing"
+)
+
+// Goal: replicas of both releases begin a log together, and each of them can be spared afterwards.
+func TestReplicasOfBothReleasesBeginTogether(t *testing.T) {
+	old, ours := buildReleases(t)
+	for i, releases := range [][]release{{old, ours, ours}, {ours, old, old}, {ours, ours, old}} {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			s := &site{t: t, mode: replicas}
+			s.addServers()
+			for n, p := range s.servers {
+				p.role = role{rolePlain}
+				p.launch(releases[n])
+			}
+			for _, p := range s.servers {
+				p.awaitReady()
+			}
+
+			for n, p := range s.servers {
+				p.kill()
+				s.leader()
+				p.replace(releases[n])
+			}
+		})
+	}
+}
