@@ -48,7 +48,7 @@ func (o *operator) controlServices(ctx context.Context) {
 		o.metrics.services.WithLabelValues(summary) // it has the value 0
 	}
 
-	for _, collection := range []string{"/apis/apps/v1/deployments", "/api/v1/services"} {
+	for _, collection := range []string{"/apis/apps/v1/deployments", "/api/v1/services", "/apis/networking.k8s.io/v1/networkpolicies"} {
 		c.running.Go(func() { c.watchChildren(ctx, collection+"?labelSelector="+labelService) })
 	}
 

@@ -263,6 +263,10 @@ func (s suite) testIdle(t *testing.T) {
 	must(t, s.Apply(manifest("lazy", "", "")))
 	s.runPods(t, "lazy")
 	public := s.read(services + "lazy")
+	const policies = "/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies/"
+	s.await(t, policies+"lazy-proxy-only", "404: ")
+	must(t, s.Apply("{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: shop, name: lazy-function}, spec: {podSelector: {}}}"))
+	own := s.read(policies + "lazy-function")
 
 	must(t, s.Apply(manifest("lazy", "holdfast.io/idle: 1h", "")))
 	s.await(t, deployments+"lazy", `"holdfast.io/demand":"cloudstate/shop.lazy","holdfast.io/idle":"1h"`, "!cloudstate.io/enabled", "!proxy-of")
@@ -271,6 +275,12 @@ func (s suite) testIdle(t *testing.T) {
 	s.await(t, pods+"?labelSelector=cloudstate.io/stateful-service=lazy,holdfast.io/alone=function", `"value":"0.0.0.0"`, "!cloudstate-sidecar")
 	s.await(t, resources+"lazy", `"summary":"Waiting"`)
 	s.runPods(t, "lazy")
+
+	const guard = `"spec":{"ingress":[{"from":[{"podSelector":{"matchLabels":{"holdfast.io/proxy-of":"lazy"}}}]}],` +
+		`"podSelector":{"matchLabels":{"cloudstate.io/stateful-service":"lazy","holdfast.io/alone":"function"}},"policyTypes":["Ingress"]}`
+	s.await(t, policies+"lazy-proxy-only", guard)
+	must(t, s.Delete(policies+"lazy-proxy-only"))
+	s.await(t, policies+"lazy-proxy-only", guard)
 
 	s.patch(t, deployments+"lazy/scale", `{"spec":{"replicas":0}}`) // as the scaler does
 	s.await(t, resources+"lazy", `"summary":"Ready"`, "the function is idle")
@@ -286,6 +296,8 @@ func (s suite) testIdle(t *testing.T) {
 	s.await(t, deployments+"lazy", "cloudstate.io/enabled", "!holdfast.io/idle", "!holdfast.io/demand", "!minReadySeconds")
 	s.await(t, deployments+"lazy-proxy", "404: ")
 	s.await(t, services+"lazy-function", "404: ")
+	s.await(t, policies+"lazy-proxy-only", "404: ")
+	s.await(t, policies+"lazy-function", own)
 	s.await(t, services+"lazy", public)
 }
 

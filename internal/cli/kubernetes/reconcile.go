@@ -100,8 +100,11 @@ func (o *operator) changeChildren(ctx context.Context, s *statefulService, c *ch
 }
 
 func (c *child) collection(s *statefulService) string {
-	if c.kind == "Service" {
+	switch c.kind {
+	case "Service":
 		return "/api/v1/namespaces/" + s.Metadata.Namespace + "/services"
+	case "NetworkPolicy":
+		return "/apis/networking.k8s.io/v1/namespaces/" + s.Metadata.Namespace + "/networkpolicies"
 	}
 	return "/apis/apps/v1/namespaces/" + s.Metadata.Namespace + "/deployments"
 }

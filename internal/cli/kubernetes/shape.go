@@ -95,12 +95,12 @@ type child struct {
 }
 
 // children has the objects of both shapes.
-type children struct{ private, proxy, extra, function, public child }
+type children struct{ policy, private, proxy, extra, function, public child }
 
 // all returns the children in the order of their changes: the function loses its sidecar only if
-// the separate proxy was accepted, and its shape depends on the written extra Deployment.
+// the policy and the separate proxy were accepted, and its shape depends on the written extra Deployment.
 func (c *children) all() []*child {
-	return []*child{&c.private, &c.proxy, &c.extra, &c.function, &c.public}
+	return []*child{&c.policy, &c.private, &c.proxy, &c.extra, &c.function, &c.public}
 }
 
 func (s *statefulService) children() *children {
@@ -109,6 +109,8 @@ func (s *statefulService) children() *children {
 		private: child{kind: "Service", name: withSuffix(name, "-function")}, proxy: child{kind: "Deployment", name: withSuffix(name, "-proxy")},
 		function: child{kind: "Deployment", name: name}, public: child{kind: "Service", name: name},
 		extra: child{kind: "Deployment", name: withSuffix(name, "-extra")},
+		// The name differs from that of the Service, which users may have given to a policy of their own.
+		policy: child{kind: "NetworkPolicy", name: withSuffix(name, "-proxy-only")},
 	}
 }
 
@@ -170,7 +172,9 @@ func (s *statefulService) plan(c *children, sidecars inject.Config) error {
 
 	c.function.shape = deployment{selector: own, labels: object{labelAlone: "function"}, pod: pod, replicas: 1, scaled: true, successor: successor,
 		annotations: map[string]string{annotationIdle: text, annotationDemand: "cloudstate/" + s.app()}}.shape
-	c.private.shape = serviceShape(object{labelService: name, labelAlone: "function"}, port, servicePort{"grpc", port})
+	alone := object{labelService: name, labelAlone: "function"}
+	c.policy.shape = policyShape(alone, object{labelProxy: name})
+	c.private.shape = serviceShape(alone, port, servicePort{"grpc", port})
 	address := fmt.Sprintf("%s.%s.svc:%d", c.private.name, s.Metadata.Namespace, port)
 	c.proxy.shape = s.proxy(sidecars, inject.Proxy{App: s.app(), Function: address, Idle: idle, Annotations: forProxy}).shape
 	return nil
@@ -320,6 +324,18 @@ func setOwn[V any](all object, own map[string]V) {
 	})
 	for name, value := range own {
 		all[name] = value
+	}
+}
+
+// policyShape returns the shape of a NetworkPolicy that lets only some pods of the namespace reach others.
+// A function has no login of its own: its proxy checks the callers.
+func policyShape(guarded, callers object) func(object, bool) {
+	return func(o object, _ bool) {
+		o["spec"] = object{
+			"podSelector": object{"matchLabels": guarded},
+			"policyTypes": []string{"Ingress"},
+			"ingress":     []object{{"from": []object{{"podSelector": object{"matchLabels": callers}}}}},
+		}
 	}
 }
 

@@ -41,7 +41,7 @@ type condition struct {
 	LastTransitionTime string `json:"lastTransitionTime"`
 }
 
-// observed has the members of a stored child that the controller reads. A Service has only Metadata.
+// observed has the members of a stored child that the controller reads. The other kinds than Deployment have only Metadata.
 type observed struct {
 	Metadata kube.Metadata
 	Spec     struct {

@@ -197,6 +197,19 @@ func (s suite) testUpgrade(t *testing.T) {
 	replicas := []string{"upgrade", "shop", s.chart, "--set", "insecure=true,replicas=3", "--namespace"}
 	s.refused(t, "replicas cannot change from 0 to 3", append(replicas, "old-single")...)
 	s.refused(t, "a cluster cannot become replicas", append(replicas, "old-cluster")...)
+
+	cluster := secure + ",databaseSecret=d"
+	s.refused(t, "databaseSecret cannot be added", "upgrade", "shop", s.chart, "--namespace", "old-single", "--set", cluster)
+	s.refused(t, "databaseSecret cannot be removed", "upgrade", "shop", s.chart, "--namespace", "old-cluster", "--set", secure)
+	s.install(t, "old-cluster", s.chart, "--set", secure+",databaseSecret=renamed")
+	must(t, s.Delete("/apis/apps/v1/namespaces/old-single/statefulsets/shop"))
+	s.install(t, "old-single", s.chart, "--set", cluster)
+
+	// A workload of the user may have the release's name.
+	must(t, s.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: namesake}}"))
+	must(t, s.Apply(`{apiVersion: apps/v1, kind: Deployment, metadata: {namespace: namesake, name: shop}, spec: {replicas: 0,
+  selector: {matchLabels: {app: shop}}, template: {metadata: {labels: {app: shop}}, spec: {containers: [{name: shop, image: shop}]}}}}`))
+	s.install(t, "namesake", s.chart, "--set", secure)
 }
 
 func (s suite) testProject(t *testing.T) {

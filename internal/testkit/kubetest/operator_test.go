@@ -49,6 +49,7 @@ var rights = map[[5]string]string{
 	{"apps", "deployments", "", "", ""}:                                                        "get list watch create update delete",
 	{"apps", "deployments", "scale", "users", "cart"}:                                          "patch",
 	{"", "services", "", "", ""}:                                                               "get list watch create update delete",
+	{"networking.k8s.io", "networkpolicies", "", "", ""}:                                       "get list watch create update delete",
 	{"apps", "statefulsets", "", "system", "shop"}:                                             "",
 	{"", "persistentvolumeclaims", "", "system", ""}:                                           "",
 	{"", "pods", "", "users", ""}:                                                              "",

@@ -12,6 +12,7 @@
 {{- fail "several nodes need PostgreSQL: set databaseSecret, or replicas=3 in place of nodes" }}
 {{- end }}
 {{- include "holdfast.checkReplicas" . }}
+{{- include "holdfast.checkDatabase" . }}
 {{- include "holdfast.checkFiles" . }}
 {{- if and $drain (semverCompare "<1.30.0-0" .Capabilities.KubeVersion.Version) }}
 {{- fail "the pause before a stop needs Kubernetes 1.30: set drainSeconds=0" }}
@@ -35,7 +36,7 @@ spec:
   {{- else }}
   {{- if $replicas }}
   serviceName: {{ .Release.Name }}-all
-  podManagementPolicy: Parallel {{- /* none is ready before a majority runs */}}
+  podManagementPolicy: Parallel {{- /* none is ready before the others run */}}
   {{- with int .Values.minReadySeconds }}
   minReadySeconds: {{ . }}
   {{- end }}

@@ -28,6 +28,7 @@ rules:
   - {apiGroups: [apps], resources: [deployments], verbs: [get, list, watch, create, update, delete]}
   - {apiGroups: [apps], resources: [deployments/scale], verbs: [patch]}
   - {apiGroups: [""], resources: [services], verbs: [get, list, watch, create, update, delete]}
+  - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, list, watch, create, update, delete]}
   - {apiGroups: [""], resources: [limitranges], verbs: [list]}
 {{- range list "Role" "ClusterRole" }}
 ---
