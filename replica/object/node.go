@@ -83,7 +83,8 @@ type Node[V, C, R any] struct {
 }
 
 // Start starts a node of a group, on the data in its directory or with the zero value. It does not wait
-// for the other nodes. A node outside live.Config.Nodes waits until the leader adds it; see Node.Change.
+// for the other nodes. A new group begins when all live.Config.Nodes run without data. Any other
+// node without data waits until the leader adds it; see Node.Change.
 // Start turns on Introductions and DropStale. Package codec must be able to encode V, C and R.
 // Start refuses a struct that has other fields beside an embedded type whose MarshalBinary would encode it.
 // The node logs an error if it finds that a snapshot would not restore the value, as with a shared pointer.
@@ -246,6 +247,7 @@ func (n *Node[V, C, R]) Read(ctx context.Context, query C) (result R, err error)
 // voter has then caught up. Repeating a change is safe.
 //
 // A new member needs a higher ID than all before it, and an address that live.CheckAddress accepts.
+// If it has run in another group, it gets no data and no vote, and the error says to remove it.
 // A voter stays one if the others would have no majority that runs. At a node that does not lead, the
 // error matches raft.ErrNotLeader.
 func (n *Node[V, C, R]) Change(ctx context.Context, member raft.Member) error {

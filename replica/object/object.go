@@ -103,7 +103,8 @@ type pending struct {
 // New returns an object with the zero value. All nodes call change for each command, and must
 // get the same result, which shares no memory with the value. One node calls see for a read.
 //
-// A node outside Context.Nodes waits until the leader adds it; see Change.
+// A node outside Context.Nodes waits until the leader adds it; see Change. In package live, so does
+// a node without data unless all Context.Nodes run and have none; see raft.Config.Wary.
 func New[V, C, R any](c *replica.Context, change, see func(*V, C) R, deliver func(Reply[R])) *Object[V, C, R] {
 	return newObject(c, change, see, deliver, heartbeatDefault, func(raft.Status) {})
 }
