@@ -21,9 +21,9 @@ import (
 // ListenOff is the Config.Listen of a server without a port of its own. See [Server.Handler].
 const ListenOff = "off"
 
-// Access configures TLS, logins and the audit log. The zero value lets every caller do everything,
-// and is valid only on a loopback address. Files are read again when they change. See
-// docs/guide/how-to/access.md.
+// Access configures TLS, logins and the audit log. The zero value lets every direct caller do
+// everything. It is valid only on a loopback address, and refuses requests that show signs of a proxy.
+// Files are read again when they change. See docs/guide/how-to/access.md.
 type Access struct {
 	// TLSCert and TLSKey are the files with the certificate chain and its key, in PEM.
 	TLSCert, TLSKey string
@@ -50,8 +50,8 @@ type Access struct {
 	// AuditLog is the file for the actions of operators and for refused requests; default
 	// Config.Logger.
 	AuditLog string
-	// Insecure allows addresses beyond loopback without TLS or without a login, and replicas
-	// without keys. The server logs a warning.
+	// Insecure allows addresses beyond loopback without TLS or without a login, with a warning in the
+	// log. It also allows requests of proxies without a login, and replicas without keys.
 	Insecure bool
 }
 
@@ -155,26 +155,28 @@ var errExposed = errors.New("a request beyond loopback needs TLS and a login: se
 // Handler returns the HTTP interface for a server of the program's own. To mount it below a
 // prefix, use [http.StripPrefix]. It answers with status 503 before [Server.Ready] and after Run.
 //
-// The logins of Config.Access and Config.Hosts apply; TLS is the task of that server. The handler
-// refuses requests that arrive at an address beyond loopback without TLS or while there is no
-// login, unless Access.Insecure is set. The default of Config.VerboseErrors is false. Clients of
-// holdfast.Dial use HTTP with it, so that the program's middleware sees each request.
+// The logins of Config.Access and Config.Hosts apply; TLS is the task of that server. Unless
+// Access.Insecure is set, the handler refuses requests that arrive at an address beyond loopback without
+// TLS or while there is no login. Without a login, it also refuses those of proxies, and those whose
+// address it cannot learn, as in a test that calls it with a recorder.
 //
-// In a server other than that of net/http, such as Fiber, a login without TLS only gets a warning. So does a
-// missing login if the server does not tell its address. See docs/guide/how-to/embedding.md.
+// The default of Config.VerboseErrors is false. Clients of holdfast.Dial use HTTP with the handler, so
+// that the program's middleware sees each request. In a server other than that of net/http, such as
+// Fiber, a login without TLS only gets a warning. See docs/guide/how-to/embedding.md.
 func (s *Server) Handler() http.Handler {
-	config, _ := s.webConfig(false, false)
+	config, api, _ := s.webConfig(false, false)
 	config.Address = &net.TCPAddr{IP: net.IPv6loopback}
 	local := web.NewHandler(config)
 	config.Address = new(net.TCPAddr)
 	other := web.NewHandler(config)
+	config.Screen = s.onlyDirect(api, atUnknownAddress)
+	unlocated := web.NewHandler(config)
 
 	warning := func(text string) func() {
 		return sync.OnceFunc(func() { s.config.Logger.Warn(text) })
 	}
 	warnInsecure := warning("Access.Insecure: the handler serves the network without TLS or authentication")
 	warnPlain := warning("the handler accepts logins from the network without TLS: if a proxy ends TLS, set Access.Insecure")
-	warnUnknown := warning("the handler has no login, and cannot tell whether it serves the network: set Config.Access, or its field Insecure")
 
 	hasLogin := s.config.Access.config().HasLogin()
 	insecure := s.config.Access.Insecure
@@ -182,14 +184,12 @@ func (s *Server) Handler() http.Handler {
 		// Other servers than that of net/http are refused only if nothing protects them. With a login or
 		// Insecure, programs rely on being served there behind a proxy (docs/adr/0223).
 		_, isStandard := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
-		strict := isStandard || (!hasLogin && !insecure)
+		strict := isStandard || s.config.Access.trustsLoopback()
 
 		handler := other
 		switch address := web.LocalAddr(r.Context(), w); {
 		case address == nil:
-			if strict {
-				warnUnknown()
-			}
+			handler = unlocated
 		case web.IsLoopback(address):
 			if strict {
 				handler = local

@@ -307,7 +307,7 @@ func (s *Server) publicDoor(loopback bool) publicDoor { return s.doorFor(loopbac
 
 // doorFor is publicDoor for callers who may all be visitors.
 func (s *Server) doorFor(loopback, visitors bool) publicDoor {
-	verbose := loopback
+	verbose := loopback && s.config.Access.trustsLoopback()
 	if s.config.VerboseErrors != nil {
 		verbose = *s.config.VerboseErrors
 	}
@@ -317,7 +317,7 @@ func (s *Server) doorFor(loopback, visitors bool) publicDoor {
 
 // webConfig returns everything that is served over HTTP. It has no address. With upgrades, the
 // caller must close the Upgrader.
-func (s *Server) webConfig(loopback, upgrades bool) (_ web.Config, upgrader *httpapi.Upgrader) {
+func (s *Server) webConfig(loopback, upgrades bool) (_ web.Config, handler *httpapi.Handler, upgrader *httpapi.Upgrader) {
 	door := s.publicDoor(loopback)
 	api := httpapi.Config{
 		Door: door, SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(), Hooks: s.hooks,
@@ -328,17 +328,18 @@ func (s *Server) webConfig(loopback, upgrades bool) (_ web.Config, upgrader *htt
 		api.Resume = parts.portOn(door).Resume
 	}
 	s.backend.configure(&api)
-	handler := httpapi.New(api)
+	handler = httpapi.New(api)
 	if upgrades {
 		upgrader = s.newUpgrader(handler, door)
 	}
 	return web.Config{
 		Handler:  s.withConsole(redact.WithBrief(s.withSubscriptions(s.withDeployments(s.guarded(handler, upgrader), door), door))),
+		Screen:   s.onlyDirect(handler, web.CheckDirect),
 		Refuse:   s.refuse(handler),
 		Hosts:    s.config.Hosts,
 		Links:    true,
 		ErrorLog: slog.NewLogLogger(s.config.Logger.Handler(), slog.LevelDebug),
-	}, upgrader
+	}, handler, upgrader
 }
 
 // serveHTTP serves a listener, or nothing for nil.
@@ -346,7 +347,7 @@ func (s *Server) serveHTTP(l net.Listener) *interfaces {
 	if l == nil {
 		return new(interfaces)
 	}
-	config, upgrader := s.webConfig(web.IsLoopback(l.Addr()), !s.config.OnlyHTTP)
+	config, _, upgrader := s.webConfig(web.IsLoopback(l.Addr()), !s.config.OnlyHTTP)
 	w := serveWeb(l, config)
 	w.upgrader = upgrader
 	return w

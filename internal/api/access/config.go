@@ -41,7 +41,7 @@ func (c *Config) Register(set *flag.FlagSet) {
 	set.StringVar(&c.OIDCNameClaim, "oidc-name-claim", "", "`claim` with the caller's name, such as email (default sub)")
 	set.StringVar(&c.OIDCClientSecretFile, "oidc-client-secret-file", "", "`file` with the client secret for logins to the console, if the provider wants one")
 	set.StringVar(&c.AuditLog, "audit-log", "", "`file` for the actions of operators and for refused requests (default the log)")
-	set.BoolVar(&c.Insecure, "insecure", false, "allow ports beyond loopback without TLS or authentication")
+	set.BoolVar(&c.Insecure, "insecure", false, "allow ports beyond loopback without TLS or authentication, and proxies without authentication")
 }
 
 // HasLogin reports whether requests need a login.

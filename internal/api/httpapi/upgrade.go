@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/base/duplex"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
@@ -68,15 +68,13 @@ func (u *Upgrader) Wrap(next http.Handler) http.Handler {
 	})
 }
 
-// proxyHeaders show that a request has passed a proxy. Its rules and its balancing apply to each
-// request, so it must see them.
-var proxyHeaders = []string{"Via", "Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
-
+// isUpgrade reports false for a request that has passed a proxy. The proxy's rules and its balancing
+// apply to each request, so it must see them.
 func isUpgrade(r *http.Request) bool {
 	return r.URL.Path == clientwire.Path && r.Method == http.MethodGet && r.ProtoMajor == 1 && r.ContentLength == 0 &&
 		strings.EqualFold(r.Header.Get("Upgrade"), clientwire.Protocol) &&
 		strings.Contains(strings.ToLower(r.Header.Get("Connection")), "upgrade") &&
-		!slices.ContainsFunc(proxyHeaders, func(name string) bool { return r.Header[name] != nil })
+		web.ProxyHeader(r.Header) == ""
 }
 
 // upgrade serves a connection until it ends. If it returns an error, it has written nothing.

@@ -14,6 +14,7 @@
 //  3. Handlers get no requests from web pages of another origin, except from those in
 //     the configuration, and links if GET changes nothing.
 //  4. A handler behind [Detached] may keep the strings and the context of a request, in any server.
+//  5. [CheckDirect] returns an error only for a request that has a sign of a proxy.
 //
 // The package knows neither routes nor formats: Config.Refuse writes the answers to
 // refused requests.

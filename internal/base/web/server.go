@@ -1,6 +1,8 @@
 package web
 
 import (
+	"cmp"
+	"fmt"
 	"log"
 	"net"
 	"net/http"
@@ -29,6 +31,8 @@ type Config struct {
 	Handler http.Handler
 	// Refuse writes an answer with status 403 to a request that Handler must not get.
 	Refuse func(w http.ResponseWriter, r *http.Request, reason error)
+	// Screen returns the reason to refuse a request, in addition to the checks of this package. It may be nil.
+	Screen func(*http.Request) error
 	// Address is the address of the listener.
 	Address net.Addr
 	// Hosts are the names of the server, in addition to localhost. If it is empty, a
@@ -69,7 +73,10 @@ func NewServer(c Config) *http.Server {
 
 // NewHandler returns the handler of NewServer, for a server of the user's own.
 func NewHandler(c Config) http.Handler {
-	return &guard{hosts: newHosts(c.Address, c.Hosts), links: c.Links, origins: c.Origins, ownCORS: c.OwnCORS, refuse: c.Refuse, next: c.Handler}
+	return &guard{
+		hosts: newHosts(c.Address, c.Hosts), links: c.Links, origins: c.Origins, ownCORS: c.OwnCORS,
+		screen: c.Screen, refuse: c.Refuse, next: c.Handler,
+	}
 }
 
 // Prefix returns the path that http.StripPrefix has removed from a request, or "".
@@ -90,13 +97,14 @@ type guard struct {
 	links   bool
 	origins []string
 	ownCORS bool
+	screen  func(*http.Request) error
 	refuse  func(w http.ResponseWriter, r *http.Request, reason error)
 	next    http.Handler
 }
 
 // ServeHTTP implements http.Handler.
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	err := g.hosts.check(r.Host)
+	err := g.checkTarget(r)
 	allowed := err == nil && !g.ownCORS && allowOrigin(w.Header(), r, g.origins)
 	if allowed && isPreflight(r) {
 		answerPreflight(w, r)
@@ -111,4 +119,17 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	g.next.ServeHTTP(w, r)
 	limitWrite(w) // net/http still has to flush its buffer
+}
+
+// checkTarget returns all reasons of the screen and of the host's check, so that one restart can remove them.
+func (g *guard) checkTarget(r *http.Request) error {
+	unknown := g.hosts.check(r.Host)
+	if g.screen == nil {
+		return unknown
+	}
+	screened := g.screen(r)
+	if screened != nil && unknown != nil {
+		return fmt.Errorf("%w; %w", screened, unknown)
+	}
+	return cmp.Or(screened, unknown)
 }

@@ -4,6 +4,7 @@ package libraries
 // tells its address in another way.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -246,6 +247,7 @@ func TestMountedHandlerIsGuardedInFiber(t *testing.T) {
 		at      func(*testing.T, fiberApp) roundTrip
 		access  server.Access
 		hosts   []string
+		host    string // of the request; default shop.example
 		token   string
 		status  int
 		warning string
@@ -256,10 +258,11 @@ func TestMountedHandlerIsGuardedInFiber(t *testing.T) {
 		"network with a token":    {at: network, access: login, token: token, status: 200, warning: "if a proxy ends TLS"},
 		"network without a token": {at: network, access: login, status: 401, warning: "if a proxy ends TLS"},
 		"loopback":                {at: loopback, status: 403},
-		"loopback with Hosts":     {at: loopback, hosts: []string{"shop.example"}, status: 200},
+		"loopback with Hosts":     {at: loopback, hosts: []string{"shop.example"}, status: 403},
+		"loopback as localhost":   {at: loopback, host: "localhost", status: 200},
 		"loopback with Insecure":  {at: loopback, access: insecure, status: 200},
 		"loopback with a token":   {at: loopback, access: login, token: token, status: 200},
-		"test":                    {at: appTest, status: 200, warning: "cannot tell"},
+		"test":                    {at: appTest, host: "localhost", status: 403},
 		"test with Insecure":      {at: appTest, access: insecure, status: 200},
 		"test with a token":       {at: appTest, access: login, token: token, status: 200},
 	} {
@@ -275,7 +278,7 @@ func TestMountedHandlerIsGuardedInFiber(t *testing.T) {
 				send := c.at(t, newApp(nil, mounted))
 				for _, path := range paths {
 					r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil)
-					r.Host = "shop.example"
+					r.Host = cmp.Or(c.host, "shop.example")
 					if c.token != "" {
 						r.Header.Set("Authorization", "Bearer "+c.token)
 					}

@@ -22,10 +22,13 @@ const healthPath = "/health"
 // Admin returns the paths of the main port, for a guard.
 func Admin(c Config) access.Port[string] { return adminPort(&c, exchange.serveAdmin) }
 
+// AdminNeed returns the right that a path of Admin needs.
+func AdminNeed(path string) access.Need { return access.Need{Public: path == healthPath} }
+
 // adminPort returns a port whose requests mean their unescaped path, in which %2F is a slash like any other.
 func adminPort(c *Config, serve func(x exchange, path string) *msg.Error) access.Port[string] {
 	parse := func(r *http.Request) (string, access.Need) {
-		return r.URL.Path, access.Need{Public: r.URL.Path == healthPath}
+		return r.URL.Path, AdminNeed(r.URL.Path)
 	}
 	p := newPort(c, parse, serve, func(w http.ResponseWriter, e *msg.Error) {
 		writeJSON(w, e.HTTPStatus(), members{"code": e.Code, "message": e.Message})
