@@ -36,7 +36,7 @@ nfpms:
     section: database
     contents:
       - {src: deploy/debian/holdfast.service, dst: /usr/lib/systemd/system/holdfast.service}
-      - {src: deploy/debian/default, dst: /etc/default/holdfast, type: "config|noreplace"}
+      - {src: deploy/debian/default, dst: /usr/share/holdfast/default}
       - {src: LICENSE, dst: /usr/share/doc/holdfast/copyright}
       - {src: LICENSES.txt, dst: /usr/share/doc/holdfast/LICENSES.txt}
     scripts:

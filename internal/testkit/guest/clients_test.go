@@ -172,6 +172,22 @@ func (e endpoint) succeed(t *testing.T, method, path, body, idempotencyKey strin
 	return answer
 }
 
+// wantLogin checks that the holder of the token can read a path, and a stranger cannot.
+func (e endpoint) wantLogin(t *testing.T, path string) {
+	t.Helper()
+	e.succeed(t, http.MethodGet, path, "", "")
+
+	stranger := e
+	stranger.token = ""
+	await(t, "the refusal of a stranger at "+e.url, func() bool {
+		answer, err := stranger.request(t, http.MethodGet, path, "", "")
+		if err == nil {
+			t.Fatalf("a stranger got %s from %s", answer, e.url)
+		}
+		return strings.Contains(answer, "needs a login")
+	})
+}
+
 // begin submits a job, and waits until its child process runs.
 func (e endpoint) begin(t *testing.T, w *witness, id string, j job) {
 	t.Helper()

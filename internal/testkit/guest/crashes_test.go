@@ -53,6 +53,7 @@ func (c *crashes) testPause(t *testing.T) {
 	c.prepareRelease(t, "crashes")
 	c.helm(t, "crashes", "shop", projectValues(t))
 	c.server = c.dial(t, "crashes", "shop", "7070")
+	c.server.wantLogin(t, "/v1/whoami")
 	for _, id := range neighbours {
 		c.server.begin(t, c.witness, id, job{})
 	}

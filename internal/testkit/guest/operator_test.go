@@ -57,6 +57,7 @@ spec:
 func (c cluster) testKAR(t *testing.T) {
 	defer c.explain(t, "shop")
 	server := c.dial(t, "holdfast", "holdfast", "7070")
+	server.wantLogin(t, "/v1/whoami")
 	deposit := func() string {
 		return run(t, built("package/usr/bin/holdfast"), "kar", "invoke", "-server", server.url, "-tls-ca", built("secrets/cert.pem"),
 			"-token-file", built("secrets/worker"), "-app", "shop.bank", "Account", "ada", "deposit", "5")
@@ -99,6 +100,7 @@ func (c cluster) testCloudstate(t *testing.T) {
 	cart := c.dial(t, "shop", "cart", "80")
 	const tea = `{"productId": "tea", "quantity": 2}`
 	cart.succeed(t, http.MethodPost, "/carts/ada/items", tea, "first")
+	cart.wantLogin(t, "/carts/ada")
 
 	// A new pod finds the cart, and knows the idempotency key.
 	old := c.pods(t, "shop", selector)[0].Metadata

@@ -38,15 +38,22 @@ func (s services) property(t *testing.T, unit, name string) string {
 	return s.run(t, "systemctl show --value --property="+name+" "+unit)
 }
 
-// awaitLoopback waits for a server with the default address, and without TLS.
-func (s services) awaitLoopback(t *testing.T) {
+// awaitLoopback waits for a server with the default address, and without TLS. It must serve the
+// holder of the token in a file, and no stranger.
+func (s services) awaitLoopback(t *testing.T, tokenFile string) {
 	t.Helper()
-	s.run(t, "until ss -Hltn src 127.0.0.1:7070 | grep -q .; do sleep 1; done; until holdfast overview; do sleep 1; done")
+	s.run(t, "until ss -Hltn src 127.0.0.1:7070 | grep -q .; do sleep 1; done; until holdfast overview --token-file "+tokenFile+"; do sleep 1; done")
+	if got := s.run(t, "holdfast overview 2>&1 || true"); !strings.Contains(got, "needs a login") {
+		t.Errorf("a stranger got %q, want a refusal", got)
+	}
 }
 
 func (s services) testPackage(t *testing.T) {
-	s.run(t, "dpkg --install /mnt/holdfast_amd64.deb; systemctl enable --now holdfast")
-	s.awaitLoopback(t)
+	s.run(t, `
+		dpkg --install /mnt/holdfast_amd64.deb
+		holdfast token add first --role operate --tokens /etc/holdfast/tokens >/tmp/first
+		systemctl enable --now holdfast`)
+	s.awaitLoopback(t, "/tmp/first")
 	want(t, "the data's owner and mode", s.run(t, "stat --format='%U %a' /var/lib/holdfast/holdfast-data"), "holdfast 700")
 
 	// The rest of the drill runs a program of its own under this unit, as deploy.md describes.
@@ -59,6 +66,7 @@ func (s services) testPackage(t *testing.T) {
 	// The new port answers only if an upgrade keeps the edited flags, and restarts the service.
 	s.run(t, "dpkg --install /mnt/holdfast_amd64.deb")
 	s.units["holdfast"].succeed(t, http.MethodGet, "/readyz", "", "")
+	s.units["holdfast"].wantLogin(t, "/v1/whoami")
 }
 
 // snippet returns the first block of code in the tutorial's last page that begins with a text.
@@ -77,13 +85,15 @@ func (s services) testTutorial(t *testing.T) {
 	const sudo = `sudo() { "$@"; }; `
 	unit := snippet(t, "[Unit]")
 	s.write(t, path, unit)
-	s.run(t, sudo+"cd /mnt; "+snippet(t, "sudo install shop"))
-	s.awaitLoopback(t)
-
 	s.run(t, sudo+"cd /mnt/secrets; "+snippet(t, "sudo groupadd"))
-	s.write(t, path, regexp.MustCompile("ExecStart=.*\n").ReplaceAllLiteralString(unit, snippet(t, "SupplementaryGroups=")))
+	s.run(t, sudo+"cd /mnt; "+snippet(t, "sudo install shop"))
+	s.awaitLoopback(t, "/mnt/secrets/ada")
+
+	s.run(t, sudo+"cd /mnt/secrets; "+snippet(t, "sudo install -g"))
+	s.write(t, path, regexp.MustCompile("ExecStart=.*\n").ReplaceAllLiteralString(unit, snippet(t, "ExecStart=")))
 	s.run(t, "systemctl daemon-reload; systemctl restart shop")
 	s.units["shop"].succeed(t, http.MethodGet, "/readyz", "", "")
+	s.units["shop"].wantLogin(t, "/v1/whoami")
 }
 
 func (s services) testRestart(t *testing.T) {
