@@ -36,7 +36,7 @@ func (b *bench) withFeed(ctx context.Context, callers int, urls []string, do fun
 	a := new(application)
 	a.app = holdfast.NewApp("bench", add.Handle(a.add), get.Handle(holdfast.NoInput(a.get)), inbox.Options(holdfast.FeedOptions{Keep: feedKeep}))
 	e := b.newEnvironment(a, cmp.Or(b.options.Keys, keysDefault), callers)
-	e.option = func(c *server.Config) { c.AllowedURLs = urls }
+	e.option = func(c *server.Config) { c.AllowedEndpoints = urls }
 	if err := e.startIn(ctx, directory, warnings(b.stderr)); err != nil {
 		return err
 	}

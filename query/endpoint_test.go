@@ -25,7 +25,7 @@ func TestNoTableHasTheSecretsOfAnEndpoint(t *testing.T) {
 	t.Cleanup(receiver.Close)
 	events := holdfast.NewFeed[int]("events")
 	config := server.Config{App: holdfast.NewApp("shop", events.Options(holdfast.FeedOptions{})), DataDir: t.TempDir(),
-		Listen: livetest.FreeAddress(t), AllowedURLs: []string{receiver.URL}, Logger: slog.New(slog.DiscardHandler)}
+		Listen: livetest.FreeAddress(t), AllowedEndpoints: []string{receiver.URL}, Logger: slog.New(slog.DiscardHandler)}
 	query.SQL()(&config)
 	s, err := server.New(config)
 	if err != nil {

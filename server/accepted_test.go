@@ -68,7 +68,7 @@ func TestOverviewShowsMissedEntries(t *testing.T) {
 	receiver.Start()
 	t.Cleanup(receiver.Close)
 	config := memoryConfig(t)
-	config.App, config.AllowedURLs = holdfast.NewApp("shop", customerFeed.Options(holdfast.FeedOptions{For: 50 * time.Millisecond})), []string{receiver.URL}
+	config.App, config.AllowedEndpoints = holdfast.NewApp("shop", customerFeed.Options(holdfast.FeedOptions{For: 50 * time.Millisecond})), []string{receiver.URL}
 	s := startServer(t, config).waitReady()
 	defer endAll(t, s)
 	s.addTenants(0, 2, receiver.URL)

@@ -178,7 +178,8 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	c.Access.config().Register(set)
 	set.Var((*web.Hosts)(&c.Hosts), "host", "`name` of the server in its clients' URLs, in addition to localhost; may be repeated")
 	set.Var((*post.Prefixes)(&c.AllowedURLs), "allow-url", post.PrefixesHelp)
-	set.BoolFunc("verbose-errors", "send the texts of panics and plain errors to callers over HTTP (default on a loopback address)", func(text string) error {
+	set.Var((*post.Prefixes)(&c.AllowedEndpoints), "allow-endpoint", "`prefix` of URLs at private addresses that any customer may use as an endpoint of a feed; may be repeated")
+	set.BoolFunc("verbose-errors", "send the texts of panics and plain errors to callers over HTTP (default on a loopback address without a login or --insecure)", func(text string) error {
 		verbose, err := spelling.Bool(text)
 		c.VerboseErrors = &verbose
 		return err

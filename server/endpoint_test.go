@@ -26,7 +26,7 @@ func startWithReceiver(t *testing.T, c Config, receive http.HandlerFunc) (*runni
 	receiver := livetest.NewUnstartedServer(t, receive)
 	receiver.Start()
 	t.Cleanup(receiver.Close)
-	c.App, c.DataDir, c.AllowedURLs = holdfast.NewApp("shop", customerFeed.Options(holdfast.FeedOptions{})), t.TempDir(), []string{receiver.URL}
+	c.App, c.DataDir, c.AllowedEndpoints = holdfast.NewApp("shop", customerFeed.Options(holdfast.FeedOptions{})), t.TempDir(), []string{receiver.URL}
 	s := startServer(t, c).waitReady()
 	t.Cleanup(func() { s.end() })
 	return s, receiver.URL
@@ -59,7 +59,7 @@ func TestEndpointOnLoopbackNeedsTheFlag(t *testing.T) {
 	s := startServer(t, c).waitReady()
 	defer s.end()
 	err := customerFeed.SetEndpoint(s.Client().With(t.Context()), "0", holdfast.Endpoint{URL: "http://" + s.Addr()})
-	if err == nil || !strings.Contains(err.Error(), "--allow-url") {
+	if err == nil || !strings.Contains(err.Error(), "--allow-endpoint") {
 		t.Errorf("got %v, want a refusal that names the flag", err)
 	}
 }
@@ -155,7 +155,7 @@ func TestIdleEndpointsLeaveMemory(t *testing.T) {
 
 func TestParkedKeyOfAFeedIsSteeredByItsShownKind(t *testing.T) {
 	s, _ := startWithReceiver(t, Config{}, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
-	s.addTenants(0, 1, s.config.AllowedURLs[0])
+	s.addTenants(0, 1, s.config.AllowedEndpoints[0])
 	s.answerWith("feeds/customer/0/endpoints", "status 500")
 	s.ended <- s.end()
 	s = startServer(t, Config{DataDir: s.config.DataDir, App: holdfast.NewApp("shop", awaitPayment)}).waitReady()

@@ -186,7 +186,7 @@ func checkErasure(t *testing.T, schema *database.Schema, configs []Config) {
 	t.Cleanup(receiver.Close)
 	var servers []*runningServer
 	for _, c := range configs {
-		c.App, c.AllowedURLs = patronApp(), []string{receiver.URL}
+		c.App, c.AllowedEndpoints = patronApp(), []string{receiver.URL}
 		servers = append(servers, startServer(t, c))
 	}
 	for _, s := range servers {

@@ -62,7 +62,7 @@ func TestFeedIsTheSameOnEachConnection(t *testing.T) {
 	defer receiver.Close()
 	config, texts, ticks := memoryConfig(t), holdfast.NewFeed[string]("texts"), holdfast.NewFeed[holdfast.Void]("ticks")
 	config.App = memoApp(memos.Options(holdfast.FeedOptions{Keep: 2}), texts.Options(holdfast.FeedOptions{}), ticks.Options(holdfast.FeedOptions{}))
-	config.AllowedURLs = []string{receiver.URL + "/"}
+	config.AllowedEndpoints = []string{receiver.URL + "/"}
 	s := startServer(t, config).waitReady()
 	defer endAll(t, s)
 	for key, conn := range map[string]*holdfast.Client{"in process": s.Client(), "dial/ü": s.dialed(t), "http?": dial(t, "http://"+s.Addr(), client.OnlyHTTP())} {

@@ -139,7 +139,7 @@ func TestFeedRoutesAnswerGoodAndBadRequests(t *testing.T) {
 	receiver := httptest.NewServer(http.NotFoundHandler())
 	defer receiver.Close()
 	c := withLines(memoryConfig(t), 0)
-	c.AllowedURLs = []string{receiver.URL}
+	c.AllowedEndpoints = []string{receiver.URL}
 	s := startServer(t, c).waitReady()
 	defer endAll(t, s)
 	const secret, endpoint = "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz", "/lines/b%2Fc/endpoints/e"

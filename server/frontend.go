@@ -132,7 +132,8 @@ func (c Config) configureFeeds(code program.Program) {
 	})
 	app.NoteRestore(c.connections.Restored)
 	feeds := app.Feeds()
-	feeds.Configure(feed.Config{Sender: post.New(post.Config{Prefixes: c.AllowedURLs, Public: true}), Count: c.feeds.count, Restored: c.connections.Restored})
+	sender := post.New(post.Config{Prefixes: c.AllowedEndpoints, Public: true, OnPrivate: c.private.noteRefusal})
+	feeds.Configure(feed.Config{Sender: sender, Count: c.feeds.count, Restored: c.connections.Restored})
 }
 
 func (s *Server) openFrontends(list []Frontend, d pool.Door, logger *slog.Logger) {

@@ -41,7 +41,7 @@ const (
 // serveNotes starts a server whose feed "events" has an entry and two endpoints at the key k, and only an entry at the key plain.
 func serveNotes(t *testing.T) (*runningServer, Config) {
 	events := holdfast.NewFeed[noteWithText]("events")
-	config := Config{DataDir: t.TempDir(), Partitions: 2, App: feedApp(events), AllowedURLs: []string{noteReceiver}}
+	config := Config{DataDir: t.TempDir(), Partitions: 2, App: feedApp(events), AllowedEndpoints: []string{noteReceiver}}
 	s := startServer(t, config).waitReady()
 	m := marking{c: s.Client().With(t.Context()), fatalf: t.Fatalf}
 	m.want(nil, errorOnly(events.Submit(m.c, "k", noteWithText{"hello"})), errorOnly(events.Submit(m.c, "plain", noteWithText{})))

@@ -17,7 +17,7 @@ func (s *Server) describeNode() func(*answer.Overview) {
 		heap := []runtimemetrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 		runtimemetrics.Read(heap)
 		o.StartedAt, o.MemoryBytes = started, int64(heap[0].Value.Uint64())
-		o.Warnings = s.clockWarnings()
+		o.Warnings = append(s.clockWarnings(), s.config.private.warnings(o)...)
 		o.Replicated = s.config.Replicas != ""
 		o.MemoryLimitBytes = s.memory.Status().Limit.Bytes
 		if o.Census != nil { // its word on this node may be old

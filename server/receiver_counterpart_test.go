@@ -47,7 +47,7 @@ func newFaultedHooks(t *testing.T, readsHTTP bool) *faultedHooks {
 	config.App = holdfast.NewApp("shop", customerFeed.Options(holdfast.FeedOptions{}))
 	for _, name := range []string{"a", "b"} {
 		h.urls[name] = "http://" + h.proxy.AddressFor(t, name)
-		config.AllowedURLs = append(config.AllowedURLs, h.urls[name])
+		config.AllowedEndpoints = append(config.AllowedEndpoints, h.urls[name])
 	}
 	h.server = startServer(t, config).waitReady()
 	t.Cleanup(func() { endAll(t, h.server) })

@@ -397,6 +397,7 @@ func replicasIn(t *testing.T, c Config, dir string) []Config {
 		r.App, r.Frontends, r.Retention, r.DataDir = c.App, c.Frontends, c.Retention, filepath.Join(dir, strconv.Itoa(i+1))
 		r.Hooks, r.Brokers, r.Drivers, r.Pools = c.Hooks, c.Brokers, c.Drivers, c.Pools
 		r.Services, r.AllowedURLs, r.KeepFormat = c.Services, c.AllowedURLs, c.KeepFormat
+		r.AllowedEndpoints = c.AllowedEndpoints
 	}
 	return configs[:]
 }

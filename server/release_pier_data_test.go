@@ -69,6 +69,7 @@ func openPier(t *testing.T, depot *holdfast.App, file string) *pier {
 func (p *pier) configure(t *testing.T, c Config, version int) Config {
 	p.listen(t)
 	c.AllowedURLs = []string{p.endpoint, winchAddress}
+	c.AllowedEndpoints = []string{p.endpoint}
 	c.App = p.app(version)
 	c.Services = Services{Listen: "127.0.0.1:0", Retention: ages, Transport: winch{p}}
 	if p.hasSlipway {

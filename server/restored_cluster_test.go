@@ -39,7 +39,7 @@ func TestMarkedCopyOfAClusterPostsToNoCustomerUntilItIsResumed(t *testing.T) {
 	receiver.Start()
 	t.Cleanup(receiver.Close)
 	db := database.ForTest(t)
-	c := Config{Cluster: db.URL(), Partitions: 2, Groups: 2, AllowedURLs: []string{receiver.URL}}
+	c := Config{Cluster: db.URL(), Partitions: 2, Groups: 2, AllowedEndpoints: []string{receiver.URL}}
 	c.App = holdfast.NewApp("shop", customerFeed.Options(holdfast.FeedOptions{}))
 	original := startServer(t, c).waitReady()
 	original.addTenants(0, 2, receiver.URL)

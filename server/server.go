@@ -81,6 +81,7 @@ func New(c Config) (*Server, error) {
 	}
 	c = c.withServices()
 	c.feeds = feedMetrics{}
+	c.private = new(privateEndpoints)
 	s := &Server{
 		config:  c.withDefaults(),
 		program: c.newProgram(),

@@ -172,6 +172,7 @@ func (d *depot) request(method, path, body string, header http.Header) (string, 
 
 func (d *depot) configure(c *server.Config) {
 	c.App, c.Listen, c.Services.Listen, c.AllowedURLs = d.app(), "127.0.0.1:0", server.ListenOff, []string{d.url}
+	c.AllowedEndpoints = c.AllowedURLs
 	c.Brokers = []string{"main=memory://127.0.0.1:1"}
 	c.Drivers = map[string]broker.Driver{"memory": func(broker.Config) (broker.Conn, error) { return &d.broker, nil }}
 }

@@ -50,7 +50,7 @@ RULES = [
     "want (no control characters|whole characters|RFC 3339)",  # the types of attributes in CloudEvents
     "the data is no text of type|unsupported charset|correct it, or the content type",  # data that contradicts its type
     "invalid (receiver|url|name of a subscription)",
-    "--allow-url",
+    "--allow-(url|endpoint)",
     "invalid SQL",
     r"^queue \S+: (per|rate|weight|debounce) ",  # limits that contradict each other, or those that apply
     "invalid limits: json: cannot unmarshal number",  # as below

@@ -31,7 +31,7 @@ func TestNoticeReachesTheBrowserAndTheServerOfItsCustomer(t *testing.T) {
 	receiver.Start()
 	defer receiver.Close()
 	s, err := server.New(server.Config{App: service, DataDir: t.TempDir(), Listen: "127.0.0.1:0", SiteListen: "127.0.0.1:0", Site: routes,
-		AllowedURLs: []string{receiver.URL + "/"}, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
+		AllowedEndpoints: []string{receiver.URL + "/"}, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ func serveFeed(t *testing.T, allowed ...string) (c *connected, restart func(...h
 	c = &connected{T: t, address: livetest.FreeAddress(t)}
 	config := server.Config{
 		App:     holdfast.NewApp("shop", holdfast.NewFeed[string]("inbox").Options(holdfast.FeedOptions{Keep: 3})),
-		DataDir: t.TempDir(), Partitions: 2, Listen: c.address, Logger: slog.New(slog.DiscardHandler), AllowedURLs: allowed,
+		DataDir: t.TempDir(), Partitions: 2, Listen: c.address, Logger: slog.New(slog.DiscardHandler), AllowedEndpoints: allowed,
 	}
 	stop := func() error { return nil }
 	restart = func(other ...holdfast.Part) {

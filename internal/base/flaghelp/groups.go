@@ -7,7 +7,7 @@ func Serve() []Group {
 		{"Getting started", []string{"data", "listen", "site", "console"}},
 		{"Logs and errors", []string{"log-level", "log-format", "verbose-errors"}},
 		{"TLS and access", []string{
-			"tls-cert", "tls-key", "tokens", "tls-client-ca", "insecure", "host", "site-allow-origin", "allow-url", "audit-log", "only-http",
+			"tls-cert", "tls-key", "tokens", "tls-client-ca", "insecure", "host", "site-allow-origin", "allow-url", "allow-endpoint", "audit-log", "only-http",
 		}},
 		{"Single sign-on (OpenID Connect)", []string{
 			"oidc-issuer", "oidc-audience", "oidc-grant", "oidc-role-claim", "oidc-name-claim", "oidc-client-secret-file",

@@ -14,8 +14,8 @@ import (
 // could use the server to reach addresses behind a firewall. It is the value of a flag.
 type Prefixes []string
 
-// PrefixesHelp describes the flag.
-const PrefixesHelp = "`prefix` of URLs that may subscribe to topics, be deployments of services, or be endpoints of feeds at private addresses, such as https://hooks.example/shop/; may be repeated"
+// PrefixesHelp describes the flag --allow-url.
+const PrefixesHelp = "`prefix` of URLs that may subscribe to topics or be deployments of services, such as https://hooks.example/shop/; may be repeated"
 
 // String implements flag.Value.
 func (p *Prefixes) String() string { return strings.Join(*p, " ") }

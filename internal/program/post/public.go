@@ -2,6 +2,7 @@ package post
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -33,9 +34,11 @@ func isSpecial(address netip.Addr) bool {
 	return slices.ContainsFunc(strings.Fields(specialRanges), func(r string) bool { return netip.MustParsePrefix(r).Contains(address) })
 }
 
+var errNotPublic = errors.New("is not public")
+
 // notPublic leaves out the addresses of a name, because customers may see the error.
 func notPublic(host string) error {
-	return fmt.Errorf("the address of %.100q is not public: change the url, or start the server with a prefix of it in --allow-url", host)
+	return fmt.Errorf("the address of %.100q %w: change the url, or start the server with a prefix of it in --allow-endpoint", host, errNotPublic)
 }
 
 // dialPublic resolves a host once, and dials its addresses if all are public.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -29,6 +30,8 @@ type Config struct {
 	Prefixes Prefixes // of the URLs that the operator allows
 	Public   bool     // customers choose the URLs: any other is allowed if its addresses are public
 	Loopback bool     // URLs of this machine are allowed; ignored with Public, since customers may come through a proxy
+
+	OnPrivate func() // is called when Post refuses an address that is not public; may be nil
 
 	Transport http.RoundTripper                                                     // for Prefixes and Loopback; nil: a pool, or a replaced http.DefaultTransport
 	Resolve   func(ctx context.Context, network, host string) ([]netip.Addr, error) // for Public; nil: the system's
@@ -94,6 +97,14 @@ type Request struct {
 
 // Post sends a request. An answer other than 2xx is a *StatusError.
 func (s *Sender) Post(ctx context.Context, r Request) error {
+	err := s.post(ctx, r)
+	if s.config.OnPrivate != nil && errors.Is(err, errNotPublic) {
+		s.config.OnPrivate()
+	}
+	return err
+}
+
+func (s *Sender) post(ctx context.Context, r Request) error {
 	transport, err := s.transportFor(r.URL)
 	if err != nil {
 		return err

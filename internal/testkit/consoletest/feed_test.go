@@ -18,7 +18,7 @@ var notices = holdfast.NewFeed[string]("notices")
 func goneReceiver(t *testing.T) (string, server.Option) {
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGone) }))
 	t.Cleanup(receiver.Close)
-	return receiver.URL + "/hush", func(c *server.Config) { c.AllowedURLs = []string{receiver.URL + "/"} }
+	return receiver.URL + "/hush", func(c *server.Config) { c.AllowedEndpoints = []string{receiver.URL + "/"} }
 }
 
 func (s *site) switchedOff(key, url string) *site {

@@ -147,7 +147,7 @@ func (s *site) startServer(life, cut context.Context) func() error {
 	}
 	brokers, drivers := s.brokers()
 	made, err := server.New(server.Config{App: s.app(), Host: data, Brokers: brokers, Drivers: drivers, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
-		Services: s.services(), AllowedURLs: []string{receiverURL}, ShutdownTimeout: shutdownTimeout, Logger: s.logger()})
+		Services: s.services(), AllowedURLs: []string{receiverURL}, AllowedEndpoints: []string{receiverURL}, ShutdownTimeout: shutdownTimeout, Logger: s.logger()})
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -65,7 +65,7 @@ func serve(t *testing.T, verbose bool) *site {
 	token := must(access.AddToken(s.tokens, access.Entry{Name: "operator", Grant: access.Grant{Role: access.Operate}}))
 	config := server.Config{
 		App: app(), DataDir: t.TempDir(), Partitions: 2, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler), VerboseErrors: &verbose,
-		AllowedURLs: []string{receiver.URL + "/"}, Access: server.Access{Tokens: s.tokens},
+		AllowedURLs: []string{receiver.URL + "/"}, AllowedEndpoints: []string{receiver.URL + "/"}, Access: server.Access{Tokens: s.tokens},
 		Services: server.Services{Listen: "127.0.0.1:0", Transport: relay{}},
 	}
 	query.SQL()(&config)
