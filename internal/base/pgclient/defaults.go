@@ -28,7 +28,7 @@ func withDefaults(parameters map[string]string, home string) map[string]string {
 
 	maps.Copy(all, parameters) // they may name the service and its file
 	if all["service"] != "" && all["servicefile"] == "" {
-		return parameters // only pgx can find the service, and defaults must not override it
+		return withCheckOfRoot(parameters, nil) // only pgx can find the service, and defaults must not override it
 	}
 	service := readService(all["servicefile"], all["service"])
 	for _, name := range defaulted {
@@ -36,7 +36,7 @@ func withDefaults(parameters map[string]string, home string) map[string]string {
 			all[name] = value
 		}
 	}
-	maps.Copy(all, parameters)
+	maps.Copy(all, withCheckOfRoot(parameters, service))
 
 	if cmp.Or(all["sslmode"], service["sslmode"], os.Getenv("PGSSLMODE")) == "disable" { // pgx would read the files all the same
 		for _, name := range []string{"sslrootcert", "sslcert", "sslkey"} {
@@ -50,6 +50,29 @@ func withDefaults(parameters map[string]string, home string) map[string]string {
 		all["port"] = portForEach(all["host"], all["port"])
 	}
 	return all
+}
+
+// withCheckOfRoot returns the parameters with sslmode=verify-ca if the user names a root certificate, and the mode would
+// let pgx ignore it. The default file of the account does not count, because it may be for another database.
+func withCheckOfRoot(parameters, service map[string]string) map[string]string {
+	given := func(name string) string {
+		for _, source := range []map[string]string{parameters, service} {
+			if value, ok := source[name]; ok {
+				return value
+			}
+		}
+		return os.Getenv("PG" + strings.ToUpper(name))
+	}
+
+	mode, root := given("sslmode"), given("sslrootcert")
+	ignoresRoot := mode == "" || mode == "prefer" || mode == "allow"
+	if !ignoresRoot || root == "" || root == "system" { // for system, pgx also checks the name
+		return parameters
+	}
+	checked := map[string]string{}
+	maps.Copy(checked, parameters)
+	checked["sslmode"] = "verify-ca"
+	return checked
 }
 
 // defaulted lists the parameters that withDefaults reads or sets.
