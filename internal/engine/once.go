@@ -15,6 +15,7 @@ import (
 //  1. A runner gets the consent to begin only with the record that changes msg.OnceReady to msg.OnceBegun.
 //  2. Only that runner can change it back, and only while this partition remembers its consent.
 //  3. No task with AtMostOnce from a backup gets a consent, and no later one of a run from a backup without an operator.
+//     A loss of frames counts as a restore here (docs/adr/0247).
 
 const (
 	// parkPause is the time between two tries to park the run of a held task, while that has a turn or is parked for another reason.
@@ -23,7 +24,18 @@ const (
 	heldPause = time.Minute
 )
 
-const reasonRestored = "the data is from a backup, and the lost server may have got further"
+const (
+	reasonRestored = "the data is from a backup, and the lost server may have got further"
+	reasonLost     = "the database has lost commits, which counts as a restore"
+)
+
+// rewindReason says why the outcome of a task from a backup is in doubt.
+func (c *checks) rewindReason() string {
+	if c.fields.RewoundAt() > c.fields.RestoredAt() {
+		return reasonLost
+	}
+	return reasonRestored
+}
 
 // guardOneAttempt keeps a new task whose policy has one attempt from beginning again after an interruption.
 func (p *Partition) guardOneAttempt(t *msg.Task) {
@@ -34,7 +46,7 @@ func (p *Partition) guardOneAttempt(t *msg.Task) {
 
 // isFromBackup reports whether the task has AtMostOnce, and is older than the last restore.
 func (a activity) isFromBackup() bool {
-	return a.IsAtMostOnce() && a.Asked < a.p.checks.fields.RestoredAt()
+	return a.IsAtMostOnce() && a.Asked < a.p.checks.fields.RewoundAt()
 }
 
 // mayHaveBegun reports whether the task runs at most once, and may have used that up.
@@ -89,7 +101,7 @@ func (a activity) consent() *msg.Error {
 	a.consented = false // a runner that is refused must not return the consent of an earlier one
 	switch {
 	case a.isFromBackup():
-		return a.OutcomeUnknown(reasonRestored)
+		return a.OutcomeUnknown(a.p.checks.rewindReason())
 	case a.Once != msg.OnceReady:
 		return a.Interrupted()
 	case a.isLate():
@@ -112,7 +124,7 @@ func (a activity) settleDoubt() {
 	case a.Once == msg.OnceHeld && !a.Silent && !a.isLate() && !a.isFromBackup():
 		a.hold()
 	case a.Once == msg.OnceHeld, a.isFromBackup():
-		a.endTask(msg.Payload{}, a.OutcomeUnknown(reasonRestored))
+		a.endTask(msg.Payload{}, a.OutcomeUnknown(a.p.checks.rewindReason()))
 	case a.mayRunElsewhere() && !a.isLate():
 		a.perform(a.i.index) // a worker may have the result
 	default:
@@ -135,7 +147,7 @@ func (a activity) countUnknown(err *msg.Error) {
 
 // isFromBackup reports whether a run was started or scheduled before the last restore, or restarts such a run.
 func (c *checks) isFromBackup(w *msg.Workflow) bool {
-	return w.FromBackup || (w.StartedAt != 0 && w.StartedAt < c.fields.RestoredAt())
+	return w.FromBackup || (w.StartedAt != 0 && w.StartedAt < c.fields.RewoundAt())
 }
 
 // holdAfterRestore holds the new tasks of a run from a backup that have AtMostOnce.
@@ -153,8 +165,12 @@ func (a activity) hold() {
 	l := p.instances.ensureLive(a.i)
 	if l.running == nil && l.parked == nil {
 		l.missing = a.task
-		p.parkRun(a.i, fmt.Sprintf("step %d (activity %s) may have run before the restore: "+
-			"workflow resume runs it, and workflow fail reports its outcome as unknown", a.Step, a.Activity), false)
+		text := fmt.Sprintf("step %d (activity %s) may have run before the restore: "+
+			"workflow resume runs it, and workflow fail reports its outcome as unknown", a.Step, a.Activity)
+		if reason := p.checks.rewindReason(); reason == reasonLost {
+			text += "; " + reason // the operator knows of no restore
+		}
+		p.parkRun(a.i, text, false)
 	}
 	pause := parkPause
 	if l.missing == a.task {

@@ -28,7 +28,7 @@ func (q request) listPending() {
 		x := msg.Pending{Step: step}
 		if in := answered[step]; in != nil {
 			reply.Pending = append(reply.Pending, in.showOutcome(step))
-		} else if i != nil && (r.Target == r.Holder.Workflow && i.showOwn(&x, r.Holder.Run) || r.Target != r.Holder.Workflow && p.showSent(i, &x, r.Holder)) {
+		} else if i != nil && (r.Target == r.Holder.Workflow && p.showOwn(i, &x, r.Holder.Run) || r.Target != r.Holder.Workflow && p.showSent(i, &x, r.Holder)) {
 			reply.Pending = append(reply.Pending, x)
 		} else if at, known := p.deadlocks.places.At(deadlock.Thing{Run: r.Holder, Step: step}); known && r.Target == r.Holder.Workflow {
 			reply.Pending = append(reply.Pending, msg.Pending{Step: step, At: at.Ref})
@@ -93,7 +93,7 @@ func (in *input) showOutcome(step msg.StepNumber) msg.Pending {
 }
 
 // showOwn describes the activity or the timer of a step, and reports whether there is one.
-func (i *instance) showOwn(x *msg.Pending, run msg.Index) bool {
+func (p *Partition) showOwn(i *instance, x *msg.Pending, run msg.Index) bool {
 	t, timer := i.task(msg.TaskName{Run: run, Step: x.Step}), i.reminder(strconv.FormatUint(uint64(x.Step), 10))
 	switch {
 	case timer != nil:
@@ -109,7 +109,7 @@ func (i *instance) showOwn(x *msg.Pending, run msg.Index) bool {
 	x.Beat = t.shownBeat()
 	switch x.Attempt, x.Err = t.Attempt, t.Err; {
 	case t.Once == msg.OnceHeld && !t.Silent:
-		x.Obstacle, x.Reason = msg.ObstacleParked, reasonRestored
+		x.Obstacle, x.Reason = msg.ObstacleParked, p.checks.rewindReason()
 	case t.faults > 0:
 		x.Obstacle, x.Err = msg.ObstacleRetry, missingBinding("activity "+t.Activity)
 	case t.running:

@@ -118,7 +118,7 @@ func (x items) waitOfTask(t *task, asking *ticket) msg.Pending {
 	switch {
 	case t.running:
 	case t.Once == msg.OnceHeld && !t.Silent:
-		wait.Obstacle, wait.Reason = msg.ObstacleParked, reasonRestored
+		wait.Obstacle, wait.Reason = msg.ObstacleParked, x.p.checks.rewindReason()
 	case t.faults > 0:
 		wait.Obstacle, wait.Err = msg.ObstacleRetry, missingBinding("activity "+t.Activity)
 	case asking != nil && asking.Attempt == t.Attempt:

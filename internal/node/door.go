@@ -52,8 +52,7 @@ func (g *group) enter(ctx context.Context, yield func(context.Context) error) (*
 			return err
 		}
 		g.adoptTime(g.timeOfData(e.partitions))
-		e.kinds, err = recovery.CheckProgram(e.partitions, c.Program.Describe(), g.now())
-		return err
+		return g.checkProgram(e)
 	})
 	if err != nil {
 		return nil, err
@@ -62,6 +61,15 @@ func (g *group) enter(ctx context.Context, yield func(context.Context) error) (*
 		c.logRaise(format)
 	}
 	return e, nil
+}
+
+// checkProgram refuses a program that does not fit the data, and finds what the group has to record at its start.
+func (g *group) checkProgram(e *entry) (err error) {
+	e.kinds, err = recovery.CheckProgram(e.partitions, g.config.Program.Describe(), g.now())
+	if err == nil {
+		e.kinds.AddLosses(e.partitions, host.LossesOf(g.config.Host.Log()), g.now())
+	}
+	return err
 }
 
 // prepareTake returns when a group that has an owner can pass the door at once. The owner serves the group meanwhile,

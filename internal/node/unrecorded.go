@@ -7,11 +7,11 @@ type unrecorded string
 
 // addOutlines checks the program again if types were left out. Their outlines need a format that is only known, or
 // raised, once the data has passed the door.
-func (g *group) addOutlines(e *entry) (err error) {
-	if len(e.kinds.LeftOut) > 0 {
-		e.kinds, err = recovery.CheckProgram(e.partitions, g.config.Program.Describe(), g.now())
+func (g *group) addOutlines(e *entry) error {
+	if len(e.kinds.LeftOut) == 0 {
+		return nil
 	}
-	return err
+	return g.checkProgram(e)
 }
 
 // warnOfUnrecorded logs the gaps in the record of fields, once for all log groups of the node.
