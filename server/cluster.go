@@ -75,7 +75,7 @@ type clusterBackend struct {
 	partitions, groups int
 	files              postgres.BucketConfig
 	ownProgram         io.Closer    // nil unless the node has another program than the server
-	waits              func(error)  // shows the wait of the first join for older nodes; nil afterwards
+	waits              func(error)  // shows the wait of the first join, for older nodes or at a copy; nil afterwards
 	cluster            host.Cluster // nil: not connected
 }
 
@@ -237,7 +237,7 @@ const (
 func (b *clusterBackend) joinFirst(ctx context.Context, wait *databaseWait) (host.Cluster, net.Listener, error) {
 	s := b.server
 	s.gate.explain(func() error { return errors.New("the node is connecting to the database") })
-	b.waits = olderWait(s.config.Logger, func(reason error) {
+	b.waits = s.joinWait(func(reason error) {
 		wait.began = time.Now() // the database answers
 		s.gate.explain(func() error { return reason })
 	})

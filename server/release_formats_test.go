@@ -482,7 +482,8 @@ func restoreSchema(t *testing.T, data []byte) *database.Server {
 	t.Cleanup(gone.Close)
 	_, restored := conn.Exec(t.Context(), string(data))
 	_, moved := conn.Exec(t.Context(), "UPDATE holdfast.node SET address = $1, url = $2", gone.Listener.Addr().String(), gone.URL)
-	if err := errors.Join(restored, moved); err != nil {
+	marked := (&MoveMark{Cluster: db.URL()}).Run(t.Context()) // the node in the dump never arrives
+	if err := errors.Join(restored, moved, marked); err != nil {
 		t.Fatal(err)
 	}
 	return db

@@ -24,6 +24,7 @@ type Lineage struct {
 	upgraded branch // may be joined despite its lower timeline; zero: none
 	restored int64
 	loss     *answer.LostCommits // that the node has noticed
+	evidence *evidence           // nil: no node of the process has had a beat
 }
 
 // Lineage returns Config.Lineage for the next node of this process. Call it when this node has ended: the next
@@ -36,6 +37,10 @@ func (c *Cluster) Lineage() Lineage {
 		systems:  *h.systems.Load(),
 		restored: c.restored,
 		loss:     h.loss.Load(),
+		evidence: c.evidence(),
+	}
+	if lineage.evidence == nil && c.config.Lineage.evidence != nil {
+		lineage.evidence = new(evidence) // the join has checked the earlier one
 	}
 	if upgraded := h.upgraded.Load(); upgraded != nil {
 		lineage.upgraded = *upgraded
@@ -46,7 +51,7 @@ func (c *Cluster) Lineage() Lineage {
 // admit adds this node to the cluster, unless it does not fit. The tables are locked.
 func (c *Cluster) admit(ctx context.Context, tx pgx.Tx) error {
 	for _, step := range []func(context.Context, pgx.Tx) error{
-		c.checkRights, c.checkLineage, c.checkRestored, c.checkClock, c.addFileTables, c.admitBucket,
+		c.checkRights, c.checkLineage, c.checkHome, c.checkGaps, c.checkRestored, c.checkClock, c.addFileTables, c.admitBucket,
 		c.forgetUnused, c.checkApp, c.checkKeys, c.addKinds, c.addNode, c.addNotes, c.raiseAtJoin,
 	} {
 		if err := step(ctx, tx); err != nil {

@@ -64,20 +64,29 @@ type Cluster struct {
 // Open connects to the database and joins the cluster as a new node. The first node creates
 // the tables.
 func Open(ctx context.Context, config Config) (*Cluster, error) {
-	c, err := newCluster(ctx, config)
-	if err != nil {
-		return nil, err
-	}
-	if err = c.useBucket(ctx, config.Files); err == nil {
-		err = c.joinChecked(ctx)
-	}
-	if err != nil {
+	for {
+		c, err := newCluster(ctx, config)
+		if err != nil {
+			return nil, err
+		}
+		if err = c.useBucket(ctx, config.Files); err == nil {
+			err = c.joinChecked(ctx)
+		}
+		if err == nil {
+			c.bucket.tend()
+			return c, nil
+		}
+
+		if errors.Is(err, errCopy) && config.Waits != nil {
+			c.awaitHome(ctx, err)
+			err = ctx.Err()
+		}
 		c.bucket.close()
 		c.pool.Close()
-		return nil, c.advise(err)
+		if err != nil {
+			return nil, c.advise(err)
+		}
 	}
-	c.bucket.tend()
-	return c, nil
 }
 
 // newCluster returns a Cluster that has found its primary, and is not a node yet.

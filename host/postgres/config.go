@@ -36,6 +36,7 @@ type Config struct {
 	// Reader is the format that the node needs from its start; see host.Format. Open raises the
 	// cluster to it. While older nodes are members, Open waits, and calls Waits with the reason
 	// twice a second. If Waits is nil, it returns the reason, which matches host.ErrOlderNode.
+	// Open waits in the same way, with another reason, while the database is an unmarked copy.
 	Reader int
 	Waits  func(reason error)
 

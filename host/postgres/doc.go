@@ -42,6 +42,10 @@
 //     returns to a system that it has left (docs/adr/0224).
 //  21. When the beat gets a session with another user or server, each other session ends after its present statement.
 //  22. The format rises above msg.ReaderRules only when each log group with data has a manifest.
+//  23. A new process stores nothing in a database that has left its home with nodes, until one of them or an operator has
+//     stored the new home. No node sets the mark of a restore (docs/adr/0247).
+//  24. A process uses no other database system that lacks a commit which its last node has seen.
+//  25. Once a node has stored that a log group has lost frames, each owner has that in Losses, or ends at its next look at the notes.
 //
 // The package does not decide who owns a group.
 package postgres

@@ -19,7 +19,7 @@ import (
 const acquireSQL = `
 UPDATE log_group SET epoch = epoch + 1, owner = $3, marks = NULL, rank = (SELECT rank FROM node WHERE id = $3)
 WHERE id = $1 AND epoch = $2 AND EXISTS (SELECT 1 FROM node WHERE id = $3 FOR SHARE)
-RETURNING epoch, oldest`
+RETURNING epoch, oldest, ARRAY(SELECT split_part(version, ' ', 3) FROM program p WHERE p.rank < 0 AND starts_with(version, $4))`
 
 const lastFrameSQL = `
 SELECT number, epoch, first, count, previous, hash, payload FROM frame WHERE grp = $1 ORDER BY number DESC LIMIT 1`
@@ -58,8 +58,10 @@ func (g *group) acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	me := g.cluster.self[:]
 	var epoch, oldest int64
 	var last host.Frame
+	var losses []string
 	err := g.cluster.write(ctx, func(ctx context.Context, s *session) error {
-		err := s.query(ctx, func(row pgx.Row) error { return row.Scan(&epoch, &oldest) }, acquireSQL, int(g.number), known, me)
+		err := s.query(ctx, func(row pgx.Row) error { return row.Scan(&epoch, &oldest, &losses) },
+			acquireSQL, int(g.number), known, me, lostFramesPrefix(int(g.number)))
 		if errors.Is(err, pgx.ErrNoRows) {
 			return fmt.Errorf("acquire log group %d after epoch %d: %w, or this node counts as dead", g.number, known, host.ErrFenced)
 		}
@@ -91,6 +93,7 @@ func (g *group) acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	if last.Number > 0 {
 		g.last = place{last.Number, last.Hash()}
 	}
+	g.cluster.history.witness.noteAcquired(g.number, acquisition{g.epoch, losses}, g.last)
 	return g.epoch, last, nil
 }
 

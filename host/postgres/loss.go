@@ -30,7 +30,12 @@ type witness struct {
 	frames  map[uint16]writtenFrame // the last one of each log group
 	beats   beatCount
 
-	addresses []string // of the nodes at the last beat
+	acquired map[uint16]acquisition // the last one of each log group
+	ends     map[uint16]place       // as frames, but also those that other nodes have written before an acquisition
+
+	// These two are from the last beat.
+	nodes  []host.Node
+	groups []host.Ownership
 }
 
 // writtenFrame is a frame with the database system that was the first to store it.
@@ -87,15 +92,22 @@ func (w *witness) noteFrame(group uint16, last writtenFrame) {
 		w.frames = map[uint16]writtenFrame{}
 	}
 	w.frames[group] = last
+	w.noteEnd(group, last.place)
 }
 
-func (w *witness) noteNodes(nodes []host.Node) {
+// noteEnd needs w.mu.
+func (w *witness) noteEnd(group uint16, last place) {
+	if w.ends == nil {
+		w.ends = map[uint16]place{}
+	}
+	w.ends[group] = last
+}
+
+func (w *witness) noteDirectory(d *host.Directory) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.addresses = w.addresses[:0]
-	for _, n := range nodes {
-		w.addresses = append(w.addresses, n.Address)
-	}
+	w.nodes = append(w.nodes[:0], d.Nodes...)
+	w.groups = append(w.groups[:0], d.Groups...)
 }
 
 // isRunning reports whether a node has a session, or has just joined. The rows in a dump are neither.
@@ -105,7 +117,7 @@ func isRunning(n host.Node) bool { return n.Connected || n.Beat == 0 }
 func (w *witness) knowsMachineOf(n host.Node) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.ContainsFunc(w.addresses, func(address string) bool { return machineOf(address) == machineOf(n.Address) })
+	return slices.ContainsFunc(w.nodes, func(known host.Node) bool { return machineOf(known.Address) == machineOf(n.Address) })
 }
 
 func machineOf(address string) string {
@@ -115,7 +127,7 @@ func machineOf(address string) string {
 	return address
 }
 
-// lastFrames returns the arguments of lostFramesSQL.
+// lastFrames returns the log groups, numbers and hashes of the last frames that this node has written.
 func (w *witness) lastFrames() (groups []int32, numbers []int64, hashes [][]byte) {
 	return w.lastFramesWhere(func(writtenFrame) bool { return true })
 }
@@ -134,14 +146,15 @@ func (w *witness) lastFramesWhere(counts func(writtenFrame) bool) (groups []int3
 	return groups, numbers, hashes
 }
 
-// lostFramesSQL compares hashes, because a new owner may have used the numbers again. A trimmed frame counts as kept.
-const lostFramesSQL = `
-SELECT EXISTS (SELECT FROM unnest($1::integer[], $2::bigint[], $3::bytea[]) AS seen (grp, number, hash) JOIN log_group g ON g.id = seen.grp
-	WHERE seen.number >= g.oldest AND NOT EXISTS (SELECT FROM frame f WHERE (f.grp, f.number, f.hash) = (seen.grp, seen.number, seen.hash)))`
+// foundLoss describes commits that a server lacks.
+type foundLoss struct {
+	answer.LostCommits
+	groups []int32 // that have lost frames
+}
 
-// findLoss returns nil if the server has all commits that this node can check. The beats tell the time. The frames
-// remain when other nodes have removed this one, or the copy is older than it.
-func (c *Cluster) findLoss(ctx context.Context, conn *pgx.Conn, failedOver bool) (*answer.LostCommits, error) {
+// findLoss returns nil if the server has all commits that this node can check. Its beats tell the time. The other
+// evidence remains when other nodes have removed this one, or the copy is older than it.
+func (c *Cluster) findLoss(ctx context.Context, conn *pgx.Conn, failedOver bool) (*foundLoss, error) {
 	h := &c.history
 	confirmed := h.beat.Load()
 	if confirmed == 0 {
@@ -152,31 +165,40 @@ func (c *Cluster) findLoss(ctx context.Context, conn *pgx.Conn, failedOver bool)
 	if err := conn.QueryRow(ctx, `SELECT (SELECT beat FROM node WHERE id = $1)`, c.self[:]).Scan(&stored); err != nil {
 		return nil, err
 	}
-	loss := &answer.LostCommits{NoticedAt: c.config.Now().UTC()}
-	if stored != nil && *stored < confirmed {
-		loss.Since = h.witness.timeOf(*stored)
-		return loss, nil
-	}
-	if stored != nil && !failedOver {
+	if stored != nil && *stored >= confirmed && !failedOver {
 		return nil, nil // each new connection gets here, so it reads no frames
 	}
 
-	var lacks bool
-	groups, numbers, hashes := h.witness.lastFrames()
-	if err := conn.QueryRow(ctx, lostFramesSQL, groups, numbers, hashes).Scan(&lacks); err != nil || !lacks {
+	found, err := c.evidence().findGaps(ctx, conn)
+	if err != nil || !found.any() {
 		return nil, err
 	}
+	loss := &foundLoss{answer.LostCommits{NoticedAt: c.config.Now().UTC()}, found.groups}
 	if stored != nil {
 		loss.Since = h.witness.timeOf(*stored)
 	}
 	return loss, nil
 }
 
-// noteLoss logs the first loss, and keeps it for the next node of this process.
-func (c *Cluster) noteLoss(loss *answer.LostCommits) {
-	if loss == nil || !c.history.loss.CompareAndSwap(nil, loss) {
+// noteLoss logs the first loss, and keeps it for the next node of this process. It stores the lost frames at once,
+// because other nodes take the log groups before this process has joined again.
+func (c *Cluster) noteLoss(ctx context.Context, conn *pgx.Conn, loss *foundLoss) {
+	if loss == nil || !c.history.loss.CompareAndSwap(nil, &loss.LostCommits) {
 		return
 	}
+	c.logLoss(&loss.LostCommits)
+	if len(loss.groups) == 0 {
+		return
+	}
+
+	batch := &pgx.Batch{}
+	queueLostFrames(batch, c.self, loss.groups)
+	if err := conn.SendBatch(ctx, batch).Close(); err != nil {
+		c.config.Logger.WarnContext(ctx, "cannot store which log groups have lost frames: the next join does that", "error", err)
+	}
+}
+
+func (c *Cluster) logLoss(loss *answer.LostCommits) {
 	since := "unknown"
 	if !loss.Since.IsZero() {
 		since = loss.Since.Format(time.RFC3339)

@@ -71,6 +71,7 @@ func (c *Cluster) beat(ctx context.Context) (d host.Directory, err error) {
 	})
 	var read *notes
 	if time.Since(c.notesRead) >= notesEvery {
+		queueHome(batch, c.session.system(), c.self[:])
 		read = queueNotes(batch)
 	}
 	c.history.witness.noteBeatSent(c.session.system())
@@ -83,6 +84,11 @@ func (c *Cluster) beat(ctx context.Context) (d host.Directory, err error) {
 		return d, host.ErrDead
 	}
 	c.noteBeat(&d, read)
+	if read != nil {
+		if err := c.checkLateLosses(&d, read); err != nil {
+			return d, err
+		}
+	}
 	c.watchClock(asked, d.Now)
 	d.Timeline = c.history.timeline
 	return d, nil
@@ -102,7 +108,7 @@ func (c *Cluster) failBeat(err error) error {
 
 // noteBeat records a confirmed beat, and its notes if it has read them. The caller holds c.mu.
 func (c *Cluster) noteBeat(d *host.Directory, read *notes) {
-	c.history.witness.noteNodes(d.Nodes)
+	c.history.witness.noteDirectory(d)
 	for _, n := range d.Nodes {
 		if n.ID == c.self {
 			c.reportStored = n.Report
@@ -129,6 +135,7 @@ func (c *Cluster) attend(ctx context.Context) (err error) {
 			return err
 		}
 		c.locked = false
+		c.notesRead = time.Time{} // the server may be another one, which needs the home
 		c.followBeat()
 	}
 	if !c.locked {

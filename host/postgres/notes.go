@@ -22,6 +22,8 @@ const (
 	noteRelease       = `\release `        // a node's id in hexadecimal, a space, and Config.Release
 	noteReport        = `\report `         // a node's id in hexadecimal, a space, and host.Node.Report
 	noteLoss          = `\lost `           // two times in nanoseconds: those of answer.LostCommits
+	noteLostFrames    = `\lost-frames `    // a log group, a space, and the id of the node that has missed frames, in hexadecimal
+	noteHome          = `\home `           // see ownHomeSQL and homeBuried
 	noteRestored      = `\restored `       // the time of the last mark in nanoseconds
 	noteRestoreReview = `\restore-review ` // see SetRestoreReview
 )
@@ -45,11 +47,14 @@ type notes struct {
 	losses   []answer.LostCommits
 	restored int64
 	review   string
+
+	homes      []string
+	lostFrames map[uint16][]string // the names of losses, by log group
 }
 
 // queueNotes adds the statements that read the notes to a batch.
 func queueNotes(batch *pgx.Batch) *notes {
-	n := &notes{named: map[string]string{}, formats: map[host.NodeID]int{}}
+	n := &notes{named: map[string]string{}, formats: map[host.NodeID]int{}, lostFrames: map[uint16][]string{}}
 	batch.Queue(notesSQL).Query(func(rows pgx.Rows) error {
 		var note string
 		_, err := pgx.ForEachRow(rows, []any{&note}, func() error {
@@ -81,6 +86,10 @@ func (n *notes) add(note string) {
 		n.named[id] = name
 	case noteLoss:
 		n.losses = append(n.losses, parseLoss(text))
+	case noteLostFrames:
+		n.addLostFrames(text)
+	case noteHome:
+		n.homes = append(n.homes, text)
 	case noteRestored:
 		_, _ = fmt.Sscan(text, &n.restored) // MarkRestored has written a number
 	case noteRestoreReview:
@@ -97,11 +106,12 @@ func readNotes(ctx context.Context, tx pgx.Tx) (*notes, error) {
 	return n, nil
 }
 
-// addNotes stores the release of this node, and a loss that its predecessor has noticed. The tables are locked.
+// addNotes stores the home, the release of this node, and a loss that its predecessor has noticed. The tables are locked.
 func (c *Cluster) addNotes(ctx context.Context, tx pgx.Tx) error {
 	batch := &pgx.Batch{}
 	batch.Queue(deleteEndedSQL, noteRelease)
 	batch.Queue(deleteEndedSQL, noteReport)
+	queueHome(batch, c.system(), nil)
 	if c.config.Release != "" {
 		batch.Queue(addNoteSQL, noteRelease, hex.EncodeToString(c.self[:])+" "+c.config.Release)
 	}

@@ -82,7 +82,7 @@ func (c candidate) succeeds(known int64) bool {
 type priority int
 
 const (
-	priorityReplaced priority = iota // it has a lower timeline, and a connection will refuse it
+	priorityReplaced priority = iota // it has a lower timeline or is an older dump, and a connection will refuse it
 	priorityForeign                  // it has the known timeline, but is another system
 	priorityUpgraded                 // it has a lower timeline or was left, but is another system with the last commits
 	priorityCurrent                  // it has the known timeline, or a later one
@@ -116,13 +116,15 @@ func (c *Cluster) priorityOf(ctx context.Context, conn *pgx.Conn, server branch,
 	isOther := c.history.isOtherSystem(server)
 	isRunning := c.history.beat.Load() > 0
 	switch {
+	case isOther && (configure(ctx, conn, c.target.settings) != nil || c.refuseOlderCopy(ctx, conn) != nil):
+		return priorityReplaced
 	case server.timeline == known && isOther:
 		return priorityForeign
 	case server.timeline >= known:
 		return priorityCurrent
 	case !isRunning && c.config.Lineage.upgraded.isContinuedBy(server):
 		return priorityUpgraded
-	case isRunning && isOther && configure(ctx, conn, c.target.settings) == nil && c.checkEvidence(ctx, conn) == nil:
+	case isRunning && isOther && c.checkEvidence(ctx, conn) == nil:
 		return priorityUpgraded
 	}
 	return priorityReplaced
@@ -162,20 +164,29 @@ func (c *Cluster) checkHistory(ctx context.Context, conn *pgx.Conn) error {
 		return c.followBack(ctx, conn, server.branch, used)
 	case server.timeline < h.timeline:
 		return c.followUpgrade(ctx, conn, server.branch)
-	case server.timeline > h.timeline:
-		return c.leaveTimeline(ctx, conn, server.branch)
 	}
 
 	isOther := h.isOtherSystem(server.branch)
-	if isOther && c.checkEvidence(ctx, conn) == nil {
-		return cmp.Or(h.err(), h.moveTo(server.system, used))
+	if isOther {
+		if err := c.refuseOlderCopy(ctx, conn); err != nil {
+			return cmp.Or(h.err(), err)
+		}
 	}
-	loss, err := c.findLoss(ctx, conn, isOther) // a copy of the files or a dump has the same timeline
+	switch {
+	case server.timeline > h.timeline:
+		return c.leaveTimeline(ctx, conn, server.branch)
+	case isOther && c.checkEvidence(ctx, conn) == nil:
+		return cmp.Or(h.err(), h.moveTo(server.system, used))
+	case isOther:
+		return h.err() // a right switch can leave doubt too
+	}
+
+	loss, err := c.findLoss(ctx, conn, false) // a copy of the files has the same timeline
 	if err != nil {
 		return err
 	}
 	if loss != nil {
-		c.noteLoss(loss)
+		c.noteLoss(ctx, conn, loss)
 		return c.breakHistory("it has lost commits")
 	}
 	return h.err()
@@ -195,7 +206,7 @@ func (c *Cluster) leaveTimeline(ctx context.Context, conn *pgx.Conn, next branch
 	if err != nil {
 		c.config.Logger.WarnContext(ctx, "cannot tell whether the database has lost commits", "error", err)
 	}
-	c.noteLoss(loss)
+	c.noteLoss(ctx, conn, loss)
 	c.closeSockets()
 	if next.timeline < h.timeline || h.systems.Load().hasLeft(next.system) {
 		h.systems.Store(new(h.systems.Load().movedTo(next.system)))

@@ -87,6 +87,9 @@ func (s *Site) storeMark(ctx context.Context, tx pgx.Tx, data int64) (at int64, 
 	if err := tx.QueryRow(ctx, clockSQL).Scan(&at); err != nil {
 		return 0, fmt.Errorf("read the clock of the database: %w", err)
 	}
+	if err := s.replaceHome(ctx, tx); err != nil {
+		return 0, err
+	}
 	at = max(at, data+1, earlier.restored+1)
 	return at, tx.SendBatch(ctx, replaceNote(noteRestored, fmt.Sprint(at))).Close()
 }

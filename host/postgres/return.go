@@ -72,12 +72,13 @@ func (c *Cluster) checkReturn(ctx context.Context, conn *pgx.Conn) error {
 	}
 	if err != nil {
 		// The reason is only text, because callers would take some errors of the database as final.
-		return fmt.Errorf("%w, and may have committed work since: %s; to go back without that work, restart all nodes", errLeftSystem, err.Error())
+		return fmt.Errorf("%w, and may have committed work since: %s; "+
+			"to go back without that work, stop all nodes and run holdfast cluster mark-restored", errLeftSystem, err.Error())
 	}
 	return nil
 }
 
-// copiedBackSQL takes the arguments of lostFramesSQL, and the node's id.
+// copiedBackSQL takes the results of lastFrames, and the node's id.
 const copiedBackSQL = `
 SELECT coalesce((SELECT beat FROM node WHERE id = $4), 0), EXISTS (
 	SELECT FROM unnest($1::integer[], $2::bigint[], $3::bytea[]) AS seen (grp, number, hash) JOIN frame f USING (grp, number, hash))`

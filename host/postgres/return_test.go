@@ -96,6 +96,7 @@ func TestIdleNodeDoesNotReturnToAnOutdatedSystem(t *testing.T) {
 	must(t, err)
 	s.hangUp()
 	execute(t, next.URL(), `UPDATE log_group SET owner = NULL`)
+	must(t, siteAt(t, next.URL()).MarkMoved(t.Context())) // the idle node has had no beat there
 	own(t, next.URL())
 
 	leadTo(t, p, old)
@@ -148,22 +149,4 @@ func TestIdleNodeFollowsAFreshDumpBackAndStaysThere(t *testing.T) {
 	awaitBeat(t, idle.cluster, "it has no commit that this node has made on the later server")
 	leadTo(t, p, old)
 	awaitBeat(t, idle.cluster, isServed)
-}
-
-// The node cannot know what other nodes have committed on the older dump.
-func TestProcessDoesNotReturnFromAnOlderDump(t *testing.T) {
-	old, stale := twoSystems(t, 1)
-	p, url := newProxy(t, old.URL())
-	first := own(t, url)
-	must(t, errors.Join(old.CopyTo(stale), first.append(1)))
-	beat(t, first.cluster)
-
-	leadTo(t, p, stale)
-	awaitBeat(t, first.cluster, "it has lost commits")
-	second := joinAgain(t, first, url)
-	beat(t, second.cluster)
-
-	leadTo(t, p, old)
-	awaitBeat(t, second.cluster, errLeftSystem.Error())
-	wantRefusal(t, Config{URL: url, Lineage: second.cluster.Lineage()}, errLeftSystem.Error())
 }

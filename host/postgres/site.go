@@ -217,6 +217,9 @@ func (c *Cluster) buryKilled(ctx context.Context, nodes []host.Node) error {
 		return ctx.Err()
 	}
 	for _, n := range nodes {
+		if err := c.noteBuried(ctx); err != nil {
+			return fmt.Errorf("note the removal of node %v: %w", n.ID, err)
+		}
 		buried, err := c.Bury(ctx, n.ID, n.Beat)
 		if err != nil {
 			return err

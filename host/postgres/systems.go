@@ -86,7 +86,7 @@ const isCompleteSQL = `NOT EXISTS (
 	SELECT FROM unnest('{cluster,kind,program,node,log_group,frame,checkpoint,slice,bucket,bucket_node,store_object,` + fileTables + `}'::text[]) name
 	WHERE to_regclass(name) IS NOT NULL AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = to_regclass(name) AND indisprimary))`
 
-// evidenceSQL takes the arguments of lostFramesSQL, the node's id, and the cluster's certificate.
+// evidenceSQL takes the results of lastFrames, the node's id, and the cluster's certificate.
 const evidenceSQL = `
 SELECT ` + isCompleteSQL + `, EXISTS (SELECT FROM cluster WHERE certificate = $5), (SELECT beat FROM node WHERE id = $4),
 	count(f.number), count(*) FILTER (WHERE f.number IS NULL AND seen.number >= coalesce(g.oldest, 0)), coalesce(bool_or(g.epoch > f.epoch), false)
@@ -138,5 +138,5 @@ func (c *Cluster) checkEvidence(ctx context.Context, conn *pgx.Conn) error {
 		// An old copy has the last frames of an idle node too. Faster nodes of this cluster would be running where they were.
 		return errors.New("unknown or stopped nodes have used it, as in a rehearsal")
 	}
-	return nil
+	return c.refuseOlderCopy(ctx, conn)
 }

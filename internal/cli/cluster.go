@@ -39,6 +39,7 @@ func (c *commands) cluster() *cobra.Command {
 		c.clusterChange("drain", "Move all log groups away from a node, which still forwards requests", "NODE"),
 		c.clusterChange("undrain", "Let a drained node own log groups again", "NODE"),
 		c.clusterFiles(),
+		c.clusterMarkMoved(),
 		c.clusterMarkRestored(),
 		c.clusterTransfer("import", "Move the data of a directory into a new cluster"),
 		c.clusterTransfer("export", "Move the data of a cluster into a new directory"),

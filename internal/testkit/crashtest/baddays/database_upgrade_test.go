@@ -131,6 +131,8 @@ func TestNodesFollowALogicalReplica(t *testing.T) {
 			addAtEach(nodes, 1)
 			nodes[1].Kill()
 			addAtEach(nodes[:1], 3)
+			nodes[0].Kill()
+			addAtEach([]*node{startWithoutWait(t, url)}, 4)
 		})
 	}
 }
@@ -160,4 +162,5 @@ func TestNodesFollowAFreshDumpBackToTheOldServer(t *testing.T) {
 	replaceServer(t, spare, old)
 
 	addAtEach(nodes, 4)
+	addAtEach([]*node{startWithoutWait(t, old.URL())}, 7)
 }

@@ -50,6 +50,13 @@ func TestRollFromTheLastRelease(t *testing.T) {
 		s.replace(s.workers[0], ours)
 		s.stopLoad()
 		s.audit(first)
+
+		// A cluster of the last release has no home.
+		for _, p := range s.servers {
+			if strings.Contains(p.log.String(), "waits outside the cluster") {
+				s.t.Errorf("%s has taken its database for a copy", p)
+			}
+		}
 	})
 }
 
