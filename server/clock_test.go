@@ -318,7 +318,9 @@ func TestRestoreAfterAStepBackHoldsOnlyRestoredRuns(t *testing.T) {
 				first.restore(archive, dir)
 			}
 
-			r.wantOnlyOldRunParked(t, startServer(t, r.configure(Config{DataDir: dir})).waitReady().Server)
+			second := startServer(t, r.configure(Config{DataDir: dir})).waitReady()
+			second.activate()
+			r.wantOnlyOldRunParked(t, second.Server)
 			if !strings.Contains(r.log.String(), "restore is in the future") {
 				t.Errorf("got the log %s, want a warning of the mark", r.log.String())
 			}
@@ -351,6 +353,8 @@ func TestPromotionHoldsARunThatTheFollowerGotAfterNew(t *testing.T) {
 	first.must(os.RemoveAll(dir))
 	first.must(os.Rename(first.backUp(true), dir))
 	livetest.Serve(t, promoted)
+	_, err = promoted.Activate(t.Context())
+	first.must(err)
 	r.wantOnlyOldRunParked(t, promoted)
 	if strings.Contains(r.log.String(), "in the future") {
 		t.Errorf("got the log %s, want no warning with right clocks", r.log.String())
@@ -365,7 +369,7 @@ func TestMarkOfAClusterIsLaterThanItsData(t *testing.T) {
 	first.clock.Raise(first.clock.Time().Add(wrongHours))
 	startPaying(t, first.Server, "old")
 	endAll(t, first)
-	if _, err := (&RestoreMark{Cluster: config.Cluster}).Run(t.Context()); err != nil {
+	if _, err := (&RestoreMark{Cluster: config.Cluster, Activate: true}).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	r.wantOnlyOldRunParked(t, startServer(t, r.configure(config)).waitReady().Server)

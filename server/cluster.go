@@ -72,6 +72,8 @@ type clusterBackend struct {
 	joined atomic.Pointer[node.ClusterNode] // nil before the node has joined
 	latest atomic.Pointer[postgres.Cluster] // of the last join, for other goroutines
 
+	released atomic.Bool // this node has ended the hold of the mark
+
 	partitions, groups int
 	files              postgres.BucketConfig
 	ownProgram         io.Closer    // nil unless the node has another program than the server
@@ -110,7 +112,7 @@ func (b *clusterBackend) open(ctx context.Context) (_ running, _ *storage, err e
 	n, err := node.Join(ctx, node.ClusterConfig{
 		Config:  config,
 		Cluster: cluster, Listener: listener, Rejoin: b.join, ConfirmReplies: s.config.ConfirmReplies, Observers: observers, Demand: s.meter,
-		Warm: warm, Bucket: bucket, BalanceWindow: window, WaitToRetry: wait.pause,
+		Warm: warm, Bucket: bucket, BalanceWindow: window, WaitToRetry: wait.pause, ReleaseMark: b.releaseMark,
 		Entered: func(n *node.ClusterNode) {
 			b.joined.Store(n)
 			s.gate.explain(n.Door().Ready)

@@ -41,6 +41,8 @@ type connections struct {
 	budget atomic.Pointer[node.Budget]    // likewise
 	hooks  map[string]webhook.Hook
 	door   connect.DoorFunc // for the sinks of views, and for Short; New sets it
+
+	markHolds bool // see backup.ReadMark; a cluster asks its database
 }
 
 // registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
@@ -67,7 +69,7 @@ func (c Config) openConnections() (*connections, error) {
 		return all.memory.Load().Status().Short || all.budget.Load().IsShort() || (c.Cluster != "" && others.IsShort(all.door))
 	}
 
-	if all.Restored, err = c.restoredAt(); err != nil {
+	if all.Restored, all.markHolds, err = c.readMark(); err != nil {
 		return nil, err
 	}
 	all.EventLogs = slices.ContainsFunc(c.Frontends, func(f Frontend) bool { _, ok := f.(cloudstateFrontend); return ok })

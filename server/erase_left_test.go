@@ -285,7 +285,7 @@ func movedDirectory(t *testing.T, from string, partitions int) (to string) {
 		return site
 	}
 	source, target := open(from), open(to)
-	restored, err := Config{DataDir: from}.restoredAt()
+	restored, _, err := Config{DataDir: from}.readMark()
 	if err == nil {
 		_, err = transfer.Run(t.Context(), transfer.Config{Source: source, Target: target, Partitions: partitions, Groups: 1, Amend: haltBefore(restored)})
 	}

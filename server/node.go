@@ -90,7 +90,7 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax), CompactAfter: s.config.CompactAfter,
 		KeepsOldFiles: s.config.Files.Address != "", KeepFormat: s.config.KeepFormat, RebuildView: s.rebuildView,
 		Hold: s.gate.hold, Clock: s.clock, Scheduler: schedulerUnless(s.config.NoOverloadControl),
-		CrashPauseEnd: processBegan.Add(s.crashPause), Workflows: cache,
+		CrashPauseEnd: processBegan.Add(s.crashPause), Workflows: cache, MarkHolds: s.markHolds(),
 	}
 }
 

@@ -196,6 +196,9 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration)
 	if p != nil {
 		p.server.Store(servers[0])
 	}
+	if activated, err := servers[0].Activate(t.Context()); err != nil || activated != strings.HasPrefix(name, "follower") {
+		t.Fatalf("got %v and %v, want a hold only after a takeover", activated, err)
+	}
 	if configs[0].Files.Address != "" {
 		depot{servers[0], "", patience}.claimBucket()
 	}
@@ -522,7 +525,7 @@ func writeBackup(t *testing.T, c Config, w writing, follow bool) []byte {
 }
 
 func openArchive(t *testing.T, c Config, data []byte) []Config {
-	restore := backup.Restore{From: backup.Location{Name: unpack(t, data)}, Dir: t.TempDir()}
+	restore := backup.Restore{From: backup.Location{Name: unpack(t, data)}, Dir: t.TempDir(), Activate: true}
 	if _, err := restore.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}

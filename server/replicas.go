@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -305,6 +306,11 @@ func (n *replicaNode) Add(ctx context.Context, id uint32, address string) *msg.E
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeMax)
 	defer cancel()
+
+	// A new replica gets the data without its mark, and would not hold it as a leader.
+	if held, err := n.server.restore.isHeld(ctx); held || err != nil {
+		return cmp.Or(err, msg.ErrNotActivated)
+	}
 	return operatorError(n.replica.Add(ctx, replica.ID(id), address))
 }
 

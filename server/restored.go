@@ -1,11 +1,9 @@
 package server
 
 import (
-	"context"
 	"path/filepath"
 	"time"
 
-	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
@@ -24,13 +22,14 @@ func (c Config) logDirectory() string {
 	return c.DataDir
 }
 
-func (c Config) restoredAt() (msg.Time, error) {
+// readMark returns the time of the data directory's restore or 0, and whether its mark holds the data.
+func (c Config) readMark() (at msg.Time, holds bool, err error) {
 	if c.DataDir == "" {
-		return 0, nil
+		return 0, false, nil
 	}
-	at, err := backup.RestoredAt(c.logDirectory())
+	at, holds, err = backup.ReadMark(c.logDirectory())
 	c.warnOfFutureMark(at)
-	return at, err
+	return at, holds, err
 }
 
 func (c Config) warnOfFutureMark(at msg.Time) {
@@ -38,15 +37,6 @@ func (c Config) warnOfFutureMark(at msg.Time) {
 		c.withDefaults().Logger.Warn("the time of the restore is in the future: until then, new runs may count as restored, so that their AtMostOnce activities "+
 			"do not start; check the clocks of this machine and of those that have written and restored the data", "restored_at", at.Std())
 	}
-}
-
-// clusterRestoredAt is backup.RestoredAt for a cluster.
-func clusterRestoredAt(ctx context.Context, cluster *postgres.Site) (msg.Time, error) {
-	at, err := cluster.RestoredAt(ctx)
-	if at.IsZero() {
-		return 0, err
-	}
-	return msg.TimeOf(at), err
 }
 
 // rereadMark reports whether the promotion of a follower has left a later mark, and adopts it then. New has assumed
@@ -85,4 +75,12 @@ var restoreHalts = map[string]func(*msg.Snapshot, msg.Time) ([]msg.Change, error
 	topic.Kind: func(s *msg.Snapshot, at msg.Time) ([]msg.Change, error) {
 		return topic.HaltRestored(topic.Ref(""), s, at)
 	},
+}
+
+// markHolds returns node.Config.MarkHolds for the opened data.
+func (s *Server) markHolds() func() bool {
+	if b, ok := s.backend.(*clusterBackend); ok {
+		return b.markHolds
+	}
+	return func() bool { return s.config.connections.markHolds }
 }

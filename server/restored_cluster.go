@@ -14,8 +14,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 )
 
-// RestoreMark marks the database of a stopped cluster as a copy from a backup. Its sinks and endpoints then wait until
-// an operator resumes them. It is the command "cluster mark-restored". See docs/guide/how-to/operating-cluster.md.
+// RestoreMark marks the database of a stopped cluster as a copy from a backup. Its nodes hold the data until
+// [Server.Activate], and its sinks and endpoints wait until an operator resumes them. It is the command "cluster mark-restored".
+// See docs/guide/how-to/operating-cluster.md.
 type RestoreMark struct {
 	Cluster     string // as in Config
 	ClusterFile string // has the value of Cluster
@@ -39,7 +40,27 @@ func (m *RestoreMark) Run(ctx context.Context) (time.Time, error) {
 		return time.Time{}, err
 	}
 	defer site.Close()
-	return site.MarkRestoredAfter(ctx, backup.LatestIn)
+
+	at, err := site.MarkRestoredAfter(ctx, backup.LatestIn)
+	if err == nil && m.Activate {
+		err = site.Activate(ctx)
+	}
+	return at, err
+}
+
+// markHolds is node.Config.MarkHolds for a cluster.
+func (b *clusterBackend) markHolds() bool { return !b.released.Load() && b.latest.Load().IsHeld() }
+
+// releaseMark is node.ClusterConfig.ReleaseMark. This node does not wait for its next look at the database.
+func (b *clusterBackend) releaseMark(ctx context.Context) error {
+	if !b.markHolds() {
+		return nil
+	}
+	if err := b.latest.Load().Activate(ctx); err != nil {
+		return err
+	}
+	b.released.Store(true)
+	return nil
 }
 
 // restoredProgram returns the program for a database with the time of its mark. The server has made its own program

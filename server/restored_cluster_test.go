@@ -25,7 +25,7 @@ func markedCopy(t *testing.T, db *database.Server) string {
 		t.Fatal(err)
 	}
 	address := restoreSchema(t, dump).URL()
-	if _, err := (&RestoreMark{Cluster: address}).Run(t.Context()); err != nil {
+	if _, err := (&RestoreMark{Cluster: address, Activate: true}).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return address

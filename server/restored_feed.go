@@ -65,6 +65,9 @@ func (s *Server) watchRestoredEndpoints(ctx context.Context) {
 	}
 
 	if s.config.connections.Restored != 0 {
+		if !s.restore.awaitActive(ctx) {
+			return
+		}
 		s.noteRestoreOnce(ctx, feeds)
 	} else if !s.restored.awaitScrape(ctx) { // a move may have brought halted endpoints
 		return

@@ -58,6 +58,7 @@ type Server struct {
 
 	siteAddress, servicesAddress atomic.Pointer[string]
 
+	restore  restoreHold
 	restored restoredGauge
 
 	crashPause time.Duration // see crashPauseVariable
@@ -107,7 +108,8 @@ func New(c Config) (*Server, error) {
 	s.gate.description.Index = node.GuardIndexes(s.gate.description.Index, s.config.Logger) // an erasure derives attributes
 	c.feeds.register(s.metrics.registry, s.gate)
 	s.restored = newRestoredGauge(c.feeds)
-	s.metrics.registry.MustRegister(s.restored)
+	s.restore.server = s
+	s.metrics.registry.MustRegister(s.restored, s.restore.gauge())
 	s.metrics.ready, s.metrics.pools.hub, s.metrics.polled = s.gate.Ready, &s.hub, s.poller.Connections
 	s.metrics.registry.MustRegister(newQueueCollector(s.gate), newViewCollector(s.gate), newSearchCollector(s.gate), newConnectCollector(s.gate, &c.connections.Config), newFilesCollector(s.backend))
 	s.hooks, c.connections.door = s.newHooks(), s.doWhenReady
@@ -165,7 +167,8 @@ func (p withClient) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(
 func (s *Server) Client() *holdfast.Client { return s.client }
 
 // Ready returns a channel that is closed when recovery has finished and the server admits
-// requests. A replica admits them before there is a leader; they wait for one.
+// requests. A replica admits them before there is a leader; they wait for one. Restored data may
+// only serve reads then: see [Server.Held].
 func (s *Server) Ready() <-chan struct{} { return s.ready }
 
 // Addr returns the address of the HTTP interface, or an empty string unless Run listens.
@@ -323,7 +326,7 @@ func (s *Server) webConfig(loopback, upgrades bool) (_ web.Config, handler *http
 	api := httpapi.Config{
 		Door: door, SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(), Hooks: s.hooks,
 		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax, Pools: s.pools,
-		Demand: s.demand, Connections: &s.config.connections.Config, Now: s.clock.Now,
+		Demand: s.demand, Connections: &s.config.connections.Config, Now: s.clock.Now, Restore: &s.restore,
 	}
 	if parts := s.config.services; parts != nil {
 		api.Resume = parts.portOn(door).Resume

@@ -100,6 +100,16 @@ func (r *runningServer) waitReady() *runningServer {
 	return r
 }
 
+// activate ends the hold of restored data, if there is one.
+func (r *runningServer) activate() {
+	r.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	if _, err := r.Activate(ctx); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
 // end stops the server and returns the result of Run.
 func (r *runningServer) end() error {
 	r.t.Helper()

@@ -77,6 +77,7 @@ func (r *sinkRig) start(configs ...Config) {
 		r.all = append(r.all, r.runningServer)
 	}
 	r.t.Cleanup(r.finish) // before the directories are removed
+	r.activate()
 	r.Operator = connect.Operator{Door: r.gate, Config: &r.config.connections.Config}
 	r.await("out", "exists", func(connect.Sink) bool { return true })
 }
@@ -279,7 +280,7 @@ func (r *sinkRig) loseEvents(follow bool) string {
 }
 
 func (r *sinkRig) restore(from, dir string) {
-	_, err := (&backup.Restore{From: backup.Location{Name: from}, Dir: dir}).Run(r.t.Context())
+	_, err := (&backup.Restore{From: backup.Location{Name: from}, Dir: dir, Activate: true}).Run(r.t.Context())
 	r.must(err)
 }
 

@@ -20,7 +20,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/unread"
-	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/store/transfer"
 )
 
@@ -144,14 +143,10 @@ func (t *Transfer) run(ctx context.Context, c transfer.Config) (r transfer.Repor
 	defer func() { err = errors.Join(err, directory.Close()) }()
 	if c.Source, c.Target = directory, cluster; t.Export {
 		c.Source, c.Target, c.Groups = cluster, directory, 1
-		c.Restored, err = clusterRestoredAt(ctx, cluster)
-	} else {
-		c.Restored, err = backup.RestoredAt(dir)
 	}
-	if err != nil {
+	if err := t.carryMark(ctx, &c, dir, cluster); err != nil {
 		return r, err
 	}
-	c.Amend = haltBefore(c.Restored)
 	return transfer.Run(ctx, c)
 }
 

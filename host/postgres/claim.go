@@ -88,6 +88,12 @@ func (b *bucket) hasSwitched(ctx context.Context) (switched bool, err error) {
 
 // look finds out the state of the bucket, and makes the switch when it is possible.
 func (b *bucket) look(ctx context.Context) error {
+	// A copy of the whole server has the token of its original, and would delete that one's objects.
+	if b.cluster.IsHeld() {
+		b.setState(answer.FilesForeign, errHeld)
+		return nil
+	}
+
 	switched, err := b.hasSwitched(ctx)
 	if err == nil && !switched {
 		var obstacle error
@@ -185,6 +191,9 @@ func (b *bucket) renew(ctx context.Context, old claim, within time.Duration) (ro
 // host.ErrIncompatible if the cluster has no bucket, and host.ErrCorrupt if an object that a manifest names is missing.
 func (c *Cluster) ClaimFiles(ctx context.Context) error {
 	if err := c.needBucket(ctx); err != nil {
+		return err
+	}
+	if err := c.refuseHeld(ctx); err != nil {
 		return err
 	}
 	b := c.bucket

@@ -25,6 +25,7 @@ const (
 	noteLostFrames    = `\lost-frames `    // a log group, a space, and the id of the node that has missed frames, in hexadecimal
 	noteHome          = `\home `           // see ownHomeSQL and homeBuried
 	noteRestored      = `\restored `       // the time of the last mark in nanoseconds
+	noteHeld          = `\held `           // no text; the last mark was not activated
 	noteRestoreReview = `\restore-review ` // see SetRestoreReview
 )
 
@@ -46,6 +47,7 @@ type notes struct {
 	formats  map[host.NodeID]int
 	losses   []answer.LostCommits
 	restored int64
+	held     bool
 	review   string
 
 	homes      []string
@@ -92,6 +94,8 @@ func (n *notes) add(note string) {
 		n.homes = append(n.homes, text)
 	case noteRestored:
 		_, _ = fmt.Sscan(text, &n.restored) // MarkRestored has written a number
+	case noteHeld:
+		n.held = true
 	case noteRestoreReview:
 		n.review = text
 	}

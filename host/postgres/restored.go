@@ -14,6 +14,7 @@ import (
 // This file marks a database as a copy, whose sinks and endpoints wait for an operator (docs/adr/0137).
 
 // MarkRestored records that the data is from a backup, and returns the time of the mark. It can be repeated.
+// Nodes hold the data until Site.Activate or Cluster.Activate.
 //
 // The error is host.ErrInUse while a node runs, and host.ErrIncompatible if the database has no cluster.
 func (s *Site) MarkRestored(ctx context.Context) (time.Time, error) {
@@ -91,7 +92,7 @@ func (s *Site) storeMark(ctx context.Context, tx pgx.Tx, data int64) (at int64, 
 		return 0, err
 	}
 	at = max(at, data+1, earlier.restored+1)
-	return at, tx.SendBatch(ctx, replaceNote(noteRestored, fmt.Sprint(at))).Close()
+	return at, tx.SendBatch(ctx, markBatch(at)).Close()
 }
 
 func replaceNote(subject, text string) *pgx.Batch {

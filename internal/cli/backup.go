@@ -341,6 +341,9 @@ func (c *backups) restore(cmd *cobra.Command, r *backup.Restore) error {
 			"--at uses the times of the records, so it may restore less than you expect", ahead.Round(time.Second))
 	}
 	c.note(cmd, "a start deletes the runs, idle entities and feed entries that have expired since: holdfast log replay reads an entity before that")
+	if !r.Activate {
+		c.note(cmd, "a server on this data serves only reads: to take over, stop the original and run holdfast activate")
+	}
 	c.note(cmd, "sinks and the endpoints of feeds start halted: holdfast overview lists them")
 	return c.print(cmd, done, "%s has everything until %s: frame %d, %s restored", r.Dir, stamp(done.Until), done.Frame, size(done.Bytes))
 }

@@ -43,7 +43,7 @@ func TestEachReplicaServesTheSameBackup(t *testing.T) {
 	_ = json.Unmarshal([]byte(wantBackupOutput(t, addresses[0], 0, "leader", "replicas", "--json")), &status)
 	stops[max(status.Leader, 1)-1]()
 	addAndBackUp(strings.Join(addresses, ","))
-	wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", restored)
+	wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", restored, "--activate")
 	address, _ := serveTally(t, server.Config{DataDir: restored})
 	wantBackupOutput(t, address, 0, "401", "call", "tally", "a", "add", "1")
 }

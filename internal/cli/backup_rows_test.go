@@ -145,7 +145,7 @@ func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
 		{time.Now().Format(time.RFC3339Nano), msg.ReaderNewest, files, 400},
 	} {
 		dir := t.TempDir()
-		wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", dir, "--at", want.at)
+		wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", dir, "--at", want.at, "--activate")
 		format, _ := os.ReadFile(filepath.Join(dir, "FORMAT"))
 		files, _ := filepath.Glob(filepath.Join(dir, "checkpoints", "rows-*"))
 		if !bytes.Contains(format, fmt.Appendf(nil, "\nreader %d\n", want.reader)) || len(files) != want.files {

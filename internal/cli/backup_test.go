@@ -80,6 +80,9 @@ func TestBackupCommandsRestoreAMomentOfAServer(t *testing.T) {
 	run(2, "with its zone", "restore", "--from", to, "--data", restored, "--at", "14:00")
 	run(0, "has everything until", "restore", "--from", to, "--data", restored, "--at", at)
 	address, _ = serveTally(t, server.Config{DataDir: restored})
+	run(0, "holdfast activate", "overview")
+	run(0, "activated", "activate")
+	run(0, `{"activated":false}`, "activate", "--json")
 	run(0, "103", "call", "tally", "a", "add", "3")
 	run(1, "another history", "backup", "--to", to)
 }
@@ -96,7 +99,7 @@ func TestEncryptedServerIsBackedUpAndRestoredWithoutKeys(t *testing.T) {
 	if hasPlainText(t, to) {
 		t.Error("the archive has plain text")
 	}
-	wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", restored, "--at", at)
+	wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", restored, "--at", at, "--activate")
 	address, _ = serveTally(t, server.Config{DataDir: restored, EncryptionKeys: keys})
 	wantBackupOutput(t, address, 0, "103", "call", "tally", classified, "add", "3")
 }

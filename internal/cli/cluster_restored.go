@@ -14,10 +14,10 @@ func (c *commands) clusterMarkRestored() *cobra.Command {
 	var mark server.RestoreMark
 	cmd := &cobra.Command{
 		Use:   "mark-restored --cluster URL",
-		Short: "Mark a database as a copy, so that its sinks and endpoints start paused",
-		Long: "Mark a database as a copy, so that its sinks and endpoints start paused.\n\n" +
-			"Run it after each restore of the database, before the first node starts. The sinks and\n" +
-			"endpoints that exist then write nothing until you resume them.",
+		Short: "Mark a database as a copy, so that its nodes hold the data",
+		Long: "Mark a database as a copy, so that its nodes hold the data.\n\n" +
+			"Run it after each restore of the database, before the first node starts. The nodes then\n" +
+			"serve only reads until holdfast activate. Sinks and endpoints write nothing until you resume them.",
 		Example: "  holdfast cluster mark-restored --cluster postgres://holdfast@db/staging",
 		Args:    positional(0),
 	}
@@ -33,7 +33,10 @@ func (c *commands) clusterMarkRestored() *cobra.Command {
 		if c.json {
 			return c.printValue(map[string]time.Time{"restored_at": at})
 		}
-		return c.print([]byte("the database is marked as restored: its sinks and endpoints wait until you resume them"))
+		if mark.Activate {
+			return c.print([]byte("the database is marked as restored: its sinks and endpoints wait until you resume them"))
+		}
+		return c.print([]byte("the database is marked as restored: its nodes serve only reads until you run holdfast activate"))
 	}
 	return local(cmd)
 }

@@ -220,7 +220,7 @@ func TestEncryptedBackupRestoresDeploymentsInvocationsAndObjects(t *testing.T) {
 	id := r.call("/Desk/visit", classified)
 	r.run("", "backup", "--to", archive)
 	r.stop()
-	r.run("", "restore", "--from", archive, "--data", restored)
+	r.run("", "restore", "--from", archive, "--data", restored, "--activate")
 
 	r = newServiceRig(t, server.Config{DataDir: restored, EncryptionKeys: keys})
 	r.run(classified, "workflow", "describe", "invocation", id)

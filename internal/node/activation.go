@@ -42,6 +42,10 @@ func (g *group) holdRestored(e *entry) {
 	a.running, a.cancel = context.WithCancel(context.Background())
 	g.activation = a
 
+	if _, logged := g.warned.LoadOrStore(errHeld, true); !logged {
+		c.Logger.Warn("the data is restored, and held: it serves only reads, and nothing runs; to take over, stop the original and run holdfast activate")
+	}
+
 	e.kinds.Rules = nil
 	for _, p := range e.partitions {
 		p.Engine.AwaitActivation()

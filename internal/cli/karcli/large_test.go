@@ -112,7 +112,7 @@ func (f *fleet) restoreTo(from, to *storage) {
 		if err := from.db.CopyTo(to.db, "--compress=0"); err != nil {
 			f.t.Fatal(err)
 		}
-		operate(f.t, "cluster", "mark-restored", "--cluster", to.db.URL())
+		operate(f.t, "cluster", "mark-restored", "--cluster", to.db.URL(), "--activate")
 		return
 	}
 
@@ -124,7 +124,7 @@ func (f *fleet) restoreTo(from, to *storage) {
 			data = filepath.Join(data, "copy")
 		}
 		if n == 0 {
-			operate(f.t, "restore", "--from", archive, "--data", data)
+			operate(f.t, "restore", "--from", archive, "--data", data, "--activate")
 		} else if err := os.CopyFS(data, os.DirFS(filepath.Join(to.data(0), "copy"))); err != nil {
 			f.t.Fatal(err)
 		}

@@ -89,10 +89,16 @@ func RestoredAt(dir string) (msg.Time, error) {
 	return msg.TimeOf(at), nil
 }
 
-// Holds reports whether the mark of a data directory holds its data until the restore is recorded. That of a follower will.
-func Holds(dir string) (bool, error) { return openfiles.Exists(dir, heldName, followerName) }
+// ReadMark is RestoredAt, and also reports whether the mark holds data that has not recorded the restore.
+func ReadMark(dir string) (at msg.Time, holds bool, err error) {
+	if at, err = RestoredAt(dir); at == 0 {
+		return 0, false, err
+	}
+	holds, err = openfiles.Exists(dir, heldName, followerName)
+	return at, holds, err
+}
 
-// Successor is the target of a transfer from the directory From. It gets the same RestoredAt.
+// Successor is the target of a transfer from the directory From. It gets the same mark.
 type Successor struct {
 	*embedded.Site
 	From string
@@ -100,9 +106,9 @@ type Successor struct {
 
 // Finish implements host.Site. The time is durable before a server can start.
 func (s Successor) Finish(ctx context.Context, t host.Transfer) error {
-	at, err := RestoredAt(s.From)
+	at, holds, err := ReadMark(s.From)
 	if at != 0 {
-		err = WriteMark(s.Name(), at, false)
+		err = WriteMark(s.Name(), at, holds)
 	}
 	if err != nil {
 		return err

@@ -101,7 +101,7 @@ func TestRestoreOutlastsAnExport(t *testing.T) {
 	url := database.ForTest(t).URL()
 	checkRestore(t, func(dir string) server.Option {
 		is(t, (&server.Transfer{Cluster: url, DataDir: dir}).Run(t.Context(), nil, io.Discard, io.Discard), nil)
-		must((&server.RestoreMark{Cluster: url}).Run(t.Context()))
+		must((&server.RestoreMark{Cluster: url, Activate: true}).Run(t.Context()))
 		to := t.TempDir()
 		is(t, (&server.Transfer{Export: true, Cluster: url, DataDir: to}).Run(t.Context(), nil, io.Discard, io.Discard), nil)
 		return inDirectory(to)

@@ -202,7 +202,7 @@ func (f *fleet) backUp(app team) (restore func()) {
 	return func() {
 		p.kill()
 		p.nodes[0].data = filepath.Join(f.t.TempDir(), "data")
-		f.command(app, "restore", "--from", archive, "--data", p.nodes[0].data)
+		f.command(app, "restore", "--from", archive, "--data", p.nodes[0].data, "--activate")
 		f.start(app)
 	}
 }

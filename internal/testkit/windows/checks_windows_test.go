@@ -115,7 +115,7 @@ func (p programs) checkBackup(t *testing.T) {
 	original.wantReply(t, "stock/tea/restock", "delivery-1", "10", "10")
 
 	p.succeed(t, "holdfast", "backup", "--to", backup, "--server", original.Address())
-	p.succeed(t, "holdfast", "restore", "--from", backup, "--data", restored)
+	p.succeed(t, "holdfast", "restore", "--from", backup, "--data", restored, "--activate")
 
 	serve(t, p.path("shop"), "--data", restored, "--encryption-keys", keys).wantReply(t, "stock/tea/take", "sale-1", "2", "8")
 }

@@ -27,7 +27,7 @@ func backedUp(t testing.TB, to func(string) work) image {
 }
 
 func restore(t testing.TB, from, to string) error {
-	_, err := (&backup.Restore{From: backup.Location{Name: from}, Dir: to}).Run(t.Context())
+	_, err := (&backup.Restore{From: backup.Location{Name: from}, Dir: to, Activate: true}).Run(t.Context())
 	return err
 }
 

@@ -113,7 +113,7 @@ func TestBackupHasALongRestart(t *testing.T) {
 
 	restored := newSite(t, single, keys)
 	restored.set("fixed")
-	command(t, "restore", "--from", archive, "--data", restored.servers[0].data)
+	command(t, "restore", "--from", archive, "--data", restored.servers[0].data, "--activate")
 	restored.start(thisTree)
 	restored.finishLong(largeResults, 0)
 }
