@@ -69,6 +69,7 @@ func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
 	f.StringVar(&l.listen, "listen", "127.0.0.1:"+cmp.Or(getenv("HTTP_PORT"), "9000"), "`address` of the public port (environment: HTTP_PORT)")
 	f.AddGoFlagSet(flagSet(l.server.Register))
 	f.StringVar(&p.App, "app", proxy.AppDefault, "`name` under which proxies share their entities")
+	f.BoolVar(&p.ShareEntities, "share-entities", false, "run even if another proxy of the application has a persistence ID of this one under other services")
 	f.StringSliceVar(&p.ForwardHeaders, "forward-header", nil, "`names` of headers that entities get as metadata")
 	f.BoolVar(&p.RestartOnFailure, "restart-on-failure", false, "load an event-sourced or value entity again after each failed command")
 	f.DurationVar(&p.CommandTimeout, "command-timeout", proxy.CommandTimeoutDefault, "time that a command waits for the user function")

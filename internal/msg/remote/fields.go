@@ -179,6 +179,15 @@ func (h *Hello) Fields(v *codec.Visitor) {
 	v.Bool(1005, &h.Discards)
 	v.Bool(1006, &h.Nonces)
 	v.Bool(1010, &h.OnlyCalls)
+	codec.Repeated(v, 1011, &h.Entities)
+}
+
+// Fields implements Noun.
+func (e *EntityUse) Fields(v *codec.Visitor) {
+	v.Text(1, &e.Kind)
+	v.Text(2, &e.PersistenceID)
+	v.Texts(3, &e.Services)
+	v.Duration(4, &e.Age)
 }
 
 // Fields implements Noun.

@@ -285,6 +285,17 @@ type Hello struct {
 	Nonces   bool      // of a worker: it knows the nonces of tasks; a server refuses one that does not
 
 	OnlyCalls bool // the process will never offer anything, so one node is enough for it
+
+	Entities []EntityUse // of a proxy of Cloudstate; empty if it shares them with any other
+}
+
+// EntityUse names entities that a proxy serves. A server refuses the later of two proxies of an application that have
+// no service for them in common.
+type EntityUse struct {
+	Kind          string
+	PersistenceID string
+	Services      []string
+	Age           time.Duration // for which the proxy has had them under these services
 }
 
 // Attempt names an attempt.

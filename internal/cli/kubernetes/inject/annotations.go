@@ -40,6 +40,7 @@ const (
 	ownInsecure  = ownPrefix + "insecure"
 	ownKARPath   = ownPrefix + "kar-path"
 	ownSpread    = ownPrefix + "spread"
+	ownShare     = ownPrefix + "share-entities"
 	ownIdle      = ownPrefix + "idle"
 	ownDemand    = ownPrefix + "demand"
 )
@@ -50,7 +51,7 @@ const OwnResources = ownPrefix + "resources"
 // ofPods lists the annotations of pods, and ofScaling those of Deployments.
 var (
 	ofPods = []string{karApp, karService, karActors, karAppPort, karRuntimePort, karVerbose, karExtraArgs, karContainer,
-		cloudstateEnabled, cloudstateService, ownNamespace, ownInsecure, ownKARPath, OwnResources, ownSpread}
+		cloudstateEnabled, cloudstateService, ownNamespace, ownInsecure, ownKARPath, OwnResources, ownSpread, ownShare}
 	ofScaling = []string{ownIdle, ownDemand}
 )
 
@@ -178,6 +179,7 @@ func (f *findings) checkService(a annotations) {
 	f.checkNamespace(a)
 	f.boolean(a, ownInsecure, false)
 	f.boolean(a, ownSpread, false)
+	f.boolean(a, ownShare, false)
 	f.chosenResources(a)
 	for _, name := range []string{ownDemand, ownKARPath} {
 		if a.has(name) {

@@ -41,7 +41,7 @@ func CloudstateApp(namespace, name string, of map[string]string) string {
 // ForPods returns those annotations of a StatefulService that the template of its pods needs for the proxy.
 func ForPods(ofService map[string]string) map[string]string {
 	found := map[string]string{cloudstateEnabled: "true"}
-	for _, name := range []string{ownNamespace, ownInsecure, OwnResources, ownSpread} {
+	for _, name := range []string{ownNamespace, ownInsecure, OwnResources, ownSpread, ownShare} {
 		if value, ok := ofService[name]; ok {
 			found[name] = value
 		}
@@ -85,6 +85,9 @@ func (p *pod) proxy(proxy Proxy, public port, flags []string) (container Object,
 	if proxy.Annotations[ownSpread] == "true" {
 		arguments = append(arguments, "--spread")
 	}
+	if proxy.Annotations[ownShare] == "true" {
+		arguments = append(arguments, "--share-entities")
+	}
 	secure := cmp.Or(proxy.Annotations[ownInsecure], strconv.FormatBool(p.config.Insecure)) != "true"
 	if secure {
 		arguments = append(arguments, "--tls-cert="+portDirectory+"/tls.crt", "--tls-key="+portDirectory+"/tls.key", "--tokens="+portDirectory+"/tokens")
@@ -106,6 +109,7 @@ func (p *pod) proxy(proxy Proxy, public port, flags []string) (container Object,
 func (p *pod) injectCloudstate(a annotations) {
 	p.boolean(a, ownInsecure, false)
 	p.boolean(a, ownSpread, false)
+	p.boolean(a, ownShare, false)
 	service := p.serviceName(a)
 	if p.has(proxyName, cloudstateEnabled) {
 		p.followNamespace(proxyName, "--app=")

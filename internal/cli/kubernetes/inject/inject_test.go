@@ -435,6 +435,15 @@ func TestRequestThatIsNoReviewIsRefused(t *testing.T) {
 	}
 }
 
+func TestOnlyAnAnnotatedProxySharesEntities(t *testing.T) {
+	for annotations, want := range map[string]bool{cloudstate: false, cloudstate + `holdfast.io/share-entities: "true"`: true} {
+		spec := string(encode(at(injected(t, config, "shop", podWith(annotations)), "spec")))
+		if strings.Contains(spec, "--share-entities") != want {
+			t.Errorf("%s: got %s, want the flag: %t", annotations, spec, want)
+		}
+	}
+}
+
 func TestOnlyAnAnnotatedProxySpreads(t *testing.T) {
 	const spread = `holdfast.io/spread: "true"`
 	for annotations, want := range map[string]bool{cloudstate: false, cloudstate + spread: true, cloudstate + `holdfast.io/spread: "false"`: false, kar + spread: false} {

@@ -107,7 +107,7 @@ func (p *pod) inject() {
 			p.refuse(a, name, "it needs the annotation %s", karApp)
 		case name == ownKARPath && a[karContainer] != "false":
 			p.refuse(a, name, `it needs the annotation %s: "false"`, karContainer)
-		case strings.HasPrefix(name, ownPrefix) && !forCloudstate && (!forKAR || name == ownSpread):
+		case strings.HasPrefix(name, ownPrefix) && !forCloudstate && (!forKAR || name == ownSpread || name == ownShare):
 			p.warn("annotation %s has no effect on this pod", name)
 		}
 	}

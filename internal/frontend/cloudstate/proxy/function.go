@@ -187,6 +187,7 @@ func (p *Proxy) adopt(f *function) {
 	for _, s := range f.spec.Services {
 		names = append(names, s.Name)
 	}
+	p.claim(f.spec)
 	p.offer(names)
 	p.setAbsence(errDisconnected)
 	isNew := f.spec != p.Spec()

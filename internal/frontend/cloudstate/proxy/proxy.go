@@ -48,6 +48,7 @@ type Config struct {
 
 	NoOverloadControl bool // send a backlog at once, however busy the user function is
 	Spread            bool // share the commands of clients with the other proxies: see spread.go
+	ShareEntities     bool // run beside a proxy that has a persistence id of this one under other services
 
 	Idle time.Duration // time without commands after which the proxy releases the user function; 0: never
 	// Gate is for a caller that stops the user function after Idle. It closes the gate, calls Release, and opens
@@ -99,6 +100,7 @@ type Proxy struct {
 	load      load                      // the sum of shareOf for all entities
 	offers    []string                  // services whose queued commands the proxy takes
 	withdrawn []string                  // offers that it leaves to other proxies for now: see withdraw.go
+	claims    []claim                   // see claim.go
 	absence   error                     // why there is no user function
 }
 

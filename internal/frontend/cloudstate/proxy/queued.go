@@ -27,7 +27,7 @@ func (a application) Hello() *remote.Hello {
 	defer a.mu.Unlock()
 	slots := min(max(a.config.QueueMax/2, 1), math.MaxInt32) // the other half is for clients
 	offers := slices.DeleteFunc(slices.Clone(a.offers), func(service string) bool { return slices.Contains(a.withdrawn, service) })
-	return &remote.Hello{Session: a.name, App: a.config.App, Services: offers, Types: offers, Slots: uint32(slots)}
+	return &remote.Hello{Session: a.name, App: a.config.App, Services: offers, Types: offers, Slots: uint32(slots), Entities: a.entityUses()}
 }
 
 // Start implements worker.Application.

@@ -4,6 +4,8 @@ package tck_test
 
 import (
 	"flag"
+	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -79,6 +81,41 @@ func TestProxyConformsWithTheJavaScriptLibrary(t *testing.T) {
 		{"event-sourced entity, failure", legacyFailure},
 		{"event-sourced entity, HTTP", func(k *kit) { sourced.afterHTTP(k).expectRestart("A") }},
 	})
+}
+
+// Both functions have the library's default persistence id.
+func TestSecondFunctionOfTheJavaScriptLibraryNeedsItsOwnApplication(t *testing.T) {
+	needNodePackages(t)
+	server := livetest.FreeAddress(t)
+	startProcess(t, server, launcher.Self("serve", "--data", t.TempDir(), "--listen", server)...).listening()
+	function := func(entity string) string {
+		return startProcess(t, livetest.FreeAddress(t), "node", "testdata/node/model.js", root, t.TempDir(), entity).listening().address
+	}
+	awaitReady := func(proxy *process) {
+		livetest.Eventually(t, "the proxy is ready", func() bool {
+			response, err := http.Get("http://" + proxy.listening().address + "/readyz")
+			return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+		})
+	}
+	first, second := startProxy(t, function("one"), "--server", server), function("two")
+	awaitReady(first)
+
+	refused := startProxy(t, second, "--server", server)
+	livetest.Eventually(t, "the second proxy has ended", func() bool {
+		select {
+		case <-refused.Exited():
+			return true
+		default:
+			return false
+		}
+	})
+	if output := fmt.Sprint(refused.config.Stderr); refused.Code() == 0 || !strings.Contains(output, "its own --app") {
+		t.Errorf("got the exit code %d and %s, want a refusal with advice", refused.Code(), output)
+	}
+
+	awaitReady(startProxy(t, second, "--server", server, "--app", "debts"))
+	awaitReady(startProxy(t, second, "--server", server, "--share-entities"))
+	awaitReady(first)
 }
 
 // legacyFailure expects a restart after each failure, because protocol 0.0 cannot ask for one.

@@ -207,6 +207,8 @@ func (p *Pool) welcome(conn *session.Conn, h *remote.Hello) *Session {
 		return nil // two addresses of one node would replace each other's connections
 	}
 	s := p.join(conn, h)
+	s.greeted = time.Now()
+	p.disconnectRivals(h)
 	if w.Stale {
 		h.Live = nil
 	}
@@ -216,7 +218,7 @@ func (p *Pool) welcome(conn *session.Conn, h *remote.Hello) *Session {
 	return s
 }
 
-// refusal returns why a process can never have a session, or nothing.
+// refusal returns why a process cannot have a session, or nothing.
 func (p *Pool) refusal(h *remote.Hello) string {
 	switch {
 	case h.Version != session.Version:
@@ -228,7 +230,7 @@ func (p *Pool) refusal(h *remote.Hello) string {
 	case p.inCluster() && h.Address == "":
 		return "this program is too old for a cluster: use programs of the same version"
 	}
-	return ""
+	return p.refusalOfEntities(h)
 }
 
 var errReplaced = errors.New("the process has made another connection")

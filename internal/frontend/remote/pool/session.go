@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/place"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
@@ -24,6 +25,7 @@ type Session struct {
 	conn      atomic.Pointer[session.Conn] // nil: broken; it may be read without mu
 	delayed   atomic.Int64                 // frames that wait for credit
 	held      map[uint64][]func()          // by token: forward the requests of an unadopted attempt; at most one for each lane and route
+	greeted   time.Time                    // when the last Hello has arrived
 
 	takenMu sync.Mutex // guards taken
 	taken   []uint64   // tokens of durable completions that the process still keeps

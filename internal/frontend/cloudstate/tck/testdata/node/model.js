@@ -1,9 +1,10 @@
 // The services of the conformance kit, as far as the npm package cloudstate 0.0.3 can express
-// them. Its arguments are the root of the repository, and an empty directory.
+// them. Its arguments are the root of the repository, and an empty directory. A third one
+// selects a single entity: one or two.
 const { execFileSync } = require('child_process')
 const path = require('path')
 
-const [root, scratch] = process.argv.slice(2).map(name => path.resolve(name))
+const [root, scratch] = process.argv.slice(2, 4).map(name => path.resolve(name))
 const example = path.join(root, 'examples/cloudstate-cart/js') // has the packages
 const schemas = path.join(root, 'proto/cloudstate/tck')
 const options = { includeDirs: [schemas], snapshotEvery: 5 }
@@ -56,4 +57,5 @@ action.commandHandlers = {
   }
 }
 
-new CloudState().addEntity(one, two, action).start({ bindAddress: process.env.HOST, bindPort: process.env.PORT })
+const served = { one: [one], two: [two] }[process.argv[4]] ?? [one, two, action]
+new CloudState().addEntity(...served).start({ bindAddress: process.env.HOST, bindPort: process.env.PORT })
