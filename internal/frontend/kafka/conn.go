@@ -160,12 +160,17 @@ func (c *conn) CheckWritable(ctx context.Context, topic string) error {
 }
 
 // CreateTopic implements broker.Conn.
-func (c *conn) CreateTopic(ctx context.Context, topic string, partitions, replicas int) (existed bool, err error) {
+func (c *conn) CreateTopic(ctx context.Context, topic string, partitions, replicas int, settings ...broker.Setting) (existed bool, err error) {
 	if partitions != int(int32(partitions)) || replicas != int(int16(replicas)) || min(partitions, replicas) < 0 {
 		return false, fmt.Errorf("a count is out of range: %d partitions, %d replicas", partitions, replicas)
 	}
+	configs := map[string]*string{}
+	for _, s := range settings {
+		configs[s.Name] = &s.Value
+	}
+
 	err = c.repeat(ctx, topic, func(ctx context.Context) error {
-		answer, err := kadm.NewClient(c.kgo).CreateTopic(ctx, int32(max(partitions, 1)), int16(max(replicas, 1)), nil, topic)
+		answer, err := kadm.NewClient(c.kgo).CreateTopic(ctx, int32(max(partitions, 1)), int16(max(replicas, 1)), configs, topic)
 		existed = errors.Is(err, kerr.TopicAlreadyExists)
 		if existed {
 			return nil

@@ -34,11 +34,27 @@ func scenarios(t *testing.T, address string) {
 		{"WriterPlacesKeysAsJavaDoes", 7, (*rig).placed},
 		{"WriterTakesRecordsUpToTheLimitOfItsTopic", 1, (*rig).large},
 		{"WriterReportsADeletedTopic", 1, (*rig).vanished},
+		{"OnlyANewTopicGetsItsSettings", 1, (*rig).configured},
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			s.run(newRig(t, address, s.partitions))
 		})
+	}
+}
+
+func (x *rig) configured() {
+	topic := x.topic + "-configured"
+	for _, retention := range []string{"60000", "1"} {
+		must(x.conn.CreateTopic(x.ctx, topic, 1, 1, broker.Setting{Name: "retention.ms", Value: retention}, broker.Setting{Name: "cleanup.policy", Value: "compact"}))
+	}
+
+	got := map[string]string{}
+	for _, c := range must(x.admin.DescribeTopicConfigs(x.ctx, topic))[0].Configs {
+		got[c.Key] = c.MaybeValue()
+	}
+	if got["retention.ms"] != "60000" || got["cleanup.policy"] != "compact" {
+		x.Errorf("got the configuration %v, want the settings of the first request", got)
 	}
 }
 

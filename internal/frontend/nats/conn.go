@@ -95,7 +95,7 @@ func (c *conn) Bounds(ctx context.Context, name string, since time.Time) (b brok
 		if err == nil && !since.IsZero() {
 			s.first, err = l.search(ctx, s, since)
 		}
-		b = broker.Bounds{ID: s.id, First: []uint64{s.first}, End: []uint64{s.end}, Replaces: err == nil && s.replaces()}
+		b = broker.Bounds{ID: s.id, First: []uint64{s.first}, End: []uint64{s.end}, Replaces: err == nil && (s.replaces() || s.mayHaveSchedules())}
 		return err
 	})
 	return b, err
@@ -110,7 +110,7 @@ func (c *conn) CheckWritable(ctx context.Context, subject string) error {
 }
 
 // CreateTopic implements broker.Conn.
-func (*conn) CreateTopic(_ context.Context, name string, _, _ int) (bool, error) {
+func (*conn) CreateTopic(_ context.Context, name string, _, _ int, _ ...broker.Setting) (bool, error) {
 	return false, fmt.Errorf("create %q: %w", name, errNotAdministered)
 }
 

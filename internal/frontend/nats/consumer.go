@@ -30,8 +30,8 @@ const (
 	pullWait = 5 * time.Second
 	// gatherWait is the longest wait for a message that the server has announced, before a batch goes without it.
 	gatherWait = 5 * time.Millisecond
-	// consumerIdle is the time after which the server deletes a consumer without pulls. broker.Idle keeps a reader
-	// for half of it.
+	// consumerIdle is the time after which the server deletes a consumer without pulls, unless the stream
+	// allows less. broker.Idle keeps a reader for half of it.
 	consumerIdle = time.Minute
 	// deleteWait bounds the delay of a Close.
 	deleteWait = 250 * time.Millisecond
@@ -44,8 +44,11 @@ type consumer struct {
 	stream, name string
 	inbox        string
 	messages     chan *client.Msg
+	subscription *client.Subscription
 
-	batch int // messages of a pull
+	batch int           // messages of a pull
+	idle  time.Duration // see consumerIdle
+	left  time.Time     // when the last receive has returned
 
 	received uint64 // number of messages, which the server counts too
 	least    uint64 // lowest sequence that the next message may have
@@ -56,20 +59,29 @@ type consumer struct {
 	heard        time.Time // of the last pull or message
 }
 
-func (l *link) newConsumer(ctx context.Context, source, stream string, next uint64) (*consumer, error) {
-	made, err := l.js.CreateConsumer(ctx, stream, jetstream.ConsumerConfig{
+func (l *link) newConsumer(ctx context.Context, source string, s stream, next uint64) (*consumer, error) {
+	idle := consumerIdle
+	if limit := s.info.Config.ConsumerLimits.InactiveThreshold; limit > 0 {
+		idle = min(idle, limit)
+	}
+
+	made, err := l.js.CreateConsumer(ctx, s.name, jetstream.ConsumerConfig{
 		Description: "holdfast-" + source, DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: next,
-		AckPolicy: jetstream.AckNonePolicy, MemoryStorage: true, Replicas: 1, InactiveThreshold: consumerIdle,
+		AckPolicy: jetstream.AckNonePolicy, MemoryStorage: true, Replicas: 1, InactiveThreshold: idle,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("create a consumer of stream %s: %w", stream, err)
+		return nil, fmt.Errorf("create a consumer of stream %s: %w", s.name, err)
 	}
-	c := &consumer{link: l, stream: stream, name: made.CachedInfo().Name, inbox: l.conn.NewInbox(), least: next, bytes: pullBytes}
+
+	c := &consumer{link: l, stream: s.name, name: made.CachedInfo().Name, inbox: l.conn.NewInbox(), least: next, bytes: pullBytes, idle: idle, left: time.Now()}
 	c.batch = min(cmp.Or(max(made.CachedInfo().Config.MaxRequestBatch, 0), pullMessages), pullMessages) // the server may have set its limit
 	c.messages = make(chan *client.Msg, pullMessages+2)                                                 // and the status of this pull and of the last
-	_, err = l.conn.ChanSubscribe(c.inbox, c.messages)
+	c.subscription, err = l.conn.ChanSubscribe(c.inbox, c.messages)
 	return c, err
 }
+
+// mayHaveExpired reports whether the server has had no new pull for so long that it could soon delete the consumer.
+func (c *consumer) mayHaveExpired() bool { return time.Since(c.left) > c.idle/2 }
 
 func (c *consumer) hasMessages() bool { return len(c.messages) > 0 }
 
@@ -89,6 +101,7 @@ func (c *consumer) pull() error {
 func (c *consumer) receive(ctx context.Context, wait time.Duration) (records []broker.Record, err error) {
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
+	defer func() { c.left = time.Now() }()
 
 	for {
 		ended := !c.isPulling()
@@ -194,5 +207,6 @@ func marksDeletion(h client.Header) bool {
 func (c *consumer) delete() {
 	ctx, cancel := context.WithTimeout(c.link.alive, deleteWait)
 	defer cancel()
-	_ = c.link.js.DeleteConsumer(ctx, c.stream, c.name) // otherwise the server deletes it after consumerIdle
+	_ = c.link.js.DeleteConsumer(ctx, c.stream, c.name) // otherwise the server deletes it after idle
+	_ = c.subscription.Unsubscribe()                    // the connection may have ended
 }

@@ -23,14 +23,45 @@ import (
 // process is a real nats-server on loopback.
 type process struct {
 	t                     testing.TB
+	program               string
 	dir, address, options string
 	stop                  func()
 }
 
+// The variables name programs: a current server, and the one for the tests that pass with any.
+const currentVariable, serverVariable = "HOLDFAST_NATS_CURRENT", "HOLDFAST_NATS_SERVER"
+
+// anyServer returns the system's program, which in CI is the oldest that the guide names, unless serverVariable is set.
+func anyServer(t testing.TB) string {
+	fulltest.Slow(t, "needs nats-server")
+	if program := os.Getenv(serverVariable); program != "" {
+		return program
+	}
+	for _, name := range []string{"nats-server", "/usr/sbin/nats-server"} {
+		if program, err := exec.LookPath(name); err == nil {
+			return program
+		}
+	}
+	t.Skip("nats-server is not installed")
+	return ""
+}
+
+func currentServer(t testing.TB) string {
+	fulltest.Slow(t, "needs nats-server")
+	program := os.Getenv(currentVariable)
+	if program == "" {
+		t.Skipf("it needs a current nats-server: set %s to its path, as .ci/run does", currentVariable)
+	}
+	return program
+}
+
 // startProcess starts a server with more lines of configuration. Those behind "jetstream:" go into that block.
 func startProcess(t testing.TB, options string) *process {
-	fulltest.Slow(t, "needs nats-server")
-	p := &process{t: t, dir: t.TempDir(), address: livetest.FreeAddress(t), options: options}
+	return startProgram(t, anyServer(t), options)
+}
+
+func startProgram(t testing.TB, program, options string) *process {
+	p := &process{t: t, program: program, dir: t.TempDir(), address: livetest.FreeAddress(t), options: options}
 	p.start()
 	return p
 }
@@ -38,16 +69,10 @@ func startProcess(t testing.TB, options string) *process {
 // start uses the address and the data of the last start. The shell ends the server when its input
 // closes, so also after a crash of the test.
 func (p *process) start() {
-	program, err := exec.LookPath("nats-server")
-	if err != nil {
-		if program, err = exec.LookPath("/usr/sbin/nats-server"); err != nil {
-			p.t.Skip("nats-server is not installed")
-		}
-	}
 	file := filepath.Join(p.dir, "nats.conf")
 	options, ofStreams, _ := strings.Cut(p.options, "jetstream:")
 	check(p.t, os.WriteFile(file, fmt.Appendf(nil, "listen: %q\njetstream { store_dir: %q\n%s }\n%s", p.address, p.dir, ofStreams, options), 0o600))
-	command := exec.Command("sh", "-c", `"$0" -c "$1" & exec 2>&-; read line; kill $!; wait`, program, file)
+	command := exec.Command("sh", "-c", `"$0" -c "$1" & exec 2>&-; read line; kill $!; wait`, p.program, file)
 	input, err := command.StdinPipe()
 	check(p.t, err)
 	output, err := command.StderrPipe()
@@ -106,10 +131,19 @@ type trial struct {
 }
 
 func newTrial(t *testing.T, c jetstream.StreamConfig, options string) *trial {
+	return trialOn(t, anyServer(t), c, options)
+}
+
+// newCurrentTrial is newTrial for a feature that the oldest server lacks.
+func newCurrentTrial(t *testing.T, c jetstream.StreamConfig) *trial {
+	return trialOn(t, currentServer(t), c, "")
+}
+
+func trialOn(t *testing.T, program string, c jetstream.StreamConfig, options string) *trial {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
-	x := &trial{process: startProcess(t, options), ctx: ctx}
+	x := &trial{process: startProgram(t, program, options), ctx: ctx}
 	x.conn, x.js = x.open(broker.Config{}), x.other()
 	c.Name, c.Subjects = "s", []string{"s.*"}
 	var err error

@@ -32,6 +32,10 @@ func (x *trial) serve(changes ...func(*server.Config)) func(request, want string
 			ctx.State = n
 			return nil
 		})),
+		holdfast.NewUpdate[struct{ Amount int }, holdfast.Void](boxes, "add").Handle(holdfast.NoResult(func(ctx *holdfast.UpdateContext[int], p struct{ Amount int }) error {
+			ctx.State += p.Amount
+			return nil
+		})),
 		holdfast.Index(boxes, holdfast.NewView[int, int]("all"), 1, func(key string, n int, rows *holdfast.Rows[int, int]) { rows.Add(key, 0, n) }))
 	config := server.Config{App: app, DataDir: x.t.TempDir(), Partitions: 2, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
 		Brokers: []string{"main=nats://" + x.address + "?fence=true"}, Drivers: map[string]broker.Driver{"nats": Open}}

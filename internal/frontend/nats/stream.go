@@ -21,6 +21,8 @@ type stream struct {
 	name, id   string
 	first, end uint64 // see broker.Bounds
 	info       *jetstream.StreamInfo
+
+	usesSchedules bool // see link.usesSchedules; false if it was not asked
 }
 
 // stream returns a stream that a source can read.
@@ -39,7 +41,7 @@ func (l *link) stream(ctx context.Context, name string) (stream, error) {
 	case info.Config.Retention != jetstream.LimitsPolicy:
 		return stream{}, fmt.Errorf("stream %s has the retention %s: want Limits, under which reading deletes nothing", name, info.Config.Retention)
 	}
-	s := stream{name, info.Created.UTC().Format(time.RFC3339Nano), info.State.FirstSeq, info.State.LastSeq + 1, info}
+	s := stream{name: name, id: info.Created.UTC().Format(time.RFC3339Nano), first: info.State.FirstSeq, end: info.State.LastSeq + 1, info: info}
 	if info.State.Msgs == 0 {
 		s.first = s.end // a new stream says 0
 	}
@@ -67,7 +69,7 @@ func (s stream) check(id string, next uint64, after msg.Time) error {
 	switch {
 	case s.id != id:
 		return fmt.Errorf("%w: stream %s was created at %s, and that of the position at %s", broker.ErrPositionLost, s.name, s.id, id)
-	case next < s.first && (!s.replaces() || s.first == s.end || s.mayHaveDropped(after)):
+	case next < s.first && ((!s.replaces() && !s.usesSchedules) || s.first == s.end || s.mayHaveDropped(after)):
 		return fmt.Errorf("%w: stream %s has deleted the sequences %d to %d, which are not read", broker.ErrPositionLost, s.name, next, s.first-1)
 	case next > s.end:
 		return fmt.Errorf("%w: stream %s ends with the sequence %d, but %d was read", broker.ErrPositionLost, s.name, s.end-1, next-1)

@@ -190,7 +190,7 @@ func (*conn) OpenWriter(context.Context, string, string, bool) (broker.Writer, b
 func (*conn) CheckWritable(context.Context, string) error { return errOnlySources }
 
 // CreateTopic implements broker.Conn.
-func (*conn) CreateTopic(context.Context, string, int, int) (bool, error) {
+func (*conn) CreateTopic(context.Context, string, int, int, ...broker.Setting) (bool, error) {
 	return false, errOnlySources
 }
 

@@ -67,13 +67,16 @@ type Conn interface {
 	OpenWriter(ctx context.Context, sink, topic string, exactlyOnce bool) (Writer, Mark, error)
 	// CheckWritable returns an error unless records can be addressed to a topic. It fences nothing.
 	CheckWritable(ctx context.Context, topic string) error
-	// CreateTopic and DeleteTopic report whether the topic existed. A count of 0 means 1. Both need
-	// Traits.Administers.
-	CreateTopic(ctx context.Context, topic string, partitions, replicas int) (existed bool, err error)
+	// CreateTopic and DeleteTopic report whether the topic existed. A count of 0 means 1. A topic that
+	// existed keeps its settings. Both need Traits.Administers.
+	CreateTopic(ctx context.Context, topic string, partitions, replicas int, settings ...Setting) (existed bool, err error)
 	DeleteTopic(ctx context.Context, topic string) (existed bool, err error)
 	// Close is called after those of the readers and writers.
 	Close()
 }
+
+// Setting is an entry in the configuration of a topic, such as retention.ms of Kafka.
+type Setting struct{ Name, Value string }
 
 // Traits are the differences between brokers.
 type Traits struct {
@@ -92,7 +95,7 @@ type Traits struct {
 // Reader reads a topic, for one goroutine at a time. After an error it is only closed.
 type Reader interface {
 	// Read waits until the position moves: by records, by offsets without a record, or by a new
-	// partition, stamp or warning. The batch has at most a number of records, whose Size is at most bytesMax in all; a
+	// partition, stamp, id or warning. The batch has at most a number of records, whose Size is at most bytesMax in all; a
 	// larger record comes alone. A reader holds a few MiB beside it, however long the topic is.
 	//
 	// A call confirms that the earlier batches are durable. The reader may then copy the position to the
@@ -177,6 +180,9 @@ type Batch struct {
 	Stamps  []uint64 // of that position
 	Notice  string   // for the log; may be empty
 	Warning string   // the source shows it as a problem until the next batch, and continues
+
+	// ID replaces that of the position, unless it is empty. A driver may know its topic under a new one. It is not encoded.
+	ID string
 }
 
 // Fields implements codec.Noun.

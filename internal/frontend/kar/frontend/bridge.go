@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -212,9 +213,22 @@ func (b *bridge) subscribe(ctx context.Context, s *pool.Session, r *remote.Reque
 
 // topicOptions is the body with which KAR creates a topic. Kafka takes -1 for its default, which is one here.
 type topicOptions struct {
-	Partitions int            `json:"numPartitions"`
-	Replicas   int            `json:"replicationFactor"`
-	Entries    map[string]any `json:"configEntries"`
+	Partitions int                        `json:"numPartitions"`
+	Replicas   int                        `json:"replicationFactor"`
+	Entries    map[string]json.RawMessage `json:"configEntries"`
+}
+
+// settings returns the entries by name. Kafka takes only texts, so a number or a boolean goes as it is written,
+// and null leaves the default.
+func (o *topicOptions) settings() (all []broker.Setting) {
+	for _, name := range slices.Sorted(maps.Keys(o.Entries)) {
+		value := string(o.Entries[name])
+		if value != "null" {
+			_ = json.Unmarshal(o.Entries[name], &value) // only a string changes it
+			all = append(all, broker.Setting{Name: name, Value: value})
+		}
+	}
+	return all
 }
 
 func parseOptions(body []byte) (o topicOptions, err error) {
@@ -224,7 +238,7 @@ func parseOptions(body []byte) (o topicOptions, err error) {
 	}
 	switch {
 	case err != nil:
-		return o, fmt.Errorf("the body must be a JSON object with numPartitions and replicationFactor, or empty: %w", err)
+		return o, fmt.Errorf("the body must be a JSON object with numPartitions, replicationFactor and configEntries, or empty: %w", err)
 	case o.Partitions < -1 || o.Partitions > math.MaxInt32 || o.Replicas < -1 || o.Replicas > math.MaxInt16:
 		return o, fmt.Errorf("a topic cannot have %d partitions and %d replicas: want 1 or more", o.Partitions, o.Replicas)
 	}
@@ -241,12 +255,9 @@ func (b *bridge) create(ctx context.Context, name string, body []byte) (*remote.
 		return nil, err
 	}
 
-	existed, err := b.conn.CreateTopic(ctx, name, max(o.Partitions, 1), max(o.Replicas, 1))
+	existed, err := b.conn.CreateTopic(ctx, name, max(o.Partitions, 1), max(o.Replicas, 1), o.settings()...)
 	if err != nil {
 		return nil, err
-	}
-	if !existed && len(o.Entries) > 0 {
-		b.logger.Warn("a topic was created without its configEntries: set them with Kafka's tools", "topic", name)
 	}
 
 	// The brokers learn of a new topic one by one, so the first requests for its bounds may fail.

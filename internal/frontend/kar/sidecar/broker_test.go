@@ -127,6 +127,16 @@ func TestPublicationsPassOnlyTheBroker(t *testing.T) {
 	}
 }
 
+func TestConfigEntriesReachTheBroker(t *testing.T) {
+	m := new(brokertest.Memory)
+	l := newRig(t, onMain, withBroker(m)).listen()
+
+	l.must(201, "PUT", "event/t", `{"configEntries":{"retention.ms":"900000","retention.bytes":1073741824000,"preallocate":true,"segment.ms":null}}`)
+	if got, want := fmt.Sprint(m.Settings("t")), "[{preallocate true} {retention.bytes 1073741824000} {retention.ms 900000}]"; got != want {
+		t.Errorf("got the settings %s, want %s", got, want)
+	}
+}
+
 func TestTopicThatIsCreatedAgainWorksAgain(t *testing.T) {
 	m := new(brokertest.Memory)
 	r := newRig(t, onMain, withBroker(m))

@@ -37,6 +37,7 @@ var _ broker.Conn = (*Memory)(nil)
 
 type topic struct {
 	id         string
+	settings   []broker.Setting
 	first      []uint64
 	partitions [][]broker.Record // by offset, also before first
 }
@@ -113,13 +114,20 @@ func (*Memory) Traits() broker.Traits {
 }
 
 // CreateTopic implements broker.Conn.
-func (m *Memory) CreateTopic(_ context.Context, name string, partitions, _ int) (existed bool, _ error) {
+func (m *Memory) CreateTopic(_ context.Context, name string, partitions, _ int, settings ...broker.Setting) (existed bool, _ error) {
 	defer m.change()()
 	existed = m.topics[name] != nil
 	if !existed {
-		m.grow(name, max(partitions, 1))
+		m.grow(name, max(partitions, 1)).settings = settings
 	}
 	return existed, nil
+}
+
+// Settings returns those with which a topic was created.
+func (m *Memory) Settings(name string) []broker.Setting {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.topics[name].settings
 }
 
 // DeleteTopic implements broker.Conn.
