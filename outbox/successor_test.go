@@ -14,7 +14,7 @@ import (
 func TestRowsThatAnEarlierSourceHasNotTakenAreNoRepeats(t *testing.T) {
 	for name, succeed := range map[string]func(*rig) string{
 		"deleted": func(r *rig) string {
-			r.do("DELETE sources/signups", "")
+			r.do("DELETE sources/signups?force=true", "")
 			r.crash() // the code declares the source again
 			return "signups"
 		},
@@ -34,6 +34,19 @@ func TestRowsThatAnEarlierSourceHasNotTakenAreNoRepeats(t *testing.T) {
 			r.await("sources/"+succeed(r), `"taken":1,"dead_letters":2`)
 		})
 	}
+}
+
+func TestDeclaredSourceRepeatsNoRowAfterItsDeletion(t *testing.T) {
+	r := newRig(t, enrol, false)
+	r.add("ada")
+	r.start()
+	r.wantEnrolled("ada")
+
+	r.do("DELETE sources/signups", "")
+	r.add("bob")
+	r.crash() // the code declares the source again
+	r.await("entities/register/all", "bob")
+	r.wantEnrolled("ada", "bob")
 }
 
 // readInVain reads all rows without a source, and leaves the topic without an owner.

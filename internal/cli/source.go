@@ -36,7 +36,7 @@ func (c *commands) source() *cobra.Command {
 	flags.StringVar(&rule.To, "to", "", "`topic/NAME`, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME, signal/WORKFLOW/SIGNAL or service/SERVICE[/KEY]/HANDLER")
 	flags.StringVar(&rule.Key, "key", "", "key or id of the target: hex, subject or `data.FIELD` (default: the key of the record)")
 	flags.StringVar(&rule.LimitKey, "limit-key", "", "tenant of each invocation, for the limit of its service: key, header.NAME or `data.FIELD`")
-	flags.StringVar(&rule.Start, "start", "", "a new source starts at the `oldest` or the newest record (default: oldest)")
+	flags.StringVar(&rule.Start, "start", "", "a new source starts at the `oldest` or the newest record (default: where a deleted one of that name has stopped, or oldest)")
 	flags.StringVar(&rule.Tombstones, "tombstones", "", "`action` for null values: delete, skip or deliver (default: they are dead letters)")
 	flags.BoolVar(&rule.Raw, "raw", false, "give a topic only the value of each record, as KAR does")
 	flags.BoolVar(&rule.Whole, "whole", false, "let the sinks of a topic write the key and all headers of each record")
@@ -53,7 +53,7 @@ func (c *commands) source() *cobra.Command {
 	return s.command("List the sources; set, pause or move one, or handle its dead letters",
 		"A source brings the records of a broker's topic, a webhook or an event log to a topic, entities, workflows or a service.\n"+
 			"Without a command, list the sources. LAG counts the records that have not taken effect.",
-		"delete it even if it has open records or dead letters, which are lost", s.setting(set, rule), s.seeking(seek), c.sourceLetters(),
+		"also drop its position, which a later source of that name would get, and its open records and dead letters", s.setting(set, rule), s.seeking(seek), c.sourceLetters(),
 		c.removeLetters("redeliver", "redelivered", "Send dead letters again, by the current rule; one that fails again gets a new id"),
 		c.removeLetters("discard", "discarded", "Delete dead letters of a source"))
 }

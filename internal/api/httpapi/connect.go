@@ -113,7 +113,7 @@ func (s steering[Rule, Shown]) routes(own []route) []route {
 			gives: shown, serve: s.showing(func(context.Context, *connectRequest) *msg.Error { return nil })},
 		{pattern: "PUT " + one, id: "set" + s.schema, summary: "Make a " + s.word + ", or replace its rule and keep its position",
 			body: requiredBody("", closedSchema(s.rule, "from", "to")), gives: shown, serve: s.showing(withObject(s.set, s.example))},
-		{pattern: "DELETE " + one, id: "delete" + s.schema, summary: "Delete a " + s.word + " with its position",
+		{pattern: "DELETE " + one, id: "delete" + s.schema, summary: "Delete a " + s.word,
 			takes: []object{flagParameter("force", "Also if it has work left")}, gives: deleted, serve: s.on(s.deleteOne)},
 		{pattern: "POST " + one + "/pause", id: "pause" + s.schema, summary: "Stop a " + s.word + " at its position",
 			gives: shown, serve: s.showing(byName(s.pause))},

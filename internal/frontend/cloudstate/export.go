@@ -90,6 +90,8 @@ func (t *turn) handleExported(a *topic.Exported) error {
 	case a.Ended:
 		t.change(msg.ChangeRemove, fieldFollowers, group, nil)
 		return nil
+	case a.Suspended:
+		f.Until = f.Sent // the next commit or list that names the export continues here
 	}
 	f.Sent += a.Taken
 	return t.exportNext(&f, a.Refusals)

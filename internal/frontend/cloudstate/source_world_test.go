@@ -64,7 +64,8 @@ func (x *projecting) play(operator connect.Operator) {
 		if x.sell(7); round > 0 {
 			_ = operator.DeleteSource(ctx, "s", true)
 		}
-		if err := operator.SetSource(ctx, "s", connect.SourceRule{From: exportedLog, Type: "Sale", Key: "data.userId", To: "entity/" + kind + "/add"}); err != nil {
+		rule := connect.SourceRule{From: exportedLog, Type: "Sale", Key: "data.userId", To: "entity/" + kind + "/add"}
+		if err := operator.SetSource(ctx, "s", rule); err != nil {
 			x.world.Fail("set the source: %v", err)
 		}
 		s, _ := operator.LogExport(ctx, "s", exportedLog)
@@ -74,6 +75,9 @@ func (x *projecting) play(operator connect.Operator) {
 		}
 		_ = operator.PauseSource(ctx, "s")
 		x.sell(2)
+		if x.random.IntN(2) == 0 {
+			x.deleteAndSet(operator, rule)
+		}
 		_ = operator.ResumeSource(ctx, "s")
 		for n := range x.counts {
 			x.call(loggedEntity(n), cloudstate.HandlerFollow, new(cloudstate.Exporter(s.ID)))
@@ -87,6 +91,18 @@ func (x *projecting) play(operator connect.Operator) {
 			return
 		}
 	}
+}
+
+// deleteAndSet deletes the paused source without force, so each entity must keep its place.
+func (x *projecting) deleteAndSet(operator connect.Operator, rule connect.SourceRule) {
+	ctx := x.client.Context()
+	for s, _ := operator.Source(ctx, "s"); s.Open > 0; s, _ = operator.Source(ctx, "s") {
+		x.client.Sleep(time.Second)
+	}
+	_ = operator.DeleteSource(ctx, "s", false)
+	x.sell(3)
+	x.client.Sleep(time.Minute)
+	_ = operator.SetSource(ctx, "s", rule)
 }
 
 func (x *projecting) check(s world.State) error {

@@ -98,7 +98,7 @@ func (t *turn) handleEnsure(r *request) (any, *msg.Error) {
 		return t.handleDelete(r)
 	case r.Rule == nil:
 		t.stored = nil // so nothing is stored
-	case !t.State.Exists:
+	case !t.exists():
 		return t.handleSet(r)
 	case r.Bounds != nil && r.Bounds.ID != own.position.ID && r.Rule.From == own.rule.From:
 		if own.position.ID != "" {
@@ -106,6 +106,7 @@ func (t *turn) handleEnsure(r *request) (any, *msg.Error) {
 		}
 		t.stopRead()
 		t.Lost = false
+		t.Revived = false
 		t.Failures = 0
 		t.Problem = ""
 		t.moveTo(startOf(r.Bounds, false))

@@ -16,6 +16,7 @@
 //  8. The record that takes the events of an entity tells that entity how many. So each event is taken once in an export.
 //  9. A source that a start creates beside its former name takes no record before an operator resumes it.
 //  10. A record for a handler of a service is open until its invocation has ended.
+//  11. A deletion without force keeps the position and the ids. Only a source with the same origin and target gets them.
 //
 // A source is one entity, so it does not grow with the number of partitions.
 package connect

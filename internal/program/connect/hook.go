@@ -33,7 +33,7 @@ func (t *turn) handlePush() error {
 	id := fmt.Sprintf("%x", msg.FingerprintOf(r.ID))
 	verdict := msg.HeaderOf(t.Message.Headers, headerVerdict)
 	switch _, known := t.fields.Entry(fieldIDs, id); {
-	case !t.State.Exists:
+	case !t.exists():
 		t.outcome.Err = noSource(t.name())
 		return nil
 	case known:
@@ -86,7 +86,7 @@ func (t *turn) expireAt(due msg.Time) {
 	t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: handlerExpire, Handler: handlerExpire, Due: due})
 }
 
-// handleExpire deletes old ids. Its reminder is set while there are any.
+// handleExpire deletes old ids. Its reminder is set while there are any. A deleted source of a webhook ends with its last one.
 func (t *turn) handleExpire() error {
 	count := 0
 	t.fields.Entries(fieldExpiry, func(key string, _ []byte) bool {
@@ -105,5 +105,6 @@ func (t *turn) handleExpire() error {
 		}
 		return false
 	})
+	t.outcome.Delete = t.Deleted && count == t.fields.Len(fieldIDs) && t.own().position.ID == ""
 	return nil
 }

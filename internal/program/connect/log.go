@@ -110,8 +110,7 @@ func (r *SourceRule) takes(name string) bool {
 func (t *turn) beginExport() {
 	t.moveTo(broker.Position{ID: fmt.Sprintf("%s%s/%x", exportPrefix, t.name(), t.nextSerial())})
 	t.Behind = 0
-	t.outcome.Changes = append(t.outcome.Changes,
-		msg.Change{Kind: msg.ChangeClear, Field: fieldBehind}, msg.Change{Kind: msg.ChangeClear, Field: fieldBlocked})
+	t.clear(fieldBehind, fieldBlocked)
 }
 
 // handleLogged takes the events of an entity, and tells it how many. After none, it asks again later.
@@ -124,7 +123,8 @@ func (t *turn) handleLogged() error {
 	a := topic.Exported{ID: l.Export}
 	m := msg.Outgoing{Target: l.Entity, Handler: topic.HandlerExported}
 	a.Ended = !t.State.Exists || t.own().position.ID != l.Export
-	if !a.Ended {
+	a.Suspended = !a.Ended && t.Deleted
+	if !a.Ended && !a.Suspended {
 		if !t.Paused && !t.isUnchecked() && !t.hasTooManyLetters() {
 			a.Taken = t.takeLogged(&l)
 		}

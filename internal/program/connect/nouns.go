@@ -32,6 +32,8 @@ type root struct {
 	Warning     string // of the last batch
 	Refusal     string // why records wait
 	PassedOn    uint64 // see turn.passOn
+	Deleted     bool   // the entity only keeps the position and the ids, for a later source with this name
+	Revived     bool   // the position is from before a deletion, and no read has compared it with the topic
 }
 
 // Fields implements codec.Noun.
@@ -48,6 +50,8 @@ func (r *root) Fields(v *codec.Visitor) {
 	v.Text(15, &r.Refusal)
 	codec.Number(v, 16, 32, &r.Window)
 	codec.Number(v, 17, 64, &r.Behind)
+	v.Bool(18, &r.Deleted)
+	v.Bool(19, &r.Revived)
 	codec.Number(v, 1818, 64, &r.Repeats)
 	v.Text(1819, &r.Warning)
 	codec.Number(v, 1920, 64, &r.PassedOn)

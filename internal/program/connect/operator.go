@@ -145,7 +145,8 @@ func (o Operator) SetSource(ctx context.Context, name string, rule SourceRule) (
 	return o.call(ctx, name, handlerSet, r, nil)
 }
 
-// DeleteSource deletes a source. Without force, it refuses one with open records or dead letters.
+// DeleteSource deletes a source. Without force, it refuses one with open records or dead letters, and keeps the
+// position for a later source with the same name, origin and target. With force, it also drops such a position.
 func (o Operator) DeleteSource(ctx context.Context, name string, force bool) *msg.Error {
 	return o.call(ctx, name, handlerDelete, &request{Force: force}, nil)
 }

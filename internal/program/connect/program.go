@@ -72,7 +72,9 @@ func forOperators(mode msg.Mode, handle func(*turn, *request) (any, *msg.Error))
 			return err
 		}
 
-		if !t.State.Exists && t.Message.Handler != handlerSet && t.Message.Handler != handlerEnsure {
+		creates := t.Message.Handler == handlerSet || t.Message.Handler == handlerEnsure
+		forgets := t.Message.Handler == handlerDelete && t.Deleted && r.Force
+		if !t.exists() && !creates && !forgets {
 			t.outcome.Err = noSource(t.name())
 			return nil
 		}

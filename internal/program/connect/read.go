@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,11 +50,14 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 }
 
 func (p *Program) readOrSearch(ctx context.Context, source string, s *search) (err error) {
-	if !s.Check {
-		return p.read(ctx, source, &s.read)
+	switch {
+	case s.Check:
+		s.Twin, err = p.findFormerName(ctx, source, s.From)
+		return err
+	case s.Revived:
+		return p.readAfterDeletion(ctx, source, s)
 	}
-	s.Twin, err = p.findFormerName(ctx, source, s.From)
-	return err
+	return p.read(ctx, source, &s.read)
 }
 
 // read sets the results of a read.
@@ -95,6 +99,7 @@ func (p *Program) read(ctx context.Context, source string, r *read) error {
 	}
 	r.Batch, err = open.Read(ctx, p.config.Limits.Batch, batchBytesMax)
 	if err == nil {
+		r.ID = cmp.Or(r.Batch.ID, r.ID)
 		err = r.holdAtLargeRecord(source)
 	}
 	if err != nil || len(r.Held) > len(r.At.Held) {

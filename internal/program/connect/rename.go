@@ -35,11 +35,14 @@ const twinWait = 30 * time.Second
 // twinUnknown is the entry keyTwin of a source that has not looked for a twin yet. No source can have this name.
 const twinUnknown = "?"
 
-// search is a read with the fields of one that only looks for a twin. Without those, it has the encoding of a read.
+// search is a read with the fields of one that only looks for a twin, and of the first after a deletion. Without those, it has the encoding of a read.
 type search struct {
 	read
 	Check bool   // the read is such a search
 	Twin  string // its result
+
+	Revived  bool // see root
+	Replaced bool // its result: the topic is not the one of the position
 }
 
 // Fields implements codec.Noun.
@@ -47,6 +50,8 @@ func (s *search) Fields(v *codec.Visitor) {
 	s.read.Fields(v)
 	v.Bool(1180, &s.Check)
 	v.Text(1181, &s.Twin)
+	v.Bool(1182, &s.Revived)
+	v.Bool(1183, &s.Replaced)
 }
 
 func (t *turn) isUnchecked() bool { return t.own().twin == twinUnknown }

@@ -14,15 +14,19 @@ import (
 
 // handleSet makes a source, or changes its rule and keeps its position.
 func (t *turn) handleSet(r *request) (any, *msg.Error) {
+	exists := t.exists()
+	if t.Deleted {
+		t.revive(r)
+	}
 	own := t.own()
-	if t.State.Exists && r.Rule.From != own.rule.From && (r.Rule.IsLog() || own.rule.IsLog()) {
+	if exists && r.Rule.From != own.rule.From && (r.Rule.IsLog() || own.rule.IsLog()) {
 		return nil, t.refuseFrom(r)
 	}
 
 	t.outcome.Tail = noting(entry{Map: mapSources, Name: t.name(), From: r.Rule.From})
 	switch at := own.position; {
-	case !t.State.Exists:
-		t.Serial = uint64(t.Now) / uint64(time.Microsecond) // above the serials of a deleted source with this name
+	case !exists:
+		t.Serial = max(t.Serial, uint64(t.Now)/uint64(time.Microsecond)) // above the serials of a deleted source with this name
 		if r.Startup && t.program.config.Door != nil {
 			t.setTwin(twinUnknown)
 		}
@@ -38,7 +42,7 @@ func (t *turn) handleSet(r *request) (any, *msg.Error) {
 	if !t.Lost {
 		t.Failures, t.Problem = 0, ""
 	}
-	if t.State.Exists && own.rule.To != r.Rule.To {
+	if exists && own.rule.To != r.Rule.To {
 		t.noteFormerKinds()
 	}
 	own.rule = *r.Rule
@@ -83,7 +87,11 @@ func (t *turn) handleDelete(r *request) (any, *msg.Error) {
 	}
 	t.stopRead()
 	t.bequeath()
-	t.outcome.Delete = true
+	if !r.Force && t.Rules.Defaults() && t.hasProgress() {
+		t.keepProgress()
+	} else {
+		t.outcome.Delete = true
+	}
 	t.outcome.Tail = noting(entry{Map: mapSources, Name: t.name()})
 	return nil, nil
 }
@@ -141,6 +149,7 @@ func (t *turn) handleSeek(r *request) (any, *msg.Error) {
 
 	t.stopRead()
 	t.Lost = false
+	t.Revived = false
 	t.Failures = 0
 	t.Problem = ""
 	t.report("an operator has moved the position from %s to %s", msg.Shortened(fmt.Sprint(at.Next), reasonBytesMax), msg.Shortened(fmt.Sprint(next), reasonBytesMax))

@@ -18,7 +18,7 @@ import (
 
 // Goal: under all faults, each record takes effect once and in the order of its key, or is a dead letter.
 // Method: a broker that fails and lingers at each step feeds entities, a small topic or a small queue of runs,
-// in a node or a cluster, while an operator pauses, resumes and sets the source again.
+// in a node or a cluster, while an operator pauses, resumes, deletes and sets the source again.
 
 const simulatedSales = 30
 
@@ -85,9 +85,22 @@ func (m *mill) trade(random *rand.Rand, rule connect.SourceRule) (want map[strin
 			_ = m.operator.SeekSource(ctx, "s", connect.Seek{To: connect.Nearest}) // likewise; it moves nothing
 		case 5, 6, 7:
 			m.client.Sleep(time.Duration(random.IntN(3000)) * time.Millisecond)
+		case 8:
+			m.deleteAndSet(rule)
 		}
 	}
 	return want, poison
+}
+
+// deleteAndSet deletes the source unless it has open records or dead letters, and sets it again.
+func (m *mill) deleteAndSet(rule connect.SourceRule) {
+	ctx := m.client.Context()
+	if m.operator.DeleteSource(ctx, "s", false) != nil {
+		return
+	}
+	for m.operator.SetSource(ctx, "s", rule) != nil { // the broker may be away
+		m.client.Sleep(time.Second)
+	}
 }
 
 func haveSales(state world.State, want map[string][]int) error {

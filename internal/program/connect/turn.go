@@ -20,7 +20,7 @@ import (
 
 // The maps of a source. Numbers are keys of 16 hexadecimal digits.
 const (
-	fieldOwn     = "s" // keyRule, keyPosition, keyFormer and keyTwin; releases up to 0.9.0 also stored "upgraded"
+	fieldOwn     = "s" // the keys below; releases up to 0.9.0 also stored "upgraded"
 	fieldSent    = "c" // sent, by the serial of a batch
 	fieldBatches = "b" // the records of such a batch, for dead letters
 	fieldWaiting = "w" // records that a target has had no room for, each as a batch
@@ -30,8 +30,9 @@ const (
 
 	keyRule     = "rule"
 	keyPosition = "position"
-	keyFormer   = "former" // the kinds of earlier rules for which the source may have records, with spaces between them
-	keyTwin     = "twin"   // twinUnknown, or the source for which this one has begun with a pause, until that ends
+	keyFormer   = "former"  // the kinds of earlier rules for which the source may have records, with spaces between them
+	keyTwin     = "twin"    // twinUnknown, or the source for which this one has begun with a pause, until that ends
+	keyDeleted  = "deleted" // the last rule of a deleted source, which has no keyRule
 )
 
 // Bounds of a source, which is in memory, and of a turn, whose record has 8 MiB. The escapes of JSON can make
@@ -69,6 +70,9 @@ type stored struct {
 }
 
 func (t *turn) name() string { return t.Message.Target.Key }
+
+// exists reports whether operators see the source.
+func (t *turn) exists() bool { return t.State.Exists && !t.Deleted }
 
 func numberKey(n uint64) string { return hex.EncodeToString(binary.BigEndian.AppendUint64(nil, n)) }
 
@@ -136,6 +140,9 @@ func (t *turn) finish() {
 }
 
 func (t *turn) mayRead() bool {
+	if t.Deleted {
+		return false
+	}
 	if t.Reading == 0 && !t.Paused && t.isUnchecked() {
 		return true
 	}
@@ -160,7 +167,7 @@ func (t *turn) startRead() {
 	t.Reading = t.nextSerial()
 	task := msg.Task{Activity: activityRead, Handler: handlerBatch, Retry: remote.AttemptsRetry, Input: payload(&search{
 		read:  read{Serial: t.Reading, From: own.rule.From, At: own.position, Newest: own.rule.Start == Newest, Probe: t.Problem != ""},
-		Check: t.isUnchecked(),
+		Check: t.isUnchecked(), Revived: t.Revived,
 	})}
 	if t.Problem != "" {
 		task.Due = t.Now.Add(topic.PauseAfter(t.Failures))
@@ -184,12 +191,14 @@ func (t *turn) handleBatch() error {
 	}
 
 	// Only the latest read counts. A seek, a pause or a new rule may have stopped this one.
-	if r.Serial != t.Reading || !t.State.Exists {
+	if r.Serial != t.Reading || !t.exists() {
 		return nil
 	}
 
 	t.Reading = 0
 	switch at := t.own().position; {
+	case r.Replaced:
+		t.leaveReplacedTopic()
 	case r.Problem != "":
 		t.failRead(r.Problem, r.Lost)
 	case t.isUnchecked():
@@ -238,6 +247,7 @@ func (t *turn) takeBatch(r *read, partitions int) {
 	}
 
 	t.Problem = ""
+	t.Revived = false
 	if !r.Probe { // a read may fail although its probe succeeds, and then needs longer pauses
 		t.Failures = 0
 	}

@@ -48,10 +48,11 @@ func TestNounsOfSourcesKeepTheirEncoding(t *testing.T) {
 	golden, err := os.ReadFile("testdata/sources.golden")
 	r := broker.Record{Partition: 1, Offset: 2, Time: 3, Key: []byte("k"), Value: []byte("v"), Null: true, Headers: []msg.Header{{Name: "n", Value: "h"}}, ID: "i"}
 	for _, n := range []codec.Noun{
-		&root{1, 2, 3, 4, 5, 6, 0, 7, 8, 0, 9, 10, 11, true, true, true, "p", "", "r", 0}, &sent{1, toTopic, 2, address{}}, &letter{r, "why", 4, address{}, false},
+		&root{1, 2, 3, 4, 5, 6, 0, 7, 8, 0, 9, 10, 11, true, true, true, "p", "", "r", 0, false, false}, &sent{1, toTopic, 2, address{}}, &letter{r, "why", 4, address{}, false},
 		&sent{Address: address{"t", "k"}}, &letter{r, "why", 4, address{"t", "k"}, false},
 		&root{Repeats: 1, Warning: "w"}, &letter{r, "why", 4, address{}, true},
 		&read{1, "main/in", broker.Position{ID: "t", Next: []uint64{0, 2}}, true, true, "u", broker.Batch{Records: []broker.Record{r}, Next: []uint64{3}}, "p", true, nil},
+		&root{Deleted: true, Revived: true}, &search{Revived: true, Replaced: true},
 		&root{PassedOn: 1}, &root{Behind: 1}, &Logged{"x", msg.Ref{Kind: "k", Key: "y"}, "i", 1, 2, 3, []LoggedEvent{{"t", []byte("d"), "p", true}}},
 	} {
 		if line := fmt.Sprintf("%T %x\n", n, codec.Append(nil, n)); !strings.Contains(string(golden), line) {

@@ -35,6 +35,8 @@ type Exported struct {
 	Taken    uint64 // all events, or none
 	Refusals uint32 // in a row
 	Ended    bool   // the topic takes no more events of this export
+
+	Suspended bool // a deleted source takes none unless it returns, so the entity keeps its place and stops asking
 }
 
 // Fields implements codec.Noun.
@@ -43,6 +45,7 @@ func (e *Exported) Fields(v *codec.Visitor) {
 	codec.Number(v, 2, 64, &e.Taken)
 	codec.Number(v, 3, 32, &e.Refusals)
 	v.Bool(4, &e.Ended)
+	v.Bool(5, &e.Suspended)
 }
 
 // ExportStatus describes the export of a topic.
