@@ -57,7 +57,7 @@ func (p *Partition) endOfStart(run msg.Ref, start answers.Identity) (end msg.Sta
 		end.Own = i.isOwnedBy(start)
 		index = max(index, i.index)
 		if w := i.workflow(); known != nil && known.OldChild && w != nil {
-			end.OldStartedAt, end.OldEndedAt = w.StartedAt, w.EndedAt
+			end.OldSentAt = w.FarSentAt
 		}
 	}
 	if known != nil {

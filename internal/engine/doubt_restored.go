@@ -26,13 +26,16 @@ func (g *group) doubtfulStart(o *msg.Outcome) *msg.Outgoing {
 }
 
 // hasEntryBefore reports whether the journal begins before a time.
-func (i *instance) hasEntryBefore(at msg.Time) bool {
+func (i *instance) hasEntryBefore(at msg.Time) bool { return i.journalBeginsAt(at) < at }
+
+// journalBeginsAt returns the time of the first entry of a run or pass, or the given one if it has none.
+func (i *instance) journalBeginsAt(otherwise msg.Time) msg.Time {
 	journal := i.journal()
 	if len(journal) == 0 {
-		return false
+		return otherwise
 	}
 	first, _ := msg.DecodeEntry(journal[0]) // The turn has executed it.
-	return first.Time < at
+	return first.Time
 }
 
 // parkBefore discards the turn with a doubtful start, and parks its run.

@@ -112,7 +112,8 @@ func (q request) writeRestart(i *instance, cut *rewind.Cut, buried reclaim) (*ms
 	if edition := record.Workflow.Edition(msg.Journal(cut.Journal)); edition > msg.FirstEdition { // the next turn may be far away
 		record.Workflow.Attributes = []msg.Header{edition.Attribute()}
 	}
-	record.Workflow.Starter, record.Workflow.FarStarter = known.Starter, known.FarStarter
+	record.Workflow.Starter = known.Starter
+	record.Workflow.FarStarter, record.Workflow.FarSentAt = known.FarStarter, known.FarSentAt
 	record.Workflow.FromBackup = p.checks.isFromBackup(&known)
 	record.Workflow.SetLineage(lineage)
 	record.Workflow.SetSignals(signals)

@@ -28,7 +28,7 @@ func (p *Partition) addBurstPlace(r *msg.Record, m *msg.Message) {
 	}
 }
 
-// dropUselessPlace removes the place from the start of another application, unless a debounce or farStarterOf could read it.
+// dropUselessPlace removes the place from the start of another application, unless a debounce or farStartOf could read it.
 func (p *Partition) dropUselessPlace(m *msg.Message) {
 	if !p.kinds[m.Target.Kind].mayDebounce() && !p.config.Facts.rules().Defaults() {
 		m.Marks.Update(func(marks *msg.RareMarks) { marks.Queue.Place = "" })
@@ -41,7 +41,8 @@ func (k *kind) keptMarks(start *msg.Message) msg.Marks {
 	case start.Marks.IsZero():
 	case k.isDeputy():
 		return msg.MarksOf(msg.RareMarks{
-			Start: msg.StartMarks{OldAfter: start.Marks.Start().OldAfter}, Queue: msg.QueueMarks{Place: start.Marks.Queue().Place}, Remote: start.Marks.Remote(),
+			Start: msg.StartMarks{OldAfter: start.Marks.Start().OldAfter, OldBefore: start.Marks.Start().OldBefore},
+			Queue: msg.QueueMarks{Place: start.Marks.Queue().Place}, Remote: start.Marks.Remote(),
 		})
 	case k.mayDebounce():
 		return onlyPlace(start.Marks)

@@ -27,7 +27,12 @@ func (f runRecord) markLaterStart(m *msg.Message) {
 	default:
 		return
 	}
-	m.Marks.Update(func(marks *msg.RareMarks) { marks.Start.OldAfter = after })
+
+	var before msg.Time
+	if k.isDeputy() {
+		before = f.i.journalBeginsAt(f.p.now)
+	}
+	m.Marks.Update(func(marks *msg.RareMarks) { marks.Start.OldAfter, marks.Start.OldBefore = after, before })
 }
 
 // beginsAnew returns msg.Workflow.Anew for the run that a start is about to begin. The last run may have expired, while its
@@ -92,18 +97,22 @@ func (in *input) meetsOldChild(p *Partition) bool {
 	return w != nil && w.Status.Ended() && w.Starter == msg.StarterOf(in.message.Sender) && w.StartedAt > after
 }
 
-// farStarterOf returns msg.Workflow.FarStarter for the run that a start begins.
-func (p *Partition) farStarterOf(start *msg.Message) msg.Starter {
+// farStartOf returns msg.Workflow.FarStarter and FarSentAt for the run that a start begins.
+func (p *Partition) farStartOf(start *msg.Message) (msg.Starter, msg.Time) {
 	if !start.Invocation.IsRemoteStart() || !p.config.Facts.rules().Defaults() {
-		return 0
+		return 0, 0
 	}
-	return burst.FarStarter(start.Marks.Queue().Place)
+	return burst.FarStart(start.Marks.Queue().Place)
 }
 
 // meetsOldChildOfFarSender is meetsOldChild for a start from another application, whose deputy may have expired before the run.
 func (in *input) meetsOldChildOfFarSender(p *Partition) bool {
 	m, w := in.message, in.target.workflow()
-	return w != nil && w.FarStarter != 0 && w.Status.Ended() && m.OnConflict == msg.ConflictAttach && w.FarStarter == p.farStarterOf(m)
+	if w == nil || w.FarStarter == 0 || !w.Status.Ended() || m.OnConflict != msg.ConflictAttach {
+		return false
+	}
+	starter, _ := p.farStartOf(m)
+	return starter == w.FarStarter
 }
 
 // isOldRemoteChildOf reports whether an ending run is the deputy of a marked start of a caller, and has met such a run.
@@ -112,8 +121,8 @@ func (f runRecord) isOldRemoteChildOf(caller msg.Ref) bool {
 		return false
 	}
 	start, _ := f.i.firstDelivery()
-	after := start.Marks.Start().OldAfter
-	if after == 0 {
+	marks := start.Marks.Start()
+	if marks.OldAfter == 0 {
 		return false
 	}
 
@@ -124,11 +133,15 @@ func (f runRecord) isOldRemoteChildOf(caller msg.Ref) bool {
 		}
 	}
 
-	// A run that has ended lately would still have its deputy, unless a restore has lost that, and the parent now repeats
-	// its own start. The other half of the retention is left for the difference between the clocks.
-	lately := f.w.StartedAt.Add(-f.p.config.Limits.WorkflowRetention / 2)
-	old := fate.Last.Old
-	return old != nil && msg.TimeOf(old.StartedAt) > after && msg.TimeOf(old.EndedAt) < lately
+	if fate.Last.Old == nil {
+		return false
+	}
+
+	// All these times are by this application's clock. After a restore, the parent may repeat a run or pass that was lost with
+	// its deputy, which would otherwise still exist.
+	sent := msg.TimeOf(fate.Last.Old.SentAt)
+	mayBeLost := sent < f.p.checks.fields.RestoredAt() && f.w.StartedAt < sent.Add(f.p.config.Limits.WorkflowRetention)
+	return marks.OldAfter < sent && sent < marks.OldBefore && !mayBeLost
 }
 
 // oldChildError returns the error of a tail call that meets such a run.

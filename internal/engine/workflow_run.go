@@ -157,7 +157,8 @@ func (p *Partition) beginRun(in *input) {
 		Cancelling: m.Cancelling, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent, Queued: i.kind.isQueued(),
 		Seed: p.config.Facts.seed(i, p.index+1),
 	}
-	r.Workflow.Starter, r.Workflow.FarStarter = starters{p}.of(m), p.farStarterOf(m)
+	r.Workflow.Starter = starters{p}.of(m)
+	r.Workflow.FarStarter, r.Workflow.FarSentAt = p.farStartOf(m)
 	p.checks.dateInput(r.Workflow, in.acceptedAt())
 	p.noteStart(r.Workflow, in)
 	p.setDue(r.Workflow, m)

@@ -21,8 +21,8 @@ type StartEnd struct {
 	Output  Payload
 	Err     *Error
 
-	// The times of the run, if the start has met it ended, and its sender's id had begun it. Otherwise both are 0.
-	OldStartedAt, OldEndedAt Time
+	// The run's Workflow.FarSentAt, if the start has met it ended, and its sender's id had begun it. Otherwise it is 0.
+	OldSentAt Time
 }
 
 // Size returns the bytes of the values in an end.
@@ -35,7 +35,7 @@ func (r *Reply) AddEnd(e StartEnd) {
 		run = EndedWith(e.Output, e.Err)
 	}
 	run.Joined = !e.Own
-	run.StartedAt, run.EndedAt = e.OldStartedAt, e.OldEndedAt
+	run.FarSentAt = e.OldSentAt
 
 	r.Keys = append(r.Keys, e.Key+"\n"+e.ID) // An idempotency key is one line.
 	r.Workflows = append(r.Workflows, run)
@@ -50,7 +50,7 @@ func (r *Reply) TakeEnds() []StartEnd {
 	for n, run := range r.Workflows {
 		key, id, _ := strings.Cut(r.Keys[n], "\n")
 		ends[n] = StartEnd{ID: id, Key: key, Known: run.Status.Ended(), Own: !run.Joined, Output: run.Output, Err: run.Err}
-		ends[n].OldStartedAt, ends[n].OldEndedAt = run.StartedAt, run.EndedAt
+		ends[n].OldSentAt = run.FarSentAt
 	}
 	r.Keys, r.Workflows = nil, nil
 	return ends

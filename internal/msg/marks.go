@@ -47,6 +47,10 @@ type StartMarks struct {
 	// after this time may be a child of those. Earlier ones belong to a run that the parent repeats.
 	OldAfter Time
 
+	// OldBefore, with OldAfter, is the beginning of the parent's run or pass, which has sent all later starts itself. Only
+	// the start of a deputy has it.
+	OldBefore Time
+
 	// Delay, with HasDelay, is that of an invocation which a client books at an object. It replaces the time in the
 	// input, which is by the clock of the node that the client has asked.
 	Delay    time.Duration

@@ -38,6 +38,7 @@ var markCodecs = [...]markCodec{
 	flagMark(":retired", func(r *RareMarks) *bool { return &r.Call.LacksKind }),
 
 	timeMark(":renewed-at", func(r *RareMarks) *Time { return &r.Start.OldAfter }),
+	timeMark(":old-before", func(r *RareMarks) *Time { return &r.Start.OldBefore }),
 	{":delay", encodeDelay, decodeDelay},
 	flagMark(":own-run", func(r *RareMarks) *bool { return &r.Start.OwnRun }),
 	flagMark(":no-wait", func(r *RareMarks) *bool { return &r.Start.NoWait }),

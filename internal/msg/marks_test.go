@@ -64,6 +64,7 @@ func (w *twins) drawCall() {
 func (w *twins) drawStart() {
 	s := &w.rare.Start
 	*s = StartMarks{OldAfter: Time(w.number(":renewed-at")), OwnRun: w.flag(":own-run"), NoWait: w.flag(":no-wait")}
+	s.OldBefore = Time(w.number(":old-before"))
 	if delay := seedtest.Of(w.t, 0, -5, seedtest.In[int64](w.t, 0, math.MaxInt64)); w.has(":delay", time.Duration(delay).String()) {
 		s.Delay = time.Duration(delay)
 		s.HasDelay = true

@@ -211,11 +211,12 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Entry.awaits_finish":  true,
 	"holdfast.log.v1.Entry.unawaited":      true,
 	"holdfast.log.v1.Message.unawaited":    true, // without it, only the run's history has the failure
-	"holdfast.log.v1.Message.old_child":    true, // without these five, the run gets the old outcome
+	"holdfast.log.v1.Message.old_child":    true, // without these six, the run gets the old outcome
 	"holdfast.log.v1.Delivery.old_child":   true,
 	"holdfast.log.v1.Answer.old_child":     true,
 	"holdfast.log.v1.Workflow.anew":        true,
 	"holdfast.log.v1.Workflow.far_starter": true,
+	"holdfast.log.v1.Workflow.far_sent_at": true,
 	"holdfast.log.v1.Record.dated":         true,
 	"holdfast.log.v1.Record.erases":        true,
 	"holdfast.log.v1.Workflow.gave_way":    true,

@@ -128,6 +128,7 @@ type Workflow struct {
 	Seed        Fingerprint    // secret from which its ids follow. It is zero if the run began before ReaderFacts; its journal then has no draws
 	Starter     Starter        // of the id's run; Tail to itself and a restart keep it
 	FarStarter  Starter        // like Starter, for the sender in another application whose start owns the run; may be 0
+	FarSentAt   Time           // with FarStarter: the time of that start, by its sender's clock
 	Closed      StepNumber     // the activities up to this step begin no further attempt
 }
 

@@ -112,6 +112,8 @@ func (w *Workflow) decodeOptional(d *Decoder) {
 		w.Anew = d.Bool()
 	case 1621:
 		w.FarStarter = Starter(d.Uvarint())
+	case 1622:
+		w.FarSentAt = d.Time()
 	default:
 		d.Unknown()
 	}

@@ -60,7 +60,8 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendBoolField(b, 1100, w.Follows)
 	b = AppendBoolField(b, 1101, w.FromBackup)
 	b = AppendBoolField(b, 1620, w.Anew)
-	return AppendUvarintField(b, 1621, uint64(w.FarStarter))
+	b = AppendUvarintField(b, 1621, uint64(w.FarStarter))
+	return AppendTimeField(b, 1622, w.FarSentAt)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.

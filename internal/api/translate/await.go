@@ -82,8 +82,8 @@ func reportOf(reply *msg.Reply) (*crossing.Report, *msg.Error) {
 
 func endOf(end *msg.StartEnd) crossing.End {
 	shown := crossing.End{Start: crossing.Start{ID: end.ID, Key: end.Key}, Own: end.Own}
-	if end.OldEndedAt != 0 {
-		shown.Old = &crossing.OldRun{StartedAt: end.OldStartedAt.Std().UTC(), EndedAt: end.OldEndedAt.Std().UTC()}
+	if end.OldSentAt != 0 {
+		shown.Old = &crossing.OldRun{SentAt: end.OldSentAt.Std().UTC()}
 	}
 
 	switch {

@@ -11,6 +11,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -53,12 +54,16 @@ func Crossed(caller, place string) (string, bool) {
 // HasCrossed reports whether a place is a result of Crossed.
 func HasCrossed(place string) bool { return strings.HasPrefix(place, crossedMark) }
 
-// FarStarter returns the starter that stands for the sender in a result of Crossed, or 0 for any other place.
-func FarStarter(place string) msg.Starter {
+// FarStart returns the starter that stands for the sender in a result of Crossed, and the time. Any other place has neither.
+func FarStart(place string) (msg.Starter, msg.Time) {
 	if !HasCrossed(place) || len(place) != Digits {
-		return 0
+		return 0, 0
 	}
-	return msg.StarterOf(msg.Ref{Key: place[:senderDigits]})
+	at, err := strconv.ParseInt(place[senderDigits:][:timeDigits], 16, 64)
+	if err != nil {
+		return 0, 0
+	}
+	return msg.StarterOf(msg.Ref{Key: place[:senderDigits]}), msg.Time(at)
 }
 
 // CrossedAfter reports whether a place is a result of Crossed, and has a time after the given one.

@@ -89,6 +89,5 @@ type End struct {
 
 // OldRun describes a run that had ended when a start met it, and that an earlier start of the same sender owns.
 type OldRun struct {
-	StartedAt time.Time `json:"started_at"`
-	EndedAt   time.Time `json:"ended_at"`
+	SentAt time.Time `json:"sent_at"` // the time in the place of that start, so by the sender's clock
 }

@@ -2,7 +2,6 @@ package workflow
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -12,16 +11,11 @@ import (
 // The engine marks the outcome of a child that had ended, and that the run's id has started. It cannot tell whether the run
 // itself has done so, without reading the journal or comparing two clocks. So the run remembers its starts.
 
-// sentLately is the time for which a start that was sent to another application cannot be the cause of a mark. Such a
-// start has no deputy, and that application marks only a run that has ended days ago.
-const sentLately = time.Hour
-
 // laterChildren has the starts of a run that follows another run or pass. Its methods accept nil, which has none.
 type laterChildren struct {
 	first   map[msg.Ref]msg.StepNumber // the first start of each child
 	targets map[msg.StepNumber]msg.Ref // of all starts
 	old     map[msg.Ref]bool           // the first start has met an ended child
-	sentAt  map[msg.Ref]msg.Time       // the first start was sent to another application, so no outcome of its own is marked
 	futures map[*Future]msg.Ref        // those with the outcome of such a child
 }
 
@@ -33,30 +27,21 @@ func childrenOf(w *msg.Workflow) *laterChildren {
 	return new(laterChildren)
 }
 
-// noteMessage notes the message of a step, if it starts a workflow.
-func (c *laterChildren) noteMessage(step msg.StepNumber, o *msg.Outgoing, now msg.Time) {
-	if c == nil || o.Handler != msg.HandlerRun {
+// noteMessage notes the message of a step, if it starts a workflow of this application, or a deputy. A start that is sent
+// to another application has no deputy, and the engine marks no run there that this one has begun.
+func (c *laterChildren) noteMessage(step msg.StepNumber, o *msg.Outgoing) {
+	child := o.Target
+	if c == nil || o.Handler != msg.HandlerRun || (o.Crosses && msg.WorkflowOfDeputy(child.Kind) == child.Kind) {
 		return
 	}
 	if c.first == nil {
-		*c = laterChildren{
-			first: map[msg.Ref]msg.StepNumber{}, targets: map[msg.StepNumber]msg.Ref{}, old: map[msg.Ref]bool{},
-			sentAt: map[msg.Ref]msg.Time{}, futures: map[*Future]msg.Ref{},
-		}
+		*c = laterChildren{map[msg.Ref]msg.StepNumber{}, map[msg.StepNumber]msg.Ref{}, map[msg.Ref]bool{}, map[*Future]msg.Ref{}}
 	}
 
-	// A remote child goes to its deputy, and a sent start to the workflow itself.
-	child := msg.Ref{Kind: msg.WorkflowOfDeputy(o.Target.Kind), Key: o.Target.Key}
-
 	// A start with another policy may begin a new run, which the later ones then join.
-	sentAt, isSent := c.sentAt[child]
-	if c.first[child] == 0 || o.OnConflict != msg.ConflictAttach || (isSent && now < sentAt.Add(sentLately)) {
+	if c.first[child] == 0 || o.OnConflict != msg.ConflictAttach {
 		c.first[child] = step
 		delete(c.old, child)
-		delete(c.sentAt, child)
-		if o.Crosses && o.Target.Kind == child.Kind {
-			c.sentAt[child] = now
-		}
 	}
 	c.targets[step] = child
 }
@@ -99,7 +84,7 @@ func (x *Context) parkIfOld(futures ...*Future) {
 		if child, isOld := c.futures[f]; isOld && !f.allowsOld {
 			x.FailOrReport(fmt.Errorf("child %s/%s has ended in an earlier run or pass, and has not run again: "+
 				"add OnConflict(Attach) to take its old outcome, or give it a new id and restart the run from that step",
-				child.Kind, child.Key))
+				msg.WorkflowOfDeputy(child.Kind), child.Key))
 		}
 	}
 }

@@ -43,6 +43,11 @@ func afterPause(pause time.Duration, first, second func(flow) (string, error)) f
 
 func doNothing(flow) (string, error) { return "", nil }
 
+func sendBook(ctx flow) (string, error) {
+	parcel.Send(ctx, "p", "book")
+	return "", nil
+}
+
 // hasMetOldChild reports whether a run is parked for an old child if it should be, and has otherwise completed.
 func hasMetOldChild(status *holdfast.WorkflowStatus, parks bool) bool {
 	if parks {
@@ -53,7 +58,11 @@ func hasMetOldChild(status *holdfast.WorkflowStatus, parks bool) bool {
 
 func TestRemoteChildThatOutlastsItsDeputyParksOnlyALaterPassOfItsParent(t *testing.T) {
 	ship := shipping("book")
-	send := func(ctx flow) (string, error) { parcel.Send(ctx, "p", "book"); return "", nil }
+	renew := func(ctx flow) (string, error) {
+		parcel.Send(ctx, "p", "book", holdfast.OnConflict(holdfast.RejectIfOpen))
+		return "", nil
+	}
+	sendAndShip := func(pause time.Duration) func(flow) (string, error) { return afterPause(pause, sendBook, ship) }
 	attach := func(ctx flow) (string, error) {
 		return parcel.Call(ctx, "p", "book", holdfast.OnConflict(holdfast.Attach))
 	}
@@ -66,8 +75,14 @@ func TestRemoteChildThatOutlastsItsDeputyParksOnlyALaterPassOfItsParent(t *testi
 		"the child of the last pass":  {inTwoPasses(ship, afterPause(pastDeputy, doNothing, ship)), true},
 		"with Attach":                 {inTwoPasses(ship, afterPause(pastDeputy, doNothing, attach)), false},
 		"its own child, twice":        {inTwoPasses(doNothing, afterPause(pastDeputy, ship, ship)), false},
-		"a child that it has sent":    {inTwoPasses(doNothing, afterPause(pastDeputy, send, ship)), false},
+		"a child that it has sent":    {inTwoPasses(doNothing, sendAndShip(pastDeputy)), false},
 		"the child of another parent": {inTwoPasses(delegate, afterPause(pastDeputy, doNothing, ship)), false},
+
+		"sent hours before the call":   {inTwoPasses(sendAndShip(2*time.Hour), sendAndShip(2*time.Hour)), true},
+		"sent days before the call":    {inTwoPasses(ship, sendAndShip(pastDeputy)), true},
+		"only sent by the last pass":   {inTwoPasses(afterPause(time.Hour, sendBook, doNothing), ship), true},
+		"renewed behind an old deputy": {inTwoPasses(ship, afterPause(2*time.Hour, renew, ship)), true},
+		"renewed without a deputy":     {inTwoPasses(ship, afterPause(pastDeputy, renew, ship)), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			app := holdfast.NewApp("shop", careless.Handle(c.run), holdfast.Remote("shipping", holdfast.Dial("localhost"), parcel),
@@ -96,10 +111,12 @@ func TestRemoteChildThatOutlastsItsDeputyParksItsParentOnAServer(t *testing.T) {
 	inSite(t, func(s *site) {
 		other := &site{T: s.T, store: memory.New(memory.Config{Identity: host.Identity{Partitions: 4}})}
 		other.serve(keptParcel())
-		s.serve(careless.Handle(inTwoPasses(shipping("book"), afterPause(pastDeputy, doNothing, shipping("book")))),
+		s.serve(careless.Handle(inTwoPasses(shipping("book"), afterPause(pastDeputy, sendBook, shipping("book")))),
 			holdfast.Remote("shipping", other.server.Client(), parcel))
 		s.must(errorOf(careless.Submit(s.c, "1", 0)))
 
+		time.Sleep(time.Hour)
+		s.crash()
 		time.Sleep(pastDeputy)
 		s.wantCarelessParked(oldChild)
 		s.crash()
@@ -171,4 +188,22 @@ func TestRunKnowsWhetherItIsARetryAfterTheEarlierOneHasExpired(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPassThatARestoreRepeatsTakesTheChildOfTheLostOne(t *testing.T) {
+	var began time.Time
+	inTrade(t, func(ctx flow, _ void) (void, error) {
+		if ctx.Now().After(began.Add(time.Minute)) {
+			return void{}, errorOf(dispatch.Call(ctx, "period-2", 2))
+		}
+		if _, err := appraise.Call(ctx, 0); err != nil {
+			return void{}, err
+		}
+		return order.Tail(ctx, ctx.ID(), void{})
+	}, func(x *trade) {
+		began = time.Now()
+		x.loseAndRestore(1)
+		x.wantEffects("dispatch 2")
+		x.wantStatus(order, "1", "completed")
+	})
 }
