@@ -23,6 +23,7 @@ const (
 	lawBasketOnce    = "an activity's request takes effect once"
 	lawBasketEnds    = "an activity ends when its entities and its partner work"
 	lawBasketRefusal = "an activity fails only with a stored refusal, and names RetryAfter"
+	lawBasketLoss    = "a resumed loop that loses an equal request fails, and says so"
 )
 
 // basketItem is the input of an update. Line is that of its basket.
@@ -69,6 +70,12 @@ func (b basketResult) brokenLaw() string {
 	switch b.status {
 	case "completed":
 	case "failed":
+		if b.node.Has("stumbles") {
+			if len(b.bought) >= len(items) || !errors.Is(b.err, holdfast.ErrUnprocessable) || !strings.Contains(b.err.Error(), "has lost a request") {
+				return lawBasketLoss
+			}
+			return ""
+		}
 		if !errors.Is(b.err, errSoldOut) || !strings.Contains(b.err.Error(), "RetryAfter") {
 			return lawBasketRefusal
 		}
@@ -127,6 +134,9 @@ func (s *attemptSite) fill(ctx context.Context, o basketOrder) (holdfast.Void, e
 		}
 		if err := holdfast.Heartbeat(ctx, done+1); err != nil && !n.Has("swallows") {
 			return holdfast.None, err
+		}
+		if n.Has("stumbles") && done+1 == n.Int("stumbles") {
+			return holdfast.None, errors.New("the connection is reset")
 		}
 	}
 

@@ -78,5 +78,10 @@ func (s *site) send(n *script.Node, v version) error {
 		s.must(errorOf(w.Submit(s.client, name, n.Has("delayed"))))
 		return signal.Submit(s.client, name, in)
 	}
-	return errorOf(updateOf("cart", "change").Call(s.client, firstID, object{"op": n.Op, "name": name}))
+
+	rounds, err := updateOf("cart", "change").Call(s.client, firstID, object{"op": n.Op, "name": name})
+	if n.Op == "rotate" {
+		s.compare(n.Line, "the rounds of a loop that clears its list", fmt.Sprint(rounds), "1")
+	}
+	return err
 }

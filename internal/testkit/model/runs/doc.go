@@ -23,7 +23,8 @@
 // The family of deployments has only actions:
 //
 //	Changes   add and remove (a field of an input), recase (the input), retag (the state), alias (an update and a signal)
-//	Requests  call, send and signal (delayed; old: by so many deployments); own, put and append change the state
+//	Requests  call, send and signal (delayed; old: by so many deployments); own, put and append change the state, and
+//	          rotate clears a list in a loop over it
 //
 // Contracts have a caller and a second application, and only actions:
 //
@@ -54,22 +55,26 @@
 //	Others   cancel, terminate, crash and stop
 //
 // The root of passes is a loop with three passes. Its actions are crash, stop and change (a signal; with asks, a request), each
-// after its time. Repairs have the action repair, which is a restart from the failed step, and these statements:
+// after its time. With spoils, a cleanup of that pass leaves a state that cannot be stored, until the last deployment.
+// Repairs have the action repair, which is a restart from the failed step, and these statements:
 //
 //	Payrolls  wire (AtMostOnce; with refunds at the root, it has a compensation), batch (awaits each member), sweep (a cleanup),
-//	          bill (local; it charges, and fails with a plain error until a repair has mend)
+//	          bill (local; it charges, and fails with a plain error until a repair has mend; denied: with a refused token)
 //
 // The root of mistakes has three rounds, which are passes, tails or runs. With retried, the first one fails once, and with
-// far, the children are in a second application. The arguments fixed, keeps, keyed and dropped are mistakes:
+// far, the children are in a second application. With apart, rounds begin that long after each other, and so may outlast the
+// earlier run or the deputy. The arguments fixed, keeps, keyed and dropped are mistakes:
 //
-//	Statements  order (a child; fixed: its ID; attach, twice, announced: by Send); sum (a loop of Select; keeps: its winner);
-//	            post (a sent activity; keyed); linger (a start before a sleep); receipt (the last activity; dropped, stopped)
+//	Statements  order (a child; fixed: its ID; attach, twice, announced: by Send, that long before);
+//	            sum (a loop of Select; keeps: its winner); post (a sent activity; keyed);
+//	            linger (a start before a sleep); receipt (the last activity; dropped, stopped)
 //	Actions     crash
 //
 // The root of statuses is an order (nested: in a parent; repair: the operator restarts it if it fails after its cancellation):
 //
 //	Statements  pay (stuck: its refund is refused until the repair); sweep (a cleanup; refused); sleep;
-//	            activity (refused; proxied: its first attempt fails in transit)
+//	            activity (refused; proxied, denied or grouped: its first attempt gets no answer);
+//	            transfer (an update whose tail call is refused; stepped: a Step follows; awaited)
 //	Actions     cancel and crash, each after its time
 //
 // The root of cancellations is an order that registers each refund after its payment (far: purses and children are remote;
@@ -79,6 +84,8 @@
 //	          it can still be cancelled). Another run locks the purse of the last three for their time
 //	Others    all and beside (strands that are awaited at once, or at the end); sleep
 //	Actions   cancel, crash and stop (lasts; there: of the second application), each after its time
+//
+// The nodes of the other families are next to their generators, in package script.
 //
 // Invariants:
 //

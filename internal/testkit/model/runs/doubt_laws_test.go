@@ -36,13 +36,13 @@ func judgeEvidence(t *trial) error {
 	by := t.root.Word("by")
 	isRestored := t.root.Contains("restore")
 	isLong := slices.ContainsFunc(t.root.Body, func(n *script.Node) bool { return n.Time("for") > keyLife })
-	mayDoubt := (isRestored && (by == "" || by == "send")) || (isLong && t.root.Contains("cut", "down"))
+	mayDoubt := (isRestored && (by == "" || by == "send")) || (isLong && t.root.Contains("cut", "down", "sever"))
 
 	isDoubted, isParked := len(t.all(doubted)) > 0, len(t.all(heldBack)) > 0
 	switch {
 	case isDoubted && !mayDoubt:
 		return errors.New("a request is in doubt")
-	case isParked && (!isRestored || by != "child"):
+	case isParked && (!isRestored || !slices.Contains([]string{"child", script.ByNewKey, script.ByNewID, script.ByNewDebtor}, by)):
 		return errors.New("the order is parked")
 	case !isParked && t.status != "completed":
 		return fmt.Errorf("the order is %s", t.status)

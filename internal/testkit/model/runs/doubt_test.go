@@ -26,10 +26,12 @@ import (
 
 // This file has the family whose order calls a second application. Each line has a strand, and the number of its node as its key.
 //
-//	Root     by: send, key (a call with a key of the program), child (with a generated ID) or id; otherwise a plain call
+//	Root     by: send, key (a call with a key of the program), child (with a generated ID) or id; new_key, new_id or
+//	         new_debtor (with a value of NewID); otherwise a plain call
 //	Lines    line (key: its debtor; for: the time of its price; again: that after a restore)
 //	Actions  each lasts for its time: cut (all answers are lost), deny (the token is refused), down (the shop), outage (payments),
-//	         retype (an outage, after which the inputs are texts), restore (the shop is lost that long after its backup), wait
+//	         retype (an outage, after which the inputs are texts), restore (the shop is lost that long after its backup), wait,
+//	         sever (the shop is down, after it has ended with its answers under way)
 
 const (
 	debited  event = "debited"  // the called application has done the work of a line
@@ -40,6 +42,9 @@ const (
 	succeeds, fails, isUnknown = "success", "failure", "unknown"
 
 	keyLife = script.DoubtRetention * time.Millisecond
+
+	// severedFor outlasts the prices, but no attempt, so the shop has recorded no failure when it ends.
+	severedFor = 6 * time.Second
 )
 
 var (
@@ -110,6 +115,12 @@ func (x *trader) debit(ctx flow, line int) {
 		_, err = debitLine.Call(ctx, debtor, line, holdfast.IdempotencyKey(name))
 	case "child":
 		_, err = shipLine.Call(ctx, "", line)
+	case script.ByNewKey:
+		_, err = debitLine.Call(ctx, debtor, line, holdfast.IdempotencyKey(ctx.NewID()))
+	case script.ByNewID:
+		_, err = shipLine.Call(ctx, "parcel-"+ctx.NewID(), line)
+	case script.ByNewDebtor:
+		_, err = debitLine.Call(ctx, ctx.NewID(), line)
 	case "id":
 		_, err = shipLine.Call(ctx, name, line)
 	default:
@@ -188,9 +199,11 @@ func (x *trader) openPayments() {
 		case "cut":
 			handler.ServeHTTP(httptest.NewRecorder(), r)
 			w.WriteHeader(http.StatusBadGateway)
+		case "sever":
+			handler.ServeHTTP(httptest.NewRecorder(), r)
+			<-r.Context().Done()
 		case "deny":
-			w.Header().Set("Holdfast-Outcome", "refusal")
-			http.Error(w, `{"error":{"code":"unauthenticated"}}`, http.StatusUnauthorized)
+			refuseToken(w, r)
 		default:
 			handler.ServeHTTP(w, r)
 		}
@@ -238,14 +251,13 @@ func (x *trader) act(n *script.Node) {
 		x.link.Store(n.Op)
 		x.serveOthers(lasts)
 		x.link.Store("")
+	case "sever":
+		x.link.Store(n.Op)
+		pass(severedFor)
+		x.link.Store("")
+		x.takeDown(lasts)
 	case "down":
-		if x.dir == "" {
-			x.crash()
-		} else {
-			x.shutDown()
-		}
-		x.serveOthers(lasts)
-		x.openShop()
+		x.takeDown(lasts)
 	case "outage", "retype":
 		x.port.Close()
 		x.payments.shutDown()
@@ -255,6 +267,17 @@ func (x *trader) act(n *script.Node) {
 	case "restore":
 		x.restore(lasts)
 	}
+}
+
+// takeDown ends the shop for some time.
+func (x *trader) takeDown(lasts time.Duration) {
+	if x.dir == "" {
+		x.crash()
+	} else {
+		x.shutDown()
+	}
+	x.serveOthers(lasts)
+	x.openShop()
 }
 
 // serveOthers lets time pass, in which payments gets the keys of another client, and drops old ones.
@@ -303,11 +326,11 @@ func (x *trader) endDoubts() (found bool) {
 	return found
 }
 
-func (x *trader) operate(method, path string) []byte {
+func (s *site) operate(method, path string) []byte {
 	w := httptest.NewRecorder()
-	livetest.Direct(x.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(x.t.Context(), method, "http://localhost"+path, http.NoBody))
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(s.t.Context(), method, "http://localhost"+path, http.NoBody))
 	if w.Code >= http.StatusMultipleChoices {
-		x.must(fmt.Errorf("%s %s: %d %s", method, path, w.Code, w.Body))
+		s.must(fmt.Errorf("%s %s: %d %s", method, path, w.Code, w.Body))
 	}
 	return w.Body.Bytes()
 }

@@ -37,6 +37,8 @@ const (
 	lawApproval   = "14: a plain signal reaches no later pass"
 	lawStatus     = "18: the status of an order says what stands"
 	lawCleanup    = "18: a failed cleanup is a dead letter, unless its run has failed"
+	lawTransfer   = "18: a failed update that no code has read is a dead letter"
+	lawRename     = "6: a renamed field is never read as zero, also beside large types"
 	lawPaid       = "16: a cancelled order that registers each refund after its payment is paid exactly if it completes"
 	lawGrace      = "16: a cancellation cuts no short attempt in half"
 	lawContext    = "16: the context for libraries has ended exactly if the order is cancelled"
@@ -89,6 +91,15 @@ var laws = []law{
 	{lawReady, script.Cancellations, judgeReady},
 	{lawHandover, script.Cancellations, judgeHandover},
 	{lawMistakes, script.Mistakes, judgeValues},
+	{lawTransfer, script.Statuses, judgeTransfers},
+	{lawRename, script.Renames, judgeValues},
+	{lawParcel, script.Revivals, judgeParcels},
+	{lawUnwanted, script.Revivals, judgeUnwanted},
+	{lawBulk, script.Revivals, judgeBulk},
+	{lawOverlap, script.Overlaps, judgeOverlaps},
+	{lawBonus, script.Creations, judgeBonuses},
+	{lawMember, script.Creations, judgeValues},
+	{lawCrowd, script.Crowds, judgeFees},
 }
 
 // history is all that a law sees of one execution of a case.

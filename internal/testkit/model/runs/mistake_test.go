@@ -60,7 +60,7 @@ func (c roundCode) fulfilPart() holdfast.Part {
 	})
 }
 
-var deliveryPart = delivery.Handle(func(ctx flow, id string) (string, error) { return id, errorOf(fulfil.Call(ctx, id)) })
+var deliveryPart = delivery.Handle(func(ctx flow, id string) (string, error) { return id, errorOf(fulfil.Call(ctx, id)) }).Retain(year)
 
 func (d *developer) app(context.Context) *holdfast.App {
 	c := roundCode{d.site, slices.Clone(d.mended)}
@@ -68,10 +68,13 @@ func (d *developer) app(context.Context) *holdfast.App {
 	if d.shipping != nil {
 		deliveries = holdfast.Remote("shipping", holdfast.Dial("localhost", client.WithHTTPClient(d.port.Client())), delivery)
 	}
-	return holdfast.NewApp("rounds", c.fulfilPart(), deliveries, roundLoop.Handle(c.pass), roundFlow.Handle(c.run))
+	return holdfast.NewApp("rounds", c.fulfilPart(), deliveries, roundLoop.Handle(c.pass), roundFlow.Handle(c.run).Retain(script.RoundRetention*time.Millisecond))
 }
 
 func (c roundCode) pass(ctx flow, r *round) (bool, error) {
+	if r.Number > 0 && c.root.Has("apart") && c.root.Word("rounds") != "runs" {
+		_ = ctx.Sleep(c.root.Time("apart")) // nothing cancels the run
+	}
 	err := c.body(ctx, *r)
 	r.Number++
 	return r.Number == roundsOfACase, err
@@ -141,7 +144,7 @@ func (c roundCode) order(ctx flow, n *script.Node, id string) error {
 	}
 	if n.Has("announced") {
 		delivery.Send(ctx, id, id)
-		_ = ctx.Sleep(time.Second) // nothing cancels the run
+		_ = ctx.Sleep(n.Time("announced")) // nothing cancels the run
 	}
 	if n.Has("twice") {
 		_, _ = delivery.Call(ctx, id, id, options...) // the second call has the same outcome
@@ -194,6 +197,9 @@ func develop(s *site) history {
 	}
 	for ; next.Number == 0 || (next.Number < roundsOfACase && s.root.Word("rounds") == "runs"); next.Number++ {
 		s.compare(0, fmt.Sprint("round ", next.Number), d.complete(next), "completed")
+		if s.root.Word("rounds") == "runs" && next.Number < roundsOfACase-1 {
+			pass(s.root.Time("apart"))
+		}
 	}
 
 	effects := map[string]bool{} // a crash may repeat one
@@ -220,10 +226,19 @@ func (d *developer) complete(r round) string {
 		}
 	}
 
-	for {
+	sleeps := d.root.Time("apart")
+	for _, n := range d.root.Body {
+		if n.Has("announced") {
+			sleeps += n.Time("announced")
+		}
+	}
+	for end := time.Now().Add(roundsOfACase * (sleeps + 4*patience)); ; {
 		pass(2 * patience)
 		status, err := w.Status(d.client, firstID)
 		d.must(err)
+		if status.Status == "running" && status.Parked == "" && time.Now().Before(end) {
+			continue
+		}
 		if status.Parked == "" || !d.mend(status.Parked) {
 			return status.Status + status.Parked
 		}

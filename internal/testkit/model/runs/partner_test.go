@@ -44,6 +44,7 @@ const (
 	hangs     manner = "hangs"
 	ships     manner = "ship"     // refuses until it is mended
 	hangsUp   manner = "hangs up" // has its effect, and breaks the connection until it is mended
+	expires   manner = "expires"  // has its effect, and refuses the token of the next call until it is mended
 )
 
 // request is the input of every activity and step.
@@ -139,6 +140,9 @@ func (p *partner) serve(ctx, process context.Context, r request) error {
 	p.note(effect)
 	if r.Manner == hangsUp && !p.mended.Load() {
 		return errDown
+	}
+	if r.Manner == expires && !p.mended.Load() {
+		return callWithExpiredToken(ctx)
 	}
 	return nil
 }

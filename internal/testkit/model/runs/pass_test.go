@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 type plan struct {
 	Passes  int
 	Changes []string
+	Ratio   float64 // NaN has no JSON
 }
 
 // busyPasses have the body of the case. A further pass waits for the end.
@@ -46,8 +48,22 @@ func (p *program) bill(ctx flow, state *plan) (bool, error) {
 		return unsubscribe.Receive(ctx).Await(ctx)
 	}
 	state.Passes++
+	if p.root.Has("spoils") && state.Passes == p.root.Int("spoils") {
+		ctx.Cleanup(func(ctx flow) error { return p.spoil(ctx, state) })
+	}
 	s := &strand{program: p, path: fmt.Sprint(firstID, state.Passes)}
 	return false, s.block(ctx, p.root)
+}
+
+// spoil makes a late change. Until the code is mended, it also leaves a state that cannot be stored.
+func (p *program) spoil(ctx flow, state *plan) error {
+	const key = "late"
+	p.partner.note(record{request: request{Key: key}, event: sent})
+	state.Changes = append(state.Changes, key)
+	if !p.partner.mended.Load() {
+		state.Ratio = math.NaN()
+	}
+	return ctx.Sleep(time.Second)
 }
 
 func (p *plan) receiveSignals(ctx flow) (task, error) {
@@ -94,6 +110,13 @@ func subscribe(s *site) history {
 			s.start(app)
 		}
 	}
+	if s.root.Has("spoils") {
+		pass(patience)
+		s.crash()
+		s.partner.mended.Store(true)
+		s.start(app)
+	}
+
 	s.must(unsubscribe.Submit(s.client, firstID, true))
 	limited, cancel := context.WithTimeout(s.client, 3*patience)
 	defer cancel()

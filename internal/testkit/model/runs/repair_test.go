@@ -39,6 +39,9 @@ func (s *strand) wire(ctx flow, n *script.Node) error {
 func (s *strand) bill(ctx flow, n *script.Node) error {
 	r := chargeOf(n)
 	r.Manner = hangsUp
+	if n.Has("denied") {
+		r.Manner = expires
+	}
 	options := []holdfast.ActivityOption{holdfast.Retry{Attempts: 2}}
 	if n.Has("local") {
 		options = append(options, holdfast.Local())

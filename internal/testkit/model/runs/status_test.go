@@ -3,12 +3,14 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -23,8 +25,15 @@ import (
 // lettered is the event of a dead letter. Its key is the ID of the run.
 const lettered event = "letter"
 
-// proxied is the manner of a request whose first attempt fails in transit.
-const proxied manner = "proxied"
+// The events of a transfer: its second half is refused, and that refusal is a dead letter.
+const bounced, unread event = "bounced", "unread"
+
+// The manners of a request whose first attempt gets no answer.
+const (
+	proxied manner = "proxied" // a proxy returns its error page
+	denied  manner = "denied"  // its token is refused
+	grouped manner = "grouped" // one member of an errgroup fails, which cancels the call of another one
+)
 
 // repaired is the operator's note of a restart.
 const repaired = "repair"
@@ -35,19 +44,52 @@ const orderTime = 2 * time.Minute
 var (
 	shopOrder  = holdfast.NewWorkflow[task, task]("order")
 	shopParent = holdfast.NewWorkflow[task, task]("basket")
+
+	drawers      = holdfast.NewEntity[int]("drawer")
+	debitDrawer  = holdfast.NewUpdate[task, task](drawers, "debit")
+	creditDrawer = holdfast.NewUpdate[task, task](drawers, "credit")
 )
 
 func (p *program) shopApp() *holdfast.App {
-	return holdfast.NewApp("shop", work.Handle(p.attemptBehindProxy), shopOrder.Handle(p.order),
+	return holdfast.NewApp("shop", work.Handle(p.unansweredAtFirst), shopOrder.Handle(p.order),
+		debitDrawer.Handle(func(ctx *holdfast.UpdateContext[int], in task) (task, error) { return creditDrawer.Tail(ctx, "b", in) }),
+		creditDrawer.Handle(func(_ *holdfast.UpdateContext[int], in task) (task, error) {
+			p.partner.note(record{event: bounced})
+			return in, errRefused
+		}),
 		shopParent.Handle(func(ctx flow, in task) (task, error) { return shopOrder.Call(ctx, firstID, in) }))
 }
 
-// attemptBehindProxy is attempt, but the first one of a proxied request ends with the error page of a proxy.
-func (p *program) attemptBehindProxy(ctx context.Context, r request) (task, error) {
-	if r.Manner == proxied && holdfast.AttemptFrom(ctx).Number == 1 {
+// unansweredAtFirst is attempt for requests with those manners too.
+func (p *program) unansweredAtFirst(ctx context.Context, r request) (task, error) {
+	if holdfast.AttemptFrom(ctx).Number > 1 {
+		return p.attempt(ctx, r)
+	}
+
+	switch r.Manner {
+	case proxied:
 		return shopOrder.Call(holdfast.NewClient(brokenProxy{}).With(ctx), r.Key, task{})
+	case denied:
+		return task{}, callWithExpiredToken(ctx)
+	case grouped:
+		group, cancel := context.WithCancel(ctx)
+		defer time.AfterFunc(moment, cancel).Stop()
+		return task{}, errors.Join(errorOf(shopOrder.Result(holdfast.ClientFrom(group), firstID)), errDown)
 	}
 	return p.attempt(ctx, r)
+}
+
+// callWithExpiredToken returns the error of a call whose token the other server refuses.
+func callWithExpiredToken(ctx context.Context) error {
+	var port livetest.Port
+	port.Open(http.HandlerFunc(refuseToken))
+	defer port.Close()
+	return errorOf(shopOrder.Call(holdfast.Dial("localhost", client.WithHTTPClient(port.Client())).With(ctx), firstID, task{}))
+}
+
+func refuseToken(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Holdfast-Outcome", "refusal")
+	http.Error(w, `{"error":{"code":"unauthenticated"}}`, http.StatusUnauthorized)
 }
 
 // brokenProxy is a connection on which each request fails in transit.
@@ -68,6 +110,8 @@ func (p *program) order(ctx flow, in task) (task, error) {
 			ctx.Cleanup(performing(orderRequest(n)))
 		case "activity":
 			err = performing(orderRequest(n))(ctx)
+		case "transfer":
+			err = transferInVain(ctx, n)
 		case "sleep":
 			err = ctx.Sleep(n.Time("for"))
 		}
@@ -79,16 +123,28 @@ func (p *program) order(ctx flow, in task) (task, error) {
 	return in, nil
 }
 
+// transferInVain starts an update whose tail call is refused.
+func transferInVain(ctx flow, n *script.Node) (err error) {
+	moved := debitDrawer.Start(ctx, "a", task{})
+	if n.Has("stepped") {
+		_, err = holdfast.Step(ctx, "note", func(context.Context) (task, error) { return task{}, nil })
+	}
+	if n.Has("awaited") {
+		_, _ = moved.Await(ctx) // the order tolerates the refusal
+	}
+	return cmp.Or(err, ctx.Context().Err()) // A cancellation may have refused the start.
+}
+
 func performing(r request) func(flow) error {
 	return func(ctx flow) error { return errorOf(work.Call(ctx, r)) }
 }
 
 func orderRequest(n *script.Node) request {
 	r := request{Key: itemOf(n), Effect: done, Takes: n.Time("for")}
-	if n.Has("refused") {
-		r.Manner = refuses
-	} else if n.Has("proxied") {
-		r.Manner = proxied
+	for _, m := range []manner{refuses, proxied, denied, grouped} {
+		if n.Has(string(m)) {
+			r.Manner = m
+		}
 	}
 	return r
 }
@@ -159,6 +215,10 @@ func (s *site) noteLetters() {
 	}
 	s.must(json.Unmarshal(response.Body.Bytes(), &page))
 	for _, d := range page.Letters {
-		s.partner.note(record{event: lettered, request: request{Key: d.Kind + "/" + d.Key}})
+		letter := record{event: lettered, request: request{Key: d.Kind + "/" + d.Key}}
+		if d.Kind == "drawer" || strings.Contains(d.Reason, "update in step") { // the tail call itself, or the run's note of it
+			letter.event = unread
+		}
+		s.partner.note(letter)
 	}
 }

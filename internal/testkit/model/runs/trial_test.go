@@ -59,6 +59,16 @@ func execute(t *testing.T, root *script.Node) (h history) {
 			h = sell(newSite(t, root))
 		case script.Passes:
 			h = subscribe(newSite(t, root))
+		case script.Renames:
+			h = renameField(newSite(t, root))
+		case script.Revivals:
+			h = revive(newSite(t, root))
+		case script.Overlaps:
+			h = restartReports(newSite(t, root))
+		case script.Creations:
+			h = enrol(newSite(t, root))
+		case script.Crowds:
+			h = queueUp(newSite(t, root))
 		default:
 			h = operate(newSite(t, root))
 		}

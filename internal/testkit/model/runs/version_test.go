@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -140,11 +141,25 @@ func cartPart[S any](p *partner, asCart func(*S) *cart) holdfast.Part {
 			c.Lines.Put(in["name"], true)
 		case "append":
 			c.Notes.Append(in["name"])
+		case "rotate":
+			c.Notes.Append(in["name"])
+			return c.rotate(), nil
 		case "show":
 			c.show(p)
 		}
 		return 0, nil
 	})
+}
+
+// rotate moves the first note to the end, in a loop over the notes. It returns the rounds of that loop.
+func (c *cart) rotate() (rounds int) {
+	all := slices.Collect(c.Notes.All())
+	for range c.Notes.Range(0, len(all)) {
+		rounds++
+		c.Notes.Clear()
+		c.Notes.Append(slices.Concat(all[1:], all[:1])...)
+	}
+	return rounds
 }
 
 func (c *cart) show(p *partner) {

@@ -9,6 +9,7 @@ package script
 //	  insists                  after "later" it sleeps, sends a heartbeat, and calls again
 //	  swallows                 after "later" it calls again once, and ignores that error
 //	  resumes                  it continues from its heartbeats; only for items that differ
+//	  stumbles=1               it resumes, and fails once after so many equal items, which two or more follow; its entity is always free
 //	  down=5000                after its requests it fails, until so many milliseconds after its start
 //	sleep, crash, restart
 //
@@ -38,6 +39,12 @@ func (g *generator) attemptAction() *Node {
 		n.set("to", g.key())
 		n.set("is", oneOf(g, "free", "free", "later", "later", "later", "stored"))
 	case "basket":
+		if g.on("stumbles") && g.chance(25) {
+			n.Args = []string{"to=free", "equal", "resumes"}
+			n.set("stumbles", g.between(1, 2))
+			n.set("items", n.Int("stumbles")+g.between(2, 3))
+			return n
+		}
 		n.set("to", g.key())
 		n.set("items", g.between(1, 4))
 		if !g.maybe(n, 40, "equal") {

@@ -19,6 +19,9 @@ func (g *runGenerator) deployment(root *Node) {
 		root.Body = append(root.Body, change)
 		root.Body = append(root.Body, g.several(0, 2, g.storedValue)...)
 	}
+	if g.on("rotate") {
+		root.Body = append(root.Body, New("append"), New("rotate"))
+	}
 }
 
 func (g *runGenerator) storedValue() *Node {

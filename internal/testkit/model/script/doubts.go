@@ -2,15 +2,22 @@ package script
 
 // This file generates orders whose requests to another application may be repeats.
 
-var doubtActions = []choice{{"cut", 6}, {"down", 4}, {"deny", 3}, {"outage", 3}, {"retype", 3}, {"wait", 2}}
+var doubtActions = []choice{{"cut", 6}, {"down", 4}, {"sever", 4}, {"deny", 3}, {"outage", 3}, {"retype", 3}, {"wait", 2}}
 
 // DoubtRetention is the retention of the called application, in milliseconds.
 const DoubtRetention = 300_000
 
+// The ways in which a line uses a value of NewID.
+const (
+	ByNewKey    = "new_key"    // as the idempotency key of a call
+	ByNewID     = "new_id"     // in the ID of a child
+	ByNewDebtor = "new_debtor" // as the key of the called entity
+)
+
 // doubt generates the lines of an order, and the events between the two applications.
 func (g *runGenerator) doubt(root *Node) {
 	g.need("restore", "by", "again")
-	g.maybe(root, 70, "by", oneOf(g.generator, "send", "key", "child", "id"))
+	g.maybe(root, 70, "by", oneOf(g.generator, "send", "key", "child", "id", ByNewKey, ByNewID, ByNewDebtor))
 	root.Body = g.several(2, 4, func() *Node {
 		n := New("line")
 		n.set("key", g.key())

@@ -5,21 +5,34 @@ package script
 // Mistakes is the family of such programs, in package runs.
 const Mistakes = "mistakes"
 
+// RoundRetention is the retention of a round that is a run, in milliseconds. Its children are kept for a year.
+const RoundRetention = 3_600_000
+
+// Pauses that outlast the memory of a child, in milliseconds.
+const (
+	pastRetention = 2 * RoundRetention
+	pastDeputy    = 8 * 24 * 3_600_000
+)
+
 var mistakeStatements = []choice{{"order", 6}, {"sum", 2}, {"post", 2}, {"linger", 1}, {"crash", 1}}
 
 // mistake generates the body of each round of a loop, of a chain of tail calls, or of the runs of one ID.
 func (g *runGenerator) mistake(root *Node) {
-	g.need("order", "fixed")
+	g.need("order", "fixed", "apart", "announced", Far)
 	root.set("rounds", oneOf(g.generator, "passes", "tails", "runs"))
 	g.maybe(root, 40, "retried")
-	g.maybe(root, 40, Far)
+	apart := pastRetention
+	if g.maybe(root, 40, Far) && g.chance(25) { // Days are slow to pass.
+		apart = pastDeputy
+	}
+	g.maybe(root, 60, "apart", apart)
 	root.Body = g.several(2, 5, func() *Node {
 		n := g.pick(mistakeStatements)
 		switch {
 		case n == nil:
 		case n.Op == "order":
 			_ = g.maybe(n, 50, "fixed") && g.maybe(n, 30, "attach")
-			_ = g.maybe(n, 30, "twice") || g.maybe(n, 30, "announced")
+			_ = g.maybe(n, 30, "twice") || g.maybe(n, 60, "announced", oneOf(g.generator, 1000, pastRetention))
 		case n.Op == "sum":
 			g.maybe(n, 50, "keeps")
 		case n.Op == "post":

@@ -2,7 +2,7 @@ package script
 
 // repair generates a payroll whose wires run at most once, and restarts from its failed step.
 func (g *runGenerator) repair(root *Node) {
-	g.need("wire", "bill", "ship", "batch", "force", "mend", "anonymous", "policy")
+	g.need("wire", "bill", "ship", "batch", "force", "mend", "anonymous", "policy", "denied")
 	g.maybe(root, 20, "locks")
 	if g.maybe(root, 30, "refunds") { // a compensation covers all later steps, so it must not precede a wire that stays
 		g.forbid("child", "bill")
@@ -42,6 +42,7 @@ func (g *runGenerator) payroll(depth int) []*Node {
 		default:
 			if n.Op == "bill" {
 				g.maybe(n, 30, "local")
+				g.maybe(n, 40, "denied")
 			}
 			n.set("for", g.between(100, 3000))
 		}

@@ -49,6 +49,11 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 
 	Cancellations: (*runGenerator).cancellation,
 	Mistakes:      (*runGenerator).mistake,
+	Renames:       (*runGenerator).rename,
+	Revivals:      (*runGenerator).revival,
+	Overlaps:      (*runGenerator).overlap,
+	Creations:     (*runGenerator).creation,
+	Crowds:        (*runGenerator).crowd,
 }
 
 var (

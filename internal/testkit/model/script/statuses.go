@@ -2,12 +2,12 @@ package script
 
 // status generates an order whose refunds and cleanups may be refused, and what its operator does to it.
 func (g *runGenerator) status(root *Node) {
-	g.need("pay", "sweep", "cancel", "stuck", "refused", "repair", "proxied")
+	g.need("pay", "sweep", "cancel", "stuck", "refused", "repair", "activity", "proxied", "denied", "grouped", "transfer", "stepped")
 	g.maybe(root, 30, "nested")
 	g.maybe(root, 30, "disk", 20)
 
 	root.Body = g.several(2, 4, func() *Node {
-		n := g.pick([]choice{{"pay", 4}, {"sweep", 3}, {"activity", 2}, {"sleep", 2}})
+		n := g.pick([]choice{{"pay", 4}, {"sweep", 3}, {"activity", 4}, {"sleep", 2}})
 		if n == nil {
 			return nil
 		}
@@ -18,10 +18,18 @@ func (g *runGenerator) status(root *Node) {
 		case "sweep":
 			g.maybe(n, 60, "refused")
 		case "activity":
-			_ = g.maybe(n, 30, "refused") || g.maybe(n, 60, "proxied")
+			_ = g.maybe(n, 30, "refused") || g.maybe(n, 90, oneOf(g.generator, "proxied", "denied", "grouped"))
 		}
 		return n
 	})
+
+	// After any later wait, also that of a cleanup, code could read its result.
+	if g.on("transfer") && !root.Contains("sweep") && g.chance(70) {
+		transfer := New("transfer")
+		g.maybe(transfer, 70, "stepped")
+		g.maybe(transfer, 50, "awaited")
+		root.Body = append(root.Body, transfer)
+	}
 
 	// After a crash, a cancelled run may give up an activity, and no restart keeps a step without a result.
 	actions := []string{"crash", "cancel"}
