@@ -64,7 +64,7 @@ func TestReplacedNodesLoseNoLock(t *testing.T) {
 	}
 	start := func(id, lowest int) {
 		peers := fmt.Sprintf("%d=%s,%s,%s", lowest, addresses[lowest], addresses[lowest+1], addresses[lowest+2])
-		nodes[id] = startNode(t, "--id", fmt.Sprint(id), "--data", filepath.Join(dir, fmt.Sprint(id)), "--nodes", "1,2,3", "--introductions", "--peers", peers)
+		nodes[id] = startNode(t, "--id", fmt.Sprint(id), "--data", filepath.Join(dir, fmt.Sprint(id)), "--introductions", "--peers", peers)
 	}
 	change := func(member string) {
 		livetest.Eventually(t, "the change "+member, func() bool {

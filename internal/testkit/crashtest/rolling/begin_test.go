@@ -8,7 +8,7 @@ import (
 )
 
 // Goal: replicas of both releases begin a log together, and each of them can be spared afterwards.
-func TestReplicasOfBothReleasesBeginTogether(t *testing.T) {
+func TestReplicasBeginBesideTheLastRelease(t *testing.T) {
 	old, ours := buildReleases(t)
 	for i, releases := range [][]release{{old, ours, ours}, {ours, old, old}, {ours, ours, old}} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
