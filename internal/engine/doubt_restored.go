@@ -19,7 +19,7 @@ func (g *group) doubtfulStart(o *msg.Outcome) *msg.Outgoing {
 
 	w, restored := g.i.workflow(), g.p.checks.fields.RestoredAt()
 	isLaterPass := w.Follows && !g.i.hasEntryBefore(restored) // It shares no ids with the lost work.
-	if !g.p.checks.isFromBackup(w) || isLaterPass || w.Approved == restored {
+	if !predates(w, restored) || isLaterPass || w.Approved == restored {
 		return nil
 	}
 	return &o.Sends[n]

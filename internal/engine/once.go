@@ -146,8 +146,11 @@ func (a activity) countUnknown(err *msg.Error) {
 }
 
 // isFromBackup reports whether a run was started or scheduled before the last restore, or restarts such a run.
-func (c *checks) isFromBackup(w *msg.Workflow) bool {
-	return w.FromBackup || (w.StartedAt != 0 && w.StartedAt < c.fields.RewoundAt())
+func (c *checks) isFromBackup(w *msg.Workflow) bool { return predates(w, c.fields.RewoundAt()) }
+
+// predates is isFromBackup for a restore at a time.
+func predates(w *msg.Workflow, restored msg.Time) bool {
+	return w.FromBackup || (w.StartedAt != 0 && w.StartedAt < restored)
 }
 
 // holdAfterRestore holds the new tasks of a run from a backup that have AtMostOnce.
