@@ -43,7 +43,7 @@ var errCopy = errors.New("the database may be a copy")
 
 var (
 	errOtherHome = fmt.Errorf("%w: it was taken from a running cluster, and none of its nodes has arrived; "+
-		"after a restore, run holdfast cluster mark-restored; after a move that has lost nothing, run holdfast cluster mark-moved", errCopy)
+		"after a restore, run holdfast cluster mark-restored; after a move without a loss, run holdfast cluster mark-moved", errCopy)
 	errUnloaded = fmt.Errorf("%w: its restore has not finished", errCopy)
 )
 

@@ -24,7 +24,7 @@ func inCluster(url string, groups int) server.Option {
 // startWaiting starts a run, and returns when it waits for its signal.
 func (r *rig) startWaiting(id string) {
 	must(job.Submit(r.c, id, id))
-	livetest.Eventually(r.t, "the run waits", func() bool { return strings.Contains(r.command("workflow steps job "+id), "pending") })
+	livetest.Eventually(r.t, "the run waits", func() bool { return strings.Contains(r.command("workflow steps job "+id), "awaited") })
 }
 
 func (r *rig) pay(id string) {

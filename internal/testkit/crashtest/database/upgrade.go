@@ -1,6 +1,7 @@
 package database
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"os"
@@ -66,10 +67,30 @@ func (s *Server) SwapAddresses(other *Server) { s.port, other.port = other.port,
 // CopyTo restores a dump of the database, with its owners, on another server. The options are for pg_dump.
 func (s *Server) CopyTo(to *Server, options ...string) error {
 	file := filepath.Join(to.dir, "dump")
+	if s.programs != to.programs {
+		return s.copyAsScript(to, file, options)
+	}
 	if err := s.run("pg_dump", append(options, "--format=custom", "--no-sync", "--file", file, s.URL())...); err != nil {
 		return err
 	}
 	return to.run("pg_restore", "--clean", "--if-exists", "--dbname", to.URL(), file)
+}
+
+// copyAsScript is CopyTo between two versions. An earlier one reads neither the archive of a later one, nor all its settings.
+func (s *Server) copyAsScript(to *Server, file string, options []string) error {
+	if err := s.run("pg_dump", append(options, "--clean", "--if-exists", "--no-sync", "--file", file, s.URL())...); err != nil {
+		return err
+	}
+	script, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+
+	script = bytes.Replace(script, []byte("SET transaction_timeout = 0;\n"), nil, 1)
+	if err := os.WriteFile(file, script, 0o600); err != nil {
+		return err
+	}
+	return s.run("psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", "--file", file, to.URL())
 }
 
 // Log returns all that the server has logged.
