@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
@@ -87,6 +88,7 @@ func (a *activation) activate() error {
 	var err error
 	g.driver.Exclude(func() {
 		kinds, err = recovery.CheckProgram(g.partitions, d, g.now())
+		kinds.AddLosses(g.partitions, host.LossesOf(g.config.Host.Log()), g.now())
 		g.partitions[0].Engine.PrepareActivation(kinds.Rules)
 	})
 	if err != nil {
