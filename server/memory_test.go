@@ -162,7 +162,7 @@ func TestFlagForMemoryTakesSizes(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"4X": "such as 512MiB", "1,5GiB": "such as 512MiB", "0.5": "such as 512MiB", "": "such as 512MiB", "-1": "such as 512MiB", "9999999999TiB": "such as 512MiB",
+		"4X": "such as 512MiB", "1,5GiB": "such as 512MiB", "0.5": "such as 512MiB", "": "leave the flag out", "-1": "such as 512MiB", "9999999999TiB": "such as 512MiB",
 		"512": "is 512 bytes: it must be at least 64MiB",
 	} {
 		if code, got := runLine(t, "--data", t.TempDir(), "--memory-bytes", text); code != 2 || !strings.Contains(got, want) {

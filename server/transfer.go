@@ -128,6 +128,11 @@ func (t *Transfer) run(ctx context.Context, c transfer.Config) (r transfer.Repor
 	if err != nil {
 		return r, fmt.Errorf("find the data directory: %w", err)
 	}
+	if t.Export {
+		if err := embedded.CheckPlace(dir); err != nil {
+			return r, err
+		}
+	}
 	cluster, err := postgres.OpenSite(ctx, t.Cluster)
 	if err != nil {
 		return r, err

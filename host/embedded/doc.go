@@ -19,6 +19,7 @@
 //  7. A file of host.Files never changes. It stays while a manifest that a restart may find
 //     names it.
 //  8. After a purge, no file has a byte of the purged frames, also not from an earlier use.
+//  9. No data directory is created directly inside another one, or inside a backup.
 //
 // The package does not interpret frames and slices, and does not retry writes.
 package embedded

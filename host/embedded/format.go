@@ -171,9 +171,9 @@ func checkEmpty(config *Config) error {
 	if slices.Contains(names, transferName) {
 		return refuseTransferred(config)
 	}
-	for _, name := range []string{"unfinished-copy", "finished-copy"} { // of package backup
+	for _, name := range copyNames {
 		if slices.Contains(names, name) {
-			return fmt.Errorf("%s: %w: it contains %q, so a restore has not finished: run it again", directory, host.ErrIncompatible, name)
+			return fmt.Errorf("%s: %w: it contains %q, so a restore has not finished: run it again, or delete the directory to start empty", directory, host.ErrIncompatible, name)
 		}
 	}
 	for _, name := range names {

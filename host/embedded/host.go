@@ -51,12 +51,17 @@ type Recovered struct {
 // segment of the log. When it returns, all frames that Log.Frames yields are durable.
 //
 // Errors: host.ErrInUse if another process has opened the directory;
-// host.ErrIncompatible if its identity or format is another; host.ErrCorrupt with file
+// host.ErrIncompatible if its identity or format is another, or see [CheckPlace]; host.ErrCorrupt with file
 // and offset if it is damaged, as a *host.LossError if the damage is at the end of the
 // log; host.ErrFull if the disk is full; fs.ErrPermission.
 func Open(config Config) (*Host, error) {
 	if err := config.Validate(); err != nil {
 		return nil, fmt.Errorf("open data directory: %w", err)
+	}
+	if config.FS == nil { // another file system has no place among the machine's directories
+		if err := CheckPlace(config.Dir); err != nil {
+			return nil, fmt.Errorf("open data directory: %w", err)
+		}
 	}
 	return opened(&Host{config: config.withDefaults()})
 }

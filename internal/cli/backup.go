@@ -294,6 +294,9 @@ func (c *backups) restoreCommand() *cobra.Command {
 		Args:    positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if r.From, err = c.location("--from", from); err != nil {
+				if r.Dir != "" && cmd.Flags().Changed("from") { // a backup that cannot be opened must not leave an empty server
+					err = errors.Join(err, r.MarkTarget())
+				}
 				return err
 			}
 			if r.Dir == "" {
@@ -329,9 +332,6 @@ func (c *backups) restore(cmd *cobra.Command, r *backup.Restore) error {
 	})
 	if err != nil {
 		return fmt.Errorf("restore from %s: %w", r.From.Name, err)
-	}
-	if r.At.After(done.Until) {
-		c.note(cmd, "warning: the backup ends %v before --at", r.At.Sub(done.Until).Round(time.Millisecond))
 	}
 	if !done.LastRecord.IsZero() {
 		c.note(cmd, "the last restored record is from %s", stamp(done.LastRecord))

@@ -51,7 +51,7 @@ func TestCommandsFindAndMendAcrossPartitions(t *testing.T) {
 		{"workflow start find f1 3 --wait", 1, "not_found"},
 		{"overview", 0, "not_found 1 find"},
 		{"workflows --attribute carrier=acme", 1, "unknown attribute"},
-		{"bulk workflows restart --attribute carrier", 1, "unknown attribute"},
+		{"bulk workflows restart --attribute carrier=acme", 1, "unknown attribute"},
 		{"sql x --text a", 2, "want NAME=VALUE"},
 		{"sql x --number a=07", 2, "has no number"},
 		{"sql x --text a= --number a=1", 2, "two values"},

@@ -243,13 +243,19 @@ func (c *catalog) complete() []span {
 	return slices.DeleteFunc(slices.Clone(c.Spans), func(s span) bool { return len(s.Bases) == 0 })
 }
 
-// end returns the latest time in the archive. After a clock was set back, a record may be later than Until.
+// end returns the latest time in the archive.
 func (c *catalog) end() (latest msg.Time) {
 	for _, s := range c.Spans {
-		latest = max(latest, s.Until)
-		for _, e := range s.Log {
-			latest = max(latest, e.Time)
-		}
+		latest = max(latest, s.end())
+	}
+	return latest
+}
+
+// end returns the latest time in a span. After a clock was set back, a record may be later than Until.
+func (s *span) end() msg.Time {
+	latest := s.Until
+	for _, e := range s.Log {
+		latest = max(latest, e.Time)
 	}
 	return latest
 }

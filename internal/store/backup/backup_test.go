@@ -91,12 +91,14 @@ func TestEveryMomentIsRestoredAcrossPublicationsAndRestarts(t *testing.T) {
 		}
 		_ = m.feed.Load().Forget("0000000000000000")
 	}
-	moments[m.number] = time.Now().Add(time.Hour)
+	moments[m.number] = latest
 	for number, at := range moments {
 		wantRestored(t, to, at, number)
 	}
-	_, err := restore(t, to, time.Unix(1, 0))
-	wantError(t, err, ErrMoment)
+	for _, outside := range []time.Time{time.Unix(1, 0), time.Now().Add(time.Hour)} {
+		_, err := restore(t, to, outside)
+		wantError(t, err, ErrMoment)
+	}
 }
 
 func TestSecondBackupCopiesOnlyNewData(t *testing.T) {
@@ -137,8 +139,7 @@ func TestOtherHistoriesAreRefused(t *testing.T) {
 	m, copied := startMachine(t, t.TempDir(), 0), t.TempDir()
 	store, to := newMemory()
 	m.write(1)
-	must(m.backUp(Config{To: to}))
-	early := time.Now()
+	early := must(m.backUp(Config{To: to})).Until
 	check(os.CopyFS(copied, os.DirFS(must(restore(t, to, early)))))
 	check(os.WriteFile(filepath.Join(copied, "BACKUPS"), must(os.ReadFile(filepath.Join(m.dir, "BACKUPS"))), 0o600))
 	m.write(4)
@@ -320,8 +321,10 @@ func TestFollowerReconnectsTrimsAndBecomesAServer(t *testing.T) {
 	stop()
 	must(m.backUp(Config{To: to}))
 	wantRestored(t, to, at, m.number-1)
-	_, err = restore(t, to, early)
-	wantError(t, err, ErrMoment)
+	for _, outside := range []time.Time{early, time.Now().Add(time.Hour)} {
+		_, err = restore(t, to, outside)
+		wantError(t, err, ErrMoment)
+	}
 	if got := numberIn(t, to.Name); got != m.number {
 		t.Errorf("the follower has number %d, want %d", got, m.number)
 	}

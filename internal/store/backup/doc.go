@@ -13,7 +13,7 @@
 //  7. The bases of an archive share files. A file is deleted only when no base of the saved catalog names it.
 //  8. A follower publishes a manifest only with all its files and frames, and after its reader is raised.
 //  9. A new base shares no object that the backup has found marked as damaged.
-//  10. No server takes the target of a failed restore for a new directory, once the restore has begun to write it.
+//  10. No server takes the target of a failed restore for a new directory, unless the restore could not write there.
 //
 // The package does not decode payloads, and does not encrypt.
 package backup

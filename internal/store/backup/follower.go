@@ -38,6 +38,9 @@ func openFollower(dir string, wait time.Duration) (*follower, error) {
 	if err := checkOwnOrEmpty(dir, followerName); err != nil {
 		return nil, err
 	}
+	if err := embedded.CheckPlace(dir); err != nil {
+		return nil, err
+	}
 	d, err := lockDirectory(dir, wait)
 	if err != nil {
 		return nil, err

@@ -25,11 +25,22 @@ import (
 // ErrMoment reports a time that a target cannot restore.
 var ErrMoment = errors.New("the backup does not have this moment")
 
+// endOfBackup is the time of a restore that takes all.
+const endOfBackup msg.Time = math.MaxInt64
+
+// checkEnd returns ErrMoment for a time after the end of a backup, which would lack the changes in between.
+func checkEnd(at, end msg.Time) error {
+	if at <= end || at == endOfBackup {
+		return nil
+	}
+	return fmt.Errorf("%w: it ends at %s: back up again, or leave --at out to restore until then", ErrMoment, end.Std().Format(time.RFC3339Nano))
+}
+
 // Restore describes a restore from an archive, or from a follower that is stopped.
 type Restore struct {
 	From  Location
 	Dir   string       // must be empty or new
-	At    time.Time    // zero or after the end of the backup: its end
+	At    time.Time    // zero: the end of the backup
 	Bytes atomic.Int64 // written so far
 	Left  atomic.Int64 // bytes of the files that are not complete yet
 
@@ -66,12 +77,12 @@ type cut struct {
 //
 // Errors: ErrMoment; host.ErrCorrupt; host.ErrIncompatible if the directory is not empty.
 func (r *Restore) Run(ctx context.Context) (Restored, error) {
-	if err := r.checkDirectory(); err != nil {
+	if err := r.MarkTarget(); err != nil {
 		return Restored{}, err
 	}
-	at := msg.Time(math.MaxInt64)
+	at := endOfBackup
 	if !r.At.IsZero() {
-		at = msg.Time(r.At.Sub(time.Unix(0, 0))) // does not overflow
+		at = min(msg.Time(r.At.Sub(time.Unix(0, 0))), endOfBackup-1) // Sub does not overflow
 	}
 	isFollower, err := r.From.isFollower()
 	if err != nil {
@@ -90,8 +101,6 @@ func (r *Restore) Run(ctx context.Context) (Restored, error) {
 	}
 	if err == nil {
 		err = r.withTarget(func(d directory) error { return r.write(ctx, d, &c) })
-	} else if errors.Is(err, host.ErrCorrupt) { // damage keeps servers away, however early it is found
-		err = errors.Join(err, r.withTarget(func(directory) error { return nil }))
 	}
 	done := Restored{Until: c.until.Std(), Frame: c.last, Bytes: r.Bytes.Load()}
 	if c.lastRecord != 0 {
@@ -101,6 +110,15 @@ func (r *Restore) Run(ctx context.Context) (Restored, error) {
 		done.BackupEnd = c.end.Std()
 	}
 	return done, err
+}
+
+// MarkTarget makes servers refuse the empty target until a restore has succeeded. Without the mark, a script that
+// goes on after a failure would start an empty server. Run calls it first.
+func (r *Restore) MarkTarget() error {
+	if err := errors.Join(embedded.CheckPlace(r.Dir), r.checkDirectory()); err != nil {
+		return err
+	}
+	return r.withTarget(func(directory) error { return nil })
 }
 
 func (r *Restore) checkDirectory() error {
@@ -265,7 +283,7 @@ func cutArchive(ctx context.Context, l Location, at msg.Time) (cut, error) {
 	return c, fmt.Errorf("%w: its checkpoints are newer: choose a later time", ErrMoment)
 }
 
-// spanAt returns the span with a moment. The last one also stands for all later moments.
+// spanAt returns the span with a moment.
 func (c *catalog) spanAt(at msg.Time) (span, error) {
 	spans := c.complete()
 	if len(spans) == 0 {
@@ -274,8 +292,11 @@ func (c *catalog) spanAt(at msg.Time) (span, error) {
 	var periods []string
 	for i, s := range spans {
 		p := s.period()
-		if at >= msg.TimeOf(p.From) && (at <= msg.TimeOf(p.Until) || i == len(spans)-1) {
+		if at >= msg.TimeOf(p.From) && at <= msg.TimeOf(p.Until) {
 			return s, nil
+		}
+		if at >= msg.TimeOf(p.From) && i == len(spans)-1 {
+			return s, checkEnd(at, max(msg.TimeOf(p.Until), s.end()))
 		}
 		periods = append(periods, p.String())
 	}
@@ -305,6 +326,9 @@ func (f *follower) cut(ctx context.Context, at msg.Time) (cut, error) {
 	}
 	if err == nil && early {
 		err = fmt.Errorf("%w: a follower has only the time since its last checkpoint: use an archive", ErrMoment)
+	}
+	if err == nil {
+		err = checkEnd(at, latest)
 	}
 	if err == nil {
 		err = f.cutFiles(ctx, &c)

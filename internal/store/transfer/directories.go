@@ -35,6 +35,9 @@ func BetweenDirectories(ctx context.Context, from, to string, c Config) (r Repor
 	} else if within {
 		return r, fmt.Errorf("%s is the data directory, or inside it: choose a new directory beside %s", to, from)
 	}
+	if err := embedded.CheckPlace(to); err != nil {
+		return r, err
+	}
 
 	source, err := embedded.OpenSite(embedded.Config{Dir: from, InheritOwner: true})
 	if err != nil {

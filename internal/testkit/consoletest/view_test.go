@@ -87,7 +87,10 @@ func TestViewsAndAttributesFindRuns(t *testing.T) {
 
 	s.open("/ui/workflows?attribute=shipper=" + escaped).isText().has("1 of 1.").follow("&lt;script").isText().has("shipper" + hostile)
 	s.open("/ui/workflows/parcel/p2").follow("acme=2").has("parcel/p2").has("1 of 1.")
-	s.open("/ui/workflows?attribute=shipper").has("3 of 3.")
+	s.open("/ui/workflows?attribute=shipper").has("3 of 3.").press("Pause…", "all=true").has("Pause 3 workflows?")
+	for _, button := range []string{"Cancel…", "Erase…", "Restart from the beginning…"} {
+		s.open("/ui/workflows?attribute=shipper").press(button, "all=true").has("write shipper=VALUE")
+	}
 	s.open("/ui/workflows?attribute=%3Dacme").has("want NAME or NAME=VALUE")
 	s.open("/ui/workflows?attribute=shipper=%22acme%22").has("--attribute").press("Cancel…", "all=true").has("Cancel 1 workflow?").confirm("")
 	s.until("/ui/workflows/parcel/p1", "It was cancelled")
