@@ -32,7 +32,7 @@ func wantNoServer(t *testing.T, dir, text string) {
 
 func TestNoServerStartsEmptyInsideRestoredDataOrABackup(t *testing.T) {
 	archive, volume := archiveOfTally(t), t.TempDir()
-	wantBackupOutput(t, "", 0, "", "restore", "--from", archive, "--data", volume)
+	wantBackupOutput(t, "", 0, "", "restore", "--from", archive, "--data", volume, "--activate")
 
 	for _, outer := range []string{volume, archive} {
 		inner := filepath.Join(outer, server.DataDirDefault)
@@ -78,7 +78,7 @@ func TestNoServerStartsEmptyAfterARestoreFromAMistypedBackup(t *testing.T) {
 func TestRestoreRefusesATimeAfterTheEndOfTheBackup(t *testing.T) {
 	t.Parallel()
 	archive, target := archiveOfTally(t), t.TempDir()
-	restore := []string{"restore", "--from", archive, "--data", target, "--at"}
+	restore := []string{"restore", "--from", archive, "--data", target, "--activate", "--at"}
 
 	wantBackupOutput(t, "", 1, "leave --at out", append(restore, "9999-01-01T00:00:00Z")...)
 	got := runAt(t, "", "", append(restore, time.Now().Add(time.Minute).Format(time.RFC3339))...)
