@@ -56,6 +56,8 @@ var alertCases = []struct {
 	{"all are gone", courses{"all *": "0 stale"}, "HoldfastDown"},
 	{"none ever recovers", courses{"all holdfast_entities": "_"}, "HoldfastDown"},
 	{"all restart", courses{"all holdfast_entities": "5x9 stale _ 5x30"}, ""},
+	{"restored data is forgotten", courses{"all holdfast_held": "1x40"}, "HoldfastHeld"},
+	{"restored data is checked, and activated", courses{"all holdfast_held": "1x5 0x35"}, ""},
 	{"the disk is full", courses{"holdfast_log_full": "0x9 1x30"}, "HoldfastLogFull"},
 	{"memory is short", courses{"holdfast_memory_short": "0x9 1x30"}, "HoldfastMemoryShort"},
 	{"activities wait after crashes", courses{`holdfast_crash_pause_attempts`: "0x9 4x30"}, "HoldfastCrashPause"},

@@ -12,6 +12,13 @@ groups:
         labels: {severity: page}
         annotations:
           summary: No server of the job runs, or none has recovered. Read the end of its log.
+      - alert: HoldfastHeld
+        # The wait leaves time for the checks before an activation.
+        expr: max by (job) (holdfast_held) > 0
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: Restored data is held, so nothing runs. To take over, stop the original server, and run holdfast activate.
       - alert: HoldfastCrashPause
         expr: holdfast_crash_pause_attempts > 0
         for: 0m

@@ -41,6 +41,8 @@ var actions = checkingForms(map[string]planner{
 	"fail-step": onStep("fail", plan{Command: "Let %s fail", done: "Let %s fail", Harmful: true,
 		Effect: "The activity is not tried again. The workflow gets an error, and its code decides how to continue."}),
 
+	"activate": activate,
+
 	"update": update,
 	"delete": deleteEntity,
 	"erase":  eraseEntity,
@@ -254,6 +256,13 @@ func deleteEntity(_ *visit, form url.Values) (*plan, error) {
 	p := plan{Command: "Delete %s", done: "Deleted %s", Effect: "Its state and its reminders are gone for good.", Harmful: true,
 		Type: strings.Join(strings.Fields(t.key), " "), then: ui("entities", t.kind)}
 	return p.about(t.String(), call{method: http.MethodDelete, address: v1("entities", t.kind, t.key)}), nil
+}
+
+func activate(*visit, url.Values) (*plan, error) {
+	p := plan{Command: "Activate %s", done: "Activated %s", Harmful: true, Type: "activate",
+		Effect:  "Timers, schedules, activities and subscriptions go on from the time of the backup. This cannot be undone.",
+		Warning: "Stop the original server first. Work that it has done since the backup is done again."}
+	return p.about("the restored data", post(v1("activate"), nil)), nil
 }
 
 func unlock(_ *visit, form url.Values) (*plan, error) {

@@ -33,7 +33,6 @@ const (
 func writeImages(t *testing.T, path string) {
 	project := read(t, checkout("internal/cli/scaffold/templates/go/Dockerfile"))
 	release := read(t, checkout("deploy/Dockerfile"))
-	published := regexp.MustCompile(`(?m)^image: (\S+)`).FindStringSubmatch(read(t, checkout("deploy/helm/holdfast/values.yaml")))[1]
 	sources := map[string]string{
 		"/etc/ssl/certs/ca-certificates.crt":  built("secrets/cert.pem"),
 		"/usr/share/zoneinfo":                 "/usr/share/zoneinfo",
@@ -57,11 +56,16 @@ func writeImages(t *testing.T, path string) {
 	sources["holdfast"] = built("shop")
 	a.addImage("docker.io/library/shop:2", release)
 	sources["holdfast"] = built("package/usr/bin/holdfast")
-	a.addImage(published, release)
+	a.addImage(publishedImage(t), release)
 
 	a.addFile("oci-layout", a.encode(object{"imageLayoutVersion": "1.0.0"}))
 	a.addFile("index.json", a.encode(object{"schemaVersion": 2, "manifests": a.manifests}))
 	must(t, a.tar.Close())
+}
+
+// publishedImage returns the name of the image with the command.
+func publishedImage(t *testing.T) string {
+	return regexp.MustCompile(`(?m)^image: (\S+)`).FindStringSubmatch(read(t, checkout("deploy/helm/holdfast/values.yaml")))[1]
 }
 
 type object = map[string]any

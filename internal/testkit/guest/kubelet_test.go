@@ -75,6 +75,7 @@ func (c cluster) isTrue(path, name string) bool {
 type pod struct {
 	Metadata struct{ Name, UID string }
 	Status   struct {
+		PodIP             string
 		Conditions        []condition
 		ContainerStatuses []container
 	}

@@ -30,8 +30,8 @@ const (
 // kernelPatience is about ten times as long as the kernel needs to start systemd.
 const kernelPatience = 90 * time.Second
 
-// volumeDisks are the disks for the claims of two single servers and three replicas.
-var volumeDisks = []string{"vdc", "vdd", "vde", "vdf", "vdg"}
+// volumeDisks are the disks for the claims of three single servers and three replicas.
+var volumeDisks = []string{"vdc", "vdd", "vde", "vdf", "vdg", "vdh"}
 
 var kernelFlags = []string{
 	"root=/dev/vda rw console=ttyS0 net.ifnames=0 apparmor=0",

@@ -40,6 +40,8 @@ func (c cluster) testRollout(t *testing.T) {
 		t.Errorf("the job: got %q and %v, want the result of a later attempt", result, err)
 	}
 
+	t.Run("a restored release is held", func(t *testing.T) { c.testRestore(t, server, int(l.acknowledged.Load())) })
+
 	_, err := c.Helm("uninstall", "shop", "--namespace", "replicas")
 	must(t, err)
 }
