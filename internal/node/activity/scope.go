@@ -91,7 +91,7 @@ func (s *Scope) Close(ctx context.Context) error {
 		return nil
 	}
 	s.interruptAll()
-	return fmt.Errorf("stop with %d unfinished activities: the next owner runs them again", left)
+	return fmt.Errorf("stop with %d unfinished activities: the next owner repeats those that may run twice, and fails the others", left)
 }
 
 // isEndless reports whether an attempt is the read of a source, the stream to a service, or a request to another
