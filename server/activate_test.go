@@ -233,9 +233,12 @@ func (r *billingRig) activate(s *runningServer) {
 func TestRestoredDataIsHeldUntilItIsActivated(t *testing.T) {
 	restored := func(r *billingRig) Config { return r.restore(r.backUp(false), r.TempDir(), false) }
 	for name, prepare := range map[string]func(*billingRig) Config{
-		"a restore":  restored,
-		"a takeover": func(r *billingRig) Config { return Config{DataDir: r.backUp(true)} },
-		"a cluster":  func(r *billingRig) Config { return r.dump(false) },
+		"a restore": restored,
+		"a takeover": func(r *billingRig) Config {
+			fulltest.Slow(r.T, "waits for the silent follower in the original's shutdown")
+			return Config{DataDir: r.backUp(true)}
+		},
+		"a cluster": func(r *billingRig) Config { return r.dump(false) },
 		"a repartition": func(r *billingRig) Config {
 			move := Repartition{DataDir: restored(r).DataDir, To: r.TempDir(), Partitions: 3}
 			r.must(move.Run(r.Context(), nil, io.Discard, io.Discard))
@@ -281,7 +284,7 @@ func TestRestoredDataWithoutAHoldGoesOnAtOnce(t *testing.T) {
 			c := r.restore(r.backUp(false), r.TempDir(), false)
 			r.must(os.Remove(filepath.Join(c.DataDir, "HELD")))
 
-			// That release reads the whole file as one time.
+			// Release 0.9.0 reads the whole file as one time.
 			text, err := os.ReadFile(filepath.Join(c.DataDir, "RESTORED"))
 			r.must(err)
 			_, err = time.Parse(time.RFC3339Nano, strings.TrimSpace(string(text)))
@@ -448,4 +451,26 @@ func TestOneActivationReachesAllNodesOfACluster(t *testing.T) {
 			endAll(t, nodes...)
 		})
 	}
+}
+
+func TestWorkerGetsNoActivityOfHeldData(t *testing.T) {
+	fulltest.Slow(t, "waits for the lease of an attempt")
+	t.Parallel()
+	p := newPress(t)
+	original := p.serve(Config{DataDir: t.TempDir(), Partitions: 2})
+	p.submit(original, "open")
+	awaitPool(original, `"waiting":1`)
+	dir := t.TempDir()
+	archive := (&sinkRig{t: t, runningServer: original}).backUp(false)
+	(&billingRig{T: t}).restore(archive, dir, false)
+
+	copied := p.serve(Config{DataDir: dir})
+	p.work("printer", WorkConfig{Server: copied.Addr()})
+	awaitPool(copied, `"running":0,"waiting":0,"workers":[{`)
+	if n := p.count("begin"); n != 0 {
+		t.Fatalf("the worker has begun %d attempts, want none", n)
+	}
+
+	copied.activate()
+	p.await("begin open", 1)
 }

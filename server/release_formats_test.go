@@ -106,6 +106,11 @@ func parseName(name string) (_ storedFormat, format int) {
 	return storedFormats[place], format
 }
 
+// isBackup reports whether the data of a file counts as restored once it is opened.
+func isBackup(name string) bool {
+	return strings.HasPrefix(name, "archive") || strings.HasPrefix(name, "follower")
+}
+
 func continuesOldData(format int) bool { return format == 1 || format == 2 }
 
 func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
@@ -196,8 +201,8 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration)
 	if p != nil {
 		p.server.Store(servers[0])
 	}
-	if activated, err := servers[0].Activate(t.Context()); err != nil || activated != strings.HasPrefix(name, "follower") {
-		t.Fatalf("got %v and %v, want a hold only after a takeover", activated, err)
+	if activated, err := servers[0].Activate(t.Context()); err != nil || activated != isBackup(name) {
+		t.Fatalf("got %v and %v, want a hold only of a backup", activated, err)
 	}
 	if configs[0].Files.Address != "" {
 		depot{servers[0], "", patience}.claimBucket()
@@ -525,7 +530,7 @@ func writeBackup(t *testing.T, c Config, w writing, follow bool) []byte {
 }
 
 func openArchive(t *testing.T, c Config, data []byte) []Config {
-	restore := backup.Restore{From: backup.Location{Name: unpack(t, data)}, Dir: t.TempDir(), Activate: true}
+	restore := backup.Restore{From: backup.Location{Name: unpack(t, data)}, Dir: t.TempDir()}
 	if _, err := restore.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ func pierOf(depot *holdfast.App, file string) *pier {
 		depot:      depot,
 		hasSlipway: format >= msg.ReaderFacts,
 		hasJetty:   format >= msg.ReaderRules,
-		isRestored: strings.HasPrefix(name, "archive") || strings.HasPrefix(name, "follower"),
+		isRestored: isBackup(name),
 		seen:       map[string]logbook{},
 	}
 }

@@ -132,7 +132,7 @@ var validRests = map[string][]string{
 
 func TestEachFlagOfADestructiveCommandAppliesOrIsRefused(t *testing.T) {
 	t.Chdir(t.TempDir())
-	withoutRequests := []string{"backup", "restore", "key", "token", "log", "repartition", "cluster import", "cluster export", "cluster files relocate", "cluster mark-restored"} // they use files or a database
+	withoutRequests := []string{"backup", "restore", "key", "token", "log", "repartition", "cluster import", "cluster export", "cluster files relocate", "cluster mark-moved", "cluster mark-restored"} // they use files or a database
 	confirmations := []string{"yes", "create"}
 	for cmd, words := range destructiveCommands(t) {
 		path := strings.Join(words, " ")
