@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
 )
@@ -174,6 +175,7 @@ func (p *peer) upgrade(token string) (conn io.ReadWriteCloser, pause time.Durati
 	}
 
 	request.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {clientwire.Protocol}, clientwire.HeaderParts: {"true"}}
+	proxied.AskPlain(request.Header)
 	if p.client.login.Token != nil {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}

@@ -47,6 +47,7 @@ func (c *httpConn) probe(ctx context.Context, url string) error {
 	if err != nil {
 		return errSilent
 	}
+	proxied.AskPlain(request.Header)
 	response, err := c.http.Do(request)
 	if err != nil {
 		return errSilent

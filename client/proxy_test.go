@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
@@ -65,6 +68,34 @@ func TestWaitOutlastsTheTimeoutOfAProxy(t *testing.T) {
 	} {
 		if _, err := conn.Invoke(t.Context(), r); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+// Go's transport asks for gzip by default, and a proxy that compresses may be unable to pass an upgrade on.
+func TestUpgradesAndProbesForbidCompressionLikeCalls(t *testing.T) {
+	var mu sync.Mutex
+	accepted := map[string]string{}
+	proxy := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		accepted[r.URL.Path] = r.Header.Get("Accept-Encoding")
+	}))
+	defer proxy.Close()
+	conn := newHTTPConn(proxy.URL, nil)
+	defer conn.Close()
+
+	(&peer{client: conn, base: proxy.URL}).upgrade("")
+	_, err := conn.Invoke(t.Context(), Request{Kind: "k", Key: "a", Handler: "h"})
+	if err := errors.Join(err, conn.checkReady(t.Context(), proxy.URL)); err != nil {
+		t.Fatal(err)
+	}
+
+	mu.Lock()
+	defer mu.Unlock()
+	for _, path := range []string{clientwire.Path, "/readyz", "/v1/entities/k/a/h"} {
+		if got := accepted[path]; got != "identity" {
+			t.Errorf("%s accepts %q, want identity", path, got)
 		}
 	}
 }
