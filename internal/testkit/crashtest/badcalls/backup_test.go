@@ -127,10 +127,10 @@ func TestNoServerStartsAfterTheRestoreOfADamagedArchive(t *testing.T) {
 		wantRefused(t, to)
 	}
 	to := t.TempDir()
-	err := restore(t, t.TempDir(), to)
-	if left, _ := os.ReadDir(to); !errors.Is(err, os.ErrNotExist) || len(left) > 0 {
-		t.Errorf("without an archive: got %v and %v, want an error and an empty target", err, left)
+	if err := restore(t, t.TempDir(), to); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("without an archive: got %v, want %v", err, os.ErrNotExist)
 	}
+	wantRefused(t, to)
 }
 
 func TestStartWarnsOfARestoreInItsFuture(t *testing.T) {
