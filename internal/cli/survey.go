@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -512,6 +513,11 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 
 // actOnAll applies an action to the rows of a list that match filters.
 func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url.Values) error {
+	// A server of 0.9.0 would act on the runs of all customers.
+	if err := translate.CheckAnyValue(filters.Get("attribute"), action); err != nil {
+		return err
+	}
+
 	path := pathOf("bulk", list, action)
 	if action == "terminate" {
 		c.warnOfTerminatedCopy(cmd, filters.Get("name"))

@@ -53,7 +53,7 @@ func emptyAttributePattern(operation msg.Operation) string {
 	if operation == msg.OperationErase {
 		return `^[^=]*(=(""|null)?)?$`
 	}
-	if translate.IsDestructive(operation) {
+	if translate.IsDestructive(operation.Name()) {
 		return `^[^=]*=?$`
 	}
 	return `^[^=]*=$`
@@ -70,7 +70,7 @@ func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg
 	if q.Until == 0 {
 		return nil, msg.Invalid("?until= is missing: pass the as_of of the list, or 0s for now")
 	}
-	if err := translate.CheckAnyValue(q, operation); err != nil {
+	if err := translate.CheckAnyValue(q.Attribute, operation.Name()); err != nil {
 		return nil, err
 	}
 	if c.values.Has("deployment") { // only the route that resumes runs takes it

@@ -128,18 +128,19 @@ func CheckSelection(q msg.Survey) *msg.Error {
 	return nil
 }
 
-// IsDestructive reports whether an operation ends or repeats the work of a run, or removes its data.
-func IsDestructive(operation msg.Operation) bool {
-	return slices.Contains([]msg.Operation{msg.OperationErase, msg.OperationTerminate, msg.OperationCancel, msg.OperationRestart}, operation)
+// IsDestructive reports whether the operation with a name ends or repeats the work of a run, or removes its data.
+func IsDestructive(name string) bool {
+	destructive := []msg.Operation{msg.OperationErase, msg.OperationTerminate, msg.OperationCancel, msg.OperationRestart}
+	return slices.ContainsFunc(destructive, func(o msg.Operation) bool { return o.Name() == name })
 }
 
-// CheckAnyValue refuses a destructive action on the runs with any value of an attribute. A name alone looks like
+// CheckAnyValue refuses a destructive operation on the runs with any value of an attribute. A name alone looks like
 // a narrow filter, but it selects all customers.
-func CheckAnyValue(q msg.Survey, operation msg.Operation) *msg.Error {
-	if q.Attribute == "" || strings.Contains(q.Attribute, "=") || !IsDestructive(operation) {
+func CheckAnyValue(attribute, operation string) *msg.Error {
+	if attribute == "" || strings.Contains(attribute, "=") || !IsDestructive(operation) {
 		return nil
 	}
-	return msg.Invalid("the attribute %.100s has no value, so all its runs match: write %.100[1]s=VALUE, or select by --name without an attribute", q.Attribute)
+	return msg.Invalid("the attribute %.100s has no value, so all its runs match: write %.100[1]s=VALUE, or select by --name without an attribute", attribute)
 }
 
 // findRuns returns the runs of a workflow that a survey selects. The sum is not nil.
