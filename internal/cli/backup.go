@@ -293,17 +293,22 @@ func (c *backups) restoreCommand() *cobra.Command {
 		Example: "  holdfast restore --from /mnt/backup --data holdfast-data\n  holdfast restore --from s3://backups/shop --data before --at 2026-12-24T18:00:00Z",
 		Args:    positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if r.From, err = c.location("--from", from); err != nil {
-				if r.Dir != "" && cmd.Flags().Changed("from") { // a backup that cannot be opened must not leave an empty server
-					err = errors.Join(err, r.MarkTarget())
+			// A mistyped backup or time must not leave an empty server.
+			refuse := func(reason error) error {
+				if r.Dir == "" || !cmd.Flags().Changed("from") {
+					return reason
 				}
-				return err
+				return errors.Join(reason, r.MarkTarget())
+			}
+
+			if r.From, err = c.location("--from", from); err != nil {
+				return refuse(err)
 			}
 			if r.Dir == "" {
 				return usagef("--data is missing: want an empty or a new directory")
 			}
 			if r.At, _ = spelling.Time(at, time.Now(), spelling.Past); (r.At.IsZero() || spelling.LacksZone(at)) && cmd.Flags().Changed("at") {
-				return usagef("--at is %q, want a time with its zone, such as 2026-12-24T18:00:00Z or 19:00+01:00", at)
+				return refuse(usagef("--at is %q, want a time with its zone, such as 2026-12-24T18:00:00Z or 19:00+01:00", at))
 			}
 			return c.restore(cmd, &r)
 		},

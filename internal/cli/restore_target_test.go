@@ -75,6 +75,21 @@ func TestNoServerStartsEmptyAfterARestoreFromAMistypedBackup(t *testing.T) {
 	wantBackupOutput(t, address, 0, "1", "call", "tally", "a", "add", "1")
 }
 
+func TestNoServerStartsEmptyAfterARestoreToAMistypedTime(t *testing.T) {
+	t.Parallel()
+	archive := archiveOfTally(t)
+	for _, at := range []string{"", "14:00"} {
+		target := filepath.Join(t.TempDir(), "data")
+		wantBackupOutput(t, "", 2, "with its zone", "restore", "--from", archive, "--data", target, "--at", at)
+		if _, err := os.Stat(target); err != nil { // a server would start there, and never return
+			t.Fatal(err)
+		}
+		wantNoServer(t, target, "a restore has not finished")
+
+		wantBackupOutput(t, "", 0, "has everything until", "restore", "--from", archive, "--data", target)
+	}
+}
+
 func TestRestoreRefusesATimeAfterTheEndOfTheBackup(t *testing.T) {
 	t.Parallel()
 	archive, target := archiveOfTally(t), t.TempDir()
