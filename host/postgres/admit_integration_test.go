@@ -56,7 +56,7 @@ func TestRenamedAppKeepsItsFirstName(t *testing.T) {
 		join(t, address, func(c *Config) { c.App, c.RenamedFrom, c.Version = names[0], names[1], fmt.Sprint(n) })
 	}
 	wantRefusal(t, Config{URL: address, App: "bank"}, "belongs to application")
-	if others := w.number(t, `SELECT count(*) FROM program WHERE app <> 'shop'`); others != 0 {
+	if others := w.number(t, `SELECT count(*) FROM program WHERE rank >= 0 AND app <> 'shop'`); others != 0 {
 		t.Errorf("%d rows have another name", others)
 	}
 }

@@ -75,7 +75,7 @@ func (c *Cluster) checkReturn(ctx context.Context, conn *pgx.Conn) error {
 		return fmt.Errorf("%w, and may have committed work since: %s; "+
 			"to go back without that work, stop all nodes and run holdfast cluster mark-restored", errLeftSystem, err.Error())
 	}
-	return nil
+	return c.refuseOlderCopy(ctx, conn)
 }
 
 // copiedBackSQL takes the results of lastFrames, and the node's id.

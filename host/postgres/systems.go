@@ -77,6 +77,9 @@ func (c *Cluster) followUpgrade(ctx context.Context, conn *pgx.Conn, server bran
 		// The reason is only text, because callers would take some errors of the database as final.
 		return fmt.Errorf("%w; it does not count as an upgrade: %s", refusal, err.Error())
 	}
+	if err := c.refuseOlderCopy(ctx, conn); err != nil {
+		return err
+	}
 	return c.leaveTimeline(ctx, conn, server)
 }
 
@@ -138,5 +141,5 @@ func (c *Cluster) checkEvidence(ctx context.Context, conn *pgx.Conn) error {
 		// An old copy has the last frames of an idle node too. Faster nodes of this cluster would be running where they were.
 		return errors.New("unknown or stopped nodes have used it, as in a rehearsal")
 	}
-	return c.refuseOlderCopy(ctx, conn)
+	return nil
 }
