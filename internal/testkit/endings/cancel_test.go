@@ -27,7 +27,12 @@ func lockedWallet(void) []holdfast.Ref { return []holdfast.Ref{wallet.Ref("a")} 
 
 // serveWallet starts a server whose wallet is locked for some time.
 func (s *site) serveWallet(locked time.Duration, parts ...holdfast.Part) {
-	s.serve(holdfast.Parts(parts),
+	s.serve(holdfast.Parts(parts), walletParts(locked))
+	s.submit(walletHolder, "1", time.Second)
+}
+
+func walletParts(locked time.Duration) holdfast.Parts {
+	return holdfast.Parts{
 		draw.Handle(func(ctx *holdfast.UpdateContext[int], cents int) (int, error) {
 			ctx.State -= cents
 			return ctx.State, nil
@@ -37,8 +42,8 @@ func (s *site) serveWallet(locked time.Duration, parts ...holdfast.Part) {
 			return nil
 		}),
 		balance.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[int]) (int, error) { return ctx.State, nil })),
-		walletHolder.Handle(func(ctx flow, _ void) (void, error) { return void{}, ctx.Sleep(locked) }).Locks(lockedWallet))
-	s.submit(walletHolder, "1", time.Second)
+		walletHolder.Handle(func(ctx flow, _ void) (void, error) { return void{}, ctx.Sleep(locked) }).Locks(lockedWallet),
+	}
 }
 
 func (s *site) wantBalance(want int) {

@@ -5,10 +5,16 @@ package endings
 import (
 	"encoding/json"
 	"net/url"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/world"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
 // Goal: an operator can free a cancelled run from an update that gets no answer, and the run then compensates.
@@ -65,4 +71,64 @@ func TestEndingItsRemoteCallFreesACancelledRun(t *testing.T) {
 		x.wantEffects("dispatch 0")
 		x.wantStatus(order, "1", "failed")
 	})
+}
+
+// endWaitingInWorld ends the items that wait at the wallet, until a survey of the only partition finds none.
+func endWaitingInWorld(c *world.Client) {
+	for ; ; c.Pass(time.Second) {
+		found := c.Do(msg.Request{Operation: msg.OperationSurvey, Survey: &msg.Survey{Subject: msg.SubjectWaiting}})
+		if found.Err != nil {
+			continue
+		}
+		n := slices.IndexFunc(found.Findings.Rows, func(row msg.Row) bool { return row.Ref.Kind == "wallet" })
+		if n < 0 {
+			return
+		}
+		row := found.Findings.Rows[n]
+		id, _ := msg.ParseItemID(row.Name)
+		c.Do(*id.EndRequest(row.Ref))
+	}
+}
+
+func TestEndingItsWaitingUpdateFreesACancelledRunInAWorld(t *testing.T) {
+	app := holdfast.NewApp("shop", walletParts(6*time.Hour), order.Handle(func(ctx flow, _ void) (void, error) {
+		ctx.OnFailure(func(ctx flow) error { return errorOf(draw.Call(ctx, "undone", -1)) })
+		return void{}, payByUpdate(ctx)
+	}))
+
+	for seed := range uint64(fulltest.Count(8, 100)) {
+		w := world.New(world.Config{Seed: seed, Program: app.Program(), Partitions: 1, Rates: fault.Rates{fault.Crash: 0.02, fault.PowerCut: 0.02}})
+		w.Go("operator", func(c *world.Client) {
+			door := holdfast.NewClient(c.Conn()).With(c.Context())
+			insist := func(do func() error) {
+				for do() != nil {
+					c.Pass(time.Second)
+				}
+				c.Pass(10 * time.Minute)
+			}
+			want := func(key string, cents int) {
+				insist(func() error {
+					got, err := balance.Call(door, key, void{})
+					if err == nil && got != cents {
+						w.Fail("wallet %s has %d, want %d", key, got, cents)
+					}
+					return err
+				})
+			}
+
+			insist(func() error { return errorOf(walletHolder.Submit(door, "1", void{})) })
+			insist(func() error { return errorOf(order.Submit(door, "1", void{})) })
+			insist(func() error { return order.Cancel(door, "1") })
+			want("undone", 0)
+
+			endWaitingInWorld(c)
+			c.Pass(10 * time.Minute)
+			want("undone", 1)
+			c.Pass(6 * time.Hour)
+			want("a", 0)
+		})
+		if result := w.Run(); result.Violation != "" {
+			t.Fatalf("seed %d: %s", seed, result.Violation)
+		}
+	}
 }
