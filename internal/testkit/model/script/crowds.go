@@ -18,7 +18,7 @@ func (g *runGenerator) crowdAction(choices []choice) *Node {
 	switch {
 	case n == nil:
 	case n.Op == "crowd":
-		n.set("for", g.between(100, 5000))
+		n.set("for", g.between(100, 3*minute)) // A client repeats a refused start by itself for a minute.
 		n.Body = g.several(1, 3, func() *Node { return g.crowdAction([]choice{{"reopen", 4}, {"insist", 3}, {"crash", 1}}) })
 	case n.Op == "pay" || n.Op == "reopen":
 		n.set("key", g.key())

@@ -1,5 +1,7 @@
 package script
 
+import "slices"
+
 // This file generates orders whose requests to another application may be repeats.
 
 var doubtActions = []choice{{"cut", 6}, {"down", 4}, {"sever", 4}, {"deny", 3}, {"outage", 3}, {"retype", 3}, {"wait", 2}}
@@ -27,7 +29,8 @@ func (g *runGenerator) doubt(root *Node) {
 	})
 
 	// No application recognises the work of a backup that is older than the retention.
-	isRestored := g.on("restore") && g.chance(35)
+	usesNewID := slices.Contains([]string{ByNewKey, ByNewID, ByNewDebtor}, root.Word("by"))
+	isRestored := g.on("restore") && (g.chance(35) || usesNewID)
 	if isRestored {
 		n := New("restore")
 		n.set("for", g.between(2000, 5000))

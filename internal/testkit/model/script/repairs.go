@@ -42,7 +42,7 @@ func (g *runGenerator) payroll(depth int) []*Node {
 		default:
 			if n.Op == "bill" {
 				g.maybe(n, 30, "local")
-				g.maybe(n, 40, "denied")
+				g.maybe(n, 60, "denied")
 			}
 			n.set("for", g.between(100, 3000))
 		}
