@@ -44,6 +44,8 @@ type recordLine struct {
 	Decided     string           `json:"decided,omitempty"`
 	Kinds       []kindLine       `json:"kinds,omitempty"`
 	Views       []string         `json:"views,omitempty"`
+	Gaps        []string         `json:"gaps,omitempty"`
+	IdleTTLs    []string         `json:"idle_ttls,omitempty"`
 	Dated       bool             `json:"dated,omitempty"`
 	Erases      bool             `json:"erases,omitempty"`
 	Epoch       msg.Epoch        `json:"epoch,omitempty"`
@@ -182,6 +184,20 @@ func timeOf(t msg.Time) *string {
 	return &text
 }
 
+// gapText returns FROM/TO.
+func gapText(g msg.Gap) string {
+	return g.From.Std().Format(time.RFC3339Nano) + "/" + g.To.Std().Format(time.RFC3339Nano)
+}
+
+// ttlText returns KIND=TTL, with the time from which it counts.
+func ttlText(t msg.KindTTL) string {
+	text := t.Kind + "=" + t.TTL.String()
+	if since := timeOf(t.Since); since != nil {
+		text += " since " + *since
+	}
+	return text
+}
+
 // messageIDText returns SOURCE>DESTINATION#NUMBER.
 func messageIDText(id msg.MessageID) string {
 	if id.Number == 0 {
@@ -232,6 +248,9 @@ func lineOf(frame *host.Frame, position msg.Position, r *msg.Record) recordLine 
 		Locks: each(r.Locks, lockOf), Prepared: preparedOf(r.Prepared), Decided: invocationText(r.Decided),
 		Pruned: r.Pruned, Kinds: each(r.Kinds, kindOf), Epoch: r.Epoch, CodeVersion: r.CodeVersion, Dated: r.Dated, Erases: r.Erases,
 		Views: each(r.Views, func(s msg.Header) string { return s.Name + "=" + s.Value }),
+	}
+	if e := r.Expiry; e != nil {
+		line.Gaps, line.IdleTTLs = each(e.Gaps, gapText), each(e.TTLs, ttlText)
 	}
 	for n := range line.Changes {
 		if c := &line.Changes[n]; c.Value != nil {

@@ -90,6 +90,8 @@ func (r *Record) decodeRareField(d *Decoder) {
 		r.Released = append(r.Released, d.taskName())
 	case 40:
 		r.Views = append(r.Views, d.Header())
+	case 128:
+		r.Expiry = d.Expiry()
 	case 1001:
 		r.Dated = d.Bool()
 	case 1002:

@@ -78,6 +78,9 @@ func appendRareFields(b []byte, r *Record) []byte {
 	for i := range r.Views {
 		b = AppendHeaderField(b, 40, &r.Views[i])
 	}
+	if r.Expiry != nil {
+		b = AppendExpiryField(b, 128, r.Expiry)
+	}
 	b = AppendBoolField(b, 1001, r.Dated)
 	return AppendBoolField(b, 1002, r.Erases)
 }

@@ -12,6 +12,7 @@ const (
 	ErasureForget ErasureAction = "forget" // replace recorded answers with an error
 	ErasureRemove ErasureAction = "remove" // delete all else that the target has, once for each Identity
 	ErasureEnd    ErasureAction = "end"    // record the result, after which steps with the same Identity do nothing
+	ErasureRecall ErasureAction = "recall" // return the Family of an erased id, and change nothing
 )
 
 // ErasureStep is the payload of OperationErase.
@@ -23,6 +24,8 @@ type ErasureStep struct {
 	After    []byte          // ErasureFind: only answers with a larger key
 	Answers  []AnswerName    // ErasureForget
 	Result   Erasure         // ErasureRemove, ErasureEnd: the result so far
+
+	Family *Family `json:",omitempty"` // ErasureRemove: for the header that stays
 }
 
 // ErasureChild describes a start that a run has sent. Fingerprints that its journal does not yield are zero.
@@ -62,6 +65,7 @@ type ErasureReply struct {
 	LacksJournal bool `json:",omitempty"`
 
 	Relation Relation `json:",omitempty"` // ErasureStop: of a deputy
+	Family   *Family  `json:",omitempty"` // ErasureStop, ErasureRecall: that an earlier erasure has left at the id
 }
 
 // Relation is the relation of a deputy to the run for which it stands. It is empty if that is unknown: the other

@@ -496,6 +496,7 @@ type Record struct {
 	Views       []Header     // settings of views, as JSON; an empty value deletes one
 	Dated       bool         // the retention of the signals in the inbox of the instance begins no earlier than Time
 	Erases      bool         // the data that the record deletes must also leave all files
+	Expiry      *Expiry      // replaces that of the partition; nil means unchanged
 }
 
 // AttemptCount is the number of attempts of an input. Count 0 deletes the entry.
@@ -677,6 +678,7 @@ type Turn struct {
 	Message   *Message
 	State     Snapshot
 	Now       Time
+	Gaps      Gaps        // that no retention counts; they stay in their node
 	Attempt   uint32      // from 1
 	Trial     Trial       // set before the handler runs
 	Input     Fingerprint // identifies the input if it ends the process; see Fingerprint

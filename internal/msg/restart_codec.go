@@ -135,6 +135,7 @@ func appendLineageField(b []byte, field FieldNumber, l *Lineage) []byte {
 	b = AppendStringField(b, 7, l.Renewal)
 	b = AppendBoolField(b, 8, l.Superseded)
 	b = appendVerdictField(b, 9, l.Verdict)
+	b = appendFamilyField(b, 10, l.Family)
 	b = AppendStringField(b, 1130, l.Undone)
 	b = AppendTimeField(b, 1131, l.UndoneAt)
 	b = AppendTimeField(b, 1132, l.Redoes)
@@ -164,6 +165,8 @@ func (d *Decoder) lineage() *Lineage {
 			l.Superseded = s.Bool()
 		case 9:
 			l.Verdict = s.verdict()
+		case 10:
+			l.Family = s.family()
 		case 1130:
 			l.Undone = s.Text()
 		case 1131:

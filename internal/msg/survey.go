@@ -86,7 +86,8 @@ type Survey struct {
 	Counted      bool   // tally the runs that match all filters but Kind and Conditions
 	FromIndex    bool   // read the index of runs if it can answer, and then tally only Kind; later slices repeat Findings.FromIndex
 
-	Edition Edition // of a run
+	Edition  Edition     // of a run
+	ErasedBy Fingerprint // also select the erased ids with this Family.Request; may be zero
 
 	Limit      int // return only the first rows; 0 means all, in any order
 	Descending bool

@@ -31,6 +31,7 @@ func (s *survey) Fields(v *codec.Visitor) {
 	codec.Number(v, 380, 32, &s.Edition) // critical: a node that skipped it would select all runs
 	v.Bool(1090, &s.WithDoubts)
 	v.Bool(1200, &s.FromIndex)
+	v.Fingerprint(2480, &s.ErasedBy)
 }
 
 type rowPlace msg.Place

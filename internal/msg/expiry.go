@@ -1,0 +1,148 @@
+package msg
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// This file defines the times that bring data no nearer to its deletion (docs/adr/0248).
+
+// Expiry has the facts that, beside the calendar, decide when the data of a partition expires. It is replaced and never changed.
+type Expiry struct {
+	Gaps Gaps
+	TTLs []KindTTL // sorted by kind
+}
+
+// KindTTL is the Kind.IdleTTL with which a partition has last started.
+type KindTTL struct {
+	Kind  string
+	TTL   time.Duration
+	Since Time // of the deployment that has added or shortened it; 0: no entity is older
+}
+
+// Gap is a time in which nothing could use the data: it lay in a backup, or the clock has jumped over that time.
+type Gap struct {
+	From, To Time
+}
+
+// Gaps are in order, and do not touch. A list is replaced and never changed.
+type Gaps []Gap
+
+// gapsMax bounds a list, which is a part of the head of each partition. A laptop that sleeps each night fills it in two months.
+const gapsMax = 64
+
+// End returns the end of the last gap, or 0.
+func (g Gaps) End() Time {
+	if len(g) == 0 {
+		return 0
+	}
+	return g[len(g)-1].To
+}
+
+// After returns the time at which a duration has passed since a start, if the gaps do not count.
+func (g Gaps) After(start Time, d time.Duration) Time {
+	end := start.Add(d)
+	if g.End() <= start {
+		return end
+	}
+
+	for _, gap := range g {
+		if gap.From > end {
+			break
+		}
+		if gap.To > start {
+			end = end.Add(time.Duration(gap.To - max(gap.From, start)))
+		}
+	}
+	return end
+}
+
+// With returns the union with further gaps. It ignores empty ones.
+func (g Gaps) With(more ...Gap) Gaps {
+	all := slices.Concat(g, more)
+	slices.SortFunc(all, func(a, b Gap) int { return cmp.Compare(a.From, b.From) })
+
+	var union Gaps
+	for _, gap := range all {
+		switch last := len(union) - 1; {
+		case gap.To <= gap.From:
+		case last >= 0 && gap.From <= union[last].To:
+			union[last].To = max(union[last].To, gap.To)
+		default:
+			union = append(union, gap)
+		}
+	}
+
+	// At the bound, the oldest gap moves up to the next. No data gets older by that, and the sum
+	// of the gaps stays, so all data still expires on a machine that makes one each day.
+	for ; len(union) > gapsMax; union = union[1:] {
+		union[1].From -= union[0].To - union[0].From
+	}
+	return union
+}
+
+// AppendExpiryField appends a sub-message, unless e is nil.
+func AppendExpiryField(b []byte, field FieldNumber, e *Expiry) []byte {
+	if e == nil {
+		return b
+	}
+	b, mark := OpenMessage(b, field, 0)
+	for _, gap := range e.Gaps {
+		open, inner := OpenMessage(b, 1, 0)
+		b = CloseMessage(AppendTimeField(AppendTimeField(open, 1, gap.From), 2, gap.To), inner)
+	}
+	for _, t := range e.TTLs {
+		open, inner := OpenMessage(b, 2, len(t.Kind))
+		open = AppendStringField(open, 1, t.Kind)
+		open = AppendUvarintField(open, 2, uint64(t.TTL))
+		b = CloseMessage(AppendTimeField(open, 3, t.Since), inner)
+	}
+	return CloseMessage(b, mark)
+}
+
+// Expiry returns the current field as an Expiry.
+func (d *Decoder) Expiry() *Expiry {
+	e := new(Expiry)
+	for s := range d.nested("Expiry") {
+		switch s.Field() {
+		case 1:
+			e.Gaps = append(e.Gaps, s.gap())
+		case 2:
+			e.TTLs = append(e.TTLs, s.kindTTL())
+		default:
+			s.Unknown()
+		}
+	}
+	return e
+}
+
+func (d *Decoder) gap() (g Gap) {
+	for s := range d.nested("Gap") {
+		switch s.Field() {
+		case 1:
+			g.From = s.Time()
+		case 2:
+			g.To = s.Time()
+		default:
+			s.Unknown()
+		}
+	}
+	return g
+}
+
+func (d *Decoder) kindTTL() (t KindTTL) {
+	for s := range d.nested("KindTTL") {
+		switch s.Field() {
+		case 1:
+			t.Kind = s.Text()
+		case 2:
+			t.TTL = time.Duration(s.Uvarint())
+		case 3:
+			t.Since = s.Time()
+		default:
+			s.Unknown()
+		}
+	}
+	return t
+}
