@@ -12,6 +12,7 @@ const Erase Operation = "erase"
 
 // EraseRuns is Erase for each run of the workflow Kind whose attribute Handler has the JSON in Body, and returns
 // {"matched","done","failed","failures","not_begun","spared","source_records","left"}. A repeat selects the runs again.
+// In a program with other applications, one with the same idempotency key also selects those that it has erased.
 const EraseRuns Operation = "erase_runs"
 
 func (to *call) eraseRuns(r Request) error {

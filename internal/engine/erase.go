@@ -53,6 +53,8 @@ func (q request) erase() {
 		e.remove()
 	case msg.ErasureEnd:
 		e.end()
+	case msg.ErasureRecall:
+		e.reply(e.p.index, erasureReply(msg.ErasureReply{Family: e.p.findInstance(e.Target).family()}))
 	default:
 		q.refuse(msg.Invalid("unknown step %.100q of an erasure: deploy the version to all nodes", e.step.Action))
 	}
@@ -140,6 +142,7 @@ func (e erasure) stop() {
 
 		e.halt(i)
 		reply.Relation = i.relation()
+		reply.Family = i.family()
 		e.endInputs(i) // the signals would become dead letters
 		if e.step.Children {
 			reply.Started = e.children(i)
@@ -150,6 +153,14 @@ func (e erasure) stop() {
 
 	reply.Index, reply.Partition = p.index, p.config.Partition
 	e.reply(p.index, erasureReply(reply))
+}
+
+// family returns the family that an instance, which may be nil, has kept at its erasure, or nil.
+func (i *instance) family() *msg.Family {
+	if i == nil {
+		return nil
+	}
+	return i.workflow().Family()
 }
 
 // hasData reports whether an instance has a state, a run, or stored work.
@@ -340,7 +351,11 @@ func (e erasure) deletion(i *instance) *msg.Record {
 // tombstone returns the header that refuses the starts of an erased id until its retention is over.
 func (e erasure) tombstone(w *msg.Workflow) *msg.Workflow {
 	left := &msg.Workflow{Run: w.Run, Status: msg.WorkflowTerminated, StartedAt: w.StartedAt, EndedAt: e.p.now, Err: msg.ErasedError(e.Target), Tombstone: true}
-	left.SetLineage(msg.Lineage{Earlier: w.LineageOrZero().Earlier, TerminatedBy: e.origin()})
+	lineage := msg.Lineage{Earlier: w.LineageOrZero().Earlier, TerminatedBy: e.origin()}
+	if e.p.Rules().Defaults() {
+		lineage.Family = e.step.Family
+	}
+	left.SetLineage(lineage)
 	return left
 }
 

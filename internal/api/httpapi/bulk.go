@@ -20,7 +20,7 @@ func bulkRoutes() []route {
 		ofRuns.route("accept", msg.OperationAccept),
 		ofRuns.route("set-edition", msg.OperationSetEdition, editionParameter()),
 		ofRuns.route("retry", msg.OperationRetryStep),
-		ofRuns.route("erase", msg.OperationErase, childrenParameter),
+		ofRuns.route("erase", msg.OperationErase, childrenParameter, onceHeader),
 		ofLetters.route("redeliver", msg.OperationRedeliver),
 		ofLetters.route("discard", msg.OperationDiscard),
 		bulkList{"parked", "kind", msg.SubjectParked, stuckFilters}.route("resume", msg.OperationResume),
@@ -78,6 +78,13 @@ func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg
 			return nil, errNoDeployments
 		}
 		return c.survey.ResumeOn(c.r.Context(), q, shared, c.resume, c.values.Get("deployment"), dry)
+	}
+	if operation == msg.OperationErase && !dry {
+		var p translate.Parsed
+		if err := c.parse(&p); err != nil {
+			return nil, err
+		}
+		q.ErasedBy = translate.ErasedBy(msg.Identity{IdempotencyKey: p.IdempotencyKey, Session: p.Session, SessionNumber: p.SessionNumber}, q)
 	}
 	act := c.survey.Act
 	if dry {

@@ -19,7 +19,7 @@ func (r *Reader) erase(ctx context.Context, q msg.Survey, shared msg.Request) (*
 	for n := range rows {
 		targets[n] = rows[n].Ref
 	}
-	e := translate.Eraser{Door: r.config.Door, Request: shared, Children: shared.Children}
+	e := translate.Eraser{Door: r.config.Door, Request: shared, ErasedBy: q.ErasedBy, Children: shared.Children}
 	e.Parallel = func(count int, do func(int)) {
 		_ = inParallel(count, requestsMax, func(n int) *msg.Error { do(n); return nil }) // no call fails
 	}

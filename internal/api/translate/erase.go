@@ -89,9 +89,11 @@ func (c *conn) invokeErase(ctx context.Context, p *Parsed) (client.Reply, error)
 
 // invokeEraseRuns is Invoke for client.EraseRuns. It sends one request at a time, as a simulator requires.
 func (c *conn) invokeEraseRuns(ctx context.Context, r client.Request) (client.Reply, error) {
-	e := Eraser{Door: repeatingDoor{c.door, c}, Request: msg.Request{Operation: msg.OperationErase}, Children: r.Children}
-	SetReason(&e.Request, r.Reason)
 	q := msg.Survey{Subject: msg.SubjectRuns, Kind: r.Kind, Attribute: r.Handler + "=" + string(r.Body), WithDoubts: true}
+	q.ErasedBy = ErasedBy(msg.Identity{IdempotencyKey: r.IdempotencyKey}, q)
+	e := Eraser{Door: repeatingDoor{c.door, c}, Request: msg.Request{Operation: msg.OperationErase}, ErasedBy: q.ErasedBy, Children: r.Children}
+	SetReason(&e.Request, r.Reason)
+
 	sum, err := findRuns(ctx, e.Door, q)
 	if err != nil {
 		return client.Reply{}, clientError(err, err.Unknown() || err.Retryable())
@@ -107,7 +109,7 @@ func (c *conn) invokeEraseRuns(ctx context.Context, r client.Request) (client.Re
 		err = e.Report(ctx, q, result)
 	}
 	if err != nil {
-		// The other runs are gone, and no repeat selects them. So their leftovers accompany the error.
+		// The other runs are gone, and only a repeat with the same key selects them. So their leftovers accompany the error.
 		reply, _ := encode(&answer.Erasure{Left: e.Left}) // texts and numbers have a JSON form
 		return reply, clientError(err, err.Unknown() || err.Retryable())
 	}

@@ -133,7 +133,7 @@ func (e *Eraser) Report(ctx context.Context, q msg.Survey, result *answer.Bulk) 
 		if err != nil && len(e.callees) == 0 {
 			return err
 		}
-		if err != nil { // An error would take the place of the ids of remote runs, which no repeat can find.
+		if err != nil { // An error would take the place of the ids of remote runs, which a new request would not select.
 			e.Left = append(e.Left, answer.Left{Type: answer.LeftSchedule, Kind: k.Name, Key: "*",
 				Remedy: "the search for stored schedules has not ended: erase again, or look with holdfast schedules"})
 		}

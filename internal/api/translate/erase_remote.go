@@ -13,7 +13,7 @@ import (
 
 // This file names the data that erased instances have given to other applications, or are about to (docs/adr/0230).
 
-// remoteSearch has its own list, so that no other leftover displaces the id of a remote run. No repeat could find that again.
+// remoteSearch has its own list, so that no other leftover displaces the id of a remote run.
 type remoteSearch struct {
 	e      *Eraser
 	left   []answer.Left
@@ -36,7 +36,7 @@ func (e *Eraser) applications() (list []*msg.Remote) {
 // the dead letters.
 func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 	// An instance whose erasure has failed after its stop counts too. It may have been removed, and then no attribute selects it again.
-	list = slices.DeleteFunc(slices.Clone(list), func(x *erased) bool { return *x.err != nil && !e.stopped[x.Ref] })
+	list = slices.DeleteFunc(slices.Clone(list), func(x *erased) bool { return *x.err != nil && !e.stopped[x.Ref] && !x.isRecalled })
 	if len(e.callees) == 0 || len(list) == 0 {
 		return
 	}
@@ -78,8 +78,7 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 // leaveRun names the run for which a deputy has stood. The id may be another customer's, and an erasure cannot be
 // undone, so the remedy claims no more than is known.
 func (s *remoteSearch) leaveRun(deputy *erased, in *msg.Remote) {
-	wasRefused := deputy.start != nil && !s.e.reached[deputy.Ref]
-	if wasRefused && deputy.relation != msg.RelationStarted { // An earlier round of Tail may have started it.
+	if s.e.wasRefused(deputy) && deputy.relation != msg.RelationStarted { // An earlier round of Tail may have started it.
 		return
 	}
 
@@ -103,8 +102,8 @@ func (e *Eraser) missesChildren(x *erased) bool {
 		return false
 	}
 
-	// A repeat with the same identity reads no journal. It has only the result of the attempt that did.
-	if x.removed || e.ended {
+	// A repeat with the same identity reads no journal. Without a family, it has only the result of the attempt that did.
+	if (x.removed || e.ended) && !x.isRecalled {
 		return e.Result.Children > 0 || !e.Result.Found
 	}
 	return x.lacksJournal

@@ -22,11 +22,12 @@ const (
 	sparedMax = 100
 )
 
-// Eraser sends the steps of one erasure (docs/adr/0097). It stores nothing: a run is removed after its children and its
+// Eraser sends the steps of one erasure (docs/adr/0097). It keeps no progress: a run is removed after its children and its
 // answers, so a repeat finds all that is left, also by an attribute. The targets in a partition share its searches.
 type Eraser struct {
 	Door     Door
-	Request  msg.Request // has an Identity only if its Target is the only one
+	Request  msg.Request     // has an Identity only if its Target is the only one
+	ErasedBy msg.Fingerprint // of the survey that has selected the targets; may be zero
 	Children bool
 	Parallel func(count int, do func(n int)) // nil: one step at a time
 	Result   msg.Erasure
@@ -43,6 +44,10 @@ type Eraser struct {
 	starts  map[msg.ErasureChild]bool
 	reached map[msg.Ref]bool // the children with a start that was not refused
 
+	// Only in a program with other applications; see erase_family.go.
+	parents  map[msg.Ref][]msg.Ref
+	recalled []*erased // the descendants that earlier erasures have removed
+
 	// From the steps that have stopped the targets.
 	receipts map[msg.Receipt]bool
 }
@@ -58,6 +63,10 @@ type erased struct {
 	// From the msg.ErasureReply to its stop.
 	lacksJournal bool
 	relation     msg.Relation
+
+	isRecalled bool        // those two are from a msg.Family
+	refused    bool        // see msg.Member
+	family     *msg.Family // that it keeps after its removal; may be nil
 }
 
 // Erase erases targets, and returns the error of each.
@@ -67,6 +76,7 @@ func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
 	e.starts = map[msg.ErasureChild]bool{}
 	e.reached = map[msg.Ref]bool{}
 	e.receipts = map[msg.Receipt]bool{}
+	e.parents = map[msg.Ref][]msg.Ref{}
 	errs := make([]*msg.Error, len(targets))
 	next := make([]*erased, len(targets))
 	for n, target := range targets {
@@ -82,9 +92,11 @@ func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
 		next = children
 	}
 	e.Result.Spared = e.spared()
+	all := slices.Concat(generations...)
+	e.recallFamilies(ctx, named)
+	e.collectFamilies(named, all)
 
 	// Erase or report the copies that others keep, before the instances themselves go.
-	all := slices.Concat(generations...)
 	e.eraseInSources(ctx, all)
 	e.eraseInSchedules(ctx, named)
 	e.leaveSchedulesOfObjects(ctx, named)
@@ -101,8 +113,8 @@ func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
 	// start may have copied the result of a run.
 	e.forgetAnswers(ctx, all)
 
-	e.leaveSent(ctx, slices.Concat(named, all))
-	e.leaveRemote(ctx, slices.Concat(named, all))
+	e.leaveSent(ctx, slices.Concat(named, all, e.recalled))
+	e.leaveRemote(ctx, slices.Concat(named, all, e.recalled))
 	if len(all) > 0 && !e.Request.Identity.IsZero() {
 		e.send(ctx, msg.ErasureStep{Action: msg.ErasureEnd}, all[0])
 	}
@@ -185,6 +197,7 @@ func (e *Eraser) stop(ctx context.Context, list []*erased) (stopped, children []
 		x.UpTo, x.Until = r.Index, r.Until
 		x.partition, x.removed = r.Partition, r.Removed
 		x.lacksJournal, x.relation = r.LacksJournal, r.Relation
+		e.adoptFamily(x, r.Family)
 		stopped = append(stopped, x)
 
 		// With other applications, a child without data counts too. The count is all that tells a repeat of its existence.
@@ -197,6 +210,7 @@ func (e *Eraser) stop(ctx context.Context, list []*erased) (stopped, children []
 			return
 		}
 		for _, start := range r.Started {
+			e.noteParent(start.Ref, x.Ref)
 			e.reached[start.Ref] = e.reached[start.Ref] || !start.Refused
 			if !e.starts[start] && !e.stopped[start.Ref] {
 				e.starts[start] = true
@@ -221,7 +235,7 @@ func (e *Eraser) spared() []string {
 
 func (e *Eraser) remove(ctx context.Context, x *erased) {
 	for more := true; more; { // each step ends a batch of the waiting work
-		r, _ := e.send(ctx, msg.ErasureStep{Action: msg.ErasureRemove}, x)
+		r, _ := e.send(ctx, msg.ErasureStep{Action: msg.ErasureRemove, Family: x.family}, x)
 		more = r.More
 		x.UpTo, x.Until = r.Index, r.Until
 	}

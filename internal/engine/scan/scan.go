@@ -196,6 +196,13 @@ func (s *Scan) presentRun(i *Instance) {
 	if s.Cause != 0 && hasUnreceived(i.Workflow) && s.Cause == causeOfUnreceived(i.Ref.Kind) {
 		r.Cause = s.Cause
 	}
+	if f := i.Workflow.Family(); f != nil && !s.ErasedBy.IsZero() && f.Request == s.ErasedBy {
+		// An earlier attempt of this erasure has removed all by which the filters had selected the run.
+		if s.countAs(&r, ^uint32(0)) {
+			s.keep(&r)
+		}
+		return
+	}
 	if !s.matches(&r) || s.Edition != 0 && !s.hasEdition(i) {
 		return
 	}

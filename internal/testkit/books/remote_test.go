@@ -505,8 +505,11 @@ func TestErasureNamesOpenRequestsAndDeadLettersWithRemediesThatWork(t *testing.T
 			}
 		}
 		s.want("POST /v1/bulk/dead-letters/discard?kind=remote.partner&until=0s", `"failed":0`)
-		for _, id := range []string{"call", "child", "sends", "later", "refused"} {
-			s.erase(id, "remote *") // no request is left, but the history is gone
+		for _, id := range []string{"call", "later", "refused"} {
+			s.erase(id)
+		}
+		for _, id := range []string{"child", "sends"} {
+			s.erase(id, "remote parcel") // no request is left
 		}
 
 		before := p.received.Load()

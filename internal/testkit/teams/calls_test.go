@@ -284,23 +284,23 @@ var callScenarios = []scenario{{
 		ends("completed: book", "", "packed book")(s)
 
 		// The second request stands for the repeat after a lost answer, which a kill may also force on the first.
-		for _, keys := range [][]string{{s.id, "*"}, {"*"}} {
+		for range 2 {
 			got, err := s.fleet.send(orders, "POST /v1/erase/order/"+s.id+"?children=true", "erase "+s.id)
 			s.must(err)
 			var erasure struct{ Left []holdfast.Leftover }
 			s.must(json.Unmarshal(got.body, &erasure))
 
 			listed := slices.ContainsFunc(erasure.Left, func(l holdfast.Leftover) bool {
-				return l.Type == "remote" && slices.Contains(keys, l.Key)
+				return l.Type == "remote" && l.Key == s.id
 			})
 			if listed != s.isSplit {
-				s.fatalf("got the leftovers %v, want the shipment with a key of %q only if another application has it", erasure.Left, keys)
+				s.fatalf("got the leftovers %v, want the shipment only if another application has it", erasure.Left)
 			}
 		}
 		s.wantShipment(s.either("terminated", "completed: book"))
 	},
 }, {
-	name:  "an erasure names a child that is already gone",
+	name:  "an erasure names the shipment of a child that is already gone",
 	needs: realServers,
 	order: func(ctx flow, t ticket) (string, error) {
 		if ctx.ID() == t.ID {
@@ -316,13 +316,9 @@ var callScenarios = []scenario{{
 		var left []holdfast.Leftover
 		s.must(order.Erase(s.orders(), s.id, holdfast.WithChildren(), holdfast.ReportLeftovers(&left)))
 
-		// A repeated erasure no longer finds the parent, and names that in place of its child.
-		listed := slices.ContainsFunc(left, func(l holdfast.Leftover) bool {
-			isRepeat := s.underBlows && strings.Contains(l.Remedy, s.id+" has no complete history")
-			return l.Key == "*" && (strings.Contains(l.Remedy, s.id+"-part") || isRepeat)
-		})
+		listed := slices.ContainsFunc(left, func(l holdfast.Leftover) bool { return l.Type == "remote" && l.Key == s.id })
 		if listed != s.isSplit {
-			s.fatalf("got the leftovers %v, want the gone child only if it could call another application", left)
+			s.fatalf("got the leftovers %v, want the shipment only if another application has it", left)
 		}
 	},
 }}

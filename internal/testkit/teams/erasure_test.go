@@ -70,9 +70,12 @@ func deliver(flow, string) (holdfast.Void, error) { return holdfast.None, nil }
 
 // shop is a server with those workflows.
 type shop struct {
-	t    *testing.T
-	c    *holdfast.ClientContext
-	port livetest.Port
+	t     *testing.T
+	app   *holdfast.App
+	store *memory.Store
+	stop  func() error
+	c     *holdfast.ClientContext
+	port  livetest.Port
 }
 
 func withFar(kinds ...holdfast.RemoteKind) holdfast.Part {
@@ -90,17 +93,28 @@ func openShop(t *testing.T, callees holdfast.Part) *shop {
 }
 
 func serveShop(t *testing.T, app *holdfast.App) *shop {
-	s := &shop{t: t}
-	data, err := memory.New(memory.Config{Identity: host.Identity{Partitions: 3}}).Open()
+	s := &shop{t: t, app: app, store: memory.New(memory.Config{Identity: host.Identity{Partitions: 3}})}
+	s.start()
+	return s
+}
+
+func (s *shop) start() {
+	data, err := s.store.Open()
 	s.must(err)
-	made, err := server.New(server.Config{App: app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
+	made, err := server.New(server.Config{App: s.app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
 		Console: server.ConsoleOff, Executors: 2, Logger: slog.New(slog.DiscardHandler)})
 	s.must(err)
-	livetest.Serve(t, made)
+	s.stop = livetest.Serve(s.t, made)
 
 	s.port.Open(made.Handler())
-	s.c = made.Client().With(t.Context())
-	return s
+	s.c = made.Client().With(s.t.Context())
+}
+
+func (s *shop) crashAndStart() {
+	s.store.Crash()
+	s.port.Close()
+	_ = s.stop() // the store has crashed
+	s.start()
 }
 
 func (s *shop) must(err error) {
@@ -157,28 +171,27 @@ func summaryOf(left []holdfast.Leftover) string {
 }
 
 func TestErasureNamesWhatOtherApplicationsHaveOrSaysThatItCannot(t *testing.T) {
-	const unknown = "unknown:sale/1"
 	for _, c := range []struct {
 		name, route, target string
 		onlyEntities        bool
 
 		// The leftovers of the first erasure, of its repeat with the same key, and of a new erasure.
-		first, repeat, anew string
+		want string
 	}{
 		{name: "an entity", target: "shelf/1"},
 		{name: "an entity that never was", target: "shelf/2"},
-		{name: "a run without children", target: "sale/1", anew: unknown},
-		{name: "a local child", route: "sale", target: "sale/1", repeat: unknown, anew: unknown},
-		{name: "a remote child", route: "courier", target: "sale/1", first: "maybe:courier/1 waiting", repeat: unknown + " waiting", anew: unknown + " waiting"},
-		{name: "a remote grandchild", route: "sale courier", target: "sale/1", first: "maybe:courier/1+ waiting", repeat: unknown, anew: unknown},
-		{name: "a request of a child", route: "sale ledger", target: "sale/1", onlyEntities: true, first: "waiting", repeat: unknown, anew: unknown},
-		{name: "an expired child", route: "brief sale ledger", target: "sale/1", onlyEntities: true, first: "unknown:brief/1+", repeat: unknown, anew: unknown},
-		{name: "the tombstone of a child", route: "remembered sale courier", target: "sale/1", first: "unknown:remembered/1+", repeat: unknown, anew: unknown},
-		{name: "an earlier round of a child", route: "sale tail", target: "sale/1", first: "unknown:sale/1+ waiting", repeat: unknown, anew: unknown},
-		{name: "an expired run", route: "brief sale courier", target: "brief/1+", first: "unknown:brief/1+", repeat: "unknown:brief/1+", anew: "unknown:brief/1+"},
-		{name: "a mistyped id", target: "sale/2", first: "unknown:sale/2", repeat: "unknown:sale/2", anew: "unknown:sale/2"},
+		{name: "a run without children", target: "sale/1"},
+		{name: "a local child", route: "sale", target: "sale/1"},
+		{name: "a remote child", route: "courier", target: "sale/1", want: "maybe:courier/1 waiting"},
+		{name: "a remote grandchild", route: "sale courier", target: "sale/1", want: "maybe:courier/1+ waiting"},
+		{name: "a request of a child", route: "sale ledger", target: "sale/1", onlyEntities: true, want: "waiting"},
+		{name: "an expired child", route: "brief sale ledger", target: "sale/1", onlyEntities: true, want: "unknown:brief/1+"},
+		{name: "the tombstone of a child", route: "remembered sale courier", target: "sale/1", want: "unknown:remembered/1+"},
+		{name: "an earlier round of a child", route: "sale tail", target: "sale/1", want: "unknown:sale/1+ waiting"},
+		{name: "an expired run", route: "brief sale courier", target: "brief/1+", want: "unknown:brief/1+"},
+		{name: "a mistyped id", target: "sale/2", want: "unknown:sale/2"},
 	} {
-		check := func(t *testing.T, callees holdfast.Part, wants ...string) {
+		check := func(t *testing.T, callees holdfast.Part, want string) {
 			s := openShop(t, callees)
 			s.must(errorOf(restock.Call(s.c, "1", holdfast.None)))
 			s.must(errorOf(sale.Call(s.c, "1", c.route)))
@@ -186,8 +199,8 @@ func TestErasureNamesWhatOtherApplicationsHaveOrSaysThatItCannot(t *testing.T) {
 
 			for n, key := range []string{"first", "first", "new"} {
 				erasure := s.erase(c.target, key)
-				if got := summaryOf(erasure.Left); got != wants[n] {
-					t.Errorf("erasure %d: got %q, want %q: %+v", n+1, got, wants[n], erasure.Left)
+				if got := summaryOf(erasure.Left); got != want {
+					t.Errorf("erasure %d: got %q, want %q: %+v", n+1, got, want, erasure.Left)
 				}
 				if erasure.Found && (key == "new" || strings.HasSuffix(c.target, "/2")) {
 					t.Errorf("erasure %d has found %s, which is not stored", n+1, c.target)
@@ -201,7 +214,7 @@ func TestErasureNamesWhatOtherApplicationsHaveOrSaysThatItCannot(t *testing.T) {
 				if c.onlyEntities {
 					kinds = kinds[:1]
 				}
-				check(t, withFar(kinds...), c.first, c.repeat, c.anew)
+				check(t, withFar(kinds...), c.want)
 			})
 		})
 		t.Run(c.name+" in a monolith", func(t *testing.T) {
@@ -209,7 +222,7 @@ func TestErasureNamesWhatOtherApplicationsHaveOrSaysThatItCannot(t *testing.T) {
 				check(t, holdfast.Parts{
 					post.Handle(func(_ *holdfast.UpdateContext[int], v holdfast.Void) (holdfast.Void, error) { return v, nil }),
 					courier.Handle(deliver),
-				}, "", "", "")
+				}, "")
 			})
 		})
 	}
@@ -292,6 +305,62 @@ func TestCopiesOfEarlierRoundsAreErasedAsTheRemedySays(t *testing.T) {
 			if left := s.post(path, "").Left; summaryOf(left) != want {
 				t.Errorf("erasure %d: got %+v, want %q", n+1, left, want)
 			}
+		}
+	})
+}
+
+func TestRetryOfAnErasureByAttributeNamesTheRemoteRunsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := openShopAndFar(t)
+		for id, route := range map[string]string{"1": "sale call", "2": "sale call", "3": "call"} {
+			s.must(errorOf(sale.Call(s.c, id, route)))
+		}
+
+		// The first response is lost in a crash. The client repeats its request by itself.
+		var front livetest.Port
+		var requests atomic.Int32
+		front.Open(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			out := r.Clone(r.Context())
+			out.RequestURI, out.URL.Scheme, out.URL.Host = "", "http", "localhost"
+			status, body, err := exchange(s.port.Client(), out)
+			if err != nil || requests.Add(1) == 1 {
+				s.crashAndStart()
+				status, body = http.StatusBadGateway, nil
+			}
+			w.WriteHeader(status)
+			w.Write(body)
+		}))
+		c := holdfast.Dial("localhost", client.WithHTTPClient(front.Client())).With(t.Context())
+		erase := func() string {
+			var left []holdfast.Leftover
+			s.must(errorOf(saleRoute.Erase(c, "sale call", holdfast.WithChildren(), holdfast.ReportLeftovers(&left))))
+			return summaryOf(left)
+		}
+
+		if got, want := erase(), "courier/1+ courier/2+"; got != want || requests.Load() != 2 {
+			t.Errorf("got %q after %d requests, want %q after 2", got, requests.Load(), want)
+		}
+		if got := erase(); got != "" {
+			t.Errorf("a new erasure has listed %q, want nothing", got)
+		}
+		for id, want := range map[string]string{"sale/1": "courier/1+", "sale/2+": "courier/2+", "sale/3": "courier/3"} {
+			if got := summaryOf(s.erase(id, "").Left); got != want {
+				t.Errorf("the erasure of %s has listed %q, want %q", id, got, want)
+			}
+		}
+	})
+}
+
+func TestErasedIDForgetsItsRemoteRunsWithItsRetention(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := openShopAndFar(t)
+		s.must(errorOf(brief.Call(s.c, "1", "call")))
+
+		for n, want := range []string{"courier/1", "courier/1", "unknown:brief/1"} {
+			if got := summaryOf(s.erase("brief/1", "").Left); got != want {
+				t.Errorf("erasure %d: got %q, want %q", n+1, got, want)
+			}
+			time.Sleep(briefRetention * 2 / 3)
 		}
 	})
 }
