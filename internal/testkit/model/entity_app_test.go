@@ -3,6 +3,7 @@
 package model
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -55,6 +56,7 @@ type release struct {
 	lazy       bool           // it has MigrateEntry
 	deaf       bool
 	layout     string
+	ttl        time.Duration // 0 means that of the case
 }
 
 // entityProgram is an entityApp without its types.
@@ -187,7 +189,7 @@ func (a *entityApp[S, In, P]) entityParts(name string) holdfast.Parts {
 
 func (a *entityApp[S, In, P]) options(kind string) holdfast.EntityOptions[S] {
 	root := a.site.root
-	o := holdfast.EntityOptions[S]{IdleTTL: root.Time("ttl"), Strict: kind == "tag" && root.Has("strict"), Version: len(a.migrations)}
+	o := holdfast.EntityOptions[S]{IdleTTL: cmp.Or(a.ttl, root.Time("ttl")), Strict: kind == "tag" && root.Has("strict"), Version: len(a.migrations)}
 	if kind == "box" && root.Has("oncreate") {
 		o.OnCreate = func(ctx *holdfast.InitContext) (S, error) {
 			first := exact.Initial()

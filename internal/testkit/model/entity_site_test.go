@@ -3,6 +3,7 @@
 package model
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -209,6 +210,7 @@ func (s *entitySite) restart(n *script.Node) {
 func (s *entitySite) deploy(n *script.Node) {
 	r := &s.release
 	r.deaf = n.Has("deaf") && !s.root.Has("affinity") // in an affinity, box would still handle the event
+	r.ttl = cmp.Or(n.Time("ttl"), r.ttl)
 	switch {
 	case n.Has("rename") && r.layout == "":
 		r.layout = n.Word("rename")

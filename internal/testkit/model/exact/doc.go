@@ -13,7 +13,8 @@
 //	Overload    rush (a crowd calls other keys of box); a call may have a deadline, leave after some time,
 //	            or be sent again with its idempotency key once it has succeeded
 //	deploy      root and move change the migration, layout the Go type; lazy uses MigrateEntry;
-//	            deaf loses the On of tag; rename renames a field without a migration
+//	            deaf loses the On of tag; rename renames a field without a migration;
+//	            ttl adds or changes IdleTTL
 //	Data        add, put, remove, clear, fill, reset, swap, look, append, truncate
 //	Effects     send, announce (Event.Send), remind, forget, tail, delete, next (Message.Raise)
 //	Ends        goto, push, pop, halt, fail, keep, panic; with odd only if the number is odd

@@ -90,7 +90,7 @@ func Judge(root *script.Node, trace []Entry) *script.Failure {
 			j.listed = position + 1
 		}
 	}
-	if j.explains(0, &world{entities: map[string]entity{}}) {
+	if j.explains(0, &world{entities: map[string]entity{}, ttl: j.root.Time("ttl")}) {
 		return nil
 	}
 	if j.worlds > worldsMax {
@@ -314,6 +314,10 @@ func (j *judge) deploy(w *world, e *Entry) *world {
 		return next
 	}
 	next.deaf = e.Node.Has("deaf") && !j.root.Has("affinity")
+
+	if e.Node.Has("ttl") {
+		next.replaceTTL(e.Node.Time("ttl"), e.At)
+	}
 
 	next.renamed = e.Node.Word("rename") == "input"
 	if !Migrates(e.Node) {

@@ -221,9 +221,10 @@ func (j *judge) unseenSteps(w *world, target string, now time.Duration) (worlds 
 		}
 	}
 	e, exists := w.entities[target]
-	if exists && j.root.Has("ttl") && now >= e.used+j.root.Time("ttl") && w.lastRank(target) == 0 { // deferred messages keep a machine
+	end := w.endOf(e)
+	if exists && w.ttl > 0 && now >= end && w.lastRank(target) == 0 { // deferred messages keep a machine
 		expired := w.clone()
-		expired.remove(target, e.used+j.root.Time("ttl"))
+		expired.remove(target, end)
 		worlds = append(worlds, expired)
 	}
 	return worlds

@@ -25,6 +25,8 @@ type entity struct {
 	stack []int
 	used  time.Duration // its last turn was not earlier
 	older []Data        // its data before each migration since its last turn
+
+	lapsed time.Duration // the end of an earlier TTL, if that was before its replacement; a later use voids it
 }
 
 // input is a request, message, event or reminder that has not been consumed.
@@ -67,6 +69,9 @@ type world struct {
 	deaf     bool // the kind tag has no handler for events
 	unfit    bool // the code may be unable to read the data
 	renamed  bool // an application may refuse the inputs of the other, which then wait at their senders
+
+	ttl    time.Duration // of the present code; 0 means none
+	spared time.Duration // no entity expires earlier, because a new or shorter TTL counts from its deployment
 }
 
 func (w *world) clone() *world {
@@ -164,6 +169,28 @@ func (w *world) lastRank(target string) (rank int) {
 		}
 	}
 	return rank
+}
+
+// endOf returns the time from which an entity may expire, if there is a TTL.
+func (w *world) endOf(e entity) time.Duration {
+	if e.lapsed > e.used {
+		return e.lapsed
+	}
+	return max(e.used+w.ttl, w.spared)
+}
+
+// replaceTTL deploys a TTL. The search looks at an entity only when it is named, so one may have expired unseen.
+func (w *world) replaceTTL(ttl, now time.Duration) {
+	for target, e := range w.entities {
+		if end := w.endOf(e); w.ttl > 0 && end <= now {
+			e.lapsed = end
+			w.entities[target] = e
+		}
+	}
+	if w.ttl == 0 || ttl < w.ttl {
+		w.spared = now + ttl
+	}
+	w.ttl = ttl
 }
 
 func (w *world) touch(target string, now time.Duration) {

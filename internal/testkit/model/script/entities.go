@@ -138,6 +138,7 @@ func (g *entityGenerator) actionOf(choices []choice) *Node {
 
 func (g *entityGenerator) deployment(n *Node) {
 	g.maybe(n, 70, "root")
+	g.maybe(n, 25, "ttl", oneOf(g.generator, 2500, 8000))
 	switch {
 	case g.maybe(n, 10, "rename", oneOf(g.generator, "state", "input")):
 	case g.maybe(n, 15, "deaf"):
