@@ -205,6 +205,7 @@ type EntityOptions[S any] struct {
 
 	// IdleTTL deletes an entity that had no turn for this time; 0 keeps it. Reads count.
 	// After a restart the deletion may be later, by an eighth of the time and at most an hour.
+	// A new or shorter one counts from its deployment, and the age of a restored backup does not count.
 	// The state is gone for good, and so are pending reminders. A reminder that fires is a turn.
 	IdleTTL time.Duration
 

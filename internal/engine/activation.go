@@ -49,6 +49,7 @@ func stepRecordRestore(p *Partition, c *msg.Command) {
 // stepActivate does the rest of Recover. The next tick fires the timers that are due.
 func stepActivate(p *Partition, c *msg.Command) {
 	p.inactive = false
+	p.recordExpiry()
 	p.builder.startBuilds()
 	p.deliverOutboxes()
 

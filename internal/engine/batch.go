@@ -434,6 +434,7 @@ func (l *loader) totals() {
 		}
 	}
 	l.Fail(d.Err())
+	l.p.assumeTTLs(c.lifetimes)
 }
 
 // Write writes the batch. First it deletes some expired answers. No newer ones can have taken their place

@@ -53,7 +53,7 @@ func (c *cache) dueOf(i *instance) (due msg.Time) {
 	add := func(at msg.Time) { due = earlier(due, max(at, dueAttempt)) }
 	o, w := i.owned, i.workflow()
 	if w == nil && i.expires() {
-		add(i.idleUntil(c.started))
+		add(i.idleUntil(c.present))
 	}
 	if o == nil {
 		return due
@@ -88,7 +88,7 @@ func (c *cache) addDueOfRun(i *instance, add func(msg.Time)) {
 		add(w.Due)
 	}
 	if i.hasEndedRun() {
-		add(i.retainedUntil(&c.config.Limits))
+		add(i.retainedUntil(&c.config.Limits, c.expiry.Gaps))
 	}
 	if t := i.runTicket(); t != nil && !t.Granted && w.Deadline > 0 {
 		add(w.Deadline)

@@ -30,7 +30,8 @@ func (i *instance) isSignal(m *msg.Message) bool {
 
 // expiry returns the time at which a signal becomes a dead letter.
 func (e earlySignals) expiry(a *accepted) msg.Time {
-	return max(a.since, a.message.NotBefore, cmp.Or(e.i.owned.dated, e.p.now)).Add(e.p.config.Limits.SignalRetention)
+	since := max(a.since, a.message.NotBefore, cmp.Or(e.i.owned.dated, e.p.now))
+	return e.p.expiry.Gaps.After(since, e.p.config.Limits.SignalRetention)
 }
 
 // first returns the signal that expires first among the first lookMax that are due, or nil.

@@ -43,6 +43,7 @@ func (p *Partition) saveHead(b []byte, start msg.Index) []byte {
 	if p.config.Facts.rules().Defaults() {
 		b = msg.AppendTimeField(b, 2440, p.answers.Dropped)
 	}
+	b = msg.AppendExpiryField(b, 2480, p.recorded.last)
 	b = msg.CloseMessage(b, mark)
 	b = p.channels.Save(b, sliceConsumed, sliceOutbox)
 	p.rules.Scan(func(_ string, r msg.KindRule) bool {

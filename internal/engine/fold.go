@@ -56,6 +56,9 @@ func (p *Partition) fold(r *msg.Record) {
 	for _, rule := range r.Kinds {
 		p.rules.Set(rule.Kind, rule)
 	}
+	if r.Expiry != nil {
+		p.AdoptExpiry(r.Expiry)
+	}
 	for _, s := range r.Views {
 		if err := p.indexes.Apply(s, true); err != nil {
 			rows.Must(fmt.Errorf("%w: record %d: %w", host.ErrCorrupt, r.Index, err))

@@ -76,6 +76,8 @@ func (l *loader) header() {
 			}
 		case 2440:
 			p.answers.Dropped = d.Time()
+		case 2480:
+			p.AdoptExpiry(d.Expiry())
 		default:
 			d.Unknown()
 		}

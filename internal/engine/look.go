@@ -39,6 +39,9 @@ func (p *Partition) Dump() string {
 		return line("dead letter %x %s %d %x", id, d.Reason, d.Time, msg.AppendMessage(nil, &d.Message))
 	})
 	p.rules.Scan(func(_ string, r msg.KindRule) bool { return line("rule %+v", r) })
+	if e := p.recorded.last; e != nil {
+		line("expiry %+v", *e)
+	}
 	p.allInstances(func(i *instance) bool {
 		i.dump(line)
 		if p.locks.Has(i.ref) {

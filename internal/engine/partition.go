@@ -38,6 +38,7 @@ type Partition struct {
 	rules       sorted.Map[msg.KindRule]
 	indexes     views.Table // the settings of views
 	locks       *lock.Table // with the prepared events
+	recorded    recordedExpiry
 
 	// Volatile: rebuilt by Recover.
 	timers                     timers.Set[*Partition]
@@ -83,7 +84,8 @@ type present struct {
 	started msg.Time  // of Recover; 0 before
 	out     *Output   // nil between steps, and while records are replayed
 
-	inactive bool // see activation
+	inactive bool       // see activation
+	expiry   msg.Expiry // see expiry.go
 }
 
 // kind is a kind that the application serves.
@@ -277,6 +279,9 @@ func (p *Partition) commit(r *msg.Record) {
 	if p.hasStreams {
 		p.settleStreams(r)
 	}
+	if p.mustRecordExpiry() {
+		r.Expiry = new(p.expiry)
+	}
 	r.Pruned = max(r.Pruned, p.prunable())
 	p.channels.WriteAcks(r)
 	r.Index = p.index + 1
@@ -314,7 +319,7 @@ func (p *Partition) prunable() msg.Index {
 	if p.inactive {
 		return 0
 	}
-	return p.answers.Prunable(p.now)
+	return p.answers.Prunable(p.now, p.expiry.Gaps)
 }
 
 // deliverOutbox sends the messages to a partition that the window of the channel allows.

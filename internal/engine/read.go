@@ -67,6 +67,7 @@ func (q request) beginRead(target *instance, h *handler, turn *msg.Turn) *msg.Tu
 	setMessage(m, q.Request, h, msg.MessageCall)
 	target.setSnapshot(&turn.State)
 	turn.Mode, turn.Message, turn.Now, turn.Attempt, turn.Waiter = msg.ModeRead, m, p.now, 1, q.waiter
+	turn.Gaps = p.gapsOfRead()
 	turn.Seen, turn.Direct = max(p.replyIndex(target), target.useIndex()), p.attempts.Len() == 0 && !target.isPartial() // a count is deleted when the read returns
 	return turn
 }

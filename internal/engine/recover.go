@@ -23,6 +23,7 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 		p.cache.beginReview()
 		p.cache.beginRunIndex()
 	}
+	p.deployTTLs()
 	var busy []*instance
 	p.instances.order.Scan(func(i *instance) bool {
 		if i.owned != nil || i.kind != nil && i.kind.IdleTTL > 0 {

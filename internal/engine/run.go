@@ -225,6 +225,7 @@ func (p *Partition) runHandler(in *input) {
 	turn.Run, turn.Mode, turn.Message, turn.Now, turn.Attempt = entry.id, in.handler.Mode, p.shownMessage(in), p.now, in.attempts
 	turn.Rules = p.config.Facts.rules()
 	turn.Facts = true
+	turn.Gaps = p.expiry.Gaps
 	turn.Awaited = in.external && turn.Mode == msg.ModeUpdate
 	in.target.live.noteTurn(p.now)
 	in.target.snapshotFor(turn)

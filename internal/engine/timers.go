@@ -130,7 +130,7 @@ func (p *Partition) armDelayed(a *accepted) {
 // armTTL arms the timer that deletes an idle entity or an ended workflow, or that begins a
 // scheduled run.
 func (p *Partition) armTTL(i *instance) {
-	if w := i.workflow(); w != nil && w.Scheduled() && (!i.hasEndedRun() || w.Due <= i.retainedUntil(&p.config.Limits)) {
+	if w := i.workflow(); w != nil && w.Scheduled() && (!i.hasEndedRun() || w.Due <= i.retainedUntil(&p.config.Limits, p.expiry.Gaps)) {
 		p.armStart(i, w.Due)
 		return
 	} else if w != nil {
@@ -140,7 +140,7 @@ func (p *Partition) armTTL(i *instance) {
 	if i.kind == nil || i.kind.IdleTTL <= 0 || !i.exists || i.ensureOwned().ttl != nil {
 		return
 	}
-	p.armTTLAt(i, i.idleUntil(p.started))
+	p.armTTLAt(i, i.idleUntil(&p.present))
 }
 
 // armTTLAt arms the timer that deletes an idle entity.
@@ -156,8 +156,8 @@ func (p *Partition) armTTLAt(i *instance, due msg.Time) {
 func (p *Partition) expireEntity(i *instance) {
 	switch {
 	case !i.exists:
-	case i.idleUntil(p.started) > p.now:
-		p.armTTLAt(i, i.idleUntil(p.started))
+	case i.idleUntil(&p.present) > p.now:
+		p.armTTLAt(i, i.idleUntil(&p.present))
 	case i.owned.asleep || i.live != nil && (i.live.running != nil || i.live.waiting() > 0) || p.locks.IsHeld(i.ref):
 		p.armTTLAt(i, p.now.Add(i.kind.IdleTTL))
 	default:
@@ -173,14 +173,14 @@ func (p *Partition) armRetention(i *instance) {
 	if i.owned.ttl != nil || !i.hasEndedRun() || i.owesMessages() {
 		return
 	}
-	i.owned.ttl = p.timers.Arm(i.retainedUntil(&p.config.Limits), func(p *Partition) {
+	i.owned.ttl = p.timers.Arm(i.retainedUntil(&p.config.Limits, p.expiry.Gaps), func(p *Partition) {
 		i.owned.ttl = nil
 		p.expireRun(i)
 	})
 }
 
 // retainedUntil returns the time at which the retention of the oldest ended run is over.
-func (i *instance) retainedUntil(limits *Limits) msg.Time {
+func (i *instance) retainedUntil(limits *Limits, gaps msg.Gaps) msg.Time {
 	retention := limits.WorkflowRetention
 	if i.kind != nil && i.kind.Retention > 0 {
 		retention = i.kind.Retention
@@ -189,7 +189,7 @@ func (i *instance) retainedUntil(limits *Limits) msg.Time {
 	if i.kind.isForeign() {
 		retention = cmp.Or(ownRetention(oldest), retention)
 	}
-	return oldest.EndedAt.Add(retention)
+	return gaps.After(oldest.EndedAt, retention)
 }
 
 // forgetWorkflow deletes an ended workflow. If its kind has tombstones, the header stays,
@@ -230,13 +230,13 @@ func (i *instance) useRecordedUntil() msg.Time {
 // mustRecordUse reports whether a turn needs a record, even if it changes nothing.
 func (i *instance) mustRecordUse(now msg.Time) bool { return i.expires() && now > i.useRecordedUntil() }
 
-// idleUntil returns the end of an entity's TTL, in a process that has started at a time.
-func (i *instance) idleUntil(started msg.Time) msg.Time {
-	last := max(i.touched, min(i.useRecordedUntil(), started))
+// idleUntil returns the end of an entity's TTL.
+func (i *instance) idleUntil(p *present) msg.Time {
+	last := max(i.touched, min(i.useRecordedUntil(), p.started))
 	if i.owned != nil {
 		last = max(last, i.owned.used)
 	}
-	return last.Add(i.kind.IdleTTL)
+	return p.expiry.Gaps.After(p.idleSince(i.ref.Kind, last), i.kind.IdleTTL)
 }
 
 // useIndex returns the index of the record that must be durable before a turn without a record is answered, or 0.

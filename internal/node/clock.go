@@ -22,7 +22,7 @@ func (g *group) timeOfData(recovered []partition.Recovered) (latest msg.Time) {
 		latest = max(latest, r.Engine.Tables().Time)
 	}
 	// A backup ends after its last record, and new runs would be taken for restored ones until its mark. But the mark
-	// may be from a wrong clock, and a jump deletes data. So it may at most double the lead that the data has anyway.
+	// may be from a wrong clock, and a jump fires timers. So it may at most double the lead that the data has anyway.
 	mark := g.config.Program.Describe().Restored
 	if lead := latest - g.config.Clock.Wall(); mark-latest > lead {
 		return latest

@@ -263,6 +263,7 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 	g.buffer, loop.Tie = g.neighbours.newBuffer(c.Host, partition.NewCommitter(e.epoch, e.last, c.Host.Capabilities().FrameBytesMax))
 	loop.Buffer = g.buffer
 	loop.Compress = compressed.Compress
+	loop.Jumps = c.Clock.Jumps
 	if keys := c.Program.Describe().Keys; keys != nil {
 		loop.Encrypt = keys.EncryptRecord
 	}

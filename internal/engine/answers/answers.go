@@ -1,8 +1,6 @@
 package answers
 
 import (
-	"time"
-
 	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/limits"
@@ -253,13 +251,13 @@ func (t *Table) Prune(upTo msg.Index) {
 const pruneBatch = 8
 
 // Prunable returns the index up to which entries may be pruned now, or 0.
-func (t *Table) Prunable(now msg.Time) (upTo msg.Index) {
+func (t *Table) Prunable(now msg.Time, gaps msg.Gaps) (upTo msg.Index) {
 	if t.rows != nil {
-		return t.rows.prunable(now, t.limits.Retention)
+		return t.rows.prunable(now, t.limits.Retention, gaps)
 	}
 	a := t.Ended.Front()
 	for range pruneBatch {
-		if a == nil || time.Duration(now-a.Time) <= t.limits.Retention {
+		if a == nil || now <= gaps.After(a.Time, t.limits.Retention) {
 			break
 		}
 		upTo = a.Index

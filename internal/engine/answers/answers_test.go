@@ -120,7 +120,7 @@ func TestPruneKeepsYoungAndPendingAnswers(t *testing.T) {
 		a := msg.Answer{Invocation: msg.InvocationID{2, byte(n), byte(n >> 8)}, Status: msg.StatusCompleted, Submitted: true,
 			Payload: msg.Payload{Body: make([]byte, random.IntN(1000))}}
 		table.Put(a, n, msg.Time(n))
-		if upTo := table.Prunable(msg.Time(n)); upTo > 0 {
+		if upTo := table.Prunable(msg.Time(n), nil); upTo > 0 {
 			if n-upTo <= young {
 				t.Fatalf("the answer of record %d was pruned after %d records", upTo, n-upTo)
 			}

@@ -279,9 +279,9 @@ func (r *Rows) delete(k Key) {
 }
 
 // prunable returns the index of the last period that is older than a retention, or 0.
-func (r *Rows) prunable(now msg.Time, retention time.Duration) (upTo msg.Index) {
+func (r *Rows) prunable(now msg.Time, retention time.Duration, gaps msg.Gaps) (upTo msg.Index) {
 	for _, p := range r.periods {
-		if time.Duration(now-p.last) <= retention {
+		if now <= gaps.After(p.last, retention) {
 			break
 		}
 		upTo = p.index

@@ -62,7 +62,7 @@ func (w *twinTables) put() {
 	default:
 		w.plain.Remember(r, a, Identity{ID: a.Invocation})
 	}
-	upTo := w.cached.Prunable(now)
+	upTo := w.cached.Prunable(now, nil)
 	for _, t := range []*Table{w.plain, w.cached} {
 		t.Put(r.Answers[0], w.index, now)
 		t.Prune(upTo)

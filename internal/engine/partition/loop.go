@@ -37,6 +37,8 @@ type Config struct {
 	Compress func(buffer, record []byte) (stored []byte, ok bool)
 	// Encrypt returns the stored form of a record, in the memory of buffer. Nil: records are plain.
 	Encrypt func(buffer []byte, partition uint16, index uint64, time int64, record []byte) []byte
+	// Jumps returns the times that the clock has skipped, up to each time that the loop gets. It may be nil.
+	Jumps func() msg.Gaps
 }
 
 // InputKind is the kind of an Input.
@@ -187,6 +189,7 @@ type Loop struct {
 	position msg.Position             // of the last record that this loop appended
 	durable  msg.Position
 	soonest  msg.Time // earliest time at which a partition is due; 0: none is
+	jumped   msg.Time // the partitions need no jump up to this time
 	ticked   int      // place in owned at which the next tick begins
 	step     engine.Output
 	scratch  []byte
@@ -249,7 +252,7 @@ type Recovered struct {
 // New returns a loop that owns some of all partitions. Call Recover before the
 // first turn.
 func New(config Config, total int, owned []Recovered) *Loop {
-	l := &Loop{config: config, members: make([]*member, total)}
+	l := &Loop{config: config, members: make([]*member, total), jumped: latestOf(owned)}
 	for _, r := range owned {
 		m := &member{id: r.ID, engine: r.Engine, durable: r.Engine.Index(), stored: r.Checkpoint.Start}
 		l.members[r.ID] = m
@@ -269,6 +272,7 @@ func NewLoops(config Config, count, total int, all []Recovered) []*Loop {
 			owned = append(owned, all[p])
 		}
 		loops[i] = New(config, total, owned)
+		loops[i].jumped = latestOf(all)
 	}
 	return loops
 }
@@ -281,6 +285,7 @@ func (l *Loop) Owns(p msg.Partition) bool { return l.members[p] != nil }
 // has one attempt less.
 func (l *Loop) Recover(now msg.Time, epoch msg.Epoch, interrupted map[msg.Partition][]msg.Fingerprint) *Output {
 	l.out.reset()
+	l.noteJumps(now)
 	for _, m := range l.owned {
 		l.step.Reset()
 		m.engine.Recover(now, epoch, interrupted[m.id], &l.step)
@@ -295,6 +300,7 @@ func (l *Loop) Recover(now msg.Time, epoch msg.Epoch, interrupted map[msg.Partit
 // AddKinds adds rules to the kind table of a partition.
 func (l *Loop) AddKinds(p msg.Partition, now msg.Time, rules []msg.KindRule) *Output {
 	l.out.reset()
+	l.noteJumps(now)
 	l.step.Reset()
 	l.members[p].engine.AddKinds(now, rules, &l.step)
 	l.finishStep(l.members[p], now, 0)
@@ -320,7 +326,7 @@ func (l *Loop) PushCommand(p msg.Partition, c *msg.Command, cause msg.Position) 
 // Read returns the turn of a read without a turn of the loop. It returns nil if work waits, or
 // if the read needs a step: then the caller pushes the command. See engine.Partition.Read.
 func (l *Loop) Read(p msg.Partition, c *msg.Command, now msg.Time) *msg.Turn {
-	if l.control.Len() > 0 || l.commands.Len() > 0 || l.poisoned != nil {
+	if l.control.Len() > 0 || l.commands.Len() > 0 || l.poisoned != nil || l.hasNewJump() {
 		return nil
 	}
 	if due := l.Due(); due > 0 && due <= now { // after a jump of the clock, the command wakes the loop
@@ -371,6 +377,7 @@ func (l *Loop) Turn(now msg.Time, budget int) *Output {
 // tryTurn returns an error if a step cannot read the store.
 func (l *Loop) tryTurn(now msg.Time, budget int) (err error) {
 	defer rows.Catch(&err)
+	l.noteJumps(now)
 	for l.control.Len() > 0 {
 		l.input = l.control.Pop()
 		controls[l.input.Kind](l, &l.input, now)

@@ -62,6 +62,7 @@ func Run(old []*engine.Partition, c Config) (r Result, err error) {
 			*rules = *k.rules.Copy()
 		}
 	}
+	k.passExpiry(old, r.Partitions)
 	if r.Anew {
 		err = j.run()
 	} else {

@@ -11,13 +11,19 @@ import (
 // unless that is before its Floor. It is safe for concurrent use. Make it with NewClock.
 type Clock struct {
 	// Each wall clock has its own floor, because a reader of the machine's time may finish after the first Follow.
-	machine, database Floor
+	machine, database track
 
 	adopted Floor       // the latest time from data or a peer, which is no jump of the wall clock
 	slow    atomic.Bool // a reading was ahead of the wall clock, and Stretch has not seen the end of that
 
 	wall     *wallClock
 	watchers *watchers
+}
+
+// track is the state of a Clock for one wall clock.
+type track struct {
+	Floor
+	jumps jumps
 }
 
 // NewClock returns a clock that follows a wall clock. Nil stands for that of the machine.
@@ -34,7 +40,7 @@ func (c *Clock) Time() msg.Time {
 	return c.show(reading{wall: msg.TimeOf(machine), elapsed: machine.Sub(c.wall.origin)})
 }
 
-func (c *Clock) floor(r reading) *Floor {
+func (c *Clock) track(r reading) *track {
 	if r.ofDatabase {
 		return &c.database
 	}
@@ -42,7 +48,11 @@ func (c *Clock) floor(r reading) *Floor {
 }
 
 func (c *Clock) show(r reading) msg.Time {
-	now := c.floor(r).Read(r.wall, r.elapsed)
+	t := c.track(r)
+	now := t.Read(r.wall, r.elapsed)
+	if t.jumps.isBeyond(now, r.elapsed) {
+		t.jumps.note(now, r.elapsed)
+	}
 	if now > r.wall && !c.slow.Load() {
 		c.slow.Store(true)
 	}
@@ -90,8 +100,10 @@ func (c *Clock) Stretch(d time.Duration) time.Duration {
 // must not bring that time into the data.
 func (c *Clock) Reset(data msg.Time) {
 	r := c.wall.read()
+	c.show(r) // A jump that has brought the wall clock here is noted first.
 	c.adopted.set(data, r.elapsed)
-	c.floor(r).set(data, r.elapsed)
+	c.track(r).jumps.reset(max(data, r.wall), r.elapsed)
+	c.track(r).set(data, r.elapsed)
 	c.watchers.changed.Set()
 }
 
@@ -101,7 +113,7 @@ func (c *Clock) Raise(t msg.Time) {
 	if t > c.show(r).Add(ClockTolerance) {
 		c.adopted.Raise(t, r.elapsed)
 	}
-	c.floor(r).Raise(t, r.elapsed)
+	c.track(r).Raise(t, r.elapsed)
 	c.watchers.changed.Set()
 }
 

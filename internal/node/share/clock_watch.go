@@ -75,6 +75,7 @@ type watch struct {
 func (w *watch) look() {
 	r := w.clock.wall.read()
 	now := w.clock.show(r)
+	w.clock.track(r).jumps.note(now, r.elapsed) // Small gains do not add up to a jump, and losses hide none.
 
 	own := now.Add(-r.elapsed)
 	w.lowest = min(w.lowest, own)
@@ -90,7 +91,7 @@ func (w *watch) look() {
 		jump = max(jump, gain)
 	}
 	if jump > ClockTolerance && r.ofDatabase == w.last.ofDatabase {
-		w.logger.Warn("the wall clock has jumped forward, or the machine was suspended: timers and retention follow it",
+		w.logger.Warn("the wall clock has jumped forward, or the machine was suspended: timers follow it, but no retention counts a jump of over an hour",
 			"by", jump.Round(time.Second).String())
 	}
 

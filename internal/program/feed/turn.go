@@ -161,7 +161,7 @@ func (t *turn) trim() error {
 		if err != nil {
 			return err
 		}
-		if due := oldest.Stored.Add(t.feed.For); !tooMuch && due > t.Now {
+		if due := t.Gaps.After(oldest.Stored, t.feed.For); !tooMuch && due > t.Now {
 			// The reminder comes a little late, so that expired entries gather, and not each needs a record.
 			t.trimAt(due.Add(t.feed.For / trimsMax))
 			return nil
@@ -217,7 +217,7 @@ func (t *turn) hideOverdue() (err error) {
 		number := first + uint64(i)
 		e, failure := t.entry(number)
 		err = cmp.Or(err, failure)
-		if err != nil || (r.Last.Number-number < t.feed.Keep && e.Stored.Add(t.feed.For) > t.Now) {
+		if err != nil || (r.Last.Number-number < t.feed.Keep && t.Gaps.After(e.Stored, t.feed.For) > t.Now) {
 			return true
 		}
 		r.Trimmed = Position{number, e.Tag}

@@ -17,7 +17,7 @@ import (
 var ErrOtherApp = errors.New("the data belongs to another application")
 
 // CheckProgram is CheckApp and CheckKinds. The new rules also record the name and the fields of an application, and
-// a new restore. The partitions get the field log with them.
+// a new restore. The partitions get the field log with them, and the gaps of their log group.
 func CheckProgram(group []partition.Recovered, d program.Description, now msg.Time) (NewKinds, error) {
 	log := msg.NewFieldLog(group[0].Engine.Tables().Rules.Values())
 	if err := CheckApp(log, d); err != nil {
@@ -28,6 +28,9 @@ func CheckProgram(group []partition.Recovered, d program.Description, now msg.Ti
 		return kinds, err
 	}
 
+	isRestored := d.Restored > log.RestoredAt()
+	partition.ShareGaps(group, isRestored, now)
+
 	if d.Fields != nil {
 		for _, p := range group {
 			now = max(now, p.Engine.Tables().Time+1) // the clock may have gone back
@@ -37,7 +40,7 @@ func CheckProgram(group []partition.Recovered, d program.Description, now msg.Ti
 		kinds.Rules = append(kinds.Rules, rules...)
 		kinds.LeftOut = leftOut
 	}
-	if d.Restored > log.RestoredAt() {
+	if isRestored {
 		kinds.Rules = append(kinds.Rules, msg.RestoreRule(d.Restored))
 	}
 

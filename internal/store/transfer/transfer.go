@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -144,9 +145,8 @@ func copyFrom(ctx context.Context, c *Config, source *site, r *Report) (t host.T
 		s := p.Stats()
 		r.Entities, r.Workflows = r.Entities+s.Entities, r.Workflows+s.Workflows
 	}
-	if c.Restored != 0 { // the rules of all partitions are merged below
-		rule := msg.RestoreRule(c.Restored)
-		old[0].Tables().Rules.Set(rule.Kind, rule)
+	if c.Restored != 0 {
+		recordRestore(old, c.Restored)
 	}
 	t = host.Transfer{Stage: host.StageIncoming, ID: rand.Text(), Peer: r.From, Partitions: cmp.Or(c.Partitions, len(old))}
 	if t.Groups = cmp.Or(c.Groups, min(groupsDefault, t.Partitions)); t.Groups > t.Partitions {
@@ -154,6 +154,21 @@ func copyFrom(ctx context.Context, c *Config, source *site, r *Report) (t host.T
 	}
 	c.Progress("placing", 0, t.Partitions)
 	return t, writeRows(ctx, c, t, old, reader, source.duty, r)
+}
+
+// recordRestore gives the first partition a restore, and its gap if it is new. The move merges those of all partitions.
+func recordRestore(old []*engine.Partition, at msg.Time) {
+	rules := old[0].Tables().Rules
+	if at > msg.NewFieldLog(rules.Values()).RestoredAt() {
+		gap := msg.Gap{To: at}
+		for _, p := range old {
+			gap.From = max(gap.From, p.Tables().Time)
+		}
+		old[0].SetGaps(old[0].Expiry().Gaps.With(gap))
+	}
+
+	rule := msg.RestoreRule(at)
+	rules.Set(rule.Kind, rule)
 }
 
 func (r *Report) explainWrite(err error) error {

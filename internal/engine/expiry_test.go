@@ -1,0 +1,133 @@
+package engine
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Goal: nothing is deleted before it has had its time, and everything is afterwards.
+
+const aMonth = 30 * 24 * time.Hour
+
+// skip moves the time as a jump of the clock does.
+func (r *rig) skip(d time.Duration) {
+	gap := msg.Gap{From: r.now, To: r.now.Add(d)}
+	r.now = gap.To
+	for _, p := range r.partitions {
+		r.out.Reset()
+		p.SetGaps(p.Expiry().Gaps.With(gap))
+		p.RecordExpiry(r.now, &r.out)
+		r.dispatch(p)
+	}
+	r.drain()
+}
+
+func TestNoRetentionCountsAGap(t *testing.T) {
+	for name, afterwards := range map[string]func(*rig){
+		"the process goes on": func(*rig) {},
+		"a crash":             func(r *rig) { r.restart(nil) },
+		"a start from rows":   func(r *rig) { r.saveAll(); r.restart(nil) },
+		"another gap":         func(r *rig) { r.skip(aMonth) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, d := newRowsRig(t, Limits{Retention: time.Hour, WorkflowRetention: time.Hour, SignalRetention: time.Hour})
+			r.setTTL(time.Hour)
+			r.askOnce("a", "key")
+			r.startFlow("ended")
+			r.signal("early", "ping")
+			wantKept := func(when, want string) {
+				t.Helper()
+				r.apply("writer", msg.Outcome{Delete: true}) // Only a record deletes answers.
+				r.saveAll()
+				hasRun := r.call(msg.Request{Operation: msg.OperationDescribe, Target: flowRef("ended")}).Workflow != nil
+				wantText(t, when+", the entity, the run, the key and the signal", want,
+					r.stats().Entities == 1, hasRun, d.count(rows.TableAnswer) > 0, len(r.letters()) == 0)
+			}
+
+			r.advance(30 * time.Minute)
+			r.skip(aMonth)
+			afterwards(r)
+			r.advance(29 * time.Minute)
+			wantKept("after 59 minutes", "true true true true")
+			wantText(t, "instances in memory, where only an inbox has to stay", "1", r.stats().Cached)
+
+			r.advance(10 * time.Minute) // a start adds an eighth of the TTL
+			wantKept("after 69 minutes", "false false false false")
+			r.sameAsLog()
+		})
+	}
+}
+
+func TestOutageCountsTowardsATTL(t *testing.T) {
+	r, _ := newRowsRig(t, Limits{})
+	r.setTTL(time.Hour)
+	r.mustCall("a", "add")
+
+	r.now = r.now.Add(aMonth)
+	r.restart(nil)
+	r.advance(time.Second)
+
+	wantText(t, "entities", "0", r.stats().Entities)
+}
+
+func TestOnlyANewOrShorterTTLCountsFromItsDeployment(t *testing.T) {
+	const year = 12 * aMonth
+	for _, c := range []struct {
+		name string
+		ttls []time.Duration // the entity is written under the first, and idle for two hours under the one before the last
+		left time.Duration   // after the last deployment
+	}{
+		{"new", []time.Duration{0, time.Hour}, time.Hour},
+		{"shorter", []time.Duration{year, time.Hour}, time.Hour},
+		{"removed and added again", []time.Duration{time.Hour, 0, time.Hour}, time.Hour},
+		{"raised and lowered again", []time.Duration{time.Hour, year, time.Hour}, time.Hour},
+		{"the same", []time.Duration{8 * time.Hour, 8 * time.Hour}, 7 * time.Hour}, // a start adds an hour
+		{"longer", []time.Duration{4 * time.Hour, 8 * time.Hour}, 7 * time.Hour},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r, _ := newRowsRig(t, Limits{})
+			r.setTTL(c.ttls[0])
+			r.mustCall("a", "add")
+			last := len(c.ttls) - 1
+			for _, ttl := range c.ttls[1:last] {
+				r.setTTL(ttl)
+			}
+			r.advance(2 * time.Hour)
+
+			r.setTTL(c.ttls[last])
+			r.advance(c.left / 2)
+			r.restart(nil)
+			r.advance(c.left/2 - time.Minute)
+			wantText(t, "entities a minute before the end", "1", r.stats().Entities)
+
+			r.advance(2 * time.Minute)
+			wantText(t, "entities a minute after it", "0", r.stats().Entities)
+			r.sameAsLog()
+		})
+	}
+}
+
+func TestOlderFormatRecordsNoExpiryAndItsRaiseRenewsNoTTL(t *testing.T) {
+	rules := msg.RulesUnified
+	r, _ := newRowsRig(t, Limits{})
+	r.config.Facts.Rules = func() msg.Rules { return rules }
+	r.setTTL(8 * time.Hour)
+	r.mustCall("a", "add")
+	r.skip(2 * time.Hour)
+	r.mustCall("b", "add")
+	r.saveAll()
+	hasRecorded := func() bool { return r.replayed(r.config).recorded.last != nil }
+	wantText(t, "the log has an expiry", "false", hasRecorded())
+
+	rules = msg.RulesDefaults
+	r.restart(nil)
+
+	want := []msg.KindTTL{{Kind: "thing", TTL: 8 * time.Hour}}
+	if got := r.partitions[0].Expiry().TTLs; !hasRecorded() || !slices.Equal(got, want) {
+		t.Errorf("got %v, recorded: %t, want a record with %v", got, hasRecorded(), want)
+	}
+}
