@@ -345,7 +345,6 @@ func (c *backups) restore(cmd *cobra.Command, r *backup.Restore) error {
 		c.note(cmd, "warning: the backup ends %v in the future: this machine's clock is behind, or the server's was ahead; "+
 			"--at uses the times of the records, so it may restore less than you expect", ahead.Round(time.Second))
 	}
-	c.note(cmd, "a start deletes the runs, idle entities and feed entries that have expired since: holdfast log replay reads an entity before that")
 	if !r.Activate {
 		c.note(cmd, "a server on this data serves only reads: to take over, stop the original and run holdfast activate")
 	}

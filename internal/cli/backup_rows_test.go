@@ -58,8 +58,8 @@ func TestRestoreNamesItsLastRecordAndWarnsOfTheFuture(t *testing.T) {
 	_, rest, _ := strings.Cut(notes, "the last restored record is from ")
 	line, _, _ := strings.Cut(rest, "\n")
 	last, _ := time.Parse(time.RFC3339Nano, line)
-	if last.Before(before) || last.After(at) || strings.Contains(notes, "future") || !strings.Contains(notes, "holdfast log replay") {
-		t.Errorf("got %q, want a record between %v and %v, the note on retention, and no warning", notes, before, at)
+	if last.Before(before) || last.After(at) || strings.Contains(notes, "future") {
+		t.Errorf("got %q, want a record between %v and %v, and no warning", notes, before, at)
 	}
 
 	late := backup.Location{Name: t.TempDir()}
