@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -34,7 +33,7 @@ func TestNoRetentionCountsAGap(t *testing.T) {
 		"another gap":         func(r *rig) { r.skip(aMonth) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, d := newRowsRig(t, Limits{Retention: time.Hour, WorkflowRetention: time.Hour, SignalRetention: time.Hour})
+			r, _ := newRowsRig(t, Limits{Retention: time.Hour, WorkflowRetention: time.Hour, SignalRetention: time.Hour})
 			r.setTTL(time.Hour)
 			r.askOnce("a", "key")
 			r.startFlow("ended")
@@ -45,7 +44,7 @@ func TestNoRetentionCountsAGap(t *testing.T) {
 				r.saveAll()
 				hasRun := r.call(msg.Request{Operation: msg.OperationDescribe, Target: flowRef("ended")}).Workflow != nil
 				wantText(t, when+", the entity, the run, the key and the signal", want,
-					r.stats().Entities == 1, hasRun, d.count(rows.TableAnswer) > 0, len(r.letters()) == 0)
+					r.stats().Entities == 1, hasRun, r.partitions[0].answers.Dropped == 0, len(r.letters()) == 0)
 			}
 
 			r.advance(30 * time.Minute)
