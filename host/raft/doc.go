@@ -24,7 +24,7 @@
 //     fetches them.
 //  9. A copy has the format of a snapshot before its replica accepts the snapshot.
 //  10. An unfit leader hands over if another replica is fit, and only then (docs/adr/0178).
-//  11. A replica without a history votes only in the first election of a log (docs/adr/0179). That election
+//  11. A replica without a history votes only in the first election of a log (docs/adr/0179). The election
 //     needs all first replicas, with the same data (docs/adr/0249).
 //  12. A caller can end each wait for a majority: by its context, or else by Host.Interrupt.
 //

@@ -131,7 +131,7 @@ func parseNodes(list string) (nodes []replica.ID, err error) {
 	return nodes, nil
 }
 
-// checkKeys returns an error if an address lacks its key. That of this node counts too, because all nodes
+// checkKeys returns an error if an address lacks its key. This node's address counts too, because all nodes
 // get the same --peers.
 func checkKeys(peers map[replica.ID]string) error {
 	for _, id := range slices.Sorted(maps.Keys(peers)) {

@@ -241,7 +241,7 @@ func TestRunsFromABackupRepeatNothingWithoutAnOperator(t *testing.T) {
 	is(t, job.Terminate(r.c, "begun"), nil)
 	equal(t, must(job.Result(r.c, "waiting")), "first third fourth")
 	r.stop()
-	matches(t, fmt.Sprint(command(t, "restore --from "+archive+" --data "+restored)), "has everything until")
+	matches(t, fmt.Sprint(command(t, "restore --activate --from "+archive+" --data "+restored)), "has everything until")
 
 	r.start(after.app(wiresMore), inDirectory(restored))
 	equal(t, must(job.Result(r.c, "begun")), "outcome_unknown")
