@@ -40,7 +40,8 @@ func TestNoRetentionCountsAGap(t *testing.T) {
 			r.signal("early", "ping")
 			wantKept := func(when, want string) {
 				t.Helper()
-				r.apply("writer", msg.Outcome{Delete: true}) // Only a record deletes answers.
+				r.mustCall("writer", "add") // Only a record deletes answers.
+				r.apply("writer", msg.Outcome{Delete: true})
 				r.saveAll()
 				hasRun := r.call(msg.Request{Operation: msg.OperationDescribe, Target: flowRef("ended")}).Workflow != nil
 				wantText(t, when+", the entity, the run, the key and the signal", want,
