@@ -30,8 +30,9 @@ WITH own AS (` + ownHomeSQL + ` AND ($3::bytea IS NULL OR EXISTS (SELECT FROM no
 earlier AS (DELETE FROM program WHERE rank < 0 AND starts_with(version, $1) AND version <> (SELECT note FROM own))
 INSERT INTO program SELECT note, '', -1 FROM own WHERE NOT EXISTS (SELECT FROM program WHERE version = note) ON CONFLICT DO NOTHING`
 
-	// isLoadedSQL is false until a restore has loaded the nodes and the notes, because it adds primary keys after the rows.
-	isLoadedSQL = `SELECT count(*) = 2 FROM pg_index WHERE indisprimary AND indrelid IN (to_regclass('node'), to_regclass('program'))`
+	// isLoadedSQL is false until a restore has loaded the nodes and the notes, because it adds indexes after the rows.
+	// A role need not have the right to read pg_index.
+	isLoadedSQL = `SELECT count(*) = 2 FROM pg_class WHERE relhasindex AND oid IN (to_regclass('node'), to_regclass('program'))`
 )
 
 // homeBuried is the text of a further note about the home. It takes the place of the rows of nodes that a command has

@@ -157,7 +157,7 @@ func TestNewProcessWaitsOnlyOnEvidenceOfACopy(t *testing.T) {
 		want          error
 	}{
 		"running cluster":    {want: errOtherHome},
-		"unfinished restore": {change: `DELETE FROM program; ALTER TABLE program DROP CONSTRAINT program_pkey`, want: errUnloaded},
+		"unfinished restore": {change: `CREATE TABLE bare (LIKE program); DROP TABLE program; ALTER TABLE bare RENAME TO program`, want: errUnloaded},
 		"stopped cluster":    {change: `DELETE FROM node`},
 		"release 0.9.0":      {change: `DELETE FROM program WHERE starts_with(version, '\home ')`},
 		"unreadable home":    {change: `GRANT ALL ON SCHEMA holdfast TO plain; GRANT ALL ON ALL TABLES IN SCHEMA holdfast TO plain`, query: "?user=plain"},
@@ -225,5 +225,21 @@ func TestNewProcessJoinsAPromotedStandbyWithoutARunningNode(t *testing.T) {
 func TestMarkMovedNeedsACluster(t *testing.T) {
 	if err := siteAt(t, newURL(t)).MarkMoved(t.Context()); !errors.Is(err, host.ErrIncompatible) {
 		t.Errorf("got %v, want ErrIncompatible", err)
+	}
+}
+
+// The guide lists the catalogs that a role needs, and pg_index is not among them.
+func TestRoleThatCannotReadTheCatalogOfIndexesJoinsAfterTablesAreRewritten(t *testing.T) {
+	fulltest.Slow(t, "starts a real database")
+	t.Parallel()
+	db := database.ForTest(t)
+	execute(t, db.URL(), `CREATE ROLE plain LOGIN; CREATE SCHEMA holdfast AUTHORIZATION plain; REVOKE SELECT ON pg_index FROM PUBLIC`)
+	url := db.URL() + "?user=plain"
+	beat(t, join(t, url).cluster)
+
+	for _, rewrite := range []string{`VACUUM FULL cluster, node, program`, `CLUSTER program USING program_pkey`, `REINDEX TABLE CONCURRENTLY node`} {
+		execute(t, db.URL(), rewrite)
+		execute(t, db.URL(), `UPDATE node SET lock = 0`) // as after a crash, no row has a session
+		beat(t, join(t, url).cluster)
 	}
 }
