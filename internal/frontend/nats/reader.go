@@ -107,7 +107,7 @@ func (r *reader) judge(ctx context.Context, s stream) (err error) {
 	}
 	r.first, r.hasSchedules = s.first, s.mayHaveSchedules()
 	if r.next < s.first && r.hasSchedules {
-		if s.usesSchedules, err = r.link.usesSchedules(ctx, s); err != nil {
+		if s.isGapExplained, err = r.link.explainsGap(ctx, s, s.first-r.next); err != nil {
 			return err
 		}
 	}

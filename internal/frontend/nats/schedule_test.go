@@ -97,6 +97,27 @@ func TestUnreadScheduleThatWasDueIsNoLoss(t *testing.T) {
 	x.wantOffsets(x.reader(1), 3, "[2]")
 }
 
+func TestUnreadScheduleThatWasReplacedIsNoLoss(t *testing.T) {
+	x := newCurrentTrial(t, jetstream.StreamConfig{AllowMsgSchedules: true})
+	x.schedule(time.Hour)
+	x.schedule(time.Hour)
+	x.awaitState("the server has deleted the first schedule", func(s jetstream.StreamState) bool { return s.FirstSeq == 2 })
+	x.add(1, "a")
+	x.wantOffsets(x.reader(1), 4, "[3]")
+}
+
+func TestOneScheduleDoesNotHideAPurgeOfSeveralMessages(t *testing.T) {
+	x := newCurrentTrial(t, jetstream.StreamConfig{AllowMsgSchedules: true})
+	x.add(2, "a")
+	check(t, x.stream.Purge(x.ctx))
+	x.schedule(time.Hour)
+	x.add(3, "b")
+	_, err := x.conn.OpenReader(x.ctx, "source", "s", broker.Position{ID: x.bounds(time.Time{}).ID, Next: []uint64{1}})
+	if !errors.Is(err, broker.ErrPositionLost) {
+		t.Errorf("got %v, want a lost position", err)
+	}
+}
+
 func TestPurgeIsALossIfAStreamOnlyAllowsSchedules(t *testing.T) {
 	x := newCurrentTrial(t, jetstream.StreamConfig{AllowMsgSchedules: true})
 	x.add(2, "a")

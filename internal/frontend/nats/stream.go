@@ -22,7 +22,7 @@ type stream struct {
 	first, end uint64 // see broker.Bounds
 	info       *jetstream.StreamInfo
 
-	usesSchedules bool // see link.usesSchedules; false if it was not asked
+	isGapExplained bool // see link.explainsGap; false if it was not asked
 }
 
 // stream returns a stream that a source can read.
@@ -69,7 +69,7 @@ func (s stream) check(id string, next uint64, after msg.Time) error {
 	switch {
 	case s.id != id:
 		return fmt.Errorf("%w: stream %s was created at %s, and that of the position at %s", broker.ErrPositionLost, s.name, s.id, id)
-	case next < s.first && ((!s.replaces() && !s.usesSchedules) || s.first == s.end || s.mayHaveDropped(after)):
+	case next < s.first && ((!s.replaces() && !s.isGapExplained) || s.first == s.end || s.mayHaveDropped(after)):
 		return fmt.Errorf("%w: stream %s has deleted the sequences %d to %d, which are not read", broker.ErrPositionLost, s.name, next, s.first-1)
 	case next > s.end:
 		return fmt.Errorf("%w: stream %s ends with the sequence %d, but %d was read", broker.ErrPositionLost, s.name, s.end-1, next-1)
