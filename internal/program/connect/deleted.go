@@ -37,7 +37,7 @@ func (t *turn) revive(r *request) {
 	// The start in a declaration is there at each return, so only that of a command asks for a new position.
 	c := &t.program.config
 	isCommand := t.Message.Handler == handlerSet && !r.Startup
-	sameOrigin := r.Rule.From == last.From || (r.Bounds != nil && r.Bounds.ID == t.own().position.ID)
+	sameOrigin := r.Rule.From == last.From || isUnderOtherBroker(r, last.From, t.own().position.ID)
 	sameTarget := c.currentTarget(r.Rule) == c.currentTarget(&last)
 	if !sameOrigin || !sameTarget || (isCommand && r.Rule.Start != "") {
 		t.root = root{Serial: t.Serial}
@@ -49,6 +49,14 @@ func (t *turn) revive(r *request) {
 	t.Deleted, t.Revived = false, r.Rule.IsOfBroker()
 	t.remove(fieldOwn, keyDeleted)
 	t.report("the source was deleted, and continues where it had stopped")
+}
+
+// isUnderOtherBroker reports whether a request names the topic of a position through another name of its broker. The id
+// alone does not show that, because all topics have the same one in a Kafka before 2.8.
+func isUnderOtherBroker(r *request, from, id string) bool {
+	_, topic, _ := strings.Cut(r.Rule.From, "/")
+	_, before, _ := strings.Cut(from, "/")
+	return topic == before && r.Bounds != nil && r.Bounds.ID == id
 }
 
 // readAfterDeletion is the first read of a source that has returned. A topic that was created again in the

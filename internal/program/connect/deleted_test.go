@@ -55,6 +55,11 @@ func TestSourceContinuesWhereADeletedOneHasStopped(t *testing.T) {
 			m.broker.Append("other", saleOf("a", sale{N: 7}))
 			m.set(rule{From: "main/other"})
 		}, []int{0, 7}},
+		"another origin with the same id": {false, func(m *mill) {
+			m.broker.Append("other", saleOf("a", sale{N: 7}))
+			m.broker.ShareID("other", "in")
+			m.set(rule{From: "main/other"})
+		}, []int{0, 7}},
 		"a topic that was created again": {false, func(m *mill) {
 			_, _ = m.broker.DeleteTopic(m.client.Context(), "in")
 			m.sell("a", 5, 7)

@@ -140,6 +140,13 @@ func (m *Memory) DeleteTopic(_ context.Context, name string) (existed bool, _ er
 
 func noTopic(name string) error { return fmt.Errorf("%w: %q", broker.ErrNoTopic, name) }
 
+// ShareID gives a topic the id of another one, as a broker does that has no ids for its topics.
+func (m *Memory) ShareID(name, other string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.topics[name].id = m.topics[other].id
+}
+
 // Bounds implements broker.Conn.
 func (m *Memory) Bounds(ctx context.Context, name string, since time.Time) (b broker.Bounds, _ error) {
 	if err := m.fail(ctx, "bounds"); err != nil {
