@@ -28,7 +28,7 @@ func withDefaults(parameters map[string]string, home string) map[string]string {
 
 	maps.Copy(all, parameters) // they may name the service and its file
 	if all["service"] != "" && all["servicefile"] == "" {
-		return withCheckOfRoot(parameters, nil) // only pgx can find the service, and defaults must not override it
+		return withCheckOfRoot(parameters, readService(serviceFileOfPgx(), all["service"])) // defaults must not override the service
 	}
 	service := readService(all["servicefile"], all["service"])
 	for _, name := range defaulted {
@@ -73,6 +73,17 @@ func withCheckOfRoot(parameters, service map[string]string) map[string]string {
 	maps.Copy(checked, parameters)
 	checked["sslmode"] = "verify-ca"
 	return checked
+}
+
+// serviceFileOfPgx returns the file in which pgx looks for a service if no parameter names one, or "".
+func serviceFileOfPgx() string {
+	if runtime.GOOS == "windows" {
+		if path := ifExists(filepath.Join(os.Getenv("APPDATA"), "postgresql", ".pg_service.conf")); path != "" {
+			return path
+		}
+	}
+	home, _ := os.UserHomeDir() // without one, pgx finds no service either
+	return filesIn(home)["servicefile"]
 }
 
 // defaulted lists the parameters that withDefaults reads or sets.

@@ -79,3 +79,16 @@ func TestConnectionWithoutTLSNeedsNoDefaultCertificate(t *testing.T) {
 		}
 	}
 }
+
+func TestNamedRootKeepsTheModeOfAServiceThatOnlyPgxFinds(t *testing.T) {
+	clearVariables(t)
+	home := newHome(t, map[string]string{".pg_service.conf": "[strict]\nsslmode=verify-full\n[plain]\nsslmode=disable\n[silent]\nport=5432\n"})
+	t.Setenv("HOME", home)
+	t.Setenv("USERPROFILE", home)
+	t.Setenv("PGSSLROOTCERT", "root.crt")
+	for service, want := range map[string]string{"strict": "", "plain": "", "silent": "verify-ca"} {
+		if got := withDefaults(map[string]string{"service": service}, "")["sslmode"]; got != want {
+			t.Errorf("service %s: got the sslmode %q in the address, want %q", service, got, want)
+		}
+	}
+}
