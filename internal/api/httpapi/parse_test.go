@@ -121,7 +121,7 @@ func (c checkpoint) accepts(s sampleRequest, plainAnswer string) bool {
 var beyondTheFakes = regexp.MustCompile(`&(after|cause|place|restart)=|^/v1/(feeds/news/k\?&wait=|(queues/1/remove|sources/1/seek|(topics|sinks|sources)/1)\?$)`)
 
 // plainValues has a value for the parameters that list no words and do not take 1.
-var plainValues = map[string]string{"at": "1h", "since": "1h", "until": "0s"}
+var plainValues = map[string]string{"at": "1h", "attribute": "a=1", "since": "1h", "until": "0s"}
 
 // companions has the parameters without which a route refuses some of its others, by the end of its path.
 var companions = map[string]string{"/requests/approve": "start=true", "/locks/cart/k/release": "workflow=order&id=1&run=1"}
