@@ -74,12 +74,27 @@ func (g Gaps) With(more ...Gap) Gaps {
 		}
 	}
 
-	// At the bound, the oldest gap moves up to the next. No data gets older by that, and the sum
-	// of the gaps stays, so all data still expires on a machine that makes one each day.
-	for ; len(union) > gapsMax; union = union[1:] {
-		union[1].From -= union[0].To - union[0].From
+	// At the bound, a gap moves up to the next. No data gets older by that, and the sum of the gaps stays.
+	for len(union) > gapsMax {
+		n := union.leastNeeded()
+		union[n+1].From -= union[n].To - union[n].From
+		union = slices.Delete(union, n, n+1)
 	}
 	return union
+}
+
+// leastNeeded returns the place of the gap whose move delays data least, in proportion to its age. Only the data from
+// between its two neighbours is delayed. If the oldest gap moved each time, that would be all data since the first one.
+func (g Gaps) leastNeeded() int {
+	cost := func(n int) float64 { return float64(g[n+1].To-g[n-1].To) / float64(g.End()-g[n+1].To) }
+
+	best := 1
+	for n := 2; n < len(g)-2; n++ {
+		if cost(n) < cost(best) {
+			best = n
+		}
+	}
+	return best
 }
 
 // AppendExpiryField appends a sub-message, unless e is nil.

@@ -60,3 +60,24 @@ func TestFullListOfGapsOnlyDelaysAndStillLetsDataExpire(t *testing.T) {
 		t.Errorf("the oldest data expires at %d, want it gone at %d", end, now)
 	}
 }
+
+func TestDelayOfAFullListDoesNotGrowWithTheAgeOfTheDeployment(t *testing.T) {
+	const day, awake, days, retention = 24, 8, 10 * 365, 30 * 24
+	var bounded, exact Gaps
+	for n := range Time(days) {
+		night := Gap{n*day + awake, (n + 1) * day}
+		bounded = bounded.With(night)
+		exact = append(exact, night)
+	}
+
+	now := exact.End()
+	for start := Time(0); start < now; start += awake / 2 {
+		isGone := bounded.After(start, retention) <= now
+		if !isGone && exact.After(start, retention*5/4) <= now {
+			t.Fatalf("data from day %d of %d is kept a quarter beyond its retention", start/day, days)
+		}
+		if isGone && exact.After(start, retention) > now {
+			t.Fatalf("data from day %d of %d has expired early", start/day, days)
+		}
+	}
+}
