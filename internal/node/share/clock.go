@@ -102,7 +102,7 @@ func (c *Clock) Reset(data msg.Time) {
 	r := c.wall.read()
 	c.show(r) // A jump that has brought the wall clock here is noted first.
 	c.adopted.set(data, r.elapsed)
-	c.track(r).jumps.reset(max(data, r.wall), r.elapsed)
+	c.track(r).jumps.reset(data, max(data, r.wall), r.elapsed)
 	c.track(r).set(data, r.elapsed)
 	c.watchers.changed.Set()
 }

@@ -1,7 +1,6 @@
 package share
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,7 +17,9 @@ const jumpMin = time.Hour
 type jumps struct {
 	origin atomic.Int64 // a recent reading minus its monotonic time; 0: there was none
 	list   atomic.Pointer[msg.Gaps]
-	mu     sync.Mutex // for writers
+
+	mu      sync.Mutex // for writers
+	carried msg.Time   // the end of the gap that the last reset has left; 0: it left none
 }
 
 func (j *jumps) all() msg.Gaps {
@@ -45,13 +46,27 @@ func (j *jumps) note(now msg.Time, elapsed time.Duration) {
 	j.origin.Store(int64(now.Add(-elapsed)))
 }
 
-// reset continues from a reading that is no jump, and forgets the jumps that end after it.
-func (j *jumps) reset(now msg.Time, elapsed time.Duration) {
+// reset continues from a reading that is no jump, with data that others may have written until some time. The dates of
+// the jumps mean nothing there: a follower's wrong clock skips time in the data only when it begins to lead. So they
+// become one gap after the data, which is no longer than the time that the clock is ahead of it.
+func (j *jumps) reset(data, now msg.Time, elapsed time.Duration) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 
-	list := slices.DeleteFunc(slices.Clone(j.all()), func(g msg.Gap) bool { return g.To > now })
+	gap := msg.Gap{From: data, To: data}
+	for _, jump := range j.all() {
+		if jump.To > min(j.carried, data) { // otherwise the data has it from an earlier term
+			gap.To += jump.To - jump.From
+		}
+	}
+	gap.To = min(gap.To, now)
+
+	var list msg.Gaps
+	if data > 0 && gap.To > data.Add(jumpMin) {
+		list = msg.Gaps{gap}
+	}
 	j.list.Store(&list)
+	j.carried = list.End()
 	j.origin.Store(int64(now.Add(-elapsed)))
 }
 

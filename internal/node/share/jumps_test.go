@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 func TestClockListsAJumpOfOverAnHourAtItsFirstReading(t *testing.T) {
@@ -58,6 +60,43 @@ func TestClockListsAJumpOfOverAnHourAtItsFirstReading(t *testing.T) {
 			}
 			if !slices.Equal(got, c.want) || (len(got) > 0 && clock.Jumps().End() != now) {
 				t.Errorf("%s: got the jumps %v at %d, want the lengths %v", name, clock.Jumps(), now, c.want)
+			}
+		})
+	}
+}
+
+func TestFollowersJumpIsAGapAfterTheDataWhenItLeads(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		jump  time.Duration
+		wrong time.Duration // the lead of the follower's clock at its takeover, two days later
+	}{
+		"a long jump":                 {30 * day, 30 * day},
+		"a jump that the data passed": {day, day},
+		"a jump corrected in part":    {30 * day, 20 * day},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			clock, shift := shifted()
+			clock.Time()
+			shift(c.jump)
+			clock.Time()
+			time.Sleep(2 * day)
+			shift(c.wrong)
+
+			data := msg.TimeOf(time.Now())
+			want := msg.Gaps{{From: data, To: data.Add(c.wrong)}}
+			for attempt := range 2 { // the first term ends before it has written
+				clock.Reset(data)
+				if got := clock.Jumps(); !slices.Equal(got, want) {
+					t.Errorf("%s, term %d: got %v, want %v", name, attempt+1, got, want)
+				}
+			}
+
+			data = clock.Time()
+			time.Sleep(day)
+			clock.Reset(data)
+			if got := clock.Jumps(); len(got) > 0 {
+				t.Errorf("%s: got %v, want an outage after the gap to count", name, got)
 			}
 		})
 	}
