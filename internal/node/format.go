@@ -56,14 +56,19 @@ func (r *raiser) open(ctx context.Context, isNew bool) {
 
 func (r *raiser) wantsRaise() bool { return !r.config.KeepFormat && !r.raised.Load() }
 
-// start repeats the raise in the background, if it is still to be done.
-func (r *raiser) start() {
+// start repeats the raise in the background, if it is still to be done, and calls raised after it.
+func (r *raiser) start(raised func()) {
 	if !r.wantsRaise() {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	r.cancel = cancel
-	r.waiting.Go(func() { r.awaitFormat(ctx) })
+	r.waiting.Go(func() {
+		r.awaitFormat(ctx)
+		if r.raised.Load() {
+			raised()
+		}
+	})
 }
 
 // awaitFormat repeats the raise until it succeeds or ctx ends.

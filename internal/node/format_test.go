@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/share"
 )
 
 // Goal: a log group serves only behind the door, and a turn gets only the rules that the format allows. Method: a host
@@ -75,6 +76,33 @@ func TestNewestRulesWaitForTheLastMemberButNoTurnDoes(t *testing.T) {
 		knows.Store(msg.ReaderNewest)
 		time.Sleep(5 * time.Second)
 		r.wantRules(msg.ReaderNewest, msg.RulesDefaults)
+	})
+}
+
+func TestIdleGroupRecordsItsGapsAtTheRaise(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, knows := newMixedRig(t, msg.ReaderRules)
+		clock := share.NewClock(nil)
+		r.config.Clock = clock
+		r.start()
+		r.must(r.do("a", order{Write: "before"}))
+		clock.Raise(clock.Time().Add(30 * 24 * time.Hour))
+		r.must(r.do("a", order{Write: "after"}))
+
+		knows.Store(msg.ReaderNewest)
+		time.Sleep(time.Minute)
+		r.crash()
+
+		r.config.Clock = nil
+		r.start()
+		defer r.stop()
+
+		var gaps atomic.Int32
+		r.script.hook("do", func(_ context.Context, t *msg.Turn) { gaps.Store(int32(len(t.Gaps))) })
+		r.must(r.do("a", order{Write: "restarted"}))
+		if got := gaps.Load(); got != 1 {
+			t.Errorf("got %d gaps after a crash, want that of the jump", got)
+		}
 	})
 }
 

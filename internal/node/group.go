@@ -309,7 +309,7 @@ func (g *group) run(opened func()) {
 	g.unwatch = c.Clock.Listen(g.wakeLoops)
 	opened()
 	g.driver.Start()
-	g.raiser.start()
+	g.raiser.start(func() { g.driver.TellAll(partition.Input{Kind: partition.InputRaised}) })
 	close(g.started)
 }
 

@@ -48,8 +48,15 @@ func (l *Loop) noteJumps(now msg.Time) {
 	for _, m := range l.owned {
 		m.engine.SetGaps(m.engine.Expiry().Gaps.With(gaps...))
 	}
+	l.recordGaps(now)
+}
 
-	// An idle server would write nothing, and its next start could not tell the jump from an outage.
+// recordGaps stores the gaps that no record has yet, if the format allows that. An idle server would write nothing,
+// and its next start could not tell a gap from an outage.
+func (l *Loop) recordGaps(now msg.Time) {
+	if l.poisoned != nil || len(l.owned) == 0 || len(l.owned[0].engine.Expiry().Gaps) == 0 {
+		return
+	}
 	l.step.Reset()
 	l.owned[0].engine.RecordExpiry(now, &l.step)
 	l.finishStep(l.owned[0], now, 0)

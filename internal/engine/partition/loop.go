@@ -61,6 +61,7 @@ const (
 	InputSettle                      // each partition deletes the rows that it would delete later, and then counts in Stats.Settled
 	InputRecord                      // append a record, so that the log gets another frame
 	InputMark                        // mark the messages to other log groups, for Stats.Unacknowledged
+	InputRaised                      // record the gaps that have waited for the newest format
 	inputKinds
 )
 
@@ -405,6 +406,7 @@ var controls = [inputKinds]func(*Loop, *Input, msg.Time){
 	InputMark:       (*Loop).markMessages,
 	InputSettle:     (*Loop).settle,
 	InputRecord:     func(l *Loop, _ *Input, now msg.Time) { l.recordDeletions(l.owned[0], now) },
+	InputRaised:     func(l *Loop, _ *Input, now msg.Time) { l.recordGaps(now) },
 	InputNudge:      func(*Loop, *Input, msg.Time) {},
 }
 
