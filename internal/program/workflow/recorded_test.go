@@ -79,7 +79,8 @@ func (w *recording) portableTrace() string {
 var (
 	placeOfPanic    = regexp.MustCompile(`(panic in workflow [^']*), at LINE| Log:'panic at LINE[^']*'`)
 	laterWarnings   = regexp.MustCompile(`level=WARN msg="(a failed workflow waits|a workflow with locks stops|a strand has received|(Select|Any) has returned) .*\n`)
-	recordedWording = strings.NewReplacer("and then make the change in a new edition, or behind Patch", "or keep the old way with Patch")
+	recordedWording = strings.NewReplacer("and then make the change in a new edition, or behind Patch", "or keep the old way with Patch",
+		"w/1: it was restarted", "w/1 at : it was restarted")
 )
 
 // describe returns a value as text. It leaves out empty fields, so that a new field changes no hash until it is used.
