@@ -137,11 +137,19 @@ func (f runRecord) isOldRemoteChildOf(caller msg.Ref) bool {
 		return false
 	}
 
-	// All these times are by this application's clock. After a restore, the parent may repeat a run or pass that was lost with
-	// its deputy, which would otherwise still exist.
+	// All these times are by this application's clock.
 	sent := msg.TimeOf(fate.Last.Old.SentAt)
-	mayBeLost := sent < f.p.checks.fields.RestoredAt() && f.w.StartedAt < sent.Add(f.p.config.Limits.WorkflowRetention)
-	return marks.OldAfter < sent && sent < marks.OldBefore && !mayBeLost
+	return marks.OldAfter < sent && sent < marks.OldBefore && !f.mayRepeatLostStart(sent, marks.OldBefore)
+}
+
+// mayRepeatLostStart reports whether the parent of a deputy may have sent a start in work that a restore or a loss of frames
+// has undone. That has to be recent. A run or pass that has begun since may repeat a lost one, however late it calls.
+func (f runRecord) mayRepeatLostStart(sent, parentBegan msg.Time) bool {
+	rewound, repeated := f.p.checks.fields.RewoundAt(), f.w.StartedAt
+	if parentBegan >= rewound {
+		repeated = parentBegan
+	}
+	return sent < rewound && repeated < sent.Add(f.p.config.Limits.WorkflowRetention)
 }
 
 // oldChildError returns the error of a tail call that meets such a run.

@@ -207,3 +207,58 @@ func TestPassThatARestoreRepeatsTakesTheChildOfTheLostOne(t *testing.T) {
 		x.wantStatus(order, "1", "completed")
 	})
 }
+
+func TestPassThatARestoreRepeatsCollectsItsSentChildDaysLater(t *testing.T) {
+	var began time.Time
+	inTrade(t, func(ctx flow, _ void) (void, error) {
+		if ctx.Now().After(began.Add(time.Minute)) {
+			dispatch.Send(ctx, "period-2", 2)
+			return void{}, errors.Join(ctx.Sleep(pastDeputy), errorOf(dispatch.Call(ctx, "period-2", 2)))
+		}
+		if _, err := appraise.Call(ctx, 0); err != nil {
+			return void{}, err
+		}
+		return order.Tail(ctx, ctx.ID(), void{})
+	}, func(x *trade) {
+		x.must(x.payments.stop())
+		x.payments.app = holdfast.NewApp("payments", x.debits(), x.notes(), dispatch.Handle(func(ctx flow, _ int) (void, error) {
+			return note.Call(ctx, "dispatch")
+		}).Retain(2*pastDeputy))
+		x.openPayments()
+
+		began = time.Now()
+		x.loseAndRestore(1)
+		time.Sleep(pastDeputy)
+		x.wantEffects("dispatch")
+		x.wantStatus(order, "1", "completed")
+	})
+}
+
+// lossyHost says that its log has lost frames.
+type lossyHost struct{ host.Host }
+
+func (h lossyHost) Log() host.Log { return lossyLog{h.Host.Log()} }
+
+func (h lossyHost) Files() host.Files { return host.FilesOf(h.Host) }
+
+type lossyLog struct{ host.Log }
+
+func (lossyLog) Losses() []string { return []string{"failover"} }
+
+func TestRecentRemoteChildParksNoPassAfterLostFrames(t *testing.T) {
+	inSite(t, func(s *site) {
+		other := &site{T: s.T, store: memory.New(memory.Config{Identity: host.Identity{Partitions: 4}})}
+		other.serve(keptParcel())
+		s.serve(careless.Handle(inTwoPasses(afterPause(time.Hour, sendBook, doNothing), shipping("book"))),
+			holdfast.Remote("shipping", other.server.Client(), parcel))
+		s.must(errorOf(careless.Submit(s.c, "1", 0)))
+
+		time.Sleep(time.Minute)
+		s.wrap = func(data host.Host) host.Host { return lossyHost{data} }
+		s.crash()
+		time.Sleep(2 * time.Hour)
+		if status, err := careless.Status(s.c, "1"); err != nil || status.Status != "completed" {
+			s.Errorf("got %+v and %v, want a completed run", status, err)
+		}
+	})
+}
