@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -94,8 +95,7 @@ func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
 		g.p.reportAbout(g.i.ref, msg.HandlerRun, o.Unheard[n])
 	}
 	if o.DeadLetter != "" {
-		id := g.p.derivedInvocation(msg.FingerprintOf("unread error", g.i.ref.String(), strconv.FormatUint(uint64(f.w.Run), 10)))
-		g.p.addDeadLetter(f.Record, msg.DeadLetter{ID: id, Reason: o.DeadLetter, Message: msg.Message{Kind: msg.MessageReply, Target: g.i.ref, Handler: msg.HandlerRun}})
+		g.p.buryUnread(f.Record, g.i.ref, strconv.FormatUint(uint64(f.w.Run), 10), o.DeadLetter)
 	}
 	if (len(o.Begin) == 0 && !g.i.carries()) || f.passesOn(o) {
 		return
@@ -108,6 +108,29 @@ func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
 	g.eachUndelivered(unread.noteCarried)
 	unread.endRun()
 	o.Begin = nil
+}
+
+// dropLateFailure consumes the error of an update whose run or pass has ended. Without the code, only an effect shows that it matters.
+func (p *Partition) dropLateFailure(in *input) {
+	m := in.message
+	reason := msg.UnreadFailure(m.ReplyTo.Step, m.Err)
+	if m.Err.Impact != msg.ImpactPossible || !m.Err.LacksLetter() || in.target.kind.isForeign() || !p.config.Facts.rules().Defaults() {
+		p.reportUnheard(&msg.Message{Target: m.Target, Handler: msg.HandlerRun}, reason)
+		p.dropInput(in)
+		return
+	}
+
+	r := p.record(msg.RecordStep)
+	r.Instance = m.Target
+	p.consumeInput(r, in, &msg.Outcome{})
+	p.buryUnread(r, m.Target, fmt.Sprint(m.ReplyTo.Run, m.ReplyTo.Step), reason)
+	p.commit(r)
+}
+
+// buryUnread writes the dead letter for errors that a run has not read. The name is unique among those of the run's id.
+func (p *Partition) buryUnread(r *msg.Record, run msg.Ref, name, reason string) {
+	id := p.derivedInvocation(msg.FingerprintOf("unread error", run.String(), name))
+	p.addDeadLetter(r, msg.DeadLetter{ID: id, Reason: reason, Message: msg.Message{Kind: msg.MessageReply, Target: run, Handler: msg.HandlerRun}})
 }
 
 // endSignals ends the signals of a run that is stopped from outside. A restart leaves the carried ones to the next run.

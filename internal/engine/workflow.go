@@ -194,8 +194,7 @@ func (p *Partition) processWithoutTurn(in *input) {
 		err := msg.NotFound("the cancellation from %s finds no run: if one has ended with Tail and has expired, cancel the run that follows it", m.Sender)
 		p.buryInput(in, err, err.Message)
 	case m.Kind == msg.MessageReply && m.Unawaited && m.Err != nil:
-		p.reportUnheard(&msg.Message{Target: m.Target, Handler: msg.HandlerRun}, msg.UnreadFailure(m.ReplyTo.Step, m.Err))
-		p.dropInput(in)
+		p.dropLateFailure(in)
 	case m.Kind == msg.MessageReply:
 		in.reportLateSuccess(p)
 		p.dropInput(in)

@@ -85,6 +85,14 @@ func UnreadFailure(step StepNumber, err *Error) string {
 	return fmt.Sprintf("the run has ended without reading the error of its update in step %d: %v", step, err)
 }
 
+// buriedCodes are those of the errors for which the target of an update has made a dead letter by itself.
+var buriedCodes = []string{CodeQuarantined, CodePanic, CodeUnhandled}
+
+// LacksLetter reports whether the error of an update, which may be nil, is final and has left no dead letter at its target.
+func (e *Error) LacksLetter() bool {
+	return e != nil && !e.IsOngoing() && !slices.Contains(buriedCodes, e.Code)
+}
+
 // Sought tells the engine whether a run that has ended wants the signals with StartsRun that it has not received.
 type Sought struct {
 	Names       []string // the present names of those for which the pass has looked, even in vain

@@ -28,6 +28,9 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	if err == nil {
 		err = r.checkResult(output)
 	}
+	if err != nil {
+		r.noteSetback()
+	}
 	if r.end.rules.Unified() {
 		err = r.concludeUnified(output, err)
 	} else {
@@ -312,6 +315,7 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 	}
 
 	r.buryOrphans()
+	o.DeadLetter = r.buryUnread()
 	o.Ended, o.CleanupErr = true, r.end.cleanupErr
 
 	// The status is no part of a replay, so an ending that began under older rules gets the true one, too.

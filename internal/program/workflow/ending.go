@@ -40,6 +40,7 @@ type ending struct {
 	cleanupErr      *msg.Error    // see msg.Outcome
 	dropped         []droppedStart
 	lastFailed      msg.StepNumber
+	setback         msg.StepNumber // the last step before the code has last met an error
 	sent            []sentUpdate
 	orphans         []sentUpdate // those of sent that no code can read any more
 

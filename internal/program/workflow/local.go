@@ -46,6 +46,9 @@ func (x *Context) LocalThen(name string, input msg.Payload, options *Options, co
 	}
 
 	output, err := step.Output, r.end.stepError(number, step.Err)
+	if err != nil {
+		r.noteSetback()
+	}
 	if step.Took > 0 && !r.cursor.IsCut() { // after a cut, the first turn of the restarted run follows instead
 		r.pace.noteYield(r.inbox.arrived)
 		r.ids.NoteFull()

@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file makes dead letters of the updates that fail although the run has ended without a wait since their start.
+// This file makes dead letters of the failed updates whose errors no code reads.
 // A failure that code could still read must not become one, since a redelivery would undo the code's reaction.
-// The run only reports such a failure if it stays unread.
+// So only an update after the last wait is marked in advance, and the end of the run decides about the others.
 
 // sentUpdate is an update of the current stretch that has left before the run's end was known.
 type sentUpdate struct {
@@ -55,23 +55,12 @@ func (e *ending) hasOpenOrphan() bool {
 	return slices.ContainsFunc(e.orphans, func(u sentUpdate) bool { return !u.future.done && !u.future.awaited })
 }
 
-// buriedCodes are those of the errors for which the target has made a dead letter by itself.
-var buriedCodes = []string{msg.CodeQuarantined, msg.CodePanic, msg.CodeUnhandled}
-
 // buryOrphans sends the failed updates back that markUnawaited could not mark any more. Their targets keep them as dead letters.
-// The redelivery of an update that has had an effect would repeat it, so those get one letter without an input.
+// The redelivery of an update that has had an effect would repeat it, so those are left to buryUnread.
 func (r *run) buryOrphans() {
-	var afterEffects []string
 	for _, u := range r.end.orphans {
 		f, m := u.future, &u.message
-		if f.awaited || f.err == nil || f.err.IsOngoing() || m.Kind != 0 || slices.Contains(buriedCodes, f.err.Code) {
-			continue
-		}
-		if f.err.Impact != msg.ImpactNone {
-			if r.rules.Defaults() && len(afterEffects) < unreadMax {
-				f.reported = true
-				afterEffects = append(afterEffects, msg.UnreadFailure(f.step, f.err))
-			}
+		if f.awaited || !f.err.LacksLetter() || f.err.Impact != msg.ImpactNone || m.Kind != 0 {
 			continue
 		}
 
@@ -79,5 +68,26 @@ func (r *run) buryOrphans() {
 		marks := msg.MarksOf(msg.RareMarks{Letter: msg.LetterMarks{Failure: msg.Shortened(f.err.Error(), msg.ReasonBytesMax)}})
 		r.writer.Send(&msg.Outgoing{Target: m.Target, Affinity: m.Affinity, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers, Marks: marks})
 	}
-	r.writer.Outcome().DeadLetter = strings.Join(afterEffects, "; ")
+}
+
+// noteSetback notes that the code has met an error, after which it may rightly ignore the updates that it has started.
+func (r *run) noteSetback() { r.end.setback = r.cursor.Steps() }
+
+// buryUnread returns the reason of one dead letter for the other unread failures, if they are half done or were forgotten.
+// That letter has no input, because later steps may have overtaken the updates.
+func (r *run) buryUnread() string {
+	if !r.rules.Defaults() || r.definition.Relays {
+		return ""
+	}
+
+	var reasons []string
+	for _, f := range r.work.failures {
+		isHalfDone := f.err.Impact == msg.ImpactPossible && !f.crosses // another application does not tell
+		isForgotten := !f.awaited && f.step > r.end.setback
+		if !f.reported && f.err.LacksLetter() && (isHalfDone || isForgotten) && len(reasons) < unreadMax {
+			f.reported = true
+			reasons = append(reasons, msg.UnreadFailure(f.step, f.err))
+		}
+	}
+	return strings.Join(reasons, "; ")
 }

@@ -197,7 +197,7 @@ func unawaitedCases() map[string]unawaitedCase {
 		"for a cleanup": {func(ctx flow) error {
 			ctx.Cleanup(pause)
 			return refuse(ctx)
-		}, false, counted},
+		}, false, letter},
 		"for a compensation": {func(ctx flow) error {
 			ctx.OnFailure(pause)
 			counterRefuse.Start(ctx, "c", holdfast.None)
@@ -207,7 +207,7 @@ func unawaitedCases() map[string]unawaitedCase {
 			ctx.Cleanup(pause)
 			ctx.Cleanup(refuse)
 			return nil
-		}, false, counted},
+		}, false, letter},
 		"for a child": {func(ctx flow) error {
 			idler.Start(ctx, "y", time.Second, holdfast.OnParentClose(holdfast.WaitForChild))
 			return refuse(ctx)
@@ -215,7 +215,7 @@ func unawaitedCases() map[string]unawaitedCase {
 		"before a wait": {func(ctx flow) error {
 			counterRefuse.Start(ctx, "c", holdfast.None)
 			return pause(ctx)
-		}, false, counted},
+		}, false, letter},
 		"before a wait that ends first": {func(ctx flow) error {
 			counterDawdle.Start(ctx, "c", holdfast.None)
 			return pause(ctx)

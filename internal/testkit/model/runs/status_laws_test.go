@@ -55,6 +55,9 @@ func judgeTransfers(t *trial) error {
 	want := 0
 	if len(t.all(bounced)) > 0 && slices.ContainsFunc(t.root.Body, func(n *script.Node) bool { return n.Op == "transfer" && !n.Has("awaited") }) {
 		want = 1
+		if _, isRepaired := t.first(operated, repaired); isRepaired {
+			want = 2 // The restarted run keeps the step, and does not read its error either.
+		}
 	}
 	if got := len(t.all(unread)); got != want {
 		return fmt.Errorf("the order is %s, and its transfer has %d letters, want %d", t.status, got, want)

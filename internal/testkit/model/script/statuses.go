@@ -1,5 +1,7 @@
 package script
 
+import "slices"
+
 // status generates an order whose refunds and cleanups may be refused, and what its operator does to it.
 func (g *runGenerator) status(root *Node) {
 	g.need("pay", "sweep", "cancel", "stuck", "refused", "repair", "activity", "proxied", "denied", "grouped", "transfer", "stepped")
@@ -23,12 +25,11 @@ func (g *runGenerator) status(root *Node) {
 		return n
 	})
 
-	// After any later wait, also that of a cleanup, code could read its result.
-	if g.on("transfer") && !root.Contains("sweep") && g.chance(70) {
+	if g.on("transfer") && g.chance(70) {
 		transfer := New("transfer")
 		g.maybe(transfer, 70, "stepped")
 		g.maybe(transfer, 50, "awaited")
-		root.Body = append(root.Body, transfer)
+		root.Body = slices.Insert(root.Body, g.between(0, len(root.Body)), transfer)
 	}
 
 	// After a crash, a cancelled run may give up an activity, and no restart keeps a step without a result.
