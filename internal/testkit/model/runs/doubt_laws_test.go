@@ -15,6 +15,7 @@ import (
 const (
 	lawIdentity = "17: a request to another application takes effect once at most, and its outcome is true"
 	lawEvidence = "17: such a request waits for an operator only after a restore, or after it may have arrived and a retention has passed"
+	lawHold     = "17: restored data does nothing, and refuses changes, until its activation"
 )
 
 func judgeIdentities(t *trial) error {
@@ -28,6 +29,14 @@ func judgeIdentities(t *trial) error {
 		if r.id != isUnknown && (r.id == succeeds) != (debits[r.Key] == 1) {
 			return fmt.Errorf("line %s has got a %s, and was debited %d times", r.Key, r.id, debits[r.Key])
 		}
+	}
+	return nil
+}
+
+func judgeHold(t *trial) error {
+	at := slices.IndexFunc(t.records, func(r record) bool { return r.event == restored })
+	if at >= 0 && t.records[at+1].event != activated {
+		return fmt.Errorf("before the activation: %v", t.records[at+1])
 	}
 	return nil
 }

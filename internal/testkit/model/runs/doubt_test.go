@@ -38,6 +38,11 @@ const (
 	answered event = "answered" // a line has got its outcome, which is the record's id
 	doubted  event = "doubted"  // the operator has ended a request in doubt
 	heldBack event = "parked"   // the order is parked in the end
+	priced   event = "priced"   // an attempt at the price of a line has begun
+
+	restored  event = "restored"  // the shop is about to start on its backup
+	admitted  event = "admitted"  // it has not refused a change
+	activated event = "activated" // the operator is about to end its hold
 
 	succeeds, fails, isUnknown = "success", "failure", "unknown"
 
@@ -45,6 +50,8 @@ const (
 
 	// severedFor outlasts the prices, but no attempt, so the shop has recorded no failure when it ends.
 	severedFor = 6 * time.Second
+	// heldFor outlasts the prices, and the pauses between their attempts.
+	heldFor = 10 * time.Second
 )
 
 var (
@@ -73,6 +80,7 @@ func (x *trader) shopApp(context.Context) *holdfast.App {
 	c := holdfast.Dial("localhost", client.WithHTTPClient(x.port.Client()))
 	return holdfast.NewApp("shop", holdfast.Remote("payments", c, debtors, shipLine), purchase.Handle(x.purchase),
 		priceLine.Handle(func(ctx context.Context, line int) (holdfast.Void, error) {
+			x.partner.note(record{request: request{Key: strconv.Itoa(line)}, event: priced})
 			takes := x.lines[line].Time("for")
 			if x.isRestored.Load() {
 				takes = cmp.Or(x.lines[line].Time("again"), takes)
@@ -291,7 +299,7 @@ func (x *trader) serveOthers(lasts time.Duration) {
 	}
 }
 
-// restore backs the shop up, loses it after a time, and starts it on the backup.
+// restore backs the shop up, loses it after a time, and starts it on the backup. The operator activates that later.
 func (x *trader) restore(after time.Duration) {
 	backup := x.t.TempDir()
 	x.shutDown()
@@ -302,9 +310,21 @@ func (x *trader) restore(after time.Duration) {
 
 	pass(time.Second)
 	x.must(os.WriteFile(filepath.Join(backup, "RESTORED"), []byte(time.Now().UTC().Format(time.RFC3339Nano)), 0o600))
+	x.must(os.WriteFile(filepath.Join(backup, "HELD"), nil, 0o600))
 	x.dir = backup
 	x.isRestored.Store(true)
+	x.partner.note(record{event: restored})
 	x.openShop()
+
+	ctx, cancel := context.WithTimeout(x.t.Context(), time.Second)
+	defer cancel()
+	if _, err := purchase.Submit(x.server.Client().With(ctx), "2", holdfast.None); err == nil {
+		x.partner.note(record{event: admitted})
+	}
+	pass(heldFor)
+
+	x.partner.note(record{event: activated})
+	x.operate(http.MethodPost, "/v1/activate")
 }
 
 // endDoubts ends the requests in doubt, and reports whether there were any.

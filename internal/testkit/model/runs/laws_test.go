@@ -85,6 +85,7 @@ var laws = []law{
 	{lawCleanup, script.Statuses, judgeCleanups},
 	{lawIdentity, script.Doubts, judgeIdentities},
 	{lawEvidence, script.Doubts, judgeEvidence},
+	{lawHold, script.Doubts, judgeHold},
 	{lawPaid, script.Cancellations, judgeCancelledBooks},
 	{lawGrace, script.Cancellations, judgeGrace},
 	{lawContext, script.Cancellations, judgeLibraryContext},
