@@ -61,13 +61,16 @@ var _ httpapi.Restore = (*restoreHold)(nil)
 
 func (h *restoreHold) isHeld(ctx context.Context) (bool, *msg.Error) {
 	s := h.server
+	if h.active.Load() {
+		return false, nil
+	}
 	if at := phase(s.gate.phase.Load()); at != phaseOpen {
 		return false, refusals[at]
 	}
 	if b, ok := s.backend.(*clusterBackend); ok {
 		return b.joined.Load().IsHeld(), nil
 	}
-	if !s.config.connections.markHolds || h.active.Load() {
+	if !s.config.connections.markHolds {
 		return false, nil
 	}
 
@@ -76,6 +79,18 @@ func (h *restoreHold) isHeld(ctx context.Context) (bool, *msg.Error) {
 		h.active.Store(true)
 	}
 	return reply.Found, reply.Err
+}
+
+// refuseChange returns nil if the data is active. It guards the changes that no partition sees.
+func (h *restoreHold) refuseChange(ctx context.Context) *msg.Error {
+	if !h.server.markHolds()() {
+		return nil
+	}
+	held, err := h.isHeld(ctx)
+	if held {
+		return msg.ErrNotActivated
+	}
+	return err
 }
 
 // Held implements httpapi.Restore.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -20,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/host/raft"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
@@ -312,6 +314,18 @@ func TestRestoredDataWithoutAHoldGoesOnAtOnce(t *testing.T) {
 	}
 }
 
+func TestServerWithoutAnApplicationHoldsDataToo(t *testing.T) {
+	r := newBillingRig(t)
+	c := r.restore(r.backUp(false), t.TempDir(), false)
+	s := startServer(t, Config{WithoutApp: true, DataDir: c.DataDir, AllowedURLs: []string{r.receiver}}).waitReady()
+	s.says("GET", "/readyz", "", http.StatusServiceUnavailable, "holdfast activate")
+	endAll(t, s)
+
+	s = r.startCopy(c)
+	r.wantHeld(s)
+	endAll(t, s)
+}
+
 func TestEachRestoreIsHeldAgain(t *testing.T) {
 	r := newBillingRig(t)
 	s := r.startCopy(r.restore(r.backUp(false), t.TempDir(), false))
@@ -356,30 +370,64 @@ func TestEmbeddingProgramReadsHeldDataAndActivatesIt(t *testing.T) {
 	endAll(t, s)
 }
 
-func TestActivationThatIsNotStoredHasNoEffect(t *testing.T) {
-	r := newBillingRig(t)
-	c := r.restore(r.backUp(false), t.TempDir(), false)
-	disk := new(brittleHost)
-	s := r.startCopy(c, func(s *Server) {
-		s.backend.(*singleBackend).start = func(ctx context.Context, h host.Host, c node.Config) (running, error) {
-			disk.Host = h
-			return s.startNode(ctx, disk, c)
+// dyingHost has a log that ends with one of its writes, as at a power cut. That write is stored or not, but never confirmed.
+type dyingHost struct {
+	brittleHost
+	writes   atomic.Int32 // until the end; 0: there is none
+	isStored bool
+}
+
+func (h *dyingHost) Log() host.Log { return dyingLog{h.brittleHost.Log(), h} }
+
+type dyingLog struct {
+	host.Log
+	disk *dyingHost
+}
+
+func (l dyingLog) Append(f *host.Frame) error {
+	if l.disk.writes.Add(-1) == 0 {
+		if l.disk.isStored {
+			if err := l.Log.Append(f); err != nil {
+				return err
+			}
 		}
-	})
-
-	disk.broken.Store(true)
-	if activated, err := s.Activate(t.Context()); activated || err == nil {
-		t.Errorf("got %v and %v, want an error", activated, err)
+		l.disk.broken.Store(true)
 	}
-	if err := s.wait(); !errors.Is(err, ErrPoisoned) {
-		t.Fatalf("got %v from Run, want ErrPoisoned", err)
-	}
+	return l.Log.Append(f)
+}
 
-	s = r.startCopy(c)
-	r.wantHeld(s)
-	r.activate(s)
-	r.wantActive(s)
-	endAll(t, s)
+func TestCrashDuringAnActivationLeavesTheDataHeldOrActive(t *testing.T) {
+	for n := range int32(6) {
+		write, isStored := n/2+1, n%2 == 1
+		t.Run(fmt.Sprintf("write %d, stored %v", write, isStored), func(t *testing.T) {
+			r := newBillingRig(t)
+			c := r.restore(r.backUp(false), t.TempDir(), false)
+			disk := &dyingHost{isStored: isStored}
+			s := r.startCopy(c, func(s *Server) {
+				s.backend.(*singleBackend).start = func(ctx context.Context, h host.Host, c node.Config) (running, error) {
+					disk.Host = h
+					return s.startNode(ctx, disk, c)
+				}
+			})
+
+			disk.writes.Store(write)
+			_, refused := s.Activate(t.Context())
+			if err := s.wait(); !errors.Is(err, ErrPoisoned) {
+				t.Fatalf("got %v from Run, want ErrPoisoned", err)
+			}
+			if effects := r.charges.Load() + r.posts.Load() + r.audits.Load(); write == 1 && (refused == nil || effects != 2) {
+				t.Errorf("got the error %v and %d effects, want an error, and only the two of the original", refused, effects)
+			}
+
+			s = r.startCopy(c)
+			if write == 1 && !isStored {
+				r.wantHeld(s)
+				r.activate(s)
+			}
+			r.wantActive(s)
+			endAll(t, s)
+		})
+	}
 }
 
 // Each replica is restored by itself, so their marks differ.
@@ -420,6 +468,26 @@ func TestReplicasKeepAHoldAndItsEndUnderANewLeader(t *testing.T) {
 
 	changeLeader()
 	r.wantActive(servers...)
+
+	// The next leader was restored by a clock that was ahead, so its mark is later than the activation.
+	late := msg.TimeOf(time.Now())
+	servers[0].expect("POST", "/v1/entities/tally/b/add", "1", http.StatusOK, "")
+	endAll(t, servers...)
+	for n, c := range configs {
+		r.must(backup.WriteMark(filepath.Join(c.DataDir, raft.CopyName), late, true))
+		servers[n] = r.startCopy(c)
+	}
+	r.wantActive(servers...)
+
+	// A second restore is held, although its log has the first.
+	archive = (&sinkRig{t: t, runningServer: servers[findLeader()]}).backUp(false)
+	endAll(t, servers...)
+	for n, c := range replicaConfigs(t) {
+		c.Partitions = 0
+		r.restore(archive, filepath.Join(c.DataDir, raft.CopyName), false)
+		servers[n] = r.startCopy(c)
+	}
+	servers[0].awaitAnswer("/readyz", "holdfast activate")
 	endAll(t, servers...)
 }
 

@@ -28,6 +28,11 @@ func (s *Server) openFeed(data host.Host) (_ host.Host, serve, end func()) {
 	f := feed.New(feed.Config{
 		Host: readable, Dir: s.config.DataDir, Logger: s.config.Logger, LogBytesMax: cmp.Or(s.config.BackupLogBytesMax, BackupLogBytesMaxDefault),
 		Now: s.clock.Now,
+		RefuseChange: func() *msg.Error {
+			ctx, cancel := context.WithTimeout(context.Background(), collectTime)
+			defer cancel()
+			return s.restore.refuseChange(ctx)
+		},
 	})
 	serve = func() {
 		f.Recovered()

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
 // This file gives frontends the brokers that have their topics.
@@ -42,9 +44,31 @@ func (c *connections) lendTo(f Frontend) {
 	switch f := f.(type) {
 	case karFrontend:
 		if f.config.Broker != "" {
-			f.UseBroker(c.Brokers[f.config.Broker])
+			f.UseBroker(guardedBroker{c.Brokers[f.config.Broker], c})
 		}
 	case cloudstateFrontend:
 		f.UseBrokers(f.config.Broker)
 	}
+}
+
+// guardedBroker keeps a server with held data from changing the topics of its original.
+type guardedBroker struct {
+	broker.Conn
+	of *connections
+}
+
+// CreateTopic implements broker.Conn.
+func (b guardedBroker) CreateTopic(ctx context.Context, name string, partitions, replicas int, settings ...broker.Setting) (bool, error) {
+	if err := b.of.refuseChange(ctx); err != nil {
+		return false, err
+	}
+	return b.Conn.CreateTopic(ctx, name, partitions, replicas, settings...)
+}
+
+// DeleteTopic implements broker.Conn.
+func (b guardedBroker) DeleteTopic(ctx context.Context, name string) (bool, error) {
+	if err := b.of.refuseChange(ctx); err != nil {
+		return false, err
+	}
+	return b.Conn.DeleteTopic(ctx, name)
 }

@@ -42,6 +42,8 @@ type connections struct {
 	hooks  map[string]webhook.Hook
 	door   connect.DoorFunc // for the sinks of views, and for Short; New sets it
 
+	refuseChange func(context.Context) *msg.Error // see restoreHold.refuseChange; New sets it
+
 	markHolds bool // see backup.ReadMark; a cluster asks its database
 }
 

@@ -108,13 +108,15 @@ func (s *Server) startNode(ctx context.Context, h host.Host, c node.Config) (run
 }
 
 // noProgram is the program of a server without an application.
-type noProgram struct{}
+type noProgram struct {
+	restored msg.Time // the data of frontends and services is held like any other
+}
 
 var _ program.Program = noProgram{}
 
 // Describe implements program.Program.
-func (noProgram) Describe() program.Description {
-	return program.Description{App: "none", CodeVersion: Version()}
+func (p noProgram) Describe() program.Description {
+	return program.Description{App: "none", CodeVersion: Version(), Restored: p.restored}
 }
 
 // Turn implements program.Program. The fault parks the entities of other programs, whose

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -308,8 +307,8 @@ func (n *replicaNode) Add(ctx context.Context, id uint32, address string) *msg.E
 	defer cancel()
 
 	// A new replica gets the data without its mark, and would not hold it as a leader.
-	if held, err := n.server.restore.isHeld(ctx); held || err != nil {
-		return cmp.Or(err, msg.ErrNotActivated)
+	if err := n.server.restore.refuseChange(ctx); err != nil {
+		return err
 	}
 	return operatorError(n.replica.Add(ctx, replica.ID(id), address))
 }

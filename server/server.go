@@ -108,7 +108,7 @@ func New(c Config) (*Server, error) {
 	s.gate.description.Index = node.GuardIndexes(s.gate.description.Index, s.config.Logger) // an erasure derives attributes
 	c.feeds.register(s.metrics.registry, s.gate)
 	s.restored = newRestoredGauge(c.feeds)
-	s.restore.server = s
+	s.restore.server, c.connections.refuseChange = s, s.restore.refuseChange
 	s.metrics.registry.MustRegister(s.restored, s.restore.gauge())
 	s.metrics.ready, s.metrics.pools.hub, s.metrics.polled = s.gate.Ready, &s.hub, s.poller.Connections
 	s.metrics.registry.MustRegister(newQueueCollector(s.gate), newViewCollector(s.gate), newSearchCollector(s.gate), newConnectCollector(s.gate, &c.connections.Config), newFilesCollector(s.backend))
@@ -126,7 +126,7 @@ func New(c Config) (*Server, error) {
 // newProgram returns the program of the application and the frontends.
 func (c Config) newProgram() program.Program {
 	if c.App == nil {
-		return c.withFrontends(noProgram{})
+		return c.withFrontends(noProgram{restored: c.connections.Restored})
 	}
 	code := c.App.Program()
 	c.configureFeeds(code)

@@ -236,9 +236,9 @@ func TestSinksWriteTheBindingsOfTheirBrokers(t *testing.T) {
 }
 
 // backUp copies the data of the server. A follower ends when it has caught up.
-func (r *sinkRig) backUp(follow bool) string {
-	to := backup.Location{Name: r.t.TempDir()}
-	b := backup.New(backup.Config{To: to, Follow: follow, Server: func(ctx context.Context, method, path string) (io.ReadCloser, error) {
+// newBackup returns a backup of the server to a directory.
+func (r *runningServer) newBackup(dir string, follow bool) *backup.Backup {
+	return backup.New(backup.Config{To: backup.Location{Name: dir}, Follow: follow, Server: func(ctx context.Context, method, path string) (io.ReadCloser, error) {
 		request, _ := http.NewRequestWithContext(ctx, method, "http://"+r.Addr()+path, nil)
 		request.Close = true
 		response, err := http.DefaultClient.Do(request)
@@ -250,6 +250,11 @@ func (r *sinkRig) backUp(follow bool) string {
 		}
 		return response.Body, nil
 	}})
+}
+
+func (r *sinkRig) backUp(follow bool) string {
+	dir := r.t.TempDir()
+	b := r.newBackup(dir, follow)
 	ctx, stop := context.WithCancel(r.t.Context())
 	defer stop()
 	ended := make(chan error, 1)
@@ -259,7 +264,7 @@ func (r *sinkRig) backUp(follow bool) string {
 		stop()
 	}
 	r.must(<-ended)
-	return to.Name
+	return dir
 }
 
 // loseEvents returns a backup whose sink has written "a", and has a task for "b". The broker has "abc".

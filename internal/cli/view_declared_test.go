@@ -201,7 +201,7 @@ func TestViewsAndProjectionOfCloudstatesGuideSurviveTheirServer(t *testing.T) {
 	c.expect("view set titles --of cloudstate-value --group state.other --unchecked --wait", `failed +0`)
 	c.expect("view delete titles --json", `"deleted":true`)
 	c.expect("backup --to "+archive, "verified")
-	c.expect("restore --from "+archive+" --data "+restored, "restored|has everything")
+	c.expect("restore --activate --from "+archive+" --data "+restored, "restored|has everything")
 
 	for _, next := range []func() string{func() string { return restored }, func() string { return data }, func() string { return repartitioned(t, data, 3) }} {
 		c.stop()

@@ -34,7 +34,8 @@ type activation struct {
 // holdRestored holds the partitions if their mark says so, and has not been recorded. Their new rules wait as well.
 func (g *group) holdRestored(e *entry) {
 	c := &g.config
-	if c.MarkHolds == nil || !c.MarkHolds() || recovery.HasRestore(e.partitions, c.Program.Describe().Restored) {
+	isReplica := c.Shared && !c.Host.Capabilities().Shared
+	if c.MarkHolds == nil || !c.MarkHolds() || recovery.HasRestore(e.partitions, c.Program.Describe().Restored, isReplica) {
 		return
 	}
 

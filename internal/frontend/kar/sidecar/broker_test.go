@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/broker/brokertest"
+	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -212,4 +213,31 @@ func TestMistakesWithABrokerAreRefused(t *testing.T) {
 	l.must(400, "PUT", "event/t", `{"replicationFactor":40000}`)
 	l.must(201, "PUT", "event/t", "")
 	l.must(413, "POST", "event/t/publish", strings.Repeat("x", 1_000_001))
+}
+
+func TestHeldServerChangesNoTopicOfTheBroker(t *testing.T) {
+	m := new(brokertest.Memory)
+	r := newRig(t, onMain, withBroker(m))
+	l := r.listen()
+	l.must(201, "PUT", "event/kept", "")
+	r.stop()
+	if err := backup.WriteMark(r.dir, msg.TimeOf(time.Now()), true); err != nil {
+		t.Fatal(err)
+	}
+	r.start(r.address)
+
+	l.must(503, "DELETE", "event/kept", "")
+	l.must(503, "PUT", "event/new", "")
+	if kept, made := m.CheckWritable(t.Context(), "kept"), m.CheckWritable(t.Context(), "new"); kept != nil || !errors.Is(made, broker.ErrNoTopic) {
+		t.Errorf("got %v for the old topic and %v for the new one, want only the old one", kept, made)
+	}
+
+	response, err := client.Post("http://"+r.address+"/v1/activate", "application/json", http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	l.must(200, "DELETE", "event/kept", "")
+	r.restart()
+	l.must(201, "PUT", "event/new", "")
 }

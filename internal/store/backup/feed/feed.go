@@ -9,6 +9,7 @@
 //  3. Status.Known is true only if the last frame of the target is part of this history.
 //  4. A target gets no data of a newer format than its request names.
 //  5. Files are held for a target only while it reads them: a hold ends after holdIdleMax without a read.
+//  6. Held data continues no target of another server.
 //
 // The package never makes Append wait, and writes no file before the first backup.
 package feed
@@ -19,6 +20,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,13 +42,16 @@ type Host interface {
 	LogBytes(from, before msg.FrameNumber) int64
 }
 
-// Config configures a Feed. All fields but Now are required.
+// Config configures a Feed. All fields but Now and RefuseChange are required.
 type Config struct {
 	Host        Host
 	Dir         string // for the file with the targets
 	LogBytesMax int64  // kept for a target, beyond the log that the node needs
 	Logger      *slog.Logger
 	Now         func() time.Time // the clock of the records; default time.Now
+
+	// RefuseChange returns msg.ErrNotActivated while the data is held, or why that is not known.
+	RefuseChange func() *msg.Error
 }
 
 // Feed serves backups from one run of a node. It is safe for concurrent use.
@@ -160,7 +165,28 @@ func (f *Feed) CheckTimeline(timeline string) *msg.Error {
 }
 
 // Register stores the report of a target, which may be new, and returns the status.
-func (f *Feed) Register(r Report) (Status, *msg.Error) { return f.report(r, true) }
+func (f *Feed) Register(r Report) (Status, *msg.Error) {
+	if err := f.checkOriginal(r); err != nil {
+		return Status{}, err
+	}
+	return f.report(r, true)
+}
+
+// checkOriginal refuses the target of another server while the data is held. That server may still run, and the
+// target would claim to have all of its work until now.
+func (f *Feed) checkOriginal(r Report) *msg.Error {
+	f.mu.Lock()
+	isOwn := r.Timeline == "" || slices.ContainsFunc(f.registry.Timelines, func(t timeline) bool { return t.ID == r.Timeline })
+	f.mu.Unlock()
+	if isOwn || f.config.RefuseChange == nil {
+		return nil
+	}
+
+	if err := f.config.RefuseChange(); err != nil {
+		return msg.Errorf(msg.CodeUnavailable, "the target has the backups of another server, so choose a new one for now: %s", err.Message)
+	}
+	return nil
+}
 
 // Poll is Register for a target that has registered in this timeline. It rarely writes to the disk.
 func (f *Feed) Poll(r Report) (Status, *msg.Error) {
