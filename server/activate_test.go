@@ -370,7 +370,7 @@ func TestEmbeddingProgramReadsHeldDataAndActivatesIt(t *testing.T) {
 	endAll(t, s)
 }
 
-// dyingHost has a log that ends with one of its writes, as at a power cut. That write is stored or not, but never confirmed.
+// dyingHost has a log that ends with one of its writes, as at a power cut. The write is stored or not, but never confirmed.
 type dyingHost struct {
 	brittleHost
 	writes   atomic.Int32 // until the end; 0: there is none
