@@ -38,7 +38,7 @@ func (c *commands) activate() *cobra.Command {
 			case done.Activated:
 				return c.print([]byte("activated: sinks and the endpoints of feeds stay halted, and holdfast overview lists them"))
 			}
-			return c.print([]byte("the data is active already"))
+			return c.print([]byte("nothing was held: the data is active already, or this server does not run on the restored directory"))
 		},
 	}
 }
