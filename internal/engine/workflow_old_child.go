@@ -143,7 +143,7 @@ func (f runRecord) isOldRemoteChildOf(caller msg.Ref) bool {
 }
 
 // mayRepeatLostStart reports whether the parent of a deputy may have sent a start in work that a restore or a loss of frames
-// has undone. That has to be recent. A run or pass that has begun since may repeat a lost one, however late it calls.
+// has undone. The start has to be recent. A run or pass that has begun since may repeat a lost one, however late it calls.
 func (f runRecord) mayRepeatLostStart(sent, parentBegan msg.Time) bool {
 	rewound, repeated := f.p.checks.fields.RewoundAt(), f.w.StartedAt
 	if parentBegan >= rewound {

@@ -51,7 +51,7 @@ func TestFullListOfGapsOnlyDelaysAndStillLetsDataExpire(t *testing.T) {
 
 	const retention = 2 * gapsMax * awake
 	now := exact.End()
-	for start := Time(0); start < now; start++ {
+	for start := range now {
 		if bounded.After(start, retention) <= now && exact.After(start, retention) > now {
 			t.Fatalf("data from %d has expired early", start)
 		}

@@ -81,7 +81,7 @@ func (c Config) Validate() error {
 	}
 	for _, id := range ids {
 		if id != c.Self && !c.Insecure && lacksKey(c.Peers[id]) {
-			mistakes = append(mistakes, fmt.Errorf("Peers has %s, which is beyond loopback and needs its key: "+
+			mistakes = append(mistakes, fmt.Errorf("the peer %s is beyond loopback and needs its key: "+
 				"write KEY@HOST:PORT with the result of live.Key, or set Config.Insecure", c.Peers[id]))
 		}
 	}

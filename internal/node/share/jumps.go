@@ -31,7 +31,7 @@ func (j *jumps) all() msg.Gaps {
 
 // isBeyond reports whether a reading has gained more than jumpMin.
 func (j *jumps) isBeyond(now msg.Time, elapsed time.Duration) bool {
-	return now-msg.Time(elapsed+jumpMin) > msg.Time(j.origin.Load())
+	return now.Add(-elapsed-jumpMin) > msg.Time(j.origin.Load())
 }
 
 // note compares a reading, and makes it the one for later comparisons.

@@ -40,14 +40,31 @@ func (r *run) markUnawaited(compensationFollows bool) {
 	r.end.sent = nil
 	o := r.writer.Outcome()
 	if o == nil {
+		r.recallUnawaited()
 		return
 	}
 	for n := range o.Sends {
-		if f := r.work.open[o.Sends[n].Step]; f != nil && f.kind == msg.StepCall && len(f.waiters) == 0 {
+		if f := r.work.open[o.Sends[n].Step]; isUnawaitedCall(f) {
 			o.Sends[n].Unawaited = !o.Sends[n].Reads
 			f.reported = true
 		}
 	}
+}
+
+// recallUnawaited finds in a replay the calls that markUnawaited has marked. Their targets write the dead letters.
+func (r *run) recallUnawaited() {
+	if r.cursor.Continues() { // noteSent has taken the marks back
+		return
+	}
+	for step := r.cursor.EarlierSteps() + 1; step <= r.cursor.Steps(); step++ {
+		if f := r.work.open[step]; isUnawaitedCall(f) {
+			f.hasLetter = true
+		}
+	}
+}
+
+func isUnawaitedCall(f *Future) bool {
+	return f != nil && f.kind == msg.StepCall && len(f.waiters) == 0
 }
 
 // hasOpenOrphan reports whether the run needs the result of an update to decide about its dead letter.
@@ -74,7 +91,7 @@ func (r *run) buryOrphans() {
 func (r *run) noteSetback() { r.end.setback = r.cursor.Steps() }
 
 // buryUnread returns the reason of one dead letter for the other unread failures, if they are half done or were forgotten.
-// That letter has no input, because later steps may have overtaken the updates.
+// The letter has no input, because later steps may have overtaken the updates.
 func (r *run) buryUnread() string {
 	if !r.rules.Defaults() || r.definition.Relays {
 		return ""
@@ -84,7 +101,7 @@ func (r *run) buryUnread() string {
 	for _, f := range r.work.failures {
 		isHalfDone := f.err.Impact == msg.ImpactPossible && !f.crosses // another application does not tell
 		isForgotten := !f.awaited && f.step > r.end.setback
-		if !f.reported && f.err.LacksLetter() && (isHalfDone || isForgotten) && len(reasons) < unreadMax {
+		if !f.reported && !f.hasLetter && f.err.LacksLetter() && (isHalfDone || isForgotten) && len(reasons) < unreadMax {
 			f.reported = true
 			reasons = append(reasons, msg.UnreadFailure(f.step, f.err))
 		}

@@ -4,6 +4,7 @@ package endings
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // Goal: the unread failure of an update is a dead letter if its work is half done or the code has forgotten it, however
@@ -179,6 +181,39 @@ func TestUnreadFailureIsADeadLetterIfItIsHalfDoneOrForgottenInTheSimulator(t *te
 		t.Run(name, func(t *testing.T) {
 			check(t, c.order(refusePouch), c.refusal)
 			check(t, c.order(movePouch), c.half)
+		})
+	}
+}
+
+// The target of an update that follows the last wait writes the letter, and a replay must know that too.
+func TestReplayAddsNoSecondLetterForAnUpdateAfterTheLastWait(t *testing.T) {
+	for name, update := range map[string]func(ctx flow){
+		"a refusal":       func(ctx flow) { refusePouch.Start(ctx, "held", void{}) },
+		"half a transfer": func(ctx flow) { movePouch.Start(ctx, "a", void{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				child := holdfast.NewWorkflow[void, void]("child")
+				s.serve(pouchParts(), order.Handle(func(ctx flow, none void) (void, error) { return child.Call(ctx, "1", none) }),
+					child.Handle(func(ctx flow, none void) (void, error) {
+						update(ctx)
+						return none, nil
+					}))
+				s.submit(holdPouch, "1", time.Hour-15*time.Second)
+				s.submit(order, "1", time.Second)
+				s.wantStatus(order, "1", "running") // a child waits half a minute for its updates
+				s.crash()
+				time.Sleep(2 * time.Hour)
+
+				s.wantStatus(order, "1", "completed")
+				var list struct {
+					Letters []answer.DeadLetter `json:"dead_letters"`
+				}
+				s.must(json.Unmarshal([]byte(s.get("/v1/dead-letters")), &list))
+				if len(list.Letters) != 1 {
+					s.Errorf("got the dead letters %+v, want one", list.Letters)
+				}
+			})
 		})
 	}
 }

@@ -15,6 +15,7 @@ type Cursor struct {
 
 	// The current entry.
 	recorded  []msg.Step
+	earlier   msg.StepNumber // the last step before a replayed one
 	replaying bool
 	cut       bool
 	final     bool
@@ -26,6 +27,7 @@ type Cursor struct {
 func (c *Cursor) BeginReplay(e *msg.Entry, cut, final bool) {
 	c.replaying = true
 	c.recorded = e.Steps
+	c.earlier = c.steps
 	c.cut = cut
 	c.final = final
 	c.continues = e.Unfinished && !cut
@@ -100,6 +102,9 @@ func (c *Cursor) LastFields() string { return c.lastFields }
 
 // Recorded returns the steps of the replayed entry that the code has not requested yet.
 func (c *Cursor) Recorded() []msg.Step { return c.recorded }
+
+// EarlierSteps returns the number of the last step before the replayed entry.
+func (c *Cursor) EarlierSteps() msg.StepNumber { return c.earlier }
 
 // Replaying reports whether the current entry is a stored one.
 func (c *Cursor) Replaying() bool { return c.replaying }

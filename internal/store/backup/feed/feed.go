@@ -172,7 +172,7 @@ func (f *Feed) Register(r Report) (Status, *msg.Error) {
 	return f.report(r, true)
 }
 
-// checkOriginal refuses the target of another server while the data is held. That server may still run, and the
+// checkOriginal refuses the target of another server while the data is held. The other one may still run, and the
 // target would claim to have all of its work until now.
 func (f *Feed) checkOriginal(r Report) *msg.Error {
 	f.mu.Lock()
@@ -183,7 +183,7 @@ func (f *Feed) checkOriginal(r Report) *msg.Error {
 	}
 
 	if err := f.config.RefuseChange(); err != nil {
-		return msg.Errorf(msg.CodeUnavailable, "the target has the backups of another server, so choose a new one for now: %s", err.Message)
+		return msg.Errorf(msg.CodeUnavailable, "the target has the backups of another server: choose a new one for now; %s", err.Message)
 	}
 	return nil
 }
