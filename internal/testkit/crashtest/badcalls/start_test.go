@@ -61,11 +61,16 @@ func TestLaterStart(t *testing.T) {
 	}, "read data/BACKUPS 1")
 }
 
+func activate(ctx context.Context, s *server.Server) error {
+	_, err := s.Activate(ctx)
+	return err
+}
+
 func TestStartOnAFollower(t *testing.T) {
 	follower := backedUp(t, followTo)
 	failEach(t, func(t trial) {
 		dir := follower.writeTo(t, t.path("data"))
-		t.complete(func() error { return serve(t, single(dir), round(t, 3)) })
+		t.complete(func() error { return serve(t, single(dir), activate, round(t, 3)) })
 		if _, err := os.Stat(t.path("data/FOLLOWER")); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("FOLLOWER: got %v, want it to be gone", err)
 		}
