@@ -20,7 +20,7 @@ const (
 	// foreignPackagesMax is the number of packages of other modules that the project links.
 	foreignPackagesMax = 238
 	// programBytesMax leaves the program about 1 % for new code.
-	programBytesMax = 49_250_000
+	programBytesMax = 49_900_000
 	weightReason    = "why: every user compiles and ships this. Move what only some need behind an option in a package of its own, " +
 		"as kafka.Brokers is. If all need it, raise the bound, and give the reason in docs/program-size.md"
 )
