@@ -259,12 +259,6 @@ func (l garbledLog) Frames(from msg.FrameNumber) iter.Seq2[host.Frame, error] {
 // without checksums might. Each start must succeed or fail with ErrCorrupt; it must not
 // panic.
 func TestInvalidRecordsAreErrCorrupt(t *testing.T) {
-	r := newRig(t)
-	r.wrap = func(h host.Host) host.Host { return noTrim{h} }
-	r.start()
-	r.must(r.do("a", order{Write: "x", Send: map[string]string{"b": "y"}}))
-	r.settled()
-	r.crash()
 	flip := func(at int, bit byte) func([]byte) []byte {
 		return func(b []byte) []byte {
 			if at < len(b) {
@@ -275,6 +269,14 @@ func TestInvalidRecordsAreErrCorrupt(t *testing.T) {
 	}
 	corrupt := 0
 	for at := range 160 {
+		// Each byte gets new data. A start that succeeds may publish, and later ones would not read the frames.
+		r := newRig(t)
+		r.wrap = func(h host.Host) host.Host { return noTrim{h} }
+		r.start()
+		r.must(r.do("a", order{Write: "x", Send: map[string]string{"b": "y"}}))
+		r.settled()
+		r.crash()
+
 		r.wrap = func(h host.Host) host.Host { return noTrim{garbled{Host: h, frame: flip(at, 1<<(at%8))}} }
 		switch err := r.tryStart(); {
 		case err == nil:
