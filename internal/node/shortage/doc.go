@@ -11,6 +11,7 @@
 //  4. A shortage ends without any request, because the Watch collects garbage during it.
 //  5. Each listener knows of a shortage when Listen returns, and of each change after that.
 //  6. Confine only lowers the limit of the collector. It changes neither the limit of the process nor a shortage.
+//  7. Measure reports a shortage only after a collection that began after the call.
 //
 // The package refuses nothing: package engine does. It does not count memory that C code or other
 // processes of the control group use.

@@ -49,6 +49,8 @@ type Watch struct {
 	status  atomic.Pointer[Status]
 	stop    func()
 
+	collections atomic.Int64 // that the Watch has begun
+
 	mu        sync.Mutex
 	listeners map[*func(short bool)]struct{}
 	read      time.Time // of the limit
@@ -142,16 +144,40 @@ func (w *Watch) Listen(announce func(short bool)) (stop func()) {
 	}
 }
 
+// Measure returns a status that is not older than the call, and announces a change like any look. It collects garbage,
+// and so blocks, unless there is no shortage even if all garbage counts. Concurrent callers share a collection.
+// A caller bounds that cost by calling only after it has added a good part of the limit.
+func (w *Watch) Measure() Status {
+	if w == nil {
+		return Status{}
+	}
+	return w.measureFor(0)
+}
+
+// measureFor is Measure for a caller that is about to take more bytes. It also collects if they could begin a shortage.
+func (w *Watch) measureFor(comingBytes int64) Status {
+	begun := w.collections.Load()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	s, u := w.Status(), w.process.measure()
+	mayBeShort := s.Short || u.used+u.fresh+comingBytes >= s.Limit.part(beginPercent) || s.Limit.isShort(u, false)
+	if mayBeShort && w.collections.Load() == begun {
+		u = w.collectGarbage()
+	}
+	return w.publish(s.Limit, u)
+}
+
 // look measures the memory and announces the result. It returns the pause before the next look.
 func (w *Watch) look(exact bool) (pause time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	before, now := w.Status(), time.Now()
-	s := Status{Limit: before.Limit}
+	limit := before.Limit
 	if now.Sub(w.read) >= limitPause {
-		if l := w.process.limit(); l.Bytes > 0 && l != s.Limit {
-			s.Limit = l
+		if l := w.process.limit(); l.Bytes > 0 && l != limit {
+			limit = l
 			w.process.keepBelow(l.part(collectPercent))
 		}
 		w.read = now
@@ -161,22 +187,33 @@ func (w *Watch) look(exact bool) (pause time.Duration) {
 	// It collects now if that data could begin a shortage.
 	u := w.process.measure()
 	mayEnd := before.Short && !now.Before(w.collect)
-	mayBegin := !before.Short && exact && u.used+u.fresh >= s.Limit.part(beginPercent)
+	mayBegin := !before.Short && exact && u.used+u.fresh >= limit.part(beginPercent)
 	if mayEnd || mayBegin {
-		w.process.collect()
-		w.collect = time.Now().Add(max(collectShare*time.Since(now), collectPauseMin))
-		u = w.process.measure()
+		u = w.collectGarbage()
 	}
 
-	s.Used = u.used
-	s.Short = s.Limit.isShort(u, before.Short)
-	w.announce(s, before.Short)
-	w.status.Store(&s)
-
-	if s.Short {
+	if w.publish(limit, u).Short {
 		return collectPauseMin
 	}
-	return min(max(timeFor(s.Limit.part(beginPercent)-u.used-u.fresh, growthPerSecond), lookPauseMin), limitPause)
+	return min(max(timeFor(limit.part(beginPercent)-u.used-u.fresh, growthPerSecond), lookPauseMin), limitPause)
+}
+
+// collectGarbage returns the usage after a collection. The caller has the lock.
+func (w *Watch) collectGarbage() usage {
+	began := time.Now()
+	w.collections.Add(1)
+	w.process.collect()
+	w.collect = time.Now().Add(max(collectShare*time.Since(began), collectPauseMin))
+	return w.process.measure()
+}
+
+// publish announces and stores the status that follows from a usage. The caller has the lock.
+func (w *Watch) publish(limit Limit, u usage) Status {
+	was := w.Status().Short
+	s := Status{Limit: limit, Used: u.used, Short: limit.isShort(u, was)}
+	w.announce(s, was)
+	w.status.Store(&s)
+	return s
 }
 
 func (l Limit) part(percent int64) int64 { return l.Bytes / 100 * percent }

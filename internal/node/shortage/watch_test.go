@@ -112,3 +112,27 @@ func TestWatchesShareTheCollectorAndRestoreItsLimit(t *testing.T) {
 		t.Errorf("got %d for the collector, want %d and no Watch", debug.SetMemoryLimit(-1), own)
 	}
 }
+
+func TestMeasureSeesThePresentAndCollectsOnlyNearAShortage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &fakeProcess{bytesMax: 100 * mebibyte}
+		w := start(p, func() {}, slog.New(slog.DiscardHandler))
+		defer w.Close()
+		for _, step := range []struct {
+			name          string
+			live, garbage int64
+			short         bool
+			collections   int64
+		}{
+			{"far from the level", 30, 20, false, 0},
+			{"garbage above the level", 30, 40, false, 1},
+			{"growth that no collection has seen", 65, 0, true, 2},
+			{"a deletion", 10, 0, false, 3},
+		} {
+			p.with(func() { p.live, p.garbage = step.live*mebibyte, step.garbage*mebibyte })
+			if s := w.Measure(); s.Short != step.short || s != w.Status() || w.collections.Load() != step.collections {
+				t.Errorf("%s: got %+v after %d collections, want short %v after %d", step.name, s, w.collections.Load(), step.short, step.collections)
+			}
+		}
+	})
+}
