@@ -62,6 +62,9 @@ func (c *cache) surveyEnd(s *scan.Scan) string {
 	if s.Key != "" {
 		end = min(end, after(s.Key))
 	}
+	if s.KeyMax != "" {
+		end = min(end, after(s.KeyMax))
+	}
 
 	// Before is the end of the list that other partitions have filled. An open view ignores that of later requests.
 	endsAtBefore := s.Subject == msg.SubjectEntities && s.Limit > 0 && s.View == 0

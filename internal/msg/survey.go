@@ -86,6 +86,8 @@ type Survey struct {
 	Counted      bool   // tally the runs that match all filters but Kind and Conditions
 	FromIndex    bool   // read the index of runs if it can answer, and then tally only Kind; later slices repeat Findings.FromIndex
 
+	KeyMin, KeyMax string // both included; a node of release 0.9.0 ignores them
+
 	Edition  Edition     // of a run
 	ErasedBy Fingerprint // also select the erased ids with this Family.Request; may be zero
 

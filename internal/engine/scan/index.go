@@ -39,7 +39,7 @@ func ListingOf(class runrows.Class, w *msg.Workflow, bytes int) runrows.Listing 
 // FitsIndex reports whether a survey asks for the index, and the index has all that it selects by.
 func FitsIndex(q *msg.Survey) bool {
 	switch {
-	case !q.FromIndex || q.View != 0 || q.Depth != msg.DepthPlace || q.Cause != 0 || q.Edition != 0 || q.Key+q.Prefix+q.Find+q.Attribute != "":
+	case !q.FromIndex || q.View != 0 || q.Depth != msg.DepthPlace || q.Cause != 0 || q.Edition != 0 || q.Key+q.KeyMin+q.KeyMax+q.Prefix+q.Find+q.Attribute != "":
 		return false
 	case q.Subject == msg.SubjectOverview:
 		return q.Kind == ""

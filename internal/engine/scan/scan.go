@@ -47,7 +47,7 @@ func (s *Scan) Start() msg.Ref {
 	if s.SeeksTarget(s.Kind) {
 		return msg.Ref{Kind: s.Kind}
 	}
-	start := msg.Ref{Kind: s.Kind, Key: max(s.Key, s.Prefix)}
+	start := msg.Ref{Kind: s.Kind, Key: max(s.Key, s.Prefix, s.KeyMin)}
 	if s.Subject == msg.SubjectEntities {
 		start.Key = max(start.Key, s.After.Ref.Key)
 	}
@@ -111,7 +111,7 @@ func (s *Scan) examine(i *Instance) {
 }
 
 func (s *Scan) matchesKey(key string) bool {
-	return (s.Key == "" || key == s.Key) && strings.HasPrefix(key, s.Prefix)
+	return (s.Key == "" || key == s.Key) && strings.HasPrefix(key, s.Prefix) && key >= s.KeyMin && (s.KeyMax == "" || key <= s.KeyMax)
 }
 
 // matches reports whether a row passes the filters of time and cause.
