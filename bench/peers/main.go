@@ -96,6 +96,7 @@ type options struct {
 	json               bool
 	named              bool // --workloads is set
 	table              bool
+	states, values     []int // of --table, in MB and in bytes
 }
 
 func main() {
@@ -150,6 +151,8 @@ func parse(arguments []string) (o options, err error) {
 	flags.StringVar(&o.cache, "cache", defaultCache(), "directory for the installed peers")
 	flags.BoolVar(&o.json, "json", false, "print JSON, with the figures of each round")
 	flags.BoolVar(&o.table, "table", false, "compare a replicated table with one on hashicorp/raft, instead of the workloads")
+	flags.IntSliceVar(&o.states, "state", []int{1, 100}, "with --table, sizes of all values together, in MB")
+	flags.IntSliceVar(&o.values, "value", []int{1000}, "with --table, sizes of one value, in bytes")
 	if err := flags.Parse(arguments); err != nil {
 		return o, err
 	}
@@ -182,6 +185,9 @@ func parse(arguments []string) (o options, err error) {
 
 // forWorkloads checks the choice of systems and workloads.
 func (o options) forWorkloads(flags *pflag.FlagSet, names []string) (_ options, err error) {
+	if flags.Changed("state") || flags.Changed("value") {
+		return o, errors.New("--state and --value describe a table: add --table")
+	}
 	if o.systems, err = choose("--systems", o.systems, names); err != nil {
 		return o, err
 	}
@@ -214,17 +220,19 @@ func (o options) forTable(flags *pflag.FlagSet) (_ options, err error) {
 		o.systems = names
 	}
 	if !flags.Changed("callers") {
-		o.callers = []int{1, fillCallers}
+		o.callers = []int{1, 16, fillCallers}
 	}
 	if !flags.Changed("duration") {
 		o.duration = tableDuration
 	}
 
-	switch {
-	case o.named || o.history > 0:
+	if o.named || o.history > 0 {
 		return o, errors.New("--table has its own work: leave out --workloads and --history")
-	case slices.Max(o.callers) > tableKeysMin:
-		return o, fmt.Errorf("--callers is %v: with --table, want 1 to %d", o.callers, tableKeysMin)
+	}
+	for _, size := range o.tableSizes() {
+		if err := size.check(slices.Max(o.callers)); err != nil {
+			return o, err
+		}
 	}
 	o.systems, err = choose("with --table, --systems", o.systems, names)
 	return o, err

@@ -22,13 +22,15 @@ import (
 )
 
 const (
-	tableNodes      = 3
-	tableValueBytes = 1000
-	tableKeysMin    = 1000 // 1 MB; each caller needs a key of its own
-	tableKeysMax    = 100_000
-	fillCallers     = 256
-	tableDuration   = 2 * time.Second // the default of --duration
-	// With busyCallers or more, Holdfast overwrites its table at least overwrites times. A shorter
+	tableNodes = 3
+	// A value holds its version, and fits in a command of Holdfast's default size.
+	valueBytesMin = 8
+	valueBytesMax = 60_000
+	stateMBMax    = 1000      // three nodes then need several GB
+	tableKeysMax  = 2_000_000 // a fill of so many takes up to a minute
+	fillCallers   = 256
+	tableDuration = 2 * time.Second // the default of --duration
+	// With busyCallers or more, each system overwrites its table at least overwrites times. A shorter
 	// measurement could fall between two of its snapshots.
 	busyCallers = 64
 	overwrites  = 3
@@ -37,12 +39,47 @@ const (
 )
 
 // tableSystems are those of --table. The first is Holdfast.
-var tableSystems = []*system{&holdfastObject, &hashicorpWAL, &hashicorpBolt}
+var tableSystems = []*system{&holdfastObject, &hashicorpWAL, &hashicorpBolt, &hashicorpBare}
+
+// tableSize is the size of a table, and of each of its values.
+type tableSize struct {
+	StateMB    int `json:"state_mb"`
+	ValueBytes int `json:"value_bytes"`
+}
+
+func (o options) tableSizes() (sizes []tableSize) {
+	for _, state := range o.states {
+		for _, value := range o.values {
+			sizes = append(sizes, tableSize{state, value})
+		}
+	}
+	return sizes
+}
+
+func (z tableSize) keys() int { return z.StateMB * 1e6 / z.ValueBytes }
+
+// check returns an error unless the size is in range, and each caller gets a key of its own.
+func (z tableSize) check(callers int) error {
+	switch {
+	case z.StateMB < 1 || z.StateMB > stateMBMax:
+		return fmt.Errorf("--state is %d: want 1 to %d", z.StateMB, stateMBMax)
+	case z.ValueBytes < valueBytesMin || z.ValueBytes > valueBytesMax:
+		return fmt.Errorf("--value is %d: want %d to %d", z.ValueBytes, valueBytesMin, valueBytesMax)
+	case z.keys() < callers || z.keys() > tableKeysMax:
+		return fmt.Errorf("--state %d and --value %d make %d keys: want one for each of %d callers, and at most %d",
+			z.StateMB, z.ValueBytes, z.keys(), callers, tableKeysMax)
+	}
+	return nil
+}
+
+func (z tableSize) load(callers int, duration time.Duration) Load {
+	return Load{Keys: z.keys(), ValueBytes: z.ValueBytes, Callers: callers, Duration: duration}
+}
 
 // tableRow has the rounds of one system at one size and load.
 type tableRow struct {
-	System  string        `json:"system"`
-	StateMB int           `json:"state_mb"`
+	System string `json:"system"`
+	tableSize
 	Callers int           `json:"callers"`
 	Samples []tableSample `json:"rounds"`
 }
@@ -51,6 +88,7 @@ type tableSample struct {
 	LoadResult
 	CPU        float64 `json:"cpu_us_per_op"`
 	PeakMemory float64 `json:"peak_memory_mib"` // of the largest process, since its start
+	LiveHeap   float64 `json:"live_heap_mib"`   // of the largest process, after the measurement
 }
 
 type tableReport struct {
@@ -64,12 +102,12 @@ func runTables(ctx context.Context, o options, installed map[string]installation
 	r := &tableReport{Machine: newReport(o).Machine, Versions: map[string]string{}}
 	order := slices.Clone(o.systems)
 	for round := 1; round <= o.rounds; round++ {
-		for _, keys := range []int{tableKeysMin, tableKeysMax} {
+		for _, size := range o.tableSizes() {
 			for _, name := range order {
-				progress("round %d of %d: %s with %d keys", round, o.rounds, name, keys)
+				progress("round %d of %d: %s with %d keys of %d bytes", round, o.rounds, name, size.keys(), size.ValueBytes)
 				r.Versions[name] = installed[name].Version
 				s := &site{system: find(name), directory: filepath.Join(data, name)}
-				if err := s.tableTurn(ctx, o, keys, r); ctx.Err() != nil {
+				if err := s.tableTurn(ctx, o, size, r); ctx.Err() != nil {
 					return context.Cause(ctx)
 				} else if err != nil {
 					return fmt.Errorf("%s FAILED: %w", name, err)
@@ -82,7 +120,7 @@ func runTables(ctx context.Context, o options, installed map[string]installation
 }
 
 // tableTurn starts a group on new data, fills its table, and measures it with each number of callers.
-func (s *site) tableTurn(ctx context.Context, o options, keys int, r *tableReport) (err error) {
+func (s *site) tableTurn(ctx context.Context, o options, size tableSize, r *tableReport) (err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("%w%s", err, s.lastOutput())
@@ -100,20 +138,22 @@ func (s *site) tableTurn(ctx context.Context, o options, keys int, r *tableRepor
 	if err != nil {
 		return err
 	}
-	if err := callNode(ctx, leader, "Load", Load{Keys: keys, Callers: fillCallers, Overwrites: 1}, new(LoadResult)); err != nil {
+	fill := size.load(min(fillCallers, size.keys()), 0)
+	fill.Overwrites = 1
+	if err := callNode(ctx, leader, "Load", fill, new(LoadResult)); err != nil {
 		return fmt.Errorf("fill the table: %w", err)
 	}
 
 	for _, callers := range o.callers {
-		load := Load{Keys: keys, Callers: callers, Duration: o.duration}
-		if s.system == &holdfastObject && callers >= busyCallers {
+		load := size.load(callers, o.duration)
+		if callers >= busyCallers {
 			load.Overwrites = overwrites
 		}
 		sample, err := s.measureTable(ctx, nodes, leader, load)
 		if err != nil {
 			return fmt.Errorf("%d callers: %w", callers, err)
 		}
-		row := r.row(s.system.name, keys*tableValueBytes/1e6, callers)
+		row := r.row(s.system.name, size, callers)
 		row.Samples = append(row.Samples, sample)
 	}
 	return nil
@@ -168,7 +208,7 @@ func (s *site) findLeader(ctx context.Context, nodes []*rpc.Client) (leader *rpc
 }
 
 func (s *site) measureTable(ctx context.Context, nodes []*rpc.Client, leader *rpc.Client, load Load) (tableSample, error) {
-	warming := Load{Keys: load.Keys, Callers: load.Callers, Duration: max(warmUp, load.Duration/5)}
+	warming := Load{Keys: load.Keys, ValueBytes: load.ValueBytes, Callers: load.Callers, Duration: max(warmUp, load.Duration/5)}
 	if err := callNode(ctx, leader, "Load", warming, new(LoadResult)); err != nil {
 		return tableSample{}, err
 	}
@@ -190,6 +230,12 @@ func (s *site) measureTable(ctx context.Context, nodes []*rpc.Client, leader *rp
 			return tableSample{}, err
 		}
 		sample.PeakMemory = max(sample.PeakMemory, float64(peak)/(1<<20))
+
+		heap := new(uint64)
+		if err := callNode(ctx, node, "LiveHeap", true, heap); err != nil {
+			return tableSample{}, fmt.Errorf("node %d: %w", i+1, err)
+		}
+		sample.LiveHeap = max(sample.LiveHeap, float64(*heap)/(1<<20))
 	}
 	return sample, nil
 }
@@ -208,13 +254,13 @@ func peakBytes(id int) (int64, error) {
 	return kibibytes << 10, nil
 }
 
-func (r *tableReport) row(system string, stateMB, callers int) *tableRow {
+func (r *tableReport) row(system string, size tableSize, callers int) *tableRow {
 	for _, w := range r.Rows {
-		if w.System == system && w.StateMB == stateMB && w.Callers == callers {
+		if w.System == system && w.tableSize == size && w.Callers == callers {
 			return w
 		}
 	}
-	r.Rows = append(r.Rows, &tableRow{System: system, StateMB: stateMB, Callers: callers})
+	r.Rows = append(r.Rows, &tableRow{System: system, tableSize: size, Callers: callers})
 	return r.Rows[len(r.Rows)-1]
 }
 
@@ -226,13 +272,13 @@ func (w *tableRow) of(figure func(tableSample) float64) *spread {
 	return spreadOf(values)
 }
 
-// ratio compares the rate of a row of Holdfast with that of the better peer in each round. It is nil for other rows.
+// ratio compares the rate of a row of Holdfast with that of the better peer with snapshots in each round. It is nil for other rows.
 func (r *tableReport) ratio(w *tableRow) *spread {
 	var ratios []float64
 	for round, own := range w.Samples {
 		best := 0.0
 		for _, peer := range r.Rows {
-			if peer.System != w.System && peer.StateMB == w.StateMB && peer.Callers == w.Callers {
+			if find(peer.System).peer && peer.tableSize == w.tableSize && peer.Callers == w.Callers {
 				best = max(best, peer.Samples[round].Rate)
 			}
 		}
@@ -246,7 +292,7 @@ func (r *tableReport) ratio(w *tableRow) *spread {
 
 func (r *tableReport) print(out io.Writer, o options) error {
 	slices.SortStableFunc(r.Rows, func(a, b *tableRow) int {
-		return slices.Compare([]int{a.StateMB, a.Callers}, []int{b.StateMB, b.Callers})
+		return slices.Compare([]int{a.StateMB, a.ValueBytes, a.Callers}, []int{b.StateMB, b.ValueBytes, b.Callers})
 	})
 	if o.json {
 		encoder := json.NewEncoder(out)
@@ -256,20 +302,22 @@ func (r *tableReport) print(out io.Writer, o options) error {
 
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s. Median (lowest-highest) of %d rounds of at least %v.\n", r.Machine, o.rounds, o.duration)
-	fmt.Fprintln(&text, "CPU is that of all three processes, and memory the peak of the largest. The ratio is Holdfast's rate over the better peer's.")
+	fmt.Fprintln(&text, "CPU is that of all three processes, and memory that of the largest: its live heap afterwards, and its peak resident size.")
+	fmt.Fprintln(&text, "The ratio is Holdfast's rate over that of the better peer with snapshots.")
 	for _, name := range o.systems {
 		fmt.Fprintf(&text, "  %-17s%s\n", name, strings.TrimPrefix(r.Versions[name]+"; "+find(name).note, "; "))
 	}
 
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "\nstate MB\tcallers\tsystem\tputs/s\tp50 ms\tp99 ms\tlongest ms\tCPU µs/put\tpeak MiB\telections\tratio")
+	fmt.Fprintln(table, "\nstate MB\tvalue B\tcallers\tsystem\tputs/s\tp50 ms\tp99 ms\tlongest ms\tCPU µs/put\theap MiB\tpeak MiB\telections\tratio")
 	for _, w := range r.Rows {
-		fmt.Fprintf(table, "%d\t%d\t%s\t%s", w.StateMB, w.Callers, w.System, w.of(func(s tableSample) float64 { return s.Rate }))
+		fmt.Fprintf(table, "%d\t%d\t%d\t%s\t%s", w.StateMB, w.ValueBytes, w.Callers, w.System, w.of(func(s tableSample) float64 { return s.Rate }))
 		for _, figure := range []func(tableSample) float64{
 			func(s tableSample) float64 { return s.P50 },
 			func(s tableSample) float64 { return s.P99 },
 			func(s tableSample) float64 { return s.Longest },
 			func(s tableSample) float64 { return s.CPU },
+			func(s tableSample) float64 { return s.LiveHeap },
 			func(s tableSample) float64 { return s.PeakMemory },
 		} {
 			fmt.Fprintf(table, "\t%s", number(w.of(figure).Median))

@@ -3,11 +3,8 @@
 package main
 
 import (
-	"bufio"
-	"encoding/gob"
 	"errors"
-	"io"
-	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -22,15 +19,24 @@ import (
 
 // The settings of hashicorp/raft that differ from its defaults. README.md has the reasons.
 const (
-	hashicorpBatchEntries = 1024 // the most that it accepts
-	hashicorpCacheEntries = 4096
+	hashicorpBatchEntries    = 1024 // the most that it accepts
+	hashicorpCacheEntries    = 4096
+	hashicorpTrailingEntries = 1 << 16 // behind a snapshot, so that a late follower needs none
 )
 
 var hashicorpWAL = system{
-	name: "hashicorp-wal", peer: true, note: "no TLS, and no snapshot in its first two minutes",
+	name: "hashicorp-wal", peer: true, note: "no TLS; snapshots by Holdfast's rule",
 	modules: []string{"github.com/hashicorp/raft", "github.com/hashicorp/raft-wal"},
-	serve:   serveHashicorp(func(directory string) (hashicorpStore, error) { return wal.Open(directory) }),
+	serve:   serveHashicorp(openWAL, true),
 }
+
+// hashicorpBare shows what the snapshots cost. Its log only grows, so it is in no ratio.
+var hashicorpBare = system{
+	name: "hashicorp-bare", note: "hashicorp-wal without snapshots; in no ratio",
+	serve: serveHashicorp(openWAL, false),
+}
+
+func openWAL(directory string) (hashicorpStore, error) { return wal.Open(directory) }
 
 var hashicorpBolt = system{
 	name: "hashicorp-bolt", peer: true, note: hashicorpWAL.note,
@@ -38,7 +44,7 @@ var hashicorpBolt = system{
 	serve: serveHashicorp(func(directory string) (hashicorpStore, error) {
 		options := &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}
 		return raftboltdb.New(raftboltdb.Options{Path: filepath.Join(directory, "raft.db"), BoltOptions: options})
-	}),
+	}, true),
 }
 
 type hashicorpStore interface {
@@ -50,13 +56,14 @@ type hashicorpStore interface {
 type hashicorpReplica struct {
 	raft *raft.Raft
 
-	mu    sync.Mutex
-	table table
+	mu       sync.Mutex
+	table    table
+	interval hashicorpInterval
 }
 
 var _ raft.BatchingFSM = (*hashicorpReplica)(nil)
 
-func serveHashicorp(openStore func(directory string) (hashicorpStore, error)) func([]string) error {
+func serveHashicorp(openStore func(directory string) (hashicorpStore, error), snapshots bool) func([]string) error {
 	return serveTable(func(place int, directory string, peers []string) (tableReplica, error) {
 		if err := os.Mkdir(directory, 0o755); err != nil {
 			return nil, err
@@ -65,16 +72,22 @@ func serveHashicorp(openStore func(directory string) (hashicorpStore, error)) fu
 		if err != nil {
 			return nil, err
 		}
-		return openHashicorp(store, place, directory, peers)
+		r, err := openHashicorp(store, place, directory, peers)
+		if err == nil && snapshots {
+			go r.takeSnapshots()
+		}
+		return r, err
 	})
 }
 
-func openHashicorp(store hashicorpStore, place int, directory string, peers []string) (tableReplica, error) {
+func openHashicorp(store hashicorpStore, place int, directory string, peers []string) (*hashicorpReplica, error) {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(strconv.Itoa(place))
 	config.LogLevel = "WARN"
 	config.BatchApplyCh = true
 	config.MaxAppendEntries = hashicorpBatchEntries
+	config.TrailingLogs = hashicorpTrailingEntries
+	config.SnapshotThreshold = math.MaxUint64 // see takeSnapshots
 
 	cache, cacheErr := raft.NewLogCache(hashicorpCacheEntries, store)
 	snapshots, snapshotsErr := raft.NewFileSnapshotStore(directory, 1, os.Stderr)
@@ -83,7 +96,7 @@ func openHashicorp(store hashicorpStore, place int, directory string, peers []st
 		return nil, err
 	}
 
-	r := &hashicorpReplica{table: table{}}
+	r := &hashicorpReplica{table: table{}, interval: hashicorpInterval{due: make(chan struct{}, 1)}}
 	var err error
 	if r.raft, err = raft.NewRaft(config, r, cache, store, snapshots, transport); err != nil || place > 0 {
 		return r, err
@@ -127,47 +140,8 @@ func (r *hashicorpReplica) ApplyBatch(entries []*raft.Log) []any {
 		if e.Type == raft.LogCommand {
 			end := 1 + int(e.Data[0])
 			results[i] = r.table.put(string(e.Data[1:end]), e.Data[end:])
+			r.interval.count(len(e.Data))
 		}
 	}
 	return results
 }
-
-// Snapshot implements raft.FSM. Values never change, so the snapshot shares them.
-func (r *hashicorpReplica) Snapshot() (raft.FSMSnapshot, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return hashicorpSnapshot(maps.Clone(r.table)), nil
-}
-
-// Restore implements raft.FSM.
-func (r *hashicorpReplica) Restore(from io.ReadCloser) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.table = table{}
-	for decoder := gob.NewDecoder(from); ; {
-		var c tableCommand
-		if err := decoder.Decode(&c); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		r.table[c.Key] = c.Value
-	}
-}
-
-type hashicorpSnapshot table
-
-// Persist implements raft.FSMSnapshot. The library closes or cancels the sink.
-func (s hashicorpSnapshot) Persist(sink raft.SnapshotSink) error {
-	buffer := bufio.NewWriterSize(sink, 1<<20)
-	encoder := gob.NewEncoder(buffer)
-	for key, value := range s {
-		if err := encoder.Encode(tableCommand{key, value}); err != nil {
-			return err
-		}
-	}
-	return buffer.Flush()
-}
-
-// Release implements raft.FSMSnapshot.
-func (hashicorpSnapshot) Release() {}

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/rpc"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -83,8 +84,8 @@ type TableNode struct {
 
 // Load describes a measurement. It lasts for Duration, and until each key was written Overwrites times.
 type Load struct {
-	Keys, Callers, Overwrites int
-	Duration                  time.Duration
+	Keys, ValueBytes, Callers, Overwrites int
+	Duration                              time.Duration
 }
 
 // LoadResult has the figures that the callers see.
@@ -102,6 +103,16 @@ type LoadResult struct {
 func (n *TableNode) Leads(_ bool, leads *bool) (err error) {
 	*leads, _, err = n.replica.status()
 	return err
+}
+
+// LiveHeap returns the bytes that the node's heap needs.
+func (n *TableNode) LiveHeap(_ bool, bytes *uint64) error {
+	runtime.GC()
+	runtime.GC() // a sync.Pool keeps its items through one collection
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	*bytes = memory.HeapAlloc
+	return nil
 }
 
 // Load runs callers, each of which writes its own keys in turn.
@@ -134,7 +145,7 @@ func (n *TableNode) Load(load Load, result *LoadResult) error {
 		Operations: count, Rate: float64(count) / elapsed.Seconds(), Terms: lastTerm - firstTerm,
 		P50: milliseconds(all[count/2]), P99: milliseconds(all[count*99/100]), Longest: milliseconds(all[count-1]),
 	}
-	value := make([]byte, tableValueBytes)
+	value := make([]byte, load.ValueBytes)
 	for key, version := range n.versions {
 		fillValue(value, key, version)
 		result.Digest += entryDigest(strconv.Itoa(key), value)
@@ -144,7 +155,7 @@ func (n *TableNode) Load(load Load, result *LoadResult) error {
 
 // call is one caller. It checks that each put replaces its previous one.
 func (n *TableNode) call(load Load, caller int, began time.Time) (latencies []time.Duration, err error) {
-	value := make([]byte, tableValueBytes)
+	value := make([]byte, load.ValueBytes)
 	for pass := 0; ; pass++ {
 		for key := caller; key < load.Keys; key += load.Callers {
 			fillValue(value, key, n.versions[key]+1)
