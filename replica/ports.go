@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/replica/codec"
+	"github.com/holdfast-io/holdfast/replica/internal/shared"
 )
 
 // Link carries messages between the components that have the same path on all nodes. It may
@@ -113,10 +114,20 @@ func (s *Store[R]) Append(r R) {
 	if c := s.context; !c.scope.ended {
 		w := Write{Path: c.path, Value: r}
 		var err error
-		w.Body, err = codec.Encode(w.Value)
+		if c.node.setup.Parts {
+			w.Parts, err = encodeParts(w.Value)
+		} else {
+			w.Body, err = codec.Encode(w.Value)
+		}
 		c.must("Append", err)
 		c.node.write(w)
 	}
+}
+
+func encodeParts(value any) ([][]byte, error) {
+	split := &shared.Split{Value: value}
+	buffer, err := codec.Encode(split)
+	return split.Parts(buffer), err
 }
 
 // Replace puts records in the place of all others.

@@ -99,6 +99,8 @@ type Write struct {
 	Clear bool
 	Value any    // for traces
 	Body  []byte // the runtime may keep it
+	// Parts has the bytes in place of Body, if Setup.Parts is set. They never change.
+	Parts [][]byte
 }
 
 // Message is a message on a link.

@@ -48,6 +48,7 @@ type Setup struct {
 	Notes    bool // fill Effects.Notes
 	Timeless bool // Context.Now is a bug
 	Live     bool // for Context.IsLive
+	Parts    bool // fill Write.Parts, which saves the copy of a log's entries and snapshots
 }
 
 // Boot returns a node whose first input must be of the kind Start.

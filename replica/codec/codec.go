@@ -19,6 +19,8 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+
+	"github.com/holdfast-io/holdfast/replica/internal/shared"
 )
 
 const (
@@ -33,6 +35,8 @@ type plan struct {
 	kind     reflect.Kind
 	marshals bool
 	bytes    bool    // a slice or array of bytes
+	shared   bool    // shared.Bytes
+	encoded  bool    // shared.Encoded
 	parts    []*plan // fields; or the element, and then the key of a map
 }
 
@@ -69,6 +73,8 @@ func newPlan(t reflect.Type, begun map[reflect.Type]*plan) (*plan, error) {
 		return p, nil
 	}
 	p := &plan{kind: t.Kind(), marshals: reflect.PointerTo(t).Implements(reflect.TypeFor[marshaler]())}
+	p.shared = t == reflect.TypeFor[shared.Bytes]()
+	p.encoded = t == reflect.TypeFor[shared.Encoded]()
 	if begun[t] = p; p.marshals {
 		return p, nil
 	}

@@ -71,6 +71,8 @@ func (d *decoder) decode(p *plan, v reflect.Value, depth int) {
 		v.SetBool(d.require(number == 1, outOfRange))
 	case p.bytes && p.kind == reflect.Array:
 		copy(v.Bytes(), d.take(number))
+	case p.shared:
+		v.SetBytes(d.take(number))
 	case p.bytes:
 		v.SetBytes(slices.Clone(d.take(number)))
 	case p.kind == reflect.String:

@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+
+	"github.com/holdfast-io/holdfast/replica/internal/shared"
 )
 
 // largeBytes is the size from which a buffer is a rare one, such as a snapshot's, and a copy of it is costly.
@@ -30,11 +32,14 @@ func Encode(value any) (encoded []byte, err error) {
 
 // Append appends the bytes of a value to b.
 func Append(b []byte, value any) ([]byte, error) {
+	var e encoder
+	if split, ok := value.(*shared.Split); ok {
+		e.split, value = split, split.Value
+	}
 	p, err := planOf(reflect.TypeOf(value))
 	if err != nil {
 		return b, err
 	}
-	var e encoder
 	if b = e.append(b, p, reflect.ValueOf(value), 0); e.err != nil {
 		return b, fmt.Errorf("encode %T: %w", value, e.err)
 	}
@@ -43,7 +48,14 @@ func Append(b []byte, value any) ([]byte, error) {
 
 var errDepth = errors.New("the value is nested too deeply")
 
-type encoder struct{ err error }
+type encoder struct {
+	err      error
+	split    *shared.Split // or nil
+	cutBytes int           // of its cuts
+}
+
+// cutBytesMin is the length from which a reference costs less than a copy.
+const cutBytesMin = 256
 
 func (e *encoder) append(b []byte, p *plan, v reflect.Value, depth int) []byte {
 	switch depth++; {
@@ -60,6 +72,12 @@ func (e *encoder) append(b []byte, p *plan, v reflect.Value, depth int) []byte {
 		return binary.AppendVarint(b, v.Int())
 	case v.CanFloat():
 		return binary.AppendUvarint(b, math.Float64bits(v.Float()))
+	case p.encoded:
+		return append(b, v.Bytes()...)
+	case p.shared && e.split != nil && v.Len() >= cutBytesMin:
+		b = binary.AppendUvarint(b, uint64(v.Len()))
+		e.split.Cuts = append(e.split.Cuts, shared.Cut{At: len(b), Bytes: v.Bytes()})
+		e.cutBytes += v.Len()
 	case p.bytes && p.kind == reflect.Array:
 		return appendSized(b, addressable(v).Bytes())
 	case p.bytes:
@@ -87,13 +105,19 @@ func (e *encoder) append(b []byte, p *plan, v reflect.Value, depth int) []byte {
 
 func (e *encoder) appendStruct(b []byte, p *plan, v reflect.Value, depth int) []byte {
 	b = append(b, 0) // most sizes take one byte
-	start := len(b)
+	start, cutBefore := len(b), e.cutBytes
 	for i, field := range p.parts {
 		b = e.append(b, field, v.Field(i), depth)
 	}
 	var size [binary.MaxVarintLen64]byte
-	n := binary.PutUvarint(size[:], uint64(len(b)-start))
+	n := binary.PutUvarint(size[:], uint64(len(b)-start+e.cutBytes-cutBefore))
 	b[start-1] = size[0]
+	if e.cutBytes > cutBefore {
+		cuts := e.split.Cuts
+		for i := len(cuts) - 1; i >= 0 && cuts[i].At > start; i-- {
+			cuts[i].At += n - 1
+		}
+	}
 	return slices.Insert(b, start, size[1:n]...)
 }
 
@@ -106,6 +130,10 @@ type pair struct {
 // appendMap appends the pairs in the order of their bytes. No key's bytes are the beginning of another
 // one's, so the keys usually decide that order, and the values need no buffers of their own.
 func (e *encoder) appendMap(b []byte, p *plan, v reflect.Value, depth int) []byte {
+	split := e.split
+	e.split = nil // keys and tied values have buffers of their own
+	defer func() { e.split = split }()
+
 	pairs := make([]pair, 0, v.Len())
 	for i := v.MapRange(); i.Next(); {
 		pairs = append(pairs, pair{e.append(nil, p.parts[1], i.Key(), depth), i.Value()})
