@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -71,8 +72,8 @@ func (n *Node[In]) between(ctx context.Context, run func() error) error {
 
 // rewrite adds all stores to the batch, makes it durable, and trims the log before it.
 func (d *disk) rewrite() error {
-	for path, s := range d.stores {
-		d.restate(path, s)
+	if err := d.restate(func(*store) bool { return true }); err != nil {
+		return err
 	}
 	d.kept = d.end()
 	if err := d.sync(); err != nil {
@@ -81,11 +82,72 @@ func (d *disk) rewrite() error {
 	return d.log.Trim(d.kept.frame)
 }
 
-// restate adds all records of a store to the batch, in place of the earlier ones.
-func (d *disk) restate(path string, s *store) {
-	d.queue(entryClear, path, nil)
-	for _, record := range s.records {
-		d.queue(entryAppend, path, record)
+// compact returns the place from which the log is needed after this batch. If more than half
+// of the log is dead, it first adds the stores from its older part to the batch.
+func (d *disk) compact() (place, error) {
+	limit := 2*d.live + d.slackBytes
+	if d.written-d.kept.offset <= limit {
+		return d.kept, nil
 	}
-	s.since = d.end()
+
+	err := d.restate(func(s *store) bool { return d.written-s.since.offset > limit/4*3 })
+	keep := d.end()
+	for _, s := range d.stores {
+		if s.since.frame < keep.frame {
+			keep = s.since
+		}
+	}
+	return keep, err
+}
+
+// restate adds all records of the chosen stores to the batch, in place of the earlier ones.
+func (d *disk) restate(choose func(*store) bool) error {
+	chosen, large := map[string][]parts{}, map[string][]parts{}
+	from := d.next.Number
+	for path, s := range d.stores {
+		switch {
+		case !choose(s):
+		case s.cached != nil:
+			chosen[path] = s.cached
+		default:
+			large[path] = nil
+			from = min(from, s.since.frame)
+		}
+	}
+	if err := d.reread(large, from); err != nil {
+		return err
+	}
+	maps.Copy(chosen, large)
+
+	for path, records := range chosen {
+		d.queue(batchEntry{entryClear, path, nil})
+		for _, r := range records {
+			d.queue(batchEntry{entryAppend, path, r})
+		}
+		d.stores[path].since = d.end()
+	}
+	return nil
+}
+
+// reread fills in the records of some stores, which are in the log from a frame on, and in the batch.
+func (d *disk) reread(stores map[string][]parts, from msg.FrameNumber) error {
+	collect := func(e batchEntry, _ place) {
+		switch records, wanted := stores[e.path]; {
+		case !wanted:
+		case e.kind == entryClear:
+			stores[e.path] = nil
+		default:
+			stores[e.path] = append(records, e.record)
+		}
+	}
+
+	if from < d.next.Number {
+		if _, err := scan(d.log, from, collect); err != nil {
+			return fmt.Errorf("compact: %w", err)
+		}
+	}
+	for _, e := range d.batch {
+		collect(e, d.end())
+	}
+	return nil
 }

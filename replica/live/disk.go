@@ -1,13 +1,12 @@
 package live
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
-	"fmt"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/replica"
 )
 
 const (
@@ -22,6 +21,9 @@ const (
 	startCostBytes = slackBytes / 2
 	// entryCostBytes is about the size of an entry without its path and record.
 	entryCostBytes = 4
+	// cachedBytesMax is the size up to which a store keeps its records in memory. An idle store moves in each
+	// compaction, and a small one is not worth a read of the log.
+	cachedBytesMax = 1 << 20
 )
 
 // The first byte of a frame has flags. The rest is a piece of a batch, which is a list of
@@ -39,15 +41,17 @@ const (
 
 // disk keeps all stores of a node in one log.
 type disk struct {
-	log        host.Log
-	frameBytes int
-	slackBytes int64
+	log         host.Log
+	frameBytes  int
+	slackBytes  int64
+	cachedBytes int64
 
 	next    host.Frame // without its payload
 	written int64      // bytes of all frames, from the oldest at the start
 	stores  map[string]*store
-	live    int64 // bytes of the entries of all stores
-	kept    place // the log is trimmed up to here
+	found   replica.Stores // by the start, until takeRecords
+	live    int64          // bytes of the entries of all stores
+	kept    place          // the log is trimmed up to here
 
 	batch      []batchEntry // the entries that are not durable yet
 	batchBytes int
@@ -58,7 +62,17 @@ type disk struct {
 type batchEntry struct {
 	kind   byte
 	path   string
-	record []byte
+	record parts
+}
+
+// parts are the bytes of one record.
+type parts [][]byte
+
+func (p parts) bytes() (size int) {
+	for _, part := range p {
+		size += len(part)
+	}
+	return size
 }
 
 // place is the start of a batch in the log.
@@ -67,12 +81,11 @@ type place struct {
 	offset int64
 }
 
-// store has the live records of a path. They stay in memory for compaction, because a log
-// cannot be read once it is written.
+// store counts the live records of a path.
 type store struct {
-	records [][]byte
-	bytes   int64 // of their entries
-	since   place
+	cached []parts // all of them, or nil if they are too large
+	bytes  int64   // of their entries
+	since  place
 }
 
 // openDisk becomes the writer of a log and reads its stores.
@@ -81,7 +94,7 @@ func openDisk(log host.Log) (*disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &disk{log: log, frameBytes: frameBytesMax, slackBytes: slackBytes, stores: map[string]*store{}}
+	d := &disk{log: log, frameBytes: frameBytesMax, slackBytes: slackBytes, cachedBytes: cachedBytesMax, stores: map[string]*store{}}
 	d.next = host.Frame{Group: last.Group, Epoch: epoch, Number: last.Number + 1, First: 1}
 	if last.Number > 0 {
 		d.next.Previous = last.Hash()
@@ -89,82 +102,57 @@ func openDisk(log host.Log) (*disk, error) {
 	return d, d.read()
 }
 
-// read applies the whole batches of the log. A crash may have taken the end of a batch, and
-// a trim its start.
-func (d *disk) read() error {
-	var batch []byte
-	var start place
-	var epoch msg.Epoch
-	for f, err := range d.log.Frames(d.log.Oldest()) {
-		if err != nil {
-			return err
+// read finds the stores of the log.
+func (d *disk) read() (err error) {
+	d.found = replica.Stores{}
+	d.written, err = scan(d.log, d.log.Oldest(), func(e batchEntry, batch place) {
+		d.fold(e, batch)
+		if e.kind == entryClear {
+			delete(d.found, e.path)
+		} else {
+			d.found[e.path] = append(d.found[e.path], e.record[0])
 		}
-		if f.Count != 0 || len(f.Payload) == 0 || f.Payload[0] > frameFirst|frameLast {
-			return fmt.Errorf("read frame %d: %w: it is not from a replica's log", f.Number, host.ErrIncompatible)
-		}
-		if epoch != 0 && f.Epoch != epoch {
-			d.written += startCostBytes
-		}
-		epoch = f.Epoch
-		if f.Payload[0]&frameFirst != 0 {
-			batch, start = batch[:0], place{f.Number, d.written}
-		}
-		batch = append(batch, f.Payload[1:]...)
-		d.written += int64(frameCostBytes + len(f.Payload))
-		if f.Payload[0]&frameLast != 0 && start.frame != 0 && !d.apply(batch, start) {
-			return fmt.Errorf("read frame %d: %w: it has an entry of an unknown form", f.Number, host.ErrIncompatible)
-		}
-	}
-	return nil
+	})
+	return err
 }
 
-// apply applies a batch to the stores, and reports whether it is well-formed.
-func (d *disk) apply(batch []byte, start place) bool {
-	for len(batch) > 0 {
-		path, record, rest, ok := cutEntry(batch)
-		if !ok {
-			return false
-		}
-		d.fold(batch[0], string(path), bytes.Clone(record), start)
-		batch = rest
-	}
-	return true
-}
-
-// fold applies an entry to its store, which keeps the record.
-func (d *disk) fold(kind byte, path string, record []byte, batch place) {
-	switch s := d.stores[path]; {
-	case kind == entryAppend:
+// fold applies an entry to its store.
+func (d *disk) fold(e batchEntry, batch place) {
+	switch s := d.stores[e.path]; {
+	case e.kind == entryAppend:
 		if s == nil {
 			s = &store{since: batch}
-			d.stores[path] = s
+			d.stores[e.path] = s
 		}
-		size := int64(entryCostBytes + len(path) + len(record))
-		s.records, s.bytes, d.live = append(s.records, record), s.bytes+size, d.live+size
+		size := int64(entryCostBytes + len(e.path) + e.record.bytes())
+		s.bytes, d.live = s.bytes+size, d.live+size
+		if s.bytes <= d.cachedBytes {
+			s.cached = append(s.cached, e.record)
+		} else {
+			s.cached = nil
+		}
 	case s != nil:
-		delete(d.stores, path)
+		delete(d.stores, e.path)
 		d.live -= s.bytes
 	}
 }
 
-// records returns the records of all stores, by path.
-func (d *disk) records() map[string][][]byte {
-	all := map[string][][]byte{}
-	for path, s := range d.stores {
-		all[path] = s.records
-	}
+// takeRecords returns the records that the start has found, by path, and forgets them.
+func (d *disk) takeRecords() (all map[string][][]byte) {
+	all, d.found = d.found, nil
 	return all
 }
 
-// add adds an entry to the batch. The record must not change afterwards.
-func (d *disk) add(kind byte, path string, record []byte) {
-	d.queue(kind, path, record)
-	d.fold(kind, path, record, d.end())
+// add adds an entry to the batch. The parts of its record must not change afterwards.
+func (d *disk) add(kind byte, path string, record ...[]byte) {
+	e := batchEntry{kind, path, record}
+	d.queue(e)
+	d.fold(e, d.end())
 }
 
-func (d *disk) queue(kind byte, path string, record []byte) {
-	d.batch = append(d.batch, batchEntry{kind, path, record})
-	d.batchBytes += entryCostBytes + len(path) + len(record)
+func (d *disk) queue(e batchEntry) {
+	d.batch = append(d.batch, e)
+	d.batchBytes += entryCostBytes + len(e.path) + e.record.bytes()
 }
 
 // end returns the place of the batch.
@@ -175,7 +163,10 @@ func (d *disk) pendingBytes() int { return d.batchBytes }
 
 // sync makes the batch durable, whole or not at all.
 func (d *disk) sync() error {
-	keep := d.compact()
+	keep, err := d.compact()
+	if err != nil {
+		return err
+	}
 	if err := d.writeBatch(); err != nil {
 		return err
 	}
@@ -193,12 +184,14 @@ func (d *disk) writeBatch() error {
 	head := make([]byte, 0, 64)
 	for _, e := range d.batch {
 		head = appendField(append(head[:0], e.kind), e.path)
-		head = binary.AppendUvarint(head, uint64(len(e.record)))
+		head = binary.AppendUvarint(head, uint64(e.record.bytes()))
 		if err := d.fill(head); err != nil {
 			return err
 		}
-		if err := d.fill(e.record); err != nil {
-			return err
+		for _, part := range e.record {
+			if err := d.fill(part); err != nil {
+				return err
+			}
 		}
 	}
 
@@ -232,32 +225,6 @@ func (d *disk) writeFrame() error {
 	d.written += int64(frameCostBytes + len(f.Payload))
 	d.payload = append(d.payload[:0], 0)
 	return nil
-}
-
-// compact returns the place from which the log is needed after this batch. If more than half
-// of the log is dead, it first adds the stores from its older part to the batch.
-func (d *disk) compact() place {
-	limit := 2*d.live + d.slackBytes
-	if d.written-d.kept.offset <= limit {
-		return d.kept
-	}
-	keep := d.end()
-	for path, s := range d.stores {
-		if d.written-s.since.offset > limit/4*3 {
-			d.restate(path, s)
-		}
-		if s.since.frame < keep.frame {
-			keep = s.since
-		}
-	}
-	return keep
-}
-
-// cutEntry splits the first entry from a list that is not empty.
-func cutEntry(list []byte) (path, record, rest []byte, ok bool) {
-	path, rest, _ = cutField(list[1:])
-	record, rest, ok = cutField(rest)
-	return path, record, rest, ok && (list[0] == entryAppend || list[0] == entryClear)
 }
 
 // appendField appends a length and as many bytes.

@@ -45,6 +45,16 @@ func (l crashingLog) Trim(before msg.FrameNumber) error {
 	return l.Log.Trim(before - msg.FrameNumber(l.random.IntN(min(int(before), 5))))
 }
 
+// forgetAbove lowers the size of the stores that stay in memory.
+func forgetAbove(d *disk, bytes int64) {
+	d.cachedBytes = bytes
+	for _, s := range d.stores {
+		if s.bytes > bytes {
+			s.cached = nil
+		}
+	}
+}
+
 // TestCrashKeepsWholeBatches compares a disk with a map. Frames and slack are tiny, so crashes
 // and trims fall inside of batches and compactions.
 func TestCrashKeepsWholeBatches(t *testing.T) {
@@ -55,17 +65,21 @@ func TestCrashKeepsWholeBatches(t *testing.T) {
 			store.Crash()
 			d := must(openDisk(crashingLog{must(store.Open()).Log(), random}))
 			d.frameBytes, d.slackBytes = 40, 300
-			if got := d.records(); !reflect.DeepEqual(got, durable) && !reflect.DeepEqual(got, written) {
+			if seed%4 > 0 {
+				forgetAbove(d, int64(seed%4-1)*60)
+			}
+			got := d.takeRecords()
+			if !reflect.DeepEqual(got, durable) && !reflect.DeepEqual(got, written) {
 				t.Fatalf("seed %d: got %q, want %q or %q", seed, got, durable, written)
 			}
-			written = d.records()
+			written = got
 			for err := error(nil); !errors.Is(err, errCrash); err = d.sync() {
 				must(0, err)
 				durable = maps.Clone(written)
 				for range 1 + random.IntN(4) {
 					path := fmt.Sprint(random.IntN(1 + random.IntN(8)))
 					if record := fmt.Append(nil, random.Int()); random.IntN(4) > 0 {
-						d.add(entryAppend, path, record)
+						d.add(entryAppend, path, record[:1], record[1:])
 						written[path] = append(slices.Clip(written[path]), record)
 					} else {
 						d.add(entryClear, path, nil)
@@ -101,7 +115,7 @@ func TestQuietNodeKeepsTheLogOfFewStarts(t *testing.T) {
 	for start := range 20 {
 		store.Crash()
 		d := must(openDisk(must(store.Open()).Log()))
-		if got := len(d.records()["terms"]); got != start {
+		if got := len(d.takeRecords()["terms"]); got != start {
 			t.Fatalf("start %d has %d records", start, got)
 		}
 		d.add(entryAppend, "terms", []byte("x"))
@@ -126,7 +140,7 @@ func TestStoredFormatStaysReadable(t *testing.T) {
 		return openDisk(must(store.Open()).Log())
 	}
 	d := must(read("\x03\x01\x01a\x03old", "\x01\x02\x01a\x00\x01\x01a\x03n", "\x00e", "\x02w", "\x01\x02\x01a\x00"))
-	if got := fmt.Sprintf("%s", d.records()); got != "map[a:[new]]" {
+	if got := fmt.Sprintf("%s", d.takeRecords()); got != "map[a:[new]]" {
 		t.Errorf("got %s, want map[a:[new]]", got)
 	}
 	for _, payload := range []string{"\x04", "\x03\x09\x01a\x00", "\x03\x01\x05a"} {

@@ -13,7 +13,7 @@
 //  5. A system with a name records it in the directory before its first write. No other system starts there.
 //  6. An ID has one history for ever. Peers that have met a node refuse it if it begins again, even with its key.
 //
-// The node stands still while it syncs, and keeps a copy of its live records in memory.
+// The node stands still while it syncs. A compaction reads the stores above 1 MiB from the log.
 package live
 
 import (
@@ -67,7 +67,7 @@ func Start[In, Out any](system replica.System[In, Out], config Config, deliver f
 	if err := n.open(system.Name()); err != nil {
 		l.stop(err)
 	} else {
-		setup := replica.Setup{Self: config.Self, Nodes: l.config.Nodes, Stores: l.disk.records(), Choose: rand.IntN, Live: true}
+		setup := replica.Setup{Self: config.Self, Nodes: l.config.Nodes, Stores: l.disk.takeRecords(), Choose: rand.IntN, Live: true}
 		if config.Recording != nil {
 			l.recording = recording.NewWriter(config.Recording, setup)
 		}
