@@ -86,6 +86,7 @@ func (l *Log) tick() {
 // tickPeers counts down the times of the members, and of the snapshots on their way.
 func (l *Log) tickPeers() {
 	l.pieces.Tick()
+	l.tickOffer()
 	for _, m := range l.membership.Members {
 		p := l.peers[m.ID]
 		l.reportSnapshot(m.ID, p)
@@ -139,6 +140,7 @@ func (l *Log) setLeader(id replica.ID) {
 	}
 	if l.leader == l.context.Self() {
 		l.dropBatch() // the library would forward it, see Propose
+		l.lean.offer = nil
 		for _, m := range l.membership.Members {
 			l.endCatchUp(m.ID)
 		}

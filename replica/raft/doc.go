@@ -22,7 +22,8 @@
 //
 // Its bounds are the entries of two snapshot intervals, 64 MiB of uncommitted entries, and
 // 65,536 waiting proposals and reads each. A member that is further behind than four times the
-// size of its snapshot in pieces gets a newer one.
+// size of its snapshot in pieces gets a newer one. Without Config.Accept, it keeps only 4 to 8 MiB of
+// applied entries in memory, and a leader also those that a member lacks.
 //
 // The package does not repeat a lost proposal, and does not detect a repeated one. It can be
 // simulated but not explored, because the library has random state.

@@ -148,6 +148,7 @@ func (l *Log) applyChange(data []byte) {
 	l.setMembership(next)
 	// A new member accepts only a snapshot that names it. Without the first entry it gets one
 	// even if it was started without Config.Join, with wrong first voters.
+	l.lean.offer = nil
 	l.takeSnapshot(firstIndex + 1)
 }
 

@@ -33,7 +33,7 @@ type Config struct {
 	// Apply receives the committed entries in order; their indexes have gaps. After a restart it
 	// receives those after the last snapshot again. It must not change the data.
 	Apply func(index uint64, data []byte)
-	// Snapshot returns the state after the last applied entry. The log keeps the bytes. If they
+	// Snapshot returns the state after the last applied entry. The log may keep the bytes. If they
 	// exceed a message of package live, they travel in pieces.
 	Snapshot func() []byte
 	// Restore replaces the state with a result of Snapshot, of this node or of the leader. It must
@@ -42,6 +42,9 @@ type Config struct {
 	// Accept reports whether the node can restore a snapshot of the leader now. It is for large
 	// state that the snapshot only names: fetch the state, and return false until it is durable.
 	// The leader repeats its offer. By default, every snapshot is accepted.
+	//
+	// With Accept, members get the last stored snapshot, which stays in memory with the entries of two
+	// intervals. Without it, a leader calls Snapshot when a member needs one, and keeps few entries.
 	Accept func(from replica.ID, state []byte) bool
 	// Changed is called when the leader, the term or the members have changed.
 	Changed func(Status)
@@ -91,6 +94,7 @@ type Log struct {
 	clock   clock
 	reads   reads
 	pace    pace
+	lean    lean
 
 	patience  patience
 	beginning beginning
@@ -120,11 +124,14 @@ func New(c *replica.Context, config Config) *Log {
 	l.batchTimer = replica.NewTimer(c.In("batch"), l.submit)
 	l.departure = replica.NewTimer(c.In("departure"), l.disconnect)
 	l.pace.timer = replica.NewTimer(c.In("pace"), l.endPause)
+	l.lean.recentBytes = recentBytes
+	l.storage.isLean = config.Accept == nil
 	l.storage.open(c, l.firstSnapshot(), l.drawGroupName)
 	l.restore(l.storage.snapshot)
+	l.storage.release()
 	var err error
 	l.node, err = etcd.NewRawNode(&etcd.Config{
-		ID: uint64(c.Self()), Storage: l.storage.memory, Applied: l.applied, Logger: logger{},
+		ID: uint64(c.Self()), Storage: libraryStorage{l.storage.memory, l}, Applied: l.applied, Logger: logger{},
 		HeartbeatTick: 1, ElectionTick: quorumTicks,
 		AsyncStorageWrites: true, PreVote: true, CheckQuorum: true, StepDownOnRemoval: true,
 		MaxSizePerMsg: messageBytes, MaxUncommittedEntriesSize: uncommittedBytesMax,
@@ -254,6 +261,7 @@ func (l *Log) advance(cause *message) {
 		}
 		l.endRound(ready.ReadStates)
 	}
+	l.makeOffer()
 	if l.changed {
 		l.changed = false
 		l.config.Changed(l.Status())
@@ -333,6 +341,7 @@ func (l *Log) apply(e *raftpb.Entry) {
 		l.config.Apply(l.applied, e.Data)
 	}
 	l.takeSnapshotIfDue(e)
+	l.trimIfDue(e)
 }
 
 // restore continues from a snapshot.

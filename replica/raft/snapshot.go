@@ -33,7 +33,7 @@ type catchUp struct {
 // interval returns the number and the size of the entries between two snapshots. The defaults grow
 // with the last snapshot, so that its cost for each entry does not.
 func (l *Log) interval() (entries, bytes int) {
-	stretch := max(len(l.storage.snapshot.State)/intervalBytes, 1)
+	stretch := max(l.storage.stateBytes/intervalBytes, 1)
 	return cmp.Or(l.config.SnapshotEntries, stretch*intervalEntries), cmp.Or(l.config.SnapshotBytes, stretch*intervalBytes)
 }
 
@@ -56,7 +56,12 @@ func (l *Log) takeSnapshotIfDue(e *raftpb.Entry) {
 
 // takeSnapshot replaces the applied entries on the disk, and drops those up to an index from memory.
 func (l *Log) takeSnapshot(drop uint64) {
-	l.storage.compact(snapshot{Index: l.applied, Term: l.appliedTerm, Membership: l.membership, State: l.config.Snapshot()}, drop)
+	l.storage.compact(l.snapshotNow())
+	l.drop(drop)
+}
+
+func (l *Log) snapshotNow() snapshot {
+	return snapshot{Index: l.applied, Term: l.appliedTerm, Membership: l.membership, State: l.config.Snapshot()}
 }
 
 // keepBacklogs lowers the index up to which entries are dropped, for the members that catch up.
@@ -98,7 +103,12 @@ func (l *Log) offerSnapshot(to replica.ID, m message) {
 	}
 	l.endCatchUp(to)
 
-	m.Snapshot = new(l.storage.snapshot)
+	offer := l.offered()
+	if offer == nil { // an entry has outdated it since the library asked; the next tick reports a failure
+		p.inPieces, p.snapshotLeft = false, 1
+		return
+	}
+	m.Snapshot = new(*offer)
 	state := m.Snapshot.State
 	p.inPieces = !l.pieces.Fits(m, state)
 	if !p.inPieces {
@@ -109,6 +119,7 @@ func (l *Log) offerSnapshot(to replica.ID, m message) {
 
 	m.Snapshot.State = nil
 	p.snapshotLeft = 0
+	l.lean.inPieces = true
 	p.catchUp = &catchUp{index: m.Snapshot.Index, bytesMax: backlogFactor * len(state)}
 	l.pieces.Send(to, pieces.Name{Term: m.Term, Index: m.Snapshot.Index}, m, state)
 }

@@ -169,7 +169,7 @@ func TestMemberThatTakesNoPiecesLeavesTheOthersWorking(t *testing.T) {
 			before := len(w.order)
 			w.work(time.Second)
 			kept := int(leader.applied + 1 - leader.storage.first())
-			keptMax := backlogFactor*len(leader.storage.snapshot.State)/entryCostBytes + 2*snapshotEntries
+			keptMax := backlogFactor*leader.storage.stateBytes/entryCostBytes + 2*snapshotEntries
 			if len(w.order) == before || w.newestTerm() != term || kept > keptMax {
 				t.Fatalf("without %s: got %d words, term %d and %d kept entries; want some, %d and at most %d",
 					lost, len(w.order)-before, w.newestTerm(), kept, term, keptMax)

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bytes"
 	"math"
 
 	etcd "go.etcd.io/raft/v3"
@@ -26,13 +27,16 @@ type record struct {
 
 // storage keeps the log on the disk, and in memory for the library.
 type storage struct {
-	store    *replica.Store[record]
-	memory   *etcd.MemoryStorage
-	starts   uint64 // of this node, with the current one
-	ballot   ballot
-	voted    bool // in any term; a node without entries has all its records, which show it
-	group    groupName
-	snapshot snapshot
+	store  *replica.Store[record]
+	memory *etcd.MemoryStorage
+	starts uint64 // of this node, with the current one
+	ballot ballot
+	voted  bool // in any term; a node without entries has all its records, which show it
+	group  groupName
+
+	isLean     bool
+	snapshot   snapshot // the stored one; in a lean log without its state
+	stateBytes int      // of that snapshot
 
 	intervalStart uint64 // index from which entries count for the next snapshot
 	intervalBytes int
@@ -50,6 +54,9 @@ func (s *storage) open(c *replica.Context, first snapshot, drawName func(members
 		s.setBallot(r.Ballot)
 		if r.Snapshot != nil {
 			s.load(*r.Snapshot)
+			for i := range r.Entries { // they must not keep the memory of the whole record
+				r.Entries[i].Data = bytes.Clone(r.Entries[i].Data)
+			}
 		}
 		must(s.memory.Append(libraryEntries(r.Entries)))
 	})
@@ -77,7 +84,8 @@ func (s *storage) append(entries []*raftpb.Entry) {
 
 // load replaces all entries in memory with a snapshot.
 func (s *storage) load(from snapshot) {
-	s.snapshot, s.intervalStart, s.intervalBytes = from, from.Index, 0
+	s.snapshot, s.stateBytes = from, len(from.State)
+	s.intervalStart, s.intervalBytes = from.Index, 0
 	must(s.memory.ApplySnapshot(from.toLibrary()))
 }
 
@@ -87,22 +95,27 @@ func (s *storage) install(from snapshot) {
 	s.rewrite()
 }
 
-// compact stores a snapshot of this node, and drops the entries up to an index from memory.
-func (s *storage) compact(own snapshot, drop uint64) {
+// compact stores a snapshot of this node.
+func (s *storage) compact(own snapshot) {
 	if own.Index > s.snapshot.Index {
 		_, err := s.memory.CreateSnapshot(own.Index, own.toLibrary().Metadata.ConfState, nil)
 		must(err)
-		s.snapshot = own
+		s.snapshot, s.stateBytes = own, len(own.State)
 		s.rewrite()
-	}
-	if drop >= s.first() {
-		must(s.memory.Compact(drop))
 	}
 }
 
 // rewrite replaces all records with the snapshot and the entries after it.
 func (s *storage) rewrite() {
 	s.store.Replace(record{Starts: s.starts, Ballot: s.ballot, Snapshot: new(s.snapshot), Entries: s.after(s.snapshot.Index), Group: s.group})
+	s.release()
+}
+
+// release frees the state of the stored snapshot, unless members get it.
+func (s *storage) release() {
+	if s.isLean {
+		s.snapshot.State = nil
+	}
 }
 
 // after returns the entries after an index.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,19 @@ import (
 )
 
 const snapshotEntries = 16
+
+// leanWorlds makes the logs of all worlds lean, with three to six entries in memory.
+var leanWorlds bool
+
+// TestMain runs all tests in each mode.
+func TestMain(m *testing.M) {
+	for _, leanWorlds = range []bool{false, true} {
+		if code := m.Run(); code != 0 {
+			fmt.Println("the worlds were lean:", leanWorlds)
+			os.Exit(code)
+		}
+	}
+}
 
 // list is a replicated list of words. It compares each one with those of the other nodes in the
 // step that applies it, which is stricter than a delivery: that would wait for the disk.
@@ -28,7 +42,8 @@ type list struct {
 
 func (w *world) newList(c *replica.Context, _ func(struct{})) *list {
 	l := &list{world: w, context: c}
-	l.log = New(c.In("log"), Config{
+	accept := func(replica.ID, []byte) bool { w.refusals--; return w.refusals < 0 }
+	config := Config{
 		Apply:    func(_ uint64, data []byte) { l.add(string(data)) },
 		Snapshot: func() []byte { return w.pad(strings.Join(l.words, " ")) },
 		Restore: func(state []byte) {
@@ -37,14 +52,19 @@ func (w *world) newList(c *replica.Context, _ func(struct{})) *list {
 				l.add(word)
 			}
 		},
-		Accept:  func(replica.ID, []byte) bool { w.refusals--; return w.refusals < 0 },
 		Changed: func(s Status) { l.status = s },
 		Join:    int(c.Self()) == len(c.Nodes())+1, // later nodes forget it
 
 		Wary:            w.wary,
 		Initial:         []byte(w.initial[c.Self()]),
 		SnapshotEntries: snapshotEntries,
-	})
+	}
+	if !w.lean {
+		config.Accept = accept
+	}
+	l.log = New(c.In("log"), config)
+	l.log.config.Accept = accept // a lean leader must survive refusals too
+	l.log.lean.recentBytes = 3 * entryCostBytes
 	if w.padding > 0 {
 		l.log.pieces.MessageBytesMax, l.log.pieces.PieceBytes = 0, pieceBytes
 	}
@@ -81,6 +101,7 @@ type options struct {
 	faults         replica.Faults // within 5 s, in place of loss
 	padding        int            // bytes that are added to each snapshot, which then travels in pieces
 	wary           bool
+	lean           bool // in each mode
 	initial        map[replica.ID]string
 }
 
@@ -99,6 +120,7 @@ type world struct {
 	refusals int // snapshots that are still to be refused
 
 	wary    bool
+	lean    bool
 	initial map[replica.ID]string
 
 	padding   int
@@ -107,6 +129,7 @@ type world struct {
 
 func newWorld(t *testing.T, seed uint64, o options) *world {
 	w := &world{T: t, random: rand.New(rand.NewPCG(seed, 1)), lists: map[replica.ID]*list{}, padding: o.padding, wary: o.wary, initial: o.initial}
+	w.lean = o.lean || leanWorlds
 	config := sim.Config{Seed: seed, Nodes: o.nodes, Sync: o.sync, Delay: o.delay, Faults: cmp.Or(o.faults, replica.Faults{Loss: o.loss, Repetition: o.loss, Reordering: o.loss})}
 	if o.loss > 0 {
 		config.Storm = time.Hour
