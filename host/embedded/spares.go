@@ -16,7 +16,7 @@ import (
 
 const (
 	// sparesMax bounds the spare files: one for the next segment, and two more from
-	// trimmed segments, which need not be filled with zeros again.
+	// trimmed segments, which need not be filled with zeros again. See also KeepSpares.
 	sparesMax = 3
 	// spareRetry is the time between two attempts to create a file on a full disk.
 	spareRetry = time.Second
@@ -56,7 +56,8 @@ type spares struct {
 	short     bool // there was little room, or none, when the last file was made
 	failures  uint64
 	shortages atomic.Uint64
-	awaited   atomic.Bool // the log waits in takeFile
+	keptBytes atomic.Int64 // see KeepSpares
+	awaited   atomic.Bool  // the log waits in takeFile
 }
 
 // openSpares finds the spare files of the last process and removes incomplete ones.
@@ -260,12 +261,17 @@ func (s *spares) firstFile(bytes int64) (spare, error) {
 func (s *spares) reuseName(bytes int64, idle bool) (name string, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	enough := len(s.ready) >= sparesMax || (s.short || idle) && len(s.ready) > 0
+	most := max(sparesMax, int(s.keptBytes.Load()/s.config.SegmentBytes))
+	enough := len(s.ready) >= most || (s.short || idle) && len(s.ready) > 0
 	if s.closed || enough || bytes < s.config.spareBytes(0) {
 		return "", false
 	}
 	return spareName(s.config.Dir, s.number()), true
 }
+
+// KeepSpares lets trims keep spare files of this size together, if those are more than sparesMax. It is for
+// package live, whose large snapshots trim many segments at once that it soon needs again.
+func (l *log) KeepSpares(bytes int64) { l.spares.keptBytes.Store(bytes) }
 
 // addFile adds a file whose name is durable to the list.
 func (s *spares) addFile(f spare) {

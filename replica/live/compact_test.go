@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"iter"
+	"path/filepath"
 	"reflect"
 	"runtime"
 	"testing"
@@ -89,5 +90,32 @@ func TestStartAllocatesALargeRecordOnce(t *testing.T) {
 
 	if allocated := after.TotalAlloc - before.TotalAlloc; len(got[0]) != recordBytes || allocated > 2*recordBytes {
 		t.Errorf("got a record of %d bytes for %d allocated ones, want %d for less than twice that", len(got[0]), allocated, recordBytes)
+	}
+}
+
+// Each round writes entries of the size of a snapshot, and then replaces them with one.
+func TestTrimmedFilesAreKeptOnlyForALargeStore(t *testing.T) {
+	const segmentBytes = 64 << 10
+	for _, c := range []struct{ snapshotBytes, sparesMin, sparesMax int }{{6 * segmentBytes, 12, 18}, {100, 1, 4}} {
+		dir := t.TempDir()
+		h := must(embedded.Open(embedded.Config{
+			Dir: dir, Identity: host.Identity{Partitions: 1}, FrameBytesMax: segmentBytes / 4, SegmentBytes: segmentBytes,
+			Background: func(work func()) { work() },
+		}))
+		d := must(openDisk(h.Log()))
+		d.frameBytes, d.slackBytes = segmentBytes/4, segmentBytes
+
+		for range 2 {
+			d.add(entryAppend, "log", make([]byte, 6*segmentBytes))
+			must(0, d.sync())
+			d.add(entryClear, "log")
+			d.add(entryAppend, "log", make([]byte, c.snapshotBytes))
+			must(0, d.sync())
+		}
+
+		if spares := len(must(filepath.Glob(filepath.Join(dir, "*", "*.spare")))); spares < c.sparesMin || spares > c.sparesMax {
+			t.Errorf("a snapshot of %d bytes: got %d spare files, want %d to %d", c.snapshotBytes, spares, c.sparesMin, c.sparesMax)
+		}
+		must(0, h.Close())
 	}
 }

@@ -24,6 +24,9 @@ const (
 	// cachedBytesMax is the size up to which a store keeps its records in memory. An idle store moves in each
 	// compaction, and a small one is not worth a read of the log.
 	cachedBytesMax = 1 << 20
+	// sparesFactor times the live records is the size of the trimmed files that are used again. Until its next trim,
+	// a log writes as many entries and a snapshot, and large frames leave a quarter of a file unused.
+	sparesFactor = 3
 )
 
 // The first byte of a frame has flags. The rest is a piece of a batch, which is a list of
@@ -57,6 +60,9 @@ type disk struct {
 	batchBytes int
 	payload    []byte // of the frame that sync fills
 }
+
+// spareKeeper is the log of package embedded. It fills each new file with zeros, which a trimmed one does not need.
+type spareKeeper interface{ KeepSpares(bytes int64) }
 
 // batchEntry refers to its record, so that a large snapshot needs no copy before it is cut into frames.
 type batchEntry struct {
@@ -175,6 +181,9 @@ func (d *disk) sync() error {
 		return nil
 	}
 	d.kept = keep
+	if log, ok := d.log.(spareKeeper); ok {
+		log.KeepSpares(sparesFactor * d.live)
+	}
 	return d.log.Trim(keep.frame)
 }
 
