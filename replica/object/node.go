@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/replica"
-	"github.com/holdfast-io/holdfast/replica/codec"
 	"github.com/holdfast-io/holdfast/replica/live"
 	"github.com/holdfast-io/holdfast/replica/raft"
 )
@@ -73,6 +72,7 @@ type Node[V, C, R any] struct {
 	live     *live.Node[func()]
 	desk     *desk[V, C, R] // only for functions that live runs
 	window   *window
+	encoder  commandEncoder[C, R]
 	commands copier[C]
 	results  copier[R]
 
@@ -108,6 +108,7 @@ func Start[V, C, R any](network live.Config, config Config, change, see func(*V,
 		config: config.withDefaults(), window: newWindow(), commands: newCopier[C](), results: newCopier[R](),
 		closed: make(chan struct{}),
 	}
+	n.encoder = newCommandEncoder[C, R](n.config.CommandBytesMax)
 	logger := cmp.Or(network.Logger, slog.Default()).With("node", network.Self)
 	n.desk = &desk[V, C, R]{
 		change: change, see: see, results: n.results, window: n.window, statuses: make(chan raft.Status, 1),
@@ -198,17 +199,8 @@ func (n *Node[V, C, R]) Do(ctx context.Context, command C) (result R, err error)
 	if err := n.admit(ctx); err != nil {
 		return result, err
 	}
-	encoded, err := codec.Encode(command)
+	c, err := n.encoder.newCall(command)
 	if err != nil {
-		return result, err
-	}
-	if len(encoded) > n.config.CommandBytesMax {
-		return result, fmt.Errorf("the command has %d bytes, want at most %d: see Config.CommandBytesMax", len(encoded), n.config.CommandBytesMax)
-	}
-
-	// Besides making a copy, this refuses a command that would stop each node that decodes it.
-	c := &commandCall[C, R]{call: newCall[R](), bytes: len(encoded) + envelopeBytes}
-	if err := codec.DecodeShallow(encoded, &c.command, commandDepthMax); err != nil {
 		return result, err
 	}
 

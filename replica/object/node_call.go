@@ -46,8 +46,8 @@ func (c *call[T]) end(result T, err error) {
 // commandCall is a call of Do.
 type commandCall[C, R any] struct {
 	*call[R]
-	command C
-	bytes   int // that it has taken from the window
+	command *[]byte // encoded, until takeEntry
+	bytes   int     // that it has taken from the window
 	client  client
 }
 

@@ -127,8 +127,9 @@ func (d *desk[V, C, R]) propose(c *commandCall[C, R], by client) {
 	}
 
 	by.number++
-	entry := d.object.encode(Request[C]{Client: by.name, Number: by.number, Command: c.command, Since: by.since})
-	c.client, c.command = by, *new(C)
+	c.client = by
+	entry, err := c.takeEntry()
+	d.object.must(err)
 	d.pending[by.name] = c
 	d.pendingBytes += c.bytes
 	d.object.propose(by.name, &pending{number: by.number, since: by.since, entry: entry, skips: d.pendingBytes / skipBytes})

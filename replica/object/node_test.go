@@ -510,7 +510,8 @@ func TestForgottenNamesAreReplacedAndExpiredCommandsAreNotRepeated(t *testing.T)
 	wantResult(t, n.Do, 1, 2)
 
 	// The name expires between the proposal of a command and its turn.
-	c := &commandCall[int, int]{call: newCall[int](), command: 1, bytes: 1}
+	c, err := n.encoder.newCall(1)
+	noError(t, err)
 	n.window.take(c.bytes, nil, nil)
 	inspect(t, n, func(d *desk[int, int, int]) bool {
 		d.do(c)

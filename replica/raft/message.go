@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/internal/shared"
 )
 
 // The kinds of this package. The library's kinds are far below them.
@@ -33,14 +34,14 @@ type message struct {
 type entry struct {
 	Index, Term uint64
 	Change      bool // of the members
-	Data        []byte
+	Data        shared.Bytes
 }
 
 // snapshot replaces the entries up to an index.
 type snapshot struct {
 	Index, Term uint64
 	Membership  membership
-	State       []byte
+	State       shared.Bytes
 }
 
 // String returns the message for a trace.
