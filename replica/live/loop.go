@@ -136,7 +136,7 @@ func (l *loop) perform(e *replica.Effects) {
 		if w.Clear {
 			l.disk.add(entryClear, w.Path, nil)
 		} else {
-			l.disk.add(entryAppend, w.Path, w.Body)
+			l.disk.add(entryAppend, w.Path, w.Parts...)
 		}
 	}
 	for _, r := range e.Reaches {

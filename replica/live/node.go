@@ -67,7 +67,7 @@ func Start[In, Out any](system replica.System[In, Out], config Config, deliver f
 	if err := n.open(system.Name()); err != nil {
 		l.stop(err)
 	} else {
-		setup := replica.Setup{Self: config.Self, Nodes: l.config.Nodes, Stores: l.disk.takeRecords(), Choose: rand.IntN, Live: true}
+		setup := replica.Setup{Self: config.Self, Nodes: l.config.Nodes, Stores: l.disk.takeRecords(), Choose: rand.IntN, Live: true, Parts: true}
 		if config.Recording != nil {
 			l.recording = recording.NewWriter(config.Recording, setup)
 		}
