@@ -50,6 +50,7 @@ type disk struct {
 	cachedBytes int64
 
 	next    host.Frame // without its payload
+	last    host.Frame // the newest frame, until next has its hash
 	written int64      // bytes of all frames, from the oldest at the start
 	stores  map[string]*store
 	found   replica.Stores // by the start, until takeRecords
@@ -189,7 +190,7 @@ func (d *disk) sync() error {
 
 // writeBatch writes the batch as one or more frames.
 func (d *disk) writeBatch() error {
-	d.payload = append(d.payload[:0], frameFirst)
+	d.beginFrame(frameFirst)
 	head := make([]byte, 0, 64)
 	for _, e := range d.batch {
 		head = appendField(append(head[:0], e.kind), e.path)
@@ -216,6 +217,7 @@ func (d *disk) fill(b []byte) error {
 			if err := d.writeFrame(); err != nil {
 				return err
 			}
+			d.beginFrame(0)
 		}
 		n := min(len(b), d.frameBytes-len(d.payload))
 		d.payload, b = append(d.payload, b[:n]...), b[n:]
@@ -223,16 +225,26 @@ func (d *disk) fill(b []byte) error {
 	return nil
 }
 
-// writeFrame appends the payload to the log, and begins the next one without flags.
+// beginFrame reuses the payload of the last frame. Only the next frame needs its hash, so the
+// answers to a batch do not wait for that.
+func (d *disk) beginFrame(flags byte) {
+	if d.last.Number != 0 {
+		d.next.Previous = host.AppendedHash(d.log, &d.last)
+		d.last = host.Frame{}
+	}
+	d.payload = append(d.payload[:0], flags)
+}
+
+// writeFrame appends the payload to the log.
 func (d *disk) writeFrame() error {
 	f := d.next
 	f.Payload = d.payload
 	if err := d.log.Append(&f); err != nil {
 		return err
 	}
-	d.next.Number, d.next.Previous = f.Number+1, host.AppendedHash(d.log, &f)
+	d.last = f
+	d.next.Number++
 	d.written += int64(frameCostBytes + len(f.Payload))
-	d.payload = append(d.payload[:0], 0)
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/codec"
+	"github.com/holdfast-io/holdfast/replica/internal/shared"
 	"github.com/holdfast-io/holdfast/replica/recording"
 )
 
@@ -32,7 +33,8 @@ type loop struct {
 	started   time.Time
 	now       time.Duration // of the last step
 	alarms    alarms
-	buffer    []byte // for encoding a message
+	buffer    []byte       // for encoding a message
+	split     shared.Split // of that message
 	warnings  map[string]uint64
 
 	steps, syncs, dropped atomic.Uint64
@@ -162,13 +164,17 @@ func (l *loop) perform(e *replica.Effects) {
 }
 
 func (l *loop) send(m replica.Message) (err error) {
-	if l.buffer, err = codec.Append(reuse(l.buffer), m.Value); err != nil {
+	l.split.Value = m.Value
+	defer l.split.Reset()
+	if l.buffer, err = codec.Append(reuse(l.buffer), &l.split); err != nil {
 		return err
 	}
-	if len(l.buffer) > MessageBytesMax {
-		return fmt.Errorf("a message has %d bytes, want at most %d: use package transfer", len(l.buffer), MessageBytesMax)
+
+	encoded := message{forComponent, m.Cause, m.Path, l.buffer, l.split.Cuts}
+	if size := encoded.bodyBytes(); size > MessageBytesMax {
+		return fmt.Errorf("a message has %d bytes, want at most %d: use package transfer", size, MessageBytesMax)
 	}
-	if p := l.peers()[m.To]; p == nil || !p.send(message{forComponent, m.Cause, m.Path, l.buffer}) {
+	if p := l.peers()[m.To]; p == nil || !p.send(encoded) {
 		l.lost.Add(1)
 	}
 	return nil

@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/internal/shared"
 )
 
 // protocol is the name and version of the protocol in the TLS handshake.
@@ -71,12 +73,30 @@ type message struct {
 	cause uint64 // the sender's step
 	path  string
 	body  []byte
+	cuts  []shared.Cut // parts of the body that go straight to the peer's queue
 }
 
-func (m message) bytes() int { return len(m.path) + len(m.body) }
+func (m message) bytes() int { return len(m.path) + m.bodyBytes() }
+
+func (m message) bodyBytes() int {
+	size := len(m.body)
+	for _, c := range m.cuts {
+		size += len(c.Bytes)
+	}
+	return size
+}
 
 func (m message) append(b []byte) []byte {
-	return appendField(appendField(binary.AppendUvarint(append(b, m.kind), m.cause), m.path), m.body)
+	size := m.bodyBytes()
+	b = appendField(binary.AppendUvarint(append(b, m.kind), m.cause), m.path)
+	b = slices.Grow(binary.AppendUvarint(b, uint64(size)), size)
+
+	from := 0
+	for _, c := range m.cuts {
+		b = append(append(b, m.body[from:c.At]...), c.Bytes...)
+		from = c.At
+	}
+	return append(b, m.body[from:]...)
 }
 
 func readMessage(r *bufio.Reader, bodyBytesMax uint64) (m message, err error) {

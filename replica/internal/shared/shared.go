@@ -24,6 +24,12 @@ type Cut struct {
 	Bytes []byte
 }
 
+// Reset lets go of the value and its bytes, for another use.
+func (s *Split) Reset() {
+	clear(s.Cuts)
+	s.Value, s.Cuts = nil, s.Cuts[:0]
+}
+
 // Parts returns the slices that make the whole encoding, given the encoder's buffer.
 func (s *Split) Parts(buffer []byte) [][]byte {
 	parts := make([][]byte, 0, 2*len(s.Cuts)+1)
