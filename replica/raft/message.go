@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -89,6 +90,15 @@ func entriesOf(list []*raftpb.Entry) []entry {
 		converted[i] = entry{Index: e.GetIndex(), Term: e.GetTerm(), Change: e.GetType() == raftpb.EntryConfChange, Data: e.Data}
 	}
 	return converted
+}
+
+// detached returns entries with data of their own. Decoded data keeps its whole message or record in memory.
+func detached(list []entry) []entry {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Data = slices.Clone(list[i].Data)
+	}
+	return list
 }
 
 // libraryEntries returns entries that point into the list. The library does not change them.

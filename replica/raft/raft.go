@@ -33,6 +33,9 @@ type Config struct {
 	// Apply receives the committed entries in order; their indexes have gaps. After a restart it
 	// receives those after the last snapshot again. It must not change the data.
 	Apply func(index uint64, data []byte)
+	// Borrows says that Apply keeps no part of the data. Entries then stay inside the messages that have
+	// brought them, which saves a copy.
+	Borrows bool
 	// Snapshot returns the state after the last applied entry. The log may keep the bytes. If they
 	// exceed a message of package live, they travel in pieces.
 	Snapshot func() []byte
@@ -197,6 +200,9 @@ func (l *Log) receive(from replica.ID, m message) {
 		l.collectGrant(from, &m)
 	case l.admit(from, &m):
 		l.adoptGroup(&m)
+		if !l.config.Borrows {
+			m.Entries = detached(m.Entries)
+		}
 		_ = l.node.Step(m.toLibrary(from, l.context.Self())) // a refused message counts as lost
 		l.advance(&m)
 		l.heard(from, &m)

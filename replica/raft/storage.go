@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"bytes"
 	"math"
 
 	etcd "go.etcd.io/raft/v3"
@@ -54,9 +53,7 @@ func (s *storage) open(c *replica.Context, first snapshot, drawName func(members
 		s.setBallot(r.Ballot)
 		if r.Snapshot != nil {
 			s.load(*r.Snapshot)
-			for i := range r.Entries { // they must not keep the memory of the whole record
-				r.Entries[i].Data = bytes.Clone(r.Entries[i].Data)
-			}
+			r.Entries = detached(r.Entries)
 		}
 		must(s.memory.Append(libraryEntries(r.Entries)))
 	})
