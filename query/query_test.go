@@ -114,7 +114,11 @@ func TestTableIsAskedOnlyForWhatTheQueryNeeds(t *testing.T) {
 	} {
 		f := newFixture()
 		f.want(t, "SELECT n FROM things WHERE "+c[0], c[1])
-		if got := strings.ReplaceAll(fmt.Sprint(f.reads), " <nil>", ""); got != c[2] {
+		var reads []string
+		for _, s := range f.reads {
+			reads = append(reads, fmt.Sprintf("{%s %s %s}", s.Kind, s.Key, s.Columns))
+		}
+		if got := fmt.Sprint(reads); got != c[2] {
 			t.Errorf("%s: got %q, want %q", c[0], got, c[2])
 		}
 	}

@@ -52,6 +52,7 @@ func (m module) Connect(ctx vtab.Context, arguments []string) (vtab.Table, error
 	text := strings.ToLower(q.text)
 	exact := !strings.Contains(text, "collate")
 	t.Sorted = t.Sorted && exact
+	t.orders = exact && !hasAlternatives(text, t.Names()[0])
 	var columns []string
 	for column := range strings.FieldsSeq(t.Columns) {
 		name, integer := strings.CutSuffix(column, "#")
@@ -70,6 +71,7 @@ type table struct {
 	survey.Table
 	query   *query
 	selects []bool // by column: plans may select rows by its value
+	orders  bool   // plans may yield rows in the order of Chronicle
 	plans   []*plan
 }
 
@@ -78,6 +80,9 @@ type plan struct {
 	*table
 	equal []int    // columns whose values are the arguments
 	used  []string // names of columns
+
+	bounds []survey.Condition // their values are the arguments after those of equal
+	order  survey.Order
 
 	conditions []survey.Condition // instead of equal, if it seeks in a sorted table; without their values
 	reverse    bool
@@ -97,6 +102,10 @@ func (t *table) BestIndex(info *vtab.IndexInfo) error {
 	}
 	if !t.Sorted || !p.useIndex(info) {
 		p.useEqual(info)
+	}
+	if !t.Sorted {
+		p.useBounds(info)
+		p.useOrder(info)
 	}
 	info.IdxNum, info.EstimatedCost, t.plans = int64(len(t.plans)), float64(info.EstimatedRows), append(t.plans, p)
 	return nil
@@ -133,26 +142,16 @@ func (p *plan) rows(values []any) iter.Seq[[]any] {
 		return p.seek(values)
 	}
 	s := p.selection(values)
-	if p.streams++; p.streams <= streamsMax || (p.streams <= lookupsMax || p.query.hasSought) && s.Kind != "" && s.Key != "" {
+	if p.streams++; p.streams <= streamsMax || p.order != survey.AnyOrder || (p.streams <= lookupsMax || p.query.hasSought) && s.Kind != "" && s.Key != "" {
 		return p.stream(s)
 	}
 	if p.index == nil {
 		p.keep()
 	}
-	if key, ok := indexKey(values); ok {
+	if key, ok := indexKey(values[:len(p.equal)]); ok {
 		return slices.Values(p.index[key])
 	}
 	return slices.Values(p.kept)
-}
-
-func (p *plan) selection(values []any) survey.Selection {
-	var first [2]string
-	for n, value := range values {
-		if text, ok := value.(string); ok && p.equal[n] < len(first) {
-			first[p.equal[n]] = text
-		}
-	}
-	return survey.Selection{Kind: first[0], Key: first[1], Columns: p.used}
 }
 
 // stream reads rows from the partitions. An error becomes the failure of the query.

@@ -34,6 +34,10 @@ type Table struct {
 	Rows func(ctx context.Context, s Selection, yield Yield) *msg.Error
 	// Sorted means that Rows yields in the order of the first two columns, and obeys Selection.Range.
 	Sorted bool
+	// Chronicle is a column of times by which Rows obeys Selection.Order. It may be empty.
+	Chronicle string
+	// Indexed has the columns by which Rows selects exactly when it has an order.
+	Indexed []string
 }
 
 // Yield receives the values of a row, and reports whether it wants more.
@@ -42,31 +46,12 @@ type Yield func(values ...any) bool
 // Names returns the names of the columns.
 func (t *Table) Names() []string { return strings.Fields(strings.ReplaceAll(t.Columns, "#", "")) }
 
-// Selection describes the part of a table that a query needs. A table may yield more.
-type Selection struct {
-	Kind, Key string   // the values of the first two columns; empty means all
-	Columns   []string // that are used
-	Range     *Range   // of a sorted table; nil means all
-}
-
-// Range selects rows of a sorted table.
-type Range struct {
-	Conditions []Condition // on the first column; if one of them is =, those on the second may follow
-	Reverse    bool
-}
-
-// Condition compares a column with a value that is not nil.
-type Condition struct {
-	Column   int
-	Operator string // =, <, <=, > or >=
-	Value    any
-}
-
 // Tables returns the tables of the state of the partitions.
 func (r *Reader) Tables() []Table {
 	return []Table{
 		{Name: "workflows", Doc: "The latest run of each workflow and id, until its retention ends",
-			Columns: "name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes# progress" + holdupColumns + " attributes", Identity: 2, Rows: r.workflowRows},
+			Columns: "name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes# progress" + holdupColumns + " attributes", Identity: 2, Rows: r.workflowRows,
+			Chronicle: startedAt, Indexed: []string{"name", "status", "condition", startedAt}},
 		{Name: "steps", Doc: "The steps of these runs",
 			Columns: "workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error" + holdupColumns + " label", Identity: 3, Rows: r.stepRows},
 		{Name: "activities", Doc: "The activities of workflows and entities that have no outcome yet",
@@ -93,6 +78,7 @@ func (y Yield) row(values ...any) *msg.Error {
 // walk visits the rows of one partition after the other, each in a view.
 func (r *Reader) walk(ctx context.Context, s Selection, q msg.Survey, visit func(*msg.Row) *msg.Error) (stopped *msg.Error) {
 	q.Kind, q.Key, q.View = s.Kind, s.Key, rand.Uint64()|1
+	q.KeyMin, q.KeyMax = s.keys()
 	for partitions := 1; int(q.Partition) < partitions && stopped == nil; q.Partition++ {
 		err := r.slices(ctx, new(q), func(f *msg.Findings) bool {
 			partitions = f.Partitions
@@ -112,7 +98,14 @@ func (r *Reader) walk(ctx context.Context, s Selection, q msg.Survey, visit func
 }
 
 func (r *Reader) workflowRows(ctx context.Context, s Selection, y Yield) *msg.Error {
-	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthHeader}, func(row *msg.Row) *msg.Error {
+	conditions, possible := conditionsOf(&s)
+	if !possible {
+		return nil
+	}
+	q := msg.Survey{Depth: msg.DepthHeader, Conditions: conditions}
+	q.Since, q.Until = s.period(startedAt)
+
+	return r.walkRuns(ctx, s, q, func(row *msg.Row) *msg.Error {
 		w := row.Workflow
 		var activity, attempts, next, progress any
 		if w.Progress != nil {
@@ -145,7 +138,7 @@ func attributesOf(w *msg.Workflow) any {
 
 // walkJournals visits the runs in some conditions with their journals.
 func (r *Reader) walkJournals(ctx context.Context, s Selection, conditions uint32, visit func(*msg.Row, []step) *msg.Error) *msg.Error {
-	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthAll, Conditions: conditions}, func(row *msg.Row) *msg.Error {
+	return r.walkRuns(ctx, s, msg.Survey{Depth: msg.DepthAll, Conditions: conditions}, func(row *msg.Row) *msg.Error {
 		if row.Partial {
 			return tooLarge(row)
 		}
