@@ -74,10 +74,15 @@ func (c *Conn) Post(body func([]byte) []byte) bool {
 func (c *Conn) Send(body func([]byte) []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.awaitRoom()
+	c.add(typeBody, body)
+}
+
+// awaitRoom waits until there is room, or the connection ends. It is called with mu held.
+func (c *Conn) awaitRoom() {
 	for len(c.out) >= unwrittenMax && !c.ending {
 		c.room.Wait()
 	}
-	c.add(typeBody, body)
 }
 
 // Push is Post that needs no room. The caller bounds these frames.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/duplex"
 	"github.com/holdfast-io/holdfast/internal/base/lifeline"
 )
 
@@ -84,7 +85,8 @@ func (s *routes) newRoute() *route {
 		if err != nil {
 			return nil, err
 		}
-		return lifeline.Watch(open, socket, lifeline.Config{Period: s.period, Address: address, Retire: func() { s.retire(r) }}), nil
+		watched := lifeline.Watch(open, socket, lifeline.Config{Period: s.period, Address: address, Retire: func() { s.retire(r) }})
+		return duplex.Gather(watched), nil
 	}
 	return r
 }
