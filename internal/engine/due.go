@@ -292,7 +292,7 @@ func (c *cache) wake() {
 	if c.chooseDueRows(a) {
 		a.Until = c.now
 		a.RowsMax = min(a.RowsMax, c.backlogShare())
-		a.Load = c.beginLoad(held.NewLoad(c.Source, a.First, a.ReadDue))
+		a.Load = c.beginLoad(held.NewLoad(c.Source, a.First, a.ReadDue(c.Source)))
 		return
 	}
 

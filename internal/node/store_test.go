@@ -77,6 +77,8 @@ func (s *hinderedStore) Snapshot() rows.Reader {
 	return s.inner.Snapshot()
 }
 
+func (s *hinderedStore) ReadOnce(read func() (count, bytes int)) { read() }
+
 func (s *hinderedStore) Write(changes []rows.Change) error {
 	return s.locked(&s.writes, func() error { return s.inner.Write(changes) })
 }

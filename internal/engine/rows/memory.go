@@ -34,6 +34,9 @@ func (m *Memory) ScanBack(from, before string, yield func(key, value []byte) boo
 // Snapshot implements Source.
 func (m *Memory) Snapshot() Reader { return m.Copy() }
 
+// ReadOnce implements Source.
+func (m *Memory) ReadOnce(read func() (rows, bytes int)) { read() }
+
 // Copy returns a copy, in constant time.
 func (m *Memory) Copy() *Memory { return &Memory{*m.rows.Copy()} }
 

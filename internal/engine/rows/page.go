@@ -99,8 +99,19 @@ const skipsMax = 4096
 // HasMore reports whether the page has ended before a row that is due.
 func (a *DuePage) HasMore() bool { return a.Next != 0 && a.Next <= a.Until }
 
-// ReadDue reads the due rows from a key on, and their instances. End may be empty.
-func (a *DuePage) ReadDue(r Reader, from string) (_ Value, _ bool, err error) {
+// ReadDue returns the Read of the due rows from a key on, and of their instances. End may be empty.
+// Each instance is about to expire or to change, so its stored row is read once.
+func (a *DuePage) ReadDue(source Source) Read {
+	return func(r Reader, from string) (_ Value, _ bool, err error) {
+		source.ReadOnce(func() (rows, bytes int) {
+			err = a.readDue(r, from)
+			return len(a.Rows), a.bytes
+		})
+		return Value{}, false, err
+	}
+}
+
+func (a *DuePage) readDue(r Reader, from string) (err error) {
 	defer Catch(&err)
 	a.After = a.Keys.DueFrom(a.Until + 1)
 	skipped := 0
@@ -127,5 +138,5 @@ func (a *DuePage) ReadDue(r Reader, from string) (_ Value, _ bool, err error) {
 		}
 		return true
 	}))
-	return Value{}, false, nil
+	return nil
 }

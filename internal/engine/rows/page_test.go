@@ -40,7 +40,8 @@ func TestPageHasInstancesInOrderOfRefs(t *testing.T) {
 func TestDuePageEndsAtItsTime(t *testing.T) {
 	refs := []msg.Ref{{Kind: "b"}, {Kind: "a"}, {Kind: "c"}}
 	g := &DuePage{Page: Page{RowsMax: 8}, Keys: 1, Until: 2}
-	_, _, err := g.ReadDue(stored(t, refs...), Keys(1).DueFrom(1))
+	source := stored(t, refs...)
+	_, _, err := g.ReadDue(source)(source, Keys(1).DueFrom(1))
 	if err != nil || !slices.Equal(refsOf(&g.Page), refs[:2]) || g.Next != 3 {
 		t.Errorf("got %q before time %d, and %v, want %q before time 3", refsOf(&g.Page), g.Next, err, refs[:2])
 	}
@@ -55,7 +56,8 @@ func (broken) Get(string) ([]byte, bool, error) { return nil, false, errBroken }
 
 func TestFailedReadIsNoAbsentInstance(t *testing.T) {
 	g := &DuePage{Keys: 1, Until: 1}
-	if _, _, err := g.ReadDue(broken{stored(t, msg.Ref{Kind: "a"})}, Keys(1).DueFrom(1)); !errors.Is(err, errBroken) {
+	source := broken{stored(t, msg.Ref{Kind: "a"})}
+	if _, _, err := g.ReadDue(source)(source, Keys(1).DueFrom(1)); !errors.Is(err, errBroken) {
 		t.Errorf("got %v, want %v", err, errBroken)
 	}
 }

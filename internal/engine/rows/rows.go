@@ -34,6 +34,9 @@ type Source interface {
 	// Snapshot returns the present rows, which later writes do not change. It does not wait for storage.
 	// The snapshot ends when it is garbage, because an abandoned handler may read it at any time.
 	Snapshot() Reader
+	// ReadOnce calls a function that reads rows which will soon be deleted or replaced, and returns their number and size.
+	// Those rows do not make a cache grow.
+	ReadOnce(read func() (rows, bytes int))
 }
 
 // Change changes one row, or deletes a range of them.

@@ -97,6 +97,7 @@ type pool struct {
 	prefetched prefetched
 	values     prefetched // see loadValues
 	streams    streams
+	growth     growth
 
 	damage                                   atomic.Pointer[error]
 	batched, flushed, compacted, waitedNanos atomic.Int64
