@@ -306,6 +306,24 @@ func TestMappingEndsWhereTheProcessStops(t *testing.T) {
 	}
 }
 
+// A crash does not wait for the process, so the race detector must not report its writes.
+func TestCrashMayMeetAWriteToAMapping(t *testing.T) {
+	d := NewDisk(1)
+	durable(t, d, "/a", string(make([]byte, PageBytes)))
+	m, err := d.Map("/a", PageBytes)
+	must(t, err)
+	written := make(chan struct{})
+	go func() {
+		m.Bytes()[0] = 'x'
+		close(written)
+	}()
+	d.Crash()
+	<-written
+	if got := content(t, d, "/a"); got[0] != 'x' && got[0] != 0 {
+		t.Errorf("got %q, want x or zero", got[:1])
+	}
+}
+
 func TestMappingBehindTheEndIsRefused(t *testing.T) {
 	d := NewDisk(1)
 	durable(t, d, "/a", "short")

@@ -228,7 +228,7 @@ func (m *Mapping) Close() error {
 func (m *Mapping) flush() {
 	for from := 0; from < len(m.bytes); from += PageBytes {
 		var now page
-		copy(now[:], m.bytes[from:])
+		readMapped(&now, m.bytes[from:])
 		var before page
 		if p := at(m.node.cache, from/PageBytes); p != nil {
 			before = *p
@@ -236,5 +236,14 @@ func (m *Mapping) flush() {
 		if now != before {
 			m.node.setPage(from/PageBytes, &now)
 		}
+	}
+}
+
+// readMapped copies a page as the kernel does, while the process may write to it. The race detector would watch a call of copy.
+//
+//go:norace
+func readMapped(to *page, mapped []byte) {
+	for n := range min(len(to), len(mapped)) {
+		to[n] = mapped[n]
 	}
 }
