@@ -2,12 +2,15 @@ package holdfast
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -20,8 +23,9 @@ const (
 
 // RunFilter selects runs for [Workflow.FindRuns]. A run must match each field that is set.
 type RunFilter struct {
-	Prefix string // of the id, such as "acme@" for the runs of the schedule "acme"; an empty one matches every run
-	Open   bool   // only runs that have not ended
+	Prefix   string // of the id; an empty one matches every run
+	Schedule string // the id of one schedule of the workflow: only the runs whose id is that, "@" and a due time
+	Open     bool   // only runs that have not ended
 
 	// Attribute names an [Attribute], and Value is its JSON, or the text of a string. Set both, or neither.
 	Attribute, Value string
@@ -47,7 +51,8 @@ type FoundRun struct {
 // A run that starts during the loop is left out. So is one whose start moves before its page is read, by a Tail, a restart
 // or the end of its delay. To end all open runs, repeat the loop until it finds none.
 //
-// Prefix does not make it read less, and with an attribute each page visits all runs. Use a [View] for frequent questions.
+// With Prefix or Schedule, a loop reads the ids that begin with it. Otherwise, with an attribute, it visits all runs of the
+// workflow once, so use a [View] for frequent questions. Such a loop leaves out a run that begins to match later.
 //
 // Errors: [ErrInvalidArgument] for an Attribute without a Value or the reverse, or a Since after Until; [ErrNotFound] if neither the
 // code of the server nor its data has the workflow, or the attribute.
@@ -57,7 +62,13 @@ func (w Workflow[In, Out]) FindRuns(c *ClientContext, f RunFilter) iter.Seq2[Fou
 
 func findRuns(c *ClientContext, workflow string, f RunFilter) iter.Seq2[FoundRun, error] {
 	return func(yield func(FoundRun, error) bool) {
-		r, err := f.request(workflow)
+		sent := answer.RunFilter{
+			Prefix: f.Prefix, Schedule: f.Schedule, Open: f.Open, Attribute: f.Attribute, Value: f.Value, Since: f.Since.UTC(), Until: f.Until.UTC(),
+		}
+		if !utf8.ValidString(f.Prefix) { // it may end within a character, and JSON would change it
+			sent.Prefix = ""
+		}
+		r, err := firstRunPage(workflow, sent)
 		if err != nil {
 			yield(FoundRun{}, err)
 			return
@@ -65,14 +76,19 @@ func findRuns(c *ClientContext, workflow string, f RunFilter) iter.Seq2[FoundRun
 
 		for { // each page begins at an earlier run
 			page, err := readRunPage(c, r)
+			if errors.Is(err, ErrInvalidArgument) && sent.Prefix+sent.Schedule != "" {
+				// A server of release 0.9.0 lacks these two filters. Any other mistake is refused again.
+				sent.Prefix, sent.Schedule = "", ""
+				r.Body, _ = json.Marshal(sent) // it has had a JSON form with them
+				continue
+			}
 			if err != nil {
 				yield(FoundRun{}, err)
 				return
 			}
 
-			// The prefix is applied here, because the server has no such filter.
 			for _, run := range page.Workflows {
-				if strings.HasPrefix(run.ID, f.Prefix) && !yield(FoundRun(run), nil) {
+				if f.selectsID(run.ID) && !yield(FoundRun(run), nil) {
 					return
 				}
 			}
@@ -85,9 +101,12 @@ func findRuns(c *ClientContext, workflow string, f RunFilter) iter.Seq2[FoundRun
 	}
 }
 
-// request returns the request for the first page.
-func (f RunFilter) request(workflow string) (client.Request, error) {
-	filter := answer.RunFilter{Open: f.Open, Attribute: f.Attribute, Value: f.Value, Since: f.Since.UTC(), Until: f.Until.UTC()}
+func (f RunFilter) selectsID(id string) bool {
+	return strings.HasPrefix(id, f.Prefix) && (f.Schedule == "" || msg.ScheduleOfRun(id) == f.Schedule)
+}
+
+// firstRunPage returns the request for the first page.
+func firstRunPage(workflow string, filter answer.RunFilter) (client.Request, error) {
 	if err := filter.Check(); err != nil {
 		return client.Request{}, ErrInvalidArgument.Withf("%v", err)
 	}
@@ -96,11 +115,7 @@ func (f RunFilter) request(workflow string) (client.Request, error) {
 		return client.Request{}, ErrInvalidArgument.Withf("the period of the filter: %v", err)
 	}
 
-	r := client.Request{Operation: client.FindRuns, Kind: workflow, Body: body, Limit: runPageFirst}
-	if f.Attribute != "" { // even a small page visits all runs
-		r.Limit = runPageMax
-	}
-	return r, nil
+	return client.Request{Operation: client.FindRuns, Kind: workflow, Body: body, Limit: runPageFirst}, nil
 }
 
 func readRunPage(c *ClientContext, r client.Request) (*answer.FoundRuns, error) {

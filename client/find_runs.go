@@ -10,7 +10,7 @@ import (
 
 // FindRuns returns a page of the runs of the workflow Kind, the newest first, as
 // {"workflows":[{"id","status","started_at","ended_at",…}],"next":"…"}. Body may have a filter,
-// {"open","attribute","value","since","until"}, and After and Limit choose the page. It needs the role operate.
+// {"prefix","schedule","open","attribute","value","since","until"}, and After and Limit choose the page. It needs the role operate.
 const FindRuns Operation = "find_runs"
 
 func (to *call) findRuns(r Request) error {
@@ -24,6 +24,12 @@ func (to *call) findRuns(r Request) error {
 
 	query := url.Values{"name": {r.Kind}}
 	setPageParameters(r, query)
+	if filter.Prefix != "" {
+		query.Set("prefix", filter.Prefix)
+	}
+	if filter.Schedule != "" {
+		query.Set("schedule", filter.Schedule)
+	}
 	if filter.Open {
 		query.Set("is", answer.IsActive)
 	}

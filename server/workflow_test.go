@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -358,6 +359,7 @@ func TestRunsAreListedByStatusAndPage(t *testing.T) {
 				}
 				after = page.Next
 			}
+			slices.Sort(ids)
 			if got := strings.Join(ids, " "); got != want {
 				t.Errorf("runs that are %q: got %s, want %s", status, got, want)
 			}

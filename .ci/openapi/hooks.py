@@ -43,6 +43,8 @@ RULES = [
     "has no field",  # Holdfast-Exact is true
     "is not the id of a promise",
     "want the pending_next of the previous page",
+    "is no cursor of this list",  # one with a status has its own
+    "want the name of its workflow, too",  # of a schedule
     "have a meaning of their own in URLs",
     "set the header ce-",  # the binary mode of CloudEvents
     "invalid (attribute|data_base64|content type)",

@@ -22,7 +22,7 @@ import (
 
 // The filters of lists. Each flag has the name of its parameter in the HTTP interface.
 var (
-	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute", "edition"}
+	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute", "edition", "schedule"}
 	stuckFilters = []string{"kind", "key", "find", "since", "until", "cause"}
 
 	filterHelp = map[string]string{
@@ -41,6 +41,7 @@ var (
 		"cause": "only those with this `cause`, which holdfast overview prints",
 		"order": "`newest` or oldest first",
 
+		"schedule":  "only runs of the schedule with this `id`; it needs --name",
 		"edition":   "only runs that have the edition of this `number`",
 		"attribute": "only runs with this attribute: `NAME=VALUE`, or NAME for any value",
 	}

@@ -300,7 +300,7 @@ func (c *commands) workflowList() *cobra.Command {
 			if r.Limit < 0 {
 				return usagef("--limit is %d, it must not be negative", r.Limit)
 			}
-			if len(arguments) == 1 && len(filtersOf(cmd, runList.filters)) == 0 && translate.FilterRuns(new(msg.Request), r.Status) == nil {
+			if len(arguments) == 1 && len(filtersOf(cmd, runList.filters)) == 0 && translate.IsListStatus(r.Status) {
 				r.Kind = arguments[0]
 				return c.runs(cmd, r, all)
 			}

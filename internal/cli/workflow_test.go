@@ -65,8 +65,8 @@ func TestWorkflowCommandsSendRequestsAndPrintAnswers(t *testing.T) {
 	signal := msg.Request{Operation: msg.OperationSubmit, Mode: msg.ModeSignal, Target: seven, Handler: "approve", Payload: payload("true")}
 	query := msg.Request{Operation: msg.OperationCall, Mode: msg.ModeQuery, Target: seven, Handler: "progress"}
 	list := msg.Request{Operation: msg.OperationList, Mode: msg.ModeWorkflow, Target: msg.Ref{Kind: "transfer"}, Limit: 101}
-	failedList := list
-	failedList.Status, failedList.After, failedList.Limit = msg.WorkflowFailed, "6", 3
+	parkedList := list
+	parkedList.Parked, parkedList.After, parkedList.Limit = true, "6", 3
 	resolve := of7(msg.OperationResolve)
 	resolve.Promise, resolve.Payload = aPromise, payload("5")
 	reject := of7(msg.OperationResolve)
@@ -98,7 +98,7 @@ func TestWorkflowCommandsSendRequestsAndPrintAnswers(t *testing.T) {
 			"ID      STATUS                       STARTED               ENDED\n" +
 				"7       completed                    2026-03-01T12:00:00Z  2026-03-01T12:00:01Z\n" +
 				"\"a\\nb\"  running, paused, cancelling  2026-03-01T12:00:00Z  \n"},
-		{"workflow list transfer --status failed --after Ng --limit 2 --json", msg.Reply{}, failedList, `{"workflows":[],"next":""}` + "\n"},
+		{"workflow list transfer --status parked --after Ng --limit 2 --json", msg.Reply{}, parkedList, `{"workflows":[],"next":""}` + "\n"},
 		{"workflow signal transfer 7 approve true", started, signal, ""},
 		{"workflow signal transfer 7 approve true --json", started, signal, `{"id":"7","name":"transfer","sent":true,"signal":"approve"}` + "\n"},
 		{"workflow query transfer 7 progress", msg.Reply{Payload: payload("0.5")}, query, "0.5\n"},

@@ -74,19 +74,13 @@ func (c *cache) surveyEnd(s *scan.Scan) string {
 	return end
 }
 
-// rowsPerMatch is the number of rows that a list with a status loads for each run that it wants. If fewer have the
-// status, its caller asks again.
-const rowsPerMatch = 5
-
 // listedPage returns the page that a request will merge with memory, or nil.
 func (q request) listedPage() *rows.Page {
 	p := q.p
 	switch {
 	case p.cache.whole:
-	case q.Operation == msg.OperationList && !q.Parked && q.Status == msg.WorkflowNone:
-		return p.cache.newPageOfKind(pageStart(q.Request), q.Limit+2)
 	case q.Operation == msg.OperationList && !q.Parked:
-		return p.cache.newPageOfKind(pageStart(q.Request), p.cache.pageRows(q.Limit)*rowsPerMatch+2)
+		return p.cache.newPageOfKind(pageStart(q.Request), q.Limit+2)
 	case q.Operation == msg.OperationRebuild && p.indexes.NextBuild() != nil:
 		from, sources := p.indexes.SliceOf(p.indexes.NextBuild())
 		return p.cache.newPage(from, sources, nil)
@@ -109,13 +103,13 @@ func (q request) listedPage() *rows.Page {
 		if s.SeeksTarget(s.Kind) {
 			s.Key = ""
 		}
-		if s.Kind != "" && !s.Counted && (s.Key != "" || (s.Subject == msg.SubjectEntities && s.Limit > 0)) {
+		if s.Kind != "" && (s.Key != "" || (s.Subject == msg.SubjectEntities && s.Limit > 0)) {
 			count = s.Limit + 2
 		}
 		g := p.cache.newPage(s.Start(), count, p.bound.skippedBy(s))
 
 		// The page ends where the survey does. Otherwise each partition would load whole states and journals for nothing.
-		if s.Kind != "" && !s.Counted {
+		if s.Kind != "" {
 			g.End = max(g.First, p.cache.surveyEnd(s))
 		}
 		if s.Subject == msg.SubjectWaiting && s.Find == "" {

@@ -29,3 +29,31 @@ func ScheduleStep(runID string) StepNumber {
 	f := FingerprintOf(runID)
 	return StepNumber(binary.BigEndian.Uint64(f[:])>>2 + 1)
 }
+
+// ScheduledRunID returns the id of the run of a schedule that is due at a time.
+func ScheduledRunID(schedule string, due Time) string {
+	return schedule + "@" + due.Std().Format(time.RFC3339Nano)
+}
+
+// ScheduleOfRun returns the id of the schedule that would give a run its id, or "". That id may contain "@" itself.
+func ScheduleOfRun(id string) string {
+	at := strings.LastIndexByte(id, '@')
+	due, err := time.Parse(time.RFC3339Nano, id[at+1:])
+	if at <= 0 || err != nil || ScheduledRunID(id[:at], TimeOf(due)) != id {
+		return ""
+	}
+	return id[:at]
+}
+
+// SetSchedule restricts a survey to the runs of a schedule.
+func (s *Survey) SetSchedule(id string) {
+	s.Schedule = id
+	if strings.HasPrefix(id+"@", s.Prefix) {
+		s.Prefix = id + "@"
+	}
+}
+
+// SelectsID reports whether the id of a run passes the filter Schedule.
+func (s *Survey) SelectsID(id string) bool {
+	return s.Schedule == "" || ScheduleOfRun(id) == s.Schedule
+}

@@ -83,10 +83,14 @@ type Survey struct {
 	Attribute    string // of a run: NAME, or NAME=VALUE with JSON or the text of a string
 	WithDoubts   bool   // with Attribute: list Findings.Doubts
 	Since, Until Time   // of Place.Time, both included
-	Counted      bool   // tally the runs that match all filters but Kind and Conditions
-	FromIndex    bool   // read the index of runs if it can answer, and then tally only Kind; later slices repeat Findings.FromIndex
+	Counted      bool   // tally the runs that match all filters but Conditions
+	FromIndex    bool   // read the index of runs if it can answer; later slices repeat Findings.FromIndex
 
 	KeyMin, KeyMax string // both included; a node of release 0.9.0 ignores them
+
+	// A node of release 0.9.0 ignores these two.
+	Schedule  string // only the ids that this schedule gives its runs; see SetSchedule
+	Uncounted bool   // the index of runs may leave out Total and Tallies
 
 	Edition  Edition     // of a run
 	ErasedBy Fingerprint // also select the erased ids with this Family.Request; may be zero

@@ -26,6 +26,14 @@ func (s schedule) Runs() string {
 	return s.Workflow
 }
 
+// RunList returns the address of the list of the schedule's runs. An invocation has the schedule's id only in its input.
+func (s schedule) RunList() string {
+	if invoke.IsAddress(s.Workflow) {
+		return set(ui("workflows"), "name", invoke.Kind, "find", s.ID+"@")
+	}
+	return set(ui("workflows"), "name", s.Workflow, "schedule", s.ID)
+}
+
 // connectionClauses counts the sources and sinks of an overview, and its schedules and subscriptions.
 func connectionClauses(list []answer.Connection) (clauses []clause) {
 	targets := 0

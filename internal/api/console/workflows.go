@@ -10,7 +10,7 @@ import (
 )
 
 // filters are the parameters that select rows, in lists and in actions on all that match.
-var filters = []string{"name", "is", "kind", "key", "find", "since", "until", "cause", "attribute", "edition"}
+var filters = []string{"name", "is", "kind", "key", "find", "since", "until", "cause", "attribute", "edition", "schedule"}
 
 // runList is the data of the list of workflows.
 type runList struct {

@@ -142,7 +142,13 @@ func listing(operation client.Operation) serveFunc {
 		if err := setPage(&p.Request, c.values); err != nil {
 			return nil, err
 		}
-		return c.exchange(&p)
+		if !translate.ListsByStatus(&p.Request) {
+			return c.exchange(&p)
+		}
+		if err := c.parse(&p); err != nil {
+			return nil, err
+		}
+		return c.survey.RunsWithStatus(c.r.Context(), &p.Request)
 	}
 }
 

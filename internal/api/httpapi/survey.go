@@ -23,7 +23,7 @@ import (
 
 // The parameters of lists across partitions.
 var (
-	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute", "edition"}
+	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute", "edition", "schedule"}
 	stuckFilters = []string{"kind", "key", "find", "since", "until", "cause"}
 	timerFilters = []string{"type", "kind", "key", "limit", "after"}
 	pageFilters  = []string{"order", "limit", "after"}
@@ -35,7 +35,7 @@ func surveyRoutes() []route {
 			func(c call, _ msg.Survey) (any, *msg.Error) { return c.overview(c.r.Context()) }),
 		list("kinds", "kinds", "List the kinds and workflows with their handlers and sizes", "Kinds",
 			func(c call, _ msg.Survey) (any, *msg.Error) { return c.survey.Kinds(c.r.Context()) }),
-		list("workflows?name", "runs", "List the runs of all workflows by their start", "RunPage", listRuns, runFilters, pageFilters),
+		list("workflows?name", "runs", "List the runs of all workflows by their start", "RunPage", listRuns, runFilters, []string{"prefix"}, pageFilters),
 		surveyList("timers?kind", "timers", "List reminders, timers and delayed messages, the earliest first", "TimerPage",
 			(*survey.Reader).Timers, timerFilters),
 	}
@@ -79,7 +79,10 @@ func isFiltered(values url.Values) bool {
 
 // listRuns lists runs. With a name, it omits the counts of other workflows, which the caller may not see.
 func listRuns(c call, q msg.Survey) (any, *msg.Error) {
-	page, err := c.survey.Runs(c.r.Context(), q)
+	filters := maps.Clone(c.values)
+	filters.Del("after")
+	filters.Del("limit")
+	page, err := c.survey.Runs(c.r.Context(), translate.RunList{Survey: q, Cursor: c.values.Get("after"), Filter: filters.Encode()})
 	if err == nil && q.Kind != "" {
 		page.Counts = slices.DeleteFunc(page.Counts, func(n answer.RunCount) bool { return n.Name != q.Kind })
 	}
@@ -131,6 +134,7 @@ func (c *call) parseSurvey() (q msg.Survey, err *msg.Error) {
 	values := c.values
 	kind := c.survey.FilterKind(c.r.Context(), values.Get("kind"))
 	q = msg.Survey{Kind: values.Get("name") + kind, Key: values.Get("key"), Find: strings.ToLower(values.Get("find")), Descending: true}
+	q.Prefix = values.Get("prefix")
 	for _, name := range c.route.known {
 		if !values.Has(name) {
 			continue
@@ -165,6 +169,11 @@ func (h *Handler) setFilter(q *msg.Survey, name, value string) (err error) {
 		q.Edition = msg.Edition(number)
 		if err != nil || number == 0 {
 			return fmt.Errorf("want a number from 1 to %d", int(msg.LastEdition))
+		}
+	case "schedule":
+		q.SetSchedule(value)
+		if q.Kind == "" { // other workflows may have schedules with the same id
+			return errors.New("want the name of its workflow, too")
 		}
 	case "after":
 		if q.After, ok = translate.ParsePlace(value); !ok {
@@ -238,6 +247,10 @@ func filterParameter(name string) object {
 			"NAME for the runs that have set an attribute, or NAME=VALUE with its JSON or its text")
 	case "edition":
 		return described(queryParameter(name, object{"type": "integer", "minimum": 1, "maximum": int(msg.LastEdition)}), "The edition of the run")
+	case "schedule":
+		return described(queryParameter(name, nameSchema), "The id of a schedule of the workflow in name, which it needs: only the runs of that schedule")
+	case "prefix":
+		return described(queryParameter(name, nameSchema), "The beginning of the id")
 	case "is", "type", "for":
 		word := "(" + strings.Join(slices.Sorted(maps.Keys(conditionWords(name))), "|") + ")"
 		return queryParameter(name, object{"type": "string", "pattern": "^" + word + "(," + word + ")*$"})

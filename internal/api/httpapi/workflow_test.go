@@ -135,9 +135,9 @@ var workflowCases = []routeCase{
 		wantStatus: 404, wantBody: `{"error":{"code":"not_found","message":"workflow transfer/7 does not exist: it has not begun, or its retention time has passed"}}`,
 	},
 	{
-		name: "a list requests one more run than a page has", method: "GET", path: "/v1/workflows/transfer?status=running&limit=1&after=Ng",
+		name: "a list requests one more run than a page has", method: "GET", path: "/v1/workflows/transfer?status=parked&limit=1&after=Ng",
 		reply:      msg.Reply{Keys: []string{"7", "8"}, Workflows: []*msg.Workflow{running, running}},
-		want:       msg.Request{Operation: msg.OperationList, Mode: msg.ModeWorkflow, Target: msg.Ref{Kind: "transfer"}, Status: msg.WorkflowRunning, After: "6", Limit: 2},
+		want:       msg.Request{Operation: msg.OperationList, Mode: msg.ModeWorkflow, Target: msg.Ref{Kind: "transfer"}, Parked: true, After: "6", Limit: 2},
 		wantStatus: 200, wantBody: `{"workflows":[` + runningText + `],"next":"Nw"}`,
 	},
 	{

@@ -51,6 +51,7 @@ func (r *Reader) selectRows(ctx context.Context, q msg.Survey) ([]msg.Row, *answ
 	if sum.Total > targetsMax {
 		return nil, nil, msg.Errorf(msg.CodeUnprocessable, "%d match, the limit is %d: divide them by since and until", sum.Total, targetsMax)
 	}
+	sum.Total -= translate.DropOtherSchedules(&q, &sum.Rows)
 	return sum.Rows, &answer.Bulk{Matched: sum.Total, NotBegun: sum.Waiting, Left: translate.LeftInDoubt(sum), Failures: []answer.BulkFailure{}}, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/base/plain"
@@ -37,11 +38,7 @@ type page struct {
 
 // page returns the first Limit rows of a survey, with their details unless Depth is DepthPlace.
 func (r *Reader) page(ctx context.Context, q msg.Survey) (p page, err *msg.Error) {
-	p.asOf = r.config.Now().UTC()
-	if q.Until > 0 {
-		p.asOf = min(q.Until, msg.TimeOf(p.asOf)).Std()
-	}
-
+	p.asOf = r.asOf(&q)
 	p.SurveyPage, err = translate.GatherPage(ctx, q, r.gather)
 	if err == nil && q.Depth != msg.DepthPlace {
 		p.Rows, err = r.describe(ctx, q, p.Rows)
@@ -49,11 +46,31 @@ func (r *Reader) page(ctx context.Context, q msg.Survey) (p page, err *msg.Error
 	return p, err
 }
 
+// asOf returns the time up to which a list has its rows.
+func (r *Reader) asOf(q *msg.Survey) time.Time {
+	now := r.config.Now().UTC()
+	if q.Until > 0 {
+		return min(q.Until, msg.TimeOf(now)).Std()
+	}
+	return now
+}
+
+func (r *Reader) surveyor() translate.Surveyor {
+	return translate.Surveyor{Gather: r.gather, Describe: r.describe, IsPartial: func() bool { return len(r.Coverage().Unavailable) > 0 }}
+}
+
+// RunsWithStatus answers a request for which translate.ListsByStatus is true.
+func (r *Reader) RunsWithStatus(ctx context.Context, request *client.Request) (*answer.WorkflowPage, *msg.Error) {
+	return r.pager.WithStatus(ctx, r.config.Door, r.surveyor(), request, r.config.Now)
+}
+
 // Runs returns a page of the runs of all workflows.
-func (r *Reader) Runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg.Error) {
+func (r *Reader) Runs(ctx context.Context, q translate.RunList) (*answer.RunPage, *msg.Error) {
 	q.Subject, q.Depth, q.Counted = msg.SubjectRuns, msg.DepthSummary, true
 	q.FromIndex = true
-	p, err := r.page(ctx, q)
+	q.Now = r.config.Now()
+	asOf := r.asOf(&q.Survey)
+	p, next, err := r.pager.Page(ctx, r.surveyor(), q)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +79,7 @@ func (r *Reader) Runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg.
 		runs[n] = r.runOf(ctx, &p.Rows[n])
 		return nil
 	})
-	return &answer.RunPage{Coverage: r.Coverage(), Workflows: runs, Total: p.Total, Counts: runCounts(p.Tallies), AsOf: p.asOf, Next: p.Cursor()}, err
+	return &answer.RunPage{Coverage: r.Coverage(), Workflows: runs, Total: p.Total, Counts: runCounts(p.Tallies), AsOf: asOf, Next: next}, err
 }
 
 func (r *Reader) runOf(ctx context.Context, row *msg.Row) answer.Run {

@@ -38,11 +38,12 @@ type Reader struct {
 	clean         *sync.Map // the msg.Survey of each sample that has no name without code
 	outage        *outage   // nil: the Reader is not partial
 	prompt        bool      // see Prompt
+	pager         *translate.RunPager
 }
 
 // New returns a Reader.
 func New(c Config) *Reader {
-	return &Reader{config: c, census: newLastCensus(), partialCensus: newLastCensus(), retired: new(sync.Map), clean: new(sync.Map)}
+	return &Reader{config: c, census: newLastCensus(), partialCensus: newLastCensus(), retired: new(sync.Map), clean: new(sync.Map), pager: new(translate.RunPager)}
 }
 
 // slices yields the findings of one partition, until yield returns false. It advances q.From.

@@ -85,6 +85,7 @@ type conn struct {
 	changes    func(*msg.Request) bool
 	retry      retry.Policy
 	views      *views.Views
+	pager      RunPager
 
 	withTimeout timeouts
 }
@@ -120,6 +121,9 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	}
 	if r.Operation == client.FindRuns {
 		return c.invokeFindRuns(ctx, r)
+	}
+	if ListsByStatus(&r) {
+		return c.invokeListByStatus(ctx, r)
 	}
 	if r.Operation == client.SQL {
 		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)

@@ -20,7 +20,8 @@ func (c *conn) invokeFindRuns(ctx context.Context, r client.Request) (client.Rep
 		return client.Reply{}, clientError(err, false)
 	}
 
-	page, err := runFinder{repeatingDoor{c.door, c}}.page(ctx, q)
+	list := RunList{Survey: q, Cursor: r.After, Filter: r.Kind + " " + string(r.Body), Now: c.retry.Now()}
+	page, err := runFinder{repeatingDoor{c.door, c}}.page(ctx, &c.pager, list)
 	if err != nil {
 		return c.convertReply(ctx, &r, &msg.Request{Target: msg.Ref{Kind: r.Kind}}, &msg.Reply{Err: err}, false)
 	}
@@ -46,6 +47,10 @@ func surveyOfRuns(r *client.Request) (q msg.Survey, err *msg.Error) {
 
 	q = msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthSummary, Kind: r.Kind, Descending: true, FromIndex: true}
 	q.Attribute = filter.Selection()
+	q.Prefix = filter.Prefix
+	if filter.Schedule != "" {
+		q.SetSchedule(filter.Schedule)
+	}
 	if filter.Open {
 		q.Conditions = scan.Active
 	}
@@ -68,24 +73,18 @@ func surveyOfRuns(r *client.Request) (q msg.Survey, err *msg.Error) {
 type runFinder struct{ door Door }
 
 // page returns a page of runs, with the members that client.FindRuns promises.
-func (f runFinder) page(ctx context.Context, q msg.Survey) (*answer.FoundRuns, *msg.Error) {
-	p, err := GatherPage(ctx, q, f.gather)
+func (f runFinder) page(ctx context.Context, pager *RunPager, l RunList) (*answer.FoundRuns, *msg.Error) {
+	p, next, err := pager.Page(ctx, f.surveyor(), l)
 	if err == nil && p.Total == 0 {
-		err = f.checkNames(ctx, q)
+		err = f.checkNames(ctx, l.Survey)
 	}
 	if err != nil {
 		return nil, err
 	}
 
-	found := &answer.FoundRuns{Workflows: []answer.FoundRun{}, Next: p.Cursor()}
+	found := &answer.FoundRuns{Workflows: []answer.FoundRun{}, Next: next}
 	for n := range p.Rows {
 		row := &p.Rows[n]
-		if err := DescribeRow(ctx, f.door.Do, &q, row); err != nil {
-			return nil, err
-		}
-		if row.Detail == nil {
-			continue
-		}
 		w := row.Workflow
 		found.Workflows = append(found.Workflows,
 			answer.FoundRun{ID: row.Ref.Key, Status: w.ShownStatus(), StartedAt: timeOrZero(w.StartedAt), EndedAt: timeOrZero(w.EndedAt)})
@@ -93,16 +92,35 @@ func (f runFinder) page(ctx context.Context, q msg.Survey) (*answer.FoundRuns, *
 	return found, nil
 }
 
+func (f runFinder) surveyor() Surveyor { return Surveyor{Gather: f.gather, Describe: f.describe} }
+
+func (f runFinder) describe(ctx context.Context, q msg.Survey, rows []msg.Row) ([]msg.Row, *msg.Error) {
+	for n := range rows {
+		if err := DescribeRow(ctx, f.door.Do, &q, &rows[n]); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(rows, func(r msg.Row) bool { return r.Detail == nil }), nil
+}
+
 // gather returns the sum of all partitions, with the rules of retired kinds.
 func (f runFinder) gather(ctx context.Context, q msg.Survey) (*scan.Sum, *msg.Error) {
 	sum := &scan.Sum{Survey: q}
-	err := eachSlice(ctx, f.door, q, func(slice *msg.Findings) *msg.Error {
-		sum.Add(slice)
-		sum.Rules = append(sum.Rules, slice.Rules...)
-		return nil
-	})
+	for partition, partitions := 0, 1; partition < partitions; partition++ {
+		one := sum.Survey // its Before spares the partition the rows that cannot get into the page
+		one.Partition = msg.Partition(partition)
+		err := SlicesOfPartition(ctx, f.door.Do, &one, func(slice *msg.Findings) bool {
+			partitions = slice.Partitions
+			sum.Add(slice)
+			sum.Rules = append(sum.Rules, slice.Rules...)
+			return true
+		})
+		if err != nil {
+			return sum, err
+		}
+	}
 	sum.Cut()
-	return sum, err
+	return sum, nil
 }
 
 // checkNames returns not_found if neither the code nor the data has the workflow or the attribute of a survey, so that

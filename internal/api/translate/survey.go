@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -69,7 +70,18 @@ func GatherPage(ctx context.Context, q msg.Survey, gather func(context.Context, 
 			p.Rows, p.Last = p.Rows[:n], p.Rows[n-1].Place
 		}
 	}
+
+	// This follows the cut, because the runs that a node has selected wrongly take up a part of its limit.
+	p.Total -= DropOtherSchedules(&q, &p.Rows)
 	return p, nil
+}
+
+// DropOtherSchedules removes the rows that Survey.Schedule does not select, and returns their number. A node of release
+// 0.9.0 selects only by the prefix.
+func DropOtherSchedules(q *msg.Survey, rows *[]msg.Row) (dropped int) {
+	all := len(*rows)
+	*rows = slices.DeleteFunc(*rows, func(r msg.Row) bool { return !q.SelectsID(r.Ref.Key) })
+	return all - len(*rows)
 }
 
 // DescribeRow adds the details to a row of a survey. A row that no longer matches stays without them.
@@ -77,6 +89,9 @@ func DescribeRow(ctx context.Context, send func(context.Context, *msg.Request) m
 	one := msg.Survey{
 		Partition: row.Partition, Subject: q.Subject, Depth: q.Depth,
 		Kind: row.Ref.Kind, Key: row.Ref.Key, Name: row.Name, Conditions: q.Conditions, Cause: q.Cause, Until: q.Until,
+	}
+	if q.Subject == msg.SubjectRuns { // the search may be minutes old
+		one.Attribute, one.Edition, one.Find = q.Attribute, q.Edition, q.Find
 	}
 	return SlicesOfPartition(ctx, send, &one, func(f *msg.Findings) bool {
 		if len(f.Rows) > 0 {
@@ -93,7 +108,11 @@ func (p *SurveyPage) Cursor() string {
 	if p.Last.Ref.Kind == "" {
 		return ""
 	}
-	return cursor(fmt.Sprintf(placeFormat, p.Last.Time, p.Last.Ref.Kind, p.Last.Ref.Key, p.Last.Name))
+	return cursor(placeText(&p.Last))
+}
+
+func placeText(p *msg.Place) string {
+	return fmt.Sprintf(placeFormat, p.Time, p.Ref.Kind, p.Ref.Key, p.Name)
 }
 
 // ParsePlace returns the place after which a page begins, and reports whether the text is a result of SurveyPage.Cursor.

@@ -239,9 +239,8 @@ func setPage(request *msg.Request, r *client.Request) (err *msg.Error) {
 		request.After = r.After
 		return nil
 	}
-	if request.After, err = ParseCursor(r.After); err == nil && r.Operation == client.ListRuns {
-		err = FilterRuns(request, r.Status)
-	}
+	request.Parked = r.Operation == client.ListRuns && isParked(r.Status)
+	request.After, err = ParseCursor(r.After)
 	return err
 }
 

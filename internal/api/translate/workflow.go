@@ -27,13 +27,13 @@ func ConflictPolicy(name string) (msg.ConflictPolicy, *msg.Error) {
 // Parked is the status that selects parked runs in a list. Running selects them, too.
 const Parked = "parked"
 
-// FilterRuns restricts a list to the runs with a status, or to parked runs.
-func FilterRuns(r *msg.Request, status string) (err *msg.Error) {
-	if r.Parked = spelling.Fold(status) == Parked; !r.Parked {
-		r.Status, err = WorkflowStatus(status)
-	}
-	return err
+// IsListStatus reports whether client.ListRuns takes a status.
+func IsListStatus(status string) bool {
+	_, err := WorkflowStatus(status)
+	return err == nil || isParked(status)
 }
+
+func isParked(status string) bool { return spelling.Fold(status) == Parked }
 
 // WorkflowStatus returns the status with a name. The default is all.
 func WorkflowStatus(name string) (msg.WorkflowStatus, *msg.Error) {

@@ -56,7 +56,7 @@ func TestConnAndHTTPAreEqualForWorkflows(t *testing.T) {
 		{"history", run(client.History), msg.Reply{Found: true, Workflow: running(), State: journal(msg.Entry{Time: noon})}},
 		{"history of nothing", run(client.History), msg.Reply{}},
 		{"list", client.Request{Operation: client.ListRuns, Kind: "transfer"}, page},
-		{"page of running", client.Request{Operation: client.ListRuns, Kind: "transfer", Limit: 1, After: "MA", Status: "running"}, page},
+		{"page of parked", client.Request{Operation: client.ListRuns, Kind: "transfer", Limit: 1, After: "MA", Status: "parked"}, page},
 		{"page after nonsense", client.Request{Operation: client.ListRuns, Kind: "transfer", After: "!"}, page},
 		{"page of nonsense", client.Request{Operation: client.ListRuns, Kind: "transfer", Status: "odd"}, page},
 		{"cancel", run(client.Cancel), msg.Reply{Found: true}},

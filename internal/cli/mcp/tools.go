@@ -25,7 +25,7 @@ const keyArgument = "idempotency_key"
 var tools = []tool{
 	{"overview", "Return the counts of workflows, and all failures grouped by cause.", "GET overview", ""},
 	{"kinds", "List the kinds of entities and the workflows, with their handlers and the schemas of their inputs.", "GET kinds", ""},
-	{"list_workflows", "List runs of workflows, the newest first.", "GET workflows", "name is find since cause limit after"},
+	{"list_workflows", "List runs of workflows, the newest first.", "GET workflows", "name is find schedule since cause limit after"},
 	{"list_entities", "List the keys of a kind of entities.", "GET entities/{kind}", "prefix limit after"},
 	{"describe_workflow", "Return the status, result or error of a run, its open promises and its pending steps.", "GET workflows/{name}/{id}", "wait"},
 	{"describe_entity", "Return the state of an entity.", "GET entities/{kind}/{key}", ""},
@@ -56,6 +56,7 @@ var schemas = map[string]object{
 	"kind": text("of the entity"), "key": text("of the entity"), "handler": text("its name"), "queue": text("its name"),
 	"is":        text("active, running, retrying, awaiting, sleeping, paused, parked, completed, failed, cancelled or terminated"),
 	"find":      text("a text in the id, input or error"),
+	"schedule":  text("the id of a schedule of the workflow in name"),
 	"since":     text("a date or time in UTC, or a duration before now such as 1h"),
 	"cause":     text("from the overview"),
 	"prefix":    text("the beginning of the keys"),

@@ -9,8 +9,8 @@ import (
 
 // This file answers surveys from the index of runs, with the same findings as a visit of each run.
 
-// indexedRowsMax bounds the rows of a reply from the index, like those of a slice.
-const indexedRowsMax = sliceWork
+// IndexedRowsMax bounds the rows of a reply from the index. With the longest ids, it still fits into a frame between nodes.
+const IndexedRowsMax = 16_384
 
 // RowOf returns the row of a run in the index. A run is parked only in memory, so the row ignores that.
 func RowOf(i *Instance) (runrows.Listing, runrows.Value) {
@@ -39,12 +39,12 @@ func ListingOf(class runrows.Class, w *msg.Workflow, bytes int) runrows.Listing 
 // FitsIndex reports whether a survey asks for the index, and the index has all that it selects by.
 func FitsIndex(q *msg.Survey) bool {
 	switch {
-	case !q.FromIndex || q.View != 0 || q.Depth != msg.DepthPlace || q.Cause != 0 || q.Edition != 0 || q.Key+q.KeyMin+q.KeyMax+q.Prefix+q.Find+q.Attribute != "":
+	case !q.FromIndex || q.View != 0 || q.Depth != msg.DepthPlace || q.Cause != 0 || q.Edition != 0 || q.Key+q.KeyMin+q.KeyMax+q.Prefix+q.Schedule+q.Find+q.Attribute != "":
 		return false
 	case q.Subject == msg.SubjectOverview:
 		return q.Kind == ""
 	}
-	return q.Subject == msg.SubjectRuns && q.From.Kind == "" && q.Limit > 0 && q.Limit <= indexedRowsMax
+	return q.Subject == msg.SubjectRuns && q.From.Kind == "" && q.Limit > 0 && q.Limit <= IndexedRowsMax
 }
 
 // Add examines an instance in place of its row in the index.
@@ -126,7 +126,7 @@ func (s *Scan) listGroup(r *runrows.Reader, g *runrows.Group) {
 	if g.Class&runrows.Scheduled != 0 {
 		conditions |= Scheduled
 	}
-	selected := s.Conditions == 0 || s.Conditions&conditions != 0
+	selected := s.selects(conditions)
 	if !selected && !s.Counted {
 		return
 	}
@@ -134,6 +134,12 @@ func (s *Scan) listGroup(r *runrows.Reader, g *runrows.Group) {
 	span := runrows.Span{Since: s.Since, Until: max(s.Until, 0)}
 	first, found := oldest(r, g, span)
 	if !found || s.Until < 0 {
+		return
+	}
+	if s.Uncounted {
+		if selected {
+			s.keepFirst(r, g, span)
+		}
 		return
 	}
 

@@ -41,7 +41,7 @@ func (s *Scan) Start() msg.Ref {
 	if s.From.Kind != "" && s.From.Kind != lettersKind {
 		return s.From
 	}
-	if s.Kind == "" || s.Counted {
+	if s.Kind == "" {
 		return msg.Ref{}
 	}
 	if s.SeeksTarget(s.Kind) {
@@ -77,7 +77,7 @@ func (s *Scan) Visit(i *Instance) bool {
 
 // isComplete reports whether the survey wants no instance from a ref on.
 func (s *Scan) isComplete(next msg.Ref) bool {
-	return s.Kind != "" && !s.Counted && (next.Kind != s.Kind || !s.matchesKey(next.Key) && !s.SeeksTarget(s.Kind)) ||
+	return s.Kind != "" && (next.Kind != s.Kind || !s.matchesKey(next.Key) && !s.SeeksTarget(s.Kind)) ||
 		s.Subject == msg.SubjectEntities && s.Limit > 0 && (len(s.Rows) >= s.Limit || s.Before.Ref.Kind != "" && next.Key > s.Before.Ref.Key)
 }
 
@@ -142,9 +142,18 @@ const (
 // Scheduled is the bit of Survey.Conditions for the runs whose start is delayed. Each also has a condition.
 const Scheduled = 1 << 31
 
+// Unscheduled is the bit of Survey.Conditions that leaves those runs out.
+const Unscheduled = 1 << 30
+
+// selects reports whether the survey wants a row that each of some bits of Survey.Conditions selects.
+func (s *Scan) selects(conditions uint32) bool {
+	isLeftOut := s.Conditions&Unscheduled != 0 && conditions&Scheduled != 0
+	return s.Conditions == 0 || (s.Conditions&conditions != 0 && !isLeftOut)
+}
+
 // countAs is count for a row that each of some bits of Survey.Conditions selects.
 func (s *Scan) countAs(r *msg.Row, conditions uint32) bool {
-	if s.Kind != "" && r.Ref.Kind != s.Kind || s.Conditions != 0 && s.Conditions&conditions == 0 {
+	if s.Kind != "" && r.Ref.Kind != s.Kind || !s.selects(conditions) {
 		return false
 	}
 	s.Total++
@@ -181,6 +190,9 @@ func (s *Scan) overview(i *Instance) {
 }
 
 func (s *Scan) run(i *Instance) {
+	if !s.SelectsID(i.Ref.Key) {
+		return
+	}
 	selected := s.Total
 	if i.Workflow != nil {
 		s.presentRun(i)

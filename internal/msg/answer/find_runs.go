@@ -10,6 +10,8 @@ import (
 
 // RunFilter is the body of the operation client.FindRuns. A zero member selects all runs.
 type RunFilter struct {
+	Prefix    string    `json:"prefix,omitempty"`
+	Schedule  string    `json:"schedule,omitempty"`
 	Open      bool      `json:"open,omitempty"`
 	Attribute string    `json:"attribute,omitempty"`
 	Value     string    `json:"value,omitempty"` // its JSON, or the text of a string
@@ -24,7 +26,7 @@ func DecodeRunFilter(body []byte) (f RunFilter, err error) {
 		decoder := json.NewDecoder(bytes.NewReader(body))
 		decoder.DisallowUnknownFields()
 		if err := decoder.Decode(&f); err != nil {
-			return f, fmt.Errorf(`the filter of runs is not {"open","attribute","value","since","until"}: %w`, err)
+			return f, fmt.Errorf(`the filter of runs is not {"prefix","schedule","open","attribute","value","since","until"}: %w`, err)
 		}
 	}
 	return f, f.Check()

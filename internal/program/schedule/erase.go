@@ -11,11 +11,11 @@ import (
 
 // OfRun returns the schedule that would give a run its id. It reports false if no schedule makes such an id.
 func OfRun(run msg.Ref) (schedule msg.Ref, ok bool) {
-	at := strings.LastIndexByte(run.Key, '@')
-	if at <= 0 || runID(run.Key[:at], dueOf(run.Key)) != run.Key {
+	id := msg.ScheduleOfRun(run.Key)
+	if id == "" {
 		return msg.Ref{}, false
 	}
-	return Ref(run.Kind, run.Key[:at]), true
+	return Ref(run.Kind, id), true
 }
 
 // Ref returns the entity of a schedule.

@@ -155,14 +155,11 @@ func CheckID(workflow, id string) error {
 	if a, err := invoke.ParseAddress(workflow); err == nil {
 		id = a.Service + "/" + id // it may become the key of a service's workflow
 	}
-	return msg.ValidKey(runID(id, 1)) // the longest
+	return msg.ValidKey(msg.ScheduledRunID(id, 1)) // the longest
 }
-
-// runID returns the id of the run that is due at a time.
-func runID(id string, due msg.Time) string { return id + "@" + due.Std().Format(time.RFC3339Nano) }
 
 // dueOf returns the time in the id of a run.
 func dueOf(runID string) msg.Time {
-	due, _ := time.Parse(time.RFC3339Nano, runID[strings.LastIndexByte(runID, '@')+1:]) // runID has written it
+	due, _ := time.Parse(time.RFC3339Nano, runID[strings.LastIndexByte(runID, '@')+1:]) // msg.ScheduledRunID has written it
 	return msg.TimeOf(due)
 }

@@ -160,7 +160,7 @@ func (t *turn) start(due msg.Time, why reason) {
 	if why == onTime && invariant.Mutated(invariant.JitterInRunID) {
 		due = t.withJitter(due)
 	}
-	run := &call{ID: runID(t.id, due)}
+	run := &call{ID: msg.ScheduledRunID(t.id, due)}
 	out := msg.Outgoing{Target: msg.Ref{Kind: t.workflow, Key: run.ID}, Handler: msg.HandlerRun, Payload: t.input()}
 	if t.callee != nil {
 		out, run = t.invocation(run.ID, due)
@@ -256,5 +256,5 @@ func (t *turn) withJitter(due msg.Time) msg.Time {
 	if next := repeatOf(t.Rule).Next(due, due); next != 0 {
 		width = min(width, time.Duration(next-due))
 	}
-	return due.Add(time.Duration(msg.ScheduleStep(runID(t.id, due))) % width)
+	return due.Add(time.Duration(msg.ScheduleStep(msg.ScheduledRunID(t.id, due))) % width)
 }

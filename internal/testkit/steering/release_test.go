@@ -65,6 +65,8 @@ func (r release) testServer(t *testing.T) {
 	address := r.serve(t, "--data", t.TempDir())
 	c := holdfast.Dial(address).With(bounded(t))
 	wantUsualTranscript(t, c, "old")
+	startSchedules(t, c)
+	wantCancelOfAcme(t, address, "unknown parameter", 1)
 
 	// The server tells a worker of this tree why it cancels an attempt.
 	w := newWitness()
@@ -91,6 +93,13 @@ func (r release) testCluster(t *testing.T) {
 
 	wantUsualTranscript(t, ours.Client().With(bounded(t)), "ours")
 	wantUsualTranscript(t, holdfast.Dial(old).With(bounded(t)), "old")
+
+	startSchedules(t, ours.Client().With(bounded(t)))
+	wantCancelOfAcme(t, old, "unknown parameter", 1)
+	wantCancelOfAcme(t, ours.Addr(), `"matched":1,"done":1`, 0)
+	for _, address := range []string{old, ours.Addr()} {
+		wantListsByStatus(t, holdfast.Dial(address), "sync", "")
+	}
 }
 
 func (r release) testWorker(t *testing.T) {

@@ -32,6 +32,8 @@ func (s *survey) Fields(v *codec.Visitor) {
 	v.Bool(1090, &s.WithDoubts)
 	v.Bool(1200, &s.FromIndex)
 	v.Fingerprint(2480, &s.ErasedBy)
+	v.Text(2540, &s.Schedule)
+	v.Bool(2541, &s.Uncounted)
 	v.Text(2690, &s.KeyMin)
 	v.Text(2691, &s.KeyMax)
 }
