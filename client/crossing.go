@@ -37,9 +37,17 @@ func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error)
 		_, used := c.servers.current()
 		path := to.path
 		o.last = attempted{}
+		sent.hasDialled.Store(false)
+		sent.hasConnected.Store(false)
 		reply, failure = c.attempt(ctx, &o)
 		if failure != nil && !o.last.answered {
 			addAddress(failure, o.last.server)
+
+			// The end of the context has the same error before and after a request has left.
+			lacksConnection := sent.hasDialled.Load() && !sent.hasConnected.Load()
+			if ctx.Err() != nil && (o.last.unsent || lacksConnection) {
+				failure.Unknown = false
+			}
 			sent.noteFailure(failure)
 			failure.Pause = o.last.pause
 		}
@@ -61,12 +69,21 @@ func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error)
 
 // sendings finds the requests of an attempt that have left without a response. Go's transport repeats one whose connection
 // has broken, and reports only the last error. After the crash of a server, that is a refused connection.
-type sendings struct{ isOpen, wasLost atomic.Bool }
+type sendings struct {
+	isOpen, wasLost          atomic.Bool
+	hasDialled, hasConnected atomic.Bool // at the present address
+}
 
 func (s *sendings) watch(ctx context.Context) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn:              func(string) { s.noteEnd() },
-		GotConn:              func(httptrace.GotConnInfo) { s.isOpen.Store(true) },
+		GetConn: func(string) {
+			s.noteEnd()
+			s.hasDialled.Store(true)
+		},
+		GotConn: func(httptrace.GotConnInfo) {
+			s.hasConnected.Store(true)
+			s.isOpen.Store(true)
+		},
 		GotFirstResponseByte: func() { s.isOpen.Store(false) },
 	})
 }
@@ -152,6 +169,9 @@ func translateCrossing(r Request) (to *call, err error) {
 	to.header.Set(crossing.HeaderLossless, "true")
 	if age := r.Crossing.AgeSeconds; age > 0 {
 		to.header.Set(crossing.HeaderAge, strconv.FormatUint(uint64(age), 10))
+	}
+	if r.Crossing.UntilEnd {
+		to.header.Set(crossing.HeaderUntilEnd, "true")
 	}
 
 	separator := "?"

@@ -227,6 +227,7 @@ func (c *httpConn) attempt(ctx context.Context, o *outgoing) (Reply, *Error) {
 	}
 	token, err := c.login.TokenNow(ctx)
 	if err != nil {
+		o.last.unsent = ctx.Err() != nil
 		return Reply{}, connectionError(err)
 	}
 	if reply, failure, sent := c.attemptFrame(ctx, o, used, token); sent {
@@ -237,6 +238,7 @@ func (c *httpConn) attempt(ctx context.Context, o *outgoing) (Reply, *Error) {
 
 // attemptHTTP makes one attempt over HTTP.
 func (c *httpConn) attemptHTTP(ctx context.Context, o *outgoing, base string, used uint32) (Reply, *Error) {
+	o.last.unsent = o.crosses && ctx.Err() != nil
 	ctx, end := c.watch(ctx, base)
 	defer end()
 	response, body, err := c.fetch(ctx, o, o.overHTTP(), base)

@@ -21,6 +21,7 @@ type attempted struct {
 	abandoned bool          // the attempt has left a request without an answer
 	broken    bool          // a server, and not only a proxy, had the connection that has ended
 	answered  bool          // the request crosses, and the server has marked the error as its answer
+	unsent    bool          // the context had ended before the request could leave
 	server    string        // the URL that the attempt has used
 	pause     time.Duration // that the proxy has asked for
 	deadline  time.Time     // of the request

@@ -109,7 +109,7 @@ func remoteText(s *client.PendingStep) string {
 	case s.LastError == nil:
 		return text + "; it starts at " + clock(s.Due)
 	case s.Due.IsZero():
-		return fmt.Sprintf("%s; attempt %d is running", text, s.Attempt)
+		return fmt.Sprintf("%s; attempt %d is running, or waits for its turn", text, s.Attempt)
 	}
 	return fmt.Sprintf("%s; attempt %d starts at %s", text, s.Attempt, clock(s.Due))
 }

@@ -34,6 +34,9 @@ func (d *deadlocks) watchQueues() {
 
 // watchQueue looks at a queue soon, because it has changed.
 func (d *deadlocks) watchQueue(ref msg.Ref) {
+	if msg.IsRemoteQueue(ref.Key) { // Its holders wait for nothing in this application.
+		return
+	}
 	w := d.queues[ref]
 	if w == nil {
 		if d.queues == nil {

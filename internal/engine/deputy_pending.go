@@ -31,8 +31,12 @@ func (i *instance) showAttempt(x *msg.Pending) bool {
 	for t := range i.owned.tasks.All() {
 		x.Obstacle = msg.ObstacleRuns
 		x.Attempt, x.Err = t.Attempt, t.Err
-		if t.Err != nil && t.timer != nil {
+		switch {
+		case t.Err == nil || t.running:
+		case t.timer != nil:
 			x.Obstacle, x.Due = msg.ObstacleRetry, t.Due
+		case t.wanted() != nil:
+			x.Obstacle = msg.ObstacleRetry
 		}
 		return true
 	}

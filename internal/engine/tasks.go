@@ -155,6 +155,7 @@ func (a activity) scheduleAt(due msg.Time) {
 func (a activity) perform(index msg.Index) {
 	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited, WasDue: a.inherited, NeededBy: a.neededBy(), FieldLog: a.p.checks.fields}
 	run.Task = a.Task
+	run.Yields = a.Claim == nil && a.queuesRepeats()
 	run.Blamed = a.p.attempts.Len() > 0 && a.p.attempts.Has(a.fingerprint())
 	if a.InputFields != "" {
 		run.Task.InputFields = run.FieldLog.InputFieldsOf(&a.Task)
@@ -231,6 +232,9 @@ func (p *Partition) stepTask(c *msg.Command) {
 		next.Attempt, next.Due, next.Err = a.Attempt+1, p.now.Add(pause), a.withImpact(o.Err)
 		next.FailedAt = append(slices.Clip(a.FailedAt[max(len(a.FailedAt)-failuresKept+1, 0):]), p.now)
 		next.Streams = a.streams()
+		if a.queuesRepeats() {
+			a.queueRepeat(&next, o)
+		}
 		a.recordTask(next)
 		a.i.task(next.Name()).changed = a.changed
 		a.i.task(next.Name()).stored = o.Stored
@@ -240,6 +244,9 @@ func (p *Partition) stepTask(c *msg.Command) {
 		return
 	}
 	a.stored, a.retryable = o.Stored, o.Retryable
+	if a.IsRemoteRepeat() {
+		a.keepPermitUntilEnd(o)
+	}
 	a.endTask(o.Output, o.Err)
 }
 

@@ -159,6 +159,9 @@ func (q permits) noteUse(o *msg.TaskOutcome) {
 	if x != nil && x.running && i.task(t.Task) == x { // the attempt is gone without an outcome
 		x.noteReturn(&p.timers)
 		x.lost = x.lost || use.Began
+		if x.lost && x.IsRemoteRepeat() {
+			activity{x, i, p}.recordLostAttempt()
+		}
 		activity{x, i, p}.scheduleAt(atOnce)
 	}
 }

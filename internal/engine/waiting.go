@@ -121,6 +121,8 @@ func (x items) waitOfTask(t *task, asking *ticket) msg.Pending {
 		wait.Obstacle, wait.Reason = msg.ObstacleParked, x.p.checks.rewindReason()
 	case t.faults > 0:
 		wait.Obstacle, wait.Err = msg.ObstacleRetry, missingBinding("activity "+t.Activity)
+	case asking != nil && asking.Attempt == t.Attempt && t.IsRemoteRepeat(): // Its queue is hidden, and its error has the cause.
+		wait.Obstacle = msg.ObstacleRetry
 	case asking != nil && asking.Attempt == t.Attempt:
 		wait.Obstacle, wait.Ticket = msg.ObstaclePermit, asking.shown()
 	case t.Due > x.p.now && t.Attempt == 1:

@@ -509,6 +509,7 @@ type TaskRun struct {
 	Trial     Trial     // set before the activity runs
 	Inherited bool      // it was due when its partition was recovered, so an earlier owner may have begun it
 	WasDue    bool      // the same, also where the node clears Inherited, as after a restart of a single server
+	Yields    bool      // its repeat waits in the queue of a Remote, so the runner may end its context to free a slot, even before it begins
 	Blamed    bool      // the engine has counted crashes against the task, so it needs the Survival; false in a worker
 	Unwanted  bool      // with Ticket: the task has ended. The runner does not begin the attempt, and interrupts one that it adopts
 	Recalled  bool      // EffectInterrupt: the task waits for the attempt, so the runner reports an outcome when the function has returned
@@ -524,9 +525,10 @@ type TaskRun struct {
 }
 
 // Seniority returns the time that orders an attempt in a line. A retry keeps that of its task, except after a
-// deadlock: it would pass the work for which it has given up its place.
+// deadlock: it would pass the work for which it has given up its place. Requests to another application take turns,
+// because the oldest may never get an answer.
 func (t *Task) Seniority() Time {
-	if t.Err != nil && t.Err.Has(CodeWouldDeadlock) {
+	if t.IsRemoteRepeat() || (t.Err != nil && t.Err.Has(CodeWouldDeadlock)) {
 		return t.Due
 	}
 	return t.Asked

@@ -200,7 +200,7 @@ func (h *Handler) queues(ctx context.Context, _ msg.Survey) (*answer.Queues, *ms
 		if stored.Err != nil {
 			return nil, stored.Err
 		}
-		names = append(names, stored.Keys...)
+		names = append(names, slices.DeleteFunc(stored.Keys, msg.IsRemoteQueue)...)
 	}
 
 	slices.Sort(names)

@@ -127,6 +127,8 @@ func (h *Handler) readHeader(r *http.Request, asked *translate.Parsed) (err *msg
 			asked.Reason = reasonOf(values[0])
 		case crossing.HeaderAge:
 			asked.AgeSeconds, err = ageOf(values[0])
+		case crossing.HeaderUntilEnd:
+			asked.UntilEnd, err = booleanHeader(name, values)
 		case headerLasting:
 			asked.Lasting, err = booleanHeader(name, values)
 		case headerExact:

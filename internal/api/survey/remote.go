@@ -107,6 +107,10 @@ func (r *Reader) remoteTrouble(c *census, to *msg.Remote, troubleType string) an
 		}
 	}
 
+	// A request that waits for a permit is overdue, and is tried as soon as one is free.
+	if trouble.NextTry.Before(c.asOf) {
+		trouble.NextTry = time.Time{}
+	}
 	if wantsDoubts { // Its attempts send nothing.
 		trouble.Attempts = 0
 		trouble.NextTry = time.Time{}

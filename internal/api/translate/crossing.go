@@ -121,6 +121,7 @@ func (c *conn) attemptCrossing(ctx context.Context, r *client.Request) (client.R
 
 	p := Parsed{Request: *r, Remote: true, Lossless: true, Start: r.Crossing.Start, Place: r.Crossing.Place, Restarted: r.Crossing.Restarted, Traceparent: traceOf(ctx)}
 	p.AgeSeconds = r.Crossing.AgeSeconds
+	p.UntilEnd = r.Crossing.UntilEnd
 	result, err := Exchange(ctx, c.door, &p, c.retry.Now)
 
 	// The engine shares the body, and the caller may write to it.

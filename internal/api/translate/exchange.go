@@ -27,6 +27,7 @@ type Parsed struct {
 	Lossless      bool          // see msg.Request; it needs Remote
 	Restarted     bool          // of Start: a restart has started the child over; it needs Remote
 	AgeSeconds    uint32        // see crossing.Marks; it needs Remote
+	UntilEnd      bool          // likewise
 
 	ExactFor func(kind, handler string) bool // selects inputs that are exact without Exact; may be nil
 }
@@ -67,10 +68,14 @@ func Exchange(ctx context.Context, d Door, p *Parsed, now func() time.Time) (Res
 		MarkFinal(d, &asked, &reply)
 	}
 	answered, err := render(ctx, d, &p.Request, &asked, &reply, p.Journal)
-	return Result{
+	result := Result{
 		Body: answered.Body, ContentType: answered.ContentType,
 		Found: reply.Found, Ended: hasEnded(&reply), Version: uint64(reply.Version),
-	}, err
+	}
+	if err == nil && p.awaitsEnd(d, &asked) {
+		return awaitEnd(ctx, d, p, now, reply.Invocation, result)
+	}
+	return result, err
 }
 
 // Steps is Exchange for a History request whose answer is a page of steps: the last ones

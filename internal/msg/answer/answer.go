@@ -50,6 +50,7 @@ type Data struct {
 // Submitted is the answer to a request that is durable and not yet processed.
 type Submitted struct {
 	InvocationID string `json:"invocation_id"`
+	Ended        bool   `json:"ended,omitempty"` // another application has asked for the end of the update
 }
 
 // Invocation describes an invocation. A failed one has an error, a completed one a

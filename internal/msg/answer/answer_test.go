@@ -78,7 +78,7 @@ func randomWorkflow(r *rand.Rand) any {
 
 func TestOwnEncodersWriteTheTextOfEncodingJSON(t *testing.T) {
 	for name, random := range map[string]func(r *rand.Rand) any{
-		"submitted": func(r *rand.Rand) any { return &Submitted{randomText(r)} },
+		"submitted": func(r *rand.Rand) any { return &Submitted{InvocationID: randomText(r), Ended: r.IntN(2) == 0} },
 		"entity": func(r *rand.Rand) any {
 			return &Entity{Kind: randomText(r), Key: randomText(r), Version: r.Uint64(), State: randomJSON(r), Unreadable: randomText(r)}
 		},
@@ -131,7 +131,7 @@ func TestEncodeFailsForInvalidJSON(t *testing.T) {
 func BenchmarkEncode(b *testing.B) {
 	at := time.Unix(1_800_000_000, 5).UTC()
 	for name, value := range map[string]any{
-		"submitted": &Submitted{"0019002a681a75680000000000000002"},
+		"submitted": &Submitted{InvocationID: "0019002a681a75680000000000000002"},
 		"entity":    &Entity{Kind: "account", Key: "alice", Version: 7, State: json.RawMessage(`{"balance":52}`)},
 		"workflow":  &Workflow{ID: "7", Name: "transfer", Status: "completed", Run: 12, StartedAt: at, EndedAt: at, Result: json.RawMessage("52")},
 	} {

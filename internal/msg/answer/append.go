@@ -40,7 +40,11 @@ func encode(value any) ([]byte, error) {
 }
 
 func (s *Submitted) appendTo(b []byte) []byte {
-	return append(AppendString(append(b, `{"invocation_id":`...), s.InvocationID), '}')
+	b = AppendString(append(b, `{"invocation_id":`...), s.InvocationID)
+	if s.Ended {
+		b = append(b, `,"ended":true`...)
+	}
+	return append(b, '}')
 }
 
 func (e *Entity) appendTo(b []byte) []byte {

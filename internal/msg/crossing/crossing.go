@@ -27,7 +27,14 @@ type Marks struct {
 	// AgeSeconds is the time since the first attempt that may have arrived, or 0 if none has. A server that may have
 	// forgotten the key since then answers with msg.CodeOutcomeUnknown, and does not mark that as final.
 	AgeSeconds uint32
+
+	// UntilEnd, of the submission of an update, asks for the answer at the update's end. It has answer.Submitted.Ended, or is an error with
+	// Unapplied. A server may still answer with a plain acceptance, as release 0.9.0 always does.
+	UntilEnd bool
 }
+
+// HeaderUntilEnd is the header of an HTTP request that has Marks.UntilEnd. Release 0.9.0 would refuse a parameter.
+const HeaderUntilEnd = "Holdfast-Until-End"
 
 // HeaderLossless is the header of an HTTP request that sets msg.Request.Lossless. Each request that crosses has it. It is
 // no parameter, because release 0.9.0 would refuse that.

@@ -74,6 +74,9 @@ func (l *Line[T]) Best() (item T) {
 // Fronts returns the items without and with a permit that have waited longest, or zero values.
 func (l *Line[T]) Fronts() (plain, permitted T) { return l.plain.First(), l.permitted.First() }
 
+// Newest returns the item without a permit that has come last, or the zero value.
+func (l *Line[T]) Newest() T { return l.plain.Last() }
+
 // Take removes the item of First, and ends its turn.
 func (l *Line[T]) Take(link *Link[T]) {
 	l.plainIsNext = link.entry != nil

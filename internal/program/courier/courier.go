@@ -41,15 +41,11 @@ const (
 
 // The last parts of the stored names of the activities.
 const (
-	verbDeliver = "deliver"
+	verbDeliver = msg.VerbDeliver
 	verbDoubt   = "doubt"
 	verbAwait   = "await"
 	verbFind    = "find"
 )
-
-// deliveriesMax bounds the requests that a node has open at one application. Without it, the end of an outage
-// would let all ferries send at once.
-const deliveriesMax = 512
 
 // Courier runs the ferries, deputies and lookouts of a program. It is safe for concurrent use.
 type Courier struct {
@@ -117,13 +113,13 @@ func (c *Courier) calleeOf(a *Application) *callee {
 		c.activities = append(c.activities, program.Activity{Name: to.activity(verb), Concurrency: concurrency, Remote: true})
 		c.codes[to.activity(verb)] = run
 	}
-	add(verbDeliver, deliveriesMax, func(ctx context.Context, t *msg.TaskRun) *msg.TaskOutcome {
+	add(verbDeliver, msg.RemoteSlots, func(ctx context.Context, t *msg.TaskRun) *msg.TaskOutcome {
 		d := newDelivery(to, t, program.ClockOf(ctx).Now()) // 0 in a simulation, where the time for which it is due has to do
 		return d.withArrival(c.runtime.Perform(ctx, t, d.attempt, nil))
 	})
 	add(verbDoubt, 0, c.codeOf(to.showDoubt))
 	add(verbAwait, 0, c.codeOf(to.await))
-	add(verbFind, deliveriesMax, c.codeOf(to.find))
+	add(verbFind, msg.RemoteSlots, c.codeOf(to.find))
 	return to
 }
 

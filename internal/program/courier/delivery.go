@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/tracecontext"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
@@ -48,8 +50,10 @@ func newDelivery(to *callee, t *msg.TaskRun, now msg.Time) *delivery {
 	}
 
 	// No record precedes an attempt, so the last process may have made this one when it was due.
+	// Of an attempt that had a permit, the engine has noted that in the last error.
 	d.first = d.recorded
-	if t.WasDue && d.first == 0 {
+	mayHaveRun := t.WasDue || (t.Task.Err != nil && t.Task.Err.Impact == msg.ImpactPossible)
+	if mayHaveRun && d.first == 0 {
 		d.first = max(t.Task.Due, t.Task.Asked)
 	}
 	return d
@@ -100,6 +104,19 @@ func (d *delivery) attempt(ctx context.Context, input msg.Payload) workflow.Verd
 	}
 
 	d.isAged = e.Aged
+	if d.task.Yields && ctx.Err() != nil {
+		return d.unsent()
+	}
+
+	// Thousands may have left unsent together. If each could wait for the whole time, a healthy one among them would take minutes.
+	isBrief := d.task.Task.Err != nil && d.task.Task.Err.Code == msg.CodeUnsent
+	if isBrief {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer time.AfterFunc(msg.RemoteSlotTime, cancel).Stop()
+	}
+
 	earlier, age := d.first, d.ageSeconds()
 	d.first = cmp.Or(earlier, d.now)
 
@@ -108,6 +125,10 @@ func (d *delivery) attempt(ctx context.Context, input msg.Payload) workflow.Verd
 	switch {
 	case err != nil && (!isTyped || refusal.InTransit || ctx.Err() != nil):
 		v := d.to.retried(err)
+		if (d.task.Yields || isBrief) && errors.Is(ctx.Err(), context.Canceled) {
+			v.Err = msg.Unanswered(d.to.Name, fmt.Errorf("no answer within %v, while other requests wait", msg.RemoteSlotTime))
+			v.Err.Code = msg.CodeDeadlineExceeded
+		}
 		if isTyped && refusal.InTransit && !refusal.Unknown && !isAccepted {
 			d.noteRefusal(earlier, refusal, &v)
 		}
@@ -128,6 +149,16 @@ func (d *delivery) attempt(ctx context.Context, input msg.Payload) workflow.Verd
 	return workflow.Verdict{Output: msg.Payload{ContentType: reply.ContentType, Body: reply.Body}}
 }
 
+// unsent returns the verdict on an attempt that has got no slot. A request that has failed before keeps that cause.
+func (d *delivery) unsent() workflow.Verdict {
+	cause := d.task.Task.Err
+	if cause == nil {
+		cause = msg.Unanswered(d.to.Name, fmt.Errorf("not sent yet, because %d other requests wait for their answers", msg.RemoteSlots))
+		cause.Code = msg.CodeUnsent
+	}
+	return workflow.Verdict{Err: cause, Retryable: true}
+}
+
 // failureOf returns the error for the other application's answer.
 func (e *ferryEntry) failureOf(refusal *client.Error) *msg.Error {
 	failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail}
@@ -145,7 +176,8 @@ func (e *ferryEntry) failureOf(refusal *client.Error) *msg.Error {
 // send makes one attempt at the request of an entry. It reports whether a submission has succeeded before the call.
 //
 // An update whose error no code reads is submitted, so that the other engine treats it as a message: it repeats a
-// panic, honours Keep, and has the dead letter of a failed tail call. A call with the same key then waits for its end.
+// panic, honours Keep, and has the dead letter of a failed tail call. Unless the answer says that the update has ended,
+// a call with the same key waits for that.
 func (c *callee) send(ctx context.Context, e *ferryEntry, ageSeconds uint32) (reply client.Reply, isAccepted bool, err error) {
 	if e.Operation != client.Call || !e.Sent {
 		reply, err = c.invoke(ctx, e.forClient(ageSeconds))
@@ -154,8 +186,13 @@ func (c *callee) send(ctx context.Context, e *ferryEntry, ageSeconds uint32) (re
 
 	submission := e.forClient(ageSeconds)
 	submission.Operation = client.Submit
-	if _, err := c.invoke(ctx, submission); err != nil {
+	submission.Crossing.UntilEnd = true
+	reply, err = c.invoke(ctx, submission)
+	if err != nil {
 		return client.Reply{}, false, err
+	}
+	if accepted, _ := decode[answer.Submitted](reply.Body); accepted.Ended { // Any other body is a plain acceptance.
+		return client.Reply{}, true, nil
 	}
 
 	reply, err = c.invoke(ctx, e.forClient(ageSeconds))

@@ -16,8 +16,8 @@ const ferryField = "requests"
 const (
 	// deliveryTime limits one attempt. The next one joins a request that is still in progress.
 	deliveryTime = 30 * time.Second
-	// deliveryPauseMax is the longest time for which a request waits after its obstacle has gone. Each failed
-	// attempt is a record, so 10,000 ferries write about 700 in each second of a long outage.
+	// deliveryPauseMax is the longest time for which a request waits after its obstacle has gone, unless others wait too.
+	// A long outage costs msg.RemotePermits attempts in this time.
 	deliveryPauseMax = 15 * time.Second
 )
 

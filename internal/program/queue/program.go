@@ -181,7 +181,7 @@ func (p Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 
 		t := beginTurn(in, o)
 		var options Options
-		options, t.declared = p.declared[t.name()]
+		options, t.declared = p.optionsOf(t.name())
 		if t.declared {
 			t.declare(options)
 		} else if !in.State.Exists {
@@ -196,6 +196,16 @@ func (p Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 		t.finish()
 		return t.end()
 	})
+}
+
+// optionsOf returns the limits that the code declares for a queue, and reports whether it does. Each program knows those
+// of a hidden queue, which therefore needs no startup request, and is not stored before its first ticket.
+func (p Program) optionsOf(name string) (Options, bool) {
+	if msg.IsRemoteQueue(name) {
+		return Options{Total: Limits{Concurrency: msg.RemotePermits}}, true
+	}
+	options, isDeclared := p.declared[name]
+	return options, isDeclared
 }
 
 // Perform implements program.Program.

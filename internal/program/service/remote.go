@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/courier"
+	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
@@ -52,6 +53,9 @@ func (p *Program) addRemotes(a *App) {
 	d := &p.description
 	d.Kinds = append(d.Kinds, p.courier.Kinds()...)
 	d.Activities = append(d.Activities, p.courier.Activities()...)
+	if !queue.IsServed(*d) { // Ferries repeat their requests through hidden queues.
+		d.Kinds = append(d.Kinds, p.queues.Describe().Kinds...)
+	}
 }
 
 // addRemoteKind adds the types of a kind, by which replays and checks read the values in journals, and describes it.

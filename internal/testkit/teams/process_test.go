@@ -39,6 +39,8 @@ type role struct {
 
 	// Retention selects the applications of the soak, which keep ended runs and idle entities for this time.
 	Retention time.Duration
+	// Backlog selects the applications of the benchmarks with many waiting requests.
+	Backlog bool
 }
 
 func TestMain(m *testing.M) {
@@ -53,6 +55,9 @@ func TestMain(m *testing.M) {
 	}
 	if r.Retention > 0 {
 		server.Main(r.soakApp(), retainDeputies(r.Retention))
+	}
+	if r.Backlog {
+		server.Main(r.backlogApp())
 	}
 	server.Main(r.Layout.app(r.App, r.dial))
 }
@@ -77,6 +82,7 @@ type processes struct {
 	fleet   *fleet
 	role    role
 	program string // "" for the test binary
+	dataKiB int    // the hard limit of its memory, as for ulimit -d; 0 means none
 	nodes   []*node
 	output  livetest.Buffer
 }
@@ -143,6 +149,9 @@ func (p *processes) spawn(n *node) {
 	}
 	if p.program != "" {
 		command[0] = p.program
+	}
+	if p.dataKiB > 0 {
+		command = append([]string{"sh", "-c", fmt.Sprintf(`ulimit -d %d && exec "$@"`, p.dataKiB), "sh"}, command...)
 	}
 
 	var err error

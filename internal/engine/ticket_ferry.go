@@ -1,0 +1,77 @@
+package engine
+
+import (
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file moves the request of a ferry to the hidden queue of its application once an attempt has failed (docs/adr/0253).
+// The task stays the same, so its id, its time and its last error do.
+//
+// Invariant: an attempt that may have begun under a permit leaves a trace in the log, no later than the release of that
+// permit. The trace is its outcome, or msg.ImpactPossible in the error of the task. The age of a request depends on it.
+
+// rankedAttemptsMax is the number of attempts from which requests have the same priority, and take turns. Otherwise one
+// that has failed for a day would not be repeated until all newer ones had failed as often.
+const rankedAttemptsMax = 8
+
+// queuesRepeats reports whether the activity sends a request to another application, and further attempts need permits.
+func (a activity) queuesRepeats() bool {
+	if !a.i.kind.isFerry() {
+		return false
+	}
+	verb := strings.TrimPrefix(a.Activity, a.i.ref.Kind)
+	return verb == "."+msg.VerbDeliver && a.p.config.Facts.rules().Defaults()
+}
+
+// queueRepeat gives the next attempt of a request its claim, and keeps the permit of the failed one through the pause.
+func (a activity) queueRepeat(next *msg.Task, o *msg.TaskOutcome) {
+	sent := min(a.Attempt, rankedAttemptsMax)
+	if o.Err.Code == msg.CodeUnsent {
+		sent = 0
+	}
+	next.Claim = &msg.Claim{Queue: a.i.kind.Remote.Queue(), Priority: -int64(sent)}
+
+	// A pause that the other side has named is about this request, so others may use the permit.
+	t := a.returnedTicket(o)
+	if t == nil || o.Pause > 0 {
+		return
+	}
+
+	// Each request of a large backlog would pass through all the short pauses, and so keep both sides busy for hours.
+	// The pause therefore lasts as long as the wait for the permit. An attempt that has timed out was slow enough.
+	if o.Err.Code != msg.CodeDeadlineExceeded {
+		waited := time.Duration(a.p.now-a.Due) - o.Use.Ago
+		next.Due = max(next.Due, a.p.now.Add(min(waited, a.Retry.Max)))
+	}
+	t.hold = next.Due
+	a.p.tickets.releaseAt(a.i, t, t.hold)
+}
+
+// keepPermitUntilEnd leaves the release after an answer to the record that ends the task. An earlier release would hide
+// from the next owner that the attempt has run.
+func (a activity) keepPermitUntilEnd(o *msg.TaskOutcome) {
+	if t := a.returnedTicket(o); t != nil {
+		a.p.tickets.releaseAt(a.i, t, msg.Never)
+	}
+}
+
+// returnedTicket returns the unreleased ticket of the attempt whose function has returned with an outcome, or nil.
+func (a activity) returnedTicket(o *msg.TaskOutcome) *ticket {
+	if o.Use == nil || !o.Use.Ended {
+		return nil
+	}
+	return a.i.ticket(o.Use.Ticket)
+}
+
+// recordLostAttempt records that an attempt without an outcome may have arrived. The wait for the next permit may
+// outlast this process, or take the ferry out of memory.
+func (a activity) recordLostAttempt() {
+	if a.Err.Impact != msg.ImpactPossible {
+		marked := a.Task
+		marked.Err = a.Err.WithImpact(msg.ImpactPossible)
+		a.recordTask(marked)
+	}
+}

@@ -1,0 +1,103 @@
+package activity
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file keeps the requests that wait for another application from filling the slots of new ones (docs/adr/0253).
+// It only ends contexts. The function of the attempt reports what has happened to its request.
+
+// turnoverEvery is the time between two looks at a line with more attempts than slots.
+const turnoverEvery = 50 * time.Millisecond
+
+// turnover is the part of a line for attempts with msg.TaskRun.Yields.
+type turnover struct {
+	overflow  *line // has the attempts of the same activity that need no slot; nil until the first
+	isWatched bool  // a look is due
+}
+
+// overflowOf returns the line beside another one that has no limit.
+func (p *Pool) overflowOf(l *line) *line {
+	if l.overflow == nil {
+		l.overflow = p.newLine(l.stats.Name, 0, l.remote)
+		p.lines[l.stats.Name+":overflow"] = l.overflow // No activity has a colon in its name.
+	}
+	return l.overflow
+}
+
+// lacking returns the number of waiting attempts for which a line has no slot.
+func (l *line) lacking() int {
+	if l.limit == 0 {
+		return 0
+	}
+	return max(l.running.Len()+l.waiting.Len()-l.limit, 0)
+}
+
+// watchSlots looks at a line after a time, if it lacks slots. The caller holds the lock.
+func (p *Pool) watchSlots(l *line, after time.Duration) {
+	if l.isWatched || l.lacking() == 0 {
+		return
+	}
+
+	l.isWatched = true
+	time.AfterFunc(after, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		l.isWatched = false
+		p.turnOver(l)
+		p.watchSlots(l, turnoverEvery)
+	})
+}
+
+// turnOver ends the attempts that have had a wanted slot for long enough, and those that have waited as long for one.
+func (p *Pool) turnOver(l *line) {
+	oldBefore := p.elapsed() - msg.RemoteSlotTime
+
+	// The freed slots go to the newest attempts. In the order of arrival, a request right behind thousands that get no
+	// answer would leave unsent with them.
+	var heirs []*attempt
+	for range l.endOld(oldBefore) {
+		a := l.waiting.Newest()
+		l.waiting.Remove(&a.link)
+		heirs = append(heirs, a)
+	}
+
+	for a := l.waiting.First(); l.lacking() > 0 && a != nil && a.run.Yields && a.pacedAt <= oldBefore; a = l.waiting.First() {
+		l.waiting.Remove(&a.link)
+		a.ctx.cancel()
+		a.line = p.overflowOf(l)
+		a.line.waiting.Push(&a.link, a, a.run)
+		p.listReady(a.line)
+	}
+
+	for _, a := range slices.Backward(heirs) {
+		l.waiting.Return(&a.link, a, a.run)
+	}
+	p.listReady(l)
+	p.wake()
+}
+
+// endOld ends the contexts of the attempts that began before a time, as far as others lack slots. It returns their number.
+func (l *line) endOld(before time.Duration) (ended int) {
+	lacking := l.lacking()
+	for a := range l.running.All() {
+		if lacking == 0 || a.pacedAt > before {
+			break
+		}
+		if !a.run.Yields {
+			continue
+		}
+
+		// One that was ended at an earlier look is about to free its slot.
+		lacking--
+		if !a.hasYielded {
+			a.hasYielded = true
+			a.ctx.cancel()
+			ended++
+		}
+	}
+	return ended
+}
