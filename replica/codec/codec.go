@@ -10,7 +10,10 @@
 //  3. No input makes Decode panic, or allocate more than 1 GiB for lists and pointers.
 //
 // Numbers are varints. Strings and structs begin with their size in bytes, slices and maps with
-// their length, and pointers with 0 or 1. Names are not encoded.
+// their length, and pointers with 0 or 1. Names are not encoded; a Layout has them.
+//
+// AppendSnapshot has a second encoding, for a state that a program goes on changing. It keeps shared
+// memory, empty slices and maps, and the zones of times. Its bound on memory is in proportion to its input.
 package codec
 
 import (
