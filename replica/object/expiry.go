@@ -5,8 +5,6 @@ import (
 	"container/list"
 	"maps"
 	"slices"
-
-	"github.com/holdfast-io/holdfast/replica/codec"
 )
 
 // Expired is the Error for a client that the object may have forgotten.
@@ -55,9 +53,8 @@ func (o *Object[V, C, R]) remember(reply Reply[R], since uint64) {
 	}
 }
 
-func (o *Object[V, C, R]) restore(snapshot []byte) {
-	o.must(codec.Decode(snapshot, &o.state))
-	o.stateBytes = len(snapshot)
+// orderNames derives the names from a restored state.
+func (o *Object[V, C, R]) orderNames() {
 	o.names = names{limit: o.names.limit}
 	byIndex := func(a, b string) int { return cmp.Compare(o.state.Last[a].Index, o.state.Last[b].Index) }
 	for _, name := range slices.SortedFunc(maps.Keys(o.state.Since), byIndex) {
@@ -65,7 +62,7 @@ func (o *Object[V, C, R]) restore(snapshot []byte) {
 	}
 }
 
-// put adds to a map that may be nil, as an empty one is after decoding.
+// put adds to a map that may be nil.
 func put[T any](m *map[string]T, name string, value T) {
 	if *m == nil {
 		*m = map[string]T{}

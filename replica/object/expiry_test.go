@@ -106,7 +106,7 @@ func TestOldestClientWithSinceExpiresAlsoAfterASnapshot(t *testing.T) {
 	}
 	ask(Request[int]{"old", 1, 1, 0})
 	o := w.Root(1).(*counter)
-	o.restore(o.encode(o.state))
+	o.restore(o.snapshot())
 	later := ask(Request[int]{}).Index
 	for _, step := range []struct {
 		request      Request[int]
@@ -149,7 +149,7 @@ func TestStoredObjectsOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 		for request, want := range cases {
-			if got := askStored(t, stores, request); got != want {
+			if got := askStored(t, counters, stores, request); got != want {
 				t.Errorf("%s, %v: got %v, want %v", name, request, got, want)
 			}
 		}
@@ -157,8 +157,8 @@ func TestStoredObjectsOpen(t *testing.T) {
 }
 
 // askStored steps a single node until it replies.
-func askStored(t *testing.T, stores replica.Stores, r Request[int]) Reply[int] {
-	n := counters.Boot(replica.Setup{Self: 1, Nodes: []replica.ID{1}, Stores: stores, Choose: func(int) int { return 0 }})
+func askStored[R any](t *testing.T, system replica.System[Request[int], Reply[R]], stores replica.Stores, r Request[int]) Reply[R] {
+	n := system.Boot(replica.Setup{Self: 1, Nodes: []replica.ID{1}, Stores: stores, Choose: func(int) int { return 0 }})
 	inputs := []replica.Input{{Kind: replica.Start}, {Kind: replica.Request, Value: r}}
 	for i := range 1000 {
 		e, bug := n.Step(inputs[i])
@@ -166,7 +166,7 @@ func askStored(t *testing.T, stores replica.Stores, r Request[int]) Reply[int] {
 			t.Fatal(bug)
 		}
 		if len(e.Delivers) > 0 {
-			return e.Delivers[0].(Reply[int])
+			return e.Delivers[0].(Reply[R])
 		}
 		if n.Unsynced() {
 			inputs = append(inputs, replica.Input{Kind: replica.Synced})
@@ -176,5 +176,5 @@ func askStored(t *testing.T, stores replica.Stores, r Request[int]) Reply[int] {
 		}
 	}
 	t.Fatal("the node does not reply")
-	return Reply[int]{}
+	return Reply[R]{}
 }

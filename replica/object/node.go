@@ -87,7 +87,8 @@ type Node[V, C, R any] struct {
 // node without data waits until the leader adds it; see Node.Change.
 // Start turns on Introductions and DropStale. Package codec must be able to encode V, C and R.
 // Start refuses a struct that has other fields beside an embedded type whose MarshalBinary would encode it.
-// The node logs an error if it finds that a snapshot would not restore the value, as with a shared pointer.
+// It also refuses types in which a stored field has moved or has another encoding, and leaves the data unchanged.
+// The node logs it if it finds that a snapshot would not restore the value, as with a pointer into a slice.
 //
 // All nodes call change for each command, and again after a restart. It must depend only on its
 // arguments, and not on a clock or the order of a map. A panic in it stops each node that reaches the

@@ -22,17 +22,17 @@ const (
 type flaw struct{ problem, remedy string }
 
 var (
-	flawShared = flaw{
-		"two places share memory, but a restored node has two copies: if change writes to one, the nodes will differ",
-		"keep the data in one place and store its ID in the other, or store a copy",
-	}
-	flawCycle = flaw{
-		"the value has a cycle, so the next snapshot will stop every node",
-		"store an ID instead of the reference that leads back",
+	flawOverlap = flaw{
+		"two places overlap in memory, but a restored node has two copies: if change writes to one, the nodes will differ",
+		"store a copy or an index, or let both places have the same pointer, map or whole slice",
 	}
 	flawZone = flaw{
 		"a restored time keeps only the offset of its zone, so AddDate and the like will differ between nodes",
-		"store the time in UTC, and the name of its zone in another field",
+		"store a plain time.Time in a zone that time.LoadLocation finds, or store it in UTC",
+	}
+	flawZonedKey = flaw{
+		"a restored time has another *time.Location, so a restored node will not find this key",
+		"use the time in UTC as the key",
 	}
 	flawUnwritable = flaw{
 		"MarshalBinary fails, so the next snapshot will stop every node",
@@ -77,7 +77,7 @@ func (a *auditor) auditIfDue(value any, snapshotBytes int) {
 	}
 
 	began := time.Now()
-	w := walk{auditor: a, left: visitsMax, isOpen: map[storage]bool{}, isLarge: snapshotBytes > smallSnapshotBytes}
+	w := walk{auditor: a, left: visitsMax, seen: map[storage]bool{}, isLarge: snapshotBytes > smallSnapshotBytes}
 	w.visit(reflect.ValueOf(value), &place{step: "value"})
 	w.findOverlaps()
 
@@ -105,8 +105,8 @@ func (a *auditor) report(f flaw, t reflect.Type, at, other *place) {
 	}
 	attributes = append(attributes, "problem", f.problem, "remedy", f.remedy)
 
-	// A right program may share data that never changes, or restore an equal value in another form.
-	if f == flawShared || f == flawAltered {
+	// A right program may share data that never changes, restore an equal value in another form, or never look a key up.
+	if f == flawOverlap || f == flawAltered || f == flawZonedKey {
 		a.logger.Warn("the value may not survive a snapshot", attributes...)
 		return
 	}

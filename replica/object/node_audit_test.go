@@ -3,6 +3,7 @@
 package object
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"testing"
@@ -169,6 +171,20 @@ func inZone(t *testing.T, name string) time.Time {
 	return time.Date(2027, 1, 4, 12, 0, 0, 0, zone)
 }
 
+// inUnknownZone returns a time in a zone with two offsets, whose name no machine can load.
+func inUnknownZone(t *testing.T) time.Time {
+	// A file of RFC 8536 with one transition, two offsets and two bytes of names.
+	data := append([]byte("TZif"), make([]byte, 28)...)
+	for _, number := range []uint32{1, 2, 2, 1_000_000_000} {
+		data = binary.BigEndian.AppendUint32(data, number)
+	}
+	data = append(data, "\x01"+"\x00\x00\x00\x00\x00\x00"+"\x00\x00\x0e\x10\x00\x00"+"X\x00"...)
+
+	zone, err := time.LoadLocationFromTZData("Nowhere/Land", data)
+	noError(t, err)
+	return time.Date(2027, 1, 4, 12, 0, 0, 0, zone)
+}
+
 func startError[V, C, R any](t *testing.T) error {
 	nothing := func(*V, C) (result R) { return result }
 	n, err := Start(networks(t, 1)[0], quick, nothing, nothing)
@@ -197,30 +213,29 @@ func TestStartRefusesHiddenFields(t *testing.T) {
 }
 
 func TestAuditLogsEachCauseOnce(t *testing.T) {
-	shared, list, table := &account{}, []account{{}, {}, {}}, map[string]int{}
-	parent := &family{}
-	parent.Children = []*family{{Parent: parent}, {Parent: parent}}
-	type loop map[string]loop
-	ring := loop{}
-	ring["secret"] = ring
+	list, set := []account{{}, {}, {}}, unordered{1: true}
+	berlin := inZone(t, "Europe/Berlin")
 
 	for _, test := range []struct {
 		value any
 		flaw  flaw
 		path  string
 	}{
-		{&struct{ A, B map[string]*account }{map[string]*account{"secret": shared}, map[string]*account{"secret": shared}},
-			flawShared, "path=value.B[*] type=*object.account other=value.A[*] "},
-		{&struct{ A, B []account }{list[:2], list[1:]}, flawShared, "path=value.B "},
-		{&struct{ A, B map[string]int }{table, table}, flawShared, "path=value.B "},
+		{&struct {
+			A []account
+			B map[string]*account
+		}{list, map[string]*account{"secret": &list[1]}}, flawOverlap, "path=value.B[*] type=*object.account other=value.A "},
+		{&struct{ A, B []account }{list[:2], list[1:]}, flawOverlap, "path=value.B "},
+		{&struct{ A, B []account }{list[:2], list}, flawOverlap, "path=value.B "},
+		{&struct{ A, B unordered }{set, set}, flawOverlap, "path=value.B "},
 		{&struct {
 			All  []account
 			Best *int
-		}{list, &list[2].Balance}, flawShared, "path=value.Best "},
-		{parent, flawCycle, "path=value.Children[*].Parent "},
-		{&ring, flawCycle, "path=value[*] "},
-		{&[]time.Time{inZone(t, "Europe/Berlin"), inZone(t, "America/Denver")}, flawZone, "path=value[*] "},
-		{&map[onlyEmbeds]int{{inZone(t, "Europe/Berlin")}: 1}, flawZone, "path=value[key] "},
+		}{list, &list[2].Balance}, flawOverlap, "path=value.Best "},
+		{&[]onlyEmbeds{{berlin}, {inZone(t, "America/Denver")}}, flawZone, "path=value[*] "},
+		{&[]time.Time{inUnknownZone(t)}, flawZone, "path=value[*] "},
+		{&map[onlyEmbeds]int{{berlin}: 1}, flawZone, "path=value[key] "},
+		{&map[struct{ Day time.Time }]int{{berlin}: 1}, flawZonedKey, "path=value[key].Day "},
 		{&struct{ ID [1]optional }{}, flawUnreadable, "path=value.ID[*] "},
 		{&struct{ F forgetful }{forgetful{1}}, flawAltered, "path=value.F "},
 		{&struct{ *time.Time }{}, flawUnwritable, "path=value "},
@@ -239,8 +254,25 @@ func TestAuditLogsEachCauseOnce(t *testing.T) {
 
 func TestAuditIsQuietForHealthyValues(t *testing.T) {
 	text, list, nothing := strings.Repeat("x", 9), []int{1, 2, 3}, &struct{}{}
-	now := time.Now()
+	now, berlin := time.Now(), inZone(t, "Europe/Berlin")
+	shared, table := &account{}, map[string]int{}
+	parent := &family{}
+	parent.Children = []*family{{Parent: parent}, {Parent: parent}}
+	type loop map[string]loop
+	ring := loop{}
+	ring["self"] = ring
+
 	for _, value := range []any{
+		&[]*account{shared, shared},
+		&[]map[string]int{table, table},
+		&struct {
+			A []int
+			B sort.IntSlice
+		}{list, list},
+		parent,
+		&ring,
+		&map[*time.Time]time.Time{&berlin: berlin},
+		&map[time.Time]int{now.UTC(): 1},
 		&[][]int{list[:0], list[:0], list[:1], list[1:], {}, {}, nil},
 		&[]*struct{}{nothing, nothing},
 		&[][]struct{}{make([]struct{}, 2), make([]struct{}, 2)},
@@ -263,9 +295,9 @@ func TestAuditIsQuietForHealthyValues(t *testing.T) {
 }
 
 func TestAuditOnlyWarnsOfWhatMayBeHarmless(t *testing.T) {
-	defaultRoles := []string{"reader"}
+	roles := []string{"reader", "writer"}
 	for level, values := range map[string][]any{
-		"level=WARN":  {&[][]string{defaultRoles, defaultRoles}, &forgetful{1}},
+		"level=WARN":  {&[][]string{roles, roles[:1]}, &forgetful{1}},
 		"level=ERROR": {&optional{}, &struct{ *time.Time }{}},
 	} {
 		for _, value := range values {

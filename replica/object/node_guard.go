@@ -16,11 +16,11 @@ import (
 	"github.com/holdfast-io/holdfast/replica/codec"
 )
 
-// The codec allows 1,000 levels, also for the entry and the snapshot that these values become a part of.
+// The codec allows 1,000 levels, also for the entry or the reply that these values become a part of.
 const (
-	// commandDepthMax leaves change room to store a command inside the value.
+	// commandDepthMax leaves change room to return a command inside its result.
 	commandDepthMax = 900
-	// resultDepthMax leaves room for the state, its map of replies, and the reply.
+	// resultDepthMax is the same in all releases, so that all nodes of a group stop at the same result.
 	resultDepthMax = 997
 )
 

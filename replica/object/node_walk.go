@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/replica/codec"
 )
 
 const (
@@ -33,7 +35,11 @@ type place struct {
 	parent *place
 	owner  reflect.Type // the struct, if the step is a field
 	step   string
+
+	isTarget bool // of a pointer, which adds no step
 }
+
+const keyStep = "[key]"
 
 // field returns the last place of the path that is a field, or nil.
 func (p *place) field() *place {
@@ -43,10 +49,20 @@ func (p *place) field() *place {
 	return p
 }
 
+// isInKey reports whether a place is a part of a map's key, and not behind a pointer in it.
+func (p *place) isInKey() bool {
+	for p != nil && p.step != keyStep && !p.isTarget {
+		p = p.parent
+	}
+	return p != nil && !p.isTarget
+}
+
 func (p *place) String() string {
 	var steps []string
 	for ; p != nil; p = p.parent {
-		steps = append(steps, p.step)
+		if !p.isTarget {
+			steps = append(steps, p.step)
+		}
 	}
 	slices.Reverse(steps)
 	if len(steps) > pathStepsMax {
@@ -85,14 +101,27 @@ func (a *auditor) traitsOf(t reflect.Type) *traits {
 	return found
 }
 
-// storage is the memory behind a pointer, a slice or a map. In a tree, no two of them overlap.
+// storage is the memory behind a pointer, a slice or a map. A snapshot keeps equal ones as one, and
+// makes copies of all that overlap in another way.
 type storage struct {
 	start, end uintptr
-	of         reflect.Type
+	kind       reflect.Kind
+	element    reflect.Type
+}
+
+func storageOf(v reflect.Value) storage {
+	size, element := uintptr(1), v.Type().Elem() // of a map, only the address is known
+	if v.Kind() == reflect.Pointer {
+		size = element.Size()
+	} else if v.Kind() == reflect.Slice {
+		size = element.Size() * uintptr(v.Len())
+	}
+	return storage{v.Pointer(), v.Pointer() + size, v.Kind(), element}
 }
 
 type reference struct {
 	storage
+	of reflect.Type
 	at *place
 }
 
@@ -103,7 +132,7 @@ type walk struct {
 	isPartial  bool // the visits did not suffice
 	isLarge    bool // the last snapshot was not small
 	references []reference
-	isOpen     map[storage]bool // has all storage so far; true while the walk is inside it
+	seen       map[storage]bool
 }
 
 func (w *walk) visit(v reflect.Value, at *place) {
@@ -114,10 +143,11 @@ func (w *walk) visit(v reflect.Value, at *place) {
 	case w.left < 0:
 		w.isPartial = true
 	case t.marshals:
+		w.noteMarshaled(v, at)
 		w.visitMarshaler(v, t, at)
 	case v.Kind() == reflect.Struct:
 		for i, step := range t.steps {
-			w.visit(v.Field(i), &place{at, v.Type(), step})
+			w.visit(v.Field(i), &place{parent: at, owner: v.Type(), step: step})
 		}
 	case v.Kind() == reflect.Array:
 		w.visitElements(v, at)
@@ -126,37 +156,31 @@ func (w *walk) visit(v reflect.Value, at *place) {
 	}
 }
 
-// visitReference notes the storage of a pointer, a slice or a map, and enters it the first time.
+// visitReference notes the storage of a pointer, a slice or a map, and enters it, both only the first time.
 func (w *walk) visitReference(v reflect.Value, at *place) {
-	size := uintptr(1) // of a map, only the address is known
-	if v.Kind() == reflect.Pointer {
-		size = v.Type().Elem().Size()
-	} else if v.Kind() == reflect.Slice {
-		size = v.Type().Elem().Size() * uintptr(v.Len())
-	}
 	// Values without a size may all have one address, and nothing can be written to them.
-	if size == 0 {
+	s := storageOf(v)
+	if s.start == s.end || w.seen[s] {
 		return
 	}
+	w.seen[s] = true
+	w.references = append(w.references, reference{s, v.Type(), at})
 
-	s := storage{v.Pointer(), v.Pointer() + size, v.Type()}
-	isOpen, isKnown := w.isOpen[s]
-	if isOpen {
-		w.report(flawCycle, v.Type(), at, nil)
-		return
-	}
-	w.references = append(w.references, reference{s, at})
-	if isKnown {
-		return
-	}
-
-	w.isOpen[s] = true
 	if v.Kind() == reflect.Pointer {
-		w.visit(v.Elem(), at)
+		w.visit(v.Elem(), &place{parent: at, isTarget: true})
 	} else {
 		w.visitElements(v, at)
 	}
-	w.isOpen[s] = false
+}
+
+// noteMarshaled notes the storage of a map or slice that has its own methods. Each place restores a copy of it.
+func (w *walk) noteMarshaled(v reflect.Value, at *place) {
+	if kind := v.Kind(); (kind != reflect.Map && kind != reflect.Slice) || v.IsNil() {
+		return
+	}
+	if s := storageOf(v); s.start < s.end {
+		w.references = append(w.references, reference{s, v.Type(), at})
+	}
 }
 
 // visitElements visits the elements of a list or a map, until half of the remaining visits are spent.
@@ -170,7 +194,7 @@ func (w *walk) visitElements(v reflect.Value, at *place) {
 	reserve, unseen := w.left/2, v.Len()
 	element := &place{parent: at, step: "[*]"}
 	if isMap {
-		key := &place{parent: at, step: "[key]"}
+		key := &place{parent: at, step: keyStep}
 		for pair := v.MapRange(); w.left > reserve && pair.Next(); unseen-- {
 			w.visit(pair.Key(), key)
 			w.visit(pair.Value(), element)
@@ -184,14 +208,13 @@ func (w *walk) visitElements(v reflect.Value, at *place) {
 	w.isPartial = w.isPartial || unseen > 0
 }
 
-// findOverlaps reports shared storage. Comparing ranges also finds a pointer to a field or an element,
-// and a part of a slice.
+// findOverlaps reports storage that overlaps, as with a pointer to a field or an element, or a part of a slice.
 func (w *walk) findOverlaps() {
 	slices.SortStableFunc(w.references, func(x, y reference) int { return cmp.Compare(x.start, y.start) })
 	var furthest reference
 	for _, r := range w.references {
 		if r.start < furthest.end {
-			w.report(flawShared, r.of, r.at, furthest.at)
+			w.report(flawOverlap, r.of, r.at, furthest.at)
 		}
 		if r.end > furthest.end {
 			furthest = r
@@ -239,6 +262,8 @@ func (w *walk) visitMarshaler(v reflect.Value, t *traits, at *place) {
 		w.report(flawAltered, v.Type(), at, nil)
 	case losesZone(original, restored):
 		w.report(flawZone, v.Type(), at, nil)
+	case at.isInKey() && movesLocation(original, restored):
+		w.report(flawZonedKey, v.Type(), at, nil)
 	}
 }
 
@@ -262,7 +287,7 @@ type zoned interface {
 // losesZone reports whether a time has a zone with several offsets, and is restored with another zone.
 func losesZone(original, restored marshaler) (loses bool) {
 	before, ok := original.(zoned)
-	if !ok {
+	if plain, isPlain := original.(*time.Time); !ok || (isPlain && codec.KeepsZone(*plain)) {
 		return false
 	}
 
@@ -274,4 +299,10 @@ func losesZone(original, restored marshaler) (loses bool) {
 		return nil
 	})
 	return loses
+}
+
+// movesLocation reports whether a restored time has its zone at another address, which the operator == compares.
+func movesLocation(original, restored marshaler) bool {
+	before, ok := original.(*time.Time)
+	return ok && before.Location() != restored.(*time.Time).Location()
 }

@@ -16,6 +16,8 @@
 //  2. A client may repeat its last command at any node. It gets the first result again.
 //  3. A node that stays up replies as soon as it reaches a majority, or learns that it was removed.
 //  4. No command runs twice, also after its client has expired; see Request.Since.
+//  5. A snapshot restores shared and empty pointers, maps and slices, and zones; see codec.AppendSnapshot.
+//  6. A node stops, and stores nothing, if its types would misread its data or a snapshot; see codec.Layout.Follows.
 //
 // Bounds: 65,536 names of clients, of which those without Since are never forgotten; 4,096 pending
 // commands at a node, of 64 KiB each unless Config.CommandBytesMax says otherwise. The value and the
@@ -81,6 +83,7 @@ type Object[V, C, R any] struct {
 	timer       *replica.Timer
 	retryPause  time.Duration
 	names       names
+	types       *typeHistory
 	stateBytes  int // of the last snapshot
 }
 
@@ -115,7 +118,9 @@ func newObject[V, C, R any](
 ) *Object[V, C, R] {
 	o := &Object[V, C, R]{context: c, change: change, see: see, deliver: deliver, pending: map[string]*pending{}}
 	o.reads = map[uint64]func(Reply[R]){}
-	o.must(codec.Check[state[V, R]]())
+	var err error
+	o.types, err = openTypes[V, C, R](c.In("raft").In("types"))
+	o.must(err)
 	o.names.limit = clientsMax
 	o.retryPause = retryHeartbeats * heartbeat
 	o.timer = replica.NewTimer(c, func() { o.retry(false) })
@@ -131,6 +136,7 @@ func newObject[V, C, R any](
 		Join:      !slices.Contains(c.Nodes(), c.Self()),
 		Heartbeat: heartbeat,
 	})
+	o.must(o.types.admitStart())
 	c.Bound("clients", clientsMax, func() int { return len(o.state.Last) })
 	c.Bound("clients that may expire", clientsMax, o.names.byAge.Len)
 	c.Bound("pending commands", pendingMax, func() int { return len(o.pending) })
@@ -279,20 +285,6 @@ func (o *Object[V, C, R]) apply(index uint64, entry []byte) {
 		delete(o.pending, r.Client)
 		o.deliver(reply)
 	}
-}
-
-// snapshot encodes the state. Its buffer begins a little larger than the last one, because a buffer
-// that grows from nothing allocates five times its final size.
-func (o *Object[V, C, R]) snapshot() []byte {
-	encoded, err := codec.Append(make([]byte, 0, o.stateBytes+o.stateBytes/32), o.state)
-	o.must(err)
-	o.stateBytes = len(encoded)
-
-	// The log keeps the snapshot, so a state that has shrunk must not hold on to a large buffer.
-	if len(encoded) < cap(encoded)/2 {
-		return slices.Clone(encoded)
-	}
-	return encoded
 }
 
 func (o *Object[V, C, R]) encode(value any) []byte {
