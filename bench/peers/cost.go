@@ -5,6 +5,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"strings"
 	"time"
 )
 
@@ -17,6 +19,7 @@ const (
 // cost has the resources that a system has used since its start.
 type cost struct {
 	cpu, serverCPU time.Duration
+	serverWrites   int64
 	walBytes       int64
 }
 
@@ -25,6 +28,7 @@ type cost struct {
 func settledCost(ctx context.Context, of *connection) (c cost, err error) {
 	c.cpu = settle(func() time.Duration { return cpuTime(family()) })
 	c.serverCPU = readProcess(of.server).cpu
+	c.serverWrites = writesOf(of.server)
 	if of.database == nil {
 		return c, nil
 	}
@@ -32,6 +36,14 @@ func settledCost(ctx context.Context, of *connection) (c cost, err error) {
 		return c, fmt.Errorf("read the position of the WAL: %w", err)
 	}
 	return c, nil
+}
+
+// writesOf returns the number of system calls with which a process has written to files and sockets, without those of the family send.
+func writesOf(id int) (count int64) {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", id)) // most systems name no server
+	_, line, _ := strings.Cut(string(text), "syscw:")
+	_, _ = fmt.Sscan(line, &count)
+	return count
 }
 
 // settle returns the CPU time once the processes have been nearly idle for a step.

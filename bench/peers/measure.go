@@ -69,6 +69,8 @@ type sample struct {
 	Memory     float64 `json:"memory_mib,omitempty"`
 	Restart    float64 `json:"kill_to_answer_ms,omitempty"`
 
+	ServerWrites float64 `json:"server_writes_per_op,omitempty"`
+
 	WAL  *float64    `json:"wal_bytes_per_op,omitempty"` // nil without PostgreSQL
 	Rush *rushResult `json:"rush,omitempty"`
 }
@@ -379,6 +381,7 @@ func (l *load) measure(ctx context.Context, to *connection, duration time.Durati
 		P50: milliseconds(latencies[n/2]), P99: milliseconds(latencies[n*99/100]),
 		CPU: cpu.Seconds() * 1e6 / float64(n), ServerCPU: serverCPU.Seconds() * 1e6 / float64(n), Memory: float64(memory) / (1 << 20),
 	}
+	result.ServerWrites = float64(after.serverWrites-before.serverWrites) / float64(n)
 	if to.database != nil {
 		result.WAL = new(float64(after.walBytes-before.walBytes) / float64(n))
 	}

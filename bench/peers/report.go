@@ -256,7 +256,7 @@ func (w *row) of(figure func(sample) float64) *spread {
 func (r *report) nodeTable(out *strings.Builder) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	title := "\nThe same Node service, Holdfast / Restate. CPU is that of the server alone: below 1, Holdfast needs less.\n" +
-		"WORK\tcallers\tper second\tratio\tCPU µs/op\tratio\n"
+		"WORK\tcallers\tper second\tratio\tCPU µs/op\tratio\tHoldfast's writes/op\n"
 	for _, theirs := range r.Rows {
 		if theirs.System != restateNode.name || theirs.Ratio == nil || theirs.Workload == "kill" {
 			continue
@@ -269,9 +269,10 @@ func (r *report) nodeTable(out *strings.Builder) {
 		for i, s := range theirs.Samples {
 			ratios = append(ratios, ours.Samples[i].ServerCPU/s.ServerCPU)
 		}
-		fmt.Fprintf(table, "%s%s\t%d\t%s\t%v%s\t%s\t%v\n", title, ours.Workload, ours.Callers,
+		fmt.Fprintf(table, "%s%s\t%d\t%s\t%v%s\t%s\t%v\t%s\n", title, ours.Workload, ours.Callers,
 			both(func(s sample) float64 { return s.Rate }), theirs.Ratio, theirs.Ratio.verdict(),
-			both(func(s sample) float64 { return s.ServerCPU }), spreadOf(ratios))
+			both(func(s sample) float64 { return s.ServerCPU }), spreadOf(ratios),
+			number(ours.of(func(s sample) float64 { return s.ServerWrites }).Median))
 		title = ""
 	}
 	_ = table.Flush() // a Builder has no errors
