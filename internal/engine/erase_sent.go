@@ -52,9 +52,6 @@ func (q request) listWaiting() {
 		}
 		rest := q.p.ascend(q.Survey.From, nil, s.searchInstance)
 		s.page.Next = cmp.Or(s.page.Next, rest)
-	case msg.HoldingSenders:
-		rest := q.p.ascend(q.Survey.From, nil, s.searchSender)
-		s.page.Next = cmp.Or(s.page.Next, rest)
 	case msg.HoldingLetters:
 		q.p.deadLetters.Ascend(string(s.Letter), s.searchLetter)
 	default:
@@ -92,19 +89,6 @@ func (s *sentSearch) searchInstance(i *instance) bool {
 	}
 	if w := i.workflow(); w != nil && w.AwaitsBeginning() && w.Starter > msg.StarterOutside {
 		s.note(msg.Sent{Sender: w.Starter, Target: i.ref})
-	}
-	return true
-}
-
-// searchSender reports false if the slice ends before the instance.
-func (s *sentSearch) searchSender(i *instance) bool {
-	if s.work >= sentSliceWork {
-		s.page.Next = i.ref
-		return false
-	}
-	s.work++
-	if i.workflow() != nil {
-		s.note(msg.Sent{Sender: msg.StarterOf(i.ref), Target: i.ref})
 	}
 	return true
 }

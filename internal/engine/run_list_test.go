@@ -10,13 +10,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-func TestListsByStatusPrefixAndScheduleReadNoOtherRuns(t *testing.T) {
+func TestListsByStatusPrefixScheduleAndParentReadNoOtherRuns(t *testing.T) {
 	r, d := newRowsRig(t, Limits{})
 	r.unverified = true
 	want(t, r.call(delayedStart(time.Hour, "x", msg.ConflictAttach)), "")
 	for n := range 6 {
 		r.startFlow(msg.ScheduledRunID([]string{"m", "m", "m@eu"}[n%3], msg.Time(n+1)), action{Do: []string{"fail", "await"}[n%2], Name: "x"})
 	}
+	parent := msg.Survey{Since: 1, Until: r.now, Uncounted: true}
+	parent.SetParents([]msg.Starter{msg.StarterOf(flowRef(msg.ScheduledRunID("m", 1)))})
+	r.advance(time.Second)
 	lists := []struct {
 		msg.Survey
 		rows int
@@ -28,6 +31,7 @@ func TestListsByStatusPrefixAndScheduleReadNoOtherRuns(t *testing.T) {
 		{msg.Survey{Prefix: "m@", Counted: true}, 6},
 		{msg.Survey{Prefix: "m@", Schedule: "m", Counted: true}, 4},
 		{msg.Survey{Since: 1, Counted: true, Uncounted: true}, 10},
+		{parent, 1},
 	}
 
 	started := 0

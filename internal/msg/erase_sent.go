@@ -14,14 +14,11 @@ const (
 	HoldingLetters  Holding = "letters"
 )
 
-// HoldingSenders asks for the senders themselves. Each one that has a run is the Target of a Sent.
-const HoldingSenders Holding = "senders"
-
 // SentSearch asks a partition for a slice of the messages of some senders.
 type SentSearch struct {
 	In      Holding
 	Senders []Starter // sorted; none stands for all
-	From    Ref       `json:"-"` // HoldingInboxes, HoldingSenders: SentPage.Next of the previous slice
+	From    Ref       `json:"-"` // HoldingInboxes: SentPage.Next of the previous slice
 	Letter  []byte    // HoldingLetters: SentPage.NextLetter of the previous slice
 }
 
@@ -36,7 +33,7 @@ func (s SentSearch) Request(to Partition) *Request {
 type SentPage struct {
 	Partitions int // of the deployment
 	Messages   []Sent
-	Next       Ref      // HoldingInboxes, HoldingSenders: zero after the last slice
+	Next       Ref      // HoldingInboxes: zero after the last slice
 	NextLetter []byte   // HoldingLetters: empty after the last slice
 	Arrived    []Number // HoldingInboxes, in the first slice: the last message that has arrived in order, by its source
 }

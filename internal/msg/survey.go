@@ -88,8 +88,9 @@ type Survey struct {
 
 	KeyMin, KeyMax string // both included; a node of release 0.9.0 ignores them
 
-	// A node of release 0.9.0 ignores these two.
+	// A node of release 0.9.0 ignores these three.
 	Schedule  string // only the ids that this schedule gives its runs; see SetSchedule
+	Parents   string // only the runs with these hashes; see SetParents
 	Uncounted bool   // the index of runs may leave out Total and Tallies
 
 	Edition  Edition     // of a run

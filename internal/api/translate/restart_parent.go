@@ -2,10 +2,8 @@ package translate
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 
@@ -24,15 +22,14 @@ var generatedID = regexp.MustCompile(`[0-9a-f]{8}`)
 const ancestorsMax = 16
 
 // Parents finds the parents of the children that one restart selects. A run stores only a hash of its parent's id, so
-// that takes a search of all partitions. It is safe for concurrent use.
+// that takes a search in the index of runs. It is safe for concurrent use.
 type Parents struct {
 	door    Door
 	restart *msg.Request
 
 	mutex  sync.Mutex
 	reader descendants
-	wanted map[msg.Starter]bool // by the next search
-	found  map[msg.Starter]msg.Ref
+	search parentSearch
 	lost   map[msg.Ref]map[msg.Ref]bool // see rewind.Ledger.LostChildren; of all kept runs of an id
 	heirs  map[msg.Ref]msg.Starter      // the targets of hasReplacedHeir, with the starters of their senders
 }
@@ -41,8 +38,8 @@ type Parents struct {
 func NewParents(d Door, restart *msg.Request) *Parents {
 	return &Parents{
 		door: d, restart: restart, reader: descendants{door: d, denied: map[msg.Ref]bool{}},
-		wanted: map[msg.Starter]bool{}, found: map[msg.Starter]msg.Ref{}, lost: map[msg.Ref]map[msg.Ref]bool{},
-		heirs: map[msg.Ref]msg.Starter{},
+		search: parentSearch{wanted: map[msg.Starter]bool{}, found: map[msg.Starter]msg.Ref{}},
+		lost:   map[msg.Ref]map[msg.Ref]bool{}, heirs: map[msg.Ref]msg.Starter{},
 	}
 }
 
@@ -67,7 +64,7 @@ func (p *Parents) Suspect(ctx context.Context, run msg.Ref) (msg.Starter, *msg.E
 
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.wanted[h.Workflow.Starter] = true
+	p.search.want(h.Workflow)
 	return h.Workflow.Starter, nil
 }
 
@@ -86,7 +83,7 @@ func (p *Parents) Refusal(ctx context.Context, child msg.Ref, starter msg.Starte
 	defer p.mutex.Unlock()
 
 	for range ancestorsMax {
-		parent, err := p.find(ctx, starter)
+		parent, err := p.search.find(ctx, p.door, starter)
 		if err != nil || parent.Kind == "" {
 			return "", err
 		}
@@ -163,52 +160,6 @@ func hasReplacedHeir(child msg.Ref, h family.History) bool {
 		return false
 	}
 	return strings.Contains(w.Next.Key, child.Key) || ledgerOf(h).FreshIDs(0).Name(w.Next)
-}
-
-// find returns the id of a starter, which is zero if it has no run.
-func (p *Parents) find(ctx context.Context, starter msg.Starter) (msg.Ref, *msg.Error) {
-	if parent, searched := p.found[starter]; searched {
-		return parent, nil
-	}
-
-	p.wanted[starter] = true
-	for senders := range slices.Chunk(slices.Sorted(maps.Keys(p.wanted)), sendersMax) {
-		if err := p.search(ctx, senders); err != nil {
-			return msg.Ref{}, err
-		}
-		for _, s := range senders {
-			if _, isFound := p.found[s]; !isFound {
-				p.found[s] = msg.Ref{}
-			}
-			delete(p.wanted, s)
-		}
-	}
-	return p.found[starter], nil
-}
-
-func (p *Parents) search(ctx context.Context, senders []msg.Starter) *msg.Error {
-	for at, partitions := 0, 1; at < partitions; at++ {
-		q := msg.SentSearch{In: msg.HoldingSenders, Senders: senders}
-		for more := true; more; more = q.From.Kind != "" {
-			reply := p.door.Do(ctx, q.Request(msg.Partition(at)))
-			if reply.Err != nil && reply.Err.Code == msg.CodeInvalidArgument { // a node of release 0.9.0 has no such search
-				break
-			}
-			if reply.Err != nil {
-				return reply.Err
-			}
-
-			var page msg.SentPage
-			if err := json.Unmarshal(reply.Payload.Body, &page); err != nil {
-				return msg.Errorf(msg.CodeUnavailable, "the search for the parent cannot be read: %v", err)
-			}
-			for _, sent := range page.Messages {
-				p.found[sent.Sender] = sent.Target
-			}
-			partitions, q.From = page.Partitions, page.Next
-		}
-	}
-	return nil
 }
 
 // refuseChild returns the refusal of a restart that lacks force and whose run is repaired through its parent, or nil.

@@ -192,7 +192,11 @@ func (s *Scan) keepFirst(r *runrows.Reader, g *runrows.Group, span runrows.Span)
 		if s.Until > 0 && s.matchesOnlyLater(row.Value().Since) {
 			return true
 		}
-		s.keep(&msg.Row{Place: msg.Place{Time: row.Started, Ref: row.Ref()}, Partition: s.Partition, Condition: g.Class.Condition()})
+		ref := row.Ref()
+		if !s.SelectsParent(ref) {
+			return true
+		}
+		s.keep(&msg.Row{Place: msg.Place{Time: row.Started, Ref: ref}, Partition: s.Partition, Condition: g.Class.Condition()})
 		kept++
 		return kept != s.Limit
 	})

@@ -190,7 +190,7 @@ func (s *Scan) overview(i *Instance) {
 }
 
 func (s *Scan) run(i *Instance) {
-	if !s.SelectsID(i.Ref.Key) {
+	if !s.SelectsID(i.Ref.Key) || !s.SelectsParent(i.Ref) {
 		return
 	}
 	selected := s.Total

@@ -94,15 +94,15 @@ func TestListsByStatusHaveTombstonesAndTheRunsOfAnEarlierName(t *testing.T) {
 	}
 	_, err := n.Client().Conn().Invoke(bounded(t), client.Request{Operation: client.Start, Kind: "ship", Key: "later", Body: []byte(`""`), Delay: time.Hour})
 	must(t, err)
-	for _, id := range []string{"0", "1"} {
+	for _, id := range []string{"0", "1"} { // their tombstones are terminated
 		_, err = n.Client().Conn().Invoke(bounded(t), client.Request{Operation: client.Erase, Kind: "ship", Key: id})
 		must(t, err)
 	}
 
 	check := func(n *node) {
 		for _, c := range []*holdfast.Client{n.Client(), holdfast.Dial(n.Addr())} {
-			wantListsByStatus(t, c, "ship", "1 scheduled, 30 running, 30 completed, 30 failed, 30 cancelled, 30 terminated")
-			if runs, err := listRuns(t, c, "ship", "failed"); err != nil || !runs[0].Tombstone {
+			wantListsByStatus(t, c, "ship", "1 scheduled, 30 running, 29 completed, 29 failed, 30 cancelled, 32 terminated")
+			if runs, err := listRuns(t, c, "ship", "terminated"); err != nil || !runs[0].Tombstone {
 				t.Errorf("got %+v, %v, want a tombstone first", runs, err)
 			}
 			for _, name := range []string{"shop", `\schedule`} {

@@ -34,6 +34,7 @@ func (s *survey) Fields(v *codec.Visitor) {
 	v.Fingerprint(2480, &s.ErasedBy)
 	v.Text(2540, &s.Schedule)
 	v.Bool(2541, &s.Uncounted)
+	v.Text(2542, &s.Parents)
 	v.Text(2690, &s.KeyMin)
 	v.Text(2691, &s.KeyMax)
 }
