@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,6 +38,7 @@ type seeder struct {
 	partition *engine.Partition
 	out       engine.Output
 	requests  uint64
+	now       msg.Time // of the next request; 0: the present
 	err       error
 }
 
@@ -52,7 +54,7 @@ func (s *seeder) request(ctx context.Context, r msg.Request, input any) {
 	r.Invocation = msg.NewInvocationID(s.id, 0, s.requests)
 	for c := (&msg.Command{Kind: msg.CommandRequest, Request: &r, Waiter: s}); c != nil; {
 		s.out.Reset()
-		c.Now = msg.TimeOf(time.Now())
+		c.Now = cmp.Or(s.now, msg.TimeOf(time.Now()))
 		s.partition.Step(c, &s.out)
 		c = nil
 		for n := range s.out.Effects {

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,7 +29,7 @@ const (
 
 // Options has the options of the command bench.
 type Options struct {
-	Workload    string        // list of names; "all" has all except order-mixed, order-history, order-expiry, sleep, entities, large, finished, schedules, request, and those of overload, views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters
+	Workload    string        // list of names; "all" has all except order-mixed, order-history, order-expiry, sleep, entities, large, finished, schedules, request, reads, and those of overload, views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters
 	Concurrency string        // list of numbers of callers; empty: the default of the workload
 	Keys        int           // number of entities; 0: the default of the workload
 	Duration    time.Duration // of each line, without warm-up and comparisons
@@ -45,7 +46,8 @@ type Options struct {
 	KARApp      string        // command of an application for kar-actor, kar-service and kar-tell; empty: one in Go
 	Allocations string        // file for a profile of the allocations
 	Memory      int64         // of each server for state, in bytes; 0: the default
-	Keep        string        // directory that the workload large fills once, and does not remove
+	Keep        string        // directory that the workloads large and reads fill once, and do not remove
+	Only        string        // regular expression for the names of the reads that the workload reads measures; empty: all
 	Against     string        // another binary of holdfast to compare with; empty: none
 	Pairs       int           // of measurements with Against; 0: 6
 	JSON        bool          // print lines of JSON instead of a table
@@ -65,16 +67,17 @@ type Options struct {
 
 // Register defines the flags, except for that of JSON, which all commands of holdfast have.
 func (o *Options) Register(set *flag.FlagSet) {
-	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except order-mixed, order-history, order-expiry, sleep, entities, large, finished, schedules, request, and those of overload, views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters")
+	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except order-mixed, order-history, order-expiry, sleep, entities, large, finished, schedules, request, reads, and those of overload, views, feeds, streams, queues, Kafka, KAR, Cloudstate and clusters")
 	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for order-history, order-expiry, sleep, entities, feed-post, backlog and saturated 64; for cloudstate, feed, request and queued1 1,64; for order-mixed, large, finished, view, wal-* and the sends beside source 256; for view-page 1; for stream 300; for rush*, bulk-* and beside-* 32)", fanOutMany))
-	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities, large and schedules %d, for order-* %d, but for order-large %d and for order-mixed %d); for sleep the number of workflows (default %d); for finished and view-page that of runs (default %d), and for order-history too (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity; for rush-* the keys, and for bulk-*, beside-batch and beside-fanout the runs or attempts",
+	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities, large and schedules %d, for order-* %d, but for order-large %d and for order-mixed %d); for reads that of runs too (default 100000, then 1000000); for sleep the number of workflows (default %d); for finished and view-page that of runs (default %d), and for order-history too (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity; for rush-* the keys, and for bulk-*, beside-batch and beside-fanout the runs or attempts",
 		keysDefault, keysDefaultMany, ordersDefault, ordersDefaultLarge, keysDefaultMixed, sleepers, keysDefaultMany, historyDefault, ticketsPerKey, deepKeys, backlogPerKey, backlogPerKey*backlogFactor))
 	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement; a rush takes three times as long, and beside-batch and beside-step 1.6 times; order-expiry makes ten, and keeps its runs for one")
 	set.IntVar(&o.History, "history", 0, "for the workloads of all: first give each server this `number` of finished runs of order-workflow5")
 	set.IntVar(&o.Rate, "rate", 0, fmt.Sprintf("`number` of requests a second, for order-mixed (default %d)", rateDefault))
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
 	set.Func("memory", "`size` of each server's memory for state, such as 64MiB (default that of serve; for large 256MiB, for finished 128MiB, for order-mixed 64MiB, for wal-wide 32MiB, for other wal-* 8MiB)", spelling.SetSize(&o.Memory))
-	set.StringVar(&o.Keep, "keep", "", "`directory` for the data of large, which stays: the next run only repeats the measurements")
+	set.StringVar(&o.Keep, "keep", "", "`directory` for the data of large or reads, which stays: the next run only repeats the measurements")
+	set.StringVar(&o.Only, "only", "", "for the workload reads: measure only those that match this regular `expression`")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
 	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, on one disk and, except for rush*, bulk-* and beside-*, in this process; callers use the leader")
 	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, in this process except for rush*, bulk-* and beside-*; callers use the first (default 1)")
@@ -129,6 +132,8 @@ func (o *Options) Validate() error {
 	mistake(o.Pairs >= 0 && o.Pairs <= pairsMax, "--pairs is %d, want 1 to %d", o.Pairs, pairsMax)
 	mistake(o.Pairs == 0 || o.Against != "", "--pairs needs --against")
 	mistake(o.Against == "" || o.CPUProfile+o.Allocations+o.Keep == "", "the versions of --against cannot share files: remove --cpu-profile, --allocation-profile and --keep")
+	_, err = regexp.Compile(o.Only)
+	mistake(err == nil, "--only is no regular expression: %v", err)
 	_, _, err = net.SplitHostPort(o.Kafka)
 	mistake(o.Kafka == "" || err == nil && !strings.ContainsAny(o.Kafka, "/@"), "--kafka is no address: want HOST:PORT, such as 127.0.0.1:9092")
 	for _, w := range o.workloads {
@@ -137,7 +142,9 @@ func (o *Options) Validate() error {
 		mistake(o.History == 0 || w.special == nil, "the workload %s makes its own data: remove --history", w.name)
 		mistake(o.Rate == 0 || w.name == workloadMixed, "the workload %s has no fixed rate: remove --rate", w.name)
 		mistake(o.ServerCPUs == "" || w.overload, "the workload %s has its server in this process: remove --server-cpus", w.name)
-		mistake(o.Keep == "" || w.name == workloadLarge, "the workload %s keeps no data: remove --keep", w.name)
+		mistake(o.Keep == "" || w.name == workloadLarge || w.name == workloadReads, "the workload %s keeps no data: remove --keep", w.name)
+		mistake(o.Only == "" || w.name == workloadReads, "the workload %s has no list of reads: remove --only", w.name)
+		mistake(w.name != workloadReads || o.Keys == 0 || o.Keys >= keysMinReads, "--keys is %d, want at least %d for the workload reads", o.Keys, keysMinReads)
 		mistake(w.name != workloadLarge || o.Keys == 0 || o.Keys >= keysMinLarge, "--keys is %d, want at least %d for the workload large", o.Keys, keysMinLarge)
 		mistake(!o.FilesUnverified || w.wal, "the workload %s measures no uploads: remove --files-unverified", w.name)
 		mistake(!o.Files || w.files, "the workload %s has no comparison with a bucket: remove --files", w.name)

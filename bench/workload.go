@@ -112,6 +112,8 @@ func coreWorkloads() []*workload {
 		{name: workloadView, special: runView},
 		{name: workloadViewPage, special: runViewPage},
 		{name: workloadRequest, special: runRequests},
+		{name: workloadReads, special: runReads},
+		{name: workloadReadsServer, special: runReadsServer, hidden: true},
 		{name: "feed", special: runFeed},
 		{name: "feed-post", special: runDeliveries},
 		{name: "feed-idle", special: runIdleListeners},

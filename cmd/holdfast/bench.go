@@ -49,6 +49,10 @@ func benchCommand() *cobra.Command {
 			"it is rebuilt for ten times as many, in turn with updates without a view.\n" +
 			"view-page reads the newest 20 open orders of random customers among --keys runs,\n" +
 			"in turn with the same among a hundredth of them.\n\n" +
+			"The workload reads measures the server's CPU for each read of the HTTP API, the console\n" +
+			"and the command, for queries and for loops of FindRuns, also as a multiple of a page of\n" +
+			"failed runs. It repeats each for a fiftieth of --duration. Its data in --keep is usable\n" +
+			"for a month.\n\n" +
 			"The workload request measures requests to --keys runs, in turn with updates.\n\n" +
 			"The workload feed measures appends, alone and up to a listener, in turn with updates.\n" +
 			"feed-post measures deliveries to one endpoint for each caller, in turn with a bare\n" +

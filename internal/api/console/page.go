@@ -107,6 +107,14 @@ var screens = []screen{
 	{"goto", "goto", "Go to", (*visit).search},
 }
 
+// Patterns returns the path of each screen below /ui/, with * for any segment.
+func Patterns() (patterns []string) {
+	for _, s := range screens {
+		patterns = append(patterns, s.pattern)
+	}
+	return patterns
+}
+
 // match returns the segments of a path at the wildcards of the pattern.
 func (s screen) match(segments []string) (wildcards []string, ok bool) {
 	pattern := strings.Split(s.pattern, "/")
