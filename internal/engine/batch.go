@@ -256,12 +256,14 @@ func (b *Batch) clear(prefix string) {
 // saveRows adds the changed rows of an instance to a batch.
 func (c *cache) saveRows(b *Batch, i *instance) {
 	r := i.row
-	for _, prefix := range r.cleared {
-		if !invariant.Mutated(invariant.KeepClearedRows) {
-			b.clear(prefix)
+	if r.rare != nil {
+		for _, prefix := range r.rare.cleared {
+			if !invariant.Mutated(invariant.KeepClearedRows) {
+				b.clear(prefix)
+			}
 		}
+		r.rare.cleared = nil
 	}
-	r.cleared = nil
 	r.last = c.next
 	i.unsaved = false
 
@@ -280,6 +282,7 @@ func (c *cache) saveRows(b *Batch, i *instance) {
 	c.saveParts(b, i)
 	c.saveDue(b, i)
 	c.saveListing(b, i)
+	c.saveOpen(b, i)
 	if i.hasUnsavedUse() {
 		r.used = i.owned.used
 	}
@@ -386,6 +389,7 @@ func (c *cache) saveTotals(b []byte) []byte {
 	}
 	b = msg.AppendBoolField(b, 1170, c.deadLetters.IsSpilled())
 	b = c.runIndex.Append(b, totalsRunIndex)
+	b = c.openIndex.Append(b, totalsOpenIndex)
 	return msg.CloseMessage(b, mark)
 }
 
@@ -429,6 +433,8 @@ func (l *loader) totals() {
 			}
 		case totalsRunIndex:
 			c.runIndex.Load(&d)
+		case totalsOpenIndex:
+			c.openIndex.Load(&d)
 		default:
 			d.Unknown()
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/engine/held"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
+	"github.com/holdfast-io/holdfast/internal/engine/openrows"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/engine/stats"
 	"github.com/holdfast-io/holdfast/internal/engine/timers"
@@ -54,6 +55,7 @@ type cache struct {
 	paging
 	waking
 	runIndexing
+	openIndexing
 }
 
 // cacheEnv has the tables that the cache saves, counts or evicts from, and the four functions that it calls.
@@ -95,14 +97,28 @@ type Rows struct {
 // row describes the rows of an instance in memory.
 type row struct {
 	link      chain.Link[*instance]
-	bytes     int      // of the instance in memory
-	partBytes int      // those of its inbox, tasks, tickets and reminders; too many until the next batch
-	last      uint64   // number of the last batch that has it
-	due       msg.Time // in its due row; 0: it has none
-	used      msg.Time // owned.used in its row
-	stored    bool     // there is a row
-	split     *split   // nil: its parts are in that row
-	cleared   []string // prefixes of the rows that the next batch deletes
+	bytes     int           // of the instance in memory
+	partBytes int           // those of its inbox, tasks, tickets and reminders; too many until the next batch
+	last      uint64        // number of the last batch that has it
+	due       msg.Time      // in its due row; 0: it has none
+	used      msg.Time      // owned.used in its row
+	stored    bool          // there is a row
+	size      openrows.Size // of the entity in that row
+	split     *split        // nil: its parts are in that row
+	rare      *rareRow      // may be nil
+}
+
+// rareRow has the parts of a row that few instances need.
+type rareRow struct {
+	cleared []string         // prefixes of the rows that the next batch deletes
+	open    openrows.Entries // its rows in the index of open work
+}
+
+func (r *row) ensureRare() *rareRow {
+	if r.rare == nil {
+		r.rare = new(rareRow)
+	}
+	return r.rare
 }
 
 // The bytes in memory beside keys and values, as BenchmarkCacheBytes measures them.
@@ -138,6 +154,7 @@ func newCache(p *Partition) *cache {
 	p.indexes.UseRows(c.views)
 	p.deadLetters.UseRows(deadletter.Store{Keys: c.keys, Field: sliceDeadLetter, Source: c.Source, Get: c.readRow})
 	c.runIndex.Keys = c.keys
+	c.openIndex.Keys = c.keys
 
 	c.RowBytes = cmp.Or(c.RowBytes, 16<<10)
 	c.PageRows = max(cmp.Or(c.PageRows, 512), 2)
@@ -332,7 +349,7 @@ func (c *cache) tend() {
 		c.tending = c.evict(evictBatch) || c.tending
 	}
 	if c.flying == nil && c.wantsBatch() {
-		c.beginRunIndex()
+		c.beginIndexes()
 		c.out.Batch = c.save()
 	}
 }

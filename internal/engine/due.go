@@ -243,6 +243,8 @@ type wakeUp struct {
 	*Load
 	rows.DuePage
 	lane string // the kind whose lane it reads; empty: none
+
+	isReviewed func(kind string) bool // of a review: reports whether all instances of a kind come into memory
 }
 
 const (
@@ -297,16 +299,19 @@ func (c *cache) wake() {
 	}
 
 	// No due row is waiting, so the review continues. It loads the kinds whose lifetime
-	// is stale, and all runs while their index is being built.
+	// is stale, and all runs while their index is being built. For the index of open work it reads all kinds.
 	lifetimes := c.lifetimes
 	building := c.runIndex.State == runrows.Building
 	bound := c.bound
 	a.First, a.End = c.reviewFrom, rows.End(c.keys.Table(rows.TableInstance))
-	a.Skips = func(kind string) bool {
+	a.isReviewed = func(kind string) bool {
 		if building && !bound.isEntityKind(kind) {
-			return false
+			return true
 		}
-		return !slices.ContainsFunc(lifetimes, func(l lifetime) bool { return l.stale && l.kind == kind })
+		return slices.ContainsFunc(lifetimes, func(l lifetime) bool { return l.stale && l.kind == kind })
+	}
+	if c.openIndex.State != runrows.Building {
+		a.Skips = func(kind string) bool { return !a.isReviewed(kind) }
 	}
 	a.Load = c.beginLoad(held.NewLoad(c.Source, "", a.Read))
 }
@@ -343,6 +348,9 @@ func (c *cache) endWakeUp(a *wakeUp) {
 		return
 	}
 
+	if a.Until == 0 {
+		c.reviewOpenIndex(a)
+	}
 	for _, one := range a.Rows {
 		if known := c.instances.byRef[one.Ref]; known != nil {
 			c.checkListing(known)
@@ -375,5 +383,6 @@ func (c *cache) endWakeUp(a *wakeUp) {
 		if c.runIndex.State == runrows.Building {
 			c.runIndex.State = runrows.Complete
 		}
+		c.completeOpenIndex()
 	}
 }

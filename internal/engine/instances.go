@@ -24,7 +24,8 @@ type instances struct {
 	loaded *instance                // the last instance that Load has read; its entries follow
 	spare  []*live                  // empty, for the next busy instances
 
-	liveRuns chain.List[*instance] // those with a live part that may be runs
+	liveRuns     chain.List[*instance] // those with a live part that may be runs
+	liveEntities chain.List[*instance] // the others with a live part
 }
 
 // spareMax bounds the spare live parts. Few instances become busy in one step.
@@ -72,7 +73,7 @@ func (s *instances) remove(i *instance) {
 		s.recent = nil
 	}
 	if i.live != nil {
-		s.liveRuns.Remove(&i.live.link)
+		s.liveListOf(i).Remove(&i.live.link)
 	}
 	delete(s.byRef, i.ref)
 	s.order.Delete(i)
@@ -88,15 +89,20 @@ func (s *instances) ensureLive(i *instance) *live {
 	} else {
 		i.live = new(live)
 	}
-	if i.mayBeRun() {
-		s.liveRuns.Push(&i.live.link, i)
-	}
+	s.liveListOf(i).Push(&i.live.link, i)
 	return i.live
+}
+
+func (s *instances) liveListOf(i *instance) *chain.List[*instance] {
+	if i.mayBeRun() {
+		return &s.liveRuns
+	}
+	return &s.liveEntities
 }
 
 // freeLive removes the live part of an idle instance, and keeps the memory for another one.
 func (s *instances) freeLive(i *instance) {
-	s.liveRuns.Remove(&i.live.link)
+	s.liveListOf(i).Remove(&i.live.link)
 	if l := i.live; len(s.spare) < spareMax {
 		*l = live{queue: fifo.Emptied(l.queue)}
 		s.spare = append(s.spare, l)

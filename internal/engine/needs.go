@@ -18,7 +18,7 @@ type needs struct {
 // mayMiss reports whether a command may need a load.
 func (n *needs) mayMiss(c *msg.Command) bool {
 	hasAll := n.p.cache.whole && n.p.answers.IsWhole() && !n.p.deadLetters.IsSpilled()
-	return !hasAll || (c.Kind == msg.CommandOutcome && len(c.Outcome.Changes)+len(c.Outcome.Rows) > 0)
+	return !hasAll || readsOpenIndex(c) || (c.Kind == msg.CommandOutcome && len(c.Outcome.Changes)+len(c.Outcome.Rows) > 0)
 }
 
 func (n *needs) of(c *msg.Command) {

@@ -76,6 +76,10 @@ func (c *cache) surveyEnd(s *scan.Scan) string {
 
 // listedPage returns the page that a request will merge with memory, or nil.
 func (q request) listedPage() *rows.Page {
+	if g, isIndexed := q.openPage(); isIndexed {
+		return g
+	}
+
 	p := q.p
 	switch {
 	case p.cache.whole:

@@ -21,7 +21,7 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 	}
 	if p.started = p.now; p.cache != nil {
 		p.cache.beginReview()
-		p.cache.beginRunIndex()
+		p.cache.beginIndexes()
 	}
 	p.deployTTLs()
 	var busy []*instance

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/engine/openrows"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/engine/runrows"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
@@ -207,6 +208,7 @@ func (c *cache) appendRow(b []byte, i *instance) []byte {
 	b = msg.AppendUvarintField(b, rows.FieldClass, uint64(i.listing().Class))
 
 	b = saveInstance(msg.CloseMessage(b, mark), i, c.locks)
+	b = msg.AppendStringField(b, fieldOpen, string(i.openEntries()))
 	if r.split == nil {
 		for x := range i.allParts() {
 			b = c.appendPart(b, i, x)
@@ -244,6 +246,8 @@ func (l *loader) row(more [][]byte) (_ *instance, h rows.Header, _ error) {
 			h = rows.DecodeHeader(&l.Decoder)
 		case sliceInstance:
 			i.decode(&l.Decoder, p.locks)
+		case fieldOpen:
+			i.row.ensureRare().open = openrows.Entries(l.Text())
 		case sliceEntry, sliceItem, sliceAccepted, sliceTask, sliceReminder, sliceTicket:
 			l.content(i, l.Field())
 		default:
@@ -301,6 +305,7 @@ func (c *cache) decodeRow(encoded rows.Value) *instance {
 	if h.Split {
 		i.row.split = new(split)
 	}
+	i.row.size = i.entitySize()
 	return i
 }
 
@@ -319,4 +324,7 @@ func (c *cache) addLargeField(i *instance, large rows.LargeField) error {
 }
 
 // clearRows makes the next batch begin by deleting the rows with a prefix.
-func (i *instance) clearRows(prefix string) { i.row.cleared = append(i.row.cleared, prefix) }
+func (i *instance) clearRows(prefix string) {
+	r := i.row.ensureRare()
+	r.cleared = append(r.cleared, prefix)
+}

@@ -58,9 +58,10 @@ func (c *cache) mayBeginRunIndex() bool {
 	return c.runIndex.State == runrows.Absent && !c.inactive && (c.wakeUp == nil || c.reviewFrom == "")
 }
 
-// lacksListing reports whether a run needs a batch to get into the index.
+// lacksListing reports whether an instance needs a batch to get into this index, or into that of open work.
 func (c *cache) lacksListing(i *instance) bool {
-	return c.runIndex.State != runrows.Absent && i.workflow() != nil && i.owned.listing.Class == 0 && i.mayBeRun()
+	isUnlisted := c.runIndex.State != runrows.Absent && i.workflow() != nil && i.owned.listing.Class == 0 && i.mayBeRun()
+	return isUnlisted || c.lacksOpenRows(i)
 }
 
 // checkListing lets the next batch add a run to the index, if that lacks it.
@@ -121,7 +122,8 @@ func (c *cache) readsRunIndex(q *msg.Survey) bool {
 		return false
 	}
 	groups, runs := c.runIndex.Size()
-	return runs >= groups*(c.PageRows/groupsPerPage) && len(c.changed)+len(c.flyingInstances())+c.instances.liveRuns.Len() <= exceptionsMax
+	isWorthIt := runs >= groups*(c.PageRows/groupsPerPage) || q.FromCounts // a visit of the runs would pass all entities too
+	return isWorthIt && len(c.changed)+len(c.flyingInstances())+c.instances.liveRuns.Len() <= exceptionsMax
 }
 
 func (c *cache) flyingInstances() []*instance {

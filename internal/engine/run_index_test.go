@@ -44,6 +44,7 @@ func (r *rig) gather(q msg.Survey) (sum *scan.Sum, fromIndex bool) {
 		}
 		sum.Add(reply.Findings)
 		q.From, q.FromIndex = reply.Findings.Next, reply.Findings.FromIndex
+		q.FromCounts = reply.Findings.FromCounts
 	}
 	sum.Cut()
 	return sum, q.FromIndex

@@ -13,6 +13,11 @@ func (q request) survey() {
 		q.refuse(err)
 		return
 	}
+	p.cache.prepareOpenIndex(&s.Survey)
+	s.Survey.FromCounts = p.cache.readsCounts(&s.Survey)
+	if s.Survey.FromCounts && s.From.Kind == "" {
+		p.cache.tallyEntities(s)
+	}
 	if s.Survey.FromIndex {
 		p.cache.prepareRunIndex()
 		s.Survey.FromIndex = p.cache.readsRunIndex(&s.Survey)
@@ -30,6 +35,7 @@ func (q request) survey() {
 	}
 	f := p.views.End(s)
 	f.Rules = q.retiredRules()
+	f.FromCounts = s.Survey.FromCounts
 	if f.Partitions = p.config.Partitions; f.Next.Kind == "" {
 		f.Turns, f.Reads, f.Activities, f.Records = p.stats.Turns, p.stats.Reads, p.stats.TasksAsked, uint64(p.index)
 		f.Unfit, f.Checking, f.Short = p.checks.unfit, !p.checks.done && !p.inactive, p.short
@@ -46,6 +52,10 @@ func (q request) survey() {
 
 // visitInstances visits the instances in memory and in the store, in the order of their refs.
 func (p *Partition) visitInstances(s *scan.Scan) {
+	if p.cache.visitOpen(s) {
+		return
+	}
+
 	shown := new(scan.Instance)
 	rest := p.ascend(s.Start(), p.bound.skippedBy(s), func(i *instance) bool { return s.Visit(i.showTo(s, shown)) })
 	if rest.Kind != "" {

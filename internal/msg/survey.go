@@ -93,6 +93,8 @@ type Survey struct {
 	Parents   string // only the runs with these hashes; see SetParents
 	Uncounted bool   // the index of runs may leave out Total and Tallies
 
+	FromCounts bool // later slices of an overview repeat Findings.FromCounts
+
 	Edition  Edition     // of a run
 	ErasedBy Fingerprint // also select the erased ids with this Family.Request; may be zero
 
@@ -129,6 +131,7 @@ type Findings struct {
 	Doubts      []Doubt    // at most DoubtsMax
 	ListsDoubts bool       // the node has followed Survey.WithDoubts; only release 0.9.0 reads it
 	FromIndex   bool       // the first slice has all runs, from their index
+	FromCounts  bool       // the first slice of an overview has the numbers and sizes of all entities
 	Untallied   int        // failures that are in no tally, because there are too many causes
 
 	// SubjectOverview.

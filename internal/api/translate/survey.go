@@ -26,7 +26,7 @@ func SlicesOfPartition(ctx context.Context, send func(context.Context, *msg.Requ
 		case !yield(f) || f.Next.Kind == "":
 			return nil
 		default:
-			q.From, q.FromIndex = f.Next, f.FromIndex
+			q.From, q.FromIndex, q.FromCounts = f.Next, f.FromIndex, f.FromCounts
 		}
 	}
 }

@@ -20,6 +20,8 @@ type Page struct {
 	// instance of the page may be installed.
 	Shorten func(entry []byte) []byte
 
+	Chooser Chooser // not nil: it fills the page, which has no keys and skips nothing
+
 	Rows  []PageRow
 	bytes int
 	Rest  msg.Ref // the first instance that it does not have; zero at the end of the table
@@ -52,6 +54,10 @@ func (g *Page) isInMemory(ref msg.Ref) bool {
 // Read fills the page. It is a Read.
 func (g *Page) Read(r Reader, _ string) (_ Value, _ bool, err error) {
 	defer Catch(&err)
+	if g.Chooser != nil {
+		g.Chooser.Fill(g, r)
+		return Value{}, false, nil
+	}
 	if g.Skims {
 		r = Skim(r)
 	}

@@ -178,6 +178,9 @@ func (s *Scan) overview(i *Instance) {
 		if marks.Off {
 			t.Waiting = 1
 		}
+		if s.Survey.FromCounts {
+			t.Count, t.Bytes = 0, 0
+		}
 		s.tally(&t)
 	}
 	s.Waiting += i.Waiting

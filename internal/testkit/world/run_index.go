@@ -14,9 +14,12 @@ func (w *World) compareLiveRunIndexes() {
 	}
 }
 
-// compareRunIndex checks that lists and counts from the index of a partition are those of its runs.
+// compareRunIndex checks that lists and counts from the indexes of a partition are those of its instances.
 func (w *World) compareRunIndex(how string, one partition.Recovered) {
 	if _, err := engine.CheckRunIndex(one.Engine); err != nil {
+		w.fail(ByRebuild, "partition %d %s, and %v", one.ID, how, err)
+	}
+	if _, err := engine.CheckOpenIndex(one.Engine); err != nil {
 		w.fail(ByRebuild, "partition %d %s, and %v", one.ID, how, err)
 	}
 }

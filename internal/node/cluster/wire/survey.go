@@ -32,6 +32,7 @@ func (s *survey) Fields(v *codec.Visitor) {
 	v.Bool(1090, &s.WithDoubts)
 	v.Bool(1200, &s.FromIndex)
 	v.Fingerprint(2480, &s.ErasedBy)
+	v.Bool(2550, &s.FromCounts)
 	v.Text(2540, &s.Schedule)
 	v.Bool(2541, &s.Uncounted)
 	v.Text(2542, &s.Parents)
@@ -72,6 +73,7 @@ func (f *findings) Fields(v *codec.Visitor) {
 	codec.Number(v, 1201, 64, &f.Untallied)
 	codec.Number(v, 1300, 64, &f.WaitingHidden)
 	codec.RepeatedAs(v, 2090, &f.Heavy, func(h *msg.HeavyRun) codec.Noun { return (*heavyRun)(h) })
+	v.Bool(2550, &f.FromCounts)
 }
 
 type heavyRun msg.HeavyRun

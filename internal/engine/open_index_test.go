@@ -1,0 +1,231 @@
+package engine
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/openrows"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/engine/runrows"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Goal: the timers, the waiting work and the overview are the same with the index of open work as without it, and read
+// no idle instance. Method: one partition with random changes, held batches and crashes, and counts of the rows read.
+
+// newOpenRig returns one partition whose data has the rules that the test sets.
+func newOpenRig(t *testing.T, rules *msg.Rules) (*rig, *disk) {
+	r, d := newRowsRig(t, Limits{WorkflowRetention: time.Hour})
+	r.config.Facts.Rules = func() msg.Rules { return *rules }
+	d.Memory = rows.Memory{}
+	r.log = nil
+	r.restart(nil)
+	return r, d
+}
+
+// listOpen returns the sum of all slices of a survey of timers or items.
+func (r *rig) listOpen(q msg.Survey) *scan.Sum {
+	sum := &scan.Sum{Survey: q}
+	for more := true; more; more = q.From.Kind != "" {
+		a := &caller{}
+		r.step(0, msg.Command{Kind: msg.CommandRequest, Request: q.Request(), Waiter: a})
+		sum.Add(a.reply(r.t).Findings)
+		q.From = a.reply(r.t).Findings.Next
+	}
+	sum.Cut()
+	return sum
+}
+
+// countSnapshotReads lets the disk count the reads of the indexes, until the next batch is written.
+func (r *rig) countSnapshotReads() { r.partitions[0].cache.snapshot = r.disks[0] }
+
+func (r *rig) remind(key string, after ...time.Duration) {
+	var o msg.Outcome
+	for n, d := range after {
+		o.Remind = append(o.Remind, msg.Reminder{Name: fmt.Sprint("r", n), Handler: "add", Due: r.now.Add(d)})
+	}
+	r.apply(key, o)
+}
+
+func (r *rig) sendLater(key string, after time.Duration) {
+	r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref(key), Handler: "add", NotBefore: r.now.Add(after)})
+}
+
+// changeSomeOpenWork changes a run, or the reminders, the inbox, the activities or the existence of an entity.
+func (r *rig) changeSomeOpenWork(random *rand.Rand) {
+	key, later := fmt.Sprint(random.IntN(16)), time.Duration(1+random.IntN(40))*time.Minute
+	switch random.IntN(10) {
+	case 0:
+		r.remind(key, later, later, 2*later)
+	case 1:
+		var many []time.Duration
+		for n := range openrows.TimesMax + random.IntN(2) {
+			many = append(many, 100*time.Hour+time.Duration(n))
+		}
+		r.remind(key, many...)
+	case 2:
+		r.sendLater(key, later)
+	case 3:
+		r.request(msg.Request{Operation: msg.OperationDelete, Target: ref(key)})
+	case 4:
+		r.request(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("late" + key), Handler: msg.HandlerRun, NotBefore: r.now.Add(later), Payload: body("[]")})
+	default:
+		r.changeSomeRun(random)
+	}
+}
+
+func (r *rig) wantRightOpenIndex(when string) (compared int) {
+	r.t.Helper()
+	compared, err := CheckOpenIndex(r.partitions[0])
+	if err != nil {
+		r.t.Fatalf("%s: %v", when, err)
+	}
+	r.wantRightIndex(when) // for the overview
+	return compared
+}
+
+// TestIndexOfOpenWorkAgreesWithTheInstances begins with the rules of release 0.9.0 in odd seeds. The index is then built
+// beside the changes and the crashes.
+func TestIndexOfOpenWorkAgreesWithTheInstances(t *testing.T) {
+	for seed := range uint64(6) {
+		random := rand.New(rand.NewPCG(seed, 2))
+		rules := []msg.Rules{msg.RulesDefaults, msg.RulesUnified}[seed%2]
+		r, d := newOpenRig(t, &rules)
+		r.unverified = true
+		d.keep = []int{0, 8 << 10, math.MaxInt}[seed%3]
+		compared := 0
+		for step := range 100 {
+			when := fmt.Sprintf("seed %d, step %d", seed, step)
+			if step == 40 {
+				rules = msg.RulesDefaults
+			}
+			r.changeSomeOpenWork(random)
+			switch random.IntN(12) {
+			case 0:
+				r.restart(nil)
+			case 1, 2:
+				r.saveAll()
+			case 3:
+				d.stuck = true
+				r.saveAll()
+				r.wantRightOpenIndex(when + ", before a batch is written")
+				d.stuck = false
+			}
+			compared = r.wantRightOpenIndex(when)
+		}
+		if compared == 0 {
+			t.Errorf("seed %d: got no timers and no items in an index with state %d, want some in a complete one", seed, r.partitions[0].cache.openIndex.State)
+		}
+	}
+}
+
+func TestOlderDataListsAllOpenWorkBeforeDuringAndAfterTheBuildOfItsIndex(t *testing.T) {
+	rules := msg.RulesUnified
+	r, d := newOpenRig(t, &rules)
+	for n := range 30 {
+		r.mustCall(fmt.Sprint(n), "add")
+		if n%3 == 0 {
+			r.remind(fmt.Sprint(n), time.Hour)
+			r.sendLater(fmt.Sprint(n+1), time.Hour)
+		}
+	}
+	wantWhole := func(when string) {
+		t.Helper()
+		timers, items := r.listOpen(msg.Survey{Subject: msg.SubjectTimers, Limit: 50}), r.listOpen(msg.Survey{Subject: msg.SubjectWaiting, Limit: 50})
+		overview, _ := r.gather(msg.Survey{Subject: msg.SubjectOverview, FromIndex: true})
+		wantText(t, "timers, items and entities "+when, "20 20 10 10 30", timers.Total, len(timers.Rows), items.Total, len(items.Rows), overview.Tallies[0].Count)
+	}
+	wantWhole("with the old rules")
+	r.saveAll()
+	wantText(t, "rows that release 0.9.0 would leave behind", "0", d.count(rows.TableOpen))
+
+	rules = msg.RulesDefaults
+	crashes := 0
+	for ; r.partitions[0].cache.openIndex.State != runrows.Complete && crashes < 30; crashes++ {
+		wantWhole("during the build")
+		r.advance(wakePause)
+		r.saveAll()
+		r.restart(nil)
+	}
+
+	wantWhole("after the build")
+	wantText(t, "crashes, compared rows and rows of the index", "true 30 30", crashes > 1, r.wantRightOpenIndex("after the build"), d.count(rows.TableOpen))
+}
+
+func TestTimersWaitingWorkAndOverviewReadNoMoreRowsAmongMoreInstances(t *testing.T) {
+	r, d := newRowsRig(t, Limits{})
+	r.unverified = true
+	created := 0
+	measure := func(instances int) (reads []int) {
+		for ; created < instances; created++ {
+			key := fmt.Sprint(created)
+			r.remind(key, time.Hour)
+			r.sendLater(key, time.Hour)
+			r.startFlow(key, action{Do: []string{"call", "sleep"}[created%2], Name: "x", For: time.Hour})
+		}
+		r.saveAll()
+
+		r.countSnapshotReads()
+		d.blocked = nil
+		for _, q := range []msg.Survey{
+			{Subject: msg.SubjectTimers}, {Subject: msg.SubjectTimers, Conditions: 1 << msg.ConditionTimer},
+			{Subject: msg.SubjectWaiting}, {Subject: msg.SubjectWaiting, Descending: true},
+		} {
+			q.Limit, d.read = 5, 0
+			first := r.listOpen(q)
+			q.After = first.Rows[4].Place
+			second := r.listOpen(q)
+			wantText(t, "rows of two pages, and whether the total has more", "5 5 true", len(first.Rows), len(second.Rows), first.Total >= instances/2)
+			reads = append(reads, d.read, first.Examined+second.Examined)
+		}
+		d.read = 0
+		overview, _ := r.gather(msg.Survey{Subject: msg.SubjectOverview, FromIndex: true})
+		wantText(t, "reads within steps", "0", len(d.blocked))
+		return append(reads, d.read, overview.Examined)
+	}
+
+	if few, many := measure(40), measure(200); !slices.Equal(few, many) {
+		t.Errorf("got %v rows read and examined among few instances, and %v among many; want the same", few, many)
+	}
+}
+
+func TestUpdateWritesNoRowOfTheIndexOfOpenWork(t *testing.T) {
+	r, d := newRowsRig(t, Limits{})
+	r.mustCall("idle", "add")
+	r.remind("reminded", time.Hour)
+	r.saveAll()
+
+	for _, key := range []string{"idle", "reminded"} {
+		d.written = 0
+		r.mustCall(key, "add")
+		r.saveAll()
+		wantText(t, "rows written for "+key+": its own and the head", "2", d.written)
+	}
+}
+
+// TestPageOfTimersHasNoGapIfItsFirstTimerEndsDuringTheLoad changes an instance between the read of the index and the slice.
+func TestPageOfTimersHasNoGapIfItsFirstTimerEndsDuringTheLoad(t *testing.T) {
+	r, d := newRowsRig(t, Limits{})
+	for n, key := range []string{"a", "b", "c"} {
+		r.remind(key, time.Duration(n+1)*time.Minute)
+	}
+	r.withRoom().mustCall("a", "get")
+	r.saveAll()
+
+	q := msg.Survey{Subject: msg.SubjectTimers, Limit: 1}
+	a := &caller{}
+	d.late = func(*Load) bool { return true }
+	r.stepOnly(0, msg.Command{Kind: msg.CommandRequest, Request: q.Request(), Waiter: a})
+	r.advance(time.Minute + time.Second)
+	d.late = nil
+	r.drain()
+
+	q.From = a.reply(t).Findings.Next
+	rest := r.listOpen(q)
+	wantText(t, "rows of the first slice, the first timer and the total", "0 b 2", len(a.reply(t).Findings.Rows), rest.Rows[0].Ref.Key, rest.Total)
+}
