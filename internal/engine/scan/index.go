@@ -39,10 +39,10 @@ func ListingOf(class runrows.Class, w *msg.Workflow, bytes int) runrows.Listing 
 // FitsIndex reports whether a survey asks for the index, and the index has all that it selects by.
 func FitsIndex(q *msg.Survey) bool {
 	switch {
-	case !q.FromIndex || q.View != 0 || q.Depth != msg.DepthPlace || q.Cause != 0 || q.Edition != 0 || q.Key+q.KeyMin+q.KeyMax+q.Prefix+q.Schedule+q.Find+q.Attribute != "":
+	case !q.FromIndex || q.View != 0 || q.Depth != msg.DepthPlace || q.Edition != 0 || q.Key+q.KeyMin+q.KeyMax+q.Prefix+q.Schedule+q.Find+q.Attribute != "":
 		return false
 	case q.Subject == msg.SubjectOverview:
-		return q.Kind == ""
+		return q.Kind == "" && q.Cause == 0
 	}
 	return q.Subject == msg.SubjectRuns && q.From.Kind == "" && q.Limit > 0 && q.Limit <= IndexedRowsMax
 }
@@ -61,6 +61,8 @@ func (s *Scan) ReadIndex(r *runrows.Reader, errorOf func(instance [][]byte) *msg
 		case g.Count == 0:
 		case s.Subject == msg.SubjectOverview:
 			s.tallyGroup(r, g, errorOf)
+		case s.Cause != 0:
+			s.listCause(r, g, errorOf)
 		default:
 			s.listGroup(r, g)
 		}
