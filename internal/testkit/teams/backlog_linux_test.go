@@ -37,15 +37,21 @@ func (m meter) purchase(number int, account string) {
 	}
 }
 
-// await polls until a condition holds, and returns the time that this has taken.
-func (m meter) await(what string, every time.Duration, holds func() bool) time.Duration {
+// await polls until a condition holds.
+func (m meter) await(what string, every time.Duration, holds func() bool) {
 	began := time.Now()
 	for ; !holds(); time.Sleep(every) {
 		if time.Since(began) > 10*time.Minute {
 			m.b.Fatalf("after ten minutes, it is not true that %s", what)
 		}
 	}
-	return time.Since(began)
+}
+
+// logPhase logs the work of the shop up to the end of a phase. The benchmark takes minutes, and -v shows it at once.
+func (m meter) logPhase(name string) {
+	m.b.Logf("%s after %.0f s: %.0f s of CPU, %.0f attempts, %.0f records, %.0f instances in memory, %.0f MiB resident", name, m.b.Elapsed().Seconds(),
+		m.metric(orders, metricCPU), m.sumOf(orders, metricAttempts), m.metric(orders, metricRecords),
+		m.sumOf(orders, "holdfast_store_instances_in_memory"), m.sumOf(orders, "process_resident_memory_bytes")/(1<<20))
 }
 
 func (m meter) charges(account string) int {
@@ -100,16 +106,22 @@ func BenchmarkBacklogOfAnOutage(b *testing.B) {
 				}
 				longest[n/accounts] = time.Since(asked)
 			}
+			if n > 0 && n%(10*accounts) == 0 {
+				m.logPhase(fmt.Sprint("order ", n))
+			}
 		})
 		b.ReportMetric(time.Since(began).Seconds(), "s-to-accept")
 		b.ReportMetric(slices.Max(longest).Seconds(), "s-longest-unrelated-call")
 		b.ReportMetric(m.sumOf(orders, "holdfast_http_requests_total", `"429"`), "refusals")
+		m.logPhase("accepted")
 		m.awaitRetries(count)
+		m.logPhase("counted")
 
 		attempts, cpu := m.sumOf(orders, metricAttempts), m.metric(orders, metricCPU)
 		time.Sleep(quietTime)
 		b.ReportMetric(m.sumOf(orders, metricAttempts)-attempts, "attempts-in-15s")
 		b.ReportMetric(100*(m.metric(orders, metricCPU)-cpu)/quietTime.Seconds(), "%-CPU-in-outage")
+		m.logPhase("waited")
 
 		m.fleet.start(m.layout[payments])
 		began = time.Now()
@@ -122,6 +134,7 @@ func BenchmarkBacklogOfAnOutage(b *testing.B) {
 			return len(open.Workflows) == 0
 		})
 		b.ReportMetric(time.Since(began).Seconds(), "s-to-drain")
+		m.logPhase("drained")
 
 		m.forEach(0, accounts, func(n int) {
 			if got, err := countTill.Call(m.client(payments), idOf(n), holdfast.None); got != count/accounts {
