@@ -85,6 +85,7 @@ type Object[V, C, R any] struct {
 	names       names
 	types       *typeHistory
 	stateBytes  int // of the last snapshot
+	growth      growth
 }
 
 type state[V, R any] struct {
@@ -259,6 +260,7 @@ func (o *Object[V, C, R]) retry(all bool) {
 }
 
 func (o *Object[V, C, R]) apply(index uint64, entry []byte) {
+	o.growth.appliedBytes += len(entry)
 	var r Request[C]
 	o.must(codec.Decode(entry, &r))
 	reply := Reply[R]{Client: r.Client, Number: r.Number, Index: index}

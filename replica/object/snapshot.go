@@ -20,14 +20,31 @@ const snapshotMark = "\x00\x02"
 // roots returns the parts of the state. The value is a root of its own, so that it can have pointers to itself.
 func (s *state[V, R]) roots() []any { return []any{&s.Value, &s.Last, &s.Since, &s.Floor} }
 
-// snapshot encodes the state. Its buffer begins a little larger than the last one, because a buffer
-// that grows from nothing allocates five times its final size.
+// growth predicts the size of the next snapshot, because a buffer that is too small is copied several times as it grows.
+type growth struct {
+	appliedBytes int     // of the entries since the last snapshot
+	share        float64 // of the entries before it that has stayed in the state
+}
+
+// expect returns a little more than the likely size of a snapshot, given that of the last one.
+func (g *growth) expect(lastBytes int) int {
+	size := lastBytes + int(g.share*float64(g.appliedBytes))
+	return size + size/32
+}
+
+// note learns from the sizes of two snapshots in a row.
+func (g *growth) note(lastBytes, bytes int) {
+	*g = growth{share: min(max(float64(bytes-lastBytes)/float64(g.appliedBytes+1), 0), 1)}
+}
+
+// snapshot encodes the state.
 func (o *Object[V, C, R]) snapshot() []byte {
-	encoded := append(make([]byte, 0, o.stateBytes+o.stateBytes/32), snapshotMark...)
+	encoded := append(make([]byte, 0, o.growth.expect(o.stateBytes)), snapshotMark...)
 	encoded, err := codec.Append(encoded, o.types.present)
 	o.must(err)
 	encoded, err = codec.AppendSnapshot(encoded, o.state.roots()...)
 	o.must(err)
+	o.growth.note(o.stateBytes, len(encoded))
 	o.stateBytes = len(encoded)
 
 	// The log may keep the snapshot, so a state that has shrunk must not hold on to a large buffer.
