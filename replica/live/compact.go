@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -102,45 +101,25 @@ func (d *disk) compact() (place, error) {
 
 // restate adds all records of the chosen stores to the batch, in place of the earlier ones.
 func (d *disk) restate(choose func(*store) bool) error {
-	chosen, large := map[string][]parts{}, map[string][]parts{}
+	all, large := collection{}, map[string]bool{}
 	from := d.next.Number
 	for path, s := range d.stores {
-		switch {
-		case !choose(s):
-		case s.cached != nil:
-			chosen[path] = s.cached
-		default:
-			large[path] = nil
-			from = min(from, s.since.frame)
+		if !choose(s) {
+			continue
+		}
+		d.finishSummary(path)
+		all[path] = &content{records: s.cached}
+		if s.isLarge {
+			large[path], from = true, min(from, s.since.frame)
 		}
 	}
-	if err := d.reread(large, from); err != nil {
-		return err
-	}
-	maps.Copy(chosen, large)
 
-	for path, records := range chosen {
-		d.queue(batchEntry{entryClear, path, nil})
-		for _, r := range records {
-			d.queue(batchEntry{entryAppend, path, r})
-		}
-		d.stores[path].since = d.end()
-	}
-	return nil
-}
-
-// reread fills in the records of some stores, which are in the log from a frame on, and in the batch.
-func (d *disk) reread(stores map[string][]parts, from msg.FrameNumber) error {
+	// The records of the large stores are in the log and in the batch.
 	collect := func(e batchEntry, _ place) {
-		switch records, wanted := stores[e.path]; {
-		case !wanted:
-		case e.kind == entryClear:
-			stores[e.path] = nil
-		default:
-			stores[e.path] = append(records, e.record)
+		if large[e.path] {
+			all.apply(e)
 		}
 	}
-
 	if from < d.next.Number {
 		if _, err := scan(d.log, from, collect); err != nil {
 			return fmt.Errorf("compact: %w", err)
@@ -148,6 +127,14 @@ func (d *disk) reread(stores map[string][]parts, from msg.FrameNumber) error {
 	}
 	for _, e := range d.batch {
 		collect(e, d.end())
+	}
+
+	for path, c := range all {
+		d.queue(batchEntry{entryClear, path, nil})
+		for _, record := range c.records {
+			d.queue(batchEntry{entryAppend, path, record})
+		}
+		d.stores[path].since = d.end()
 	}
 	return nil
 }

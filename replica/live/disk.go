@@ -36,10 +36,12 @@ const (
 	frameLast
 )
 
-// The kinds of entries.
+// The kinds of entries. Release 0.9.0 knows the first two, and refuses a log with any other.
 const (
 	entryAppend = 1 + iota
 	entryClear
+	entryBegin // of a summary; its record is the size, as a varint
+	entryPiece // the next bytes of that summary
 )
 
 // disk keeps all stores of a node in one log.
@@ -48,17 +50,20 @@ type disk struct {
 	frameBytes  int
 	slackBytes  int64
 	cachedBytes int64
+	pieceBytes  int
 
-	next    host.Frame // without its payload
-	last    host.Frame // the newest frame, until next has its hash
-	written int64      // bytes of all frames, from the oldest at the start
-	stores  map[string]*store
-	found   replica.Stores // by the start, until takeRecords
-	live    int64          // bytes of the entries of all stores
-	kept    place          // the log is trimmed up to here
+	next      host.Frame // without its payload
+	last      host.Frame // the newest frame, until next has its hash
+	written   int64      // bytes of all frames, from the oldest at the start
+	stores    map[string]*store
+	summaries map[string]bool // the paths of the stores whose summaries are being written
+	found     replica.Stores  // by the start, until takeRecords
+	live      int64           // bytes of the entries of all stores
+	kept      place           // the log is trimmed up to here
 
 	batch      []batchEntry // the entries that are not durable yet
 	batchBytes int
+	released   int64  // about the bytes that the last sync has let go of
 	payload    []byte // of the frame that sync fills
 }
 
@@ -90,9 +95,11 @@ type place struct {
 
 // store counts the live records of a path.
 type store struct {
-	cached []parts // all of them, or nil if they are too large
-	bytes  int64   // of their entries
-	since  place
+	cached  []parts // all of them, unless isLarge
+	isLarge bool
+	summary *summary // or nil
+	bytes   int64    // of their entries
+	since   place
 }
 
 // openDisk becomes the writer of a log and reads its stores.
@@ -101,7 +108,10 @@ func openDisk(log host.Log) (*disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &disk{log: log, frameBytes: frameBytesMax, slackBytes: slackBytes, cachedBytes: cachedBytesMax, stores: map[string]*store{}}
+	d := &disk{
+		log: log, frameBytes: frameBytesMax, slackBytes: slackBytes, cachedBytes: cachedBytesMax, pieceBytes: pieceBytes,
+		stores: map[string]*store{}, summaries: map[string]bool{},
+	}
 	d.next = host.Frame{Group: last.Group, Epoch: epoch, Number: last.Number + 1, First: 1}
 	if last.Number > 0 {
 		d.next.Previous = last.Hash()
@@ -111,36 +121,53 @@ func openDisk(log host.Log) (*disk, error) {
 
 // read finds the stores of the log.
 func (d *disk) read() (err error) {
-	d.found = replica.Stores{}
+	all := collection{}
 	d.written, err = scan(d.log, d.log.Oldest(), func(e batchEntry, batch place) {
 		d.fold(e, batch)
-		if e.kind == entryClear {
-			delete(d.found, e.path)
-		} else {
-			d.found[e.path] = append(d.found[e.path], e.record[0])
-		}
+		all.apply(e)
 	})
+
+	d.found = replica.Stores{}
+	for path, s := range d.stores {
+		d.abandonSummary(path, s)
+		for _, record := range all[path].records {
+			d.found[path] = append(d.found[path], record[0])
+		}
+	}
 	return err
 }
 
 // fold applies an entry to its store.
 func (d *disk) fold(e batchEntry, batch place) {
-	switch s := d.stores[e.path]; {
-	case e.kind == entryAppend:
-		if s == nil {
-			s = &store{since: batch}
-			d.stores[e.path] = s
+	s := d.stores[e.path]
+	if s == nil {
+		if e.kind == entryClear || e.kind == entryPiece {
+			return
 		}
+		s = &store{since: batch}
+		d.stores[e.path] = s
+	}
+
+	switch e.kind {
+	case entryAppend:
 		size := int64(entryCostBytes + len(e.path) + e.record.bytes())
 		s.bytes, d.live = s.bytes+size, d.live+size
-		if s.bytes <= d.cachedBytes {
-			s.cached = append(s.cached, e.record)
-		} else {
+		if s.isLarge = s.isLarge || s.bytes > d.cachedBytes; s.isLarge {
 			s.cached = nil
+		} else {
+			s.cached = append(s.cached, e.record)
 		}
-	case s != nil:
+	case entryClear:
+		d.abandonSummary(e.path, s)
 		delete(d.stores, e.path)
 		d.live -= s.bytes
+	case entryBegin:
+		d.abandonSummary(e.path, s)
+		s.summary = &summary{since: batch, replaces: s.bytes, size: summarySize(e)}
+	case entryPiece:
+		if s.summary != nil {
+			d.foldPiece(e.path, s, int64(e.record.bytes()))
+		}
 	}
 }
 
@@ -170,6 +197,8 @@ func (d *disk) pendingBytes() int { return d.batchBytes }
 
 // sync makes the batch durable, whole or not at all.
 func (d *disk) sync() error {
+	d.released = 0
+	d.addPieces()
 	keep, err := d.compact()
 	if err != nil {
 		return err
@@ -177,6 +206,7 @@ func (d *disk) sync() error {
 	if err := d.writeBatch(); err != nil {
 		return err
 	}
+	d.released = max(d.released, int64(d.batchBytes))
 	d.batch, d.batchBytes = nil, 0
 	if keep == d.kept {
 		return nil

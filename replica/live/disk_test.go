@@ -50,7 +50,7 @@ func forgetAbove(d *disk, bytes int64) {
 	d.cachedBytes = bytes
 	for _, s := range d.stores {
 		if s.bytes > bytes {
-			s.cached = nil
+			s.cached, s.isLarge = nil, true
 		}
 	}
 }
@@ -126,25 +126,27 @@ func TestQuietNodeKeepsTheLogOfFewStarts(t *testing.T) {
 	}
 }
 
+// openFrames opens a log with some payloads.
+func openFrames(payloads ...string) (*disk, error) {
+	store := memory.New(memory.Config{})
+	d := must(openDisk(must(store.Open()).Log()))
+	for f := d.next; len(payloads) > 0; payloads = payloads[1:] {
+		f.Payload = []byte(payloads[0])
+		must(0, d.log.Append(&f))
+		f.Number, f.Previous = f.Number+1, f.Hash()
+	}
+	store.Crash()
+	return openDisk(must(store.Open()).Log())
+}
+
 // TestStoredFormatStaysReadable has the frames of the first version. They never change.
 func TestStoredFormatStaysReadable(t *testing.T) {
-	read := func(payloads ...string) (*disk, error) {
-		store := memory.New(memory.Config{})
-		d := must(openDisk(must(store.Open()).Log()))
-		for f := d.next; len(payloads) > 0; payloads = payloads[1:] {
-			f.Payload = []byte(payloads[0])
-			must(0, d.log.Append(&f))
-			f.Number, f.Previous = f.Number+1, f.Hash()
-		}
-		store.Crash()
-		return openDisk(must(store.Open()).Log())
-	}
-	d := must(read("\x03\x01\x01a\x03old", "\x01\x02\x01a\x00\x01\x01a\x03n", "\x00e", "\x02w", "\x01\x02\x01a\x00"))
+	d := must(openFrames("\x03\x01\x01a\x03old", "\x01\x02\x01a\x00\x01\x01a\x03n", "\x00e", "\x02w", "\x01\x02\x01a\x00"))
 	if got := fmt.Sprintf("%s", d.takeRecords()); got != "map[a:[new]]" {
 		t.Errorf("got %s, want map[a:[new]]", got)
 	}
 	for _, payload := range []string{"\x04", "\x03\x09\x01a\x00", "\x03\x01\x05a"} {
-		if _, err := read(payload); !errors.Is(err, host.ErrIncompatible) {
+		if _, err := openFrames(payload); !errors.Is(err, host.ErrIncompatible) {
 			t.Errorf("frame %q: got %v, want ErrIncompatible", payload, err)
 		}
 	}

@@ -65,7 +65,7 @@ func (l *loop) drive() (synced bool) {
 		return false
 	}
 	synced = l.batch()
-	next, unsynced := l.alarms.next(), l.node.Unsynced()
+	next, unsynced := l.alarms.next(), l.needsSync()
 	if now := time.Since(l.started); next < l.wakeAt || l.wakeAt <= now {
 		l.wakeAt = next
 		l.timer.Reset(next - now)
@@ -95,7 +95,7 @@ func (l *loop) batch() (synced bool) {
 	}
 	l.flushRecording()
 	l.flush()
-	if !l.node.Unsynced() || l.ctx.Err() != nil {
+	if !l.needsSync() || l.ctx.Err() != nil {
 		return false
 	}
 	if err := l.disk.sync(); err != nil {
@@ -103,10 +103,13 @@ func (l *loop) batch() (synced bool) {
 	}
 	l.syncs.Add(1)
 	l.step(replica.Input{Kind: replica.Synced})
+	l.collectAfter(l.disk.released)
 	l.flushRecording()
 	l.flush()
 	return true
 }
+
+func (l *loop) needsSync() bool { return l.node.Unsynced() || l.disk.hasSummaries() }
 
 func (l *loop) arrive(a arrival) {
 	a.release()
@@ -134,13 +137,7 @@ func (l *loop) step(in replica.Input) {
 }
 
 func (l *loop) perform(e *replica.Effects) {
-	for _, w := range e.Writes {
-		if w.Clear {
-			l.disk.add(entryClear, w.Path, nil)
-		} else {
-			l.disk.add(entryAppend, w.Path, w.Parts...)
-		}
-	}
+	l.disk.write(e.Writes)
 	for _, r := range e.Reaches {
 		if l.isListedClient(r.ID) {
 			l.joined.Store(r.ID, true)

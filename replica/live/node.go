@@ -12,6 +12,8 @@
 //  4. The node never waits for a peer. A message that finds its queue full is lost, and counted.
 //  5. A system with a name records it in the directory before its first write. No other system starts there.
 //  6. An ID has one history for ever. Peers that have met a node refuse it if it begins again, even with its key.
+//  7. A large snapshot of package raft is written in pieces, with later batches. The records that it replaces count
+//     until its last piece is durable.
 //
 // The node stands still while it syncs. A compaction reads the stores above 1 MiB from the log.
 package live

@@ -79,7 +79,7 @@ func (r *batchReader) read(b []byte) {
 // beginEntry adds an entry if its head is complete.
 func (r *batchReader) beginEntry() {
 	kind := r.head[0]
-	r.unknown = kind != entryAppend && kind != entryClear
+	r.unknown = kind < entryAppend || kind > entryPiece
 	path, rest, _ := cutField(r.head[1:])
 	if length, n := binary.Uvarint(rest); n > 0 {
 		r.entries = append(r.entries, batchEntry{kind, string(path), parts{make([]byte, 0, min(length, reservedBytesMax))}})
@@ -89,3 +89,41 @@ func (r *batchReader) beginEntry() {
 
 // isWhole reports whether the bytes so far are a list of entries.
 func (r *batchReader) isWhole() bool { return len(r.head) == 0 && r.missing == 0 }
+
+// collection has the records that some entries leave in their stores.
+type collection map[string]*content
+
+type content struct {
+	records []parts
+
+	// These describe an incomplete summary.
+	summary  []byte
+	missing  int64
+	replaces int // the first records
+}
+
+// apply applies an entry. It skips a piece without a beginning, which only a dead summary can have lost to a trim.
+func (all collection) apply(e batchEntry) {
+	c := all[e.path]
+	if c == nil {
+		c = &content{}
+		all[e.path] = c
+	}
+
+	switch {
+	case e.kind == entryAppend:
+		c.records = append(c.records, e.record)
+	case e.kind == entryClear:
+		delete(all, e.path)
+	case e.kind == entryBegin:
+		c.missing, c.replaces = summarySize(e), len(c.records)
+		c.summary = make([]byte, 0, min(uint64(c.missing), reservedBytesMax))
+	case c.summary != nil:
+		for _, part := range e.record {
+			c.summary = append(c.summary, part...)
+		}
+		if c.missing -= int64(e.record.bytes()); c.missing <= 0 {
+			*c = content{records: append([]parts{{c.summary}}, c.records[c.replaces:]...)}
+		}
+	}
+}

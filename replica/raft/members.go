@@ -149,7 +149,7 @@ func (l *Log) applyChange(data []byte) {
 	// A new member accepts only a snapshot that names it. Without the first entry it gets one
 	// even if it was started without Config.Join, with wrong first voters.
 	l.lean.offer = nil
-	l.takeSnapshot(firstIndex + 1)
+	l.takeSnapshot(firstIndex+1, atOnce)
 }
 
 // promote makes a voter of a joining member that has all entries which were applied a tick ago.

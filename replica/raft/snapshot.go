@@ -50,13 +50,13 @@ func (l *Log) takeSnapshotIfDue(e *raftpb.Entry) {
 	// The entries of the last interval stay in memory for followers that are a little behind.
 	drop := l.keepBacklogs(s.intervalStart)
 	s.backlog = int(s.intervalStart - drop)
-	l.takeSnapshot(drop)
+	l.takeSnapshot(drop, eventually)
 	s.intervalStart, s.intervalBytes = l.applied, 0
 }
 
 // takeSnapshot replaces the applied entries on the disk, and drops those up to an index from memory.
-func (l *Log) takeSnapshot(drop uint64) {
-	l.storage.compact(l.snapshotNow())
+func (l *Log) takeSnapshot(drop uint64, when urgency) {
+	l.storage.compact(l.snapshotNow(), when)
 	l.drop(drop)
 }
 

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/internal/shared"
 )
 
 // firstIndex is the index of the snapshot with which the first voters begin. It has no state.
@@ -24,14 +25,23 @@ type record struct {
 	Group    groupName
 }
 
+// summary is a record with a snapshot, which replaces earlier records that say the same.
+type summary record
+
+var _ shared.Summary = summary{}
+
+// IsSummary implements shared.Summary.
+func (summary) IsSummary() {}
+
 // storage keeps the log on the disk, and in memory for the library.
 type storage struct {
-	store  *replica.Store[record]
-	memory *etcd.MemoryStorage
-	starts uint64 // of this node, with the current one
-	ballot ballot
-	voted  bool // in any term; a node without entries has all its records, which show it
-	group  groupName
+	store     *replica.Store[record]
+	summarize func(...summary) // is store.Replace, for the other type
+	memory    *etcd.MemoryStorage
+	starts    uint64 // of this node, with the current one
+	ballot    ballot
+	voted     bool // in any term; a node without entries has all its records, which show it
+	group     groupName
 
 	isLean     bool
 	snapshot   snapshot // the stored one; in a lean log without its state
@@ -57,6 +67,7 @@ func (s *storage) open(c *replica.Context, first snapshot, drawName func(members
 		}
 		must(s.memory.Append(libraryEntries(r.Entries)))
 	})
+	s.summarize = (*replica.Store[summary])(s.store).Replace
 	if s.starts++; s.starts == 1 {
 		s.ballot = ballot{Term: first.Term, Commit: first.Index}
 		s.group = drawName(first.Membership)
@@ -89,23 +100,39 @@ func (s *storage) load(from snapshot) {
 // install replaces all entries with a snapshot.
 func (s *storage) install(from snapshot) {
 	s.load(from)
-	s.rewrite()
+	s.store.Replace(s.whole())
+	s.release()
 }
+
+// urgency says whether a snapshot must be durable with the other writes of its step.
+type urgency bool
+
+const (
+	atOnce     urgency = true
+	eventually urgency = false
+)
 
 // compact stores a snapshot of this node.
-func (s *storage) compact(own snapshot) {
-	if own.Index > s.snapshot.Index {
-		_, err := s.memory.CreateSnapshot(own.Index, own.toLibrary().Metadata.ConfState, nil)
-		must(err)
-		s.snapshot, s.stateBytes = own, len(own.State)
-		s.rewrite()
+func (s *storage) compact(own snapshot, when urgency) {
+	if own.Index <= s.snapshot.Index {
+		return
 	}
+	_, err := s.memory.CreateSnapshot(own.Index, own.toLibrary().Metadata.ConfState, nil)
+	must(err)
+	s.snapshot, s.stateBytes = own, len(own.State)
+
+	// A log that is not lean may remove the files that its earlier snapshot names.
+	if when == eventually && s.isLean {
+		s.summarize(summary(s.whole()))
+	} else {
+		s.store.Replace(s.whole())
+	}
+	s.release()
 }
 
-// rewrite replaces all records with the snapshot and the entries after it.
-func (s *storage) rewrite() {
-	s.store.Replace(record{Starts: s.starts, Ballot: s.ballot, Snapshot: new(s.snapshot), Entries: s.after(s.snapshot.Index), Group: s.group})
-	s.release()
+// whole returns the record that replaces all others: the snapshot and the entries after it.
+func (s *storage) whole() record {
+	return record{Starts: s.starts, Ballot: s.ballot, Snapshot: new(s.snapshot), Entries: s.after(s.snapshot.Index), Group: s.group}
 }
 
 // release frees the state of the stored snapshot, unless members get it.

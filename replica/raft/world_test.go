@@ -65,6 +65,12 @@ func (w *world) newList(c *replica.Context, _ func(struct{})) *list {
 	l.log = New(c.In("log"), config)
 	l.log.config.Accept = accept // a lean leader must survive refusals too
 	l.log.lean.recentBytes = 3 * entryCostBytes
+	summarize := l.log.storage.summarize
+	l.log.storage.summarize = func(records ...summary) {
+		if records[0].Snapshot.Index%3 > 0 { // package live has not finished the others when the node crashes
+			summarize(records...)
+		}
+	}
 	if w.padding > 0 {
 		l.log.pieces.MessageBytesMax, l.log.pieces.PieceBytes = 0, pieceBytes
 	}

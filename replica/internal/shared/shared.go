@@ -40,3 +40,7 @@ func (s *Split) Parts(buffer []byte) [][]byte {
 	}
 	return append(parts, buffer[from:])
 }
+
+// Summary is a record that says no more than the earlier records of its store. If Store.Replace gets only such a record,
+// package live may write it later, and a crash may bring back the earlier records in its place.
+type Summary interface{ IsSummary() }
