@@ -22,7 +22,7 @@
 // Bounds: 65,536 names of clients, of which those without Since are never forgotten; 4,096 pending
 // commands at a node, of 64 KiB each unless Config.CommandBytesMax says otherwise. The value and the
 // last result of each client stay in memory, and each snapshot writes all of them. The package is
-// meant for about 100 MB of those, and a node needs many times that in memory.
+// meant for about 100 MB of those, and a node needs about six times that in memory.
 package object
 
 import (
