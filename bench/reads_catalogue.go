@@ -67,7 +67,8 @@ var queries = []string{
 }
 
 var readCommands = []string{
-	"overview", "kinds", "workflows", "workflows ship --is failed", "workflow list ship --status failed", "workflow describe ship sample",
+	"overview", "kinds", "workflows", "workflows ship --is failed", "workflows report --schedule daily-1",
+	"workflow list ship --status failed", "workflow describe ship sample",
 	"workflow history ship sample", "workflow steps ship sample", "workflow runs ship sample", "list account", "list account --prefix t400- --details",
 	"get account sample", "details account sample", "reminders account sample", "timers", "waiting", "parked", "dead-letters", "locks",
 	"schedules", "schedules show report daily-1", "queues", "queues show labels", "pools", "demand", "whoami", "view list", "view show baskets-in",
@@ -188,6 +189,7 @@ func (s *readServer) loops() []timedRead {
 		loop("the first 1,000", shipping, holdfast.RunFilter{}, 1000),
 		loop("the first 1,000 open ones", shipping, holdfast.RunFilter{Open: true}, 1000),
 		loop("all with a prefix", shipping, holdfast.RunFilter{Prefix: "t400-"}, 0),
+		loop("the first 1,000 of a schedule", reporting, holdfast.RunFilter{Schedule: "daily-1"}, 1000),
 		loop("the first 1,000 with an attribute", shipping, holdfast.RunFilter{Attribute: "carrier", Value: "air"}, 1000),
 	}
 }

@@ -140,7 +140,7 @@ func entityWith(i int) msg.Ref {
 
 func (p population) runWith(i int) msg.Ref {
 	if i%5 == 4 {
-		return msg.Ref{Kind: "report", Key: fmt.Sprintf("daily-%d@%s", i/5%dailyPlans, p.timeOf(i).UTC().Format(time.RFC3339Nano))}
+		return msg.Ref{Kind: "report", Key: msg.ScheduledRunID(fmt.Sprint("daily-", i/5%dailyPlans), msg.TimeOf(p.timeOf(i)))}
 	}
 	return msg.Ref{Kind: "ship", Key: tenantKey(i)}
 }
