@@ -35,7 +35,7 @@ func ScheduledRunID(schedule string, due Time) string {
 	return schedule + "@" + due.Std().Format(time.RFC3339Nano)
 }
 
-// ScheduleOfRun returns the id of the schedule that would give a run its id, or "". That id may contain "@" itself.
+// ScheduleOfRun returns the id of the schedule that would give a run its id, or "". The result may contain "@".
 func ScheduleOfRun(id string) string {
 	at := strings.LastIndexByte(id, '@')
 	due, err := time.Parse(time.RFC3339Nano, id[at+1:])
