@@ -17,9 +17,8 @@ import (
 type Layout string
 
 // LayoutOf returns the layout of a type, or the error of Check.
-func LayoutOf[T any]() (Layout, error) { return layoutOf(reflect.TypeFor[T]()) }
-
-func layoutOf(root reflect.Type) (Layout, error) {
+func LayoutOf[T any]() (Layout, error) {
+	root := reflect.TypeFor[T]()
 	p, err := planOf(root)
 	if err != nil {
 		return "", err
@@ -28,14 +27,14 @@ func layoutOf(root reflect.Type) (Layout, error) {
 	var lines []string
 	types, typePlans := []reflect.Type{root}, []*plan{p}
 	for i := 0; i < len(types); i++ {
-		line := encodingOf(typePlans[i], types[i])
+		words := []string{encodingOf(typePlans[i], types[i])}
 		for j, part := range partsOf(typePlans[i], types[i]) {
 			if !slices.Contains(types, part.Type) {
 				types, typePlans = append(types, part.Type), append(typePlans, typePlans[i].parts[j])
 			}
-			line += fmt.Sprintf(" %s=%d", part.Name, slices.Index(types, part.Type))
+			words = append(words, fmt.Sprintf("%s=%d", part.Name, slices.Index(types, part.Type)))
 		}
-		lines = append(lines, line)
+		lines = append(lines, strings.Join(words, " "))
 	}
 	return Layout(strings.Join(lines, ";")), nil
 }

@@ -98,7 +98,8 @@ func (r *snapshotReader) read(p *plan, v reflect.Value) {
 	switch {
 	case r.err != nil:
 	case p.marshals:
-		if r.decode(p, v, 0); v.Type() == timeType {
+		r.decode(p, v, 0)
+		if v.Type() == timeType {
 			r.readZone(v)
 		}
 	case p.isReference():
@@ -148,7 +149,9 @@ func (r *snapshotReader) readReference(p *plan, v reflect.Value) {
 	}
 	r.remember(number, created)
 	v.Set(created)
-	if next := (unfilled{body{p, created}, number}); r.nested < nestedBodiesMax {
+
+	next := unfilled{body{p, created}, number}
+	if r.nested < nestedBodiesMax {
 		r.fill(next)
 	} else {
 		r.waiting = append(r.waiting, next)

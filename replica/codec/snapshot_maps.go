@@ -4,6 +4,7 @@ package codec
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"reflect"
 	"slices"
@@ -16,21 +17,29 @@ const sketchBytes = 256
 // mapOrder has the buffers for sorting. A snapshot writes one map at a time, so all maps use the same ones.
 type mapOrder struct {
 	keys        []byte // their encodings, or their sketches if they have pointers
+	bounds      []int  // of each key in keys, in the order of the map
 	pairs       []sortedPair
 	left, right []byte // the sketches of two values whose keys are tied
 }
 
 type sortedPair struct {
-	start, end int // in keys
-	index      int // in the order of the map
+	head  uint64 // the first bytes of the key, which spare most comparisons a look at distant memory
+	index int    // in the order of the map
 }
 
-func (o *mapOrder) key(p sortedPair) []byte { return o.keys[p.start:p.end] }
+func (o *mapOrder) key(p sortedPair) []byte { return o.keys[o.bounds[p.index]:o.bounds[p.index+1]] }
+
+func headOf(key []byte) uint64 {
+	var head [8]byte
+	copy(head[:], key)
+	return binary.BigEndian.Uint64(head[:])
+}
 
 // appendPairs appends the length and the pairs of a map. It numbers their references only after sorting.
 func (w *snapshotWriter) appendPairs(b []byte, p *plan, v reflect.Value) []byte {
 	count := v.Len()
-	if b = binary.AppendUvarint(b, uint64(count)); count == 0 {
+	b = binary.AppendUvarint(b, uint64(count))
+	if count == 0 {
 		return b
 	}
 
@@ -38,6 +47,9 @@ func (w *snapshotWriter) appendPairs(b []byte, p *plan, v reflect.Value) []byte 
 	keys, values := w.collect(keyPlan, v)
 	o := &w.order
 	slices.SortFunc(o.pairs, func(x, y sortedPair) int {
+		if x.head != y.head {
+			return cmp.Compare(x.head, y.head)
+		}
 		if order := bytes.Compare(o.key(x), o.key(y)); order != 0 {
 			return order
 		}
@@ -67,7 +79,9 @@ func (w *snapshotWriter) collect(keyPlan *plan, v reflect.Value) (keys, values r
 	}
 
 	o := &w.order
-	o.keys, o.pairs = o.keys[:0], slices.Grow(o.pairs[:0], count)
+	o.keys = o.keys[:0]
+	o.bounds = append(slices.Grow(o.bounds[:0], count+1), 0)
+	o.pairs = slices.Grow(o.pairs[:0], count)
 	key := reflect.New(t.Key()).Elem()
 	for pair := v.MapRange(); pair.Next(); {
 		index, start := len(o.pairs), len(o.keys)
@@ -84,7 +98,8 @@ func (w *snapshotWriter) collect(keyPlan *plan, v reflect.Value) (keys, values r
 		} else {
 			o.keys = w.appendValue(o.keys, keyPlan, key)
 		}
-		o.pairs = append(o.pairs, sortedPair{start, len(o.keys), index})
+		o.bounds = append(o.bounds, len(o.keys))
+		o.pairs = append(o.pairs, sortedPair{headOf(o.keys[start:]), index})
 	}
 	return keys, values
 }

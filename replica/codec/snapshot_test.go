@@ -107,7 +107,8 @@ func TestSnapshotSharesAcrossTheNamesOfTypes(t *testing.T) {
 
 	got := restored[value](t, &value{list, list, list[:1]})
 
-	if got.IDs[0] = 7; got.Names[0] != 7 || got.Part[0] != 1 {
+	got.IDs[0] = 7
+	if got.Names[0] != 7 || got.Part[0] != 1 {
 		t.Errorf("got %v, want the 7 in both whole slices", got)
 	}
 }
@@ -141,7 +142,8 @@ func TestWidenedPlacesOfASharedSliceGetTheirOwnCopy(t *testing.T) {
 		B, C []int64
 	}](t, &struct{ A, B, C []int32 }{list, list, list})
 
-	if got.B[0] = 7; fmt.Sprint(*got) != "{[1 -2] [7 -2] [7 -2]}" {
+	got.B[0] = 7
+	if fmt.Sprint(*got) != "{[1 -2] [7 -2] [7 -2]}" {
 		t.Errorf("got %v", *got)
 	}
 }
@@ -157,7 +159,7 @@ func TestEqualValuesHaveEqualSnapshots(t *testing.T) {
 		for i := range 30 {
 			v.People[&person{Name: fmt.Sprint(i), Friends: v.People}] = true
 			v.Tied[math.NaN()] = &i
-			v.Plain[fmt.Sprint(i)] = []int{i}
+			v.Plain[fmt.Sprint("a long prefix ", i)] = []int{i}
 		}
 		return v
 	}
@@ -272,7 +274,7 @@ func TestDamagedSnapshotsAreRefused(t *testing.T) {
 func tableOf[T string | []byte](rows, rowBytes int) map[string]T {
 	table := map[string]T{}
 	for i := range rows {
-		table[fmt.Sprint("key", i)] = T(bytes.Repeat([]byte{1}, rowBytes))
+		table[fmt.Sprint(i)] = T(bytes.Repeat([]byte{1}, rowBytes))
 	}
 	return table
 }

@@ -108,8 +108,8 @@ func (s *survey) visit(v reflect.Value) {
 			s.visit(v.Index(i))
 		}
 	case kind == reflect.Struct && !marshals(v.Type()):
-		for i := range v.NumField() {
-			s.visit(v.Field(i))
+		for _, field := range v.Fields() {
+			s.visit(field)
 		}
 	default:
 		fmt.Fprint(&s.text, v)
