@@ -431,7 +431,7 @@ func TestMetricCountsRequestsThatHaveHadNoAttempt(t *testing.T) {
 		}
 
 		// Only those that have waited for a slot are left, and they all have begun later than they were made.
-		time.Sleep(20 * time.Second)
+		time.Sleep(time.Second) // before the slots turn over
 		for _, item := range get[answer.WaitingPage](s, "/v1/waiting?limit=1000").Waiting {
 			if item.For == "running" {
 				s.want("POST /v1/waiting/remote.partner/"+item.Key+"/"+item.ID+"/end", "^20")
@@ -441,7 +441,7 @@ func TestMetricCountsRequestsThatHaveHadNoAttempt(t *testing.T) {
 		if left := s.total("/v1/waiting"); left != 600-512 {
 			t.Fatalf("got %d requests, want those beyond the 512 slots", left)
 		}
-		s.wantOldest(25 * time.Second)
+		s.wantOldest(6 * time.Second)
 	})
 }
 
