@@ -77,3 +77,13 @@ func TestFailedLoadIsNoAbsentRow(t *testing.T) {
 		t.Errorf("got %v and known %v, want %v and an unknown row", err, isKnown(&q, "a"), broken)
 	}
 }
+
+func TestReleasedLoadKeepsNoRows(t *testing.T) {
+	var q Queue
+	l := hold(&q, 1, "a")
+	finish(&q, l)
+	l.value.Row = []byte("row")
+	if q.Release(q.Pop()); l.value.Row != nil {
+		t.Errorf("got the row %q, want none", l.value.Row)
+	}
+}

@@ -28,6 +28,11 @@ func NewLoad(source rows.Reader, key string, read rows.Read) *Load {
 // Run reads the rows.
 func (l *Load) Run() { l.value, l.found, l.err = l.read(l.source, l.key) }
 
+// RunCounted is Run with a rows.Counted.
+func (l *Load) RunCounted(note func(bytes int)) {
+	l.value, l.found, l.err = l.read(rows.Counted{Reader: l.source, Note: note}, l.key)
+}
+
 // Fail ends a load with an error, in place of Run.
 func (l *Load) Fail(err error) { l.err = err }
 
@@ -81,8 +86,12 @@ func (q *Queue) Fetched(key string) (value rows.Value, found, known bool) {
 func (q *Queue) Release(h *Command) {
 	for _, l := range h.Loads {
 		l.users--
-		if l.users == 0 {
-			q.forget(l)
+		if l.users != 0 {
+			continue
+		}
+		q.forget(l)
+		if l.done { // the loop and its mailbox keep their last inputs, and so would keep a large run that is evicted
+			l.value = rows.Value{}
 		}
 	}
 }

@@ -119,10 +119,15 @@ func withOtherRows(r Reader, key string, b []byte, shorten func([]byte) []byte) 
 		h = DecodeHeader(&d)
 	}
 
+	var kept tally
 	in := func(table byte) []byte { return append(append([]byte(key[:TableBytes-1]), table), key[TableBytes:]...) }
 	if h.Split {
 		prefix := string(in(TablePart))
-		err = r.Scan(prefix, End(prefix), func(_, value []byte) bool { v.addPart(value); return true })
+		err = r.Scan(prefix, End(prefix), func(_, value []byte) bool {
+			kept.add(r, len(value))
+			v.addPart(value)
+			return true
+		})
 	}
 
 	for _, f := range h.Fields {
@@ -136,6 +141,7 @@ func withOtherRows(r Reader, key string, b []byte, shorten func([]byte) []byte) 
 				v.dropped += len(value) - len(short)
 				value = short
 			}
+			kept.add(r, len(value))
 			if f.List {
 				v.addEntry(FieldItem, f.Name, "", value)
 			} else {
