@@ -119,7 +119,9 @@ const partSite = "a site"
 // without a login. Its callers may be anywhere, so errors are concealed as beyond loopback.
 func (s *Server) callsOf(part string) http.Handler {
 	handler := sync.OnceValue(func() *httpapi.Handler {
-		return httpapi.New(httpapi.Config{Door: s.doorFor(false, part == partSite), Version: Version(), BodyBytesMax: s.config.BodyBytesMax, Now: s.clock.Now})
+		return httpapi.New(httpapi.Config{
+			Door: s.doorFor(false, part == partSite), Version: Version(), BodyBytesMax: s.config.BodyBytesMax, Memory: s.memoryWatch, Now: s.clock.Now,
+		})
 	})
 	check := func(need access.Need) error {
 		if need.Role == access.Call {

@@ -40,6 +40,9 @@ func (s *Server) watchMemory() *shortage.Watch {
 	return w
 }
 
+// memoryWatch returns the watch, or nil before Run. A handler may be made before that.
+func (s *Server) memoryWatch() *shortage.Watch { return s.config.connections.memory.Load() }
+
 // runIdleAfter is the time without a turn after which a shortage may evict a run. Busy runs stay, or each of their
 // turns would be a replay.
 const runIdleAfter = 3 * time.Second

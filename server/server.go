@@ -326,7 +326,7 @@ func (s *Server) webConfig(loopback, upgrades bool) (_ web.Config, handler *http
 	api := httpapi.Config{
 		Door: door, SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(), Hooks: s.hooks,
 		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax, Pools: s.pools,
-		Demand: s.demand, Connections: &s.config.connections.Config, Now: s.clock.Now, Restore: &s.restore,
+		Demand: s.demand, Connections: &s.config.connections.Config, Now: s.clock.Now, Restore: &s.restore, Memory: s.memoryWatch,
 	}
 	if parts := s.config.services; parts != nil {
 		api.Resume = parts.portOn(door).Resume

@@ -155,6 +155,7 @@ func (s *Server) initServices() error {
 		Kinds: kinds, Key: key, Inactivity: max(c.Inactivity, 0), Abort: c.Abort, Retry: c.Retry.policy(), Transport: c.Transport, Now: s.clock.Now,
 	})
 	parts.port = port.Config{Registry: follower, Send: parts.attempts.Send, Kinds: kinds, Retention: c.Retention, BodyBytesMax: int(s.config.BodyBytesMax), Now: s.clock.Now}
+	parts.port.Memory = s.memoryWatch
 	return err
 }
 

@@ -180,6 +180,12 @@ func MemoryShort() *Error {
 	return Errorf(CodeResourceExhausted, "the server is short of memory and has refused new work: delete data, or %s", limitWords).With(CodeMemoryShort)
 }
 
+// NoMemoryForBody returns the error of a large request that the server drops because others arrive with it.
+func NoMemoryForBody() *Error {
+	return Errorf(CodeResourceExhausted, "the server is short of memory for the large requests in progress: "+
+		"send this one again later, or raise the server's limit (--memory-bytes)").With(CodeMemoryShort)
+}
+
 // NamesNoLimit reports whether an error is that of MemoryShort, and no server has added the flag of the limit.
 func NamesNoLimit(e *Error) bool { return strings.HasSuffix(e.Message, limitWords) }
 

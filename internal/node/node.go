@@ -37,7 +37,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	n.ingress = ingress.New(ingress.Config{
 		Description: c.Program.Describe(), Partitions: c.Host.Identity().Partitions, Room: func() error { return n.publisher.Room() },
 		Command: n.command, Stuck: n.unready,
-		Now: n.now, Nonce: nonce(), BodyBytesMax: c.BodyBytesMax,
+		Now: n.now, Nonce: nonce(), BodyBytesMax: c.BodyBytesMax, Memory: c.Memory,
 	})
 	n.fails, n.search = n.fail, newSearch(c.Program, n.suspects)
 	n.gate = c.newGate()

@@ -93,7 +93,7 @@ func (g *group) openRows(recovered []partition.Recovered) {
 func (g *group) handleRows(loop int, o *partition.Output) {
 	for _, l := range o.Loads {
 		g.loads.add(func() {
-			l.Run()
+			l.RunCounted(g.config.Memory.Note) // or a run that fills the memory would take one more input after each eviction
 			g.driver.Tell(loop, partition.Input{Kind: partition.InputLoaded, Partition: l.Partition, Load: l.Load})
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/views"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
 
@@ -35,6 +36,7 @@ type Config struct {
 	Metrics      http.Handler                                   // serves /metrics; default: the path does not exist
 	Observe      func(route Route, status int, d time.Duration) // called after each request
 	BodyBytesMax int64                                          // limit of a request's body; default BodyBytesMaxDefault
+	Memory       func() *shortage.Watch                         // returns the watch that counts large bodies, or nil; default: none does
 	WaitMax      time.Duration                                  // longer ?wait= are shortened to it; default WaitMaxDefault
 	Now          func() time.Time                               // default time.Now
 	Version      string                                         // in /openapi.json, if the program has no code version
@@ -60,6 +62,7 @@ type Handler struct {
 	metrics      http.Handler
 	observe      func(route Route, status int, d time.Duration)
 	bodyBytesMax int64
+	memory       func() *shortage.Watch
 	waitMax      time.Duration
 	now          func() time.Time
 	version      string
@@ -87,6 +90,7 @@ func New(c Config) *Handler {
 		metrics:      c.Metrics,
 		observe:      c.Observe,
 		bodyBytesMax: c.BodyBytesMax,
+		memory:       c.Memory,
 		waitMax:      c.WaitMax,
 		now:          c.Now,
 		version:      c.Version,
@@ -102,6 +106,9 @@ func New(c Config) *Handler {
 	}
 	if h.replicas == nil {
 		h.replicas = noReplicas
+	}
+	if h.memory == nil {
+		h.memory = func() *shortage.Watch { return nil }
 	}
 	if h.now == nil {
 		h.now = time.Now
@@ -171,6 +178,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Serve answers a request, given its result from [Handler.Parse].
 func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, p Parsed) {
 	began := time.Now() // the server's clock may jump, or run at half speed
+	if _, counted := r.Body.(frameBody); !counted {
+		var body *shortage.Body
+		r, body = h.memory().CountBody(r)
+		defer body.End()
+	}
+
 	var route Route
 	var status int
 	if len(r.Header[headerPartial]) > 0 {

@@ -281,6 +281,9 @@ func (c *call) readUpTo(bytesMax int64) ([]byte, *msg.Error) {
 	if large := (*web.TooLargeError)(nil); errors.As(err, &large) {
 		return nil, msg.Errorf(msg.CodePayloadTooLarge, "%v", err)
 	}
+	if errors.Is(err, web.ErrNoRoom) {
+		return nil, msg.NoMemoryForBody()
+	}
 	if c.isRemote() { // The connection has failed, and the input may be fine.
 		return nil, msg.Errorf(msg.CodeUnavailable, "read the body: %v", err)
 	}

@@ -11,10 +11,13 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/duplex"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/node/shortage"
 )
 
 const (
@@ -61,6 +64,7 @@ type request struct {
 	arrived    time.Time
 	cancel     context.CancelFunc // of its goroutine; nil: it has none
 	route      Route              // of a call
+	body       *shortage.Body
 	call       ingress.Call
 	reply      msg.Reply
 }
@@ -108,6 +112,13 @@ func (c *connection) receive(body []byte) error {
 		c.decline(f.Number)
 		return nil
 	}
+
+	// The reader counts the body itself, so that it takes no further frames during a measurement.
+	var hasRoom bool
+	if r.body, hasRoom = c.Handler.memory().AdmitBody(len(f.Payload.Body)); !hasRoom {
+		c.refuseBody(r)
+		return nil
+	}
 	return c.admit(r, start)
 }
 
@@ -121,6 +132,9 @@ func (c *connection) admit(r *request, start func(*request)) error {
 		c.open.Add(1)
 	}
 	c.mu.Unlock()
+	if twice || full {
+		r.body.End()
+	}
 	switch {
 	case twice:
 		return fmt.Errorf("two open requests have the number %d", r.number)
@@ -136,6 +150,18 @@ func (c *connection) admit(r *request, start func(*request)) error {
 // reader waits here while the client does not read.
 func (c *connection) decline(number uint64) {
 	c.conn.Send((&clientwire.Answer{Kind: clientwire.KindDeclined, Number: number}).Append)
+}
+
+// refuseBody answers a request for whose body there is no memory. A decline would bring the body again, over HTTP.
+func (c *connection) refuseBody(r *request) {
+	refusal := msg.NoMemoryForBody()
+	text, _ := answer.Encode(translate.Failure(refusal)) // it has no detail
+	a := clientwire.Answer{
+		Kind: clientwire.KindReply, Number: r.number, Status: refusal.HTTPStatus(),
+		Payload: msg.Payload{ContentType: translate.ContentTypeJSON, Body: text},
+	}
+	c.Handler.observe(r.route, a.Status, time.Since(r.arrived))
+	c.conn.Send(a.Append)
 }
 
 // take removes a request from those that wait. It reports false if the caller has left.
@@ -179,6 +205,7 @@ func (r *request) leave() {
 		return
 	}
 	c := r.connection
+	r.body.End()
 	took := time.Since(r.arrived)
 	c.Door.End(c.values, &r.call, &msg.Reply{Err: ingress.ErrLeft}, took)
 	c.Handler.observe(r.route, statusClientClosed, took)
@@ -195,6 +222,7 @@ func (r *request) spawn(values context.Context, serve func(context.Context) clie
 		defer cancel()
 		defer c.survive()
 		a := serve(ctx)
+		r.body.End()
 		if c.take(r) {
 			a.Kind, a.Number = clientwire.KindReply, r.number
 			c.send(a)

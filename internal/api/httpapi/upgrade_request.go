@@ -122,6 +122,7 @@ func (r *request) Answer(reply msg.Reply) {
 // finish ends the call at the Door, and returns its answer.
 func (r *request) finish() clientwire.Answer {
 	c := r.connection
+	r.body.End()
 	took := time.Since(r.arrived)
 	c.Door.End(c.values, &r.call, &r.reply, took)
 	status, body := r.render()
@@ -187,7 +188,7 @@ func (c *connection) prepareExchange(f *clientwire.Request) func(*request) {
 
 	inner := &http.Request{
 		Method: f.Method, URL: target, RequestURI: f.Path, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: make(http.Header, len(f.Headers)+1),
-		Body: io.NopCloser(bytes.NewReader(f.Payload.Body)), ContentLength: int64(len(f.Payload.Body)),
+		Body: frameBody{bytes.NewReader(f.Payload.Body)}, ContentLength: int64(len(f.Payload.Body)),
 		Host: c.upgrade.Host, RemoteAddr: c.upgrade.RemoteAddr, TLS: c.upgrade.TLS,
 	}
 	for _, h := range f.Headers {
@@ -217,6 +218,12 @@ func (c *connection) prepareExchange(f *clientwire.Request) func(*request) {
 		})
 	}
 }
+
+// frameBody is the body of an exchange. Its connection has counted it.
+type frameBody struct{ *bytes.Reader }
+
+// Close implements io.Closer.
+func (frameBody) Close() error { return nil }
 
 // recorder is the http.ResponseWriter of an exchange. It cannot flush, so a stream ends after its first event.
 type recorder struct {

@@ -37,6 +37,7 @@ const (
 	tooLarge     = "too_large"
 	invalid      = "invalid"
 	sourceFull   = "source_full"
+	noMemory     = "no_memory"
 	notStored    = "not_stored"
 )
 
@@ -52,7 +53,7 @@ func (r *refusal) answer() *msg.Error {
 		return msg.Errorf(msg.CodePayloadTooLarge, "%s", r.reason)
 	case invalid:
 		return msg.Invalid("%s", r.reason)
-	case sourceFull:
+	case sourceFull, noMemory:
 		return msg.Errorf(msg.CodeResourceExhausted, "the server has no room for the delivery: send it again later")
 	case notStored:
 		return msg.Errorf(msg.CodeUnavailable, "the server cannot store the delivery now: send it again later; its log has the reason")
@@ -103,6 +104,8 @@ func (v *Receiver) receive(w http.ResponseWriter, r *http.Request, name string) 
 	switch _, isLarge := errors.AsType[*web.TooLargeError](err); {
 	case isLarge:
 		return &refusal{tooLarge, err.Error()}
+	case errors.Is(err, web.ErrNoRoom):
+		return &refusal{noMemory, "too many large requests arrive together"}
 	case err != nil:
 		return &refusal{invalid, "read the body: " + err.Error()}
 	case name == "":

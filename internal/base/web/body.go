@@ -32,10 +32,13 @@ func (e *TooLargeError) Error() string {
 	return fmt.Sprintf("the body has more than %d bytes", e.Limit)
 }
 
+// ErrNoRoom is the error of a body that the server has no memory for. The reader of a body may return it once.
+var ErrNoRoom = errors.New("no memory for the body")
+
 // ReadBody returns the whole body of a request. It fails with a *TooLargeError if the
 // body has more than limit bytes, and with another error if no data arrives for a
 // minute. Above 64 KiB, the buffer grows with the data that has arrived and not with the
-// Content-Length.
+// Content-Length. After ErrNoRoom it drops the buffer, and reads the rest for nothing.
 func ReadBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	length := r.ContentLength // -1: chunked
 	if length == 0 {
@@ -76,6 +79,9 @@ func read(w http.ResponseWriter, from io.Reader, end int64, chunked bool) ([]byt
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
 		}
+		if errors.Is(err, ErrNoRoom) {
+			discard(from, end-int64(len(body)))
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -88,6 +94,10 @@ func read(w http.ResponseWriter, from io.Reader, end int64, chunked bool) ([]byt
 	}
 	return slices.Clip(body), nil
 }
+
+// discard reads the rest of a refused body, until the read deadline. Many clients read no answer before they have sent
+// it all, and would see only a broken connection.
+func discard(from io.Reader, bytes int64) { _, _ = io.CopyN(io.Discard, from, bytes) }
 
 // extend sets a new deadline for a body that is still arriving, unless the last one was
 // set within extendEvery. It must not be called after the end of the body: net/http

@@ -33,6 +33,7 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error { return i.admitTo(i.resolve(
 
 // admitTo is admit for a request that is resolved.
 func (i *Ingress) admitTo(to receiver, r *msg.Request) *msg.Error {
+	i.noteInput(r)
 	if err := i.checkReady(); err != nil {
 		return err
 	}
@@ -83,6 +84,7 @@ func (i *Ingress) admitTo(to receiver, r *msg.Request) *msg.Error {
 // AdmitForwarded returns an error if this program cannot process a request that another node has
 // admitted, because that node has another version of the program.
 func (i *Ingress) AdmitForwarded(r *msg.Request) *msg.Error {
+	i.config.Memory.NoteWithoutWait(len(r.Payload.Body)) // the frames behind it include heartbeats
 	kind := msg.Kind{Name: r.Target.Kind}
 	if r.Operation >= msg.OperationCount {
 		return msg.Errorf(msg.CodeUnavailable,
@@ -107,6 +109,9 @@ func (i *Ingress) AdmitForwarded(r *msg.Request) *msg.Error {
 	}
 	return nil
 }
+
+// noteInput counts the input of a request. If that reveals a shortage, the partition learns it before the request.
+func (i *Ingress) noteInput(r *msg.Request) { i.config.Memory.Note(len(r.Payload.Body)) }
 
 // checkReady returns an error unless the Ingress is open.
 func (i *Ingress) checkReady() *msg.Error {

@@ -10,16 +10,18 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
-// Config configures an Ingress. All fields but Stuck and BodyBytesMax are required.
+// Config configures an Ingress. All fields but Stuck, Memory and BodyBytesMax are required.
 type Config struct {
 	Description  program.Description
 	Partitions   int
 	Command      func(msg.Partition, msg.Command) // sends a command to a partition
 	Room         func() error                     // returns an error if there is no room for new work
 	Stuck        func() error                     // returns why admitted requests would hang; may be nil
+	Memory       *shortage.Watch                  // learns the size of each input before its partition has it
 	Now          func() msg.Time
 	Nonce        uint64 // random; distinguishes the invocations of this process from those of others
 	BodyBytesMax int    // default BodyBytesMaxDefault
@@ -339,6 +341,7 @@ func (i *Ingress) SendHidden(r *msg.Request, w msg.Waiter) (abandon func()) {
 }
 
 func (i *Ingress) admitHidden(r *msg.Request) *msg.Error {
+	i.noteInput(r)
 	err := i.checkReady()
 	if err == nil && r.Operation.Scope() != msg.ScopeKind {
 		if err = CheckKey(r); err == nil && i.changes(r) && !i.steers(r) {

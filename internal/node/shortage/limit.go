@@ -15,6 +15,15 @@ type Limit struct {
 	Source string // for operators
 }
 
+// The sources that are resource limits.
+const (
+	sourceData      = "RLIMIT_DATA"
+	sourceAddresses = "RLIMIT_AS"
+)
+
+// isOfResource reports whether the limit counts all pages that were ever mapped, in use or not.
+func (l Limit) isOfResource() bool { return l.Source == sourceData || l.Source == sourceAddresses }
+
 // lower replaces the limit if another one is lower. Bytes below 1, and the numbers near 2^63
 // that stand for "unlimited", are no limit.
 func (l *Limit) lower(bytes int64, source string) {
@@ -49,8 +58,8 @@ func (s *system) limit(mapped func() int64) (l Limit) {
 			l.lower(max(bytes-*foreign, 1), source)
 		}
 	}
-	resource("Max data size", "VmData:", &s.foreignData, releasedBytes, "RLIMIT_DATA")
-	resource("Max address space", "VmSize:", &s.foreignAddresses, arenaBytes, "RLIMIT_AS")
+	resource("Max data size", "VmData:", &s.foreignData, releasedBytes, sourceData)
+	resource("Max address space", "VmSize:", &s.foreignAddresses, arenaBytes, sourceAddresses)
 	return l
 }
 

@@ -69,6 +69,7 @@ func (*ownProcess) measure() usage {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
 		{Name: "/memory/classes/heap/unused:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/live:bytes"},
+		{Name: "/gc/cycles/total:gc-cycles"},
 	}
 	metrics.Read(samples)
 
@@ -81,6 +82,7 @@ func (*ownProcess) measure() usage {
 	live := bytes(5)
 
 	u := usage{mapped: mapped, held: mapped - released - free, fresh: max(objects-live, 0)}
+	u.cycles = int64(samples[6].Value.Uint64())
 	u.used = u.held - gaps - u.fresh
 	return u
 }

@@ -15,6 +15,8 @@ const (
 	endPercent     = 55
 	beginPercent   = 60
 	collectPercent = 80
+	// collectPercentMin leaves room for some garbage at the beginning of a shortage; see collectorGoal.
+	collectPercentMin = 65
 	// heldPercent begins a shortage with less memory in use: the gaps that deletions leave only
 	// take values of the same size, and Go moves nothing.
 	heldPercent = 90
@@ -26,6 +28,9 @@ const (
 	lookPauseMin    = 10 * time.Millisecond
 	// limitPause is the time between two readings of the limit, and the longest pause between two looks.
 	limitPause = 5 * time.Second
+	// resourcePause replaces it for a resource limit, from which the memory of C is subtracted. With cgo, that has
+	// the cache and the buffers of the store, which fill within a second.
+	resourcePause = 250 * time.Millisecond
 	// collectShare bounds the collections during a shortage to a tenth of the time.
 	collectShare    = 10
 	collectPauseMin = 250 * time.Millisecond
@@ -50,9 +55,12 @@ type Watch struct {
 	stop    func()
 
 	collections atomic.Int64 // that the Watch has begun
+	growth      growth
+	bodies      bodies
 
 	mu        sync.Mutex
 	listeners map[*func(short bool)]struct{}
+	goal      int64     // of the collector
 	read      time.Time // of the limit
 	collect   time.Time // of the next collection during a shortage
 	repeat    time.Time // of the next announcement during a shortage
@@ -72,6 +80,7 @@ type usage struct {
 	fresh  int64 // allocated since; it may be garbage
 	held   int64 // used, fresh, and the gaps between values
 	mapped int64 // held, and free pages
+	cycles int64 // not bytes: the collections that have ended
 }
 
 // Start starts a Watch, which the caller closes. Bytes is the limit; with 0, Start finds it. Start
@@ -81,15 +90,20 @@ func Start(bytes int64, logger *slog.Logger) *Watch {
 		return nil
 	}
 	p := openProcess(bytes)
-	if p.limit().Bytes == 0 {
+	limit := p.limit()
+	if limit.Bytes == 0 {
 		p.close()
 		return nil
+	}
+	if limit.isOfResource() {
+		unmapLargeBlocks()
 	}
 	return start(p, p.close, logger)
 }
 
 func start(p process, closed func(), logger *slog.Logger) *Watch {
 	w := &Watch{process: p, logger: logger, listeners: map[*func(bool)]struct{}{}}
+	w.growth.due = make(chan struct{}, 1)
 	w.status.Store(new(Status))
 	pause := w.look(false)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -99,6 +113,9 @@ func start(p process, closed func(), logger *slog.Logger) *Watch {
 			select {
 			case <-ctx.Done():
 				return
+			case <-w.growth.due:
+				w.grow(0)
+				pause = w.look(false)
 			case <-time.After(pause):
 				pause = w.look(false)
 			}
@@ -175,12 +192,8 @@ func (w *Watch) look(exact bool) (pause time.Duration) {
 
 	before, now := w.Status(), time.Now()
 	limit := before.Limit
-	if now.Sub(w.read) >= limitPause {
-		if l := w.process.limit(); l.Bytes > 0 && l != limit {
-			limit = l
-			w.process.keepBelow(l.part(collectPercent))
-		}
-		w.read = now
+	if now.Sub(w.read) >= limit.readPause() {
+		limit = w.readLimit()
 	}
 
 	// An exact look follows the loading of data that no garbage collection has measured yet.
@@ -196,6 +209,38 @@ func (w *Watch) look(exact bool) (pause time.Duration) {
 		return collectPauseMin
 	}
 	return min(max(timeFor(limit.part(beginPercent)-u.used-u.fresh, growthPerSecond), lookPauseMin), limitPause)
+}
+
+// readLimit returns the present limit, and adapts the collector to it. The caller has the lock.
+func (w *Watch) readLimit() Limit {
+	w.read = time.Now()
+	limit := w.process.limit()
+	if limit.Bytes == 0 {
+		limit = w.Status().Limit
+	}
+	if goal := limit.collectorGoal(w.process.measure()); goal != w.goal {
+		w.goal = goal
+		w.process.keepBelow(goal)
+	}
+	return limit
+}
+
+// readPause returns the time between two readings of a limit.
+func (l Limit) readPause() time.Duration {
+	if l.isOfResource() {
+		return resourcePause
+	}
+	return limitPause
+}
+
+// collectorGoal returns the limit for the collector. Large values leave free pages between them that are too few for
+// the next one, and a resource limit counts those for good. So the goal falls by as much as they have taken beyond it.
+func (l Limit) collectorGoal(u usage) int64 {
+	goal := l.part(collectPercent)
+	if l.isOfResource() {
+		goal -= max(u.mapped-goal, 0)
+	}
+	return max(goal, l.part(collectPercentMin))
 }
 
 // collectGarbage returns the usage after a collection. The caller has the lock.

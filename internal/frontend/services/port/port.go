@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
@@ -35,7 +36,8 @@ type Config struct {
 	Kinds        []msg.Kind // no service may have one of their names
 	Retention    time.Duration
 	BodyBytesMax int
-	Now          func() time.Time // the server's clock
+	Memory       func() *shortage.Watch // returns the watch that counts large bodies; may be nil
+	Now          func() time.Time       // the server's clock
 }
 
 // exchange is a request with its answer. A method that returns an error has written no answer.
@@ -48,6 +50,11 @@ type exchange struct {
 // newPort returns a port whose errors are all written by refuse.
 func newPort[R any](c *Config, parse func(*http.Request) (R, access.Need), serve func(exchange, R) *msg.Error, refuse func(http.ResponseWriter, *msg.Error)) access.Port[R] {
 	return access.Port[R]{Parse: parse, Refuse: refuse, Serve: func(w http.ResponseWriter, r *http.Request, parsed R) {
+		if c.Memory != nil {
+			var body *shortage.Body
+			r, body = c.Memory().CountBody(r)
+			defer body.End()
+		}
 		if err := serve(exchange{c, w, r}, parsed); err != nil {
 			refuse(w, access.Failure(w, err))
 		}
@@ -95,6 +102,8 @@ func (x exchange) body() ([]byte, *msg.Error) {
 	body, err := web.ReadBody(x.w, x.r, int64(min(x.BodyBytesMax, invoke.FrameBytesMax-64)))
 	if large := (*web.TooLargeError)(nil); errors.As(err, &large) {
 		return nil, msg.Errorf(msg.CodePayloadTooLarge, "%v", err)
+	} else if errors.Is(err, web.ErrNoRoom) {
+		return nil, msg.NoMemoryForBody()
 	} else if err != nil {
 		return nil, msg.Invalid("read the body: %v", err)
 	}

@@ -1,0 +1,245 @@
+//go:build integration
+
+package server
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+)
+
+// Goal: large requests are served or refused with 429, the process lives, and a restart has all that it has
+// acknowledged. Method: a child process under the limit of `ulimit -d 524288`. With cgo, the memory of the store is
+// outside Go's heap, so run these tests with CGO_ENABLED=1 too. With -v they print the peaks.
+
+const hardLimitBytes = 512 << 20
+
+var (
+	collecting   = holdfast.NewWorkflow[int, int]("collecting")
+	collectText  = holdfast.NewSignal[string](collecting, "text")
+	collectAsked = holdfast.NewRequest[string, int](collecting, "asked")
+	collectTotal = holdfast.NewQuery[holdfast.Void, int](collecting, "total")
+	measuring    = holdfast.NewWorkflow[string, int]("measuring")
+	scales       = holdfast.NewEntity[int]("scale")
+	weighText    = holdfast.NewUpdate[string, int](scales, "weigh")
+	weighed      = holdfast.NewRead[holdfast.Void, int](scales, "weighed")
+)
+
+// collectTexts adds up the lengths of the texts that it receives, and never ends.
+func collectTexts(ctx *holdfast.WorkflowContext, _ int) (total int, err error) {
+	collectTotal.Answer(ctx, func(holdfast.Void) (int, error) { return total, nil })
+	holdfast.Go(ctx, func(ctx *holdfast.WorkflowContext) (holdfast.Void, error) {
+		for {
+			asked, err := collectAsked.Receive(ctx).Await(ctx)
+			if err != nil {
+				return holdfast.None, err
+			}
+			total += len(asked.In)
+			asked.Reply(ctx, total, nil)
+		}
+	})
+	for {
+		text, err := collectText.Receive(ctx).Await(ctx)
+		if err != nil {
+			return total, err
+		}
+		total += len(text)
+	}
+}
+
+func serveUnderHardLimit(dir string) error {
+	if err := syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: hardLimitBytes, Max: hardLimitBytes}); err != nil {
+		return err
+	}
+	app := holdfast.NewApp("texts",
+		collecting.Handle(collectTexts),
+		measuring.Handle(func(_ *holdfast.WorkflowContext, text string) (int, error) { return len(text), nil }),
+		weighText.Handle(func(ctx *holdfast.UpdateContext[int], text string) (int, error) {
+			ctx.State += len(text)
+			return ctx.State, nil
+		}),
+		weighed.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[int]) (int, error) { return ctx.State, nil })))
+	line := CommandLine{LogFormat: "json", Config: Config{DataDir: dir, Listen: "127.0.0.1:0"}}
+	return line.Serve(context.Background(), app, os.Stderr)
+}
+
+// startUnderHardLimit starts the child of a test. In that child it serves, and does not return.
+func startUnderHardLimit(t *testing.T) *limitedServer {
+	if dir := os.Getenv(limitedVariable); dir != "" {
+		os.Exit(exitCode(os.Stderr, "texts", serveUnderHardLimit(dir)))
+	}
+	fulltest.Slow(t, "fills the memory of a real process")
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		t.Skip("the race detector takes several times the memory that Go's runtime counts")
+	}
+	s := &limitedServer{t: t, dir: t.TempDir(), client: http.Client{Transport: new(http.Transport)}}
+	t.Cleanup(func() {
+		if s.Server != nil {
+			s.Kill()
+		}
+		if s.client.CloseIdleConnections(); t.Failed() {
+			t.Logf("log of the server:\n%.8000s", s.log.String())
+		}
+	})
+	s.restart()
+	return s
+}
+
+// accepts reports whether the server acknowledges a request. The only other right answer is a 429 that names memory.
+func (s *limitedServer) accepts(path, body string) bool {
+	status, answer := s.ask("POST", path, body)
+	if status/100 != 2 && (status != 429 || !strings.Contains(answer, `"memory_short"`)) {
+		s.t.Errorf("POST %s: got %d %.200s, want success or a refusal for memory", path, status, answer)
+	}
+	return status/100 == 2
+}
+
+// acceptsTogether sends the requests for the numbers up to a count from some clients, and returns the acknowledged ones.
+func (s *limitedServer) acceptsTogether(clients, count int, pathForm, body string) (accepted []int) {
+	var next atomic.Int64
+	var mu sync.Mutex
+	var running sync.WaitGroup
+	for range clients {
+		running.Go(func() {
+			for n := int(next.Add(1)); n <= count && !s.t.Failed(); n = int(next.Add(1)) {
+				if s.accepts(fmt.Sprintf(pathForm, n), body) {
+					mu.Lock()
+					accepted = append(accepted, n)
+					mu.Unlock()
+				}
+			}
+		})
+	}
+	if running.Wait(); s.t.Failed() || len(accepted) == 0 {
+		s.t.Fatalf("%d of %d requests are acknowledged", len(accepted), count)
+	}
+	s.note(fmt.Sprintf("%d of %d acknowledged", len(accepted), count))
+	return accepted
+}
+
+// restartAndServe kills the child, starts another, and calls check. It then waits until small work is accepted.
+func (s *limitedServer) restartAndServe(check func(c *holdfast.ClientContext)) {
+	s.restart()
+	check(holdfast.Dial("http://" + s.Address()).With(s.t.Context()))
+	livetest.Eventually(s.t, "a small call", func() bool { return s.accepts("/v1/entities/scale/small/weigh", `"x"`) })
+	s.note("started again")
+}
+
+func quotedText(bytes int) string { return `"` + strings.Repeat("x", bytes) + `"` }
+
+func TestWaitingRunTakesLargeInputsOnlyWhileItFitsIntoAHardLimit(t *testing.T) {
+	const textBytes, refusalsMax = 2 << 20, 6
+	for name, path := range map[string]string{"signals": "signals/text", "requests": "requests/asked"} {
+		t.Run(name, func(t *testing.T) {
+			s := startUnderHardLimit(t)
+			s.accepts("/v1/workflows/collecting/a", "0")
+
+			// The client insists, so each end of a shortage lets the journal grow, until it alone causes one.
+			// The process would end before that if the growth had no bound.
+			text, accepted := quotedText(textBytes), 0
+			for refusals := 0; refusals < refusalsMax && !t.Failed(); {
+				if s.accepts("/v1/workflows/collecting/a/"+path, text) {
+					accepted, refusals = accepted+1, 0
+					continue
+				}
+				refusals++
+				time.Sleep(300 * time.Millisecond) // a shortage lasts at least as long
+			}
+			if t.Failed() || accepted < 30 {
+				t.Fatalf("%d inputs are acknowledged, want at least 30", accepted)
+			}
+			s.note(fmt.Sprint(accepted, " acknowledged"))
+
+			s.restartAndServe(func(c *holdfast.ClientContext) {
+				livetest.Eventually(t, "the sum of all acknowledged inputs", func() bool {
+					total, err := collectTotal.Call(c, "a", holdfast.None)
+					if err != nil || total > accepted*textBytes {
+						t.Fatalf("got %d and %v, want %d", total, err, accepted*textBytes)
+					}
+					return total == accepted*textBytes
+				})
+			})
+		})
+	}
+}
+
+func TestLargeCallsThatArriveTogetherAreServedOrRefusedUnderAHardLimit(t *testing.T) {
+	const textBytes = 8_000_000
+	s := startUnderHardLimit(t)
+	accepted := s.acceptsTogether(100, 100, "/v1/entities/scale/%d/weigh", quotedText(textBytes))
+	s.restartAndServe(func(c *holdfast.ClientContext) {
+		for n := 1; n <= 100; n++ {
+			want := 0
+			if slices.Contains(accepted, n) {
+				want = textBytes
+			}
+			if got, err := weighed.Call(c, fmt.Sprint(n), holdfast.None); got != want || err != nil {
+				t.Errorf("scale %d: got %d and %v, want %d", n, got, err, want)
+			}
+		}
+	})
+}
+
+func TestLargeStartsAreServedOrRefusedUnderAHardLimit(t *testing.T) {
+	for name, c := range map[string]struct{ clients, count, textBytes int }{
+		"few_clients":  {4, 400, 1_000_000},
+		"many_clients": {100, 100, 8_000_000},
+		"small_bodies": {64, 5000, 60_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startUnderHardLimit(t)
+			accepted := s.acceptsTogether(c.clients, c.count, "/v1/workflows/measuring/%d", quotedText(c.textBytes))
+			s.restartAndServe(func(client *holdfast.ClientContext) {
+				for _, n := range accepted {
+					if got, err := measuring.Result(client, fmt.Sprint(n)); got != c.textBytes || err != nil {
+						t.Fatalf("run %d: got %d and %v, want %d", n, got, err, c.textBytes)
+					}
+				}
+			})
+		})
+	}
+}
+
+// The texts fit into frames of the binary connection, and the client repeats what is refused.
+func TestLargeRequestsOfOneConnectionAllSucceedUnderAHardLimit(t *testing.T) {
+	const count, textBytes = 1500, 250_000
+	text := strings.Repeat("x", textBytes)
+	for name, send := range map[string]func(c *holdfast.ClientContext, key string) (int, error){
+		"calls": func(c *holdfast.ClientContext, key string) (int, error) { return weighText.Call(c, key, text) },
+		"runs":  func(c *holdfast.ClientContext, key string) (int, error) { return measuring.Call(c, key, text) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startUnderHardLimit(t)
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+			defer cancel()
+			c := holdfast.Dial("http://" + s.Address()).With(ctx)
+			var running sync.WaitGroup
+			for n := range count {
+				running.Go(func() {
+					if got, err := send(c, fmt.Sprint(n)); (got != textBytes || err != nil) && ctx.Err() == nil {
+						t.Errorf("request %d: got %d and %v, want %d", n, got, err, textBytes)
+						cancel()
+					}
+				})
+			}
+			if running.Wait(); ctx.Err() != nil {
+				t.Fatal("not all requests have succeeded")
+			}
+			s.note("all served")
+			s.restartAndServe(func(*holdfast.ClientContext) {})
+		})
+	}
+}
