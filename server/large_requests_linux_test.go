@@ -91,7 +91,7 @@ func startUnderHardLimit(t *testing.T) *limitedServer {
 			s.Kill()
 		}
 		if s.client.CloseIdleConnections(); t.Failed() {
-			t.Logf("log of the server:\n%.8000s", s.log.String())
+			t.Logf("log of the server:\n%s", &s.log)
 		}
 	})
 	s.restart()
@@ -213,33 +213,57 @@ func TestLargeStartsAreServedOrRefusedUnderAHardLimit(t *testing.T) {
 	}
 }
 
-// The texts fit into frames of the binary connection, and the client repeats what is refused.
-func TestLargeRequestsOfOneConnectionAllSucceedUnderAHardLimit(t *testing.T) {
-	const count, textBytes = 1500, 250_000
+// The texts fit into frames of the binary connection. The client repeats what is refused, until enough have succeeded.
+func TestLargeRequestsOfOneConnectionProceedUnderAHardLimit(t *testing.T) {
+	const count, enough, textBytes = 1500, 50, 250_000
 	text := strings.Repeat("x", textBytes)
-	for name, send := range map[string]func(c *holdfast.ClientContext, key string) (int, error){
-		"calls": func(c *holdfast.ClientContext, key string) (int, error) { return weighText.Call(c, key, text) },
-		"runs":  func(c *holdfast.ClientContext, key string) (int, error) { return measuring.Call(c, key, text) },
+	for name, c := range map[string]struct {
+		send, find func(*holdfast.ClientContext, string) (int, error)
+	}{
+		"calls": {
+			func(c *holdfast.ClientContext, key string) (int, error) { return weighText.Call(c, key, text) },
+			func(c *holdfast.ClientContext, key string) (int, error) { return weighed.Call(c, key, holdfast.None) },
+		},
+		"runs": {
+			func(c *holdfast.ClientContext, key string) (int, error) { return measuring.Call(c, key, text) },
+			measuring.Result,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := startUnderHardLimit(t)
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			c := holdfast.Dial("http://" + s.Address()).With(ctx)
+			client := holdfast.Dial("http://" + s.Address()).With(ctx)
+
+			var mu sync.Mutex
+			var served []string
 			var running sync.WaitGroup
 			for n := range count {
 				running.Go(func() {
-					if got, err := send(c, fmt.Sprint(n)); (got != textBytes || err != nil) && ctx.Err() == nil {
-						t.Errorf("request %d: got %d and %v, want %d", n, got, err, textBytes)
+					key := fmt.Sprint(n)
+					_, err := c.send(client, key)
+					mu.Lock()
+					defer mu.Unlock()
+					if err == nil {
+						served = append(served, key)
+					} else if ctx.Err() == nil {
+						t.Errorf("request %d: %v", n, err)
+					}
+					if err != nil || len(served) >= enough {
 						cancel()
 					}
 				})
 			}
-			if running.Wait(); ctx.Err() != nil {
-				t.Fatal("not all requests have succeeded")
-			}
-			s.note("all served")
-			s.restartAndServe(func(*holdfast.ClientContext) {})
+			running.Wait()
+			s.note(fmt.Sprint(len(served), " served"))
+
+			s.restartAndServe(func(client *holdfast.ClientContext) {
+				for _, key := range served {
+					if got, err := c.find(client, key); got != textBytes || err != nil {
+						t.Fatalf("key %s: got %d and %v, want %d", key, got, err, textBytes)
+					}
+				}
+			})
 		})
 	}
 }

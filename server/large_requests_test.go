@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/node/shortage/shortagetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -21,7 +22,7 @@ func (blanks) Read(p []byte) (int, error) { return len(p), nil }
 
 // beginUpload counts an unfinished body whose copies alone would begin a shortage, until end is called.
 func (r *runningServer) beginUpload() (end func()) {
-	request, body := r.memoryWatch().CountBody(httptest.NewRequest(http.MethodPost, "/", blanks{}))
+	request, body := r.memoryWatch().CountBody(httptest.NewRequest(http.MethodPost, "/", blanks{}), shortage.Handled)
 	if _, err := io.CopyN(io.Discard, request.Body, shortagetest.LimitBytes/4); err != nil {
 		r.t.Fatal(err)
 	}

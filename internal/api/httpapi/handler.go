@@ -178,9 +178,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Serve answers a request, given its result from [Handler.Parse].
 func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, p Parsed) {
 	began := time.Now() // the server's clock may jump, or run at half speed
-	if _, counted := r.Body.(frameBody); !counted {
+	if _, counted := r.Body.(frameBody); !counted && p.route != nil {
 		var body *shortage.Body
-		r, body = h.memory().CountBody(r)
+		r, body = h.memory().CountBody(r, p.route.label.bodyCost())
 		defer body.End()
 	}
 
@@ -195,6 +195,14 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, p Parsed) {
 		status = statusClientClosed
 	}
 	h.observe(route, status, time.Since(began))
+}
+
+// bodyCost returns the cost of a body at the route.
+func (r Route) bodyCost() shortage.Cost {
+	if r == RouteCall || r == RoutePeek || r == RouteQuery {
+		return shortage.Handled
+	}
+	return shortage.Stored
 }
 
 // statusClientClosed is the status in metrics of a request whose client disconnected.

@@ -115,7 +115,7 @@ func (c *connection) receive(body []byte) error {
 
 	// The reader counts the body itself, so that it takes no further frames during a measurement.
 	var hasRoom bool
-	if r.body, hasRoom = c.Handler.memory().AdmitBody(len(f.Payload.Body)); !hasRoom {
+	if r.body, hasRoom = c.Handler.memory().AdmitBody(len(f.Payload.Body), r.route.bodyCost()); !hasRoom {
 		c.refuseBody(r)
 		return nil
 	}

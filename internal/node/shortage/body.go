@@ -16,37 +16,46 @@ const (
 	largeBodyBytes = 64 << 10
 	// settleTime is the longest time for which a complete body counts. Its copies exist by then, so measurements
 	// see them, and a call may wait for hours.
-	settleTime = time.Second
+	settleTime = 5 * time.Second
 	// refusalLogPause is the shortest time between two lines about refused bodies.
 	refusalLogPause = time.Minute
+)
+
+// Cost is the memory that a byte of a body takes at the peak of its request.
+type Cost int64
+
+// The costs of bodies.
+const (
+	// Handled is for the input of a handler: its buffer, its decoded value, and what the handler makes of that.
+	Handled Cost = 4
+	// Stored is for an input that the server keeps: also its records, its rows, and the buffers of the store's flush.
+	Stored Cost = 10
 )
 
 // bodies has the sums of the bodies that count.
 type bodies struct {
 	sync.Mutex
 	count  int
-	bytes  int64
+	copies int64 // bytes that they will take beside their own
 	logged time.Time
 }
-
-// copies returns the memory that the bodies will take beside their own. The caller has the lock.
-func (all *bodies) copies() int64 { return all.bytes * (costFactor - 1) }
 
 // Body is the body of a request in progress. A nil Body counts nothing.
 type Body struct {
 	watch   *Watch
+	cost    Cost
 	bytes   int64       // that have arrived
-	counted int64       // in the sums, whose lock guards it
+	counted int64       // its copies in the sums, whose lock guards it
 	settle  *time.Timer // of a complete body
 }
 
 // AdmitBody counts a body that has arrived at once. If it reports true, the caller calls End after the request.
 // It may block for a collection, but never waits for room.
-func (w *Watch) AdmitBody(bytes int) (*Body, bool) {
+func (w *Watch) AdmitBody(bytes int, cost Cost) (*Body, bool) {
 	if w == nil || bytes < largeBodyBytes {
 		return nil, true
 	}
-	b := &Body{watch: w}
+	b := &Body{watch: w, cost: cost}
 	if !b.add(int64(bytes)) {
 		return nil, false
 	}
@@ -56,11 +65,11 @@ func (w *Watch) AdmitBody(bytes int) (*Body, bool) {
 
 // CountBody returns a request whose body counts as it is read. A read fails once with web.ErrNoRoom if the body is
 // refused. The caller calls End after the request.
-func (w *Watch) CountBody(r *http.Request) (*http.Request, *Body) {
+func (w *Watch) CountBody(r *http.Request, cost Cost) (*http.Request, *Body) {
 	if w == nil || (r.ContentLength >= 0 && r.ContentLength < largeBodyBytes) {
 		return r, nil
 	}
-	reader := &countingReader{ReadCloser: r.Body, length: r.ContentLength, body: Body{watch: w}}
+	reader := &countingReader{ReadCloser: r.Body, length: r.ContentLength, body: Body{watch: w, cost: cost}}
 	counted := *r // net/http goes by the type of the original body
 	counted.Body = reader
 	return &counted, &reader.body
@@ -101,9 +110,10 @@ func (b *Body) add(bytes int64) bool {
 	if b.counted == 0 {
 		all.count++
 	}
-	all.bytes += b.bytes - b.counted
-	b.counted = b.bytes
-	alone, copies := all.count == 1, all.copies()
+	all.copies -= b.counted
+	b.counted = b.bytes * int64(b.cost-1)
+	all.copies += b.counted
+	alone, copies := all.count == 1, all.copies
 	all.Unlock()
 
 	w.grow(bytes)
@@ -122,8 +132,8 @@ func (b *Body) add(bytes int64) bool {
 func (b *Body) leaveUnlessRoom(s Status, measuredCopies int64) (left bool) {
 	all := &b.watch.bodies
 	all.Lock()
-	count, bytes := all.count, all.bytes
-	left = count > 1 && !s.hasRoomFor(min(all.copies(), measuredCopies))
+	count, copies := all.count, all.copies
+	left = count > 1 && !s.hasRoomFor(min(all.copies, measuredCopies))
 	logs := left && time.Since(all.logged) >= refusalLogPause
 	if left {
 		b.leave()
@@ -135,7 +145,7 @@ func (b *Body) leaveUnlessRoom(s Status, measuredCopies int64) (left bool) {
 
 	if logs {
 		b.watch.logger.Warn("large requests are refused because too many arrive together: send fewer at a time, or raise the limit of the process (--memory-bytes)",
-			"requests", count, "body_bytes", bytes, "used_bytes", s.Used, "limit_bytes", s.Limit.Bytes, "limit", s.Limit.Source)
+			"requests", count, "needed_bytes", copies, "used_bytes", s.Used, "limit_bytes", s.Limit.Bytes, "limit", s.Limit.Source)
 	}
 	return left
 }
@@ -170,7 +180,7 @@ func (b *Body) uncount() {
 func (b *Body) leave() {
 	if all := &b.watch.bodies; b.counted > 0 {
 		all.count--
-		all.bytes -= b.counted
+		all.copies -= b.counted
 		b.counted = 0
 	}
 }

@@ -33,7 +33,7 @@ func use(p *fakeProcess, w *Watch, mebibytes int64) {
 
 func wantAdmitted(t *testing.T, w *Watch, what string, bytes int, want bool) *Body {
 	t.Helper()
-	b, got := w.AdmitBody(bytes)
+	b, got := w.AdmitBody(bytes, Handled)
 	if got != want {
 		t.Errorf("%s: got admitted %v, want %v", what, got, want)
 	}
@@ -56,6 +56,16 @@ func TestBodyIsRefusedOnlyIfAFreshMeasurementLeavesNoRoom(t *testing.T) {
 
 		p.with(func() { p.live = mebibyte })
 		wantAdmitted(t, w, "one for which only the old measurement has no room", 6*mebibyte, true)
+	})
+}
+
+func TestStoredBodyCountsMoreThanAHandledOne(t *testing.T) {
+	withWatch(t, func(t *testing.T, _ *fakeProcess, w *Watch) {
+		defer wantAdmitted(t, w, "the first", mebibyte, true).End()
+		if _, admitted := w.AdmitBody(8*mebibyte, Stored); admitted {
+			t.Error("a stored body is admitted")
+		}
+		wantAdmitted(t, w, "a handled one", 8*mebibyte, true).End()
 	})
 }
 
@@ -84,7 +94,7 @@ func TestBodyCountsByItsBytesAndIsReadToItsEndWhenRefused(t *testing.T) {
 		post := func(from io.Reader, length int64) (*http.Request, *Body) {
 			r := httptest.NewRequest(http.MethodPost, "/", from)
 			r.ContentLength = length
-			return w.CountBody(r)
+			return w.CountBody(r, Handled)
 		}
 
 		slow, body := post(bytes.NewReader(make([]byte, mebibyte)), 1<<30)

@@ -5,9 +5,8 @@ import "sync/atomic"
 // This file looks at the memory when data has entered it. Requests can fill it between two looks of the timer.
 
 const (
-	// costFactor is the memory that a byte of input takes until it is stored: itself, its decoded value, its record
-	// and its row.
-	costFactor = 4
+	// costFactor is the memory that a noted byte takes. A guess that is too low only delays a look.
+	costFactor = int64(Handled)
 	// growthShare is the part of the limit, at that cost, after which a look is due.
 	growthShare = 16
 	// notedBytesMin is the size of the smallest value that counts. A smaller one costs less than its request does.
@@ -65,7 +64,8 @@ func (w *Watch) grow(cost int64) {
 	// Other garbage is no reason for a collection, unless the collector has fallen behind: a run that is read again
 	// may reach its size before a cycle has freed its last copy.
 	mayBegin := !w.Status().Short && u.used+min(u.fresh, g.sinceCollection) >= limit.part(beginPercent)
-	if mayBegin || u.held >= w.goal {
+	isBehind := u.held >= w.goal && u.fresh >= w.growthMax()
+	if mayBegin || isBehind {
 		u = w.collectGarbage()
 	}
 	w.publish(limit, u)

@@ -12,7 +12,7 @@ func TestNotedValuesRevealAShortageWithinASixteenthOfTheLimit(t *testing.T) {
 		withWatch(t, func(t *testing.T, p *fakeProcess, w *Watch) {
 			var live int64
 			for ; !w.Status().Short && live < 100*mebibyte; synctest.Wait() {
-				live += costFactor * mebibyte / 4
+				live += costFactor * (mebibyte / 4)
 				p.with(func() { p.live = live })
 				note(w, mebibyte/4)
 			}
@@ -54,9 +54,10 @@ func TestNotedValuesRevealALowerLimit(t *testing.T) {
 func TestGoalOfTheCollectorFallsOnlyForPagesThatAResourceLimitCounts(t *testing.T) {
 	for _, c := range []struct {
 		source       string
+		foreign      bool
 		mapped, want int64
-	}{{"cgroup", 900, 800}, {sourceData, 700, 800}, {sourceData, 850, 750}, {sourceAddresses, 990, 650}} {
-		if got := (Limit{1000, c.source}).collectorGoal(usage{mapped: c.mapped}); got != c.want {
+	}{{"cgroup", true, 900, 800}, {sourceData, false, 700, 800}, {sourceData, false, 850, 750}, {sourceAddresses, false, 990, 650}, {sourceData, true, 100, 650}} {
+		if got := (Limit{1000, c.source}).collectorGoal(usage{mapped: c.mapped}, c.foreign); got != c.want {
 			t.Errorf("%s with %d mapped: got %d, want %d", c.source, c.mapped, got, c.want)
 		}
 	}

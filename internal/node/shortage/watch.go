@@ -96,7 +96,7 @@ func Start(bytes int64, logger *slog.Logger) *Watch {
 		return nil
 	}
 	if limit.isOfResource() {
-		unmapLargeBlocks()
+		confineForeignMemory()
 	}
 	return start(p, p.close, logger)
 }
@@ -218,7 +218,7 @@ func (w *Watch) readLimit() Limit {
 	if limit.Bytes == 0 {
 		limit = w.Status().Limit
 	}
-	if goal := limit.collectorGoal(w.process.measure()); goal != w.goal {
+	if goal := limit.collectorGoal(w.process.measure(), hasForeignMemory); goal != w.goal {
 		w.goal = goal
 		w.process.keepBelow(goal)
 	}
@@ -235,12 +235,16 @@ func (l Limit) readPause() time.Duration {
 
 // collectorGoal returns the limit for the collector. Large values leave free pages between them that are too few for
 // the next one, and a resource limit counts those for good. So the goal falls by as much as they have taken beyond it.
-func (l Limit) collectorGoal(u usage) int64 {
-	goal := l.part(collectPercent)
-	if l.isOfResource() {
-		goal -= max(u.mapped-goal, 0)
+// Memory of C may grow after garbage has taken those pages, so with that the goal is the lowest from the start.
+func (l Limit) collectorGoal(u usage, foreign bool) int64 {
+	goal, lowest := l.part(collectPercent), l.part(collectPercentMin)
+	switch {
+	case !l.isOfResource():
+		return goal
+	case foreign:
+		return lowest
 	}
-	return max(goal, l.part(collectPercentMin))
+	return max(goal-max(u.mapped-goal, 0), lowest)
 }
 
 // collectGarbage returns the usage after a collection. The caller has the lock.

@@ -52,7 +52,7 @@ func newPort[R any](c *Config, parse func(*http.Request) (R, access.Need), serve
 	return access.Port[R]{Parse: parse, Refuse: refuse, Serve: func(w http.ResponseWriter, r *http.Request, parsed R) {
 		if c.Memory != nil {
 			var body *shortage.Body
-			r, body = c.Memory().CountBody(r)
+			r, body = c.Memory().CountBody(r, shortage.Stored)
 			defer body.End()
 		}
 		if err := serve(exchange{c, w, r}, parsed); err != nil {
