@@ -79,6 +79,7 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 	cache := program.WorkflowCacheOf(p)
 	if cache != nil {
 		cache.BoundWorkflows(s.stores.runsBytes)
+		cache.WatchMemory(s.memory)
 		s.workflows.Store(&cache)
 	}
 	return node.Config{

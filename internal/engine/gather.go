@@ -26,6 +26,10 @@ func (g *group) gather(w *msg.Workflow) bool {
 		g.requestClaim()
 		return true
 	}
+	if i.live.wide != nil && !held && g.addWideCancellation() {
+		g.requestRun()
+		return true
+	}
 	if divided := w.Unfinished && !w.Yielded; !held && (divided || i.carries()) { // before all inputs
 		if !divided {
 			g.addCarried()

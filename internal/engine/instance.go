@@ -105,6 +105,7 @@ type live struct {
 	faults   uint32   // number of faults in a row
 	retryAt  msg.Time // time of the next attempt; nothing runs before
 	parked   *msg.Parked
+	wide     *wideTurn             // its last turn, if that was given up for lack of memory; otherwise nil
 	culprit  *input                // the input that parked the instance; nil: another reason, or its caller has a reply
 	link     chain.Link[*instance] // in instances.liveRuns
 	missing  *task                 // the unbound or held activity that parked the instance; nil: another reason

@@ -174,6 +174,9 @@ func (p *Partition) queueAccepted(r *msg.Record) {
 func (p *Partition) enqueue(in *input) {
 	p.queueInbox(in.target)
 	p.pushInput(in)
+	if in.message.Kind == msg.MessageCancel {
+		p.resumeIfCancelled(in.target)
+	}
 	p.startNext(in.target)
 	if in.queued && in.message.Kind == msg.MessageCancel {
 		starters{p}.releaseFromParked(in)

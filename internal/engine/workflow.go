@@ -295,6 +295,7 @@ func (g *group) requestRun() {
 	turn.Workflow, turn.FieldLog, turn.Deliveries, turn.Senders = w, p.checks.fields, g.deliveries, g.senders()
 	turn.BytesMax, turn.ResultBytesMax = p.config.Limits.RecordBytesMax, p.resultBytesMax(i)
 	turn.HasPermit, turn.Seen = i.runTicket() != nil, i.owned.results
+	turn.OpenTasks, turn.NeededKiB = uint32(i.owned.tasks.Len()), i.live.neededKiB()
 	i.setSnapshot(&turn.State)
 	if w.Lineage != nil && i.kind.isDeputy() { // the start of a deputy depends on its earlier runs
 		turn.State.Fields = field.ViewOf(i.fields)
@@ -365,6 +366,11 @@ func turnFingerprint(i *instance, w *msg.Workflow) msg.Fingerprint {
 // endTurn processes the outcome of a turn. If the turn has failed, or names something that is not
 // bound, the workflow is parked.
 func (p *Partition) endTurn(g *group, o *msg.Outcome) {
+	if o.NeededKiB > 0 {
+		g.parkWide(o)
+		return
+	}
+	g.i.live.wide = nil
 	switch {
 	case o.Unfit:
 		p.stats.Faults++

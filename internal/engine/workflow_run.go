@@ -451,7 +451,7 @@ func (p *Partition) stopTurn(i *instance) {
 	if i.live.parked != nil {
 		p.unpark(i)
 	}
-	i.live.retryAt = 0
+	i.live.retryAt, i.live.wide = 0, nil
 }
 
 // cancelChildren asks the children of a workflow to stop whose end the workflow awaits, or the

@@ -693,6 +693,8 @@ type Turn struct {
 	Entries        uint32 // in the journal; ModeWorkflow
 	HasPermit      bool   // the run holds a permit of a queue; ModeWorkflow
 	Unsettled      bool   // the run has results of work that are not durable yet, in the records up to Seen; its loop sets it
+	OpenTasks      uint32 // the number of activities of the instance that have not ended; ModeWorkflow
+	NeededKiB      uint32 // that of the last Outcome, unless an operator has asked for this turn; ModeWorkflow
 	Workflow       *Workflow
 	FieldLog       *FieldLog  // of the log group; may be nil
 	Deliveries     []Delivery // new inputs of the workflow; ModeWorkflow
@@ -892,6 +894,7 @@ type Outcome struct {
 	Grace        bool       // a cancellation has caused Drain, so running attempts keep their contexts for StopFinishTime
 	Unmarked     bool       // the journal has a step of a compensation without Step.Undo
 	Unfit        bool       // with Fault: the journal does not fit the code
+	NeededKiB    uint32     // with Fault: the run is too wide for the memory, and a repeat of the turn needs at least so much; 0 otherwise
 	Closed       StepNumber // see Workflow; each of those activities gets an outcome. 0 means unchanged
 }
 

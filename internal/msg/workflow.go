@@ -244,6 +244,10 @@ type Delivery struct {
 // InheritedCancellation is the Name of a DeliveryCancel that an earlier run or pass has received. It is stored.
 const InheritedCancellation = "inherited"
 
+// WideCancellation is the Name of a DeliveryCancel for a run that does not fit into memory. It may follow an entry that is
+// Unfinished, and it also refuses strands. It is stored, and needs RulesDefaults.
+const WideCancellation = "wide"
+
 // Retries describes the failed attempts of an activity before its last one.
 type Retries struct {
 	Count    uint32

@@ -130,6 +130,8 @@ func (j *joined) Close() (err error) {
 type WorkflowCache interface {
 	// BoundWorkflows lowers that memory.
 	BoundWorkflows(bytes int)
+	// WatchMemory lets the program give up the turns of a run that would exhaust the memory.
+	WatchMemory(Memory)
 	// EvictIdleWorkflows discards the runs that have had no turn since its last call.
 	EvictIdleWorkflows()
 	// EvictErasedWorkflow discards the runs of an erased ID up to a number, also at the end of a late turn.

@@ -339,6 +339,9 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(ms
 // BoundWorkflows lowers the memory for the workflows that are kept between their turns.
 func (p *Program) BoundWorkflows(bytes int) { p.runtime.Bound(bytes) }
 
+// WatchMemory implements program.WorkflowCache.
+func (p *Program) WatchMemory(m program.Memory) { p.runtime.WatchMemory(m) }
+
 // EvictIdleWorkflows implements program.WorkflowCache.
 func (p *Program) EvictIdleWorkflows() { p.runtime.EvictIdle() }
 

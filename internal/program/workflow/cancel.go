@@ -38,9 +38,24 @@ func (r *run) cancel(inherited bool) {
 	r.cancelled = true
 	r.patient = r.rules.Defaults() && (r.end.phase == phaseRunning || r.end.rules.Defaults())
 
-	for _, step := range sorted(r.work.open) {
+	if steps := sorted(r.work.open); r.width.shared != nil {
+		r.strands.spawnFirst(func() { r.cancelInParts(steps) })
+	} else {
+		r.cancelSteps(steps)
+	}
+	r.cancelUnawaited(CloseWait)
+
+	for _, c := range r.strands.coroutines {
+		c.notice.outlasted = inherited && r.patient
+	}
+	r.strands.wakeAll()
+}
+
+// cancelSteps is the part of cancel for some open steps.
+func (r *run) cancelSteps(steps []msg.StepNumber) {
+	for _, step := range steps {
 		f := r.work.open[step]
-		if f.shielded {
+		if f == nil || f.shielded {
 			continue
 		}
 		switch f.kind {
@@ -53,12 +68,20 @@ func (r *run) cancel(inherited bool) {
 			r.cancelChild(step)
 		}
 	}
-	r.cancelUnawaited(CloseWait)
+}
 
-	for _, c := range r.strands.coroutines {
-		c.notice.outlasted = inherited && r.patient
+// cancelledStepsMax is the number of steps that one turn stops after msg.WideCancellation. It is stored format.
+const cancelledStepsMax = 2048
+
+// cancelInParts is cancelSteps in several turns, because one record for all would not fit into memory. It runs before all strands.
+func (r *run) cancelInParts(steps []msg.StepNumber) {
+	for part := range slices.Chunk(steps, cancelledStepsMax) {
+		r.cancelSteps(part)
+		if !r.cursor.IsCut() { // after a cut, the first turn of the restarted run follows instead
+			r.ids.NoteFull()
+			r.suspend()
+		}
 	}
-	r.strands.wakeAll()
 }
 
 func (r *run) cancelActivity(f *Future) {

@@ -31,7 +31,9 @@ func (x *Context) Child(o msg.Outgoing, policy ParentClose) *Future {
 	}
 	o.Kept = policy != CloseCancel
 	f := x.message(msg.StepChild, &o)
-	r.addChild(&child{target: o.Target, affinity: o.Affinity, policy: policy})
+	if f.state != stepRefused { // the turn may have ended after the mark, and msg.WideCancellation have followed
+		r.addChild(&child{target: o.Target, affinity: o.Affinity, policy: policy})
+	}
 	return f
 }
 

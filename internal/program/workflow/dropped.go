@@ -21,7 +21,19 @@ func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
 	if r.patient && kind.HasEffect() {
 		r.strands.current.notice.noteRefused()
 	}
-	if lasting || (r.held != nil && kind.HasEffect()) {
+	r.noteRefusedStep()
+
+	// The loop of a wide run may keep a million futures, so they are all the same one.
+	lasting = lasting || (r.held != nil && kind.HasEffect())
+	if shared := r.width.shared[lasting]; shared != nil {
+		shared.unseen = lasting
+		return shared
+	}
+	if r.width.shared != nil {
+		r.width.shared[lasting] = f
+	}
+
+	if lasting {
 		r.end.drop(f, journal.StepText(kind, name))
 	}
 	return f

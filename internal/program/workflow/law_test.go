@@ -102,6 +102,10 @@ func (p *interpreter) combine(x *workflow.Context, i *instruction) {
 	switch i.Verb {
 	case "select":
 		chosen, err := x.Select(futures)
+		if err != nil {
+			p.note("selected nothing: %v", err)
+			break
+		}
 		p.note("selected %d %v %s", chosen, err, get(x, futures[chosen]))
 	case "all":
 		failed, err := x.All(append(futures[:3:3], activity(x, "")))

@@ -97,6 +97,8 @@ type Runtime struct {
 	hot    cache
 	stacks stacks
 	counts counts
+	copies copies
+	memory atomic.Pointer[program.Memory] // nil: no turn is given up for its width
 
 	serving  atomic.Bool // between Bound and Evict
 	restored msg.Time    // see NoteRestore
@@ -182,6 +184,9 @@ func (r *Runtime) EvictPartitions(partitions []msg.Partition) {
 // Turn runs one turn of a workflow, answers a query, or checks a journal. A check neither uses nor
 // keeps a run in memory.
 func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Outcome {
+	if t.NeededKiB > 0 && r.stillLacksMemory(t) {
+		return &msg.Outcome{Run: t.Run, Fault: "the run still does not fit into memory", Passing: true, NeededKiB: t.NeededKiB}
+	}
 	run, resumed := r.takeRun(ctx, d, t)
 	kept := false
 	defer func() { // also if user code has ended this goroutine
@@ -306,9 +311,13 @@ func (r *Runtime) freshRun(ctx context.Context, d *Definition, t *msg.Turn) *run
 
 // keepRun adds a run to the cache and unwinds the evicted runs.
 func (r *Runtime) keepRun(ctx context.Context, run *run) bool {
-	now := run.now // the cache owns a run that it keeps
+	now, target, gone := run.now, run.target, run.gone // the cache owns a run that it keeps
+	run.gone = nil
 	kept, evicted := r.hot.put(run)
-	if !kept {
+	if kept {
+		r.copies.remove(target, gone)
+	} else {
+		run.gone = gone
 		r.warnOfReplays(ctx, run, now)
 	}
 	for _, old := range evicted {
@@ -348,6 +357,9 @@ func (r *Runtime) parkRun(ctx context.Context, run *run, t *msg.Turn) *msg.Outco
 		r.config.Logger(ctx).ErrorContext(ctx, "workflow cannot continue", attributes...)
 	}
 	o := &msg.Outcome{Run: t.Run, Fault: run.failure.Error(), Park: t.Mode != msg.ModeQuery, Unfit: run.unfit}
+	if wide := (*tooWide)(nil); errors.As(run.failure, &wide) {
+		o.NeededKiB = wide.neededKiB
+	}
 	var m *Mismatch
 	if t.Checks() && errors.As(run.failure, &m) {
 		o.Output.Body, _ = json.Marshal(m) // strings and numbers always have a JSON form
@@ -364,11 +376,13 @@ func (r *Runtime) unwind(run *run) {
 	}
 	r.hot.forget(run)
 	if !run.strands.started() {
+		r.copies.remove(run.target, run.gone)
 		return
 	}
 	r.counts.unwinding.Add(1)
 	r.config.Unwind(func() {
 		defer r.counts.unwinding.Add(-1)
+		defer r.copies.remove(run.target, run.gone)
 		run.strands.unwind()
 	})
 }

@@ -16,6 +16,7 @@ type scheduler struct {
 	coroutines []*coroutine
 	current    *coroutine // the one that runs, or nil
 	ready      int        // the number of coroutines with a reason to resume
+	begun      int        // the number of coroutines with a stack
 	place      int        // the index at which runNext goes on
 	suspended  bool       // the coroutine at place has ended the turn
 	dead       bool       // the run was discarded

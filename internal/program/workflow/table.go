@@ -33,6 +33,11 @@ type stepTable struct {
 	hasDrained bool                       // some step has been in stepDraining; most runs need not search for one
 	hasWaits   bool                       // likewise, some step has been a timer or a promise
 
+	// For the estimate of their memory.
+	waits      int                    // the number of open timers and promises
+	inputs     map[msg.StepNumber]int // the bytes of large inputs
+	inputBytes int                    // their sum
+
 	sent      int            // the number of open steps that are sent messages
 	firstSent msg.StepNumber // none of those is before it
 	finishers []*Future      // ready when sent is 0
@@ -74,6 +79,7 @@ func (t *stepTable) add(f *Future, reads bool) {
 	switch {
 	case f.kind == msg.StepTimer || f.kind == msg.StepPromise:
 		t.hasWaits = true
+		t.waits++
 	case f.kind == msg.StepSend:
 		f.shielded = true
 		t.sent++
@@ -117,7 +123,31 @@ func (t *stepTable) complete(f *Future, payload msg.Payload, err *msg.Error) {
 }
 
 // remove makes the table ignore the outcome of a step.
-func (t *stepTable) remove(f *Future) { delete(t.open, f.step) }
+func (t *stepTable) remove(f *Future) {
+	before := len(t.open)
+	delete(t.open, f.step)
+	if f.kind == msg.StepTimer || f.kind == msg.StepPromise {
+		t.waits -= before - len(t.open)
+	}
+	if t.inputBytes > 0 {
+		t.inputBytes -= t.inputs[f.step]
+		delete(t.inputs, f.step)
+	}
+}
+
+// addInput counts the bytes of an input until its step is removed.
+func (t *stepTable) addInput(step msg.StepNumber, bytes int) {
+	if t.inputs == nil {
+		t.inputs = map[msg.StepNumber]int{}
+	}
+	t.inputs[step] = bytes
+	t.inputBytes += bytes
+}
+
+// bytes estimates the memory that the open steps take in the process.
+func (t *stepTable) bytes() int {
+	return stepBytes*(len(t.open)-t.waits) + waitBytes*t.waits + t.inputBytes
+}
 
 // cancel ends an activity or a timer for the cancellation of the run.
 //

@@ -1,0 +1,103 @@
+package engine
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// wideRig has the run "w", which records one part of a turn, and whose next part lacks memory until it fits.
+type wideRig struct {
+	*rig
+	fits  bool
+	tries []uint32 // Turn.NeededKiB of each turn that was given up
+}
+
+func newWideRig(t *testing.T) *wideRig {
+	r := &wideRig{rig: newFlowRig(t, Limits{})}
+	r.program[msg.HandlerRun] = func(turn *msg.Turn) *msg.Outcome {
+		isCancellation := func(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel && d.Name == msg.WideCancellation }
+		switch {
+		case turn.Message.Target.Key != "w" || r.fits || slices.ContainsFunc(turn.Deliveries, isCancellation):
+			return interpret(turn)
+		case turn.Entries == 0:
+			return &msg.Outcome{Unfinished: true}
+		}
+		r.tries = append(r.tries, turn.NeededKiB)
+		if turn.NeededKiB > 0 {
+			return &msg.Outcome{Fault: "still", Passing: true, NeededKiB: turn.NeededKiB}
+		}
+		return &msg.Outcome{Fault: "too wide", NeededKiB: 7}
+	}
+	r.submitFlow("w", action{Do: "await"})
+	return r
+}
+
+func (r *wideRig) wantParkedAfter(tries ...uint32) {
+	r.t.Helper()
+	parked := r.call(msg.Request{Operation: msg.OperationDescribe, Target: flowRef("w")}).Parked
+	if len(parked) != 1 || parked[0].Reason != "too wide" || !slices.Equal(r.tries, tries) {
+		r.t.Fatalf("got %+v after the turns %v, want the program's first reason after %v", parked, r.tries, tries)
+	}
+}
+
+func TestWideRunIsTriedAgainAfterGrowingPausesButNotInAShortage(t *testing.T) {
+	r := newWideRig(t)
+	want(t, r.signal("w", "hello"), "")
+	r.submitFlow("neighbour")
+	r.wantCompleted("neighbour", "")
+	r.wantParkedAfter(0)
+
+	for range 6 {
+		r.advance(time.Second)
+	}
+	r.wantParkedAfter(0, 7, 7)
+	r.setShort(true)
+	r.advance(time.Hour)
+	r.wantParkedAfter(0, 7, 7)
+	want(t, r.operate(msg.OperationResume, "w"), "")
+	r.wantParkedAfter(0, 7, 7, 0)
+
+	r.fits = true
+	r.setShort(false)
+	r.advance(time.Second)
+	r.wantCompleted("w", "hello")
+}
+
+func TestCancellationOfAWideRunPassesItsOtherInputs(t *testing.T) {
+	for name, crashes := range map[string]bool{"at once": false, "after a crash": true} {
+		t.Run(name, func(t *testing.T) {
+			r := newWideRig(t)
+			want(t, r.signal("w", "hello"), "")
+			r.setShort(true)
+			r.holding[msg.HandlerRun] = crashes
+			want(t, r.operate(msg.OperationCancel, "w"), "")
+			if crashes {
+				r.holding[msg.HandlerRun] = false
+				r.restart(nil)
+				r.advance(time.Millisecond)
+			}
+			if w := r.describe("w"); w.Status != msg.WorkflowCancelled {
+				t.Errorf("got %s, want cancelled", w.Status)
+			}
+			r.sameAfterReplay()
+		})
+	}
+}
+
+func TestCancellationDividesNoTurnThatAnOlderNodeMayReplay(t *testing.T) {
+	r := newWideRig(t)
+	r.config.Facts.Rules = func() msg.Rules { return msg.RulesUnified }
+	r.restart(nil)
+	r.advance(time.Millisecond)
+	want(t, r.operate(msg.OperationCancel, "w"), "")
+	r.wantParkedAfter(0, 0)
+
+	want(t, r.operate(msg.OperationTerminate, "w"), "")
+	r.advance(time.Hour)
+	if w := r.describe("w"); w.Status != msg.WorkflowTerminated || len(r.tries) != 2 {
+		t.Errorf("got %s after %d turns, want terminated after 2", w.Status, len(r.tries))
+	}
+}

@@ -1,0 +1,30 @@
+package shortage
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+)
+
+func TestGrowingRunCountsItsComingBytesButNoGarbage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &fakeProcess{bytesMax: 100 * mebibyte}
+		w := start(p, func() {}, slog.New(slog.DiscardHandler))
+		defer w.Close()
+		for _, c := range []struct {
+			live, garbage, coming       int64
+			short, announced, exhausted bool
+		}{
+			{live: 50, garbage: 45, coming: 5},
+			{live: 50, coming: 15, short: true},
+			{live: 70, garbage: 25, short: true, announced: true},
+			{live: 86, short: true, announced: true, exhausted: true},
+		} {
+			p.with(func() { p.live, p.garbage = c.live*mebibyte, c.garbage*mebibyte })
+			short, exhausted := w.IsShortWith(c.coming*mebibyte), w.IsExhausted()
+			if short != c.short || w.Status().Short != c.announced || exhausted != c.exhausted {
+				t.Errorf("got short %v, announced %v and exhausted %v, want %+v", short, w.Status().Short, exhausted, c)
+			}
+		}
+	})
+}

@@ -1,0 +1,215 @@
+package workflow
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// This file gives up the turn of a run whose open steps and strands would exhaust the memory (docs/adr/0256).
+//
+// Invariants:
+//
+//  1. Only a turn that makes its run wider is given up, and only after a measurement of the memory. A replay never is.
+//  2. A run is measured at most once for each portion by which it grows, and only if it takes over half of the limit.
+//  3. The places of the checks follow from the journal, so the repeat of a turn meets the same ones.
+//  4. After a cancellation, a run may keep its width and finish its loops, unless those would end the process.
+
+// The estimated memory of the parts of a run, in the runtime, the partition and the activity pool together.
+const (
+	stepBytes    = 4 << 10
+	waitBytes    = 1 << 10  // a timer or a promise
+	strandBytes  = 1 << 10  // before it has begun
+	stackBytes   = 15 << 10 // of a strand that has begun
+	refusalBytes = 512      // a future with its error
+	sharedBytes  = 128      // only the code's own future
+	attemptBytes = 2 << 10  // the part of stepBytes for an attempt
+)
+
+// The least memory that a replay takes for the parts of a run.
+const (
+	replayedBytesMin = 512 // an open step or a strand
+	stackBytesMin    = 4 << 10
+)
+
+const (
+	// portions is the number of checks while a run grows by the limit.
+	portions = 64
+	// portionBytesMin keeps ordinary runs from reading the limit.
+	portionBytesMin = 1 << 20
+	// cleanupPortions is the growth of a cancelled run that is never stopped. Its strands may all set a timer, for example.
+	cleanupPortions = 4
+	// marginPortions is the distance between the beginning and the end of a shortage.
+	marginPortions = 4
+	// recoveryAttempts of a turn take seven seconds, in which the activities of a recovered run begin.
+	recoveryAttempts = 4
+	// largeInputBytes is the size from which an input counts beside stepBytes.
+	largeInputBytes = 256
+	// inputCopies are those in the task, in the store's batch, and in the running function.
+	inputCopies = 3
+)
+
+// width is the part of a run that follows its growth.
+type width struct {
+	checkedAt  int // the lowest estimate since the last check
+	portion    int // 0 before the first check
+	added      int // bytes that the steps of this turn will take once it is recorded
+	recovering int // bytes that earlier activities may still take
+
+	// The activities that the run has sent. It does not learn of their end, so the engine counts those that are open.
+	sent, sentBytes int
+	openTasks       int
+
+	atCancellation int
+	refusedBytes   int
+	shared         map[bool]*Future // by the argument lasting of refuse; nil unless the cancellation is msg.WideCancellation
+}
+
+// beginTurn notes the beginning of a turn.
+func (w *width) beginTurn(t *msg.Turn, inputBytes int) {
+	w.added, w.openTasks, w.recovering = 0, int(t.OpenTasks), 0
+
+	// Just after a start, a measurement misses the attempts that the node has yet to queue. Each start would add steps.
+	if t.Previous == 0 && t.Attempt <= recoveryAttempts {
+		w.recovering = attemptBytes*w.openTasks + inputBytes/inputCopies
+	}
+}
+
+// tooWide is the failure of a turn that this file has given up.
+type tooWide struct {
+	steps, strands int
+	cancelled      bool
+	neededKiB      uint32 // see msg.Outcome
+}
+
+func (e *tooWide) Error() string {
+	remedy := "cancel"
+	if e.cancelled {
+		remedy = "terminate"
+	}
+	return fmt.Sprintf("its %d open steps and %d strands do not fit into memory: raise the server's limit, or %s the run and "+
+		"start a few at a time (docs/guide/how-to/scopes.md#wait-for-a-condition)", e.steps, e.strands, remedy)
+}
+
+// WatchMemory lets the runtime give up turns that would exhaust the memory.
+func (r *Runtime) WatchMemory(m program.Memory) { r.memory.Store(&m) }
+
+// openBytes estimates the memory of the run's strands and open steps, without the sent activities.
+func (r *run) openBytes() int {
+	return r.work.bytes() + strandBytes*len(r.strands.coroutines) + stackBytes*r.strands.begun
+}
+
+// stepBytesOf estimates the memory of an open step, without its input.
+func stepBytesOf(kind msg.StepKind) int {
+	if kind == msg.StepTimer || kind == msg.StepPromise {
+		return waitBytes
+	}
+	return stepBytes
+}
+
+// noteInput counts the input of a step that is about to be opened.
+func (r *run) noteInput(step msg.StepNumber, input msg.Payload) {
+	if len(input.Body) >= largeInputBytes {
+		bytes := inputCopies * len(input.Body)
+		r.work.addInput(step, bytes)
+		r.width.added += bytes
+	}
+}
+
+// noteSentActivity counts an activity for which the run does not wait.
+func (r *run) noteSentActivity(input msg.Payload) {
+	bytes := stepBytes + inputCopies*len(input.Body)
+	r.width.sent++
+	r.width.sentBytes += bytes
+	r.width.added += bytes
+	r.checkWidth()
+}
+
+// noteRefusedStep counts a future that the cancellation has refused, and that the code may keep.
+func (r *run) noteRefusedStep() {
+	if r.width.shared != nil {
+		r.width.refusedBytes += sharedBytes
+	} else {
+		r.width.refusedBytes += refusalBytes
+	}
+	r.checkWidth()
+}
+
+// checkWidth follows each growth of the run. It does not return if the turn has to be given up.
+func (r *run) checkWidth() {
+	w := &r.width
+	bytes := r.openBytes() + w.sentBytes + w.refusedBytes
+	w.checkedAt = min(w.checkedAt, bytes)
+	if bytes-w.checkedAt >= max(w.portion, portionBytesMin) {
+		w.checkedAt = bytes
+		r.checkMemory()
+	}
+}
+
+// checkMemory is checkWidth for a run that has grown by a portion.
+func (r *run) checkMemory() {
+	watched := r.runtime.memory.Load()
+	if watched == nil {
+		return
+	}
+	w, memory := &r.width, *watched
+	limit := memory.LimitBytes()
+	if limit == 0 {
+		return
+	}
+
+	w.portion = int(min(limit/portions, 1<<30)) // an int may have 32 bits
+	if r.openBytes() > copyPortions*w.portion {
+		r.runtime.copies.add(r)
+	}
+	if r.cursor.Replaying() {
+		return
+	}
+
+	bytes, sent := r.openBytes(), min(w.sent, w.openTasks+len(r.writer.Outcome().Tasks))
+	if sent > 0 {
+		bytes += w.sentBytes / w.sent * sent
+	}
+	if int64(bytes+w.refusedBytes) <= limit/2 || !r.lacksMemory(memory) {
+		return
+	}
+
+	steps, strands := len(r.work.open), len(r.strands.coroutines)
+	needed := replayedBytesMin*(steps+strands) + stackBytesMin*r.strands.begun + w.added + w.portion
+	r.fail(&tooWide{steps: steps + sent, strands: strands, cancelled: r.cancelled, neededKiB: uint32(needed >> 10)})
+}
+
+// stillLacksMemory reports whether the repeat of a turn would be given up again. Its replay could begin a shortage for nothing.
+func (r *Runtime) stillLacksMemory(t *msg.Turn) bool {
+	memory := r.memory.Load()
+	return memory != nil && !t.Workflow.Cancelling && (*memory).IsShortWith(int64(t.NeededKiB)<<10)
+}
+
+// lacksMemory measures the memory, and reports whether the run cannot grow until its next check.
+func (r *run) lacksMemory(memory program.Memory) bool {
+	w := &r.width
+	if r.cancelled && r.openBytes()+w.sentBytes <= w.atCancellation+cleanupPortions*w.portion {
+		return memory.IsExhausted()
+	}
+
+	// Parking frees the futures of steps, but not their inputs. Without a margin, those would keep a later shortage from ending.
+	margin := min(r.work.inputBytes, marginPortions*w.portion)
+	return memory.IsShortWith(int64(w.added + w.recovering + w.portion + margin))
+}
+
+// noteCancellation notes the width of a run whose cancellation is about to end its steps.
+func (r *run) noteCancellation(name string) {
+	if r.cancelled {
+		return
+	}
+	r.width.atCancellation = r.openBytes() + r.width.sentBytes
+	if name == msg.WideCancellation {
+		r.width.shared = map[bool]*Future{}
+	}
+}
+
+// refusesStrand reports whether a cancellation refuses Go. Code that has got the cancellation starts its strands on purpose.
+func (x *Context) refusesStrand(r *run) bool {
+	return r.width.shared != nil && !x.shielded && !r.strands.current.notice.told
+}

@@ -1,0 +1,288 @@
+package workflow_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
+)
+
+// Goal: only a turn that makes a wide run wider is given up, and only if memory is short. Method: a memory
+// whose limit makes 2,048 steps wide, and whose answers the test sets.
+
+type fakeMemory struct {
+	short, exhausted bool
+	measurements     int
+}
+
+func (*fakeMemory) LimitBytes() int64 { return 16 << 20 }
+
+func (m *fakeMemory) IsShortWith(int64) bool {
+	m.measurements++
+	return m.short
+}
+
+func (m *fakeMemory) IsExhausted() bool { return m.exhausted }
+
+// fanOut returns a workflow that starts some parts, and then awaits all of them.
+func fanOut(count int, start func(*workflow.Context) *workflow.Future) function {
+	return func(x *workflow.Context, _ string) (string, *msg.Error) {
+		var parts []*workflow.Future
+		for range count {
+			parts = append(parts, start(x))
+		}
+		failed, err := x.All(parts)
+		if err == nil && failed >= 0 {
+			_, err = parts[failed].Outcome()
+		}
+		return "done", err
+	}
+}
+
+func startActivity(x *workflow.Context) *workflow.Future { return activity(x, "a") }
+
+func startStrand(x *workflow.Context) *workflow.Future {
+	return x.Go(func(x *workflow.Context) *msg.Error { return x.Await(x.Receive("go")) })
+}
+
+// startWide runs a workflow until it waits or is parked. A turn has some hundred steps.
+func startWide(t *testing.T, m *fakeMemory, fn function) (*served, *workflowtest.Engine, *workflowtest.Instance) {
+	s := serve(t, fn)
+	s.runtime.WatchMemory(m)
+	e := s.engine()
+	e.BytesMax = 256 << 10
+	i := e.Start("w", "1", "")
+	e.Deliver(i, 1)
+	finishTurns(e, i)
+	return s, e, i
+}
+
+func finishTurns(e *workflowtest.Engine, i *workflowtest.Instance) {
+	for i.Header.Unfinished && i.Parked == "" {
+		e.Deliver(i, 0)
+	}
+}
+
+// cancelWide gives a run the cancellation that the engine has for one that is parked.
+func cancelWide(e *workflowtest.Engine, i *workflowtest.Instance) {
+	i.Parked, i.Header.Cancelling = "", true
+	group := 1
+	if len(i.Journal) == 0 {
+		group = 2
+	}
+	i.Arrived = slices.Insert(i.Arrived, group-1, msg.Delivery{Kind: msg.DeliveryCancel, Name: msg.WideCancellation})
+	e.Deliver(i, group)
+}
+
+func TestRunIsParkedOnlyIfItIsWideAndMemoryIsShort(t *testing.T) {
+	for name, c := range map[string]struct {
+		narrow, wide int
+		start        func(*workflow.Context) *workflow.Future
+	}{
+		"activities":       {2000, 2400, startActivity},
+		"large activities": {120, 160, func(x *workflow.Context) *workflow.Future { return activity(x, strings.Repeat("a", 20_000)) }},
+		"calls":            {2000, 2400, func(x *workflow.Context) *workflow.Future { return call(x, "a") }},
+		"timers":           {8000, 9500, func(x *workflow.Context) *workflow.Future { return in(x, time.Hour) }},
+		"strands":          {480, 600, startStrand},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := &fakeMemory{short: true}
+			if _, _, i := startWide(t, m, fanOut(c.narrow, c.start)); i.Parked != "" || m.measurements > 0 {
+				t.Errorf("a narrow run: got %q after %d measurements, want neither", i.Parked, m.measurements)
+			}
+			_, _, i := startWide(t, m, fanOut(c.wide, c.start))
+			parked(t, i, " open steps and ", "scopes.md#wait-for-a-condition")
+
+			m = &fakeMemory{}
+			if _, _, i := startWide(t, m, fanOut(c.wide, c.start)); i.Parked != "" || m.measurements > 3 {
+				t.Errorf("without a shortage: got %q after %d measurements, want no reason and at most 3", i.Parked, m.measurements)
+			}
+		})
+	}
+}
+
+func TestSentActivitiesCountOnlyWhileTheyAreOpen(t *testing.T) {
+	for open, wantParked := range map[uint32]bool{0: false, 2000: true} {
+		s := serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+			for {
+				for range 500 {
+					x.SendActivity("upper", text("a"), func(msg.Time) (msg.Task, error) { return msg.Task{Activity: "upper"}, nil })
+				}
+				get(x, x.Receive("go"))
+			}
+		})
+		s.runtime.WatchMemory(&fakeMemory{short: true})
+		e := s.engine()
+		i := e.Start("w", "1", "")
+		for range 4 {
+			e.Deliver(i, 1)
+			e.Signal(i, "go", "")
+		}
+
+		turn := e.Next(i)
+		turn.OpenTasks = open
+		if o := s.Turn(t.Context(), turn); (o.NeededKiB > 0) != wantParked {
+			t.Errorf("with %d open activities: got the fault %q, want one: %v", open, o.Fault, wantParked)
+		}
+	}
+}
+
+func TestShortageStopsNeitherTheReplayNorTheResultsOfAWideRun(t *testing.T) {
+	m := &fakeMemory{}
+	s, e, i := startWide(t, m, fanOut(3000, startActivity))
+	m.short, m.exhausted = true, true
+	if err := e.Check(i, s); err != nil {
+		t.Fatal(err)
+	}
+
+	s.runtime.Evict()
+	for step := range msg.StepNumber(3000) {
+		i.Arrived = append(i.Arrived, msg.Delivery{Kind: msg.DeliveryOutcome, Step: step + 1})
+	}
+	e.Deliver(i, 1000)
+	e.Deliver(i, 2000)
+	ended(t, i, "done")
+}
+
+func TestRepeatOfAWideTurnReplaysOnlyIfItCanFit(t *testing.T) {
+	m := &fakeMemory{short: true}
+	s, e, i := startWide(t, m, fanOut(3000, startActivity))
+	turn := e.Next(i)
+	turn.NeededKiB = s.Turn(t.Context(), turn).NeededKiB
+
+	before := s.runtime.Stats().Executed
+	if o := s.Turn(t.Context(), turn); o.NeededKiB == 0 || s.runtime.Stats().Executed != before {
+		t.Errorf("in the shortage: got %d KiB after %d replays, want some without a replay", o.NeededKiB, s.runtime.Stats().Executed-before)
+	}
+	m.short = false
+	if o := s.Turn(t.Context(), turn); o.Fault != "" || len(o.Tasks) == 0 {
+		t.Errorf("after the shortage: got the fault %q and %d activities, want only activities", o.Fault, len(o.Tasks))
+	}
+}
+
+func TestCancellationEndsTheLoopOfAWideRunDuringAShortage(t *testing.T) {
+	for name, start := range map[string]func(*workflow.Context) *workflow.Future{"activities": startActivity, "strands": startStrand} {
+		t.Run(name, func(t *testing.T) {
+			var undone string
+			s, e, i := startWide(t, &fakeMemory{short: true}, func(x *workflow.Context, _ string) (string, *msg.Error) {
+				_, err := fanOut(100_000, start)(x, "")
+				get(x.WithoutCancel(), x.Go(func(x *workflow.Context) *msg.Error {
+					undone = get(x.WithoutCancel(), call(x.WithoutCancel(), "undo"))
+					return nil
+				}))
+				return "", err
+			})
+			parked(t, i, "cancel the run")
+
+			e.Before = s.runtime.Evict
+			open := len(i.Tasks)
+			cancelWide(e, i)
+			finishTurns(e, i)
+			if e.Before = nil; len(i.Stopped) != open {
+				t.Errorf("got %d stops of activities, want one for each of %d", len(i.Stopped), open)
+			}
+			e.Deliver(i, len(i.Arrived))
+			e.Run()
+			if i.Header.Err == nil || i.Header.Err.Code != msg.CodeCancelled || undone != "doed undo" {
+				t.Errorf("got the error %v and %q, want the cancellation and the result of the code's own cleanup", i.Header.Err, undone)
+			}
+			s.runtime.Evict()
+			if err := e.Check(i, s); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestCancelledRunIsParkedBeforeItEndsTheProcess(t *testing.T) {
+	m := &fakeMemory{short: true, exhausted: true}
+	_, e, i := startWide(t, m, fanOut(100_000, startActivity))
+	cancelWide(e, i)
+	finishTurns(e, i)
+	parked(t, i, "terminate the run")
+
+	m.exhausted = false
+	_, e, i = startWide(t, m, fanOut(100_000, func(x *workflow.Context) *workflow.Future { return startActivity(x.WithoutCancel()) }))
+	cancelWide(e, i)
+	finishTurns(e, i)
+	parked(t, i, "terminate the run")
+}
+
+// Law: a journal replays although a cancellation has divided a turn. Method: random programs with small turns.
+func TestCancellationBetweenThePartsOfATurnReplays(t *testing.T) {
+	divided := 0
+	seedtest.Check(t, func(r *seedtest.T) {
+		w := newWorld(t, drawProgram(r, 2), 0)
+		w.Choose, w.BytesMax = nil, seedtest.In(r, 100, 1000)
+		i, place := w.instance, seedtest.In(r, 0, 3)
+		w.live(func() {
+			for ; i.Header.Unfinished && i.Parked == ""; place-- {
+				if place != 0 {
+					w.Deliver(i, 0)
+					continue
+				}
+				divided++
+				w.runtime.Evict()
+				cancelWide(w.Engine, i)
+			}
+		})
+
+		w.runtime.Evict()
+		turn := w.Next(i)
+		turn.Mode, turn.Message.Handler, turn.Deliveries = msg.ModeQuery, msg.HandlerCheck, nil
+		if o := w.Program.Turn(context.Background(), turn); o.Fault != "" || !i.Header.Status.Ended() {
+			r.Fatalf("got %v and the fault %q, want a run that has ended and replays", i, o.Fault)
+		}
+	})
+	if divided == 0 {
+		t.Error("no cancellation has divided a turn")
+	}
+}
+
+func TestReplaysOfAWideRunFollowEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var strands atomic.Int64
+		release := make(chan struct{})
+		s, e, i := startWide(t, &fakeMemory{}, func(x *workflow.Context, _ string) (string, *msg.Error) {
+			defer func() { <-release }()
+			return fanOut(400, func(x *workflow.Context) *workflow.Future {
+				return x.Go(func(x *workflow.Context) *msg.Error {
+					strands.Add(1)
+					return x.Await(x.Receive("go"))
+				})
+			})(x, "")
+		})
+
+		// The first check cannot free its strands, so the second one stops early.
+		strands.Store(0)
+		var checks sync.WaitGroup
+		for n := range 2 {
+			turn := e.Next(i)
+			turn.Mode, turn.Message.Handler = msg.ModeQuery, msg.HandlerCheck
+			checks.Go(func() {
+				if o := s.Turn(t.Context(), turn); o.Fault != "" {
+					t.Errorf("check %d: %s", n, o.Fault)
+				}
+			})
+			synctest.Wait()
+		}
+		if got := strands.Load(); got >= 800 {
+			t.Errorf("got %d strands at once, want fewer than the 800 of two copies", got)
+		}
+
+		close(release)
+		checks.Wait()
+		if got := strands.Load(); got != 800 {
+			t.Errorf("got %d strands in all, want 800", got)
+		}
+	})
+}
