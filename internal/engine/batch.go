@@ -499,6 +499,8 @@ func (c *cache) noteWritten() {
 			c.deleted = append(c.deleted, i)
 		case c.shelves != nil && i.owned != nil && i.kind.isWorkflow():
 			c.shelve(i)
+		case c.shelves != nil && c.page == nil && i.onlyAwaitsRemotePermit():
+			c.dropIfIdle(i)
 		case len(i.fields) > 0 && c.usedBytes() > keep:
 			c.shed(i, keep)
 		}
