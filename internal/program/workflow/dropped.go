@@ -11,13 +11,11 @@ import (
 // refuse returns the future of a step that a cancelled run or a stopped scope may not start. Lasting is true if the step
 // would have gone on after the function, as all steps do under locks.
 func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
-	r, f := x.run, Failed(x.stopError())
-	if f.err == x.scope.err() { // the code has asked for the stop, so its function may succeed
-		f.state = stepStopped
-		return f
+	r, err := x.run, x.stopError()
+	if err == x.scope.err() { // the code has asked for the stop, so its function may succeed
+		return &Future{done: true, err: err, state: stepStopped}
 	}
 
-	f.state = stepRefused
 	if r.patient && kind.HasEffect() {
 		r.strands.current.notice.noteRefused()
 	}
@@ -29,6 +27,8 @@ func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
 		shared.unseen = lasting
 		return shared
 	}
+
+	f := &Future{done: true, err: err, state: stepRefused}
 	if r.width.shared != nil {
 		r.width.shared[lasting] = f
 	}
