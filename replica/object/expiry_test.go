@@ -23,7 +23,7 @@ func fourNames(plant func(*counter)) replica.System[Request[int], Reply[int]] {
 	return replica.NewSystem(func(c *replica.Context, deliver func(Reply[int])) (o *counter) {
 		o = New(c, func(sum *int, n int) int { plant(o); *sum += n; return *sum }, func(sum *int, _ int) int { return *sum }, deliver)
 		o.names.limit = 4
-		c.Bound("names", 4, func() int { return max(len(o.state.Last), len(o.state.Since), len(o.names.places)) })
+		c.Bound("names", 4, func() int { return max(len(o.names.byName), o.names.byAge.Len()) })
 		return o
 	}, (*counter).Ask)
 }
@@ -122,7 +122,7 @@ func TestOldestClientWithSinceExpiresAlsoAfterASnapshot(t *testing.T) {
 		{Request[int]{"z", 1, 1, 0}, "", "old x y z"},
 		{Request[int]{"more", 1, 1, 0}, "there are too many clients", "old x y z"},
 	} {
-		got, names := ask(step.request).Error, strings.Join(slices.Sorted(maps.Keys(o.state.Last)), " ")
+		got, names := ask(step.request).Error, strings.Join(slices.Sorted(maps.Keys(o.names.byName)), " ")
 		if !strings.HasPrefix(got, step.error) || (got == "") != (step.error == "") || names != step.names {
 			t.Fatalf("%v: got %q and the names %s, want %q and %s", step.request, got, names, step.error, step.names)
 		}

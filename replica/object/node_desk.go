@@ -99,7 +99,7 @@ func (d *desk[V, C, R]) do(c *commandCall[C, R]) {
 		d.idle = d.idle[:last]
 
 		// A name that the object has forgotten would only get Expired.
-		if _, known := d.object.state.Last[idle.name]; known {
+		if d.object.names.byName[idle.name] != nil {
 			d.propose(c, idle)
 			return
 		}

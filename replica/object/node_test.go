@@ -156,7 +156,7 @@ func TestMoreCallersThanTheWindowEachGetTheirOwnResult(t *testing.T) {
 		}
 	}
 	wantResult(t, nodes[2].Read, 0, len(results))
-	if names := inspect(t, nodes[0], func(d *desk[int, int, int]) int { return len(d.object.state.Last) }); names > pendingMax {
+	if names := inspect(t, nodes[0], func(d *desk[int, int, int]) int { return len(d.object.names.byName) }); names > pendingMax {
 		t.Errorf("the node has used %d names, want at most %d", names, pendingMax)
 	}
 }
@@ -184,7 +184,7 @@ func TestCommandsAndResultsShareNoMemoryWithTheValue(t *testing.T) {
 	// The stored reply answers a repetition, after whichever commands of other clients.
 	stored := inspect(t, n, func(d *desk[[]byte, []byte, []byte]) string {
 		clear(*d.object.Value())
-		return string(d.object.state.Last[d.idle[0].name].Result)
+		return string(d.object.names.byName[d.idle[0].name].last.Result)
 	})
 	if stored != "bbb" {
 		t.Errorf("the stored reply is %q, want bbb", stored)

@@ -82,12 +82,13 @@ type Object[V, C, R any] struct {
 	lastRead    uint64
 	timer       *replica.Timer
 	retryPause  time.Duration
-	names       names
+	names       names[R]
 	types       *typeHistory
 	stateBytes  int // of the last snapshot
 	growth      growth
 }
 
+// state is the content of a snapshot. Between snapshots, names has the facts of Last and Since, which are nil.
 type state[V, R any] struct {
 	Value V
 	Last  map[string]Reply[R] // by client
@@ -128,6 +129,7 @@ func newObject[V, C, R any](
 	o.timer.Set(o.retryPause)
 	o.log = raft.New(c.In("raft"), raft.Config{
 		Apply:    o.apply,
+		Borrows:  true,
 		Snapshot: o.snapshot,
 		Restore:  o.restore,
 		Changed: func(s raft.Status) {
@@ -138,7 +140,7 @@ func newObject[V, C, R any](
 		Heartbeat: heartbeat,
 	})
 	o.must(o.types.admitStart())
-	c.Bound("clients", clientsMax, func() int { return len(o.state.Last) })
+	c.Bound("clients", clientsMax, func() int { return len(o.names.byName) })
 	c.Bound("clients that may expire", clientsMax, o.names.byAge.Len)
 	c.Bound("pending commands", pendingMax, func() int { return len(o.pending) })
 	return o
@@ -264,24 +266,27 @@ func (o *Object[V, C, R]) apply(index uint64, entry []byte) {
 	var r Request[C]
 	o.must(codec.Decode(entry, &r))
 	reply := Reply[R]{Client: r.Client, Number: r.Number, Index: index}
-	switch last, known := o.state.Last[r.Client]; {
+	switch c, known := o.names.byName[r.Client]; {
 	case r.Number == 0:
 		o.change(o.Value(), r.Command)
-	case known && r.Since != o.state.Since[r.Client]:
+	case known && r.Since != c.since:
 		reply.Error = "the Client has used another Since: keep the first one, or use a new name if it has lost its count"
-	case r.Number == last.Number:
-		reply = last
-	case r.Number < last.Number:
+	case known && r.Number == c.last.Number:
+		reply = c.last
+	case known && r.Number < c.last.Number:
 		reply.Error = superseded
 	case r.Since >= index:
 		reply.Error = "Since is in the future: the command may still run; use the Index of a read, and a new Client"
-	case !known && r.Since != 0 && r.Since < o.state.Floor:
+	case known:
+		reply.Result = o.change(o.Value(), r.Command)
+		o.names.renew(c, reply)
+	case r.Since != 0 && r.Since < o.state.Floor:
 		reply.Error = Expired
-	case !known && !o.makeRoom():
+	case !o.makeRoom():
 		reply.Error = "there are too many clients: only known ones can go on, each with its own count"
 	default:
 		reply.Result = o.change(o.Value(), r.Command)
-		o.remember(reply, r.Since)
+		o.names.add(r.Client, reply, r.Since)
 	}
 	if p := o.pending[r.Client]; p != nil && p.number == r.Number && p.since == r.Since {
 		delete(o.pending, r.Client)

@@ -97,10 +97,10 @@ func TestErrorsLeaveTheStateUnchanged(t *testing.T) {
 		ask(Request[int]{name, 3, 1, 0})
 	}
 	o := w.Root(1).(*counter)
-	before := fmt.Sprint(o.state)
+	before := fmt.Sprint(o.snapshot())
 	for _, r := range []Request[int]{{"a", 1, 1, 0}, {"a", 4, 1, 1}, {"e", 1, 1, 0}, {"e", 2, 1, 99}} {
 		reply := ask(r)
-		if after := fmt.Sprint(o.state); reply.Error == "" || after != before {
+		if after := fmt.Sprint(o.snapshot()); reply.Error == "" || after != before {
 			t.Errorf("%v: got %+v and the state %s, want an error and %s", r, reply, after, before)
 		}
 	}

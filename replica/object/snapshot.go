@@ -42,7 +42,9 @@ func (o *Object[V, C, R]) snapshot() []byte {
 	encoded := append(make([]byte, 0, o.growth.expect(o.stateBytes)), snapshotMark...)
 	encoded, err := codec.Append(encoded, o.types.present)
 	o.must(err)
+	o.state.Last, o.state.Since = o.names.stored()
 	encoded, err = codec.AppendSnapshot(encoded, o.state.roots()...)
+	o.state.Last, o.state.Since = nil, nil
 	o.must(err)
 	o.growth.note(o.stateBytes, len(encoded))
 	o.stateBytes = len(encoded)
@@ -66,7 +68,8 @@ func (o *Object[V, C, R]) restore(snapshot []byte) {
 		o.must(codec.DecodeSnapshot(rest, o.state.roots()...))
 	}
 	o.stateBytes = len(snapshot)
-	o.orderNames()
+	o.names.restore(o.state.Last, o.state.Since)
+	o.state.Last, o.state.Since = nil, nil
 }
 
 // cutTypes splits a snapshot into the types of its writer and the state.
