@@ -53,9 +53,7 @@ func (d *decoder) decode(p *plan, v reflect.Value, depth int) {
 	case depth > depthMax:
 		d.err = errDepth
 	case p.marshals:
-		if data := d.take(number); d.err == nil {
-			d.err = v.Addr().Interface().(marshaler).UnmarshalBinary(data)
-		}
+		d.unmarshal(v, d.take(number))
 	case v.CanUint():
 		d.require(!v.OverflowUint(number), outOfRange)
 		v.SetUint(number)
@@ -88,6 +86,18 @@ func (d *decoder) decode(p *plan, v reflect.Value, depth int) {
 	case d.has(number):
 		d.decodeElements(p, v, int(number), depth)
 	}
+}
+
+// unmarshal gives a program's method a copy. If it kept a part of the input, a change of the value would
+// alter an entry or a snapshot that the log has yet to send.
+func (d *decoder) unmarshal(v reflect.Value, data []byte) {
+	if d.err != nil {
+		return
+	}
+	if v.Type() != timeType {
+		data = slices.Clone(data)
+	}
+	d.err = v.Addr().Interface().(marshaler).UnmarshalBinary(data)
 }
 
 func (d *decoder) decodeElements(p *plan, v reflect.Value, count, depth int) {

@@ -98,7 +98,7 @@ func (w *snapshotWriter) appendBody(b []byte, p *plan, v reflect.Value) []byte {
 func (w *snapshotWriter) appendValue(b []byte, p *plan, v reflect.Value) []byte {
 	switch {
 	case p.marshals && v.Type() == timeType:
-		return appendSized(w.append(b, p, v, 0), zoneName(timeOf(v)))
+		return appendSized(w.append(b, p, v, 0), storedZone(timeOf(v)))
 	case p.marshals:
 	case p.isReference() && v.IsNil():
 		return append(b, 0)

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -246,6 +247,47 @@ func TestSnapshotKeepsOnlyZonesThatItCanLoad(t *testing.T) {
 	unknown := bytes.Replace(snapshotOf(t, &want), []byte("New_York"), []byte("Old_York"), 1)
 	if err := DecodeSnapshot(unknown, &got); err == nil || !strings.Contains(err.Error(), "time/tzdata") {
 		t.Errorf("got %v, want the advice of time/tzdata", err)
+	}
+}
+
+// On a machine with summer time, a time in time.Local would change its offset in AddDate.
+func TestFixedZoneWithTheLocalOffsetStaysFixed(t *testing.T) {
+	local := newYorkNoon(t).Local()
+	want := []time.Time{local, local.In(time.FixedZone("", offsetOf(local)))}
+
+	got := *restored[[]time.Time](t, &want)
+
+	for i := range want {
+		if !got[i].Equal(want[i]) || offsetOf(got[i]) != offsetOf(want[i]) || (got[i].Location() == time.Local) != (i == 0) {
+			t.Errorf("got %v in %q, want %v in %q", got[i], got[i].Location(), want[i], want[i].Location())
+		}
+	}
+}
+
+// bitset keeps the bytes that it is given.
+type bitset []byte
+
+func (b *bitset) MarshalBinary() ([]byte, error) { return *b, nil }
+
+func (b *bitset) UnmarshalBinary(data []byte) error {
+	*b = data
+	return nil
+}
+
+// A log keeps its entries and snapshots for other nodes, while commands change the decoded value.
+func TestMarshalerCannotChangeTheInput(t *testing.T) {
+	entry, _ := Encode(bitset{1})
+	snapshot := snapshotOf(t, &bitset{1})
+	want := fmt.Sprint(entry, snapshot)
+	var fromEntry, fromSnapshot bitset
+	if err := errors.Join(Decode(entry, &fromEntry), DecodeSnapshot(snapshot, &fromSnapshot)); err != nil {
+		t.Fatal(err)
+	}
+
+	fromEntry[0], fromSnapshot[0] = 7, 7
+
+	if got := fmt.Sprint(entry, snapshot); got != want {
+		t.Errorf("the inputs are %s, want %s", got, want)
 	}
 }
 

@@ -9,6 +9,10 @@ import (
 
 var timeType = reflect.TypeFor[time.Time]()
 
+// fixedMark is the name of no zone. It marks a fixed one that has the offset of time.Local, which
+// Time.UnmarshalBinary would put in its place, together with its summer time.
+const fixedMark = "/"
+
 // zones has a loadedZone for each name that a snapshot has needed, because loading one reads a file.
 var zones sync.Map
 
@@ -31,11 +35,23 @@ func loadZone(name string) (*time.Location, error) {
 // is not time.Local, and can be loaded by that name on this machine. Of other zones it has only the offset.
 func KeepsZone(t time.Time) bool { return zoneName(t) != "" }
 
-func zoneName(t time.Time) string {
-	if own := t.Location(); own == time.UTC || own == time.Local {
-		return ""
+// storedZone returns what a snapshot has beside the bytes of a time.
+func storedZone(t time.Time) string {
+	if hasOwnZone(t) && isFixed(t) && offsetOf(t.Local()) == offsetOf(t) {
+		return fixedMark
 	}
-	if start, end := t.ZoneBounds(); start.IsZero() && end.IsZero() {
+	return zoneName(t)
+}
+
+func hasOwnZone(t time.Time) bool { return t.Location() != time.UTC && t.Location() != time.Local }
+
+func isFixed(t time.Time) bool {
+	start, end := t.ZoneBounds()
+	return start.IsZero() && end.IsZero()
+}
+
+func zoneName(t time.Time) string {
+	if !hasOwnZone(t) || isFixed(t) {
 		return ""
 	}
 
@@ -58,13 +74,18 @@ func timeOf(v reflect.Value) time.Time {
 	return t
 }
 
-// setZone moves a time into the zone with a name.
+// setZone moves a time into the zone of a result of storedZone.
 func setZone(v reflect.Value, name string) error {
+	t := v.Addr().Interface().(*time.Time)
+	if name == fixedMark {
+		*t = t.In(time.FixedZone("", offsetOf(*t)))
+		return nil
+	}
+
 	zone, err := loadZone(name)
 	if err != nil {
 		return fmt.Errorf("load a stored time's zone: %w: import time/tzdata, or install the zones on this machine", err)
 	}
-	t := v.Addr().Interface().(*time.Time)
 	*t = t.In(zone)
 	return nil
 }
