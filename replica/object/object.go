@@ -139,7 +139,7 @@ func newObject[V, C, R any](
 		Join:      !slices.Contains(c.Nodes(), c.Self()),
 		Heartbeat: heartbeat,
 	})
-	o.must(o.types.admitStart())
+	o.must(o.types.admitStart(o.log.HasHistory()))
 	c.Bound("clients", clientsMax, func() int { return len(o.names.byName) })
 	c.Bound("clients that may expire", clientsMax, o.names.byAge.Len)
 	c.Bound("pending commands", pendingMax, func() int { return len(o.pending) })

@@ -224,6 +224,23 @@ func TestMemberWithAMovedFieldStopsAtTheSnapshotAndOthersJoin(t *testing.T) {
 	wantRefusal(t, moved.Close(), "value.Balance is stored as field 2")
 }
 
+func TestMemberThatHasStoredNothingJoinsWithCorrectedTypes(t *testing.T) {
+	t.Parallel()
+	group := networks(t, 2)
+	first := group[0]
+	first.Peers = map[replica.ID]string{1: first.Peers[1]}
+	leader := storeAccount(t, first)
+	moved, err := startWithValue[onlyBalance](t, group[1])
+	noError(t, err)
+	noError(t, leader.Change(t.Context(), raft.Member{ID: 2, Role: raft.Learner, Address: group[1].Peers[2]}))
+	livetest.Eventually(t, "the stop", func() bool { return moved.live.Err() != nil })
+	wantRefusal(t, moved.Close(), "value.Balance is stored as field 2")
+
+	noError(t, opensAs[pointsAndBalance](t, group[1], "{7 5000}").Close())
+
+	refusesAs[onlyBalance](t, group[1], "value.Balance is stored as field 2")
+}
+
 func TestSnapshotOfALaterEncodingIsRefused(t *testing.T) {
 	for _, snapshot := range []string{"\x00\x03\x00", snapshotMark, snapshotMark + "\x05", ""} {
 		_, _, err := cutTypes([]byte(snapshot))

@@ -36,12 +36,17 @@ func openTypes[V, C, R any](c *replica.Context) (*typeHistory, error) {
 	return h, errors.Join(valueErr, commandErr, resultErr)
 }
 
-// admitStart judges the present types at a start, unless a snapshot has done that.
-func (h *typeHistory) admitStart() error {
-	if h.admitted {
+// admitStart judges the present types at a start, unless a snapshot has done that. A node without data
+// has nothing to misread, and its earlier types may be those that the leader's snapshot has refused.
+func (h *typeHistory) admitStart(hasData bool) error {
+	switch {
+	case h.admitted:
 		return nil
+	case hasData:
+		return h.admitAll()
+	default:
+		return h.admit(nil, 0)
 	}
-	return h.admitAll()
 }
 
 // admitAll judges the present types for data of an unknown version.
