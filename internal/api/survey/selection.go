@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -92,9 +93,9 @@ func (s *Selection) period(column string) (since, until msg.Time) {
 
 // timeOfText returns the first time whose text begins with a given one, or 0 if it is no beginning of TimeLayout.
 func timeOfText(text string) msg.Time {
-	layout := TimeLayout[:min(len(text), len(TimeLayout))]
-	t, err := time.Parse(layout, text)
-	if err != nil || t.Format(layout) != text || t.Year() <= 1970 || t.Year() > 2200 { // msg.Time has no others
+	t, err := time.Parse(TimeLayout[:min(len(text), len(TimeLayout))], text)
+	isBeginning := err == nil && strings.HasPrefix(t.Format(TimeLayout), text) // a layout that ends within the hour reads a month there
+	if !isBeginning || t.Year() <= 1970 || t.Year() > 2200 {                   // msg.Time has no others
 		return 0
 	}
 	return msg.TimeOf(t)

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"context"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
@@ -18,6 +19,8 @@ const (
 	// The first page is small for the sake of LIMIT. Each further one is four times as large, up to what the index returns.
 	firstPageRows = 16
 	pageRowsMax   = 1024
+	// journalsMax bounds the journals that a pass has in memory at one time. Each may have scan.StateBytesMax.
+	journalsMax = 8
 )
 
 // startedAt is the column by which the index orders runs.
@@ -112,20 +115,38 @@ func (r *Reader) readIndex(ctx context.Context, q msg.Survey, order Order, visit
 			started[p.Rows[n].Ref] = p.Rows[n].Time
 		}
 
-		rows, err := r.describe(ctx, q, p.Rows)
-		for n := 0; n < len(rows) && err == nil; n++ {
-			switch row := &rows[n]; {
+		err = r.describeEach(ctx, q, p.Rows, func(row *msg.Row) *msg.Error {
+			switch {
 			case order != AnyOrder && row.Time == started[row.Ref]:
-				err = visit(row)
+				return visit(row)
 			case order == AnyOrder && !visited[row.Ref]:
 				visited[row.Ref] = true
-				err = visit(row)
+				return visit(row)
 			}
-		}
+			return nil
+		})
 		if q.After = p.Last; err != nil || p.Last.Ref.Kind == "" {
 			return err
 		}
 	}
+}
+
+// describeEach visits the rows that still match, with their details. It keeps only a few of those, which may be large.
+func (r *Reader) describeEach(ctx context.Context, q msg.Survey, places []msg.Row, visit func(*msg.Row) *msg.Error) *msg.Error {
+	count := requestsMax
+	if q.Depth == msg.DepthAll {
+		count = journalsMax
+	}
+	for part := range slices.Chunk(places, count) {
+		rows, err := r.describe(ctx, q, slices.Clone(part))
+		for n := 0; n < len(rows) && err == nil; n++ {
+			err = visit(&rows[n])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // withPeriodAsPlaces replaces Since and Until by After and Before. Then no page counts the runs of the whole period.
