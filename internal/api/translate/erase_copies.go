@@ -128,7 +128,7 @@ func (e *Eraser) Report(ctx context.Context, q msg.Survey, result *answer.Bulk) 
 		if probe := view.Derive(d.Index, msg.Ref{Kind: k.Name}, filter.Name, msg.Payload{}); probe.IsPlain() {
 			continue
 		}
-		schedules := msg.Survey{Subject: msg.SubjectEntities, Depth: msg.DepthAll, Kind: program.ScheduleKind, Prefix: k.Name + "/" + q.Prefix}
+		schedules := msg.Survey{Subject: msg.SubjectEntities, Depth: msg.DepthAll, Kind: program.ScheduleKind, Prefix: k.Name + "/" + cmp.Or(q.Schedule, q.Prefix)}
 		err := eachSlice(ctx, e.Door, schedules, func(f *msg.Findings) *msg.Error { return e.leaveSchedules(f.Rows, k.Name, filter) })
 		if err != nil && len(e.callees) == 0 {
 			return err
