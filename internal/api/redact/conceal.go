@@ -54,6 +54,14 @@ func (c *concealer) reply(q question, reply *msg.Reply) {
 	c.pending(reply.Pending, q.target)
 }
 
+// parked conceals the reason for which the run of a row is parked.
+func (c *concealer) parked(d *msg.Detail) {
+	if d.Parked != nil {
+		d.Parked = new(*d.Parked)
+		d.Parked.Reason = c.reason(d.Parked.Reason, d.Parked.Target)
+	}
+}
+
 // ends conceals the errors of the starts in the reply to an await.
 func (c *concealer) ends(reply *msg.Reply, workflow string) {
 	ends := reply.TakeEnds()

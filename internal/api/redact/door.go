@@ -76,6 +76,9 @@ func (d *Door) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 	}
 	if d.conceals(caller) && !translate.ReadsHistory(ctx, asked.target) {
 		d.concealer.reply(asked, &reply)
+		if reply.Findings != nil && translate.ServesStatusList(ctx) {
+			changeDetails(&reply, d.concealer.parked)
+		}
 	}
 	if isBrief(ctx) {
 		shortenReply(asked, &reply)

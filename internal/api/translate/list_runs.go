@@ -17,6 +17,14 @@ import (
 // statusCursor begins the cursors of such a list. It is no base64, so a list by ids refuses them, also in release 0.9.0.
 const statusCursor = "s."
 
+// wholeRowsMax bounds the runs whose inputs and results such a list has in memory at one time.
+const wholeRowsMax = 64
+
+type statusListKey struct{}
+
+// ServesStatusList reports whether a request is a survey for a list by status. Other surveys need the role operate.
+func ServesStatusList(ctx context.Context) bool { return ctx.Value(statusListKey{}) != nil }
+
 // ListsByStatus reports whether RunPager.WithStatus answers a request. Each partition has a list of its parked runs.
 func ListsByStatus(r *client.Request) bool {
 	return r.Operation == client.ListRuns && r.Status != "" && !isParked(r.Status)
@@ -52,6 +60,7 @@ func (p *RunPager) WithStatus(ctx context.Context, d Door, s Surveyor, r *client
 		return nil, err
 	}
 
+	ctx, s = context.WithValue(ctx, statusListKey{}, true), s.withoutValues()
 	for l.Now = now(); ; { // each page begins at an earlier run
 		page, next, err := p.Page(ctx, s, l)
 		if err != nil {
@@ -66,6 +75,27 @@ func (p *RunPager) WithStatus(ctx context.Context, d Door, s Surveyor, r *client
 		}
 		l.After, l.Cursor = page.Last, next
 	}
+}
+
+// withoutValues returns a Surveyor whose rows keep only what a list by status shows.
+func (s Surveyor) withoutValues() Surveyor {
+	describe := s.Describe
+	s.Describe = func(ctx context.Context, q msg.Survey, rows []msg.Row) (bare []msg.Row, _ *msg.Error) {
+		for part := range slices.Chunk(rows, wholeRowsMax) {
+			whole, err := describe(ctx, q, slices.Clone(part))
+			if err != nil {
+				return nil, err
+			}
+			for _, row := range whole {
+				w := *row.Workflow
+				w.Begin, w.Output, w.Err, w.Progress = nil, msg.Payload{}, nil, nil
+				row.Detail = &msg.Detail{Workflow: &w, Parked: row.Parked}
+				bare = append(bare, row)
+			}
+		}
+		return bare, nil
+	}
+	return s
 }
 
 func listOfStatus(r *client.Request, status msg.WorkflowStatus) (l RunList, err *msg.Error) {

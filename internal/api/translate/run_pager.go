@@ -271,6 +271,9 @@ func (p *RunPager) take(l *RunList) *runLoop {
 		}
 		p.loops = slices.Delete(p.loops, n, n+1)
 	}
+	if loop.after != l.After { // another node has served the second page, whose runs would look as if they had moved
+		loop.first = nil
+	}
 	loop.used = l.Now
 	return loop
 }

@@ -29,6 +29,7 @@ type runStore struct {
 
 	mutex    sync.Mutex
 	runs     map[string]*msg.Workflow
+	parked   *msg.Parked // of each run
 	clock    msg.Time
 	visits   int          // of searches; reads of single runs do not count
 	searches []msg.Survey // the first slice of each, in partition 0
@@ -85,7 +86,7 @@ func (d *runStore) Do(_ context.Context, r *msg.Request) msg.Reply {
 	}
 	show := func(id string, w *msg.Workflow) {
 		if w != nil && int(id[len(id)-1])%2 == int(s.Partition) {
-			s.Add(&scan.Instance{Ref: msg.Ref{Kind: "bill", Key: id}, Workflow: w, Parts: header{w: w}})
+			s.Add(&scan.Instance{Ref: msg.Ref{Kind: "bill", Key: id}, Workflow: w, Parked: d.parked, Parts: header{w: w}})
 		}
 	}
 	if s.Key != "" {
@@ -245,6 +246,17 @@ func TestListOfRunningRunsHasEachOnceAlthoughTheirStartsMove(t *testing.T) {
 		if got := strings.Join(l.ids, " "); got != "0000 0001 0002 0003 0004 0005 0006" {
 			t.Errorf("got %s, want each of the seven once", got)
 		}
+	})
+}
+
+func TestListOfRunningRunsRepeatsNoPageOfAnotherNode(t *testing.T) {
+	eachConnection(t, func(t *testing.T, open func(*runStore) client.Conn) {
+		d, _ := billsOf(7)
+		node, other, l := open(d), open(d), statusLoop("running", 2)
+		l.next(t, node)
+		l.next(t, other)
+
+		l.finish(t, strings.Fields("0006 0005 0004 0003 0002 0001 0000"), node)
 	})
 }
 
