@@ -230,7 +230,7 @@ type Request struct {
 	Wait       bool // OperationResult, OperationDescribe, OperationRaise: reply after the end; OperationWatch: after a change
 	Mode       Mode // not 0: Target must be a workflow, and Handler must have this mode
 	OnConflict ConflictPolicy
-	Status     WorkflowStatus // OperationList: only runs with this status; WorkflowNone means all
+	Status     WorkflowStatus // OperationList: only runs with this status, or all for WorkflowNone; only nodes of release 0.9.0 send one
 	Parked     bool           // OperationList: only parked runs
 	Exact      bool           // refuse an input with unknown fields
 	Lossless   bool           // refuse an input with a value in an unknown field, until a deployment reads or drops it
