@@ -61,8 +61,8 @@ func (c *Config) memoryFor(limit shortage.Limit) (bytes int64, err error) {
 }
 
 // openStores divides the memory of a server.
-func openStores(c *Config, limit shortage.Limit, keys *keyring.Ring) (stores, error) {
-	bytes, err := c.memoryFor(limit)
+func openStores(c *Config, memory *shortage.Watch, keys *keyring.Ring) (stores, error) {
+	bytes, err := c.memoryFor(memory.Status().Limit)
 	if err != nil {
 		return stores{}, err
 	}
@@ -76,6 +76,7 @@ func openStores(c *Config, limit shortage.Limit, keys *keyring.Ring) (stores, er
 	})
 
 	budget := node.NewBudget(bytes/100*rowsPercent, c.Memory > 0)
+	budget.Memory = memory
 	budget.Changed = func(short bool, used int64) {
 		facts := []any{"used_bytes", used, "limit_bytes", budget.Limit(), "limit", "--memory"}
 		if short {

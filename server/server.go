@@ -194,7 +194,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer s.watchMemory().Close()
 	defer s.watchClock()()
 	var err error
-	if s.stores, err = openStores(&s.config, s.memory.Status().Limit, s.wrap(s.program).Describe().Keys); err != nil {
+	if s.stores, err = openStores(&s.config, s.memory, s.wrap(s.program).Describe().Keys); err != nil {
 		return errors.Join(err, closeHost(s.config.Host))
 	}
 	s.config.connections.budget.Store(s.stores.rows.Budget)

@@ -17,9 +17,12 @@ import (
 //     an equal share. So a busy partition gets the memory that others do not need.
 //  2. Idle partitions learn within lookPause that the limit is passed.
 //  3. A strict budget announces a shortage while much more than its limit cannot leave.
+//  4. Near a shortage of the process, a part of the limit counts for 1 and 2. So rows that could leave cause no refusal.
 type Budget struct {
 	// Changed is called when a shortage has begun or ended. It may be nil, and is set before the first use.
 	Changed func(short bool, usedBytes int64)
+	// Memory is the watch of the process. It may be nil, and is set before the first use.
+	Memory interface{ Pressure() int64 }
 
 	limit  int64
 	strict bool
@@ -39,6 +42,11 @@ const (
 	shortLooks = 10
 	// excessMin is the memory above the limit that never begins a shortage: that of a few thousand requests.
 	excessMin = 16 << 20
+	// yieldFactor is the number of bytes that the rows give up for each byte of pressure. A shortage would
+	// begin at a twentieth of the process's limit, and by default the rows have a fifth.
+	yieldFactor = 3
+	// keptPart is the part of the limit that the rows never give up.
+	keptPart = 4
 )
 
 // NewBudget returns a budget of some bytes. Unless it is strict, it never announces a shortage.
@@ -48,6 +56,14 @@ func NewBudget(bytes int64, strict bool) *Budget {
 
 // Limit returns the bytes of the budget.
 func (b *Budget) Limit() int64 { return b.limit }
+
+// presentLimit returns the limit, less what the rows give up for the rest of the process.
+func (b *Budget) presentLimit() int64 {
+	if b.Memory == nil {
+		return b.limit
+	}
+	return max(b.limit-yieldFactor*b.Memory.Pressure(), b.limit/keptPart)
+}
 
 // Used returns the bytes of state in memory.
 func (b *Budget) Used() int64 { return b.used.Load() }
@@ -72,13 +88,18 @@ func (a *account) Use(bytes int) int {
 		a.used.Add(int64(bytes))
 		b.used.Add(int64(bytes))
 	}
-	if b.used.Load() <= b.limit {
+	used := b.used.Load()
+	if used <= b.limit/keptPart { // most calls end here
+		return math.MaxInt
+	}
+	limit := b.presentLimit()
+	if used <= limit {
 		return math.MaxInt
 	}
 	if !b.looking.Load() && b.looking.CompareAndSwap(false, true) {
 		time.AfterFunc(lookPause, b.look)
 	}
-	return int(b.limit / max(b.partitions.Load(), 1))
+	return int(limit / max(b.partitions.Load(), 1))
 }
 
 // open adds the account to its budget, before the loops start.
@@ -123,13 +144,14 @@ func (b *Budget) look() {
 	if short != was && b.Changed != nil {
 		b.Changed(short, b.used.Load())
 	}
-	if excess > 0 || short != was {
+	isOver := b.used.Load() > b.presentLimit()
+	if isOver || short != was {
 		for a := range b.accounts {
 			a.look(short != was)
 		}
 	}
 
-	if excess <= 0 {
+	if !isOver {
 		b.looking.Store(false)
 		return
 	}

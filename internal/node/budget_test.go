@@ -42,6 +42,36 @@ func TestBudgetGivesSharesOnlyAboveItsLimitAndTellsIdleGroups(t *testing.T) {
 	})
 }
 
+type pressure struct{ atomic.Int64 }
+
+func (p *pressure) Pressure() int64 { return p.Load() }
+
+func TestRowsGiveWayNearAShortageOfTheProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 100 * excessMin
+		b, memory := NewBudget(limit, true), new(pressure)
+		b.Memory = memory
+		a, _, changes := openAccount(b)
+		defer passLooks(1)
+		defer a.close()
+		a.Use(limit)
+
+		partitions := int(a.partitions)
+		for _, step := range []struct{ pressure, kept int }{
+			{0, math.MaxInt}, {limit / 10, limit * 7 / 10 / partitions}, {limit, limit / 4 / partitions}, {0, math.MaxInt},
+		} {
+			memory.Store(int64(step.pressure))
+			if got := a.Use(0); got != step.kept {
+				t.Errorf("at a pressure of %d bytes: a partition may keep %d, want %d", step.pressure, got, step.kept)
+			}
+			passLooks(2 * shortLooks)
+		}
+		if changes.Load() != 0 {
+			t.Error("the budget has announced a shortage within its own limit")
+		}
+	})
+}
+
 func TestOnlyALastingExcessOfAStrictBudgetIsAShortage(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -140,6 +140,12 @@ func (w *Watch) Status() Status {
 	return *w.status.Load()
 }
 
+// Pressure returns the bytes in use above the level at which a shortage ends. Caches give way to it, before one begins.
+func (w *Watch) Pressure() int64 {
+	s := w.Status()
+	return max(s.Used-s.Limit.part(endPercent), 0)
+}
+
 // Listen calls a function when a shortage begins or ends, and every few seconds during it, until
 // stop is called. The function must not block. Listen first takes an exact look, because its
 // caller has just loaded data.
