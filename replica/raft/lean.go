@@ -5,6 +5,7 @@ package raft
 
 import (
 	"slices"
+	"time"
 
 	etcd "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -20,6 +21,11 @@ const (
 	// offerTicks is the time for which a leader keeps a snapshot that is not on its way: 1 s by default. The library
 	// asks for it after each heartbeat while a member needs it.
 	offerTicks = 20
+	// encodingBytes is the size of a snapshot for which a leader asks for a second of patience. A state of many small
+	// values encodes about four times as fast on a busy machine.
+	encodingBytes = 10 << 20
+	// noticeTicks is the time before a long encoding. The heartbeats of the first tick announce it.
+	noticeTicks = 2
 )
 
 // lean holds what a lean log knows about its memory.
@@ -31,7 +37,10 @@ type lean struct {
 	offer     *snapshot // that members get; nil if none has needed one lately
 	ticksLeft int       // of the offer
 	inPieces  bool      // the offer has a name at another node
-	wanted    bool      // the library has asked for an offer in vain
+
+	wanted     bool // the library has asked for an offer in vain
+	pauseTicks int  // that the heartbeats announce for its encoding
+	noticeLeft int  // ticks until that encoding
 }
 
 // libraryStorage is the storage as the library sees it.
@@ -59,10 +68,24 @@ func (s libraryStorage) Snapshot() (*raftpb.Snapshot, error) {
 // it has to know the index of each snapshot that leaves. Otherwise the member would get a second one.
 func (l *Log) makeOffer() {
 	if l.lean.wanted && l.leader == l.context.Self() {
+		if !l.announcePause() {
+			return
+		}
 		l.lean.offer = new(l.snapshotNow())
 		l.lean.ticksLeft, l.lean.inPieces = offerTicks, false
 	}
-	l.lean.wanted = false
+	l.lean.wanted, l.lean.pauseTicks = false, 0
+}
+
+// announcePause asks the followers to wait for the encoding of an offer, and reports whether it may begin. Otherwise
+// they would elect a leader that stands still for the same member, and so on without end.
+func (l *Log) announcePause() bool {
+	if l.lean.pauseTicks == 0 {
+		size := l.storage.stateBytes + l.storage.intervalBytes
+		l.lean.pauseTicks = l.patienceTicks(time.Second / encodingBytes * time.Duration(size))
+		l.lean.noticeLeft = noticeTicks
+	}
+	return l.lean.pauseTicks == 0 || l.lean.noticeLeft == 0
 }
 
 // offered returns the snapshot that members get, or nil.
@@ -73,8 +96,10 @@ func (l *Log) offered() *snapshot {
 	return &l.storage.snapshot
 }
 
-// tickOffer frees an offer that no member has needed for a while.
+// tickOffer counts down the notice of an offer, and frees one that no member has needed for a while.
 func (l *Log) tickOffer() {
+	l.lean.noticeLeft = max(l.lean.noticeLeft-1, 0)
+
 	offer := l.lean.offer
 	if offer == nil || slices.ContainsFunc(l.membership.Members, l.awaitsSnapshot) {
 		return

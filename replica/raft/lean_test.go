@@ -82,3 +82,41 @@ func TestLeanLeaderKeepsWhatAMemberLacksOnlyForAWhile(t *testing.T) {
 	w.work(3 * time.Second)
 	w.wantLean(leader)
 }
+
+// A step takes no time in a simulation, so a leader that encodes an offer loses its messages for a while instead.
+func TestLeaderKeepsItsTermWhileItEncodesALargeOffer(t *testing.T) {
+	const stateBytes, pause = 30 << 20, 800 * time.Millisecond
+	for seed := range seeds(4, 40) {
+		w := newWorld(t, seed, options{nodes: 3 + 2*int(seed%2), lean: true})
+		behind := w.leader()%3 + 1
+		w.crash(behind)
+		w.workUntil("three snapshots", func() bool { return len(w.order) > 3*snapshotEntries })
+		w.run(time.Second)
+
+		pausedUntil := map[replica.ID]time.Duration{}
+		w.sim.Drop = func(from replica.ID, _ replica.Message) bool { return w.sim.Now() < pausedUntil[from] }
+		for id, l := range w.lists {
+			encode := l.log.config.Snapshot
+			l.log.storage.stateBytes = stateBytes
+			l.log.config.Snapshot = func() []byte {
+				pausedUntil[id] = w.sim.Now() + pause
+				return encode()
+			}
+		}
+		term := w.newestTerm()
+		w.restart(behind)
+		w.await("the follower", func() bool { return len(w.lists[behind].words) == len(w.order) })
+
+		if elections := w.newestTerm() - term; elections > 0 {
+			t.Errorf("seed %d: got %d elections, want none", seed, elections)
+		}
+
+		// The followers wait longer only for that pause.
+		w.run(time.Second)
+		w.crash(w.leader())
+		w.run(time.Second)
+		if w.newestTerm() == term {
+			t.Errorf("seed %d: got no election after the crash of the leader", seed)
+		}
+	}
+}

@@ -76,7 +76,7 @@ func (l *Log) excusePeers() {
 // heartbeatOf puts the request into a field that heartbeats do not use, so that older releases still decode them.
 func (l *Log) heartbeatOf(m *raftpb.Message) message {
 	heartbeat := l.messageOf(m)
-	heartbeat.RejectHint = uint64(l.patience.asked)
+	heartbeat.RejectHint = uint64(max(l.patience.asked, l.lean.pauseTicks))
 	return heartbeat
 }
 
