@@ -86,3 +86,13 @@ func TestBugsNameTheirPathAndStopTheNode(t *testing.T) {
 		step(message("", 1), want)
 	}
 }
+
+func TestStoresKeepARecordThatComesInParts(t *testing.T) {
+	stores := Stores{}
+
+	stores.Apply([]Write{{Path: "log", Parts: [][]byte{[]byte("a"), []byte("b")}}})
+
+	if got := stores["log"]; len(got) != 1 || string(got[0]) != "ab" {
+		t.Errorf("got %q, want the record ab", got)
+	}
+}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"maps"
+	"slices"
 	"strings"
 )
 
@@ -74,9 +75,12 @@ type Stores map[string][][]byte
 // Apply performs writes.
 func (s Stores) Apply(writes []Write) {
 	for _, w := range writes {
-		if w.Clear {
+		switch {
+		case w.Clear:
 			delete(s, w.Path)
-		} else {
+		case w.Parts != nil:
+			s[w.Path] = append(s[w.Path], slices.Concat(w.Parts...))
+		default:
 			s[w.Path] = append(s[w.Path], w.Body)
 		}
 	}
