@@ -155,6 +155,7 @@ func (a activity) scheduleAt(due msg.Time) {
 func (a activity) perform(index msg.Index) {
 	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited, WasDue: a.inherited, NeededBy: a.neededBy(), FieldLog: a.p.checks.fields}
 	run.Task = a.Task
+	run.WasDue = run.WasDue || a.isRepeatFromBackup()
 	run.Yields = a.Claim == nil && a.queuesRepeats()
 	run.Blamed = a.p.attempts.Len() > 0 && a.p.attempts.Has(a.fingerprint())
 	if a.InputFields != "" {

@@ -76,6 +76,11 @@ func (a activity) recordLostAttempt() {
 	}
 }
 
+// isRepeatFromBackup reports whether a repeat was due before the last restore. The trace of its permit may be lost.
+func (a activity) isRepeatFromBackup() bool {
+	return a.IsRemoteRepeat() && a.Due <= a.p.checks.fields.RewoundAt()
+}
+
 // onlyAwaitsRemotePermit reports whether the store has all of a ferry whose repeat waits in the queue. Such a ferry
 // leaves memory although there is room, because nothing reads it before its grant.
 func (i *instance) onlyAwaitsRemotePermit() bool {
