@@ -33,10 +33,10 @@ func (i *instance) showAttempt(x *msg.Pending) bool {
 		x.Attempt, x.Err = t.Attempt, t.Err
 		switch {
 		case t.Err == nil || t.running:
+		case t.wanted() != nil: // It also has a timer if it has just come from the store.
+			x.Obstacle = msg.ObstacleRetry
 		case t.timer != nil:
 			x.Obstacle, x.Due = msg.ObstacleRetry, t.Due
-		case t.wanted() != nil:
-			x.Obstacle = msg.ObstacleRetry
 		}
 		return true
 	}

@@ -152,8 +152,8 @@ func (d *delivery) attempt(ctx context.Context, input msg.Payload) workflow.Verd
 // unsent returns the verdict on an attempt that has got no slot. A request that has failed before keeps that cause.
 func (d *delivery) unsent() workflow.Verdict {
 	cause := d.task.Task.Err
-	if cause == nil {
-		cause = msg.Unanswered(d.to.Name, fmt.Errorf("not sent yet, because %d other requests wait for their answers", msg.RemoteSlots))
+	if cause == nil { // The text must not promise an operator that nothing has arrived: the last process may have sent it.
+		cause = msg.Unanswered(d.to.Name, fmt.Errorf("put aside, because %d other requests wait for their answers", msg.RemoteSlots))
 		cause.Code = msg.CodeUnsent
 	}
 	return workflow.Verdict{Err: cause, Retryable: true}
