@@ -7,9 +7,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/node/shortage/shortagetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
@@ -23,7 +25,7 @@ func (blanks) Read(p []byte) (int, error) { return len(p), nil }
 // beginUpload counts an unfinished body whose copies alone would begin a shortage, until end is called.
 func (r *runningServer) beginUpload() (end func()) {
 	request, body := r.memoryWatch().CountBody(httptest.NewRequest(http.MethodPost, "/", blanks{}), shortage.Handled)
-	if _, err := io.CopyN(io.Discard, request.Body, shortagetest.LimitBytes/4); err != nil {
+	if _, err := io.CopyN(io.Discard, request.Body, shortagetest.LimitBytes); err != nil {
 		r.t.Fatal(err)
 	}
 	return body.End
@@ -47,6 +49,28 @@ func BenchmarkLargeCalls(b *testing.B) {
 			}
 		})
 	}
+}
+
+// The server has received all of an upload once a write to its pipe returns.
+func TestUnfinishedDeliveriesOfStrangersLeaveRoomForCallers(t *testing.T) {
+	notes := holdfast.NewEntity[int]("note")
+	write := holdfast.NewUpdate[string, int](notes, "write").Handle(func(_ *holdfast.UpdateContext[int], text string) (int, error) { return len(text), nil })
+	s := startLimited(t, Config{App: holdfast.NewApp("notes", write), DataDir: t.TempDir(), Partitions: 2, Hooks: []string{"shop=stripe:" + hookFile(t, "secret")}})
+	api := httpapi.New(httpapi.Config{Door: s.doorFor(false, false), Hooks: s.hooks, Memory: s.memoryWatch})
+
+	var strangers sync.WaitGroup
+	defer strangers.Wait()
+	for range 40 { // at the cost of stored bodies, they would pass the level of a shortage
+		from, to := io.Pipe()
+		defer to.Close()
+		strangers.Go(func() {
+			api.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/v1/hooks/any", from))
+		})
+		if _, err := to.Write(make([]byte, 1_000_000)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.expect("POST", "/v1/entities/note/a/write", `"`+strings.Repeat("x", 4_000_000)+`"`, 200, "4000000")
 }
 
 func TestEachWayInRefusesOnlyLargeBodiesWhileOthersFillTheMemory(t *testing.T) {

@@ -182,6 +182,9 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, p Parsed) {
 		var body *shortage.Body
 		r, body = h.memory().CountBody(r, p.route.label.bodyCost())
 		defer body.End()
+		if p.route.need.Public {
+			body.Discount()
+		}
 	}
 
 	var route Route

@@ -1,6 +1,7 @@
 package shortage
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"sync"
@@ -17,6 +18,11 @@ const (
 	// settleTime is the longest time for which a complete body counts. Its copies exist by then, so measurements
 	// see them, and a call may wait for hours.
 	settleTime = 5 * time.Second
+	// arrivalTime is the longest time for which an incomplete body counts at its cost. Its end may never come.
+	arrivalTime = 5 * time.Second
+	// assuredShare is the part of the limit that bodies may always take: caches fill a healthy server almost to the level
+	// of a shortage.
+	assuredShare = 16
 	// refusalLogPause is the shortest time between two lines about refused bodies.
 	refusalLogPause = time.Minute
 )
@@ -42,11 +48,14 @@ type bodies struct {
 
 // Body is the body of a request in progress. A nil Body counts nothing.
 type Body struct {
-	watch   *Watch
-	cost    Cost
-	bytes   int64       // that have arrived
-	counted int64       // its copies in the sums, whose lock guards it
-	settle  *time.Timer // of a complete body
+	watch *Watch
+	cost  Cost
+	bytes int64       // that have arrived
+	timer *time.Timer // for arrivalTime, and then for settleTime
+
+	// The lock of the sums guards these.
+	counted           int64 // its copies in the sums
+	discounted, whole bool
 }
 
 // AdmitBody counts a body that has arrived at once. If it reports true, the caller calls End after the request.
@@ -56,10 +65,9 @@ func (w *Watch) AdmitBody(bytes int, cost Cost) (*Body, bool) {
 		return nil, true
 	}
 	b := &Body{watch: w, cost: cost}
-	if !b.add(int64(bytes)) {
+	if !b.add(int64(bytes), true) {
 		return nil, false
 	}
-	b.complete()
 	return b, true
 }
 
@@ -86,20 +94,35 @@ type countingReader struct {
 // Read implements io.Reader.
 func (c *countingReader) Read(p []byte) (int, error) {
 	n, err := c.ReadCloser.Read(p)
-	switch {
-	case c.done:
-	case n > 0 && !c.body.add(int64(n)):
-		c.done = true
+	last := errors.Is(err, io.EOF) || c.body.bytes+int64(n) == c.length
+	if c.done || (n == 0 && !last) {
+		return n, err
+	}
+
+	hasRoom := c.body.add(int64(n), last)
+	c.done = last || !hasRoom
+	if !hasRoom {
 		return n, web.ErrNoRoom
-	case err != nil || c.body.bytes == c.length:
-		c.done = true
-		c.body.complete()
 	}
 	return n, err
 }
 
+// Discount counts only one copy of a body until it is whole, for the growth of its buffer. So a sender that is slow,
+// or has no login, cannot keep much more room from others than it has filled.
+func (b *Body) Discount() {
+	if b == nil {
+		return
+	}
+	b.watch.bodies.Lock()
+	defer b.watch.bodies.Unlock()
+	if !b.discounted && !b.whole {
+		b.discounted = true
+		b.recount(b.counted / int64(b.cost-1))
+	}
+}
+
 // add counts bytes that have arrived. If it reports false, the body is refused and does not count any more.
-func (b *Body) add(bytes int64) bool {
+func (b *Body) add(bytes int64, last bool) bool {
 	b.bytes += bytes
 	if b.bytes < largeBodyBytes {
 		return true
@@ -107,24 +130,44 @@ func (b *Body) add(bytes int64) bool {
 
 	w, all := b.watch, &b.watch.bodies
 	all.Lock()
-	if b.counted == 0 {
-		all.count++
+	if b.whole = last; b.discounted && !last {
+		b.recount(b.bytes)
+	} else {
+		b.recount(b.bytes * int64(b.cost-1))
 	}
-	all.copies -= b.counted
-	b.counted = b.bytes * int64(b.cost-1)
-	all.copies += b.counted
-	alone, copies := all.count == 1, all.copies
+	assured, copies := b.isAssured(), all.copies
 	all.Unlock()
 
 	w.grow(bytes)
-	s := w.Status()
-	if alone || s.hasRoomFor(copies) {
-		return true
+	if !assured && !w.Status().hasRoomFor(copies) && b.leaveUnlessRoom(w.measureForBodies(copies), copies) {
+		return false
 	}
-	if !s.Short { // a shortage has collections of its own
-		s = w.measureFor(copies)
+
+	if last {
+		b.stopTimer()
+		b.timer = time.AfterFunc(settleTime, b.uncount)
+	} else if b.timer == nil {
+		b.timer = time.AfterFunc(arrivalTime, b.Discount)
 	}
-	return !b.leaveUnlessRoom(s, copies)
+	return true
+}
+
+// isAssured reports whether the other bodies take so little that this one always passes. The caller has the lock of the sums.
+func (b *Body) isAssured() bool {
+	return b.watch.bodies.copies-b.counted <= b.watch.LimitBytes()/assuredShare
+}
+
+// measureForBodies returns the status after a recent collection, or with room for the copies. Clients repeat what is
+// refused, so a collection for each refusal would never let the collector rest.
+func (w *Watch) measureForBodies(copies int64) Status {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	s, u := w.Status(), w.process.measure()
+	if u.used+u.fresh+copies >= s.Limit.part(beginPercent) && !time.Now().Before(w.collect) {
+		u = w.collectGarbage()
+	}
+	return w.publish(s.Limit, u)
 }
 
 // leaveUnlessRoom decides under the lock, so that of the bodies that share a measurement only as many leave as have to.
@@ -133,10 +176,10 @@ func (b *Body) leaveUnlessRoom(s Status, measuredCopies int64) (left bool) {
 	all := &b.watch.bodies
 	all.Lock()
 	count, copies := all.count, all.copies
-	left = count > 1 && !s.hasRoomFor(min(all.copies, measuredCopies))
+	left = !b.isAssured() && !s.hasRoomFor(min(all.copies, measuredCopies))
 	logs := left && time.Since(all.logged) >= refusalLogPause
 	if left {
-		b.leave()
+		b.recount(0)
 	}
 	if logs {
 		all.logged = time.Now()
@@ -152,35 +195,36 @@ func (b *Body) leaveUnlessRoom(s Status, measuredCopies int64) (left bool) {
 
 func (s Status) hasRoomFor(bytes int64) bool { return s.Used+bytes < s.Limit.part(beginPercent) }
 
-// complete notes that the whole body has arrived.
-func (b *Body) complete() {
-	if b.bytes >= largeBodyBytes {
-		b.settle = time.AfterFunc(settleTime, b.uncount)
-	}
-}
-
 // End notes that the request has ended. It does not block.
 func (b *Body) End() {
 	if b == nil || b.bytes < largeBodyBytes {
 		return
 	}
-	if b.settle != nil {
-		b.settle.Stop()
-	}
+	b.stopTimer()
 	b.uncount()
+}
+
+func (b *Body) stopTimer() {
+	if b.timer != nil {
+		b.timer.Stop()
+	}
 }
 
 func (b *Body) uncount() {
 	b.watch.bodies.Lock()
 	defer b.watch.bodies.Unlock()
-	b.leave()
+	b.recount(0)
 }
 
-// leave takes the body out of the sums, if it is in them. The caller has their lock.
-func (b *Body) leave() {
-	if all := &b.watch.bodies; b.counted > 0 {
+// recount replaces the copies of the body in the sums. With 0, it leaves them. The caller has their lock.
+func (b *Body) recount(copies int64) {
+	all := &b.watch.bodies
+	if b.counted > 0 {
 		all.count--
-		all.copies -= b.counted
-		b.counted = 0
 	}
+	if copies > 0 {
+		all.count++
+	}
+	all.copies += copies - b.counted
+	b.counted = copies
 }

@@ -55,13 +55,14 @@ func TestBodyIsRefusedOnlyIfAFreshMeasurementLeavesNoRoom(t *testing.T) {
 		wantAdmitted(t, w, "one in the place of the first", 6*mebibyte, true)
 
 		p.with(func() { p.live = mebibyte })
+		<-time.After(collectPauseMin)
 		wantAdmitted(t, w, "one for which only the old measurement has no room", 6*mebibyte, true)
 	})
 }
 
 func TestStoredBodyCountsMoreThanAHandledOne(t *testing.T) {
 	withWatch(t, func(t *testing.T, _ *fakeProcess, w *Watch) {
-		defer wantAdmitted(t, w, "the first", mebibyte, true).End()
+		defer wantAdmitted(t, w, "the first", 3*mebibyte, true).End()
 		if _, admitted := w.AdmitBody(8*mebibyte, Stored); admitted {
 			t.Error("a stored body is admitted")
 		}
@@ -78,6 +79,55 @@ func TestSmallBodiesAndTheOnlyLargeOnePassInAShortage(t *testing.T) {
 	})
 }
 
+func TestAFewBodiesPassWhileCachesFillTheMemory(t *testing.T) {
+	withWatch(t, func(t *testing.T, p *fakeProcess, w *Watch) {
+		use(p, w, 58)
+		for range 3 {
+			defer wantAdmitted(t, w, "one of three", mebibyte, true).End()
+		}
+		wantAdmitted(t, w, "one beyond the assured share", mebibyte, false)
+	})
+}
+
+func TestRefusalsShareACollection(t *testing.T) {
+	withWatch(t, func(t *testing.T, p *fakeProcess, w *Watch) {
+		use(p, w, 40)
+		defer wantAdmitted(t, w, "the first", 6*mebibyte, true).End()
+		for range 100 {
+			wantAdmitted(t, w, "one too many", mebibyte, false)
+		}
+		if got := w.collections.Load(); got != 1 {
+			t.Errorf("got %d collections, want 1", got)
+		}
+	})
+}
+
+func TestSlowBodyCountsAtItsCostOnlyOnceItIsWhole(t *testing.T) {
+	withWatch(t, func(t *testing.T, p *fakeProcess, w *Watch) {
+		use(p, w, 40)
+		r := httptest.NewRequest(http.MethodPost, "/", bytes.NewReader(make([]byte, 4*mebibyte+2)))
+		r, slow := w.CountBody(r, Stored)
+		receive := func(bytes int) {
+			if _, err := io.ReadFull(r.Body, make([]byte, bytes)); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		receive(4 * mebibyte)
+		wantAdmitted(t, w, "beside one that arrives", 8*mebibyte, false)
+		<-time.After(2 * arrivalTime)
+		wantAdmitted(t, w, "beside one that has stopped", 8*mebibyte, true).End()
+		receive(1)
+		wantAdmitted(t, w, "beside one that trickles", 8*mebibyte, true).End()
+		receive(1)
+		wantAdmitted(t, w, "beside the whole one", 8*mebibyte, false)
+
+		if slow.End(); w.bodies.count != 0 || w.bodies.copies != 0 {
+			t.Errorf("got %d bodies with %d bytes at the end, want none", w.bodies.count, w.bodies.copies)
+		}
+	})
+}
+
 func TestBodyOfARequestThatWaitsCountsOnlyByMeasurement(t *testing.T) {
 	withWatch(t, func(t *testing.T, p *fakeProcess, w *Watch) {
 		for n := range int64(7) {
@@ -90,16 +140,16 @@ func TestBodyOfARequestThatWaitsCountsOnlyByMeasurement(t *testing.T) {
 
 func TestBodyCountsByItsBytesAndIsReadToItsEndWhenRefused(t *testing.T) {
 	withWatch(t, func(t *testing.T, p *fakeProcess, w *Watch) {
-		use(p, w, 40)
+		use(p, w, 30)
 		post := func(from io.Reader, length int64) (*http.Request, *Body) {
 			r := httptest.NewRequest(http.MethodPost, "/", from)
 			r.ContentLength = length
 			return w.CountBody(r, Handled)
 		}
 
-		slow, body := post(bytes.NewReader(make([]byte, mebibyte)), 1<<30)
+		slow, body := post(bytes.NewReader(make([]byte, 4*mebibyte)), 1<<30)
 		defer body.End()
-		if _, err := io.ReadFull(slow.Body, make([]byte, largeBodyBytes)); err != nil {
+		if _, err := io.ReadFull(slow.Body, make([]byte, 3*mebibyte)); err != nil {
 			t.Fatal(err)
 		}
 

@@ -13,8 +13,8 @@
 //  6. Confine only lowers the limit of the collector. It changes neither the limit of the process nor a shortage.
 //  7. Measure reports a shortage only after a collection that began after the call.
 //  8. Less than a sixteenth of the limit, by the cost of the noted values, enters between two looks.
-//  9. A body is refused only if it is large, another large one is in progress, and their copies would begin a
-//     shortage by a fresh measurement. Its declared length never counts, and no body waits for room.
+//  9. A body is refused only if it is large, the copies of other large ones exceed a sixteenth of the limit, and all
+//     together would begin a shortage by a recent collection. Its declared length never counts, and no body waits for room.
 //
 // The package refuses only bodies: package engine refuses work. It does not count memory that other processes of
 // the control group use, and that of C code only under a resource limit.
