@@ -107,7 +107,7 @@ type live struct {
 	parked   *msg.Parked
 	wide     *wideTurn             // its last turn, if that was given up for lack of memory; otherwise nil
 	culprit  *input                // the input that parked the instance; nil: another reason, or its caller has a reply
-	link     chain.Link[*instance] // in instances.liveRuns
+	link     chain.Link[*instance] // in instances.liveRuns or liveEntities
 	missing  *task                 // the unbound or held activity that parked the instance; nil: another reason
 	awaited  bool                  // msg.Turn.Awaited of a workflow's next turn
 	doubted  bool                  // the start of remote work has parked it after a restore; see doubt_restored.go

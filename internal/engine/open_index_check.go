@@ -41,7 +41,7 @@ func CheckOpenIndex(p *Partition) (compared int, err error) {
 		r := &list[len(list)/2]
 		for _, q := range []msg.Survey{
 			{}, {Descending: true}, {After: r.Place}, {After: r.Place, Descending: true}, {Before: r.Place}, {Kind: r.Ref.Kind},
-			{Until: r.Time}, {Key: r.Ref.Key}, {Conditions: 1 << r.Condition},
+			{Until: r.Time}, {Key: r.Ref.Key}, {Conditions: 1 << r.Condition}, {Conditions: 1 << msg.ObstacleDeferred},
 		} {
 			q.Subject, q.Limit = subject, 2
 			if _, err := p.compareOpenIndex(all, q); err != nil {

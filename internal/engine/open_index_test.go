@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -228,4 +229,52 @@ func TestPageOfTimersHasNoGapIfItsFirstTimerEndsDuringTheLoad(t *testing.T) {
 	q.From = a.reply(t).Findings.Next
 	rest := r.listOpen(q)
 	wantText(t, "rows of the first slice, the first timer and the total", "0 b 2", len(a.reply(t).Findings.Rows), rest.Rows[0].Ref.Key, rest.Total)
+}
+
+func TestSearchForDeferredItemsExaminesNoOtherWaitingWork(t *testing.T) {
+	asked := flow
+	asked.Handlers = append(slices.Clone(flow.Handlers), msg.Handler{Name: "quote", Mode: msg.ModeSignal, Replies: true})
+	r := newRig(t, 1, Limits{}, machine(), asked)
+	r.unverified = true
+	r.program[msg.HandlerRun] = interpret
+	r.program["job"] = func(*msg.Turn) *msg.Outcome { return &msg.Outcome{Defer: true} }
+	for n := range 40 {
+		r.startFlow(fmt.Sprint(n), action{Do: "activity", Name: "pay"})
+	}
+	r.submit("a", "job", "1")
+	r.request(msg.Request{Operation: msg.OperationAsk, Target: flowRef("7"), Handler: "quote", Identity: msg.Identity{IdempotencyKey: "k"}})
+	r.saveAll()
+
+	for kind, want := range map[string]string{"": "2 2", asked.Name: "1 1", machine().Name: "1 1"} {
+		got := r.listOpen(msg.Survey{Subject: msg.SubjectWaiting, Kind: kind, Conditions: 1 << msg.ObstacleDeferred, Until: r.now, Limit: 1})
+		wantText(t, "deferred items and examined instances of the kind "+kind, want, got.Total, got.Examined)
+	}
+	r.wantRightOpenIndex("with deferred items")
+}
+
+// TestErasureLeavesNoRowInTheIndexOfOpenWork includes the rows without a time, which no total of a list shows.
+func TestErasureLeavesNoRowInTheIndexOfOpenWork(t *testing.T) {
+	r, d := newRowsRig(t, Limits{})
+	many := make([]time.Duration, openrows.TimesMax+1)
+	for n := range many {
+		many[n] = time.Hour + time.Duration(n)
+	}
+	r.remind("a", many...)
+	r.remind("b", time.Hour)
+	r.sendLater("b", time.Hour)
+	r.apply("c", msg.Outcome{Tasks: []msg.Task{{Step: 1, Activity: "pay", Silent: true, Retry: msg.Retry{First: time.Hour, Max: time.Hour}}}})
+	r.performed("pay", busyWith(errBusy))
+	r.startFlow("w", action{Do: "sleep", For: time.Hour})
+	r.saveAll()
+	r.restart(nil)
+	wantText(t, "rows of a, b, c and w", "7", d.count(rows.TableOpen))
+
+	for _, target := range []msg.Ref{ref("a"), ref("b"), ref("c"), flowRef("w")} {
+		step, _ := json.Marshal(msg.ErasureStep{Action: msg.ErasureRemove})
+		want(t, r.call(msg.Request{Operation: msg.OperationErase, Target: target, Payload: msg.Payload{Body: step}}), "")
+	}
+	r.restart(nil)
+	r.saveAll()
+	wantText(t, "rows after the erasure", "0", d.count(rows.TableOpen))
+	r.wantRightOpenIndex("after the erasure")
 }

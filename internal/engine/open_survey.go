@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/openrows"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/engine/runrows"
@@ -88,13 +89,15 @@ func (c *cache) mayAskOpenIndex(s *scan.Scan) bool {
 	}
 
 	exceptions := len(c.changed) + len(c.flyingInstances())
+	for _, list := range c.liveListsFor(&s.Survey) {
+		exceptions += list.Len()
+	}
 	if s.Subject != msg.SubjectOverview {
 		return exceptions <= exceptionsMax
 	}
 
 	// The index of runs leaves the runs of a retired workflow to the visit.
 	retired := c.runIndex.Reader(nil, func(kind string) bool { return !c.bound.isWorkflowKind(kind) })
-	exceptions += c.instances.liveRuns.Len() + c.instances.liveEntities.Len()
 	return s.Survey.FromIndex && s.Survey.FromCounts && len(retired.Groups) == 0 && exceptions <= exceptionsMax
 }
 
@@ -112,17 +115,23 @@ func (c *cache) eachKnownBetter(x *selection, visit func(*instance)) {
 	for _, i := range c.flyingInstances() {
 		offer(i, i.owned != nil || i.mayBeOpen()) // the store may still have rows that its batch deletes
 	}
-	if x.survey.Subject != msg.SubjectOverview {
-		return
+	for _, list := range c.liveListsFor(&x.survey) {
+		for i := range list.All() {
+			offer(i, x.survey.Subject == msg.SubjectOverview || (i.owned != nil && i.owned.inbox.Len() > 0))
+		}
 	}
+}
 
-	// Queues and parking are only in memory.
-	for i := range c.instances.liveEntities.All() {
-		offer(i, true)
+// liveListsFor returns the live instances that a survey needs beside its rows. Queues, deferred inputs and parking are
+// only in memory.
+func (c *cache) liveListsFor(q *msg.Survey) []*chain.List[*instance] {
+	switch {
+	case q.Subject != msg.SubjectOverview && !scan.WantsOnlyDeferred(q):
+		return nil
+	case c.bound.isWorkflowKind(q.Kind):
+		return []*chain.List[*instance]{&c.instances.liveRuns}
 	}
-	for i := range c.instances.liveRuns.All() {
-		offer(i, true)
-	}
+	return []*chain.List[*instance]{&c.instances.liveEntities, &c.instances.liveRuns}
 }
 
 // openPage returns the page of a survey that uses the index, and reports whether it does. The page is nil if no row is needed.

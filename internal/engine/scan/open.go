@@ -9,9 +9,18 @@ import (
 
 // This file has what a survey needs to use the index of open work.
 
-// OpenClasses returns the classes of the index that name all instances of a survey, or none.
+// WantsOnlyDeferred reports whether a survey selects just the items with msg.ObstacleDeferred. Each is an unreceived
+// request, whose run has an uncounted row, or an input of a live instance.
+func WantsOnlyDeferred(q *msg.Survey) bool {
+	return q.Subject == msg.SubjectWaiting && q.Conditions == 1<<msg.ObstacleDeferred
+}
+
+// OpenClasses returns the classes of the index that name all instances of a survey, or none. The overview and a survey
+// of deferred items also need the live instances.
 func OpenClasses(q *msg.Survey) openrows.Classes {
 	switch {
+	case WantsOnlyDeferred(q):
+		return 1 << openrows.UncountedItems
 	case q.Subject == msg.SubjectWaiting:
 		return 1<<openrows.Item | 1<<openrows.UncountedItems
 	case q.Subject == msg.SubjectOverview && q.Kind == "" && q.FromIndex:
