@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
+	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/lsm"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -59,6 +60,13 @@ func convertHost(t *testing.T, h *embedded.Host, c Config) error {
 // dumpHost returns the state of all partitions, and whether it is in rows.
 func dumpHost(t *testing.T, config embedded.Config, c Config) (dump string, hasRows bool) {
 	t.Helper()
+	hasRows = visitPartitions(t, config, c, func(p *engine.Partition) { dump += p.Dump() })
+	return dump, hasRows
+}
+
+// visitPartitions recovers the partitions of a stopped server, and reports whether their state is in rows.
+func visitPartitions(t *testing.T, config embedded.Config, c Config, visit func(*engine.Partition)) (hasRows bool) {
+	t.Helper()
 	err := withRecovery(t, openHost(t, config), c, func(data recovery.Conversion) error {
 		r, err := recovery.Begin(data.Config)
 		if err != nil {
@@ -71,7 +79,7 @@ func dumpHost(t *testing.T, config embedded.Config, c Config) (dump string, hasR
 		err = errors.Join(err, r.Read(from, func(_ msg.Position, record []byte) error { return r.Fold(record) }, func(*host.Frame) error { return nil }))
 		all, ended := r.Done()
 		for _, p := range all {
-			dump += p.Engine.Dump()
+			visit(p.Engine)
 		}
 		hasRows = r.Store() != nil
 		return errors.Join(err, ended)
@@ -79,7 +87,7 @@ func dumpHost(t *testing.T, config embedded.Config, c Config) (dump string, hasR
 	if err != nil {
 		t.Fatal(err)
 	}
-	return dump, hasRows
+	return hasRows
 }
 
 func openHost(t *testing.T, c embedded.Config) *embedded.Host {
