@@ -13,8 +13,8 @@ import (
 // Goal: ranges of keys and the index of runs change no result of a query. Method: each query also runs on SQLite's own
 // copy of its table.
 
-func TestIndexAndRangesChangeNoResult(t *testing.T) {
-	s := start(t, server.Config{DataDir: t.TempDir(), Partitions: 2}).fill()
+// addHistory adds 1,500 ended runs, a delayed one, and 300 entities.
+func (s *shop) addHistory() *shop {
 	var all sync.WaitGroup
 	for first := range 50 {
 		all.Go(func() {
@@ -33,7 +33,11 @@ func TestIndexAndRangesChangeNoResult(t *testing.T) {
 	all.Wait()
 	ask[any](s, "POST /v1/workflows/order/delayed?delay=3h", `"done"`)
 	s.await("[[1506]]", func() any { return s.sql("SELECT count(*) FROM workflows WHERE ended_at IS NOT NULL") })
+	return s
+}
 
+func TestIndexAndRangesChangeNoResult(t *testing.T) {
+	s := start(t, server.Config{DataDir: t.TempDir(), Partitions: 2}).fill().addHistory()
 	startOf := func(n int) string {
 		return fmt.Sprintf("'%s'", s.sql(fmt.Sprintf("SELECT started_at FROM workflows ORDER BY started_at || '' LIMIT 1 OFFSET %d", n))[2:25])
 	}

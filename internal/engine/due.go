@@ -95,6 +95,9 @@ func (c *cache) addDueOfRun(i *instance, add func(msg.Time)) {
 	}
 }
 
+// hasDueRow reports whether the store will wake an instance.
+func (i *instance) hasDueRow() bool { return i.row.due != 0 }
+
 // addDueOfTasks adds the times of attempts. One that waits for its permit has only its deadline.
 func (i *instance) addDueOfTasks(add func(msg.Time)) {
 	var waiting map[msg.TaskName]bool

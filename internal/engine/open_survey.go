@@ -101,7 +101,7 @@ func (c *cache) mayAskOpenIndex(s *scan.Scan) bool {
 	return s.Survey.FromIndex && s.Survey.FromCounts && len(retired.Groups) == 0 && exceptions <= exceptionsMax
 }
 
-// eachKnownBetter visits the instances that a selection has to examine whatever rows they have. It may visit one twice.
+// eachKnownBetter visits the instances that a selection has to examine regardless of their rows. It may visit one twice.
 func (c *cache) eachKnownBetter(x *selection, visit func(*instance)) {
 	offer := func(i *instance, matters bool) {
 		if matters && x.covers(i.ref.Kind) {

@@ -84,5 +84,5 @@ func (a activity) isRepeatFromBackup() bool {
 // onlyAwaitsRemotePermit reports whether the store has all of a ferry whose repeat waits in the queue. Such a ferry
 // leaves memory although there is room, because nothing reads it before its grant.
 func (i *instance) onlyAwaitsRemotePermit() bool {
-	return i.kind.isFerry() && i.hasTickets() && i.row.due == 0 && !i.unsaved
+	return i.kind.isFerry() && i.hasTickets() && !i.hasDueRow() && !i.unsaved
 }

@@ -104,7 +104,7 @@ func (s *storage) install(from snapshot) {
 	s.release()
 }
 
-// urgency says whether a snapshot must be durable with the other writes of its step.
+// urgency is true if a snapshot must be durable with the other writes of its step.
 type urgency bool
 
 const (

@@ -86,7 +86,7 @@ func (s *Selection) keys() (first, last string) {
 func (s *Selection) period(column string) (since, until msg.Time) {
 	lower, upper := s.bounds(func(c Comparison) bool { return c.Column == column })
 	if until = timeOfText(upper); until != 0 {
-		until += msg.Time(time.Millisecond) - 1 // the texts end with milliseconds
+		until = until.Add(time.Millisecond - 1) // the texts end with milliseconds
 	}
 	return timeOfText(lower), until
 }

@@ -19,11 +19,17 @@ type turnover struct {
 	isWatched bool  // a look is due
 }
 
+// lineKey names a line of a pool.
+type lineKey struct {
+	activity   string
+	isOverflow bool
+}
+
 // overflowOf returns the line beside another one that has no limit.
 func (p *Pool) overflowOf(l *line) *line {
 	if l.overflow == nil {
 		l.overflow = p.newLine(l.stats.Name, 0, l.remote)
-		p.lines[l.stats.Name+":overflow"] = l.overflow // No activity has a colon in its name.
+		p.lines[lineKey{activity: l.stats.Name, isOverflow: true}] = l.overflow
 	}
 	return l.overflow
 }

@@ -10,7 +10,7 @@ import (
 // wanted again lets the cache grow, and then shrinks it by as much. The cache drops the blocks that were read only once.
 
 const (
-	// shrinkBytes is the growth at which the cache shrinks. That takes each of its locks some hundred times.
+	// shrinkBytes is the growth at which the cache shrinks. Shrinking takes each of its locks some hundred times.
 	shrinkBytes = 4 << 20
 	// shrinkStepBytes is the precision of the shrinking.
 	shrinkStepBytes = 512 << 10
