@@ -124,6 +124,34 @@ func (l Layout) Follows(root string, earlier ...Layout) error {
 	return compareVersions(versions, root, map[string]bool{})
 }
 
+// Lacks returns the fields that another layout has at the ends of its structs, and this one has not. Their
+// paths begin with root, and have the names of the other layout.
+func (l Layout) Lacks(root string, other Layout) ([]string, error) {
+	own, ownErr := l.parse()
+	others, otherErr := other.parse()
+	if err := errors.Join(ownErr, otherErr); err != nil {
+		return nil, err
+	}
+	return own.lacks(others, root, map[[2]*shape]bool{}), nil
+}
+
+func (s *shape) lacks(other *shape, path string, seen map[[2]*shape]bool) (paths []string) {
+	pair := [2]*shape{s, other}
+	if seen[pair] || s.encoding != other.encoding {
+		return nil
+	}
+	seen[pair] = true
+
+	for i, name := range other.names {
+		if i < len(s.parts) {
+			paths = append(paths, s.parts[i].lacks(other.parts[i], path+name, seen)...)
+		} else {
+			paths = append(paths, path+name)
+		}
+	}
+	return paths
+}
+
 // compareVersions judges one place in all layouts that have it. The last version is the present one.
 func compareVersions(versions []*shape, path string, seen map[string]bool) error {
 	var key []byte

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"errors"
 	"net/netip"
 	"strings"
 	"testing"
@@ -84,5 +85,25 @@ func TestLayoutFollowsOnlyThoseThatItReadsRightly(t *testing.T) {
 		if (err == nil) != (test.refusal == "") || (err != nil && !strings.Contains(err.Error(), test.refusal)) {
 			t.Errorf("%s: got %v, want %q", name, err, test.refusal)
 		}
+	}
+}
+
+func TestLayoutLacksOnlyTheLastFieldsOfAnother(t *testing.T) {
+	type (
+		short struct{ Next map[string]*short }
+		long  struct {
+			Renamed map[string]*long
+			Bonus   int
+		}
+	)
+	shorter, shortErr := LayoutOf[[]short]()
+	longer, longErr := LayoutOf[[]long]()
+	lacked, lackedErr := shorter.Lacks("value", longer)
+	none, noneErr := longer.Lacks("value", shorter)
+	if err := errors.Join(shortErr, longErr, lackedErr, noneErr); err != nil {
+		t.Fatal(err)
+	}
+	if len(lacked) != 1 || lacked[0] != "value[*].Bonus" || len(none) > 0 {
+		t.Fatalf("got %q and %q, want only value[*].Bonus in the first", lacked, none)
 	}
 }

@@ -106,3 +106,17 @@ func TestEmptiedMajorityBeginsNoGroup(t *testing.T) {
 		awaitWaiting(t, n, "are new; n3 has not agreed")
 	}
 }
+
+func TestNodesWithDifferentTypesBeginNoGroupUntilTheyAreCorrected(t *testing.T) {
+	t.Parallel()
+	group := networks(t, 3)
+	nodes := startCounters(t, group[:2])
+	unsigned := func(*int, uint) int { return 0 }
+	other := start(t, group[2], quick, unsigned, unsigned)
+	for _, n := range nodes {
+		awaitWaiting(t, n, "n3 begins with other types")
+	}
+
+	noError(t, other.Close())
+	wantResult(t, start(t, group[2], quick, add, total).Do, 7, 7)
+}

@@ -83,8 +83,8 @@ type Node[V, C, R any] struct {
 }
 
 // Start starts a node of a group, on the data in its directory or with the zero value. It does not wait
-// for the other nodes. A new group begins when all live.Config.Nodes run without data. Any other
-// node without data waits until the leader adds it; see Node.Change.
+// for the other nodes. A new group begins when all live.Config.Nodes run without data and with the same types.
+// Any other node without data waits until the leader adds it; see Node.Change.
 // Start turns on Introductions and DropStale. Package codec must be able to encode V, C and R.
 // Start refuses a struct that has other fields beside an embedded type whose MarshalBinary would encode it.
 // It also refuses types in which a stored field has moved or has another encoding, and leaves the data unchanged.
@@ -118,7 +118,7 @@ func Start[V, C, R any](network live.Config, config Config, change, see func(*V,
 
 	// The system has no name, so that a program can go back to New on the same directory.
 	system := replica.NewSystem(func(c *replica.Context, whenDurable func(func())) struct{} {
-		n.desk.open(c, n.config.Heartbeat, whenDurable)
+		n.desk.open(c, n.config.Heartbeat, logger, whenDurable)
 		return struct{}{}
 	}, func(_ struct{}, run func()) { run() })
 	network.Introductions = true

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -67,13 +68,14 @@ type reader struct {
 }
 
 // open builds the components of the node.
-func (d *desk[V, C, R]) open(c *replica.Context, heartbeat time.Duration, whenDurable func(func())) {
+func (d *desk[V, C, R]) open(c *replica.Context, heartbeat time.Duration, logger *slog.Logger, whenDurable func(func())) {
 	d.self, d.whenDurable = c.Self(), whenDurable
 	d.pending = map[string]*commandCall[C, R]{}
 
 	// Calls share the object's reads, and run see themselves.
 	seeNothing := func(*V, C) (nothing R) { return nothing }
-	d.object = newObject(c, d.apply, seeNothing, d.answer, heartbeat, d.noteChange)
+	report := func(problem string) { logger.Error("the value may differ between nodes", "reason", problem) }
+	d.object = newObject(c, d.apply, seeNothing, d.answer, heartbeat, d.noteChange, report)
 	d.timer = replica.NewTimer(c, d.sweep)
 	d.timer.Set(sweepPause)
 }

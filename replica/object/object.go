@@ -18,11 +18,13 @@
 //  4. No command runs twice, also after its client has expired; see Request.Since.
 //  5. A snapshot restores shared and empty pointers, maps and slices, and zones; see codec.AppendSnapshot.
 //  6. A node stops, and stores nothing, if its types would misread its data or a snapshot; see codec.Layout.Follows.
+//  7. A node reports a snapshot without a field that it has known, and the return of a field that its snapshot has lost.
 //
 // Bounds: 65,536 names of clients, of which those without Since are never forgotten; 4,096 pending
 // commands at a node, of 64 KiB each unless Config.CommandBytesMax says otherwise. The value and the
 // last result of each client stay in memory, and each snapshot writes all of them. The package is
-// meant for about 100 MB of those, and a node needs about six times that in memory.
+// meant for about 100 MB of those. A node keeps about 1.3 times that in memory, and needs 50 MB
+// and five to six times that at its peaks.
 package object
 
 import (
@@ -82,8 +84,11 @@ type Object[V, C, R any] struct {
 	lastRead    uint64
 	timer       *replica.Timer
 	retryPause  time.Duration
+	retriedTerm uint64 // the last one whose leader has got all pending commands
 	names       names[R]
 	types       *typeHistory
+	lost        []string // see header
+	report      func(problem string)
 	stateBytes  int // of the last snapshot
 	growth      growth
 }
@@ -109,16 +114,18 @@ type pending struct {
 // get the same result, which shares no memory with the value. One node calls see for a read.
 //
 // A node outside Context.Nodes waits until the leader adds it; see Change. In package live, so does
-// a node without data unless all Context.Nodes run and have none; see raft.Config.Wary.
+// a node without data unless all Context.Nodes run and have none, and the same types; see raft.Config.Wary.
 func New[V, C, R any](c *replica.Context, change, see func(*V, C) R, deliver func(Reply[R])) *Object[V, C, R] {
-	return newObject(c, change, see, deliver, heartbeatDefault, func(raft.Status) {})
+	warn := func(problem string) { c.Warn("%s", problem) }
+	return newObject(c, change, see, deliver, heartbeatDefault, func(raft.Status) {}, warn)
 }
 
-// newObject is New with two settings of raft.Config.
+// newObject is New with two settings of raft.Config, and a receiver for the problems that need an operator.
 func newObject[V, C, R any](
-	c *replica.Context, change, see func(*V, C) R, deliver func(Reply[R]), heartbeat time.Duration, changed func(raft.Status),
+	c *replica.Context, change, see func(*V, C) R, deliver func(Reply[R]),
+	heartbeat time.Duration, changed func(raft.Status), report func(problem string),
 ) *Object[V, C, R] {
-	o := &Object[V, C, R]{context: c, change: change, see: see, deliver: deliver, pending: map[string]*pending{}}
+	o := &Object[V, C, R]{context: c, change: change, see: see, deliver: deliver, report: report, pending: map[string]*pending{}}
 	o.reads = map[uint64]func(Reply[R]){}
 	var err error
 	o.types, err = openTypes[V, C, R](c.In("raft").In("types"))
@@ -133,11 +140,13 @@ func newObject[V, C, R any](
 		Snapshot: o.snapshot,
 		Restore:  o.restore,
 		Changed: func(s raft.Status) {
-			o.retry(true)
+			o.noteStatus(s)
 			changed(s)
 		},
-		Join:      !slices.Contains(c.Nodes(), c.Self()),
-		Heartbeat: heartbeat,
+		Join:        !slices.Contains(c.Nodes(), c.Self()),
+		Heartbeat:   heartbeat,
+		Initial:     o.encode(o.types.present),
+		InitialName: "types of value, command or result",
 	})
 	o.must(o.types.admitStart(o.log.HasHistory()))
 	c.Bound("clients", clientsMax, func() int { return len(o.names.byName) })
@@ -244,11 +253,26 @@ func (o *Object[V, C, R]) endRead(number uint64, command C) {
 // another command. Errors are no part of the state, so nodes may differ in their words.
 const superseded = "the client has used a higher Number: if it has lost its count, use a new Client, with Since"
 
-// retry proposes the old pending commands again, or all.
-func (o *Object[V, C, R]) retry(all bool) {
+// noteStatus gives each leader the pending commands once. The status changes several times in a term, and
+// further copies of a backlog could keep the leader from its heartbeats.
+func (o *Object[V, C, R]) noteStatus(s raft.Status) {
+	if s.Leader == 0 || s.Term == o.retriedTerm {
+		o.refuseIfRemoved()
+		return
+	}
+	o.retriedTerm = s.Term
+	o.retry(true)
+}
+
+func (o *Object[V, C, R]) refuseIfRemoved() {
 	if len(o.pending)+len(o.reads) > 0 && o.isRemoved() {
 		o.refuseWaiting()
 	}
+}
+
+// retry proposes the old pending commands again, or all.
+func (o *Object[V, C, R]) retry(all bool) {
+	o.refuseIfRemoved()
 	for _, client := range slices.Sorted(maps.Keys(o.pending)) {
 		p := o.pending[client]
 		if all || (p.old && p.skipsLeft == 0) {

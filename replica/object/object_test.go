@@ -60,7 +60,7 @@ func TestInvalidRequestsGetAnError(t *testing.T) {
 		{Request[int]{"", 1, 5, 0}, "invalid Client"},
 		{Request[int]{"a", 3, 5, 2}, "another Since"},
 		{Request[int]{"b", 1, 5, 7}, "in the future"},
-		{Request[int]{}, "{ 0 5  7}"},
+		{Request[int]{}, "{ 0 5  6}"},
 	} {
 		w.Ask(1, c.request)
 		if err := w.Run(time.Second); err != nil || !strings.Contains(fmt.Sprint(w.History().Delivered[0][i:]), c.want) {

@@ -1,6 +1,6 @@
 package object
 
-// This file writes and reads the state. A snapshot is snapshotMark, the types of its writer, and the parts
+// This file writes and reads the state. A snapshot is snapshotMark, a header, and the parts
 // of the state as codec.AppendSnapshot writes them.
 
 import (
@@ -16,6 +16,14 @@ import (
 // from codec.Append, which begins with its size. Those releases take the zero for an empty state, and stop at
 // the bytes after it.
 const snapshotMark = "\x00\x02"
+
+// header has the types of a snapshot's writer, and the fields whose data it may have lost.
+type header struct {
+	Value, Command, Result codec.Layout
+	Lost                   []string
+}
+
+func (h header) types() types { return types{h.Value, h.Command, h.Result} }
 
 // roots returns the parts of the state. The value is a root of its own, so that it can have pointers to itself.
 func (s *state[V, R]) roots() []any { return []any{&s.Value, &s.Last, &s.Since, &s.Floor} }
@@ -39,8 +47,10 @@ func (g *growth) note(lastBytes, bytes int) {
 
 // snapshot encodes the state.
 func (o *Object[V, C, R]) snapshot() []byte {
+	o.noteLosses()
+	present := o.types.present
 	encoded := append(make([]byte, 0, o.growth.expect(o.stateBytes)), snapshotMark...)
-	encoded, err := codec.Append(encoded, o.types.present)
+	encoded, err := codec.Append(encoded, header{present.Value, present.Command, present.Result, o.lost})
 	o.must(err)
 	o.state.Last, o.state.Since = o.names.stored()
 	encoded, err = codec.AppendSnapshot(encoded, o.state.roots()...)
@@ -64,16 +74,17 @@ func (o *Object[V, C, R]) restore(snapshot []byte) {
 	} else {
 		written, rest, err := cutTypes(snapshot)
 		o.must(err)
-		o.must(o.types.admitSnapshot(written))
+		o.must(o.types.admitSnapshot(written.types()))
 		o.must(codec.DecodeSnapshot(rest, o.state.roots()...))
+		o.inheritLosses(written)
 	}
 	o.stateBytes = len(snapshot)
 	o.names.restore(o.state.Last, o.state.Since)
 	o.state.Last, o.state.Since = nil, nil
 }
 
-// cutTypes splits a snapshot into the types of its writer and the state.
-func cutTypes(snapshot []byte) (written types, rest []byte, err error) {
+// cutTypes splits a snapshot into its header and the state.
+func cutTypes(snapshot []byte) (written header, rest []byte, err error) {
 	rest, isKnown := bytes.CutPrefix(snapshot, []byte(snapshotMark))
 	size, n := binary.Uvarint(rest)
 	if !isKnown || n <= 0 || size > uint64(len(rest)-n) {

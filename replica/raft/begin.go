@@ -27,14 +27,14 @@ type origin struct {
 }
 
 // difference returns how another origin differs, as the end of a sentence about its node; "" if it does not.
-func (o *origin) difference(other *origin) string {
+func (o *origin) difference(other *origin, initialName string) string {
 	switch {
 	case len(other.Voters) == 0:
 		return "waits to be added to a group"
 	case !slices.Equal(o.Voters, other.Voters):
 		return fmt.Sprintf("begins with the nodes %v", other.Voters)
 	case !bytes.Equal(o.Data, other.Data):
-		return "begins with other data"
+		return "begins with other " + initialName
 	}
 	return ""
 }
@@ -84,7 +84,7 @@ func (l *Log) admitPreVote(from replica.ID, request *message) bool {
 	}
 
 	own := l.origin()
-	if own != nil && own.difference(request.Origin) == "" {
+	if own != nil && own.difference(request.Origin, l.config.InitialName) == "" {
 		return true
 	}
 	l.link.Send(from, message{Kind: kindObjection, Origin: own})
@@ -101,7 +101,7 @@ func (l *Log) noteObjection(from replica.ID, m *message) {
 	if m.Origin == nil {
 		p.objection = "has data, so only a leader of its group can bring this node in"
 	} else {
-		p.objection = own.difference(m.Origin)
+		p.objection = own.difference(m.Origin, l.config.InitialName)
 	}
 }
 

@@ -62,6 +62,8 @@ type Config struct {
 	// Initial identifies the state before the first entry, if nodes could differ in it. Wary nodes begin
 	// a group only if all have the same.
 	Initial []byte
+	// InitialName is the word for Initial in Status.Waiting; default "data".
+	InitialName string
 	// Addresses are the addresses that the runtime knows already. Nodes that join learn those of
 	// the first voters. The log passes the addresses of all other members to Context.Reach.
 	Addresses map[replica.ID]string
@@ -77,6 +79,7 @@ type Config struct {
 
 func (c Config) withDefaults() Config {
 	c.Heartbeat = cmp.Or(c.Heartbeat, 50*time.Millisecond)
+	c.InitialName = cmp.Or(c.InitialName, "data")
 	if c.Accept == nil {
 		c.Accept = func(replica.ID, []byte) bool { return true }
 	}
