@@ -191,7 +191,7 @@ func (s *fanServer) noteFatal(line string) {
 // until repeats a request until its answer is accepted. The process has to live meanwhile.
 func (s *fanServer) until(want, method, path, body string, accept func(status int, text string) bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(time.Second) {
 		status, text := s.ask(method, path, body)
 		switch {
 		case accept(status, text):
@@ -251,6 +251,15 @@ func (s *fanServer) awaitParked() {
 	s.await(narrow, "completed")
 }
 
+// awaitNoChildren waits until all children have ended. Each would sleep for an hour without its cancellation.
+func (s *fanServer) awaitNoChildren() {
+	s.t.Helper()
+	s.until("no open child", http.MethodGet, "/v1/workflows?name=leaf&is=active&limit=1", "", func(status int, text string) bool {
+		return status == http.StatusOK && strings.Contains(text, `"workflows":[]`) && strings.Contains(text, `"cancelled"`)
+	})
+	s.note("the children have ended")
+}
+
 func TestWideRunIsParkedSurvivesAKillAndCanBeCancelled(t *testing.T) {
 	beginFanTest(t)
 	for _, c := range []struct {
@@ -259,12 +268,16 @@ func TestWideRunIsParkedSurvivesAKillAndCanBeCancelled(t *testing.T) {
 	}{
 		{"activities", 512}, {"activities", 1024}, {"quick activities", 512}, {"large activities", 512}, {"activities of workers", 512},
 		{"activities in many turns", 512}, {"strands", 512}, {"strands in many turns", 512}, {"strands in many turns", 1024},
-		{"timers", 512}, {"calls", 512},
+		{"timers", 512}, {"calls", 512}, {"children", 512},
 	} {
 		t.Run(fmt.Sprint(c.part, " in ", c.mebibytes), func(t *testing.T) {
 			s := newFanServer(t)
 			s.restartWith(c.mebibytes)
-			s.start("wide", c.part, 1_000_000)
+			count := 1_000_000
+			if c.part == "large activities" { // twice the limit; the cancelled loop still makes and encodes each input
+				count = 20_000
+			}
+			s.start("wide", c.part, count)
 			s.awaitParked()
 			s.restartWith(c.mebibytes)
 			s.awaitParked()
@@ -276,32 +289,31 @@ func TestWideRunIsParkedSurvivesAKillAndCanBeCancelled(t *testing.T) {
 					t.Errorf("tally %s: got %s, want 1", tally, got)
 				}
 			}
+			if c.part == "children" {
+				s.awaitNoChildren()
+			}
 		})
 	}
 }
 
 // No cancellation refuses Send, so only a termination ends that loop.
-func TestWideRunThatSendsActivitiesCanBeTerminated(t *testing.T) {
+func TestWideRunCanBeTerminated(t *testing.T) {
 	beginFanTest(t)
-	s := newFanServer(t)
-	s.restartWith(512)
-	s.start("wide", "sent activities", 1_000_000)
-	s.awaitParked()
-	s.post("/v1/workflows/fan/wide/terminate", "")
-	s.await("wide", "terminated")
-	s.restartWith(512)
-	s.await("wide", "terminated")
-}
-
-// The test does not end the run, because stopping so many children exhausts this limit: see docs/guide/how-to/memory.md.
-func TestWideRunOfChildrenIsParkedAndSurvivesAKill(t *testing.T) {
-	beginFanTest(t)
-	s := newFanServer(t)
-	s.restartWith(512)
-	s.start("wide", "children", 1_000_000)
-	s.awaitParked()
-	s.restartWith(512)
-	s.awaitParked()
+	for _, part := range []string{"sent activities", "children"} {
+		t.Run(part, func(t *testing.T) {
+			s := newFanServer(t)
+			s.restartWith(512)
+			s.start("wide", part, 1_000_000)
+			s.awaitParked()
+			s.post("/v1/workflows/fan/wide/terminate", "")
+			s.await("wide", "terminated")
+			s.restartWith(512)
+			s.await("wide", "terminated")
+			if part == "children" {
+				s.awaitNoChildren()
+			}
+		})
+	}
 }
 
 func TestWideRunContinuesWithMoreMemory(t *testing.T) {

@@ -33,6 +33,8 @@ func (g *group) gather(w *msg.Workflow) bool {
 	if divided := w.Unfinished && !w.Yielded; !held && (divided || i.carries()) { // before all inputs
 		if !divided {
 			g.addCarried()
+		} else if i.live.replies {
+			g.addReplies(w)
 		}
 		g.requestRun()
 		return true

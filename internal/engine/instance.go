@@ -110,6 +110,7 @@ type live struct {
 	link     chain.Link[*instance] // in instances.liveRuns or liveEntities
 	missing  *task                 // the unbound or held activity that parked the instance; nil: another reason
 	awaited  bool                  // msg.Turn.Awaited of a workflow's next turn
+	replies  bool                  // msg.Outcome.TakesReplies of its last turn
 	doubted  bool                  // the start of remote work has parked it after a restore; see doubt_restored.go
 
 	// See overload.go.

@@ -12,6 +12,7 @@ import (
 //
 //  1. Such a run gets no turn during a shortage, unless it is resumed or cancelled.
 //  2. Its cancellation passes all other inputs, and may divide a turn. The run would otherwise have to grow first.
+//  3. Between the parts of that cancellation, the run gets only replies. A signal could end a wait that the cancellation has to end.
 
 // The pause before the next turn doubles until a turn is recorded. Parking frees the strands of the run,
 // so the end of a shortage does not show that the run fits.
@@ -109,4 +110,17 @@ func (g *group) addWideCancellation() bool {
 func (g *group) hasWideCancellation() bool {
 	last := len(g.deliveries) - 1
 	return last >= 0 && g.deliveries[last].Kind == msg.DeliveryCancel && g.deliveries[last].Name == msg.WideCancellation
+}
+
+// addReplies adds waiting replies to the group: see msg.Outcome.TakesReplies. They take several times more memory in a queue than in the run.
+func (g *group) addReplies(w *msg.Workflow) {
+	for n := 0; n < g.i.live.queue.Len() && !g.isFull(); {
+		in := *g.i.live.queue.At(n)
+		if in.message.Kind != msg.MessageReply || in.isStale(w) || g.decideDelivery(in, w) != gatherTake {
+			n++
+			continue
+		}
+		g.inputs = append(g.inputs, g.p.queues.remove(g.i, n))
+		g.add(in.delivery())
+	}
 }

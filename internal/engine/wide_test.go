@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -85,6 +86,35 @@ func TestCancellationOfAWideRunPassesItsOtherInputs(t *testing.T) {
 			r.sameAfterReplay()
 		})
 	}
+}
+
+func TestPartsOfACancellationGetOnlyTheRepliesThatWait(t *testing.T) {
+	r := newFlowRig(t, Limits{})
+	var got []string
+	r.program[msg.HandlerRun] = func(turn *msg.Turn) *msg.Outcome {
+		if turn.Entries == 0 {
+			o := interpret(turn)
+			o.Unfinished = true
+			return o
+		}
+		if turn.Entries == 1 && len(turn.Deliveries) == 0 {
+			return &msg.Outcome{Fault: "too wide", NeededKiB: 7}
+		}
+		var kinds []msg.DeliveryKind
+		for _, d := range turn.Deliveries {
+			kinds = append(kinds, d.Kind)
+		}
+		got = append(got, fmt.Sprint(kinds))
+		return &msg.Outcome{Unfinished: len(got) < 3, TakesReplies: len(got) < 3}
+	}
+
+	r.submitFlow("w", action{Do: "call", Name: "x", Start: true}, action{Do: "call", Name: "y"})
+	want(t, r.signal("w", "hello"), "")
+	want(t, r.operate(msg.OperationCancel, "w"), "")
+	if wanted := []string{"[cancel]", "[outcome outcome]", "[]", "[signal]"}; !slices.Equal(got, wanted) {
+		t.Errorf("got the turns %v, want %v", got, wanted)
+	}
+	r.sameAfterReplay()
 }
 
 func TestCancellationDividesNoTurnThatAnOlderNodeMayReplay(t *testing.T) {

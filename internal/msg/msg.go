@@ -887,6 +887,7 @@ type Outcome struct {
 	Undoing      Undo       // see Entry
 	HasResults   bool       // local code of later turns must wait until this one is durable
 	AwaitsLog    bool       // the next turn begins only when such results are durable
+	TakesReplies bool       // with Unfinished: the next turn gets the replies that wait, and no other inputs; see WideCancellation
 	Rules        Rules      // see Entry
 	AwaitsFinish bool       // see Entry
 	NoneReceived bool       // see Entry

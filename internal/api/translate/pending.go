@@ -32,10 +32,14 @@ func decodeJournal(stored [][]byte) ([]msg.Entry, *msg.Error) {
 	journal := make([]msg.Entry, len(stored))
 	for n, item := range stored {
 		if err := journal[n].DecodeShared(item); err != nil {
-			return nil, msg.Errorf(msg.CodeFailed, "entry %d of the journal: %v", n, err)
+			return nil, unreadableEntry(n, err)
 		}
 	}
 	return journal, nil
+}
+
+func unreadableEntry(place int, err error) *msg.Error {
+	return msg.Errorf(msg.CodeFailed, "entry %d of the journal: %v", place, err)
 }
 
 // pendingSteps returns a page of the steps of a run that have no outcome yet. The reply
@@ -45,11 +49,22 @@ func pendingSteps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply,
 		return steps, nil
 	}
 	stored, _ := storedEntries(reply.State)
-	journal, err := decodeJournal(stored)
+
+	// A poll of a wide run's status must not hold its whole decoded journal, which is larger than the run.
+	var entry msg.Entry
+	journal := func(yield func(*msg.Entry) bool) {
+		for n := 0; n < len(stored) && err == nil; n++ {
+			if failure := entry.DecodeShared(stored[n]); failure != nil {
+				err = unreadableEntry(n, failure)
+			} else if !yield(&entry) {
+				return
+			}
+		}
+	}
+	list := pending.OfEntries(ctx, d, target, reply.Workflow, journal, page)
 	if err != nil {
 		return steps, err
 	}
-	list := pending.Of(ctx, d, target, reply.Workflow, journal, page)
 	if len(list.Steps) == 0 && list.Next == 0 {
 		return steps, nil
 	}

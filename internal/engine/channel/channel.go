@@ -16,6 +16,13 @@ const Window = 1024
 // before it gets the acknowledgement.
 const GapsMax = Window / 2
 
+// A run may cancel all its children in one record, and each cancellation in flight loads a child into memory.
+// The windows of all channels together would let too many through.
+const (
+	cancelsMax = 2048 // of a burst, on all channels of a partition
+	cancelsMin = 16   // on each channel
+)
+
 // Outbox holds the messages to one partition that are not acknowledged.
 type Outbox struct {
 	// Base is the highest number such that all messages up to it are acknowledged.
@@ -110,6 +117,16 @@ func (o *Outbox) EndReplay() {
 func (o *Outbox) Resend() {
 	o.AdvanceBase()
 	o.Delivered = o.Base
+}
+
+// isNextInBurst reports whether the next message is a cancellation, and so is the unacknowledged one at some distance before it.
+func (o *Outbox) isNextInBurst(distance int) bool {
+	place := int(o.Delivered - o.Base)
+	if place < distance || place >= o.Messages.Len() {
+		return false
+	}
+	isCancel := func(m *msg.Message) bool { return m != nil && m.Kind == msg.MessageCancel }
+	return isCancel(*o.Messages.At(place)) && isCancel(*o.Messages.At(place - distance))
 }
 
 // Deliverable returns the next message that the window lets through, or nil.

@@ -22,6 +22,7 @@ type Table struct {
 	ackDue  msg.Time        // time at which they get a record of their own
 
 	own    msg.Partition
+	burst  int // the cancellations in a row that may be in flight on a channel
 	limits *limits.Limits
 }
 
@@ -29,7 +30,7 @@ type Table struct {
 func New(own msg.Partition, partitions int, l *limits.Limits) *Table {
 	return &Table{
 		Outboxes: make([]Outbox, partitions), Consumed: make([]Consumed, partitions), Inlets: make([]Inlet, partitions),
-		own: own, limits: l,
+		own: own, burst: max(cancelsMax/max(partitions, 1), cancelsMin), limits: l,
 	}
 }
 
@@ -119,6 +120,9 @@ func (t *Table) EndReplay() {
 func (t *Table) Deliverable(destination msg.Partition) *msg.Message {
 	box := &t.Outboxes[destination]
 	box.AdvanceBase()
+	if box.isNextInBurst(t.burst) {
+		return nil
+	}
 	return box.Deliverable()
 }
 

@@ -231,3 +231,26 @@ func TestResendDeliversWhatTheReceiverLost(t *testing.T) {
 	}
 	p.check()
 }
+
+func TestBurstOfCancellationsLeavesInPartsButOtherMessagesFillTheWindow(t *testing.T) {
+	const partitions, count = 64, 2 * Window
+	for kind, wantInFlight := range map[msg.MessageKind]int{msg.MessageCancel: cancelsMax / partitions, msg.MessageSend: Window} {
+		table := New(0, partitions, new(limits.Limits{}.WithDefaults()))
+		var sent msg.Record
+		for range count {
+			table.Send(&sent, &msg.Message{Kind: kind}, 1)
+		}
+		table.Fold(&sent)
+
+		for left := count; left > 0; left -= wantInFlight {
+			var acks msg.Record
+			for m := table.Deliverable(1); m != nil; m = table.Deliverable(1) {
+				acks.Acked = append(acks.Acked, m.ID)
+			}
+			if len(acks.Acked) != wantInFlight {
+				t.Fatalf("kind %v with %d left: got %d in flight, want %d", kind, left, len(acks.Acked), wantInFlight)
+			}
+			table.Fold(&acks)
+		}
+	}
+}

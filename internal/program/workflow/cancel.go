@@ -75,13 +75,23 @@ const cancelledStepsMax = 2048
 
 // cancelInParts is cancelSteps in several turns, because one record for all would not fit into memory. It runs before all strands.
 func (r *run) cancelInParts(steps []msg.StepNumber) {
-	for part := range slices.Chunk(steps, cancelledStepsMax) {
-		r.cancelSteps(part)
-		if !r.cursor.IsCut() { // after a cut, the first turn of the restarted run follows instead
-			r.ids.NoteFull()
-			r.suspend()
-		}
+	for more := true; more; more = len(steps) > 0 {
+		count := min(len(steps), cancelledStepsMax)
+		r.cancelSteps(steps[:count])
+		steps = steps[count:]
+		r.takeReplies()
 	}
+}
+
+// takeReplies ends the turn, and all further ones that have inputs. So the replies of stopped children do not pile up,
+// and the code continues in a turn whose inputs no crash can change.
+func (r *run) takeReplies() {
+	r.width.takesReplies = true
+	for more := true; more && !r.cursor.IsCut(); more = r.width.hasInputs { // after a cut, the first turn of the restarted run follows instead
+		r.ids.NoteFull()
+		r.suspend()
+	}
+	r.width.takesReplies = false
 }
 
 func (r *run) cancelActivity(f *Future) {

@@ -61,6 +61,9 @@ type width struct {
 	sent, sentBytes int
 	openTasks       int
 
+	hasInputs    bool // the current entry has deliveries
+	takesReplies bool // see run.takeReplies
+
 	atCancellation int
 	refusedBytes   int
 	shared         map[bool]*Future // by the argument lasting of refuse; nil unless the cancellation is msg.WideCancellation

@@ -203,6 +203,37 @@ func TestCancellationEndsTheLoopOfAWideRunDuringAShortage(t *testing.T) {
 	}
 }
 
+func TestCancellationOfAWideRunTakesWaitingRepliesBeforeItGoesOn(t *testing.T) {
+	started := 0
+	s, e, i := startWide(t, &fakeMemory{short: true}, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		started = 0
+		return fanOut(10_000, func(x *workflow.Context) *workflow.Future {
+			started++
+			return call(x, "a")
+		})(x, "")
+	})
+	cancelWide(e, i)
+	before := started
+
+	e.Before = s.runtime.Evict
+	for step := range msg.StepNumber(5) {
+		i.Arrived = append(i.Arrived, msg.Delivery{Kind: msg.DeliveryOutcome, Step: step + 1})
+		if e.Deliver(i, 1); !i.TakesReplies || started > before {
+			t.Fatalf("reply %d: the loop is at %d and takes replies: %v, want %d and true", step+1, started, i.TakesReplies, before)
+		}
+	}
+
+	e.Before = nil
+	e.Run()
+	if i.Header.Err == nil || i.Header.Err.Code != msg.CodeCancelled {
+		t.Errorf("got %v, want the cancellation", i)
+	}
+	s.runtime.Evict()
+	if err := e.Check(i, s); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestCancelledRunIsParkedBeforeItEndsTheProcess(t *testing.T) {
 	m := &fakeMemory{short: true, exhausted: true}
 	_, e, i := startWide(t, m, fanOut(100_000, startActivity))
@@ -225,7 +256,7 @@ func TestCancellationBetweenThePartsOfATurnReplays(t *testing.T) {
 		w.Choose, w.BytesMax = nil, seedtest.In(r, 100, 1000)
 		i, place := w.instance, seedtest.In(r, 0, 3)
 		w.live(func() {
-			for ; i.Header.Unfinished && i.Parked == ""; place-- {
+			for ; i.Header.Unfinished && i.Parked == "" && !i.TakesReplies; place-- {
 				if place != 0 {
 					w.Deliver(i, 0)
 					continue

@@ -3,6 +3,7 @@ package pending
 import (
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"sync"
 
@@ -38,11 +39,22 @@ type Server interface {
 // Of returns a page of the steps of a run that have no outcome yet. The first page also
 // has the signals and requests that the run waits for, in addition to Page.Limit steps.
 func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, journal []msg.Entry, page Page) List {
+	return OfEntries(ctx, server, target, w, func(yield func(*msg.Entry) bool) {
+		for n := range journal {
+			if !yield(&journal[n]) {
+				return
+			}
+		}
+	}, page)
+}
+
+// OfEntries is Of for a journal that need not be in memory at once. It reads the entries twice, and each may reuse the memory of the last.
+func OfEntries(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, journal iter.Seq[*msg.Entry], page Page) List {
 	if w.Status != msg.WorkflowRunning {
 		return List{}
 	}
 	remotes := RemotesOf(server.Describe().Kinds)
-	open := openSteps(journal, signalsOf(server.Describe().Kinds))
+	open, total, last := openSteps(journal, signalsOf(server.Describe().Kinds))
 	open = slices.DeleteFunc(open, func(s step) bool { return remotes.isSignal(target, s.Step) })
 	list := List{Total: len(open)}
 	from, _ := slices.BinarySearchFunc(open, page.After+1, func(s step, number msg.StepNumber) int { return cmp.Compare(s.number, number) })
@@ -60,13 +72,12 @@ func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, jou
 	list.Tasks = q.tasks(open[from:to])
 	list.Steps = q.describe(open[from:to], list.Tasks)
 	list.Total -= to - from - len(list.Steps)
-	if page.Notable && IsWide(journal) {
+	if page.Notable && total > narrowStepsMax {
 		list.Notable = q.notable(open, list.Tasks)
 	}
-	if len(journal) == 0 {
+	if last == nil {
 		return list
 	}
-	last := &journal[len(journal)-1]
 	for n := range list.Steps {
 		list.Steps[n].Unawaited = slices.Contains(last.Unawaited, msg.StepNumber(list.Steps[n].Step))
 	}
@@ -104,10 +115,11 @@ func signalsOf(kinds []msg.Kind) map[signal]bool {
 }
 
 // openSteps returns the steps whose outcome is not delivered yet, and that no stop has ended, in order.
-func openSteps(journal []msg.Entry, signals map[signal]bool) (open []step) {
+// It also returns the number of all steps, and the last entry or nil.
+func openSteps(journal iter.Seq[*msg.Entry], signals map[signal]bool) (open []step, total msg.StepNumber, last *msg.Entry) {
 	delivered := map[msg.StepNumber]bool{}
 	for e := range journal {
-		for _, d := range journal[e].Deliveries {
+		for _, d := range e.Deliveries {
 			if d.Kind == msg.DeliveryOutcome {
 				delivered[d.Step] = true
 			}
@@ -115,21 +127,22 @@ func openSteps(journal []msg.Entry, signals map[signal]bool) (open []step) {
 	}
 	number, stopped := msg.StepNumber(0), map[msg.StepNumber]bool{}
 	for e := range journal {
-		for n := range journal[e].Steps {
+		last = e
+		for n := range e.Steps {
 			number++
-			s := &journal[e].Steps[n]
+			s := &e.Steps[n]
 			if !delivered[number] && hasOutcome(s, signals) {
-				open = append(open, step{s, number, journal[e].Time})
+				open = append(open, step{new(*s), number, e.Time})
 			}
 			for earlier := range s.Stopped(number) {
 				stopped[earlier] = true
 			}
 		}
-		if journal[e].Cut != 0 { // the earlier run gets their acknowledgements
+		if e.Cut != 0 { // the earlier run gets their acknowledgements
 			open = slices.DeleteFunc(open, func(s step) bool { return s.Kind == msg.StepSend })
 		}
 	}
-	return slices.DeleteFunc(open, func(s step) bool { return stopped[s.number] && s.Kind.EndsWithScope() })
+	return slices.DeleteFunc(open, func(s step) bool { return stopped[s.number] && s.Kind.EndsWithScope() }), number, last
 }
 
 // hasOutcome reports whether the run gets an outcome of the step later. Sends to
