@@ -521,7 +521,13 @@ func (g *group) appendEntry(r *msg.Record, o *msg.Outcome) {
 		Undoing: o.Undoing, NoneReceived: o.NoneReceived}
 	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: bytes.Clone(p.scratch)})
+	if cap(p.scratch) > scratchBytesMax {
+		p.scratch = nil
+	}
 }
+
+// scratchBytesMax bounds the buffer that a partition keeps for journal entries. No budget counts it, and nothing evicts it.
+const scratchBytesMax = 32 << 10
 
 // nextHeader returns the header after a turn, and whether it differs from the present one.
 // It is a copy if the turn may still change it, because a header in a record never changes.
