@@ -213,6 +213,30 @@ func TestLargeStartsAreServedOrRefusedUnderAHardLimit(t *testing.T) {
 	}
 }
 
+// Together the runs exceed the limit, and most partitions have had one. None is open, so no shortage may last.
+func TestEndedLargeRunsLeaveRoomAndAreListedUnderAHardLimit(t *testing.T) {
+	const count = 70
+	s := startUnderHardLimit(t)
+	text := quotedText(8_000_000)
+	for n := range count {
+		livetest.Eventually(t, fmt.Sprint("room for run ", n), func() bool {
+			if s.accepts(fmt.Sprintf("/v1/workflows/measuring/%d?wait=20s", n), text) {
+				return true
+			}
+			time.Sleep(300 * time.Millisecond) // a shortage lasts at least as long
+			return false
+		})
+	}
+
+	for _, path := range []string{"/v1/workflows?name=measuring&limit=100", "/v1/workflows/measuring?status=completed&limit=100"} {
+		if status, answer := s.ask("GET", path, ""); status != 200 || strings.Count(answer, `"id":`) != count {
+			t.Fatalf("GET %s: got %d %.200s, want %d runs", path, status, answer, count)
+		}
+	}
+	s.note("listed")
+	livetest.Eventually(t, "a small start", func() bool { return s.accepts("/v1/workflows/measuring/small", `"x"`) })
+}
+
 // The texts fit into frames of the binary connection. The client repeats what is refused, until enough have succeeded.
 func TestLargeRequestsOfOneConnectionProceedUnderAHardLimit(t *testing.T) {
 	const count, enough, textBytes = 1500, 50, 250_000

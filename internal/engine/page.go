@@ -37,6 +37,11 @@ func (c *cache) endPage() {
 	c.dropDeleted()
 }
 
+// hasDeclined reports whether the page of the command lacks an instance because of its size.
+func (c *cache) hasDeclined() bool {
+	return c != nil && c.executing && c.page != nil && c.page.Declined
+}
+
 // pageRows returns a number of instances, or fewer if one page cannot have them.
 func (c *cache) pageRows(count int) int { return min(count, c.PageRows) }
 
@@ -97,7 +102,7 @@ func (q request) listedPage() *rows.Page {
 		return g
 	case q.Operation == msg.OperationWaiting, q.Operation == msg.OperationSurvey && q.Survey.Subject != msg.SubjectParked && q.Survey.Subject != msg.SubjectDeadLetters:
 		s := &scan.Scan{Sum: scan.Sum{Survey: q.Surveyed()}, IsOwn: p.bound.isOwnKind}
-		count := p.cache.PageRows
+		count, bytesMax := p.cache.PageRows, scan.RunBytesMax(&s.Survey)
 		s.Survey.FromIndex = p.cache.readsRunIndex(&s.Survey)
 		if s.Survey.FromIndex && s.Subject == msg.SubjectRuns {
 			return nil
@@ -111,6 +116,7 @@ func (q request) listedPage() *rows.Page {
 			count = s.Limit + 2
 		}
 		g := p.cache.newPage(s.Start(), count, p.bound.skippedBy(s))
+		g.BytesMax = bytesMax
 
 		// The page ends where the survey does. Otherwise each partition would load whole states and journals for nothing.
 		if s.Kind != "" {

@@ -34,6 +34,7 @@ func (q request) survey() {
 		p.visitInstances(s)
 	}
 	f := p.views.End(s)
+	scan.WithholdLargeRun(q.Survey, f, p.cache.hasDeclined())
 	f.Rules = q.retiredRules()
 	f.FromCounts = s.Survey.FromCounts
 	if f.Partitions = p.config.Partitions; f.Next.Kind == "" {

@@ -144,14 +144,15 @@ func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, s
 
 // reread returns the present header and tasks of a selected run.
 func (r *Reader) reread(ctx context.Context, row *msg.Row) (*msg.Row, *msg.Error) {
-	now, err := r.describe(ctx, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthHeader}, []msg.Row{*row})
+	var whole msg.Row
+	now, err := r.describeWith(ctx, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthHeader}, []msg.Row{*row}, func(row *msg.Row) { whole = *row })
 	if err != nil {
 		return nil, err
 	}
 	if len(now) == 0 || now[0].Time != row.Time {
 		return nil, msg.Errorf(msg.CodeConflict, "the run of %s was replaced or has expired during the action", row.Ref)
 	}
-	return &now[0], nil
+	return &whole, nil
 }
 
 func requestFor(row *msg.Row, subject msg.Subject, operation msg.Operation) *msg.Request {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -70,16 +71,24 @@ func (r *Reader) Runs(ctx context.Context, q translate.RunList) (*answer.RunPage
 	q.FromIndex = true
 	q.Now = r.config.Now()
 	asOf := r.asOf(&q.Survey)
-	p, next, err := r.pager.Page(ctx, r.surveyor(), q)
+
+	var mutex sync.Mutex
+	shown := map[msg.Ref]answer.Run{}
+	s := r.surveyor()
+	s.Describe = func(ctx context.Context, q msg.Survey, rows []msg.Row) ([]msg.Row, *msg.Error) {
+		return r.describeWith(ctx, q, rows, func(row *msg.Row) {
+			run := r.runOf(ctx, row)
+			mutex.Lock()
+			defer mutex.Unlock()
+			shown[row.Ref] = run
+		})
+	}
+	p, next, err := r.pager.Page(ctx, s, q)
 	if err != nil {
 		return nil, err
 	}
-	runs := make([]answer.Run, len(p.Rows))
-	err = inParallel(len(runs), requestsMax, func(n int) *msg.Error {
-		runs[n] = r.runOf(ctx, &p.Rows[n])
-		return nil
-	})
-	return &answer.RunPage{Coverage: r.Coverage(), Workflows: runs, Total: p.Total, Counts: runCounts(p.Tallies), AsOf: asOf, Next: next}, err
+	runs := each(p.Rows, func(row *msg.Row) answer.Run { return shown[row.Ref] })
+	return &answer.RunPage{Coverage: r.Coverage(), Workflows: runs, Total: p.Total, Counts: runCounts(p.Tallies), AsOf: asOf, Next: next}, nil
 }
 
 func (r *Reader) runOf(ctx context.Context, row *msg.Row) answer.Run {

@@ -2,7 +2,6 @@ package survey
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,11 +38,15 @@ type Reader struct {
 	outage        *outage   // nil: the Reader is not partial
 	prompt        bool      // see Prompt
 	pager         *translate.RunPager
+	largeRun      chan struct{} // has an element while a list reads a large run
 }
 
 // New returns a Reader.
 func New(c Config) *Reader {
-	return &Reader{config: c, census: newLastCensus(), partialCensus: newLastCensus(), retired: new(sync.Map), clean: new(sync.Map), pager: new(translate.RunPager)}
+	return &Reader{
+		config: c, census: newLastCensus(), partialCensus: newLastCensus(), retired: new(sync.Map), clean: new(sync.Map),
+		pager: new(translate.RunPager), largeRun: make(chan struct{}, 1),
+	}
 }
 
 // slices yields the findings of one partition, until yield returns false. It advances q.From.
@@ -105,19 +108,6 @@ func inParallel(count, goroutines int, do func(n int) *msg.Error) *msg.Error {
 	}
 	all.Wait()
 	return failed.Load()
-}
-
-// describe returns rows with their details, except those that no longer match. Only the rows of a
-// page are described, because the partitions together offer many more.
-func (r *Reader) describe(ctx context.Context, q msg.Survey, rows []msg.Row) ([]msg.Row, *msg.Error) {
-	err := inParallel(len(rows), requestsMax, func(n int) *msg.Error {
-		err := translate.DescribeRow(ctx, r.Do, &q, &rows[n])
-		if err != nil && r.outage.leavesOut(rows[n].Partition) {
-			return nil
-		}
-		return err
-	})
-	return slices.DeleteFunc(rows, func(row msg.Row) bool { return row.Detail == nil }), err
 }
 
 // kind returns a kind of the program, or nil.

@@ -2,7 +2,6 @@ package survey
 
 import (
 	"context"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
@@ -19,7 +18,7 @@ const (
 	// The first page is small for the sake of LIMIT. Each further one is four times as large, up to what the index returns.
 	firstPageRows = 16
 	pageRowsMax   = 1024
-	// journalsMax bounds the journals that a pass has in memory at one time. Each may have scan.StateBytesMax.
+	// journalsMax bounds the journals that a pass has in memory at one time.
 	journalsMax = 8
 )
 
@@ -129,24 +128,6 @@ func (r *Reader) readIndex(ctx context.Context, q msg.Survey, order Order, visit
 			return err
 		}
 	}
-}
-
-// describeEach visits the rows that still match, with their details. It keeps only a few of those, which may be large.
-func (r *Reader) describeEach(ctx context.Context, q msg.Survey, places []msg.Row, visit func(*msg.Row) *msg.Error) *msg.Error {
-	count := requestsMax
-	if q.Depth == msg.DepthAll {
-		count = journalsMax
-	}
-	for part := range slices.Chunk(places, count) {
-		rows, err := r.describe(ctx, q, slices.Clone(part))
-		for n := 0; n < len(rows) && err == nil; n++ {
-			err = visit(&rows[n])
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // withPeriodAsPlaces replaces Since and Until by After and Before. Then no page counts the runs of the whole period.

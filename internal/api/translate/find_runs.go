@@ -99,6 +99,7 @@ func (f runFinder) describe(ctx context.Context, q msg.Survey, rows []msg.Row) (
 		if err := DescribeRow(ctx, f.door.Do, &q, &rows[n]); err != nil {
 			return nil, err
 		}
+		DropRunValues(&rows[n])
 	}
 	return slices.DeleteFunc(rows, func(r msg.Row) bool { return r.Detail == nil }), nil
 }

@@ -86,19 +86,46 @@ func DropOtherSchedules(q *msg.Survey, rows *[]msg.Row) (dropped int) {
 
 // DescribeRow adds the details to a row of a survey. A row that no longer matches stays without them.
 func DescribeRow(ctx context.Context, send func(context.Context, *msg.Request) msg.Reply, q *msg.Survey, row *msg.Row) *msg.Error {
+	_, err := describeRow(ctx, send, q, row, false)
+	return err
+}
+
+// DescribeSmallRow is DescribeRow, but it leaves a large run of a survey with FromIndex as it is, and reports that.
+func DescribeSmallRow(ctx context.Context, send func(context.Context, *msg.Request) msg.Reply, q *msg.Survey, row *msg.Row) (isLarge bool, _ *msg.Error) {
+	return describeRow(ctx, send, q, row, q.FromIndex && q.Subject == msg.SubjectRuns)
+}
+
+func describeRow(ctx context.Context, send func(context.Context, *msg.Request) msg.Reply, q *msg.Survey, row *msg.Row, onlySmall bool) (isLarge bool, _ *msg.Error) {
 	one := msg.Survey{
-		Partition: row.Partition, Subject: q.Subject, Depth: q.Depth,
+		Partition: row.Partition, Subject: q.Subject, Depth: q.Depth, FromIndex: onlySmall,
 		Kind: row.Ref.Kind, Key: row.Ref.Key, Name: row.Name, Conditions: q.Conditions, Cause: q.Cause, Until: q.Until,
 	}
 	if q.Subject == msg.SubjectRuns { // the search may be minutes old
 		one.Attribute, one.Edition, one.Find = q.Attribute, q.Edition, q.Find
 	}
-	return SlicesOfPartition(ctx, send, &one, func(f *msg.Findings) bool {
-		if len(f.Rows) > 0 {
+	err := SlicesOfPartition(ctx, send, &one, func(f *msg.Findings) bool {
+		if len(f.Rows) == 0 {
+			return false
+		}
+		if isLarge = onlySmall && f.Rows[0].Detail == nil; !isLarge {
 			*row = f.Rows[0]
 		}
 		return false
 	})
+	return isLarge, err
+}
+
+// DropRunValues frees the journal, the result and the progress in a row of a run, and all but the beginning of its input.
+// It leaves other rows, and runs that are no larger than such a beginning.
+func DropRunValues(row *msg.Row) {
+	if row.Detail == nil || row.Workflow == nil || scan.RunBytes(row) <= scan.InputBytesShown {
+		return
+	}
+	d, w := *row.Detail, *row.Workflow
+	w.Begin, w.Output, w.Progress = nil, msg.Payload{}, nil
+	d.Workflow, d.State = &w, nil
+	d.Input.Body = slices.Clone(d.Input.Body[:min(len(d.Input.Body), scan.InputBytesShown)])
+	row.Detail = &d
 }
 
 const placeFormat = "%d %q %q %q"

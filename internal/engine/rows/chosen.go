@@ -1,6 +1,8 @@
 package rows
 
 import (
+	"math"
+
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -21,7 +23,7 @@ func (g *Page) Take(r Reader, keys Keys, ref msg.Ref) {
 	row, found, err := r.Get(key)
 	Must(err)
 	if found {
-		encoded, err := withOtherRows(r, key, row, g.Shorten)
+		encoded, err := withOtherRows(r, key, row, g.Shorten, math.MaxInt)
 		Must(err)
 		g.add(ref, encoded)
 	}

@@ -1,7 +1,9 @@
 package rows
 
 import (
+	"errors"
 	"fmt"
+	"math"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -101,14 +103,17 @@ func ReadRow(r Reader, key string) (Value, bool, error) {
 // ReadInstance reads the row of an instance, followed by its other rows that belong into memory.
 func ReadInstance(r Reader, key string) (encoded Value, found bool, err error) {
 	if encoded, found, err = ReadRow(r, key); found && err == nil {
-		encoded, err = withOtherRows(r, key, encoded.Row, nil)
+		encoded, err = withOtherRows(r, key, encoded.Row, nil, math.MaxInt)
 	}
 	return encoded, found, err
 }
 
+var errTooLarge = errors.New("the instance is larger than its reader wants")
+
 // withOtherRows expands the row of an instance, and appends its parts and whole fields. It checks nothing: if a batch changes
-// the instance meanwhile, memory has it, and the result is not used. For shorten, see Page.Shorten.
-func withOtherRows(r Reader, key string, b []byte, shorten func([]byte) []byte) (v Value, err error) {
+// the instance meanwhile, memory has it, and the result is not used. For shorten, see Page.Shorten. It returns errTooLarge
+// as soon as it knows that the rows exceed bytesMax.
+func withOtherRows(r Reader, key string, b []byte, shorten func([]byte) []byte, bytesMax int) (v Value, err error) {
 	if b, err = compressed.Expand(b); err != nil {
 		return v, fmt.Errorf("%w: the row %q: %w", host.ErrCorrupt, key, err)
 	}
@@ -119,15 +124,26 @@ func withOtherRows(r Reader, key string, b []byte, shorten func([]byte) []byte) 
 		h = DecodeHeader(&d)
 	}
 
+	room := bytesMax - len(b)
+	for _, f := range h.Fields {
+		if f.Whole {
+			room -= f.Bytes
+		}
+	}
+
 	var kept tally
 	in := func(table byte) []byte { return append(append([]byte(key[:TableBytes-1]), table), key[TableBytes:]...) }
-	if h.Split {
+	if h.Split && room >= 0 {
 		prefix := string(in(TablePart))
 		err = r.Scan(prefix, End(prefix), func(_, value []byte) bool {
 			kept.add(r, len(value))
 			v.addPart(value)
-			return true
+			room -= len(value)
+			return room >= 0
 		})
+	}
+	if room < 0 {
+		return Value{}, errTooLarge
 	}
 
 	for _, f := range h.Fields {

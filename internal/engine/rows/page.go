@@ -3,6 +3,8 @@ package rows
 import (
 	"bytes"
 	"cmp"
+	"errors"
+	"math"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -19,6 +21,10 @@ type Page struct {
 	// Shorten returns the part of a large journal's entry that the caller of Read needs. Unless it is nil, no
 	// instance of the page may be installed.
 	Shorten func(entry []byte) []byte
+
+	// BytesMax, unless it is 0, makes Read end at a larger instance, and set Declined. It is for a page of one key.
+	BytesMax int
+	Declined bool
 
 	Chooser Chooser // not nil: it fills the page, which has no keys and skips nothing
 
@@ -79,7 +85,11 @@ func (g *Page) Read(r Reader, _ string) (_ Value, _ bool, err error) {
 				g.add(ref, Value{})
 				return true
 			default:
-				encoded, err := withOtherRows(r, string(key), bytes.Clone(value), g.Shorten)
+				encoded, err := withOtherRows(r, string(key), bytes.Clone(value), g.Shorten, cmp.Or(g.BytesMax, math.MaxInt))
+				if errors.Is(err, errTooLarge) {
+					g.Declined = true
+					return false
+				}
 				Must(err)
 				g.add(ref, encoded)
 				return true
