@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"time"
 
@@ -194,8 +195,9 @@ func (b *bench) seedReads(ctx context.Context, directory string, size int) error
 		numbers[run] = append(numbers[run], ^int32(i))
 	}
 
+	code := readsApplication().app.Program()
 	_, err := seeding{
-		code: readsApplication().app.Program(),
+		code: code,
 		fill: func(s *seeder) {
 			for _, number := range numbers[s.id] {
 				i := int(max(number, ^number))
@@ -212,7 +214,7 @@ func (b *bench) seedReads(ctx context.Context, directory string, size int) error
 			return nil
 		},
 	}.write(ctx, directory)
-	return err
+	return errors.Join(err, code.(io.Closer).Close()) // it ends the open runs
 }
 
 // sampleID is the id of the run, and the key of the entity and of the feed, that reads of a single one ask for.
