@@ -124,7 +124,8 @@ func TestDamagedFileFailsItsEntitiesAndTheReadiness(t *testing.T) {
 	}
 	s.expect("POST", path(0)+"add", "1", 200, "8")
 	s.expectWithin("GET", "/readyz", "", 503, file)
-	s.expectWithin("GET", "/v1/overview", "", 503, file)
+	s.expectWithin("GET", "/v1/overview", "", 200, file) // it reads no entity, and names the problem
+	s.expectWithin("GET", "/v1/overview", "", 200, `"damaged":true`)
 	s.awaitFigure("holdfast_store_damaged ", func(n float64) bool { return n == 1 })
 	s.awaitFigure("holdfast_store_load_failures_total ", func(n float64) bool { return n >= float64(failed) })
 	_ = s.end() // a compaction may meet the damage
