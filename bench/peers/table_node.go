@@ -106,7 +106,7 @@ func (n *TableNode) Leads(_ bool, leads *bool) (err error) {
 }
 
 // LiveHeap returns the bytes that the node's heap needs.
-func (n *TableNode) LiveHeap(_ bool, bytes *uint64) error {
+func (n *TableNode) LiveHeap(_ bool, bytes *uint64) error { //nolint:unparam // package rpc needs this signature
 	runtime.GC()
 	runtime.GC() // a sync.Pool keeps its items through one collection
 	var memory runtime.MemStats
