@@ -236,7 +236,11 @@ func TestMemberThatHasStoredNothingJoinsWithCorrectedTypes(t *testing.T) {
 	livetest.Eventually(t, "the stop", func() bool { return moved.live.Err() != nil })
 	wantRefusal(t, moved.Close(), "value.Balance is stored as field 2")
 
-	noError(t, opensAs[pointsAndBalance](t, group[1], "{7 5000}").Close())
+	// A read may be answered before the leader's snapshot is on this node's disk.
+	corrected, synced := opensAs[pointsAndBalance](t, group[1], "{7 5000}"), newCall[bool]()
+	_, err = ask(t.Context(), corrected, synced, func() { corrected.desk.whenDurable(func() { synced.end(true, nil) }) })
+	noError(t, err)
+	noError(t, corrected.Close())
 
 	refusesAs[onlyBalance](t, group[1], "value.Balance is stored as field 2")
 }
