@@ -91,16 +91,23 @@ func inheritsLocks(t *msg.Turn) bool {
 		return !t.Workflow.Hold.IsZero()
 	}
 
+	if first := firstStep(t.State.Fields); first != nil {
+		return first.Kind != msg.StepLock || isBorrowing(first)
+	}
 	status := t.Workflow.Status
-	inherits := (status != msg.WorkflowFailed && status != msg.WorkflowCancelled) || journalLen(t) > 1 // otherwise its code may not have begun
-	t.State.Fields.Items(msg.JournalField, func(_ int, item []byte) bool {
+	return (status != msg.WorkflowFailed && status != msg.WorkflowCancelled) || journalLen(t) > 1 // otherwise its code may not have begun
+}
+
+// firstStep returns the first step of a journal, or nil.
+func firstStep(journal msg.Fields) (first *msg.Step) {
+	journal.Items(msg.JournalField, func(_ int, item []byte) bool {
 		entry, err := msg.DecodeEntry(item)
 		if len(entry.Steps) > 0 {
-			inherits = entry.Steps[0].Kind != msg.StepLock || isBorrowing(&entry.Steps[0])
+			first = &entry.Steps[0]
 		}
-		return err == nil && len(entry.Steps) == 0
+		return err == nil && first == nil
 	})
-	return inherits
+	return first
 }
 
 // isPast reports whether the function of a run has returned for good. It is then only executed for queries.
