@@ -120,6 +120,8 @@ func goldenWorkflows(account Ref) []goldenRecord {
 		{"workflow-from-backup", &Record{Kind: RecordStep, Index: 41, Instance: account, Workflow: &Workflow{Run: 19, FromBackup: true}}},
 		{"task-once", &Record{Kind: RecordAttempt, Index: 40, Instance: account,
 			Tasks: []Task{{Run: 19, Step: 1, Activity: "wire", Attempt: 1, Once: OnceBegun, WorkerKey: WorkerKeyOf("o-1")}}}},
+		{"task-place", &Record{Kind: RecordAttempt, Index: 44, Instance: account,
+			Tasks: []Task{{Run: 19, Step: 1, Activity: "apply", Attempt: 1, Place: "builders/a"}}}},
 		{"workflow-unfinished", &Record{Kind: RecordStep, Index: 30, Instance: account, Workflow: &Workflow{Run: 19, Unfinished: true},
 			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 30, Unfinished: true})}}}},
 		{"tickets", &Record{Kind: RecordStep, Index: 32, Instance: account, Workflow: &Workflow{Run: 19, Queued: true, Sent: true, Permits: "orders/"},

@@ -369,7 +369,7 @@ func (o Obstacle) String() string {
 type Pending struct {
 	Step     StepNumber
 	Obstacle Obstacle
-	Reason   string       // ObstacleParked; ObstacleWorker: the pool
+	Reason   string       // ObstacleParked; ObstacleWorker: the pool, or the Place of the task
 	Ahead    int          // ObstacleQueue: number of inputs that are processed first
 	Holders  []LockHolder // ObstacleLock
 	Attempt  uint32       // of an activity: the current or next one
@@ -468,6 +468,7 @@ type Task struct {
 	Retry       Retry
 	Attempt     uint32 // the current or next one, from 1
 	WorkerKey   uint32 // see WorkerKeyOf; 0 means that any worker will do
+	Place       string // "pool/place": only the workers of that place run it; empty means any of its pool; it needs ReaderDefaults
 	Due         Time   // earliest start of the attempt
 	Asked       Time   // time of the task's creation
 	Detail      Payload

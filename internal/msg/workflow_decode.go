@@ -320,6 +320,8 @@ func (d *Decoder) Task() (t Task) {
 			t.WorkerKey = s.Uint32()
 		case 24:
 			t.OneAttempt = s.Bool()
+		case 25:
+			t.Place = s.Text()
 		case 1401:
 			t.StoppedAt = s.Time()
 		case 1470:

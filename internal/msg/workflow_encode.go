@@ -174,6 +174,7 @@ func AppendTask(b []byte, t *Task) []byte {
 	b = AppendUvarintField(b, 22, uint64(t.Once))
 	b = AppendUvarintField(b, 23, uint64(t.WorkerKey))
 	b = AppendBoolField(b, 24, t.OneAttempt)
+	b = AppendStringField(b, 25, t.Place)
 	b = AppendTimeField(b, 1401, t.StoppedAt)
 	b = AppendUvarintField(b, 1470, uint64(t.ScopeTimer))
 	return AppendUvarintField(b, 2393, uint64(t.TokenStep))

@@ -21,6 +21,28 @@ type Pool struct {
 	Oldest  time.Time    `json:"oldest,omitzero"`   // when the attempt that waits longest became due
 	Stalled []string     `json:"stalled,omitempty"` // activities with waiting attempts, of which none has ended for a minute
 	Holders []SlotHolder `json:"holders,omitempty"` // up to SlotHoldersMax, the oldest first
+
+	WaitingForPlaces int     `json:"waiting_for_places,omitempty"` // of Waiting, the attempts that name a place
+	Places           []Place `json:"places,omitempty"`             // that have a worker or a waiting attempt, by name
+	MorePlaces       bool    `json:"more_places,omitempty"`        // a node has more than AbsentPlacesMax without a worker
+}
+
+// WaitingForAny returns the number of waiting attempts that name no place.
+func (p *Pool) WaitingForAny() int { return p.Waiting - p.WaitingForPlaces }
+
+// AbsentPlacesMax bounds the places without a worker that a node lists, and sends to all others once a second.
+// It lists those whose attempts have waited longest.
+const AbsentPlacesMax = 1000
+
+// Place is the part of a pool whose workers were started with --pool POOL/PLACE.
+type Place struct {
+	Name     string    `json:"name"` // POOL/PLACE
+	Workers  int       `json:"workers"`
+	Slots    int       `json:"slots"` // of the workers that take attempts
+	Running  int       `json:"running"`
+	Waiting  int       `json:"waiting"`            // attempts that name it, and have no slot
+	Oldest   time.Time `json:"oldest,omitzero"`    // when the attempt that waits longest became due
+	Unserved []string  `json:"unserved,omitempty"` // activities whose attempts wait, and that no worker of the place takes
 }
 
 // IsStalled reports whether attempts wait behind holders that do not end.
@@ -48,6 +70,7 @@ type Worker struct {
 	Slots   int    `json:"slots"`
 	Running int    `json:"running"`
 	Waiting int    `json:"waiting,omitempty"` // attempts that wait for it because of their keys
+	Place   string `json:"place,omitempty"`   // POOL/PLACE
 }
 
 // StateDraining is the state of a worker that takes no more attempts.

@@ -63,7 +63,7 @@ type Wait struct {
 	Due  time.Time `json:"due,omitzero"` // of a timer
 
 	Queued *QueuePlace `json:"queued,omitempty"` // of an attempt or a run that waits for a permit
-	Pool   string      `json:"pool,omitempty"`   // of an attempt that waits for a worker
+	Pool   string      `json:"pool,omitempty"`   // or the place of an attempt that waits for a worker
 
 	Request bool `json:"request,omitempty"` // the signal is a request
 }
@@ -222,7 +222,7 @@ type Connection struct {
 	Problem     string `json:"problem,omitempty"`
 }
 
-// UnservedPool is a pool in which attempts wait, and that lacks a worker.
+// UnservedPool is a pool or a place in which attempts wait, and that lacks a worker.
 type UnservedPool struct {
 	Name       string   `json:"name"`
 	Activities []string `json:"activities"` // that no worker takes
