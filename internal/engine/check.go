@@ -16,6 +16,9 @@ type checks struct {
 	done  bool
 	unfit int // parked runs with Parked.Unfit
 
+	hasAsked bool      // the index of runs
+	open     []msg.Ref // in order, those of its open runs that are left; nil: the check visits all runs
+
 	fields *msg.FieldLog // of the log group; may be nil
 }
 
@@ -68,6 +71,16 @@ func (i *instance) needsCheck() bool {
 // there was one among the next instances.
 func (q request) checkNext() {
 	p, c := q.p, &q.p.checks
+	if list := p.cache.loadedOpenRuns(); list != nil {
+		c.hasAsked = true
+		if refs, isComplete := list.refs(); isComplete {
+			c.open = refs
+			c.skipEnded()
+		}
+		q.reply(0, msg.Reply{Found: !c.done})
+		return
+	}
+
 	var found *instance
 	if seen := 0; !c.done {
 		rest := p.ascend(c.from, p.bound.isEntityKind, func(i *instance) bool {
@@ -83,6 +96,7 @@ func (q request) checkNext() {
 			c.from = rest
 			c.done = rest.Kind == ""
 		}
+		c.skipEnded()
 	}
 
 	switch {
@@ -93,6 +107,22 @@ func (q request) checkNext() {
 	default:
 		q.beginCheck(found, found.workflow(), msg.HandlerCheck)
 	}
+}
+
+// skipEnded moves the check to the next open run, if the index has named them.
+func (c *checks) skipEnded() {
+	if c.open == nil {
+		return
+	}
+
+	next, _ := slices.BinarySearchFunc(c.open, c.from, msg.Ref.Compare)
+	if c.done || next == len(c.open) {
+		c.open = nil
+		c.done = true
+		return
+	}
+	c.open = c.open[next:]
+	c.from = c.open[0]
 }
 
 // accept checks a run, and accepts the differences that the check finds. A repeat finds none.

@@ -96,10 +96,7 @@ func (q request) listedPage() *rows.Page {
 	case q.Operation == msg.OperationInventory:
 		return q.inventoryPage()
 	case q.Operation == msg.OperationCheck && !p.checks.done:
-		// The check needs only journals, and begins just when the runs with open activities are being loaded.
-		g := p.cache.newPage(p.checks.from, checkRows, p.bound.isEntityKind)
-		g.Skims = true
-		return g
+		return q.checkPage()
 	case q.Operation == msg.OperationWaiting, q.Operation == msg.OperationSurvey && q.Survey.Subject != msg.SubjectParked && q.Survey.Subject != msg.SubjectDeadLetters:
 		s := &scan.Scan{Sum: scan.Sum{Survey: q.Surveyed()}, IsOwn: p.bound.isOwnKind}
 		count, bytesMax := p.cache.PageRows, scan.RunBytesMax(&s.Survey)
