@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
-// Goal: ranges of keys and the index of runs change no result of a query. Method: each query also runs on SQLite's own
+// Goal: ranges of keys and the indexes change no result of a query. Method: each query also runs on SQLite's own
 // copy of its table.
 
 // addHistory adds 1,500 ended runs, a delayed one, and 300 entities.
@@ -93,6 +93,51 @@ func TestIndexAndRangesChangeNoResult(t *testing.T) {
 		if got := s.allocationsOf(text); got > scan/3 {
 			t.Errorf("%s: got %d allocations, want at most a third of the %d of a scan", text, got, scan)
 		}
+	}
+}
+
+func TestIndexOfTimersChangesNoResult(t *testing.T) {
+	s := start(t, server.Config{DataDir: t.TempDir(), Partitions: 2}).fill()
+	var all sync.WaitGroup
+	for first := range 50 {
+		all.Go(func() {
+			for n := first; n < 1000; n += 50 {
+				if _, err := pay.Call(s.Client().With(s.Context()), fmt.Sprintf("k%03d", n), 7); err != nil {
+					s.Error(err)
+				}
+			}
+		})
+	}
+	all.Wait()
+	dueOf := func(n int) string {
+		return fmt.Sprintf("'%s'", s.sql(fmt.Sprintf("SELECT due FROM timers ORDER BY due || '' LIMIT 1 OFFSET %d", n))[2:25])
+	}
+
+	for _, c := range [][2]string{
+		{"due", "ORDER BY due LIMIT 20"},
+		{"due", "ORDER BY due DESC LIMIT 100 OFFSET 850"},
+		{"count(*), count(DISTINCT key)", "WHERE key IN (SELECT key FROM timers ORDER BY due LIMIT 5000)"},
+		{"key", "WHERE kind = 'order' ORDER BY due LIMIT 5"},
+		{"key", "WHERE type = 'message' ORDER BY due LIMIT 5"},
+		{"due", "WHERE type IN ('message', 'reminder') ORDER BY due DESC LIMIT 5"},
+		{"due", "WHERE due > " + dueOf(500) + " ORDER BY due LIMIT 30"},
+		{"due", "WHERE due BETWEEN " + dueOf(500) + " AND " + dueOf(520) + " ORDER BY due DESC LIMIT 900"},
+		{"type", "WHERE key = 'ash' ORDER BY due LIMIT 5"},
+		{"key", "WHERE due <= " + dueOf(10) + " ORDER BY key"},
+		{"key", "WHERE due = " + dueOf(10) + " AND type = 'reminder' ORDER BY key"},
+		{"count(*)", "WHERE type = 'failed'"},
+		{"count(*)", "WHERE type = 'none'"},
+	} {
+		text := fmt.Sprintf("SELECT %s FROM timers %s", c[0], c[1])
+		want := s.sql("WITH timers AS MATERIALIZED (SELECT * FROM main.timers) " + text)
+		if got := s.sql(text); got != want || got == "[]" {
+			t.Errorf("%s:\ngot  %.300s\nwant %.300s, and some rows", text, got, want)
+		}
+	}
+
+	scan := s.allocationsOf("SELECT key FROM timers WHERE name = 'none'")
+	if got := s.allocationsOf("SELECT key FROM timers ORDER BY due LIMIT 10"); got > scan/3 {
+		t.Errorf("the first timers: got %d allocations, want at most a third of the %d of a scan", got, scan)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file finds the runs for the tables of SQL in the index of runs, if that is cheaper than a walk.
+// This file finds the runs and the timers for the tables of SQL in their indexes, if that is cheaper than a walk.
 
 const (
 	// indexedShare is how many times as much a run costs from the index as in a walk, with a margin.
@@ -22,8 +22,11 @@ const (
 	journalsMax = 8
 )
 
-// startedAt is the column by which the index orders runs.
-const startedAt = "started_at"
+// The columns by which the indexes order runs and timers.
+const (
+	startedAt = "started_at"
+	due       = "due"
+)
 
 // conditionsOf returns the conditions of the runs that a query of the table workflows selects, or 0 for all.
 // It reports whether a run can have them.
@@ -49,7 +52,7 @@ func conditionsOf(s *Selection) (conditions uint32, possible bool) {
 }
 
 func conditionNamed(name string) uint32 {
-	for c := msg.ConditionRunning; c <= msg.ConditionSleeping; c++ {
+	for c := msg.ConditionRunning; c <= msg.ConditionMessage; c++ {
 		if c.String() == name {
 			return 1 << c
 		}
@@ -130,7 +133,29 @@ func (r *Reader) readIndex(ctx context.Context, q msg.Survey, order Order, visit
 	}
 }
 
-// withPeriodAsPlaces replaces Since and Until by After and Before. Then no page counts the runs of the whole period.
+// walkTimers visits the timers of a selection. With an order, it reads each page at its own moment.
+func (r *Reader) walkTimers(ctx context.Context, s Selection, q msg.Survey, visit func(*msg.Row) *msg.Error) *msg.Error {
+	if s.Order == AnyOrder {
+		return r.walk(ctx, s, q, visit)
+	}
+
+	q.Kind, q.Descending = s.Kind, s.Order == NewestFirst
+	q = withPeriodAsPlaces(q)
+	for q.Limit = firstPageRows; ; q.Limit = min(4*q.Limit, pageRowsMax) { // each page begins at a later place
+		p, err := translate.GatherPage(ctx, q, r.gather)
+		for n := 0; err == nil && n < len(p.Rows); n++ {
+			err = visit(&p.Rows[n])
+		}
+		if err == errEnough {
+			return nil
+		}
+		if q.After = p.Last; err != nil || p.Last.Ref.Kind == "" {
+			return err
+		}
+	}
+}
+
+// withPeriodAsPlaces replaces Since and Until by After and Before. Then no page counts the rows of the whole period.
 func withPeriodAsPlaces(q msg.Survey) msg.Survey {
 	beforeAll := msg.Ref{Kind: "\x00"}
 	if q.Since != 0 {

@@ -60,7 +60,8 @@ func (r *Reader) Tables() []Table {
 		{Name: "promises", Doc: "The promises that are neither resolved nor rejected", Columns: "workflow id step# promise created_at label", Identity: 3, Rows: r.promiseRows},
 		{Name: "locks", Doc: "The locks, with a row for each holder", Columns: "kind key workflow id run# shared# since waiting#", Identity: 5, Rows: r.lockRows},
 		{Name: "dead_letters", Doc: "The messages that are not retried", Columns: "kind key id handler sender input reason cause time", Identity: 3, Rows: r.deadLetterRows},
-		{Name: "timers", Doc: "The reminders, timers of workflows and delayed messages", Columns: "kind key type name handler due", Identity: 4, Rows: r.timerRows},
+		{Name: "timers", Doc: "The reminders, timers of workflows and delayed messages", Columns: "kind key type name handler due", Identity: 4, Rows: r.timerRows,
+			Chronicle: due, Indexed: []string{"kind", "type", due}},
 	}
 }
 
@@ -283,7 +284,15 @@ func (r *Reader) deadLetterRows(ctx context.Context, s Selection, y Yield) *msg.
 }
 
 func (r *Reader) timerRows(ctx context.Context, s Selection, y Yield) *msg.Error {
-	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectTimers}, func(row *msg.Row) *msg.Error {
+	q := msg.Survey{Subject: msg.SubjectTimers}
+	if name, found := s.equal("type"); found {
+		if q.Conditions = conditionNamed(name); q.Conditions == 0 {
+			return nil
+		}
+	}
+	q.Since, q.Until = s.period(due)
+
+	return r.walkTimers(ctx, s, q, func(row *msg.Row) *msg.Error {
 		return y.row(row.Ref.Kind, row.Ref.Key, row.Condition.String(), row.Name, Text(row.Reminders[0].Handler), instant(row.Time))
 	})
 }
