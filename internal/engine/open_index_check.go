@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
@@ -10,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// CheckOpenIndex counts the entities and lists the timers and the waiting work, from the index of open work and from
+// CheckOpenIndex counts the entities and lists the timers, the waiting work and the activities, from the index of open work and from
 // the instances themselves, and returns an error if they differ. It returns the number of timers and items that it has
 // compared, which is 0 without a complete index. It is for tests.
 func CheckOpenIndex(p *Partition) (compared int, err error) {
@@ -28,6 +29,10 @@ func CheckOpenIndex(p *Partition) (compared int, err error) {
 		return 0, err
 	}
 
+	if _, err := p.compareOpenIndex(all, msg.Survey{Subject: msg.SubjectActivities, Limit: 1000}); err != nil {
+		return 0, err
+	}
+
 	for _, subject := range []msg.Subject{msg.SubjectTimers, msg.SubjectWaiting} {
 		list, err := p.compareOpenIndex(all, msg.Survey{Subject: subject, Limit: 1000})
 		if err != nil {
@@ -39,9 +44,11 @@ func CheckOpenIndex(p *Partition) (compared int, err error) {
 
 		compared += len(list)
 		r := &list[len(list)/2]
+		const undelayed = math.MaxUint16 &^ (1 << msg.ObstacleTime)
 		for _, q := range []msg.Survey{
 			{}, {Descending: true}, {After: r.Place}, {After: r.Place, Descending: true}, {Before: r.Place}, {Kind: r.Ref.Kind},
 			{Until: r.Time}, {Key: r.Ref.Key}, {Conditions: 1 << r.Condition}, {Conditions: 1 << msg.ObstacleDeferred},
+			{Conditions: undelayed}, {Conditions: undelayed &^ (1<<msg.ObstaclePaused | 1<<msg.ObstacleParked), Until: r.Time},
 		} {
 			q.Subject, q.Limit = subject, 2
 			if _, err := p.compareOpenIndex(all, q); err != nil {

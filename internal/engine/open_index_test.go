@@ -252,6 +252,80 @@ func TestSearchForDeferredItemsExaminesNoOtherWaitingWork(t *testing.T) {
 	r.wantRightOpenIndex("with deferred items")
 }
 
+// TestFiltersAndActivitiesExamineOnlyTheirInstances has delayed work, sleeping runs and idle entities beside them.
+func TestFiltersAndActivitiesExamineOnlyTheirInstances(t *testing.T) {
+	r, d := newRowsRig(t, Limits{})
+	r.unverified = true
+	retry := func(key string) {
+		r.apply(key, msg.Outcome{Tasks: []msg.Task{{Step: 1, Activity: "pay", Silent: true, Retry: msg.Retry{First: time.Hour, Max: time.Hour}}}})
+		r.performed("pay", busyWith(errBusy))
+	}
+	for n := range 30 {
+		key := fmt.Sprint(n)
+		r.mustCall("idle"+key, "add")
+		r.sendLater(key, time.Hour)
+		r.startFlow(key, action{Do: "sleep", For: time.Hour})
+		r.request(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("late" + key), Handler: msg.HandlerRun, NotBefore: r.now.Add(time.Hour), Payload: body("[]")})
+	}
+	retry("3")
+	retry("early")
+	beforeMessage := r.now
+	r.advance(time.Second)
+	r.sendLater("early", time.Hour)
+	r.saveAll()
+
+	const retrying = 1 << msg.ObstacleRetry
+	for _, c := range []struct {
+		survey msg.Survey
+		want   string
+	}{
+		{msg.Survey{Subject: msg.SubjectTimers, Key: "7"}, "2 2"},
+		{msg.Survey{Subject: msg.SubjectWaiting, Key: "3"}, "2 2"}, // the run with that id has no item
+		{msg.Survey{Subject: msg.SubjectWaiting, Conditions: retrying}, "2 2"},
+		{msg.Survey{Subject: msg.SubjectWaiting, Conditions: retrying, Until: beforeMessage}, "2 2"},
+		{msg.Survey{Subject: msg.SubjectWaiting, Conditions: 1 << msg.ObstaclePaused}, "0 32"}, // a delayed start can be paused
+		{msg.Survey{Subject: msg.SubjectWaiting, Conditions: 1 << msg.ObstacleTime}, "61 61"},
+		{msg.Survey{Subject: msg.SubjectActivities}, "2 2"},
+	} {
+		d.blocked = nil
+		got := r.listOpen(c.survey)
+		wantText(t, fmt.Sprintf("rows, examined instances and reads within steps of %+v", c.survey), c.want+" 0", got.Total, got.Examined, len(d.blocked))
+	}
+
+	r.countSnapshotReads()
+	d.read = 0
+	r.listOpen(msg.Survey{Subject: msg.SubjectTimers, Key: "none"})
+	wantText(t, "rows read for a key: one for each kind", "2", d.read)
+}
+
+// TestSurveyOfActivitiesIncludesTheHiddenKinds has kinds on both sides of them. The index has no rows for their tasks.
+func TestSurveyOfActivitiesIncludesTheHiddenKinds(t *testing.T) {
+	var kinds []msg.Kind
+	for _, name := range []string{"Upper", `\hidden`, "lower"} {
+		kind := thing("do", "add")
+		kind.Name = name
+		kinds = append(kinds, kind)
+	}
+	r := newRig(t, 1, Limits{}, kinds...)
+	r.program["add"] = add
+	r.program["do"] = func(t *msg.Turn) *msg.Outcome {
+		return &msg.Outcome{Root: add(t).Root, Version: 1, Tasks: []msg.Task{{Step: 1, Activity: "pay", Silent: true}}}
+	}
+
+	for _, kind := range kinds {
+		for n := range 20 {
+			r.call(msg.Request{Target: msg.Ref{Kind: kind.Name, Key: fmt.Sprint(n)}, Handler: []string{"do", "add"}[n%2], Hidden: kind.Hidden()})
+		}
+		r.wantRightOpenIndex("with unsaved tasks of " + kind.Name)
+		r.saveAll()
+	}
+
+	for kind, want := range map[string]string{"": "30 40", "Upper": "10 10", `\hidden`: "10 20", "lower": "10 10"} {
+		got := r.listOpen(msg.Survey{Subject: msg.SubjectActivities, Kind: kind})
+		wantText(t, "instances with tasks, and examined ones, of the kind "+kind, want, got.Total, got.Examined)
+	}
+}
+
 // TestErasureLeavesNoRowInTheIndexOfOpenWork includes the rows without a time, which no total of a list shows.
 func TestErasureLeavesNoRowInTheIndexOfOpenWork(t *testing.T) {
 	r, d := newRowsRig(t, Limits{})

@@ -17,7 +17,7 @@ import (
 //
 //  1. It shows the index as it was when the selection was made. The instances themselves are examined later, as they are then.
 //  2. A selection by time has all instances that can add to the page of the list, and the total of the others. It is the only slice.
-//  3. A selection by ref has all instances with such work from the start of the slice up to the end of its page.
+//  3. A selection by ref has all instances that can add to the survey, from the start of the slice up to the end of its page.
 type selection struct {
 	*openrows.Reader
 	survey   msg.Survey
@@ -25,11 +25,14 @@ type selection struct {
 	covers   func(kind string) bool
 	keys     rows.Keys
 	isByTime bool
+	isByKey  bool      // the instances with the key of the survey are the only ones, so no row of the index is read
 	isWhole  bool      // memory had all instances
 	known    []msg.Ref // about which memory knows better than the index
 	index    msg.Index
 	now      msg.Time
 	batch    uint64 // the next one
+
+	delays []*openrows.Reader // of the items that the survey cannot select
 
 	// Set by Fill.
 	choice   openrows.Choice
@@ -42,6 +45,12 @@ const (
 	selectedRowsMax = 16 << 10
 	// selectedBytesMax bounds the instances of a selection by time.
 	selectedBytesMax = 8 * rows.PageBytes
+)
+
+// The hidden kinds lie between these refs. The index lacks their timers and items.
+var (
+	hiddenFrom   = msg.Ref{Kind: `\`}
+	hiddenBefore = msg.Ref{Kind: "]"}
 )
 
 // readsOpenIndex reports whether a command may need a page although memory has all instances.
@@ -65,7 +74,8 @@ func (c *cache) selectOpen(s *scan.Scan) *selection {
 	x.Reader = c.openIndex.Reader(classes, x.covers)
 	all, uncounted := x.Size()
 	x.isByTime = scan.IsPlainPage(&s.Survey) && uncounted <= c.PageRows
-	if !x.isByTime && all > selectedRowsMax {
+	x.isByKey = s.Key != "" && !slices.ContainsFunc(x.Kinds(), s.SeeksTarget)
+	if !x.isByTime && !x.isByKey && all > selectedRowsMax {
 		return nil
 	}
 
@@ -75,10 +85,34 @@ func (c *cache) selectOpen(s *scan.Scan) *selection {
 			x.Hide(i.ref, i.openEntries())
 		}
 	})
-	if all > 0 {
+	if all > 0 || x.wantsHidden() {
 		x.Source = c.Snapshot()
+		x.delays = c.unwantedDelays(x)
 	}
 	return x
+}
+
+// wantsHidden reports whether the slice may reach the instances of hidden kinds, and needs them.
+func (x *selection) wantsHidden() bool {
+	return x.survey.Subject == msg.SubjectActivities && x.survey.Kind == "" && x.start.Compare(hiddenBefore) < 0
+}
+
+// unwantedDelays returns the readers of the timers whose items a selection can leave out.
+func (c *cache) unwantedDelays(x *selection) []*openrows.Reader {
+	classes := scan.UnwantedDelays(&x.survey)
+	coversEntity := func(kind string) bool { return x.covers(kind) && c.bound.isEntityKind(kind) }
+
+	var readers []*openrows.Reader
+	for _, r := range []*openrows.Reader{
+		c.openIndex.Reader(classes&(1<<openrows.Start), x.covers),
+		c.openIndex.Reader(classes&(1<<openrows.Delayed), coversEntity),
+	} {
+		if all, _ := r.Size(); all > 0 && all <= selectedRowsMax {
+			r.Source = x.Source
+			readers = append(readers, r)
+		}
+	}
+	return readers
 }
 
 func (c *cache) mayAskOpenIndex(s *scan.Scan) bool {
@@ -161,23 +195,8 @@ func (q request) openPage() (_ *rows.Page, isIndexed bool) {
 
 // Fill implements rows.Chooser.
 func (x *selection) Fill(g *rows.Page, r rows.Reader) {
-	take := func(ref msg.Ref) {
-		if x.isWhole {
-			g.Rows = append(g.Rows, rows.PageRow{Ref: ref})
-		} else {
-			g.Take(r, x.keys, ref)
-		}
-	}
-
 	if !x.isByTime {
-		x.Instances(x.start, x.survey.Until, func(ref msg.Ref) bool {
-			if g.IsFull() {
-				g.Rest = ref
-				return false
-			}
-			take(ref)
-			return true
-		})
+		x.fillByRef(g, r)
 		return
 	}
 
@@ -187,7 +206,54 @@ func (x *selection) Fill(g *rows.Page, r rows.Reader) {
 		if x.tooLarge {
 			return
 		}
-		take(ref)
+		x.take(g, r, ref)
+	}
+}
+
+func (x *selection) fillByRef(g *rows.Page, r rows.Reader) {
+	takeAll := func(refs []msg.Ref) {
+		for n := 0; n < len(refs) && g.Rest.Kind == ""; n++ {
+			if g.IsFull() {
+				g.Rest = refs[n]
+			} else {
+				x.take(g, r, refs[n])
+			}
+		}
+	}
+
+	refs := x.candidates()
+	at, _ := slices.BinarySearchFunc(refs, hiddenFrom, msg.Ref.Compare)
+	takeAll(refs[:at])
+	if x.wantsHidden() && g.Rest.Kind == "" {
+		first := max(x.keys.Of(rows.TableInstance, hiddenFrom), x.keys.Of(rows.TableInstance, x.start))
+		g.TakeRange(r, first, x.keys.Of(rows.TableInstance, hiddenBefore))
+	}
+	takeAll(refs[at:])
+}
+
+// candidates returns the refs that the index offers to a selection by ref, in order.
+func (x *selection) candidates() (refs []msg.Ref) {
+	if x.isByKey {
+		for _, kind := range x.Kinds() {
+			if ref := (msg.Ref{Kind: kind, Key: x.survey.Key}); ref.Compare(x.start) >= 0 {
+				refs = append(refs, ref)
+			}
+		}
+		return refs
+	}
+
+	delays := openrows.Delays{}
+	for _, r := range x.delays {
+		r.CountDelays(delays, x.now)
+	}
+	return x.Instances(x.start, x.survey.Until, delays)
+}
+
+func (x *selection) take(g *rows.Page, r rows.Reader, ref msg.Ref) {
+	if x.isWhole {
+		g.Rows = append(g.Rows, rows.PageRow{Ref: ref})
+	} else {
+		g.Take(r, x.keys, ref)
 	}
 }
 

@@ -99,30 +99,58 @@ func (r *Reader) each(g *Group, from, before string, backwards bool, yield func(
 	}))
 }
 
-// Instances yields the instances with rows in order, from a ref on. Unless until is 0, it leaves out later rows.
-// It reads all other rows, because they are sorted by time.
-func (r *Reader) Instances(first msg.Ref, until msg.Time, yield func(msg.Ref) bool) {
+// Kinds returns the kinds that have rows, in order.
+func (r *Reader) Kinds() (kinds []string) {
+	for _, g := range r.groups {
+		kinds = append(kinds, g.Kind)
+	}
+	return slices.Compact(kinds)
+}
+
+// Delays has the numbers of the items that wait for their time, by encoded ref.
+type Delays map[string]int
+
+// CountDelays adds the rows of a Reader of the classes Start and Delayed, without the messages that are due.
+func (r *Reader) CountDelays(d Delays, now msg.Time) {
+	for n := range r.groups {
+		g := &r.groups[n]
+		from, before := r.bounds(g)
+		if g.Class == Delayed {
+			from = r.keys.OpenFrom(g.Kind, byte(g.Class), now+1)
+		}
+		r.each(g, from, before, false, func(x row) bool {
+			d[string(x.name)] += x.count
+			return true
+		})
+	}
+}
+
+// Instances returns the instances with rows in order, from a ref on. It leaves out those whose items are all among the
+// delays and, unless until is 0, those that have only later rows. It reads all other rows, because they are sorted by time.
+func (r *Reader) Instances(first msg.Ref, until msg.Time, delays Delays) (refs []msg.Ref) {
 	var names []string
+	items := map[string]int{} // of the instances with delays, at any time
 	least := r.keys.Of(rows.TableOpen, first)[rows.TableBytes:]
 	for n := range r.groups {
 		from, before := r.bounds(&r.groups[n])
 		r.each(&r.groups[n], from, before, false, func(x row) bool {
-			if until > 0 && x.time > until {
-				return false
+			if delays[string(x.name)] > 0 {
+				items[string(x.name)] += x.count
 			}
-			if string(x.name) >= least {
+			isLater := until > 0 && x.time > until
+			if !isLater && string(x.name) >= least {
 				names = append(names, string(x.name))
 			}
-			return true
+			return !isLater || len(delays) > 0
 		})
 	}
 
+	names = slices.DeleteFunc(names, func(name string) bool { return delays[name] > 0 && items[name] == delays[name] })
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		if !yield(refOf([]byte(name))) {
-			return
-		}
+		refs = append(refs, refOf([]byte(name)))
 	}
+	return refs
 }
 
 // Choice has the instances that a partition may add to a page of a list.

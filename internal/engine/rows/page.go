@@ -67,11 +67,16 @@ func (g *Page) Read(r Reader, _ string) (_ Value, _ bool, err error) {
 	if g.Skims {
 		r = Skim(r)
 	}
+	g.TakeRange(r, g.First, g.End)
+	return Value{}, false, nil
+}
 
-	for next := g.First; next != ""; {
+// TakeRange adds the instances from one key up to another, until the page is full. It may panic with a Failure.
+func (g *Page) TakeRange(r Reader, first, end string) {
+	for next := first; next != ""; {
 		from := next
 		next = ""
-		Must(r.Scan(from, g.End, func(key, value []byte) bool {
+		Must(r.Scan(from, end, func(key, value []byte) bool {
 			ref, err := parseRef(key[TableBytes:])
 			Must(err)
 			switch {
@@ -97,7 +102,6 @@ func (g *Page) Read(r Reader, _ string) (_ Value, _ bool, err error) {
 			return false
 		}))
 	}
-	return Value{}, false, nil
 }
 
 // DuePage holds the instances that are due.

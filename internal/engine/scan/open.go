@@ -16,12 +16,12 @@ func WantsOnlyDeferred(q *msg.Survey) bool {
 }
 
 // OpenClasses returns the classes of the index that name all instances of a survey, or none. The overview and a survey
-// of deferred items also need the live instances.
+// of deferred items also need the live instances, and a survey of activities those of the hidden kinds.
 func OpenClasses(q *msg.Survey) openrows.Classes {
 	switch {
 	case WantsOnlyDeferred(q):
 		return 1 << openrows.UncountedItems
-	case q.Subject == msg.SubjectWaiting:
+	case q.Subject == msg.SubjectWaiting, q.Subject == msg.SubjectActivities && !(&msg.Kind{Name: q.Kind}).Hidden():
 		return 1<<openrows.Item | 1<<openrows.UncountedItems
 	case q.Subject == msg.SubjectOverview && q.Kind == "" && q.FromIndex:
 		return 1 << openrows.Trouble
@@ -41,6 +41,20 @@ func OpenClasses(q *msg.Survey) openrows.Classes {
 	return classes
 }
 
+// UnwantedDelays returns the classes of timers that are also items, and whose items a survey cannot select. The class
+// Delayed holds only for entities, because a workflow may queue a delayed start early.
+func UnwantedDelays(q *msg.Survey) openrows.Classes {
+	const ofScheduledRuns = 1<<msg.ObstacleTime | 1<<msg.ObstaclePaused | 1<<msg.ObstacleParked
+	switch {
+	case q.Subject == msg.SubjectActivities:
+	case q.Subject != msg.SubjectWaiting, q.Conditions == 0, q.Conditions&(1<<msg.ObstacleTime) != 0, WantsOnlyDeferred(q):
+		return 0
+	case q.Conditions&ofScheduledRuns != 0:
+		return 1 << openrows.Delayed
+	}
+	return 1<<openrows.Delayed | 1<<openrows.Start
+}
+
 // IsPlainPage reports whether a survey begins a page of timers or items, and the index has all that it selects by.
 // The obstacle of an item is not stored.
 func IsPlainPage(q *msg.Survey) bool {
@@ -51,7 +65,7 @@ func IsPlainPage(q *msg.Survey) bool {
 	if q.Subject == msg.SubjectTimers {
 		plain.Conditions = q.Conditions
 	}
-	return *q == plain && q.Limit > 0 && q.Limit <= sliceWork
+	return *q == plain && q.Subject != msg.SubjectActivities && q.Limit > 0 && q.Limit <= sliceWork
 }
 
 // BeginAgain ends a slice before the first instance. The next one is no plain page.
