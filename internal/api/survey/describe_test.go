@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
@@ -36,13 +37,15 @@ func (d *mixedRuns) Do(_ context.Context, r *msg.Request) msg.Reply {
 		if d.reading.Add(1) > 1 {
 			d.overlapped.Store(true)
 		}
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Millisecond) // in virtual time, so each read that may overlap does
 		d.reading.Add(-1)
 	}
 	return msg.Reply{Findings: f}
 }
 
-func TestLargeRunsAreReadOneAtATime(t *testing.T) {
+func TestLargeRunsAreReadOneAtATime(t *testing.T) { synctest.Test(t, readMixedRuns) }
+
+func readMixedRuns(t *testing.T) {
 	var places []msg.Row
 	for n := range 100 {
 		places = append(places, msg.Row{Place: msg.Place{Ref: msg.Ref{Kind: "order", Key: fmt.Sprint(n)}}})
