@@ -117,7 +117,10 @@ func TestLostSpansAndComplaintsOfTheSDKAreRareWarningsOfTheServer(t *testing.T) 
 		})
 		return nil
 	})
-	if lost := strings.Count(log, `"level":"WARN","msg":"spans were lost`); lost == 0 || lost > 3 || !strings.Contains(log, "soon") {
+
+	// From 1.48 on, the exporter names the variable in place of its value.
+	ofTimeout := strings.Contains(log, "soon") || strings.Contains(log, "OTEL_EXPORTER_OTLP_TIMEOUT")
+	if lost := strings.Count(log, `"level":"WARN","msg":"spans were lost`); lost == 0 || lost > 3 || !ofTimeout {
 		t.Errorf("got the log %s, want few warnings of lost spans, and one of the timeout", log)
 	}
 }
