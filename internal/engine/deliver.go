@@ -57,7 +57,10 @@ func (p *Partition) receive(m *msg.Message) {
 		i := in.target
 		p.enqueue(in)
 		if i.awaitsRetry(p.now) {
-			p.acceptAt(i)
+			p.acceptAt(i, tickBatch)
+		}
+		if m.Kind == msg.MessageCancel {
+			p.acceptWaitingCancellation(i)
 		}
 	}
 }
@@ -155,16 +158,31 @@ func (i *instance) awaitsRetry(now msg.Time) bool {
 	return i.live != nil && i.live.retryAt > now && !i.kind.isWorkflow()
 }
 
-// acceptAt accepts the aging messages of an instance, as far as one tick would. A start queues the reminders that
+// acceptWaitingCancellation accepts the messages of an instance if a cancellation among them has not begun its turn.
+// Senders let few cancellations be in flight, so waiting ones would stop their channels. The earlier messages,
+// such as the start of the run, have to stay before it.
+func (p *Partition) acceptWaitingCancellation(i *instance) {
+	if i.live == nil {
+		return
+	}
+	for n := i.live.queue.Len() - 1; n >= 0; n-- {
+		if in := *i.live.queue.At(n); in.message.Kind == msg.MessageCancel && in.aging.Listed() {
+			p.acceptAt(i, p.aging.Len())
+			return
+		}
+	}
+}
+
+// acceptAt accepts the messages of an instance among a number of the oldest aging ones. A start queues the reminders that
 // are due before the messages that come again from outboxes, and only an accepted message keeps its place.
-func (p *Partition) acceptAt(i *instance) {
+func (p *Partition) acceptAt(i *instance, oldest int) {
 	var waiting []*input
 	count := 0
 	for in := range p.aging.All() {
 		if in.target == i {
 			waiting = append(waiting, in)
 		}
-		if count++; count == tickBatch {
+		if count++; count == oldest {
 			break
 		}
 	}

@@ -327,7 +327,8 @@ func (p *Partition) deliverOutbox(destination msg.Partition) {
 	if p.inactive {
 		return
 	}
-	for m := p.channels.Deliverable(destination); m != nil; m = p.channels.Deliverable(destination) {
+	paced := p.config.Facts.rules().Defaults() // all receivers then call acceptWaitingCancellation
+	for m := p.channels.Deliverable(destination, paced); m != nil; m = p.channels.Deliverable(destination, paced) {
 		p.out.deliver(m)
 	}
 }

@@ -266,6 +266,7 @@ func (p *Partition) stepOutcome(c *msg.Command) {
 		return
 	}
 	i, first := entry.target, entry.firstInput()
+	cancels := entry.group != nil && entry.group.cancels()
 	p.instances.recent = i // the fold of its record looks for it
 	p.shortenTexts(c.Outcome)
 	switch {
@@ -278,9 +279,12 @@ func (p *Partition) stepOutcome(c *msg.Command) {
 		p.endRun(entry.input, checkRead(entry.fields, c.Outcome))
 	}
 	if i.awaitsRetry(p.now) {
-		p.acceptAt(i)
+		p.acceptAt(i, tickBatch)
 	}
 	p.startNext(i)
+	if cancels { // after a fault it is in the queue again
+		p.acceptWaitingCancellation(i)
+	}
 	p.resumeLockRequest(i)
 	p.externals.free(first, c.Turn)
 }

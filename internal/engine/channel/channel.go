@@ -19,8 +19,8 @@ const GapsMax = Window / 2
 // A run may cancel all its children in one record, and each cancellation in flight loads a child into memory.
 // The windows of all channels together would let too many through.
 const (
-	cancelsMax = 2048 // of a burst, on all channels of a partition
-	cancelsMin = 16   // on each channel
+	cancelsMax = 2048 // in flight on all channels of a partition
+	cancelsMin = 16   // that a channel may have in flight even so; their acknowledgements let the next ones go
 )
 
 // Outbox holds the messages to one partition that are not acknowledged.
@@ -31,11 +31,13 @@ type Outbox struct {
 	Next msg.Number
 	// Messages[i] has the number Base+1+i. It is nil if it is acknowledged.
 	Messages fifo.Queue[*msg.Message]
-	// Delivered is the highest number that Deliverable has passed since the process
+	// Delivered is the highest number that Table.Deliverable has passed since the process
 	// started.
 	Delivered msg.Number
 	Count     int // of messages that are not acknowledged
 	Bytes     int // of the same messages
+
+	cancels int // stored cancellations up to Delivered
 }
 
 // Assign returns the next number.
@@ -87,6 +89,9 @@ func (o *Outbox) Remove(n msg.Number) {
 	if slot := o.slot(n); slot != nil && *slot != nil {
 		o.Bytes -= (*slot).Size()
 		o.Count--
+		if n <= o.Delivered && (*slot).Kind == msg.MessageCancel {
+			o.cancels--
+		}
 		*slot = nil
 	}
 }
@@ -113,31 +118,27 @@ func (o *Outbox) EndReplay() {
 	o.AdvanceBase()
 }
 
-// Resend makes Deliverable return again all messages that are not acknowledged.
+// Resend makes Table.Deliverable return again all messages that are not acknowledged.
 func (o *Outbox) Resend() {
 	o.AdvanceBase()
-	o.Delivered = o.Base
+	o.Delivered, o.cancels = o.Base, 0
 }
 
-// isNextInBurst reports whether the next message is a cancellation, and so is the unacknowledged one at some distance before it.
-func (o *Outbox) isNextInBurst(distance int) bool {
-	place := int(o.Delivered - o.Base)
-	if place < distance || place >= o.Messages.Len() {
-		return false
-	}
-	isCancel := func(m *msg.Message) bool { return m != nil && m.Kind == msg.MessageCancel }
-	return isCancel(*o.Messages.At(place)) && isCancel(*o.Messages.At(place - distance))
-}
-
-// Deliverable returns the next message that the window lets through, or nil.
-func (o *Outbox) Deliverable() *msg.Message {
+// deliverable returns the next message that the window lets through, or nil. A cancellation also needs the consent of mayCancel.
+func (o *Outbox) deliverable(mayCancel func() bool) *msg.Message {
 	for o.Delivered < o.Next && o.Delivered-o.Base < Window {
 		place := int(o.Delivered - o.Base)
 		if place >= o.Messages.Len() {
 			invariant.Check(false, "outbox: number %d given out and not stored", o.Delivered+1)
 		}
-		o.Delivered++
-		if m := *o.Messages.At(place); m != nil {
+		m := *o.Messages.At(place)
+		if m != nil && m.Kind == msg.MessageCancel {
+			if !mayCancel() {
+				return nil
+			}
+			o.cancels++
+		}
+		if o.Delivered++; m != nil {
 			return m
 		}
 	}

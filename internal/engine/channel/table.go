@@ -22,7 +22,6 @@ type Table struct {
 	ackDue  msg.Time        // time at which they get a record of their own
 
 	own    msg.Partition
-	burst  int // the cancellations in a row that may be in flight on a channel
 	limits *limits.Limits
 }
 
@@ -30,7 +29,7 @@ type Table struct {
 func New(own msg.Partition, partitions int, l *limits.Limits) *Table {
 	return &Table{
 		Outboxes: make([]Outbox, partitions), Consumed: make([]Consumed, partitions), Inlets: make([]Inlet, partitions),
-		own: own, burst: max(cancelsMax/max(partitions, 1), cancelsMin), limits: l,
+		own: own, limits: l,
 	}
 }
 
@@ -116,14 +115,18 @@ func (t *Table) EndReplay() {
 }
 
 // Deliverable returns the next message that the window of a channel lets through, or
-// nil.
-func (t *Table) Deliverable(destination msg.Partition) *msg.Message {
+// nil. If paced is true, a cancellation also waits while too many others are in flight.
+func (t *Table) Deliverable(destination msg.Partition, paced bool) *msg.Message {
 	box := &t.Outboxes[destination]
 	box.AdvanceBase()
-	if box.isNextInBurst(t.burst) {
-		return nil
+	return box.deliverable(func() bool { return !paced || box.cancels < cancelsMin || t.cancelsInFlight() < cancelsMax })
+}
+
+func (t *Table) cancelsInFlight() (count int) {
+	for n := range t.Outboxes {
+		count += t.Outboxes[n].cancels
 	}
-	return box.Deliverable()
+	return count
 }
 
 // Receive accepts messages of any sender, in any order and any number of times. It returns
@@ -280,16 +283,20 @@ func (t *Table) Check(waiting iter.Seq[msg.MessageID]) {
 }
 
 func (o *Outbox) check(destination int) {
-	bytes, count := 0, 0
+	bytes, count, cancels := 0, 0, 0
 	for at := range o.Messages.Len() {
 		if m := *o.Messages.At(at); m != nil {
 			bytes, count = bytes+m.Size(), count+1
+			if m.Kind == msg.MessageCancel && m.ID.Number <= o.Delivered {
+				cancels++
+			}
 			invariant.Check(m.ID.Number == o.Base+1+msg.Number(at), "message %d is at the place of %d", m.ID.Number, o.Base+1+msg.Number(at))
 		}
 	}
 	last := o.Base + msg.Number(o.Messages.Len())
 	invariant.Check(bytes == o.Bytes && count == o.Count, "the outbox to %d counts %d bytes in %d messages and holds %d in %d",
 		destination, o.Bytes, o.Count, bytes, count)
+	invariant.Check(cancels == o.cancels, "the outbox to %d counts %d cancellations in flight and has %d", destination, o.cancels, cancels)
 	invariant.Check(last == o.Next, "the outbox to %d ends at message %d, the last number is %d", destination, last, o.Next)
 	invariant.Check(o.Delivered >= o.Base && o.Delivered-o.Base <= Window, "the outbox to %d has delivered %d above %d", destination, o.Delivered, o.Base)
 }

@@ -78,7 +78,7 @@ func TestEachMessageIsReceivedOnceInOrder(t *testing.T) {
 				p.commit(0, &r)
 				sent++
 			}
-			for m := p.tables[0].Deliverable(1); m != nil; m = p.tables[0].Deliverable(1) {
+			for m := p.tables[0].Deliverable(1, true); m != nil; m = p.tables[0].Deliverable(1, true) {
 				transit = append(transit, m, m)
 			}
 			if len(transit) > 0 {
@@ -145,7 +145,7 @@ func TestSavedChannelsLoadEqual(t *testing.T) {
 		}
 	}
 	send(20)
-	for m := p.tables[0].Deliverable(1); m != nil; m = p.tables[0].Deliverable(1) {
+	for m := p.tables[0].Deliverable(1, true); m != nil; m = p.tables[0].Deliverable(1, true) {
 		p.receive(m)
 	}
 	for _, place := range []int{3, 7, 0} {
@@ -210,18 +210,18 @@ func TestResendDeliversWhatTheReceiverLost(t *testing.T) {
 		var r msg.Record
 		p.tables[0].Send(&r, &msg.Message{}, 1)
 		p.commit(0, &r)
-		p.receive(p.tables[0].Deliverable(1))
+		p.receive(p.tables[0].Deliverable(1, true))
 	}
 	p.consume(1) // not acknowledged yet
 	restarted := New(1, 2, p.tables[1].limits)
 	restarted.Consumed = p.tables[1].Consumed
 	restarted.EndReplay()
 	p.tables[1], p.waiting[1], p.seen = restarted, nil, nil
-	if m := p.tables[0].Deliverable(1); m != nil {
+	if m := p.tables[0].Deliverable(1, true); m != nil {
 		t.Fatalf("message %d is delivered again without Resend", m.ID.Number)
 	}
 	p.tables[0].Outboxes[1].Resend()
-	for m := p.tables[0].Deliverable(1); m != nil; m = p.tables[0].Deliverable(1) {
+	for m := p.tables[0].Deliverable(1, true); m != nil; m = p.tables[0].Deliverable(1, true) {
 		if p.receive(m) != (m.ID.Number == 2) {
 			t.Errorf("message %d: only the second one is consumed", m.ID.Number)
 		}
@@ -232,25 +232,50 @@ func TestResendDeliversWhatTheReceiverLost(t *testing.T) {
 	p.check()
 }
 
-func TestBurstOfCancellationsLeavesInPartsButOtherMessagesFillTheWindow(t *testing.T) {
-	const partitions, count = 64, 2 * Window
-	for kind, wantInFlight := range map[msg.MessageKind]int{msg.MessageCancel: cancelsMax / partitions, msg.MessageSend: Window} {
-		table := New(0, partitions, new(limits.Limits{}.WithDefaults()))
-		var sent msg.Record
-		for range count {
-			table.Send(&sent, &msg.Message{Kind: kind}, 1)
+// inFlight returns a record that acknowledges all that a table delivers now.
+func inFlight(table *Table, paced bool) (acks msg.Record) {
+	for to := range msg.Partition(len(table.Outboxes)) {
+		for m := table.Deliverable(to, paced); m != nil; m = table.Deliverable(to, paced) {
+			acks.Acked = append(acks.Acked, m.ID)
 		}
-		table.Fold(&sent)
+	}
+	return acks
+}
 
-		for left := count; left > 0; left -= wantInFlight {
-			var acks msg.Record
-			for m := table.Deliverable(1); m != nil; m = table.Deliverable(1) {
-				acks.Acked = append(acks.Acked, m.ID)
+func TestBurstOfCancellationsLeavesInPartsButOtherMessagesFillTheWindows(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind           msg.MessageKind
+		paced          bool
+		channels, want int
+	}{
+		"cancellations":  {msg.MessageCancel, true, 8, cancelsMax + (8-cancelsMax/Window)*cancelsMin},
+		"on one channel": {msg.MessageCancel, true, 1, Window},
+		"not paced":      {msg.MessageCancel, false, 8, 8 * Window},
+		"sends":          {msg.MessageSend, true, 8, 8 * Window},
+	} {
+		t.Run(name, func(t *testing.T) {
+			table := New(0, 64, new(limits.Limits{}.WithDefaults()))
+			var sent msg.Record
+			for n := range 2 * Window * c.channels {
+				table.Send(&sent, &msg.Message{Kind: c.kind}, msg.Partition(n%c.channels))
 			}
-			if len(acks.Acked) != wantInFlight {
-				t.Fatalf("kind %v with %d left: got %d in flight, want %d", kind, left, len(acks.Acked), wantInFlight)
+			table.Fold(&sent)
+			if got := len(inFlight(table, c.paced).Acked); got != c.want {
+				t.Fatalf("got %d in flight, want %d", got, c.want)
 			}
-			table.Fold(&acks)
-		}
+
+			for n := range table.Outboxes {
+				table.Outboxes[n].Resend()
+			}
+			for left := len(sent.Outbox); left > 0; {
+				acks := inFlight(table, c.paced)
+				if got := len(acks.Acked); got == 0 || got > c.want+c.channels*cancelsMin {
+					t.Fatalf("with %d left: got %d in flight, want at most about %d", left, got, c.want)
+				}
+				table.Check(func(func(msg.MessageID) bool) {})
+				table.Fold(&acks)
+				left -= len(acks.Acked)
+			}
+		})
 	}
 }
