@@ -15,18 +15,21 @@ import (
 // lock is held.
 //
 // A long run that is not kept executes its whole journal for each step, so its cost grows with the square
-// of its steps. Long runs therefore have room of their own while they are busy.
+// of its steps. Long runs therefore have room of their own while they are busy. One run that exceeds even
+// that room stays while its turns follow each other at once: a replay would take the same memory.
 type cache struct {
 	mu          sync.Mutex
 	max         int
 	short, long shelf
+	oversized   shelf            // has at most one run, and no bound of bytes
+	wideReplays int              // that wait for another copy of their run; oversized is empty meanwhile
 	of          map[msg.Ref]*run // also those that turns have taken, since most return at once
 	warnAt      msg.Time         // no warning is due earlier
 	erased      erasures
 	closed      bool // its server has stopped, so nothing would remove a run again
 }
 
-// shelf has the short or the long runs of a cache.
+// shelf has the runs of a cache that share a room.
 type shelf struct {
 	chain.List[*run]
 	bytes, bytesMax int
@@ -44,7 +47,7 @@ const (
 
 func (c *cache) init(max, bytesMax int) {
 	c.max, c.of = max, map[msg.Ref]*run{}
-	c.short.bytesMax = bytesMax
+	c.short.bytesMax, c.oversized.bytesMax = bytesMax, math.MaxInt
 	c.bound(bytesMax)
 }
 
@@ -67,15 +70,51 @@ func (c *cache) close() {
 func (c *cache) size() (runs, bytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.short.Len() + c.long.Len(), c.short.bytes + c.long.bytes
+	return c.short.Len() + c.long.Len() + c.oversized.Len(), c.short.bytes + c.long.bytes + c.oversized.bytes
 }
 
 // shelfOf returns the shelf of a run that put has measured.
 func (c *cache) shelfOf(r *run) *shelf {
-	if r.kept >= longBytes && r.cursor.Entries() >= longEntries {
+	if r.oversized {
+		return &c.oversized
+	}
+	return c.shelfFor(r, r.kept)
+}
+
+// shelfFor returns the shelf that a run of some size has to fit.
+func (c *cache) shelfFor(r *run, bytes int) *shelf {
+	if bytes >= longBytes && r.cursor.Entries() >= longEntries {
 		return &c.long
 	}
 	return &c.short
+}
+
+// exceedsRoom reports whether a run is costly to replay, and too large even for an empty shelf.
+func (c *cache) exceedsRoom(r *run) bool {
+	size := r.bytes()
+	if size < longBytes {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return size > c.shelfFor(r, size).bytesMax
+}
+
+// beginWideReplay removes and returns the oversized run, or nil. The cache takes no other one until endWideReplay.
+func (c *cache) beginWideReplay() *run {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.wideReplays++
+	if r := c.oversized.First(); r != nil {
+		return c.remove(r)
+	}
+	return nil
+}
+
+func (c *cache) endWideReplay() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.wideReplays--
 }
 
 // takeRun removes a run and returns it, or nil if there is none.
@@ -143,10 +182,13 @@ func (c *cache) put(r *run) (kept bool, evicted []*run) {
 	r.kept = size
 	r.idle = false
 	s := c.shelfOf(r)
-	if size > s.bytesMax || invariant.Sometimes(invariant.ForgetRun) {
+	if size > s.bytesMax || (r.oversized && c.wideReplays > 0) || invariant.Sometimes(invariant.ForgetRun) {
 		return false, evicted
 	}
 
+	if old := c.oversized.First(); old != nil && (r.oversized || !old.isBusy(r.now)) {
+		evicted = append(evicted, c.remove(old))
+	}
 	s.bytes += size
 	s.Push(&r.link, r)
 	for s.Len() > c.max || s.bytes > s.bytesMax {
@@ -179,7 +221,7 @@ func (c *cache) warnsOf(r *run, now msg.Time) bool {
 func (c *cache) takeIdle() (idle []*run) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, s := range []*shelf{&c.short, &c.long} {
+	for _, s := range []*shelf{&c.short, &c.long, &c.oversized} {
 		for r := range s.All() {
 			if r.idle {
 				idle = append(idle, c.remove(r))
@@ -211,7 +253,7 @@ func (c *cache) takePartitions(partitions []msg.Partition) (taken []*run) {
 	// The last erasures may not have become durable, and their runs must be kept again if the partitions return.
 	c.erased = erasures{}
 
-	for _, s := range []*shelf{&c.short, &c.long} {
+	for _, s := range []*shelf{&c.short, &c.long, &c.oversized} {
 		for r := range s.All() {
 			if slices.Contains(partitions, r.partition) {
 				taken = append(taken, c.remove(r))
@@ -225,7 +267,7 @@ func (c *cache) takePartitions(partitions []msg.Partition) (taken []*run) {
 func (c *cache) drain() (all []*run) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, s := range []*shelf{&c.short, &c.long} {
+	for _, s := range []*shelf{&c.short, &c.long, &c.oversized} {
 		for r := range s.All() {
 			all = append(all, c.remove(r))
 		}

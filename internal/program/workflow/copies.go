@@ -18,17 +18,30 @@ const (
 	copyWaitMax = 10 * time.Second
 )
 
-// copies has the wide runs that are outside of the cache. It is safe for concurrent use.
+// copies has the wide runs that are outside of the cache, or oversized. It is safe for concurrent use.
 type copies struct {
 	mu   sync.Mutex
 	gone map[msg.Ref]chan struct{} // closed by remove
 }
 
-// add notes a wide run. A replay first waits until no other copy of its run is noted.
-func (c *copies) add(r *run) {
-	if r.gone != nil {
+// noteCopy notes a wide run. A replay first frees the memory of the cache's oversized run, which may be its other copy.
+func (r *Runtime) noteCopy(wide *run) {
+	if wide.gone != nil {
 		return
 	}
+	if wide.cursor.Replaying() {
+		old := r.hot.beginWideReplay()
+		defer r.hot.endWideReplay()
+		if old != nil {
+			r.counts.evicted.Add(1)
+			r.unwind(old)
+		}
+	}
+	r.copies.add(wide)
+}
+
+// add notes a wide run. A replay first waits until no other copy of its run is noted.
+func (c *copies) add(r *run) {
 	ctx, cancel := context.WithTimeout(r.context, copyWaitMax)
 	defer cancel()
 
@@ -50,7 +63,7 @@ func (c *copies) add(r *run) {
 	c.gone[r.target] = r.gone
 }
 
-// remove forgets a run whose strands have ended, or that the cache has taken.
+// remove forgets a run whose strands have ended, or for which the cache has room.
 func (c *copies) remove(target msg.Ref, gone chan struct{}) {
 	if gone == nil {
 		return

@@ -19,6 +19,9 @@ const (
 	// costlySleepMax is the longest sleep for which a run with such a journal is kept. Without this bound,
 	// monthly subscriptions would push busy runs out of the cache, and hold variables that it does not count.
 	costlySleepMax = time.Hour
+
+	// backlogDeliveries in one turn suggest that more of them wait.
+	backlogDeliveries = 64
 )
 
 // isWorthKeeping reports whether the run should stay in memory after a turn.

@@ -312,13 +312,17 @@ func (r *Runtime) freshRun(ctx context.Context, d *Definition, t *msg.Turn) *run
 // keepRun adds a run to the cache and unwinds the evicted runs.
 func (r *Runtime) keepRun(ctx context.Context, run *run) bool {
 	now, target, gone := run.now, run.target, run.gone // the cache owns a run that it keeps
-	run.gone = nil
+	oversized := run.hurries && r.hot.exceedsRoom(run)
+	if run.oversized = oversized; !oversized { // an oversized run stays among the copies, so that no check doubles it
+		run.gone = nil
+	}
 	kept, evicted := r.hot.put(run)
-	if kept {
-		r.copies.remove(target, gone)
-	} else {
+	switch {
+	case !kept:
 		run.gone = gone
 		r.warnOfReplays(ctx, run, now)
+	case !oversized:
+		r.copies.remove(target, gone)
 	}
 	for _, old := range evicted {
 		if old != run {

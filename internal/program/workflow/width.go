@@ -164,7 +164,7 @@ func (r *run) checkMemory() {
 
 	w.portion = int(min(limit/portions, 1<<30)) // an int may have 32 bits
 	if r.openBytes() > copyPortions*w.portion {
-		r.runtime.copies.add(r)
+		r.runtime.noteCopy(r)
 	}
 	if r.cursor.Replaying() {
 		return

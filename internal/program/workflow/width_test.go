@@ -317,3 +317,57 @@ func TestReplaysOfAWideRunFollowEachOther(t *testing.T) {
 		}
 	})
 }
+
+// startOversized starts a run whose strands exceed the room of the cache, and makes the results of their activities arrive.
+func startOversized(t *testing.T, strands *atomic.Int64) (*served, *workflowtest.Engine, *workflowtest.Instance) {
+	s := serve(t, fanOut(oversizedStrands, func(x *workflow.Context) *workflow.Future {
+		return x.Go(func(x *workflow.Context) *msg.Error {
+			if strands.Add(1) > oversizedStrands*3/2 {
+				t.Error("got two copies of the run at once")
+			}
+			defer strands.Add(-1)
+			return x.Await(activity(x, "a"))
+		})
+	}))
+	s.forget(workflow.Config{HotBytesMax: 64 << 10})
+	s.runtime.WatchMemory(&fakeMemory{})
+	e := s.engine()
+	i := e.Start("w", "1", "")
+	e.Deliver(i, 1)
+	finishTurns(e, i)
+	for step := range msg.StepNumber(oversizedStrands) {
+		i.Arrived = append(i.Arrived, msg.Delivery{Kind: msg.DeliveryOutcome, Step: step + 1})
+	}
+	return s, e, i
+}
+
+const oversizedStrands = 1000
+
+func TestRunThatExceedsTheCacheStaysOnlyWhileItHasABacklog(t *testing.T) {
+	s, e, i := startOversized(t, new(atomic.Int64))
+	e.Deliver(i, 100)
+	before := s.runtime.Stats().Executed
+	for range 5 {
+		e.Deliver(i, 100)
+	}
+	if got := s.runtime.Stats(); got.Executed != before || got.Hot != 1 {
+		t.Errorf("got %d replays and %d runs in memory, want 0 and 1", got.Executed-before, got.Hot)
+	}
+
+	if e.Deliver(i, 1); s.runtime.Stats().Hot != 0 {
+		t.Error("the run is in memory after its backlog")
+	}
+}
+
+func TestCheckOfARunThatExceedsTheCacheMakesNoSecondCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, e, i := startOversized(t, new(atomic.Int64))
+		e.Deliver(i, 100)
+
+		began, turn := time.Now(), e.Next(i)
+		turn.Mode, turn.Message.Handler = msg.ModeQuery, msg.HandlerCheck
+		if o := s.Turn(t.Context(), turn); o.Fault != "" || time.Since(began) > 0 || s.runtime.Stats().Hot != 0 {
+			t.Errorf("got the fault %q after %v, with %d runs in memory; want none at once", o.Fault, time.Since(began), s.runtime.Stats().Hot)
+		}
+	})
+}
