@@ -36,7 +36,14 @@ var (
 	scales       = holdfast.NewEntity[int]("scale")
 	weighText    = holdfast.NewUpdate[string, int](scales, "weigh")
 	weighed      = holdfast.NewRead[holdfast.Void, int](scales, "weighed")
+	keptNotes    = holdfast.NewEntity[keptNote]("note")
+	keepNote     = holdfast.NewUpdate[string, int](keptNotes, "keep")
 )
+
+type keptNote struct {
+	Length int
+	Text   string
+}
 
 // collectTexts adds up the lengths of the texts that it receives, and never ends.
 func collectTexts(ctx *holdfast.WorkflowContext, _ int) (total int, err error) {
@@ -70,6 +77,10 @@ func serveUnderHardLimit(dir string) error {
 		weighText.Handle(func(ctx *holdfast.UpdateContext[int], text string) (int, error) {
 			ctx.State += len(text)
 			return ctx.State, nil
+		}),
+		keepNote.Handle(func(ctx *holdfast.UpdateContext[keptNote], text string) (int, error) {
+			ctx.State = keptNote{len(text), text}
+			return len(text), nil
 		}),
 		weighed.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[int]) (int, error) { return ctx.State, nil })))
 	line := CommandLine{LogFormat: "json", Config: Config{DataDir: dir, Listen: "127.0.0.1:0"}}
@@ -219,13 +230,7 @@ func TestEndedLargeRunsLeaveRoomAndAreListedUnderAHardLimit(t *testing.T) {
 	s := startUnderHardLimit(t)
 	text := quotedText(8_000_000)
 	for n := range count {
-		livetest.Eventually(t, fmt.Sprint("room for run ", n), func() bool {
-			if s.accepts(fmt.Sprintf("/v1/workflows/measuring/%d?wait=20s", n), text) {
-				return true
-			}
-			time.Sleep(300 * time.Millisecond) // a shortage lasts at least as long
-			return false
-		})
+		s.postWhenThereIsRoom(fmt.Sprintf("/v1/workflows/measuring/%d?wait=20s", n), text)
 	}
 
 	for _, path := range []string{"/v1/workflows?name=measuring&limit=100", "/v1/workflows/measuring?status=completed&limit=100"} {
@@ -290,4 +295,54 @@ func TestLargeRequestsOfOneConnectionProceedUnderAHardLimit(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLargeOpenRunsAreEndedTogetherUnderAHardLimit(t *testing.T) {
+	const count = 70
+	for _, action := range []string{"cancel", "terminate"} {
+		t.Run(action, func(t *testing.T) {
+			s := startUnderHardLimit(t)
+			text := quotedText(8_000_000)
+			for n := range count {
+				s.postWhenThereIsRoom(fmt.Sprint("/v1/workflows/collecting/", n), "0")
+				s.postWhenThereIsRoom(fmt.Sprintf("/v1/workflows/collecting/%d/requests/asked", n), text)
+			}
+
+			path := "/v1/bulk/workflows/" + action + "?name=collecting&until=" + time.Now().UTC().Format(time.RFC3339Nano)
+			if status, answer := s.ask("POST", path, ""); status != 200 || !strings.Contains(answer, fmt.Sprintf(`"done":%d`, count)) {
+				t.Fatalf("got %d %.300s, want %d runs done", status, answer, count)
+			}
+			livetest.Eventually(t, "no open run", func() bool {
+				_, answer := s.ask("GET", "/v1/workflows?name=collecting&is=active&limit=1", "")
+				return strings.Contains(answer, `"workflows":[]`)
+			})
+			s.note("ended")
+		})
+	}
+}
+
+// postWhenThereIsRoom repeats a request until it is acknowledged.
+func (s *limitedServer) postWhenThereIsRoom(path, body string) {
+	livetest.Eventually(s.t, "room for "+path, func() bool {
+		if s.accepts(path, body) {
+			return true
+		}
+		time.Sleep(300 * time.Millisecond) // a shortage lasts at least as long
+		return false
+	})
+}
+
+func TestLargeEntitiesAreListedWithTheirDetailsUnderAHardLimit(t *testing.T) {
+	const count = 600
+	s := startUnderHardLimit(t)
+	text := quotedText(1_000_000)
+	for n := range count {
+		s.postWhenThereIsRoom(fmt.Sprintf("/v1/entities/note/%d/keep", n), text)
+	}
+
+	s.restart()
+	if status, answer := s.ask("GET", "/v1/entities/note?details=true&limit=1000", ""); status != 200 || strings.Count(answer, `"Length"`) != count {
+		t.Fatalf("got %d %.200s, want the fields of %d entities", status, answer, count)
+	}
+	s.note("listed")
 }

@@ -145,7 +145,7 @@ func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, s
 // reread returns the present header and tasks of a selected run.
 func (r *Reader) reread(ctx context.Context, row *msg.Row) (*msg.Row, *msg.Error) {
 	var whole msg.Row
-	now, err := r.describeWith(ctx, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthHeader}, []msg.Row{*row}, func(row *msg.Row) { whole = *row })
+	now, err := r.describeWith(ctx, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthHeader, FromIndex: true}, []msg.Row{*row}, func(row *msg.Row) { whole = *row })
 	if err != nil {
 		return nil, err
 	}

@@ -217,18 +217,31 @@ func (r *Reader) Entities(ctx context.Context, kind, prefix, after string, limit
 	if form, known := r.formOf(q.Kind); !known || form == msg.FormWorkflow || r.shownKind(q.Kind) != kind {
 		return nil, msg.NotFound("%.100q is not a kind of entities: %s/v1/kinds lists them", kind, r.suggestion(ctx, kind, false))
 	}
-	if q.After.Ref = (msg.Ref{Kind: q.Kind, Key: after}); details {
-		q.Depth = msg.DepthSummary
-	}
+	q.After.Ref = msg.Ref{Kind: q.Kind, Key: after}
 	p, err := r.page(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	keys := &answer.KeyPage{Coverage: r.Coverage(), Entities: each(p.Rows, func(row *msg.Row) string { return row.Ref.Key }), Next: p.Last.Ref.Key}
+	keys := &answer.KeyPage{Entities: each(p.Rows, func(row *msg.Row) string { return row.Ref.Key }), Next: p.Last.Ref.Key}
 	if details {
-		keys.Details = each(p.Rows, r.summaryOf)
+		if keys.Details, err = r.summariesOf(ctx, q, p.Rows); err != nil {
+			return nil, err
+		}
+		keys.Entities = each(keys.Details, func(e *answer.EntitySummary) string { return e.Key })
 	}
+	keys.Coverage = r.Coverage()
 	return keys, nil
+}
+
+// summariesOf describes the entities of a page that still exist. Their states together need not fit into memory.
+func (r *Reader) summariesOf(ctx context.Context, q msg.Survey, places []msg.Row) ([]answer.EntitySummary, *msg.Error) {
+	q.Depth = msg.DepthSummary
+	summaries := make([]answer.EntitySummary, 0, len(places))
+	err := r.describeEach(ctx, q, places, func(row *msg.Row) *msg.Error {
+		summaries = append(summaries, r.summaryOf(row))
+		return nil
+	})
+	return summaries, err
 }
 
 func (r *Reader) summaryOf(row *msg.Row) answer.EntitySummary {
@@ -289,7 +302,7 @@ func appendScalar(fields []answer.Field, name string, value json.RawMessage) []a
 	if value[0] == '{' || value[0] == '[' || value[0] == 'n' || !json.Valid(value) {
 		return fields
 	}
-	return append(fields, answer.Field{Name: name, Value: value})
+	return append(fields, answer.Field{Name: name, Value: slices.Clone(value)}) // a slice would keep the whole state
 }
 
 func isJSON(p msg.Payload) bool {
