@@ -104,6 +104,8 @@ func (q request) checkNext() {
 		q.reply(0, msg.Reply{Found: !c.done})
 	case found.outdatedPass() != nil:
 		q.wakePass(found)
+	case p.isTooLargeToCheck(found):
+		q.reply(0, msg.Reply{Found: true, Err: msg.Errorf(msg.CodeResourceExhausted, "the journal of %s takes over a quarter of the memory", found.ref)})
 	default:
 		q.beginCheck(found, found.workflow(), msg.HandlerCheck)
 	}
@@ -123,6 +125,15 @@ func (c *checks) skipEnded() {
 	}
 	c.open = c.open[next:]
 	c.from = c.open[0]
+}
+
+// isTooLargeToCheck reports whether two copies of a run may not fit into memory. The check keeps one, while an input loads another.
+func (p *Partition) isTooLargeToCheck(i *instance) bool {
+	if c := p.cache; c != nil && c.executing && c.page != nil && c.page.LacksJournal(i.ref) {
+		return true
+	}
+	bytesMax := p.config.Limits.HeavyRunBytes
+	return bytesMax > 0 && i.bytes() > bytesMax
 }
 
 // accept checks a run, and accepts the differences that the check finds. A repeat finds none.

@@ -40,7 +40,7 @@ func (q request) checkPage() *rows.Page {
 
 	// The check needs only journals, and begins just when the runs with open activities are being loaded.
 	g := c.newPage(p.checks.from, count, p.bound.isEntityKind)
-	g.Skims = true
+	g.Skims, g.BytesMax = true, p.config.Limits.HeavyRunBytes
 	return g
 }
 

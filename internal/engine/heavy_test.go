@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -43,4 +44,43 @@ func TestHeavyRunIsNamedWhileItsInputsAreOpen(t *testing.T) {
 	r.performed("pay", msg.TaskOutcome{})
 	r.performed("pay", msg.TaskOutcome{})
 	wantNamed("at the limit", nil, nil)
+}
+
+func TestCheckAfterAStartSkipsAHeavyJournalAndLeavesItWhole(t *testing.T) {
+	for name, stored := range map[string]bool{"in the store": true, "in memory": false} {
+		t.Run(name, func(t *testing.T) {
+			r, d := newRowsRig(t, Limits{HeavyRunBytes: 4000})
+			var checked []string
+			r.program[msg.HandlerCheck] = func(turn *msg.Turn) *msg.Outcome {
+				checked = append(checked, turn.Message.Target.Key)
+				return &msg.Outcome{}
+			}
+			for _, id := range []string{"a", "heavy", "z"} {
+				r.submitFlow(id, action{Do: "await"}, action{Do: "await"})
+			}
+			text := strings.Repeat("x", 5000)
+			want(t, r.signal("heavy", text), "")
+			r.saveAll()
+			r.restart(nil)
+			if !stored {
+				d.keep = math.MaxInt
+				r.describe("heavy")
+			}
+
+			skipped := 0
+			for !r.partitions[0].checks.done {
+				if r.call(msg.Request{Operation: msg.OperationCheck}).Err != nil {
+					skipped++
+				}
+			}
+			if !slices.Equal(checked, []string{"a", "z"}) || skipped != 1 {
+				t.Errorf("got the checks %q and %d skipped runs, want a, z and 1", checked, skipped)
+			}
+			want(t, r.signal("heavy", "end"), "")
+			if got := string(r.describe("heavy").Output.Body); !strings.Contains(got, text) {
+				t.Errorf("got a result of %d bytes, want one with the first signal", len(got))
+			}
+			r.sameAfterReplay()
+		})
+	}
 }

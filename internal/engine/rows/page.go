@@ -23,6 +23,7 @@ type Page struct {
 	Shorten func(entry []byte) []byte
 
 	// BytesMax, unless it is 0, makes Read end at a larger instance, and set Declined. It is for a page of one key.
+	// A page that skims goes on instead, and has that instance with an emptied journal.
 	BytesMax int
 	Declined bool
 
@@ -91,6 +92,9 @@ func (g *Page) TakeRange(r Reader, first, end string) {
 				return true
 			default:
 				encoded, err := withOtherRows(r, string(key), bytes.Clone(value), g.Shorten, cmp.Or(g.BytesMax, math.MaxInt))
+				if errors.Is(err, errTooLarge) && g.Skims {
+					encoded, err = withOtherRows(r, string(key), bytes.Clone(value), func([]byte) []byte { return nil }, math.MaxInt)
+				}
 				if errors.Is(err, errTooLarge) {
 					g.Declined = true
 					return false

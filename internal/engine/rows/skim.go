@@ -1,5 +1,11 @@
 package rows
 
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
 // Skim returns a reader that ends the parts of an instance, such as its tasks, once they have PageBytes. It is for reads that
 // install nothing. They may run beside the real load of a wide run, and each would hold all its inputs once more.
 func Skim(r Reader) Reader { return skimmer{r} }
@@ -20,4 +26,11 @@ func (s skimmer) Scan(from, before string, yield func(key, value []byte) bool) e
 }
 
 // MayLackParts reports whether Skim may have cut a row of the page, which then must not be installed.
-func (g *Page) MayLackParts(row *PageRow) bool { return g.Skims && row.Encoded.bytes() >= PageBytes }
+func (g *Page) MayLackParts(row *PageRow) bool {
+	return g.Skims && (row.Encoded.bytes() >= PageBytes || row.Encoded.dropped > 0)
+}
+
+// LacksJournal reports whether the page has an instance without the content of its journal: see BytesMax.
+func (g *Page) LacksJournal(ref msg.Ref) bool {
+	return slices.ContainsFunc(g.Rows, func(row PageRow) bool { return row.Ref == ref && row.Encoded.dropped > 0 })
+}
