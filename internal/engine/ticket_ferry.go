@@ -13,9 +13,14 @@ import (
 // Invariant: an attempt that may have begun under a permit leaves a trace in the log, no later than the release of that
 // permit. The trace is its outcome, or msg.ImpactPossible in the error of the task. The age of a request depends on it.
 
-// rankedAttemptsMax is the number of attempts from which requests have the same priority, and take turns. Otherwise one
-// that has failed for a day would not be repeated until all newer ones had failed as often.
-const rankedAttemptsMax = 8
+const (
+	// attemptLag is the time by which each failed attempt puts a request back in the queue. It exceeds the time in which
+	// 10,000 requests behind a lock get one attempt each, so a lost answer passes those that have had more. Under a strict
+	// order by attempts, a steady load of slow second attempts would keep each third one waiting for ever.
+	attemptLag = 15 * time.Minute
+	// rankedAttemptsMax bounds the attempts that count. Otherwise a request that has failed for a day would be put back by weeks.
+	rankedAttemptsMax = 8
+)
 
 // queuesRepeats reports whether the activity sends a request to another application, and further attempts need permits.
 func (a activity) queuesRepeats() bool {
@@ -26,14 +31,20 @@ func (a activity) queuesRepeats() bool {
 	return verb == "."+msg.VerbDeliver && a.p.config.Facts.rules().Defaults()
 }
 
-// queueRepeat gives the next attempt of a request its claim, and keeps the permit of the failed one through the pause.
+// queueRepeat gives the next attempt of a request its claim.
 func (a activity) queueRepeat(next *msg.Task, o *msg.TaskOutcome) {
+	a.keepPermitThroughPause(next, o)
+
 	sent := min(a.Attempt, rankedAttemptsMax)
 	if o.Err.Code == msg.CodeUnsent {
 		sent = 0
 	}
-	next.Claim = &msg.Claim{Queue: a.i.kind.Remote.Queue(), Priority: -int64(sent)}
+	place := next.Due.Add(time.Duration(sent) * attemptLag)
+	next.Claim = &msg.Claim{Queue: a.i.kind.Remote.Queue(), Priority: -place.Std().Unix()}
+}
 
+// keepPermitThroughPause holds the permit of a failed attempt until the next one is due, and may postpone that.
+func (a activity) keepPermitThroughPause(next *msg.Task, o *msg.TaskOutcome) {
 	// A pause that the other side has named is about this request, so others may use the permit.
 	t := a.returnedTicket(o)
 	if t == nil || o.Pause > 0 {

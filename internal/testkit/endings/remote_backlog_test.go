@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: a request that waits for another application costs the others nothing, and keeps its identity. Method: a shop
@@ -321,5 +322,37 @@ func TestMessageThatWaitsForALockIsNotPassedByTheNext(t *testing.T) {
 		if x.count("debit 1") != 1 || x.count("debit 2") != 1 {
 			x.Errorf("got the effects %q, want each debit once", x.effects)
 		}
+	})
+}
+
+func TestRequestThatHasFailedTwiceGetsItsTurnUnderASteadyLoad(t *testing.T) {
+	fulltest.Slow(t, "passes thousands of requests through the queue")
+	const attemptLag, answerTime = 15 * time.Minute, 29 * time.Second
+	inTrade(t, debitOwnPayer, func(x *trade) {
+		x.openShop()
+		handler := x.payments.server.Handler()
+		var seen sync.Map
+		x.intercept("", func(w http.ResponseWriter, r *http.Request) {
+			isUnlucky := strings.Contains(r.URL.Path, "unlucky")
+			count, _ := seen.LoadOrStore(r.URL.Path, new(atomic.Int64))
+			switch attempt := count.(*atomic.Int64).Add(1); {
+			case attempt == 1, attempt == 2 && isUnlucky:
+				tooManyRequests(w, r)
+			case isUnlucky:
+				handler.ServeHTTP(w, r)
+			default:
+				time.Sleep(answerTime)
+				handler.ServeHTTP(w, r)
+			}
+		})
+
+		// As many orders arrive as end, and some second attempt always waits for a permit.
+		x.submit(order, "unlucky", 0)
+		x.submitCrowd("first", msg.RemotePermits+10)
+		for began := time.Now(); time.Since(began) < attemptLag+2*answerTime; {
+			x.submitCrowd(fmt.Sprint(time.Now().Unix(), "-"), msg.RemotePermits)
+			time.Sleep(answerTime)
+		}
+		x.wantStatus(order, "unlucky", "completed")
 	})
 }
