@@ -1,10 +1,12 @@
 package activity
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
 // This file keeps the requests that wait for another application from filling the slots of new ones (docs/adr/0253).
@@ -62,13 +64,9 @@ func (p *Pool) watchSlots(l *line, after time.Duration) {
 func (p *Pool) turnOver(l *line) {
 	oldBefore := p.elapsed() - msg.RemoteSlotTime
 
-	// The freed slots go to the newest attempts. In the order of arrival, a request right behind thousands that get no
-	// answer would leave unsent with them.
-	var heirs []*attempt
-	for range l.endOld(oldBefore) {
-		a := l.waiting.Newest()
+	heirs := l.heirs(l.endOld(oldBefore))
+	for _, a := range heirs {
 		l.waiting.Remove(&a.link)
-		heirs = append(heirs, a)
 	}
 
 	for a := l.waiting.First(); l.lacking() > 0 && a != nil && a.run.Yields && a.pacedAt <= oldBefore; a = l.waiting.First() {
@@ -84,6 +82,39 @@ func (p *Pool) turnOver(l *line) {
 	}
 	p.listReady(l)
 	p.wake()
+}
+
+// heirs returns the waiting attempts that get a number of freed slots.
+//
+// In the order of arrival, a request among thousands that get no answer would leave unsent with them. So the keys of the
+// other application take turns, those with fewer slots first. If all keys differ, the newest requests are the best guess.
+func (l *line) heirs(slots int) []*attempt {
+	if slots == 0 {
+		return nil
+	}
+
+	taken := map[msg.Ref]int{}
+	for a := range l.running.All() {
+		taken[a.remoteTarget()]++
+	}
+
+	waiting := slices.Collect(l.waiting.Plain())
+	slices.Reverse(waiting)
+	ahead := make(map[*attempt]int, len(waiting))
+	for _, a := range waiting {
+		ahead[a] = taken[a.remoteTarget()]
+		taken[a.remoteTarget()]++
+	}
+	slices.SortStableFunc(waiting, func(a, b *attempt) int { return cmp.Compare(ahead[a], ahead[b]) })
+	return waiting[:min(slots, len(waiting))]
+}
+
+// remoteTarget returns the target of the attempt's request. The caller holds the lock.
+func (a *attempt) remoteTarget() msg.Ref {
+	if a.target == nil {
+		a.target = new(courier.TargetOf(a.run.Task.Input.Body))
+	}
+	return *a.target
 }
 
 // endOld ends the contexts of the attempts that began before a time, as far as others lack slots. It returns their number.

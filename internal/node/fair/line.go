@@ -1,6 +1,8 @@
 package fair
 
 import (
+	"iter"
+
 	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -74,8 +76,8 @@ func (l *Line[T]) Best() (item T) {
 // Fronts returns the items without and with a permit that have waited longest, or zero values.
 func (l *Line[T]) Fronts() (plain, permitted T) { return l.plain.First(), l.permitted.First() }
 
-// Newest returns the item without a permit that has come last, or the zero value.
-func (l *Line[T]) Newest() T { return l.plain.Last() }
+// Plain yields the items without a permit, the oldest first.
+func (l *Line[T]) Plain() iter.Seq[T] { return l.plain.All() }
 
 // Take removes the item of First, and ends its turn.
 func (l *Line[T]) Take(link *Link[T]) {

@@ -1,6 +1,8 @@
 package courier
 
 import (
+	"bytes"
+	"encoding/json"
 	"math"
 	"strings"
 
@@ -27,6 +29,28 @@ func ReadRequest(body []byte) (Request, bool) {
 		Sender: msg.ParseRef(r.Sender), Target: msg.Ref{Kind: r.Kind, Key: r.Key}, Subject: r.subject(),
 		Input: msg.Payload{ContentType: r.ContentType, Body: r.body()},
 	}, true
+}
+
+// TargetOf returns the Target of ReadRequest, or the zero value. It stops before the input, which may have megabytes.
+func TargetOf(body []byte) msg.Ref {
+	var target msg.Ref
+	tokens := json.NewDecoder(bytes.NewReader(body))
+
+	// The fields up to the key are texts, so after the opening brace names and values alternate.
+	_, err := tokens.Token()
+	for err == nil {
+		name, _ := tokens.Token() // The next call has its error too.
+		var value string
+		err = tokens.Decode(&value)
+		switch name {
+		case "kind":
+			target.Kind = value
+		case "key":
+			target.Key = value
+			return target
+		}
+	}
+	return msg.Ref{}
 }
 
 // EachRequest yields the requests in the fields of a ferry, which may be nil. Any other entity has none.

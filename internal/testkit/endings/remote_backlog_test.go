@@ -325,6 +325,24 @@ func TestMessageThatWaitsForALockIsNotPassedByTheNext(t *testing.T) {
 	})
 }
 
+func TestCallsInTheMidstOfABurstForOneKeyPassIt(t *testing.T) {
+	debitByPrefix := func(ctx flow, _ void) (void, error) {
+		payer, _, _ := strings.Cut(ctx.ID(), "-")
+		return debit.Call(ctx, payer, 1)
+	}
+	inTrade(t, debitByPrefix, func(x *trade) {
+		x.openShop()
+		x.intercept("held", neverAnswer)
+		x.submitCrowd("held-early", crowd)
+		x.submitCrowd("ann-", 5)
+		x.submitCrowd("bob-", 5)
+		x.submitCrowd("held-late", msg.RemoteSlots)
+
+		time.Sleep(3 * time.Second)
+		x.wantDebits(10)
+	})
+}
+
 func TestRequestThatHasFailedTwiceGetsItsTurnUnderASteadyLoad(t *testing.T) {
 	fulltest.Slow(t, "passes thousands of requests through the queue")
 	const attemptLag, answerTime = 15 * time.Minute, 29 * time.Second

@@ -164,7 +164,14 @@ func BenchmarkCallBesideALock(b *testing.B) {
 			m.must(errorOf(tillOrder.Call(m.client(orders), idOf(number), "free")))
 			return time.Since(began).Seconds()
 		}
-		m.forEach(0, count, func(n int) { m.purchase(n, "locked") })
+		var within [20]float64
+		m.forEach(0, count, func(n int) {
+			if every := count / len(within); n%every == 0 {
+				within[n/every] = call(2*count + n)
+			}
+			m.purchase(n, "locked")
+		})
+		b.ReportMetric(slices.Max(within[:]), "s-longest-call-in-burst")
 		b.ReportMetric(call(count), "s-call-after-burst")
 
 		longest := 0.0
