@@ -325,6 +325,21 @@ func TestMessageThatWaitsForALockIsNotPassedByTheNext(t *testing.T) {
 	})
 }
 
+func TestAttemptThatHasTimedOutCountsFromItsOwnTime(t *testing.T) {
+	inTrade(t, debitOwnPayer, func(x *trade) {
+		x.openShop()
+		x.intercept("1", tooManyRequests)
+		x.submit(order, "1", time.Minute)
+		x.outlastKeys()
+
+		// Payments has dropped keys since the request began to wait, but none since the attempt that gets no answer.
+		x.intercept("1", neverAnswer)
+		time.Sleep(16 * time.Second)
+		x.fault.Store(nil)
+		x.wantEffects("debit 1")
+	})
+}
+
 func TestCallsInTheMidstOfABurstForOneKeyPassIt(t *testing.T) {
 	debitByPrefix := func(ctx flow, _ void) (void, error) {
 		payer, _, _ := strings.Cut(ctx.ID(), "-")
