@@ -389,3 +389,21 @@ func TestRequestThatHasFailedTwiceGetsItsTurnUnderASteadyLoad(t *testing.T) {
 		x.wantStatus(order, "unlucky", "completed")
 	})
 }
+
+func TestDetailsOfALockedKeyShowTheCallOfAnotherApplication(t *testing.T) {
+	audit := holdfast.NewWorkflow[void, void]("audit")
+	inTrade(t, debitOwnPayer, func(x *trade) {
+		x.must(x.payments.stop())
+		x.payments.app = holdfast.NewApp("payments", x.debits(), x.notes(),
+			audit.Handle(func(ctx flow, _ void) (void, error) { return void{}, ctx.Sleep(time.Minute) }).
+				Locks(func(void) []holdfast.Ref { return []holdfast.Ref{payers.Ref("ann")} }))
+		x.openPayments()
+		x.payments.submit(audit, "1", time.Second)
+		x.openShop()
+
+		x.submit(order, "ann", 10*time.Second)
+		if shown := x.payments.get("/v1/entities/payer/ann/_details"); !strings.Contains(shown, `"debit"`) {
+			x.Errorf("the details lack the call: %s", shown)
+		}
+	})
+}
