@@ -21,7 +21,7 @@ const (
 	suspectLosses = 2
 )
 
-// stage is the place of an attempt at its owner.
+// stage is the state of an attempt at its owner.
 type stage uint8
 
 const (
@@ -37,13 +37,14 @@ type attempt struct {
 	group *Group
 	run   *msg.TaskRun
 	line  *line
-	place int // of line
+	index int // of line
 	token uint64
 	order uint64
 
 	stage    stage
 	link     fair.Link[*attempt]
 	lane     *lane       // in stageWaiting, if it has a key
+	placed   *placeLane  // if it names a place
 	at       *holding    // in stageHeld
 	detail   msg.Payload // of the last heartbeat
 	deadline msg.Time    // 0: none
@@ -59,30 +60,62 @@ type attempt struct {
 
 // move changes the stage.
 func (a *attempt) move(to stage) {
-	if a.stage == stageNone && to != stageNone {
-		a.group.count(a.line, 1)
-	} else if a.stage != stageNone && to == stageNone {
-		a.group.count(a.line, -1)
+	if a.stage == stageNone && to == stageNone {
+		return
 	}
+	a.group.count(a.line, a.demand(to)-a.demand(a.stage))
 
 	switch a.stage {
+	case stageNone:
+		a.joinPlace()
 	case stageWaiting:
 		a.waitsIn().Remove(&a.link)
+		a.noteWaitChange()
 	case stageInherited, stageResting:
-		a.line.aside--
+		*a.aside()--
 	}
 
-	switch {
-	case to == stageWaiting && a.stage == stageNone:
+	switch to {
+	case stageNone:
+		a.leavePlace()
+	case stageWaiting:
 		a.chooseLane()
-		a.waitsIn().Push(&a.link, a, a.run)
-	case to == stageWaiting:
-		a.chooseLane()
-		a.waitsIn().Return(&a.link, a, a.run)
-	case to == stageInherited, to == stageResting:
-		a.line.aside++
+		if a.stage == stageNone {
+			a.waitsIn().Push(&a.link, a, a.run)
+		} else {
+			a.waitsIn().Return(&a.link, a, a.run)
+		}
+		a.noteWaitChange()
+	case stageInherited, stageResting:
+		*a.aside()++
 	}
 	a.stage, a.at = to, nil
+}
+
+// demand returns 1 if the attempt counts towards the demand of its pool in a stage. One that waits for a place does
+// not, because a further worker of the pool would not help it.
+func (a *attempt) demand(in stage) int {
+	if in == stageNone || (a.run.Task.Place != "" && in != stageHeld) {
+		return 0
+	}
+	return 1
+}
+
+// aside returns the counter that has the attempt while it is inherited or rests.
+func (a *attempt) aside() *int {
+	if a.placed != nil {
+		return &a.placed.aside
+	}
+	return &a.line.aside
+}
+
+// noteWaitChange tells the next dispatch that the attempt has entered or left its list.
+func (a *attempt) noteWaitChange() {
+	if a.placed != nil {
+		a.placed.place.noteChange()
+	} else {
+		a.group.linesChanged = true
+	}
 }
 
 // limit lets the attempt fail at the deadline of its task. Now is the time of the engine.
@@ -97,7 +130,7 @@ func (a *attempt) limit(now msg.Time) {
 	a.expiry = g.after(left, func() {
 		if a.stage == stageInherited {
 			a.fail(msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: its server had just started, and was waiting for a worker of pool %s that might still run it",
-				a.line.Name, a.line.Pool), true)
+				a.line.Name, a.awaited()), true)
 			return
 		}
 		if a.stage == stageWaiting && a.lane != nil {
@@ -105,7 +138,7 @@ func (a *attempt) limit(now msg.Time) {
 			return
 		}
 		if a.stage != stageHeld {
-			a.fail(msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: pool %s had no free worker before its deadline", a.line.Name, a.line.Pool), true)
+			a.fail(msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: pool %s had no free worker before its deadline", a.line.Name, a.awaited()), true)
 			return
 		}
 

@@ -27,6 +27,7 @@
 //  8. An attempt with a key goes only to the worker of that key, and holds up no attempt for another worker.
 //  9. Each frame with a task that runs at most once follows a consent of its own. The owner returns a consent
 //     only if the worker has not got the task, or has not begun it.
+//  10. An attempt with a place goes only to a worker of that place, and holds up no attempt of another one.
 //
 // The package stores nothing: the log has the tasks, and the workers know what runs.
 package pools

@@ -53,6 +53,15 @@ type Group struct {
 	gathers  bool                    // inherited attempts are getting new permits, and none with a permit begins
 	closed   bool
 	offset   msg.Time // from the time of the table to that of the engine
+
+	places map[string]*place // that have a seat or an attempt
+
+	// The changes since the last dispatch.
+	changedPlaces []*place
+	toAsk         []*seat // see seat.planAsk
+	linesChanged  bool    // an attempt without a place has begun or ceased to wait
+
+	sharing int // seats whose slots are shared
 }
 
 // line has the attempts of one activity that wait for a slot.
@@ -60,15 +69,16 @@ type line struct {
 	*program.Activity
 	waiting fair.Line[*attempt]
 	lanes   []*lane // of the attempts with keys; at most one for each worker, and one without
-	aside   int     // attempts that are inherited or rest
-	count   int     // of all its attempts
+	aside   int     // attempts without a place that are inherited or rest
+	count   int     // its part of the pool's demand
+	vacant  *vacancies
 
 	turn      uint64   // see attempt.turn
 	plainTurn *uint64  // the same, for all lines of the pool
 	moved     msg.Time // when an attempt last ended, or came to an empty line
 }
 
-// count changes the number of the attempts of a line.
+// count changes the demand of a line.
 func (g *Group) count(l *line, delta int) {
 	if report := g.table.config.Counted; report != nil && !g.closed && delta != 0 {
 		l.count += delta
@@ -86,11 +96,18 @@ func (t *Table) Open(c GroupConfig) *Group {
 	}
 
 	g := &Group{GroupConfig: c, table: t, byToken: map[uint64]*attempt{}, byTask: map[msg.TaskID]*attempt{}, strays: map[uint64]*holding{}}
+	g.places = map[string]*place{}
 	turns := map[string]*uint64{}
+	heaps := map[string]*vacancies{}
 	for n := range t.config.Activities {
 		a := &t.config.Activities[n]
 		turns[a.Pool] = cmp.Or(turns[a.Pool], new(uint64))
-		g.lines = append(g.lines, line{Activity: a, plainTurn: turns[a.Pool]})
+		heaps[a.Pool] = cmp.Or(heaps[a.Pool], new(vacancies))
+		vacant := heaps[a.Pool]
+		if a.Concurrency > 0 {
+			vacant = new(vacancies)
+		}
+		g.lines = append(g.lines, line{Activity: a, plainTurn: turns[a.Pool], vacant: vacant})
 	}
 
 	t.groups[c.Group] = g
@@ -124,7 +141,8 @@ func (g *Group) Close() {
 	}
 
 	for _, s := range g.seats {
-		s.peer.running -= s.running
+		s.leavePeer()
+		s.peer.addLoad(-s.running)
 		s.sendTaken()
 		s.returnConsents()
 	}
@@ -141,9 +159,12 @@ func (g *Group) Close() {
 	g.byToken = nil
 	g.byTask = nil
 	g.strays = nil
+	g.places = nil
+	g.changedPlaces = nil
+	g.toAsk = nil
 }
 
-// Submit adds an attempt of one of Config.Activities, and cancels an older one of its task. Now is the
+// Submit adds an attempt that the table Takes, and cancels an older one of its task. Now is the
 // time of the engine.
 func (g *Group) Submit(r *msg.TaskRun, now msg.Time) {
 	if g.closed {
@@ -152,9 +173,9 @@ func (g *Group) Submit(r *msg.TaskRun, now msg.Time) {
 
 	at, _ := slices.BinarySearchFunc(g.lines, r.Task.Activity, func(l line, name string) int { return strings.Compare(l.Name, name) })
 	g.table.order++
-	a := &attempt{group: g, run: r, line: &g.lines[at], place: at, token: Token(r, g.Group, g.Groups), order: g.table.order, detail: r.Task.Detail}
+	a := &attempt{group: g, run: r, line: &g.lines[at], index: at, token: Token(r, g.Group, g.Groups), order: g.table.order, detail: r.Task.Detail}
 	g.offset = now - g.table.now
-	if a.line.unassigned() == 0 {
+	if r.Task.Place == "" && a.line.unassigned() == 0 {
 		a.line.moved = g.table.now
 	}
 

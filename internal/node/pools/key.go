@@ -59,7 +59,7 @@ func (a *attempt) workerOfKey() (best *Peer) {
 
 // chooseLane sets the lane of an attempt that is about to wait, if it has a key.
 func (a *attempt) chooseLane() {
-	if a.run.Task.WorkerKey == 0 {
+	if a.run.Task.WorkerKey == 0 || a.placed != nil {
 		return
 	}
 	p := a.workerOfKey()
@@ -72,14 +72,22 @@ func (a *attempt) chooseLane() {
 
 // waitsIn returns the list of a waiting attempt.
 func (a *attempt) waitsIn() *fair.Line[*attempt] {
-	if a.lane != nil {
+	switch {
+	case a.placed != nil:
+		return &a.placed.waiting
+	case a.lane != nil:
 		return &a.lane.waiting
 	}
 	return &a.line.waiting
 }
 
-// accepts reports whether the key of a waiting attempt allows a worker.
-func (a *attempt) accepts(p *Peer) bool { return a.lane == nil || a.lane.peer == p }
+// accepts reports whether the place or the key of a waiting attempt allows a worker.
+func (a *attempt) accepts(p *Peer) bool {
+	if a.placed != nil {
+		return p.Hello.Pool == a.run.Task.Place
+	}
+	return a.lane == nil || a.lane.peer == p
+}
 
 func (l *line) laneOf(p *Peer) *lane {
 	for _, own := range l.lanes {
@@ -108,7 +116,7 @@ func (t *Table) keyedFor(p *Peer) (count int) {
 	return count
 }
 
-// unassigned returns the number of attempts that are at no worker.
+// unassigned returns the number of attempts without a place that are at no worker.
 func (l *line) unassigned() int {
 	count := l.waiting.Len() + l.aside
 	for _, own := range l.lanes {
@@ -148,6 +156,7 @@ func (t *Table) moveKeys() {
 
 // rebuildLanes puts each waiting attempt with a key into the lane of its present worker, the oldest first.
 func (g *Group) rebuildLanes() {
+	g.linesChanged = true
 	for n := range g.lines {
 		g.lines[n].lanes = nil
 	}

@@ -9,7 +9,8 @@ import (
 
 // This file chooses the attempt for a free slot (docs/adr/0086). Each line orders its own attempts. Among the
 // lines of a pool, those with permits take turns with each other and with all work without a queue, in which
-// the oldest attempt is first. A line passes while its queue has a higher priority in another one.
+// the oldest attempt is first. A line passes while its queue has a higher priority in another one. Each place
+// has a turn of its own, so a busy place costs no other one a slot.
 
 // dispatch assigns attempts to the workers with the most room, and asks for more room.
 func (g *Group) dispatch() {
@@ -19,9 +20,25 @@ func (g *Group) dispatch() {
 		a.waitsIn().Take(&a.link)
 		to.assign(a)
 	}
-	for _, s := range g.seats {
+	g.askForRoom()
+}
+
+// askForRoom calls seat.ask wherever its result may have changed, in the order of the seats.
+func (g *Group) askForRoom() {
+	if g.linesChanged && g.sharing > 0 {
+		for _, s := range g.seats {
+			s.planAsk()
+		}
+	}
+	g.linesChanged = false
+
+	slices.SortFunc(g.toAsk, func(a, b *seat) int { return cmp.Compare(a.number, b.number) })
+	for _, s := range g.toAsk {
+		s.planned = false
 		s.ask()
 	}
+	clear(g.toAsk)
+	g.toAsk = g.toAsk[:0]
 }
 
 // next returns the attempt for a free slot with its seat, or nil.
@@ -44,7 +61,33 @@ func (g *Group) next() (next *attempt, to *seat) {
 			consider(own.waiting.First())
 		}
 	}
+
+	// Places do not compete with each other. So it is enough to look at that of the chosen seat, or else at any one.
+	if to != nil && to.place != nil {
+		for _, own := range to.place.lanes {
+			consider(own.waiting.First())
+		}
+	}
+	for next == nil && len(g.changedPlaces) > 0 {
+		for _, own := range g.changedPlaces[len(g.changedPlaces)-1].lanes {
+			consider(own.waiting.First())
+		}
+		if next == nil {
+			g.settleLastPlace()
+		}
+	}
 	return next, to
+}
+
+// settleLastPlace removes the last of the changed places, none of whose attempts has a seat.
+func (g *Group) settleLastPlace() {
+	last := len(g.changedPlaces) - 1
+	p := g.changedPlaces[last]
+	g.changedPlaces = slices.Delete(g.changedPlaces, last, last+1)
+	p.changed = false
+	for _, s := range p.seats {
+		s.planAsk()
+	}
 }
 
 // holdsBack reports whether an attempt waits although a slot may be free.
@@ -54,7 +97,10 @@ func (g *Group) holdsBack(a *attempt) bool {
 
 // turn returns the Table.order of the last assignment to the work that has its turns together with the attempt.
 func (a *attempt) turn() *uint64 {
-	if fair.Queue(a.run) == "" {
+	switch {
+	case a.placed != nil:
+		return &a.placed.place.turn
+	case fair.Queue(a.run) == "":
 		return a.line.plainTurn
 	}
 	return &a.line.turn
@@ -87,12 +133,12 @@ func (s *seat) ranks() (list []Rank) {
 	hasPlain := false
 	for n := range s.group.lines {
 		waiting := &s.group.lines[n].waiting
-		keyed := s.group.lines[n].keyedFor(s.peer)
-		if waiting.Len()+keyed == 0 || s.roomFor(n) <= 0 {
+		own := s.ownWaiting(&s.group.lines[n])
+		if waiting.Len()+own == 0 || s.roomFor(n) <= 0 {
 			continue
 		}
 		plain, permitted := waiting.Fronts()
-		hasPlain = hasPlain || plain != nil || keyed > 0
+		hasPlain = hasPlain || plain != nil || own > 0
 		if permitted == nil {
 			continue
 		}
@@ -114,13 +160,21 @@ func (s *seat) ranks() (list []Rank) {
 
 // choose returns the seat with room for an attempt whose worker is the least busy, or nil.
 func (g *Group) choose(a *attempt) (best *seat) {
-	for _, s := range g.seats {
-		if !a.accepts(s.peer) || s.peer.draining || s.running >= int(s.room.Slots) || len(s.held)-s.running >= keptMax || s.roomFor(a.place) <= 0 {
-			continue
-		}
-		if best == nil || s.peer.compare(best.peer) < 0 {
+	consider := func(s *seat) {
+		if s != nil && s.hasSlot() && s.roomFor(a.index) > 0 && (best == nil || s.precedes(best)) {
 			best = s
 		}
+	}
+
+	switch {
+	case a.placed != nil:
+		for _, s := range a.placed.place.seats {
+			consider(s)
+		}
+	case a.lane == nil:
+		return a.line.vacant.best(a.index, 0, nil)
+	case a.lane.peer != nil:
+		consider(g.seatOf(a.lane.peer))
 	}
 	return best
 }

@@ -30,6 +30,11 @@ type seat struct {
 	callers []Caller // as the worker has listed them last
 	asked   Room     // as the worker knows it
 	taken   []uint64 // for the next Taken
+
+	number    uint64 // Table.order at its creation
+	place     *place // nil: its worker has none
+	vacancies []*vacancy
+	planned   bool // it is in Group.toAsk
 }
 
 // holding is an attempt that a worker has.
@@ -46,8 +51,8 @@ type holding struct {
 }
 
 func (g *Group) seatOf(p *Peer) *seat {
-	for _, s := range g.seats {
-		if s.peer == p {
+	for _, s := range p.seats {
+		if s.group == g {
 			return s
 		}
 	}
@@ -57,12 +62,36 @@ func (g *Group) seatOf(p *Peer) *seat {
 func (g *Group) newSeat(p *Peer) *seat {
 	s := &seat{group: g, peer: p, held: map[uint64]*holding{}, byLine: make([]int, len(g.lines)), full: make([]bool, len(g.lines))}
 	for n := range g.lines {
-		if !p.serves(g.lines[n].Activity) {
+		if p.serves(g.lines[n].Activity) {
+			s.addVacancy(n)
+		} else {
 			s.byLine[n] = -1
 		}
 	}
+
+	g.table.order++
+	s.number = g.table.order
 	g.seats = append(g.seats, s)
+	p.seats = append(p.seats, s)
+	s.joinPlace()
 	return s
+}
+
+// leavePeer lets the worker forget the seat.
+func (s *seat) leavePeer() {
+	s.peer.seats = slices.DeleteFunc(s.peer.seats, func(other *seat) bool { return other == s })
+}
+
+// setRoom notes the room that the worker has given.
+func (s *seat) setRoom(room Room) {
+	if s.room.Shared {
+		s.group.sharing--
+	}
+	if room.Shared {
+		s.group.sharing++
+	}
+	s.room = room
+	s.noteChange()
 }
 
 // report accepts the list of all attempts of the group that a worker has. Their Progress follows.
@@ -72,7 +101,7 @@ func (g *Group) report(p *Peer, live []remote.Attempt) {
 		s = g.newSeat(p)
 	}
 	s.current = true
-	s.room = Room{}
+	s.setRoom(Room{})
 
 	missing := maps.Clone(s.held)
 
@@ -85,7 +114,7 @@ func (g *Group) report(p *Peer, live []remote.Attempt) {
 		delete(missing, l.Token)
 		switch h := s.held[l.Token]; {
 		case h == nil:
-			s.hold(l.Token).place()
+			s.hold(l.Token).match()
 		case g.strays[l.Token] != h && (h.attempt == nil || h.attempt.silent || h.attempt.recalled):
 			// No outcome is wanted. A stray is spared, because the engine may still ask for it.
 			h.cancel()
@@ -104,6 +133,8 @@ func (g *Group) report(p *Peer, live []remote.Attempt) {
 func (g *Group) forget(p *Peer) {
 	if s := g.seatOf(p); s != nil {
 		g.seats = slices.DeleteFunc(g.seats, func(other *seat) bool { return other == s })
+		s.leavePeer()
+		s.leavePlace()
 		for _, token := range slices.Sorted(maps.Keys(s.held)) {
 			h := s.held[token]
 			switch a := h.drop(); {
@@ -130,14 +161,22 @@ func (s *seat) send(f Frame) {
 }
 
 // roomFor returns how many more attempts of a line the worker could run, if it had the slots.
-func (s *seat) roomFor(place int) int {
-	switch limit := s.group.lines[place].Concurrency; {
-	case s.byLine[place] < 0, s.full[place]:
+func (s *seat) roomFor(index int) int {
+	switch limit := s.group.lines[index].Concurrency; {
+	case s.byLine[index] < 0, s.full[index]:
 		return 0
 	case limit > 0:
-		return max(limit-s.byLine[place], 0)
+		return max(limit-s.byLine[index], 0)
 	}
 	return int(s.peer.Hello.Slots)
+}
+
+// planAsk lets the next dispatch call ask.
+func (s *seat) planAsk() {
+	if s.room.Shared && !s.planned {
+		s.planned = true
+		s.group.toAsk = append(s.group.toAsk, s)
+	}
 }
 
 // ask tells a worker whose slots are shared how many of them the group wants.
@@ -149,7 +188,7 @@ func (s *seat) ask() {
 	wanted := s.running
 	for n := range s.group.lines {
 		l := &s.group.lines[n]
-		wanted += min(l.waiting.Len()+l.keyedFor(s.peer), s.roomFor(n))
+		wanted += min(l.waiting.Len()+s.ownWaiting(l), s.roomFor(n))
 	}
 
 	// The log is not taking the outcomes. More attempts would only add to those that the worker keeps.
@@ -192,12 +231,13 @@ func (s *seat) hold(token uint64) *holding {
 	h := &holding{seat: s, token: token, since: s.group.table.now}
 	s.held[token] = h
 	s.running++
-	s.peer.running++
+	s.peer.addLoad(1)
+	s.noteChange()
 	return h
 }
 
-// place finds the attempt for a token that a worker has reported.
-func (h *holding) place() {
+// match finds the attempt for a token that a worker has reported.
+func (h *holding) match() {
 	g := h.seat.group
 	switch a := g.byToken[h.token]; {
 	case a != nil && a.stage != stageHeld:
@@ -246,12 +286,13 @@ func (h *holding) adopt(a *attempt) {
 
 func (h *holding) countLine(by int) {
 	if h.attempt != nil && !h.ended {
-		if count := &h.seat.byLine[h.attempt.place]; *count >= 0 {
+		if count := &h.seat.byLine[h.attempt.index]; *count >= 0 {
 			*count += by
 		}
 		if by < 0 {
-			h.seat.full[h.attempt.place] = false
+			h.seat.full[h.attempt.index] = false
 		}
+		h.seat.noteChange()
 	}
 }
 
@@ -277,7 +318,8 @@ func (h *holding) end() {
 	if !h.ended {
 		h.ended = true
 		h.seat.running--
-		h.seat.peer.running--
+		h.seat.peer.addLoad(-1)
+		h.seat.noteChange()
 	}
 }
 
@@ -285,6 +327,7 @@ func (h *holding) end() {
 func (h *holding) drop() (a *attempt) {
 	h.end()
 	delete(h.seat.held, h.token)
+	h.seat.noteChange()
 	if g := h.seat.group; g.strays[h.token] == h {
 		delete(g.strays, h.token)
 	}
@@ -298,15 +341,20 @@ func (h *holding) take() {
 	h.seat.send(&remote.Taken{Tokens: []uint64{h.token}})
 }
 
+func (s *seat) setFull(index int, full bool) {
+	s.full[index] = full
+	s.noteChange()
+}
+
 // returned handles a task that the worker has not accepted, or never got.
 func (h *holding) returned(later bool) {
 	switch a := h.drop(); {
 	case a == nil:
 	case later && a.losses() < suspectLosses:
 		// The activity is at its Concurrency on this worker, so the rest of the line would come back, too.
-		s, place := h.seat, a.place
-		s.full[place] = true
-		s.group.after(restTime, func() { s.full[place] = false })
+		s, index := h.seat, a.index
+		s.setFull(index, true)
+		s.group.after(restTime, func() { s.setFull(index, false) })
 		a.again(false, 0)
 	case later && !a.silent && !a.recalled && !a.last:
 		// A worker runs only one suspect at a time, so this one waits aside while its line goes on.
@@ -323,6 +371,9 @@ func (h *holding) progress(p *Progress) {
 		h.end()
 		if a != nil {
 			a.line.moved = g.table.now
+		}
+		if in := h.seat.place; in != nil {
+			in.moved = g.table.now
 		}
 	}
 

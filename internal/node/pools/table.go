@@ -31,7 +31,7 @@ type Config struct {
 	Lease      time.Duration
 	LossesMax  uint32                       // workers that attempts of a task may lose in a row, before it is quarantined
 	GivenUp    func(p *Peer, attempts int)  // reports a worker that is forgotten, and the attempts that it ran
-	Counted    func(pool string, delta int) // reports a change of the attempts that wait or run; may be nil
+	Counted    func(pool string, delta int) // reports a change of the attempts that run, or wait without a place; may be nil
 }
 
 // Table has the workers of a node, and its attempts for them. Its owner calls Tick before other methods,
@@ -42,7 +42,7 @@ type Table struct {
 	timers timerSet
 	peers  []*Peer  // in the order in which they came
 	groups []*Group // by number; nil: the node does not own it
-	order  uint64   // counts attempts and assignments
+	order  uint64   // counts attempts, seats and assignments
 
 	settled  bool   // see awaitWorkers
 	settling *timer // sets settled; nil: no log group has opened since the node started or joined
@@ -54,6 +54,14 @@ type Table struct {
 // New returns the table of a node with one log group.
 func New(c Config) *Table {
 	return &Table{config: c, timers: new(timers.New[*Table]()), groups: make([]*Group, 1)}
+}
+
+// Takes reports whether an attempt runs on workers. One whose place is in another pool than its activity does not, and
+// the program refuses it. Takes reads only the configuration, so it needs no Tick and is safe for concurrent use.
+func (t *Table) Takes(r *msg.TaskRun) bool {
+	all := t.config.Activities
+	at, found := slices.BinarySearchFunc(all, r.Task.Activity, func(a program.Activity, name string) int { return strings.Compare(a.Name, name) })
+	return found && (r.Task.Place == "" || msg.PoolOf(r.Task.Place) == all[at].Pool)
 }
 
 // Tick sets the time, which is above 0 and never goes back, and does what is due.
@@ -103,10 +111,11 @@ type Peer struct {
 	Hello    *remote.Hello
 	send     func(Frame) // nil: it has no connection
 	giveUp   *timer
-	seed     uint64 // see score
-	ownKey   uint32 // its name as a worker key
-	running  int    // attempts of all log groups
-	assigned uint64 // Table.order of its last task
+	seats    []*seat // one for each log group to which it has reported
+	seed     uint64  // see score
+	ownKey   uint32  // its name as a worker key
+	running  int     // attempts of all log groups
+	assigned uint64  // Table.order of its last task
 	draining bool
 	ending   bool // as in Room
 }
@@ -147,12 +156,10 @@ func (t *Table) Disconnect(p *Peer) {
 	p.send = nil
 	p.giveUp = t.after(wait, func() { t.forget(p) })
 
-	for g := range t.Groups {
-		if s := g.seatOf(p); s != nil {
-			s.current = false
-			s.room = Room{}
-			s.taken = nil
-		}
+	for _, s := range p.seats {
+		s.current = false
+		s.setRoom(Room{})
+		s.taken = nil
 	}
 }
 
@@ -173,6 +180,9 @@ func (t *Table) Receive(p *Peer, f Frame) {
 		p.ending = p.ending || room.Ending
 		if !p.draining {
 			p.draining = true
+			for _, s := range p.seats {
+				s.noteChange()
+			}
 			t.moveKeys()
 		}
 	}
@@ -205,7 +215,7 @@ func (t *Table) Receive(p *Peer, f Frame) {
 		if !s.room.Shared {
 			s.asked = Room{Shared: true} // unlike any answer: the worker has only guessed it
 		}
-		s.room = *f
+		s.setRoom(*f)
 		if f.Draining {
 			s.send(f)
 		}
@@ -216,7 +226,7 @@ func (t *Table) Receive(p *Peer, f Frame) {
 
 func (p *Peer) serves(a *program.Activity) bool {
 	_, found := slices.BinarySearch(p.Hello.Services, a.Name)
-	return found && p.Hello.Pool == a.Pool
+	return found && msg.PoolOf(p.Hello.Pool) == a.Pool
 }
 
 func (p *Peer) state() string {
@@ -251,6 +261,7 @@ func (t *Table) Status() []answer.Pool {
 		}
 	}
 
+	places := placeList{}
 	for _, p := range slices.SortedFunc(slices.Values(t.peers), func(a, b *Peer) int { return strings.Compare(a.Hello.Session, b.Hello.Session) }) {
 		waiting := t.keyedFor(p)
 		if p.send == nil && p.running+waiting == 0 {
@@ -258,8 +269,13 @@ func (t *Table) Status() []answer.Pool {
 		}
 
 		h := p.Hello
-		one := pool(p.Hello.Pool)
-		one.Workers = append(one.Workers, answer.Worker{Name: h.Session, Version: h.Code, State: p.state(), Slots: int(h.Slots), Running: p.running, Waiting: waiting})
+		one := pool(msg.PoolOf(h.Pool))
+		worker := answer.Worker{Name: h.Session, Version: h.Code, State: p.state(), Slots: int(h.Slots), Running: p.running, Waiting: waiting}
+		if msg.IsPlace(h.Pool) {
+			worker.Place = h.Pool
+			places.addWorker(&worker)
+		}
+		one.Workers = append(one.Workers, worker)
 		one.Running += p.running
 		if p.state() == answer.StateServing {
 			one.Slots += int(h.Slots)
@@ -270,6 +286,9 @@ func (t *Table) Status() []answer.Pool {
 			}
 		}
 	}
+
+	places.addAttempts(t, pool)
+	places.addTo(pool)
 
 	list := []answer.Pool{}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {

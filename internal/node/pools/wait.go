@@ -28,7 +28,7 @@ func (g *Group) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
 		case a.at != nil && a.at.seat.current:
 			x.Began = a.at.since + g.offset
 		default:
-			x.Obstacle, x.Reason = msg.ObstacleWorker, a.line.Pool
+			x.Obstacle, x.Reason = msg.ObstacleWorker, a.awaited()
 			if _, known := holders[a.waitsIn()]; !known {
 				holders[a.waitsIn()] = g.oldestHolder(a)
 			}
@@ -44,8 +44,8 @@ func (g *Group) oldestHolder(a *attempt) []msg.LockHolder {
 	var pool answer.Pool
 	for _, s := range g.seats {
 		switch {
-		case s.byLine[a.place] < 0, !a.accepts(s.peer):
-		case s.roomFor(a.place) == 0: // only an attempt of the same activity makes room
+		case s.byLine[a.index] < 0, !a.accepts(s.peer):
+		case s.roomFor(a.index) == 0: // only an attempt of the same activity makes room
 			s.addHolders(&pool, a.line)
 		default:
 			s.addHolders(&pool, nil)
@@ -93,13 +93,25 @@ func (s *seat) addHolders(to *answer.Pool, of *line) {
 // AddWaits adds the waiting attempts and the holders of a part of a pool to the whole.
 func AddWaits(to, part *answer.Pool) {
 	to.Waiting += part.Waiting
-	if !part.Oldest.IsZero() && (to.Oldest.IsZero() || part.Oldest.Before(to.Oldest)) {
-		to.Oldest = part.Oldest
-	}
-	to.Stalled = append(to.Stalled, part.Stalled...)
-	slices.Sort(to.Stalled)
-	to.Stalled = slices.Compact(to.Stalled)
+	to.WaitingForPlaces += part.WaitingForPlaces
+	to.Oldest = older(to.Oldest, part.Oldest)
+	to.Stalled = union(to.Stalled, part.Stalled)
 	to.Holders = append(to.Holders, part.Holders...)
 	slices.SortStableFunc(to.Holders, func(a, b answer.SlotHolder) int { return a.Since.Compare(b.Since) })
 	to.Holders = to.Holders[:min(len(to.Holders), answer.SlotHoldersMax)]
+}
+
+// older returns the earlier of two times, of which a zero one does not count.
+func older(a, b time.Time) time.Time {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
+		return b
+	}
+	return a
+}
+
+// union adds names to a sorted list without duplicates.
+func union(list, names []string) []string {
+	list = append(list, names...)
+	slices.Sort(list)
+	return slices.Compact(list)
 }

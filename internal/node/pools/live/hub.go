@@ -39,7 +39,6 @@ type HubConfig struct {
 // Hub has the sessions of workers at one node. It is safe for concurrent use. A nil Hub has no pools.
 type Hub struct {
 	config   HubConfig
-	remote   map[string]bool // activities that run on workers
 	acceptor session.Acceptor
 
 	mu     sync.Mutex
@@ -65,14 +64,13 @@ func NewHub(c HubConfig) *Hub {
 		return nil
 	}
 
-	h := &Hub{config: c, remote: map[string]bool{}, conns: map[*pools.Peer]*session.Conn{}, others: map[host.NodeID][]answer.Pool{}}
+	h := &Hub{config: c, conns: map[*pools.Peer]*session.Conn{}, others: map[host.NodeID][]answer.Pool{}}
 	table := pools.Config{Lease: c.Lease, LossesMax: c.LossesMax, GivenUp: h.logGivenUp}
 	if c.Demand != nil {
 		table.Counted = func(pool string, delta int) { c.Demand.Add(demand.Key{Of: demand.OfPool, Name: pool}, delta) }
 	}
 	for _, a := range c.Description.Activities {
 		if a.Pool != "" && !slices.Contains(c.InServer, a.Pool) {
-			h.remote[a.Name] = true
 			table.Activities = append(table.Activities, a)
 		}
 	}
@@ -283,10 +281,10 @@ func (h *Hub) refusal(hello *remote.Hello) string {
 		return fmt.Sprintf("the server runs the application %s, and this worker %.64q: check --server", app, hello.App)
 	case !hello.Nonces: // it would give other keys to the requests of a retry
 		return "this worker's Holdfast is too old: upgrade the worker and start it again; the activities of its pool wait until then"
-	case msg.ValidName(hello.Pool) != nil || msg.ValidKey(hello.Session) != nil || hello.Slots == 0 || hello.Slots > SlotsMax:
+	case msg.ValidPool(hello.Pool) != nil || msg.ValidKey(hello.Session) != nil || hello.Slots == 0 || hello.Slots > SlotsMax:
 		return fmt.Sprintf("a worker must have a name, a pool, and 1 to %d slots", SlotsMax)
-	case slices.Contains(h.config.InServer, hello.Pool):
-		return fmt.Sprintf("the server runs the pool %s itself: start it without --pool %[1]s", hello.Pool)
+	case slices.Contains(h.config.InServer, msg.PoolOf(hello.Pool)):
+		return fmt.Sprintf("the server runs the pool %s itself: start it without --pool %[1]s", msg.PoolOf(hello.Pool))
 	}
 	return ""
 }

@@ -63,7 +63,7 @@ func (s *Scope) Submit(runs []*msg.TaskRun) (others []*msg.TaskRun) {
 	return others
 }
 
-func (s *Scope) takes(r *msg.TaskRun) bool { return s.hub.remote[r.Task.Activity] }
+func (s *Scope) takes(r *msg.TaskRun) bool { return s.hub.table.Takes(r) }
 
 // Interrupt cancels the attempt of a task, and reports whether its activity runs on workers.
 func (s *Scope) Interrupt(r *msg.TaskRun) bool {

@@ -93,6 +93,7 @@ func (h *Hub) Status() []answer.Pool {
 func add(p, other *answer.Pool) {
 	p.Running += other.Running
 	pools.AddWaits(p, other)
+	pools.AddPlaces(p, other)
 	for _, w := range other.Workers {
 		at, found := slices.BinarySearchFunc(p.Workers, w.Name, func(w answer.Worker, name string) int { return strings.Compare(w.Name, name) })
 		if found {
@@ -129,10 +130,11 @@ func (h *Hub) warn() {
 		if p.Waiting == 0 {
 			continue
 		}
-		if len(p.Unserved) > 0 {
+		h.warnOfPlaces(&p)
+		if len(p.Unserved) > 0 && p.WaitingForAny() > 0 {
 			h.warned = time.Now()
 			h.config.Logger.Warn("attempts wait, and activities have no worker: start one with the command work --pool "+p.Name,
-				"pool", p.Name, "waiting", p.Waiting, "activities", p.Unserved)
+				"pool", p.Name, "waiting", p.WaitingForAny(), "activities", p.Unserved)
 		} else if len(p.Stalled) > 0 {
 			h.warned = time.Now()
 			h.config.Logger.Warn("attempts wait, and none has ended for a minute: holdfast pools lists the holders of the slots",
@@ -140,4 +142,16 @@ func (h *Hub) warn() {
 		}
 		h.planWarning()
 	}
+}
+
+// warnOfPlaces logs the first place of a pool whose attempts lack a worker, and the number of such places.
+func (h *Hub) warnOfPlaces(p *answer.Pool) {
+	unserved := slices.DeleteFunc(slices.Clone(p.Places), func(place answer.Place) bool { return len(place.Unserved) == 0 })
+	if len(unserved) == 0 {
+		return
+	}
+	first := unserved[0]
+	h.warned = time.Now()
+	h.config.Logger.Warn("attempts wait, and their place has no worker: start one with the command work --pool "+first.Name,
+		"pool", p.Name, "place", first.Name, "waiting", first.Waiting, "activities", first.Unserved, "places", len(unserved))
 }
