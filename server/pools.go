@@ -41,6 +41,10 @@ func (c Config) validatePools() (err error) {
 		err = fmt.Errorf("Config.WorkerLease (--worker-lease) is %v: it must be from %v to %v", l, workerLeaseMin, workerLeaseMax)
 	}
 	for _, name := range c.Pools {
+		if msg.IsPlace(name) {
+			err = errors.Join(err, fmt.Errorf("Config.Pools (--pool) is %.160q: a server runs a whole pool, with all its places; leave out the place", name))
+			continue
+		}
 		err = errors.Join(err, checkPool(c.App, "Config.Pools", name))
 	}
 	return err
@@ -120,8 +124,8 @@ var poolMetrics = []struct {
 	desc  *prometheus.Desc
 	value func(p *answer.Pool, now time.Time) int
 }{
-	{poolDesc("holdfast_pool_demand", "Attempts of this node that run in a pool or wait for a slot. Scale workers on the sum over all nodes."),
-		func(p *answer.Pool, _ time.Time) int { return p.Running + p.Waiting }},
+	{poolDesc("holdfast_pool_demand", "Attempts of this node that run in a pool, or wait for a slot and name no place. Scale workers on the sum over all nodes."),
+		func(p *answer.Pool, _ time.Time) int { return p.Running + p.WaitingForAny() }},
 	{poolDesc("holdfast_pool_waiting_attempts", "Attempts of this node that wait for a slot."), func(p *answer.Pool, _ time.Time) int { return p.Waiting }},
 	{poolDesc("holdfast_pool_oldest_seconds", "Time since the oldest attempt of this node that waits for a slot became due, or 0."), func(p *answer.Pool, now time.Time) int {
 		if p.Oldest.IsZero() {

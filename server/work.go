@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/web"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/pools"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/node/session"
@@ -38,7 +39,7 @@ const SlotsDefault = 16
 type WorkConfig struct {
 	// App is the application of the server, in any version.
 	App *holdfast.App
-	// Pool is the pool whose activities the worker runs; see holdfast.Pool.
+	// Pool is the pool whose activities the worker runs, or a place in it as "pool/place"; see holdfast.Pool.
 	Pool string
 	// Slots is the number of attempts that run at the same time; default 16, at most 10,000.
 	Slots int
@@ -73,13 +74,15 @@ func (c *WorkConfig) Validate() error {
 	if c.App == nil {
 		return errors.New("WorkConfig.App is nil: create one with holdfast.NewApp")
 	}
-	mistakes := []error{c.App.Validate(), checkPool(c.App, "WorkConfig.Pool", c.Pool)}
+	mistakes := []error{c.App.Validate(), checkPool(c.App, "WorkConfig.Pool", msg.PoolOf(c.Pool))}
 	mistake := func(ok bool, format string, args ...any) {
 		if !ok {
 			mistakes = append(mistakes, fmt.Errorf(format, args...))
 		}
 	}
 
+	mistake(!msg.IsPlace(c.Pool) || msg.ValidPool(c.Pool) == nil,
+		"WorkConfig.Pool (--pool) is %.160q: a place consists of A-Z a-z 0-9 _ - . and has, with its pool, at most %d bytes", c.Pool, msg.NameBytesMax)
 	mistake(c.Slots >= 0 && c.Slots <= live.SlotsMax, "WorkConfig.Slots (--slots) is %d: it must be from 1 to %d", c.Slots, live.SlotsMax)
 	mistake(c.ShutdownTimeout >= 0, "WorkConfig.ShutdownTimeout (--shutdown-timeout) is %v: it must not be negative", c.ShutdownTimeout)
 	mistake(c.Listen == "" || c.Listen == ListenOff || isAddress(c.Listen), "WorkConfig.Listen (--listen) is %q: it must be host:port", c.Listen)
@@ -211,7 +214,7 @@ func (c *WorkConfig) Register(set *flag.FlagSet) {
 	defer spelling.RefuseEmpty(set, spelling.Names(set)...)
 	defer spelling.Flags(set)
 	set.StringVar(&c.Server, "server", ListenDefault, "`address` of the server, or comma-separated addresses of replicas or nodes (environment: HOLDFAST_SERVER)")
-	set.StringVar(&c.Pool, "pool", "", "`name` of the pool whose activities this process runs")
+	set.StringVar(&c.Pool, "pool", "", "`name` of the pool whose activities this process runs, or POOL/PLACE to serve a place in it too")
 	set.IntVar(&c.Slots, "slots", SlotsDefault, "`number` of attempts that run at the same time")
 	set.BoolFunc("no-overload-control", "hold back no attempt while the processors are busy", func(text string) (err error) {
 		c.NoOverloadControl, err = spelling.Bool(text)
@@ -221,7 +224,7 @@ func (c *WorkConfig) Register(set *flag.FlagSet) {
 	set.StringVar(&c.Listen, "listen", "", "`address` of /healthz, /readyz and /metrics, without authentication (default none)")
 }
 
-const workUsage = "work --pool NAME [--server ADDRESS] [flags]"
+const workUsage = "work --pool POOL[/PLACE] [--server ADDRESS] [flags]"
 
 // runWork runs the command work, and returns its exit code.
 func runWork(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {

@@ -318,6 +318,12 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(ms
 	if o := p.postponeRenamed(t); o != nil {
 		return o
 	}
+	if (b.Options.Pool != "" || t.Task.Place != "") && program.WorkerOf(ctx).Name == "" {
+		if o := b.refuseOutsidePlace(t); o != nil {
+			return o
+		}
+		ctx = program.InPool(ctx, b.Options.Pool)
+	}
 	if names := p.description.Carried; len(names) > 0 {
 		if err := names.Check(t.Task.Headers); err != nil {
 			return &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt, Err: err}

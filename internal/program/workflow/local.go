@@ -36,6 +36,7 @@ func (x *Context) LocalThen(name string, input msg.Payload, options *Options, co
 	x.check(name, options)
 	r.recordInputs(options)
 	number, step := r.addActivity(msg.StepLocal, name, input)
+	r.checkPlace(name, options)
 	token, isKept := r.ids.KeptToken(number, step)
 	if !r.cursor.Replaying() {
 		if !isKept {

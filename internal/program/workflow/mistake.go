@@ -30,10 +30,24 @@ type unwaitedStart struct {
 const replayedMax = 16
 
 // FailOrReport is FailUnlessReplaying for a mistake that the code is likely to repeat. The check of a journal reports it.
-func (x *Context) FailOrReport(err error) {
-	x.FailUnlessReplaying(err)
+func (x *Context) FailOrReport(err error) { x.live().failOrReport(err) }
 
-	m := &x.run.mistakes
+// checkPlace parks the run if its last step is new, and would not run where its call says (docs/adr/0262).
+func (r *run) checkPlace(name string, o *Options) {
+	switch {
+	case o.Misplaced != nil:
+		r.failOrReport(fmt.Errorf("%s: %w", name, o.Misplaced))
+	case o.Place != "" && !r.cursor.Replaying() && !r.rules.Defaults():
+		r.fail(fmt.Errorf("%s: the place %s needs format %d: finish the upgrade of all servers, and then resume the run", name, o.Place, msg.ReaderDefaults))
+	}
+}
+
+func (r *run) failOrReport(err error) {
+	if !r.cursor.Replaying() {
+		r.fail(err)
+	}
+
+	m := &r.mistakes
 	if !m.reports || len(m.replayed) == replayedMax {
 		return
 	}

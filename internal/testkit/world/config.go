@@ -41,7 +41,7 @@ type Config struct {
 	// Upgraded is called before an upgrade, counted from 1, starts after a crash. It may be nil.
 	Upgraded func(upgrade int, s State)
 
-	// Workers has the number of workers of pools; default 2. Slots is that of their slots; default 16.
+	// Workers has the number of workers of pools and places; see holdfasttest.Workers. Slots is that of their slots; default 16.
 	Workers map[string]int
 	Slots   int
 

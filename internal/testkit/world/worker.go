@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -25,6 +26,7 @@ const workersDefault = 2
 // fleet has the workers of a world. Without pools it plans no event and draws no random number.
 type fleet struct {
 	pools   []string // whose workers have been started
+	places  []string // the same
 	workers []*worker
 	starts  int
 	runs    map[uint64]*msg.TaskRun // by token: as the engine has asked for them
@@ -35,7 +37,7 @@ type worker struct {
 	*group   // only its life and its guests
 	stepped  *pools.Worker
 	name     string
-	pool     string
+	place    string // its successor has the same one
 	program  program.Program
 	version  int
 	alarm    alarm
@@ -98,23 +100,59 @@ func (w *World) deployWorkers() {
 			w.fleet.runs = map[uint64]*msg.TaskRun{}
 		}
 		w.fleet.pools = append(w.fleet.pools, a.Pool)
+		w.startPool(a.Pool)
+	}
+}
 
-		count, named := w.config.Workers[a.Pool]
-		if !named {
-			count = workersDefault
-		}
-		for range count {
-			w.startWorker(a.Pool)
+// startPool starts the workers of a pool. Unless Config.Workers names their place, each has one of its own: pool/1 and so on.
+func (w *World) startPool(pool string) {
+	count := w.config.Workers[pool]
+	if !w.configures(pool) {
+		count = workersDefault
+	}
+	for n := range count {
+		w.startPlace(fmt.Sprint(pool, "/", n+1), 1)
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.config.Workers)) {
+		if msg.IsPlace(name) && msg.PoolOf(name) == pool {
+			w.startPlace(name, 0)
 		}
 	}
 }
 
-func (w *World) startWorker(pool string) {
+// startPlace starts the workers of a new place: as many as Config.Workers says, or else a default number.
+func (w *World) startPlace(name string, otherwise int) {
+	if slices.Contains(w.fleet.places, name) {
+		return
+	}
+	w.fleet.places = append(w.fleet.places, name)
+	count, named := w.config.Workers[name]
+	if !named {
+		count = otherwise
+	}
+	for range count {
+		w.startWorker(name)
+	}
+}
+
+// providePlace gives a worker to the place of an attempt, which may be empty, unless the test has set the workers of its pool.
+func (w *World) providePlace(name string) {
+	if name != "" && !w.configures(msg.PoolOf(name)) {
+		w.startPlace(name, 1)
+	}
+}
+
+// configures reports whether Config.Workers names a pool, or a place in it.
+func (w *World) configures(pool string) bool {
+	return slices.ContainsFunc(slices.Sorted(maps.Keys(w.config.Workers)), func(name string) bool { return msg.PoolOf(name) == pool })
+}
+
+func (w *World) startWorker(place string) {
 	w.fleet.starts++
 	p := &process{world: w, number: firstGuest + w.fleet.starts, openings: 1}
 	k := &worker{
 		group: &group{life: life{process: p, uncounted: true}, world: w}, name: fmt.Sprint("worker-", w.fleet.starts),
-		pool: pool, program: w.program, version: w.upgrades, owners: make([]workOwner, w.config.Groups),
+		place: place, program: w.program, version: w.upgrades, owners: make([]workOwner, w.config.Groups),
 	}
 	k.executors.init(k.group)
 	k.activities.init(k.group)
@@ -124,7 +162,7 @@ func (w *World) startWorker(pool string) {
 		Exit: func(why error) { k.after(0, func() { k.exit(why.Error()) }) },
 	})
 	w.fleet.workers = append(w.fleet.workers, k)
-	w.trace.Line(w.clock, "%s of pool %s starts", k.name, pool)
+	w.trace.Line(w.clock, "%s of pool %s starts", k.name, msg.PoolOf(place))
 	for p := range w.processes {
 		k.dial(p)
 	}
@@ -151,7 +189,7 @@ func (k *worker) exit(why string) {
 		l.closeAtNode(networkMax)
 	}
 	w.fleet.workers = slices.DeleteFunc(w.fleet.workers, func(o *worker) bool { return o == k })
-	w.after(w.brief(downMax), nil, func() { w.startWorker(k.pool) })
+	w.after(w.brief(downMax), nil, func() { w.startWorker(k.place) })
 }
 
 // drain is SIGTERM for a worker with a shutdown timeout.
@@ -197,6 +235,9 @@ func (k *worker) startJob(job *pools.Job) {
 // runJob runs the code of a job. As at a node, its outcome follows later.
 func (k *worker) runJob(j *workerJob) {
 	w, r := k.world, j.run
+	if asked := w.fleet.runs[j.Token]; asked != nil && asked.Task.Place != "" && asked.Task.Place != k.place {
+		w.fail(ByInvariant, "an attempt of the place %s runs on %s of %s", asked.Task.Place, k.name, k.place)
+	}
 	w.countOverlaps(r.ID())
 	j.time = k.startStopwatch(r)
 	j.start = w.permits.begin(w.fleet.runs[j.Token], &k.life)
@@ -208,7 +249,7 @@ func (k *worker) runJob(j *workerJob) {
 	var outcome *msg.TaskOutcome
 	j.code = newGuest(k.group, "activity "+r.Task.Activity+" of "+r.Target.String(), j.time.deadline(), func(ctx context.Context) {
 		j.context, j.cancel = context.WithCancel(context.WithValue(ctx, program.ResumptionKey{}, new(program.Resumption)))
-		outcome = program.OnWorker(k.program, k.name).Perform(j.context, r, func(detail msg.Payload) {
+		outcome = program.OnWorker(k.program, k.name, k.place).Perform(j.context, r, func(detail msg.Payload) {
 			j.time.noteHeartbeat(j.code)
 			if !j.stopped {
 				k.step(func() { k.stepped.Heartbeat(j.Job, detail) })

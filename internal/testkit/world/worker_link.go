@@ -26,8 +26,7 @@ const (
 type hub struct {
 	process *process
 	table   *pools.Table
-	remote  map[string]bool // activities that run on workers
-	links   []*workLink     // that the node takes as open
+	links   []*workLink // that the node takes as open
 	alarm   alarm
 }
 
@@ -71,17 +70,17 @@ func (a *answerFunc) Answer(r msg.Reply) { a.answer(r) }
 
 // newHub returns nil if the program of a process has no pools.
 func newHub(p *process) *hub {
-	h := &hub{process: p, remote: map[string]bool{}}
+	h := &hub{process: p}
 	c := pools.Config{Lease: workerLease, LossesMax: p.world.config.Limits.AttemptsMax, GivenUp: func(peer *pools.Peer, attempts int) {
 		p.world.trace.Line(p.world.clock, "process %d gives up %s with %d attempts", p.number, peer.Hello.Session, attempts)
 	}}
 	for _, a := range p.program.Describe().Activities {
 		if a.Pool != "" {
-			h.remote[a.Name], c.Activities = true, append(c.Activities, a)
+			c.Activities = append(c.Activities, a)
 		}
 	}
 	h.table = pools.New(c)
-	if len(h.remote) == 0 {
+	if len(c.Activities) == 0 {
 		return nil
 	}
 	return h
@@ -105,9 +104,10 @@ func (g *group) closeWorkers() {
 // submitToWorkers reports whether an attempt runs on workers, and submits it then.
 func (g *group) submitToWorkers(r *msg.TaskRun) bool {
 	h, w := g.process.hub, g.world
-	if h == nil || !h.remote[r.Task.Activity] {
+	if h == nil || !h.table.Takes(r) {
 		return false
 	}
+	w.providePlace(r.Task.Place)
 	if token := pools.Token(r, g.number, w.config.Groups); !r.Unwanted || w.fleet.runs[token] == nil {
 		w.fleet.runs[token] = r
 	}
@@ -118,7 +118,7 @@ func (g *group) submitToWorkers(r *msg.TaskRun) bool {
 // interruptAtWorkers is submitToWorkers for an interrupt.
 func (g *group) interruptAtWorkers(r *msg.TaskRun) bool {
 	h := g.process.hub
-	if h == nil || !h.remote[r.Task.Activity] {
+	if h == nil || !h.table.Takes(r) {
 		return false
 	}
 	h.step(func() { g.workers.Stop(r) })
@@ -187,7 +187,7 @@ func (k *worker) dial(p *process) {
 			return
 		}
 		h, l := p.hub, &workLink{worker: k, hub: p.hub, heard: w.clock}
-		hello := pools.Hello(new(k.program.Describe()), k.name, k.pool, k.slots())
+		hello := pools.Hello(new(k.program.Describe()), k.name, k.place, k.slots())
 		h.step(func() { l.peer, _ = h.table.Connect(hello, l.sendDown) })
 		h.links = append(slices.DeleteFunc(h.links, func(o *workLink) bool { return o.worker == k }), l)
 		k.links = append(k.links, l)

@@ -27,7 +27,7 @@ type RunnerConfig struct {
 	Program    program.Program
 	WithClient func(client.Conn) program.Program // returns Program, whose activities have a client
 	Name       string                            // no other process has it
-	Pool       string
+	Pool       string                            // or a place in it
 	Slots      int
 	DrainMax   time.Duration
 	Scheduler  pace.Scheduler // nil: attempts are not paced
@@ -77,7 +77,7 @@ func NewRunner(c RunnerConfig) *Runner {
 
 	conn := client.HTTP("http://localhost", client.WithHTTPClient(&http.Client{Transport: transport{r.client}}))
 	r.local = activity.New(activity.Config{
-		Program: program.OnWorker(c.WithClient(conn), c.Name), RunningMax: c.Slots, LeftBehindMax: c.Slots + 1, Logger: r.logger, StopWait: r.stopWait,
+		Program: program.OnWorker(c.WithClient(conn), c.Name, c.Pool), RunningMax: c.Slots, LeftBehindMax: c.Slots + 1, Logger: r.logger, StopWait: r.stopWait,
 		Gate: pace.NewGate(nil, c.Scheduler, r.logger),
 	})
 

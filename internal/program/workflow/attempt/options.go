@@ -16,12 +16,15 @@ type Options struct {
 	Heartbeat   time.Duration // the longest time between two heartbeats
 	Concurrency int
 	Pool        string
+	HasPool     bool // the option is given, even if it is empty
 	Local       bool
 	AtMostOnce  bool
 	WorkerKey   uint32     // see msg.WorkerKeyOf; 0: none
 	Retry       *msg.Retry // nil: the default
 	Mistakes    []string   // invalid values of options
 	InputFields string     // see msg.Task; may be empty
+	Place       string     // see msg.Task; may be empty
+	Misplaced   error      // the Pool of the call is wrong; unlike Mistakes, that parks only a step that is not recorded yet
 }
 
 // timeMax bounds timeouts: a hundred years.
@@ -67,6 +70,7 @@ const (
 func (o *Options) Task(name string, input msg.Payload, now msg.Time) (t msg.Task) {
 	t.Activity, t.Input, t.Timeout, t.Heartbeat, t.Retry = name, input, o.Timeout, o.Heartbeat, o.retry()
 	t.WorkerKey = o.WorkerKey
+	t.Place = o.Place
 	t.InputFields = o.InputFields
 	if o.AtMostOnce {
 		t.SetAtMostOnce()
