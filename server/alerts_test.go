@@ -93,6 +93,7 @@ var alertCases = []struct {
 	{"an entity is parked", courses{"holdfast_parked_entities": "0x9 1x30"}, "HoldfastParked"},
 	{"a run does not fit", courses{"holdfast_unfit_runs": "0x9 1x30"}, "HoldfastUnfitRuns"},
 	{"a pool has no worker", courses{poolDemand: "0x9 3x30", poolWaiting: "0x9 3x30"}, "HoldfastPoolUnserved"},
+	{"a pool has no worker, and attempts wait for its places", courses{poolDemand: "0x40", poolWaiting: "0x9 3x30"}, "HoldfastPoolUnserved"},
 	{"a pool scales up from zero", courses{poolDemand: "0x9 3x30", poolWaiting: "0x9 3x30", poolWorkers: "0x12 1x27"}, ""},
 	{"a pool runs in the server", courses{poolDemand: "0x9 9x30", poolWaiting: "0x9 3x30"}, ""},
 	{"a partner is down", courses{packsFailed: "0x9 200+200x30", packsDone: "0+50x9 450x30"}, "HoldfastActivityFails"},

@@ -141,8 +141,9 @@ groups:
           summary: Open runs do not fit the deployed code. Deploy the earlier code, or accept their differences.
       - alert: HoldfastPoolUnserved
         # A pool that runs in the server has no workers either, but then not all of its demand waits.
+        # Attempts that wait for a place are no demand.
         expr: >-
-          sum by (job, pool) (holdfast_pool_waiting_attempts) == (sum by (job, pool) (holdfast_pool_demand) > 0)
+          (sum by (job, pool) (holdfast_pool_waiting_attempts) > 0) >= sum by (job, pool) (holdfast_pool_demand)
           and max by (job, pool) (holdfast_pool_workers) == 0
         for: 5m
         labels: {severity: page}

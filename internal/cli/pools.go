@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,6 +22,7 @@ func (c *commands) pools() *cobra.Command {
 		Short: "Show the pools with their workers and attempts",
 		Long: "Show each pool with its workers, their slots, and the attempts that run or wait for a\n" +
 			"slot. While attempts wait, also show those that have had their slots for longest.\n" +
+			"Show each place that has a worker or a waiting attempt.\n" +
 			"In a cluster, the numbers of other nodes are up to a second old.",
 		Example: "  holdfast pools\n  holdfast pools --json",
 		Args:    positional(0),
@@ -44,13 +46,14 @@ func (c *commands) printPools(ctx context.Context) error {
 		return c.print([]byte("no pools: no activity has the option Pool"))
 	}
 
-	var text, workers, holders, notes bytes.Buffer
+	var text, places, workers, holders, notes bytes.Buffer
 	fmt.Fprintln(&text, "POOL\tWORKERS\tSLOTS\tRUNNING\tWAITING")
 	for _, p := range status.Pools {
 		fmt.Fprintf(&text, "%s\t%d\t%d\t%d\t%d\n", cell(p.Name), len(p.Workers), p.Slots, p.Running, p.Waiting)
 		for _, w := range p.Workers {
-			fmt.Fprintf(&workers, "%s\t%s\t%s\t%d\t%d\t%s\n", cell(w.Name), cell(p.Name), cell(w.State), w.Slots, w.Running, cell(w.Version))
+			fmt.Fprintf(&workers, "%s\t%s\t%s\t%d\t%d\t%s\n", cell(w.Name), cell(cmp.Or(w.Place, p.Name)), cell(w.State), w.Slots, w.Running, cell(w.Version))
 		}
+		printPlaces(&places, &notes, &p)
 		printSlotWaits(&holders, &notes, &p)
 		switch {
 		case p.InServer:
@@ -62,6 +65,9 @@ func (c *commands) printPools(ctx context.Context) error {
 		}
 	}
 
+	if places.Len() > 0 {
+		fmt.Fprintf(&text, "\nPLACE\tWORKERS\tSLOTS\tRUNNING\tWAITING\n%s", &places)
+	}
 	if workers.Len() > 0 {
 		fmt.Fprintf(&text, "\nWORKER\tPOOL\tSTATE\tSLOTS\tRUNNING\tVERSION\n%s", &workers)
 	}
@@ -77,6 +83,19 @@ func (c *commands) printPools(ctx context.Context) error {
 	_, _ = text.WriteTo(table) // both write to memory
 	_ = table.Flush()
 	return c.print(aligned.Bytes())
+}
+
+// printPlaces prints the places of a pool, and a note for each whose attempts lack a worker.
+func printPlaces(places, notes io.Writer, p *answer.Pool) {
+	for _, place := range p.Places {
+		fmt.Fprintf(places, "%s\t%d\t%d\t%d\t%d\n", cell(place.Name), place.Workers, place.Slots, place.Running, place.Waiting)
+		if len(place.Unserved) > 0 {
+			fmt.Fprintf(notes, "%s has no worker for %s: start one with APP work --pool %[1]s\n", cell(place.Name), cell(strings.Join(place.Unserved, ", ")))
+		}
+	}
+	if p.MorePlaces {
+		fmt.Fprintf(notes, "%s has more places without a worker: these are the ones that have waited longest\n", cell(p.Name))
+	}
 }
 
 // printSlotWaits prints the age of a pool's waiting attempts, and the holders of the slots that they wait for.

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -94,12 +95,25 @@ func (h *Handler) addRequests(ctx context.Context, o *answer.Overview) *msg.Erro
 func (h *Handler) addPools(ctx context.Context, o *answer.Overview) *msg.Error {
 	pools, err := h.pools.list(ctx)
 	for _, p := range pools {
-		if p.Waiting > 0 && len(p.Unserved) > 0 {
-			o.UnservedPools = append(o.UnservedPools, answer.UnservedPool{Name: p.Name, Activities: p.Unserved, Waiting: p.Waiting})
+		if p.WaitingForAny() > 0 && len(p.Unserved) > 0 {
+			o.UnservedPools = append(o.UnservedPools, answer.UnservedPool{Name: p.Name, Activities: p.Unserved, Waiting: p.WaitingForAny()})
+		}
+		for _, place := range unservedPlaces(&p) {
+			o.UnservedPools = append(o.UnservedPools, answer.UnservedPool{Name: place.Name, Activities: place.Unserved, Waiting: place.Waiting})
 		}
 		if p.IsStalled() {
 			o.StalledPools = append(o.StalledPools, p)
 		}
 	}
 	return err
+}
+
+// unservedPlacesMax bounds the places of one pool in an overview, to about a screen.
+const unservedPlacesMax = 20
+
+// unservedPlaces returns the places of a pool whose attempts have waited longest without a worker.
+func unservedPlaces(p *answer.Pool) []answer.Place {
+	list := slices.DeleteFunc(slices.Clone(p.Places), func(place answer.Place) bool { return len(place.Unserved) == 0 })
+	slices.SortStableFunc(list, func(a, b answer.Place) int { return a.Oldest.Compare(b.Oldest) })
+	return list[:min(len(list), unservedPlacesMax)]
 }

@@ -123,7 +123,7 @@ var schemaNotes = map[string]object{
 	"Answer.unknown":     described(object{}, "Why the counts may be too low; absent if they are complete"),
 	"Source.lag":         described(object{}, "Offsets that are not read, and open records; absent if the broker does not answer"),
 	"Source.open":        described(object{}, "Records that are read, and whose target has not run"),
-	"PendingStep.reason": described(object{}, "Why the target is parked; with no_worker the pool, and with remote the application that has the target"),
+	"PendingStep.reason": described(object{}, "Why the target is parked; with no_worker the pool or place, and with remote the application that has the target"),
 	"PendingStep.ahead":  described(object{}, "Inputs that the target processes first"),
 	"PendingStep.due_at": described(object{}, "When the timer fires or the next attempt begins"),
 

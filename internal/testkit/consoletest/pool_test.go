@@ -17,6 +17,7 @@ var (
 	render   = holdfast.NewActivity[int, int]("render")
 	scan     = holdfast.NewActivity[int, int]("scan")
 	document = holdfast.NewWorkflow[int, int]("document")
+	reprint  = holdfast.NewWorkflow[string, int]("reprint") // in the place of its input
 )
 
 func pooled() holdfast.Parts {
@@ -82,4 +83,27 @@ func TestFullPoolShowsItsHoldersAndTheAgeOfItsWait(t *testing.T) {
 	must(document.Submit(s.client, "d", 1))
 	s.until("/ui/pools", "1 waiting, the oldest for")
 	s.open("/ui/pools").has("document/b").lacks("document/d")
+}
+
+func TestPlaceWithoutAWorkerStandsOutUntilOneComes(t *testing.T) {
+	t.Parallel()
+	s := serve(t, query.SQL(), withPools, func(c *server.Config) {
+		c.App = holdfast.NewApp("shop", c.App, reprint.Handle(func(ctx *holdfast.WorkflowContext, place string) (int, error) {
+			return render.Call(ctx, 1, holdfast.Pool(place))
+		}))
+	})
+	s.work("renderers/east")
+	must(reprint.Call(s.client, "e", "renderers/east"))
+	must(reprint.Submit(s.client, "w", "renderers/west"))
+	s.until("/v1/workflows/reprint/w", `"state":"no_worker"`)
+
+	s.open("/ui/").has("Pool renderers/west has no worker for render").lacks("renderers/east")
+	s.open("/ui/stuck").has("work --pool renderers/west")
+	s.open("/ui/workflows/reprint/w").has("waits for a worker of pool renderers/west.").follow("renderers/west").
+		has("No worker takes render. Start one with work --pool renderers/west.").has("serving in renderers/east")
+	s.sql("SELECT why, pool FROM steps WHERE id = 'w'").has(`[["no_worker","renderers/west"]]`)
+
+	s.work("renderers/west")
+	s.until("/ui/workflows/reprint/w", "It completed")
+	s.open("/ui/").has("All is well")
 }
