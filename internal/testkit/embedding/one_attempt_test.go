@@ -100,7 +100,7 @@ func mortalApp() *holdfast.App {
 		return "done", nil
 	}
 
-	return appOf(reserving(), work.Handle(func(ctx context.Context, _ string) (string, error) { return effect(ctx) }, oneAttempt),
+	return appOf(reserving(), placing(inBuilders)[:2], work.Handle(func(ctx context.Context, _ string) (string, error) { return effect(ctx) }, oneAttempt),
 		job.Handle(func(ctx flow, way string) (string, error) {
 			must(next.Receive(ctx).Await(ctx))
 			switch way {

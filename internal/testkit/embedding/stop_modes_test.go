@@ -23,7 +23,7 @@ import (
 // Goal: the rules of a stop also hold for a leader and for a worker. Method: real servers on loopback.
 
 // startReplicas starts three replicas, each with its own application.
-func startReplicas(t *testing.T, appFor func(*rig) *holdfast.App) []*rig {
+func startReplicas(t *testing.T, appFor func(*rig) *holdfast.App, options ...server.Option) []*rig {
 	var listeners []net.Listener
 	var addresses []string
 	for range 3 {
@@ -39,6 +39,9 @@ func startReplicas(t *testing.T, appFor func(*rig) *holdfast.App) []*rig {
 			c.Advertise = addresses[n]
 			c.Heartbeat = 500 * time.Millisecond // a busy machine must not cause an election
 			c.ListenForReplicas = func(context.Context, string, string) (net.Listener, error) { return l, nil }
+			for _, set := range options {
+				set(c)
+			}
 		}))
 	}
 	return replicas

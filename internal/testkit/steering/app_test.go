@@ -45,6 +45,7 @@ var (
 	hold      = holdfast.NewWorkflow[holding, holdfast.Void]("hold")
 	leave     = holdfast.NewSignal[holdfast.Void](hold, "leave")
 	introduce = holdfast.NewWorkflow[holdfast.Void, []string]("introduce")
+	visit     = holdfast.NewWorkflow[string, string]("visit") // runs locate in the pool or place of its input
 
 	steer       = holdfast.NewActivity[string, string]("steer")
 	steerPooled = holdfast.NewActivity[string, string]("steer-pooled")
@@ -52,6 +53,7 @@ var (
 	blockPooled = holdfast.NewActivity[holdfast.Void, holdfast.Void]("block-pooled")
 	tell        = holdfast.NewActivity[holdfast.Void, string]("tell")
 	tellPooled  = holdfast.NewActivity[holdfast.Void, string]("tell-pooled")
+	locate      = holdfast.NewActivity[holdfast.Void, string]("locate")
 )
 
 // witness has what the activities of an app have seen. It is safe for concurrent use.
@@ -183,6 +185,10 @@ func (w *witness) app() *holdfast.App {
 			}
 			return steer.Call(ctx, ctx.ID())
 		}),
+		visit.Handle(func(ctx *holdfast.WorkflowContext, place string) (string, error) {
+			return locate.Call(ctx, holdfast.None, holdfast.Pool(place))
+		}),
+		locate.Handle(func(ctx context.Context, _ holdfast.Void) (string, error) { return holdfast.AttemptFrom(ctx).Pool, nil }, holdfast.Pool(pool)),
 		hold.Handle(runHold), introduce.Handle(runIntroduce),
 		steer.Handle(runScript), steerPooled.Handle(tryEachMethod, holdfast.Pool(pool)),
 		block.Handle(w.block), blockPooled.Handle(w.block, holdfast.Pool(pool)),
@@ -261,10 +267,15 @@ var deployments = map[string]func(t *testing.T, app *holdfast.App) []*node{
 
 // work starts a worker, and returns a function that stops it.
 func work(t *testing.T, app *holdfast.App, addresses ...string) (stop func()) {
+	return workIn(t, app, pool, addresses...)
+}
+
+// workIn is work for a pool or a place.
+func workIn(t *testing.T, app *holdfast.App, name string, addresses ...string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() {
-		ended <- server.Work(ctx, server.WorkConfig{App: app, Pool: pool, Server: strings.Join(addresses, ","),
+		ended <- server.Work(ctx, server.WorkConfig{App: app, Pool: name, Server: strings.Join(addresses, ","),
 			ShutdownTimeout: time.Millisecond, NoOverloadControl: true, Logger: slog.New(slog.DiscardHandler)})
 	}()
 

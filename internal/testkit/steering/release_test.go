@@ -46,7 +46,10 @@ func TestRequestsWorkBesideTheLastRelease(t *testing.T) {
 		t.Skip("it compiles the last release: -run LastRelease runs it")
 	}
 	r := release(releasetest.Build(t, "./testdata/release"))
-	for name, test := range map[string]func(*testing.T){"server": r.testServer, "cluster": r.testCluster, "worker": r.testWorker} {
+	for name, test := range map[string]func(*testing.T){
+		"server": r.testServer, "cluster": r.testCluster, "worker": r.testWorker,
+		"place-server": r.testPlaceAtServer, "place-cluster": r.testPlaceInCluster, "place-worker": r.testPlaceBesideWorker,
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t)
@@ -81,15 +84,20 @@ func (r release) testServer(t *testing.T) {
 	}
 }
 
-func (r release) testCluster(t *testing.T) {
-	db := database.ForTest(t)
-	old := r.serve(t, "--cluster", db.URL(), "--groups", "2", "--advertise", livetest.FreeAddress(t))
-	ours := serve(t, newWitness().app(), server.Config{Cluster: db.URL()})
+func awaitBothOwners(t *testing.T, db *database.Server) {
+	t.Helper()
 	livetest.Eventually(t, "each release owns a log group", func() bool {
 		owners, err := db.Column(t.Context(), `SELECT DISTINCT owner FROM holdfast.log_group WHERE owner IS NOT NULL`)
 		must(t, err)
 		return len(owners) == 2
 	})
+}
+
+func (r release) testCluster(t *testing.T) {
+	db := database.ForTest(t)
+	old := r.serve(t, "--cluster", db.URL(), "--groups", "2", "--advertise", livetest.FreeAddress(t))
+	ours := serve(t, newWitness().app(), server.Config{Cluster: db.URL()})
+	awaitBothOwners(t, db)
 
 	wantUsualTranscript(t, ours.Client().With(bounded(t)), "ours")
 	wantUsualTranscript(t, holdfast.Dial(old).With(bounded(t)), "old")

@@ -19,6 +19,8 @@ var (
 	nap         = holdfast.NewWorkflow[holdfast.Void, holdfast.Void]("nap")
 	hold        = holdfast.NewWorkflow[struct{ Pooled bool }, holdfast.Void]("hold")
 	blockPooled = holdfast.NewActivity[holdfast.Void, holdfast.Void]("block-pooled")
+	visit       = holdfast.NewWorkflow[string, string]("visit")
+	locate      = holdfast.NewActivity[holdfast.Void, string]("locate")
 )
 
 func main() {
@@ -32,6 +34,10 @@ func main() {
 		hold.Handle(func(ctx *holdfast.WorkflowContext, _ struct{ Pooled bool }) (holdfast.Void, error) {
 			return blockPooled.Call(ctx, holdfast.None)
 		}),
+		visit.Handle(func(ctx *holdfast.WorkflowContext, place string) (string, error) {
+			return locate.Call(ctx, holdfast.None, holdfast.Pool(place))
+		}),
+		locate.Handle(func(context.Context, holdfast.Void) (string, error) { return "the release", nil }, holdfast.Pool("movers")),
 		blockPooled.Handle(func(ctx context.Context, _ holdfast.Void) (holdfast.Void, error) {
 			slog.Info("the attempt has begun")
 			<-ctx.Done()
