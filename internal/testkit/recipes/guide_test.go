@@ -30,7 +30,7 @@ func TestPagesShowTheCodeThatIsTested(t *testing.T) {
 		{"how-to/sagas.md", "Let a child clean up", "saga_test.go"},
 		{"how-to/schedules.md", "End a schedule", "schedule_test.go"},
 		{"how-to/views.md", "Find runs without a view", "find_test.go"},
-		{"how-to/workers.md", "Keep related activities on one worker", "worker_test.go"},
+		{"how-to/workers.md", "Return to the same machine", "worker_test.go"},
 		{"how-to/workers.md", "Reserve a worker for a run", "../embedding/reserved_test.go"},
 		{"concepts/workflows.md", "Handle results as they arrive", "../embedding/select_test.go"},
 		{"concepts/workflows.md", "A strand for each future", "../embedding/select_test.go"},
