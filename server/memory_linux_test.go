@@ -103,13 +103,20 @@ func (s *limitedServer) restart() {
 		s.Kill()
 	}
 	var err error
-	s.Server, err = child.Start(child.Config{Log: &s.log, Environment: []string{limitedVariable + "=" + s.dir, "GOMAXPROCS=2", "GOMEMLIMIT=", "GOGC="},
+	s.Server, err = child.Start(child.Config{Line: s.noteFatal, Log: &s.log, Environment: []string{limitedVariable + "=" + s.dir, "GOMAXPROCS=2", "GOMEMLIMIT=", "GOGC="},
 		Command: []string{os.Args[0], "-test.run=^" + s.t.Name() + "$", fmt.Sprint("-fill-limit=", *fillLimit)}})
 	if err == nil {
 		err = s.Wait(s.t.Context())
 	}
 	if err != nil {
 		s.t.Fatal(err)
+	}
+}
+
+// noteFatal prints the cause of a crash, which the stacks of the goroutines push out of the log.
+func (s *limitedServer) noteFatal(line string) {
+	if strings.HasPrefix(line, "fatal error") || strings.HasPrefix(line, "panic") || strings.HasPrefix(line, "runtime: ") {
+		s.t.Log(line)
 	}
 }
 

@@ -181,13 +181,6 @@ func (s *fanServer) restartWith(mebibytes int, environment ...string) {
 	}
 }
 
-// noteFatal prints the cause of a crash, which the stacks of the goroutines push out of the log.
-func (s *fanServer) noteFatal(line string) {
-	if strings.HasPrefix(line, "fatal error") || strings.HasPrefix(line, "panic") || strings.HasPrefix(line, "runtime: ") {
-		s.t.Log(line)
-	}
-}
-
 // until repeats a request until its answer is accepted. The process has to live meanwhile.
 func (s *fanServer) until(want, method, path, body string, accept func(status int, text string) bool) {
 	s.t.Helper()
