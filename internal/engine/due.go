@@ -247,6 +247,8 @@ type wakeUp struct {
 	rows.DuePage
 	lane string // the kind whose lane it reads; empty: none
 
+	fetching *rows.PageRow // not nil: Load is the shared load of this row
+
 	isReviewed func(kind string) bool // of a review: reports whether all instances of a kind come into memory
 }
 
@@ -286,8 +288,10 @@ func (c *cache) wake() {
 		return
 	}
 	if c.wakeUp != nil {
-		c.endWakeUp(c.wakeUp)
-		c.wakeUp, c.left = nil, nil
+		if !c.fetchUnread(c.wakeUp) {
+			c.endWakeUp(c.wakeUp)
+			c.wakeUp, c.left = nil, nil
+		}
 		return
 	}
 
@@ -297,6 +301,7 @@ func (c *cache) wake() {
 	if c.chooseDueRows(a) {
 		a.Until = c.now
 		a.RowsMax = min(a.RowsMax, c.backlogShare())
+		a.BytesMax = c.config.Limits.HeavyRunBytes
 		a.Load = c.beginLoad(held.NewLoad(c.Source, a.First, a.ReadDue(c.Source)))
 		return
 	}
@@ -317,6 +322,32 @@ func (c *cache) wake() {
 		a.Skips = func(kind string) bool { return !a.isReviewed(kind) }
 	}
 	a.Load = c.beginLoad(held.NewLoad(c.Source, "", a.Read))
+}
+
+// fetchUnread continues a wake-up with the next instance that its page has left unread, and reports false if none is left.
+// It shares that load with commands, because two copies of such an instance may not fit into memory.
+func (c *cache) fetchUnread(a *wakeUp) bool {
+	if row := a.fetching; row != nil {
+		var found bool
+		if row.Encoded, found = c.held.Take(a.Load); !found {
+			c.left[row.Ref] = true
+		}
+	}
+
+	for a.Err() == nil && len(a.Unread) > 0 {
+		a.fetching, a.Unread = &a.Rows[a.Unread[0]], a.Unread[1:]
+		ref := a.fetching.Ref
+		if c.instances.byRef[ref] != nil || c.left[ref] {
+			continue
+		}
+
+		var isNew bool
+		if a.Load, isNew = c.held.Fetch(c.Source, c.keys.Of(rows.TableInstance, ref), rows.ReadInstance); isNew {
+			c.beginLoad(a.Load)
+		}
+		return true
+	}
+	return false
 }
 
 // chooseDueRows gives a wake-up the rows of a lane, or those of the kinds without one. It reports false if none are due.

@@ -1,11 +1,13 @@
 package engine
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -56,4 +58,57 @@ func TestWakeUpReadsALargeEntityOnlyIfItHasLeftMemory(t *testing.T) {
 		wantText(t, "turns", "[2] [2]", r.ask("stored", "get"), r.ask("wide", "get"))
 		r.sameAsLog()
 	}
+}
+
+const heavyParts = 200
+
+// newHeavyRig returns a rig whose store has the entity "wide", with a reminder for each hour, and the key of its row.
+func newHeavyRig(t *testing.T) (*rig, *disk, string) {
+	r, d := newRowsRig(t, Limits{HeavyRunBytes: 300})
+	var reminders []msg.Reminder
+	for n := range heavyParts {
+		reminders = append(reminders, msg.Reminder{Name: strconv.Itoa(n), Handler: "add", Due: r.now.Add(time.Duration(n+1) * time.Hour)})
+	}
+	r.apply("wide", msg.Outcome{Remind: reminders})
+	r.saveAll()
+	return r.withRoom(), d, rows.Keys(0).Of(rows.TableInstance, ref("wide"))
+}
+
+func TestWakeUpAndCallShareTheLoadOfAHeavyInstance(t *testing.T) {
+	for _, callIsFirst := range []bool{true, false} {
+		r, d, key := newHeavyRig(t)
+		d.read, d.late = 0, func(l *Load) bool { return l.Key() == key }
+		if !callIsFirst {
+			r.advance(time.Hour)
+		}
+		call := r.ask("wide", "add")
+		if callIsFirst {
+			r.advance(time.Hour)
+		}
+
+		d.late = nil
+		r.advance(time.Second)
+		if d.read > heavyParts*3/2 || call.isWaiting() {
+			t.Errorf("call is first %t: got %d rows read and the replies %s, with %d reminders", callIsFirst, d.read, call, heavyParts)
+		}
+		wantText(t, "turns", "[3]", r.ask("wide", "get"))
+		r.sameAsLog()
+	}
+}
+
+func TestWakeUpRepeatsTheFailedLoadOfAHeavyInstance(t *testing.T) {
+	r, d, key := newHeavyRig(t)
+	failed := false
+	d.late = func(l *Load) bool {
+		if l.Key() == key && !failed {
+			failed = true
+			l.Fail(errors.New("the disk is broken"))
+		}
+		return false
+	}
+	r.advance(time.Hour)
+	r.advance(time.Minute)
+	wantText(t, "failure, and entities in memory", "true 1", failed, r.stats().Cached)
+	wantText(t, "turns", "[2]", r.ask("wide", "get"))
+	r.sameAsLog()
 }

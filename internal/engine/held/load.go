@@ -16,7 +16,7 @@ type Load struct {
 	err   error
 
 	done    bool
-	users   int        // held commands
+	users   int        // held commands, and a wake-up
 	waiting []*Command // until it is done
 }
 
@@ -85,14 +85,24 @@ func (q *Queue) Fetched(key string) (value rows.Value, found, known bool) {
 // Release removes the loads that only this command has needed.
 func (q *Queue) Release(h *Command) {
 	for _, l := range h.Loads {
-		l.users--
-		if l.users != 0 {
-			continue
-		}
-		q.forget(l)
-		if l.done { // the loop and its mailbox keep their last inputs, and so would keep a large run that is evicted
-			l.value = rows.Value{}
-		}
+		q.release(l)
+	}
+}
+
+// Take ends one use of a fetched load that is done, and returns its row.
+func (q *Queue) Take(l *Load) (value rows.Value, found bool) {
+	defer q.release(l)
+	return l.value, l.found
+}
+
+func (q *Queue) release(l *Load) {
+	l.users--
+	if l.users != 0 {
+		return
+	}
+	q.forget(l)
+	if l.done { // the loop and its mailbox keep their last inputs, and so would keep a large run that is evicted
+		l.value = rows.Value{}
 	}
 }
 

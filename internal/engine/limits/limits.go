@@ -31,7 +31,7 @@ type Limits struct {
 	SubmissionBytes    int           // of messages in inboxes; above it, submissions are refused
 	WorkflowRetention  time.Duration // of ended workflows; a kind may set its own
 	SignalRetention    time.Duration // of a signal whose run has not started; then it becomes a dead letter
-	HeavyRunBytes      int           // of the inputs of a run's open activities; above it, the run is reported. A larger journal is not checked after a start. 0 means never
+	HeavyRunBytes      int           // of the inputs of a run's open activities; above it, the run is reported. A larger instance is not held twice. 0 means never
 }
 
 // WithDefaults returns the limits with defaults in place of zero values.

@@ -1,10 +1,6 @@
 package rows
 
-import (
-	"math"
-
-	"github.com/holdfast-io/holdfast/internal/msg"
-)
+import "github.com/holdfast-io/holdfast/internal/msg"
 
 // Chooser fills a page with the instances that an index names.
 type Chooser interface {
@@ -23,7 +19,7 @@ func (g *Page) Take(r Reader, keys Keys, ref msg.Ref) {
 	row, found, err := r.Get(key)
 	Must(err)
 	if found {
-		encoded, err := withOtherRows(r, key, row, g.Shorten, math.MaxInt)
+		encoded, err := withOtherRows(r, key, row, extent{shorten: g.Shorten})
 		Must(err)
 		g.add(ref, encoded)
 	}

@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -103,17 +104,24 @@ func ReadRow(r Reader, key string) (Value, bool, error) {
 // ReadInstance reads the row of an instance, followed by its other rows that belong into memory.
 func ReadInstance(r Reader, key string) (encoded Value, found bool, err error) {
 	if encoded, found, err = ReadRow(r, key); found && err == nil {
-		encoded, err = withOtherRows(r, key, encoded.Row, nil, math.MaxInt)
+		encoded, err = withOtherRows(r, key, encoded.Row, extent{})
 	}
 	return encoded, found, err
 }
 
 var errTooLarge = errors.New("the instance is larger than its reader wants")
 
+// extent limits what a read keeps of an instance. The zero value keeps all.
+type extent struct {
+	shorten      func(entry []byte) []byte // see Page.Shorten
+	bytesMax     int
+	skipsJournal bool // a large journal is not read, and gets empty entries
+}
+
 // withOtherRows expands the row of an instance, and appends its parts and whole fields. It checks nothing: if a batch changes
-// the instance meanwhile, memory has it, and the result is not used. For shorten, see Page.Shorten. It returns errTooLarge
-// as soon as it knows that the rows exceed bytesMax.
-func withOtherRows(r Reader, key string, b []byte, shorten func([]byte) []byte, bytesMax int) (v Value, err error) {
+// the instance meanwhile, memory has it, and the result is not used. It returns errTooLarge
+// as soon as it knows that the rows exceed extent.bytesMax.
+func withOtherRows(r Reader, key string, b []byte, x extent) (v Value, err error) {
 	if b, err = compressed.Expand(b); err != nil {
 		return v, fmt.Errorf("%w: the row %q: %w", host.ErrCorrupt, key, err)
 	}
@@ -124,7 +132,7 @@ func withOtherRows(r Reader, key string, b []byte, shorten func([]byte) []byte, 
 		h = DecodeHeader(&d)
 	}
 
-	room := bytesMax - len(b)
+	room := cmp.Or(x.bytesMax, math.MaxInt) - len(b)
 	for _, f := range h.Fields {
 		if f.Whole {
 			room -= f.Bytes
@@ -150,10 +158,14 @@ func withOtherRows(r Reader, key string, b []byte, shorten func([]byte) []byte, 
 		if !f.Whole || err != nil {
 			continue
 		}
+		if x.skipsJournal && f.Name == msg.JournalField {
+			v.addEmptyItems(f)
+			continue
+		}
 		prefix := string(appendText(in(TableEntry), f.Name))
 		err = r.Scan(prefix, End(prefix), func(key, value []byte) bool {
-			if shorten != nil && f.Name == msg.JournalField {
-				short := shorten(value)
+			if x.shorten != nil && f.Name == msg.JournalField {
+				short := x.shorten(value)
 				v.dropped += len(value) - len(short)
 				value = short
 			}

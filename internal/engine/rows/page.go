@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"math"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -23,7 +22,7 @@ type Page struct {
 	Shorten func(entry []byte) []byte
 
 	// BytesMax, unless it is 0, makes Read end at a larger instance, and set Declined. It is for a page of one key.
-	// A page that skims goes on instead, and has that instance with an emptied journal.
+	// A page that skims goes on instead, and has that instance with an emptied journal. For a DuePage, see DuePage.Unread.
 	BytesMax int
 	Declined bool
 
@@ -91,9 +90,9 @@ func (g *Page) TakeRange(r Reader, first, end string) {
 				g.add(ref, Value{})
 				return true
 			default:
-				encoded, err := withOtherRows(r, string(key), bytes.Clone(value), g.Shorten, cmp.Or(g.BytesMax, math.MaxInt))
+				encoded, err := withOtherRows(r, string(key), bytes.Clone(value), extent{shorten: g.Shorten, bytesMax: g.BytesMax})
 				if errors.Is(err, errTooLarge) && g.Skims {
-					encoded, err = withOtherRows(r, string(key), bytes.Clone(value), func([]byte) []byte { return nil }, math.MaxInt)
+					encoded, err = withOtherRows(r, string(key), bytes.Clone(value), extent{skipsJournal: true})
 				}
 				if errors.Is(err, errTooLarge) {
 					g.Declined = true
@@ -115,6 +114,8 @@ type DuePage struct {
 	Until msg.Time // it has the due rows up to this time
 	After string   // the key at which the next page begins
 	Next  msg.Time // of the first due row that it does not have, or 0
+
+	Unread []int // the places of the Rows that are empty, because their instances exceed BytesMax
 }
 
 // skipsMax bounds the due rows that a page skips, in about a millisecond.
@@ -155,12 +156,25 @@ func (a *DuePage) readDue(r Reader, from string) (err error) {
 			a.add(ref, Value{})
 			return true
 		}
-		encoded, found, err := ReadInstance(r, a.Keys.Of(TableInstance, ref))
-		Must(err)
-		if found {
-			a.add(ref, encoded)
-		}
+		a.readInstance(r, ref)
 		return true
 	}))
 	return nil
+}
+
+func (a *DuePage) readInstance(r Reader, ref msg.Ref) {
+	key := a.Keys.Of(TableInstance, ref)
+	row, found, err := r.Get(key)
+	if Must(err); !found {
+		return
+	}
+
+	encoded, err := withOtherRows(r, key, row, extent{bytesMax: a.BytesMax})
+	if errors.Is(err, errTooLarge) {
+		a.Unread = append(a.Unread, len(a.Rows))
+		a.bytes += a.BytesMax
+	} else {
+		Must(err)
+	}
+	a.add(ref, encoded)
 }

@@ -8,7 +8,12 @@ import (
 
 // Skim returns a reader that ends the parts of an instance, such as its tasks, once they have PageBytes. It is for reads that
 // install nothing. They may run beside the real load of a wide run, and each would hold all its inputs once more.
-func Skim(r Reader) Reader { return skimmer{r} }
+func Skim(r Reader) Reader {
+	if c, ok := r.(Counted); ok { // its owner still has to learn of large journals
+		return Counted{skimmer{c.Reader}, c.Note}
+	}
+	return skimmer{r}
+}
 
 type skimmer struct{ Reader }
 

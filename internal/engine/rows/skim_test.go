@@ -43,3 +43,41 @@ func TestSkimmedPageCutsOnlyThePartsOfAWideRun(t *testing.T) {
 		}
 	}
 }
+
+// metered is a Reader that adds up the bytes of its scans.
+type metered struct {
+	Reader
+	bytes int
+}
+
+func (m *metered) Scan(from, before string, yield func(key, value []byte) bool) error {
+	return m.Reader.Scan(from, before, func(key, value []byte) bool {
+		m.bytes += len(value)
+		return yield(key, value)
+	})
+}
+
+func TestSkimmedPageReportsAJournalOrLeavesItUnread(t *testing.T) {
+	const entries, journalBytes = 4, 4 * PageBytes
+	keys, ref := Keys(1), msg.Ref{Kind: "flow", Key: "x"}
+	journal := LargeField{Name: msg.JournalField, List: true, Whole: true, Length: entries, Bytes: journalBytes}
+	changes := []Change{{Key: keys.Of(TableInstance, ref), Value: msg.AppendBytesField(nil, FieldHeader, journal.Append(nil, 4))}}
+	for n := range entries {
+		changes = append(changes, Change{Key: fmt.Sprint(keys.Field(ref, journal.Name), n), Value: make([]byte, journalBytes/entries)})
+	}
+	store := new(Memory)
+	if err := store.Write(changes); err != nil {
+		t.Fatal(err)
+	}
+
+	for bytesMax, want := range map[int]int{0: journalBytes, journalBytes / 2: 0} {
+		source, reported := &metered{Reader: store}, 0
+		g := &Page{First: keys.Table(TableInstance), End: End(keys.Table(TableInstance)), Skims: true, BytesMax: bytesMax}
+		if _, _, err := g.Read(Counted{source, func(bytes int) { reported += bytes }}, ""); err != nil {
+			t.Fatal(err)
+		}
+		if read := source.bytes - len(changes[0].Value); read != want || reported != want || g.LacksJournal(ref) != (want == 0) {
+			t.Errorf("at most %d bytes: got %d read and %d reported, want %d; LacksJournal returns %v", bytesMax, read, reported, want, g.LacksJournal(ref))
+		}
+	}
+}

@@ -8,7 +8,7 @@ type Value struct {
 	Row  []byte   // followed by the first other rows of an instance
 	More [][]byte // one for each further row; they never change, so the caller may keep parts of them
 
-	dropped int // bytes that were read, but shortened away
+	dropped int // bytes that were shortened away, or skipped
 }
 
 // joinedBytesMax bounds the rows that share Value.Row. Most instances fit, and need no allocation for each row.
@@ -32,6 +32,14 @@ func (v *Value) addEntry(kind msg.FieldNumber, field, key string, value []byte) 
 	const tagsBytes = 20 // four tags with their lengths
 	piece := v.pieceFor(tagsBytes + len(field) + len(key) + len(value))
 	*piece = AppendEntry(*piece, kind, field, key, value)
+}
+
+// addEmptyItems adds a list without reading it.
+func (v *Value) addEmptyItems(list LargeField) {
+	for range list.Length {
+		v.addEntry(FieldItem, list.Name, "", nil)
+	}
+	v.dropped += list.Bytes
 }
 
 // bytes returns the size of the rows that were read.
