@@ -109,12 +109,15 @@ func (a *attempt) aside() *int {
 	return &a.line.aside
 }
 
-// noteWaitChange tells the next dispatch that the attempt has entered or left its list.
+// noteWaitChange tells the next dispatch that the attempt has entered or left the list of its place or its key.
 func (a *attempt) noteWaitChange() {
-	if a.placed != nil {
+	switch {
+	case a.placed != nil:
 		a.placed.place.noteChange()
-	} else {
-		a.group.linesChanged = true
+	case a.lane != nil && a.lane.peer != nil:
+		if s := a.group.seatOf(a.lane.peer); s != nil {
+			s.planAsk()
+		}
 	}
 }
 

@@ -59,9 +59,9 @@ type Group struct {
 	// The changes since the last dispatch.
 	changedPlaces []*place
 	toAsk         []*seat // see seat.planAsk
-	linesChanged  bool    // an attempt without a place has begun or ceased to wait
 
-	sharing int // seats whose slots are shared
+	sharing  int // seats whose slots are shared
+	slotsMax int // of any worker that has had a seat
 }
 
 // line has the attempts of one activity that wait for a slot.
@@ -72,6 +72,7 @@ type line struct {
 	aside   int     // attempts without a place that are inherited or rest
 	count   int     // its part of the pool's demand
 	vacant  *vacancies
+	asked   backlog // as the seats with shared slots have seen it
 
 	turn      uint64   // see attempt.turn
 	plainTurn *uint64  // the same, for all lines of the pool

@@ -156,7 +156,7 @@ func (t *Table) moveKeys() {
 
 // rebuildLanes puts each waiting attempt with a key into the lane of its present worker, the oldest first.
 func (g *Group) rebuildLanes() {
-	g.linesChanged = true
+	g.planAllAsks()
 	for n := range g.lines {
 		g.lines[n].lanes = nil
 	}

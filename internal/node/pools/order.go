@@ -25,12 +25,9 @@ func (g *Group) dispatch() {
 
 // askForRoom calls seat.ask wherever its result may have changed, in the order of the seats.
 func (g *Group) askForRoom() {
-	if g.linesChanged && g.sharing > 0 {
-		for _, s := range g.seats {
-			s.planAsk()
-		}
+	if g.sharing > 0 && g.noteBacklogs() {
+		g.planAllAsks()
 	}
-	g.linesChanged = false
 
 	slices.SortFunc(g.toAsk, func(a, b *seat) int { return cmp.Compare(a.number, b.number) })
 	for _, s := range g.toAsk {
@@ -39,6 +36,36 @@ func (g *Group) askForRoom() {
 	}
 	clear(g.toAsk)
 	g.toAsk = g.toAsk[:0]
+}
+
+// backlog is all that seat.ask reads of the attempts of a line that any worker may run.
+type backlog struct {
+	count        int // at most Group.slotsMax, because no worker is asked for more than its slots
+	hasPlain     bool
+	hasPermitted bool
+	best         Rank
+}
+
+// noteBacklogs updates the backlog of each line, and reports whether one has changed. None does while
+// attempts find a slot at once, or join a long line.
+func (g *Group) noteBacklogs() (changed bool) {
+	for n := range g.lines {
+		l := &g.lines[n]
+		plain, permitted := l.waiting.Fronts()
+		now := backlog{count: min(l.waiting.Len(), g.slotsMax), hasPlain: plain != nil, hasPermitted: permitted != nil}
+		if now.hasPermitted {
+			now.best = l.waiting.Best().rank()
+		}
+		changed = changed || now != l.asked
+		l.asked = now
+	}
+	return changed
+}
+
+func (g *Group) planAllAsks() {
+	for _, s := range g.seats {
+		s.planAsk()
+	}
 }
 
 // next returns the attempt for a free slot with its seat, or nil.

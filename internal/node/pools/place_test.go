@@ -297,6 +297,9 @@ func (r *placeRig) disturb(random *rand.Rand) {
 			run.Task.WorkerKey = 1 + random.Uint32N(5)
 		}
 		run.Inherited = random.IntN(5) == 0
+		if place == "" && run.Task.WorkerKey == 0 && !run.Inherited && random.IntN(2) == 0 {
+			run.Ticket = &msg.Ticket{Name: run.Task.Name(), Claim: msg.Claim{Queue: "q", Priority: random.Int64N(3)}}
+		}
 		g.Submit(run, r.now)
 	case choice < 28 && len(r.assigned) > 0:
 		r.finish(random.IntN(len(r.assigned)))

@@ -72,6 +72,7 @@ func (g *Group) newSeat(p *Peer) *seat {
 	g.table.order++
 	s.number = g.table.order
 	g.seats = append(g.seats, s)
+	g.slotsMax = max(g.slotsMax, int(p.Hello.Slots))
 	p.seats = append(p.seats, s)
 	s.joinPlace()
 	return s
