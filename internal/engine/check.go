@@ -129,11 +129,8 @@ func (c *checks) skipEnded() {
 
 // isTooLargeToCheck reports whether two copies of a run may not fit into memory. The check keeps one, while an input loads another.
 func (p *Partition) isTooLargeToCheck(i *instance) bool {
-	if c := p.cache; c != nil && c.executing && c.page != nil && c.page.LacksJournal(i.ref) {
-		return true
-	}
 	bytesMax := p.config.Limits.HeavyRunBytes
-	return bytesMax > 0 && i.bytes() > bytesMax
+	return p.cache.lacksJournal(i.ref) || (bytesMax > 0 && i.bytes() > bytesMax)
 }
 
 // accept checks a run, and accepts the differences that the check finds. A repeat finds none.

@@ -42,6 +42,11 @@ func (c *cache) hasDeclined() bool {
 	return c != nil && c.executing && c.page != nil && c.page.Declined
 }
 
+// lacksJournal reports whether the page of the command has left the journal of a run unread.
+func (c *cache) lacksJournal(ref msg.Ref) bool {
+	return c != nil && c.executing && c.page != nil && c.page.LacksJournal(ref)
+}
+
 // pageRows returns a number of instances, or fewer if one page cannot have them.
 func (c *cache) pageRows(count int) int { return min(count, c.PageRows) }
 
