@@ -184,7 +184,7 @@ func (s *fanServer) restartWith(mebibytes int, environment ...string) {
 // until repeats a request until its answer is accepted. The process has to live meanwhile.
 func (s *fanServer) until(want, method, path, body string, accept func(status int, text string) bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(10 * time.Minute); ; time.Sleep(time.Second) {
+	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(time.Second) {
 		status, text := s.ask(method, path, body)
 		switch {
 		case accept(status, text):
