@@ -4,14 +4,12 @@ package consoletest
 
 import (
 	"bufio"
-	"flag"
 	"fmt"
 	"html"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -232,24 +230,6 @@ func TestLivePageGetsChangedParts(t *testing.T) {
 		if !lines.Scan() {
 			t.Fatalf("the stream has ended without the new state: %v", lines.Err())
 		}
-	}
-}
-
-var browser = flag.Bool("browser", false, "run the test in Chromium; needs npm ci in testdata/browser")
-
-func TestInABrowser(t *testing.T) {
-	if !*browser {
-		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
-	}
-	receiver, allowed := goneReceiver(t)
-	s := serve(t, query.SQL(), withErrands(1), withQueues(t), withPools, withBroker, withViews, allowed, trustsProxy).troubled().crowded().shortOfWorkers().connected().indexed(3)
-	s.switchedOff(strings.Repeat("k", 1024), receiver)
-	s.errand("long", "It failed")
-	s.errand("undo", "It failed")
-	s.errand("declined", "It failed")
-	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.behindProxy(), must(exec.LookPath("chromium")))
-	if out, err := script.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -146,16 +145,10 @@ func TestPageOfARunNamesItsCaller(t *testing.T) {
 	s.until("/ui/workflows/errand/child", "waits for the signal agree").lacks("Started by")
 }
 
-func TestIncidentIsReadableInABrowser(t *testing.T) {
-	if !*browser {
-		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
-	}
+// Incident has two servers that need a login. Three runs have failed in the first.
+func (scenes) Incident(t *testing.T) scene {
 	s, token := serveGuarded(t, "olga", withErrands(1))
 	other, otherToken := serveGuarded(t, "olga")
 	s.refunded(holdfast.Dial(s.url, client.WithToken(token)).With(t.Context()), 3)
-
-	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.url, must(exec.LookPath("chromium")), "on-call", token, other.url, otherToken)
-	if out, err := script.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	return scene{"server": s.url, "token": token, "other": other.url, "otherToken": otherToken}
 }

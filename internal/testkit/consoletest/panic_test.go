@@ -5,7 +5,6 @@ package consoletest
 import (
 	"context"
 	"errors"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -29,15 +28,10 @@ func withPayouts(c *server.Config) {
 		}))
 }
 
-func TestPanicIsExplainedInABrowser(t *testing.T) {
-	if !*browser {
-		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
-	}
+// Panic has a run that is parked after a panic.
+func (scenes) Panic(t *testing.T) scene {
 	s := serve(t, withPayouts, trustsProxy)
 	must(payouts.Submit(s.client, "p", 500, holdfast.Header("request-id", "request-7")))
 	s.until("/ui/workflows/payout/p", "Parked")
-	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.behindProxy(), must(exec.LookPath("chromium")), "panic")
-	if out, err := script.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	return scene{"server": s.behindProxy()}
 }

@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
-	"os"
-	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
@@ -220,18 +218,12 @@ func TestEachNodeOfAClusterHasTheAgeOfTheOldestRequest(t *testing.T) {
 	}
 }
 
-func TestOutageOfAnotherApplicationIsShownInABrowser(t *testing.T) {
-	if !*browser {
-		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
-	}
+// Remote is cut off from an application that it calls.
+func (scenes) Remote(t *testing.T) scene {
 	p := servePartner(t)
 	s := serve(t, p.caller, trustsProxy)
 	s.cutOffFrom(p)
-	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.behindProxy(), must(exec.LookPath("chromium")), "remote")
-	script.Env = append(os.Environ(), "PARTNER="+p.url)
-	if out, err := script.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	return scene{"server": s.behindProxy(), "partner": p.url}
 }
 
 func TestBulkErasureShowsEachEntryAboutAnotherApplication(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -194,17 +193,12 @@ func TestEachNodeOfAClusterNamesPartsAndHeavyRuns(t *testing.T) {
 	}
 }
 
-func TestPartsAreFoundInABrowser(t *testing.T) {
-	if !*browser {
-		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
-	}
+// Wide has a run with hundreds of open steps, of which a few are in trouble.
+func (scenes) Wide(t *testing.T) scene {
 	s := serve(t, withSnapshots(), trustsProxy)
-	defer s.snapshot(troubledTable)()
+	t.Cleanup(s.snapshot(troubledTable))
 	s.findsTroubledParts()
-	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.behindProxy(), must(exec.LookPath("chromium")), "wide")
-	if out, err := script.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	return scene{"server": s.behindProxy()}
 }
 
 func TestRunWithTooManyOpenInputsIsNamed(t *testing.T) {
