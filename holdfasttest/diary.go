@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // The bounds of a failure's report, which should fit on a few screens.
@@ -134,10 +135,12 @@ func (d *diary) String() string {
 	return text.String()
 }
 
-// observed is a program that writes its steps and its log into a diary.
+// observed is the program of Once. It writes its steps and its log into a diary, and has its runs replayed.
 type observed struct {
 	program.Program
-	diary *diary
+	own     *service.Program // the part that has the workflows. The diary does not see its turns
+	diary   *diary
+	replays *replays
 }
 
 // Turn implements program.Program.
@@ -147,6 +150,7 @@ func (p observed) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 		r := p.diary.runOf(t)
 		r.add(t.Deliveries, o.Steps)
 		r.state = stateAfter(o)
+		p.replays.afterTurn(p.own, t, o)
 	}
 	return o
 }

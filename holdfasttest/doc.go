@@ -8,6 +8,8 @@
 // world depends only on a seed, so that a failure can be repeated. [Histories] runs
 // recorded workflows again with the code of the app. See docs/guide/how-to/testing.md.
 //
+// [Once] runs a unit test in one world without faults, and replays each of its runs.
+//
 // Invariants:
 //
 //  1. A turn uses the code that a server uses: it encodes outputs and states, undoes
@@ -18,6 +20,7 @@
 //     the handler returned.
 //  3. A simulation runs the code that a server runs, and depends only on its seed, as far
 //     as the program does.
+//  4. The replay of Once has no effect on its world.
 //
 // Turn and Read do not validate an app, run no interceptors, and deliver no messages;
 // Run does all of that.

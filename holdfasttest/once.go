@@ -13,7 +13,11 @@ import (
 )
 
 // Once runs a unit test: [Run] with one world, one client and no faults, in the same virtual time. The test executes
-// once, even if it fails, so a mock may count its calls. It may use the methods of t, and may leave runs open.
+// once, even if it fails, so the mock of an activity may count its calls. It may use the methods of t, and may leave runs open.
+//
+// Once replays each run as a restarted server would: when the run or its pass ends, or else at the end of the test. The test
+// fails if the workflow's function then asks for other steps or inputs, as it does after reading the clock. The replay calls
+// no activity, Step or UnlessReplaying, and leaves out the workflows of [Fakes] and [Remotes].
 //
 // The logs of the app go to t.Log, and a failure prints the steps of the runs with their results. Once refuses the
 // options for faults, seeds and upgrades. See docs/guide/how-to/unit-tests.md.
@@ -37,7 +41,11 @@ func Once(t testing.TB, app *holdfast.App, test func(w *World, c *holdfast.Clien
 		}
 	})
 
+	r.replays = newReplays(t)
+	defer r.replays.report() // also after t.Fatal in the test
+
 	config := r.config(1)
+	config.Ending = r.replays.replayOpen
 	config.CacheBytes = math.MaxInt
 	config.EndsWithClients = true
 	if result := r.run(config); result.Violation != "" {

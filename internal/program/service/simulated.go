@@ -49,6 +49,13 @@ func (p *Program) Beside(others []*Program) (*Program, error) {
 	return all.Program(), nil
 }
 
+// RunsOwnCode reports whether the runs of a kind execute code of the app under test: no fake, no code of an app beside
+// it, and no deputy of a remote run.
+func (p *Program) RunsOwnCode(kind string) bool {
+	k := p.kinds.Get(kind)
+	return k != nil && k.fake == nil && p.app.ownerOf(kind) == p.app.callers()[0]
+}
+
 // addMember adds an app to that of a simulation.
 func (a *App) addMember(member *App) {
 	m := a.members

@@ -21,7 +21,7 @@
 //  4. User code that panics, ends its goroutine, or makes other requests than before
 //     stops its own run and nothing else.
 //  5. A discarded run makes no requests. Its coroutines end by runtime.Goexit, which
-//     deferred user code cannot stop, on a goroutine that no turn waits for.
+//     deferred user code cannot stop, on a goroutine that no turn of a server waits for.
 //  6. The number of runs in memory and their estimated size are bounded. A runtime
 //     without runs keeps no goroutine, except for idle stacks between Bound and Evict. An erased run leaves memory.
 //  7. An outcome and its lists belong to the caller of Turn until it has recorded them and

@@ -19,6 +19,14 @@ func Replay(ctx context.Context, p program.Program, run msg.Ref, w *msg.Workflow
 	return p.Turn(program.WithLogger(ctx, slog.New(slog.DiscardHandler)), t)
 }
 
+type unwindKey struct{}
+
+// WithPromptUnwind returns a context with which Replay returns only after the deferred calls of the workflow's function have
+// run. They otherwise run on another goroutine, where they would race with a test.
+func WithPromptUnwind(ctx context.Context) context.Context {
+	return context.WithValue(ctx, unwindKey{}, true)
+}
+
 // AtLastWait returns the header and the journal of a run as they were before the turn that ended it, for Replay. A server
 // never replays that turn to continue a run, so its steps are free to differ.
 //

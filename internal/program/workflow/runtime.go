@@ -303,6 +303,7 @@ func (r *Runtime) freshRun(ctx context.Context, d *Definition, t *msg.Turn) *run
 	r.counts.executed.Add(1)
 	run := newRun(r, d, t.Message.Target, t.Workflow.Run, r.config.Logger(ctx))
 	run.partition = t.Partition
+	run.unwindsPromptly = t.Checks() && ctx.Value(unwindKey{}) != nil
 	run.mistakes = mistakes{reports: t.Checks(), children: childrenOf(t.Workflow)}
 	run.ids = ids.NewSource(t.Workflow.Seed, t.Workflow.Run)
 	run.inherits, run.past = inheritsLocks(t), isPast(t.Workflow)
@@ -384,11 +385,16 @@ func (r *Runtime) unwind(run *run) {
 		return
 	}
 	r.counts.unwinding.Add(1)
-	r.config.Unwind(func() {
+	unwind := func() {
 		defer r.counts.unwinding.Add(-1)
 		defer r.copies.remove(run.target, run.gone)
 		run.strands.unwind()
-	})
+	}
+	if run.unwindsPromptly {
+		unwind()
+		return
+	}
+	r.config.Unwind(unwind)
 }
 
 // answerQuery answers a query. The user's function runs outside of all coroutines, so it

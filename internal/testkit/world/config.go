@@ -73,6 +73,8 @@ type Config struct {
 	AwaitsTimers bool
 	// EndsWithClients ends a world without checks of Eventually and Finally as soon as its clients have ended.
 	EndsWithClients bool
+	// Ending gets the state when the world has done its work, and before its last restart. It may be nil.
+	Ending func(State)
 	// SkipsLulls lets a cluster pass over the time in which its nodes would only beat.
 	SkipsLulls bool
 	// Operations bounds how often More returns true; 0: no bound.

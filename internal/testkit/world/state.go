@@ -75,6 +75,15 @@ func (s State) Entity(kind, key string) msg.Snapshot {
 	return s.engine(msg.PartitionOf(ref, s.affinity(kind), len(s.world.twins))).State(ref)
 }
 
+// OpenRun returns the header and the fields of the open run of an id. The header is nil if there is none.
+func (s State) OpenRun(ref msg.Ref) (*msg.Workflow, msg.Fields) {
+	reply := s.engine(msg.PartitionOf(ref, s.affinity(ref.Kind), len(s.world.twins))).Look(ref)
+	if reply.Workflow == nil || reply.Workflow.Status.Ended() {
+		return nil, nil
+	}
+	return reply.Workflow, reply.State.Fields
+}
+
 // Keys returns the sorted keys of all entities of a kind.
 func (s State) Keys(kind string) (keys []string) {
 	if s.reader {

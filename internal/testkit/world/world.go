@@ -228,13 +228,26 @@ func (w *World) live() {
 	}
 	w.runClients()
 	if w.config.EndsWithClients && w.clientsDone() && len(w.hopes)+len(w.ends) == 0 {
+		w.announceEnd()
 		return
 	}
 	w.endFaults()
 	w.comeToRest()
 	w.checkFinally()
+	w.announceEnd()
 	w.restartInOrder()
 	w.checkFinally()
+}
+
+// announceEnd calls Config.Ending as a check, so that the guard notices if it blocks.
+func (w *World) announceEnd() {
+	if w.config.Ending == nil {
+		return
+	}
+	_ = w.runCheck(&check{name: "at the end", holds: func(s State) error { // it has no error
+		w.config.Ending(s)
+		return nil
+	}})
 }
 
 // comeToRest runs the world until everything has ended and the checks of Eventually
