@@ -58,13 +58,13 @@ func (p *Program) placeCall(o *workflow.Options, activity, pool string) {
 	case err != nil:
 		o.Misplaced = fmt.Errorf("its Pool is %.160q; %s", o.Pool, messageOf(err))
 	case pool == "":
-		o.Misplaced = fmt.Errorf("it is called with Pool %s, but has no pool; add that to its Handle, or remove the option", o.Pool)
+		o.Misplaced = fmt.Errorf("it is called with Pool %s, but has no pool: add that to its Handle, or remove the option", o.Pool)
 	case msg.PoolOf(o.Pool) != pool:
-		o.Misplaced = fmt.Errorf("it is called with Pool %s, but runs in pool %s; name that pool or a place in it, or remove the option", o.Pool, pool)
+		o.Misplaced = fmt.Errorf("it is called with Pool %s, but runs in pool %s: name that pool or a place in it, or remove the option", o.Pool, pool)
 	case o.WorkerKey != 0:
-		o.Misplaced = fmt.Errorf("it has the place %s and a WorkerKey; remove one of them", o.Pool)
+		o.Misplaced = fmt.Errorf("it has the place %s and a WorkerKey: remove one of them", o.Pool)
 	case p.queuedActivities[activity] != nil:
-		o.Misplaced = fmt.Errorf("it has the place %s and InQueue, whose permits would wait for that place; remove one of them", o.Pool)
+		o.Misplaced = fmt.Errorf("it has the place %s and InQueue, whose permits would wait for that place: remove one of them", o.Pool)
 	default:
 		o.Place = o.Pool
 	}
