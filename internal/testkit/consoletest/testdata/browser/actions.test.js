@@ -40,6 +40,7 @@ test('Everything', 'each action has its effect', async () => {
   const handler = (name, value) => async () => { await page.locator(`summary code:text-is("${name}")`).click(); await fill('in.input', value); };
   const chooseAll = () => page.locator('[data-all]').check();
   await api('entities/till/live/pay', '1');
+  await api('workflows/order/o-4/pause', '');
   for (const [address, label, result, before, within] of [
     ['entities/printer/labels', 'Call refill…', 'Sheets: 500', () => page.locator('summary code:text-is("refill")').click()],
     ['workflows/order/o-2', 'Restart where it failed…', 'shipped with label 2'],
