@@ -41,18 +41,6 @@ func isSecretInput(m *msg.Message) bool {
 	return h != nil && m.Handler != h.Input
 }
 
-// inventoryPage returns the rows that an OperationInventory will list, or nil.
-func (q request) inventoryPage() *rows.Page {
-	var from inventory.Cursor
-	switch {
-	case codec.Decode("Cursor", q.Payload.Body, &from) != nil || from.Part < inventory.PartState:
-		return nil
-	case from.Part == inventory.PartField:
-		return q.p.cache.newPage(from.Ref, 1, isUnlisted)
-	}
-	return q.p.cache.newPage(from.Ref, q.p.cache.PageRows, isUnlisted)
-}
-
 // listInventory replies with the page at the cursor in the payload.
 func (q request) listInventory() {
 	var from inventory.Cursor
@@ -70,23 +58,25 @@ func (q request) listInventory() {
 		return msg.Reply{Found: true, Payload: msg.Payload{Body: codec.Append(nil, p)}}
 	}
 
-	// The page of a field may wait for storage, so it is read outside of the loop.
+	// The page of a field or of recent runs may wait for storage, so it is read outside of the loop.
 	// Other pages are valid only until the next step.
-	if from.Part == inventory.PartField && q.p.cache != nil {
+	if (from.Part == inventory.PartField || from.Part == inventory.PartRecent) && q.p.cache != nil {
 		q.reply(q.p.index, msg.Reply{Read: read})
 		return
 	}
 	q.reply(q.p.index, read())
 }
 
-// Inventory returns a function that returns the page at a cursor. For a field it may wait for storage, on any goroutine.
-// Other pages are valid until the next step.
+// Inventory returns a function that returns the page at a cursor. For a field or the recent runs it may wait for
+// storage, on any goroutine. Other pages are valid until the next step.
 func (p *Partition) Inventory(from inventory.Cursor) func() (*inventory.Page, error) {
 	l := &lister{Page: inventory.Page{Partitions: p.config.Partitions, HasFeeds: true}, room: inventory.PageBytes}
 	l.HasEnded = true
 	l.Retention = p.config.Limits.WorkflowRetention
+	l.HasRecent = true
+	l.Now = max(p.now, p.time)
 
-	var view *field.View
+	readRest := func() {}
 	switch from.Part {
 	case inventory.PartRules:
 		l.Rules = p.checks.fields.Rules()
@@ -98,21 +88,26 @@ func (p *Partition) Inventory(from inventory.Cursor) func() (*inventory.Page, er
 	case inventory.PartField:
 		p.ascend(from.Ref, isUnlisted, func(i *instance) bool {
 			if f := i.fieldNamed(from.Field); f != nil && i.ref == from.Ref && !isSecretField(i.ref.Kind, f.Name) {
-				view = field.ViewOf([]*field.Field{f})
+				view := field.ViewOf([]*field.Field{f})
+				readRest = func() { l.Field = l.entries(view, from) }
 			}
 			return false
 		})
-	default:
-		if rest := p.ascend(from.Ref, isUnlisted, func(i *instance) bool { return l.addInstance(i, from) }); rest.Kind != "" {
-			l.Next = &inventory.Cursor{Part: inventory.PartState, Ref: rest}
+	case inventory.PartRecent:
+		if p.cache.hasRunIndex() {
+			readRest = l.findRecent(p.cache, from)
+		} else {
+			l.visitRecent(p, from)
 		}
+	case inventory.PartJournal:
+		l.addWanted(p, from)
+	default:
+		l.addInstances(p, from)
 	}
 
 	return func() (_ *inventory.Page, err error) {
 		defer rows.Catch(&err)
-		if view != nil {
-			l.Field = l.entries(view, from)
-		}
+		readRest()
 		return &l.Page, nil
 	}
 }
@@ -166,6 +161,17 @@ func (l *lister) addDeadLetters(p *Partition, from string) bool {
 	return l.Next == nil
 }
 
+// addInstances adds the values of the instances from a cursor on.
+func (l *lister) addInstances(p *Partition, from inventory.Cursor) {
+	g := p.cache.loadedInventoryPage(from)
+	if g == nil { // memory has all instances
+		g = &rows.Page{Skips: isUnlisted}
+	}
+	if rest := p.ascendPage(g, from.Ref, g.Skips, func(i *instance) bool { return l.addInstance(i, from) }); rest.Kind != "" {
+		l.Next = &inventory.Cursor{Part: inventory.PartState, Ref: rest}
+	}
+}
+
 // addInstance adds the values of an instance that are not before a cursor.
 func (l *lister) addInstance(i *instance, from inventory.Cursor) bool {
 	if i.ref != from.Ref {
@@ -208,7 +214,9 @@ func (l *lister) addState(i *instance, at inventory.Cursor) {
 		return
 	}
 	if w != nil && !i.runsFunction() {
-		l.addEnded(i)
+		if i.kind != nil && i.kind.HasQueries() && i.entries() > 0 { // a query can still execute the journal
+			l.addEnded(i)
+		}
 		return
 	}
 
@@ -242,11 +250,8 @@ func (l *lister) addState(i *instance, at inventory.Cursor) {
 	l.Instances = append(l.Instances, listed)
 }
 
-// addEnded adds a run whose function has returned, if a query can still execute its journal.
+// addEnded adds a run whose function has returned, with its journal.
 func (l *lister) addEnded(i *instance) {
-	if i.kind == nil || i.entries() == 0 || !i.kind.HasQueries() {
-		return
-	}
 	journal := l.entries(&field.View{Fields: []*field.Field{i.fieldNamed(msg.JournalField)}}, inventory.Cursor{Field: msg.JournalField})
 	journal.Name = msg.JournalField
 	journal.List = true

@@ -55,7 +55,10 @@ var (
 
 // readsOpenIndex reports whether a command may need a page although memory has all instances.
 func readsOpenIndex(c *msg.Command) bool {
-	return c.Kind == msg.CommandRequest && c.Request.Survey != nil && scan.OpenClasses(new(c.Request.Surveyed())) != 0
+	if c.Kind != msg.CommandRequest || c.Request.Survey == nil {
+		return false
+	}
+	return c.Request.Operation == msg.OperationInventory || scan.OpenClasses(new(c.Request.Surveyed())) != 0
 }
 
 // selectOpen returns the selection for a slice, or nil if that has to visit all instances. The cache may be nil.

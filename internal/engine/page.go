@@ -92,14 +92,14 @@ func (q request) listedPage() *rows.Page {
 
 	p := q.p
 	switch {
+	case q.Operation == msg.OperationInventory:
+		return q.inventoryPage()
 	case p.cache.whole:
 	case q.Operation == msg.OperationList && !q.Parked:
 		return p.cache.newPageOfKind(pageStart(q.Request), q.Limit+2)
 	case q.Operation == msg.OperationRebuild && p.indexes.NextBuild() != nil:
 		from, sources := p.indexes.SliceOf(p.indexes.NextBuild())
 		return p.cache.newPage(from, sources, nil)
-	case q.Operation == msg.OperationInventory:
-		return q.inventoryPage()
 	case q.Operation == msg.OperationCheck && !p.checks.done:
 		return q.checkPage()
 	case q.Operation == msg.OperationWaiting, q.Operation == msg.OperationSurvey && q.Survey.Subject != msg.SubjectParked && q.Survey.Subject != msg.SubjectDeadLetters:
@@ -136,11 +136,19 @@ func (q request) listedPage() *rows.Page {
 // copies, and end with one page: unless yield has returned false, the result is the ref at which to go on, or zero.
 func (p *Partition) ascend(from msg.Ref, skips func(string) bool, yield func(*instance) bool) (rest msg.Ref) {
 	g := p.cache.pageAt(from, skips)
+	return p.ascendPage(&g, from, skips, yield)
+}
+
+// ascendPage is ascend with a loaded page. Of a skipped kind, it yields the instances that the chooser of the page has named.
+func (p *Partition) ascendPage(g *rows.Page, from msg.Ref, skips func(string) bool, yield func(*instance) bool) (rest msg.Ref) {
 	stored, more := g.Rows, true
 	yieldStored := func(before *msg.Ref) {
 		for ; more && len(stored) > 0 && (before == nil || stored[0].Ref.Compare(*before) <= 0); stored = stored[1:] {
 			// Memory wins: an instance that is there may be newer than its row.
-			if p.instances.byRef[stored[0].Ref] == nil {
+			if g.Chooser != nil && skips(stored[0].Ref.Kind) {
+				i := p.cache.instanceIn(&stored[0])
+				more = i == nil || yield(i)
+			} else if p.instances.byRef[stored[0].Ref] == nil {
 				more = yield(p.cache.decodeRow(stored[0].Encoded))
 			}
 		}

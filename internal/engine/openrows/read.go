@@ -30,6 +30,13 @@ func (t *Table) Reader(classes Classes, covers func(kind string) bool) *Reader {
 	return r
 }
 
+// OfKind returns a Reader of only one kind.
+func (r *Reader) OfKind(kind string) *Reader {
+	one := *r
+	one.groups = slices.DeleteFunc(slices.Clone(r.groups), func(g Group) bool { return g.Kind != kind })
+	return &one
+}
+
 // Size returns the number of rows, and that of the uncounted ones among them.
 func (r *Reader) Size() (all, uncountedRows int) {
 	for _, g := range r.groups {

@@ -26,7 +26,7 @@ type Page struct {
 	BytesMax int
 	Declined bool
 
-	Chooser Chooser // not nil: it fills the page, which has no keys and skips nothing
+	Chooser Chooser // not nil: it fills the page, and may ignore the keys and Skips
 
 	Rows  []PageRow
 	bytes int

@@ -2,7 +2,7 @@
 //
 // Invariants:
 //
-//  1. A page ends with the first value that takes it beyond PageBytes. A journal counts as one value.
+//  1. A page ends with the first value that takes it beyond PageBytes. A journal counts as one value, and so do the recent runs of a workflow.
 //  2. The pages from the zero Cursor on, with those of fields that have a Rest, have each value that stays in its place meanwhile.
 //
 // Nothing here is stored, but the reader may be of a later release than the server.
@@ -33,7 +33,11 @@ const (
 	PartInbox
 	PartTask
 	PartReminder
-	PartField // only the entries of Cursor.Field
+	PartField   // only the entries of Cursor.Field
+	PartRecent  // only Page.Recent, from Cursor.Ref on
+	PartJournal // only Page.Ended, with Cursor.Runs
+
+	lastPart = PartJournal
 )
 
 // Cursor is the place of the first value of a page.
@@ -42,16 +46,21 @@ type Cursor struct {
 	Ref          msg.Ref
 	Field, Key   string
 	Major, Minor uint64 // of a message, task or item
+
+	Since msg.Time // PartRecent: the earliest start
+	Runs  []Wanted // PartJournal
 }
 
 // Fields implements codec.Noun.
 func (c *Cursor) Fields(v *codec.Visitor) {
-	codec.Enum(v, 1, "Part", PartField, &c.Part)
+	codec.Enum(v, 1, "Part", lastPart, &c.Part)
 	codec.Stored(v, 2, &c.Ref, msg.AppendRefField, (*msg.Decoder).Ref)
 	v.Text(3, &c.Field)
 	v.Text(4, &c.Key)
 	codec.Number(v, 5, 64, &c.Major)
 	codec.Number(v, 6, 64, &c.Minor)
+	v.Time(7, &c.Since)
+	codec.Repeated(v, 8, &c.Runs)
 }
 
 // Page has some values of a partition.
@@ -64,9 +73,14 @@ type Page struct {
 	Next       *Cursor // nil in the last page
 	HasFeeds   bool    // always set: without it, a check of release 0.9.0 warns that the entries of feeds are missing
 
-	Ended     []Instance    // the runs whose functions have returned, if their workflows have queries
+	Ended     []Instance    // the runs whose functions have returned, if their workflows have queries, or if the cursor names them
 	HasEnded  bool          // the pages have all of those, unlike those of release 0.9.0 with checkpoints
 	Retention time.Duration // of the runs of a workflow that sets none
+
+	HasRecent bool     // the server knows PartRecent and PartJournal, unlike one of release 0.9.0
+	Now       msg.Time // by the clock of the partition; without a server, the time of its last record
+	Recent    []Recent // the pages have at least those that Newest keeps of each workflow
+	TooLarge  []string // the workflows of which a journal has exceeded its Wanted.BytesMax
 }
 
 // Fields implements codec.Noun.
@@ -81,6 +95,10 @@ func (p *Page) Fields(v *codec.Visitor) {
 	codec.Repeated(v, 1100, &p.Ended)
 	v.Bool(1101, &p.HasEnded)
 	codec.Number(v, 1102, 63, &p.Retention)
+	v.Bool(1103, &p.HasRecent)
+	v.Time(1104, &p.Now)
+	codec.Repeated(v, 1105, &p.Recent)
+	v.Texts(1106, &p.TooLarge)
 }
 
 // Instance is an entity or a run.
