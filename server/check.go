@@ -42,6 +42,7 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	keyFile := set.String("encryption-keys", "", keyring.FlagHelp)
 	renamedFrom := set.String("renamed-from", "", renamedHelp)
 	partial := set.Bool("allow-partial", false, "pass even if some of the data cannot be checked")
+	openOnly := set.Bool("open-only", false, "do not replay the ended runs of the last hour")
 	var credentials login.Flags
 	credentials.Register(set)
 	if printHelp(stdout, set, checkUsage, arguments) {
@@ -57,7 +58,7 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	}
 	p := app.Program().(*service.Program)
 	defer func() { _ = p.Close() }() // a check writes nothing, so this cannot fail
-	config := check.Config{Program: renamed{withKeys{p, keys}, *renamedFrom}, App: p, AllowPartial: *partial}
+	config := check.Config{Program: renamed{withKeys{p, keys}, *renamedFrom}, App: p, AllowPartial: *partial, OpenOnly: *openOnly}
 	config.Sources.App = config.Program.Describe()
 	if err := declareSources(&config.Sources, p); err != nil {
 		return exitCode(stderr, name, fmt.Errorf("%w: %w", ErrInvalid, err))

@@ -39,14 +39,19 @@ func unreadApp[F any](fee F, promises chan<- string, opts ...holdfast.HandleOpti
 }
 
 // checkedWith returns the findings in the edited pages of a server with two partitions.
-func checkedWith(t *testing.T, s *runningServer, app *holdfast.App, edit func(int, inventory.Part, *inventory.Page)) (found []finding) {
+func checkedWith(t *testing.T, s *runningServer, app *holdfast.App, edit func(int, inventory.Part, *inventory.Page)) []finding {
+	t.Helper()
+	return checkedWithPartitions(t, s, app, 2, edit)
+}
+
+func checkedWithPartitions(t *testing.T, s *runningServer, app *holdfast.App, partitions int, edit func(int, inventory.Part, *inventory.Page)) (found []finding) {
 	t.Helper()
 	code := app.Program().(*service.Program)
 	defer code.Close()
 	c := check.New(check.Config{Program: code, App: code, Report: func(f finding) { found = append(found, f) }})
 	client := &http.Client{Transport: new(http.Transport)}
 	defer client.CloseIdleConnections()
-	for p := range 2 {
+	for p := range partitions {
 		if err := c.Partition(t.Context(), func(from inventory.Cursor) (*inventory.Page, error) {
 			page, err := check.Pages(t.Context(), "http://"+s.Addr(), client, p)(from)
 			if err == nil {

@@ -34,7 +34,7 @@ func printServeHelp(to io.Writer, app *holdfast.App, set *flag.FlagSet, c *Confi
 	fmt.Fprintln(to, "Commands:")
 	flaghelp.Row(to, "serve", "run the server, with the flags below (the default)")
 	flaghelp.Row(to, "work", "run the activities of a pool for a server")
-	flaghelp.Row(to, "workflow check", "list the running workflows that could not continue with this program")
+	flaghelp.Row(to, "workflow check", "list the open and recent runs that this program would park")
 	flaghelp.Row(to, "cluster import", "move a data directory into a cluster")
 	flaghelp.Row(to, "cluster export", "move a cluster's data into a directory")
 	flaghelp.Row(to, "repartition", "move the data to a new directory, with other partitions or this program's affinities")

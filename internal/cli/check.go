@@ -14,14 +14,14 @@ import (
 // name in the application's program, because only that program can execute the journals.
 func (c *commands) workflowCheck() *cobra.Command {
 	var app, dir, renamedFrom string
-	var partial bool
+	var partial, openOnly bool
 	cmd := &cobra.Command{
 		Use:   "check --app PROGRAM",
 		Short: "Report the stored data that a new version of a program would break or lose",
 		Long: "Report the stored data that a new version of a program would break or lose. The program\n" +
-			"reads all states and waiting inputs, and executes the journals of all open runs. It gets\n" +
-			"them from a server, or from a data directory that no server uses. The exit code is 0 if\n" +
-			"it finds no problem. With --json it lists each affected id.",
+			"reads all states and waiting inputs, and replays all open runs and the ended runs of the\n" +
+			"last hour. It gets them from a server, or from a data directory that no server uses. The\n" +
+			"exit code is 0 if it finds no problem. With --json it lists each affected id.",
 		Example: "  holdfast workflow check --app ./shop-new --server 127.0.0.1:7070\n" +
 			"  holdfast workflow check --app ./shop-new --data copy-of-holdfast-data",
 		Args: positional(0),
@@ -39,6 +39,9 @@ func (c *commands) workflowCheck() *cobra.Command {
 			if partial {
 				arguments = append(arguments, "--allow-partial")
 			}
+			if openOnly {
+				arguments = append(arguments, "--open-only")
+			}
 			if c.json {
 				arguments = append(arguments, "--json")
 			}
@@ -54,6 +57,7 @@ func (c *commands) workflowCheck() *cobra.Command {
 	cmd.Flags().StringVar(&dir, "data", "", "read this data `directory` instead of asking a server")
 	cmd.Flags().StringVar(&renamedFrom, "renamed-from", "", "earlier `name` of the application")
 	cmd.Flags().BoolVar(&partial, "allow-partial", false, "pass even if some of the data cannot be checked")
+	cmd.Flags().BoolVar(&openOnly, "open-only", false, "do not replay the ended runs of the last hour")
 	return cmd
 }
 

@@ -28,6 +28,7 @@ func TestCheckRunsTheProgramOfTheApplication(t *testing.T) {
 		{"workflow check --app " + program + " --server there:1", "workflow check --server there:1", 0},
 		{"workflow check --app " + program + " --data d --json", "workflow check --data d --json", 0},
 		{"workflow check --app " + program + " --data broken", "workflow check --data broken", 1},
+		{"workflow check --app " + program + " --data d --open-only", "workflow check --data d --open-only", 0},
 		{"workflow check", "--app", 2},
 		{"cluster import --app " + program + " --cluster u --data d --groups 2", "cluster import --json=false --cluster=u --cluster-file= --data=d --encryption-keys= --groups=2 --partitions=0", 0},
 		{"cluster export --app " + program + " --cluster u --data broken --json", "cluster export --json=true --cluster=u --cluster-file= --data=broken --encryption-keys= --partitions=0", 1},

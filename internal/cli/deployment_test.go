@@ -80,10 +80,16 @@ func (f *fleet) deploy(parts ...holdfast.Part) {
 // wantCheck fails the test unless the check of a program passes, with an output.
 func (f *fleet) wantCheck(part holdfast.Part, pattern string, flags ...string) {
 	f.Helper()
+	f.wantCheckToExit(0, part, pattern, flags...)
+}
+
+// wantCheckToExit is wantCheck for any exit code.
+func (f *fleet) wantCheckToExit(want int, part holdfast.Part, pattern string, flags ...string) {
+	f.Helper()
 	var output bytes.Buffer
 	code := server.CheckWorkflows(f.Context(), holdfast.NewApp("shop", part), append(flags, "--server", f.address), &output, &output)
-	if code != 0 || !regexp.MustCompile(pattern).Match(output.Bytes()) {
-		f.Errorf("got the exit code %d and\n%swant 0 and %s", code, &output, pattern)
+	if code != want || !regexp.MustCompile(pattern).Match(output.Bytes()) {
+		f.Errorf("got the exit code %d and\n%swant %d and %s", code, &output, want, pattern)
 	}
 }
 
@@ -209,7 +215,8 @@ func TestDeploymentWithoutTheCodeOfEndedRunsFailsTheirQueries(t *testing.T) {
 		f.wantCheck(sale.Handle(second).Edition(2).Earlier(1, first), `(?s)edition 1: no open runs, but the queries of 2 ended runs need it.*0 problems\n`)
 		f.wantCheck(without, "warning: .*queries of 2 ended runs would fail, because the program lacks edition 1; the last one expires at "+expires.Format(time.RFC3339))
 		f.wantCheck(without, `"edition":1,"expires":"`+expires.Format("2006-01-02T15:04:05")+`.*"warning":true.*"count":2`, "--json")
-		f.wantCheck(sale.Handle(second), "warning: .*the steps of edition 1 have changed")
+		f.wantCheckToExit(1, sale.Handle(second), "2 ended runs, such as .*would be parked.*\nwarning: .*the steps of edition 1 have changed")
+		f.wantCheck(sale.Handle(second), "warning: .*the steps of edition 1 have changed", "--open-only")
 		f.deploy(without)
 		if _, err := saleState.Call(f.client, "one", holdfast.None); !errors.Is(err, holdfast.ErrConflict) || strings.Contains(err.Error(), "restart") {
 			f.Errorf("got %v, want a conflict without the advice to restart", err)

@@ -125,9 +125,12 @@ func MismatchStep(reason string) (step uint64) {
 	return step
 }
 
+// RollBackWords begin the advice in a reason of Mismatch.
+const RollBackWords = "; deploy the earlier code"
+
 // Acceptable adds to a reason of Mismatch that an operator can accept it.
 func Acceptable(reason string) string {
-	return reason + "; deploy the earlier code, or accept the difference with: " + acceptWords
+	return reason + RollBackWords + ", or accept the difference with: " + acceptWords
 }
 
 // IsAcceptable reports whether a reason is one of Acceptable.

@@ -36,13 +36,24 @@ type Check struct {
 	partitions int                         // known after the first page
 	journals   map[msg.Ref]*checkedJournal // of the runs of the page, for the results that wait in their inboxes
 	transit    transit
-	rests      []func() error // each checks the instances of a partition
+	readers    []partitionReader
+	now        msg.Time           // the latest of the partitions
+	samples    map[string]*sample // by workflow
 
 	sourceRules map[string]connect.SourceRule // as they are stored
 
 	allowPartial         bool
+	openOnly             bool
 	runs, states, inputs int
 	entries              int // of feeds
+	endedRuns            int // that were replayed
+}
+
+// partitionReader has the pages of a partition, and the facts in the first of them.
+type partitionReader struct {
+	read      inventory.Read
+	log       *msg.FieldLog
+	hasRecent bool
 }
 
 // Config configures a check.
@@ -51,6 +62,7 @@ type Config struct {
 	App          *service.Program
 	Sources      connect.Config // has those of the code
 	AllowPartial bool           // a part of the data that cannot be checked is only a warning
+	OpenOnly     bool           // the ended runs of the last hour are not replayed
 	Report       func(Finding)  // gets each finding at once; may be nil
 }
 
@@ -63,6 +75,8 @@ func New(config Config) *Check {
 	c.remotes = remotesByKind(d.Kinds)
 	c.sources = config.Sources
 	c.allowPartial = config.AllowPartial
+	c.openOnly = config.OpenOnly
+	c.samples = map[string]*sample{}
 	c.report = config.Report
 	c.sources.App, c.sourceRules = d, map[string]connect.SourceRule{}
 	for n, k := range d.Kinds {
@@ -80,8 +94,8 @@ func (c *Check) Host(ctx context.Context, h host.Host) (err error) {
 	defer func() { err = cmp.Or(err, stores.Close()) }()
 	config := node.Config{Host: h, Program: c.program, Logger: slog.New(slog.DiscardHandler), Rows: node.Rows{Open: stores.Open}}
 	err = node.Inventory(ctx, config, func(read inventory.Read) error { return c.Partition(ctx, read) })
-	if err == nil && len(c.rests) != c.partitions {
-		err = fmt.Errorf("the directory has %d of %d partitions: use --server", len(c.rests), c.partitions)
+	if err == nil && len(c.readers) != c.partitions {
+		err = fmt.Errorf("the directory has %d of %d partitions: use --server", len(c.readers), c.partitions)
 	}
 	return err
 }
@@ -89,22 +103,29 @@ func (c *Check) Host(ctx context.Context, h host.Host) (err error) {
 // Partition checks the outboxes and dead letters of a partition. After the last partition it checks the instances
 // of all, so that a message that is delivered meanwhile is found at its receiver.
 func (c *Check) Partition(ctx context.Context, read inventory.Read) error {
+	c.readers = append(c.readers, partitionReader{read: read})
 	if err := c.checkParts(ctx, read, inventory.PartRules, inventory.PartDeadLetter); err != nil {
 		return err
 	}
-	log := c.values.Log
-	c.rests = append(c.rests, func() error {
-		c.values.Log = log
-		return c.checkParts(ctx, read, inventory.PartState, inventory.PartReminder)
-	})
-	if len(c.rests) < c.partitions {
+	if len(c.readers) < c.partitions {
 		return nil
 	}
-	for _, rest := range c.rests {
-		if err := rest(); err != nil {
+
+	if err := c.chooseRecent(); err != nil {
+		return err
+	}
+	c.values.Now = c.now + 1
+	for n, p := range c.readers {
+		c.values.Log = p.log
+		if err := c.checkParts(ctx, p.read, inventory.PartState, inventory.PartReminder); err != nil {
+			return err
+		}
+		if err := c.checkRecent(ctx, n); err != nil {
 			return err
 		}
 	}
+
+	c.warnOfUnreplayed()
 	c.checkTwins()
 	c.warnOfEnded()
 	return c.checkArrivals()
@@ -151,6 +172,10 @@ func (c *Check) checkRules(first *inventory.Page) error {
 		c.values.Log = nil
 		c.addGap("the record of earlier fields is full, so a removed field is only a warning unless it looks renamed")
 	}
+	p := &c.readers[len(c.readers)-1]
+	p.log, p.hasRecent = c.values.Log, first.HasRecent
+	c.now = max(c.now, first.Now)
+
 	var rules placement.Rules
 	for _, rule := range first.Rules {
 		rules.Set(rule.Kind, rule)

@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/inventory"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // This file finds the ended runs whose queries would stop working. They lose no data, so they are only warnings.
@@ -43,10 +42,12 @@ func expiryText(at time.Time) string {
 	return "the last one expires at " + at.Format(time.RFC3339)
 }
 
-// checkEnded sends a query to each ended run of a page.
+// checkEnded sends a query to each ended run of a page. It also replays the recent ones, so that no journal is read twice.
 func (c *Check) checkEnded(ctx context.Context, page *inventory.Page) {
 	for n := range page.Ended {
 		run := &page.Ended[n]
+		c.replayIfChosen(ctx, run)
+
 		kind := c.kinds[run.Ref.Kind]
 		journal := &inventory.Reader{Instance: run} // a journal is whole
 		key := editionKey{run.Ref.Kind, run.Workflow.Edition(journal)}
@@ -68,14 +69,14 @@ func (c *Check) checkEnded(ctx context.Context, page *inventory.Page) {
 }
 
 // answersQueries sends the query that each workflow has, and that runs none of its handlers.
-func (c *Check) answersQueries(ctx context.Context, run *inventory.Instance, journal msg.Fields) bool {
-	c.ignoresFlaws = true
-	defer func() { c.ignoresFlaws = false }()
-	c.values.Notes = service.NewNotes()
+func (c *Check) answersQueries(ctx context.Context, run *inventory.Instance, journal msg.Fields) (answers bool) {
 	query := &msg.Message{Target: run.Ref, Handler: msg.HandlerPromise}
 	t := &msg.Turn{Mode: msg.ModeQuery, Message: query, State: msg.Snapshot{Fields: journal}, Workflow: run.Workflow}
-	o := c.program.Turn(program.WithLogger(ctx, slog.New(slog.DiscardHandler)), t)
-	return o.Fault == "" && (o.Err == nil || o.Err.Code != msg.CodeConflict)
+	c.values.AsDeployed(func(log *msg.FieldLog) {
+		o := withFieldLog{c.program, log}.Turn(program.WithLogger(ctx, slog.New(slog.DiscardHandler)), t)
+		answers = o.Fault == "" && (o.Err == nil || o.Err.Code != msg.CodeConflict)
+	})
+	return answers
 }
 
 // warnOfEnded adds one warning for each edition whose ended runs would answer no queries.

@@ -30,6 +30,7 @@ type Finding struct {
 	Old        string         `json:"old,omitempty"`
 	New        string         `json:"new,omitempty"`
 	Acceptable bool           `json:"acceptable,omitempty"`
+	Ended      bool           `json:"ended,omitempty"`   // it is about the ended runs of the last hour
 	Warning    bool           `json:"warning,omitempty"` // it does not change the exit code
 	Problem    string         `json:"problem"`
 
@@ -51,6 +52,7 @@ type cause struct {
 
 type causeKey struct {
 	cause msg.Cause
+	ended bool
 	name  string // of a field or of missing code, whose digits count
 }
 
@@ -67,7 +69,6 @@ type findings struct {
 	openRuns map[editionKey]int          // of the editions that the program binds
 
 	answering, silenced map[editionKey]retained // the ended runs whose queries the program can answer, and the others
-	ignoresFlaws        bool                    // an ended run is being executed
 
 	problems, warnings int
 	losses             int // problems of values
@@ -83,9 +84,6 @@ func (all *findings) forgetAllBut(kept msg.Ref) {
 }
 
 func (all *findings) addFlaw(of msg.Ref, f service.Flaw) {
-	if all.ignoresFlaws {
-		return
-	}
 	if f.Unknown != "" {
 		all.addUnknown(of, f.Unknown, of.Kind, f.Name)
 		return
@@ -136,12 +134,13 @@ func (all *findings) add(of msg.Ref, f Finding) {
 
 	// CauseOf ignores words with digits. Missing code, editions and fields may differ only in those, so the key has their names.
 	key := causeKey{cause: scan.CauseOf(msg.ConditionParked, of, "", &msg.Error{Message: f.Problem})}
-	if f.What != "" || f.Edition != 0 {
+	if f.What != "" || f.Edition != 0 || of.Kind == "" {
 		key = causeKey{name: of.Kind + f.Problem}
 	} else if f.Step == 0 {
 		// Only a replay mismatch has a step. Any other finding may name a field of a state, an input or a result.
 		key.name = f.Field
 	}
+	key.ended = f.Ended
 	if place, known := all.places[key]; known {
 		all.causes[place].count++
 	} else if len(all.causes) < causesMax {

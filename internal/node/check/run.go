@@ -3,11 +3,9 @@ package check
 import (
 	"context"
 	"encoding/json"
-	"log/slog"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
@@ -56,7 +54,7 @@ func (c *Check) checkRun(ctx context.Context, of msg.Ref, w *msg.Workflow, field
 
 	// After a loss the journal is not executed: its differences would follow from the loss, and must not be accepted.
 	if c.checkEdition(of, w, fields) && c.losses == before {
-		j.notes = c.execute(ctx, &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: of}, State: msg.Snapshot{Fields: fields}, Workflow: w})
+		j.notes = c.execute(ctx, of, w, fields)
 	}
 
 	c.checkUntyped(of, j)
@@ -143,14 +141,28 @@ func (c *Check) checkUntyped(of msg.Ref, j *checkedJournal) {
 }
 
 // execute executes a journal. If the program's steps differ from it, the finding has the first difference, and there are no notes.
-func (c *Check) execute(ctx context.Context, t *msg.Turn) *service.Notes {
+func (c *Check) execute(ctx context.Context, of msg.Ref, w *msg.Workflow, journal msg.Fields) *service.Notes {
 	c.values.Notes = service.NewNotes()
-	o := c.program.Turn(program.WithLogger(ctx, slog.New(slog.DiscardHandler)), t)
+	o := workflow.Replay(ctx, c.program, of, w, journal)
+	for _, f := range findingsOf(o) {
+		c.add(of, f)
+	}
+	if o.Fault != "" {
+		return nil
+	}
+	return new(c.values.Notes)
+}
+
+// mistakeWords begin the warning of a mistake that a replay has passed.
+const mistakeWords = "the run has made a mistake, and is parked if it repeats it, "
+
+// findingsOf returns the problem in the outcome of a replay, or else its warnings.
+func findingsOf(o *msg.Outcome) (warnings []Finding) {
 	if o.Fault == "" {
 		for _, mistake := range o.Unheard {
-			c.add(t.Message.Target, Finding{Warning: true, Problem: "the run has made a mistake, and is parked if it repeats it, " + mistake.Reason})
+			warnings = append(warnings, Finding{Warning: true, Problem: mistakeWords + mistake.Reason})
 		}
-		return new(c.values.Notes)
+		return warnings
 	}
 
 	f := Finding{Problem: o.Fault}
@@ -165,6 +177,5 @@ func (c *Check) execute(ctx context.Context, t *msg.Turn) *service.Notes {
 		f.New = m.New
 		f.Acceptable = o.Accept != nil
 	}
-	c.add(t.Message.Target, f)
-	return nil
+	return []Finding{f}
 }

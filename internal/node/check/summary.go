@@ -15,9 +15,13 @@ func (c *Check) Summary() string {
 		if same.first.Warning {
 			b.WriteString("warning: ")
 		}
-		if same.count > 1 && same.first.Feed != "" {
+		switch {
+		case same.count == 1:
+		case same.first.Feed != "":
 			fmt.Fprintf(&b, "%d keys, such as ", same.count)
-		} else if same.count > 1 {
+		case same.first.Ended:
+			fmt.Fprintf(&b, "%d ended runs, such as ", same.count)
+		default:
 			fmt.Fprintf(&b, "%s, such as ", withNoun(same.count, same.first.Of))
 		}
 		fmt.Fprintf(&b, "%s: %s\n", same.example, same.first.Problem)
@@ -29,6 +33,9 @@ func (c *Check) Summary() string {
 	b.WriteString(c.editionLines())
 	if c.entries > 0 {
 		b.WriteString(withNoun(c.entries, "feed entry") + ", ")
+	}
+	if c.endedRuns > 0 {
+		b.WriteString(withNoun(c.endedRuns, "ended run") + ", ")
 	}
 	fmt.Fprintf(&b, "%s, %s and %s checked, %s", withNoun(c.states, "state"), withNoun(c.inputs, "waiting input"), withNoun(c.runs, "run"), withNoun(c.problems, "problem"))
 	if c.warnings > 0 {

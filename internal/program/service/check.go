@@ -27,6 +27,7 @@ type Flaw struct {
 // Checker reads stored values as its program would, and reports their flaws. One goroutine uses both.
 type Checker struct {
 	Log   *msg.FieldLog // of the next values; may be nil
+	Now   msg.Time      // later than all stored values
 	Notes Notes         // of the journal that is executed
 
 	program  *Program
@@ -44,6 +45,27 @@ func NewChecker(p *Program, report func(msg.Ref, Flaw)) *Checker {
 		p.checker.declared[s.shape] = true
 	}
 	return p.checker
+}
+
+// deployedLog returns the Log as a deployment of the program would leave it.
+func (c *Checker) deployedLog() *msg.FieldLog {
+	if c.Log == nil {
+		return nil
+	}
+	if c.deployedFrom != c.Log {
+		fields := append([]msg.SlotFields{c.Log.RenamesMark()}, c.program.slotFields()...)
+		c.deployed = msg.NewFieldLog(slices.Concat(c.Log.Rules(), c.Log.Changes(fields, c.Now)))
+		c.deployedFrom = c.Log
+	}
+	return c.deployed
+}
+
+// AsDeployed calls a function during which the program reports no flaws. With the given field log, its turns park
+// a run as those of a server would.
+func (c *Checker) AsDeployed(do func(*msg.FieldLog)) {
+	c.program.checker = nil
+	defer func() { c.program.checker = c }()
+	do(c.deployedLog())
 }
 
 // Writer is the origin of a stored value.

@@ -59,16 +59,9 @@ func (c *Checker) reportEmptied(of msg.Ref, codec *stateCodec, stored *msg.Snaps
 
 // checkMigratedEntries returns the error with which a server of the program would refuse the entries from Migrate.
 func (c *Checker) checkMigratedEntries(codec *stateCodec, state any) error {
-	if c.Log == nil {
+	log := c.deployedLog()
+	if log == nil || !codec.mayHaveRenames(log) {
 		return nil
 	}
-	if c.deployedFrom != c.Log {
-		fields := append([]msg.SlotFields{c.Log.RenamesMark()}, c.program.slotFields()...)
-		c.deployed = msg.NewFieldLog(slices.Concat(c.Log.Rules(), c.Log.Changes(fields, 0)))
-		c.deployedFrom = c.Log
-	}
-	if !codec.mayHaveRenames(c.deployed) {
-		return nil
-	}
-	return codec.checkOwnEntries(state, c.deployed)
+	return codec.checkOwnEntries(state, log)
 }

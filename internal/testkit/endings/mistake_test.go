@@ -272,6 +272,9 @@ func TestOpenRunReplaysItsMistakeAndTheCheckWarnsOfIt(t *testing.T) {
 				}
 				s.must(wakeUp.Submit(s.c, "1", void{}))
 				s.wantCareless(c.result)
+				if got := s.checkSummary(); !strings.Contains(got, "warning: careless/1: the run has ended, but has made a mistake") {
+					t.Errorf("got %q, want a warning of the ended run", got)
+				}
 			})
 		})
 	}

@@ -41,7 +41,7 @@ func (m *Mismatch) Error() string {
 		text += fmt.Sprintf(", and in %d more", more)
 	}
 	if m.Cause == "" {
-		return text + "; deploy the earlier code, and then make the change in a new edition, or behind Patch"
+		return text + msg.RollBackWords + ", and then make the change in a new edition, or behind Patch"
 	}
 	return msg.Acceptable(text)
 }
