@@ -25,7 +25,8 @@
 // money, goods or a migration, and check a sum after a refusal, a cancellation or a restart.
 //
 // The page on SDKs imports a module that Holdfast does not require. Its Go blocks together
-// equal a file of the module internal/testkit/libraries, which builds and runs them.
+// equal a file of the module internal/testkit/libraries, which builds and runs them. It also
+// has the block with testify of the page on Temporal.
 //
 // The Go snippets that the last release has shown its users must still pass the type check. They come from the
 // history of the repository.

@@ -42,7 +42,8 @@ func TestRecipesKeepTheirPromises(t *testing.T) {
 	addFile(t, list, "README.md", "main_test.go", newProject(t)["main_test.go"])
 	addCompanions(t, list)
 	list = slices.DeleteFunc(list, func(p snippets) bool { return len(testsOf(p)) == 0 })
-	binary := buildTests(t, append(list, planted))
+	firstDraft := withClockInInput(t, list)
+	binary := buildTests(t, append(list, planted, firstDraft))
 
 	for _, p := range list {
 		t.Run(p.dir, func(t *testing.T) {
@@ -63,6 +64,30 @@ func TestRecipesKeepTheirPromises(t *testing.T) {
 			t.Errorf("got %v, want a failure with %q:\n%s", err, want, out)
 		}
 	})
+	t.Run("the clock in an input", func(t *testing.T) {
+		const want = "At was"
+		if out, err := runTests(t, binary, firstDraft); err == nil || !strings.Contains(out, want) {
+			t.Errorf("got %v, want a failure with %q:\n%s", err, want, out)
+		}
+	})
+}
+
+// withClockInInput returns the program of the page on Temporal with the mistake that its test is said to find.
+func withClockInInput(t *testing.T, list []snippets) snippets {
+	t.Helper()
+	const right, wrong = "At: ctx.Now()", "At: time.Now()"
+	for _, p := range list {
+		for name, text := range p.files {
+			if p.document == temporalPage && strings.Contains(text, right) {
+				p.dir += "_clock"
+				p.files = maps.Clone(p.files)
+				p.files[name] = strings.Replace(text, right, wrong, 1)
+				return p
+			}
+		}
+	}
+	t.Fatalf("%s has no tested program with %q", temporalPage, right)
+	return snippets{}
 }
 
 // testedStages returns the tutorial's project at the end of each page, and when it first has the test
