@@ -26,6 +26,7 @@ func feedRoutes() []route {
 			gives: gives, serve: onFeed(handler, (*feedRequest).steer)}
 	}
 	shown := feedResult[answer.Endpoint]()
+	before := described(queryParameter("before", nameSchema), "Instead of after and wait: the entries before this id, or all for now, the newest first")
 
 	return labelled(RouteFeed, []route{
 		{pattern: "GET feeds", id: "feeds", summary: "List the feeds", gives: feedResult[feedList](),
@@ -40,7 +41,7 @@ func feedRoutes() []route {
 			need: access.Need{Role: access.Call, Handler: "append"}, body: requiredBody("", schemaOf(reflect.TypeFor[feed.Write]())),
 			gives: changed, serve: onFeed(feed.HandlerWrite, (*feedRequest).append)},
 		{pattern: "GET " + key, id: "readFeed", summary: "Read the entries after an id; with ?watch as server-sent events, which Last-Event-ID resumes",
-			need: access.Need{Role: access.Call, Handler: "read"}, takes: []object{afterParameter, limitParameter, waitParameter},
+			need: access.Need{Role: access.Call, Handler: "read"}, takes: []object{afterParameter, before, limitParameter, waitParameter},
 			gives: feedResult[entryPage](), serve: onFeed(feed.HandlerRead, (*feedRequest).read), watch: streamFeed},
 		{pattern: "DELETE " + key, id: "deleteFeed", summary: "Delete the entries and endpoints of a key",
 			need: needOperate, takes: once, gives: changed, serve: onFeed(feed.HandlerDelete, (*feedRequest).plain)},

@@ -63,6 +63,9 @@ type entryPage struct {
 
 // read returns a page. With ?wait= it waits for one that has an entry or a reset.
 func (f *feedRequest) read() (any, *msg.Error) {
+	if f.values.Has("before") {
+		return f.readBackwards()
+	}
 	wait, err := f.waitOf(f.values)
 	if err != nil {
 		return nil, err
@@ -88,6 +91,23 @@ func (f *feedRequest) read() (any, *msg.Error) {
 		}
 	}
 	return nil, err
+}
+
+// readBackwards returns a page with the newest entry first.
+func (f *feedRequest) readBackwards() (any, *msg.Error) {
+	before := f.values.Get("before")
+	if f.values.Has("after") || f.values.Has("wait") {
+		return nil, queryError("before", before, "want neither after nor wait with it")
+	}
+	var page feed.Page
+	query, _ := json.Marshal(feed.Query{Before: before, Limit: f.asked.Limit}) // it has a JSON form
+	if err := f.callInto(&page, query); err != nil {
+		return nil, err
+	}
+	if !page.Backward { // a node of 0.9.0 ignores Before
+		return nil, msg.Errorf(msg.CodeUnavailable, "the node of this key cannot read the newest entries first: deploy one version to all nodes")
+	}
+	return entryPage{Entries: page.Entries, After: page.After, Next: page.Next, More: page.More}, nil
 }
 
 // feedStream is the state of a listener.

@@ -59,6 +59,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.PermitPage]():                      "PermitPage",
 	reflect.TypeFor[views.List]():                             "Views",
 	reflect.TypeFor[views.View]():                             "View",
+	reflect.TypeFor[views.Groups]():                           "ViewGroups",
 	reflect.TypeFor[views.Rows]():                             "ViewRows",
 	reflect.TypeFor[views.Total]():                            "ViewCount",
 	reflect.TypeFor[connect.Source]():                         "Source",

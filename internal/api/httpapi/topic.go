@@ -28,6 +28,7 @@ type topicRequest struct {
 func topicRoutes() []route {
 	const subscription = "topics/{topic}/subscriptions/{name}"
 	from := described(queryParameter("from", integerSchema(0, math.MaxUint64)), "The number of the first event; 0 means the oldest that the topic keeps")
+	before := described(queryParameter("before", integerSchema(0, math.MaxUint64)), "Instead of from: the events below this number, the newest first")
 	limit := queryParameter("limit", integerSchema(1, topic.BatchEventsMax))
 
 	return labelled(RouteTopic, []route{
@@ -41,8 +42,8 @@ func topicRoutes() []route {
 		{pattern: "DELETE topics/{topic}", id: "deleteTopic", summary: "Delete the events of a topic; its subscriptions stay",
 			gives: changed, serve: onTopic((*topicRequest).delete)},
 		{pattern: "GET topics/{topic}/events", id: "topicEvents", summary: "Read the events that a topic keeps",
-			need: access.Need{Role: access.Call, Handler: "read"}, takes: []object{from, queryParameter("subject", nameSchema), limit},
-			gives: returns("A page of CloudEvents; next is the parameter from of the next page", "EventPage"), serve: onTopic((*topicRequest).read)},
+			need: access.Need{Role: access.Call, Handler: "read"}, takes: []object{from, before, queryParameter("subject", nameSchema), limit},
+			gives: returns("A page of CloudEvents; next is the parameter from, or before, of the next page", "EventPage"), serve: onTopic((*topicRequest).read)},
 		{pattern: "DELETE topics/{topic}/events", id: "eraseEvents", summary: "Erase the events of a subject, with their dead letters",
 			takes: []object{required(queryParameter("subject", nameSchema)), onceHeader},
 			gives: returns("The erasure is durable", "ErasedEvents"), serve: onTopic((*topicRequest).erase)},

@@ -60,6 +60,9 @@ func (t *topicRequest) read() ([]byte, *msg.Error) {
 	if t.values.Has("subject") || t.values.Has("limit") {
 		fill = t.searchEvents
 	}
+	if t.values.Has("before") {
+		fill = t.searchBackwards
+	}
 	if err := fill(&page); err != nil {
 		return nil, err
 	}

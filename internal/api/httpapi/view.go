@@ -22,8 +22,9 @@ func viewRoutes() []route {
 	ofRebuild.Key = "rebuild"
 	return labelled(RouteView, []route{
 		{pattern: "GET views", id: "views", summary: "List the views", label: RouteSurvey, gives: returns("All views", "Views"), serve: listViews},
-		{pattern: "GET views/{view}", id: "view", summary: "Describe a view with its rebuild and its failures", need: needOperate, gives: shown,
-			serve: func(c call) (any, *msg.Error) { return c.views.Show(c.r.Context(), c.path.text(0)) }},
+		{pattern: "GET views/{view}", id: "view", summary: "Describe a view with its rebuild and its failures, or list its groups", need: needOperate,
+			takes: []object{flagParameter("groups", "Return a page of the groups, which after and limit select"), afterParameter, limitParameter},
+			gives: returnsSchema("The view, or its groups", object{"anyOf": []object{reference("View"), reference("ViewGroups")}}), serve: showView},
 		// A caller with limits may not declare a view, since a rule may show any entity.
 		{pattern: "PUT views/{view}", id: "setView", summary: "Declare a view over JSON fields, or replace its rule",
 			body: requiredBody("", ruleSchema()), gives: shown, serve: timed(setView)},
@@ -57,6 +58,18 @@ func searchRoute(pattern, id, summary string, need access.Need, path ...object) 
 func listViews(c call) (any, *msg.Error) {
 	all, err := c.views.Describe(c.r.Context())
 	return &views.List{Views: all}, err
+}
+
+func showView(c call) (any, *msg.Error) {
+	var page client.Request
+	groups, malformed := boolean(c.values, "groups")
+	if err := cmp.Or(malformed, setPage(&page, c.values)); err != nil {
+		return nil, err
+	}
+	if groups {
+		return c.views.Groups(c.r.Context(), c.path.text(0), page.After, page.Limit)
+	}
+	return c.views.Show(c.r.Context(), c.path.text(0))
 }
 
 func search(ctx context.Context, c call) (any, *msg.Error) {

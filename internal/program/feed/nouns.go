@@ -87,6 +87,8 @@ const End = "now"
 type Query struct {
 	After string `json:"after,omitempty"` // an id or End; empty: before the oldest kept entry
 	Limit int    `json:"limit,omitempty"` // at most PageEntriesMax, which 0 also means
+
+	Before string `json:"before,omitempty"` // instead of After: an id or End, from which the page leads backwards
 }
 
 // Page has consecutive entries.
@@ -97,6 +99,8 @@ type Page struct {
 	Reset   bool      `json:"reset"`   // the position of the query was not good
 	More    bool      `json:"more"`    // entries follow Next
 	Version msg.Index `json:"version"` // of the entity, to wait for another
+
+	Backward bool `json:"backward,omitempty"` // the newest entry is the first, and Next is for Query.Before
 }
 
 // Entry is an entry of a Page.

@@ -230,11 +230,15 @@ func (t *turn) handleRead(q *Query) error {
 	if err := t.hideOverdue(); err != nil {
 		return err
 	}
+	limit := min(cmp.Or(q.Limit, PageEntriesMax), PageEntriesMax)
+	if q.Before != "" {
+		return t.readBackwards(q.Before, limit)
+	}
 	p, good, err := t.locate(q.After)
 	if err != nil || t.outcome.Err != nil {
 		return err
 	}
-	entries, err := t.entriesAfter(p.Number, min(cmp.Or(q.Limit, PageEntriesMax), PageEntriesMax))
+	entries, err := t.entriesAfter(p.Number, limit)
 	if err != nil {
 		return err
 	}
@@ -246,6 +250,34 @@ func (t *turn) handleRead(q *Query) error {
 		page.Next = entries[len(entries)-1].ID
 	}
 	page.More = p.Number+uint64(len(entries)) < t.root.Last.Number
+	t.outcome.Output.Body, err = answer.Encode(page)
+	return err
+}
+
+// readBackwards answers with the kept entries before an id, or before the end, up to a limit and pageBytesMax.
+func (t *turn) readBackwards(before string, limit int) (err error) {
+	number := t.root.Last.Number
+	if before != End {
+		var p Position
+		if p, t.outcome.Err = ParsePosition(before); t.outcome.Err != nil {
+			return nil
+		}
+		number = min(number, max(p.Number, 1)-1)
+	}
+
+	page := Page{Entries: []Entry{}, After: before, Next: before, Backward: true}
+	for bytes := 0; number > t.root.Trimmed.Number && len(page.Entries) < limit; number-- {
+		e, err := t.entry(number)
+		if err != nil {
+			return err
+		}
+		if bytes += len(e.Value); bytes > pageBytesMax {
+			break
+		}
+		page.Next = Position{number, e.Tag}.String()
+		page.Entries = append(page.Entries, Entry{page.Next, e.Value})
+	}
+	page.More = number > t.root.Trimmed.Number
 	t.outcome.Output.Body, err = answer.Encode(page)
 	return err
 }
