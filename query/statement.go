@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -14,6 +15,9 @@ const textBytesMax = 64 << 10
 // token matches a comment, a string, a quoted name, a parameter, a word or one character, as SQLite divides
 // them. A doubled quote ends one token and begins the next.
 var token = regexp.MustCompile(`(?s)--[^\n]*|/\*.*?(?:\*/|$)|'[^']*'|"[^"]*"|` + "`[^`]*`" + `|\[[^\]]*\]|\?\d*|:?\w+|\S`)
+
+// otherStatements has the first words of SQLite's statements that may change something.
+var otherStatements = strings.Fields("ALTER ANALYZE ATTACH BEGIN COMMIT CREATE DELETE DETACH DROP END INSERT PRAGMA REINDEX RELEASE REPLACE ROLLBACK SAVEPOINT UPDATE VACUUM")
 
 // oneSelect returns a query without the semicolon and the comments at its end, and the values of its
 // parameters. It refuses a text that could leave the parentheses of a subquery, because the driver runs
@@ -34,8 +38,10 @@ func oneSelect(text string, parameters map[string]json.RawMessage) (string, []an
 			continue
 		case ended:
 			return "", nil, errors.New("want one statement")
+		case end == 0 && slices.Contains(otherStatements, word):
+			return "", nil, fmt.Errorf("queries are read-only: want SELECT, not %s", word)
 		case end == 0 && word != "SELECT" && word != "WITH" && word != "VALUES":
-			return "", nil, fmt.Errorf("queries are read-only: want SELECT, not %.20s", word)
+			return "", nil, fmt.Errorf("syntax error: want SELECT, not %.20s", word)
 		case isParameter(word):
 			number, err := b.bind(text[at[0]:at[1]])
 			if err != nil {
