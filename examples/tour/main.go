@@ -1,8 +1,8 @@
-// Command tour shows the console with a shop in which some orders fail.
+// Command tour shows the console with a shop in which some orders fail, and a workshop in which repairs wait.
 //
 //	go run ./examples/tour
 //
-// Invariant 1: this package only starts the server and opens the shop.
+// Invariant 1: this package only starts the server and a worker, and opens the shop and the workshop.
 package main
 
 import (
@@ -15,13 +15,14 @@ import (
 	"syscall"
 
 	"github.com/holdfast-io/holdfast/examples/tour/shop"
+	"github.com/holdfast-io/holdfast/examples/tour/workshop"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
 	"github.com/holdfast-io/holdfast/tracing"
 )
 
 func main() {
-	config := server.Config{App: shop.App()}
+	config := server.Config{App: shop.App(workshop.Parts())}
 	query.SQL()(&config)
 	tracing.OpenTelemetry()(&config)
 	flag.StringVar(&config.DataDir, "data", "tour-data", "`directory` for the data; remove it to begin again")
@@ -41,16 +42,21 @@ func serve(config server.Config) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
+	go func() {
+		ended <- s.Run(ctx)
+		stop() // the worker ends with its server
+	}()
 	select {
 	case err := <-ended:
 		return err
 	case <-s.Ready():
 	}
-	if err := shop.Open(s.Client().With(ctx)); err != nil {
-		stop()
-		return errors.Join(err, <-ended)
+
+	client := s.Client().With(ctx)
+	if err = errors.Join(shop.Open(client), workshop.Open(client)); err == nil {
+		fmt.Printf("\nOpen http://%s/ in a browser. Ctrl-C ends the tour.\n\n", s.Addr())
+		err = server.Work(ctx, server.WorkConfig{App: config.App, Pool: workshop.Pool, Server: s.Addr()})
 	}
-	fmt.Printf("\nOpen http://%s/ in a browser. Ctrl-C ends the tour.\n\n", s.Addr())
-	return <-ended
+	stop()
+	return errors.Join(err, <-ended)
 }
