@@ -57,7 +57,7 @@ func pageOf(workflow bool, kind, key string) string {
 }
 
 // set returns an address with other parameters, given as names and values. An empty value removes
-// its parameter.
+// its parameter. Without "after", the trail of a pager goes too.
 func set(address string, pairs ...any) string {
 	path, query, _ := strings.Cut(address, "?")
 	values, _ := url.ParseQuery(query) // returns the valid parameters
@@ -69,6 +69,9 @@ func set(address string, pairs ...any) string {
 		if values.Set(name, value); value == "" {
 			values.Del(name)
 		}
+	}
+	if !values.Has("after") {
+		values.Del("trail")
 	}
 	if len(values) == 0 {
 		return path

@@ -62,6 +62,7 @@ type api struct {
 	browser       *http.Request
 	authorization string
 	complete      bool                      // an answer must cover all log groups
+	asJSON        bool                      // the browser has asked for the data of a page, with whole values
 	unavailable   []answer.UnavailableGroup // that the answers so far have left out, in order
 }
 
@@ -156,7 +157,9 @@ func (a *api) serve(ctx context.Context, c call, body io.Writer) (status int, er
 	r.Host, r.RemoteAddr, r.TLS, r.RequestURI = a.browser.Host, a.browser.RemoteAddr, a.browser.TLS, c.address
 	r.Header = http.Header{"Holdfast-Via": {"console"}, "Holdfast-Exact": {"true"}, "Content-Type": {"application/json"}}
 	maps.Copy(r.Header, c.header)
-	r.Header.Set(redact.HeaderBrief, "true") // a page shows only the beginning of a large value
+	if !a.asJSON {
+		r.Header.Set(redact.HeaderBrief, "true") // a page shows only the beginning of a large value
+	}
 	if a.authorization != "" {
 		r.Header.Set("Authorization", a.authorization)
 	}

@@ -25,7 +25,7 @@ func (v *visit) sources(p *page, _ []string) error {
 type source struct {
 	connect.Source
 	Page connect.Letters `json:"page"`
-	Next uint64          `json:"-"` // the parameter "after" of the next page, or 0
+	Next string          `json:"-"` // the cursor of the next page
 }
 
 // IsHook reports whether the source takes a webhook, and so has no position.
@@ -39,7 +39,7 @@ func (v *visit) source(p *page, path []string) error {
 	}
 	err := v.api.get(pass(v1("sources", path[0], "letters"), p.Query, "after"), &s.Page)
 	if letters := s.Page.Letters; s.Page.More {
-		s.Next = letters[len(letters)-1].ID
+		s.Next = strconv.FormatUint(letters[len(letters)-1].ID, 10)
 	}
 	return err
 }

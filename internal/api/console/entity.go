@@ -18,7 +18,7 @@ type entity struct {
 	Foreign   bool              `json:"-"` // it belongs to a program in another process, and takes no action
 	Kinds     kinds             `json:"-"`
 	Target    string            `json:"-"` // of actions
-	Handlers  []handlerForm     `json:"-"`
+	Handlers  []handlerForm     `json:"handlers,omitempty"`
 }
 
 // Feed returns the name of the feed that has the entity as a key, or "".
@@ -46,6 +46,9 @@ func (v *visit) entity(p *page, path []string) (err error) {
 		return err
 	}
 	e.Foreign = len(e.Kinds.named(kind).Handlers) == 0 && e.Kinds.named(kind).StoredForm == ""
+	if e.Feed() != "" {
+		p.Title = e.Feed() + "/" + show.ID(key)
+	}
 	e.Handlers = v.handlerForms(p, e.Kinds.named(kind), func(read string) string { return address + "/" + join(read) + "?peek=true" }, "read", "update")
 	return optional(v.api.get(address+"/reminders", e))
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -31,7 +32,7 @@ func (v *visit) feeds(p *page, path []string) error {
 	return v.api.get(set(pass(v1("feeds", shown.Name), p.Query, "state", "after"), "limit", rowsPerPage), shown)
 }
 
-// feed shows the endpoints of a key, and a page of its entries.
+// feed shows the endpoints of a key, and a page of its entries, the newest first.
 func (v *visit) feed(p *page, path []string) error {
 	shown := &struct {
 		answer.FeedKey
@@ -42,7 +43,7 @@ func (v *visit) feed(p *page, path []string) error {
 	if err := v.api.get(v1("feeds", path[0], path[1], "endpoints"), &shown.FeedKey); err != nil {
 		return err
 	}
-	return v.api.get(set(pass(v1("feeds", path[0], path[1]), p.Query, "after"), "limit", rowsPerPage), &shown.Page)
+	return v.api.get(set(v1("feeds", path[0], path[1]), "before", cmp.Or(p.Query.Get("after"), feed.End), "limit", rowsPerPage), &shown.Page)
 }
 
 // onEndpoint returns the action with a verb of the HTTP interface. The empty one removes the endpoint.

@@ -88,10 +88,10 @@ func readInput(schema json.RawMessage, form url.Values) (json.RawMessage, error)
 // which then has the result.
 type handlerForm struct {
 	answer.Handler
-	Form    input.Form
-	Called  bool
-	Result  json.RawMessage
-	Problem *problem
+	Form    input.Form      `json:"-"`
+	Called  bool            `json:"-"`
+	Result  json.RawMessage `json:"result,omitempty"`
+	Problem *problem        `json:"error,omitempty"`
 }
 
 // handlerForms returns the forms for the handlers of a kind that have one of the modes. It calls

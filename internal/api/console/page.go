@@ -55,6 +55,12 @@ func (p *page) Missing() (partitions int) {
 	return partitions
 }
 
+// JSONAddress returns the address of the data of the page.
+func (p *page) JSONAddress() string {
+	path, query, _ := strings.Cut(p.Address, "?")
+	return set(path + dataSuffix + "?" + query)
+}
+
 func (v *visit) newPage(screen, title string) *page {
 	return &page{api: v.api, Screen: screen, Title: title, Address: root, Server: v.server(), LoggedIn: tokenOf(v.r) != ""}
 }
@@ -161,6 +167,7 @@ func (v *visit) show() error {
 		return v.download()
 	}
 	v.api.complete = data // not all data has a member that could name missing log groups
+	v.api.asJSON = data
 	p, err := v.load(path + "?" + v.r.URL.RawQuery)
 	switch {
 	case data && err != nil:

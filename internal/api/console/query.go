@@ -30,6 +30,8 @@ type result struct {
 	SQL      string         `json:"-"`
 	Tables   []answer.Table `json:"-"` // empty if the program has no SQL
 	Examples []example      `json:"-"`
+
+	references []reference
 }
 
 func (v *visit) query(p *page, _ []string) error {
@@ -43,7 +45,10 @@ func (v *visit) query(p *page, _ []string) error {
 	if err == nil && sql != "" {
 		r.Rows, err = v.runSQL(sql)
 	}
-	p.Data, r.Problem = r, problemOf(err)
+	if err != nil && v.api.asJSON {
+		return err
+	}
+	p.Data, r.Problem, r.references = r, problemOf(err), referencesOf(sql, schema.Tables)
 	return nil
 }
 
@@ -58,11 +63,39 @@ func (v *visit) runSQL(sql string) (rows answer.Rows, err error) {
 // Shown returns the rows on the page.
 func (r *result) Shown() [][]json.RawMessage { return first(resultRowsShown, r.Rows.Rows) }
 
+// reference is a pair of columns that names a workflow or an entity in some tables.
+type reference struct {
+	kind, key string
+	tables    *regexp.Regexp
+}
+
+var references = []reference{
+	{"workflow", "id", regexp.MustCompile(`^(workflows|steps|promises|locks)$`)},
+	{"name", "id", regexp.MustCompile(`^workflows$`)},
+	{"kind", "key", regexp.MustCompile(`^(entities|activities|locks|dead_letters|timers|view/.*)$`)},
+}
+
+// tableWord matches the words of a query that may be names of tables.
+var tableWord = regexp.MustCompile(`view/[\w.-]+|\w+`)
+
+// referencesOf returns the references that hold in the result of a query. A result does not tell the table of a
+// column, so a pair counts only if no table in the query has another meaning for one of its columns.
+func referencesOf(sql string, tables []answer.Table) []reference {
+	words := tableWord.FindAllString(strings.ToLower(sql), -1)
+	return slices.DeleteFunc(slices.Clone(references), func(r reference) bool {
+		return slices.ContainsFunc(tables, func(t answer.Table) bool {
+			hasColumn := slices.Contains(t.Columns, r.kind) || slices.Contains(t.Columns, r.key)
+			return hasColumn && !r.tables.MatchString(t.Name) && slices.Contains(words, t.Name)
+		})
+	})
+}
+
 // Link returns the page of the workflow or entity whose id or key is in a cell, or "".
 func (r *result) Link(row []json.RawMessage, column int) string {
-	for _, pair := range [][2]string{{"workflow", "id"}, {"name", "id"}, {"kind", "key"}} {
-		if kind := slices.Index(r.Columns, pair[0]); kind >= 0 && r.Columns[column] == pair[1] {
-			return pageOf(pair[1] == "id", show.Text(row[kind]), show.Text(row[column]))
+	for _, pair := range r.references {
+		kind := slices.Index(r.Columns, pair.kind)
+		if kind >= 0 && r.Columns[column] == pair.key && string(row[kind]) != "null" {
+			return pageOf(pair.key == "id", show.Text(row[kind]), show.Text(row[column]))
 		}
 	}
 	return ""
@@ -87,7 +120,8 @@ func (v *visit) download() error {
 		for i, value := range row {
 			cells[i] = cell(value)
 		}
-		file = append(append(file, strings.Join(cells, ",")...), '\n')
+		line := cmp.Or(strings.Join(cells, ","), `""`) // readers skip a blank line
+		file = append(append(file, line...), '\n')
 	}
 	v.w.Header().Set("Content-Disposition", `attachment; filename="query.csv"`)
 	v.write(http.StatusOK, "text/csv; charset=utf-8", file)

@@ -53,11 +53,16 @@ type limit struct {
 	Overridden bool
 }
 
+// lifted has the words for each limit that is overridden with 0.
+var lifted = map[string]string{
+	"concurrency": "unlimited concurrency", "rate": "unlimited rate", "backlog": "unlimited backlog", "weight": "default weight", "debounce": "no debounce",
+}
+
 // limitsOf returns the limits that are set or overridden.
 func limitsOf(l answer.QueueLimits, overridden []string) (list []limit) {
 	add := func(name, text string) {
 		if is := slices.Contains(overridden, name); is || text != "" {
-			list = append(list, limit{cmp.Or(text, "no "+name), is})
+			list = append(list, limit{cmp.Or(text, lifted[name]), is})
 		}
 	}
 	count := func(before string, n *int, after string) string {

@@ -1,6 +1,9 @@
 package console
 
 import (
+	"slices"
+	"time"
+
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -24,6 +27,14 @@ func (s schedule) Runs() string {
 		return invoke.Kind
 	}
 	return s.Workflow
+}
+
+// TimeLayout returns the form of the next times, which has seconds if one of them does.
+func (s schedule) TimeLayout() string {
+	if slices.ContainsFunc(s.Times, func(t time.Time) bool { return t.Second() != 0 }) {
+		return "Mon 2 Jan 2006 15:04:05 Z07:00"
+	}
+	return "Mon 2 Jan 2006 15:04 Z07:00"
 }
 
 // RunList returns the address of the list of the schedule's runs. An invocation has the schedule's id only in its input.

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"html"
 	"html/template"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
+	"github.com/holdfast-io/holdfast/internal/api/redact"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
@@ -38,10 +40,11 @@ func (c *Console) functions() template.FuncMap {
 		"duration": show.Duration, "number": show.Number, "count": show.Count, "plural": show.Plural, "bytes": show.Bytes,
 		"id": show.ID, "cut": show.Cut, "quote": show.Quote, "rule": show.Rule, "ordinal": show.Ordinal,
 		"never": show.IsNever, "version": show.Version, "failure": show.Error, "members": show.Members,
+		"long": show.Long, "whole": show.Whole, "json": show.JSON, "sender": senderText,
 		"value": show.Value, "brief": show.Brief, "text": show.Text, "numeric": show.IsNumber,
 		"join": join, "ui": ui, "v1": v1, "set": set, "pageOf": pageOf, "link": link, "kind": kindText, "mark": mark,
 		"limits": limitsOf, "keyOf": func(q answer.Queue) string { return *q.Key }, "limitFields": func() []limitField { return limitFields },
-		"known": known, "record": connect.Text,
+		"copiable": isCopiable, "known": known, "record": connect.Text,
 		"ask":  func(action string, pairs ...any) string { return set(root+"ask?do="+action, pairs...) },
 		"list": func(items ...any) []any { return items },
 	}
@@ -53,11 +56,13 @@ var ownAddress = regexp.MustCompile(`(?:href|src|action|data-events)="` + root)
 
 // execute renders a template of a page, and adds the prefix to its addresses.
 func (v *visit) execute(name string, p *page) (string, error) {
-	var text strings.Builder
-	if err := v.templates()[p.Screen].ExecuteTemplate(&text, name, p); err != nil || v.prefix == "" {
-		return text.String(), err
+	var built strings.Builder
+	err := v.templates()[p.Screen].ExecuteTemplate(&built, name, p)
+	text := strings.ReplaceAll(built.String(), `href="`+show.JSONAddress+`"`, `href="`+html.EscapeString(p.JSONAddress())+`"`)
+	if err != nil || v.prefix == "" {
+		return text, err
 	}
-	return ownAddress.ReplaceAllStringFunc(text.String(), func(attribute string) string {
+	return ownAddress.ReplaceAllStringFunc(text, func(attribute string) string {
 		return strings.TrimSuffix(attribute, root) + html.EscapeString(v.prefix) + root
 	}), nil
 }
@@ -78,6 +83,22 @@ func kindText(kind string) string {
 		return kind
 	}
 	return strings.TrimSpace(hidden.Noun + " " + hidden.Name(kind))
+}
+
+// senderText returns a sender, which is a kind and a key with a slash between them, as people know it.
+func senderText(sender string) string {
+	if kind, key, ok := strings.Cut(sender, "/"); ok {
+		return kindText(kind) + "/" + show.ID(key)
+	}
+	return show.ID(sender)
+}
+
+// copyBytesMax is the size of the largest value that a button copies, since the page has it twice.
+const copyBytesMax = 64 << 10
+
+// isCopiable reports whether a page has all of a value, and may offer to copy it.
+func isCopiable(value json.RawMessage) bool {
+	return len(value) > 0 && len(value) < copyBytesMax && !redact.HasOmission(value)
 }
 
 // symbol is a mark beside a text. Its colour, shape and label mean the same.

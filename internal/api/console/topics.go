@@ -1,9 +1,11 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
@@ -23,6 +25,14 @@ type shownTopic struct {
 	Page answer.EventPage `json:"page"`
 }
 
+// Older returns the cursor of the next page of events, or "".
+func (t *shownTopic) Older() string {
+	if !t.Page.More {
+		return ""
+	}
+	return strconv.FormatUint(t.Page.Next, 10)
+}
+
 // SinkOf returns the name of the sink that a subscription is, or "".
 func (*shownTopic) SinkOf(s answer.Subscription) string {
 	if name, ok := strings.CutPrefix(s.Name, "sink="); ok {
@@ -31,14 +41,24 @@ func (*shownTopic) SinkOf(s answer.Subscription) string {
 	return ""
 }
 
-// topic shows a topic and a page of its events. It is not live, because a search may read all of them.
+// topic shows a topic and a page of its events, the newest first. It is not live, because a search may read all of them.
 func (v *visit) topic(p *page, path []string) error {
 	shown := &shownTopic{Name: path[0]}
 	p.Data, p.Title = shown, shown.Name
 	if err := v.api.get(v1("topics", shown.Name), &shown.Topic); err != nil {
 		return err
 	}
-	return v.api.get(set(pass(v1("topics", shown.Name, "events"), p.Query, "subject", "from"), "limit", rowsPerPage), &shown.Page)
+
+	before := shown.Next
+	if text := p.Query.Get("from"); text != "" {
+		from, err := strconv.ParseUint(text, 10, 63)
+		if err != nil {
+			return refuse(http.StatusBadRequest, "from is %.40q: want the number of an event", text)
+		}
+		before = from + 1
+	}
+	events := set(v1("topics", shown.Name, "events"), "before", cmp.Or(p.Query.Get("after"), strconv.FormatUint(before, 10)), "limit", rowsPerPage)
+	return v.api.get(pass(events, p.Query, "subject"), &shown.Page)
 }
 
 func eraseEvents(_ *visit, form url.Values) (*plan, error) {

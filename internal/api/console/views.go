@@ -17,31 +17,37 @@ func (v *visit) views(p *page, _ []string) error {
 // shownView is the data of the screen of one view.
 type shownView struct {
 	views.View
-	Page    *views.Rows  `json:"page,omitempty"`  // of the group in the address
-	Total   *views.Total `json:"total,omitempty"` // of all its pages
-	Problem *problem     `json:"error,omitempty"` // of that search
-	Request string       `json:"-"`
-	Kinds   kinds        `json:"-"`
+	Groups  *views.Groups `json:"groups,omitempty"` // if the address has none
+	Page    *views.Rows   `json:"page,omitempty"`   // of the group in the address
+	Total   *views.Total  `json:"total,omitempty"`  // of all its pages
+	Problem *problem      `json:"error,omitempty"`  // of that search
+	Request string        `json:"-"`
+	Kinds   kinds         `json:"-"`
 }
 
-// view shows a view, and a page of the group in the parameter "group". Rows must not move while the user
-// reads them, so they are not live.
+// view shows a view with a page of its groups, or of the group in the parameter "group". Rows must not move
+// while the user reads them, so their page streams only the status, which the parameter "status" selects.
 func (v *visit) view(p *page, path []string) (err error) {
 	shown := &shownView{Request: v1("views", path[0])}
-	p.Data, p.Title, p.Live = shown, path[0], ui("views", path[0])
+	p.Data, p.Title, p.Live = shown, path[0], set(ui("views", path[0]), "status", true)
 	if err := v.api.get(shown.Request, &shown.View); err != nil {
 		return err
 	}
 	shown.Kinds, err = v.kinds()
-	if err != nil || p.Query.Get("group") == "" {
+	if err != nil || p.Query.Has("status") {
 		return err
+	}
+	if p.Query.Get("group") == "" {
+		p.Live = p.Address
+		shown.Problem = problemOf(v.api.get(set(shown.Request, "groups", true, "after", p.Query.Get("after"), "limit", rowsPerPage), &shown.Groups))
+		return nil // the status may explain the problem
 	}
 	shown.Request = pass(v1("views", path[0], p.Query.Get("group")), p.Query, "from", "before", "reverse", "stale", "after")
 	err = v.api.get(set(shown.Request, "limit", rowsPerPage), &shown.Page)
 	if err == nil {
 		shown.Problem = problemOf(v.total(shown)) // the rows stay
 	}
-	if hasStatus(err, http.StatusBadRequest) || hasStatus(err, http.StatusServiceUnavailable) { // the form stays
+	if !v.api.asJSON && (hasStatus(err, http.StatusBadRequest) || hasStatus(err, http.StatusServiceUnavailable)) { // the form stays
 		shown.Problem, err = problemOf(err), nil
 	}
 	return err

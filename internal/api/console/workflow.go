@@ -34,7 +34,7 @@ type run struct {
 	Rows     []*row           `json:"-"`
 	Telling  *row             `json:"-"` // the step that explains the run's condition; may be nil
 	Chosen   *row             `json:"-"`
-	Handlers []handlerForm    `json:"-"`
+	Handlers []handlerForm    `json:"handlers,omitempty"`
 }
 
 // row is a line of the timeline: a step, an event, or a wait for a signal that has not come.

@@ -1,10 +1,13 @@
 package redact
 
 import (
+	"bytes"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
@@ -22,7 +25,7 @@ const (
 	headBytes     = 1 << 10  // that remain of a longer value
 )
 
-// entriesShown is the number of entries that remain of a large map or list. A page shows one more.
+// entriesShown is the number of entries that remain of a large map or list.
 const entriesShown = 99
 
 type briefKey struct{}
@@ -188,5 +191,21 @@ func (f shortFields) Items(name string, yield func(int, []byte) bool) {
 }
 
 func (f shortFields) rest(name string) []byte {
-	return fmt.Appendf(nil, `"and %d more"`, f.Len(name)-entriesShown)
+	return fmt.Appendf(nil, `%s%d"`, omission, f.Len(name)-entriesShown)
 }
+
+// omission begins the entry that counts the omitted ones. It is random, so that no stored value is taken for it.
+var omission = `"omitted-` + rand.Text() + " "
+
+// Omitted returns the number of entries for which an entry in a brief reply of this process stands, or 0 for a real one.
+func Omitted(entry []byte) int {
+	digits, ok := bytes.CutPrefix(entry, []byte(omission))
+	if !ok {
+		return 0
+	}
+	count, _ := strconv.Atoi(strings.TrimSuffix(string(digits), `"`)) // rest has written it
+	return count
+}
+
+// HasOmission reports whether a value in a brief reply of this process lacks entries.
+func HasOmission(value []byte) bool { return bytes.Contains(value, []byte(omission)) }

@@ -109,11 +109,16 @@ func valueOrNil(p msg.Payload) json.RawMessage {
 	return valueOf(p)
 }
 
+// isVacant reports whether a value has no content. An empty map or list has either form, as it was made or loaded.
+func isVacant(value json.RawMessage) bool {
+	return slices.Contains([]string{"null", "{}", "[]"}, string(value))
+}
+
 // appendDifferences appends the members in which two objects differ, or two other values that differ.
 func appendDifferences(list []answer.FieldChange, path string, before, after json.RawMessage) []answer.FieldChange {
 	var old, present map[string]json.RawMessage
 	switch {
-	case bytes.Equal(before, after):
+	case bytes.Equal(before, after), isVacant(before) && isVacant(after):
 		return list
 	case json.Unmarshal(before, &old) != nil || json.Unmarshal(after, &present) != nil || old == nil || present == nil:
 		return append(list, answer.FieldChange{Path: path, Before: before, After: after})

@@ -48,7 +48,7 @@ func TestOperatorFindsAndSteersAnEndpointThatIsOff(t *testing.T) {
 		must(notices.Submit(s.client, "bob", "note"))
 	}
 	s.open("/ui/entities/feed-notices/bob").lacks("another process").follow("a key of the feed notices").has("The key has none")
-	s.open("/ui/feeds?key=bob").lacks("51-").follow("Next page").has("51-").lacks("Next page").press("Erase…", "").confirm("typed=bob")
+	s.open("/ui/feeds?key=bob").has("51-").follow("Next page").has("1-").lacks("51-").lacks("Next page").press("Erase…", "").confirm("typed=bob")
 	s.open("/ui/feeds").lacks("bob")
 }
 

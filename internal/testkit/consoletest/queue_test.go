@@ -93,7 +93,7 @@ func TestEachActionOnAQueueHasItsEffect(t *testing.T) {
 		{whole, "Set limits in total…", "concurrency=50&rate=", whole, "In total50 at once overridden"},
 		{whole, "Set limits in total…", "rate=500/s", whole, "500 per"},
 		{whole, "Reset the total…", "", whole, "In totalno limits"},
-		{whole, "Set limits of each key…", "rate=0&weight=2", whole, "Each key1 at once, no rate overridden, weight 2 overridden"},
+		{whole, "Set limits of each key…", "rate=0&weight=2", whole, "Each key1 at once, unlimited rate overridden, weight 2 overridden"},
 		{whole, "Reset each key…", "", whole, "Each key1 at once, 100 per 1 h"},
 		{key, "Set limits of this key…", "concurrency=2", key, "2 permits are in use. Nothing waits."},
 		{key, "Reset this key…", "", key, "This key1 at once, 100"},

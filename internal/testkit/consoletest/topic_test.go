@@ -16,7 +16,7 @@ func TestOperatorFindsAndErasesTheEventsOfASubject(t *testing.T) {
 		must(0, paid.Submit(s.client, hostile, hostile))
 	}
 	must(0, paid.Submit(s.client, "bob", "stays"))
-	page := s.open("/ui/topics").follow("paid").isText().has("keeps 52 events").lacks("stays").follow("Next page").has("stays")
+	page := s.open("/ui/topics").follow("paid").isText().has("keeps 52 events").has("stays").follow("Next page").lacks("stays")
 	page.follow("&lt;script").isText().press("Erase this subject…", "").isText().confirm("typed=erase")
 	s.open("/ui/topics/paid").has("keeps 1 event.").press("Set the age…", "age=30d").confirm("")
 	s.open("/ui/topics/paid").has("up to an age of 30d").has("stays").lacks(hostile)

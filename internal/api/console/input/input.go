@@ -64,7 +64,7 @@ func New(text json.RawMessage, values url.Values) Form {
 	s := parse(text)
 	members := show.Members(s.Properties)
 	form := Form{Whole: strings.TrimSpace(values.Get("json")), object: len(members) > 0}
-	form.None = !form.object && s.Properties != nil
+	form.None = len(text) == 0 || (!form.object && s.Properties != nil)
 	if s.Properties == nil && s.Type != "" {
 		members = []show.Member{{Name: "input", Value: text}}
 	}

@@ -4,6 +4,7 @@
 //
 //  1. A function that returns HTML escapes all text in it.
 //  2. The size of a formatted value is bounded, and a shortened value is marked.
+//  3. Long, Whole and Value lead to all that they leave out. Cut, ID and Brief are for previews of another page.
 package show
 
 import (
@@ -82,14 +83,31 @@ func Duration(d time.Duration) string {
 	return two(day, "d", time.Hour, "h")
 }
 
-// Rule formats the Go duration at the end of a text such as "every 1h0m0s".
+// Rule formats the Go duration at the end of a text such as "every 1h0m0s", without rounding it.
 func Rule(text string) string {
 	last := strings.LastIndexByte(text, ' ') + 1
-	if d, err := time.ParseDuration(text[last:]); err == nil && d > 0 {
-		return text[:last] + Duration(d)
+	d, err := time.ParseDuration(text[last:])
+	if err != nil || d <= 0 {
+		return text
 	}
-	return text
+
+	var parts []string
+	for _, unit := range units {
+		if d >= unit.length {
+			parts = append(parts, fmt.Sprintf("%d %s", d/unit.length, unit.name))
+		}
+		d %= unit.length
+	}
+	if d > 0 {
+		return text
+	}
+	return text[:last] + strings.Join(parts, " ")
 }
+
+var units = []struct {
+	length time.Duration
+	name   string
+}{{day, "d"}, {time.Hour, "h"}, {time.Minute, "min"}, {time.Second, "s"}, {time.Millisecond, "ms"}}
 
 // IsNever reports whether a time is msg.Never, which no clock reaches.
 func IsNever(t time.Time) bool { return !t.Before(time.Unix(0, math.MaxInt64)) }

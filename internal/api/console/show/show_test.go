@@ -24,6 +24,8 @@ func TestFormats(t *testing.T) {
 		{Error("failed", "no answer").String(), "no answer"},
 		{Error("failed", "").String(), "failed"},
 		{Version("unknown") + Version("(devel)") + Version("v1"), "v1"},
+		{Rule("every 25h0m30.5s"), "every 1 d 1 h 30 s 500 ms"},
+		{string(Long(2, "<b>")), `<details class="long"><summary><span>&lt;b…</span></summary>&lt;b&gt;</details>`},
 		{Cut(2, "äöü"), "äö…"},
 		{Quote("a'; rm"), `'a'\''; rm'`},
 		{Brief([]byte(`"\\u003c \u003c"`)), `"\\u003c <"`},

@@ -6,15 +6,19 @@ import (
 	"fmt"
 	"html"
 	"html/template"
+	"slices"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/api/redact"
 )
 
-// The limits keep the HTML of a value below about 1 MB.
+// The limits keep the HTML of a value at a few MB.
 const (
 	linesMax     = 500
 	membersMax   = 100
 	depthMax     = 8
 	lineRunesMax = 2000
+	foldBytesMax = 1 << 20 // of all folded texts
 	// membersOpen is the size of the largest inner object or array that is shown without a click.
 	membersOpen = 8
 	// briefRunesMax is the length of a value in a table.
@@ -57,11 +61,14 @@ func Text(value json.RawMessage) string {
 	if bytes.HasPrefix(value, []byte(`"`)) && json.Unmarshal(value, &text) == nil {
 		return text
 	}
-	return unescaped.Replace(string(value))
+	return JSON(value)
 }
 
+// JSON returns the text of a value.
+func JSON(value json.RawMessage) string { return unescaped.Replace(string(value)) }
+
 // Brief returns the beginning of a value's JSON.
-func Brief(value json.RawMessage) string { return Cut(briefRunesMax, unescaped.Replace(string(value))) }
+func Brief(value json.RawMessage) string { return Cut(briefRunesMax, JSON(value)) }
 
 // IsNumber reports whether a value is a number.
 func IsNumber(value json.RawMessage) bool {
@@ -77,38 +84,79 @@ func Value(value json.RawMessage) template.HTML {
 
 type tree struct {
 	strings.Builder
-	lines int
+	lines, foldBytes int
 }
 
 // write writes a value after its label, which is HTML.
 func (t *tree) write(label string, value json.RawMessage, depth int) {
 	t.lines++
-	members := Members(value)
+	members, omitted := membersOf(value)
 	switch {
 	case len(members) == 0 || depth == depthMax:
-		fmt.Fprintf(t, "<div>%s%s</div>", label, html.EscapeString(Cut(lineRunesMax, unescaped.Replace(string(value)))))
+		text := JSON(value)
+		fmt.Fprintf(t, "<div>%s%s</div>", label, t.fold(Cut(lineRunesMax, text), text))
 	case depth == 0:
-		t.writeMembers(members, value[0] == '[', depth)
+		t.writeMembers(members, omitted, value[0] == '[', depth)
 	default:
 		open := ""
 		if len(members) <= membersOpen {
 			open = " open"
 		}
-		fmt.Fprintf(t, "<details%s><summary>%s%s</summary>", open, label, Count(len(members), "entry", "entries"))
-		t.writeMembers(members, value[0] == '[', depth)
+		fmt.Fprintf(t, "<details%s><summary>%s%s</summary>", open, label, Count(len(members)+omitted, "entry", "entries"))
+		t.writeMembers(members, omitted, value[0] == '[', depth)
 		t.WriteString("</details>")
 	}
 }
 
-func (t *tree) writeMembers(members []Member, numbered bool, depth int) {
+// membersOf returns the members of a value, and the number of those that the server has left out.
+func membersOf(value json.RawMessage) (members []Member, omitted int) {
+	members = Members(value)
 	for i, member := range members {
-		if i == membersMax || t.lines >= linesMax {
-			fmt.Fprintf(t, `<div class="soft">and %s more</div>`, Number(len(members)-i))
-			return
+		if omitted = redact.Omitted(member.Value); omitted > 0 {
+			return slices.Delete(members, i, i+1), omitted
 		}
-		if numbered {
-			member.Name = fmt.Sprint(i)
-		}
-		t.write("<b>"+html.EscapeString(Cut(briefRunesMax, member.Name))+":</b> ", member.Value, depth+1)
 	}
+	return members, 0
+}
+
+func (t *tree) writeMembers(members []Member, omitted int, numbered bool, depth int) {
+	if numbered {
+		for i := range members {
+			members[i].Name = fmt.Sprint(i)
+		}
+	}
+
+	for n := 0; len(members) > 0 && n < membersMax && t.lines < linesMax; n++ {
+		name := members[0].Name
+		t.write("<b>"+t.fold(Cut(briefRunesMax, name), name)+":</b> ", members[0].Value, depth+1)
+		members = members[1:]
+	}
+
+	more := "and " + Number(len(members)+omitted) + " more"
+	if omitted > 0 {
+		fmt.Fprintf(t, `<div class="soft">%s: %s</div>`, more, jsonLink)
+	} else if len(members) > 0 {
+		fmt.Fprintf(t, `<div class="soft">%s</div>`, t.fold(more, linesOf(members)))
+	}
+}
+
+// linesOf returns a line for each member, until there is more than a page may have.
+func linesOf(members []Member) string {
+	var text strings.Builder
+	for i := 0; i < len(members) && text.Len() <= wholeBytesMax; i++ {
+		text.WriteString(members[i].Name + ": " + JSON(members[i].Value) + "\n")
+	}
+	return text.String()
+}
+
+// fold returns the HTML of a summary that leads to a text.
+func (t *tree) fold(summary, text string) string {
+	switch {
+	case summary == text:
+		return html.EscapeString(text)
+	case t.foldBytes >= foldBytesMax:
+		return html.EscapeString(summary) + " " + jsonLink
+	}
+	t.foldBytes += min(len(text), wholeBytesMax)
+	return string(fold(summary, text))
 }

@@ -105,13 +105,15 @@
   const keys = {
     j: () => move(1), k: () => move(-1), '/': () => $('.goto input')?.focus(), '?': () => $('#keys').showModal(),
     x: () => document.activeElement.closest('tr')?.querySelector('[type=checkbox]')?.click(),
+    a: () => ($('form:focus-within:has(tbody :checked) .chosen') ?? $('form:has(tbody :checked) .chosen'))?.focus(),
     t: () => { sessionStorage.exact = sessionStorage.exact ? '' : 'yes'; refresh(); },
   };
   on('keydown', (e) => {
     if ((e.ctrlKey || e.metaKey) && e.key === 'Enter' && e.target.name === 'sql') return e.target.form.requestSubmit();
     if (e.ctrlKey || e.metaKey || e.altKey || e.target.matches('input:not([type=checkbox]), select, textarea') || $('dialog[open]')) return;
-    if (previous === 'g') $(`.bar [data-key="${CSS.escape(e.key)}"]`)?.click();
+    const isJump = previous === 'g';
     previous = e.key;
-    if (keys[e.key]) { e.preventDefault(); keys[e.key](); }
+    if (isJump) $(`.bar [data-key="${CSS.escape(e.key)}"]`)?.click();
+    else if (keys[e.key]) { e.preventDefault(); keys[e.key](); }
   });
 })();
