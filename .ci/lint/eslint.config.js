@@ -5,6 +5,6 @@ const globals = require('globals')
 module.exports = [
   js.configs.recommended,
   { languageOptions: { sourceType: 'commonjs', globals: { ...globals.node, ...globals.browser } } },
-  // The package.json beside these declares modules.
-  { files: ['examples/{agent,chat}/testdata/*.js', 'internal/testkit/consoletest/testdata/browser/*.js'], languageOptions: { sourceType: 'module' } },
+  // The package.json beside these declares modules, or the page that loads them.
+  { files: ['internal/api/console/static/*.js', 'examples/{agent,chat}/testdata/*.js', 'internal/testkit/consoletest/testdata/browser/*.js'], languageOptions: { sourceType: 'module' } },
 ]

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
@@ -21,9 +19,6 @@ const (
 	// that match a filter.
 	callTimeout   = 30 * time.Second
 	actionTimeout = 10 * time.Minute
-	// outcomesKept is the number of the last confirmations that this node recognises. The
-	// idempotency keys of their requests cover older ones, and other nodes.
-	outcomesKept = 256
 	// resultBytesMax limits a handler's result in an outcome.
 	resultBytesMax = 64 << 10
 )
@@ -80,26 +75,39 @@ func (v *visit) plan() (*plan, error) {
 // ask shows the question of an action.
 func (v *visit) ask() error {
 	v.r.Form.Set("do", v.r.URL.Query().Get("do")) // the form of another question has its own
-	v.r.Form.Set("once", rand.Text())
-	action, err := v.plan()
+	p, err := v.question()
 	if err != nil {
 		return err
 	}
+	return v.render(http.StatusOK, p)
+}
+
+// question returns the page that asks for the action in the form.
+func (v *visit) question() (*page, error) {
+	v.r.Form.Set("once", rand.Text())
+	v.r.Form.Del("typed")
+	action, err := v.plan()
+	if err != nil {
+		return nil, err
+	}
 	if action.repeats {
 		v.warnOfRepeats(action)
+	}
+	if action.NewInput {
+		v.offerOldInput(action)
 	}
 	for _, o := range action.Options {
 		v.r.Form.Del(o.Name) // only its checkbox sets it
 	}
 	p := v.newPage("confirm", action.Command+"?")
 	p.Data, p.Address, action.Form = action, within(v.r.Form.Get("back")), v.r.Form
-	return v.render(http.StatusOK, p)
+	return p, nil
 }
 
-// do performs an action, and redirects to a page that shows its outcome. It shows a failure itself,
-// because another node may serve that page.
+// do performs an action, and reports its outcome. If nothing was done, it returns to the form in which the user can mend that.
 func (v *visit) do() error {
 	form, once := v.r.Form, v.r.Form.Get("once")
+	dropOldInput(form)
 	action, err := v.plan()
 	if err != nil {
 		return err
@@ -108,15 +116,25 @@ func (v *visit) do() error {
 		return v.ask()
 	}
 	if form.Get("typed") != action.Type {
-		return refuse(http.StatusBadRequest, "nothing was done: you typed %q, want %q", form.Get("typed"), action.Type)
+		err := refuse(http.StatusBadRequest, "nothing was done: you typed %q, want %q", form.Get("typed"), action.Type)
+		if v.refuseQuestion(http.StatusBadRequest, failuresOf(err)) {
+			return nil
+		}
+		return err
 	}
-	o := v.outcomes.once(v.api.authorization, once, func() *outcome { return v.perform(action, once, form.Get("reason")) })
-	if o.Failed > 0 {
-		p := v.newPage("error", "The action has failed")
-		p.Outcome, p.Address = o, within(form.Get("back"))
-		return v.render(http.StatusConflict, p)
+
+	o := v.confirmations.once(v.api.authorization, once, action, func() *outcome { return v.perform(action, once, form.Get("reason")) })
+	if o.Failed == 0 {
+		return v.report(o, once, within(cmp.Or(action.then, form.Get("back"))))
 	}
-	return v.redirect(set(within(cmp.Or(action.then, form.Get("back"))), "done", once))
+	hasFields := action.NewInput || len(action.Options) > 0
+	if o.Done == 0 && (hasFields && v.refuseQuestion(http.StatusConflict, o.failures) || v.refuseForm(http.StatusConflict, o.failures)) {
+		return nil
+	}
+	v.outcome = o
+	p := v.newPage("error", "The action has failed")
+	p.Address = within(form.Get("back"))
+	return v.render(http.StatusConflict, p)
 }
 
 // outcome is the result of an action.
@@ -192,32 +210,3 @@ func describeSkipped(done string, bulk *answer.Bulk) string {
 	}
 	return fmt.Sprintf("%s. Those of %s more %s", done, show.Number(bulk.Skipped), running)
 }
-
-// outcomes has the outcomes of the last actions.
-type outcomes struct {
-	mutex sync.Mutex
-	last  []confirmation
-}
-
-type confirmation struct {
-	user, id string
-	outcome  func() *outcome
-}
-
-// once calls perform unless the confirmation is known, and returns the outcome of the first call.
-func (o *outcomes) once(user, id string, perform func() *outcome) *outcome {
-	o.mutex.Lock()
-	i := slices.IndexFunc(o.last, func(c confirmation) bool { return c.user == user && c.id == id })
-	known := func() *outcome { return nil }
-	if i >= 0 {
-		known = o.last[i].outcome
-	} else if perform != nil {
-		known = sync.OnceValue(perform)
-		o.last = append(o.last[max(len(o.last)-outcomesKept+1, 0):], confirmation{user, id, known})
-	}
-	o.mutex.Unlock()
-	return known()
-}
-
-// find returns the outcome of a confirmation, or nil.
-func (o *outcomes) find(user, id string) *outcome { return o.once(user, id, nil) }

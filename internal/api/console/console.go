@@ -12,6 +12,9 @@
 //  4. Every page works without script, and has no inline script or style.
 //  5. A page says that all is well, or offers an action, only if the answers show that it holds.
 //  6. Each address, redirect and cookie has the prefix of the browser's path. No cookie exceeds 4,096 bytes.
+//  7. A page is live or says that it is not, and an update keeps what the user is doing in it.
+//  8. No result of an action stays in the server's memory, or at an address.
+//  9. A refused form keeps what was typed, and has the reason in it.
 package console
 
 import (
@@ -42,12 +45,12 @@ type Config struct {
 
 // Console is the handler of the paths for which [Serves] is true. It is safe for concurrent use.
 type Console struct {
-	config    Config
-	templates func() map[string]*template.Template // by screen; parsed for the first visitor
-	streams   chan struct{}                        // has an element for each live page
-	origins   http.CrossOriginProtection
-	outcomes  outcomes
-	rates     rates
+	config        Config
+	templates     func() map[string]*template.Template // by screen; parsed for the first visitor
+	streams       chan struct{}                        // has an element for each live page
+	origins       http.CrossOriginProtection
+	confirmations confirmations
+	rates         rates
 }
 
 var _ http.Handler = (*Console)(nil)
@@ -77,7 +80,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if v.prefix, err = prefixOf(r); err == nil {
 		err = v.serve()
 	}
-	if err != nil {
+	if err != nil && !v.refuseRequest(err) {
 		v.fail(err)
 	}
 }
@@ -89,6 +92,8 @@ type visit struct {
 	r      *http.Request
 	api    *api
 	prefix string // of the paths in the browser, if the server is mounted or proxied below one
+
+	outcome *outcome // that the page of this request shows
 }
 
 func (v *visit) serve() error {
@@ -99,11 +104,13 @@ func (v *visit) serve() error {
 	case v.r.Method != http.MethodGet && v.r.Method != http.MethodHead:
 		v.w.Header().Set("Allow", "GET, HEAD, POST")
 		return refuse(http.StatusMethodNotAllowed, "the console takes GET and POST, not %s", v.r.Method)
-	case !inside:
+	case !inside, path == "ask", path == "do", path == "logout": // the address of a form's answer, opened again
 		return v.redirect(root)
 	case strings.HasPrefix(path, "static/"):
 		http.ServeFileFS(v.w, v.r, files, path)
 		return nil
+	case path == "login":
+		return v.showLogin()
 	case path == "sign-on" && v.config.Issuer != nil:
 		return v.signOn()
 	case path == "callback" && v.config.Issuer != nil:

@@ -38,6 +38,9 @@ func (v *visit) entities(p *page, name []string) error {
 	}
 	address := set(v1("entities", list.Kind.Name), "details", true, "limit", rowsPerPage)
 	err = v.api.get(pass(address, p.Query, "prefix", "after"), &list.KeyPage)
+	if err == nil && len(list.Details) == 0 {
+		v.loosenKey(p, "prefix", list.Kind.Name)
+	}
 	for _, entity := range list.Details {
 		for _, field := range entity.Fields {
 			if list.Field(list.Columns, field.Name) == nil && len(list.Columns) < columnsMax {

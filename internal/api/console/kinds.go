@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/input"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -92,6 +93,7 @@ type handlerForm struct {
 	Called  bool            `json:"-"`
 	Result  json.RawMessage `json:"result,omitempty"`
 	Problem *problem        `json:"error,omitempty"`
+	ReadAt  time.Time       `json:"-"` // a result is not live
 }
 
 // handlerForms returns the forms for the handlers of a kind that have one of the modes. It calls
@@ -108,7 +110,7 @@ func (v *visit) handlerForms(p *page, kind answer.Kind, addressOf func(handler s
 			if err == nil {
 				err = v.api.read(post(addressOf(h.Name), body), &f.Result)
 			}
-			f.Problem = problemOf(err)
+			f.Problem, f.ReadAt = problemOf(err), v.config.Now()
 		}
 		forms = append(forms, f)
 	}

@@ -31,7 +31,7 @@ const (
 )
 
 // stream serves the changes of a page as server-sent events. An event "put" has a live part that
-// has changed. An event "status" follows each read, and has its error.
+// has changed. An event "status" follows each read, and has its error. The stream ends with the login or the page.
 func (v *visit) stream() error {
 	address := v.r.URL.Query().Get("page")
 	p, err := v.load(address)
@@ -49,7 +49,7 @@ func (v *visit) stream() error {
 	v.w.Header().Set("Content-Type", "text/event-stream")
 	v.w.Header().Set("X-Accel-Buffering", "no")
 	sent := map[string]string{}
-	for began := time.Now(); v.update(p, err, sent) == nil && !isRefusal(err); {
+	for began := time.Now(); v.update(p, err, sent) == nil && !isRefusal(err) && !hasStatus(err, http.StatusNotFound); {
 		work := time.Since(began)
 		rest := max(min(restPerWork*work, restMax), restPerWorkMin*work, restMin)
 		if !v.wait(rest, nil) || !v.wait(refreshEvery-rest, changed) {

@@ -20,15 +20,24 @@ func authorizationOf(r *http.Request) string {
 
 // login stores a token that may use the console.
 func (v *visit) login(token, back string) error {
-	if len(token) > tokenBytesMax {
-		return refuse(http.StatusBadRequest, "the token has %d bytes, a login at most %d: let the provider send fewer groups or claims", len(token), tokenBytesMax)
-	}
 	v.api.authorization = "Bearer " + token
+	if len(token) > tokenBytesMax {
+		const tooLong = "the token has %d bytes, a login at most %d: let the provider send fewer groups or claims"
+		return v.askLogin(back, problemOf(refuse(http.StatusBadRequest, tooLong, len(token), tokenBytesMax)))
+	}
 	if err := v.api.get(v1("overview"), new(struct{})); err != nil {
 		return v.askLogin(back, problemOf(err))
 	}
 	v.storeToken(token)
 	return v.redirect(back)
+}
+
+// showLogin shows the form for a token, unless the browser has a login or needs none.
+func (v *visit) showLogin() error {
+	if err := v.api.get(v1("overview"), new(struct{})); isRefusal(err) {
+		return v.askLogin(root, problemOf(err))
+	}
+	return v.redirect(root)
 }
 
 func (v *visit) logout() error {
@@ -45,7 +54,7 @@ func (v *visit) secure() bool {
 // askLogin shows the form for a token, and the reason why the last one was refused.
 func (v *visit) askLogin(back string, reason *problem) error {
 	p := v.newPage("login", "Log in")
-	p.Address = within(back)
+	p.Address, p.Outcome = within(back), nil
 	if v.api.authorization != "" {
 		p.Data = reason
 	}

@@ -14,6 +14,8 @@ import (
 // rowsPerPage is the length of a page of a list.
 const rowsPerPage = 50
 
+const htmlType = "text/html; charset=utf-8"
+
 // page is the argument of a template.
 type page struct {
 	Screen   string // name of the template
@@ -31,6 +33,20 @@ type page struct {
 	api     *api   // that has read Overview and Data
 	watch   string // address of the stream that announces changes of Data
 	forward string // address of the page to show instead
+
+	refused *typedForm // may be nil
+}
+
+// Path returns the address without its parameters.
+func (p *page) Path() string {
+	path, _, _ := strings.Cut(p.Address, "?")
+	return path
+}
+
+// IsAnswer reports whether the page answers a form, and so was asked for at another address than its own.
+func (p *page) IsAnswer() bool {
+	isQuestion := p.Screen == "confirm" // a reload asks again
+	return p.Query.Has("done") || p.api.browser.Method == http.MethodPost && (!isQuestion || p.refused != nil)
 }
 
 // Stuck returns the number of causes that stop something until an operator acts.
@@ -62,7 +78,7 @@ func (p *page) JSONAddress() string {
 }
 
 func (v *visit) newPage(screen, title string) *page {
-	return &page{api: v.api, Screen: screen, Title: title, Address: root, Server: v.server(), LoggedIn: tokenOf(v.r) != ""}
+	return &page{api: v.api, Screen: screen, Title: title, Address: root, Outcome: v.outcome, Server: v.server(), LoggedIn: tokenOf(v.r) != ""}
 }
 
 // server returns the URL of the server, as the browser sees it.
@@ -168,6 +184,7 @@ func (v *visit) show() error {
 	}
 	v.api.complete = data // not all data has a member that could name missing log groups
 	v.api.asJSON = data
+	v.outcome = v.takeOutcome()
 	p, err := v.load(path + "?" + v.r.URL.RawQuery)
 	switch {
 	case data && err != nil:
@@ -176,10 +193,11 @@ func (v *visit) show() error {
 		return v.writeJSON(http.StatusOK, p.Data)
 	case err != nil:
 		return err
+	case p.forward != "" && v.outcome != nil:
+		return v.report(v.outcome, p.Query.Get("done"), p.forward)
 	case p.forward != "":
 		return v.redirect(p.forward)
 	}
-	p.Outcome = v.outcomes.find(v.api.authorization, p.Query.Get("done"))
 	return v.render(http.StatusOK, p)
 }
 
@@ -205,7 +223,7 @@ func (v *visit) fail(cause error) {
 func (v *visit) render(status int, p *page) error {
 	html, err := v.execute("layout", p)
 	if err == nil {
-		v.write(status, "text/html; charset=utf-8", []byte(html))
+		v.write(status, htmlType, []byte(html))
 	}
 	return err
 }

@@ -50,7 +50,11 @@ func (v *visit) workflows(p *page, _ []string) error {
 	filtered, opened := pass(v1("workflows"), p.Query, filters...), p.Query.Get("opened")
 	list := &runList{Request: pass(filtered, p.Query, "order", "after")}
 	until := cmp.Or(p.Query.Get("until"), opened)
-	if err := v.api.get(set(list.Request, "limit", rowsPerPage, "until", until), &list.RunPage); err != nil {
+	err := v.api.get(set(list.Request, "limit", rowsPerPage, "until", until), &list.RunPage)
+	if opened == "" && list.Total == 0 && (err == nil || hasStatus(err, http.StatusBadRequest)) && v.loosenFilters(p) {
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	var newer answer.RunPage

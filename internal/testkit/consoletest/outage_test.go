@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/cookiejar"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
@@ -88,7 +89,7 @@ func serveOutage(t *testing.T) (*site, *outage) {
 	api, routes := httpapi.New(httpapi.Config{Door: o, Cluster: func() (httpapi.Cluster, *msg.Error) { return o, nil }}), http.NewServeMux()
 	routes.Handle("/v1/", api)
 	routes.Handle("/ui/", console.New(console.Config{API: api}))
-	s := &site{TB: t, browser: &http.Client{Transport: inProcess{routes}, Timeout: patience}, url: "http://node"}
+	s := &site{TB: t, browser: &http.Client{Jar: must(cookiejar.New(nil)), Transport: inProcess{routes}, Timeout: patience}, url: "http://node"}
 	for partition := range 2 {
 		s.read(s.browser.Post(s.url+"/v1/entities/till/"+keyIn("till", partition)+"/pay", "application/json", strings.NewReader("5")))
 		s.read(s.browser.Post(s.url+"/v1/workflows/visit/"+keyIn("visit", partition), "application/json", strings.NewReader(fmt.Sprintf("%q", keyIn("desk", partition)))))

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
@@ -79,6 +80,18 @@ func New(text json.RawMessage, values url.Values) Form {
 	}
 	form.Number = !form.object && len(form.Fields) == 1 && form.Fields[0].Pattern() != ""
 	return form
+}
+
+// With returns the form with submitted values, or with its own if there are none.
+func (f Form) With(values url.Values) Form {
+	if values == nil {
+		return f
+	}
+	f.Whole, f.Fields = values.Get("json"), slices.Clone(f.Fields)
+	for i, field := range f.Fields {
+		f.Fields[i].Value = values.Get(field.Name())
+	}
+	return f
 }
 
 // JSON returns the input, or nil if there is none. An object lacks the members whose fields are empty.

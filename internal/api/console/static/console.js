@@ -1,16 +1,14 @@
 // The console works without this file. It adds live parts, running times, keys, and questions
 // in a dialog.
-'use strict';
+import { $, $$, on, parse, say, serverTime } from './dom.js';
+import { follow, notLive } from './live.js';
+
 (() => {
-  const $ = (selector, root = document) => root.querySelector(selector);
-  const $$ = (selector, root = document) => [...root.querySelectorAll(selector)];
-  const on = (type, listener) => document.addEventListener(type, listener);
-  const parse = (html) => Object.assign(document.createElement('template'), { innerHTML: html }).content;
-  const say = (element, text) => { if (element.textContent !== text) element.textContent = text; };
-  if ($('#outcome')) history.replaceState(null, '', $('#outcome a').href);
+  // A reload of a page that has answered a form must not submit the form again.
+  const canonical = $('link[rel=canonical]');
+  if (canonical) history.replaceState(null, '', canonical.href);
 
   // Times follow the clock of the server.
-  const skew = Date.parse(document.documentElement.dataset.now) - Date.now();
   const units = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']];
   const duration = (seconds) => {
     const [[size, name] = units[3], next] = units.filter(([unit]) => unit <= seconds);
@@ -18,64 +16,31 @@
     return `${Math.floor(seconds / size)} ${name}${rest ? ` ${rest} ${next[1]}` : ''}`;
   };
   const timeText = (time) => {
-    const past = Math.round((Date.now() + skew - Date.parse(time.dateTime)) / 1000);
+    const past = Math.round((serverTime(Date.now()) - Date.parse(time.dateTime)) / 1000);
     if (sessionStorage.exact) return time.dateTime.slice(Math.abs(past) < 43200 ? 11 : 0, 19).replace('T', ' ');
     if (time.dataset.is === 'age') return duration(Math.max(past, 0));
     return past < 0 ? `in ${duration(-past)}` : past < 2 ? 'just now' : `${duration(past)} ago`;
   };
 
-  // A new part replaces the element with its id as soon as the user is not working in it.
-  const parts = new Map();
-  const inUse = (part) => $('dialog[open]') || part.matches(':focus-within, :active')
-    || !getSelection().isCollapsed && getSelection().containsNode(part, true)
-    || $$('textarea, input:not([type=checkbox])', part).some((field) => field.value !== field.defaultValue);
-  const keep = (old, fresh, selector, property, name) => {
-    const before = new Map($$(selector, old).map((element) => [name(element), element[property]]));
-    for (const element of $$(selector, fresh)) element[property] = before.get(name(element)) ?? element[property];
-  };
   const refresh = () => {
-    for (const [id, fresh] of parts) {
-      const old = document.getElementById(id);
-      if (!old || inUse(old)) continue;
-      keep(old, fresh, '[type=checkbox]', 'checked', (box) => box.value);
-      keep(old, fresh, 'details', 'open', (details) => $('summary', details).firstChild.textContent);
-      old.replaceWith(fresh);
-      parts.delete(id);
-    }
     for (const time of $$('time:not([data-is=clock])')) say(time, timeText(time));
     for (const count of $$('[data-count]')) say(count, `${$$('tbody :checked', count.closest('form')).length}`);
+    for (const all of $$('[data-all]')) all.checked = !$('tbody [type=checkbox]:not(:checked)', all.form);
     for (const copy of $$('[data-copy]')) copy.hidden = !navigator.clipboard;
   };
+
+  // After Back, the ticks return to their rows. The browser would restore them by position, which their forms forbid.
+  const ticks = () => $$('tbody [name=target]');
+  for (const box of ticks()) box.checked = history.state?.ticked?.includes(box.value) ?? false;
+  const rememberTicks = () => history.replaceState({ ticked: ticks().filter((box) => box.checked).map((box) => box.value) }, '');
+
   setInterval(() => document.hidden || refresh(), 500);
   refresh();
-
-  // A hidden tab has no stream, because a browser opens only six connections to a server.
-  let events, retry;
-  const status = (problem) => {
-    if (problem && $('#offline').hidden) say($('#live span'), `Not live since ${new Date(Date.now() + skew).toISOString().slice(11, 19)}`);
-    if (!problem) say($('#live span'), 'Live');
-    say($('#offline strong'), problem);
-    [$('#live').hidden, $('#offline').hidden] = [false, !problem];
-  };
-  const connect = () => {
-    clearTimeout(retry);
-    events?.close();
-    if (document.hidden || !document.body.dataset.events) return;
-    events = new EventSource(document.body.dataset.events);
-    events.addEventListener('put', (e) => { for (const part of parse(e.data).children) parts.set(part.id, part); refresh(); });
-    events.addEventListener('status', (e) => status(e.data));
-    events.onerror = () => {
-      const refused = events.readyState === EventSource.CLOSED;
-      status(refused ? 'The server is not ready, or the login has expired: reload to see why.' : 'The server cannot be reached.');
-      events.close();
-      retry = setTimeout(connect, refused ? 10000 : 2000);
-    };
-  };
-  on('visibilitychange', connect);
-  connect();
+  follow(refresh);
 
   on('change', (e) => {
     if (e.target.matches('[data-all]')) for (const box of $$('tbody [type=checkbox]', e.target.form)) box.checked = e.target.checked;
+    if (e.target.closest('tr, .chosen')) rememberTicks();
     refresh();
   });
   on('click', async ({ target }) => {
@@ -89,10 +54,18 @@
     e.preventDefault();
     const answer = await fetch(button.formAction, { method: 'POST', body: new URLSearchParams(new FormData(e.target)) }).catch(() => null);
     const html = await answer?.text().catch(() => undefined);
-    if (html === undefined) return status('The server cannot be reached.');
-    dialog.replaceChildren($('main > .sheet', parse(html)) ?? answer.statusText);
+    if (html === undefined) return notLive('The server cannot be reached.');
+
+    // A refusal stands in the form that it is about, which still has what was typed.
+    const page = parse(html), slot = $('.refusal', e.target), refusal = $('.refusal:not([hidden])', page);
+    if (slot && refusal) {
+      slot.replaceWith(refusal);
+      return $('.error', refusal).focus();
+    }
+    if (slot) slot.hidden = true;
+    dialog.replaceChildren($('main > .sheet', page) ?? answer.statusText);
     $('[data-close]', dialog)?.addEventListener('click', (click) => { click.preventDefault(); dialog.close(); });
-    dialog.onclose = () => button.focus();
+    dialog.onclose = () => button.focus({ preventScroll: true });
     if (!dialog.open) dialog.showModal();
   });
 

@@ -1,0 +1,10 @@
+// What the scripts of the console share.
+export const $ = (selector, root = document) => root.querySelector(selector);
+export const $$ = (selector, root = document) => [...root.querySelectorAll(selector)];
+export const on = (type, listener) => document.addEventListener(type, listener);
+export const parse = (html) => Object.assign(document.createElement('template'), { innerHTML: html }).content;
+export const say = (element, text) => { if (element.textContent !== text) element.textContent = text; };
+
+// serverTime converts a time of the browser's clock to one of the server's.
+const skew = Date.parse(document.documentElement.dataset.now) - Date.now();
+export const serverTime = (time) => time + skew;
