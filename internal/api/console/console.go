@@ -104,13 +104,11 @@ func (v *visit) serve() error {
 	case v.r.Method != http.MethodGet && v.r.Method != http.MethodHead:
 		v.w.Header().Set("Allow", "GET, HEAD, POST")
 		return refuse(http.StatusMethodNotAllowed, "the console takes GET and POST, not %s", v.r.Method)
-	case !inside, path == "ask", path == "do", path == "logout": // the address of a form's answer, opened again
+	case !inside, path == "ask", path == "do", path == "login", path == "logout": // the address of a form's answer, opened again
 		return v.redirect(root)
 	case strings.HasPrefix(path, "static/"):
 		http.ServeFileFS(v.w, v.r, files, path)
 		return nil
-	case path == "login":
-		return v.showLogin()
 	case path == "sign-on" && v.config.Issuer != nil:
 		return v.signOn()
 	case path == "callback" && v.config.Issuer != nil:

@@ -32,14 +32,6 @@ func (v *visit) login(token, back string) error {
 	return v.redirect(back)
 }
 
-// showLogin shows the form for a token, unless the browser has a login or needs none.
-func (v *visit) showLogin() error {
-	if err := v.api.get(v1("overview"), new(struct{})); isRefusal(err) {
-		return v.askLogin(root, problemOf(err))
-	}
-	return v.redirect(root)
-}
-
 func (v *visit) logout() error {
 	v.storeToken("")
 	return v.redirect(root)

@@ -72,8 +72,8 @@ type confirmation struct {
 	outcome  func() *outcome
 }
 
-// once calls perform unless the confirmation is known. It forgets one whose only request has a result or an error:
-// the HTTP interface answers its repeat from the store, which erasures reach.
+// once calls perform unless the confirmation is known. It forgets a call of a handler, and a single request that has failed:
+// the HTTP interface answers their repeats from the store, which erasures reach.
 func (cs *confirmations) once(user, id string, action *plan, perform func() *outcome) *outcome {
 	cs.mutex.Lock()
 	c := &confirmation{user, id, sync.OnceValue(perform)}
@@ -92,7 +92,8 @@ func (cs *confirmations) once(user, id string, action *plan, perform func() *out
 	cs.mutex.Lock()
 	defer cs.mutex.Unlock()
 	c.outcome = func() *outcome { return &kept }
-	if action.result || o.Failed > 0 && action.bulk == nil && len(action.calls) == 1 {
+	isCall := action.result && action.calls[0].method == http.MethodPost
+	if isCall || o.Failed > 0 && action.bulk == nil && len(action.calls) == 1 {
 		cs.last = slices.DeleteFunc(cs.last, func(known *confirmation) bool { return known == c })
 	}
 	return o

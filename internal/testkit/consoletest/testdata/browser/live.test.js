@@ -105,6 +105,24 @@ test('Shop', 'ticks stay with their runs during updates and after Back', async (
   assert.deepEqual(await ticked(page), ['a'], 'the focus has passed to another row');
 });
 
+test('Shop', 'a tick stays with its dead letter when newer ones arrive', async () => {
+  const page = await newPage(), letter = (key) => page.getByLabel(`Choose the message to ${key}`, { exact: true });
+  await api('entities/desk/a/write', '"hello"');
+  await openLive(page, 'stuck');
+  await page.locator('[data-all]').press('Space');
+  await api('entities/desk/b/write', '"hello"');
+  await letter('b').waitFor();
+  assert.deepEqual(await ticked(page), ['the message to a']);
+  assert.equal(await page.locator('[data-all]').isChecked(), false);
+});
+
+test('Forms', 'a page whose subject is deleted stops showing it', async () => {
+  const page = await newPage({ refusals: true });
+  await openLive(page, 'sinks/paid');
+  await api('sinks/paid', undefined, 'DELETE');
+  await page.getByRole('heading', { name: 'Not Found' }).waitFor();
+});
+
 for (const [device, options] of [['click', {}], ['tap', { hasTouch: true }]]) {
   test('Shop', `a ${device} does not hit the row that has just moved under it`, async () => {
     const page = await newPage(options);

@@ -58,7 +58,7 @@ const changes = {
   cluster: ['cluster', () => stage('cluster', { nodes: [{ id: 'n1' }, { id: 'n2' }] })],
   replicas: ['replicas', () => stage('replicas', { members: [{ id: 1 }, { id: 2 }] })],
   layout: ['pools', () => stage('overview', {
-    troubles: [], census: { incomplete: true }, unanswered: [{ part: 'pools' }], unavailable: [{ group: 1, partitions: 1, state: 'vacant' }],
+    troubles: [], held: {}, census: { incomplete: true }, unanswered: [{ part: 'pools' }], unavailable: [{ group: 1, partitions: 1, state: 'vacant' }],
   })],
 };
 
