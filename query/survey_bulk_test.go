@@ -25,7 +25,7 @@ func (d *replacing) Do(context.Context, *msg.Request) msg.Reply {
 }
 
 func TestBulkActionSparesARunThatBeganAfterItsSelection(t *testing.T) {
-	got, err := survey.New(survey.Config{Door: new(replacing)}).Act(t.Context(), msg.Survey{Subject: msg.SubjectRuns}, msg.Request{Operation: msg.OperationTerminate})
+	got, err := survey.New(survey.Config{Door: new(replacing)}).Act(t.Context(), survey.Targets{Survey: msg.Survey{Subject: msg.SubjectRuns}}, msg.Request{Operation: msg.OperationTerminate})
 	if err != nil || got.Done != 0 || got.Failed != 1 {
 		t.Errorf("got %+v, %v; want one failure", got, err)
 	}

@@ -30,7 +30,7 @@ func (q request) ask() {
 	}
 
 	id, body := q.identity(h), q.body()
-	if q.isRepeatedAsk(id, body) {
+	if q.isRepeatedAsk(id, body) || q.refuseOtherRun() {
 		return
 	}
 

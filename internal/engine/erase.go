@@ -43,7 +43,9 @@ func (q request) erase() {
 
 	switch e.step.Action {
 	case msg.ErasureStop:
-		e.stop()
+		if !q.refuseOtherRun() {
+			e.stop()
+		}
 	case msg.ErasureFind:
 		e.findAnswers()
 	case msg.ErasureForget:

@@ -31,6 +31,8 @@ type input struct {
 	inbox     msg.Index      // the record that accepted it; 0: none
 	task      msg.TaskName   // the task whose outcome it is
 
+	version msg.Index // of a delete: the one that the entity must have; 0 means any
+
 	arrived   msg.Time
 	order     uint64     // of its arrival in a queue
 	timer     *timer     // the deadline of a visit

@@ -140,7 +140,7 @@ func (q request) call(c *msg.Command) {
 	}
 	q.clearForDelete()
 	in := q.p.externalInput(q.Request, h)
-	in.operation = q.Operation
+	in.operation, in.version = q.Operation, q.Version
 	q.p.answers.BeginFlight(&in.flight, id, body, answers.Waiting{Waiter: q.waiter, Request: q.Invocation})
 	if q.Identity.IdempotencyKey != "" {
 		in.flight.Verbatim = answers.VerbatimOf(q.Request, body)
@@ -165,7 +165,7 @@ func (q request) submit() {
 	if q.Remote && q.answerRemoteRepeat(h, id, body) {
 		return
 	}
-	if q.isRepeat(id, body) || q.refuseInDoubt() || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || q.refuseUnreadable() {
+	if q.isRepeat(id, body) || q.refuseOtherRun() || q.refuseInDoubt() || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || q.refuseUnreadable() {
 		return
 	}
 	if q.refuseSubmission(h) || !q.admit(id) || !q.admitSubmission() {
@@ -426,7 +426,7 @@ func (q request) skip() {
 		return
 	}
 	i := q.parkedInstance()
-	if i == nil {
+	if i == nil || q.refuseOtherParking(i) {
 		return
 	}
 	reason, culprit := "skipped by an operator: "+i.live.parked.Reason, i.live.culprit

@@ -18,7 +18,7 @@ func (q request) namedRun() *instance {
 	case i == nil || i.workflow() == nil:
 		q.reply(q.p.index, msg.Reply{Err: notBegunError(q.Target)})
 	case q.Holder.Run != 0 && q.Holder.Run != i.workflow().Run:
-		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "run %d of %s was replaced: look at run %d first", q.Holder.Run, q.Target, i.workflow().Run)})
+		q.reply(i.index, msg.Reply{Err: msg.RunReplaced(q.Target, q.Holder.Run, i.workflow().Run)})
 	default:
 		return i
 	}

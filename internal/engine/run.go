@@ -181,6 +181,8 @@ func (p *Partition) processInput(in *input) (givenUp bool) {
 		return true
 	case p.earlierAnswer(in) != nil:
 		p.answerRepeat(in, p.earlierAnswer(in))
+	case in.operation == msg.OperationDelete && in.version != 0 && (in.version != i.version || !i.exists):
+		p.completeInput(in, &msg.Outcome{Err: changedError(in)})
 	case in.operation == msg.OperationDelete:
 		p.completeInput(in, &msg.Outcome{Delete: true})
 	case in.operation == msg.OperationExists:

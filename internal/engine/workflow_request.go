@@ -14,6 +14,9 @@ import (
 // replies and returns nil. The reply is an error, unless the run has already ended with the
 // status that the request wants. A cancellation also reaches a run that can pass it on.
 func (q request) runningWorkflow(wanted msg.WorkflowStatus) *instance {
+	if q.refuseOtherRun() {
+		return nil
+	}
 	q.p.takeDelayedStart(q.p.findInstance(q.Target))
 	i := q.p.findInstance(q.Target)
 	switch {
@@ -218,7 +221,7 @@ func (q request) cancel() {
 // terminate ends the run of a workflow at once.
 func (q request) terminate() {
 	id := q.identityOf(" terminate")
-	if q.isRepeat(id, msg.Fingerprint{}) || q.terminateStart(id) {
+	if q.isRepeat(id, msg.Fingerprint{}) || q.refuseOtherRun() || q.terminateStart(id) {
 		return
 	}
 	if i := q.runningWorkflow(msg.WorkflowTerminated); i != nil {
@@ -256,7 +259,7 @@ func (q request) setPaused(i *instance, paused bool, id answers.Identity) msg.In
 // workflow.
 func (q request) resumeWorkflow() {
 	id := q.identityOf(" resume")
-	if q.isRepeat(id, msg.Fingerprint{}) {
+	if q.isRepeat(id, msg.Fingerprint{}) || q.refuseOtherRun() {
 		return
 	}
 	i := q.p.findInstance(q.Target)

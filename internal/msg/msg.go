@@ -215,11 +215,11 @@ type Request struct {
 	Limit       int            // of lists: maximum number of entries; 0 means no limit, except for OperationList
 	Promise     PromiseID      // OperationResolve; Target is its workflow
 	Err         *Error         // OperationResolve: rejects the promise; with OnlyRepeat: the refusal of the input
-	Version     Index          // OperationWatch: the last one seen; 0 means that the target did not exist
+	Version     Index          // OperationWatch: the last one seen, or 0 if the target did not exist. OperationDelete: if not 0, the required one. OperationSkip: likewise, as Parked.Since
 	Survey      *Survey        // OperationSurvey, OperationWaiting
 	Refs        []Ref          // OperationRaise
 	Starts      []NamedStart   // OperationAwait
-	Holder      Holder         // OperationRelease, OperationPending; with Steps of Target, a Run that is not 0 must be the present one
+	Holder      Holder         // OperationRelease, OperationPending; in a request that changes a run, a Run that is not 0 must be the present one
 	Steps       []StepNumber   // OperationPending, OperationRestart, OperationRetryStep, OperationFailStep
 	Plan        *RestartPlan   // OperationRestart; nil until a refusal with Reply.Workflow has asked for it
 	Restart     RestartOptions // OperationRestart

@@ -31,7 +31,7 @@ func askRoutes() []route {
 		"The policy of the start. With renew, it joins an open run with any input, or follows an ended one")
 	key := described(pathParameter("idempotency_key", stringSchema), "The Idempotency-Key of the request, or the key of its answer 202")
 	return labelled(RouteRequest, []route{
-		{pattern: "POST " + path, id: "{handler}", need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, start, onConflict},
+		{pattern: "POST " + path, id: "{handler}", need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, start, onConflict, presentRunParameter},
 			body: optionalBody("The request's input"), gives: handlerOutput, or: pending, forHandler: describeAsk, serve: askRun},
 		{pattern: "GET " + path + "/{idempotency_key}", id: "{handler}._reply", need: needCall, takes: []object{key, timeoutHeader, waitParameter},
 			gives: handlerOutput, or: pending, forHandler: describeAskAgain, serve: askAgain},
@@ -64,8 +64,11 @@ func askRun(c call) (any, *msg.Error) {
 	p := c.request(client.Ask)
 	starts, badStart := boolean(c.values, "start")
 	renews, badPolicy := translate.RenewsFirst(c.values.Get("on_conflict"), starts)
-	if err := cmp.Or(badStart, badPolicy, c.prepareAsk(&p)); err != nil {
+	if err := cmp.Or(badStart, badPolicy, c.prepareAsk(&p), setPresentRun(&p, c.values)); err != nil {
 		return nil, err
+	}
+	if starts && p.PresentRun != 0 {
+		return nil, msg.Invalid("?start= and ?run= exclude each other")
 	}
 	if p.IdempotencyKey == "" {
 		if !p.Session.IsZero() {

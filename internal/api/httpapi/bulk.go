@@ -44,7 +44,8 @@ func (l bulkList) route(action string, operation msg.Operation, options ...objec
 	}
 	return route{pattern: "POST bulk/" + l.name + "/" + action + "?" + l.limit, id: "bulk." + l.name + "." + action,
 		summary: "Apply " + action + " to all rows of /v1/" + l.name + " that match", label: RouteOperator,
-		need: needOperate, takes: slices.Concat([]object{dryRunParameter}, filters, options), gives: returns("The counts and failures", "Bulk"),
+		need: needOperate, takes: slices.Concat([]object{dryRunParameter, selectParameter}, filters, options), body: selectionBody,
+		gives: returns("The counts and failures", "Bulk"),
 		serve: func(c call) (any, *msg.Error) { return c.actOnAll(l.subject, operation) }}
 }
 
@@ -60,9 +61,9 @@ func emptyAttributePattern(operation msg.Operation) string {
 }
 
 func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg.Error) {
-	q, badFilter := c.parseSurvey()
 	shared, badOption := c.bulkRequest(subject, operation)
 	dry, badDry := boolean(c.values, "dry_run")
+	q, badFilter := c.parseTargets(dry)
 	if err := cmp.Or(badFilter, badOption, badDry, c.setChildren(&shared), parseEdition(c.values, &shared)); err != nil {
 		return nil, err
 	}
@@ -84,7 +85,7 @@ func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg
 		if err := c.parse(&p); err != nil {
 			return nil, err
 		}
-		q.ErasedBy = translate.ErasedBy(msg.Identity{IdempotencyKey: p.IdempotencyKey, Session: p.Session, SessionNumber: p.SessionNumber}, q)
+		q.ErasedBy = translate.ErasedBy(msg.Identity{IdempotencyKey: p.IdempotencyKey, Session: p.Session, SessionNumber: p.SessionNumber}, q.Survey)
 	}
 	act := c.survey.Act
 	if dry {

@@ -52,7 +52,7 @@ func TestChangeWithAPartThatItDoesNotTakeIsRefusedBeforeAnythingChanges(t *testi
 		for _, name := range e.known {
 			refused(name+"=1&"+name+"=2", "")
 		}
-		if e.body == nil {
+		if takesNoInput(e) {
 			refused("", `{"dry_run":true}`)
 			refused("", "dry_run=true")
 			refused("", strings.Repeat(" ", 2000)+"1")
@@ -60,9 +60,12 @@ func TestChangeWithAPartThatItDoesNotTakeIsRefusedBeforeAnythingChanges(t *testi
 	})
 }
 
+// takesNoInput reports whether a route takes no body, or only the selection of a bulk action.
+func takesNoInput(e *endpoint) bool { return e.body == nil || slices.Contains(e.known, "select") }
+
 func TestChangeAcceptsAnEmptyBody(t *testing.T) {
 	changingRoutes(t, func(e *endpoint, path string) {
-		if e.body != nil {
+		if !takesNoInput(e) {
 			return
 		}
 		want := probeSample(e.method, path, "", "").String()
@@ -78,6 +81,7 @@ func TestChangeAcceptsAnEmptyBody(t *testing.T) {
 var parameterSamples = map[string]string{
 	"name": "order", "kind": "cart", "is": "failed", "for": "lock", "since": "2h", "until": "1h", "at": "2027-01-01T00:00:00Z",
 	"cause": "0123456789abcdef", "from": "2", "run": "2", "to": "3", "delay": "1h", "wait": "1h", "on_conflict": "reject", "completed_children": "keep",
+	"parked_since": "2027-01-01T00:00:00Z", "version": "2", "event": "2", "last": "2",
 }
 
 func TestEachParameterOfAChangeHasAnEffect(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // connectRequest is a request about one source or sink.
@@ -61,9 +62,10 @@ func sourceRoutes() []route {
 	}
 
 	id := []object{pathParameter("id", integerSchema(1, math.MaxUint64))}
+	last := []object{described(queryParameter("last", numberSchema), "Spare the letters after the one with this id")}
 	count := returns("The number of dead letters", "LetterCount")
-	discard := s.on(removeLetters(connect.Operator.Discard))
-	redeliver := s.on(removeLetters(connect.Operator.Redeliver))
+	discard := s.on(removeLetters(connect.Operator.Discard, connect.Operator.DiscardUpTo))
+	redeliver := s.on(removeLetters(connect.Operator.Redeliver, connect.Operator.RedeliverUpTo))
 
 	return s.routes([]route{
 		{pattern: "GET sources/{name}/letters", id: "sourceLetters", summary: "List the dead letters of a source with their records",
@@ -74,9 +76,9 @@ func sourceRoutes() []route {
 		{pattern: "POST sources/{name}/letters/{id}/redeliver", id: "redeliverLetter", summary: "Send a dead letter again, by the present rule",
 			takes: id, gives: count, serve: redeliver},
 		{pattern: "POST sources/{name}/discard", id: "discardLetters", summary: "Delete all dead letters of a source",
-			gives: count, serve: discard},
+			takes: last, gives: count, serve: discard},
 		{pattern: "POST sources/{name}/redeliver", id: "redeliverLetters", summary: "Send all dead letters of a source again, by the present rule",
-			gives: count, serve: redeliver},
+			takes: last, gives: count, serve: redeliver},
 	})
 }
 
@@ -96,8 +98,20 @@ func sinkRoutes() []route {
 	}
 	return s.routes([]route{
 		{pattern: "POST sinks/{name}/skip", id: "skipInSink", summary: "Make a dead letter of the event or row that the target refuses",
-			gives: returns("The sink", "Sink"), serve: s.showing(byName(connect.Operator.SkipInSink))},
+			takes: []object{eventParameter, described(queryParameter("problem", nameSchema), "Refuse the request unless the sink has this problem, which names the row of a view")},
+			gives: returns("The sink", "Sink"), serve: s.showing(skipInSink)},
 	})
+}
+
+func skipInSink(ctx context.Context, c *connectRequest) *msg.Error {
+	event, err := failingEvent(c.values)
+	switch {
+	case err != nil:
+		return err
+	case len(c.values) == 0:
+		return c.operator.SkipInSink(ctx, c.name)
+	}
+	return c.operator.SkipShownInSink(ctx, c.name, topic.Refusal{Event: event, Problem: c.values.Get("problem")})
 }
 
 // routes returns the routes that sources and sinks both have, and the given ones.
@@ -204,14 +218,24 @@ func listLetters(ctx context.Context, c *connectRequest) (any, *msg.Error) {
 	return c.operator.Letters(ctx, c.name, after)
 }
 
-// removeLetters returns the function that removes the dead letter in the path, or else all.
-func removeLetters(remove func(connect.Operator, context.Context, string, uint64) (int, *msg.Error)) connectFunc {
+// removeLetters returns the function that removes the dead letter in the path, or those up to ?last=, or else all.
+func removeLetters(remove, removeUpTo func(connect.Operator, context.Context, string, uint64) (int, *msg.Error)) connectFunc {
 	return func(ctx context.Context, c *connectRequest) (any, *msg.Error) {
 		id, invalid := strconv.ParseUint(c.path.text(2), 10, 64)
 		if c.path.count > 2 && (invalid != nil || id == 0) {
 			return nil, msg.Invalid("the id of the dead letter is %.100q: want a number from 1", c.path.text(2))
 		}
-		count, err := remove(c.operator, ctx, c.name, id)
+		last, err := positive(c.values, "last")
+		if err != nil {
+			return nil, err
+		}
+
+		var count int
+		if last > 0 {
+			count, err = removeUpTo(c.operator, ctx, c.name, last)
+		} else {
+			count, err = remove(c.operator, ctx, c.name, id)
+		}
 		if err != nil && count > 0 {
 			err = msg.Errorf(err.Code, "after %d dead letters: %s", count, err.Message)
 		}

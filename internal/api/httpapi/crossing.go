@@ -75,6 +75,9 @@ func cancelRoute() route {
 		p := c.request(client.Cancel)
 		p.Start = c.values.Get("start")
 		p.Remote = p.Start != ""
+		if err := setPresentRun(&p, c.values); err != nil {
+			return nil, err
+		}
 		return c.exchange(&p)
 	}
 	return x

@@ -39,7 +39,7 @@ func entityRoutes() []route {
 		{pattern: "HEAD entities/{kind}/{key}", id: "_exists", summary: "Report whether an entity exists", label: RouteExists,
 			need: needCall, gives: empty(http.StatusOK, "It exists"), serve: exists},
 		{pattern: "DELETE entities/{kind}/{key}", id: "_delete", summary: "Delete an entity", label: RouteDelete,
-			need: needOperate, takes: []object{onceHeader}, gives: empty(http.StatusNoContent, "The entity is deleted"), serve: onKey(client.Delete)},
+			need: needOperate, takes: []object{onceHeader, versionParameter}, gives: empty(http.StatusNoContent, "The entity is deleted"), serve: deleteEntity},
 		{pattern: "GET entities/{kind}/{key}/reminders", id: "_reminders", summary: "List the reminders of an entity", label: RouteReminders,
 			need: needCall, gives: returns("The reminders", "Reminders"), serve: onKey(client.Reminders)},
 		{pattern: "GET entities/{kind}/{key:any}/_details", id: "_details", summary: "Return the queue, lock and last changes", label: RouteOperator,
@@ -59,6 +59,14 @@ func callHandler(c call) (any, *msg.Error) {
 	}
 	if peek {
 		p.Operation = client.Peek
+	}
+	return c.exchange(&p)
+}
+
+func deleteEntity(c call) (any, *msg.Error) {
+	p := c.request(client.Delete)
+	if err := setVersion(&p, c.values); err != nil {
+		return nil, err
 	}
 	return c.exchange(&p)
 }

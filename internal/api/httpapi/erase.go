@@ -13,7 +13,7 @@ func eraseRoutes() []route {
 	kind := described(pathParameter("kind", nameSchema), "A kind or a workflow")
 	return []route{
 		{pattern: "POST erase/{kind}/{key}", id: "erase", summary: "Erase an entity, or all runs of an id", label: RouteOperator,
-			need: needOperate, takes: []object{kind, childrenParameter, onceHeader, reasonHeader},
+			need: needOperate, takes: []object{kind, childrenParameter, onceHeader, reasonHeader, presentRunParameter},
 			gives: returns("The erasure is durable", "Erasure"), serve: erase},
 	}
 }
@@ -21,7 +21,7 @@ func eraseRoutes() []route {
 func erase(c call) (any, *msg.Error) {
 	p := c.request(client.Erase)
 	children, err := c.erasesChildren()
-	if err := cmp.Or(err, c.parse(&p)); err != nil {
+	if err := cmp.Or(err, c.parse(&p), setPresentRun(&p, c.values)); err != nil {
 		return nil, err
 	}
 	p.Children = children

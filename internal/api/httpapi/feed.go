@@ -26,6 +26,9 @@ func feedRoutes() []route {
 			gives: gives, serve: onFeed(handler, (*feedRequest).steer)}
 	}
 	shown := feedResult[answer.Endpoint]()
+	skip := steering("POST "+endpoint+"/skip", feed.HandlerEndpointSkip, "skipInEndpoint", "Skip the entry that fails", shown)
+	skip.takes = []object{onceHeader, described(queryParameter("after", nameSchema), "Refuse the request unless this is the position of the endpoint")}
+	skip.mayBeEmpty = []string{} // an empty position must not pass for no precondition
 	before := described(queryParameter("before", nameSchema), "Instead of after and wait: the entries before this id, or all for now, the newest first")
 
 	return labelled(RouteFeed, []route{
@@ -50,7 +53,7 @@ func feedRoutes() []route {
 		steering("PUT "+endpoint, feed.HandlerEndpointSet, "setEndpoint", "Post the entries of a key to a URL", shown),
 		steering("DELETE "+endpoint, feed.HandlerEndpointRemove, "removeEndpoint", "Remove an endpoint", changed),
 		steering("POST "+endpoint+"/replay", feed.HandlerEndpointReplay, "replayEndpoint", "Deliver entries again", shown),
-		steering("POST "+endpoint+"/skip", feed.HandlerEndpointSkip, "skipInEndpoint", "Skip the entry that fails", shown),
+		skip,
 		steering("POST "+endpoint+"/pause", feed.HandlerEndpointPause, "pauseEndpoint", "Pause the deliveries", shown),
 		steering("POST "+endpoint+"/resume", feed.HandlerEndpointResume, "resumeEndpoint", "Resume the deliveries", shown),
 	})
@@ -181,6 +184,9 @@ func (f *feedRequest) steer() (any, *msg.Error) {
 
 	if err := post.CheckReceipt(members["receipt"]); err != nil {
 		return nil, msg.Invalid("%v", err)
+	}
+	if f.values.Has("after") { // only a skip takes it
+		f.asked.Handler, members["after"] = feed.HandlerEndpointSkipAt, f.values.Get("after")
 	}
 	members["name"] = f.path.text(3)
 	body, _ = json.Marshal(members) // texts have a JSON form

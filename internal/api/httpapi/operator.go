@@ -18,7 +18,7 @@ func operatorRoutes() []route {
 		{pattern: "POST parked/{kind}/{key}/resume", id: "resume", summary: "Retry the input at which an entity is parked",
 			need: needOperate, gives: done, serve: onParked(translate.ResumeParked)},
 		{pattern: "POST parked/{kind}/{key}/skip", id: "skip", summary: "Move the input at which an entity is parked to the dead letters",
-			need: needOperate, takes: []object{onceHeader}, gives: done, serve: onParked(translate.SkipInput)},
+			need: needOperate, takes: []object{onceHeader, parkedParameter}, gives: done, serve: onParked(translate.SkipInput)},
 		stuckList(surveyList("dead-letters?kind", "deadLetters", "List dead letters: messages that are not retried", "DeadLetterPage",
 			(*survey.Reader).DeadLetters, stuckFilters, pageFilters), translate.ListDeadLetters),
 		{pattern: "DELETE dead-letters/{id}", id: "discard", summary: "Delete a dead letter",
@@ -55,6 +55,9 @@ func onParked(operation client.Operation) serveFunc {
 	return func(c call) (any, *msg.Error) {
 		p := c.request(operation)
 		p.Kind = c.survey.FilterKind(c.r.Context(), p.Kind)
+		if err := setParkedSince(&p, c.values); err != nil {
+			return nil, err
+		}
 		return c.exchange(&p)
 	}
 }

@@ -121,10 +121,13 @@ func (c checkpoint) accepts(s sampleRequest, plainAnswer string) bool {
 var beyondTheFakes = regexp.MustCompile(`&(after|cause|place|restart)=|^/v1/(feeds/news/k\?&wait=|(queues/1/remove|sources/1/seek|(topics|sinks|sources)/1)\?$)`)
 
 // plainValues has a value for the parameters that list no words and do not take 1.
-var plainValues = map[string]string{"at": "1h", "attribute": "a=1", "since": "1h", "until": "0s"}
+var plainValues = map[string]string{"at": "1h", "attribute": "a=1", "since": "1h", "until": "0s", "parked_since": "2027-01-01T00:00:00Z"}
 
 // companions has the parameters without which a route refuses some of its others, by the end of its path.
 var companions = map[string]string{"/requests/approve": "start=true", "/locks/cart/k/release": "workflow=order&id=1&run=1"}
+
+// prerequisites has the value that a parameter needs another one to have, if its route takes that.
+var prerequisites = map[string][2]string{"select": {"dry_run", "true"}, "run": {"start", "false"}}
 
 type sampleRequest struct{ method, path, query, body string }
 
@@ -206,6 +209,10 @@ func spellingsOf(e *endpoint) map[sampleRequest][]sampleRequest {
 	sample := sampleOf(e)
 	all := map[sampleRequest][]sampleRequest{sample: pathSpellings(e, sample)}
 	add := func(name, value string, spellings ...string) {
+		sample := sample
+		if pair, found := prerequisites[name]; found && slices.Contains(e.known, pair[0]) {
+			sample = sample.with(pair[0], pair[0]+"="+pair[1])
+		}
 		plain := sample.with(name, name+"="+value)
 		for _, pairs := range spellings {
 			all[plain] = append(all[plain], sample.with(name, pairs))

@@ -24,6 +24,9 @@ func resumeRoute() route {
 
 func resumeRun(c call) (any, *msg.Error) {
 	p := c.request(client.Resume)
+	if err := setPresentRun(&p, c.values); err != nil {
+		return nil, err
+	}
 	if !c.values.Has("deployment") {
 		return c.exchange(&p)
 	}

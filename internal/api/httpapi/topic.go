@@ -57,7 +57,7 @@ func topicRoutes() []route {
 		{pattern: "DELETE " + subscription, id: "unsubscribe", summary: "Delete a subscription",
 			gives: changed, serve: onTopic((*topicRequest).unsubscribe)},
 		{pattern: "POST " + subscription + "/skip", id: "skipInSubscription", summary: "Make a dead letter of the event that a URL does not take",
-			gives: changed, serve: onTopic((*topicRequest).skip)},
+			takes: []object{eventParameter}, gives: changed, serve: onTopic((*topicRequest).skip)},
 	})
 }
 
@@ -245,12 +245,22 @@ func (t *topicRequest) checkReceiver(to *topic.Receiver) *msg.Error {
 
 func (t *topicRequest) unsubscribe() ([]byte, *msg.Error) { return t.steer(topic.HandlerUnsubscribe) }
 
-func (t *topicRequest) skip() ([]byte, *msg.Error) { return t.steer(topic.HandlerSkip) }
+func (t *topicRequest) skip() ([]byte, *msg.Error) {
+	event, err := failingEvent(t.values)
+	switch {
+	case err != nil:
+		return nil, err
+	case event == nil:
+		return t.steer(topic.HandlerSkip)
+	}
+	t.from = event
+	return t.steer(topic.HandlerSkipAt)
+}
 
 // steer calls a handler for the subscription in the path.
 func (t *topicRequest) steer(handler string) ([]byte, *msg.Error) {
 	if err := msg.ValidKey(t.path.text(2)); err != nil {
 		return nil, msg.Invalid("invalid name of a subscription: %v", err)
 	}
-	return t.invoke(handler, &topic.Subscriber{Name: t.path.text(2)})
+	return t.invoke(handler, &topic.Subscriber{Name: t.path.text(2), From: t.from})
 }

@@ -49,7 +49,18 @@ func control(operation client.Operation, summary string) route {
 	name := string(operation)
 	return route{pattern: "POST workflows/{kind}/{id:key}/" + name, id: "_" + name, summary: summary, label: RouteControl,
 		need:  access.Need{Role: access.Operate, Handler: name, Grantable: operation == client.Cancel},
-		takes: []object{onceHeader, reasonHeader}, gives: runAccepted, serve: onKey(operation)}
+		takes: []object{onceHeader, reasonHeader, presentRunParameter}, gives: runAccepted, serve: onRun(operation)}
+}
+
+// onRun is onKey for a route with presentRunParameter.
+func onRun(operation client.Operation) serveFunc {
+	return func(c call) (any, *msg.Error) {
+		p := c.request(operation)
+		if err := setPresentRun(&p, c.values); err != nil {
+			return nil, err
+		}
+		return c.exchange(&p)
+	}
 }
 
 // workflowHandlerRoutes returns the routes of a workflow's function, signals and queries.
@@ -67,7 +78,7 @@ func workflowHandlerRoutes() []route {
 		start("POST workflows/{kind}/{id:key}", "run", remoteParameter, placeParameter, restartedParameter),
 		start("POST workflows/{kind}", "run_new"),
 		{pattern: "POST workflows/{kind}/{id:key}/signals/{handler}", id: "{handler}", label: RouteSignal,
-			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, ifStarted, remoteParameter}, body: input,
+			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, ifStarted, remoteParameter, presentRunParameter}, body: input,
 			gives: empty(http.StatusAccepted, "The signal is durable"), forHandler: inMode(msg.ModeSignal), serve: signalRun},
 		{pattern: "POST workflows/{kind}/{id:key}/queries/{handler}", id: "{handler}", label: RouteQuery,
 			need: needCall, takes: []object{timeoutHeader, exactHeader}, body: input,
@@ -133,8 +144,11 @@ func signalRun(c call) (_ any, err *msg.Error) {
 	p := c.request(client.Signal)
 	p.Handler = c.path.text(3)
 	p.IfStarted, err = boolean(c.values, "if_started")
-	if err := cmp.Or(err, c.setDelay(&p.Request, c.values)); err != nil {
+	if err := cmp.Or(err, c.setDelay(&p.Request, c.values), setPresentRun(&p, c.values)); err != nil {
 		return nil, err
+	}
+	if p.PresentRun != 0 && (c.values.Has("delay") || c.values.Has("at")) {
+		return nil, msg.Invalid("a delayed signal may reach a later run: remove ?run=, or the delay")
 	}
 	return c.exchange(&p)
 }

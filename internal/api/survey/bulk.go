@@ -21,7 +21,7 @@ const (
 
 // Act sends a copy of a request for each row of a survey, the oldest first. The action is
 // not atomic: a row that fails does not stop the others, and the end of ctx stops the rest.
-func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*answer.Bulk, *msg.Error) {
+func (r *Reader) Act(ctx context.Context, q Targets, shared msg.Request) (*answer.Bulk, *msg.Error) {
 	defer r.census.stale.Store(true)
 	defer r.partialCensus.stale.Store(true)
 	if shared.Operation == msg.OperationErase {
@@ -31,50 +31,63 @@ func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*an
 		if shared.Operation == msg.OperationRetryStep {
 			return r.retry(ctx, row, q.Cause)
 		}
-		return answer.Bulk{Done: 1}, r.actOn(ctx, row, q.Subject, shared)
+		return answer.Bulk{Done: 1}, r.actOn(ctx, row, q, shared)
 	})
 }
 
 // selectRows returns all rows of a survey, and the result of an action that has done nothing yet.
-func (r *Reader) selectRows(ctx context.Context, q msg.Survey) ([]msg.Row, *answer.Bulk, *msg.Error) {
-	if err := translate.CheckSelection(q); err != nil {
+func (r *Reader) selectRows(ctx context.Context, q Targets) ([]msg.Row, *answer.Bulk, *msg.Error) {
+	if err := translate.CheckSelection(q.Survey); err != nil {
 		return nil, nil, err
 	}
-	if err := r.CheckNames(ctx, q, q.Subject == msg.SubjectRuns); err != nil {
+	if err := r.CheckNames(ctx, q.Survey, q.Subject == msg.SubjectRuns); err != nil {
 		return nil, nil, err
 	}
 	q.Limit, q.Descending = targetsMax, false
-	sum, err := r.gather(ctx, q)
+	sum, err := r.gather(ctx, q.Survey)
 	if err != nil {
 		return nil, nil, err
 	}
 	if sum.Total > targetsMax {
 		return nil, nil, msg.Errorf(msg.CodeUnprocessable, "%d match, the limit is %d: divide them by since and until", sum.Total, targetsMax)
 	}
-	sum.Total -= translate.DropOtherSchedules(&q, &sum.Rows)
-	return sum.Rows, &answer.Bulk{Matched: sum.Total, NotBegun: sum.Waiting, Left: translate.LeftInDoubt(sum), Failures: []answer.BulkFailure{}}, nil
+	sum.Total -= translate.DropOtherSchedules(&q.Survey, &sum.Rows)
+	result := &answer.Bulk{Matched: sum.Total, NotBegun: sum.Waiting, Left: translate.LeftInDoubt(sum), Failures: []answer.BulkFailure{}}
+	if q.Only != nil {
+		sum.Rows = slices.DeleteFunc(sum.Rows, q.Only.lacks)
+		result.Matched, result.Changed = len(sum.Rows), len(q.Only)-len(sum.Rows)
+	}
+	return sum.Rows, result, nil
 }
 
 // eachRow selects all rows of a survey but unnamed deputies, then calls a function for each, and returns the sum of the results.
-func (r *Reader) eachRow(ctx context.Context, q msg.Survey, do func(*msg.Row) (answer.Bulk, *msg.Error)) (*answer.Bulk, *msg.Error) {
+func (r *Reader) eachRow(ctx context.Context, q Targets, do func(*msg.Row) (answer.Bulk, *msg.Error)) (*answer.Bulk, *msg.Error) {
 	rows, result, err := r.selectRows(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	own := r.withoutDeputies(q, rows)
+	own := r.withoutDeputies(q.Survey, rows)
 	result.Matched -= len(rows) - len(own)
 
 	var mutex sync.Mutex
+	var selected []*msg.Place
 	lanes := lanesOf(own)
-	return result, inParallel(len(lanes), requestsMax, func(n int) *msg.Error {
+	err = inParallel(len(lanes), requestsMax, func(n int) *msg.Error {
 		for _, row := range lanes[n] {
 			one, err := do(row)
 			mutex.Lock()
 			addResult(result, row, one, err)
+			if q.Selects && (err == nil || q.selectsRefused) {
+				selected = append(selected, &row.Place)
+			}
 			mutex.Unlock()
 		}
 		return nil
 	})
+	if q.Selects {
+		result.Selection = selectionOf(selected)
+	}
+	return result, err
 }
 
 // lanesOf groups rows by their instance, in their order. The rows of one are acted on in turn: ended signals and redelivered
@@ -103,6 +116,7 @@ func addResult(result *answer.Bulk, row *msg.Row, one answer.Bulk, err *msg.Erro
 		result.Done += one.Done
 		result.Skipped += one.Skipped
 		result.Repeats = result.Repeats.Add(one.Repeats)
+		result.AddSteps(one.Steps)
 	} else {
 		result.Failed++
 		if result.Failed <= failuresMax {
@@ -120,22 +134,25 @@ func idOf(row *msg.Row) string {
 }
 
 // actOn sends the request for a row. A long action spares a run that has replaced the selected one.
-func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, shared msg.Request) *msg.Error {
-	if subject == msg.SubjectWaiting {
+func (r *Reader) actOn(ctx context.Context, row *msg.Row, q Targets, shared msg.Request) *msg.Error {
+	if q.Subject == msg.SubjectWaiting {
 		return r.EndItem(ctx, row.Ref, row.Name, shared.Marks)
 	}
-	request := requestFor(row, subject, shared.Operation)
+	request := requestFor(row, q.Subject, shared.Operation)
 	request.Version = shared.Version
 	request.Marks = shared.Marks
 	request.Steps = shared.Steps
 	request.Restart = shared.Restart
-	if subject == msg.SubjectRuns {
+	if q.Subject == msg.SubjectRuns {
 		now, err := r.reread(ctx, row)
 		if err != nil {
 			return err
 		}
-		if shared.Operation == msg.OperationRestart {
+		// A node of release 0.9.0 takes this precondition only from a restart, and an action without a selection must reach it.
+		if shared.Operation == msg.OperationRestart || q.Only != nil {
 			request.Holder.Run = now.Workflow.Run
+		}
+		if shared.Operation == msg.OperationRestart {
 			return translate.SendRestart(ctx, r.config.Door, request).Err
 		}
 	}

@@ -10,8 +10,9 @@ import (
 
 // DryRun is Act without effects: it sends only reads, so no node can take it for the action. It counts the rows
 // of any action. It also reports the runs that would refuse it, and the steps that a restart would repeat.
-func (r *Reader) DryRun(ctx context.Context, q msg.Survey, shared msg.Request) (result *answer.Bulk, err *msg.Error) {
+func (r *Reader) DryRun(ctx context.Context, q Targets, shared msg.Request) (result *answer.Bulk, err *msg.Error) {
 	q.WithDoubts = shared.Operation == msg.OperationErase
+	q.selectsRefused = shared.Operation == msg.OperationRestart // the action may have further options, such as force
 	predict := func(row *msg.Row) (answer.Bulk, *msg.Error) {
 		switch shared.Operation {
 		case msg.OperationPause, msg.OperationResume, msg.OperationAccept, msg.OperationCancel, msg.OperationTerminate:
@@ -19,7 +20,7 @@ func (r *Reader) DryRun(ctx context.Context, q msg.Survey, shared msg.Request) (
 				return answer.Bulk{}, r.refusal(ctx, row, shared.Operation)
 			}
 		case msg.OperationSetEdition:
-			return answer.Bulk{}, r.actOn(ctx, row, q.Subject, msg.Request{Operation: msg.OperationTryEdition, Version: shared.Version})
+			return answer.Bulk{}, r.actOn(ctx, row, q, msg.Request{Operation: msg.OperationTryEdition, Version: shared.Version})
 		case msg.OperationRetryStep:
 			if tasks, err := r.pausing(ctx, row, q.Cause); len(tasks) == 0 {
 				return answer.Bulk{Skipped: 1}, err
@@ -34,7 +35,10 @@ func (r *Reader) DryRun(ctx context.Context, q msg.Survey, shared msg.Request) (
 			return translate.DryRestart(ctx, r.config.Door, row.Ref, &shared, children)
 		})
 	case msg.OperationErase:
-		_, result, err = r.selectRows(ctx, q)
+		var rows []msg.Row
+		if rows, result, err = r.selectRows(ctx, q); err == nil && q.Selects {
+			result.Selection = selectionOf(each(rows, func(row *msg.Row) *msg.Place { return &row.Place }))
+		}
 	default:
 		result, err = r.eachRow(ctx, q, predict)
 	}

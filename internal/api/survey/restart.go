@@ -12,11 +12,11 @@ import (
 // This file orders the restarts of failed runs. A parent that came before its child would get the old error again.
 
 // Restart is Act for restarts.
-func (r *Reader) Restart(ctx context.Context, q msg.Survey, shared msg.Request) (*answer.Bulk, *msg.Error) {
+func (r *Reader) Restart(ctx context.Context, q Targets, shared msg.Request) (*answer.Bulk, *msg.Error) {
 	defer r.census.stale.Store(true)
 	defer r.partialCensus.stale.Store(true)
 	return r.childrenFirst(ctx, q, &shared, func(row *msg.Row, _ []msg.Ref) (answer.Bulk, *msg.Error) {
-		return answer.Bulk{Done: 1}, r.actOn(ctx, row, q.Subject, shared)
+		return answer.Bulk{Done: 1}, r.actOn(ctx, row, q, shared)
 	})
 }
 
@@ -25,7 +25,7 @@ type restartFunc func(row *msg.Row, children []msg.Ref) (answer.Bulk, *msg.Error
 
 // childrenFirst is eachRow in which a failed run follows the selected failed runs that it calls. It refuses the children
 // that are repaired through their parents, even with force, and no parent waits for those.
-func (r *Reader) childrenFirst(ctx context.Context, q msg.Survey, shared *msg.Request, do restartFunc) (*answer.Bulk, *msg.Error) {
+func (r *Reader) childrenFirst(ctx context.Context, q Targets, shared *msg.Request, do restartFunc) (*answer.Bulk, *msg.Error) {
 	var mutex sync.Mutex
 	order := restartOrder{runs: map[msg.Ref]*failedRun{}, do: do, renews: shared.Restart.Has(msg.RestartChildren)}
 	left := leftChildren{parents: translate.NewParents(r.config.Door, shared), suspects: map[msg.Ref]msg.Starter{}, refusals: map[msg.Ref]*msg.Error{}}

@@ -9,7 +9,7 @@ import (
 )
 
 // ResumeOn is Act, or with dry DryRun, for invocations that resume on a deployment.
-func (r *Reader) ResumeOn(ctx context.Context, q msg.Survey, shared msg.Request, resume translate.Resumer, deployment string, dry bool) (*answer.Bulk, *msg.Error) {
+func (r *Reader) ResumeOn(ctx context.Context, q Targets, shared msg.Request, resume translate.Resumer, deployment string, dry bool) (*answer.Bulk, *msg.Error) {
 	done := answer.Bulk{}
 	if !dry {
 		done.Done = 1
@@ -17,11 +17,15 @@ func (r *Reader) ResumeOn(ctx context.Context, q msg.Survey, shared msg.Request,
 		defer r.partialCensus.stale.Store(true)
 	}
 	result, err := r.eachRow(ctx, q, func(row *msg.Row) (answer.Bulk, *msg.Error) {
-		if _, err := r.reread(ctx, row); err != nil {
+		now, err := r.reread(ctx, row)
+		if err != nil {
 			return answer.Bulk{}, err
 		}
 		request := shared
 		request.Target = row.Ref
+		if q.Only != nil {
+			request.Holder.Run = now.Workflow.Run
+		}
 		return done, resume(ctx, request, deployment, dry)
 	})
 	if err == nil && dry {

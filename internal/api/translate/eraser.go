@@ -32,6 +32,9 @@ type Eraser struct {
 	Parallel func(count int, do func(n int)) // nil: one step at a time
 	Result   msg.Erasure
 
+	// Runs has the run that a target must still have. The default is Request.Holder.Run, and 0 means any.
+	Runs map[msg.Ref]msg.Index
+
 	// Of this attempt; a repeat does not find them in Result.
 	SourceRecords int
 	Left          []answer.Left
@@ -56,6 +59,7 @@ type Eraser struct {
 type erased struct {
 	msg.ErasureTarget
 	partition msg.Partition
+	run       msg.Index         // the precondition of its stop
 	removed   bool              // by an earlier attempt, so its key may have new data
 	start     *msg.ErasureChild // of a child
 	err       **msg.Error       // shared by a target and its children
@@ -80,7 +84,7 @@ func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
 	errs := make([]*msg.Error, len(targets))
 	next := make([]*erased, len(targets))
 	for n, target := range targets {
-		next[n] = &erased{ErasureTarget: msg.ErasureTarget{Ref: target}, err: &errs[n]}
+		next[n] = &erased{ErasureTarget: msg.ErasureTarget{Ref: target}, run: cmp.Or(e.Runs[target], e.Request.Holder.Run), err: &errs[n]}
 	}
 	named := next
 
@@ -92,6 +96,9 @@ func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
 		next = children
 	}
 	e.Result.Spared = e.spared()
+
+	// An id whose precondition may have failed also keeps its copies.
+	named = slices.DeleteFunc(named, func(x *erased) bool { return x.run != 0 && !e.stopped[x.Ref] })
 	all := slices.Concat(generations...)
 	e.recallFamilies(ctx, named)
 	e.collectFamilies(named, all)
@@ -134,7 +141,10 @@ func (e *Eraser) each(count int, do func(n int)) {
 // send sends a step for some instances of one partition. It reports false if all have failed, or the erasure has ended.
 func (e *Eraser) send(ctx context.Context, step msg.ErasureStep, list ...*erased) (r msg.ErasureReply, ok bool) {
 	request := e.Request
-	request.Target = list[0].Ref
+	request.Target, request.Holder.Run = list[0].Ref, 0
+	if step.Action == msg.ErasureStop {
+		request.Holder.Run = list[0].run
+	}
 	recorded := request.Target == e.Request.Target && step.Action != msg.ErasureFind && step.Action != msg.ErasureForget
 
 	e.mutex.Lock()

@@ -29,6 +29,10 @@ type Parsed struct {
 	AgeSeconds    uint32        // see crossing.Marks; it needs Remote
 	UntilEnd      bool          // likewise
 
+	// The preconditions of an operator's request. 0 means none.
+	PresentRun     msg.Index
+	PresentVersion msg.Index // see msg.Request.Version
+
 	ExactFor func(kind, handler string) bool // selects inputs that are exact without Exact; may be nil
 }
 
@@ -119,6 +123,8 @@ func (p *Parsed) translate(now func() time.Time) (*msg.Request, *msg.Error) {
 	request.Traceparent = p.Traceparent
 	request.Lasting = p.Lasting
 	request.Exact = p.IsExact(request.Target.Kind, request.Handler)
+	request.Holder.Run = cmp.Or(request.Holder.Run, p.PresentRun)
+	request.Version = cmp.Or(request.Version, p.PresentVersion)
 	if p.Operation == ReleaseLock {
 		request.Holder = p.Holder
 	}

@@ -64,7 +64,7 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 	case w.Tombstone:
 		return answer.Bulk{}, msg.Errorf(msg.CodeConflict, "the journal of %s does not contain its input", target)
 	case restart.Holder.Run != 0 && restart.Holder.Run != w.Run:
-		return answer.Bulk{}, msg.Errorf(msg.CodeConflict, "run %d of %s was replaced: look at run %d first", restart.Holder.Run, target, w.Run)
+		return answer.Bulk{}, msg.RunReplaced(target, restart.Holder.Run, w.Run)
 	}
 
 	stored, _ := storedEntries(reply.State)
@@ -78,6 +78,7 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 		cut.OpenChild = ""
 	}
 	counted := answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: cut.Repeats.Activities, Others: cut.Repeats.Others}}
+	counted.AddSteps(repeatedSteps(cut.Repeats.Steps))
 	if len(restart.Steps) == 0 && (len(stored) > 0 || !reply.Rules.Defaults()) {
 		counted.Repeats.DroppedSignals = countStartingSignals(description.Kinds, target.Kind, w, stored)
 	}
@@ -98,6 +99,12 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 	}
 	counted.AddChildren(plan.children)
 	return counted, plan.refusal(restart.Restart)
+}
+
+func repeatedSteps(steps []rewind.Repeat) []answer.RepeatedStep {
+	return each(steps, func(r *rewind.Repeat) answer.RepeatedStep {
+		return answer.RepeatedStep{Kind: r.Kind.String(), Name: r.Name, Count: 1}
+	})
 }
 
 // countStartingSignals counts the starting signals that have reached a run, except those that it has left as dead letters.

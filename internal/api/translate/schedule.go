@@ -205,7 +205,7 @@ func (s *schedules) backfill(ctx context.Context, r *msg.Request, now msg.Time) 
 		if err != nil {
 			return client.Reply{}, err
 		}
-		return encode(&answer.Backfilled{Times: times})
+		return encode(&answer.Backfilled{Times: times, Until: min(b.Until, now).Std()})
 	}
 
 	b.Phase = state.Phase()

@@ -80,6 +80,36 @@ func (r Repeats) String() string {
 	return text
 }
 
+// RepeatedStep counts the steps of one kind and name that restarts would repeat.
+type RepeatedStep struct {
+	Kind  string `json:"kind"`
+	Name  string `json:"name"`
+	Count int    `json:"count"`
+}
+
+// String returns a text such as "activity charge (3 times)".
+func (s RepeatedStep) String() string {
+	if s.Count == 1 {
+		return s.Kind + " " + s.Name
+	}
+	return fmt.Sprintf("%s %s (%d times)", s.Kind, s.Name, s.Count)
+}
+
+// repeatedStepsMax bounds Bulk.Steps, which a person reads. The name of a call may contain a key.
+const repeatedStepsMax = 20
+
+// AddSteps adds steps to those that a dry run names.
+func (b *Bulk) AddSteps(steps []RepeatedStep) {
+	for _, step := range steps {
+		at := slices.IndexFunc(b.Steps, func(s RepeatedStep) bool { return s.Kind == step.Kind && s.Name == step.Name })
+		if at >= 0 {
+			b.Steps[at].Count += step.Count
+		} else if len(b.Steps) < repeatedStepsMax {
+			b.Steps = append(b.Steps, step)
+		}
+	}
+}
+
 // CompletedChild is the decision of a restart about a child that the new run could call again.
 type CompletedChild struct {
 	Name     string `json:"name,omitempty"` // absent outside the caller's limits, like the id and the run

@@ -68,4 +68,6 @@ type Period struct {
 // Backfilled is the answer to a backfill.
 type Backfilled struct {
 	Times int64 `json:"times"` // of the schedule in the period
+
+	Until time.Time `json:"until,omitzero"` // of a dry run: the end of the period that it has counted
 }

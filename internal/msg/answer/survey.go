@@ -390,8 +390,20 @@ type Bulk struct {
 	AsOf    time.Time `json:"as_of,omitzero"`    // of a dry run: the until of an action on these rows
 	Repeats Repeats   `json:"repeats,omitzero"`  // of a dry run; absent if there are none
 
+	Steps []RepeatedStep `json:"repeated_steps,omitempty"` // of the dry run of a restart: the first 20 names among Repeats, without children
+
+	Selection *Selection `json:"selection,omitempty"` // of a dry run with select
+	Changed   int        `json:"changed,omitempty"`   // rows of the request's selection that no longer match, and were left alone
+
 	Children     []CompletedChild `json:"completed_children,omitempty"`      // of the dry run of a restart: the first 1,000
 	MoreChildren int              `json:"more_completed_children,omitempty"` // the number of the others
+}
+
+// Selection names the rows on which an action would act. An action with its token acts on no others.
+type Selection struct {
+	Count int      `json:"count"`
+	First []Target `json:"first"` // of the ten oldest rows
+	Token string   `json:"token"`
 }
 
 // BulkFailure is the error of an action on one run, entity or dead letter.

@@ -304,12 +304,22 @@ func (o Operator) Letters(ctx context.Context, name string, after uint64) (page 
 // Redeliver sends a dead letter again by the present rule, or all for the id 0. It returns their number, also
 // with an error.
 func (o Operator) Redeliver(ctx context.Context, name string, id uint64) (int, *msg.Error) {
-	return o.removeLetters(ctx, name, handlerRedeliver, id)
+	return o.removeLetters(ctx, name, handlerRedeliver, id, math.MaxUint64)
 }
 
 // Discard is like Redeliver, and deletes the letters.
 func (o Operator) Discard(ctx context.Context, name string, id uint64) (int, *msg.Error) {
-	return o.removeLetters(ctx, name, handlerDiscard, id)
+	return o.removeLetters(ctx, name, handlerDiscard, id, math.MaxUint64)
+}
+
+// RedeliverUpTo is Redeliver for all letters up to an id. Later letters have larger ones.
+func (o Operator) RedeliverUpTo(ctx context.Context, name string, last uint64) (int, *msg.Error) {
+	return o.removeLetters(ctx, name, handlerRedeliver, 0, last)
+}
+
+// DiscardUpTo is like RedeliverUpTo, and deletes the letters.
+func (o Operator) DiscardUpTo(ctx context.Context, name string, last uint64) (int, *msg.Error) {
+	return o.removeLetters(ctx, name, handlerDiscard, 0, last)
 }
 
 // NoLetter returns the error for an unknown dead letter.
@@ -317,8 +327,8 @@ func NoLetter(source string, id uint64) *msg.Error {
 	return msg.NotFound("source %s has no dead letter %d: holdfast source letters lists them", source, id)
 }
 
-func (o Operator) removeLetters(ctx context.Context, name, handler string, id uint64) (count int, _ *msg.Error) {
-	r := &request{Until: math.MaxUint64}
+func (o Operator) removeLetters(ctx context.Context, name, handler string, id, last uint64) (count int, _ *msg.Error) {
+	r := &request{Until: last}
 	if id > 0 {
 		r.After, r.Until = id-1, id
 	}

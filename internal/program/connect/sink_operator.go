@@ -66,6 +66,11 @@ func (o Operator) SkipInSink(ctx context.Context, name string) *msg.Error {
 	return o.steerSink(ctx, topic.HandlerSinkSkip, &topic.SinkRequest{Name: name})
 }
 
+// SkipShownInSink is SkipInSink, unless the sink has moved on to another event or row.
+func (o Operator) SkipShownInSink(ctx context.Context, name string, shown topic.Refusal) *msg.Error {
+	return o.steerSink(ctx, topic.HandlerSinkSkipAt, &topic.SinkRequest{Name: name, Shown: shown})
+}
+
 // SeekSink moves the position of a sink, which gets a new incarnation.
 func (o Operator) SeekSink(ctx context.Context, name string, to Seek) *msg.Error {
 	to.To = spelling.Fold(to.To)

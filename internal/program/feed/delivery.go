@@ -183,9 +183,13 @@ func (e *endpoint) excuse(due, now msg.Time) {
 }
 
 // skip takes any failure for a refusal, as topics do (docs/adr/0092).
-func (t *turn) skip(_ *EndpointRequest, e *endpoint) error {
+func (t *turn) skip(r *EndpointRequest, e *endpoint) error {
 	if e.Failed != e.Done+1 || e.Failed <= t.root.Trimmed.Number {
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "endpoint %q has no entry that has failed: there is nothing to skip", e.name)
+		return nil
+	}
+	if shown, invalid := ParsePosition(r.After); r.After != "" && (invalid != nil || shown.Number != e.Done) {
+		t.outcome.Err = msg.Errorf(msg.CodeConflict, "endpoint %q has moved on from %.100s: look at the entry that fails now first", e.name, r.After)
 		return nil
 	}
 	failed, err := t.entry(e.Failed)

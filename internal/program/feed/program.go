@@ -28,6 +28,7 @@ const (
 	HandlerEndpointSet    = "endpoint-set"
 	HandlerEndpointReplay = "endpoint-replay"
 	HandlerEndpointSkip   = "endpoint-skip"
+	HandlerEndpointSkipAt = "endpoint-skip-at" // with After, which an older node would ignore in HandlerEndpointSkip
 	HandlerEndpointPause  = "endpoint-pause"
 	HandlerEndpointResume = "endpoint-resume"
 	HandlerEndpointRemove = "endpoint-remove"
@@ -60,6 +61,7 @@ var handlers = map[string]handler{
 	HandlerEndpointSet:    steering((*turn).set),
 	HandlerEndpointReplay: steering((*turn).replay),
 	HandlerEndpointSkip:   steering((*turn).skip),
+	HandlerEndpointSkipAt: steering((*turn).skip),
 	HandlerEndpointPause:  steering((*turn).pause),
 	HandlerEndpointResume: steering((*turn).acknowledge),
 	HandlerEndpointRemove: steering((*turn).remove),

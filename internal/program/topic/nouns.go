@@ -168,7 +168,7 @@ type Subscriber struct {
 	Actor        string // key of an actor of KAR; may be empty
 	Name         string // has no slash, unless there is an actor
 	Subscription Subscription
-	From         *Place // moves the position; may be nil
+	From         *Place // moves the position; of a skip: the event that must be the next one. It may be nil
 }
 
 // Fields implements codec.Noun.

@@ -40,6 +40,7 @@ const (
 	HandlerKeepSecrets = "subscribe-kept"       // Subscriber, which must have Secrets to keep
 	HandlerUnsubscribe = "unsubscribe"          // Subscriber
 	HandlerSkip        = "skip"                 // Subscriber
+	HandlerSkipAt      = "skip-at"              // Subscriber with From. An older node would ignore that in HandlerSkip, but refuses this handler
 	HandlerAck         = "ack"                  // Ack
 	HandlerKeyless     = publish.HandlerKeyless // JSON; see handleKeyless
 	HandlerDescribe    = "describe"             // answer.Topic as JSON; reads
@@ -56,6 +57,7 @@ var handlers = map[string]func(*turn) error{
 	HandlerKeepSecrets: decoding((*turn).handleSubscribe),
 	HandlerUnsubscribe: decoding((*turn).handleUnsubscribe),
 	HandlerSkip:        decoding((*turn).handleSkip),
+	HandlerSkipAt:      decoding((*turn).handleSkip),
 	HandlerAck:         decoding((*turn).handleAck),
 	publish.Handler:    (*turn).handleEmit,
 	HandlerKeyless:     (*turn).handleKeyless,
@@ -72,6 +74,7 @@ var handlers = map[string]func(*turn) error{
 	HandlerSinkResume: forSink((*turn).resumeSink),
 	HandlerSinkSeek:   forSink((*turn).seekSink),
 	HandlerSinkSkip:   forSink((*turn).skipInSink),
+	HandlerSinkSkipAt: forSink((*turn).skipInSink),
 	HandlerSinkCheck:  forSink(func(*turn, *SinkRequest, *Subscription) {}),
 	HandlerSinkShow:   decoding((*turn).handleSinkShow),
 

@@ -18,8 +18,9 @@ const (
 	HandlerSinkResume = "sink-resume"
 	HandlerSinkSeek   = "sink-seek"
 	HandlerSinkSkip   = "sink-skip"
-	HandlerSinkCheck  = "sink-check" // stores the pause after a restore
-	HandlerSinkShow   = "sink-show"  // SinkStatus; reads
+	HandlerSinkSkipAt = "sink-skip-at" // see HandlerSkipAt
+	HandlerSinkCheck  = "sink-check"   // stores the pause after a restore
+	HandlerSinkShow   = "sink-show"    // SinkStatus; reads
 )
 
 const (

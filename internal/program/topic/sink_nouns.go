@@ -53,6 +53,8 @@ type SinkRequest struct {
 	Oldest bool    // of a seek
 	To     *Place  // of a seek; with neither, the sink moves behind the newest event
 
+	Shown Refusal // of a skip
+
 	Exports  bool // the topic is that of an event log
 	Restored bool // a new sink counts as older than the last restore
 }
@@ -66,6 +68,22 @@ func (r *SinkRequest) Fields(v *codec.Visitor) {
 	codec.Optional(v, 5, &r.To)
 	v.Bool(6, &r.Exports)
 	v.Bool(7, &r.Restored)
+	codec.Optional(v, 8, &r.Shown.Event)
+	v.Text(9, &r.Shown.Problem)
+}
+
+// Refusal names the event or row that an operator wants to skip. A row has no number, so its problem stands for it.
+type Refusal struct {
+	Event   *Place // nil means any
+	Problem string // empty means any
+}
+
+// Check returns an error unless a sink is still stopped at the event or row. Event is nil for a row.
+func (r Refusal) Check(sink string, event *Place, problem string) *msg.Error {
+	if (r.Event == nil || (event != nil && *r.Event == *event)) && (r.Problem == "" || r.Problem == problem) {
+		return nil
+	}
+	return msg.Errorf(msg.CodeConflict, "sink %s has moved on to another event or row: look at its present problem first", sink)
 }
 
 // Notice is a message for the list of sinks, or for a source.

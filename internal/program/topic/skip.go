@@ -43,9 +43,11 @@ func NothingToSkip(name string) *msg.Error {
 
 // skipInSink keeps the incarnation. The broker lacks the refused event, so its mark is not beyond the position.
 func (t *turn) skipInSink(r *SinkRequest, s *Subscription) {
-	switch {
+	switch other := r.Shown.Check(r.Name, &Place{Number: s.Next}, s.Problem); {
 	case !s.Refused:
 		t.outcome.Err = NothingToSkip(r.Name)
+	case other != nil:
+		t.outcome.Err = other
 	case s.Sink.Writing:
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "sink %s is trying event %d again: repeat the skip in a moment", r.Name, s.Next)
 	default:
@@ -63,6 +65,8 @@ func (t *turn) handleSkip(by *Subscriber) error {
 		t.outcome.Err = msg.NotFound("topic %q has no subscription %q of a URL", t.Message.Target.Key, by.Name)
 	case s.Problem == "" || s.Next < t.root.First:
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "subscription %q has no event that has failed: there is nothing to skip", by.Name)
+	case by.From != nil && by.From.Number != s.Next:
+		t.outcome.Err = msg.Errorf(msg.CodeConflict, "subscription %q has moved on from event %d: look at event %d first", by.Name, by.From.Number, s.Next)
 	default:
 		before := s.Position
 		t.skip(by.Name, &s)

@@ -216,6 +216,9 @@ func (t *turn) skip(r *topic.SinkRequest) {
 		t.outcome.Err = topic.NothingToSkip(r.Name)
 		return
 	}
+	if t.outcome.Err = r.Shown.Check(r.Name, nil, shown.Problem); t.outcome.Err != nil {
+		return
+	}
 	if len(jsonOf(t.Omitted)) >= omissionsBytesMax {
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "sink %s has no room for more than %d skipped rows: correct the refused row and some of them, or change the target and seek the sink to oldest", r.Name, len(t.Omitted))
 		return

@@ -93,6 +93,7 @@ var handlers = map[string]func(*turn) error{
 	topic.HandlerSinkResume: steering((*turn).resume),
 	topic.HandlerSinkSeek:   steering((*turn).seek),
 	topic.HandlerSinkSkip:   steering((*turn).skip),
+	topic.HandlerSinkSkipAt: steering((*turn).skip),
 	topic.HandlerSinkCheck:  steering(func(*turn, *topic.SinkRequest) {}),
 	topic.HandlerSinkShow:   steering((*turn).show),
 	handlerEnded:            (*turn).handleEnded,

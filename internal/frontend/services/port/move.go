@@ -36,7 +36,7 @@ func (c Config) Resume(ctx context.Context, resume msg.Request, deployment strin
 	var move *msg.Request
 	var err *msg.Error
 	if deployment != "" && deployment != deploymentKeep {
-		move, err = c.planMove(ctx, id, deployment)
+		move, err = c.planMove(ctx, id, deployment, resume.Holder.Run)
 	}
 	if err != nil || dry {
 		return err
@@ -53,13 +53,16 @@ func (c Config) Resume(ctx context.Context, resume msg.Request, deployment strin
 	return retryNow(send, id)
 }
 
-// planMove returns the request that moves an invocation, or nil if it goes to the deployment anyway.
-func (c Config) planMove(ctx context.Context, id invoke.ID, deployment string) (*msg.Request, *msg.Error) {
+// planMove returns the request that moves an invocation, or nil if it goes to the deployment anyway. Named is the run
+// that the invocation must have, or 0.
+func (c Config) planMove(ctx context.Context, id invoke.ID, deployment string, named msg.Index) (*msg.Request, *msg.Error) {
 	reply := c.Door.Do(ctx, &msg.Request{Operation: msg.OperationHistory, Mode: msg.ModeWorkflow, Hidden: true, Target: id.Ref()})
 	run := reply.Workflow
 	switch {
 	case reply.Err != nil || run == nil:
 		return nil, cmp.Or(reply.Err, errNoInvocation)
+	case named != 0 && named != run.Run:
+		return nil, msg.RunReplaced(id.Ref(), named, run.Run)
 	case run.Status.Ended():
 		return nil, msg.Errorf(msg.CodeConflict, "%s has ended; it is %s", id, run.Status)
 	}

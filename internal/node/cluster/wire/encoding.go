@@ -43,15 +43,15 @@ func Append(b []byte, f *Frame) []byte {
 // remoteBit in the operation of a request stands for Request.Remote. Release 0.9.0 sends and expects it there.
 const remoteBit msg.Operation = 0x80
 
-// onlyRepeatBit stands for Request.OnlyRepeat. Release 0.9.0 would skip a field, and store the invalid input. It refuses
-// an operation that it does not know.
-const onlyRepeatBit msg.Operation = 0x40
+// newerBit marks a request that release 0.9.0 would carry out without its condition: it would store the invalid input of
+// Request.OnlyRepeat, or change a target that has changed. That release refuses an operation that it does not know.
+const newerBit msg.Operation = 0x40
 
-var _ [onlyRepeatBit - msg.OperationCount]struct{} // No operation may reach that bit.
+var _ [newerBit - msg.OperationCount]struct{} // No operation may reach that bit.
 
 // hasFactsWithoutField reports whether encodeRequest would change a request.
 func hasFactsWithoutField(r *msg.Request) bool {
-	return r.Remote || r.OnlyRepeat || !r.Marks.IsZero() || r.OnConflict.IsConditional() || len(r.Starts) > 0
+	return r.Remote || r.OnlyRepeat || r.HasNewPrecondition() || !r.Marks.IsZero() || r.OnConflict.IsConditional() || len(r.Starts) > 0
 }
 
 // encodeRequest returns a request whose operation and headers have the facts that the wire has no field for.
@@ -65,11 +65,11 @@ func encodeRequest(r msg.Request) *msg.Request {
 		r.Headers, r.OnConflict = msg.EncodeHeaders(r.Headers, r.Marks, r.OnConflict)
 	}
 
+	if r.OnlyRepeat || r.HasNewPrecondition() {
+		r.Operation |= newerBit
+	}
 	if r.Remote {
 		r.Operation |= remoteBit
-	}
-	if r.OnlyRepeat {
-		r.Operation |= onlyRepeatBit
 	}
 	return &r
 }
@@ -77,8 +77,7 @@ func encodeRequest(r msg.Request) *msg.Request {
 // decodeRequest is the inverse of encodeRequest.
 func decodeRequest(r *msg.Request) {
 	r.Remote = r.Operation&remoteBit != 0
-	r.OnlyRepeat = r.Operation&onlyRepeatBit != 0
-	r.Operation &^= remoteBit | onlyRepeatBit
+	r.Operation &^= remoteBit | newerBit
 
 	// The id of a run may look like the name of a mark.
 	if r.Operation == msg.OperationAwait {

@@ -42,6 +42,7 @@ func (r *request) Fields(v *codec.Visitor) {
 	v.Time(1400, &r.At)
 	v.Bool(2400, &r.Lasting)
 	v.Bool(2450, &r.Lossless)
+	v.Bool(2451, &r.OnlyRepeat)
 	codec.Number(v, 2440, 32, &r.AgeSeconds)
 	if r.Err != nil {
 		v.Bool(2441, &r.Err.Advice.Refusal)
