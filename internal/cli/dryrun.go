@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// addDryRunFlags adds the flags of isDryRun and confirmRepeats.
+// addDryRunFlags adds the flags of isDryRun and mayAsk.
 func addDryRunFlags(cmd *cobra.Command) {
 	cmd.Flags().Bool("dry-run", false, "change nothing: count the matches, and the successful activities that would run again")
 	cmd.Flags().Bool("yes", false, "skip the confirmation prompt")
@@ -55,8 +55,10 @@ func (c *commands) printDryRunWith(cmd *cobra.Command, path string, parameters u
 }
 
 // dryRun returns the counts of an action.
-func (c *commands) dryRun(cmd *cobra.Command, path string, parameters url.Values) (counted answer.Bulk, err error) {
-	body, err := c.sendHTTP(cmd.Context(), dryRunOf(path, parameters))
+func (c *commands) dryRun(cmd *cobra.Command, path string, parameters url.Values, selection []byte) (counted answer.Bulk, err error) {
+	request := dryRunOf(path, parameters)
+	request.body = selection
+	body, err := c.sendHTTP(cmd.Context(), request)
 	if err == nil {
 		err = json.Unmarshal(body, &counted)
 	}

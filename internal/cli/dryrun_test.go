@@ -137,3 +137,34 @@ func TestMisspeltNameInAFilterIsNotFound(t *testing.T) {
 		r.want(line+" bills", "", 1, `did you mean "bill"?`)
 	}
 }
+
+// lateTerminal lets something happen while a question is open.
+type lateTerminal struct {
+	fakeTerminal
+	meanwhile func()
+}
+
+func (l lateTerminal) Read(b []byte) (int, error) {
+	l.meanwhile()
+	return l.fakeTerminal.Read(b)
+}
+
+func TestLateYesSparesARunThatHasReplacedTheOneInTheQuestion(t *testing.T) {
+	for line, want := range map[string]string{"workflow restart bill beta": "was replaced", "bulk workflows restart --name bill --find beta": "1 left alone"} {
+		r := newRepairRig(t, holdfast.Retry{Attempts: 1})
+		r.awaitAll("failed", 6)
+		repair := func() {
+			r.want("workflow restart bill beta --from failed --yes", "", 0)
+			r.awaitAll("failed", 6)
+		}
+
+		screen := fakeTerminal{new(bytes.Buffer)}
+		Run(r.Context(), Process{
+			Arguments: strings.Fields(line + " --server " + r.address), Getenv: func(string) string { return "" },
+			Stdin: lateTerminal{fakeTerminal{bytes.NewBufferString("y\n")}, repair}, Stdout: screen, Stderr: screen,
+		})
+
+		wantTexts(t, screen.String(), want)
+		r.awaitAll("failed", 6)
+	}
+}

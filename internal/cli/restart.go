@@ -120,7 +120,8 @@ func (c *commands) workflowRestart() *cobra.Command {
 			if isDryRun(cmd) {
 				return c.printDryRunWith(cmd, path, options, request.Body)
 			}
-			if err = c.confirmRepeats(cmd, path, options); err == nil {
+			if err = c.confirmRestart(cmd, request.Kind, request.Key, options); err == nil {
+				request.Run, _ = strconv.ParseUint(options.Get("run"), 10, 64) // 0 without a question
 				request.Force = options.Get("force") == "true"
 				_, err = c.invoke(cmd.Context(), request)
 			}

@@ -2,9 +2,11 @@ package cli
 
 import (
 	"bufio"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -18,47 +20,99 @@ import (
 
 // This file asks a person at a terminal before a restart that repeats steps. Elsewhere the server refuses it without --force.
 
-// confirmRepeats asks whether to force a restart that needs it, and then sets the parameter "force". It sets the
-// parameter "until" of a bulk action, so that the action spares the runs that the question has not counted.
-func (c *commands) confirmRepeats(cmd *cobra.Command, path string, parameters url.Values) error {
-	if yes, _ := cmd.Flags().GetBool("yes"); yes || c.json || !c.attended {
+// mayAsk reports whether a command asks a person before it acts.
+func (c *commands) mayAsk(cmd *cobra.Command) bool {
+	yes, _ := cmd.Flags().GetBool("yes")
+	return !yes && !c.json && c.attended
+}
+
+// confirmRestart is confirmRepeats for one run. It sets the parameter "run", so that the server spares a run that
+// replaces this one while the question is open.
+func (c *commands) confirmRestart(cmd *cobra.Command, name, id string, parameters url.Values) error {
+	if !c.mayAsk(cmd) {
 		return nil
 	}
 
-	asked, err := c.dryRestart(cmd, path, parameters)
+	var present answer.Workflow
+	body, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodGet, path: pathOf("workflows", name, id, "steps") + "?limit=1", repeatable: true})
+	if err == nil {
+		err = json.Unmarshal(body, &present)
+	}
 	if err != nil {
 		return err
 	}
-	if !asked.AsOf.IsZero() {
-		parameters.Set("until", asked.AsOf.Format(time.RFC3339Nano))
+	parameters.Set("run", fmt.Sprint(present.Run))
+
+	path := pathOf("workflows", name, id, "restart")
+	asked, err := c.dryRestart(cmd, path, parameters, nil)
+	if err != nil {
+		return err
+	}
+	return c.confirmRepeats(cmd, path, parameters, nil, &asked)
+}
+
+// confirmRestarts is confirmRepeats for a bulk action. It returns the body that limits the action to the runs that
+// the question has counted.
+func (c *commands) confirmRestarts(cmd *cobra.Command, path string, parameters url.Values) ([]byte, error) {
+	if !c.mayAsk(cmd) {
+		return nil, nil
 	}
 
+	selecting := maps.Clone(parameters)
+	selecting.Set("select", "true")
+	asked, err := c.dryRestart(cmd, path, selecting, nil)
+	if err != nil {
+		return nil, err
+	}
+	if asked.Selection == nil {
+		return nil, errors.New("nothing was restarted: the server has not named the runs that match")
+	}
+	parameters.Set("until", asked.AsOf.Format(time.RFC3339Nano))
+
+	body, _ := json.Marshal(map[string]string{"selection": asked.Selection.Token}) // texts have a JSON form
+	return body, c.confirmRepeats(cmd, path, parameters, body, &asked)
+}
+
+// confirmRepeats asks whether to force a restart whose dry run needs it, and then sets the parameter "force".
+func (c *commands) confirmRepeats(cmd *cobra.Command, path string, parameters url.Values, body []byte, asked *answer.Bulk) error {
 	if asked.Failed > 0 && parameters.Get("force") != "true" {
 		forcing := maps.Clone(parameters)
 		forcing.Set("force", "true")
-		forced, err := c.dryRestart(cmd, path, forcing)
+		forced, err := c.dryRestart(cmd, path, forcing, body)
 		if err != nil {
 			return err
 		}
 		if forced.Failed < asked.Failed {
-			return c.offerForce(&asked, &forced, parameters)
+			return c.offerForce(asked, &forced, parameters)
 		}
 	}
 
-	if asked.Repeats == (answer.Repeats{}) || asked.Failed == asked.Matched || c.agrees("%s. Continue?", asked.Repeats) {
+	if asked.Repeats == (answer.Repeats{}) || asked.Failed == asked.Matched || c.agrees("%s%s. Continue?", stepsLine(asked), asked.Repeats) {
 		return nil
 	}
 	return errors.New("nothing was restarted: answer y, pass --yes, or keep the successful steps with --from failed")
 }
 
 // dryRestart returns the dry run of a restart. It counts the refusal of a single run like one in a bulk action.
-func (c *commands) dryRestart(cmd *cobra.Command, path string, parameters url.Values) (answer.Bulk, error) {
-	counted, err := c.dryRun(cmd, path, parameters)
+func (c *commands) dryRestart(cmd *cobra.Command, path string, parameters url.Values, body []byte) (answer.Bulk, error) {
+	counted, err := c.dryRun(cmd, path, parameters, body)
 	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == msg.CodeConflict {
 		failure := answer.BulkFailure{Error: answer.Error{Message: refusal.Message}}
 		return answer.Bulk{Matched: 1, Failed: 1, Failures: []answer.BulkFailure{failure}}, nil
 	}
 	return counted, err
+}
+
+// stepsLine returns a line with the steps that a dry run names, or "".
+func stepsLine(dry *answer.Bulk) string {
+	var names []string
+	for _, step := range dry.Steps {
+		names = append(names, printable(step.String()))
+	}
+	if names == nil {
+		return ""
+	}
+	return "These would run again: " + strings.Join(names, ", ") + ".\n"
 }
 
 // offerForce shows why restarts are refused, and asks whether to force them. After a no, only the others go ahead.

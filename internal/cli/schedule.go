@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -9,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -266,10 +266,11 @@ func (c *commands) backfill() *cobra.Command {
 			if !cmd.Flags().Changed("from") {
 				return usagef("--from is missing: want a date or time, or a duration before now such as 7d")
 			}
-			path := pathOf("schedules", arguments[0], arguments[1], "backfill") + "?" + filtersOf(cmd, []string{"from", "until"}).Encode()
-			if err := c.confirmBackfill(cmd, path); err != nil {
+			path, period := pathOf("schedules", arguments[0], arguments[1], "backfill"), filtersOf(cmd, []string{"from", "until"})
+			if err := c.confirmBackfill(cmd, path, period); err != nil {
 				return err
 			}
+			path += "?" + period.Encode()
 			_, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path}, func(to io.Writer, done *answer.Backfilled) {
 				fmt.Fprintf(to, "times in the period: %d\n", done.Times)
 			})
@@ -286,13 +287,14 @@ func (c *commands) backfill() *cobra.Command {
 // unaskedTimesMax is the size of the largest backfill that starts without a question: three months by the day.
 const unaskedTimesMax = 100
 
-// confirmBackfill asks a person at a terminal before a large backfill.
-func (c *commands) confirmBackfill(cmd *cobra.Command, path string) error {
-	if yes, _ := cmd.Flags().GetBool("yes"); yes || c.json || !c.attended {
+// confirmBackfill asks a person at a terminal before a large backfill. It then fixes the end of the period, which would
+// otherwise move on while the question is open.
+func (c *commands) confirmBackfill(cmd *cobra.Command, path string, period url.Values) error {
+	if !c.mayAsk(cmd) {
 		return nil
 	}
 
-	body, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: path + "&dry_run=true", repeatable: true})
+	body, err := c.sendHTTP(cmd.Context(), dryRunOf(path, period))
 	var counted answer.Backfilled
 	if err == nil {
 		err = json.Unmarshal(body, &counted)
@@ -301,10 +303,10 @@ func (c *commands) confirmBackfill(cmd *cobra.Command, path string) error {
 		return err
 	}
 
-	fmt.Fprintf(c.process.Stdout, "The backfill starts %d runs. Continue? [y/N] ", counted.Times)
-	line, _ := bufio.NewReader(c.process.Stdin).ReadString('\n') // no answer means no
-	line = strings.ToLower(strings.TrimSpace(line))
-	if line != "y" && line != "yes" {
+	if !counted.Until.IsZero() { // a server of release 0.9.0 does not name it
+		period.Set("until", counted.Until.Format(time.RFC3339Nano))
+	}
+	if !c.agrees("The backfill starts %d runs. Continue?", counted.Times) {
 		return errors.New("the backfill has not started: answer y, or pass --yes")
 	}
 	return nil

@@ -109,7 +109,7 @@ func (c *commands) removeService() *cobra.Command {
 func (c *commands) checkUnused(cmd *cobra.Command, id string) error {
 	// Unlike a list, a dry run fails while a log group is unavailable.
 	filters := url.Values{"is": {"active"}, "attribute": {"deployment=" + id}, "until": {"0s"}}
-	open, err := c.dryRun(cmd, pathOf("bulk", "workflows", "cancel"), filters)
+	open, err := c.dryRun(cmd, pathOf("bulk", "workflows", "cancel"), filters, nil)
 	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Code == msg.CodeNotFound {
 		return nil // the server has no run with that attribute
 	}

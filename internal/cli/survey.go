@@ -526,12 +526,14 @@ func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url
 	if isDryRun(cmd) {
 		return c.printDryRun(cmd, path, filters)
 	}
+	var selection []byte
 	if action == "restart" {
-		if err := c.confirmRepeats(cmd, path, filters); err != nil {
+		var err error
+		if selection, err = c.confirmRestarts(cmd, path, filters); err != nil {
 			return err
 		}
 	}
-	result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path + "?" + filters.Encode()}, printBulk)
+	result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path + "?" + filters.Encode(), body: selection}, printBulk)
 	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Unknown {
 		fmt.Fprintln(c.process.Stderr, "the action may be done in part: --dry-run counts the rows that still match")
 	}
@@ -552,6 +554,9 @@ func printBulk(w io.Writer, b *answer.Bulk) {
 	}
 	printSpared(w, b.Spared)
 	printLeft(w, b.Left, b.NotBegun)
+	if b.Changed > 0 {
+		fmt.Fprintf(w, "%d left alone: they have changed since the question\n", b.Changed)
+	}
 	if b.Skipped > 0 {
 		fmt.Fprintf(w, "%d skipped: no activity waits for its next attempt\n", b.Skipped)
 	}

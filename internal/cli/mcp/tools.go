@@ -40,9 +40,9 @@ var tools = []tool{
 	{"read", "Run a read-only handler of an entity.", "POST entities/{kind}/{key}/{handler}?peek=true", "input"},
 	{"call", "Run a handler of an entity, which may change it.", "POST entities/{kind}/{key}/{handler}", "input " + keyArgument},
 	{"start", "Start a workflow.", "POST workflows/{name}/{id}", "input wait " + keyArgument},
-	{"signal", "Send a signal to a run.", "POST workflows/{name}/{id}/signals/{signal}", "input " + keyArgument},
+	{"signal", "Send a signal to a run.", "POST workflows/{name}/{id}/signals/{signal}", "input run " + keyArgument},
 	{"request", "Send a request to a run, and return its reply. A pending signal with request:true takes one. If the status is pending, repeat the call with the same arguments.",
-		"POST workflows/{name}/{id}/requests/{request}", "input wait " + keyArgument},
+		"POST workflows/{name}/{id}/requests/{request}", "input wait run " + keyArgument},
 	{"complete_promise", `Resolve a promise with the input, or reject it with {"code","message"}.`, "POST promises/{promise}/{outcome}", "input " + keyArgument},
 }
 
@@ -67,7 +67,7 @@ var schemas = map[string]object{
 	"outcome":   {"type": "string", "enum": []string{"resolve", "reject"}},
 	"limit":     {"type": "integer", "description": "the length of a page; default 100"},
 	"before":    {"type": "integer", "description": "only steps before this one"},
-	"run":       {"type": "integer", "description": "an earlier run, from the tool runs"},
+	"run":       {"type": "integer", "description": "a run's number, from describe_workflow or runs. history shows that run; signal and request are refused if another has replaced it"},
 	"input":     {"description": "a JSON value, with the schema that the tool kinds shows"},
 }
 
