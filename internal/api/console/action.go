@@ -37,12 +37,15 @@ type plan struct {
 	Type     string          // a text that the user has to type
 	NewInput bool            // the question offers a field for another input
 	Options  []option        // of the question, and of each call
-	Children *answer.Bulk    // of restarts: has the decisions about their completed children
+	Children *answer.Bulk    // of restarts: has the steps that they repeat, and the decisions about their completed children
 	Refusals *refusals       // of restarts without options
-	Instead  string          // a stronger action that the question offers
-	Form     url.Values      // the hidden fields of the question
+	Shown    *shown
+	Confirms string     // the parameter "do" of the confirmation
+	Form     url.Values // the hidden fields of the question
 
-	done    string // format of the outcome, such as "Paused %s"
+	done    string                   // format of the outcome, such as "Paused %s"
+	report  func(body []byte) string // may be nil; a text other than "" replaces done, for the only call
+	note    string                   // follows a successful outcome
 	subject string
 	calls   []call
 	bulk    *collection // the only call acts on all its rows that match a filter
@@ -56,6 +59,8 @@ type option struct {
 	Name, Label string
 	Required    bool     // the server would refuse the action without it
 	Choices     []string // its values; nil for a checkbox
+
+	isLocal bool // it is no parameter
 }
 
 func (v *visit) plan() (*plan, error) {
@@ -139,10 +144,12 @@ func (v *visit) do() error {
 
 // outcome is the result of an action.
 type outcome struct {
-	Text   string
-	Result json.RawMessage
-	Done   int
-	Remote []answer.Left // all that an erasure has left in other applications, which no repeat lists again
+	Text    string
+	Note    string
+	IsOther bool // the action has not had the effect in its name
+	Result  json.RawMessage
+	Done    int
+	Remote  []answer.Left // all that an erasure has left in other applications, which no repeat lists again
 	failures
 }
 
@@ -151,11 +158,13 @@ type outcome struct {
 func (v *visit) perform(action *plan, once, reason string) *outcome {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(v.r.Context()), actionTimeout)
 	defer cancel()
-	o := &outcome{Text: fmt.Sprintf(action.done, action.subject)}
+	o := &outcome{Text: fmt.Sprintf(action.done, action.subject), Note: action.note}
 	for i, c := range action.calls {
 		c.header = http.Header{"Idempotency-Key": {fmt.Sprintf("console-%s-%d", once, i)}, "Holdfast-Reason": {url.PathEscape(reason)}}
 		for _, option := range action.Options {
-			c.address = pass(c.address, v.r.Form, option.Name)
+			if !option.isLocal {
+				c.address = pass(c.address, v.r.Form, option.Name)
+			}
 		}
 		if action.bulk == nil {
 			c.header.Set("Request-Timeout", callTimeout.String())
@@ -178,6 +187,10 @@ func (v *visit) perform(action *plan, once, reason string) *outcome {
 // add records the answer to a request that has succeeded.
 func (o *outcome) add(action *plan, body []byte) error {
 	if action.bulk == nil {
+		if action.report != nil && len(action.calls) == 1 {
+			other := action.report(body)
+			o.Text, o.IsOther = cmp.Or(other, o.Text), other != ""
+		}
 		if o.Done++; action.result {
 			o.Result = json.RawMessage(show.Cut(resultBytesMax, string(body)))
 		} else {
@@ -193,6 +206,9 @@ func (o *outcome) add(action *plan, body []byte) error {
 
 	if bulk.Skipped > 0 {
 		o.Text = describeSkipped(o.Text, &bulk)
+	}
+	if bulk.Changed > 0 {
+		o.Text += fmt.Sprintf(", and left %s alone that had changed since the question", show.Number(bulk.Changed))
 	}
 	if len(bulk.Left) > 0 {
 		o.addLeft(body)

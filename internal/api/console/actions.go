@@ -15,73 +15,88 @@ import (
 // planner makes the plan of an action from its form.
 type planner func(v *visit, form url.Values) (*plan, error)
 
-// actions has the actions by the parameter "do". In Command and done, %s is the subject.
-var actions = checkingForms(map[string]planner{
-	"pause":  runs.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "A paused run takes no step until it is resumed."}),
-	"resume": runs.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "A paused or parked run continues."}),
-	"cancel": runs.action("cancel", plan{Command: "Cancel %s", done: "Asked %s to stop", Harmful: true, Instead: "terminate",
-		Effect: "A cancelled run is asked to stop, and its code decides how: it may undo its steps first."}),
-	"terminate": runs.action("terminate", plan{Command: "Terminate %s", done: "Terminated %s", Harmful: true,
-		Effect: "A terminated run ends at once. Its code is not asked, and nothing is undone."}),
-	"accept": runs.action("accept", plan{Command: "Accept the differences of %s", done: "Accepted the differences of %s",
-		Effect: "The recorded steps stand, with their old inputs and their results, and nothing is done again. The run continues with the present code."}),
-	"resume-latest":  resumeOnLatest,
-	"restart":        restart,
-	"restart-failed": restartFailed,
-	"retry": runs.action("retry", plan{Command: "Try %s now", done: "Started the attempts of %s",
-		Effect: "Each failing activity begins its next attempt without its pause, and keeps its idempotency key."}),
-	"restart-from": restartFrom,
-	"erase-runs":   eraseRuns,
-	"start":        startRun,
-	"signal":       signal,
-	"request":      sendRequest,
-	"resolve":      resolve,
-	"reject":       reject,
-	"retry-step":   onStep("retry", plan{Command: "Try %s now", done: "Started an attempt of %s", Effect: "The next attempt begins without its pause."}),
-	"fail-step": onStep("fail", plan{Command: "Let %s fail", done: "Let %s fail", Harmful: true,
-		Effect: "The activity is not tried again. The workflow gets an error, and its code decides how to continue."}),
+// actions has the planners by the parameter "do".
+var actions = checkingForms(plannersOf(actionTable))
 
-	"activate": activate,
+// The reasons for which a question needs no look at its target.
+const (
+	namedByID       = "the request has the id of a promise, a permit or a lock's holder, which nothing else ever gets"
+	refusedIfTaken  = "the server refuses an id that has a run"
+	happensOnce     = "a server is activated only once"
+	judgedByHandler = "the question shows no state, and the handler judges the present one"
+	addsWork        = "it adds one run of the named schedule, and the outcome says whether that waits"
+	setsValue       = "the question names the new setting or position, which does not depend on the old one"
+	takesAllOfKey   = "the question says that it takes all that the named key has when it is confirmed"
+)
 
-	"update": update,
-	"delete": deleteEntity,
-	"erase":  eraseEntity,
-	"unlock": unlock,
-	"unpark": parked.action("resume", plan{Command: "Try %s again", done: "Tried %s again", Effect: "If the cause is still there, it stops again, and nothing is lost."}),
-	"skip": parked.action("skip", plan{Command: "Give up the message to %s", done: "Gave up the message to %s", Harmful: true,
-		Effect: "The entity continues with its next message. A caller that waits gets an error, and a message that was sent is kept as a dead letter."}),
-	"end-item": waiting.action("end", plan{Command: "End the work at %s", done: "Ended the work at %s", Harmful: true,
-		Effect: "A message or a sent activity is kept as a dead letter, and a run is terminated. A running attempt is interrupted, and a caller that waits gets an error."}),
-	"redeliver": letters.action("redeliver", plan{Command: "Send %s again", done: "Sent %s again", Effect: "Each goes to the end of its entity’s queue."}),
-	"discard":   letters.action("discard", plan{Command: "Discard %s", done: "Discarded %s", Harmful: true, Effect: "A discarded message is gone for good."}),
+// actionTable has each action by its name. In Command and done, %s is the subject.
+var actionTable = map[string]action{
+	"pause":  guarded(lookAtOpenRuns, runs.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "A paused run takes no step until it is resumed."})),
+	"resume": guarded(lookAtOpenRuns, runs.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "A paused or parked run continues."})),
+	"cancel": guarded(lookAtOpenRuns, runs.action("cancel", plan{Command: "Cancel %s", done: "Asked %s to stop", Harmful: true,
+		Effect: "A cancelled run is asked to stop, and its code decides how: it may undo its steps first."})),
+	"terminate": guarded(lookAtOpenRuns, runs.action("terminate", plan{Command: "Terminate %s", done: "Terminated %s", Harmful: true,
+		Effect: "A terminated run ends at once. Its code is not asked, and nothing is undone."})),
+	"accept": guarded(lookAtOpenRuns, runs.action("accept", plan{Command: "Accept the differences of %s", done: "Accepted the differences of %s",
+		Effect: "The recorded steps stand, with their old inputs and their results, and nothing is done again. The run continues with the present code."})),
+	"resume-latest":  guarded(lookAtOpenRuns, resumeOnLatest),
+	"restart":        guarded(lookAtRuns, restart),
+	"restart-failed": guarded(lookAtRuns, restartFailed),
+	"retry": guarded(orAll(nil), runs.action("retry", plan{Command: "Try %s now", done: "Started the attempts of %s",
+		Effect: "Each failing activity begins its next attempt without its pause, and keeps its idempotency key."})),
+	"restart-from": guarded(lookAtRuns, restartFrom),
+	"erase-runs":   guarded(lookAtRuns, eraseRuns),
+	"start":        unguarded(refusedIfTaken, startRun),
+	"signal":       guarded(lookAtRuns, signal),
+	"request":      guarded(lookAtRuns, sendRequest),
+	"resolve":      unguarded(namedByID, resolve),
+	"reject":       unguarded(namedByID, reject),
+	"retry-step":   guarded(lookAtRuns, onStep("retry", plan{Command: "Try %s now", done: "Started an attempt of %s", Effect: "The next attempt begins without its pause."})),
+	"fail-step": guarded(lookAtRuns, onStep("fail", plan{Command: "Let %s fail", done: "Let %s fail", Harmful: true,
+		Effect: "The activity is not tried again. The workflow gets an error, and its code decides how to continue."})),
 
-	"run-schedule":    schedules.action("run", plan{Command: "Run %s now", done: "Started a run of %s", Effect: "The time of the next run does not change."}),
-	"pause-schedule":  schedules.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It starts no run until it is resumed, also of a backfill. Runs that have started continue."}),
-	"resume-schedule": schedules.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It starts the times that wait, and continues with its next time."}),
-	"drop-times": schedules.action("drop", plan{Command: "Drop the waiting times of %s", done: "Dropped the waiting times of %s", Harmful: true,
-		Effect: "Times that are due and have not started, such as those of a backfill, count as skipped. Runs that have started continue."}),
+	"activate": unguarded(happensOnce, activate),
 
-	"pause-queue":  onQueue("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It grants no permit until it is resumed. Work that runs continues, and new work waits."}),
-	"resume-queue": onQueue("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It grants permits again, as its limits allow."}),
-	"set-limits":   setLimits,
-	"reset-limits": resetLimits,
-	"revoke":       revoke,
+	"update": unguarded(judgedByHandler, update),
+	"delete": guarded(lookAtEntity, deleteEntity),
+	"erase":  unguarded(takesAllOfKey, eraseEntity),
+	"unlock": unguarded(namedByID, unlock),
+	"unpark": guarded(orAll(nil), parked.action("resume", plan{Command: "Try %s again", done: "Tried %s again", Effect: "If the cause is still there, it stops again, and nothing is lost."})),
+	"skip": guarded(lookAtParked, parked.action("skip", plan{Command: "Give up the message to %s", done: "Gave up the message to %s", Harmful: true,
+		Effect: "The entity continues with its next message. A caller that waits gets an error, and a message that was sent is kept as a dead letter."})),
+	"end-item": guarded(orAll(lookAtItem), waiting.action("end", plan{Command: "End the work at %s", done: "Ended the work at %s", Harmful: true,
+		Effect: "It never takes effect. A caller that waits gets an error, and a message that was sent is kept as a dead letter."})),
+	"redeliver": guarded(orAll(lookAtLetters), letters.action("redeliver", plan{Command: "Send %s again", done: "Sent %s again", Effect: "Each goes to the end of its entity’s queue."})),
+	"discard":   guarded(orAll(lookAtLetters), letters.action("discard", plan{Command: "Discard %s", done: "Discarded %s", Harmful: true, Effect: "A discarded message is gone for good."})),
 
-	"pause-connection":  onConnection("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It keeps its position until it is resumed. Records that are on their way still arrive."}),
-	"resume-connection": onConnection("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It continues at its position."}),
-	"erase-events":      eraseEvents,
-	"set-age":           setAge,
-	"skip-event":        skipEvent,
-	"pause-endpoint":    onEndpoint("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It keeps its position, and misses the entries that are trimmed meanwhile."}),
-	"resume-endpoint":   onEndpoint("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It continues at its position at once."}),
-	"replay-endpoint":   onEndpoint("replay", plan{Command: "Replay %s", done: "Replayed %s", Harmful: true, Effect: "It gets the entries after the id, or all kept ones without an id. It passes over earlier ones."}),
-	"skip-entry":        onEndpoint("skip", plan{Command: "Skip the failing entry for %s", done: "Skipped the failing entry for %s", Harmful: true, Effect: "It becomes a dead letter."}),
-	"remove-endpoint":   onEndpoint("", plan{Command: "Remove %s", done: "Removed %s", Harmful: true, Effect: "Its URL, secrets and position are gone for good."}),
-	"seek":              seek,
-	"skip-refused":      onConnection("skip", plan{Command: "Skip the refused item of %s", done: "Skipped the refused item of %s", Harmful: true, Effect: "It becomes a dead letter, and the sink continues behind it."}),
-	"redeliver-record":  onLetters("redeliver", plan{Command: "Send %s again", done: "Sent %s again", Effect: "The present rule applies. A record that fails again gets a new id."}),
-	"discard-record":    onLetters("discard", plan{Command: "Discard %s", done: "Discarded %s", Harmful: true, Effect: "A discarded record never takes effect."}),
-})
+	"run-schedule": unguarded(addsWork, schedules.action("run", plan{Command: "Run %s now", done: "Started a run of %s", report: reportRunNow,
+		Effect: "If a run is open, the overlap policy applies: with wait or skip the new run waits for it, and with cancel it cancels it. The time of the next run does not change."})),
+	"pause-schedule":  unguarded(setsValue, schedules.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It starts no run until it is resumed, also of a backfill. Runs that have started continue."})),
+	"resume-schedule": unguarded(setsValue, schedules.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It starts the times that wait, and continues with its next time."})),
+	"drop-times": unguarded(takesAllOfKey, schedules.action("drop", plan{Command: "Drop the waiting times of %s", done: "Dropped the waiting times of %s", Harmful: true,
+		Effect: "All times that are due and have not started when you confirm, such as those of a backfill, count as skipped. Runs that have started continue."})),
+
+	"pause-queue":  unguarded(setsValue, onQueue("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It grants no permit until it is resumed. Work that runs continues, and new work waits."})),
+	"resume-queue": unguarded(setsValue, onQueue("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It grants permits again, as its limits allow."})),
+	"set-limits":   unguarded(setsValue, setLimits),
+	"reset-limits": unguarded(setsValue, resetLimits),
+	"revoke":       unguarded(namedByID, revoke),
+
+	"pause-connection":  unguarded(setsValue, onConnection("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It keeps its position until it is resumed. Records that are on their way still arrive."})),
+	"resume-connection": unguarded(setsValue, onConnection("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It continues at its position."})),
+	"erase-events":      unguarded(takesAllOfKey, eraseEvents),
+	"set-age":           unguarded(setsValue, setAge),
+	"skip-event":        guarded(lookAtSubscription, skipEvent),
+	"pause-endpoint":    unguarded(setsValue, onEndpoint("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It keeps its position, and misses the entries that are trimmed meanwhile."})),
+	"resume-endpoint":   unguarded(setsValue, onEndpoint("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It continues at its position at once."})),
+	"replay-endpoint":   unguarded(setsValue, onEndpoint("replay", plan{Command: "Replay %s", done: "Replayed %s", Harmful: true, Effect: "It gets the entries after the id, or all kept ones without an id. It passes over earlier ones."})),
+	"skip-entry":        guarded(lookAtEndpoint, onEndpoint("skip", plan{Command: "Skip the failing entry for %s", done: "Skipped the failing entry for %s", Harmful: true, Effect: "It becomes a dead letter."})),
+	"remove-endpoint":   unguarded(takesAllOfKey, onEndpoint("", plan{Command: "Remove %s", done: "Removed %s", Harmful: true, Effect: "The URL, secrets and position that it has when you confirm are gone for good."})),
+	"seek":              unguarded(setsValue, seek),
+	"skip-refused":      guarded(lookAtSink, onConnection("skip", plan{Command: "Skip the refused item of %s", done: "Skipped the refused item of %s", Harmful: true, Effect: "It becomes a dead letter, and the sink continues behind it."})),
+	"redeliver-record":  guarded(lookAtRecords, onLetters("redeliver", plan{Command: "Send %s again", done: "Sent %s again", Effect: "The present rule applies. A record that fails again gets a new id."})),
+	"discard-record":    guarded(lookAtRecords, onLetters("discard", plan{Command: "Discard %s", done: "Discarded %s", Harmful: true, Effect: "A discarded record never takes effect."})),
+}
 
 // about returns the plan for a subject.
 func (p plan) about(subject string, calls ...call) *plan {
@@ -113,53 +128,17 @@ func (c *collection) action(verb string, texts plan) planner {
 		if !form.Has("all") {
 			return c.onTargets(verb, texts, form["target"])
 		}
-		total, err := c.countMatches(v, verb, form)
 		if len(v.api.unavailable) > 0 {
 			return nil, refuse(http.StatusConflict, "an action on all that match needs all log groups: wait, or choose single rows")
 		}
-		p := texts.about(c.count(total), post(pass(v1("bulk", c.path, verb), form, filters...), nil))
+		s, err := shownIn(form)
+		if err != nil {
+			return nil, err
+		}
+		p := texts.about(c.count(s.Count), post(pass(v1("bulk", c.path, verb), form, filters...), nil))
 		p.bulk = c
-		if err == nil {
-			err = v.checkAnyValue(p, form.Get("attribute"))
-		}
-		return p, err
+		return p, nil
 	}
-}
-
-// checkAnyValue returns the server's refusal of an action on the runs with any value of an attribute, so that
-// the user is not asked to confirm it first.
-func (v *visit) checkAnyValue(p *plan, attribute string) error {
-	if attribute == "" || strings.Contains(attribute, "=") {
-		return nil
-	}
-	return v.api.read(post(set(p.calls[0].address, "dry_run", true), nil), new(struct{}))
-}
-
-// countMatches returns the number of rows that an action on all that match takes.
-func (c *collection) countMatches(v *visit, verb string, form url.Values) (int, error) {
-	list := pass(set(v1(c.path), "limit", 1, "order", "newest"), form, filters...)
-	var matching struct{ Total int }
-	err := v.api.get(list, &matching)
-	if err != nil || c != runs || verb == "erase" || form.Get("name") != "" || form.Get("cause") != "" {
-		return matching.Total, err
-	}
-
-	// The list has the copies of children in other applications, which the action leaves to their parents.
-	all, err := v.kinds()
-	if err != nil {
-		return 0, err
-	}
-	for _, k := range all {
-		if k.Application == "" || k.Form != "workflow" {
-			continue
-		}
-		var copies struct{ Total int }
-		if err := v.api.get(set(list, "name", k.Name), &copies); err != nil {
-			return 0, err
-		}
-		matching.Total -= copies.Total
-	}
-	return max(matching.Total, 0), nil
 }
 
 func (c *collection) onTargets(verb string, texts plan, targets []string) (*plan, error) {
@@ -181,7 +160,7 @@ func (c *collection) onTargets(verb string, texts plan, targets []string) (*plan
 		texts.Subjects = append(texts.Subjects, strings.Join(segments, "/"))
 	}
 	if len(targets) == 1 && c != letters {
-		return texts.about(show.ID(texts.Subjects[0]), calls...), nil
+		return texts.about(targetOf(url.Values{"target": targets}).String(), calls...), nil
 	}
 	return texts.about(c.count(len(targets)), calls...), nil
 }
@@ -254,7 +233,7 @@ func update(v *visit, form url.Values) (*plan, error) {
 func deleteEntity(_ *visit, form url.Values) (*plan, error) {
 	t := targetOf(form)
 	p := plan{Command: "Delete %s", done: "Deleted %s", Effect: "Its state and its reminders are gone for good.", Harmful: true,
-		Type: strings.Join(strings.Fields(t.key), " "), then: ui("entities", t.kind)}
+		Type: show.Exact(t.key), Options: []option{evenIfChanged}, then: ui("entities", t.kind)}
 	return p.about(t.String(), call{method: http.MethodDelete, address: v1("entities", t.kind, t.key)}), nil
 }
 

@@ -90,7 +90,11 @@ func onLetters(verb string, texts plan) planner {
 	return func(_ *visit, form url.Values) (*plan, error) {
 		name, id := form.Get("source"), form.Get("letter")
 		if form.Has("all") {
-			return texts.about("all dead letters of source "+name, post(v1("sources", name, verb), nil)), nil
+			s, err := shownIn(form)
+			if err != nil {
+				return nil, err
+			}
+			return texts.about(show.Count(s.Count, "dead letter", "dead letters")+" of source "+name, post(v1("sources", name, verb), nil)), nil
 		}
 		c := post(v1("sources", name, "letters", id, verb), nil)
 		if verb == "discard" {

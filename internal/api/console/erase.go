@@ -12,15 +12,30 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
+// An erasure does not search the data of others, so its outcome says where to look.
+const (
+	copiesOfEntity = "Copies may remain in the runs that have called it, in the events of topics, and in the entries of feeds. Erase those there."
+	copiesOfRun    = "Copies may remain in the entities and other runs that it has called or that have called it, in the events of topics, and in the entries of feeds. Erase those there."
+)
+
+// reportErasure does not claim an erasure where nothing was stored, since the key may be mistyped.
+func reportErasure(body []byte) string {
+	var e answer.Erasure
+	if json.Unmarshal(body, &e) != nil || e.Found {
+		return ""
+	}
+	return "Nothing is stored about " + target{e.Kind, e.Key}.String()
+}
+
 func eraseEntity(_ *visit, form url.Values) (*plan, error) {
 	t := targetOf(form)
-	p := plan{Command: "Erase %s", done: "Erased %s", Harmful: true, Type: strings.Join(strings.Fields(t.key), " "), then: ui("entities", t.kind),
-		Effect: "Its state, waiting work, recorded answers, dead letters and last changes are gone for good."}
+	p := plan{Command: "Erase %s", done: "Erased %s", Harmful: true, Type: show.Exact(t.key), then: ui("entities", t.kind), report: reportErasure, note: copiesOfEntity,
+		Effect: "All that it has when you confirm is gone for good: its state, waiting work, recorded answers, dead letters and last changes."}
 	return p.about(t.String(), post(v1("erase", t.kind, t.key), nil)), nil
 }
 
 func eraseRuns(v *visit, form url.Values) (*plan, error) {
-	p, err := runs.action("erase", plan{Command: "Erase %s", done: "Erased %s", Harmful: true, Type: "erase",
+	p, err := runs.action("erase", plan{Command: "Erase %s", done: "Erased %s", Harmful: true, Type: "erase", report: reportErasure, note: copiesOfRun,
 		Effect:  "An open run is terminated. All runs of the id are gone for good, with their inputs, results, signals and dead letters.",
 		Options: []option{{Name: "children", Label: "Also erase the workflows that they have started"}}})(v, form)
 	if err == nil && p.bulk == nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // questionFields are the fields that the form of each question may have.
-var questionFields = []string{"do", "once", "back", "typed", "reason", "target", "all"}
+var questionFields = []string{"do", "once", "back", "typed", "reason", "target", "all", "shown"}
 
 // checkingForms makes actions refuse a form of which they would ignore a part.
 func checkingForms(planners map[string]planner) map[string]planner {

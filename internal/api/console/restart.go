@@ -53,7 +53,8 @@ type refusals struct {
 // dryRestart returns the dry run of a call of a plan with force, and notes the refusals that it would get without.
 func (v *visit) dryRestart(p *plan, index int) (dry answer.Bulk, err error) {
 	address := set(p.calls[index].address, "dry_run", true)
-	err = v.api.read(post(address, nil), &dry)
+	selection := []byte(p.Shown.Body)
+	err = v.api.read(post(address, selection), &dry)
 	switch {
 	case hasStatus(err, http.StatusConflict):
 		p.Refusals.Matched++
@@ -69,7 +70,7 @@ func (v *visit) dryRestart(p *plan, index int) (dry answer.Bulk, err error) {
 	}
 
 	var forced answer.Bulk
-	err = v.api.read(post(set(address, "force", true), nil), &forced)
+	err = v.api.read(post(set(address, "force", true), selection), &forced)
 	if hasStatus(err, http.StatusConflict) { // a refused restart repeats nothing
 		return forced, nil
 	}
@@ -90,6 +91,7 @@ func (v *visit) warnOfRepeats(p *plan) {
 			return
 		}
 		sum = sum.Add(dry.Repeats)
+		p.Children.AddSteps(dry.Steps)
 		p.Children.AddChildren(dry.Children)
 		p.Children.MoreChildren += dry.MoreChildren
 	}

@@ -1,9 +1,11 @@
 package console
 
 import (
+	"encoding/json"
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/api/console/show"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -43,6 +45,19 @@ func (s schedule) RunList() string {
 		return set(ui("workflows"), "name", invoke.Kind, "find", s.ID+"@")
 	}
 	return set(ui("workflows"), "name", s.Workflow, "schedule", s.ID)
+}
+
+// reportRunNow does not claim a start if the run waits for its turn.
+func reportRunNow(body []byte) string {
+	var s answer.Schedule
+	if json.Unmarshal(body, &s) != nil || s.Waiting == 0 {
+		return ""
+	}
+	text := "The run of " + target{s.Workflow, s.ID}.String() + " waits"
+	if s.Running != "" {
+		text += " for the end of " + show.ID(s.Running)
+	}
+	return text
 }
 
 // connectionClauses counts the sources and sinks of an overview, and its schedules and subscriptions.

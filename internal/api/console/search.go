@@ -16,29 +16,52 @@ type match struct {
 	Workflow bool   `json:"workflow"`
 	Kind     string `json:"kind"`
 	Key      string `json:"key"`
+	IsExact  bool   `json:"-"` // the search has asked for this key
 }
 
-// search forwards to the only workflow or entity with an id or key, or lists similar ones. The
+// search forwards to the only workflow or entity with exactly an id or key, or lists similar ones. The
 // text may begin with a kind and a slash.
 func (v *visit) search(p *page, _ []string) error {
-	text := strings.TrimSpace(p.Query.Get("q"))
+	typed := p.Query.Get("q")
+	text := strings.TrimSpace(typed)
 	all, err := v.kinds()
 	if err != nil || text == "" {
 		return err
 	}
-	if kind, key, _ := strings.Cut(text, "/"); all.named(kind).Form != "" && key != "" {
-		p.forward = pageOf(all.IsWorkflow(kind), kind, key)
-		return nil
-	}
 	matches, err := v.matches(all, text)
-	if exact := slices.DeleteFunc(slices.Clone(matches), func(m match) bool { return m.Key != text }); len(exact) > 0 {
+	if err != nil {
+		return err
+	}
+
+	// Spaces around the text may be a part of the key, or have come with a paste.
+	exact := withKey(matches, typed)
+	if len(exact) == 0 {
+		exact = withKey(matches, text)
+	}
+
+	// A key may itself look like a kind and a key. The page of a key without data says so, and can create it.
+	if kind, key, _ := strings.Cut(text, "/"); all.named(kind).Form != "" && key != "" {
+		keys, _ := v.keysLike(kind, all.IsWorkflow(kind), key) // after an error, its page has that
+		if len(exact) == 0 || slices.Contains(keys, key) {
+			exact = append(exact, match{Workflow: all.IsWorkflow(kind), Kind: kind, Key: key})
+		}
+	}
+
+	if len(exact) == 1 {
+		p.forward = pageOf(exact[0].Workflow, exact[0].Kind, exact[0].Key)
+	}
+	if len(exact) > 0 {
 		matches = exact
 	}
-	if len(matches) == 1 && (matches[0].Key == text || len(v.api.unavailable) == 0) {
-		p.forward = pageOf(matches[0].Workflow, matches[0].Kind, matches[0].Key)
+	for n := range matches {
+		matches[n].IsExact = len(exact) > 0
 	}
 	p.Data = matches
-	return err
+	return nil
+}
+
+func withKey(matches []match, key string) []match {
+	return slices.DeleteFunc(slices.Clone(matches), func(m match) bool { return m.Key != key })
 }
 
 // matches returns the runs with a text as their id or in it, and the entities whose keys begin with it.
@@ -49,13 +72,13 @@ func (v *visit) matches(all kinds, text string) (matches []match, err error) {
 			return nil, err
 		}
 		for _, key := range keys {
-			matches = append(matches, match{all.IsWorkflow(kind.Name), kind.Name, key})
+			matches = append(matches, match{Workflow: all.IsWorkflow(kind.Name), Kind: kind.Name, Key: key})
 		}
 	}
 	var runs answer.RunPage
 	err = v.api.get(set(v1("workflows"), "find", text, "limit", matchesPerList), &runs)
 	for _, run := range runs.Workflows {
-		if m := (match{true, run.Name, run.ID}); !slices.Contains(matches, m) {
+		if m := (match{Workflow: true, Kind: run.Name, Key: run.ID}); !slices.Contains(matches, m) {
 			matches = append(matches, m)
 		}
 	}

@@ -38,7 +38,7 @@ func (c *Console) functions() template.FuncMap {
 		"age":      func(t time.Time) template.HTML { return show.Age(t, now()) },
 		"clock":    func(t time.Time) template.HTML { return show.Clock(t, now()) },
 		"duration": show.Duration, "number": show.Number, "count": show.Count, "plural": show.Plural, "bytes": show.Bytes,
-		"id": show.ID, "cut": show.Cut, "quote": show.Quote, "rule": show.Rule, "ordinal": show.Ordinal,
+		"id": show.ID, "name": show.Name, "cut": show.Cut, "quote": show.Quote, "rule": show.Rule, "ordinal": show.Ordinal,
 		"never": show.IsNever, "version": show.Version, "failure": show.Error, "members": show.Members,
 		"long": show.Long, "whole": show.Whole, "json": show.JSON, "sender": senderText,
 		"value": show.Value, "brief": show.Brief, "text": show.Text, "numeric": show.IsNumber,

@@ -64,7 +64,7 @@ func (v *visit) topic(p *page, path []string) error {
 func eraseEvents(_ *visit, form url.Values) (*plan, error) {
 	name, subject := form.Get("topic"), form.Get("subject")
 	p := plan{Command: "Erase %s", done: "Erased %s", Harmful: true, Type: "erase", result: true,
-		Effect: "They are removed for good, with their dead letters. Subscriptions that are behind pass over them. Receivers keep the events that they have."}
+		Effect: "All that it has when you confirm are removed for good, with their dead letters. Subscriptions that are behind pass over them. Receivers keep the events that they have."}
 	return p.about("the events of "+show.ID(subject)+" in topic "+show.ID(name),
 		call{method: http.MethodDelete, address: set(v1("topics", name, "events"), "subject", subject)}), nil
 }

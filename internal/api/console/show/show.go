@@ -18,9 +18,7 @@ import (
 )
 
 const (
-	// idRunesMax is the length of an id that fits into a table.
-	idRunesMax = 40
-	day        = 24 * time.Hour
+	day = 24 * time.Hour
 	// thinSpace separates groups of digits, and does not break a line.
 	thinSpace = "\u202f"
 )
@@ -178,15 +176,6 @@ func (f Failure) String() string {
 		return f.Code + f.Message
 	}
 	return f.Code + ": " + f.Message
-}
-
-// ID shortens a long id in the middle.
-func ID(id string) string {
-	runes := []rune(id)
-	if len(runes) <= idRunesMax {
-		return id
-	}
-	return string(runes[:idRunesMax/2]) + "…" + string(runes[len(runes)-idRunesMax/2+1:])
 }
 
 // Cut shortens a text at its end.

@@ -16,7 +16,7 @@ func TestFormats(t *testing.T) {
 		{Duration(203 * time.Second), "3 min 23 s"},
 		{Duration(2 * time.Hour), "2 h"},
 		{Duration(130 * time.Minute), "2 h 10 min"},
-		{ID(strings.Repeat("ä", 100)), strings.Repeat("ä", 20) + "…" + strings.Repeat("ä", 19)},
+		{ID(strings.Repeat("ä", 100)), strings.Repeat("ä", 16) + "…8c8b90…" + strings.Repeat("ä", 16)},
 		{Error("rejected", "rejected").String(), "rejected"},
 		{Error("sold_out", "sold out").String(), "sold_out"},
 		{Error("sold_out", "sold_out: no rope").String(), "sold_out: no rope"},

@@ -39,7 +39,9 @@ import { follow, notLive } from './live.js';
   follow(refresh);
 
   on('change', (e) => {
-    if (e.target.matches('[data-all]')) for (const box of $$('tbody [type=checkbox]', e.target.form)) box.checked = e.target.checked;
+    if (e.target.matches('[data-all], [name=all]:checked')) for (const box of $$('tbody [type=checkbox]', e.target.form)) box.checked = e.target.checked;
+    // Unticking a row spares it, which an action on all that match would not.
+    if (e.target.matches(':is([data-all], [name=target]):not(:checked)')) for (const box of $$('[name=all]', e.target.form)) box.checked = false;
     if (e.target.closest('tr, .chosen')) rememberTicks();
     refresh();
   });

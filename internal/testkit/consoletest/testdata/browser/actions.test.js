@@ -53,7 +53,7 @@ test('Everything', 'each action has its effect', async () => {
     ['workflows/new?name=march', 'Start march…', 'It completed', () => fill('in.input', '3')],
     ['entities/desk/front', 'Take the lock from front…', 'by visit/second'],
     ['workflows/visit/second', 'Send leave…', 'It completed', handler('leave', 'bye')],
-    ['workflows?name=visit&is=active', 'Cancel…', 'Terminated 3 workflows', chooseAll, async () => { await button(page, 'Or terminate…').click(); await see(page, 'Terminate 3 workflows?'); }],
+    ['workflows?name=visit&is=active', 'Terminate…', 'Terminated 3 workflows', chooseAll],
     ['entities/till/live', 'Delete…', 'Deleted till/live', null, () => fill('typed', 'live')],
     ['stuck', 'Send 3 again…', '3 dead letters'],
     ['stuck', 'Discard…', 'Discarded 3 messages', chooseAll],
