@@ -30,7 +30,7 @@ func (q request) refuseOtherRun() bool {
 }
 
 // isAtOrAfterPass reports whether the present run has a number, or is a later pass of the loop that had it. Each pass
-// gets a new number, so nobody could stop a fast loop if only the last one counted.
+// gets a new number, so an operator could not stop a fast loop if only the last one counted.
 func (i *instance) isAtOrAfterPass(named msg.Index) bool {
 	w := i.workflow()
 	if !w.Follows || named >= w.Run {

@@ -24,7 +24,7 @@ const (
 	refusedIfTaken  = "the server refuses an id that has a run"
 	happensOnce     = "a server is activated only once"
 	judgedByHandler = "the question shows no state, and the handler judges the present one"
-	addsWork        = "it adds one run of the named schedule, and the outcome says whether that waits"
+	addsWork        = "it adds one run of the named schedule, and the outcome reports if that waits"
 	setsValue       = "the question names the new setting or position, which does not depend on the old one"
 	takesAllOfKey   = "the question says that it takes all that the named key has when it is confirmed"
 )

@@ -224,7 +224,7 @@ func lookAtLetters(v *visit, form url.Values, _ *plan) (*shown, error) {
 	return s, nil
 }
 
-// effectsOfEnd has the effect of ending an item of waiting work, by its type. That of a message is the default.
+// effectsOfEnd has the effect of ending an item of waiting work, by its type. The plan has that of a message.
 var effectsOfEnd = map[string]string{
 	answer.ItemRun:          "The run is terminated before it begins.",
 	answer.ItemActivity:     "The activity fails, and is not tried again. A running attempt is interrupted. Its caller gets an error, and its code decides how to continue.",

@@ -44,7 +44,7 @@ func Append(b []byte, f *Frame) []byte {
 const remoteBit msg.Operation = 0x80
 
 // newerBit marks a request that release 0.9.0 would carry out without its condition: it would store the invalid input of
-// Request.OnlyRepeat, or change a target that has changed. That release refuses an operation that it does not know.
+// Request.OnlyRepeat, or change a target that has changed. Its nodes refuse an operation that they do not know.
 const newerBit msg.Operation = 0x40
 
 var _ [newerBit - msg.OperationCount]struct{} // No operation may reach that bit.
