@@ -41,8 +41,8 @@ type ending struct {
 	dropped         []droppedStart
 	lastFailed      msg.StepNumber
 	setback         msg.StepNumber // the last step before the code has last met an error
-	sent            []sentUpdate
-	orphans         []sentUpdate // those of sent that no code can read any more
+	sent            []*sentUpdate
+	orphans         []*sentUpdate // those of sent that no code can read any more
 
 	encodeState  func() (msg.Payload, error) // see EncodeAtEnd; may be nil
 	lastReported msg.StepNumber              // see warnOfKeptChildren

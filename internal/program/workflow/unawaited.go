@@ -11,10 +11,21 @@ import (
 // A failure that code could still read must not become one, since a redelivery would undo the code's reaction.
 // So only an update after the last wait is marked in advance, and the end of the run decides about the others.
 
-// sentUpdate is an update of the current stretch that has left before the run's end was known.
+// sentUpdate is an update of the current stretch that has left before the run's end was known. It has only the
+// parts that a dead letter needs. Lists have pointers to it: a wide run's list would otherwise need ever larger blocks,
+// which fit into no gap of the heap.
 type sentUpdate struct {
-	future  *Future
-	message msg.Outgoing
+	future   *Future
+	kind     msg.MessageKind
+	target   msg.Ref
+	affinity string
+	handler  string
+	payload  msg.Payload
+	headers  []msg.Header
+}
+
+func newSentUpdate(f *Future, o *msg.Outgoing) *sentUpdate {
+	return &sentUpdate{future: f, kind: o.Kind, target: o.Target, affinity: o.Affinity, handler: o.Handler, payload: o.Payload, headers: o.Headers}
 }
 
 // noteSent keeps a message of an entry that the next one continues, if it is an update. It takes back the mark of
@@ -24,9 +35,9 @@ func (r *run) noteSent(o *msg.Outgoing) {
 	case f == nil || f.kind != msg.StepCall || o.Reads || !r.rules.Unified():
 	case o.Unawaited:
 		o.Unawaited, f.reported = false, false
-		r.end.orphans = append(r.end.orphans, sentUpdate{f, *o})
+		r.end.orphans = append(r.end.orphans, newSentUpdate(f, o))
 	default:
-		r.end.sent = append(r.end.sent, sentUpdate{f, *o})
+		r.end.sent = append(r.end.sent, newSentUpdate(f, o))
 	}
 }
 
@@ -69,21 +80,21 @@ func isUnawaitedCall(f *Future) bool {
 
 // hasOpenOrphan reports whether the run needs the result of an update to decide about its dead letter.
 func (e *ending) hasOpenOrphan() bool {
-	return slices.ContainsFunc(e.orphans, func(u sentUpdate) bool { return !u.future.done && !u.future.awaited })
+	return slices.ContainsFunc(e.orphans, func(u *sentUpdate) bool { return !u.future.done && !u.future.awaited })
 }
 
 // buryOrphans sends the failed updates back that markUnawaited could not mark any more. Their targets keep them as dead letters.
 // The redelivery of an update that has had an effect would repeat it, so those are left to buryUnread.
 func (r *run) buryOrphans() {
 	for _, u := range r.end.orphans {
-		f, m := u.future, &u.message
-		if f.awaited || !f.err.LacksLetter() || f.err.Impact != msg.ImpactNone || m.Kind != 0 {
+		f := u.future
+		if f.awaited || !f.err.LacksLetter() || f.err.Impact != msg.ImpactNone || u.kind != 0 {
 			continue
 		}
 
 		f.reported = true
 		marks := msg.MarksOf(msg.RareMarks{Letter: msg.LetterMarks{Failure: msg.Shortened(f.err.Error(), msg.ReasonBytesMax)}})
-		r.writer.Send(&msg.Outgoing{Target: m.Target, Affinity: m.Affinity, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers, Marks: marks})
+		r.writer.Send(&msg.Outgoing{Target: u.target, Affinity: u.affinity, Handler: u.handler, Payload: u.payload, Headers: u.headers, Marks: marks})
 	}
 }
 

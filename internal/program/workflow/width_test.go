@@ -2,6 +2,7 @@ package workflow_test
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -107,6 +108,24 @@ func TestRunIsParkedOnlyIfItIsWideAndMemoryIsShort(t *testing.T) {
 				t.Errorf("without a shortage: got %q after %d measurements, want no reason and at most 3", i.Parked, m.measurements)
 			}
 		})
+	}
+}
+
+// A run keeps its updates, but not its reads, for their dead letters. One list of whole messages took 1,500 bytes for each, in
+// blocks for which a process near its limit had no room.
+func TestWideRunKeepsLittleOfEachUpdate(t *testing.T) {
+	const count, bytesMax = 20_000, 300
+	allocated := func(reads bool) int64 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		startWide(t, &fakeMemory{}, fanOut(count, func(x *workflow.Context) *workflow.Future {
+			return x.Call(msg.Outgoing{Target: msg.Ref{Kind: "entity", Key: "e"}, Handler: "do", Reads: reads})
+		}))
+		runtime.ReadMemStats(&after)
+		return int64(after.TotalAlloc - before.TotalAlloc)
+	}
+	if got := (allocated(false) - allocated(true)) / count; got > bytesMax {
+		t.Errorf("got %d bytes more for an update than for a read, want at most %d", got, bytesMax)
 	}
 }
 
