@@ -34,6 +34,7 @@ func IsWide(journal []msg.Entry) bool {
 }
 
 // notable returns the notable ones of the open steps, or nil. It adds their states to those of the page.
+// A selection keeps only the steps that can be found here.
 func (q *query) notable(open []step, page map[msg.StepNumber]msg.Pending) *Notable {
 	states := q.activityStates(open, page)
 	var failing, timed, working []step

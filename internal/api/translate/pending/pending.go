@@ -1,7 +1,6 @@
 package pending
 
 import (
-	"cmp"
 	"context"
 	"iter"
 	"slices"
@@ -54,14 +53,13 @@ func OfEntries(ctx context.Context, server Server, target msg.Ref, w *msg.Workfl
 		return List{}
 	}
 	remotes := RemotesOf(server.Describe().Kinds)
-	open, total, last := openSteps(journal, signalsOf(server.Describe().Kinds))
-	open = slices.DeleteFunc(open, func(s step) bool { return remotes.isSignal(target, s.Step) })
-	list := List{Total: len(open)}
-	from, _ := slices.BinarySearchFunc(open, page.After+1, func(s step, number msg.StepNumber) int { return cmp.Compare(s.number, number) })
-	to := min(len(open), from+page.Limit)
-	if to < len(open) {
-		list.Next = open[to-1].number
-	}
+	chosen := selection{page: page}
+	total, last := eachOpenStep(journal, signalsOf(server.Describe().Kinds), func(s step) {
+		if !remotes.isSignal(target, s.Step) {
+			chosen.add(s)
+		}
+	})
+	list := List{Total: chosen.total, Next: chosen.next}
 	silent := silentQueues{}
 	q := &query{run: msg.Holder{Workflow: target, Run: w.Run}, header: w, locks: w.Locks, remotes: remotes,
 		retired: sync.OnceValue(func() []string { return retiredKinds(ctx, server) }),
@@ -69,11 +67,11 @@ func OfEntries(ctx context.Context, server Server, target msg.Ref, w *msg.Workfl
 		place: func(holder msg.Ref, t *msg.Ticket) *client.Queued {
 			return (*client.Queued)(silent.place(ctx, server, holder, t))
 		}}
-	list.Tasks = q.tasks(open[from:to])
-	list.Steps = q.describe(open[from:to], list.Tasks)
-	list.Total -= to - from - len(list.Steps)
+	list.Tasks = q.tasks(chosen.shown)
+	list.Steps = q.describe(chosen.shown, list.Tasks)
+	list.Total -= len(chosen.shown) - len(list.Steps)
 	if page.Notable && total > narrowStepsMax {
-		list.Notable = q.notable(open, list.Tasks)
+		list.Notable = q.notable(chosen.kept, list.Tasks)
 	}
 	if last == nil {
 		return list
@@ -114,35 +112,80 @@ func signalsOf(kinds []msg.Kind) map[signal]bool {
 	return signals
 }
 
-// openSteps returns the steps whose outcome is not delivered yet, and that no stop has ended, in order.
-// It also returns the number of all steps, and the last entry or nil.
-func openSteps(journal iter.Seq[*msg.Entry], signals map[signal]bool) (open []step, total msg.StepNumber, last *msg.Entry) {
-	delivered := map[msg.StepNumber]bool{}
+// selection keeps the open steps that an answer may show. Copies of all would take as much memory as the run itself.
+type selection struct {
+	page Page
+
+	total int
+	shown []step         // those of the page
+	next  msg.StepNumber // see List
+	kept  []step         // shown, and those that may be notable
+
+	activities int  // that are kept beyond the page
+	hasMessage bool // a call or a child is kept beyond the page
+}
+
+// add takes the next open step, and copies it if it keeps it.
+func (c *selection) add(s step) {
+	c.total++
+	isShown := s.number > c.page.After && len(c.shown) < c.page.Limit
+	if !isShown && s.number > c.page.After && len(c.shown) > 0 {
+		c.next = c.shown[len(c.shown)-1].number
+	}
+
+	switch {
+	case isShown:
+	case !c.page.Notable:
+		return
+	case s.Kind == msg.StepActivity && c.activities < searchedMax:
+		c.activities++
+	case (s.Kind == msg.StepChild || s.Kind == msg.StepCall) && !c.hasMessage:
+		c.hasMessage = true
+	default:
+		return
+	}
+
+	s.Step = new(*s.Step)
+	if c.kept = append(c.kept, s); isShown {
+		c.shown = append(c.shown, s)
+	}
+}
+
+// eachOpenStep visits the steps whose outcome is not delivered yet, and that no stop has ended, in order. They are valid
+// during the visit. It returns the number of all steps, and the last entry or nil.
+func eachOpenStep(journal iter.Seq[*msg.Entry], signals map[signal]bool, visit func(step)) (total msg.StepNumber, last *msg.Entry) {
+	delivered, stopped := map[msg.StepNumber]bool{}, map[msg.StepNumber]bool{}
+	var cut msg.StepNumber // the earlier run gets the acknowledgements of the messages up to it
 	for e := range journal {
 		for _, d := range e.Deliveries {
 			if d.Kind == msg.DeliveryOutcome {
 				delivered[d.Step] = true
 			}
 		}
+		for n := range e.Steps {
+			total++
+			for earlier := range e.Steps[n].Stopped(total) {
+				stopped[earlier] = true
+			}
+		}
+		if e.Cut != 0 {
+			cut = total
+		}
 	}
-	number, stopped := msg.StepNumber(0), map[msg.StepNumber]bool{}
+
+	var number msg.StepNumber
 	for e := range journal {
 		last = e
 		for n := range e.Steps {
 			number++
 			s := &e.Steps[n]
-			if !delivered[number] && hasOutcome(s, signals) {
-				open = append(open, step{new(*s), number, e.Time})
+			hasEnded := delivered[number] || (stopped[number] && s.Kind.EndsWithScope()) || (number <= cut && s.Kind == msg.StepSend)
+			if !hasEnded && hasOutcome(s, signals) {
+				visit(step{s, number, e.Time})
 			}
-			for earlier := range s.Stopped(number) {
-				stopped[earlier] = true
-			}
-		}
-		if e.Cut != 0 { // the earlier run gets their acknowledgements
-			open = slices.DeleteFunc(open, func(s step) bool { return s.Kind == msg.StepSend })
 		}
 	}
-	return slices.DeleteFunc(open, func(s step) bool { return stopped[s.number] && s.Kind.EndsWithScope() }), number, last
+	return total, last
 }
 
 // hasOutcome reports whether the run gets an outcome of the step later. Sends to

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -85,6 +86,25 @@ func TestPageRequestsOnlyTheStatesOfItsOwnSteps(t *testing.T) {
 	}
 	if pages != 5 || server.asked != open+pages {
 		t.Errorf("got %d pages and %d requests, want 5 and one for each page and step", pages, server.asked)
+	}
+}
+
+func TestPageOfAWideRunCopiesNoOtherSteps(t *testing.T) {
+	const open, bytesMax = 100_000, 1 << 20
+	for _, kind := range []msg.StepKind{msg.StepTimer, msg.StepCall} {
+		journal := []msg.Entry{{Steps: make([]msg.Step, open)}}
+		for n := range journal[0].Steps {
+			journal[0].Steps[n].Kind = kind
+		}
+		server := &fakeServer{states: map[msg.StepNumber]msg.Pending{1: {}}}
+
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		list := Of(t.Context(), server, msg.Ref{Kind: "order", Key: "1"}, running, journal, Page{Limit: 1, Notable: true})
+		runtime.ReadMemStats(&after)
+		if bytes := after.TotalAlloc - before.TotalAlloc; bytes > bytesMax || list.Total != open || list.Next != 1 {
+			t.Errorf("%s: got %d steps and the next after %d with %d bytes, want %d, 1 and at most %d", kind, list.Total, list.Next, bytes, open, bytesMax)
+		}
 	}
 }
 
