@@ -13,10 +13,15 @@ type Mailbox[T any] struct {
 	Signal // set when an item is put into an empty mailbox
 
 	mu     sync.Mutex
+	full   [][]T // the blocks before items
 	items  []T
-	length atomic.Int64 // of items; readable without the lock
+	length atomic.Int64 // of all blocks; readable without the lock
 	spare  []T          // the memory of items that were taken; only Take uses it
 }
+
+// blockItems bounds one allocation, and the memory that stays after a burst, at one or two MiB. A single list would need
+// ever larger blocks, which fit into no gap of the heap.
+const blockItems = 4096
 
 // NewMailbox returns an empty mailbox.
 func NewMailbox[T any]() *Mailbox[T] { return &Mailbox[T]{Signal: NewSignal()} }
@@ -34,6 +39,9 @@ func (m *Mailbox[T]) Fill(set func(*T)) {
 // add adds an item, and reports whether the mailbox was empty.
 func (m *Mailbox[T]) add(set func(*T)) (first bool) {
 	m.mu.Lock()
+	if len(m.items) == blockItems {
+		m.full, m.items = append(m.full, m.items), make([]T, 0, blockItems)
+	}
 	set(fifo.Extend(&m.items))
 	first = m.length.Add(1) == 1
 	m.mu.Unlock()
@@ -47,10 +55,17 @@ func (m *Mailbox[T]) Take(take func(*T)) bool {
 		return false
 	}
 	m.mu.Lock()
-	items := m.items
-	m.items = m.spare
+	full, items := m.full, m.items
+	m.full, m.items = nil, m.spare
 	m.length.Store(0)
 	m.mu.Unlock()
+
+	for n, block := range full {
+		full[n] = nil // the receiver may be making a copy of each item
+		for i := range block {
+			take(&block[i])
+		}
+	}
 	for i := range items {
 		take(&items[i])
 	}

@@ -98,3 +98,23 @@ func TestWaitReturnsFalseWhenDoneIsClosed(t *testing.T) {
 		}
 	}
 }
+
+func TestMailboxHoldsABurstInSmallBlocks(t *testing.T) {
+	const burst = 10*blockItems + 1
+	m := NewMailbox[int]()
+	for range 3 { // the later bursts begin in spare memory
+		for n := range burst {
+			m.Put(&n)
+		}
+		taken := 0
+		m.Take(func(n *int) {
+			if *n != taken {
+				t.Fatalf("got item %d, want %d", *n, taken)
+			}
+			taken++
+		})
+		if places := cap(m.items) + cap(m.spare); taken != burst || places > 3*blockItems || m.Take(nil) {
+			t.Fatalf("got %d items and %d remaining places, want %d and at most %d", taken, places, burst, 3*blockItems)
+		}
+	}
+}
