@@ -112,11 +112,13 @@ func (g *group) hasWideCancellation() bool {
 	return last >= 0 && g.deliveries[last].Kind == msg.DeliveryCancel && g.deliveries[last].Name == msg.WideCancellation
 }
 
-// addReplies adds waiting replies to the group: see msg.Outcome.TakesReplies. They take several times more memory in a queue than in the run.
+// addReplies adds waiting replies to the group, also those of activities: see msg.Outcome.TakesReplies.
+// They take several times more memory in a queue than in the run.
 func (g *group) addReplies(w *msg.Workflow) {
 	for n := 0; n < g.i.live.queue.Len() && !g.isFull(); {
 		in := *g.i.live.queue.At(n)
-		if in.message.Kind != msg.MessageReply || in.isStale(w) || g.decideDelivery(in, w) != gatherTake {
+		isReply := in.message.Kind == msg.MessageReply || in.message.Kind == msg.MessageActivityOutcome
+		if !isReply || in.isStale(w) || g.decideDelivery(in, w) != gatherTake {
 			n++
 			continue
 		}

@@ -108,10 +108,11 @@ func TestPartsOfACancellationGetOnlyTheRepliesThatWait(t *testing.T) {
 		return &msg.Outcome{Unfinished: len(got) < 3, TakesReplies: len(got) < 3}
 	}
 
-	r.submitFlow("w", action{Do: "call", Name: "x", Start: true}, action{Do: "call", Name: "y"})
+	r.submitFlow("w", action{Do: "activity", Name: "pay", Start: true}, action{Do: "call", Name: "x", Start: true}, action{Do: "call", Name: "y"})
 	want(t, r.signal("w", "hello"), "")
+	r.performed("pay", msg.TaskOutcome{Output: body("1")})
 	want(t, r.operate(msg.OperationCancel, "w"), "")
-	if wanted := []string{"[cancel]", "[outcome outcome]", "[]", "[signal]"}; !slices.Equal(got, wanted) {
+	if wanted := []string{"[cancel]", "[outcome outcome outcome]", "[]", "[signal]"}; !slices.Equal(got, wanted) {
 		t.Errorf("got the turns %v, want %v", got, wanted)
 	}
 	r.sameAfterReplay()
