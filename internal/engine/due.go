@@ -296,12 +296,12 @@ func (c *cache) wake() {
 	}
 
 	a := &wakeUp{DuePage: rows.DuePage{Keys: c.keys, Page: rows.Page{RowsMax: min(wakeRows, c.PageRows), InMemory: c.large}}}
+	a.BytesMax, a.Defers = c.config.Limits.HeavyRunBytes, true
 	c.wakeUp = a
 	c.left = map[msg.Ref]bool{}
 	if c.chooseDueRows(a) {
 		a.Until = c.now
 		a.RowsMax = min(a.RowsMax, c.backlogShare())
-		a.BytesMax = c.config.Limits.HeavyRunBytes
 		a.Load = c.beginLoad(held.NewLoad(c.Source, a.First, a.ReadDue(c.Source)))
 		return
 	}

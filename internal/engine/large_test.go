@@ -96,6 +96,22 @@ func TestWakeUpAndCallShareTheLoadOfAHeavyInstance(t *testing.T) {
 	}
 }
 
+func TestReviewAndCallShareTheLoadOfAHeavyInstance(t *testing.T) {
+	r, d, key := newHeavyRig(t)
+	d.read, d.late = 0, func(l *Load) bool { return l.Key() == key || l.Key() == "" } // the page of a review has no key
+	r.setTTL(1000 * time.Hour)
+	r.advance(time.Second)
+	call := r.ask("wide", "add")
+
+	d.late = nil
+	r.advance(time.Second)
+	if from := r.partitions[0].cache.reviewFrom; d.read > heavyParts*3/2 || call.isWaiting() || from != "" {
+		t.Errorf("got %d rows read, the replies %s and a review at %q, with %d reminders", d.read, call, from, heavyParts)
+	}
+	wantText(t, "turns", "[2]", r.ask("wide", "get"))
+	r.sameAsLog()
+}
+
 func TestWakeUpRepeatsTheFailedLoadOfAHeavyInstance(t *testing.T) {
 	r, d, key := newHeavyRig(t)
 	failed := false

@@ -22,9 +22,12 @@ type Page struct {
 	Shorten func(entry []byte) []byte
 
 	// BytesMax, unless it is 0, makes Read end at a larger instance, and set Declined. It is for a page of one key.
-	// A page that skims goes on instead, and has that instance with an emptied journal. For a DuePage, see DuePage.Unread.
+	// A page that skims goes on instead, and has that instance with an emptied journal.
+	// A page that defers goes on too, and has an empty row for it.
 	BytesMax int
 	Declined bool
+	Defers   bool
+	Unread   []int // the places of those empty Rows
 
 	Chooser Chooser // not nil: it fills the page, and may ignore the keys and Skips
 
@@ -90,21 +93,31 @@ func (g *Page) TakeRange(r Reader, first, end string) {
 				g.add(ref, Value{})
 				return true
 			default:
-				encoded, err := withOtherRows(r, string(key), bytes.Clone(value), extent{shorten: g.Shorten, bytesMax: g.BytesMax})
-				if errors.Is(err, errTooLarge) && g.Skims {
-					encoded, err = withOtherRows(r, string(key), bytes.Clone(value), extent{skipsJournal: true})
-				}
-				if errors.Is(err, errTooLarge) {
-					g.Declined = true
-					return false
-				}
-				Must(err)
-				g.add(ref, encoded)
-				return true
+				g.takeInstance(r, ref, string(key), bytes.Clone(value))
+				return !g.Declined
 			}
 			return false
 		}))
 	}
+}
+
+// takeInstance adds the instance of a row, as far as BytesMax allows.
+func (g *Page) takeInstance(r Reader, ref msg.Ref, key string, row []byte) {
+	encoded, err := withOtherRows(r, key, row, extent{shorten: g.Shorten, bytesMax: g.BytesMax})
+	switch {
+	case !errors.Is(err, errTooLarge):
+	case g.Skims:
+		encoded, err = withOtherRows(r, key, row, extent{skipsJournal: true})
+	case g.Defers:
+		g.Unread = append(g.Unread, len(g.Rows))
+		g.bytes += g.BytesMax
+		encoded, err = Value{}, nil
+	default:
+		g.Declined = true
+		return
+	}
+	Must(err)
+	g.add(ref, encoded)
 }
 
 // DuePage holds the instances that are due.
@@ -114,8 +127,6 @@ type DuePage struct {
 	Until msg.Time // it has the due rows up to this time
 	After string   // the key at which the next page begins
 	Next  msg.Time // of the first due row that it does not have, or 0
-
-	Unread []int // the places of the Rows that are empty, because their instances exceed BytesMax
 }
 
 // skipsMax bounds the due rows that a page skips, in about a millisecond.
@@ -165,16 +176,7 @@ func (a *DuePage) readDue(r Reader, from string) (err error) {
 func (a *DuePage) readInstance(r Reader, ref msg.Ref) {
 	key := a.Keys.Of(TableInstance, ref)
 	row, found, err := r.Get(key)
-	if Must(err); !found {
-		return
+	if Must(err); found {
+		a.takeInstance(r, ref, key, row)
 	}
-
-	encoded, err := withOtherRows(r, key, row, extent{bytesMax: a.BytesMax})
-	if errors.Is(err, errTooLarge) {
-		a.Unread = append(a.Unread, len(a.Rows))
-		a.bytes += a.BytesMax
-	} else {
-		Must(err)
-	}
-	a.add(ref, encoded)
 }
