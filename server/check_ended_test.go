@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -370,6 +371,32 @@ func TestCheckFailsOnlyOnTheLostFieldsThatWouldParkARunLikeAnEndedOne(t *testing
 	wantCheck(t, billing[feeInCents](feeAsAmount{}), 1, "would be parked: the result of activity price in workflow bill/a has lost a field", "--server", s.Addr())
 	wantCheck(t, billing[feeAsAmount](feeAsAmount{}, holdfast.Drops("Cents")), 0, "1 ended run,", "--server", s.Addr())
 	wantCheck(t, billing[struct{}](struct{}{}), 0, "1 ended run,", "--server", s.Addr())
+}
+
+// vaultCodec is JSON that depends on a store.
+type vaultCodec struct{ outage error }
+
+func (vaultCodec) ContentType() string { return "application/x-vault" }
+
+func (vaultCodec) Marshal(v any) ([]byte, error) { return json.Marshal(v) }
+
+func (c vaultCodec) Unmarshal(b []byte, v any) error { return cmp.Or(c.outage, json.Unmarshal(b, v)) }
+
+func TestCheckDoesNotBlameTheCodeOfAnEndedRunForTheOutageOfACodec(t *testing.T) {
+	t.Parallel()
+	app := func(outage error) *holdfast.App {
+		return billing[feeInCents](feeInCents{7}, holdfast.WithCodec(vaultCodec{outage}))
+	}
+	s := startServer(t, Config{DataDir: t.TempDir(), App: app(nil)}).waitReady()
+	defer endAll(t, s)
+	bill := holdfast.NewWorkflow[feeInCents, string]("bill", holdfast.WithCodec(vaultCodec{}))
+	if _, err := bill.Call(s.Client().With(t.Context()), "a", feeInCents{777}); err != nil {
+		t.Fatal(err)
+	}
+
+	down := app(holdfast.ErrUnavailable.Withf("the vault is down"))
+	wantCheck(t, down, 1, "bill/a: the run has ended, and could not be replayed: ", "--server", s.Addr())
+	wantCheck(t, down, 0, "0 problems", "--server", s.Addr(), "--open-only")
 }
 
 func TestCheckReplaysTheNewestRunsOfAllPartitionsAndWarnsOfTheOthers(t *testing.T) {

@@ -188,6 +188,10 @@ func (c *Check) replayIfChosen(ctx context.Context, run *inventory.Instance) {
 	c.endedRuns++
 	c.values.AsDeployed(func(log *msg.FieldLog) {
 		o := workflow.Replay(ctx, withFieldLog{c.program, log}, run.Ref, w, journal)
+		if o.Passing { // the outage of a codec shows nothing about the code
+			c.add(run.Ref, Finding{Ended: true, Problem: "the run has ended, and could not be replayed: " + o.Fault + "; check again, or pass --open-only"})
+			return
+		}
 		for _, f := range findingsOf(o) {
 			c.add(run.Ref, f.asEnded())
 		}
