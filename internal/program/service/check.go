@@ -62,6 +62,9 @@ func (c *Checker) deployedLog() *msg.FieldLog {
 
 // AsDeployed calls a function during which the program reports no flaws. With the given field log, its turns park
 // a run as those of a server would.
+//
+// Earlier runs may still unwind on other goroutines. They do not read the checker, because each read follows a use of
+// the workflow's context, which ends a deferred call of a discarded run.
 func (c *Checker) AsDeployed(do func(*msg.FieldLog)) {
 	c.program.checker = nil
 	defer func() { c.program.checker = c }()
