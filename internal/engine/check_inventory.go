@@ -167,6 +167,9 @@ func (l *lister) addInstances(p *Partition, from inventory.Cursor) {
 	if g == nil { // memory has all instances
 		g = &rows.Page{Skips: isUnlisted}
 	}
+	if x, ok := g.Chooser.(*unfinished); ok {
+		l.Sampled = x.sampled
+	}
 	if rest := p.ascendPage(g, from.Ref, g.Skips, func(i *instance) bool { return l.addInstance(i, from) }); rest.Kind != "" {
 		l.Next = &inventory.Cursor{Part: inventory.PartState, Ref: rest}
 	}

@@ -114,7 +114,7 @@ func TestInventoryIsTheSameWithTheIndexes(t *testing.T) {
 			if !slices.Equal(got, want) {
 				t.Fatalf("seed %d, step %d: got\n%s\nwant\n%s", seed, step, strings.Join(got, "\n"), strings.Join(want, "\n"))
 			}
-			chosen += len(r.partitions[0].cache.mostlyEnded(""))
+			chosen += len(r.partitions[0].cache.mostlyEnded(inventory.Cursor{}))
 			d.stuck = false
 		}
 		if chosen == 0 {
@@ -131,7 +131,7 @@ func TestInventoryHasASignalThatWaitsAmongEndedRuns(t *testing.T) {
 
 	all := sumOfPages(t, r.readInventory, inventory.Cursor{Part: inventory.PartState})
 
-	wantText(t, "chosen workflows, and inputs", "[flow] 1", r.partitions[0].cache.mostlyEnded(""), len(all.Inputs))
+	wantText(t, "chosen workflows, and inputs", "[flow] 1", r.partitions[0].cache.mostlyEnded(inventory.Cursor{}), len(all.Inputs))
 }
 
 func TestInventoryReadsNoMoreRowsAmongMoreEndedRuns(t *testing.T) {

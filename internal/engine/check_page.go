@@ -23,7 +23,7 @@ func (q request) inventoryPage() *rows.Page {
 // inventoryPage returns the rows for a cursor, which are not loaded yet, or nil if it needs none.
 func (c *cache) inventoryPage(from inventory.Cursor) *rows.Page {
 	if from.Part >= inventory.PartState && from.Part <= inventory.PartReminder {
-		if x := c.selectUnfinished(from.Ref); x != nil {
+		if x := c.selectUnfinished(from); x != nil {
 			g := c.newPage(from.Ref, c.PageRows, x.skips)
 			g.Chooser = x
 			return g

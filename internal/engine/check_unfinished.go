@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/engine/runrows"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/inventory"
 )
 
 // unfinished fills a page of the inventory without the ended runs that would add nothing to it. So the time of a check
@@ -16,9 +17,12 @@ import (
 // Invariants:
 //
 //  1. Of its workflows, the page has each instance that had an open run, an input, a task or a timer when it was made.
+//     Of those with queries, it also has a sample of the ended runs.
 //  2. Of other kinds, it has the same instances as any page. So the next page may be made in either way, by any release.
 type unfinished struct {
-	workflows []string  // in order
+	workflows []string // in order
+	sampled   []string // those with queries
+	sampler   sampler
 	unsaved   []msg.Ref // of those, about which memory knows better than the indexes
 	start     msg.Ref
 	runs      *runrows.Reader
@@ -30,28 +34,29 @@ type unfinished struct {
 // openWork has the classes of all inputs, tasks and timers.
 const openWork = ^openrows.Classes(1<<openrows.Trouble | 1<<openrows.Entity)
 
-// selectUnfinished returns the chooser of a page from a ref on, or nil if the indexes would spare it nothing.
-func (c *cache) selectUnfinished(from msg.Ref) *unfinished {
-	workflows := c.mostlyEnded(from.Kind)
+// selectUnfinished returns the chooser of a page from a cursor on, or nil if the indexes would spare it nothing.
+func (c *cache) selectUnfinished(from inventory.Cursor) *unfinished {
+	workflows := c.mostlyEnded(from)
 	if len(workflows) == 0 {
 		return nil
 	}
 
-	x := &unfinished{workflows: workflows, start: from, keys: c.keys, isWhole: c.whole}
+	x := &unfinished{workflows: workflows, sampler: c.sampler(), start: from.Ref, keys: c.keys, isWhole: c.whole}
+	x.sampled = slices.DeleteFunc(slices.Clone(workflows), func(name string) bool { return !c.bound.hasQueries(name) })
 	x.runs = c.runIndex.Reader(c.Snapshot(), x.chooses)
 	x.work = c.openIndex.Reader(openWork, x.chooses)
 	x.work.Source = c.Snapshot()
 	for _, i := range slices.Concat(c.changed, c.flyingInstances()) {
-		if (i.exists || i.mayBeOpen()) && x.chooses(i.ref.Kind) {
+		if (i.exists || i.mayBeOpen() || x.samples(i.ref.Kind)) && x.chooses(i.ref.Kind) {
 			x.unsaved = append(x.unsaved, i.ref)
 		}
 	}
 	return x
 }
 
-// mostlyEnded returns the workflows from a name on whose unfinished instances are cheaper to find in the indexes than
-// by a visit. The inventory has all ended runs of a workflow with queries, so that is never one of them.
-func (c *cache) mostlyEnded(first string) (workflows []string) {
+// mostlyEnded returns the workflows from a cursor on whose unfinished instances are cheaper to find in the indexes than
+// by a visit. A workflow with queries is one of them only if the reader accepts a sample, and that would leave runs out.
+func (c *cache) mostlyEnded(from inventory.Cursor) (workflows []string) {
 	if !c.hasRunIndex() || c.openIndex.State != runrows.Complete {
 		return nil
 	}
@@ -62,8 +67,7 @@ func (c *cache) mostlyEnded(first string) (workflows []string) {
 		hasEntities[g.Kind] = true
 	}
 	runs := c.runIndex.Reader(nil, func(kind string) bool {
-		k := c.bound.kinds[kind]
-		return kind >= first && !c.bound.isHiddenOrEntity(kind) && !hasEntities[kind] && (k == nil || !k.HasQueries())
+		return kind >= from.Ref.Kind && !c.bound.isHiddenOrEntity(kind) && !hasEntities[kind]
 	})
 
 	var names []string
@@ -80,6 +84,9 @@ func (c *cache) mostlyEnded(first string) (workflows []string) {
 
 	// The indexes are sorted by time, so each page reads all their rows for the open work of a workflow.
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		if c.bound.hasQueries(name) && (!from.Samples || ended[name] <= c.sampler().size) {
+			return true
+		}
 		work, _ := c.openIndex.Reader(openWork, func(kind string) bool { return kind == name }).Size()
 		return ended[name] <= open[name] || open[name]+work > selectedRowsMax
 	})
@@ -90,6 +97,9 @@ func (x *unfinished) chooses(kind string) bool {
 	_, found := slices.BinarySearch(x.workflows, kind)
 	return found
 }
+
+// samples reports whether the page has a sample of the ended runs of a kind.
+func (x *unfinished) samples(kind string) bool { return slices.Contains(x.sampled, kind) }
 
 // skips is rows.Page.Skips.
 func (x *unfinished) skips(kind string) bool { return isUnlisted(kind) || x.chooses(kind) }
@@ -133,15 +143,16 @@ func (x *unfinished) takeAll(g *rows.Page, r rows.Reader, workflow string) bool 
 	return true
 }
 
-// refsOf returns the unfinished instances of a workflow from the start of the page on, in order.
+// refsOf returns the unfinished instances and the sample of a workflow from the start of the page on, in order.
 func (x *unfinished) refsOf(workflow string) []msg.Ref {
 	refs := slices.Clone(x.unsaved)
 	for n := range x.runs.Groups {
-		if g := &x.runs.Groups[n]; g.Kind == workflow && !statusOf(g.Class).Ended() {
-			x.runs.Each(g, runrows.Span{}, func(row runrows.Row) bool {
-				refs = append(refs, row.Ref())
-				return true
-			})
+		switch g := &x.runs.Groups[n]; {
+		case g.Kind != workflow:
+		case !statusOf(g.Class).Ended():
+			refs = appendGroup(refs, x.runs, g)
+		case x.samples(workflow):
+			refs = x.sampler.appendSample(refs, x.runs, g)
 		}
 	}
 	refs = append(refs, x.work.OfKind(workflow).Instances(x.start, 0, nil)...)

@@ -49,6 +49,8 @@ type Cursor struct {
 
 	Since msg.Time // PartRecent: the earliest start
 	Runs  []Wanted // PartJournal
+
+	Samples bool // the reader accepts Page.Sampled. Page.Next does not repeat this
 }
 
 // Fields implements codec.Noun.
@@ -61,6 +63,7 @@ func (c *Cursor) Fields(v *codec.Visitor) {
 	codec.Number(v, 6, 64, &c.Minor)
 	v.Time(7, &c.Since)
 	codec.Repeated(v, 8, &c.Runs)
+	v.Bool(9, &c.Samples)
 }
 
 // Page has some values of a partition.
@@ -74,13 +77,14 @@ type Page struct {
 	HasFeeds   bool    // always set: without it, a check of release 0.9.0 warns that the entries of feeds are missing
 
 	Ended     []Instance    // the runs whose functions have returned, if their workflows have queries, or if the cursor names them
-	HasEnded  bool          // the pages have all of those, unlike those of release 0.9.0 with checkpoints
+	HasEnded  bool          // the pages have all of those or a sample, unlike those of release 0.9.0 with checkpoints
 	Retention time.Duration // of the runs of a workflow that sets none
 
-	HasRecent bool     // the server knows PartRecent and PartJournal, unlike one of release 0.9.0
+	HasRecent bool     // the server knows PartRecent, PartJournal and Cursor.Samples, unlike one of release 0.9.0
 	Now       msg.Time // by the clock of the partition; without a server, the time of its last record
 	Recent    []Recent // the pages have at least those that Newest keeps of each workflow
 	TooLarge  []string // the workflows of which a journal has exceeded its Wanted.BytesMax
+	Sampled   []string // the workflows with queries of which Ended has only a sample
 }
 
 // Fields implements codec.Noun.
@@ -99,6 +103,7 @@ func (p *Page) Fields(v *codec.Visitor) {
 	v.Time(1104, &p.Now)
 	codec.Repeated(v, 1105, &p.Recent)
 	v.Texts(1106, &p.TooLarge)
+	v.Texts(1107, &p.Sampled)
 }
 
 // Instance is an entity or a run.

@@ -39,6 +39,7 @@ type Check struct {
 	readers    []partitionReader
 	now        msg.Time           // the latest of the partitions
 	samples    map[string]*sample // by workflow
+	sampled    map[string]bool    // the workflows of which some ended runs have got no query
 
 	sourceRules map[string]connect.SourceRule // as they are stored
 
@@ -77,6 +78,7 @@ func New(config Config) *Check {
 	c.allowPartial = config.AllowPartial
 	c.openOnly = config.OpenOnly
 	c.samples = map[string]*sample{}
+	c.sampled = map[string]bool{}
 	c.report = config.Report
 	c.sources.App, c.sourceRules = d, map[string]connect.SourceRule{}
 	for n, k := range d.Kinds {
@@ -104,7 +106,7 @@ func (c *Check) Host(ctx context.Context, h host.Host) (err error) {
 // of all, so that a message that is delivered meanwhile is found at its receiver.
 func (c *Check) Partition(ctx context.Context, read inventory.Read) error {
 	c.readers = append(c.readers, partitionReader{read: read})
-	if err := c.checkParts(ctx, read, inventory.PartRules, inventory.PartDeadLetter); err != nil {
+	if err := c.checkParts(ctx, partitionReader{read: read}, inventory.PartRules, inventory.PartDeadLetter); err != nil {
 		return err
 	}
 	if len(c.readers) < c.partitions {
@@ -117,7 +119,7 @@ func (c *Check) Partition(ctx context.Context, read inventory.Read) error {
 	c.values.Now = c.now + 1
 	for n, p := range c.readers {
 		c.values.Log = p.log
-		if err := c.checkParts(ctx, p.read, inventory.PartState, inventory.PartReminder); err != nil {
+		if err := c.checkParts(ctx, p, inventory.PartState, inventory.PartReminder); err != nil {
 			return err
 		}
 		if err := c.checkRecent(ctx, n); err != nil {
@@ -125,15 +127,19 @@ func (c *Check) Partition(ctx context.Context, read inventory.Read) error {
 		}
 	}
 
+	if err := c.completeSampled(ctx); err != nil {
+		return err
+	}
 	c.warnOfUnreplayed()
 	c.checkTwins()
 	c.warnOfEnded()
 	return c.checkArrivals()
 }
 
-func (c *Check) checkParts(ctx context.Context, read inventory.Read, first, last inventory.Part) error {
+func (c *Check) checkParts(ctx context.Context, p partitionReader, first, last inventory.Part) error {
 	for next := new(inventory.Cursor{Part: first}); next != nil && next.Part <= last; {
-		page, err := read(*next)
+		next.Samples = p.hasRecent
+		page, err := p.read(*next)
 		if err == nil && next.Part == inventory.PartRules {
 			err = c.checkRules(page)
 		}
@@ -143,7 +149,7 @@ func (c *Check) checkParts(ctx context.Context, read inventory.Read, first, last
 		c.journals = map[msg.Ref]*checkedJournal{next.Ref: c.journals[next.Ref]}
 		c.forgetAllBut(next.Ref)
 		for n := range page.Instances {
-			fields := &inventory.Reader{Instance: &page.Instances[n], Read: read}
+			fields := &inventory.Reader{Instance: &page.Instances[n], Read: p.read}
 			if err := c.checkInstance(ctx, fields.Instance, fields); err != nil || fields.Err != nil {
 				return fmt.Errorf("read %v: %w", fields.Instance.Ref, cmp.Or(fields.Err, err))
 			}

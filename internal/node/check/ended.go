@@ -44,28 +44,78 @@ func expiryText(at time.Time) string {
 
 // checkEnded sends a query to each ended run of a page. It also replays the recent ones, so that no journal is read twice.
 func (c *Check) checkEnded(ctx context.Context, page *inventory.Page) {
+	for _, name := range page.Sampled {
+		c.sampled[name] = true
+	}
 	for n := range page.Ended {
-		run := &page.Ended[n]
-		c.replayIfChosen(ctx, run)
+		c.replayIfChosen(ctx, &page.Ended[n])
+		c.countEnded(ctx, &page.Ended[n], page.Retention)
+	}
+}
 
-		kind := c.kinds[run.Ref.Kind]
-		journal := &inventory.Reader{Instance: run} // a journal is whole
-		key := editionKey{run.Ref.Kind, run.Workflow.Edition(journal)}
-		if kind == nil || !kind.HasQueries() || key.edition == 0 {
+// countEnded counts an ended run as answering or silenced. Retention is that of the server.
+func (c *Check) countEnded(ctx context.Context, run *inventory.Instance, retention time.Duration) {
+	kind := c.kinds[run.Ref.Kind]
+	journal := &inventory.Reader{Instance: run} // a journal is whole
+	key := editionKey{run.Ref.Kind, run.Workflow.Edition(journal)}
+	if kind == nil || !kind.HasQueries() || key.edition == 0 {
+		return
+	}
+
+	expires := msg.Never
+	if run.Workflow.Status.Ended() {
+		expires = run.Workflow.EndedAt.Add(cmp.Or(max(kind.Retention, 0), retention))
+	}
+
+	counts := c.answering
+	if !c.answersQueries(ctx, run, journal) {
+		counts = c.silenced
+	}
+	counts[key] = counts[key].with(run.Ref, expires)
+}
+
+// completeSampled counts all ended runs of the sampled workflows about which the check has something to say. So no
+// count, and no advice to delete an edition, rests on a sample.
+func (c *Check) completeSampled(ctx context.Context) error {
+	for _, name := range slices.Sorted(maps.Keys(c.sampled)) {
+		isOwn := func(key editionKey, _ retained) bool { return key.workflow == name }
+		before := len(c.silenced)
+		maps.DeleteFunc(c.silenced, isOwn)
+		maps.DeleteFunc(c.answering, isOwn)
+		if len(c.silenced) == before && !c.hasIdleEdition(name) {
 			continue
 		}
 
-		expires := msg.Never
-		if run.Workflow.Status.Ended() {
-			expires = run.Workflow.EndedAt.Add(cmp.Or(max(kind.Retention, 0), page.Retention))
+		for _, p := range c.readers {
+			c.values.Log = p.log
+			if err := c.countAllEnded(ctx, p.read, name); err != nil {
+				return err
+			}
 		}
-
-		counts := c.answering
-		if !c.answersQueries(ctx, run, journal) {
-			counts = c.silenced
-		}
-		counts[key] = counts[key].with(run.Ref, expires)
 	}
+	return nil
+}
+
+// hasIdleEdition reports whether only the queries of ended runs can still need some earlier edition of a workflow.
+func (c *Check) hasIdleEdition(name string) bool {
+	return slices.ContainsFunc(c.Editions(), func(e Edition) bool { return e.Workflow == name && e.Unused && c.kinds[name].HasQueries() })
+}
+
+// countAllEnded counts the ended runs that a partition has of a workflow.
+func (c *Check) countAllEnded(ctx context.Context, read inventory.Read, name string) error {
+	for next := (&inventory.Cursor{Part: inventory.PartState, Ref: msg.Ref{Kind: name}}); next != nil && next.Ref.Kind == name; {
+		page, err := read(*next)
+		if err != nil {
+			return err
+		}
+		for n := range page.Ended {
+			if run := &page.Ended[n]; run.Ref.Kind == name {
+				c.countEnded(ctx, run, page.Retention)
+			}
+		}
+		next = page.Next
+	}
+	return nil
 }
 
 // answersQueries sends the query that each workflow has, and that runs none of its handlers.
