@@ -2,11 +2,9 @@ package console
 
 import (
 	"net/http"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/program/feed"
 )
 
 // entity is the data of the screen of one entity, which need not exist.
@@ -22,12 +20,7 @@ type entity struct {
 }
 
 // Feed returns the name of the feed that has the entity as a key, or "".
-func (e *entity) Feed() string {
-	if name, ok := strings.CutPrefix(e.Kind, feed.KindPrefix[1:]); ok && e.Foreign {
-		return name
-	}
-	return ""
-}
+func (e *entity) Feed() string { return e.Kinds.feedOf(e.Kind) }
 
 func (v *visit) entity(p *page, path []string) (err error) {
 	kind, key := path[0], path[1]

@@ -27,11 +27,17 @@ func reportErasure(body []byte) string {
 	return "Nothing is stored about " + target{e.Kind, e.Key}.String()
 }
 
-func eraseEntity(_ *visit, form url.Values) (*plan, error) {
+func eraseEntity(v *visit, form url.Values) (*plan, error) {
 	t := targetOf(form)
 	p := plan{Command: "Erase %s", done: "Erased %s", Harmful: true, Type: show.Exact(t.key), then: ui("entities", t.kind), report: reportErasure, note: copiesOfEntity,
 		Effect: "All that it has when you confirm is gone for good: its state, waiting work, recorded answers, dead letters and last changes."}
-	return p.about(t.String(), post(v1("erase", t.kind, t.key), nil)), nil
+
+	all, err := v.kinds()
+	subject := t.String()
+	if name := all.feedOf(t.kind); name != "" {
+		subject, p.then = "key "+show.ID(t.key)+" of feed "+name, ui("feeds", name)
+	}
+	return p.about(subject, post(v1("erase", t.kind, t.key), nil)), err
 }
 
 func eraseRuns(v *visit, form url.Values) (*plan, error) {

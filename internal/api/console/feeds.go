@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
 )
@@ -44,6 +45,15 @@ func (v *visit) feed(p *page, path []string) error {
 		return err
 	}
 	return v.api.get(set(v1("feeds", path[0], path[1]), "before", cmp.Or(p.Query.Get("after"), feed.End), "limit", rowsPerPage), &shown.Page)
+}
+
+// feedOf returns the feed whose keys have a kind, or "". A program may have a kind with such a name, too.
+func (k kinds) feedOf(name string) string {
+	feedName, ok := strings.CutPrefix(name, msg.ShownKind(feed.KindPrefix))
+	if kind := k.named(name); !ok || len(kind.Handlers) > 0 || kind.StoredForm != "" {
+		return ""
+	}
+	return feedName
 }
 
 // onEndpoint returns the action with a verb of the HTTP interface. The empty one removes the endpoint.
