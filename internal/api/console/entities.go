@@ -23,7 +23,8 @@ type entityList struct {
 // entities lists the entities of a kind, by default of the one with the most keys.
 func (v *visit) entities(p *page, name []string) error {
 	all, err := v.kinds()
-	list := &entityList{Kinds: all.where(false), Parked: map[string]bool{}}
+	isFeed := func(k answer.Kind) bool { return all.feedOf(k.Name) != "" } // feeds have their own screen
+	list := &entityList{Kinds: slices.DeleteFunc(all.where(false), isFeed), Parked: map[string]bool{}}
 	p.Data = list
 	switch {
 	case err != nil || len(name)+len(list.Kinds) == 0:

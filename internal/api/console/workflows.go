@@ -58,7 +58,7 @@ func (v *visit) workflows(p *page, _ []string) error {
 		return err
 	}
 	var newer answer.RunPage
-	if opened != "" && until == opened {
+	if opened != "" && p.Query.Get("until") == "" {
 		if err := v.api.get(set(filtered, "limit", 1, "since", opened), &newer); err != nil {
 			return err
 		}

@@ -37,10 +37,12 @@ test('Shop', 'runs are filtered by a range with both ends', async () => {
   const page = await newPage();
   await page.goto('workflows');
   await page.getByLabel('Started since').fill(began.middle);
-  await page.getByLabel('until').fill(began.late);
+  await page.getByLabel('until').fill(began.middle); // the range includes its ends
   await button(page, 'Filter').click();
   await page.waitForURL(/until=2/);
+  await see(page, /^Live$/);
   assert.deepEqual(await rows(page), ['middle']);
+  assert.doesNotMatch(await page.locator('#choices').innerText(), /new/);
   await shoot(page, 'range');
 });
 

@@ -13,7 +13,7 @@ test('Ledgers', 'a long value unfolds to its end, as text', async () => {
   await Promise.all([publish('bills', 'eve', text), api('feeds/notices/ada', JSON.stringify(text)), api('entities/ledger/ada/annotate', JSON.stringify(text))]);
   await until(async () => (await api('dead-letters')).dead_letters.length === 1);
 
-  for (const address of ['feeds/notices/ada', 'topics/bills', 'views/notes-of?group=ada', 'entities/ledger/ada', 'stuck', 'query?sql=SELECT state FROM entities']) {
+  for (const address of ['feeds/notices/ada', 'topics/bills', 'views/notes-of?group=ada', 'entities/ledger/ada', 'stuck', `query?sql=SELECT state->>'Note' FROM entities`]) {
     await page.goto(address);
     assert.doesNotMatch(await page.locator('main').innerText(), /the end/, address);
     assert.ok(await page.locator('.long').count() > 0, address);
