@@ -51,7 +51,7 @@ func (v *visit) workflows(p *page, _ []string) error {
 	list := &runList{Request: pass(filtered, p.Query, "order", "after")}
 	until := cmp.Or(p.Query.Get("until"), opened)
 	err := v.api.get(set(list.Request, "limit", rowsPerPage, "until", until), &list.RunPage)
-	if opened == "" && list.Total == 0 && (err == nil || hasStatus(err, http.StatusBadRequest)) && v.loosenFilters(p) {
+	if opened == "" && list.Total == 0 && (optional(err) == nil || hasStatus(err, http.StatusBadRequest)) && v.loosenFilters(p) {
 		return nil
 	}
 	if err != nil {
