@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// trailBytesMax bounds the cursors in an address, since proxies refuse long ones. That is about 40 pages of runs.
+// trailBytesMax bounds the cursors in an address, since proxies refuse long ones. It holds about 40 pages of runs.
 const trailBytesMax = 3000
 
 // pager has the addresses around a page of a list. One is empty if there is no such page.
@@ -34,7 +34,7 @@ func (p *page) Pager(next string) (links pager) {
 	return links
 }
 
-// pageAt returns the address of the page at the last of some cursors. That of the first page is empty.
+// pageAt returns the address of the page at the last of some cursors. The cursor of the first page is empty.
 func pageAt(address string, cursors []string) string {
 	address = set(address, "after", "")
 	after, trail := cursors[len(cursors)-1], cursors[:len(cursors)-1]
