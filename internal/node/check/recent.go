@@ -180,8 +180,14 @@ func (c *Check) replayIfChosen(ctx context.Context, run *inventory.Instance) {
 	if w == nil {
 		return
 	}
-	if edition := w.Edition(journal); edition != 0 && !slices.Contains(c.values.Editions(run.Ref.Kind), edition) {
+	edition := w.Edition(journal)
+	if edition != 0 && !slices.Contains(c.values.Editions(run.Ref.Kind), edition) {
 		return
+	}
+
+	// An earlier edition may keep its mistakes, because no new run takes it.
+	if edition == c.kinds[run.Ref.Kind].Edition {
+		ctx = workflow.AsNewRun(ctx)
 	}
 
 	// No code will read the values of this run again. So a loss is no problem, unless it would park a run.
@@ -216,16 +222,16 @@ func (f Finding) asEnded() Finding {
 	f.Ended = true
 	f.Acceptable = false
 	if reason, isMistake := strings.CutPrefix(f.Problem, mistakeWords); isMistake {
-		f.Problem = "the run has ended, but has made a mistake that parks a new run, " + reason
+		f.Problem = "the run has ended, but has made a mistake that would park an open run like it, " + reason
 		return f
 	}
 
-	if at := strings.LastIndex(f.Problem, msg.RollBackWords); at >= 0 && msg.IsMismatch(f.Problem) {
+	if difference, isMismatch := workflow.CutAdvice(f.Problem); isMismatch {
 		advice := "make the change in a new edition, or behind Patch"
 		if f.Field != "" {
 			advice = "name the field in Varies, or " + advice
 		}
-		f.Problem = f.Problem[:at] + "; " + advice
+		f.Problem = difference + "; " + advice
 	}
 	f.Problem = "the run has ended, but a run like it would be parked: " + f.Problem + "; --open-only leaves ended runs out"
 	return f

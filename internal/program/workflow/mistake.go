@@ -18,6 +18,9 @@ type mistakes struct {
 
 	reports  bool          // the run only checks its journal, and collects replayed
 	replayed []msg.Unheard // each has another text
+
+	isLikeNew bool  // a new run would take the way of this replay so far; see AsNewRun
+	parksNew  error // the first mistake on that way, or nil
 }
 
 // unwaitedStart is an activity whose future the code has got.
@@ -48,6 +51,9 @@ func (r *run) failOrReport(err error) {
 	}
 
 	m := &r.mistakes
+	if m.isLikeNew && m.parksNew == nil {
+		m.parksNew = &mistake{r.target, userLine(), err}
+	}
 	if !m.reports || len(m.replayed) == replayedMax {
 		return
 	}

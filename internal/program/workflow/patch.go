@@ -13,6 +13,9 @@ func (x *Context) Patch(name string) bool {
 		r.addStep(journal.PatchRequest(name))
 		r.cursor.NotePatched(name)
 	}
+	if !isNew { // All that follows may depend on the old branch, which no new run takes.
+		r.mistakes.isLikeNew = false
+	}
 	return isNew
 }
 

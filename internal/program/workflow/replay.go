@@ -3,6 +3,7 @@ package workflow
 import (
 	"context"
 	"log/slog"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -25,6 +26,24 @@ type unwindKey struct{}
 // run. They otherwise run on another goroutine, where they would race with a test.
 func WithPromptUnwind(ctx context.Context) context.Context {
 	return context.WithValue(ctx, unwindKey{}, true)
+}
+
+type newRunKey struct{}
+
+// AsNewRun returns a context with which Replay fails for a mistake that would park a new run, instead of only reporting it.
+// A mistake after the old branch of a Patch is still only reported.
+func AsNewRun(ctx context.Context) context.Context {
+	return context.WithValue(ctx, newRunKey{}, true)
+}
+
+// CutAdvice returns the fault of a replay without its advice to roll back or to accept a difference, which only fits a
+// parked run. It reports whether the fault had that advice.
+func CutAdvice(fault string) (difference string, found bool) {
+	at := strings.LastIndex(fault, msg.RollBackWords)
+	if at < 0 || !msg.IsMismatch(fault) {
+		return fault, false
+	}
+	return fault[:at], true
 }
 
 // AtLastWait returns the header and the journal of a run as they were before the turn that ended it, for Replay. A server

@@ -211,6 +211,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	if run.failure == nil && run.checkDeliveries != nil {
 		run.failure = run.checkDeliveries(t)
 	}
+	run.failure = cmp.Or(run.failure, run.mistakes.parksNew)
 	var outcome *msg.Outcome
 	switch {
 	case run.failure != nil:
@@ -305,6 +306,7 @@ func (r *Runtime) freshRun(ctx context.Context, d *Definition, t *msg.Turn) *run
 	run.partition = t.Partition
 	run.unwindsPromptly = t.Checks() && ctx.Value(unwindKey{}) != nil
 	run.mistakes = mistakes{reports: t.Checks(), children: childrenOf(t.Workflow)}
+	run.mistakes.isLikeNew = t.Checks() && ctx.Value(newRunKey{}) != nil
 	run.ids = ids.NewSource(t.Workflow.Seed, t.Workflow.Run)
 	run.inherits, run.past = inheritsLocks(t), isPast(t.Workflow)
 	return run

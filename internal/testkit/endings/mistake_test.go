@@ -226,15 +226,22 @@ func TestMistakeParksItsRunInTheSimulator(t *testing.T) {
 // checkSummary returns the text of "workflow check" for the site's own program, which must find no problem.
 func (s *site) checkSummary() string {
 	s.Helper()
+	return s.checkApp(s.app, check.Config{}, 0)
+}
+
+// checkApp returns the text of "workflow check" for an app, which must find so many problems.
+func (s *site) checkApp(app *holdfast.App, config check.Config, problems int) string {
+	s.Helper()
 	var port livetest.Port
 	port.Open(s.server.Handler())
 	defer port.Close()
 
-	p := s.app.Program().(*service.Program)
-	c := check.New(check.Config{Program: p, App: p})
+	p := app.Program().(*service.Program)
+	config.Program, config.App = p, p
+	c := check.New(config)
 	s.must(c.Server(s.Context(), "http://localhost", port.Client()))
-	if c.Problems() > 0 {
-		s.Errorf("got problems: %s", c.Summary())
+	if c.Problems() != problems {
+		s.Errorf("got %d problems, want %d: %s", c.Problems(), problems, c.Summary())
 	}
 	return c.Summary()
 }
@@ -272,8 +279,64 @@ func TestOpenRunReplaysItsMistakeAndTheCheckWarnsOfIt(t *testing.T) {
 				}
 				s.must(wakeUp.Submit(s.c, "1", void{}))
 				s.wantCareless(c.result)
-				if got := s.checkSummary(); !strings.Contains(got, "warning: careless/1: the run has ended, but has made a mistake") {
-					t.Errorf("got %q, want a warning of the ended run", got)
+				got := s.checkApp(s.app, check.Config{}, 1)
+				if !strings.Contains(got, endedProblem) || !strings.Contains(got, mistakes[name].reason) {
+					t.Errorf("got %q, want a problem of the ended run with %q", got, mistakes[name].reason)
+				}
+			})
+		})
+	}
+}
+
+const endedProblem = "careless/1: the run has ended, but a run like it would be parked: workflow careless/1 at "
+
+func TestCheckFailsOnTheMistakeOfAnEndedRunOnlyIfANewRunWouldMakeIt(t *testing.T) {
+	right := func(ctx flow, _ int) (string, error) { return "done", errorOf(estimate.Call(ctx, 1)) }
+	wrong := func(ctx flow, _ int) (string, error) {
+		return "done", errorOf(estimate.Call(ctx, 1, holdfast.Pool("bilders/a")))
+	}
+	patched := func(before, after func(flow, int) (string, error)) holdfast.Part {
+		return careless.Handle(func(ctx flow, pass int) (string, error) {
+			if ctx.Patch("pool") {
+				return after(ctx, pass)
+			}
+			return before(ctx, pass)
+		})
+	}
+	patchesLater := func(ctx flow, _ int) (string, error) {
+		result := estimate.Start(ctx, 1, holdfast.Pool("bilders/a"))
+		ctx.Patch("later")
+		return "done", errorOf(result.Await(ctx))
+	}
+
+	for name, c := range map[string]struct {
+		served, checked holdfast.Part
+		isProblem       bool
+	}{
+		"a change in place":         {careless.Handle(right), careless.Handle(wrong), true},
+		"the newest edition":        {careless.Handle(right).Edition(2), careless.Handle(wrong).Edition(2).Earlier(1, right), true},
+		"the new branch of a patch": {patched(right, right), patched(right, wrong), true},
+		"before a new patch":        {careless.Handle(right), careless.Handle(patchesLater), true},
+		"the old branch of a patch": {careless.Handle(right), patched(wrong, right), false},
+		"an earlier edition":        {careless.Handle(right), careless.Handle(right).Edition(2).Earlier(1, wrong), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				estimates := estimate.Handle(func(_ context.Context, n int) (int, error) { return n, nil })
+				s.serve(c.served, estimates)
+				s.must(errorOf(careless.Submit(s.c, "1", 0)))
+				s.wantCareless("done")
+				app := holdfast.NewApp("shop", c.checked, estimates)
+
+				problems, want := 0, "warning: careless/1: the run has ended, but has made a mistake that would park an open run like it"
+				if c.isProblem {
+					problems, want = 1, endedProblem
+				}
+				if got := s.checkApp(app, check.Config{}, problems); !strings.Contains(got, want) || !strings.Contains(got, "bilders/a") {
+					t.Errorf("got %q, want %q with the pool", got, want)
+				}
+				if got := s.checkApp(app, check.Config{OpenOnly: true}, 0); strings.Contains(got, "bilders/a") {
+					t.Errorf("got %q, want nothing of the ended run", got)
 				}
 			})
 		})
