@@ -16,7 +16,7 @@ import (
 
 // This file replays the runs of Once. Its world has no crashes, so code that no restart survives would otherwise pass.
 
-// replayAdvice follows the reason of the parked run, which assumes a deployment although the code is the same here.
+// replayAdvice replaces the advice to the operator of a parked run, which assumes a deployment although the code is the same here.
 const replayAdvice = `The code has not changed, so the workflow depends on something that its journal lacks, such as the clock, the order of a map or a variable of the process.
 The fault is real even if the test passes next time. Use ctx.Now, sort the keys, read the value in a Step, or name its field in Varies.
 If the test changes a setting that an open run has read, restore it with t.Cleanup. See docs/guide/how-to/unit-tests.md.`
@@ -70,7 +70,8 @@ func (r *replays) replay(p *service.Program, run msg.Ref, w *msg.Workflow, journ
 	// A passing fault is the outage of a codec, which shows nothing about the code.
 	o := workflow.Replay(workflow.WithPromptUnwind(context.Background()), p, run, w, journal)
 	if o.Fault != "" && !o.Passing {
-		r.difference = fmt.Sprintf("a restart of the server would park %v: %s", run, o.Fault)
+		reason, _ := workflow.CutAdvice(o.Fault)
+		r.difference = fmt.Sprintf("a restart of the server would park %v: %s", run, reason)
 	}
 }
 

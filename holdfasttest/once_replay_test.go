@@ -141,6 +141,9 @@ func (u *unitTest) failsWith(texts ...string) {
 	if strings.Count(got, "a restart of the server would park") != 1 {
 		u.TB.Errorf("the failure is %q, want one difference", got)
 	}
+	if strings.Contains(got, "deploy the earlier code") {
+		u.TB.Errorf("the failure has advice for an operator: %s", got)
+	}
 	for _, text := range texts {
 		if !strings.Contains(got, text) {
 			u.TB.Errorf("the failure lacks %q: %s", text, got)
@@ -204,7 +207,7 @@ func TestReplayFailsCodeThatNoRestartSurvives(t *testing.T) {
 	}
 }
 
-func TestReplayGivesTheReasonOfTheParkedRun(t *testing.T) {
+func TestReplayGivesTheDifferenceOfTheParkedRunWithAdviceForATest(t *testing.T) {
 	reasonOf := func(sleep time.Duration, body unitBody) *unitTest {
 		executions := 0
 		return runUnitTest(t, importApp(func(ctx *holdfast.WorkflowContext) error {
@@ -222,11 +225,12 @@ func TestReplayGivesTheReasonOfTheParkedRun(t *testing.T) {
 		noError(t, err)
 		parked = status.Parked
 	}).passes()
-	if !strings.Contains(parked, "step 1") {
+	difference, _, hasAdvice := strings.Cut(parked, "; deploy the earlier code")
+	if !strings.Contains(difference, "step 1") || !hasAdvice {
 		t.Fatalf("the run is parked with %q", parked)
 	}
 
-	reasonOf(time.Second, callsImport).failsWith(parked)
+	reasonOf(time.Second, callsImport).failsWith(difference + "\nThe code has not changed")
 }
 
 func TestReplayPassesRecordedValues(t *testing.T) {
