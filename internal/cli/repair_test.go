@@ -83,6 +83,28 @@ func TestRetryAndFailFindTheirSteps(t *testing.T) {
 	r.want("workflow describe bill beta --wait", "", 0, "status failed")
 }
 
+func TestRetryNamesThePoolOrPlaceThatHasNoWorker(t *testing.T) {
+	w, apply := holdfast.NewWorkflow[string, int]("w"), holdfast.NewActivity[int, int]("apply")
+	s, stop := serve(t, t.TempDir(), holdfast.NewApp("infra",
+		apply.Handle(func(context.Context, int) (int, error) { return 0, nil }, holdfast.Pool("builders")),
+		w.Handle(func(ctx *holdfast.WorkflowContext, pool string) (int, error) {
+			return apply.Call(ctx, 0, holdfast.Pool(pool))
+		})))
+	t.Cleanup(stop)
+	r := &repairRig{T: t, address: s.Addr()}
+
+	for id, pool := range map[string]string{"any": "builders", "placed": "builders/a"} {
+		r.want(fmt.Sprintf("workflow start w %s %q", id, pool), "", 0)
+		livetest.Eventually(t, "the wait for a worker", func() bool {
+			return strings.Contains(r.want("workflow describe --json w "+id, "", 0), `"state":"no_worker"`)
+		})
+
+		want := "step 1 of w/" + id + " waits for a worker: look at pool " + pool
+		r.want("workflow retry w "+id, "", 1, want)
+		r.want("workflow retry w "+id+" 1", "", 1, want)
+	}
+}
+
 func TestDryRunPredictsTheRefusalsOfItsAction(t *testing.T) {
 	r := newFamilyRig(t)
 	r.want("workflow start w tp 0 --wait", "", 1)

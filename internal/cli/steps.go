@@ -51,19 +51,26 @@ func (c *commands) changeStep(action, short string) *cobra.Command {
 
 // chooseSteps returns the steps for retry or fail without STEP, and the query that names their run.
 func (c *commands) chooseSteps(cmd *cobra.Command, action, name, id string) (steps []string, query string, _ error) {
+	var unserved *client.PendingStep // the first one that waits for a worker
 	for r := (client.Request{Operation: client.Describe, Kind: name, Key: id}); query == "" || r.After != ""; {
 		_, run, err := c.invokeRun(cmd, r)
 		if err != nil {
 			return nil, "", err
 		}
 		for n := range run.PendingSteps {
-			if s := &run.PendingSteps[n]; s.Kind == "activity" && (s.State == "retrying" || action == "fail" && s.LastError != nil) {
+			s := &run.PendingSteps[n]
+			if s.Kind == "activity" && (s.State == "retrying" || action == "fail" && s.LastError != nil) {
 				steps = append(steps, fmt.Sprint(s.Step))
+			}
+			if s.State == "no_worker" {
+				unserved = cmp.Or(unserved, s)
 			}
 		}
 		query, r.After = cmp.Or(query, fmt.Sprint("?run=", run.Run)), run.PendingNext
 	}
 	switch {
+	case len(steps) == 0 && action == "retry" && unserved != nil:
+		return nil, "", fmt.Errorf("step %d of %s/%s waits for a worker: look at pool %s", unserved.Step, name, printable(id), printable(unserved.Reason))
 	case len(steps) == 0:
 		return nil, "", fmt.Errorf("no activity of %s/%s waits for its next attempt: name a STEP, or restart a failed run with --from failed", name, printable(id))
 	case len(steps) > 1 && action == "fail":
