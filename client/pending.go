@@ -14,7 +14,7 @@ type PendingStep struct {
 	Label     string       `json:"label,omitempty"`  // from the code of the run, for callers that may read its history
 	Target    *Ref         `json:"target,omitempty"` // entity or run that processes the step, or key of the lock
 	Since     time.Time    `json:"since"`            // start of the step, or of waiting for the signal
-	State     string       `json:"state,omitempty"`  // running, retrying, queued, locked, event, parked, paused, deferred, answered, permit, no_worker or remote; empty if nothing delays the step
+	State     string       `json:"state,omitempty"`  // running, retrying, queued, locked, event, parked, paused, deferred, answered, permit, no_worker, held or remote; empty if nothing delays the step
 	Reason    string       `json:"reason,omitempty"` // why the target is parked; with no_worker the pool or place, and with remote the application that has the target
 	Ahead     int          `json:"ahead,omitempty"`  // number of inputs that the target processes first
 	Attempt   uint32       `json:"attempt,omitempty"`

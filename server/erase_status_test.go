@@ -11,7 +11,7 @@ import (
 
 // Goal: lists show of an erased run what docs/guide/reference/erasure.md says, and not how it had ended.
 
-func TestErasedRunIsListedAsTerminatedAlthoughItHadCompleted(t *testing.T) {
+func TestErasedRunIsListedAsErasedAlthoughItHadCompleted(t *testing.T) {
 	pay := holdfast.NewWorkflow[payable, bool]("pay")
 	config := memoryConfig(t)
 	config.App = payableApp(pay, func(*holdfast.WorkflowContext, payable) {})
@@ -22,6 +22,10 @@ func TestErasedRunIsListedAsTerminatedAlthoughItHadCompleted(t *testing.T) {
 	s.says("GET", "/v1/workflows?is=completed", "", http.StatusOK, `"total":1`)
 	s.says("POST", "/v1/erase/pay/a", "", http.StatusOK, `"found":true`)
 	s.says("GET", "/v1/workflows?is=completed", "", http.StatusOK, `"total":0`)
-	s.says("GET", "/v1/workflows?is=terminated", "", http.StatusOK, `"code":"erased"`)
+	s.says("GET", "/v1/workflows?is=terminated", "", http.StatusOK, `"total":0`)
+	s.says("GET", "/v1/workflows?is=erased", "", http.StatusOK, `"status":"terminated","condition":"erased"`)
+	s.says("GET", "/v1/workflows?is=ended", "", http.StatusOK, `"total":1`)
+	s.says("GET", "/v1/workflows/pay?status=terminated", "", http.StatusOK, `"id":"a"`)
+	s.says("GET", "/v1/overview", "", http.StatusOK, `"condition":"erased","count":1`)
 	endAll(t, s)
 }

@@ -48,7 +48,7 @@ func (c *searchCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	ctx, cancel := context.WithTimeout(c.gate.waiting, collectTime)
 	defer cancel()
-	held, _ := c.reader.HeldSchedules(ctx)
+	held, _, _ := c.reader.HaltedSchedules(ctx)
 	for _, s := range held {
 		to <- prometheus.MustNewConstMetric(c.problem, prometheus.GaugeValue, 1, s.Name)
 	}

@@ -81,6 +81,8 @@ func TestBackupCommandsRestoreAMomentOfAServer(t *testing.T) {
 	run(0, "has everything until", "restore", "--from", to, "--data", restored, "--at", at)
 	address, _ = serveTally(t, server.Config{DataDir: restored})
 	run(0, "holdfast activate", "overview")
+	run(1, "the held server has changed nothing", "call", "tally", "a", "add", "1")
+	run(1, "the held server has changed nothing", "compact")
 	run(0, "activated", "activate")
 	run(0, `{"activated":false}`, "activate", "--json")
 	run(0, "103", "call", "tally", "a", "add", "3")

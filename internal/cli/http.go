@@ -145,7 +145,7 @@ func (r *httpRequest) failureOf(response *http.Response) error {
 	if err == nil && failure.Error.Code == "" && strings.HasPrefix(r.path, "/deployments") { // these errors have no envelope
 		err = json.Unmarshal(body, &failure.Error)
 	}
-	failed := &client.Error{Code: failure.Error.Code, Message: failure.Error.Message + proxied.LostLogin(response)}
+	failed := &client.Error{Code: failure.Error.Code, Message: failure.Error.Message + proxied.LostLogin(response), Also: failure.Error.Also}
 	if err != nil || failed.Code == "" {
 		failed = &client.Error{Code: msg.CodeFailed, Message: proxied.Describe(response, body)}
 		r.pause = proxied.RetryAfter(response.Header)

@@ -162,6 +162,11 @@ func coded(e *client.Error) *msg.Error {
 	return &msg.Error{Code: e.Code, Message: e.Message, Also: e.Also}
 }
 
+// isRefusedByHold reports whether a server with held data has refused a request. Other errors with that code leave the result unknown.
+func isRefusedByHold(e *client.Error) bool {
+	return e.Code == msg.CodeUnavailable && coded(e).Has(msg.CodeNotActivated)
+}
+
 // hint returns advice about an error, or an empty string.
 func (c *commands) hint(err error) string {
 	var failed *client.Error
@@ -177,6 +182,8 @@ func (c *commands) hint(err error) string {
 		return hintOfServer(err)
 	case failed.Final && msg.Class(failed.Class).InvitesRetry():
 		return "this answer is stored: a retry with the same idempotency key gets it again"
+	case isRefusedByHold(failed):
+		return "the held server has changed nothing"
 	case msg.IsMismatch(failed.Message):
 		return "the run is not compatible with the deployed code: holdfast overview counts such runs by cause"
 	case msg.IsParked(coded(failed)):

@@ -72,6 +72,8 @@ func stateOf(s *client.PendingStep) string {
 		add("queued after %d inputs", s.Ahead)
 	case s.State == "parked":
 		add("parked: %s", s.Reason)
+	case s.State == answer.StateHeld:
+		add("attempt %d waits for holdfast activate", s.Attempt)
 	case s.State == "no_worker":
 		add("attempt %d waits for a worker of pool %s", s.Attempt, s.Reason)
 	case s.State == "event":

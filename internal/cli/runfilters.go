@@ -52,7 +52,7 @@ func statusAsFilter(cmd *cobra.Command) error {
 	case cmd.Flags().Changed("is"):
 		return usagef("--status and --is exclude each other")
 	}
-	known := []string{answer.IsActive, answer.IsEnded, msg.WorkflowScheduled.String()}
+	known := []string{answer.IsActive, answer.IsEnded, answer.IsErased, msg.WorkflowScheduled.String()}
 	for c := msg.ConditionRunning; c <= msg.ConditionSleeping; c++ {
 		known = append(known, c.String())
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -28,7 +29,7 @@ var (
 	filterHelp = map[string]string{
 		"name": "only runs of this `workflow`",
 		"is": "only runs in these comma-separated `conditions`: running, retrying, awaiting, sleeping, paused, parked,\n" +
-			"completed, failed, cancelled, terminated; or active, ended, scheduled",
+			"completed, failed, cancelled, terminated, erased; or active, ended, scheduled",
 		"kind":   "only those of this `kind` or workflow",
 		"key":    "only those of this `key` or id",
 		"prefix": "only keys that begin with this `text`",
@@ -305,12 +306,22 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	printInvocations(w, o.Invocations)
 	printWaits(w, o)
 	printConnections(w, o.Connections)
+	printSchedulesPaused(w, o.SchedulesPaused)
 	printEndpointsOff(w, o.EndpointsOff)
 	printEndpointsRestored(w, o.EndpointsRestored)
 	printEndpointsIn(w, answer.EndpointFailing, o.EndpointsFailing)
 	printEndpointsIn(w, answer.EndpointPaused, o.EndpointsPaused)
 	printEntriesMissed(w, o.EntriesMissed)
 	printCauses(w, o)
+}
+
+func printSchedulesPaused(w io.Writer, counts map[string]int) {
+	if len(counts) > 0 {
+		fmt.Fprintln(w, "\nWORKFLOW\tPAUSED SCHEDULES")
+	}
+	for _, target := range slices.Sorted(maps.Keys(counts)) {
+		fmt.Fprintf(w, "%s\t%d\n", cell(target), counts[target])
+	}
 }
 
 // printCauses prints the troubles of an overview, its expected failures, and the runs with unreceived signals.
@@ -534,7 +545,7 @@ func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url
 		}
 	}
 	result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path + "?" + filters.Encode(), body: selection}, printBulk)
-	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Unknown {
+	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Unknown && !isRefusedByHold(failed) {
 		fmt.Fprintln(c.process.Stderr, "the action may be done in part: --dry-run counts the rows that still match")
 	}
 	if err == nil && result.Failed > 0 {

@@ -356,6 +356,7 @@ func (e erasure) tombstone(w *msg.Workflow) *msg.Workflow {
 	lineage := msg.Lineage{Earlier: w.LineageOrZero().Earlier, TerminatedBy: e.origin()}
 	if e.p.Rules().Defaults() {
 		lineage.Family = e.step.Family
+		lineage.Erased = true
 	}
 	left.SetLineage(lineage)
 	return left

@@ -116,6 +116,8 @@ func (p *Partition) showOwn(i *instance, x *msg.Pending, run msg.Index) bool {
 		x.Obstacle = msg.ObstacleRuns
 	case t.wanted() != nil:
 		x.Obstacle, x.Ticket = msg.ObstaclePermit, t.ticket.shown()
+	case t.timer != nil && p.inactive:
+		x.Obstacle = msg.ObstacleHeld
 	case t.timer != nil:
 		x.Obstacle, x.Due = msg.ObstacleRetry, t.Due
 	default:

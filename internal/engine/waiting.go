@@ -125,6 +125,8 @@ func (x items) waitOfTask(t *task, asking *ticket) msg.Pending {
 		wait.Obstacle = msg.ObstacleRetry
 	case asking != nil && asking.Attempt == t.Attempt:
 		wait.Obstacle, wait.Ticket = msg.ObstaclePermit, asking.shown()
+	case x.p.inactive && (x.i.live == nil || t.isPending()):
+		wait.Obstacle = msg.ObstacleHeld
 	case t.Due > x.p.now && t.Attempt == 1:
 		wait.Obstacle, wait.Due = msg.ObstacleTime, t.Due
 	case t.Due > x.p.now:

@@ -10,6 +10,9 @@ var ErrHeld = Errorf(CodeUnavailable, "the server is draining: its runs continue
 // IsHoldable reports whether a stop, a drain or a move holds the runs of the kind.
 func (k *Kind) IsHoldable() bool { return k.Form == FormWorkflow && !k.Foreign && !k.Hidden() }
 
+// CodeNotActivated is a further code of CodeUnavailable: the server has refused the request, because its data is held.
+const CodeNotActivated = "not_activated"
+
 // ErrNotActivated refuses a change of restored data that waits for its activation.
 var ErrNotActivated = Errorf(CodeUnavailable,
-	"the data is restored, and only serves reads: to take over, stop the original and run holdfast activate")
+	"the data is restored, and only serves reads: to take over, stop the original and run holdfast activate").With(CodeNotActivated)

@@ -136,6 +136,7 @@ func appendLineageField(b []byte, field FieldNumber, l *Lineage) []byte {
 	b = AppendBoolField(b, 8, l.Superseded)
 	b = appendVerdictField(b, 9, l.Verdict)
 	b = appendFamilyField(b, 10, l.Family)
+	b = AppendBoolField(b, 11, l.Erased)
 	b = AppendStringField(b, 1130, l.Undone)
 	b = AppendTimeField(b, 1131, l.UndoneAt)
 	b = AppendTimeField(b, 1132, l.Redoes)
@@ -167,6 +168,8 @@ func (d *Decoder) lineage() *Lineage {
 			l.Verdict = s.verdict()
 		case 10:
 			l.Family = s.family()
+		case 11:
+			l.Erased = s.Bool()
 		case 1130:
 			l.Undone = s.Text()
 		case 1131:

@@ -43,12 +43,13 @@ const (
 	ConditionReminder
 	ConditionTimer
 	ConditionMessage
+	ConditionErased // a run with the status WorkflowTerminated, of which an erasure has left only the id
 )
 
 // String returns the word for the condition in answers.
 func (c Condition) String() string {
 	return [...]string{"", "running", "completed", "failed", "cancelled", "terminated", "parked", "paused", "retrying",
-		"awaiting", "sleeping", "dead_letter", "reminder", "timer", "message"}[c]
+		"awaiting", "sleeping", "dead_letter", "reminder", "timer", "message", "erased"}[c]
 }
 
 // Cause identifies the failures whose texts differ only in ids and numbers or, if it is even, those of one

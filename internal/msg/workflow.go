@@ -358,11 +358,12 @@ const (
 	ObstacleWorker                   // the attempt waits for a slot of a worker
 	ObstacleTime                     // the item is delayed
 	ObstacleStart                    // the run of the signal has not begun
+	ObstacleHeld                     // the data is restored, and no attempt begins before its activation
 )
 
 // String returns the word for the obstacle in answers.
 func (o Obstacle) String() string {
-	return [...]string{"", "running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker", "time", "start"}[o]
+	return [...]string{"", "running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker", "time", "start", "held"}[o]
 }
 
 // Pending describes a step without a result, at the instance that processes it.

@@ -44,7 +44,7 @@ func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
 
 	// These searches wait for each unavailable log group, so a server without services skips them during an outage.
 	if h.door.Describe().Services != nil || len(o.Unavailable) == 0 {
-		asking.Go(func() { schedules, schedulesErr = h.survey.HeldSchedules(ctx) })
+		asking.Go(func() { schedules, o.SchedulesPaused, schedulesErr = h.survey.HaltedSchedules(ctx) })
 		asking.Go(func() { requestsErr = h.addRequests(ctx, o) })
 	}
 	var heldErr *msg.Error
@@ -59,7 +59,7 @@ func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
 	}
 	for n, q := range queues {
 		note("queue "+names[n], queueErrs[n])
-		if q.Waiting > 0 {
+		if q.Waiting > 0 || q.Paused {
 			o.Queues = append(o.Queues, q)
 		}
 	}
@@ -108,12 +108,9 @@ func (h *Handler) addPools(ctx context.Context, o *answer.Overview) *msg.Error {
 	return err
 }
 
-// unservedPlacesMax bounds the places of one pool in an overview, to about a screen.
-const unservedPlacesMax = 20
-
 // unservedPlaces returns the places of a pool whose attempts have waited longest without a worker.
 func unservedPlaces(p *answer.Pool) []answer.Place {
 	list := slices.DeleteFunc(slices.Clone(p.Places), func(place answer.Place) bool { return len(place.Unserved) == 0 })
 	slices.SortStableFunc(list, func(a, b answer.Place) int { return a.Oldest.Compare(b.Oldest) })
-	return list[:min(len(list), unservedPlacesMax)]
+	return list[:min(len(list), answer.UnservedPlacesMax)]
 }

@@ -114,7 +114,7 @@ var schemaNotes = map[string]object{
 	"History.journal":             described(object{}, "The entries as they are stored, for ?journal=true"),
 	"Delivery.kind":               {"enum": []string{"start", "outcome", "signal", "cancel", "restart"}},
 	"PendingStep.kind":            {"enum": []string{"activity", "call", "child", "event", "lock", "promise", "send", "signal", "timer"}},
-	"PendingStep.state": described(object{"enum": []string{"running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker", answer.StateRemote}},
+	"PendingStep.state": described(object{"enum": []string{"running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker", answer.StateHeld, answer.StateRemote}},
 		"The reason for the wait; absent if the step is on its way"),
 	"Queued.why":         {"enum": []string{"concurrency", "key_concurrency", "rate", "key_rate", "debounce", "paused", "undeclared"}},
 	"Queued.position":    described(object{}, "In its key, from 1; with farther, the true position is higher"),

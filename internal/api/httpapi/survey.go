@@ -204,6 +204,7 @@ func conditionWords(parameter string) map[string]uint32 {
 	if parameter == "is" {
 		words[answer.IsActive], words[answer.IsEnded] = scan.Active, scan.Ended
 		words[msg.WorkflowScheduled.String()] = scan.Scheduled
+		words[answer.IsErased] = 1 << msg.ConditionErased
 		first, last = msg.ConditionRunning, msg.ConditionSleeping
 	}
 	for c := first; c <= last; c++ {

@@ -32,7 +32,7 @@ func endItem(c call) (any, *msg.Error) {
 // attempts wait for a worker.
 func obstacleWords() map[string]uint32 {
 	words := map[string]uint32{}
-	for o := msg.ObstacleRuns; o <= msg.ObstacleStart; o++ {
+	for o := msg.ObstacleRuns; o <= msg.ObstacleHeld; o++ {
 		if o != msg.ObstacleWorker {
 			words[o.String()] = 1 << o
 		}

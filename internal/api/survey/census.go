@@ -40,7 +40,7 @@ type lastCensus struct {
 	stale   atomic.Bool  // an action has ended since the last census began
 	interim atomic.Pointer[interim]
 
-	schedules search[answer.Connection]
+	schedules search[haltedSchedules]
 	requests  search[answer.UnreceivedRequests]
 	ferries   search[OldestRequest]
 }

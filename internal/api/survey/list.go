@@ -95,7 +95,7 @@ func (r *Reader) runOf(ctx context.Context, row *msg.Row) answer.Run {
 	w := row.Workflow
 	run := answer.Run{
 		Name: row.Ref.Kind, ID: row.Ref.Key, Run: uint64(w.Run), Status: w.ShownStatus(), Condition: row.Condition.String(),
-		StartedAt: timeOf(w.StartedAt), EndedAt: timeOf(w.EndedAt), Input: r.short(row.Input), Cause: causeText(row.Cause),
+		StartedAt: timeOf(w.StartedAt), EndedAt: timeOf(w.EndedAt), Input: r.short(row.Input), Cause: causeText(row.Cause), LaterPass: w.Follows,
 	}
 	if !w.Status.Ended() {
 		run.Cancelling = w.Cancelling

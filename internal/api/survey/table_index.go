@@ -42,6 +42,8 @@ func conditionsOf(s *Selection) (conditions uint32, possible bool) {
 		conditions &= scan.Active
 	case status == msg.WorkflowScheduled.String():
 		return scan.Scheduled, true
+	case status == msg.WorkflowTerminated.String():
+		conditions &= scan.EndedWith(msg.WorkflowTerminated)
 	default:
 		conditions &= conditionNamed(status) & scan.Ended
 	}
@@ -52,7 +54,7 @@ func conditionsOf(s *Selection) (conditions uint32, possible bool) {
 }
 
 func conditionNamed(name string) uint32 {
-	for c := msg.ConditionRunning; c <= msg.ConditionMessage; c++ {
+	for c := msg.ConditionRunning; c <= msg.ConditionErased; c++ {
 		if c.String() == name {
 			return 1 << c
 		}

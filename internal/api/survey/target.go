@@ -15,36 +15,61 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
-// HeldSchedules returns the first schedule with a problem of each workflow and each handler of a service.
-func (r *Reader) HeldSchedules(ctx context.Context) ([]answer.Connection, *msg.Error) {
-	return r.census.schedules.result(ctx, r, (*Reader).findHeldSchedules)
+// haltedSchedules describes the schedules of one workflow or handler that start no runs.
+type haltedSchedules struct {
+	target string // of the first paused one
+	paused int
+	first  answer.Connection // with a problem; may be zero
 }
 
-// findHeldSchedules examines all schedules. There may be millions, so it keeps only one slice at a time.
-func (r *Reader) findHeldSchedules(ctx context.Context) ([]answer.Connection, int, *msg.Error) {
-	problemOf := translate.ScheduleProblems(r.config.Door)
-	held := map[string]answer.Connection{}
+// HaltedSchedules returns the first schedule with a problem, and the number of paused ones, of each workflow and each
+// handler of a service.
+func (r *Reader) HaltedSchedules(ctx context.Context) (problems []answer.Connection, paused map[string]int, _ *msg.Error) {
+	all, err := r.census.schedules.result(ctx, r, (*Reader).findHaltedSchedules)
+	paused = map[string]int{}
+	for _, h := range all {
+		if h.first.Problem != "" {
+			problems = append(problems, h.first)
+		}
+		if h.paused > 0 {
+			paused[h.target] = h.paused
+		}
+	}
+	slices.SortFunc(problems, func(a, b answer.Connection) int { return strings.Compare(a.Name, b.Name) })
+	return problems, paused, err
+}
+
+// findHaltedSchedules examines all schedules. There may be millions, so it keeps only one slice at a time.
+func (r *Reader) findHaltedSchedules(ctx context.Context) ([]haltedSchedules, int, *msg.Error) {
+	haltOf := translate.ScheduleHalts(r.config.Door)
+	halted := map[string]haltedSchedules{}
 	q := msg.Survey{Subject: msg.SubjectEntities, Kind: program.ScheduleKind, Depth: msg.DepthSummary}
 	sum, err := r.gatherWith(ctx, q, func(sum *scan.Sum) {
 		for n := range sum.Rows {
 			row := &sum.Rows[n]
-			if problem := problemOf(row.Ref.Key, row.State.Root.Body); problem != "" {
-				keepFirst(held, row.Ref, problem)
+			if problem, paused := haltOf(row.Ref.Key, row.State.Root.Body); problem != "" || paused {
+				prefix := prefixOfSchedules(row.Ref)
+				halted[prefix] = halted[prefix].with(row.Ref, problem, paused)
 			}
 		}
 		sum.Rows = nil
 	})
-	return slices.SortedFunc(maps.Values(held), func(a, b answer.Connection) int { return strings.Compare(a.Name, b.Name) }), sum.Examined, err
+	return slices.Collect(maps.Values(halted)), sum.Examined, err
 }
 
-// keepFirst adds the problem of a schedule, unless an earlier schedule of its target has one.
-func keepFirst(held map[string]answer.Connection, of msg.Ref, problem string) {
-	workflow, id := schedule.SplitKey(of.Key)
-	next := answer.Connection{Type: answer.ConnectionSchedule, Name: workflow + " " + id, Problem: problem}
-	target := prefixOfSchedules(of)
-	if first, found := held[target]; !found || next.Name < first.Name {
-		held[target] = next
+// with adds a schedule. Its problem is kept unless an earlier schedule has one.
+func (h haltedSchedules) with(one msg.Ref, problem string, paused bool) haltedSchedules {
+	target, id := schedule.SplitKey(one.Key)
+	if paused {
+		if h.paused == 0 || target < h.target {
+			h.target = target
+		}
+		h.paused++
 	}
+	if name := target + " " + id; problem != "" && (h.first.Problem == "" || name < h.first.Name) {
+		h.first = answer.Connection{Type: answer.ConnectionSchedule, Name: name, Problem: problem}
+	}
+	return h
 }
 
 // prefixOfSchedules returns the beginning of the keys of all schedules with the workflow or the handler of one.

@@ -107,7 +107,7 @@ func listOfStatus(r *client.Request, status msg.WorkflowStatus) (l RunList, err 
 	case msg.WorkflowScheduled:
 		l.Conditions = scan.Scheduled
 	default:
-		l.Conditions = 1 << msg.Condition(status)
+		l.Conditions = scan.EndedWith(status)
 	}
 
 	if r.After != "" {

@@ -57,18 +57,18 @@ func ListedSchedule(ctx context.Context, d Door, key string) (*answer.Schedule, 
 	return shown, err
 }
 
-// ScheduleProblems returns a function that finds the problem of a schedule in its stored state, without a request.
-func ScheduleProblems(d Door) func(key string, root []byte) string {
+// ScheduleHalts returns a function that finds the problem and the pause of a schedule in its stored state, without a request.
+func ScheduleHalts(d Door) func(key string, root []byte) (problem string, paused bool) {
 	s := schedulesAt(d)
-	return func(key string, root []byte) string {
+	return func(key string, root []byte) (string, bool) {
 		state, err := stateOfSchedule(key, root)
 		switch {
 		case err != nil:
-			return err.Message
+			return err.Message, false
 		case !state.Stored && !s.declares(key): // the entity of a dropped schedule stays until it is due
-			return ""
+			return "", false
 		}
-		return s.show(key, &state).Problem
+		return s.show(key, &state).Problem, state.Paused
 	}
 }
 

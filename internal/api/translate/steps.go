@@ -37,7 +37,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	to := int(min(before-1, uint64(len(all))))
 	page := &stepPage{
 		Workflow: describe(target, reply), Total: uint64(len(all)),
-		Lineage: lineageOf(w), Earlier: isEarlier(reply), FailedStep: uint64(ledger.Failed()),
+		Lineage: lineageOf(w), Earlier: isEarlier(reply), LaterPass: w.Follows, FailedStep: uint64(ledger.Failed()),
 	}
 	if limit, err = fill(page, journal, w, all[:to], limit); err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ func text(doc string) object { return object{"type": "string", "minLength": 1, "
 var schemas = map[string]object{
 	"name": text("of the workflow"), "id": text("of the run"), "signal": text("its name"), "request": text("its name"),
 	"kind": text("of the entity"), "key": text("of the entity"), "handler": text("its name"), "queue": text("its name"),
-	"is":        text("active, running, retrying, awaiting, sleeping, paused, parked, completed, failed, cancelled or terminated"),
+	"is":        text("active, running, retrying, awaiting, sleeping, paused, parked, completed, failed, cancelled, terminated or erased"),
 	"find":      text("a text in the id, input or error"),
 	"schedule":  text("the id of a schedule of the workflow in name"),
 	"since":     text("a date or time in UTC, or a duration before now such as 1h"),

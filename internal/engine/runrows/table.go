@@ -26,7 +26,8 @@ func (c Class) Condition() msg.Condition {
 
 // HasValue reports whether the rows of the class have a Value.
 func (c Class) HasValue() bool {
-	return c&Troubled != 0 || (c.Condition() > msg.ConditionRunning && c.Condition() <= msg.ConditionTerminated)
+	hasOutcome := c.Condition() > msg.ConditionRunning && c.Condition() <= msg.ConditionTerminated
+	return c&Troubled != 0 || hasOutcome || c.Condition() == msg.ConditionErased
 }
 
 // Listing names the row of a run. The zero value names none.

@@ -126,6 +126,8 @@ func reasonError(reason string) *msg.Error { return &msg.Error{Code: msg.CodeFai
 // condition returns the condition of a run with that of its trouble.
 func (s *Scan) condition(i *Instance, trouble msg.Condition) msg.Condition {
 	switch w := i.Workflow; {
+	case w.Lineage != nil && w.Lineage.Erased && w.IsErased():
+		return msg.ConditionErased
 	case w.Status.Ended():
 		return msg.Condition(w.Status)
 	case w.Paused && trouble != msg.ConditionParked:

@@ -134,10 +134,18 @@ func (s *Scan) count(r *msg.Row) bool { return s.countAs(r, 1<<r.Condition) }
 
 // Sets of conditions, as in msg.Survey.
 const (
-	Ended  = 1<<msg.ConditionCompleted | 1<<msg.ConditionFailed | 1<<msg.ConditionCancelled | 1<<msg.ConditionTerminated
+	Ended  = 1<<msg.ConditionCompleted | 1<<msg.ConditionFailed | 1<<msg.ConditionCancelled | 1<<msg.ConditionTerminated | 1<<msg.ConditionErased
 	Active = 1<<msg.ConditionRunning | 1<<msg.ConditionParked | 1<<msg.ConditionPaused | 1<<msg.ConditionRetrying |
 		1<<msg.ConditionAwaiting | 1<<msg.ConditionSleeping
 )
+
+// EndedWith returns the conditions of the runs that have ended with a status.
+func EndedWith(status msg.WorkflowStatus) uint32 {
+	if status == msg.WorkflowTerminated {
+		return 1<<msg.ConditionTerminated | 1<<msg.ConditionErased
+	}
+	return Ended & (1 << msg.Condition(status))
+}
 
 // Scheduled is the bit of Survey.Conditions for the runs whose start is delayed. Each also has a condition.
 const Scheduled = 1 << 31

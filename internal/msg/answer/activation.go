@@ -2,6 +2,9 @@ package answer
 
 import "time"
 
+// StateHeld is the state of an activity whose next attempt waits for the activation.
+const StateHeld = "held"
+
 // Held describes restored data that waits for its activation. Until then, the server only reads.
 type Held struct {
 	RestoredAt time.Time `json:"restored_at"`

@@ -11,8 +11,9 @@ type StepPage[Pending any] struct {
 	Coverage
 	Workflow
 	Lineage
-	Earlier       bool                  `json:"earlier,omitempty"` // another run has replaced it, so it cannot be restarted
-	Version       uint64                `json:"version,omitempty"` // for a watcher
+	Earlier       bool                  `json:"earlier,omitempty"`    // another run has replaced it, so it cannot be restarted
+	LaterPass     bool                  `json:"later_pass,omitempty"` // a tail call to its own id has begun it, so its input and steps are those of this pass
+	Version       uint64                `json:"version,omitempty"`    // for a watcher
 	TraceID       string                `json:"trace_id"`
 	Input         json.RawMessage       `json:"input,omitempty"`
 	Caller        string                `json:"caller,omitempty"` // the login of the client that has started it

@@ -10,6 +10,7 @@ const (
 	IsCompleted  = "completed"
 	IsFailed     = "failed"
 	IsCancelled  = "cancelled"
+	IsErased     = "erased" // its status is terminated, however it had ended
 	IsTerminated = "terminated"
 	IsParked     = "parked"
 	IsPaused     = "paused"
@@ -44,6 +45,7 @@ type Run struct {
 	Status     string    `json:"status"`
 	Condition  string    `json:"condition"`
 	Cancelling bool      `json:"cancelling,omitempty"`
+	LaterPass  bool      `json:"later_pass,omitempty"` // as in StepPage
 	StartedAt  time.Time `json:"started_at,omitzero"`
 	EndedAt    time.Time `json:"ended_at,omitzero"`
 	Input      string    `json:"input,omitempty"`     // the beginning of its text
@@ -136,7 +138,7 @@ type Overview struct {
 	Expected      []Trouble    `json:"expected,omitempty"` // failed runs with errors that the app expects, the largest group first
 	Omitted       int          `json:"omitted,omitempty"`  // failures in smaller troubles than the 50 largest of their type
 
-	Queues        []Queue        `json:"queues,omitempty"` // those of the code in which tickets wait
+	Queues        []Queue        `json:"queues,omitempty"` // those of the code that are paused, or in which tickets wait
 	UnservedPools []UnservedPool `json:"unserved_pools,omitempty"`
 	StalledPools  []Pool         `json:"stalled_pools,omitempty"` // those with holders and stalled activities
 	Connections   []Connection   `json:"connections,omitempty"`
@@ -146,6 +148,8 @@ type Overview struct {
 	EndpointsFailing  map[string]int `json:"endpoints_failing,omitempty"`  // by feed: the endpoints that fail, and are retried
 	EndpointsPaused   map[string]int `json:"endpoints_paused,omitempty"`   // by feed: the endpoints that an operator has paused
 	EntriesMissed     map[string]int `json:"entries_missed,omitempty"`     // by feed: the entries that endpoints have missed since their last resume
+
+	SchedulesPaused map[string]int `json:"schedules_paused,omitempty"` // by workflow, or by the address of a service's handler
 
 	WaitingInternal int `json:"waiting_internal,omitempty"` // those of Waiting at the server's own entities, which no list of waiting work has
 
@@ -221,6 +225,9 @@ type Connection struct {
 	DeadLetters int    `json:"dead_letters,omitempty"`
 	Problem     string `json:"problem,omitempty"`
 }
+
+// UnservedPlacesMax bounds the places of one pool in an overview, to about a screen.
+const UnservedPlacesMax = 20
 
 // UnservedPool is a pool or a place in which attempts wait, and that lacks a worker.
 type UnservedPool struct {

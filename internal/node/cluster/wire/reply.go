@@ -70,7 +70,7 @@ type pending msg.Pending
 
 func (p *pending) Fields(v *codec.Visitor) {
 	codec.Number(v, 1, 64, &p.Step)
-	codec.Enum(v, 2, "Obstacle", msg.ObstacleStart, &p.Obstacle)
+	codec.Enum(v, 2, "Obstacle", msg.ObstacleHeld, &p.Obstacle)
 	v.Text(3, &p.Reason)
 	codec.Number(v, 4, 64, &p.Ahead)
 	codec.StoredList(v, 5, &p.Holders, msg.AppendLockHolderField, (*msg.Decoder).LockHolder)

@@ -100,7 +100,7 @@ type row msg.Row
 func (r *row) Fields(v *codec.Visitor) {
 	v.Sub(1, (*rowPlace)(&r.Place))
 	codec.Number(v, 2, 16, &r.Partition)
-	codec.Enum(v, 3, "Condition", msg.ConditionMessage, &r.Condition)
+	codec.Enum(v, 3, "Condition", msg.ConditionErased, &r.Condition)
 	codec.Number(v, 4, 64, &r.Cause)
 	codec.Number(v, 5, 64, &r.Bytes)
 	codec.OptionalAs(v, 6, &r.Detail, func(d *msg.Detail) codec.Noun { return (*detail)(d) })
@@ -142,7 +142,7 @@ type tally msg.Tally
 
 func (t *tally) Fields(v *codec.Visitor) {
 	v.Text(1, &t.Kind)
-	codec.Enum(v, 2, "Condition", msg.ConditionMessage, &t.Condition)
+	codec.Enum(v, 2, "Condition", msg.ConditionErased, &t.Condition)
 	codec.Number(v, 3, 64, &t.Cause)
 	codec.Number(v, 4, 64, &t.Count)
 	codec.Number(v, 5, 64, &t.Bytes)
