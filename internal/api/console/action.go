@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
@@ -67,10 +68,14 @@ func (v *visit) plan() (*plan, error) {
 	if v.config.ReadOnly {
 		return nil, errReadOnly
 	}
-	if err := v.api.get(v1("overview"), new(struct{})); isRefusal(err) {
+	var overview answer.Overview
+	if err := v.api.get(v1("overview"), &overview); isRefusal(err) {
 		return nil, err
 	}
 	name := v.r.Form.Get("do")
+	if overview.Held != nil && !strings.HasPrefix(name, "activate") {
+		return nil, refuse(http.StatusConflict, "nothing was done: the data is restored, and only serves reads until you activate it on the first screen")
+	}
 	if action, ok := actions[name]; ok {
 		return action(v, v.r.Form)
 	}

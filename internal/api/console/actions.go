@@ -32,7 +32,7 @@ const (
 // actionTable has each action by its name. In Command and done, %s is the subject.
 var actionTable = map[string]action{
 	"pause":  guarded(lookAtOpenRuns, runs.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "A paused run takes no step until it is resumed."})),
-	"resume": guarded(lookAtOpenRuns, runs.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "A paused or parked run continues."})),
+	"resume": guarded(lookAtOpenRuns, resume),
 	"cancel": guarded(lookAtOpenRuns, runs.action("cancel", plan{Command: "Cancel %s", done: "Asked %s to stop", Harmful: true,
 		Effect: "A cancelled run is asked to stop, and its code decides how: it may undo its steps first."})),
 	"terminate": guarded(lookAtOpenRuns, runs.action("terminate", plan{Command: "Terminate %s", done: "Terminated %s", Harmful: true,

@@ -83,9 +83,12 @@ func post(address string, body []byte) call {
 }
 
 // get decodes the answer to a GET request, and notes the log groups that it leaves out.
-func (a *api) get(address string, into any) error {
+func (a *api) get(address string, into any) error { return a.getWithin(readTimeout, address, into) }
+
+// getWithin is get with another time limit.
+func (a *api) getWithin(limit time.Duration, address string, into any) error {
 	c := call{method: http.MethodGet, address: address, header: http.Header{"Holdfast-Partial": {strconv.FormatBool(!a.complete)}}}
-	return a.read(c, &covered{a, into})
+	return a.readWithin(limit, c, &covered{a, into})
 }
 
 // covered decodes an answer and its answer.Coverage.
@@ -116,11 +119,13 @@ func (a *api) ifAvailable(err error) error {
 }
 
 // read decodes the answer to a request that changes nothing.
-func (a *api) read(c call, into any) error {
-	ctx, cancel := context.WithTimeout(a.browser.Context(), readTimeout)
+func (a *api) read(c call, into any) error { return a.readWithin(readTimeout, c, into) }
+
+func (a *api) readWithin(limit time.Duration, c call, into any) error {
+	ctx, cancel := context.WithTimeout(a.browser.Context(), limit)
 	defer cancel()
 	body, err := a.send(ctx, c)
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && len(a.unavailable) == 0 {
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && len(a.unavailable) == 0 && limit == readTimeout {
 		p := *problemOf(err)
 		p.Message += fmt.Sprintf(" (after %v; the command line can wait longer for a list or query that reads millions of rows)", readTimeout)
 		return &p

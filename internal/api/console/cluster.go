@@ -1,6 +1,34 @@
 package console
 
-import "github.com/holdfast-io/holdfast/internal/msg/answer"
+import (
+	"net/http"
+
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// reloadSeconds is the pause before a browser asks again for a page that the server could not serve.
+const reloadSeconds = "5"
+
+// outage has what a node still knows while it cannot serve a page.
+type outage struct {
+	Reloads   bool
+	Replicas  *answer.Replicas // nil unless the node is a replica
+	IsCluster bool
+}
+
+// explainOutage lets the page of an error that may pass recover by itself, also without script. A form is never sent again.
+func (v *visit) explainOutage(p *page, reason *problem) {
+	if reason.Status != http.StatusServiceUnavailable && reason.Status != http.StatusGatewayTimeout {
+		return
+	}
+	p.Outage = &outage{Reloads: v.r.Method == http.MethodGet, IsCluster: v.api.getWithin(extraTimeout, v1("cluster"), new(struct{})) == nil}
+	if p.Outage.Reloads {
+		v.w.Header().Set("Refresh", reloadSeconds)
+	}
+	if replicas := new(answer.Replicas); v.api.getWithin(extraTimeout, v1("replicas"), replicas) == nil {
+		p.Outage.Replicas = replicas
+	}
+}
 
 // clusterPage is the data of the screen for a cluster.
 type clusterPage struct{ answer.Cluster }

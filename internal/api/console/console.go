@@ -10,7 +10,8 @@
 //  2. GET changes nothing.
 //  3. A confirmation has one effect, however often it is submitted.
 //  4. Every page works without script, and has no inline script or style.
-//  5. A page says that all is well, or offers an action, only if the answers show that it holds.
+//  5. A page says that all is well, or offers an action, only if the answers show that it holds. A status
+//     does not hide what qualifies it: a waiting cancellation, an erasure, a hold, or earlier passes.
 //  6. Each address, redirect and cookie has the prefix of the browser's path. No cookie exceeds 4,096 bytes.
 //  7. A page is live or says that it is not, and an update keeps what the user is doing in it.
 //  8. No result of an action stays in the server's memory, or at an address.

@@ -21,6 +21,8 @@ const (
 // summary is the data of the first screen.
 type summary struct {
 	answer.Overview
+	health `json:"-"`
+
 	Headline   []clause         `json:"-"`
 	Needs      []answer.Trouble `json:"-"`
 	Acceptable map[string]bool  `json:"-"` // by cause
@@ -38,6 +40,7 @@ type clause struct {
 	Separator string
 	Type      string
 	Count     int
+	AtLeast   bool // Count may be too low
 	Causes    []answer.Trouble
 }
 
@@ -49,7 +52,8 @@ type share struct {
 }
 
 func (v *visit) now(p *page, _ []string) (err error) {
-	s := &summary{Overview: p.Overview, Failures: troublesOf(p.Overview, answer.TroubleFailed)}
+	h := v.readHealth(&p.Overview)
+	s := &summary{Overview: p.Overview, health: h, Failures: troublesOf(p.Overview, answer.TroubleFailed)}
 	current := p.Overview
 	current.Troubles = currentTroubles(p.Overview)
 	s.Headline, s.Shares = headline(current, s.Paused()), sharesOf(s.Workflows)
@@ -96,7 +100,7 @@ func troublesOf(o answer.Overview, types ...string) []answer.Trouble {
 	return slices.DeleteFunc(slices.Clone(o.Troubles), func(t answer.Trouble) bool { return !slices.Contains(types, t.Type) })
 }
 
-// Paused returns the number of paused queues in which tickets wait.
+// Paused returns the number of paused queues.
 func (s *summary) Paused() (count int) {
 	for _, q := range s.Queues {
 		if q.Paused {
@@ -124,9 +128,7 @@ func unreceivedRequests(o answer.Overview) (count int) {
 }
 
 func headline(o answer.Overview, pausedQueues int) (clauses []clause) {
-	if len(o.UnservedPools) > 0 {
-		clauses = append(clauses, clause{Type: isUnserved, Count: len(o.UnservedPools)})
-	}
+	clauses = unservedClauses(o.UnservedPools)
 	if len(o.StalledPools) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: "stalled", Count: len(o.StalledPools)})
 	}

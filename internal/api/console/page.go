@@ -29,6 +29,7 @@ type page struct {
 	Outcome  *outcome // of the action before this page
 	Live     string   // address whose live parts replace those of this page; empty if it has none
 	Data     any      // of the screen
+	Outage   *outage  // of an error that may pass
 
 	api     *api   // that has read Overview and Data
 	watch   string // address of the stream that announces changes of Data
@@ -166,14 +167,30 @@ func (v *visit) load(address string) (*page, error) {
 		if wildcards, ok := s.match(segments); ok {
 			p := v.newPage(s.name, s.title)
 			p.Section, p.Address, p.Query = root+segments[0], set(address, "done", ""), values
-			if err := v.api.get(v1("overview"), &p.Overview); err != nil {
+			if err := v.loadOverview(p); err != nil {
 				return nil, err
 			}
-			v.rates.add(p.Overview)
 			return p, s.load(v, p, wildcards)
 		}
 	}
 	return nil, refuse(http.StatusNotFound, "the console has no page at %s", path)
+}
+
+// loadOverview reads the overview of a page. The screens of the members explain an outage, so they do without one.
+func (v *visit) loadOverview(p *page) error {
+	explainsOutage := p.Screen == "replicas" || p.Screen == "cluster"
+	limit := readTimeout
+	if explainsOutage {
+		limit = extraTimeout
+	}
+	err := v.api.getWithin(limit, v1("overview"), &p.Overview)
+	switch {
+	case err == nil:
+		v.rates.add(p.Overview)
+	case explainsOutage && !isRefusal(err):
+		return nil
+	}
+	return err
 }
 
 // show serves a screen, or its data.
@@ -213,6 +230,7 @@ func (v *visit) fail(cause error) {
 	} else {
 		p := v.newPage("error", http.StatusText(reason.Status))
 		p.Data, p.Address = reason, within(v.r.Form.Get("back"))
+		v.explainOutage(p, reason)
 		err = v.render(reason.Status, p)
 	}
 	if err != nil {

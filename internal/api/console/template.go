@@ -44,7 +44,7 @@ func (c *Console) functions() template.FuncMap {
 		"value": show.Value, "brief": show.Brief, "text": show.Text, "numeric": show.IsNumber,
 		"join": join, "ui": ui, "v1": v1, "set": set, "pageOf": pageOf, "link": link, "kind": kindText, "mark": mark,
 		"limits": limitsOf, "keyOf": func(q answer.Queue) string { return *q.Key }, "limitFields": func() []limitField { return limitFields },
-		"copiable": isCopiable, "known": known, "record": connect.Text,
+		"copiable": isCopiable, "poolOrPlace": poolOrPlace, "known": known, "record": connect.Text,
 		"ask":  func(action string, pairs ...any) string { return set(root+"ask?do="+action, pairs...) },
 		"list": func(items ...any) []any { return items },
 	}
@@ -135,6 +135,8 @@ var symbols = map[string]symbol{
 	isUnserved:               {"stop", "stop", "no worker"},
 	hasProblem:               {"stop", "stop", "has a problem"},
 	answer.IsCancelled:       {"soft", "fail", "cancelled"},
+	answer.IsErased:          {"soft", "stop", "erased"},
+	answer.StateHeld:         {"soft", "pause", "held"},
 	answer.IsTerminated:      {"soft", "stop", "terminated"},
 	answer.TroubleInDoubt:    {"stop", "stop", "in doubt"},
 	answer.TroubleRemote:     {"again", "again", "does not answer"},

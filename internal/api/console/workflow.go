@@ -35,6 +35,7 @@ type run struct {
 	Telling  *row             `json:"-"` // the step that explains the run's condition; may be nil
 	Chosen   *row             `json:"-"`
 	Handlers []handlerForm    `json:"handlers,omitempty"`
+	Backlog  backlog          `json:"-"`
 }
 
 // row is a line of the timeline: a step, an event, or a wait for a signal that has not come.
@@ -75,6 +76,11 @@ func (v *visit) workflow(p *page, path []string) (err error) {
 		r.Runs = kept.Runs
 		slices.Reverse(r.Runs)
 	}
+	if r.Active() && (r.Paused || r.Parked != nil) {
+		if r.Backlog, err = v.backlogOf(name, id); err != nil {
+			return err
+		}
+	}
 	if r.Kinds, err = v.kinds(); err != nil || r.Tombstone || r.Earlier {
 		return err
 	}
@@ -91,6 +97,9 @@ func (v *visit) workflow(p *page, path []string) (err error) {
 
 // Active reports whether the run has not ended.
 func (r *run) Active() bool { return r.EndedAt.IsZero() }
+
+// Erased reports whether an erasure has left only the id. Its status then says nothing about its end.
+func (r *run) Erased() bool { return r.Tombstone && r.Error != nil }
 
 // Acceptable reports whether the run is parked for a difference that an operator can accept.
 func (r *run) Acceptable() bool { return isAcceptable(r.Parked) }
@@ -127,7 +136,7 @@ func (r *run) layOut(now time.Time, even bool) {
 		r.Rows = append(r.Rows, rowOf(s, r.Axis, r.Expected && s.Number == r.FailedStep))
 	}
 	for _, w := range r.SignalWaits {
-		r.Rows = append(r.Rows, rowOfWait(w, r.Axis))
+		r.Rows = append(r.Rows, rowOfWait(w, r.Axis, r.LaterPass))
 	}
 	for _, e := range r.Events {
 		r.Rows = append(r.Rows, rowOfEvent(e, r.Axis))
@@ -143,10 +152,13 @@ func rowOfEvent(e answer.RunEvent, axis *timeline.Axis) *row {
 	return r
 }
 
-func rowOfWait(w answer.SignalWait, axis *timeline.Axis) *row {
+func rowOfWait(w answer.SignalWait, axis *timeline.Axis, laterPass bool) *row {
 	r := &row{step: step{Number: w.After}, Wait: &w, Class: "wait soft", From: axis.At(w.Since), To: timeline.Future, Took: "waits"}
 	if !w.Until.IsZero() {
 		r.To, r.Took = axis.At(w.Until), "none came"
+		if laterPass {
+			r.Took = "none"
+		}
 	}
 	return r
 }
@@ -195,6 +207,8 @@ func rowOf(s step, axis *timeline.Axis, expected bool) *row {
 
 func pendingCondition(s step) (condition, text string) {
 	switch state := s.Pending.State; {
+	case state == answer.StateHeld:
+		return state, state
 	case s.Retries > 0:
 		return answer.IsRetrying, show.Number(s.Retries) + " failed"
 	case s.Kind == "timer" && show.IsNever(s.Pending.Due):
@@ -244,7 +258,7 @@ func (r *row) Attempts() (list []attempt) {
 }
 
 // urgency has the conditions of pending steps, the most urgent last.
-var urgency = []string{answer.IsSleeping, answer.IsRunning, awaitsPermit, awaitsWorker, answer.IsAwaiting, answer.IsPaused, answer.IsRetrying, answer.IsParked}
+var urgency = []string{answer.IsSleeping, answer.IsRunning, answer.StateHeld, awaitsPermit, awaitsWorker, answer.IsAwaiting, answer.IsPaused, answer.IsRetrying, answer.IsParked}
 
 // urgencyOf returns the place of a step in urgency, or -1 if the run does not wait for it.
 func urgencyOf(s step) int {

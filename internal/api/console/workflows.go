@@ -15,6 +15,7 @@ var filters = []string{"name", "is", "kind", "key", "find", "since", "until", "c
 // runList is the data of the list of workflows.
 type runList struct {
 	answer.RunPage
+	Backlog backlog  `json:"-"`
 	Choices []choice `json:"-"`
 	Names   []string `json:"-"`
 	Ask     string   `json:"-"` // address of a question, with the filters
@@ -41,6 +42,7 @@ var choices = []choice{
 	{Label: "Failed", Is: answer.IsFailed, always: true},
 	{Label: "Cancelled", Is: answer.IsCancelled},
 	{Label: "Terminated", Is: answer.IsTerminated},
+	{Label: "Erased", Is: answer.IsErased},
 	{Label: "Completed", Is: answer.IsCompleted, always: true},
 }
 
@@ -56,6 +58,13 @@ func (v *visit) workflows(p *page, _ []string) error {
 	}
 	if err != nil {
 		return err
+	}
+	if slices.ContainsFunc(list.Workflows, isHalted) {
+		waiting, err := v.backlogOf(p.Query.Get("name"), "")
+		if err != nil {
+			return err
+		}
+		list.Backlog = waiting
 	}
 	var newer answer.RunPage
 	if opened != "" && p.Query.Get("until") == "" {

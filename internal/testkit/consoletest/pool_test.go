@@ -97,9 +97,9 @@ func TestPlaceWithoutAWorkerStandsOutUntilOneComes(t *testing.T) {
 	must(reprint.Submit(s.client, "w", "renderers/west"))
 	s.until("/v1/workflows/reprint/w", `"state":"no_worker"`)
 
-	s.open("/ui/").has("Pool renderers/west has no worker for render").lacks("renderers/east")
+	s.open("/ui/").has("Place renderers/west has no worker for render").lacks("renderers/east")
 	s.open("/ui/stuck").has("work --pool renderers/west")
-	s.open("/ui/workflows/reprint/w").has("waits for a worker of pool renderers/west.").follow("renderers/west").
+	s.open("/ui/workflows/reprint/w").has("waits for a worker of place renderers/west.").follow("renderers/west").
 		has("No worker takes render. Start one with work --pool renderers/west.").has("serving in renderers/east")
 	s.sql("SELECT why, pool FROM steps WHERE id = 'w'").has(`[["no_worker","renderers/west"]]`)
 

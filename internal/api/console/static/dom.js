@@ -6,5 +6,7 @@ export const parse = (html) => Object.assign(document.createElement('template'),
 export const say = (element, text) => { if (element.textContent !== text) element.textContent = text; };
 
 // serverTime converts a time of the browser's clock to one of the server's.
-const skew = Date.parse(document.documentElement.dataset.now) - Date.now();
+// The page has the time of its answer. A script that starts late would otherwise put fresh events in the future.
+const sinceAnswer = performance.now() - (performance.getEntriesByType('navigation')[0]?.responseStart ?? performance.now());
+const skew = Date.parse(document.documentElement.dataset.now) + sinceAnswer - Date.now();
 export const serverTime = (time) => time + skew;
