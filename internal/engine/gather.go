@@ -33,8 +33,12 @@ func (g *group) gather(w *msg.Workflow) bool {
 	if divided := w.Unfinished && !w.Yielded; !held && (divided || i.carries()) { // before all inputs
 		if !divided {
 			g.addCarried()
-		} else if i.live.replies {
+		} else if i.owned.replies {
 			g.addReplies(w)
+		}
+		if divided && i.owned.awaitsReply && len(g.deliveries) == 0 {
+			g.free()
+			return false
 		}
 		g.requestRun()
 		return true

@@ -13,6 +13,7 @@ import (
 //  1. Such a run gets no turn during a shortage, unless it is resumed or cancelled.
 //  2. Its cancellation passes all other inputs, and may divide a turn. The run would otherwise have to grow first.
 //  3. Between the parts of that cancellation, the run gets only replies. A signal could end a wait that the cancellation has to end.
+//  4. While such a run awaits its stopped activities, it gets no turn without a reply, except the first one after a load.
 
 // The pause before the next turn doubles until a turn is recorded. Parking frees the strands of the run,
 // so the end of a shortage does not show that the run fits.

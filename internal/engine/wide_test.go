@@ -118,6 +118,57 @@ func TestPartsOfACancellationGetOnlyTheRepliesThatWait(t *testing.T) {
 	r.sameAfterReplay()
 }
 
+// newAwaitingRig has the run "w", which stops the activity "pay" and awaits its outcome. It notes the inputs of the further turns.
+func newAwaitingRig(t *testing.T) (*rig, *[]string) {
+	r, turns, ended := newFlowRig(t, Limits{}), new([]string), false
+	r.program[msg.HandlerRun] = func(turn *msg.Turn) *msg.Outcome {
+		if turn.Entries == 0 {
+			return interpret(turn)
+		}
+		var kinds []msg.DeliveryKind
+		for _, d := range turn.Deliveries {
+			kinds = append(kinds, d.Kind)
+		}
+		*turns = append(*turns, fmt.Sprint(kinds))
+
+		ended = ended || slices.Contains(kinds, msg.DeliveryOutcome)
+		o := &msg.Outcome{Unfinished: !ended, TakesReplies: !ended, AwaitsReply: !ended}
+		if slices.Contains(kinds, msg.DeliveryCancel) {
+			o.Drain, o.Grace = []msg.StepNumber{1}, true
+		}
+		return o
+	}
+	r.submitFlow("w", action{Do: "activity", Name: "pay"})
+	want(t, r.operate(msg.OperationCancel, "w"), "")
+	want(t, r.signal("w", "hello"), "")
+	r.advance(time.Second)
+	return r, turns
+}
+
+func TestRunThatAwaitsAReplyGetsNoOtherTurns(t *testing.T) {
+	for name, c := range map[string]struct {
+		act   func(*rig)
+		turns string
+	}{
+		"the activity returns": {func(r *rig) { r.performed("pay", msg.TaskOutcome{Output: body("1")}) }, "[[cancel] [outcome] [signal]]"},
+		"it never returns":     {func(*rig) {}, "[[cancel] [outcome] [signal]]"},
+		"a crash":              {func(r *rig) { r.restart(nil) }, "[[cancel] [] [outcome] [signal]]"},
+		"a termination":        {func(r *rig) { want(r.t, r.operate(msg.OperationTerminate, "w"), "") }, "[[cancel]]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, turns := newAwaitingRig(t)
+			c.act(r)
+			for range (msg.StopFinishTime + msg.StoppedAttemptTime) / time.Second {
+				r.advance(time.Second)
+			}
+			if got := fmt.Sprint(*turns); got != c.turns {
+				t.Errorf("got the turns %s, want %s", got, c.turns)
+			}
+			r.sameAfterReplay()
+		})
+	}
+}
+
 func TestCancellationDividesNoTurnThatAnOlderNodeMayReplay(t *testing.T) {
 	r := newWideRig(t)
 	r.config.Facts.Rules = func() msg.Rules { return msg.RulesUnified }

@@ -24,7 +24,7 @@ func (g *group) chooseNext(o *msg.Outcome) {
 func (g *group) prepareNext(o *msg.Outcome, record msg.Index) {
 	i := g.i
 	i.owned.previous = g.run.id
-	i.owned.awaitsLog, i.live.replies = o.AwaitsLog, o.TakesReplies
+	i.owned.awaitsLog, i.owned.replies, i.owned.awaitsReply = o.AwaitsLog, o.TakesReplies, o.AwaitsReply
 	if o.HasResults {
 		i.owned.results = record
 	}

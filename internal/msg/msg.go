@@ -888,6 +888,7 @@ type Outcome struct {
 	HasResults   bool       // local code of later turns must wait until this one is durable
 	AwaitsLog    bool       // the next turn begins only when such results are durable
 	TakesReplies bool       // with Unfinished: the next turn gets the replies that wait, and no other inputs; see WideCancellation
+	AwaitsReply  bool       // with TakesReplies: there is no next turn until a reply waits
 	Rules        Rules      // see Entry
 	AwaitsFinish bool       // see Entry
 	NoneReceived bool       // see Entry

@@ -73,25 +73,32 @@ func (r *run) cancelSteps(steps []msg.StepNumber) {
 // cancelledStepsMax is the number of steps that one turn stops after msg.WideCancellation. It is stored format.
 const cancelledStepsMax = 2048
 
-// cancelInParts is cancelSteps in several turns, because one record for all would not fit into memory. It runs before all strands.
+// cancelInParts is cancelSteps in several turns, because one record for all would not fit into memory. It runs before all strands,
+// and lasts until the stopped activities have ended. Their memory would otherwise add to that of the rest of the code's loop.
 func (r *run) cancelInParts(steps []msg.StepNumber) {
 	for more := true; more; more = len(steps) > 0 {
 		count := min(len(steps), cancelledStepsMax)
 		r.cancelSteps(steps[:count])
 		steps = steps[count:]
-		r.takeReplies()
+		r.takeReplies(len(steps) == 0)
 	}
 }
 
 // takeReplies ends the turn, and all further ones that have inputs. So the replies of stopped children do not pile up,
-// and the code continues in a turn whose inputs no crash can change.
-func (r *run) takeReplies() {
-	r.width.takesReplies = true
-	for more := true; more && !r.cursor.IsCut(); more = r.width.hasInputs { // after a cut, the first turn of the restarted run follows instead
+// and the code continues in a turn whose inputs no crash can change. After the last part, it also awaits the stopped
+// activities. The engine bounds that wait.
+func (r *run) takeReplies(isLast bool) {
+	w := &r.width
+	w.takesReplies = true
+	for first := true; !r.cursor.IsCut(); first = false { // after a cut, the first turn of the restarted run follows instead
+		w.awaitsReply = isLast && r.work.hasFinishing()
+		if !first && !w.hasInputs && !w.awaitsReply {
+			break
+		}
 		r.ids.NoteFull()
 		r.suspend()
 	}
-	r.width.takesReplies = false
+	w.takesReplies, w.awaitsReply = false, false
 }
 
 func (r *run) cancelActivity(f *Future) {

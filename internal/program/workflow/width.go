@@ -63,6 +63,7 @@ type width struct {
 
 	hasInputs    bool // the current entry has deliveries
 	takesReplies bool // see run.takeReplies
+	awaitsReply  bool // likewise
 
 	atCancellation int
 	refusedBytes   int

@@ -69,7 +69,11 @@ func startWide(t *testing.T, m *fakeMemory, fn function) (*served, *workflowtest
 
 func finishTurns(e *workflowtest.Engine, i *workflowtest.Instance) {
 	for i.Header.Unfinished && i.Parked == "" {
-		e.Deliver(i, 0)
+		group := 0
+		if i.AwaitsReply {
+			group = len(i.Arrived)
+		}
+		e.Deliver(i, group)
 	}
 }
 
@@ -248,6 +252,47 @@ func TestCancellationOfAWideRunTakesWaitingRepliesBeforeItGoesOn(t *testing.T) {
 		t.Errorf("got %v, want the cancellation", i)
 	}
 	s.runtime.Evict()
+	if err := e.Check(i, s); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestCancelledLoopOfAWideRunGoesOnAfterItsStoppedActivities(t *testing.T) {
+	var started int
+	var now msg.Time
+	s, e, i := startWide(t, &fakeMemory{short: true}, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		started = 0
+		startActivity(x.WithoutCancel()) // it is not stopped, so nothing would bound a wait for it
+		return fanOut(10_000, func(x *workflow.Context) *workflow.Future {
+			started, now = started+1, x.Now()
+			return startActivity(x)
+		})(x, "")
+	})
+	stopped := len(i.Tasks) - 1
+	e.Before = s.runtime.Evict // as after a crash, which also makes a turn without inputs
+	if cancelWide(e, i); i.AwaitsReply {
+		t.Fatal("the run awaits activities before it has stopped all")
+	}
+
+	before := started
+	for _, group := range []int{0, 0, stopped - 1, 0} {
+		if e.Deliver(i, group); !i.AwaitsReply || started > before {
+			t.Fatalf("after %d outcomes: the loop is at %d and awaits a reply: %v, want %d and true", group, started, i.AwaitsReply, before)
+		}
+	}
+
+	e.Now = e.Now.Add(msg.StopFinishTime)
+	if e.Deliver(i, 1); i.AwaitsReply {
+		t.Fatal("the run awaits a reply after the last stopped activity")
+	}
+	if e.Deliver(i, 0); started != 10_000 || now != e.Now {
+		t.Errorf("the loop is at %d at the time %v, want its end at %v", started, now, e.Now)
+	}
+
+	e.Run()
+	if i.Header.Err == nil || i.Header.Err.Code != msg.CodeCancelled {
+		t.Errorf("got %v, want the cancellation", i)
+	}
 	if err := e.Check(i, s); err != nil {
 		t.Error(err)
 	}
