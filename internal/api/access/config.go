@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -46,6 +47,8 @@ func (c *Config) Register(set *flag.FlagSet) {
 
 // HasLogin reports whether requests need a login.
 func (c *Config) HasLogin() bool { return c.Tokens != "" || c.OIDCIssuer != "" }
+
+func (c *Config) roleClaim() string { return cmp.Or(c.OIDCRoleClaim, "roles") }
 
 // HasTLS reports whether ports use TLS.
 func (c *Config) HasTLS() bool { return c.TLSCert != "" }

@@ -58,7 +58,7 @@ func (p *faultyProvider) awaitAdmission(node *port, token string) {
 // logIn does the part of a browser, and returns the error of the exchange.
 func (p *faultyProvider) logIn(node *port) error {
 	const back, verifier = "http://127.0.0.1/callback", "verifier"
-	page, err := node.Issuer().LoginURL(back, "state", verifier)
+	page, err := node.Issuer().LoginURL(back, "state", verifier, false)
 	must(p.t, err)
 	visit, err := http.NewRequestWithContext(p.t.Context(), http.MethodGet, page, nil)
 	must(p.t, err)

@@ -161,6 +161,9 @@ func (i *Issuer) identify(ctx context.Context, text string) (*Caller, *msg.Error
 	if err != nil && err.Error() == "failed to verify signature: "+errNoKeys.Error() { // the library does not wrap it
 		return nil, errIssuer
 	}
+	if _, isExpired := errors.AsType[*oidc.TokenExpiredError](err); isExpired {
+		return nil, errExpired
+	}
 	if err != nil {
 		return nil, msg.Errorf(msg.CodeUnauthenticated, "invalid token: %.200v", err)
 	}
@@ -168,7 +171,7 @@ func (i *Issuer) identify(ctx context.Context, text string) (*Caller, *msg.Error
 	if refused != nil {
 		return nil, refused
 	}
-	roleClaim := cmp.Or(i.config.OIDCRoleClaim, "roles")
+	roleClaim := i.config.roleClaim()
 	if elsewhere, _ := claims["_claim_names"].(map[string]any); elsewhere[roleClaim] != nil && claims[roleClaim] == nil { // OpenID Connect Core, section 5.6.2
 		return nil, msg.Errorf(msg.CodeDenied, "the token has only a reference in place of the claim %s: let the provider send fewer values, or use roles", roleClaim)
 	}

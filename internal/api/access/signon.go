@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -37,13 +38,48 @@ func (i *Issuer) client(redirect string) (*oauth2.Config, error) {
 	return c, err
 }
 
-// LoginURL returns the page of the provider at which a browser logs in.
-func (i *Issuer) LoginURL(redirect, state, verifier string) (string, error) {
+// LoginURL returns the page of the provider at which a browser logs in. With afresh, the provider asks for an account
+// even if the browser has a session there.
+func (i *Issuer) LoginURL(redirect, state, verifier string, afresh bool) (string, error) {
 	c, err := i.client(redirect)
 	if err != nil {
 		return "", err
 	}
-	return c.AuthCodeURL(state, oauth2.S256ChallengeOption(verifier)), nil
+
+	options := []oauth2.AuthCodeOption{oauth2.S256ChallengeOption(verifier)}
+	if claims := i.claimsRequest(); claims != "" {
+		options = append(options, oauth2.SetAuthURLParam("claims", claims))
+	}
+	if afresh {
+		options = append(options, oauth2.SetAuthURLParam("prompt", "login"))
+	}
+	return c.AuthCodeURL(state, options...), nil
+}
+
+// claimsRequest returns the parameter that asks for the caller's name and role in the ID token, or "" if the provider
+// does not offer that. The claims of a scope need only be at the UserInfo endpoint: OpenID Connect Core, sections 5.4 and 5.5.
+func (i *Issuer) claimsRequest() string {
+	var supported struct {
+		Parameter bool     `json:"claims_parameter_supported"`
+		Claims    []string `json:"claims_supported"`
+	}
+	_ = i.provider.Claims(&supported) // the members are optional
+
+	needed := []string{i.config.roleClaim(), i.config.OIDCNameClaim}
+	if i.config.OIDCNameClaim == "email" {
+		needed = append(needed, "email_verified")
+	}
+	asked := map[string]any{}
+	for _, name := range needed {
+		if slices.Contains(supported.Claims, name) {
+			asked[name] = nil
+		}
+	}
+	if !supported.Parameter || len(asked) == 0 {
+		return ""
+	}
+	text, _ := json.Marshal(map[string]any{"id_token": asked}) // it has only names and nulls
+	return string(text)
 }
 
 // Exchange returns the ID token for the code with which a browser has returned. It is not verified yet.
