@@ -122,12 +122,17 @@ func (s *site) behindProxy() string {
 	return mounted.URL + "/below"
 }
 
+// nginxOfGuide returns the directives of the guide for a server or an upstream.
+func nginxOfGuide(address string) string {
+	guide := regexp.MustCompile("(?s)For nginx:\n\n```nginx\n(.*?)```").FindSubmatch(must(os.ReadFile("../../../docs/guide/how-to/console.md")))[1]
+	return strings.ReplaceAll(string(guide), "127.0.0.1:7070", address)
+}
+
 // startNginx runs the configuration of the guide before a server, and returns its URL without the prefix.
 func startNginx(t *testing.T, address string) string {
 	t.Helper()
 	listener := livetest.Listen(t)
-	guide := regexp.MustCompile("(?s)For nginx:\n\n```nginx\n(.*?)```").FindSubmatch(must(os.ReadFile("../../../docs/guide/how-to/console.md")))[1]
-	livetest.Nginx(t, listener, strings.ReplaceAll(string(guide), "127.0.0.1:7070", address))
+	livetest.Nginx(t, listener, nginxOfGuide(address))
 	return "http://" + listener.Addr().String()
 }
 

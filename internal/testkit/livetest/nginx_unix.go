@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -17,16 +18,22 @@ import (
 // test. It skips the test if nginx is not installed.
 func Nginx(t testing.TB, listener net.Listener, directives string) (stop func()) {
 	t.Helper()
-	return runNginx(t, listener, "", directives)
+	return runNginx(t, listener, "", "", directives)
+}
+
+// NginxWithUpstream is Nginx with the upstream "servers", whose addresses take turns.
+func NginxWithUpstream(t testing.TB, listener net.Listener, addresses []string, directives string) (stop func()) {
+	t.Helper()
+	return runNginx(t, listener, "upstream servers { server "+strings.Join(addresses, "; server ")+"; }", "", directives)
 }
 
 // NginxWithTLS is Nginx with a certificate and its key, which are files in PEM.
 func NginxWithTLS(t testing.TB, listener net.Listener, certificate, key, directives string) (stop func()) {
 	t.Helper()
-	return runNginx(t, listener, " ssl", fmt.Sprintf("ssl_certificate %q; ssl_certificate_key %q;\n%s", certificate, key, directives))
+	return runNginx(t, listener, "", " ssl", fmt.Sprintf("ssl_certificate %q; ssl_certificate_key %q;\n%s", certificate, key, directives))
 }
 
-func runNginx(t testing.TB, listener net.Listener, listenParameters, directives string) (stop func()) {
+func runNginx(t testing.TB, listener net.Listener, upstream, listenParameters, directives string) (stop func()) {
 	t.Helper()
 	program, err := exec.LookPath("nginx")
 	if err != nil {
@@ -42,7 +49,7 @@ func runNginx(t testing.TB, listener net.Listener, listenParameters, directives 
 	defer port.Close()
 	config := "daemon off; pid pid; error_log stderr; events {} http { access_log off;" +
 		"client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;"
-	config += fmt.Sprintf("server { listen %s%s;\n%s}}", listener.Addr(), listenParameters, directives)
+	config += upstream + fmt.Sprintf("server { listen %s%s;\n%s}}", listener.Addr(), listenParameters, directives)
 	if os.Getuid() == 0 {
 		config = "user root;" + config // another user cannot write large bodies to the directory
 	}
