@@ -217,7 +217,7 @@ func TestAuditLogHasEachChangeAndCountsFloods(t *testing.T) {
 		p, ada, bob := newPort(t, s.Config, access.Need{Audited: true}), s.Token("ada", access.Operate), s.Token("bob", access.Call)
 		for i := range 310 {
 			p.want(request("POST /?access_token="+ada, "holdfast_wrong"), "401")
-			p.want(request("POST /?find=payload", ada), "200")
+			p.want(request("POST /?find=payload&problem=payload", ada), "200")
 			p.want(request(fmt.Sprint("GET /v1/backups/", i), ada), "200")
 		}
 		p.want(request("POST /", bob), "403")

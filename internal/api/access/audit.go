@@ -117,12 +117,14 @@ func shortQuery(values url.Values) string {
 	return shortTo(strings.Join(parameters, "&"), 2*queryMax)
 }
 
-// queryOf returns the query without the text that an operator searches in payloads. Of an attribute that is
-// erased, it has only a hash.
+// queryOf returns the query without the texts that may quote payloads, because no erasure reaches the log: a search,
+// and the problem of a sink. Of an attribute that is erased, it has only a hash.
 func queryOf(r *http.Request) string {
 	values := r.URL.Query()
-	if values.Has("find") {
-		values.Set("find", "omitted")
+	for _, name := range []string{"find", "problem"} {
+		if values.Has(name) {
+			values.Set(name, "omitted")
+		}
 	}
 	for i, attribute := range values["attribute"] {
 		if name, value, ok := strings.Cut(attribute, "="); ok && strings.HasSuffix(r.URL.Path, "/erase") {
