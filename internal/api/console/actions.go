@@ -47,7 +47,7 @@ var actionTable = map[string]action{
 	"restart-from": guarded(lookAtRuns, restartFrom),
 	"erase-runs":   guarded(lookAtRuns, eraseRuns),
 	"start":        unguarded(refusedIfTaken, startRun),
-	"signal":       guarded(lookAtRuns, signal),
+	"signal":       guarded(lookAtReceiver, signal),
 	"request":      guarded(lookAtRuns, sendRequest),
 	"resolve":      unguarded(namedByID, resolve),
 	"reject":       unguarded(namedByID, reject),

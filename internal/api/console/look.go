@@ -112,6 +112,7 @@ func (v *visit) presentRuns(form url.Values, needsOpen bool) (*shown, error) {
 			run := cmp.Or(form.Get("run"), present) // the page of a run names the one whose steps it has shown
 			kept, s.Preconditions = append(kept, path), append(s.Preconditions, url.Values{"run": {run}})
 			s.Lines = append(s.Lines, name+", run "+run+": "+runInWords(&w, run == present))
+			s.hasEnded = s.hasEnded || hasEnded
 		}
 	}
 
@@ -119,6 +120,20 @@ func (v *visit) presentRuns(form url.Values, needsOpen bool) (*shown, error) {
 		return nil, nothingToDo(s.LeftOut...)
 	}
 	form["target"] = kept
+	return s, nil
+}
+
+// lookAtReceiver names the run of a signal. A starting signal that finds it ended starts another, which the question must have said.
+func lookAtReceiver(v *visit, form url.Values, _ *plan) (*shown, error) {
+	s, err := v.presentRuns(form, false)
+	switch {
+	case err != nil:
+		return nil, err
+	case s.hasEnded:
+		s.Effect = "This run has ended, so a starting signal starts another run, and any other is refused. " + final
+	default:
+		s.Preconditions[0].Set("if_started", "true")
+	}
 	return s, nil
 }
 

@@ -40,6 +40,8 @@ type shown struct {
 	Preconditions []url.Values `json:"preconditions,omitempty"` // parameters, for each call
 	Body          string       `json:"body,omitempty"`          // of an action on all that match: its selection
 	Count         int          `json:"count,omitempty"`         // of the rows of an action on all that match
+
+	hasEnded bool // one of the runs
 }
 
 // oneTarget returns the shown of a single call with a parameter.

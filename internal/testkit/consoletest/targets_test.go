@@ -228,3 +228,27 @@ func TestMalformedPreconditionIsRefused(t *testing.T) {
 	s.post("/ui/do", must(url.ParseQuery("do=terminate.shown&target=errand/a&once=1"))).has("is damaged")
 	s.open(run.address).has("waits for the signal agree")
 }
+
+func TestSignalStartsARunOnlyIfItsQuestionHasSaidSo(t *testing.T) {
+	t.Parallel()
+	rounds := holdfast.NewWorkflow[holdfast.Void, holdfast.Void]("round")
+	ring := holdfast.NewSignal[int](rounds, "ring", holdfast.StartsRun())
+	s := serve(t, func(c *server.Config) {
+		c.App = holdfast.NewApp("shop", c.App, rounds.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (holdfast.Void, error) {
+			_, err := ring.Receive(ctx).Await(ctx)
+			return holdfast.None, err
+		}))
+	})
+	ask := func() *view {
+		return s.post("/ui/ask?do=signal", url.Values{"target": {"round/a"}, "handler": {"ring"}, "in.input": {"2"}})
+	}
+	must(rounds.Submit(s.client, "a", holdfast.None))
+	s.until("/v1/workflows/round/a", `"status":"running"`)
+	question := ask().has("running")
+	must(0, ring.Submit(s.client, "a", 1))
+	s.until("/v1/workflows/round/a", `"status":"completed"`)
+
+	question.confirm("").has("has ended")
+	ask().has("starts another run").confirm("").has("Sent ring")
+	s.until("/v1/workflows/round/a/steps", `"run_count":2`)
+}
