@@ -85,16 +85,16 @@ func (v *visit) plan() (*plan, error) {
 // ask shows the question of an action.
 func (v *visit) ask() error {
 	v.r.Form.Set("do", v.r.URL.Query().Get("do")) // the form of another question has its own
-	p, err := v.question()
+	p, err := v.question(rand.Text())
 	if err != nil {
 		return err
 	}
 	return v.render(http.StatusOK, p)
 }
 
-// question returns the page that asks for the action in the form.
-func (v *visit) question() (*page, error) {
-	v.r.Form.Set("once", rand.Text())
+// question returns the page that asks for the action in the form. The idempotency keys of its requests follow from once.
+func (v *visit) question(once string) (*page, error) {
+	v.r.Form.Set("once", once)
 	v.r.Form.Del("typed")
 	action, err := v.plan()
 	if err != nil {
@@ -137,8 +137,10 @@ func (v *visit) do() error {
 	if o.Failed == 0 {
 		return v.report(o, once, within(cmp.Or(action.then, form.Get("back"))))
 	}
-	hasFields := action.NewInput || len(action.Options) > 0
-	if o.Done == 0 && (hasFields && v.refuseQuestion(http.StatusConflict, o.failures) || v.refuseForm(http.StatusConflict, o.failures)) {
+
+	// The form of an input would lead to a new question, and so to a second effect.
+	asksAgain := action.NewInput || len(action.Options) > 0 || o.IsUnknown
+	if o.Done == 0 && (asksAgain && v.refuseQuestion(http.StatusConflict, o.failures) || !o.IsUnknown && v.refuseForm(http.StatusConflict, o.failures)) {
 		return nil
 	}
 	v.outcome = o

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/redact"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -25,6 +26,8 @@ type problem struct {
 	Status  int    `json:"-"`
 	Code    string `json:"code,omitempty"`
 	Message string `json:"message"`
+
+	isUnknown bool // the request may have taken effect
 }
 
 func (p *problem) Error() string { return p.Message }
@@ -150,7 +153,8 @@ func (a *api) send(ctx context.Context, c call) ([]byte, error) {
 	if json.Unmarshal(body.Bytes(), &failure) != nil {
 		return nil, refuse(status, "%s", &body)
 	}
-	return nil, &problem{Status: status, Code: failure.Error.Code, Message: failure.Error.Message}
+	isUnknown := (&msg.Error{Code: failure.Error.Code}).Unknown() && !failure.Final
+	return nil, &problem{Status: status, Code: failure.Error.Code, Message: failure.Error.Message, isUnknown: isUnknown}
 }
 
 // serve writes the body of an answer while it is made.

@@ -13,6 +13,8 @@ type failures struct {
 	Failed   int
 	Reasons  []sharedReason // in the order of their first rows
 	Unlisted int            // of Failed: the server describes only the first failures of an action on all that match
+
+	IsUnknown bool // the only request of the action may have taken effect
 }
 
 // sharedReason stands for the errors whose messages differ only in ids and numbers.
@@ -32,6 +34,7 @@ func (f *failures) addCall(p *plan, index int, err error) {
 	}
 	failure := problemOf(err)
 	f.addReason(subject, failure.Code, failure.Message)
+	f.IsUnknown = failure.isUnknown && len(p.calls) == 1 && p.bulk == nil
 }
 
 // addBulk counts the failures of an action on all that match.

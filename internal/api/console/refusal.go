@@ -1,6 +1,7 @@
 package console
 
 import (
+	"crypto/rand"
 	"maps"
 	"net/http"
 	"net/url"
@@ -86,13 +87,17 @@ func (v *visit) refuseFilter(cause error) bool {
 	return v.showRefused(problemOf(cause).Status, p, &typedForm{Name: filterForm, failures: failuresOf(cause)})
 }
 
-// refuseQuestion asks again, with the answers that were given.
+// refuseQuestion asks again, with the answers that were given. If the action may have taken effect, its confirmation is a repeat.
 func (v *visit) refuseQuestion(status int, reasons failures) bool {
 	refused := &typedForm{Name: questionForm, Values: maps.Clone(v.r.Form), failures: reasons}
 	if v.r.Form.Has(oldInputField) {
 		v.r.Form.Del("json")
 	}
-	p, err := v.question()
+	once := rand.Text()
+	if reasons.IsUnknown {
+		once = v.r.Form.Get("once")
+	}
+	p, err := v.question(once)
 	if err != nil {
 		v.r.Form = refused.Values
 		return false
