@@ -153,8 +153,8 @@ func (v *visit) do() error {
 type outcome struct {
 	Text    string
 	Note    string
-	IsOther bool // the action has not had the effect in its name
-	Result  json.RawMessage
+	IsOther bool            // the action has not had the effect in its name
+	Result  json.RawMessage `json:",omitempty"` // or it would return from the cookie as null
 	Done    int
 	Remote  []answer.Left // all that an erasure has left in other applications, which no repeat lists again
 	failures

@@ -127,3 +127,10 @@ func TestRepeatedConfirmationDoesNotRepeatARequestWithoutAnIdempotencyKey(t *tes
 
 	pause.confirm("").lacks("the queue is paused")
 }
+
+func TestOutcomeOfAnActionWithoutAResultShowsNone(t *testing.T) {
+	t.Parallel()
+	s := serve(t, withQueues(t))
+
+	s.open("/ui/queues/carrier").press("Pause the queue", "").confirm("").has("Dismiss Paused").lacks(". null")
+}
