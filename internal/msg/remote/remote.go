@@ -279,7 +279,7 @@ type Hello struct {
 	Keeps    bool      // the process keeps each completion until the server sends Taken
 	Address  string    // host:port that the process has dialled; empty: it cannot work with a cluster
 	Slots    uint32    // most attempts of one service that the process takes from a node at once; 0: any number
-	Pool     string    // or place of a worker, whose Services are activities, and whose Slots count for all of them and all nodes
+	Pool     string    // of a worker, with its place if it has one; its Services are activities, and its Slots count for all of them and all nodes
 	Code     string    // of a worker: the version of its code
 	Discards bool      // the process knows Eviction.Stale
 	Nonces   bool      // of a worker: it knows the nonces of tasks; a server refuses one that does not
