@@ -165,6 +165,30 @@ test('Shop', 'a page says when its stream is cut or silent, and catches up', asy
   assert.ok(await page.locator('#offline').isHidden());
 });
 
+// scrolledList opens a list of runs through a proxy, and scrolls to its end.
+async function scrolledList(width) {
+  const page = await newPage({ refusals: true, viewport: { width, height: 500 } }), proxy = await faultyProxy();
+  await order(...'abcdefghij');
+  await openLive(page, `${proxy.address}workflows`);
+  await page.evaluate(() => scrollTo(0, document.body.scrollHeight));
+  assert.ok(await page.evaluate(() => scrollY > 150));
+  return { page, proxy };
+}
+const isOnTop = (locator) => locator.evaluate((e) => {
+  const { x, y, width, height } = e.getBoundingClientRect();
+  return e.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+});
+
+for (const width of [390, 1280]) {
+  test('Shop', `a scrolled page shows that it is not live, at ${width} pixels`, async () => {
+    const { page, proxy } = await scrolledList(width);
+    proxy.set('cut');
+    await see(page, /^Not live since/);
+    assert.ok(await isOnTop(page.locator('#live span')));
+    await shoot(page, `scrolled-${width}`);
+  });
+}
+
 test('Shop', 'a page is not live while it is put away, or refused a stream', async () => {
   const page = await newPage({ refusals: true }), fire = (type) => page.evaluate((name) => dispatchEvent(new PageTransitionEvent(name, { persisted: true })), type);
   await openLive(page, 'entities/till/a');
