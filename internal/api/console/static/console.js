@@ -1,7 +1,7 @@
 // The console works without this file. It adds live parts, running times, keys, and questions
 // in a dialog.
 import { $, $$, on, parse, say, serverTime } from './dom.js';
-import { follow, notLive } from './live.js';
+import { follow } from './live.js';
 
 (() => {
   // A reload of a page that has answered a form must not submit the form again.
@@ -49,14 +49,15 @@ import { follow, notLive } from './live.js';
     if (target.matches('[data-copy]')) await navigator.clipboard.writeText(target.dataset.copy).then(() => say(target, 'Copied'));
   });
 
+  const unreachable = () => $('.sheet', $('#unreachable').content).cloneNode(true);
+
   // A question is a page of its own, which is shown here as a dialog.
   on('submit', async (e) => {
     const button = e.submitter, dialog = $('#question');
     if (!button?.matches('[data-asks]')) return;
     e.preventDefault();
     const answer = await fetch(button.formAction, { method: 'POST', body: new URLSearchParams(new FormData(e.target)) }).catch(() => null);
-    const html = await answer?.text().catch(() => undefined);
-    if (html === undefined) return notLive('The server cannot be reached.');
+    const html = await answer?.text().catch(() => '') ?? '';
 
     // A refusal stands in the form that it is about, which still has what was typed.
     const page = parse(html), slot = $('.refusal', e.target), refusal = $('.refusal:not([hidden])', page);
@@ -65,10 +66,25 @@ import { follow, notLive } from './live.js';
       return $('.error', refusal).focus();
     }
     if (slot) slot.hidden = true;
-    dialog.replaceChildren($('main > .sheet', page) ?? answer.statusText);
+    dialog.replaceChildren($('main > .sheet', page) ?? unreachable()); // a proxy may have answered with its own page
     $('[data-close]', dialog)?.addEventListener('click', (click) => { click.preventDefault(); dialog.close(); });
     dialog.onclose = () => button.focus({ preventScroll: true });
     if (!dialog.open) dialog.showModal();
+  });
+
+  // A confirmation leaves the page, and the browser's error page would lose the question. So it waits for a sign of the server.
+  const probeMs = 10_000;
+  on('submit', async (e) => {
+    const form = e.target;
+    if (!form.matches('[action$="/do"]')) return;
+    e.preventDefault();
+    $('.unreachable', form)?.remove();
+    const answer = await fetch($('link[rel=icon]').href, { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout(probeMs) }).catch(() => null);
+    if (!form.isConnected || form.closest('dialog:not([open])')) return; // the user has left it meanwhile
+    if (answer?.ok) return form.submit();
+
+    if (!$('.unreachable', form)) $('.acts', form).before($('.unreachable', unreachable()));
+    $('.unreachable', form).focus();
   });
 
   // No key changes data.

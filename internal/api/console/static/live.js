@@ -117,7 +117,7 @@ const indicate = (text) => {
 };
 
 // notLive says since when the page has not been live, and why if there is a problem.
-export const notLive = (problem) => guarded(() => {
+const notLive = (problem) => guarded(() => {
   indicate(address ? `Not live since ${clock()}` : `As of ${clock()}`);
   if (!problem) return;
   say($('#offline strong'), problem);

@@ -67,7 +67,7 @@ export async function until(condition) {
 
 export const see = (page, text) => page.getByText(text).filter({ visible: true }).first().waitFor();
 export const button = (page, name) => page.getByRole('button', { name }).first();
-export const confirm = (page) => page.locator('#question button.main').click();
+export const confirm = (page) => Promise.all([page.waitForEvent('domcontentloaded'), page.locator('#question button.main').click()]);
 
 // openLive opens a page, and waits until it is live.
 export async function openLive(page, address) {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
-import { api, button, logIn, newPage, openLive, see, server, shoot, test, until } from './harness.js';
+import { api, button, confirm, logIn, newPage, openLive, see, server, shoot, test, until } from './harness.js';
 
 // order starts runs that wait for an answer.
 async function order(...ids) {
@@ -188,6 +188,34 @@ for (const width of [390, 1280]) {
     await shoot(page, `scrolled-${width}`);
   });
 }
+
+test('Shop', 'a question outlasts an outage, with its reason and its identity', async () => {
+  const { page, proxy } = await scrolledList(390), warning = page.locator('#question').getByText('The server cannot be reached');
+  await box(page, 'a').check();
+  proxy.set('cut');
+  await see(page, /^Not live since/);
+  await button(page, 'Terminate…').press('Enter');
+  await warning.waitFor();
+  assert.ok(await isOnTop(warning));
+  await button(page, 'Close').click();
+
+  proxy.set('pass');
+  await button(page, 'Terminate…').press('Enter');
+  await page.locator('#question [name=reason]').fill('it is a duplicate');
+  const fields = () => page.locator('#question form').evaluate((form) => [...new FormData(form)]), before = await fields();
+  proxy.set('cut');
+  await page.locator('#question button.main').click();
+  await warning.waitFor();
+  assert.ok(await isOnTop(warning));
+  assert.deepEqual(await fields(), before);
+  await shoot(page, 'unreachable');
+
+  proxy.set('pass');
+  await confirm(page);
+  await see(page, 'Terminated order/a');
+  await page.goto('workflows/order/a');
+  await see(page, 'it is a duplicate');
+});
 
 test('Shop', 'a page is not live while it is put away, or refused a stream', async () => {
   const page = await newPage({ refusals: true }), fire = (type) => page.evaluate((name) => dispatchEvent(new PageTransitionEvent(name, { persisted: true })), type);

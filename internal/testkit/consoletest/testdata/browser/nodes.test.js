@@ -28,6 +28,7 @@ async function onEachNode(act) {
 // across asks and confirms. It returns the node of the confirmation, unless that also served the question or the outcome.
 async function across(page, label) {
   const [asked] = await Promise.all([nodeOf(page, /\/ui\/ask/), button(page, label).click()]);
+  await api('kinds'); // offsets the turn that a confirmation takes to see whether the server is there
   const [done, shown] = await Promise.all([nodeOf(page, /\/ui\/do$/), nodeOf(page, /[?&]done=/), page.locator('[action$="/ui/do"] button.main').click()]);
   await page.locator('#outcome').waitFor();
   return done !== asked && done !== shown && done;

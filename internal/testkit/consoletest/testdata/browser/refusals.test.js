@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { api, button, newPage, scene, see, server, shoot, test } from './harness.js';
 
 const templates = new URL('../../../../api/console/templates/', import.meta.url);
-const accept = (page) => page.locator('form[action$="/do"] button.main').click();
+const accept = (page) => Promise.all([page.waitForEvent('domcontentloaded'), page.locator('form[action$="/do"] button.main').click()]);
 const field = (scope, name) => scope.locator(`[name="${name}"]:visible`);
 
 async function fill(page, typed) {
