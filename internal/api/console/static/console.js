@@ -33,6 +33,10 @@ import { follow } from './live.js';
   const ticks = () => $$('tbody [name=target]');
   for (const box of ticks()) box.checked = history.state?.ticked?.includes(box.value) ?? false;
   const rememberTicks = () => history.replaceState({ ticked: ticks().filter((box) => box.checked).map((box) => box.value) }, '');
+  const forgetTicks = () => {
+    for (const box of $$(':is(table, .chosen) :checked')) box.checked = false;
+    rememberTicks();
+  };
 
   setInterval(() => document.hidden || refresh(), 500);
   refresh();
@@ -81,7 +85,10 @@ import { follow } from './live.js';
     $('.unreachable', form)?.remove();
     const answer = await fetch($('link[rel=icon]').href, { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout(probeMs) }).catch(() => null);
     if (!form.isConnected || form.closest('dialog:not([open])')) return; // the user has left it meanwhile
-    if (answer?.ok) return form.submit();
+    if (answer?.ok) {
+      forgetTicks(); // or Back would choose the same rows again
+      return form.submit();
+    }
 
     if (!$('.unreachable', form)) $('.acts', form).before($('.unreachable', unreachable()));
     $('.unreachable', form).focus();

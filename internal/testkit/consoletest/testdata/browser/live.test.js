@@ -105,6 +105,20 @@ test('Shop', 'ticks stay with their runs during updates and after Back', async (
   assert.deepEqual(await ticked(page), ['a'], 'the focus has passed to another row');
 });
 
+test('Shop', 'Back does not tick the runs of a confirmed action again', async () => {
+  const page = await newPage();
+  await order('a', 'b');
+  await openLive(page, 'workflows');
+  await box(page, 'a').check();
+  await button(page, 'Terminate…').click();
+  await confirm(page);
+  await see(page, 'Terminated order/a');
+  await page.goBack();
+  await see(page, /^Live$/);
+  await box(page, 'a').waitFor();
+  assert.deepEqual(await ticked(page), []);
+});
+
 test('Shop', 'a tick stays with its dead letter when newer ones arrive', async () => {
   const page = await newPage(), letter = (key) => page.getByLabel(`Choose the message to ${key}`, { exact: true });
   await api('entities/desk/a/write', '"hello"');
