@@ -46,6 +46,7 @@ type plan struct {
 
 	done    string                   // format of the outcome, such as "Paused %s"
 	report  func(body []byte) string // may be nil; a text other than "" replaces done, for the only call
+	check   func(*visit) error       // may be nil; compares what the server cannot, just before a call
 	note    string                   // follows a successful outcome
 	subject string
 	calls   []call
@@ -176,11 +177,7 @@ func (v *visit) perform(action *plan, once, reason string) *outcome {
 		if action.bulk == nil {
 			c.header.Set("Request-Timeout", callTimeout.String())
 		}
-		body, err := v.api.send(ctx, c)
-		if err == nil {
-			err = o.add(action, body)
-		}
-		if err != nil {
+		if err := v.sendCall(ctx, action, c, o); err != nil {
 			o.addCall(action, i, err)
 		}
 	}
@@ -189,6 +186,27 @@ func (v *visit) perform(action *plan, once, reason string) *outcome {
 	}
 	o.Remote = v.withoutOwnKinds(o.Remote)
 	return o
+}
+
+// sendCall sends one request of a plan, and adds its answer to an outcome.
+func (v *visit) sendCall(ctx context.Context, action *plan, c call, o *outcome) error {
+	if action.check != nil {
+		if err := action.check(v.detached(ctx)); err != nil {
+			return err
+		}
+	}
+	body, err := v.api.send(ctx, c)
+	if err != nil {
+		return err
+	}
+	return o.add(action, body)
+}
+
+// detached returns a visit whose reads end with a context, and not when the browser disconnects.
+func (v *visit) detached(ctx context.Context) *visit {
+	other := *v
+	other.api = newAPI(v.config.API, v.r.WithContext(ctx))
+	return &other
 }
 
 // add records the answer to a request that has succeeded.

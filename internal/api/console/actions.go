@@ -24,7 +24,6 @@ const (
 	refusedIfTaken  = "the server refuses an id that has a run"
 	happensOnce     = "a server is activated only once"
 	judgedByHandler = "the question shows no state, and the handler judges the present one"
-	addsWork        = "it adds one run of the named schedule, and the outcome reports if that waits"
 	setsValue       = "the question names the new setting or position, which does not depend on the old one"
 	takesAllOfKey   = "the question says that it takes all that the named key has when it is confirmed"
 )
@@ -69,8 +68,7 @@ var actionTable = map[string]action{
 	"redeliver": guarded(orAll(lookAtLetters), letters.action("redeliver", plan{Command: "Send %s again", done: "Sent %s again", Effect: "Each goes to the end of its entity’s queue."})),
 	"discard":   guarded(orAll(lookAtLetters), letters.action("discard", plan{Command: "Discard %s", done: "Discarded %s", Harmful: true, Effect: "A discarded message is gone for good."})),
 
-	"run-schedule": unguarded(addsWork, schedules.action("run", plan{Command: "Run %s now", done: "Started a run of %s", report: reportRunNow,
-		Effect: "If a run is open, the overlap policy applies: with wait or skip the new run waits for it, and with cancel it cancels it. The time of the next run does not change."})),
+	"run-schedule":    guarded(lookAtSchedule, runSchedule),
 	"pause-schedule":  unguarded(setsValue, schedules.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It starts no run until it is resumed, also of a backfill. Runs that have started continue."})),
 	"resume-schedule": unguarded(setsValue, schedules.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It starts the times that wait, and continues with its next time."})),
 	"drop-times": unguarded(takesAllOfKey, schedules.action("drop", plan{Command: "Drop the waiting times of %s", done: "Dropped the waiting times of %s", Harmful: true,

@@ -1,7 +1,11 @@
 package console
 
 import (
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -45,6 +49,53 @@ func (s schedule) RunList() string {
 		return set(ui("workflows"), "name", invoke.Kind, "find", s.ID+"@")
 	}
 	return set(ui("workflows"), "name", s.Workflow, "schedule", s.ID)
+}
+
+// runSchedule compares the input itself, because the server has no precondition for it.
+func runSchedule(v *visit, form url.Values) (*plan, error) {
+	p, err := schedules.action("run", plan{Command: "Run %s now", done: "Started a run of %s", report: reportRunNow,
+		Effect: "If a run is open, the overlap policy applies: with wait or skip the new run waits for it, and with cancel it cancels it. The time of the next run does not change."})(v, form)
+	if err != nil {
+		return nil, err
+	}
+	if len(p.Subjects) != 1 {
+		return nil, refuse(http.StatusBadRequest, "nothing was done: choose one schedule")
+	}
+
+	p.check = func(v *visit) error {
+		now, err := lookAtSchedule(v, form, p)
+		switch {
+		case err != nil:
+			return refuse(problemOf(err).Status, "read the input of the schedule: %v", err)
+		case now.InputHash != p.Shown.InputHash:
+			return refuse(http.StatusConflict, "the input of %s has changed since the question: choose Run now again to see it", targetOf(form))
+		}
+		return nil
+	}
+	return p, nil
+}
+
+// lookAtSchedule shows the input that a run of a schedule gets.
+func lookAtSchedule(v *visit, form url.Values, _ *plan) (*shown, error) {
+	t := targetOf(form)
+	whole := *v.api
+	whole.asJSON = true // two inputs may have the same outline
+
+	var s answer.Schedule
+	if err := whole.get(v1("schedules", t.kind, t.key), &s); err != nil {
+		return nil, err
+	}
+
+	words := "has this input:"
+	if !s.Stored {
+		words = "has the input that the code gives it."
+	} else if len(s.Input) == 0 {
+		words = "has no input."
+	}
+	return &shown{
+		Lines: []string{exactly(t.kind, t.key) + " " + words}, Input: show.Cut(resultBytesMax, string(s.Input)),
+		InputHash: fmt.Sprintf("%t %x", s.Stored, sha256.Sum256(s.Input)),
+	}, nil
 }
 
 // reportRunNow does not claim a start if the run waits for its turn.

@@ -41,8 +41,14 @@ type shown struct {
 	Body          string       `json:"body,omitempty"`          // of an action on all that match: its selection
 	Count         int          `json:"count,omitempty"`         // of the rows of an action on all that match
 
+	Input     string `json:"input,omitempty"`      // of a schedule; may be cut
+	InputHash string `json:"input_hash,omitempty"` // of all of it
+
 	hasEnded bool // one of the runs
 }
+
+// Value returns Input for a template.
+func (s *shown) Value() json.RawMessage { return json.RawMessage(s.Input) }
 
 // oneTarget returns the shown of a single call with a parameter.
 func oneTarget(line, parameter, value string) *shown {

@@ -373,6 +373,24 @@ test('Targets', 'ticked dead letters are sent again oldest first', async () => {
   await has('entities/latch/a', 'third');
 });
 
+test('Targets', 'Run now shows its input, and refuses another one', async () => {
+  const page = await newPage({ refusals: true }), store = (article) => put('schedules/order/s', { every: '1000h', input: { article, cents: 1 } });
+  await store('rope');
+  await ask(page, 'schedules?name=order', 'Run now…');
+  assert.match(await questionOf(page).innerText(), /order\/s has this input:.*rope/s);
+  await shoot(page, 'run-now');
+  await store('tent');
+  await confirm(page);
+  await see(page, 'the input of order/s has changed since the question');
+  assert.equal(await total('workflows?name=order'), 0);
+
+  await ask(page, 'schedules?name=order', 'Run now…');
+  assert.match(await questionOf(page).innerText(), /tent/);
+  await confirm(page);
+  await see(page, 'Started a run of order/s');
+  await awaitText('workflows?name=order', 'tent');
+});
+
 test('Targets', 'the link of a schedule lists only its own runs', async () => {
   const page = await newPage();
   for (const id of ['acme', 'big-acme']) { await schedule(id); await post(`schedules/errand/${id}/run`); }
