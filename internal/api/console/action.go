@@ -140,7 +140,8 @@ func (v *visit) do() error {
 	}
 
 	// The form of an input would lead to a new question, and so to a second effect.
-	asksAgain := action.NewInput || len(action.Options) > 0 || o.IsUnknown
+	// No answer mends the question about a replaced run.
+	asksAgain := (action.NewInput || len(action.Options) > 0 || o.IsUnknown) && !o.hasReplacedRun()
 	if o.Done == 0 && (asksAgain && v.refuseQuestion(http.StatusConflict, o.failures) || !o.IsUnknown && v.refuseForm(http.StatusConflict, o.failures)) {
 		return nil
 	}
@@ -178,7 +179,7 @@ func (v *visit) perform(action *plan, once, reason string) *outcome {
 			c.header.Set("Request-Timeout", callTimeout.String())
 		}
 		if err := v.sendCall(ctx, action, c, o); err != nil {
-			o.addCall(action, i, err)
+			o.addCall(action, i, v.explainConflict(action, i, err))
 		}
 	}
 	if o.Failed > 0 {

@@ -26,6 +26,7 @@ type problem struct {
 	Status  int    `json:"-"`
 	Code    string `json:"code,omitempty"`
 	Message string `json:"message"`
+	RunPage string `json:"-"` // of the run that has replaced the one that a request has named
 
 	isUnknown bool // the request may have taken effect
 }

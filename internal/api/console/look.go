@@ -108,10 +108,11 @@ func (v *visit) presentRuns(form url.Values, needsOpen bool) (*shown, error) {
 			s.LeftOut = append(s.LeftOut, name+" does not exist")
 		case needsOpen && hasEnded:
 			s.LeftOut = append(s.LeftOut, name+" has ended; it is "+w.Status)
+		case cmp.Or(form.Get("run"), present) != present: // the page of a run names the one whose steps it has shown
+			return nil, runReplaced(t)
 		default:
-			run := cmp.Or(form.Get("run"), present) // the page of a run names the one whose steps it has shown
-			kept, s.Preconditions = append(kept, path), append(s.Preconditions, url.Values{"run": {run}})
-			s.Lines = append(s.Lines, name+", run "+run+": "+runInWords(&w, run == present))
+			kept, s.Preconditions = append(kept, path), append(s.Preconditions, url.Values{"run": {present}})
+			s.Lines = append(s.Lines, name+", "+runInWords(&w))
 			s.hasEnded = s.hasEnded || hasEnded
 		}
 	}
@@ -137,18 +138,12 @@ func lookAtReceiver(v *visit, form url.Values, _ *plan) (*shown, error) {
 	return s, nil
 }
 
-func runInWords(w *answer.Workflow, isPresent bool) string {
-	text := w.Status
-	switch {
-	case !isPresent:
-		return "replaced"
-	case w.Paused && w.EndedAt.IsZero():
-		text = answer.IsPaused
+func runInWords(w *answer.Workflow) string {
+	status := w.Status
+	if w.Paused && w.EndedAt.IsZero() {
+		status = answer.IsPaused
 	}
-	if w.RunCount > 1 {
-		text += ", the " + show.Ordinal(w.RunCount) + " run of this id"
-	}
-	return text
+	return show.Ordinal(max(w.RunCount, 1)) + " run: " + status
 }
 
 // lookAtParked names the message at which an entity is parked.

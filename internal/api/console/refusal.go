@@ -50,7 +50,7 @@ func (p *page) IsFilterRefused() bool { return p.refused != nil && p.refused.Nam
 
 // failuresOf returns an error as the only failure.
 func failuresOf(err error) (f failures) {
-	f.addReason("", problemOf(err).Code, problemOf(err).Message)
+	f.addReason("", problemOf(err))
 	return f
 }
 

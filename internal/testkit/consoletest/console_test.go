@@ -38,7 +38,7 @@ func TestNewUserMendsAFailedOrderAndFindsItAgain(t *testing.T) {
 	if got := must(shop.Count.Call(s.client, "front", holdfast.None)); got != paid {
 		t.Errorf("the till has %v after the restart, want %v", got, paid)
 	}
-	order.press("Restart where it failed", "").confirm("").has("was replaced") // the page is stale
+	order.press("Restart where it failed", "").has("was replaced").follow("Show the present run").has("2nd run") // the page is stale
 	s.open("/ui/goto?q=o-2").has("It completed")
 	s.open("/ui/query?sql=" + url.QueryEscape("SELECT name, id FROM workflows")).follow("o-2").has("It completed")
 	s.open("/ui/query.csv?sql=" + url.QueryEscape("SELECT '=1' AS a, -2 AS b")).has("a,b '=1,-2")

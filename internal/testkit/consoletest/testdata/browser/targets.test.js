@@ -350,13 +350,18 @@ test('Targets', 'a late restart from the list names the payment, and does not pa
   assert.equal(await page.locator(':focus').getAttribute('name'), 'reason');
   await shoot(page, 'restart');
 
-  const { run } = await api('workflows/order/o');
+  await see(page, 'order/o, 1st run: failed');
   await post('entities/printer/labels/refill', '{}');
   await post('workflows/order/o/restart?from=failed');
   await awaitText('workflows/order/o', 'completed');
   await force(page);
   await confirm(page);
-  await see(page, `run ${run} of order/o was replaced`);
+  await see(page, 'this run of order/o was replaced');
+  assert.doesNotMatch(await page.locator('main').innerText(), /run \d/);
+  assert.equal(await page.locator('main button').count(), 0);
+  await shoot(page, 'replaced');
+  await page.getByRole('link', { name: 'Show the present run' }).click();
+  await see(page, '2nd run');
   await has('entities/till/front', '"Payments":1');
 });
 
