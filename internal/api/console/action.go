@@ -44,10 +44,10 @@ type plan struct {
 	Confirms string     // the parameter "do" of the confirmation
 	Form     url.Values // the hidden fields of the question
 
-	done    string                   // format of the outcome, such as "Paused %s"
-	report  func(body []byte) string // may be nil; a text other than "" replaces done, for the only call
-	check   func(*visit) error       // may be nil; compares what the server cannot, just before a call
-	note    string                   // follows a successful outcome
+	done    string                                   // format of the outcome, such as "Paused %s"
+	report  func(subject string, body []byte) string // may be nil; a text other than "" replaces done, for the only call
+	check   func(*visit) error                       // may be nil; compares what the server cannot, just before a call
+	note    string                                   // follows a successful outcome
 	subject string
 	calls   []call
 	bulk    *collection // the only call acts on all its rows that match a filter
@@ -214,7 +214,7 @@ func (v *visit) detached(ctx context.Context) *visit {
 func (o *outcome) add(action *plan, body []byte) error {
 	if action.bulk == nil {
 		if action.report != nil && len(action.calls) == 1 {
-			other := action.report(body)
+			other := action.report(action.subject, body)
 			o.Text, o.IsOther = cmp.Or(other, o.Text), other != ""
 		}
 		if o.Done++; action.result {

@@ -19,12 +19,12 @@ const (
 )
 
 // reportErasure does not claim an erasure where nothing was stored, since the key may be mistyped.
-func reportErasure(body []byte) string {
+func reportErasure(subject string, body []byte) string {
 	var e answer.Erasure
 	if json.Unmarshal(body, &e) != nil || e.Found {
 		return ""
 	}
-	return "Nothing is stored about " + target{e.Kind, e.Key}.String()
+	return "Nothing is stored about " + subject
 }
 
 func eraseEntity(v *visit, form url.Values) (*plan, error) {

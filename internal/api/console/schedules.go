@@ -99,7 +99,7 @@ func lookAtSchedule(v *visit, form url.Values, _ *plan) (*shown, error) {
 }
 
 // reportRunNow does not claim a start if the run waits for its turn.
-func reportRunNow(body []byte) string {
+func reportRunNow(_ string, body []byte) string {
 	var s answer.Schedule
 	if json.Unmarshal(body, &s) != nil || s.Waiting == 0 {
 		return ""

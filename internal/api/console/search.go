@@ -16,7 +16,16 @@ type match struct {
 	Workflow bool   `json:"workflow"`
 	Kind     string `json:"kind"`
 	Key      string `json:"key"`
-	IsExact  bool   `json:"-"` // the search has asked for this key
+	IsExact  bool   `json:"-"`              // the search has asked for this key
+	Feed     string `json:"feed,omitempty"` // that has the key
+}
+
+// Page returns the address of the screen of a match.
+func (m match) Page() string {
+	if m.Feed != "" {
+		return ui("feeds", m.Feed, m.Key)
+	}
+	return pageOf(m.Workflow, m.Kind, m.Key)
 }
 
 // search forwards to the only workflow or entity with exactly an id or key, or lists similar ones. The
@@ -47,14 +56,14 @@ func (v *visit) search(p *page, _ []string) error {
 		}
 	}
 
-	if len(exact) == 1 {
-		p.forward = pageOf(exact[0].Workflow, exact[0].Kind, exact[0].Key)
-	}
 	if len(exact) > 0 {
 		matches = exact
 	}
 	for n := range matches {
-		matches[n].IsExact = len(exact) > 0
+		matches[n].IsExact, matches[n].Feed = len(exact) > 0, all.feedOf(matches[n].Kind)
+	}
+	if len(exact) == 1 {
+		p.forward = matches[0].Page()
 	}
 	p.Data = matches
 	return nil

@@ -159,7 +159,7 @@ test('Ledgers', 'topics and feeds have the names that their users gave them', as
   await Promise.all([publish('bills', 'eve', 'a'), api('feeds/notices/ada', '"a"')]);
   await until(async () => (await api('dead-letters')).dead_letters.length === 1);
   const page = await newPage(), internal = /kar-topic|feed-notices|\\/;
-  for (const address of ['./', 'entities', 'waiting', 'schedules', 'entities/feed-notices/ada', 'goto?q=ada', 'stuck']) {
+  for (const address of ['./', 'entities', 'waiting', 'schedules', 'entities/feed-notices/ada', 'goto?q=ada', 'goto?q=ad', 'stuck']) {
     await page.goto(address);
     assert.doesNotMatch(await page.title() + await page.locator('main').innerText(), internal, address);
   }

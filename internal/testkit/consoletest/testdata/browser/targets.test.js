@@ -450,7 +450,7 @@ test('Targets', 'the erasure of a mistyped key says that nothing is stored', asy
   await ask(page, 'feeds/notices/Ada', 'Erase…');
   await fill('typed', 'Ada')(page);
   await confirm(page);
-  await see(page, 'Nothing is stored about feed-notices/Ada');
+  await see(page, 'Nothing is stored about key Ada of feed notices');
   assert.doesNotMatch(await page.locator('#outcome').innerText(), /Erased/);
 });
 
