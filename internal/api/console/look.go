@@ -184,11 +184,11 @@ func lookAtEntity(v *visit, form url.Values, _ *plan) (*shown, error) {
 	}
 
 	e := page.Details[0]
-	line := fmt.Sprintf("%s, version %d", exactly(t.kind, t.key), e.Version)
+	parts := []string{exactly(t.kind, t.key), fmt.Sprint("version ", e.Version)}
 	for _, f := range e.Fields {
-		line += ", " + f.Name + ": " + show.Brief(f.Value)
+		parts = append(parts, f.Name+": "+show.Brief(f.Value))
 	}
-	return oneTarget(line, "version", fmt.Sprint(e.Version)), nil
+	return oneTarget(strings.Join(parts, ", "), "version", fmt.Sprint(e.Version)), nil
 }
 
 // searchPages reads the pages of a list until found returns true for one. Found also returns the cursor of the next page.

@@ -190,7 +190,7 @@ func (t *turn) skip(r *EndpointRequest, e *endpoint) error {
 	}
 	if shown, invalid := ParsePosition(r.After); r.After != "" && (invalid != nil || shown.Number != e.Done) {
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "endpoint %q has moved on from %.100s: look at the entry that fails now first", e.name, r.After)
-		return nil
+		return nil //nolint:nilerr // the caller gets the outcome; an error would be a fault of the turn
 	}
 	failed, err := t.entry(e.Failed)
 	if err == nil {

@@ -260,7 +260,7 @@ func (t *turn) readBackwards(before string, limit int) (err error) {
 	if before != End {
 		var p Position
 		if p, t.outcome.Err = ParsePosition(before); t.outcome.Err != nil {
-			return nil
+			return nil //nolint:nilerr // the caller gets the outcome; an error would be a fault of the turn
 		}
 		number = min(number, max(p.Number, 1)-1)
 	}

@@ -115,7 +115,7 @@ func TestGeneratedRunsFitTheirCodeAtTheirLastWait(t *testing.T) {
 		w := record(seed)
 		isGuessed := w.code.Locks && w.header.Seed.IsZero() && !slices.ContainsFunc(stepsOf(w.journal), isOwnStep)
 		w.header.Hold = msg.Holder{} // as the engine leaves it
-		header, journal := workflow.AtLastWait(&w.header, msg.Journal(w.journal))
+		header, journal := workflow.AtLastWait(&w.header, w.journal)
 		if header == nil || isGuessed {
 			continue
 		}
