@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/authority"
+	"github.com/holdfast-io/holdfast/internal/base/sorted"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -150,7 +151,7 @@ func (m *Member) Beat(context.Context) (host.Directory, error) {
 	for _, node := range c.nodes {
 		d.Nodes = append(d.Nodes, *node)
 	}
-	slices.SortFunc(d.Nodes, func(a, b host.Node) int { return cmp.Compare(string(a.ID[:]), string(b.ID[:])) })
+	sorted.Slice(d.Nodes, func(a, b host.Node) int { return cmp.Compare(string(a.ID[:]), string(b.ID[:])) })
 	for number, group := range c.groups {
 		d.Groups = append(d.Groups, host.Ownership{Epoch: group.epoch, Owner: group.owner, Pinned: c.pinned[number], Crashes: c.counts[number]})
 	}

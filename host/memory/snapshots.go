@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/sorted"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -32,7 +32,7 @@ func (s *snapshots) Current() ([]host.Checkpoint, error) {
 	for _, c := range s.store.current {
 		list = append(list, c.checkpoint)
 	}
-	slices.SortFunc(list, func(a, b host.Checkpoint) int { return int(a.Partition) - int(b.Partition) })
+	sorted.Slice(list, func(a, b host.Checkpoint) int { return int(a.Partition) - int(b.Partition) })
 	return list, nil
 }
 

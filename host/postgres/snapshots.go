@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/sorted"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -42,7 +42,7 @@ func (g *group) Current() ([]host.Checkpoint, error) {
 	for _, c := range current {
 		list = append(list, c.Checkpoint)
 	}
-	slices.SortFunc(list, func(a, b host.Checkpoint) int { return int(a.Partition) - int(b.Partition) })
+	sorted.Slice(list, func(a, b host.Checkpoint) int { return int(a.Partition) - int(b.Partition) })
 	return list, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/base/sorted"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	names "github.com/holdfast-io/holdfast/internal/node/census"
@@ -43,7 +44,7 @@ func (r *Reader) retiredKinds(c *census) (troubles []answer.Trouble) {
 		}
 		troubles = append(troubles, r.troubleOf(c, kind, count, fmt.Sprintf("%s %s has no code, but has %s: %s", what, kind, things, names.Cure(what, kind))))
 	}
-	slices.SortFunc(troubles, func(a, b answer.Trouble) int { return cmp.Compare(a.Kind, b.Kind) })
+	sorted.Slice(troubles, func(a, b answer.Trouble) int { return cmp.Compare(a.Kind, b.Kind) })
 	return troubles
 }
 
@@ -66,7 +67,7 @@ func (r *Reader) unservedKinds(c *census) (troubles []answer.Trouble) {
 		}
 		troubles = append(troubles, r.troubleOf(c, shown, t.Count, text))
 	}
-	slices.SortFunc(troubles, func(a, b answer.Trouble) int { return cmp.Compare(a.Kind, b.Kind) })
+	sorted.Slice(troubles, func(a, b answer.Trouble) int { return cmp.Compare(a.Kind, b.Kind) })
 	return troubles
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/sorted"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -35,7 +36,7 @@ func (r *Reader) HaltedSchedules(ctx context.Context) (problems []answer.Connect
 			paused[h.target] = h.paused
 		}
 	}
-	slices.SortFunc(problems, func(a, b answer.Connection) int { return strings.Compare(a.Name, b.Name) })
+	sorted.Slice(problems, func(a, b answer.Connection) int { return strings.Compare(a.Name, b.Name) })
 	return problems, paused, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/sorted"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -106,7 +107,7 @@ func (e *Eraser) collectFamilies(named, stopped []*erased) {
 		return 1
 	}
 	members := slices.Concat(stopped, e.recalled)
-	slices.SortStableFunc(members, func(a, b *erased) int { return cmp.Or(rank(a)-rank(b), a.Ref.Compare(b.Ref)) })
+	sorted.Slice(members, func(a, b *erased) int { return cmp.Or(rank(a)-rank(b), a.Ref.Compare(b.Ref)) })
 
 	room := membersMax
 	for _, x := range members {

@@ -14,9 +14,9 @@ package census
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/sorted"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -225,7 +225,7 @@ func (c *Census) Findings() []*Finding {
 	for _, f := range c.found {
 		list = append(list, f)
 	}
-	slices.SortFunc(list, func(a, b *Finding) int {
+	sorted.Slice(list, func(a, b *Finding) int {
 		return cmp.Or(strings.Compare(string(a.What), string(b.What)), strings.Compare(a.Kind, b.Kind), strings.Compare(a.Name, b.Name))
 	})
 	return list

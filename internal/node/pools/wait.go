@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/sorted"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/fair"
@@ -97,7 +98,7 @@ func AddWaits(to, part *answer.Pool) {
 	to.Oldest = older(to.Oldest, part.Oldest)
 	to.Stalled = union(to.Stalled, part.Stalled)
 	to.Holders = append(to.Holders, part.Holders...)
-	slices.SortStableFunc(to.Holders, func(a, b answer.SlotHolder) int { return a.Since.Compare(b.Since) })
+	sorted.Slice(to.Holders, func(a, b answer.SlotHolder) int { return a.Since.Compare(b.Since) })
 	to.Holders = to.Holders[:min(len(to.Holders), answer.SlotHoldersMax)]
 }
 

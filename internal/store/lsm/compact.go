@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/holdfast-io/holdfast/internal/base/sorted"
 )
 
 const (
@@ -93,7 +95,7 @@ func (s *store) choosePieces(ctx context.Context, all bool) (pieces []span, err 
 		return nil, err
 	}
 
-	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int { return bytes.Compare(a.Smallest.UserKey, b.Smallest.UserKey) })
+	sorted.Slice(tables, func(a, b pebble.SSTableInfo) int { return bytes.Compare(a.Smallest.UserKey, b.Smallest.UserKey) })
 	whole := span{from: string(tables[0].Smallest.UserKey)}
 	total := uint64(0)
 	for i := range tables {
