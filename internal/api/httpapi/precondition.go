@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"math"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/unread"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
@@ -87,15 +87,12 @@ const selectionBytesMax = int64(survey.TokenBytesMax + 1<<10)
 // readSelection returns nil for an empty body. It refuses any other member, which may be meant as a filter.
 func (c *call) readSelection() (survey.RowSet, *msg.Error) {
 	body, err := c.readUpTo(selectionBytesMax)
-	if err != nil || len(bytes.TrimSpace(body)) == 0 {
+	if err != nil || unread.IsEmptyBody(body) {
 		return nil, err
 	}
 
 	var members map[string]string
 	malformed := json.Unmarshal(body, &members)
-	if malformed == nil && len(members) == 0 { // some tools send {} or null with each POST
-		return nil, nil
-	}
 	if malformed != nil || len(members) != 1 || members["selection"] == "" {
 		return nil, msg.Invalid(`%.200s takes no body but {"selection":TOKEN}: use the query for filters and options`, c.r.URL.Path)
 	}

@@ -26,7 +26,12 @@ const emptyBytesMax = 1 << 10
 // HasBody reads the body of a request, and reports whether it says something or cannot be read.
 func HasBody(w http.ResponseWriter, r *http.Request) bool {
 	body, err := web.ReadBody(w, r, emptyBytesMax)
-	return err != nil || !slices.Contains(emptyBodies, strings.Join(strings.Fields(string(body)), ""))
+	return err != nil || !IsEmptyBody(body)
+}
+
+// IsEmptyBody reports whether a body says nothing.
+func IsEmptyBody(body []byte) bool {
+	return len(body) <= emptyBytesMax && slices.Contains(emptyBodies, strings.Join(strings.Fields(string(body)), ""))
 }
 
 // Repeats finds the flags that have two different values. The zero value is ready for use.
