@@ -84,11 +84,12 @@ func TestDeclaredSourceFollowsDeployments(t *testing.T) {
 		}
 	}, hook, paymentsTo(debtPaid, "data.id"))
 
+	// The check leaves out the ended runs, which have waited for the signal.
 	deaf := holdfast.NewWorkflow[holdfast.Void, int64]("debt").Handle(func(*holdfast.WorkflowContext, holdfast.Void) (int64, error) { return 0, nil })
-	if found := checked(t, holdfast.NewApp("shop", deaf), 0, "--data", c.DataDir); len(found) != 1 || !strings.Contains(found[0].Problem, "signal/debt/paid") {
+	if found := checked(t, holdfast.NewApp("shop", deaf), 0, "--open-only", "--data", c.DataDir); len(found) != 1 || !strings.Contains(found[0].Problem, "signal/debt/paid") {
 		t.Errorf("got %+v, want a warning about the target", found)
 	}
-	if found := checked(t, holdfast.NewApp("shop", deaf, paymentsTo(holdfast.NewTopic[sale]("t"), "")), 0, "--data", c.DataDir); len(found) > 0 {
+	if found := checked(t, holdfast.NewApp("shop", deaf, paymentsTo(holdfast.NewTopic[sale]("t"), "")), 0, "--open-only", "--data", c.DataDir); len(found) > 0 {
 		t.Errorf("got %+v, want nothing, because the code replaces the rule", found)
 	}
 	checked(t, holdfast.NewApp("shop", awaitPayment, paymentsTo(debtPaid, "order")), 2, "--data", c.DataDir)
