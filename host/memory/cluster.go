@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/authority"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -151,7 +151,7 @@ func (m *Member) Beat(context.Context) (host.Directory, error) {
 	for _, node := range c.nodes {
 		d.Nodes = append(d.Nodes, *node)
 	}
-	sorted.Slice(d.Nodes, func(a, b host.Node) int { return cmp.Compare(string(a.ID[:]), string(b.ID[:])) })
+	sorting.Slice(d.Nodes, func(a, b host.Node) int { return cmp.Compare(string(a.ID[:]), string(b.ID[:])) })
 	for number, group := range c.groups {
 		d.Groups = append(d.Groups, host.Ownership{Epoch: group.epoch, Owner: group.owner, Pinned: c.pinned[number], Crashes: c.counts[number]})
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -32,7 +32,7 @@ func (s *snapshots) Current() ([]host.Checkpoint, error) {
 	for _, c := range s.store.current {
 		list = append(list, c.checkpoint)
 	}
-	sorted.Slice(list, func(a, b host.Checkpoint) int { return int(a.Partition) - int(b.Partition) })
+	sorting.Slice(list, func(a, b host.Checkpoint) int { return int(a.Partition) - int(b.Partition) })
 	return list, nil
 }
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -88,7 +88,7 @@ func (b *bucket) checkObjects(ctx context.Context, options answer.FilesCheckOpti
 		return err
 	})
 
-	sorted.Slice(result.Faults, func(x, y answer.ObjectFault) int { return cmp.Compare(x.Name, y.Name) })
+	sorting.Slice(result.Faults, func(x, y answer.ObjectFault) int { return cmp.Compare(x.Name, y.Name) })
 	return result, err
 }
 

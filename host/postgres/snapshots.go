@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -42,7 +42,7 @@ func (g *group) Current() ([]host.Checkpoint, error) {
 	for _, c := range current {
 		list = append(list, c.Checkpoint)
 	}
-	sorted.Slice(list, func(a, b host.Checkpoint) int { return int(a.Partition) - int(b.Partition) })
+	sorting.Slice(list, func(a, b host.Checkpoint) int { return int(a.Partition) - int(b.Partition) })
 	return list, nil
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/base/byname"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
@@ -59,9 +59,9 @@ func Join(first Program, more ...Program) Program {
 	}
 	j.description.Refuse = j.refuse
 	j.description.Unknown, j.description.Index = j.unknown, j.index
-	sorted.Slice(j.description.Kinds, func(a, b msg.Kind) int { return strings.Compare(a.Name, b.Name) })
-	sorted.Slice(j.description.Activities, func(a, b Activity) int { return strings.Compare(a.Name, b.Name) })
-	sorted.Slice(j.description.Events, func(a, b Event) int { return strings.Compare(a.Name, b.Name) })
+	sorting.Slice(j.description.Kinds, func(a, b msg.Kind) int { return strings.Compare(a.Name, b.Name) })
+	sorting.Slice(j.description.Activities, func(a, b Activity) int { return strings.Compare(a.Name, b.Name) })
+	sorting.Slice(j.description.Events, func(a, b Event) int { return strings.Compare(a.Name, b.Name) })
 	return j
 }
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/redact"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -109,7 +109,7 @@ func (c *covered) UnmarshalJSON(body []byte) error {
 		return err
 	}
 	all := append(coverage.Unavailable, c.api.unavailable...)
-	sorted.Slice(all, func(a, b answer.UnavailableGroup) int { return a.Group - b.Group })
+	sorting.Slice(all, func(a, b answer.UnavailableGroup) int { return a.Group - b.Group })
 	c.api.unavailable = slices.CompactFunc(all, func(a, b answer.UnavailableGroup) bool { return a.Group == b.Group })
 	return json.Unmarshal(body, c.into)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
@@ -112,6 +112,6 @@ func (h *Handler) addPools(ctx context.Context, o *answer.Overview) *msg.Error {
 // unservedPlaces returns the places of a pool whose attempts have waited longest without a worker.
 func unservedPlaces(p *answer.Pool) []answer.Place {
 	list := slices.DeleteFunc(slices.Clone(p.Places), func(place answer.Place) bool { return len(place.Unserved) == 0 })
-	sorted.Slice(list, func(a, b answer.Place) int { return a.Oldest.Compare(b.Oldest) })
+	sorting.Slice(list, func(a, b answer.Place) int { return a.Oldest.Compare(b.Oldest) })
 	return list[:min(len(list), answer.UnservedPlacesMax)]
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
@@ -156,7 +156,7 @@ func (q *queueRequest) keys() (any, *msg.Error) {
 			return nil, err
 		}
 		busiest = append(busiest, page.Keys...)
-		sorted.Slice(busiest, queue.Busier)
+		sorting.Slice(busiest, queue.Busier)
 		busiest = busiest[:min(len(busiest), q.input.Limit)]
 		q.input.After = page.Next
 		if page.Next == "" || n == queuePagesMax {

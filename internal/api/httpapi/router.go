@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/base/unread"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -38,7 +38,7 @@ var routes = sync.OnceValue(func() router {
 		paths.add(x)
 	}
 	for _, list := range paths {
-		sorted.Slice(list, func(a, b *methods) int { return slices.Compare(b.literals, a.literals) })
+		sorting.Slice(list, func(a, b *methods) int { return slices.Compare(b.literals, a.literals) })
 	}
 	return paths
 })

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -112,7 +112,7 @@ func handlerCounts(rows []msg.Row) (counts []answer.HandlerCount) {
 		}
 		counts = append(counts, count)
 	}
-	sorted.Slice(counts, func(a, b answer.HandlerCount) int {
+	sorting.Slice(counts, func(a, b answer.HandlerCount) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Handler, b.Handler), cmp.Compare(a.Condition, b.Condition))
 	})
 	return counts

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/base/plain"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -141,7 +141,7 @@ func runCounts(tallies []msg.Tally) []answer.RunCount {
 			counts = append(counts, answer.RunCount{Name: t.Kind, Condition: t.Condition.String(), Count: t.Count, Oldest: timeOf(t.First)})
 		}
 	}
-	sorted.Slice(counts, func(a, b answer.RunCount) int {
+	sorting.Slice(counts, func(a, b answer.RunCount) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Condition, b.Condition))
 	})
 	return counts

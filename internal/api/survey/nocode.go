@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	names "github.com/holdfast-io/holdfast/internal/node/census"
@@ -44,7 +44,7 @@ func (r *Reader) retiredKinds(c *census) (troubles []answer.Trouble) {
 		}
 		troubles = append(troubles, r.troubleOf(c, kind, count, fmt.Sprintf("%s %s has no code, but has %s: %s", what, kind, things, names.Cure(what, kind))))
 	}
-	sorted.Slice(troubles, func(a, b answer.Trouble) int { return cmp.Compare(a.Kind, b.Kind) })
+	sorting.Slice(troubles, func(a, b answer.Trouble) int { return cmp.Compare(a.Kind, b.Kind) })
 	return troubles
 }
 
@@ -67,7 +67,7 @@ func (r *Reader) unservedKinds(c *census) (troubles []answer.Trouble) {
 		}
 		troubles = append(troubles, r.troubleOf(c, shown, t.Count, text))
 	}
-	sorted.Slice(troubles, func(a, b answer.Trouble) int { return cmp.Compare(a.Kind, b.Kind) })
+	sorting.Slice(troubles, func(a, b answer.Trouble) int { return cmp.Compare(a.Kind, b.Kind) })
 	return troubles
 }
 

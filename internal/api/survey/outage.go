@@ -3,7 +3,7 @@ package survey
 import (
 	"cmp"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -16,7 +16,7 @@ const textsMax = 20
 // sorted by their counts. An outage with one text keeps the cause of that text, which nodes of all releases know.
 func joinOutages(tallies []msg.Tally) ([]msg.Tally, map[msg.Cause][]answer.TroubleText) {
 	largestFirst := func(a, b msg.Tally) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Cause, b.Cause)) }
-	sorted.Slice(tallies, largestFirst)
+	sorting.Slice(tallies, largestFirst)
 
 	uses := map[msg.Cause]int{}
 	for n := range tallies {
@@ -46,6 +46,6 @@ func joinOutages(tallies []msg.Tally) ([]msg.Tally, map[msg.Cause][]answer.Troub
 
 	var sum scan.Sum
 	sum.Add(&msg.Findings{Tallies: tallies})
-	sorted.Slice(sum.Tallies, largestFirst)
+	sorting.Slice(sum.Tallies, largestFirst)
 	return sum.Tallies, texts
 }

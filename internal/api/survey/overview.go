@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -69,7 +69,7 @@ func heavyRuns(found []msg.HeavyRun) (runs []answer.HeavyRun) {
 	for _, h := range found {
 		runs = append(runs, answer.HeavyRun{Name: h.Ref.Kind, ID: h.Ref.Key, Activities: h.Activities, InputBytes: int64(h.Bytes)})
 	}
-	sorted.Slice(runs, func(a, b answer.HeavyRun) int {
+	sorting.Slice(runs, func(a, b answer.HeavyRun) int {
 		return cmp.Or(cmp.Compare(b.InputBytes, a.InputBytes), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 	return runs

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -137,7 +137,7 @@ func addRetries(trouble *answer.Trouble, to *msg.Remote, t *msg.Tally) {
 
 // addTexts gives a trouble the most frequent error of its tallies, and the texts of all if they are several.
 func addTexts(trouble *answer.Trouble, tallies []msg.Tally) {
-	sorted.Slice(tallies, func(a, b msg.Tally) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Cause, b.Cause)) })
+	sorting.Slice(tallies, func(a, b msg.Tally) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Cause, b.Cause)) })
 	trouble.Error = errorOf(tallies[0].Err)
 	if len(tallies) == 1 {
 		return

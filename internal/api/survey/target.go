@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -36,7 +36,7 @@ func (r *Reader) HaltedSchedules(ctx context.Context) (problems []answer.Connect
 			paused[h.target] = h.paused
 		}
 	}
-	sorted.Slice(problems, func(a, b answer.Connection) int { return strings.Compare(a.Name, b.Name) })
+	sorting.Slice(problems, func(a, b answer.Connection) int { return strings.Compare(a.Name, b.Name) })
 	return problems, paused, err
 }
 

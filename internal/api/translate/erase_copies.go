@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -139,7 +139,7 @@ func (e *Eraser) Report(ctx context.Context, q msg.Survey, result *answer.Bulk) 
 				Remedy: "the search for stored schedules has not ended: erase again, or look with holdfast schedules"})
 		}
 	}
-	sorted.Slice(e.Left, func(a, b answer.Left) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key)) })
+	sorting.Slice(e.Left, func(a, b answer.Left) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key)) })
 	result.Left = slices.Concat(e.Left, result.Left)
 	result.Spared, result.SourceRecords = e.Result.Spared, e.SourceRecords
 	return nil

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -107,7 +107,7 @@ func (e *Eraser) collectFamilies(named, stopped []*erased) {
 		return 1
 	}
 	members := slices.Concat(stopped, e.recalled)
-	sorted.Slice(members, func(a, b *erased) int { return cmp.Or(rank(a)-rank(b), a.Ref.Compare(b.Ref)) })
+	sorting.Slice(members, func(a, b *erased) int { return cmp.Or(rank(a)-rank(b), a.Ref.Compare(b.Ref)) })
 
 	room := membersMax
 	for _, x := range members {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -255,7 +255,7 @@ func (e *Eraser) remove(ctx context.Context, x *erased) {
 // forgetAnswers replaces the answers of the instances that have not failed.
 func (e *Eraser) forgetAnswers(ctx context.Context, list []*erased) {
 	list = slices.DeleteFunc(slices.Clone(list), func(x *erased) bool { return *x.err != nil })
-	sorted.Slice(list, func(a, b *erased) int { return cmp.Compare(a.partition, b.partition) })
+	sorting.Slice(list, func(a, b *erased) int { return cmp.Compare(a.partition, b.partition) })
 	var searches [][]*erased
 	first, bytes := 0, 0
 	for n, x := range list {

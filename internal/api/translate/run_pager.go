@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -250,7 +250,7 @@ func (o *runLoop) withMovedLast(l *RunList, all []msg.Row) []msg.Row {
 			moved = append(moved, r)
 		}
 	}
-	sorted.Slice(moved, func(a, b msg.Row) int { return b.Compare(&a.Place) })
+	sorting.Slice(moved, func(a, b msg.Row) int { return b.Compare(&a.Place) })
 	return append(rest, moved...)
 }
 

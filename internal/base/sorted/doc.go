@@ -1,4 +1,4 @@
-// Package sorted has sorted maps and sets whose B-trees are compiled once, and such a sort for slices.
+// Package sorted has sorted maps and sets whose B-trees are compiled once.
 //
 // The compiler instantiates a generic type again in every package whose types lead to it. The types of this package
 // therefore hold their tree in an interface, and reach it only in functions that are neither generic nor inlined

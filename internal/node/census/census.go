@@ -16,7 +16,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -225,7 +225,7 @@ func (c *Census) Findings() []*Finding {
 	for _, f := range c.found {
 		list = append(list, f)
 	}
-	sorted.Slice(list, func(a, b *Finding) int {
+	sorting.Slice(list, func(a, b *Finding) int {
 		return cmp.Or(strings.Compare(string(a.What), string(b.What)), strings.Compare(a.Kind, b.Kind), strings.Compare(a.Name, b.Name))
 	})
 	return list

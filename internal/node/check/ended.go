@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/inventory"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -134,7 +135,9 @@ func (c *Check) warnOfEnded() {
 	byName := func(a, b editionKey) int {
 		return cmp.Or(cmp.Compare(a.workflow, b.workflow), cmp.Compare(a.edition, b.edition))
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(c.silenced), byName) {
+	keys := slices.Collect(maps.Keys(c.silenced))
+	sorting.Slice(keys, byName)
+	for _, key := range keys {
 		runs := c.silenced[key]
 		reason := fmt.Sprint("the program lacks ", key.edition)
 		if slices.Contains(c.values.Editions(key.workflow), key.edition) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 )
 
 // keysMax is the number of keys from which a meter forgets those without work. Callers choose the names of
@@ -148,7 +148,7 @@ func (m *Meter) Read(problem error) Answer {
 		a.Demand = append(a.Demand, Entry{Key: k, Count: count})
 	}
 
-	sorted.Slice(a.Demand, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Of, b.Of), cmp.Compare(a.Name, b.Name)) })
+	sorting.Slice(a.Demand, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Of, b.Of), cmp.Compare(a.Name, b.Name)) })
 	a.IdleMS = now.Sub(m.since).Milliseconds()
 	a.seal()
 	return a

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
@@ -155,9 +155,9 @@ func mergePlaces(replies []msg.Reply, limit int) msg.Reply {
 		all.DeadLetters = append(all.DeadLetters, replies[p].DeadLetters...)
 		all.Locks = append(all.Locks, replies[p].Locks...)
 	}
-	sorted.Slice(all.Parked, func(a, b msg.Parked) int { return strings.Compare(a.Place(), b.Place()) })
-	sorted.Slice(all.DeadLetters, func(a, b msg.DeadLetter) int { return strings.Compare(a.Place(), b.Place()) })
-	sorted.Slice(all.Locks, func(a, b msg.Lock) int { return strings.Compare(a.Place(), b.Place()) })
+	sorting.Slice(all.Parked, func(a, b msg.Parked) int { return strings.Compare(a.Place(), b.Place()) })
+	sorting.Slice(all.DeadLetters, func(a, b msg.DeadLetter) int { return strings.Compare(a.Place(), b.Place()) })
+	sorting.Slice(all.Locks, func(a, b msg.Lock) int { return strings.Compare(a.Place(), b.Place()) })
 	if limit > 0 {
 		all.Locks = all.Locks[:min(len(all.Locks), limit)]
 		all.Parked = all.Parked[:min(len(all.Parked), limit)]

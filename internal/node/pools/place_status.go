@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/fair"
@@ -82,7 +82,7 @@ func (list placeList) addTo(pool func(name string) *answer.Pool) {
 	names := slices.Sorted(maps.Keys(list))
 	absent := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return list[name].Workers > 0 })
 	if len(absent) > answer.AbsentPlacesMax {
-		sorted.Slice(absent, func(a, b string) int { return list[a].Oldest.Compare(list[b].Oldest) })
+		sorting.Slice(absent, func(a, b string) int { return list[a].Oldest.Compare(list[b].Oldest) })
 		for _, name := range absent[answer.AbsentPlacesMax:] {
 			delete(list, name)
 		}
@@ -121,5 +121,5 @@ func AddPlaces(to, other *answer.Pool) {
 		to.Places[at].Running += part.Running
 		addPlaceWaits(&to.Places[at], &part)
 	}
-	sorted.Slice(to.Places, func(a, b answer.Place) int { return cmp.Compare(a.Name, b.Name) })
+	sorting.Slice(to.Places, func(a, b answer.Place) int { return cmp.Compare(a.Name, b.Name) })
 }

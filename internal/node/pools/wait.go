@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/fair"
@@ -98,7 +98,7 @@ func AddWaits(to, part *answer.Pool) {
 	to.Oldest = older(to.Oldest, part.Oldest)
 	to.Stalled = union(to.Stalled, part.Stalled)
 	to.Holders = append(to.Holders, part.Holders...)
-	sorted.Slice(to.Holders, func(a, b answer.SlotHolder) int { return a.Since.Compare(b.Since) })
+	sorting.Slice(to.Holders, func(a, b answer.SlotHolder) int { return a.Since.Compare(b.Since) })
 	to.Holders = to.Holders[:min(len(to.Holders), answer.SlotHoldersMax)]
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -33,7 +34,9 @@ func (o Operator) subscriptions(ctx context.Context) ([]Subscription, *msg.Error
 		}
 	}
 	byName := func(a, b Subscription) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Name, b.Name)) }
-	return slices.SortedFunc(maps.Values(found), byName), cmp.Or(err, lagErr)
+	list := slices.Collect(maps.Values(found))
+	sorting.Slice(list, byName)
+	return list, cmp.Or(err, lagErr)
 }
 
 // laggingSubscriptions has the keys of topic.DirectoryMap. With an error, some are missing.

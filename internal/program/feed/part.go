@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/base/plain"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
@@ -237,7 +237,7 @@ func (t *turn) makeRoomForPart() error {
 		if err != nil {
 			return err
 		}
-		sorted.Slice(all, func(a, b namedPart) int { return cmp.Compare(b.Entry, a.Entry) })
+		sorting.Slice(all, func(a, b namedPart) int { return cmp.Compare(b.Entry, a.Entry) })
 		kept := min(len(all), partsMax*3/4)
 		for _, p := range all[kept:] {
 			t.change(msg.ChangeRemove, fieldParts, p.name, nil)

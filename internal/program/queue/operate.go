@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -126,7 +126,7 @@ func (t *turn) handleKeys(r *Request) (any, *msg.Error) {
 		page.Keys = append(page.Keys, answer.Queue{Key: &k.name, Running: k.Running, Waiting: k.Waiting})
 		return true
 	})
-	sorted.Slice(page.Keys, Busier)
+	sorting.Slice(page.Keys, Busier)
 	page.Keys = page.Keys[:min(len(page.Keys), r.Limit)]
 	for i, a := range page.Keys {
 		page.Keys[i] = t.describeKey(t.key(*a.Key))

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -52,7 +52,7 @@ func (p *Program) addIndexes(a *App) {
 		k.indexes = append(k.indexes, x)
 		p.description.Indexes, p.description.Index = append(p.description.Indexes, x.described), p.index
 	}
-	sorted.Slice(p.description.Indexes, func(x, y view.Index) int {
+	sorting.Slice(p.description.Indexes, func(x, y view.Index) int {
 		return cmp.Or(strings.Compare(x.View, y.View), strings.Compare(x.Kind, y.Kind))
 	})
 }

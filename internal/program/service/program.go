@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/base/byname"
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/courier"
@@ -114,9 +114,9 @@ func (a *App) Program() *Program {
 		e := &p.description.Events[n]
 		e.Type = p.inputs[[2]string{"", e.Name}].Type()
 	}
-	sorted.Slice(p.description.Events, func(x, y program.Event) int { return strings.Compare(x.Name, y.Name) })
-	sorted.Slice(p.description.Kinds, func(x, y msg.Kind) int { return strings.Compare(x.Name, y.Name) })
-	sorted.Slice(p.description.Activities, func(x, y program.Activity) int { return strings.Compare(x.Name, y.Name) })
+	sorting.Slice(p.description.Events, func(x, y program.Event) int { return strings.Compare(x.Name, y.Name) })
+	sorting.Slice(p.description.Kinds, func(x, y msg.Kind) int { return strings.Compare(x.Name, y.Name) })
+	sorting.Slice(p.description.Activities, func(x, y program.Activity) int { return strings.Compare(x.Name, y.Name) })
 	return p
 }
 
@@ -228,7 +228,7 @@ func (k *boundKind) describe() msg.Kind {
 			Input: h.Input.Schema(), Output: h.Output.ResultSchema(),
 		})
 	}
-	sorted.Slice(kind.Handlers, func(x, y msg.Handler) int { return strings.Compare(x.Name, y.Name) })
+	sorting.Slice(kind.Handlers, func(x, y msg.Handler) int { return strings.Compare(x.Name, y.Name) })
 	return kind
 }
 

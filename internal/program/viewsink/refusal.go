@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
@@ -61,7 +62,8 @@ var errWaits = errors.New("the set waits at a refused row")
 
 // refused returns the refusals for the state.
 func (f *flow) refused() []refusal {
-	all := slices.SortedFunc(maps.Values(f.refusals), func(a, b refusal) int { return cmp.Compare(a.Partition, b.Partition) })
+	all := slices.Collect(maps.Values(f.refusals))
+	sorting.Slice(all, func(a, b refusal) int { return cmp.Compare(a.Partition, b.Partition) })
 	return all[:min(len(all), refusalsMax)]
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 )
 
 const (
@@ -95,7 +95,7 @@ func (s *store) choosePieces(ctx context.Context, all bool) (pieces []span, err 
 		return nil, err
 	}
 
-	sorted.Slice(tables, func(a, b pebble.SSTableInfo) int { return bytes.Compare(a.Smallest.UserKey, b.Smallest.UserKey) })
+	sorting.Slice(tables, func(a, b pebble.SSTableInfo) int { return bytes.Compare(a.Smallest.UserKey, b.Smallest.UserKey) })
 	whole := span{from: string(tables[0].Smallest.UserKey)}
 	total := uint64(0)
 	for i := range tables {

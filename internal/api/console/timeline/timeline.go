@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 )
 
 // Percent is a position on the axis.
@@ -46,7 +46,7 @@ type Axis struct {
 // New returns the axis from the earliest of times to end. It ignores zero times and those after end.
 func New(times []time.Time, end time.Time, even bool) *Axis {
 	times = slices.DeleteFunc(slices.Clone(times), func(t time.Time) bool { return t.IsZero() || t.After(end) })
-	sorted.Slice(times, time.Time.Compare)
+	sorting.Slice(times, time.Time.Compare)
 	a := &Axis{times: append(times, end), offsets: []float64{0}, even: even}
 	for i, t := range a.times[1:] {
 		a.offsets = append(a.offsets, a.offsets[i]+a.width(t.Sub(a.times[i])))

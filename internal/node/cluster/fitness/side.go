@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 )
 
 // This file chooses the side that gets the work: a set of nodes that all reach each other.
@@ -49,7 +49,7 @@ func bestSide(all []*candidate, unreached func(*candidate) []string) []*candidat
 		return all
 	}
 	order := slices.Clone(all)
-	sorted.Slice(order, func(a, b *candidate) int {
+	sorting.Slice(order, func(a, b *candidate) int {
 		x, y := meritOf(a), meritOf(b)
 		return cmp.Or(slices.Compare(y[:meritOwned], x[:meritOwned]), len(apart[a])-len(apart[b]))
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -330,7 +331,7 @@ func (g *Gate[R]) quiet(now msg.Time) bool {
 // startGroup starts the next group of suspects.
 func (g *Gate[R]) startGroup(now msg.Time) {
 	if !tried(g.series) {
-		slices.SortStableFunc(g.waiting, func(a, b *entry[R]) int { return cmp.Compare(a.place, b.place) })
+		sorting.Slice(g.waiting, func(a, b *entry[R]) int { return cmp.Compare(a.place, b.place) })
 	}
 	if g.series%groupsMax < groupsMax-1 {
 		g.series++

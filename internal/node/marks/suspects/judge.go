@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/base/sorted"
+	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 )
@@ -52,7 +52,7 @@ func Judge(found []marks.Found) (suspects []Suspect, blamed map[msg.Partition][]
 // the runs from before the search are not accused, because they had run for some time.
 func accused(found []marks.Found) []marks.Found {
 	found = slices.Clone(found)
-	sorted.Slice(found, func(a, b marks.Found) int {
+	sorting.Slice(found, func(a, b marks.Found) int {
 		return cmp.Or(cmp.Compare(b.Trial.Series, a.Trial.Series), cmp.Compare(int32(b.Began-a.Began), 0))
 	})
 	if len(found) == 0 || !tried(found[0].Trial.Series) {

@@ -1,4 +1,4 @@
-package sorted
+package sorting
 
 import (
 	"math/rand/v2"
