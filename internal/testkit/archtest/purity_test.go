@@ -37,7 +37,7 @@ var pureImports = []string{
 	modulePath + "/internal/base/plain", // its caches do not show
 	"github.com/tidwall/btree",          // an ordered map; its lock is switched off by an option
 	"github.com/golang/snappy",          // compresses bytes in memory
-	modulePath + "/internal/base/sorted",
+	modulePath + "/internal/base/sorted", modulePath + "/internal/base/sorting",
 	// Only replica/raft may import these. It keeps the library's random timeouts from showing.
 	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
 	modulePath + "/internal/base/invariant", modulePath + "/internal/msg", modulePath + "/internal/engine",

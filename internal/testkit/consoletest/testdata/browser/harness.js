@@ -101,7 +101,7 @@ export async function inspect(page, name) {
     await page.setViewportSize({ width, height: 900 });
     await page.emulateMedia({ colorScheme });
     const found = await page.evaluate(async () => {
-      const { violations } = await axe.run({ runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'], resultTypes: ['violations'], preload: false });
+      const { violations } = await globalThis.axe.run({ runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'], resultTypes: ['violations'], preload: false });
       const wide = [document.documentElement, ...document.querySelectorAll('.sheet:not(.scroll)')].filter((e) => e.scrollWidth > e.clientWidth + 1);
       const all = (selector) => [...document.querySelectorAll(selector)];
       const cut = all('.bar nav a, .steps li > :first-child').filter((e) => e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > innerWidth);
