@@ -9,6 +9,7 @@ import { follow } from './live.js';
   if (canonical) history.replaceState(null, '', canonical.href);
 
   // Times follow the clock of the server.
+  /** @type {[number, string][]} */
   const units = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']];
   const duration = (seconds) => {
     const [[size, name] = units[3], next] = units.filter(([unit]) => unit <= seconds);
@@ -60,7 +61,7 @@ import { follow } from './live.js';
     const button = e.submitter, dialog = $('#question');
     if (!button?.matches('[data-asks]')) return;
     e.preventDefault();
-    const answer = await fetch(button.formAction, { method: 'POST', body: new URLSearchParams(new FormData(e.target)) }).catch(() => null);
+    const answer = await fetch(button.formAction, { method: 'POST', body: new URLSearchParams(/** @type {string[][]} */ ([...new FormData(e.target)])) }).catch(() => null);
     const html = await answer?.text().catch(() => '') ?? '';
 
     // A refusal stands in the form that it is about, which still has what was typed.
@@ -102,7 +103,7 @@ import { follow } from './live.js';
   };
   const keys = {
     j: () => move(1), k: () => move(-1), '/': () => $('.goto input')?.focus(), '?': () => $('#keys').showModal(),
-    x: () => document.activeElement.closest('tr')?.querySelector('[type=checkbox]')?.click(),
+    x: () => /** @type {HTMLElement | null} */ (document.activeElement?.closest('tr')?.querySelector('[type=checkbox]'))?.click(),
     a: () => ($('form:focus-within:has(tbody :checked) .chosen') ?? $('form:has(tbody :checked) .chosen'))?.focus(),
     t: () => { sessionStorage.exact = sessionStorage.exact ? '' : 'yes'; refresh(); },
   };

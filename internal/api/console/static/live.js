@@ -17,8 +17,8 @@ const keyOf = (node) => {
   if (!(node instanceof Element)) return node.nodeName;
   const key = (text) => `${node.nodeName} ${text}`;
   if (node.id) return key(node.id);
-  if (node.matches('[type=checkbox]')) return key(`${node.name}=${node.value}`);
-  if (node.matches('input, textarea, select')) return key(node.name);
+  if (node.matches('[type=checkbox]')) return key(`${node.getAttribute('name')}=${node.getAttribute('value')}`);
+  if (node.matches('input, textarea, select')) return key(node.getAttribute('name'));
   if (node.matches('details')) return key($('summary', node).firstChild?.textContent);
   if (node.matches('dt, dd')) return key((node.matches('dt') ? node : node.previousElementSibling)?.textContent);
   if (node.matches('form')) return key(keyOf($('[formaction]', node)));
@@ -55,7 +55,7 @@ const patch = (old, fresh) => {
   for (const node of [...spare.values()].flat()) node.remove();
 
   // A node that is moved loses its focus and its selection, so others move around it.
-  const stays = (node, next) => node.contains(document.activeElement) || getSelection().containsNode(node, true) || node === next.nextElementSibling && !(next instanceof Element);
+  const stays = (node, next) => node.contains(document.activeElement) || getSelection()?.containsNode(node, true) || node === next.nextElementSibling && !(next instanceof Element);
   let next = old.firstChild;
   for (const [kept, node] of pairs) {
     if (kept) patch(kept, node);
@@ -73,7 +73,7 @@ const put = (fresh) => {
   patch(part, fresh);
   if (!key || focused === document.activeElement) return;
   const twins = $$('a, button, input, textarea, summary', part).filter((element) => keyOf(element) === key);
-  const heir = focused.isConnected ? focused : twins.length === 1 ? twins[0] : Object.assign(part, { tabIndex: -1 });
+  const heir = focused?.isConnected ? focused : twins.length === 1 ? twins[0] : Object.assign(part, { tabIndex: -1 });
   heir.focus({ preventScroll: true });
 };
 
@@ -95,7 +95,7 @@ on('pointermove', (e) => {
   pointer = { x: e.x, y: e.y };
 });
 document.addEventListener('click', (e) => {
-  const row = e.detail > 0 && e.target.closest('a, button, input, summary')?.closest(aims);
+  const row = e.detail > 0 && e.target instanceof Element && e.target.closest('a, button, input, summary')?.closest(aims);
   const hasMoved = row && (e.pointerType === 'touch' ? Date.now() - moved.get(row) < reactionMs : row === intruder?.row);
   intruder = null;
   $('#moved').hidden = !hasMoved;
@@ -107,7 +107,7 @@ document.addEventListener('click', (e) => {
 // The server reports after each read, and rests for 10 seconds at most unless the page is very slow. A stream has the login
 // with which it began, so it is renewed.
 const silenceMs = 15_000, renewMs = 60_000, retryMs = 2000, refusedRetryMs = 10_000;
-const address = document.body.dataset.events;
+const address = document.body.dataset.events ?? '';
 let events, heardAt = Date.now(), connectAt = 0;
 const clock = () => `${new Date(serverTime(heardAt)).toISOString().slice(11, 19)} UTC`;
 const indicate = (text) => {
@@ -127,7 +127,7 @@ const notLive = (problem) => guarded(() => {
 // A page whose login has ended, or whose subject is gone, must not go on showing its data.
 const leaveIfGone = async (page) => {
   const answer = await fetch(page, { method: 'HEAD' }).catch(() => null);
-  if ([401, 403, 404].includes(answer?.status)) location.reload();
+  if (answer && [401, 403, 404].includes(answer.status)) location.reload();
 };
 
 // The form for a login tells the other windows to check theirs. A page that was asleep has missed that.
