@@ -20,7 +20,7 @@ import (
 // no activity, Step or UnlessReplaying, and leaves out the workflows of [Fakes] and [Remotes].
 //
 // The logs of the app go to t.Log, and a failure prints the steps of the runs with their results. Once refuses the
-// options for faults, seeds and upgrades. See docs/guide/how-to/unit-tests.md.
+// options for faults, seeds and upgrades. See docs/guide/manual/testing.md.
 func Once(t testing.TB, app *holdfast.App, test func(w *World, c *holdfast.ClientContext), opts ...Option) {
 	t.Helper()
 	if needsManyWorlds(opts) {

@@ -19,7 +19,7 @@ import (
 // replayAdvice replaces the advice to the operator of a parked run, which assumes a deployment although the code is the same here.
 const replayAdvice = `The code has not changed, so the workflow depends on something that its journal lacks, such as the clock, the order of a map or a variable of the process.
 The fault is real even if the test passes next time. Use ctx.Now, sort the keys, read the value in a Step, or name its field in Varies.
-If the test changes a setting that an open run has read, restore it with t.Cleanup. See docs/guide/how-to/unit-tests.md.`
+If the test changes a setting that an open run has read, restore it with t.Cleanup. See docs/guide/manual/testing.md.`
 
 // replays replays each run of a test once.
 type replays struct {

@@ -23,7 +23,7 @@ const ListenOff = "off"
 
 // Access configures TLS, logins and the audit log. The zero value lets every direct caller do
 // everything. It is valid only on a loopback address, and refuses requests that show signs of a proxy.
-// Files are read again when they change. See docs/guide/how-to/access.md.
+// Files are read again when they change. See docs/guide/manual/access.md.
 type Access struct {
 	// TLSCert and TLSKey are the files with the certificate chain and its key, in PEM.
 	TLSCert, TLSKey string

@@ -58,7 +58,7 @@ func mustSearch(t *testing.T, err error) {
 	}
 }
 
-// fileHas searches a file of a data directory. See docs/rfc for the numbers.
+// fileHas searches a file of a data directory. See docs/guide/reference/log-format.md for the numbers.
 func fileHas(t *testing.T, path string, content []byte, marker string) bool {
 	const footerBytes = 52
 	if bytes.Contains(content, []byte(marker)) {

@@ -81,7 +81,7 @@ func TestRecipesForSystemdAndDockerRefuseStrangers(t *testing.T) {
 	token := site.Token("ada", access.Operate)
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: site.ClientTLS()}}
 
-	for name, count := range map[string]int{"deploy/debian/default": 1, "docs/guide/how-to/deploy.md": 2, "docs/guide/tutorial/4-deploy.md": 2} {
+	for name, count := range map[string]int{"deploy/debian/default": 1, "docs/guide/manual/deploying.md": 2, "docs/guide/tutorial/4-deploy.md": 2} {
 		t.Run(name, func(t *testing.T) {
 			recipes := serviceFlags.FindAllStringSubmatch(readRecipe(t, "../"+name), -1)
 			if len(recipes) != count {

@@ -29,7 +29,7 @@ import (
 )
 
 // Services configures services written with the Restate SDKs. The zero value serves none. Each replica
-// and node needs the same values. See docs/guide/how-to/other-languages.md.
+// and node needs the same values. See docs/services/README.md.
 type Services struct {
 	// Listen is the address of the port for the clients of services. Config.Access and Config.Hosts apply
 	// to it. Port 0 selects a free port, which [Server.ServicesAddr] returns. With [ListenOff], only Go code and

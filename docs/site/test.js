@@ -57,11 +57,11 @@ async function search(page) {
   await page.locator('.md-search__button, [data-md-component=search-toggle]').filter({ visible: true }).first().click();
   await page.getByRole('combobox').fill('compensation');
 
-  const result = page.locator('a[href*="how-to/sagas/"][href*="h=compensation"]').first();
+  const result = page.locator('a[href*="manual/failures/"][href*="h=compensation"]').first();
   await result.waitFor();
   await inspect(page, 'search');
   await result.click();
-  await page.waitForURL(/how-to\/sagas\//);
+  await page.waitForURL(/manual\/failures\//);
 }
 
 async function diagrams(page) {

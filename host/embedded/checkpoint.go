@@ -13,7 +13,7 @@ import (
 )
 
 // A checkpoint file consists of a header, slices and an end, as specified by
-// docs/rfc/0001-log-format.md. Each checksum begins with the previous one, so that it
+// docs/guide/reference/log-format.md. Each checksum begins with the previous one, so that it
 // does not match if a slice is missing, repeated or from another file.
 const (
 	checkpointMagic       = "\x8aHFckpt\n"

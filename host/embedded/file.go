@@ -18,7 +18,7 @@ import (
 )
 
 // A file of host.Files consists of slices with their checksums, an index with the offset after
-// each of them, and a footer, as specified by docs/rfc/0001-log-format.md.
+// each of them, and a footer, as specified by docs/guide/reference/log-format.md.
 const (
 	footerMagic     = "\x8aHFrows\n"
 	footerBytes     = 52

@@ -1,7 +1,7 @@
 package embedded
 
 // Goal: existing data directories stay readable. The golden files contain the bytes of
-// format 1 as specified by docs/rfc/0001-log-format.md. They are never edited; -update
+// format 1 as specified by docs/guide/reference/log-format.md. They are never edited; -update
 // writes files that do not exist yet.
 
 import (

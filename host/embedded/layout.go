@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// The format of the log, as specified by docs/rfc/0001-log-format.md. Integers are
+// The format of the log, as specified by docs/guide/reference/log-format.md. Integers are
 // big-endian.
 const (
 	// formatVersion is that of the headers and the manifest. FORMAT has the reader of the whole directory.

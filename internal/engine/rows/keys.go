@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file makes the keys of rows, which docs/rfc/rows.md describes.
+// This file makes the keys of rows, which docs/guide/reference/row-format.md describes.
 
 // The tables of a partition. The values are stored.
 const (

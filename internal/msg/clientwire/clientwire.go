@@ -1,5 +1,5 @@
 // Package clientwire defines the frames of the binary connection between package client and a
-// server. docs/rfc/client-connection.md describes them.
+// server. docs/guide/reference/client-connection.md describes them.
 //
 // Invariants:
 //

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/web"
 )
 
-// This file is the server's side of docs/rfc/polled-connection.md. The client's side is in polled.go.
+// This file is the server's side of docs/guide/reference/polled-connection.md. The client's side is in polled.go.
 
 // pollHeader has the step of a request: "open", "send ID OFFSET" or "receive ID OFFSET".
 const pollHeader = "Holdfast-Poll"

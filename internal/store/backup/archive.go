@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 )
 
-// The format of archives, as specified by docs/rfc/backups.md. The names of the fields are stored.
+// The format of archives, as specified by docs/guide/reference/backup-format.md. The names of the fields are stored.
 const (
 	catalogName   = "CATALOG"
 	catalogFormat = 1              // of a new archive

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// The bytes are described in docs/rfc/rows.md. No version is 0, which keyring takes for ciphertext.
+// The bytes are described in docs/guide/reference/row-format.md. No version is 0, which keyring takes for ciphertext.
 const (
 	sliceVersion    = 1
 	manifestVersion = 1

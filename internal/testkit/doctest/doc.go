@@ -19,7 +19,7 @@
 // replaces one function, and belongs to the Go file that the text above it has named last.
 //
 // The full run also runs the tests that a page prints, and the page's companion: a file such as
-// testdata/guide/how-to/sagas_test.go for docs/guide/how-to/sagas.md. A companion joins the page's
+// testdata/guide/manual/failures_test.go for docs/guide/manual/failures.md. A companion joins the page's
 // first program with its package name, or the tutorial's project at the end of that page. It may
 // import public packages, and testdata/check as "snippets/check". Write one for each recipe with
 // money, goods or a migration, and check a sum after a refusal, a cancellation or a restart.

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Answers and the objects of archives are sequences of items. docs/rfc/backups.md specifies them.
+// Answers and the objects of archives are sequences of items. docs/guide/reference/backup-format.md specifies them.
 const (
 	itemData = 'D'
 	itemEnd  = 'E' // of an answer, with the text of an error if it is incomplete

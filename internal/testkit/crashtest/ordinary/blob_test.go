@@ -61,7 +61,7 @@ func (b *blobFiles) measure(ctx context.Context, use sample) error {
 	return nil
 }
 
-// The fields of a manifest and of each file in it, from docs/rfc/rows.md.
+// The fields of a manifest and of each file in it, from docs/guide/reference/row-format.md.
 const (
 	manifestFile = 3
 
