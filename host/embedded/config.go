@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// Defaults and bounds. DESIGN.md explains the sizes.
+// Defaults and bounds. docs/design/data-directory.md explains the sizes.
 const (
 	// frameBytesMaxDefault is twice the largest record.
 	frameBytesMaxDefault = 16 << 20

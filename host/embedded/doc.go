@@ -1,5 +1,5 @@
 // Package embedded implements a host in a directory of a local disk, for a single
-// node. DESIGN.md beside this file explains it; docs/guide/reference/log-format.md specifies
+// node. docs/design/data-directory.md explains it; docs/guide/reference/log-format.md specifies
 // the bytes.
 //
 // Invariants:

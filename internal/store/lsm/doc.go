@@ -1,5 +1,5 @@
 // Package lsm stores the rows of a log group in Pebble, without Pebble's log, on the files of a host.
-// See DESIGN.md and docs/adr/0072; docs/guide/reference/row-format.md has the bytes.
+// See docs/design/rows.md; docs/guide/reference/row-format.md has the bytes.
 //
 // Invariants:
 //

@@ -11,7 +11,10 @@ import (
 	"testing"
 )
 
-const engineDir = "internal/engine"
+const (
+	engineDir    = "internal/engine"
+	engineDesign = "docs/design/engine.md"
+)
 
 // ownedTypes has the types of the engine whose private fields only the files of their part may touch.
 var ownedTypes = []string{"cache", "cacheEnv", "saving", "paging", "waking", "row", "indexer", "builder", "ticket", "tickets", "ticketBook"}
@@ -24,7 +27,7 @@ func engineSources(m *module) []*source {
 // engineParts returns the part of each file in the table of the engine's design.
 func engineParts(m *module) map[string]string {
 	parts := map[string]string{}
-	for _, row := range regexp.MustCompile("(?m)^\\| (\\w+) \\| `([^|]+\\.go)` \\|").FindAllStringSubmatch(m.texts[engineDir+"/DESIGN.md"], -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| (\\w+) \\| `([^|]+\\.go)` \\|").FindAllStringSubmatch(m.texts[engineDesign], -1) {
 		for file := range strings.SplitSeq(row[2], "`, `") {
 			parts[path.Join(engineDir, file)] = row[1]
 		}
@@ -37,12 +40,12 @@ func TestDesignListsEachFileOfEngine(t *testing.T) {
 	parts := engineParts(m)
 	for _, s := range engineSources(m) {
 		if parts[s.path] == "" {
-			t.Errorf("%s is not in the table of files in DESIGN.md", s.path)
+			t.Errorf("%s is not in the table of files in %s", s.path, engineDesign)
 		}
 		delete(parts, s.path)
 	}
 	if len(parts) > 0 {
-		t.Errorf("DESIGN.md lists files that do not exist: %v", slices.Sorted(maps.Keys(parts)))
+		t.Errorf("%s lists files that do not exist: %v", engineDesign, slices.Sorted(maps.Keys(parts)))
 	}
 }
 
