@@ -14,8 +14,8 @@ from markdown_it import MarkdownIt
 REPOSITORY = "https://github.com/holdfast-io/holdfast"
 CONTENTS = "docs/guide/README.md"
 
-# Decisions are read beside the code. The pages next to the contents only forward paths that old releases print.
-LEFT_OUT = re.compile(r"docs/(adr/|site/|guide/(?!README)[^/]+$)")
+# The table in docs/adr is for readers of the code, whose comments cite its numbers.
+LEFT_OUT = re.compile(r"docs/(adr|site)/")
 PUBLISHED_SUFFIXES = {".md", ".png", ".svg"}
 
 CODE_SPAN = r"(?P<ticks>`+)(?s:.+?)(?<!`)(?P=ticks)(?!`)"
@@ -97,6 +97,11 @@ class Manual:
                 only_mentioned = not link["cell"] and link["target"] in with_row
                 if path not in self.names or path in listed or only_mentioned:
                     continue
+                if pages := self.chapter(path):
+                    pages = [page for page in pages if page not in listed]
+                    listed.update(pages)
+                    entries.append({link["text"]: [self.names[page] for page in pages]})
+                    continue
                 listed.add(path)
 
                 # The words of a link in a sentence make no title, so such a page keeps its own.
@@ -104,6 +109,16 @@ class Manual:
             if entries:
                 menu.append({heading: entries})
         return menu
+
+    def chapter(self, path: str) -> list[str]:
+        """Returns a README, followed by the pages of its directory to which it links. Any other page has no chapter."""
+        directory, file = posixpath.split(path)
+        if file != "README.md":
+            return []
+
+        linked = [resolve(path, link["target"].partition("#")[0]) for link in LINK.finditer(self.read(path))]
+        own = [page for page in linked if page in self.names and page.endswith(".md") and posixpath.dirname(page) == directory]
+        return list(dict.fromkeys([path, *own]))
 
 
 def resolve(path: str, link: str) -> str:

@@ -14,8 +14,10 @@ DOCUMENTS = {
     "docs/guide/README.md": (
         "# Guide\n\n## First\n\n| Page | Task |\n|---|---|\n"
         "| [Steps](how-to/steps.md) | see [its rules](how-to/rules.md) and [more](how-to/more.md) |\n\n"
-        "## Second\n\n| Page |\n|---|\n| [More](how-to/more.md) |\n"
+        "## Second\n\n| Page |\n|---|\n| [More](how-to/more.md) |\n| [Design](../design/README.md) |\n"
     ),
+    "docs/design/README.md": "# Design\n\nRead [the log](log.md#frames), [the steps](../guide/how-to/steps.md) and [the log](log.md) again.\n",
+    "docs/design/log.md": "# The log\n\n## Frames\n",
     "docs/guide/how-to/more.md": "# More\n\n## The flag `--data`\n",
     "docs/guide/how-to/rules.md": "# Rules\n\nSee [home](../../../README.md) and [the flag](more.md#the-flag---data).\n",
     "docs/guide/how-to/steps.md": (
@@ -46,6 +48,7 @@ class SiteTest(unittest.TestCase):
 
         self.assertIn(f'href="{REPOSITORY}/blob/main/docs/adr/1.md#the-reason"', (self.site / "index.html").read_text())
         self.assertFalse((self.site / "adr").exists())
+        self.assertTrue((self.site / "design/log/index.html").exists())
 
         steps = (self.site / "guide/how-to/steps/index.html").read_text().partition("<article")[2].partition("</article>")[0]
         blocks = " ".join(re.findall(r"<(/?ol|/?ul|li|pre)\b", steps))
@@ -57,7 +60,8 @@ class SiteTest(unittest.TestCase):
         sections = Manual(self.root).menu()[2:]
 
         first = {"First": [{"Steps": "guide/how-to/steps.md"}, "guide/how-to/rules.md"]}
-        self.assertEqual(sections, [first, {"Second": [{"More": "guide/how-to/more.md"}]}])
+        second = {"Second": [{"More": "guide/how-to/more.md"}, {"Design": ["design/README.md", "design/log.md"]}]}
+        self.assertEqual(sections, [first, second])
 
     def test_link_to_a_missing_page_fails(self) -> None:
         self.assert_build_fails("[x](planted.md)", "rules.md: link to planted.md: no such file")

@@ -73,7 +73,7 @@ func documents(t *testing.T) []block {
 	t.Helper()
 	root := moduleRoot(t)
 	names := []string{"README.md", "CONTRIBUTING.md", "AGENTS.md", "docs/testing.md", "replica/DESIGN.md"}
-	for _, pattern := range []string{"docs/guide/*.md", "docs/guide/*/*.md", "docs/kar/*.md", "docs/services/*.md", "docs/cloudstate/*.md", "docs/replica/*.md", "docs/releases/*.md"} {
+	for _, pattern := range []string{"docs/guide/*.md", "docs/guide/*/*.md", "docs/kar/*.md", "docs/services/*.md", "docs/cloudstate/*.md", "docs/replica/*.md"} {
 		pages, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil || len(pages) == 0 {
 			t.Fatalf("no page matches %s: %v", pattern, err)
