@@ -38,7 +38,7 @@ type Config struct {
 type Limits = limits.Limits
 
 // Facts makes the seeds of runs and the nonces of tasks. A position in the log does not identify work to the outside
-// world: a restore, a copy or another installation uses it again. See docs/adr/0118-ids-are-recorded.md.
+// world: a restore, a copy or another installation uses it again. See docs/adr/0118.
 type Facts struct {
 	Secret msg.Fingerprint // random, and new at each recovery
 

@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 )
 
-// This file defines and encodes the record of a run's ids and random numbers. See docs/adr/0118-ids-are-recorded.md.
+// This file defines and encodes the record of a run's ids and random numbers. See docs/adr/0118.
 
 // DrawKind is the type of the values of a draw. The numbers are stored.
 type DrawKind uint8

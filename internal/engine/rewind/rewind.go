@@ -20,7 +20,7 @@
 //
 // The rules about force hold once the caller has checked Cut.Refusal.
 //
-// See docs/adr/0036-restart-from-a-step.md.
+// See docs/adr/0036.
 package rewind
 
 import (

@@ -6,7 +6,7 @@ import (
 )
 
 // This file leaves the varying fields of an input out of its comparison with the journal. A step that keeps its input needs
-// nothing for that. A larger one has the hash of the other fields as its ValueHash. See docs/adr/0157-varying-inputs.md.
+// nothing for that. A larger one has the hash of the other fields as its ValueHash. See docs/adr/0157.
 
 // keepVarying is keepInput for a large input with varying fields. Its outline has them all the same,
 // because an erasure recognises a child by it.

@@ -31,5 +31,8 @@
 // The Go snippets that the last release has shown its users must still pass the type check. They come from the
 // history of the repository.
 //
+// Each link between documents must lead somewhere, and so must each path of a page and each number of a decision
+// that the code names. Only the pages on upgrades and formats may name a release.
+//
 // All code of the package is in its tests.
 package doctest

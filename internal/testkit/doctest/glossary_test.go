@@ -3,7 +3,9 @@
 package doctest
 
 import (
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -40,7 +42,7 @@ var (
 func unexplained(text string) (words []string) {
 	text = noUsePattern.ReplaceAllString(text, "")
 	for anchor, forms := range privateWords {
-		introduction := regexp.MustCompile(`\[[^\]]*\]\(\.\./\.\./glossary\.md#` + anchor + `\)|(?:^|[^*])\*(?:` + forms + `)\*`)
+		introduction := regexp.MustCompile(`\[[^\]]*\]\((?:\.\./)+glossary\.md#` + anchor + `\)|(?:^|[^*])\*(?:` + forms + `)\*`)
 		before := wholeLinkPattern.ReplaceAllString(introduction.Split(text, 2)[0], "")
 		if word := regexp.MustCompile(`\b(?:` + forms + `)\b`).FindString(before); word != "" {
 			words = append(words, word)
@@ -49,9 +51,10 @@ func unexplained(text string) (words []string) {
 	return words
 }
 
-func TestHowToPagesExplainPrivateWordsAtTheirFirstUse(t *testing.T) {
+func TestTeachingPagesExplainPrivateWordsAtTheirFirstUse(t *testing.T) {
+	directories := []string{"docs/guide/manual", "docs/guide/how-to", "docs/services"}
 	for document, text := range markdown(t) {
-		if !strings.HasPrefix(document, "docs/guide/how-to/") {
+		if !slices.Contains(directories, path.Dir(document)) {
 			continue
 		}
 		for _, word := range unexplained(strings.ReplaceAll(prose(document, text), "```", "")) {

@@ -7,7 +7,7 @@
 //  3. The answer applies only to children that would otherwise be undecided.
 //  4. A verdict names a run by its number. Only the repeat of children that no journal names depends on a clock.
 //
-// See docs/adr/0165-a-restart-decides-before-it-begins.md.
+// See docs/adr/0165.
 package family
 
 import (
