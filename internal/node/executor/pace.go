@@ -8,7 +8,8 @@ import (
 )
 
 // This file keeps slow handlers that compute from filling the queues of Go's scheduler. Each is written off, so that
-// other kinds go on. Its own kind pauses while such handlers fill the limit of its account. See pace/DESIGN.md.
+// other kinds go on. Its own kind pauses while such handlers fill the limit of its account.
+// See docs/design/overload.md.
 
 // stuckAfter is about the time on a processor after which a handler takes no room: one that never returns must hold up
 // only its own entity.

@@ -41,6 +41,6 @@
 //  14. Local code acts only on durable results, and its time counts: see local.go.
 //  15. A cancellation hides no result of work that is under way: see cancel.go and patience.go.
 //
-// The package stores and sends nothing: an outcome is data. DESIGN.md describes the parts of a run,
-// the states of a step, the end of a run, and the stored format.
+// The package stores and sends nothing: an outcome is data. docs/design/workflow-runtime.md describes
+// the parts of a run, the states of a step, the end of a run, and the stored format.
 package workflow

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file keeps the books of a run's steps. DESIGN.md has a table of their states.
+// This file keeps the books of a run's steps. docs/design/workflow-runtime.md has a table of their states.
 
 // stepState reports whether a cancellation or a scope has interfered with a step. Future.done reports whether it has a result.
 type stepState uint8
