@@ -72,7 +72,7 @@ func moduleRoot(t *testing.T) string {
 func documents(t *testing.T) []block {
 	t.Helper()
 	root := moduleRoot(t)
-	names := []string{"README.md", "CONTRIBUTING.md", "AGENTS.md", "docs/testing.md", "replica/DESIGN.md"}
+	names := []string{"README.md", "CONTRIBUTING.md", "AGENTS.md", "docs/testing.md", "docs/design/replica-package.md"}
 	for _, pattern := range []string{"docs/guide/*.md", "docs/guide/*/*.md", "docs/kar/*.md", "docs/services/*.md", "docs/cloudstate/*.md", "docs/replica/*.md"} {
 		pages, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil || len(pages) == 0 {

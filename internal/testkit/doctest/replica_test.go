@@ -89,7 +89,7 @@ func TestRegisterWhoseReadsDoNotWriteBackIsCaught(t *testing.T) {
 
 func TestEachGoalOfReplicaHasACommandThatExists(t *testing.T) {
 	fulltest.Slow(t, "builds programs")
-	guide, s := contents(t, "replica/DESIGN.md"), newShell(t)
+	guide, s := contents(t, "docs/design/replica-package.md"), newShell(t)
 	for goal := 1; goal <= 31; goal++ {
 		row := regexp.MustCompile(fmt.Sprintf(`(?m)^\| R%d .*`, goal)).FindString(guide)
 		commands := regexp.MustCompile("`((?:go|holdfast) [^`]+)`").FindAllStringSubmatch(row, -1)
