@@ -10,17 +10,17 @@ import (
 	"snippets/check"
 )
 
-func TestCancelledOrderReportsItsCharge(t *testing.T) {
-	charged := map[string]bool{}
+func TestCancelledOrderReportsItsConfirmation(t *testing.T) {
+	confirmed := map[string]bool{}
 	app := holdfast.NewApp("orders", Workflows,
 		Check.Handle(func(context.Context, string) (bool, error) { return true, nil }),
-		Charge.Handle(func(ctx context.Context, _ string) (string, error) {
-			charged[holdfast.AttemptFrom(ctx).ID] = true
-			return "receipt", nil
+		Confirm.Handle(func(ctx context.Context, _ string) (string, error) {
+			confirmed[holdfast.AttemptFrom(ctx).ID] = true
+			return "confirmed", nil
 		}))
 	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
-		if completed := check.CancelEverywhere(t, w, c, Fulfil, "tea"); completed != len(charged) {
-			t.Errorf("got %d completed runs for %d charges", completed, len(charged))
+		if completed := check.CancelEverywhere(t, w, c, Fulfil, "tea"); completed != len(confirmed) {
+			t.Errorf("got %d completed runs for %d confirmations", completed, len(confirmed))
 		}
 	})
 }

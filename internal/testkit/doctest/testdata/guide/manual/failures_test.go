@@ -3,6 +3,7 @@ package shop
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -12,107 +13,112 @@ import (
 	"snippets/check"
 )
 
-// newShop returns the saga with a warehouse that has no stock for its first shipments.
-func newShop(failures int) (app *holdfast.App, bank check.Provider[Payment], parcels check.Provider[string]) {
-	bank = check.Provider[Payment]{}
-	parcels = check.Provider[string]{}
-	ship := func(ctx *holdfast.WorkflowContext, _ Parcel) (string, error) {
-		if failures > 0 {
-			failures--
-			return "", ErrNoStock
-		}
-		parcels[ctx.ID()] = true
-		return "parcel", ctx.WithoutCancel().Sleep(5 * time.Millisecond) // the parcel has left
+var errSoldOut = holdfast.NewError("sold_out", holdfast.Conflict)
+
+// bank is a provider that can decline charges, and refuse refunds.
+type bank struct {
+	check.Provider[string]
+	declines bool
+	refusals int // of the next refunds
+}
+
+func (b *bank) Void(ctx context.Context, token string) error {
+	if b.refusals > 0 {
+		b.refusals--
+		return ErrDeclined
 	}
-	return holdfast.NewApp("shop", Order.Handle(order), Ship.Handle(ship), Charge.Handle(bank.Do), Refund.Handle(bank.Void)), bank, parcels
+	_, err := b.Provider.Void(ctx, token)
+	return err
 }
 
-func TestRestartedOrderIsPaidOnce(t *testing.T) {
-	app, bank, parcels := newShop(1)
-	holdfasttest.Once(t, app, func(_ *holdfasttest.World, c *holdfast.ClientContext) {
-		if _, err := Order.Call(c, "7", Payment{Order: "7", Cents: 500}); !errors.Is(err, ErrNoStock) || bank.Count() != 0 {
-			t.Fatalf("got %v and %d payments, want a refund", err, bank.Count())
-		}
-		check.NoError(t, Order.RestartWith(c, "7", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}))
-		if _, err := Order.Result(c, "7"); err != nil || bank.Count() != 1 || parcels.Count() != 1 {
-			t.Errorf("got %v, %d payments and %d parcels; want one of each", err, bank.Count(), parcels.Count())
-		}
-	})
-}
+// inShop runs a test in a shop that has some teas.
+func inShop(t *testing.T, teas int, test func(*holdfasttest.World, *holdfast.ClientContext, *bank)) {
+	t.Helper()
+	b := &bank{Provider: check.Provider[string]{}}
+	app := holdfast.NewApp("shop", Orders.Handle(order), refund(b),
+		Charge.Handle(func(ctx context.Context, p Payment) (holdfast.Void, error) {
+			if b.declines {
+				return holdfast.None, ErrDeclined
+			}
+			return b.Do(ctx, p.Token)
+		}),
+		Take.Handle(func(ctx *holdfast.UpdateContext[int], n int) (int, error) {
+			if n > ctx.State {
+				return 0, errSoldOut
+			}
+			ctx.State -= n
+			return ctx.State, nil
+		}),
+		Restock.Handle(func(ctx *holdfast.UpdateContext[int], n int) (int, error) {
+			ctx.State += n
+			return ctx.State, nil
+		}))
 
-func TestCancelledOrderIsNeitherPaidNorShipped(t *testing.T) {
-	app, bank, parcels := newShop(0)
 	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
-		completed := check.CancelEverywhere(t, w, c, Order, Payment{Order: "7", Cents: 500})
-		if bank.Count() != completed || parcels.Count() != completed {
-			t.Errorf("got %d payments and %d parcels for %d completed orders", bank.Count(), parcels.Count(), completed)
-		}
+		_, err := Restock.Call(c, "tea", teas)
+		check.NoError(t, err)
+		test(w, c, b)
 	})
 }
 
-// The carrier takes the parcel and never confirms that. It refuses the first recall, too.
-func TestCancelledShipmentIsPaidOnlyIfItHasLeft(t *testing.T) {
-	for _, hasLeft := range []bool{false, true} {
-		bank := check.Provider[Payment]{}
-		parcels := check.Provider[Parcel]{}
-		send := func(ctx context.Context, p Parcel) (holdfast.Void, error) {
-			parcels.Do(ctx, p)
-			return holdfast.None, errors.New("the carrier does not answer")
-		}
-		recalls := 0
-		recall := func(ctx context.Context, p Parcel) (bool, error) {
-			if recalls++; recalls == 1 {
-				return false, holdfast.ErrDenied
-			}
-			parcels[p] = hasLeft
-			return !hasLeft, nil
-		}
-		app := holdfast.NewApp("shop", Order.Handle(order), Ship.Handle(ship),
-			Charge.Handle(bank.Do), Refund.Handle(bank.Void), Send.Handle(send), Recall.Handle(recall))
-
-		holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
-			run, err := Order.Submit(c, "7", Payment{Order: "7", Cents: 500})
-			check.NoError(t, err)
-			w.Sleep(c, time.Minute)
-			for child, err := range Ship.FindRuns(c, holdfast.RunFilter{}) {
-				check.NoError(t, err)
-				check.NoError(t, Ship.Cancel(c, child.ID))
-			}
-
-			if _, err := run.Await(c); (err == nil) != hasLeft || bank.Count() != parcels.Count() {
-				t.Errorf("has left %t: got %v, %d payments and %d parcels", hasLeft, err, bank.Count(), parcels.Count())
-			}
-		})
+func wantShop(t *testing.T, c *holdfast.ClientContext, b *bank, teas, payments int) {
+	t.Helper()
+	if left, _, err := Stocks.Inspect(c, "tea"); left != teas || b.Count() != payments || err != nil {
+		t.Errorf("got %d teas and %d payments, %v; want %d and %d", left, b.Count(), err, teas, payments)
 	}
 }
 
-func TestRefusedRefundOfACancelledOrderCanBeRepeated(t *testing.T) {
-	app, bank, parcels := newShop(0)
-	unconfirmed := Charge.Handle(func(ctx context.Context, p Payment) (holdfast.Void, error) {
-		bank.Do(ctx, p)
-		return holdfast.None, errors.New("the bank does not answer")
-	})
-	refuses := true
-	refund := Refund.Handle(func(ctx context.Context, p Payment) (holdfast.Void, error) {
-		if refuses {
-			return holdfast.None, holdfast.ErrDenied
+func TestCancelledOrderKeepsNeitherTeaNorMoney(t *testing.T) {
+	inShop(t, check.Runs, func(w *holdfasttest.World, c *holdfast.ClientContext, b *bank) {
+		for n := 0; n < check.Runs; n += 2 { // the others still wait for their parcels when they are cancelled
+			check.NoError(t, Packed.Submit(c, fmt.Sprint(n), "parcel"))
 		}
-		return bank.Void(ctx, p)
+		completed := check.CancelEverywhere(t, w, c, Orders, Order{"tea", 450})
+		wantShop(t, c, b, check.Runs-completed, completed)
 	})
+}
 
-	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
-		run, err := Order.Submit(c, "7", Payment{Order: "7", Cents: 500})
+func TestRefusalMakesNoTea(t *testing.T) {
+	inShop(t, 0, func(_ *holdfasttest.World, c *holdfast.ClientContext, b *bank) {
+		if _, err := Orders.Call(c, "7", Order{"tea", 450}); !errors.Is(err, errSoldOut) {
+			t.Errorf("got %v, want %v", err, errSoldOut)
+		}
+		wantShop(t, c, b, 0, 0)
+	})
+}
+
+func TestRefusedRefundIsRepeated(t *testing.T) {
+	inShop(t, 1, func(w *holdfasttest.World, c *holdfast.ClientContext, b *bank) {
+		b.refusals = 1
+		run, err := Orders.Submit(c, "7", Order{"tea", 450})
 		check.NoError(t, err)
 		w.Sleep(c, time.Minute)
-		check.NoError(t, Order.Cancel(c, "7"))
-		if _, err := run.Await(c); !errors.Is(err, holdfast.ErrCancelled) || bank.Count() != 1 {
-			t.Fatalf("got %v and %d payments, want a cancelled order that is paid", err, bank.Count())
-		}
+		wantShop(t, c, b, 0, 1)
 
-		refuses = false
-		check.NoError(t, Order.RestartWith(c, "7", holdfast.RestartOptions{From: holdfast.FailedStep}))
-		if _, err := Order.Result(c, "7"); !errors.Is(err, holdfast.ErrCancelled) || bank.Count() != 0 || parcels.Count() != 0 {
-			t.Errorf("got %v, %d payments and %d parcels; want only the refund", err, bank.Count(), parcels.Count())
+		check.NoError(t, Orders.Cancel(c, "7"))
+		if _, err := run.Await(c); !errors.Is(err, holdfast.ErrCancelled) {
+			t.Errorf("got %v, want %v", err, holdfast.ErrCancelled)
 		}
-	}, holdfasttest.Fakes(unconfirmed, refund))
+		wantShop(t, c, b, 1, 0)
+	})
+}
+
+func TestUndoneOrderNeedsForceAndIsPaidOnce(t *testing.T) {
+	inShop(t, 5, func(_ *holdfasttest.World, c *holdfast.ClientContext, b *bank) {
+		b.declines = true
+		if _, err := Orders.Call(c, "7", Order{"tea", 450}); !errors.Is(err, ErrDeclined) {
+			t.Fatalf("got %v, want %v", err, ErrDeclined)
+		}
+		wantShop(t, c, b, 5, 0)
+
+		b.declines = false
+		if err := Orders.RestartFrom(c, "7", holdfast.FailedStep); !errors.Is(err, holdfast.ErrConflict) {
+			t.Fatalf("got %v, want a refusal", err)
+		}
+		check.NoError(t, Orders.RestartWith(c, "7", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}))
+		check.NoError(t, Packed.Submit(c, "7", "parcel"))
+		_, err := Orders.Result(c, "7")
+		check.NoError(t, err)
+		wantShop(t, c, b, 4, 1)
+	})
 }

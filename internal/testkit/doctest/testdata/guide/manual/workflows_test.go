@@ -1,4 +1,4 @@
-package shop
+package expenses
 
 import (
 	"context"
@@ -13,78 +13,79 @@ import (
 	"snippets/check"
 )
 
-func TestCancelledOrderIsNeitherPaidNorShipped(t *testing.T) {
-	bank := check.Provider[string]{}
-	parcels := check.Provider[string]{}
-	app := holdfast.NewApp("shop", part, Refund.Handle(bank.Void),
-		Charge.Handle(func(ctx context.Context, p Payment) (string, error) {
-			_, err := bank.Do(ctx, p.Token)
-			return "receipt", err
-		}),
-		Ship.Handle(func(ctx *holdfast.WorkflowContext, _ Payment) (string, error) {
-			parcels[ctx.ID()] = true
-			return "parcel", ctx.WithoutCancel().Sleep(5 * time.Millisecond) // the parcel has left
-		}))
+var trips = holdfast.NewWorkflow[[]Expense, int]("trip")
 
-	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
+func newOffice(more ...holdfast.Part) *holdfast.App {
+	return holdfast.NewApp("office", part, trips.Handle(trip), holdfast.Parts(more),
+		Notify.Handle(func(context.Context, Expense) (holdfast.Void, error) { return holdfast.None, nil }),
+		Deposit.Handle(func(ctx *holdfast.UpdateContext[int64], cents int64) (int64, error) {
+			ctx.State += cents
+			return ctx.State, nil
+		}))
+}
+
+func wantBalance(t *testing.T, c *holdfast.ClientContext, want int64) {
+	t.Helper()
+	if got, err := Deposit.Call(c, "alice", 0); got != want || err != nil {
+		t.Errorf("got a balance of %d, %v; want %d", got, err, want)
+	}
+}
+
+func TestOnlyCompletedClaimsArePaid(t *testing.T) {
+	holdfasttest.Once(t, newOffice(), func(w *holdfasttest.World, c *holdfast.ClientContext) {
 		for n := range check.Runs {
 			check.NoError(t, Approve.Submit(c, fmt.Sprint(n), true))
 		}
-		completed := check.CancelEverywhere(t, w, c, Fulfil, Order{"alice", 500})
-		if bank.Count() != completed || parcels.Count() != completed {
-			t.Errorf("got %d payments and %d parcels for %d completed orders", bank.Count(), parcels.Count(), completed)
-		}
-	})
-}
-
-// refuseAll runs a function of the page, while each withdrawal and each shipment is refused.
-func refuseAll[Out any](t *testing.T, function func(*holdfast.WorkflowContext, Order) (Out, error)) {
-	workflow := holdfast.NewWorkflow[Order, Out]("tested")
-	app := holdfast.NewApp("shop", workflow.Handle(function),
-		Ship.Handle(func(*holdfast.WorkflowContext, Payment) (string, error) { return "", ErrDeclined }),
-		Withdraw.Handle(func(*holdfast.UpdateContext[int64], int64) (int64, error) { return 0, ErrDeclined }),
-		Deposit.Handle(func(ctx *holdfast.UpdateContext[int64], cents int64) (int64, error) {
-			t.Errorf("%s got %d cents that nobody has paid", ctx.Key(), cents)
-			return cents, nil
-		}))
-
-	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
-		if _, err := workflow.Call(c, "", Order{"alice", 500}); !errors.Is(err, ErrDeclined) {
-			t.Errorf("got %v, want %v", err, ErrDeclined)
-		}
-		w.Sleep(c, time.Minute)
+		completed := check.CancelEverywhere(t, w, c, Claim, Expense{"alice", 500})
+		wantBalance(t, c, 500*int64(completed))
 	})
 }
 
 func TestRefusalMakesNoMoney(t *testing.T) {
-	refuseAll(t, func(ctx *holdfast.WorkflowContext, o Order) ([]string, error) {
-		return both(ctx, Payment{Token: "books", Order: o}, Payment{Token: "toys", Order: o})
+	holdfasttest.Once(t, newOffice(), func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		check.NoError(t, Approve.Submit(c, "refused", false))
+		for _, id := range []string{"refused", "unanswered"} {
+			run, err := Claim.Submit(c, id, Expense{"alice", 500})
+			check.NoError(t, err)
+			w.Sleep(c, 73*time.Hour)
+			if _, err := run.Await(c); !errors.Is(err, ErrRejected) {
+				t.Errorf("%s: got %v, want %v", id, err, ErrRejected)
+			}
+		}
+		wantBalance(t, c, 0)
 	})
-	refuseAll(t, pay)
 }
 
-// reluctantPartner refuses its first request.
-type reluctantPartner struct{ requests int }
+func TestBothFailsWithItsFirstRejection(t *testing.T) {
+	journeys := holdfast.NewWorkflow[Expense, []int64]("journey")
+	journey := journeys.Handle(func(ctx *holdfast.WorkflowContext, e Expense) ([]int64, error) { return both(ctx, e, e) })
+	holdfasttest.Once(t, newOffice(journey), func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		run, err := journeys.Submit(c, "rome", Expense{"alice", 500})
+		check.NoError(t, err)
+		w.Sleep(c, 73*time.Hour)
 
-func (p *reluctantPartner) Void(context.Context, string) error {
-	if p.requests++; p.requests == 1 {
-		return ErrDeclined
-	}
-	return nil
+		if _, err := run.Await(c); !errors.Is(err, ErrRejected) {
+			t.Errorf("got %v, want %v", err, ErrRejected)
+		}
+		wantBalance(t, c, 0)
+	})
 }
 
-func TestRefusedRefundIsRepeated(t *testing.T) {
-	partner := new(reluctantPartner)
-	app := holdfast.NewApp("shop", part, refund(partner),
-		Charge.Handle(func(context.Context, Payment) (string, error) { return "receipt", nil }))
-	holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
-		run, err := Fulfil.Submit(c, "7", Order{"alice", 500})
+func TestTripPaysOnlyItsApprovedExpenses(t *testing.T) {
+	holdfasttest.Once(t, newOffice(), func(w *holdfasttest.World, c *holdfast.ClientContext) {
+		run, err := trips.Submit(c, "rome", []Expense{{"alice", 500}, {"alice", 500}, {"alice", 500}})
 		check.NoError(t, err)
 		w.Sleep(c, time.Minute)
 
-		check.NoError(t, Fulfil.Cancel(c, "7"))
-		if _, err := run.Await(c); !errors.Is(err, holdfast.ErrCancelled) || partner.requests != 2 {
-			t.Errorf("got %v after %d requests for the refund, want a second one", err, partner.requests)
+		approves := false // only the first one is refused
+		for child, err := range Claim.FindRuns(c, holdfast.RunFilter{}) {
+			check.NoError(t, err)
+			check.NoError(t, Approve.Submit(c, child.ID, approves))
+			approves = true
 		}
+		if paid, err := run.Await(c); paid != 2 || err != nil {
+			t.Errorf("got %d paid expenses, %v; want 2", paid, err)
+		}
+		wantBalance(t, c, 1000)
 	})
 }

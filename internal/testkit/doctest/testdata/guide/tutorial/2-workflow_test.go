@@ -13,6 +13,7 @@ import (
 )
 
 func TestOnlyCompletedOrdersTakeTeaAndMoney(t *testing.T) {
+	payments.Clear()
 	holdfasttest.Once(t, app(), func(w *holdfasttest.World, c *holdfast.ClientContext) {
 		if _, err := Orders.Call(c, "sold-out", Order{"tea", 450}); !errors.Is(err, ErrSoldOut) {
 			t.Fatalf("got %v, want %v", err, ErrSoldOut)
@@ -29,8 +30,12 @@ func TestOnlyCompletedOrdersTakeTeaAndMoney(t *testing.T) {
 		if left, err := Left.Call(c, "tea", holdfast.None); left != check.Runs-completed || err != nil {
 			t.Errorf("got %d of %d teas after %d completed orders, %v", left, check.Runs, completed, err)
 		}
-		if revenue, _, err := Counters.Inspect(c, "revenue"); revenue.N != 450*completed {
-			t.Errorf("got %d cents for %d completed orders, %v", revenue.N, completed, err)
+		paid := 0
+		for _, cents := range payments.Range {
+			paid += cents.(int)
+		}
+		if paid != 450*completed {
+			t.Errorf("got %d cents for %d completed orders", paid, completed)
 		}
 	})
 }

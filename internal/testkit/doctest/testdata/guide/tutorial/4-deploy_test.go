@@ -11,28 +11,32 @@ import (
 	"snippets/check"
 )
 
-func TestOrderCanBeCancelledOnlyForAMinute(t *testing.T) {
-	for _, test := range []struct {
-		after time.Duration
-		err   error
-		left  int
-	}{
-		{after: 59 * time.Second, err: holdfast.ErrCancelled, left: 5},
-		{after: 61 * time.Second, left: 4},
-	} {
+func TestOrderIsChargedAfterAMinuteAndRefundedIfCancelled(t *testing.T) {
+	for after, charges := range map[time.Duration]int{59 * time.Second: 0, 61 * time.Second: 1} {
+		payments.Clear()
 		holdfasttest.Once(t, app(), func(w *holdfasttest.World, c *holdfast.ClientContext) {
 			_, err := Restock.Call(c, "tea", 5)
 			check.NoError(t, err)
-			check.NoError(t, Packed.Submit(c, "o-1", "parcel", holdfast.After(time.Hour)))
 			run, err := Orders.Submit(c, "o-1", Order{"tea", 450})
 			check.NoError(t, err)
 
-			w.Sleep(c, test.after)
+			w.Sleep(c, after)
+			if got := paidCents(); got != 450*charges {
+				t.Errorf("after %v: got %d cents, want %d", after, got, 450*charges)
+			}
+
 			check.NoError(t, Orders.Cancel(c, "o-1"))
 			_, err = run.Await(c)
-			if left, _ := Left.Call(c, "tea", holdfast.None); !errors.Is(err, test.err) || left != test.left {
-				t.Errorf("after %v: got %v and %d teas, want %v and %d", test.after, err, left, test.err, test.left)
+			if left, _ := Left.Call(c, "tea", holdfast.None); !errors.Is(err, holdfast.ErrCancelled) || left != 5 || paidCents() != 0 {
+				t.Errorf("after %v: got %v, %d teas and %d cents; want all undone", after, err, left, paidCents())
 			}
 		})
 	}
+}
+
+func paidCents() (sum int) {
+	for _, cents := range payments.Range {
+		sum += cents.(int)
+	}
+	return sum
 }
