@@ -36,8 +36,22 @@ func (i *instance) isAtOrAfterPass(named msg.Index) bool {
 	if !w.Follows || named >= w.Run {
 		return named == w.Run
 	}
+	if w.FirstPass != 0 {
+		return named >= w.FirstPass
+	}
+
+	// The pass has begun before RulesDefaults, so only a kept run can show that the loop has replaced another.
 	endedSince := func(kept *msg.Workflow) bool { return kept.Run >= named && kept.Run != w.Run }
 	return !slices.ContainsFunc(i.keptRuns(), endedSince)
+}
+
+// numberNextPass makes the header that of the loop's next pass.
+func (f runRecord) numberNextPass() {
+	w := f.w
+	if w.FirstPass == 0 && f.p.config.Facts.rules().Defaults() {
+		w.FirstPass = w.Run
+	}
+	w.Run, w.Follows = f.p.index+1, true
 }
 
 // refuseOtherParking refuses a skip if the instance has been parked anew, perhaps at its next input, and reports whether it has.

@@ -50,10 +50,9 @@ func (i *instance) renewPass(p *Partition, deliveries []msg.Delivery) {
 	f := runRecord{p.recordOf(i), p, i, &w}
 	w.Begin = f.carry(deliveries)
 	f.clearJournal()
-	w.Run = p.index + 1
+	f.numberNextPass()
 	w.Seed = p.config.Facts.seed(i, w.Run)
 	w.CodeVersion = p.config.CodeVersion
-	w.Follows = true
 	f.Workflow = &w
 	p.commit(f.Record)
 }

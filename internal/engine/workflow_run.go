@@ -277,10 +277,10 @@ func (f runRecord) finishRun(o *msg.Outcome) *ending {
 			p.unlockKeys(f.Record, f.i, w)
 			o.Begin = f.carry(o.Begin)
 			f.clearJournal()
-			w.Run, w.Input, w.Promises, w.CodeVersion = p.index+1, f.i.lastingInput(), nil, p.config.CodeVersion
+			f.numberNextPass()
+			w.Input, w.Promises, w.CodeVersion = f.i.lastingInput(), nil, p.config.CodeVersion
 			w.Seed = p.config.Facts.seed(f.i, p.index+1)
 			w.Closed = 0
-			w.Follows = true
 			if w.Lineage != nil {
 				*w = *withVerdict(*w, forLaterPass(w.Lineage.Verdict))
 			}

@@ -144,6 +144,7 @@ func goldenWorkflows(account Ref) []goldenRecord {
 			Lineage: &Lineage{Family: &Family{Request: Fingerprint{3, 15: 3}, Partial: true, Relation: RelationJoined,
 				Members: []Member{{Ref: account, Relation: RelationStarted, Refused: true, LacksJournal: true}}}}}}},
 		{"workflow-erased", &Record{Kind: RecordStep, Index: 44, Instance: account, Workflow: &Workflow{Run: 19, Tombstone: true, Lineage: &Lineage{Erased: true}}}},
+		{"workflow-first-pass", &Record{Kind: RecordStep, Index: 45, Instance: account, Workflow: &Workflow{Run: 45, Follows: true, FirstPass: 19}}},
 		{"erases", &Record{Kind: RecordStep, Index: 36, Time: 5, Instance: account, Erases: true}},
 		{"workflow-carried", &Record{Kind: RecordStep, Index: 31, Instance: account,
 			Changes: []Change{{Kind: ChangeCarry, Field: CarriedField, Key: "page", Offset: 200}}}},

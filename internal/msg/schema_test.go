@@ -217,6 +217,7 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Workflow.anew":        true,
 	"holdfast.log.v1.Workflow.far_starter": true,
 	"holdfast.log.v1.Workflow.far_sent_at": true,
+	"holdfast.log.v1.Workflow.first_pass":  true, // without it, the kept runs decide
 	"holdfast.log.v1.Record.dated":         true,
 	"holdfast.log.v1.Record.erases":        true,
 	"holdfast.log.v1.Workflow.gave_way":    true,

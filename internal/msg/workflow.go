@@ -129,6 +129,7 @@ type Workflow struct {
 	Starter     Starter        // of the id's run; Tail to itself and a restart keep it
 	FarStarter  Starter        // like Starter, for the sender in another application whose start owns the run; may be 0
 	FarSentAt   Time           // with FarStarter: the time of that start, by its sender's clock
+	FirstPass   Index          // the Run of the first pass that another has followed under RulesDefaults; 0 means none
 	Closed      StepNumber     // the activities up to this step begin no further attempt
 }
 

@@ -106,6 +106,8 @@ func (w *Workflow) decodeOptional(d *Decoder) {
 		w.Follows = d.Bool()
 	case 1101:
 		w.FromBackup = d.Bool()
+	case 1102:
+		w.FirstPass = Index(d.Uvarint())
 	case 44:
 		w.Approved = d.Time()
 	case 1620:

@@ -59,6 +59,7 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendUvarintField(b, 1031, uint64(w.Closed))
 	b = AppendBoolField(b, 1100, w.Follows)
 	b = AppendBoolField(b, 1101, w.FromBackup)
+	b = AppendUvarintField(b, 1102, uint64(w.FirstPass))
 	b = AppendBoolField(b, 1620, w.Anew)
 	b = AppendUvarintField(b, 1621, uint64(w.FarStarter))
 	return AppendTimeField(b, 1622, w.FarSentAt)
