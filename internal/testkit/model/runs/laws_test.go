@@ -101,6 +101,7 @@ var laws = []law{
 	{lawBonus, script.Creations, judgeBonuses},
 	{lawMember, script.Creations, judgeValues},
 	{lawCrowd, script.Crowds, judgeFees},
+	{lawQuestion, script.Questions, judgeValues},
 }
 
 // history is all that a law sees of one execution of a case.

@@ -69,6 +69,8 @@ func execute(t *testing.T, root *script.Node) (h history) {
 			h = enrol(newSite(t, root))
 		case script.Crowds:
 			h = queueUp(newSite(t, root))
+		case script.Questions:
+			h = answerQuestions(newSite(t, root))
 		default:
 			h = operate(newSite(t, root))
 		}

@@ -54,6 +54,7 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Overlaps:      (*runGenerator).overlap,
 	Creations:     (*runGenerator).creation,
 	Crowds:        (*runGenerator).crowd,
+	Questions:     (*runGenerator).question,
 }
 
 var (
