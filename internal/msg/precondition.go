@@ -2,7 +2,7 @@ package msg
 
 // This file has the preconditions with which a request names the target that its caller has seen (docs/adr/0263).
 
-// HasNewPrecondition reports whether a request has a precondition that a node of release 0.9.0 would ignore.
+// HasNewPrecondition reports whether a request has a precondition or a filter that a node of release 0.9.0 would ignore.
 func (r *Request) HasNewPrecondition() bool {
 	switch r.Operation {
 	case OperationCancel, OperationTerminate, OperationPause, OperationResume, OperationAccept, OperationSetEdition,
@@ -10,6 +10,8 @@ func (r *Request) HasNewPrecondition() bool {
 		return r.Holder.Run != 0
 	case OperationDelete, OperationSkip:
 		return r.Version != 0
+	case OperationSurvey:
+		return r.Survey != nil && !r.Survey.Invoked.IsZero()
 	default:
 		return false
 	}

@@ -45,15 +45,24 @@ func ScheduleOfRun(id string) string {
 	return id[:at]
 }
 
-// SetSchedule restricts a survey to the runs of a schedule.
+// Invoked is the handler of a service that a schedule starts.
+type Invoked struct {
+	Service, Scope, Handler string
+	Key                     string // empty if the handler takes none, or the schedule makes one for each time
+}
+
+// IsZero reports whether it names no handler.
+func (to Invoked) IsZero() bool { return to.Service == "" }
+
+// SetSchedule restricts a survey to the runs of a schedule. For that of a service, set Invoked first.
 func (s *Survey) SetSchedule(id string) {
 	s.Schedule = id
-	if strings.HasPrefix(id+"@", s.Prefix) {
+	if s.Invoked.IsZero() && strings.HasPrefix(id+"@", s.Prefix) {
 		s.Prefix = id + "@"
 	}
 }
 
-// SelectsID reports whether the id of a run passes the filter Schedule.
+// SelectsID reports whether the id of a run passes the filter Schedule. That of an invocation is a hash, and always does.
 func (s *Survey) SelectsID(id string) bool {
-	return s.Schedule == "" || ScheduleOfRun(id) == s.Schedule
+	return s.Schedule == "" || !s.Invoked.IsZero() || ScheduleOfRun(id) == s.Schedule
 }

@@ -94,6 +94,8 @@ type Survey struct {
 	Parents   string // only the runs with these hashes; see SetParents
 	Uncounted bool   // the index of runs may leave out Total and Tallies
 
+	Invoked Invoked // with Schedule: the handler whose invocations it starts; zero for the schedule of a workflow
+
 	FromCounts bool // later slices of an overview repeat Findings.FromCounts
 
 	Edition  Edition     // of a run

@@ -28,11 +28,14 @@ type schedule struct {
 }
 
 // Runs returns the workflow of the schedule's runs.
-func (s schedule) Runs() string {
-	if invoke.IsAddress(s.Workflow) {
+func (s schedule) Runs() string { return workflowOf(s.Workflow) }
+
+// workflowOf returns the workflow of the runs with a name, which may be the address of a service's handler.
+func workflowOf(name string) string {
+	if invoke.IsAddress(name) {
 		return invoke.Kind
 	}
-	return s.Workflow
+	return name
 }
 
 // TimeLayout returns the form of the next times, which has seconds if one of them does.
@@ -43,13 +46,8 @@ func (s schedule) TimeLayout() string {
 	return "Mon 2 Jan 2006 15:04 Z07:00"
 }
 
-// RunList returns the address of the list of the schedule's runs. An invocation has the schedule's id only in its input.
-func (s schedule) RunList() string {
-	if invoke.IsAddress(s.Workflow) {
-		return set(ui("workflows"), "name", invoke.Kind, "find", s.ID+"@")
-	}
-	return set(ui("workflows"), "name", s.Workflow, "schedule", s.ID)
-}
+// RunList returns the address of the list of the schedule's runs.
+func (s schedule) RunList() string { return set(ui("workflows"), "name", s.Workflow, "schedule", s.ID) }
 
 // runSchedule compares the input itself, because the server has no precondition for it.
 func runSchedule(v *visit, form url.Values) (*plan, error) {

@@ -18,6 +18,7 @@ type runList struct {
 	Backlog backlog  `json:"-"`
 	Choices []choice `json:"-"`
 	Names   []string `json:"-"`
+	Kind    string   `json:"-"` // the workflow that the filter "name" means
 	Ask     string   `json:"-"` // address of a question, with the filters
 	Request string   `json:"-"`
 	Newer   int      `json:"-"` // runs that match and have started after the page was opened
@@ -50,7 +51,7 @@ var choices = []choice{
 // after that time instead of showing them: rows must not move while the user chooses.
 func (v *visit) workflows(p *page, _ []string) error {
 	filtered, opened := pass(v1("workflows"), p.Query, filters...), p.Query.Get("opened")
-	list := &runList{Request: pass(filtered, p.Query, "order", "after")}
+	list := &runList{Request: pass(filtered, p.Query, "order", "after"), Kind: workflowOf(p.Query.Get("name"))}
 	until := cmp.Or(p.Query.Get("until"), opened)
 	err := v.api.get(set(list.Request, "limit", rowsPerPage, "until", until), &list.RunPage)
 	if opened == "" && list.Total == 0 && (optional(err) == nil || hasStatus(err, http.StatusBadRequest)) && v.loosenFilters(p) {
@@ -60,7 +61,7 @@ func (v *visit) workflows(p *page, _ []string) error {
 		return err
 	}
 	if slices.ContainsFunc(list.Workflows, isHalted) {
-		waiting, err := v.backlogOf(p.Query.Get("name"), "")
+		waiting, err := v.backlogOf(list.Kind, "")
 		if err != nil {
 			return err
 		}
@@ -74,12 +75,15 @@ func (v *visit) workflows(p *page, _ []string) error {
 	}
 	list.Newer, list.Ask = newer.Total, pass(set(root+"ask", "until", list.AsOf), p.Query, filters...)
 	for _, c := range choices {
-		if c.Count = countRuns(slices.Concat(list.Counts, newer.Counts), p.Query.Get("name"), c.Is); c.Count > 0 || c.always || c.Is == p.Query.Get("is") {
+		if c.Count = countRuns(slices.Concat(list.Counts, newer.Counts), list.Kind, c.Is); c.Count > 0 || c.always || c.Is == p.Query.Get("is") {
 			list.Choices = append(list.Choices, c)
 		}
 	}
 	for _, c := range p.Overview.Workflows {
 		list.Names = append(list.Names, c.Name)
+	}
+	if name := p.Query.Get("name"); name != "" { // or the form would lose an address, or a workflow without runs
+		list.Names = append(list.Names, name)
 	}
 	slices.Sort(list.Names)
 	list.Names = slices.Compact(list.Names)

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // The parameters of lists across partitions.
@@ -171,10 +172,7 @@ func (h *Handler) setFilter(q *msg.Survey, name, value string) (err error) {
 			return fmt.Errorf("want a number from 1 to %d", int(msg.LastEdition))
 		}
 	case "schedule":
-		q.SetSchedule(value)
-		if q.Kind == "" { // other workflows may have schedules with the same id
-			return errors.New("want the name of its workflow, too")
-		}
+		return setSchedule(q, value)
 	case "after":
 		if q.After, ok = translate.ParsePlace(value); !ok {
 			return errors.New("want the next of the previous page, unchanged")
@@ -191,6 +189,24 @@ func (h *Handler) setFilter(q *msg.Survey, name, value string) (err error) {
 		}
 	}
 	return err
+}
+
+// setSchedule parses the parameter schedule. With it, the name may be the address of a service's handler.
+func setSchedule(q *msg.Survey, id string) error {
+	if q.Kind == "" { // other workflows may have schedules with the same id
+		return errors.New("want the name of its workflow, too")
+	}
+
+	if invoke.IsAddress(q.Kind) {
+		address, err := invoke.ParseAddress(q.Kind)
+		if err != nil {
+			return errors.New(err.Message)
+		}
+		to := address.Target()
+		q.Kind, q.Invoked = invoke.Kind, msg.Invoked{Service: to.Service, Scope: to.Scope, Handler: to.Handler, Key: to.Key}
+	}
+	q.SetSchedule(id)
+	return nil
 }
 
 // conditionWords returns the words of the parameter is, type or for, with their bits.

@@ -56,7 +56,8 @@ func (s *Scan) Start() msg.Ref {
 
 // WantsPlacesOfRuns reports whether the header of an ended run is enough for the survey.
 func (s *Scan) WantsPlacesOfRuns() bool {
-	return s.Subject == msg.SubjectRuns && s.Depth == msg.DepthPlace && s.Find == "" && s.Attribute == "" && s.Edition == 0 && !s.wantsOutage()
+	return s.Subject == msg.SubjectRuns && s.Depth == msg.DepthPlace && s.Find == "" && s.Attribute == "" && s.Edition == 0 &&
+		s.Invoked.IsZero() && !s.wantsOutage()
 }
 
 // Visit examines the next instance in the order of refs. It reports false if the slice ends
@@ -226,7 +227,7 @@ func (s *Scan) presentRun(i *Instance) {
 		}
 		return
 	}
-	if !s.matches(&r) || s.Edition != 0 && !s.hasEdition(i) {
+	if !s.matches(&r) || s.Edition != 0 && !s.hasEdition(i) || !s.selectsInvocation(i) {
 		return
 	}
 	if s.Find != "" && !s.findsRun(i, trouble.Err) || s.Attribute != "" && !s.hasAttribute(i) {

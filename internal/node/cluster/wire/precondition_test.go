@@ -8,7 +8,8 @@ import (
 )
 
 func TestPreconditionTravelsWithAnOperationThatOlderNodesRefuse(t *testing.T) {
-	guarded := []msg.Request{{Operation: msg.OperationDelete, Version: 7}, {Operation: msg.OperationSkip, Version: 7}}
+	guarded := []msg.Request{{Operation: msg.OperationDelete, Version: 7}, {Operation: msg.OperationSkip, Version: 7},
+		{Operation: msg.OperationSurvey, Survey: &msg.Survey{Schedule: "tick", Invoked: msg.Invoked{Service: "Cart", Scope: "acme", Handler: "add", Key: "a"}}}}
 	for _, operation := range []msg.Operation{msg.OperationCancel, msg.OperationTerminate, msg.OperationPause, msg.OperationResume,
 		msg.OperationAccept, msg.OperationSetEdition, msg.OperationSubmit, msg.OperationAsk, msg.OperationErase} {
 		guarded = append(guarded, msg.Request{Operation: operation, Holder: msg.Holder{Run: 7}})

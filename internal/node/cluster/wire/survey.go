@@ -36,6 +36,10 @@ func (s *survey) Fields(v *codec.Visitor) {
 	v.Text(2540, &s.Schedule)
 	v.Bool(2541, &s.Uncounted)
 	v.Text(2542, &s.Parents)
+	v.Text(2543, &s.Invoked.Service)
+	v.Text(2544, &s.Invoked.Scope)
+	v.Text(2545, &s.Invoked.Handler)
+	v.Text(2546, &s.Invoked.Key)
 	v.Text(2690, &s.KeyMin)
 	v.Text(2691, &s.KeyMax)
 }

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -40,6 +41,31 @@ func TestScheduleStartsEachSortOfHandler(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFilterOfAScheduleSelectsOnlyItsOwnInvocations(t *testing.T) {
+	inSite(t, nil, func(s *site) {
+		var lists []string
+		for _, target := range []string{"service/Mail/send", "service/Mail@acme/send", "service/Cart/a/add", "service/Cart/a/peek", "service/Cart/b/add", "service/Order/run"} {
+			for _, id := range []string{"tick", "big-tick", "tick@home"} {
+				s.want("PUT /v1/schedules/"+url.PathEscape(target)+"/"+id+` {"cron":"* * * * *","input":7}`, "^200")
+				lists = append(lists, "?"+url.Values{"name": {target}, "schedule": {id}}.Encode())
+			}
+		}
+		time.Sleep(150 * time.Second)
+		s.crash()
+
+		seen := map[string]bool{}
+		for _, list := range lists {
+			seen[s.want("GET /v1/workflows"+list, `"id":"(inv_\w+)".*"total":2\b`)] = true
+		}
+		if len(seen) != len(lists) {
+			s.t.Errorf("got %d newest invocations, want one for each of %d schedules", len(seen), len(lists))
+		}
+		s.want("POST /v1/bulk/workflows/erase"+lists[0]+"&until=0s", `"matched":2,"done":2`)
+		s.want("GET /v1/workflows?is=completed", fmt.Sprintf(`"total":%d\b`, 2*len(lists)-2))
+		s.want("GET /v1/workflows?name=service/Mail&schedule=tick", `^400 .*want service/SERVICE/HANDLER`)
+	})
 }
 
 func TestScheduleRefusesTargetsThatCannotRun(t *testing.T) {
