@@ -568,6 +568,9 @@ func printBulk(w io.Writer, b *answer.Bulk) {
 	if b.Changed > 0 {
 		fmt.Fprintf(w, "%d left alone: they have changed since the question\n", b.Changed)
 	}
+	for _, row := range b.ChangedRows {
+		fmt.Fprintf(w, "  %s/%s\n", row.Kind, printable(row.Key))
+	}
 	if b.Skipped > 0 {
 		fmt.Fprintf(w, "%d skipped: no activity waits for its next attempt\n", b.Skipped)
 	}

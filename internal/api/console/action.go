@@ -128,7 +128,9 @@ func (v *visit) do() error {
 	}
 	if form.Get("typed") != action.Type {
 		err := refuse(http.StatusBadRequest, "nothing was done: you typed %q, want %q", form.Get("typed"), action.Type)
-		if v.refuseQuestion(http.StatusBadRequest, failuresOf(err)) {
+		reasons := failuresOf(err)
+		reasons.isUndecided = true
+		if v.refuseQuestion(http.StatusBadRequest, reasons) {
 			return nil
 		}
 		return err
@@ -141,8 +143,8 @@ func (v *visit) do() error {
 
 	// The form of an input would lead to a new question, and so to a second effect.
 	// No answer mends the question about a replaced run.
-	asksAgain := (action.NewInput || len(action.Options) > 0 || o.IsUnknown) && !o.hasReplacedRun()
-	if o.Done == 0 && (asksAgain && v.refuseQuestion(http.StatusConflict, o.failures) || !o.IsUnknown && v.refuseForm(http.StatusConflict, o.failures)) {
+	asksAgain := (action.NewInput || len(action.Options) > 0 || o.isUndecided) && !o.hasReplacedRun()
+	if o.Done == 0 && (asksAgain && v.refuseQuestion(http.StatusConflict, o.failures) || !o.isUndecided && v.refuseForm(http.StatusConflict, o.failures)) {
 		return nil
 	}
 	v.outcome = o
@@ -160,7 +162,13 @@ type outcome struct {
 	Done    int
 	Remote  []answer.Left // all that an erasure has left in other applications, which no repeat lists again
 	failures
+
+	Changed     int      // rows that an action on all that match has left alone
+	ChangedRows []string // the names of some of them
 }
+
+// UnnamedRows returns the number of changed rows that ChangedRows lacks.
+func (o *outcome) UnnamedRows() int { return o.Changed - len(o.ChangedRows) }
 
 // perform sends the requests of a plan. It continues if the browser disconnects, as it does for a
 // second click.
@@ -233,8 +241,9 @@ func (o *outcome) add(action *plan, body []byte) error {
 	if bulk.Skipped > 0 {
 		o.Text = describeSkipped(o.Text, &bulk)
 	}
-	if bulk.Changed > 0 {
-		o.Text += fmt.Sprintf(", and left %s alone that had changed since the question", show.Number(bulk.Changed))
+	o.Changed = bulk.Changed
+	for _, row := range bulk.ChangedRows {
+		o.ChangedRows = append(o.ChangedRows, exactly(row.Kind, row.Key))
 	}
 	if len(bulk.Left) > 0 {
 		o.addLeft(body)

@@ -29,7 +29,8 @@ type problem struct {
 	Message string `json:"message"`
 	RunPage string `json:"-"` // of the run that has replaced the one that a request has named
 
-	isUnknown bool // the request may have taken effect
+	isUnknown   bool // the request may have taken effect
+	isRetryable bool // the server has stored no answer for its idempotency key
 }
 
 func (p *problem) Error() string { return p.Message }
@@ -155,8 +156,8 @@ func (a *api) send(ctx context.Context, c call) ([]byte, error) {
 	if json.Unmarshal(body.Bytes(), &failure) != nil {
 		return nil, refuse(status, "%s", &body)
 	}
-	isUnknown := (&msg.Error{Code: failure.Error.Code}).Unknown() && !failure.Final
-	return nil, &problem{Status: status, Code: failure.Error.Code, Message: failure.Error.Message, isUnknown: isUnknown}
+	cause := &msg.Error{Code: failure.Error.Code, Advice: msg.Advice{Final: failure.Final}}
+	return nil, &problem{Status: status, Code: cause.Code, Message: failure.Error.Message, isUnknown: cause.Unknown(), isRetryable: cause.Retryable()}
 }
 
 // serve writes the body of an answer while it is made.

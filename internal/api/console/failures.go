@@ -18,6 +18,9 @@ type failures struct {
 	Unlisted int            // of Failed: the server describes only the first failures of an action on all that match
 
 	IsUnknown bool // the only request of the action may have taken effect
+
+	// Nothing is decided about that request, so its next try needs the same idempotency key. An earlier one may have taken effect.
+	isUndecided bool
 }
 
 // sharedReason stands for the errors whose messages differ only in ids and numbers.
@@ -38,7 +41,9 @@ func (f *failures) addCall(p *plan, index int, err error) {
 	}
 	failure := problemOf(err)
 	f.addReason(subject, failure)
-	f.IsUnknown = failure.isUnknown && len(p.calls) == 1 && p.bulk == nil
+	if len(p.calls) == 1 && p.bulk == nil {
+		f.IsUnknown, f.isUndecided = failure.isUnknown, failure.isUnknown || failure.isRetryable
+	}
 }
 
 // addBulk counts the failures of an action on all that match.
@@ -92,8 +97,8 @@ func (v *visit) explainConflict(p *plan, index int, err error) error {
 	if v.api.get(set(v1("workflows", t.kind, t.key, "steps"), "limit", 1), &present) != nil {
 		return err
 	}
-	mayBeSameLoop := present.LaterPass && !p.repeats // only a restart tells passes apart
-	if mayBeSameLoop || fmt.Sprint(present.Run) == p.Shown.Preconditions[index].Get("run") {
+	isSameLoop := present.LaterPass && slices.ContainsFunc(p.Shown.Starts, present.StartedAt.Equal)
+	if isSameLoop && !p.repeats || fmt.Sprint(present.Run) == p.Shown.Preconditions[index].Get("run") { // only a restart tells passes apart
 		return err
 	}
 	return runReplaced(t)

@@ -112,7 +112,7 @@ func (v *visit) presentRuns(form url.Values, needsOpen bool) (*shown, error) {
 			return nil, runReplaced(t)
 		default:
 			kept, s.Preconditions = append(kept, path), append(s.Preconditions, url.Values{"run": {present}})
-			s.Lines = append(s.Lines, name+", "+runInWords(&w))
+			s.Lines, s.Starts = append(s.Lines, name+", "+runInWords(&w)), append(s.Starts, w.StartedAt)
 			s.hasEnded = s.hasEnded || hasEnded
 		}
 	}

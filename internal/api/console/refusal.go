@@ -94,7 +94,7 @@ func (v *visit) refuseQuestion(status int, reasons failures) bool {
 		v.r.Form.Del("json")
 	}
 	once := rand.Text()
-	if reasons.IsUnknown {
+	if reasons.isUndecided {
 		once = v.r.Form.Get("once")
 	}
 	p, err := v.question(once)

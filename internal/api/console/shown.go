@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"time"
 )
 
 // This file keeps an action to the targets that its question has shown (docs/adr/0263). The question reads their
@@ -38,6 +39,7 @@ type shown struct {
 	Effect  string   `json:"effect,omitempty"`   // replaces that of the plan
 
 	Preconditions []url.Values `json:"preconditions,omitempty"` // parameters, for each call
+	Starts        []time.Time  `json:"starts,omitempty"`        // of the runs that those name; the passes of a loop share one
 	Body          string       `json:"body,omitempty"`          // of an action on all that match: its selection
 	Count         int          `json:"count,omitempty"`         // of the rows of an action on all that match
 

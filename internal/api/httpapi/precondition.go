@@ -85,7 +85,7 @@ func (c *call) parseTargets(dry bool) (q survey.Targets, _ *msg.Error) {
 const selectionBytesMax = int64(survey.TokenBytesMax + 1<<10)
 
 // readSelection returns nil for an empty body. It refuses any other member, which may be meant as a filter.
-func (c *call) readSelection() (survey.RowSet, *msg.Error) {
+func (c *call) readSelection() (*survey.RowSet, *msg.Error) {
 	body, err := c.readUpTo(selectionBytesMax)
 	if err != nil || unread.IsEmptyBody(body) {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 const (
 	// targetsMax bounds the targets of one action, which are held in memory: about 25 MB.
 	targetsMax = 250_000
-	// failuresMax bounds the failures that an answer describes.
+	// failuresMax bounds the failures that an answer describes, and the changed rows that it names.
 	failuresMax = 100
 )
 
@@ -54,8 +54,7 @@ func (r *Reader) selectRows(ctx context.Context, q Targets) ([]msg.Row, *answer.
 	sum.Total -= translate.DropOtherSchedules(&q.Survey, &sum.Rows)
 	result := &answer.Bulk{Matched: sum.Total, NotBegun: sum.Waiting, Left: translate.LeftInDoubt(sum), Failures: []answer.BulkFailure{}}
 	if q.Only != nil {
-		sum.Rows = slices.DeleteFunc(sum.Rows, q.Only.lacks)
-		result.Matched, result.Changed = len(sum.Rows), len(q.Only)-len(sum.Rows)
+		sum.Rows = q.Only.keep(sum.Rows, result)
 	}
 	return sum.Rows, result, nil
 }

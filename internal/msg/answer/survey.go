@@ -399,8 +399,9 @@ type Bulk struct {
 
 	Steps []RepeatedStep `json:"repeated_steps,omitempty"` // of the dry run of a restart: the first 20 names among Repeats, without children
 
-	Selection *Selection `json:"selection,omitempty"` // of a dry run with select
-	Changed   int        `json:"changed,omitempty"`   // rows of the request's selection that no longer match, and were left alone
+	Selection   *Selection `json:"selection,omitempty"`    // of a dry run with select
+	Changed     int        `json:"changed,omitempty"`      // rows of the request's selection that no longer match, and were left alone
+	ChangedRows []Target   `json:"changed_rows,omitempty"` // the oldest 100 of those whose names the token has
 
 	Children     []CompletedChild `json:"completed_children,omitempty"`      // of the dry run of a restart: the first 1,000
 	MoreChildren int              `json:"more_completed_children,omitempty"` // the number of the others

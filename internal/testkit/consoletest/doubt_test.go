@@ -14,17 +14,26 @@ import (
 )
 
 // losingAnAnswer returns a console whose first action takes effect and fails, as one does whose leader stops before it answers.
+// The second one is refused for overload.
 func (s *site) losingAnAnswer() *site {
 	api := livetest.Direct(s.server.Handler())
-	var hasLost atomic.Bool
+	var tries atomic.Int32
 	lossy := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Idempotency-Key") == "" || hasLost.Swap(true) {
-			api.ServeHTTP(w, r)
-			return
+		var try int32
+		if r.Header.Get("Idempotency-Key") != "" {
+			try = tries.Add(1)
 		}
-		api.ServeHTTP(httptest.NewRecorder(), r)
-		w.WriteHeader(http.StatusServiceUnavailable)
-		_, _ = io.WriteString(w, `{"error":{"code":"unavailable","message":"the leader has changed"}}`) // the console's own writer does not fail
+		switch try {
+		case 1:
+			api.ServeHTTP(httptest.NewRecorder(), r)
+			w.WriteHeader(http.StatusServiceUnavailable)
+			_, _ = io.WriteString(w, `{"error":{"code":"unavailable","message":"the leader has changed"}}`) // the console's own writer does not fail
+		case 2:
+			w.WriteHeader(http.StatusTooManyRequests)
+			_, _ = io.WriteString(w, `{"error":{"code":"resource_exhausted","message":"the server is busy"}}`) // likewise
+		default:
+			api.ServeHTTP(w, r)
+		}
 	})
 	front := httptest.NewServer(console.New(console.Config{API: lossy, Stopping: s.Context().Done()}))
 	s.Cleanup(front.Close)
@@ -41,5 +50,5 @@ func TestSecondTryOfAnActionWhoseAnswerIsLostHasNoSecondEffect(t *testing.T) {
 
 	again := question.confirm("").has("the leader has changed")
 	again.has("Call save of card/ada?").has("may have taken effect")
-	again.confirm("").has("Called save").has("Saves: 1")
+	again.confirm("").has("the server is busy").has("Call save of card/ada?").confirm("").has("Called save").has("Saves: 1")
 }

@@ -157,9 +157,11 @@ func TestLaterPassOfALoopIsTheSameRunButARestartIsNot(t *testing.T) {
 	pass(2)
 	s.request("POST", fmt.Sprint("workflows/lap/a/pause?run=", first), "", "").hasStatus(http.StatusAccepted)
 
+	question := s.post("/ui/ask?do=terminate", url.Values{"target": {"lap/a"}})
 	s.request("POST", "workflows/lap/a/restart?force=true", "10", "").hasStatus(http.StatusAccepted)
 	restarted := pass(11)
 	pass(12)
+	question.confirm("").has("this run of lap/a was replaced by a later one")
 	s.request("POST", fmt.Sprint("workflows/lap/a/terminate?run=", first), "", "").hasStatus(http.StatusConflict).has("was replaced")
 	s.request("POST", fmt.Sprint("workflows/lap/a/terminate?run=", restarted), "", "").hasStatus(http.StatusAccepted)
 }
@@ -196,7 +198,8 @@ func TestSelectionSparesARowThatTakesThePlaceOfAnother(t *testing.T) {
 		for _, change := range []string{"leaves/resume", "joins/pause", "replaced/restart?force=true", "replaced/pause"} {
 			s.request("POST", "workflows/errand/"+change, "", "").hasStatus(http.StatusAccepted)
 		}
-		s.request("POST", path, `{"selection":"`+dry.Selection.Token+`"}`, "").has(`"matched":1,"done":1`).has(`"changed":2`)
+		s.request("POST", path, `{"selection":"`+dry.Selection.Token+`"}`, "").has(`"matched":1,"done":1`).
+			has(`"changed":2,"changed_rows":[{"kind":"errand","key":"leaves"},{"kind":"errand","key":"replaced"}]`)
 		for _, id := range []string{"joins", "replaced"} {
 			if w := s.presentRun("errand/" + id); !w.Paused || w.Cancelling || !w.EndedAt.IsZero() {
 				t.Errorf("%s has changed a run that its dry run has not counted: %+v", action, w)

@@ -57,12 +57,15 @@ import { follow } from './live.js';
   const unreachable = () => $('.sheet', $('#unreachable').content).cloneNode(true);
 
   // A question is a page of its own, which is shown here as a dialog.
+  let lastAsked;
   on('submit', async (e) => {
     const button = e.submitter, dialog = $('#question');
     if (!button?.matches('[data-asks]')) return;
     e.preventDefault();
+    lastAsked = e;
     const answer = await fetch(button.formAction, { method: 'POST', body: new URLSearchParams(/** @type {string[][]} */ ([...new FormData(e.target)])) }).catch(() => null);
     const html = await answer?.text().catch(() => '') ?? '';
+    if (lastAsked !== e) return; // a late answer would replace the question that the user is reading
 
     // A refusal stands in the form that it is about, which still has what was typed.
     const page = parse(html), slot = $('.refusal', e.target), refusal = $('.refusal:not([hidden])', page);

@@ -164,7 +164,7 @@ const groups = [
     unpark: {
       prepare: async (id) => { await post('bulk/dead-letters/discard?until=0s'); await park('jammed', id, 'one'); }, address: () => 'stuck', label: 'Try again…',
       change: async (id) => { await post(`parked/jammed/${id}/skip`); await park('jammed', id, 'two'); },
-      says: /Tried 0 .* left 1 alone/, check: (id) => has(`parked?key=${id}`, 'two'),
+      says: /1 had changed since the question, and was left alone: jammed\/unpark\./, check: (id) => has(`parked?key=${id}`, 'two'),
     },
     skip: {
       prepare: (id) => park('jammed', id, 'one', 'two'), address: (id) => `entities/jammed/${id}`, label: 'Give up the message…',
@@ -172,8 +172,8 @@ const groups = [
       says: 'is gone', check: async (id) => assert.equal(await total(`dead-letters?key=${id}`), 1),
     },
   }],
-  ['Targets', 'dead letters that are sent again', { redeliver: onLetters('Send 2 again…', /Sent 1 message again, and left 1 alone/) }],
-  ['Targets', 'dead letters that are discarded', { discard: onLetters('Discard 2…', /Discarded 1 message, and left 1 alone/) }],
+  ['Targets', 'dead letters that are sent again', { redeliver: onLetters('Send 2 again…', /Sent 1 message again\.\s+1 had changed.*left alone: jammed/) }],
+  ['Targets', 'dead letters that are discarded', { discard: onLetters('Discard 2…', /Discarded 1 message\.\s+1 had changed.*left alone: jammed/) }],
   ['Targets', 'schedules and queues', {
     'run-schedule': {
       ...ofSchedule, label: 'Run now…', change: (id) => post(`schedules/errand/${id}/run`),
@@ -406,6 +406,69 @@ test('Targets', 'the link of a schedule lists only its own runs', async () => {
   assert.deepEqual((await page.locator('a[data-row]').allInnerTexts()).map((id) => id.split('@')[0]), ['acme']);
 });
 
+test('Services', 'the link of a schedule of a service lists only its own invocations, and acts only on those', async () => {
+  const page = await newPage(), path = (id) => `schedules/service%2FBox%2Fadd/${id}`;
+  for (const id of ['acme', 'big-acme']) { await put(path(id), { every: '1000h', input: 'from acme@home' }); await post(`${path(id)}/run`); }
+  await awaitTotal('workflows?is=paused', 3);
+  const { last_run: own } = await api(path('acme'));
+  await page.goto('schedules');
+  await page.getByRole('link', { name: 'acme', exact: true }).click();
+  await see(page, 'Only runs of the schedule acme');
+  await Promise.all([page.waitForEvent('load'), button(page, 'Filter').click()]);
+  await see(page, /^Paused\s*1$/);
+  assert.deepEqual(await page.locator('[name=target]').evaluateAll((boxes) => boxes.map((box) => box.value)), [`invocation/${own}`]);
+  await shoot(page, 'schedule-of-a-service');
+
+  await page.locator('[data-all]').check();
+  await page.locator('[name=all]').check();
+  await button(page, 'Resume on the newest').click();
+  await see(page, 'Resume 1 workflow on the newest deployment?');
+  await page.keyboard.press('Escape');
+  await button(page, 'Terminate…').click();
+  await confirm(page);
+  await see(page, 'Terminated 1 workflow.');
+  await page.getByRole('link', { name: 'Show all' }).click();
+  await see(page, /^Paused\s*2$/);
+});
+
+test('Targets', 'Run now says that it waits, also for a schedule that skips', async () => {
+  const page = await newPage();
+  await put('schedules/errand/s', { every: '1000h', overlap: 'skip' });
+  await post('schedules/errand/s/run');
+  await ask(page, 'schedules?name=errand', 'Run now…');
+  await confirm(page);
+  await see(page, 'The run of errand/s waits for the end of');
+  assert.equal(await total('workflows?name=errand'), 1);
+});
+
+test('Targets', 'an outcome names the runs that it has left alone', async () => {
+  const page = await newPage();
+  for (const id of ['a', 'b', 'c']) { await start('errand', id); await post(`workflows/errand/${id}/pause`); }
+  await ask(page, 'workflows?is=paused', 'Terminate…', async () => { await tick(page, 'a').check(); await page.locator('[name=all]').check(); });
+  await post('workflows/errand/a/resume');
+  await replace('errand', 'c');
+  await confirm(page);
+  assert.match(await page.locator('#outcome').innerText(), /Terminated 1 workflow\.\s+2 had changed since the question, and were left alone: errand\/a, errand\/c\./);
+  await shoot(page, 'left-alone');
+});
+
+test('Targets', 'the late answer of an earlier button does not replace the open question', async () => {
+  const page = await newPage();
+  await start('errand', 'a');
+  await page.goto('workflows/errand/a');
+  const held = new Promise((resolve) => { page.route(/do=terminate/, resolve); });
+  await page.evaluate(() => {
+    const { text } = Response.prototype;
+    Response.prototype.text = async function read() { const html = await text.call(this); setTimeout(() => { window.lastRead = this.url; }); return html; };
+  });
+  await button(page, 'Terminate…').click();
+  await button(page, 'Pause…').click();
+  await see(page, 'Pause errand/a?');
+  await (await held).continue();
+  await page.waitForFunction(() => window.lastRead?.includes('do=terminate'));
+  assert.equal(await questionOf(page).locator('h1').innerText(), 'Pause errand/a?');
+});
+
 test('Targets', 'a search goes only to the exact key', async () => {
   const page = await newPage(), search = (text) => page.goto(`goto?q=${encodeURIComponent(text)}`);
   for (const key of ['anna', 'order%2F17', 'eve', 'eve%20']) await post(`entities/till/${key}/pay`, '1');
@@ -422,6 +485,12 @@ test('Targets', 'keys that differ look different, and need different confirmatio
   for (const key of ['eve', 'eve%20', `${edge}1${edge}`, `${edge}2${edge}`]) await post(`entities/till/${key}/pay`, '1');
   await page.goto('entities/till');
   assert.equal(new Set(await page.locator('a[data-row]').allInnerTexts()).size, 4);
+  const questions = new Set();
+  for (const middle of [1, 2]) {
+    await ask(page, `entities/till/${edge}${middle}${edge}`, 'Erase…');
+    questions.add(await questionOf(page).locator('h1').innerText());
+  }
+  assert.equal(questions.size, 2);
 
   await ask(page, 'entities/till/eve%20', 'Erase…');
   await see(page, 'Erase till/"eve "?');
