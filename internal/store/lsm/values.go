@@ -16,6 +16,9 @@ const (
 	// apartBytesMin is the size of the smallest value in such a file. For smaller ones, the second read costs more
 	// than the compactions save.
 	apartBytesMin = 1 << 10
+	// hugeBytesMin is the size from which a value goes there even if it is soon replaced. A table's block holds a whole
+	// value, and each read and compaction holds a block of each layer: ten layers of the largest values take 80 MiB.
+	hugeBytesMin = 256 << 10
 	// apartDepthMax bounds the files that have the values of neighbouring rows. Beyond it, a compaction merges them.
 	// The manifest lists them for each table, and a purge needs about their room once more.
 	apartDepthMax = 100
@@ -33,7 +36,7 @@ func isValueFile(name string) bool { return strings.HasSuffix(name, ".blob") }
 // that they meet back into the tables.
 type separation struct {
 	allowed bool // a scan needs no request to another machine for each value
-	// lead is the size of the large values of history that were written lately, less that of other large values.
+	// lead is the size of the large values of history and of the huge values that were written lately, less that of other large values.
 	// Pebble goes by size alone, and values that are soon replaced would fill the files with garbage.
 	lead     atomic.Int64
 	wasteful atomic.Bool // the files have so many dead values that compactions copy the live ones sooner
@@ -54,6 +57,8 @@ func (s *separation) note(changes []rows.Change) {
 	for _, c := range changes {
 		switch {
 		case len(c.Value) < apartBytesMin:
+		case len(c.Value) >= hugeBytesMin:
+			lead = max(lead, 0) + len(c.Value)
 		case c.History:
 			lead += len(c.Value)
 		default:

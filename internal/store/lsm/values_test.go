@@ -201,3 +201,28 @@ func TestCopyOfValuesThatFailsAtAnyStepLosesNoRowAndLeavesNoFile(t *testing.T) {
 		})
 	}
 }
+
+func TestHugeValuesStayOutOfTablesAndTheirReplacementsFreeRoom(t *testing.T) {
+	const count, rounds = 16, 10
+	inBubble(t, nil, func(r *rig) {
+		r.ageInFlushes(300, false, 300) // these alone would stay in the tables
+		for round := range rounds {
+			for n := range count {
+				r.write(rows.Change{Key: key(n), Value: r.noise(hugeBytesMin)})
+			}
+			r.must(r.publish())
+			synctest.Wait()
+
+			stats, live := r.shared.Stats(), count*hugeBytesMin
+			if int(stats.ValueBytes) < live {
+				r.Fatalf("round %d: got %d bytes apart, want all %d", round, stats.ValueBytes, live)
+			}
+			// Each layer of level 0 may have a copy, as it would in tables.
+			if copies := level0DepthCompact/2 + 1; int(stats.FileBytes) > copies*live {
+				r.Fatalf("round %d: got %d bytes of files, want at most %d copies of %d", round, stats.FileBytes, copies, live)
+			}
+		}
+		r.must(r.open())
+		r.check()
+	})
+}
