@@ -138,7 +138,7 @@ func loadModule(root string) (*module, error) {
 // foreignDirectory reports whether the rules skip a directory.
 func foreignDirectory(name, base string) bool {
 	switch {
-	case base == ".ci", base == ".github":
+	case base == ".ci", base == ".github", base == "design": // the go.mod of the design pages only keeps them out of the zip
 		return false
 	case strings.HasPrefix(base, "."), strings.HasPrefix(base, "_"), base == "testdata":
 		return true

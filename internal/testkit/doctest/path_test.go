@@ -105,11 +105,6 @@ func TestDecisionsThatTheCodeCitesAreListed(t *testing.T) {
 	for _, row := range decisionRow.FindAllStringSubmatch(documents[table], -1) {
 		listed[row[1]] = true
 	}
-	for name := range documents {
-		if record, ok := strings.CutPrefix(name, "docs/adr/"); ok {
-			listed[numberPattern.FindString(record)] = true
-		}
-	}
 
 	cited := 0
 	for name, text := range sourceTexts(t) {
