@@ -11,7 +11,8 @@ function inFirefox(sceneName, name, run) {
       browser: 'firefox', executablePath: execFileSync('sh', ['-c', 'command -v firefox-esr || command -v firefox'], { encoding: 'utf8' }).trim(), timeout: 120_000,
       extraPrefsFirefox: { 'network.dns.disabled': true, 'network.proxy.type': 0 }, // it must not call its makers
     });
-    const [page] = await browser.pages(), problems = [];
+    // The first tab never gets the focus of the window, so Enter would press no button in it.
+    const page = await browser.newPage(), problems = [];
     page.setDefaultTimeout(60_000);
     page.on('pageerror', (error) => problems.push(`${page.url()}: ${error.message}`));
     page.on('console', (message) => message.type() === 'error' && problems.push(`${page.url()}: ${message.text()}`));
@@ -79,7 +80,7 @@ inFirefox('Shop', 'a live part updates, and keeps the focus and typed text', asy
   assert.equal(await page.$eval('details[open] [name="in.input"]', (field) => field.value), '42');
 });
 
-inFirefox('Shop', 'a question opens on a phone, closes with Escape, and acts once', async (page) => {
+inFirefox('Shop', 'a question opens on a phone, closes with Escape, opens again with Enter, and acts once', async (page) => {
   await page.setViewport({ width: 390, height: 800 });
   await openLive(page, 'entities/till/front');
   await click(page, 'summary ::-p-text(pay)');
@@ -90,8 +91,9 @@ inFirefox('Shop', 'a question opens on a phone, closes with Escape, and acts onc
   await page.keyboard.press('Escape');
   await until(() => page.evaluate(() => document.activeElement.textContent === 'Call pay…'));
 
-  await press(page, 'Call pay…');
-  await click(page, '#question[open] button.main');
+  await page.keyboard.press('Enter');
+  await until(() => page.evaluate(() => document.activeElement.matches('#question[open] [name=reason]')));
+  await page.keyboard.press('Enter');
   await see(page, '#outcome', /Called pay/);
   await page.reload();
   await see(page, '#state', /Cents: 7\b/);
