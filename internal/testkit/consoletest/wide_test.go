@@ -81,7 +81,7 @@ func withSnapshots(options ...holdfast.ActivityOption) server.Option {
 // snapshot starts snapshot/s. The caller ends it, because a server waits for its activities when it stops.
 func (s *site) snapshot(plan tablePlan) (end func()) {
 	must(snapshots.Submit(s.client, "s", plan))
-	lasting := s.client.With(context.WithoutCancel(s.Context())) // the context of a test ends before its cleanups
+	lasting := s.server.Client().With(context.WithoutCancel(s.Context())) // the context of a test ends before its cleanups
 	return func() { must(0, snapshots.Terminate(lasting, "s")) }
 }
 
