@@ -62,7 +62,7 @@ func (s *Survey) SetSchedule(id string) {
 	}
 }
 
-// SelectsID reports whether the id of a run passes the filter Schedule. That of an invocation is a hash, and always does.
+// SelectsID reports whether the id of a run passes the filter Schedule. The id of an invocation is a hash, and always passes.
 func (s *Survey) SelectsID(id string) bool {
 	return s.Schedule == "" || !s.Invoked.IsZero() || ScheduleOfRun(id) == s.Schedule
 }

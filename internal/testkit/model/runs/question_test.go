@@ -36,7 +36,7 @@ const (
 	hatchPath   = "/v1/parked/hatch/a"
 
 	// circuitRetention is longer than all actions of a case but expire.
-	circuitRetention = 15 * time.Minute
+	circuitRetention = 30 * time.Minute
 	// parkingTime is enough for all attempts of a message before its entity is parked.
 	parkingTime = 10 * time.Second
 )
@@ -91,7 +91,7 @@ func (o *onCall) act(n *script.Node) {
 		o.startAgain()
 	default:
 		if o.twin.change(n.Op) {
-			o.change(n.Op)
+			o.compare(n.Line, "the response to "+n.Op, o.change(n.Op), accepted)
 		}
 	}
 }
@@ -102,28 +102,28 @@ func (o *onCall) startAgain() {
 	pass(parkingTime)
 }
 
-// change does what a colleague or the application does, without a precondition.
-func (o *onCall) change(op string) {
+// change does what a colleague or the application does, without a precondition, and returns the response.
+func (o *onCall) change(op string) string {
+	post := func(path, body string) string { return verdictOf(o.send(http.MethodPost, path, body, "")) }
 	switch op {
 	case "begin":
-		o.must(errorOf(circuit.Submit(o.client, "a", 0, holdfast.OnConflict(holdfast.RejectIfOpen))))
+		return post(circuitPath+"?on_conflict="+script.RejectIfOpen, "0")
 	case "lap":
-		o.must(nextLap.Submit(o.client, "a", holdfast.None))
+		return post(circuitPath+"/signals/lap", "")
 	case "restart":
-		if w := o.send(http.MethodPost, circuitPath+"/restart?force=true&drop_signals=true", "0", ""); w.Code != http.StatusAccepted {
-			o.must(fmt.Errorf("restart: %d %s", w.Code, w.Body))
-		}
+		return post(circuitPath+"/restart?force=true&drop_signals=true", "0")
 	case "terminate":
-		o.must(circuit.Terminate(o.client, "a"))
-	case "expire":
-		pass(2 * circuitRetention)
+		return post(circuitPath+"/terminate", "")
 	case "add":
-		o.must(errorOf(raise.Call(o.client, "a", holdfast.None)))
+		return post(gaugePath+"/raise", "")
 	case "jam":
-		o.operate(http.MethodPost, "/v1/entities/hatch/a/push/send")
+		return post("/v1/entities/hatch/a/push/send", "")
 	case "unjam":
-		o.operate(http.MethodPost, hatchPath+"/resume")
+		return post(hatchPath+"/resume", "")
+	case "expire":
+		pass(circuitRetention + time.Minute)
 	}
+	return accepted
 }
 
 func (o *onCall) send(method, path, body, key string) *httptest.ResponseRecorder {
