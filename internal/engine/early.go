@@ -13,7 +13,7 @@ import (
 //  1. While a due signal is in the inbox of a workflow without a header, a timer is armed, or the inbox is not queued yet.
 //  2. A signal expires Limits.SignalRetention after the latest of three times: its arrival, the end of its delay, and
 //     owned.dated. Earlier releases do not write Record.Dated, so their signals get the whole time after an upgrade.
-//  3. An expiry deletes no dead letter. Without rows, the signal stays while those take half of their room.
+//  3. An expiry deletes no dead letter.
 type earlySignals struct {
 	p *Partition
 	i *instance
