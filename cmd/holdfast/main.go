@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/cli/karcli"
@@ -36,6 +37,9 @@ func main() {
 		Stdout:    os.Stdout,
 		Stderr:    os.Stderr,
 		Options:   options,
+
+		StdinIsTerminal:  term.IsTerminal(int(os.Stdin.Fd())),
+		StdoutIsTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 	}, extraCommands()...))
 }
 

@@ -37,6 +37,8 @@ type Process struct {
 	Stderr    io.Writer
 	Options   []server.Option // of a server in this process
 
+	StdinIsTerminal, StdoutIsTerminal bool // commands ask questions only if both are
+
 	// S3 returns the store at s3://BUCKET/PREFIX, for backups. It may be nil: this package links no client for S3.
 	S3 func(location string, getenv func(string) string) (backup.Store, error)
 }
@@ -44,7 +46,7 @@ type Process struct {
 // Run runs the command line and returns the exit code. It adds extra commands to those
 // of this package.
 func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
-	attended := isTerminal(p.Stdin) && isTerminal(p.Stdout)
+	attended := p.StdinIsTerminal && p.StdoutIsTerminal
 	p.Stdin, p.Stdout, p.Stderr = textfile.NewReader(p.Stdin), terminal.NewWriter(p.Stdout), terminal.NewWriter(p.Stderr)
 	c := &commands{process: p, attended: attended}
 	defer c.disconnect()

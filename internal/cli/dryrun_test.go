@@ -53,10 +53,10 @@ func newRepairRig(t *testing.T, retry holdfast.Retry) *repairRig {
 // want runs a command on a terminal.
 func (r *repairRig) want(line, typed string, code int, texts ...string) string {
 	r.Helper()
-	screen := fakeTerminal{new(bytes.Buffer)}
+	screen := new(bytes.Buffer)
 	if got := Run(r.Context(), Process{
 		Arguments: strings.Fields(line + " --server " + r.address), Getenv: func(string) string { return "" },
-		Stdin: fakeTerminal{bytes.NewBufferString(typed)}, Stdout: screen, Stderr: screen,
+		Stdin: bytes.NewBufferString(typed), Stdout: screen, Stderr: screen, StdinIsTerminal: true, StdoutIsTerminal: true,
 	}); got != code {
 		r.Fatalf("%s: got %d and %s, want %d", line, got, screen, code)
 	}
@@ -140,13 +140,13 @@ func TestMisspeltNameInAFilterIsNotFound(t *testing.T) {
 
 // lateTerminal lets something happen while a question is open.
 type lateTerminal struct {
-	fakeTerminal
+	*bytes.Buffer
 	meanwhile func()
 }
 
 func (l lateTerminal) Read(b []byte) (int, error) {
 	l.meanwhile()
-	return l.fakeTerminal.Read(b)
+	return l.Buffer.Read(b)
 }
 
 func TestLateYesSparesARunThatHasReplacedTheOneInTheQuestion(t *testing.T) {
@@ -158,10 +158,10 @@ func TestLateYesSparesARunThatHasReplacedTheOneInTheQuestion(t *testing.T) {
 			r.awaitAll("failed", 6)
 		}
 
-		screen := fakeTerminal{new(bytes.Buffer)}
+		screen := new(bytes.Buffer)
 		Run(r.Context(), Process{
 			Arguments: strings.Fields(line + " --server " + r.address), Getenv: func(string) string { return "" },
-			Stdin: lateTerminal{fakeTerminal{bytes.NewBufferString("y\n")}, repair}, Stdout: screen, Stderr: screen,
+			Stdin: lateTerminal{bytes.NewBufferString("y\n"), repair}, Stdout: screen, Stderr: screen, StdinIsTerminal: true, StdoutIsTerminal: true,
 		})
 
 		wantTexts(t, screen.String(), want)

@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -310,15 +308,4 @@ func (c *commands) confirmBackfill(cmd *cobra.Command, path string, period url.V
 		return errors.New("the backfill has not started: answer y, or pass --yes")
 	}
 	return nil
-}
-
-// isTerminal reports whether a stream of the process is a terminal. The null device, which cron gives to its jobs, is none.
-func isTerminal(stream any) bool {
-	file, ok := stream.(interface{ Stat() (fs.FileInfo, error) })
-	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	null, _ := os.Stat(os.DevNull) // nil equals no file
-	return err == nil && info.Mode()&fs.ModeCharDevice != 0 && !os.SameFile(info, null)
 }

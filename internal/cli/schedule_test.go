@@ -2,11 +2,8 @@ package cli
 
 import (
 	"bytes"
-	"io/fs"
-	"os"
 	"strings"
 	"testing"
-	"testing/fstest"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -63,13 +60,6 @@ func TestCommandsStoreAndControlSchedules(t *testing.T) {
 	}
 }
 
-// fakeTerminal is a buffer that calls itself a character device.
-type fakeTerminal struct{ *bytes.Buffer }
-
-func (fakeTerminal) Stat() (fs.FileInfo, error) {
-	return fstest.MapFS{"tty": {Mode: fs.ModeDevice | fs.ModeCharDevice}}.Stat("tty")
-}
-
 func TestLargeBackfillAsksOnATerminalAndCanBeTakenBack(t *testing.T) {
 	s, stop := serve(t, t.TempDir(), holdfast.NewApp("billing", holdfast.NewWorkflow[int, int]("w").
 		Handle(func(ctx *holdfast.WorkflowContext, _ int) (int, error) { return 0, ctx.Sleep(time.Hour) }).
@@ -90,10 +80,10 @@ func TestLargeBackfillAsksOnATerminalAndCanBeTakenBack(t *testing.T) {
 		{"backfill w c --from 2020-01-01T00:00:00Z --until 2020-02-29T00:09:00Z", "", 0, "times in the period: 10"},
 		{"backfill w c --from 1h --until 2h", "", 1, "not after its end"},
 	} {
-		screen := fakeTerminal{new(bytes.Buffer)}
+		screen := new(bytes.Buffer)
 		code := Run(t.Context(), Process{
 			Arguments: strings.Fields("schedules " + c.line + " --server " + s.Addr()), Getenv: func(string) string { return "" },
-			Stdin: fakeTerminal{bytes.NewBufferString(c.typed)}, Stdout: screen, Stderr: screen,
+			Stdin: bytes.NewBufferString(c.typed), Stdout: screen, Stderr: screen, StdinIsTerminal: true, StdoutIsTerminal: true,
 		})
 		if code != c.code || !strings.Contains(screen.String(), c.want) {
 			t.Errorf("%s: got code %d and %q, want %d and %q", c.line, code, screen.String(), c.code, c.want)
@@ -101,13 +91,5 @@ func TestLargeBackfillAsksOnATerminalAndCanBeTakenBack(t *testing.T) {
 	}
 	if got := runAt(t, s.Addr(), "", strings.Fields("schedules "+large)...); got.code != 0 || strings.Contains(got.stdout, "Continue") {
 		t.Errorf("in a script: got %+v, want no question", got)
-	}
-	null, err := os.Open(os.DevNull)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer null.Close()
-	if isTerminal(null) {
-		t.Error("the null device counts as a terminal")
 	}
 }

@@ -3,10 +3,11 @@ package drill
 import (
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"sync"
 	"time"
+
+	"golang.org/x/term"
 )
 
 // progress writes the progress line. On a terminal it rewrites the line in place, elsewhere
@@ -25,11 +26,7 @@ func newProgress(to io.Writer) *progress {
 
 func isTerminal(w io.Writer) bool {
 	file, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	return err == nil && info.Mode()&fs.ModeCharDevice != 0
+	return ok && term.IsTerminal(int(file.Fd()))
 }
 
 // clearLine moves the cursor to the start of the line and clears the line.

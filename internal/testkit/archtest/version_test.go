@@ -39,6 +39,7 @@ var floors = []floor{
 	{"golang.org/x/net", "v0.65.0", unlistedFixes},
 	{"golang.org/x/oauth2", "v0.38.0", unlistedFixes},
 	{"golang.org/x/text", "v0.45.0", "x/net needs it"},
+	{"golang.org/x/term", "v0.49.0", "x/net needs it"},
 	{"golang.org/x/sys", "v0.51.0", "x/net needs it"},
 }
 
