@@ -58,7 +58,7 @@ func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
 	prepareFlags(root)
 	prepareUsage(root)
 	root.SetFlagErrorFunc(explainFlag)
-	c.line = append([]string{}, protectNumbers(root, respell(root, p.Arguments))...) // for nil, cobra would read os.Args
+	c.line = append([]string{}, protectNumbers(root, redirect(root, p.Arguments))...) // for nil, cobra would read os.Args
 	root.SetArgs(c.line)
 	root.SetIn(p.Stdin)
 	root.SetOut(p.Stdout)
@@ -161,6 +161,8 @@ func (c *commands) root() *cobra.Command {
 	}
 	c.addLogin(root)
 	c.addCommands(root)
+	ignoreCase()
+	addAliases(root)
 	return root
 }
 

@@ -17,7 +17,7 @@ import (
 
 func (c *commands) feed() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "feed", Aliases: []string{"feeds"}, Short: "List the feeds; append or follow entries; set endpoints", RunE: c.listFeeds,
+		Use: "feed", Short: "List the feeds; append or follow entries; set endpoints", RunE: c.listFeeds,
 		Long: "A feed has a short, durable, ordered log for each key. Without a command, list the feeds.\nholdfast erase feed-NAME KEY erases a key.",
 	}
 	remove := &cobra.Command{Use: "delete NAME KEY", Short: "Delete the entries and endpoints of a key", Args: positional(2, "NAME", "KEY"), RunE: c.deleteFeed}

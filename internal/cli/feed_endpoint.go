@@ -23,7 +23,7 @@ import (
 
 func (c *commands) endpoint() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "endpoint", Aliases: []string{"endpoints"}, Short: "Post the entries of a key to URLs",
+		Use: "endpoint", Short: "Post the entries of a key to URLs",
 		Long: "An endpoint is a URL to which the server posts the entries of a key. Without ENDPOINT, its name is default.",
 		RunE: needsCommand("set, list, replay, skip, pause, resume or remove"),
 	}

@@ -58,21 +58,22 @@ func takesValue(cmd *cobra.Command, word string) bool {
 
 // explainFlag adds advice to an error of package pflag.
 func explainFlag(cmd *cobra.Command, err error) error {
-	name, unknown := strings.CutPrefix(err.Error(), "unknown flag: ")
-	switch {
-	case unknown && cmd.HasSubCommands() && cmd.Flags().NArg() > 0: // the flag belongs to a misspelt command
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && invalid.GetFlag().Name == "help" { // cobra adds it after prepareFlags
+		return usagef("--help is %q: want true or false", invalid.GetValue())
+	}
+
+	switch unknown, ok := errors.AsType[*pflag.NotExistError](err); {
+	case !ok:
+		return err
+	case unknown.GetSpecifiedShortnames() != "":
+		return fmt.Errorf("%w; if it is an argument: write the flags first, and then -- and the arguments", err)
+	case cmd.HasSubCommands() && cmd.Flags().NArg() > 0: // the flag belongs to a misspelt command
 		return needsCommand(strings.Join(namesBelow(cmd), ", "))(cmd, cmd.Flags().Args())
-	case unknown:
+	default:
 		var known []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
-		return fmt.Errorf("%w%s", err, spelling.Suggest(name, known))
-	case strings.HasPrefix(err.Error(), "unknown shorthand flag"):
-		return fmt.Errorf("%w; if it is an argument: write the flags first, and then -- and the arguments", err)
+		return fmt.Errorf("%w%s", err, spelling.Suggest("--"+unknown.GetSpecifiedName(), known))
 	}
-	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && invalid.GetFlag().Value.Type() == "bool" { // cobra adds --help after prepareFlags
-		return usagef("%swant true or false", strings.TrimSuffix(err.Error(), invalid.Unwrap().Error()))
-	}
-	return err
 }
 
 // prepareFlags gives the parsers of package spelling to the flags of a command, and of the commands

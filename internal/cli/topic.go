@@ -28,7 +28,7 @@ var topicList = operatorList{
 
 func (c *commands) topic() *cobra.Command {
 	cmd := c.operatorCommand(topicList, &cobra.Command{
-		Use: "topic", Aliases: []string{"topics"}, Short: "List the topics; read, publish or erase events; set subscriptions",
+		Use: "topic", Short: "List the topics; read, publish or erase events; set subscriptions",
 		Long: "A topic is a durable stream of events. Without a command, list the topics.\nLAG is the number of events that the slowest subscription has not received.",
 	}, "list, show, events, publish, erase, delete, set, subscribe, unsubscribe or skip")
 	cmd.AddCommand(c.topicEvents(), c.publishInTopic(), c.eraseInTopic(), c.deleteTopic(), c.setTopic(), c.subscribe(),

@@ -16,12 +16,17 @@ import (
 func TestNounsHaveBothNumbersAndArgumentsStay(t *testing.T) {
 	root := (&commands{process: Process{Getenv: func(string) string { return "" }}}).root()
 	for typed, want := range map[string]string{
-		"views": "view list", "Queue SHOW Mail": "queues show Mail", "dead-letter": "dead-letters", "help sinks": "help sink",
-		"--server Queue --json schedule": "--server Queue --json schedules", "workflows describe a Steps": "workflow describe a Steps",
+		"views": "view list", "Queue SHOW Mail": "queues show Mail", "dead-letter": "dead-letters", "sinks --help": "sink --help",
+		"--server Queue --json schedule": "schedules --server Queue --json", "workflows describe a Steps": "workflow describe a Steps",
 		"workflow --name list": "workflows --name list", "bulk workflow cancel": "bulk workflows cancel", "replica add a": "replicas add a",
-		"help workflow": "", "workflow --help": "", "workflows bill": "", "schedules runs a b": "", "deletes a b": "", "call Queue List": "", "replica": "", "replicas": "",
+		"Backups --to x": "backup list --to x", "--reason backups backups": "backup list --reason backups", "tokens add a": "token add a",
+		"--json WORKFLOWS step a b": "workflow steps --json a b", "feeds endpoints list": "feed endpoint list",
+		"backup --to backups": "", "workflow --help": "", "workflow strat": "", "workflows bill": "", "schedules runs a b": "",
+		"deletes a b": "", "call Queue List": "", "replica": "", "replicas": "",
 	} {
-		if got := strings.Join(respell(root, strings.Fields(typed)), " "); got != cmp.Or(want, typed) {
+		cmd, rest, _ := root.Find(redirect(root, strings.Fields(typed)))
+		got := strings.Join(append(strings.Fields(cmd.CommandPath())[1:], rest...), " ")
+		if got != cmp.Or(want, typed) {
 			t.Errorf("%s: got %s, want %s", typed, got, cmp.Or(want, typed))
 		}
 	}
