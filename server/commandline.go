@@ -158,7 +158,7 @@ type CommandLine struct {
 	clusterFile string
 }
 
-// Register adds the flags to a set. Its durations and sizes then accept units, as in 7d and 2GiB.
+// Register adds the flags to a set. All its durations then accept units such as 7d.
 // The added flags refuse an empty value.
 func (l *CommandLine) Register(set *flag.FlagSet) {
 	defer spelling.RefuseEmpty(set, spelling.Names(set)...)
@@ -194,9 +194,9 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.Func("memory", "`size` of the state to keep in memory, such as 256MiB; the rest is on disk (default half of --memory-bytes)", spelling.SetSize(&c.Memory))
 	set.BoolVar(&c.KeepFormat, "keep-format", false, "do not raise the data beyond format 7, so that the previous release can still open it")
 	set.Func("memory-bytes", "`limit` for the memory of the process, such as 4GiB, or off; new work is refused at 60% of it (default the lowest of cgroup, rlimit, GOMEMLIMIT and machine)", c.setMemoryBytes)
-	set.Int64Var(&c.BackupLogBytesMax, "backup-log-bytes", BackupLogBytesMaxDefault, "maximum `bytes` of the log that are kept for the next backup")
+	set.Var(spelling.NewBytes(&c.BackupLogBytesMax, BackupLogBytesMaxDefault), "backup-log-bytes", "maximum `bytes` of the log that are kept for the next backup")
 	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` that a shutdown waits for requests and handlers")
-	set.StringVar(&c.Console, "console", ConsoleFull, "`mode` of the web console at /ui/: off, read or full")
+	set.Var(spelling.NewFolded(&c.Console, ConsoleFull), "console", "`mode` of the web console at /ui/: off, read or full")
 	set.BoolVar(&c.OnlyHTTP, "only-http", false, "refuse the binary connection of Go clients, which then use HTTP")
 	set.IntVar(&c.Executors, "executors", 0, "`number` of handlers that run at the same time (default the number of processors)")
 	set.BoolVar(&c.NoOverloadControl, "no-overload-control", false, "hold back no work and shed no call while the processors are busy")
@@ -213,8 +213,8 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 
 func (l *CommandLine) registerLog(set *flag.FlagSet) {
 	defer spelling.Flags(set)
-	set.StringVar(&l.LogFormat, "log-format", "auto", "`format` of the log: text, json, or auto, which is text on a terminal and json otherwise")
-	set.TextVar(&l.LogLevel, "log-level", slog.LevelInfo, "`level` of the log: debug, info, warn or error")
+	set.Var(spelling.NewFolded(&l.LogFormat, "auto"), "log-format", "`format` of the log: text, json, or auto, which is text on a terminal and json otherwise")
+	set.Var(spelling.NewLevel(&l.LogLevel), "log-level", "`level` of the log: debug, info, warn or error")
 }
 
 // Serve runs a server until ctx ends or the process gets a signal. app may be nil for a

@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/cli/mcp"
 	"github.com/holdfast-io/holdfast/server"
@@ -19,6 +20,9 @@ func mcpCommand() *cobra.Command {
 		Example: "  holdfast mcp --server 127.0.0.1:7070 --allow call,signal",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			for i, tool := range config.Allow {
+				config.Allow[i] = spelling.Fold(tool)
+			}
 			config.Servers, config.Client = cli.Connection(cmd)
 			return mcp.Serve(cmd.Context(), config)
 		},

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -158,7 +159,7 @@ func (c *commands) addToken(file *string) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&l.role, "role", "", "`role`: call, operate or worker (required)")
+	f.Var(spelling.NewFolded(&l.role, ""), "role", "`role`: call, operate or worker (required)")
 	f.StringArrayVar(&l.kinds, "kind", nil, "limit the token to this `kind` of entities or workflows; limits may be repeated, and add up")
 	f.StringArrayVar(&l.handlers, "handler", nil, "limit it to `KIND/HANDLER`; a HANDLER alone narrows each --kind")
 	f.StringArrayVar(&l.cancels, "cancel", nil, "add the limit `WORKFLOW`/cancel, with which the role call cancels its runs")

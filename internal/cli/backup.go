@@ -315,7 +315,7 @@ func (c *backups) restoreCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&from, "from", "", "the `backup`: "+backupLocations)
 	cmd.Flags().StringVar(&r.Dir, "data", "", "the data `directory` to write; it must be empty or new")
-	cmd.Flags().StringVar(&at, "at", "", "the `time` to return to, with Z or an offset (default: the end of the backup)")
+	cmd.Flags().Var((*timeText)(&at), "at", "the `time` to return to, with Z or an offset (default: the end of the backup)")
 	cmd.Flags().BoolVar(&r.Activate, "activate", false, activateHelp)
 	return cmd
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/base/openfiles"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
@@ -82,7 +83,7 @@ func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
 	f.BoolVar(&p.NoOverloadControl, "no-overload-control", false, "send side effects and events at once, even to a busy user function; with --data, also applies to the server")
 	f.StringSliceVar(&l.gateway.Hosts, "host", nil, "`names` for the public port in addition to localhost")
 	f.StringSliceVar(&l.gateway.Origins, "allow-origin", nil, "`origins` of web pages that may call, such as https://shop.example, or *")
-	f.TextVar(&l.level, "log-level", slog.LevelInfo, "`level` of the log: debug, info, warn or error")
+	f.Var(spelling.NewLevel(&l.level), "log-level", "`level` of the log: debug, info, warn or error")
 }
 
 func (l *proxyLine) check() error {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"regexp"
 	"slices"
@@ -77,7 +76,7 @@ func explainFlag(cmd *cobra.Command, err error) error {
 }
 
 // prepareFlags gives the parsers of package spelling to the flags of a command, and of the commands
-// below it. A string whose usage has the placeholder `time` is a time.
+// below it.
 func prepareFlags(cmd *cobra.Command) {
 	addStatus(cmd)
 	cmd.Flags().VisitAll(wrapFlag)
@@ -88,13 +87,11 @@ func prepareFlags(cmd *cobra.Command) {
 }
 
 func wrapFlag(f *pflag.Flag) {
-	if v := spelling.Wrap(&flag.Flag{Name: f.Name, Usage: f.Usage, Value: f.Value}, f.Value.Type()); v != nil {
+	if v := spelling.Wrap(f.Value, f.Value.Type()); v != nil {
 		f.Value = v
-		if f.DefValue == "0s" || f.DefValue == "[]" {
+		if f.DefValue == "0s" {
 			f.DefValue = "" // the help omits it
 		}
-	} else if f.Value.Type() == "string" && strings.Contains(f.Usage, "`time`") {
-		f.Value = timeText{f.Value}
 	}
 }
 
@@ -108,15 +105,22 @@ func prepareUsage(root *cobra.Command) {
 }
 
 // timeText is a flag with a valid time. It stays a text, because "now" is that of the server's clock.
-type timeText struct{ pflag.Value }
+type timeText string
 
 // Set implements pflag.Value.
-func (t timeText) Set(text string) error {
+func (t *timeText) Set(text string) error {
 	if d, err := spelling.Duration(text); err == nil {
 		text = d.String() // spelling.Time takes 0s, but not 0 alone
 	}
 	if _, err := spelling.Time(text, time.Now(), spelling.Past); err != nil && text != "" { // the command judges an empty one
 		return err
 	}
-	return t.Value.Set(text)
+	*t = timeText(text)
+	return nil
 }
+
+// String implements pflag.Value.
+func (t *timeText) String() string { return string(*t) }
+
+// Type implements pflag.Value.
+func (*timeText) Type() string { return "string" }

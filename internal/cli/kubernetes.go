@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/inject"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/kube"
@@ -56,7 +57,7 @@ func (c *commands) kubernetes() *cobra.Command {
 	f.StringVar(&l.api.Server, "api-server", "", "`URL` of Kubernetes' API server (default: that of the pod, with its service account)")
 	f.StringVar(&l.api.TokenFile, "api-token-file", "", "with --api-server: `file` with the token, which may change")
 	f.StringVar(&l.api.CAFile, "api-ca", "", "with --api-server: `file` with the CA certificate that signed its certificate")
-	f.TextVar(&l.level, "log-level", slog.LevelInfo, "`level` of the log: debug, info, warn or error")
+	f.Var(spelling.NewLevel(&l.level), "log-level", "`level` of the log: debug, info, warn or error")
 
 	cmd := &cobra.Command{Use: "kubernetes", Short: "Run KAR's and Cloudstate's manifests on Kubernetes", Args: positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}

@@ -199,7 +199,7 @@ func (c *commands) putSchedule() *cobra.Command {
 	day := set.Int("monthly", 0, "repeat on this `day` of each month, from 1 to 31, or on the last day of a shorter month")
 	set.StringVar(&plan.Time, "time", "", "time of day of --monthly, as `HH:MM` (default 00:00)")
 	set.StringVar(&plan.Zone, "zone", "", "IANA time `zone` of --cron or --monthly (default UTC)")
-	set.StringVar(&plan.At, "at", "", "run once at this `time`, such as 2030-01-31T09:00 (UTC)")
+	set.Var((*timeText)(&plan.At), "at", "run once at this `time`, such as 2030-01-31T09:00 (UTC)")
 	set.StringVar(&plan.Overlap, "overlap", "", "`policy` for when the previous run has not finished: allow, skip, wait or cancel (default allow)")
 	set.Duration("every", 0, "repeat with this period")
 	set.Duration("after", 0, "run once after this time")
@@ -276,8 +276,8 @@ func (c *commands) backfill() *cobra.Command {
 		},
 	}
 
-	cmd.Flags().String("from", "", "first `time` of the period: a date or time, or a duration before now such as 7d")
-	cmd.Flags().String("until", "", "last `time` of the period (default now)")
+	cmd.Flags().Var(new(timeText), "from", "first `time` of the period: a date or time, or a duration before now such as 7d")
+	cmd.Flags().Var(new(timeText), "until", "last `time` of the period (default now)")
 	cmd.Flags().Bool("yes", false, "skip the confirmation prompt")
 	return cmd
 }

@@ -50,7 +50,11 @@ var (
 
 func addFilters(cmd *cobra.Command, names []string) {
 	for _, name := range names {
-		cmd.Flags().String(name, "", filterHelp[name])
+		if name == "since" || name == "until" {
+			cmd.Flags().Var(new(timeText), name, filterHelp[name])
+		} else {
+			cmd.Flags().String(name, "", filterHelp[name])
+		}
 	}
 }
 

@@ -32,7 +32,7 @@ func isHarmless(cmd *cobra.Command) bool {
 }
 
 // singleType matches the types of flags that keep only their last value.
-var singleType = regexp.MustCompile(`^(string|bool|duration|step|answer|(u?int|float)[0-9]*)$`)
+var singleType = regexp.MustCompile(`^(string|bool|duration|size|step|answer|(u?int|float)[0-9]*)$`)
 
 // localAnnotation marks a command that sends no requests.
 const localAnnotation = "local"

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/program/declared"
 )
 
@@ -20,12 +21,12 @@ func (c *commands) setView() *cobra.Command {
 	}
 
 	rule, flags := new(declared.Rule), cmd.Flags()
-	flags.StringVar(&rule.Of, "of", "", "the `kind`: "+declared.OfActors+" or "+declared.OfValues)
+	flags.Var(spelling.NewFolded(&rule.Of, ""), "of", "the `kind`: "+declared.OfActors+" or "+declared.OfValues)
 	flags.StringVar(&rule.App, "app", "", "only the entities of the application with this `name` (default: all)")
 	flags.StringVar(&rule.Type, "type", "", "only those with this actor type or persistence `id`; it needs --app (default: all)")
 	flags.StringVar(&rule.Group, "group", "", "`path` of the string, number or boolean by which rows are found")
 	flags.StringVar(&rule.Order, "order", "", "`path` of the value that orders a group (default: the keys do)")
-	flags.StringVar((*string)(&rule.OrderType), "order-type", "", "the order is a `number`, a string, or a time in RFC 3339 (default: number)")
+	flags.Var(spelling.NewFolded((*string)(&rule.OrderType), ""), "order-type", "the order is a `number`, a string, or a time in RFC 3339 (default: number)")
 	flags.StringArrayVar(&rule.Values, "value", nil, "`PATH` or NAME=PATH of a field of each row's value; may be repeated")
 	flags.BoolVar(&rule.Unchecked, "unchecked", false, "accept paths that no protobuf message of the application has, for states in JSON")
 	wait := flags.Bool("wait", false, "return when the rows are built, and report the progress")

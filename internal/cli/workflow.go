@@ -73,7 +73,7 @@ func (f *startFlags) register(cmd *cobra.Command) {
 	set.StringVar(&f.onConflict, "on-conflict", "", "`policy` for an ID that has a run: attach (if the input is the same), reject, replace, renew (join an open run, or else start a new one), "+
 		"reject_if_open (start a new run after any ended one) or renew_if_failed (start a new run after a failed one, or else attach) (default attach)")
 	set.DurationVar(&f.delay, "delay", 0, "start no earlier than after this time")
-	set.StringVar(&f.at, "at", "", "start no earlier than at this `time`, such as 2030-01-31T09:00 (UTC)")
+	set.Var((*timeText)(&f.at), "at", "start no earlier than at this `time`, such as 2030-01-31T09:00 (UTC)")
 	complete(cmd, "on-conflict", msg.ConflictPolicyNames()...)
 }
 

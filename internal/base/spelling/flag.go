@@ -8,10 +8,6 @@ import (
 	"strings"
 )
 
-// wordFlags has the flags, each with its placeholder in the help, whose values are words that the
-// process itself compares. A server folds those that it gets.
-var wordFlags = []string{"console mode", "log-format format", "role role", "of kind", "order-type number", "workload LIST", "allow tools", "s subject", "o format"}
-
 // Value is the value of a flag with a parser of this package. It serves the packages flag and pflag.
 type Value struct {
 	inner    flag.Value
@@ -19,45 +15,34 @@ type Value struct {
 	set      func(to flag.Value, text string) error
 }
 
-// Wrap returns the value of a flag with the parser for its type, or for the `placeholder` in its
-// usage: an integer with `bytes` or `size` takes units. It returns nil if the flag needs no other value.
-func Wrap(f *flag.Flag, typeName string) *Value {
-	placeholder, _ := flag.UnquoteUsage(f)
-	_, wrapped := f.Value.(*Value)
-	integer := slices.Contains([]string{"int", "uint"}, strings.TrimRight(typeName, "0123456789"))
-	v := &Value{inner: f.Value, typeName: typeName}
-
-	switch {
+// Wrap returns a duration, a boolean or an integer with the parser of this package. It returns nil for any other value.
+func Wrap(value flag.Value, typeName string) *Value {
+	v := &Value{inner: value, typeName: typeName}
+	switch _, wrapped := value.(*Value); {
 	case wrapped:
 		return nil
 	case typeName == "duration":
 		v.set = setDuration
 	case typeName == "bool":
 		v.set = setBool
-	case integer && (placeholder == "bytes" || placeholder == "size"):
-		v.set = setBytes
-	case integer:
+	case slices.Contains([]string{"int", "uint"}, strings.TrimRight(typeName, "0123456789")):
 		v.set = setInteger
-	case f.Name == "log-level":
-		v.set = setLevel
-	case slices.Contains(wordFlags, f.Name+" "+placeholder):
-		v.set = func(to flag.Value, text string) error { return to.Set(Fold(text)) }
 	default:
 		return nil
 	}
 	return v
 }
 
-// Flags wraps the values of all flags of a set.
+// Flags wraps the durations and integers of a set.
 func Flags(set *flag.FlagSet) {
 	set.VisitAll(func(f *flag.Flag) {
 		typeName, _ := flag.UnquoteUsage(&flag.Flag{Value: f.Value})
-		v := Wrap(f, typeName)
+		v := Wrap(f.Value, typeName)
 		if v == nil {
 			return
 		}
 		f.Value = v
-		if f.DefValue == "0s" || f.DefValue == "" {
+		if f.DefValue == "0s" {
 			f.DefValue = "0"
 		}
 		if !strings.Contains(f.Usage, "`") { // the help would call it a value
@@ -116,26 +101,4 @@ func setInteger(to flag.Value, text string) error {
 		return errors.New("want a number that is not negative")
 	}
 	return errors.New("want a smaller number")
-}
-
-func setBytes(to flag.Value, text string) error {
-	if to.Set(text) == nil { // such as -1 or 0x1000
-		return nil
-	}
-	bytes, err := Size(text)
-	if err != nil {
-		return err
-	}
-	return setInteger(to, strconv.FormatInt(bytes, 10))
-}
-
-func setLevel(to flag.Value, text string) error {
-	if to.Set(text) == nil { // such as INFO+2
-		return nil
-	}
-	level, err := Word(text, "debug", "info", "warn", "error")
-	if err != nil {
-		return err
-	}
-	return to.Set(level)
 }

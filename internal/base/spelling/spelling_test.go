@@ -73,9 +73,11 @@ func TestFlagsKeepTheirValuesAndTheirHelp(t *testing.T) {
 	set := new(flag.FlagSet)
 	set.SetOutput(&help)
 	set.Duration("keep", 0, "a `time`")
-	set.Int64("room", 7, "some `bytes`")
+	set.Var(NewBytes(new(int64), 7), "room", "some `bytes`")
+	set.Int64("plain", 0, "some `bytes`")
+	set.Var(NewFolded(new(string), "off"), "mode", "a `mode`")
 	set.Uint("count", 0, "a `number`")
-	set.TextVar(new(slog.Level), "log-level", slog.LevelInfo, "a `level`")
+	set.Var(NewLevel(new(slog.Level)), "log-level", "a `level`")
 	set.PrintDefaults()
 	before := help.String()
 	help.Reset()
@@ -89,6 +91,7 @@ func TestFlagsKeepTheirValuesAndTheirHelp(t *testing.T) {
 		return set.Lookup(name).Value.(flag.Getter).Get(), err
 	}, map[string]string{
 		"24h0m0s": "keep=1D", "4096": "room=4K|room=0x1000", "-1": "room=-1", "WARN": "log-level=WARNING|log-level=info+4",
-		"want a whole": "count=x", "want a number that is not negative": "count=-1", "want a smaller": "count=99999999999999999999",
+		"read": "mode=Read|mode= READ", "want a value": "mode= ", "want a size": "room=x",
+		"want a whole": "count=x|plain=4K", "want a number that is not negative": "count=-1", "want a smaller": "count=99999999999999999999",
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/unread"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
 	"github.com/holdfast-io/holdfast/internal/frontend/kar"
@@ -21,11 +22,11 @@ import (
 )
 
 func getFlags(s *settings) {
-	s.set.StringVar(&s.subject, "s", "actors", "`subject`: actors, sidecars, or waiting for the invocations that wait for a process")
+	s.set.Var(spelling.NewFolded(&s.subject, "actors"), "s", "`subject`: actors, sidecars, or waiting for the invocations that wait for a process")
 	s.set.BoolVar(&s.memoryResident, "mr", false, "only actors that are active in a process")
 	s.set.StringVar(&s.kind, "t", "", "only actors of this `type`")
 	s.set.StringVar(&s.id, "i", "", "print the state of the actor with this `id` and the type of -t")
-	s.set.StringVar(&s.output, "o", "", "`format` of the output: json, or empty for text")
+	s.set.Var(spelling.NewFolded(&s.output, ""), "o", "`format` of the output: json, or empty for text")
 }
 
 func restFlags(s *settings) {
