@@ -47,7 +47,10 @@ type Process struct {
 // of this package.
 func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
 	attended := p.StdinIsTerminal && p.StdoutIsTerminal
-	p.Stdin, p.Stdout, p.Stderr = textfile.NewReader(p.Stdin), terminal.NewWriter(p.Stdout), terminal.NewWriter(p.Stderr)
+	if !p.StdinIsTerminal {
+		p.Stdin = textfile.NewReader(p.Stdin)
+	}
+	p.Stdout, p.Stderr = terminal.NewWriter(p.Stdout), terminal.NewWriter(p.Stderr)
 	c := &commands{process: p, attended: attended}
 	defer c.disconnect()
 	root := c.root()

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -81,9 +82,10 @@ func TestLargeBackfillAsksOnATerminalAndCanBeTakenBack(t *testing.T) {
 		{"backfill w c --from 1h --until 2h", "", 1, "not after its end"},
 	} {
 		screen := new(bytes.Buffer)
+		silence, _ := io.Pipe() // a terminal stays open after a line
 		code := Run(t.Context(), Process{
 			Arguments: strings.Fields("schedules " + c.line + " --server " + s.Addr()), Getenv: func(string) string { return "" },
-			Stdin: bytes.NewBufferString(c.typed), Stdout: screen, Stderr: screen, StdinIsTerminal: true, StdoutIsTerminal: true,
+			Stdin: io.MultiReader(strings.NewReader(c.typed), silence), Stdout: screen, Stderr: screen, StdinIsTerminal: true, StdoutIsTerminal: true,
 		})
 		if code != c.code || !strings.Contains(screen.String(), c.want) {
 			t.Errorf("%s: got code %d and %q, want %d and %q", c.line, code, screen.String(), c.code, c.want)

@@ -143,7 +143,10 @@ func checkKeys(peers map[replica.ID]string) error {
 }
 
 func (n *Node[In]) askLines(ctx context.Context, input io.Reader) {
-	lines := bufio.NewScanner(textfile.NewReader(input))
+	if file, ok := input.(*os.File); !ok || !terminal.Is(file) {
+		input = textfile.NewReader(input)
+	}
+	lines := bufio.NewScanner(input)
 	lines.Buffer(nil, MessageBytesMax)
 	for lines.Scan() {
 		var request In

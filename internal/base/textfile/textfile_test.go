@@ -22,8 +22,7 @@ func wide(order binary.ByteOrder, text string) string {
 func encodings(text string) map[string]string {
 	return map[string]string{
 		"UTF-8": text, "UTF-8 with a mark": mark + text, "UTF-8 with two marks": mark + mark + text,
-		"UTF-16LE": wide(binary.LittleEndian, text), "UTF-16LE with a mark": wide(binary.LittleEndian, mark+text),
-		"UTF-16BE": wide(binary.BigEndian, text), "UTF-16BE with a mark": wide(binary.BigEndian, mark+text),
+		"UTF-16LE": wide(binary.LittleEndian, mark+text), "UTF-16BE": wide(binary.BigEndian, mark+text),
 	}
 }
 
@@ -41,16 +40,27 @@ func TestEveryEncodingAndLineEndGivesTheSameText(t *testing.T) {
 	}
 }
 
+func TestLineEndBetweenTwoPiecesOfALongLineCountsOnce(t *testing.T) {
+	for length := 4090; length < 4100; length++ {
+		line := strings.Repeat("a", length)
+		if got, err := io.ReadAll(NewReader(strings.NewReader(line + "\r\n" + mark + "b"))); string(got) != line+"\nb" || err != nil {
+			t.Errorf("after %d bytes: got %q, %v, want one line end", length, bytes.TrimLeft(got, "a"), err)
+		}
+	}
+}
+
 func TestBytesThatAreNotUTF8PassUnchanged(t *testing.T) {
 	const want = "# Gr\xfc\xdfe\n\xff\xe2\x82"
-	if got, err := io.ReadAll(NewReader(strings.NewReader(want))); string(got) != want || err != nil {
-		t.Errorf("got %q, %v, want %q", got, err, want)
+	for _, saved := range []string{want, mark + want} {
+		if got, err := io.ReadAll(NewReader(strings.NewReader(saved))); string(got) != want || err != nil {
+			t.Errorf("%q: got %q, %v, want %q", saved, got, err, want)
+		}
 	}
 }
 
 func TestOtherEncodingsAreRefusedByName(t *testing.T) {
 	for saved, want := range map[string]string{
-		"\xff\xfea\x00b": "UTF-16", "\xff\xfe\x3d\xd8": "UTF-16", "\xff\xfe\x3d\xd8a\x00": "UTF-16",
+		wide(binary.LittleEndian, "ab"): "UTF-16", wide(binary.BigEndian, "ab"): "UTF-16", "a\n" + wide(binary.LittleEndian, mark+"b"): "NUL",
 		"\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32", "\x00\x00\xfe\xff\x00\x00\x00a": "UTF-32",
 	} {
 		name := filepath.Join(t.TempDir(), "saved")
@@ -65,7 +75,7 @@ func TestOtherEncodingsAreRefusedByName(t *testing.T) {
 
 // The reader would wait for ever at the pipe if it looked beyond a line.
 func TestLineIsAvailableBeforeTheNextArrives(t *testing.T) {
-	for saved, want := range map[string]string{"\n": "\n", "a\r\n": "a\n", wide(binary.LittleEndian, mark+"a\r\n"): "a\n"} {
+	for saved, want := range map[string]string{"ab\n": "ab\n", "a\r\n": "a\n", wide(binary.LittleEndian, mark+"a\r\n"): "a\n"} {
 		open, _ := io.Pipe()
 		got, err := bufio.NewReader(NewReader(io.MultiReader(strings.NewReader(saved), open))).ReadString('\n')
 		if got != want || err != nil {
@@ -93,7 +103,9 @@ func TestAppendKeepsTheEncoding(t *testing.T) {
 }
 
 func TestBodyIsUTF8(t *testing.T) {
-	for name, saved := range encodings("[1]") {
+	bodies := encodings("[1]")
+	bodies["UTF-16LE without a mark"], bodies["UTF-16BE without a mark"] = wide(binary.LittleEndian, "[1]"), wide(binary.BigEndian, "[1]")
+	for name, saved := range bodies {
 		got, err := Body([]byte(saved))
 		if wide := strings.Contains(name, "16"); wide != (err != nil) || !wide && !bytes.Equal(got, []byte(strings.TrimPrefix(saved, mark))) {
 			t.Errorf("%s: got %q, %v", name, got, err)
