@@ -92,27 +92,6 @@ func (p *Plan) Explain(pointer any, err error) error {
 	return err
 }
 
-func isTooDeep(text []byte) bool {
-	if len(text) <= 2*depthMax {
-		return false
-	}
-	depth, quoted := 0, false
-	for i := 0; i < len(text) && depth <= depthMax; i++ {
-		switch c := text[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-		case c == '{' || c == '[':
-			depth++
-		case c == '}' || c == ']':
-			depth--
-		}
-	}
-	return depth > depthMax
-}
-
 // mode says which losses count.
 type mode uint8
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/base/gojson"
+	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/program/service/form"
 )
 
@@ -93,7 +94,7 @@ var writesNewKeys = sync.OnceValue(func() bool {
 })
 
 func (p *Plan) find(w walker, pointer any, text []byte) *Error {
-	if p.risks&riskDepth != 0 && isTooDeep(text) {
+	if p.risks&riskDepth != 0 && plain.IsDeeper(text, depthMax) {
 		return lost("it is nested more than %d levels deep; store it as a list", depthMax)
 	}
 	return w.walk(p, reflect.ValueOf(pointer).Elem())
@@ -102,7 +103,7 @@ func (p *Plan) find(w walker, pointer any, text []byte) *Error {
 // read returns the error with which the type refuses a text.
 func (p *Plan) read(text []byte) (err error) {
 	defer catch(&err)
-	if isTooDeep(text) {
+	if plain.IsDeeper(text, depthMax) {
 		return errors.New(tooDeep)
 	}
 	return gojson.Unmarshal(text, reflect.New(p.of).Interface())
