@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/service/members"
 )
 
 const (
@@ -248,7 +249,7 @@ func (r *Reader) summariesOf(ctx context.Context, q msg.Survey, places []msg.Row
 func (r *Reader) summaryOf(row *msg.Row) answer.EntitySummary {
 	state, _ := r.state(row) // then it has no fields, and its own page has the error
 	if form, _ := r.formOf(row.Ref.Kind); form == msg.FormMachine {
-		state = maps.Collect(membersOf(state))["data"]
+		state = maps.Collect(members.All(state))["data"]
 	}
 	return answer.EntitySummary{
 		Key: row.Ref.Key, Version: uint64(row.Version), Bytes: int64(row.Bytes), TouchedAt: timeOf(row.Touched),
@@ -288,7 +289,7 @@ func scalarsOf(state json.RawMessage) []answer.Field {
 	if state = bytes.TrimSpace(state); len(state) > 0 && state[0] != '{' {
 		return appendScalar(fields, "value", state)
 	}
-	for name, value := range membersOf(state) {
+	for name, value := range members.All(state) {
 		if fields = appendScalar(fields, name, value); len(fields) == fieldsMax {
 			break
 		}

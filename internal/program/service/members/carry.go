@@ -2,6 +2,7 @@ package members
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 )
 
@@ -59,15 +60,20 @@ func (s *scanner) listItems() (items [][]byte) {
 // objectMembers returns the members of an object whose brace was skipped.
 func (s *scanner) objectMembers() (members []member) {
 	for more := !s.next('}'); more; more = s.more('}') {
-		begin := s.at
-		m := member{name: s.name()}
-		s.space()
-		value := s.at
-		s.skip()
-		m.text, m.value = bytes.TrimSpace(s.text[begin:s.at]), bytes.TrimSpace(s.text[value:s.at])
-		members = append(members, m)
+		members = append(members, s.nextMember())
 	}
 	return members
+}
+
+// nextMember returns a member of an object, and skips it.
+func (s *scanner) nextMember() member {
+	begin := s.at
+	m := member{name: s.name()}
+	s.space()
+	value := s.at
+	s.skip()
+	m.text, m.value = bytes.TrimSpace(s.text[begin:s.at]), bytes.TrimSpace(s.text[value:s.at])
+	return m
 }
 
 func (f *Form) mergeEntries(to []byte, stored, fresh []member) []byte {
@@ -174,4 +180,18 @@ func Value(object []byte, name string) []byte {
 		}
 	}
 	return nil
+}
+
+// All yields the names and values of the members of an object. It neither copies nor checks the values, and stops at a missing one.
+func All(object []byte) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		s := scanner{text: object}
+		for more := s.next('{') && !s.next('}'); more; more = s.more('}') {
+			m := s.nextMember()
+			name := string(bytes.Runes(m.name)) // with U+FFFD for each invalid byte, as encoding/json reads it
+			if len(m.value) == 0 || !yield(name, m.value) {
+				return
+			}
+		}
+	}
 }
