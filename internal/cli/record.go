@@ -46,6 +46,7 @@ type recordLine struct {
 	Views       []string         `json:"views,omitempty"`
 	Gaps        []string         `json:"gaps,omitempty"`
 	IdleTTLs    []string         `json:"idle_ttls,omitempty"`
+	Retentions  []string         `json:"retentions,omitempty"`
 	Dated       bool             `json:"dated,omitempty"`
 	Erases      bool             `json:"erases,omitempty"`
 	Epoch       msg.Epoch        `json:"epoch,omitempty"`
@@ -189,6 +190,18 @@ func gapText(g msg.Gap) string {
 	return g.From.Std().Format(time.RFC3339Nano) + "/" + g.To.Std().Format(time.RFC3339Nano)
 }
 
+// retentionText returns WORKFLOW=RETENTION, with its further facts.
+func retentionText(r msg.KindRetention) string {
+	text := r.Kind + "=" + r.Retention.String()
+	if r.Tombstones {
+		text += " with tombstones"
+	}
+	if at := timeOf(r.AssumedAt); at != nil {
+		text += " assumed at " + *at
+	}
+	return text
+}
+
 // ttlText returns KIND=TTL, with the time from which it counts.
 func ttlText(t msg.KindTTL) string {
 	text := t.Kind + "=" + t.TTL.String()
@@ -251,6 +264,7 @@ func lineOf(frame *host.Frame, position msg.Position, r *msg.Record) recordLine 
 	}
 	if e := r.Expiry; e != nil {
 		line.Gaps, line.IdleTTLs = each(e.Gaps, gapText), each(e.TTLs, ttlText)
+		line.Retentions = each(e.Retentions, retentionText)
 	}
 	for n := range line.Changes {
 		if c := &line.Changes[n]; c.Value != nil {

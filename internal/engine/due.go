@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -88,7 +87,7 @@ func (c *cache) addDueOfRun(i *instance, add func(msg.Time)) {
 		add(w.Due)
 	}
 	if i.hasEndedRun() {
-		add(i.retainedUntil(&c.config.Limits, c.expiry.Gaps))
+		add(i.retainedUntil(&c.config.Limits, &c.expiry))
 	}
 	if t := i.runTicket(); t != nil && !t.Granted && w.Deadline > 0 {
 		add(w.Deadline)
@@ -208,16 +207,23 @@ func decodeLifetime(outer *msg.Decoder) (l lifetime) {
 	return l
 }
 
-// wantedLifetimes returns the lifetimes that the program gives its kinds.
+// wantedLifetimes returns the lifetimes that the program gives its kinds, and those that workflows without code have kept.
 func (c *cache) wantedLifetimes() (list []lifetime) {
 	for n := range c.config.Kinds {
 		k := &c.config.Kinds[n]
 		after := k.IdleTTL
 		if k.Form == msg.FormWorkflow {
-			after = cmp.Or(max(k.Retention, 0), c.config.Limits.WorkflowRetention)
+			after = retentionOf(k, &c.config.Limits).Retention
 		}
 		if after > 0 {
 			list = append(list, lifetime{kind: k.Name, after: after})
+		}
+	}
+
+	// An assumed retention delays due rows beyond its length. It gets no lifetime, so the return of the code begins a review.
+	for _, r := range c.expiry.Retentions {
+		if c.bound.kinds[r.Kind] == nil && r.AssumedAt == 0 {
+			list = append(list, lifetime{kind: r.Kind, after: r.Retention})
 		}
 	}
 	return list

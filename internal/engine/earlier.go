@@ -106,7 +106,7 @@ func (q request) earlierHistory(i *instance) {
 // expireRun deletes the oldest run of an id if its retention is over.
 func (p *Partition) expireRun(i *instance) {
 	switch earlier := i.earlierRuns(); {
-	case !i.hasEndedRun() || i.retainedUntil(&p.config.Limits, p.expiry.Gaps) > p.now:
+	case !i.hasEndedRun() || i.retainedUntil(&p.config.Limits, &p.expiry) > p.now:
 		p.armTTL(i) // it has begun again since
 	case len(earlier) > 0:
 		r := p.recordOf(i)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -129,5 +130,107 @@ func TestOlderFormatRecordsNoExpiryAndItsRaiseRenewsNoTTL(t *testing.T) {
 	want := []msg.KindTTL{{Kind: "thing", TTL: 8 * time.Hour}}
 	if got := r.partitions[0].Expiry().TTLs; !hasRecorded() || !slices.Equal(got, want) {
 		t.Errorf("got %v, recorded: %t, want a record with %v", got, hasRecorded(), want)
+	}
+}
+
+// deployFlow starts the rig again with the workflow, which keeps its runs for a time and leaves tombstones. With 0, it has no code.
+func (r *rig) deployFlow(retention time.Duration) {
+	r.config.Kinds = r.config.Kinds[:1:1]
+	if retention > 0 {
+		k := flow
+		k.Retention, k.Tombstones = retention, true
+		r.config.Kinds = append(r.config.Kinds, k)
+	}
+
+	// This is restart, with the rules that a server would have stored.
+	r.queue, r.runs, r.tasks = nil, nil, nil
+	p := r.rebuild(0)
+	p.SetFieldLog(msg.NewFieldLog([]msg.KindRule{{Kind: flow.Name, Form: flow.Form}}))
+	r.partitions[0] = p
+	r.out.Reset()
+	p.Recover(r.now, 1, nil, &r.out)
+	r.dispatch(p)
+	r.drain()
+}
+
+// wantEndAfter checks the time for which the run "ended" stays, and what is left of it.
+func (r *rig) wantEndAfter(d time.Duration, want string) {
+	r.t.Helper()
+	state := func() string {
+		switch i := r.replayed(r.config).instances.get(flowRef("ended")); {
+		case i == nil || i.workflow() == nil:
+			return "nothing"
+		case i.workflow().Tombstone:
+			return "a tombstone"
+		}
+		return "the run"
+	}
+
+	r.advance(time.Second) // for a review
+	r.advance(d - time.Minute)
+	wantText(r.t, "a minute before the end", "the run", state())
+	r.advance(2 * time.Minute)
+	wantText(r.t, "a minute after it", want, state())
+	r.sameAsLog()
+}
+
+func TestWorkflowWithoutCodeKeepsItsRetentionAndTombstones(t *testing.T) {
+	for name, beforeCrash := range map[string]func(*rig){
+		"before the first checkpoint":     func(*rig) {},
+		"after a checkpoint":              func(r *rig) { r.saveAll() },
+		"after a checkpoint without code": func(r *rig) { r.deployFlow(0); r.saveAll() },
+	} {
+		for _, retention := range []time.Duration{time.Hour, aMonth} {
+			t.Run(name+", "+retention.String(), func(t *testing.T) {
+				r, d := newRowsRig(t, Limits{})
+				d.stuck = true
+				r.deployFlow(2 * aMonth)
+				r.startFlow("ended")
+				r.deployFlow(retention) // this program gets no request
+				wantText(t, "rows", "0", d.count(rows.TableHead))
+				d.stuck = false
+				beforeCrash(r)
+
+				r.deployFlow(0)
+
+				r.wantEndAfter(retention, "a tombstone")
+			})
+		}
+	}
+}
+
+func TestRunsOfAnOlderFormatWaitForTheirCode(t *testing.T) {
+	const week = 7 * 24 * time.Hour
+	for _, c := range []struct {
+		name      string
+		retention time.Duration
+		returns   bool
+		left      time.Duration // two hours after the end of the run
+		want      string
+	}{
+		{"the head has a long retention", aMonth, false, aMonth - 2*time.Hour, "nothing"},
+		{"the code stays away", 3 * time.Hour, false, week - time.Hour, "nothing"},
+		{"the code returns", 3 * time.Hour, true, time.Hour, "a tombstone"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			rules := msg.RulesUnified
+			r, _ := newRowsRig(t, Limits{})
+			r.config.Facts.Rules = func() msg.Rules { return rules }
+			r.deployFlow(c.retention)
+			r.startFlow("ended")
+			r.saveAll()
+			r.advance(time.Hour)
+			wantText(t, "the log has an expiry", "false", r.replayed(r.config).recorded.last != nil)
+
+			rules = msg.RulesDefaults
+			r.deployFlow(0)
+			r.advance(time.Hour)
+			r.saveAll()
+			if r.deployFlow(0); c.returns {
+				r.deployFlow(c.retention)
+			}
+
+			r.wantEndAfter(c.left, c.want)
+		})
 	}
 }

@@ -19,11 +19,16 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 	if invariant.Mutated(invariant.ForgetAnswers) {
 		p.answers = answers.New(&p.config.Limits)
 	}
-	if p.started = p.now; p.cache != nil {
+	p.started = p.now
+	mustRecord := p.deployRetentions()
+	if p.cache != nil {
 		p.cache.beginReview()
 		p.cache.beginIndexes()
 	}
 	p.deployTTLs()
+	if mustRecord {
+		p.recordExpiry()
+	}
 	var busy []*instance
 	p.instances.order.Scan(func(i *instance) bool {
 		if i.owned != nil || i.kind != nil && i.kind.IdleTTL > 0 {

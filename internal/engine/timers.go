@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"encoding/binary"
 	"time"
 
@@ -130,7 +129,7 @@ func (p *Partition) armDelayed(a *accepted) {
 // armTTL arms the timer that deletes an idle entity or an ended workflow, or that begins a
 // scheduled run.
 func (p *Partition) armTTL(i *instance) {
-	if w := i.workflow(); w != nil && w.Scheduled() && (!i.hasEndedRun() || w.Due <= i.retainedUntil(&p.config.Limits, p.expiry.Gaps)) {
+	if w := i.workflow(); w != nil && w.Scheduled() && (!i.hasEndedRun() || w.Due <= i.retainedUntil(&p.config.Limits, &p.expiry)) {
 		p.armStart(i, w.Due)
 		return
 	} else if w != nil {
@@ -173,30 +172,17 @@ func (p *Partition) armRetention(i *instance) {
 	if i.owned.ttl != nil || !i.hasEndedRun() || i.owesMessages() {
 		return
 	}
-	i.owned.ttl = p.timers.Arm(i.retainedUntil(&p.config.Limits, p.expiry.Gaps), func(p *Partition) {
+	i.owned.ttl = p.timers.Arm(i.retainedUntil(&p.config.Limits, &p.expiry), func(p *Partition) {
 		i.owned.ttl = nil
 		p.expireRun(i)
 	})
-}
-
-// retainedUntil returns the time at which the retention of the oldest ended run is over.
-func (i *instance) retainedUntil(limits *Limits, gaps msg.Gaps) msg.Time {
-	retention := limits.WorkflowRetention
-	if i.kind != nil && i.kind.Retention > 0 {
-		retention = i.kind.Retention
-	}
-	oldest := i.oldestRun()
-	if i.kind.isForeign() {
-		retention = cmp.Or(ownRetention(oldest), retention)
-	}
-	return gaps.After(oldest.EndedAt, retention)
 }
 
 // forgetWorkflow deletes an ended workflow. If its kind has tombstones, the header stays,
 // without the result.
 func (p *Partition) forgetWorkflow(i *instance) {
 	r := p.recordOf(i)
-	if w := i.workflow(); i.kind != nil && i.kind.Tombstones {
+	if w := i.workflow(); i.retention(&p.config.Limits, &p.expiry).Tombstones {
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
 		i.dropCarried(r)
 		i.dropRequests(r)

@@ -383,7 +383,7 @@ func TestSchemaAndGoStructsHaveTheSameFields(t *testing.T) {
 		Workflow{}, Delivery{}, Step{}, Entry{}, Task{}, Retry{}, Retries{}, TaskName{},
 		Holder{}, LockKey{}, LockChange{}, LockHolder{}, Prepared{}, Lineage{}, Verdict{}, RunVerdict{}, Origin{}, Undo{}, Restart{}, Drop{}, Claim{}, Ticket{}, Draw{},
 		RunSignals{}, SignalLetters{}, SignalCount{}, KeptToken{}, TaskToken{},
-		Expiry{}, Gap{}, KindTTL{}, Family{}, Member{},
+		Expiry{}, Gap{}, KindTTL{}, KindRetention{}, Family{}, Member{},
 	} {
 		owner := reflect.TypeOf(v)
 		message := messages.ByName(protoreflect.Name(owner.Name()))
@@ -400,7 +400,7 @@ func TestSchemaAndGoStructsHaveTheSameFields(t *testing.T) {
 			t.Errorf("message %s of the schema has %d fields, the Go struct has %d", owner.Name(), got, want)
 		}
 	}
-	if got, want := messages.Len(), 49; got != want { // MessageIDs has no struct of its own
+	if got, want := messages.Len(), 50; got != want { // MessageIDs has no struct of its own
 		t.Errorf("the schema has %d messages, this test knows %d", got, want)
 	}
 }

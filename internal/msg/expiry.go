@@ -12,6 +12,31 @@ import (
 type Expiry struct {
 	Gaps Gaps
 	TTLs []KindTTL // sorted by kind
+
+	Retentions []KindRetention // sorted by kind; a workflow stays in the list without its code, as it does among the rules
+}
+
+// KindRetention says what becomes of the ended runs of a workflow, according to the last program that had its code.
+type KindRetention struct {
+	Kind       string
+	Retention  time.Duration
+	Tombstones bool
+	Foreign    bool // a run may have a retention of its own
+	AssumedAt  Time // of the start that has found neither the code nor a record; 0: a program has given the fields
+}
+
+// FindRetention returns the place of a workflow in Retentions, and reports whether it is there.
+func (e *Expiry) FindRetention(kind string) (place int, found bool) {
+	return slices.BinarySearchFunc(e.Retentions, kind, func(r KindRetention, kind string) int { return cmp.Compare(r.Kind, kind) })
+}
+
+// PutRetention adds or replaces the retention of a workflow. The list must not be shared yet.
+func (e *Expiry) PutRetention(r KindRetention) {
+	if n, found := e.FindRetention(r.Kind); found {
+		e.Retentions[n] = r
+	} else {
+		e.Retentions = slices.Insert(e.Retentions, n, r)
+	}
 }
 
 // KindTTL is the Kind.IdleTTL with which a partition has last started.
@@ -113,6 +138,14 @@ func AppendExpiryField(b []byte, field FieldNumber, e *Expiry) []byte {
 		open = AppendUvarintField(open, 2, uint64(t.TTL))
 		b = CloseMessage(AppendTimeField(open, 3, t.Since), inner)
 	}
+	for _, r := range e.Retentions {
+		open, inner := OpenMessage(b, 3, len(r.Kind))
+		open = AppendStringField(open, 1, r.Kind)
+		open = AppendUvarintField(open, 2, uint64(r.Retention))
+		open = AppendBoolField(open, 3, r.Tombstones)
+		open = AppendBoolField(open, 4, r.Foreign)
+		b = CloseMessage(AppendTimeField(open, 5, r.AssumedAt), inner)
+	}
 	return CloseMessage(b, mark)
 }
 
@@ -125,6 +158,8 @@ func (d *Decoder) Expiry() *Expiry {
 			e.Gaps = append(e.Gaps, s.gap())
 		case 2:
 			e.TTLs = append(e.TTLs, s.kindTTL())
+		case 3:
+			e.Retentions = append(e.Retentions, s.kindRetention())
 		default:
 			s.Unknown()
 		}
@@ -160,4 +195,24 @@ func (d *Decoder) kindTTL() (t KindTTL) {
 		}
 	}
 	return t
+}
+
+func (d *Decoder) kindRetention() (r KindRetention) {
+	for s := range d.nested("KindRetention") {
+		switch s.Field() {
+		case 1:
+			r.Kind = s.Text()
+		case 2:
+			r.Retention = time.Duration(s.Uvarint())
+		case 3:
+			r.Tombstones = s.Bool()
+		case 4:
+			r.Foreign = s.Bool()
+		case 5:
+			r.AssumedAt = s.Time()
+		default:
+			s.Unknown()
+		}
+	}
+	return r
 }

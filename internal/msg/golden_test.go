@@ -140,6 +140,8 @@ func goldenWorkflows(account Ref) []goldenRecord {
 		{"dated", &Record{Kind: RecordStep, Index: 35, Time: 5, Instance: account, Dated: true}},
 		{"expiry", &Record{Kind: RecordStep, Index: 42, Time: 9, Expiry: &Expiry{Gaps: Gaps{{From: 2, To: 4}, {From: 6, To: 9}},
 			TTLs: []KindTTL{{Kind: "cart", TTL: 7, Since: 5}}}}},
+		{"retentions", &Record{Kind: RecordStep, Index: 42, Time: 9, Expiry: &Expiry{Retentions: []KindRetention{
+			{Kind: "order", Retention: 7, Tombstones: true, Foreign: true}, {Kind: "refund", Retention: 8, AssumedAt: 5}}}}},
 		{"workflow-family", &Record{Kind: RecordStep, Index: 43, Instance: account, Workflow: &Workflow{Run: 19, Tombstone: true,
 			Lineage: &Lineage{Family: &Family{Request: Fingerprint{3, 15: 3}, Partial: true, Relation: RelationJoined,
 				Members: []Member{{Ref: account, Relation: RelationStarted, Refused: true, LacksJournal: true}}}}}}},

@@ -14,6 +14,9 @@ func (k *kinds) passExpiry(old, next []*engine.Partition) {
 	for _, p := range old {
 		e := p.Expiry()
 		merged.Gaps = merged.Gaps.With(e.Gaps...)
+		for _, r := range e.Retentions {
+			mergeRetention(&merged, r)
+		}
 
 		switch {
 		case p.Stats().Entities == 0: // It may not have recorded the last deployment.
@@ -31,12 +34,24 @@ func (k *kinds) passExpiry(old, next []*engine.Partition) {
 		return rule.Form == msg.FormWorkflow
 	})
 
-	if len(merged.Gaps)+len(merged.TTLs) == 0 {
+	if len(merged.Gaps)+len(merged.TTLs)+len(merged.Retentions) == 0 {
 		return
 	}
 	for _, p := range next {
 		p.AdoptExpiry(&merged)
 	}
+}
+
+// mergeRetention adds the retention of a workflow. Partitions differ if one has not recorded the last deployment.
+func mergeRetention(merged *msg.Expiry, r msg.KindRetention) {
+	if n, found := merged.FindRetention(r.Kind); found {
+		other := merged.Retentions[n]
+		r.Retention = max(r.Retention, other.Retention)
+		r.Tombstones = r.Tombstones || other.Tombstones
+		r.Foreign = r.Foreign || other.Foreign
+		r.AssumedAt = max(r.AssumedAt, other.AssumedAt)
+	}
+	merged.PutRetention(r)
 }
 
 // commonTTLs returns the kinds of both lists. The next start takes any other TTL for a new one.

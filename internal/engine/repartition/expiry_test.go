@@ -39,3 +39,22 @@ func TestMoveKeepsGapsAndRenewsNoTTL(t *testing.T) {
 		}
 	}
 }
+
+func TestMoveKeepsTheLongerRetentionAndTombstones(t *testing.T) {
+	r := newRig(t, 1, 2)
+	var old, next []*engine.Partition
+	for n, retention := range []msg.KindRetention{{Kind: "gone", Retention: time.Hour, Tombstones: true}, {Kind: "gone", Retention: 2 * time.Hour}} {
+		r.partitions[n].AdoptExpiry(&msg.Expiry{Retentions: []msg.KindRetention{retention}})
+		old = append(old, r.partitions[n])
+		next = append(next, engine.New(engine.Config{Partition: msg.Partition(n), Partitions: 2}))
+	}
+
+	new(kinds).passExpiry(old, next)
+
+	want := []msg.KindRetention{{Kind: "gone", Retention: 2 * time.Hour, Tombstones: true}}
+	for n, p := range next {
+		if got := p.Expiry().Retentions; !slices.Equal(got, want) {
+			t.Errorf("partition %d: got %v, want %v", n, got, want)
+		}
+	}
+}

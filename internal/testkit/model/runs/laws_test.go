@@ -39,6 +39,7 @@ const (
 	lawCleanup    = "18: a failed cleanup is a dead letter, unless its run has failed"
 	lawTransfer   = "18: a failed update that no code has read is a dead letter"
 	lawRename     = "6: a renamed field is never read as zero, also beside large types"
+	lawRemoval    = "6: a workflow without code keeps the retention and the tombstones of the last program that had it"
 	lawPaid       = "16: a cancelled order that registers each refund after its payment is paid exactly if it completes"
 	lawGrace      = "16: a cancellation cuts no short attempt in half"
 	lawContext    = "16: the context for libraries has ended exactly if the order is cancelled"
@@ -94,6 +95,7 @@ var laws = []law{
 	{lawMistakes, script.Mistakes, judgeValues},
 	{lawTransfer, script.Statuses, judgeTransfers},
 	{lawRename, script.Renames, judgeValues},
+	{lawRemoval, script.Removals, judgeValues},
 	{lawParcel, script.Revivals, judgeParcels},
 	{lawUnwanted, script.Revivals, judgeUnwanted},
 	{lawBulk, script.Revivals, judgeBulk},

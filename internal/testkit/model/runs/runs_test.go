@@ -32,7 +32,7 @@ var (
 var families = []string{script.Wrappings, script.Outages, script.Sagas, script.Races, script.Clocks, script.Deployments, script.Contracts,
 	script.Carriers, script.Drains, script.Renewals, script.Wires, script.Passes, script.Repairs, script.Reuses, script.Mailboxes,
 	script.Statuses, script.Doubts, script.Cancellations, script.Mistakes, script.Renames, script.Revivals, script.Overlaps,
-	script.Creations, script.Crowds, script.Questions}
+	script.Creations, script.Crowds, script.Questions, script.Removals}
 
 // shrunkenMax bounds the failures of one law that a test shrinks and prints.
 const shrunkenMax = 8

@@ -61,6 +61,8 @@ func execute(t *testing.T, root *script.Node) (h history) {
 			h = subscribe(newSite(t, root))
 		case script.Renames:
 			h = renameField(newSite(t, root))
+		case script.Removals:
+			h = removeWorkflow(newSite(t, root))
 		case script.Revivals:
 			h = revive(newSite(t, root))
 		case script.Overlaps:

@@ -50,6 +50,7 @@ var runFamilies = map[string]func(*runGenerator, *Node){
 	Cancellations: (*runGenerator).cancellation,
 	Mistakes:      (*runGenerator).mistake,
 	Renames:       (*runGenerator).rename,
+	Removals:      (*runGenerator).removal,
 	Revivals:      (*runGenerator).revival,
 	Overlaps:      (*runGenerator).overlap,
 	Creations:     (*runGenerator).creation,
