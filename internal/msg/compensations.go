@@ -7,7 +7,7 @@ type Compensations uint16
 
 // The values of Compensations.
 const (
-	CompensationsUnrecorded    Compensations = iota // the words decide: an older format or another application has written the error, or it lacks them
+	CompensationsUnrecorded    Compensations = iota // the words decide: an older format or release has written the error, or it lacks them
 	CompensationsIntact                             // none has failed, although the words say so
 	CompensationsFailed                             // one of the run's own has failed, or a panic has kept it from running
 	CompensationsFailedInChild                      // only one of a descendant has
@@ -19,6 +19,14 @@ func HasFailedCompensation(e *Error) bool {
 		return quotesCompensation(e)
 	}
 	return e.Compensations != CompensationsIntact
+}
+
+// RelayedCompensations returns the record for an error that stands for that of another run, or hides its words.
+func RelayedCompensations(hasFailed bool) Compensations {
+	if hasFailed {
+		return CompensationsFailedInChild
+	}
+	return CompensationsIntact
 }
 
 // WithCompensations returns a copy of the error of a run. Most errors need no record, and so keep their size.

@@ -1,6 +1,7 @@
 package redact
 
 import (
+	"cmp"
 	"fmt"
 	"hash/maphash"
 	"log/slog"
@@ -113,6 +114,7 @@ func (c *concealer) error(e *msg.Error, outcome bool, target msg.Ref, handler st
 	shown := &msg.Error{Code: e.Code, Class: e.Class, Also: e.Also, Message: public + "the reason is in the server's log with error_id " + id}
 	shown.Advice = e.Advice
 	shown.Unapplied = e.Unapplied
+	shown = shown.WithCompensations(cmp.Or(e.Compensations, msg.RelayedCompensations(msg.HasFailedCompensation(e))))
 	switch {
 	case e.IsPlain():
 	case e.Has(invoke.CodeTerminal):

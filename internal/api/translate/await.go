@@ -92,6 +92,7 @@ func endOf(end *msg.StartEnd) crossing.End {
 	case end.Err != nil:
 		shown.Status = crossing.Failed
 		shown.Error = exactError(end.Err)
+		shown.CompensationFailed = new(msg.HasFailedCompensation(end.Err))
 	default:
 		shown.Status = crossing.Completed
 		shown.Result = valueOf(end.Output)

@@ -92,6 +92,9 @@ type End struct {
 	Result json.RawMessage `json:"result,omitempty"`
 	Error  *answer.Error   `json:"error,omitempty"` // with its class
 	Old    *OldRun         `json:"old,omitempty"`
+
+	// CompensationFailed says whether one has failed in a failed run, or in a descendant. Release 0.9.0 leaves it nil.
+	CompensationFailed *bool `json:"compensation_failed,omitempty"`
 }
 
 // OldRun describes a run that had ended when a start met it, and that an earlier start of the same sender owns.

@@ -28,6 +28,9 @@ func (d deputy) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.E
 		end, err = endOf(x, x.Activity(d.to.activity(verbFind), encode(&question), new(workflow.Options)))
 	}
 	if err = cmp.Or(err, failureOf(&end)); err != nil {
+		if rules, _ := x.Entry(); rules.Defaults() && end.CompensationFailed != nil {
+			err = err.WithCompensations(msg.RelayedCompensations(*end.CompensationFailed))
+		}
 		return msg.Payload{}, err
 	}
 
