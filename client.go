@@ -102,13 +102,8 @@ func (c *ClientContext) invokeConn(r *client.Request, reads bool) (client.Reply,
 		return c.conn.Invoke(c.Context, *r)
 	}
 
-	changes := !reads && r.Operation.Changes()
-	if changes {
-		c.dialled.WarnIfUnkeyed(c.Context, r)
-	}
-
 	reply, err := c.conn.Invoke(c.Context, *r)
-	c.dialled.NoteResult(r, changes, err)
+	c.dialled.NoteResult(r, !reads && r.Operation.Changes(), err)
 	return reply, err
 }
 

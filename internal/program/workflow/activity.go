@@ -53,5 +53,5 @@ func (r *Runtime) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartb
 }
 
 func (r *Runtime) runner() attempt.Runner {
-	return attempt.Runner{Logger: r.config.Logger, Warned: &r.warned}
+	return attempt.Runner{Logger: r.config.Logger}
 }

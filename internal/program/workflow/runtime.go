@@ -59,7 +59,7 @@ type Definition struct {
 	PanicFails bool
 	// LocatesPanic ends that outcome's message with the place. It is for a run that leaves no history to show it.
 	LocatesPanic bool
-	// Relays says that Run returns the error of a run in another application, which brings no msg.Compensations.
+	// Relays says that Run returns the error of a run in another application, with the msg.Compensations of that run.
 	Relays bool
 
 	// CheckInput returns an error if the type of a run's input has lost one of its fields. Missing is a field that the
@@ -102,7 +102,7 @@ type Runtime struct {
 
 	serving  atomic.Bool // between Bound and Evict
 	restored msg.Time    // see NoteRestore
-	warned   sync.Map    // by workflow and text, or by activity; see warnOnce and attempt.Keys
+	warned   sync.Map    // by workflow and text; see warnOnce
 
 	awaitsReads bool // as release 0.6.0 does; only the test that writes its journals sets this
 }

@@ -72,6 +72,56 @@ func TestOwnClientDebitsOnceThroughACrash(t *testing.T) {
 	})
 }
 
+func TestRetryOfAnActivityBeginsNoSecondRunWithItsOwnClient(t *testing.T) {
+	restart := func(c *holdfast.ClientContext) error {
+		return child.RestartWith(c, "old", holdfast.RestartOptions{Force: true})
+	}
+	for name, c := range map[string]struct {
+		request func(*holdfast.ClientContext) error
+		runs    int32
+	}{
+		"RunSchedule":       {func(c *holdfast.ClientContext) error { return child.RunSchedule(c, "bill") }, 1},
+		"RunScheduleIfIdle": {func(c *holdfast.ClientContext) error { return child.RunScheduleIfIdle(c, "bill") }, 1},
+		"Restart":           {restart, 1},
+		"a start and a restart of one ID": {func(c *holdfast.ClientContext) error {
+			return errors.Join(errorOf(child.Call(c, "old", "", renew)), restart(c))
+		}, 2},
+		"a wait until the schedule is idle": {func(c *holdfast.ClientContext) error {
+			err := child.RunSchedule(c, "bill")
+			for errors.Is(child.RunScheduleIfIdle(c, "bill"), holdfast.ErrConflict) {
+				time.Sleep(time.Second)
+			}
+			return err
+		}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, r *rig) {
+				var runs atomic.Int32
+				billing := newRig(t).start(holdfast.NewApp("billing", child.Handle(func(ctx flow, _ string) (string, error) {
+					_, err := holdfast.Step(ctx, "count", func(context.Context) (int32, error) { return runs.Add(1), nil })
+					return "", errors.Join(err, ctx.Sleep(3*time.Second))
+				})))
+				is(t, child.PutSchedule(billing.c, "bill", holdfast.Plan{When: holdfast.Every(1000 * time.Hour), Overlap: holdfast.SkipOverlap}, ""), nil)
+				must(child.Call(billing.c, "old", ""))
+				runs.Store(0)
+				dialled := dial(t, "localhost", billing.Handler())
+				r.start(appOf(doing(func(ctx context.Context) error {
+					err := c.request(dialled.With(ctx))
+					time.Sleep(time.Minute)
+					if holdfast.AttemptFrom(ctx).Number == 1 {
+						return errors.Join(err, errPartnerDown)
+					}
+					return err
+				})))
+
+				must(job.Call(r.c, "j", ""))
+
+				equal(t, runs.Load(), c.runs)
+			})
+		})
+	}
+}
+
 func TestOwnClientMovesNoKeyOfClientFrom(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) {
 		r.start(appOf(countsDebits, doing(func(ctx context.Context) error {

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,8 +21,6 @@ import (
 
 // Goal: an activity that calls another application with a client of its own has its effect once, and no
 // restart repeats its request unasked. Method: two servers, and a proxy between them that fails on demand.
-
-const unkeyedWarning = "has sent a change without a key"
 
 var (
 	wallets     = holdfast.NewEntity[int]("wallet")
@@ -158,7 +155,6 @@ func TestOwnClientAddsAKeyWhereARepeatWouldApplyAgain(t *testing.T) {
 			must(job.Call(r.c, "j", ""))
 
 			equal(t, spy.keyed.Load(), c.keyed)
-			lacks(t, r.log.String(), unkeyedWarning)
 		})
 	}
 }
@@ -172,20 +168,6 @@ type keySpy struct {
 func (s *keySpy) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
 	s.keyed.CompareAndSwap(false, r.IdempotencyKey != "")
 	return s.Conn.Invoke(ctx, r)
-}
-
-func TestChangeThatTakesNoKeyGetsOneWarning(t *testing.T) {
-	other := startOtherApp(t)
-	must(parcels.Call(other.c, "old", ""))
-	r := dialling{code: func(c *holdfast.ClientContext) error {
-		return parcels.RestartWith(c, "old", holdfast.RestartOptions{Force: true})
-	}}.start(t, other.dial(other.token))
-
-	must(job.Call(r.c, "first", ""))
-	must(job.Call(r.c, "second", ""))
-
-	equal(t, strings.Count(r.log.String(), unkeyedWarning), 1)
-	matches(t, r.log.String(), unkeyedWarning+`.*AtMostOnce.* activity=work kind=parcel handler=restart`)
 }
 
 func TestErrorInTransitIsRetriedUnlessTheActivityMakesItFinal(t *testing.T) {

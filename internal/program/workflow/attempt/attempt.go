@@ -148,7 +148,6 @@ type Code func(ctx context.Context, input msg.Payload) Verdict
 // Runner runs attempts. It is safe for concurrent use.
 type Runner struct {
 	Logger func(context.Context) *slog.Logger
-	Warned *sync.Map // see Keys
 }
 
 // Perform runs an attempt of an activity. A panic is a retryable error.
@@ -156,7 +155,7 @@ func (r Runner) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartbea
 	own := &attemptContext{Context: ctx, attempt: Attempt{
 		Number: int(t.Task.Attempt), Detail: t.Task.Detail, Heartbeat: heartbeat, target: t.Target, task: t.Task.Name(),
 		token: t.Task.TokenParts(),
-	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger, Warned: r.Warned}, atMostOnce: t.Task.IsAtMostOnce()}
+	}, keys: Keys{Activity: t.Task.Activity, Logger: r.Logger}, atMostOnce: t.Task.IsAtMostOnce()}
 	own.single = own.atMostOnce || t.Task.Retry.Attempts == 1
 	ctx = own
 	if t.Task.Timeout > 0 {

@@ -3,27 +3,19 @@ package attempt
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
-	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/readerr"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // This file follows the requests that an attempt makes with a client of its own, such as that of holdfast.Dial. Its errors
 // need not be answers. See docs/adr/0232.
 
-const (
-	// openChangesMax bounds the changes without an answer that an attempt remembers, to 2 KiB. After more, it stays in doubt.
-	openChangesMax = 256
-	// dialledWarningsMax bounds the warnings of a process. Their subjects are declared names, but a program may make those from data.
-	dialledWarningsMax = 1000
-)
+// openChangesMax bounds the changes without an answer that an attempt remembers, to 2 KiB. After more, it stays in doubt.
+const openChangesMax = 256
 
 // Dialled records the requests that an attempt makes with clients of its own. It is safe for concurrent use.
 type Dialled struct {
@@ -55,7 +47,8 @@ func appliesAgain(r *client.Request) bool {
 	}
 
 	switch r.Operation {
-	case client.Call, client.Submit, client.Raise, client.Signal, client.Ask, client.Publish, client.AppendFeed, client.Restart, client.RunSchedule:
+	case client.Call, client.Submit, client.Raise, client.Signal, client.Ask, client.Publish, client.AppendFeed,
+		client.Restart, client.RunSchedule, client.RunScheduleIfIdle:
 		return true
 	case client.Start:
 		// RenewIfFailed repeats only a run that has failed, as its caller wants.
@@ -64,21 +57,6 @@ func appliesAgain(r *client.Request) bool {
 		return r.Key == "" || beginsAnother
 	}
 	return false
-}
-
-// takesKey reports whether the typed API has a key for a request for which appliesAgain holds.
-func takesKey(r *client.Request) bool {
-	return r.Operation != client.Restart && r.Operation != client.RunSchedule
-}
-
-// WarnIfUnkeyed logs a change that another attempt would apply again, once for each activity and operation. The request must not be a read.
-func (d *Dialled) WarnIfUnkeyed(ctx context.Context, r *client.Request) {
-	if d.attempt.atMostOnce || !appliesAgain(r) {
-		return
-	}
-	d.warn(ctx, "an activity has sent a change without a key, so another attempt would apply it again: "+
-		"it takes no IdempotencyKey, so send it from an activity with AtMostOnce",
-		[]slog.Attr{slog.String("kind", strings.Clone(r.Kind)), slog.String("handler", string(r.Operation))})
 }
 
 // NoteResult records the error of a request, or nil.
@@ -199,43 +177,5 @@ func (d *Dialled) judge(v *Verdict) {
 	// The code of the error would otherwise pass for proof that nothing has happened, and a restart would repeat the change.
 	if mayHaveEffect {
 		v.Err = v.Err.WithImpact(msg.ImpactPossible)
-	}
-}
-
-// dialledWarning is the key of a warning in Keys.Warned, and dialledWarnings that of their number.
-type (
-	dialledWarning  uint64
-	dialledWarnings struct{}
-)
-
-// warn logs a text once for each activity and subject.
-func (d *Dialled) warn(ctx context.Context, text string, subject []slog.Attr) {
-	keys := &d.attempt.keys
-	if keys.Warned == nil {
-		return
-	}
-
-	// The label of a step may have an id in it, so all steps of a workflow share their warnings.
-	names := []string{text, keys.Activity}
-	if a := &d.attempt.attempt; a.inline != nil {
-		names = []string{text, "", a.target.Kind}
-	}
-	for _, attribute := range subject {
-		names = append(names, attribute.Value.String())
-	}
-	key := dialledWarning(hashOf(names...))
-	if _, known := keys.Warned.Load(key); known {
-		return
-	}
-
-	stored, _ := keys.Warned.LoadOrStore(dialledWarnings{}, new(atomic.Int64))
-	count, _ := stored.(*atomic.Int64)
-	if count.Load() >= dialledWarningsMax {
-		return
-	}
-	if _, known := keys.Warned.LoadOrStore(key, true); !known {
-		count.Add(1)
-		attributes := slices.Concat([]slog.Attr{slog.String("activity", keys.Activity)}, subject)
-		program.Advice(ctx).LogAttrs(ctx, slog.LevelWarn, text, attributes...)
 	}
 }

@@ -39,7 +39,6 @@ const (
 type Keys struct {
 	Activity string
 	Logger   func(context.Context) *slog.Logger
-	Warned   *sync.Map // the warnings that all attempts of the process share; nil means that none is wanted
 
 	mu       sync.Mutex
 	counts   map[uint64]*requestCount // by the hash of the scope

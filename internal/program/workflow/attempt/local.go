@@ -140,6 +140,6 @@ func (r Runner) localAttempt(ctx context.Context, name string, attempt Attempt, 
 		ctx, end = observe(ctx, name, attempt.task.Step, uint32(attempt.Number))
 		defer func() { end(v.Err) }()
 	}
-	own := &attemptContext{Context: ctx, attempt: attempt, keys: Keys{Activity: name, Warned: r.Warned}, single: attempt.inline.single}
+	own := &attemptContext{Context: ctx, attempt: attempt, keys: Keys{Activity: name}, single: attempt.inline.single}
 	return r.attempt(own, name, attempt.target, input, code)
 }

@@ -49,7 +49,7 @@ func (s *Sender) AddsKey(r *client.Request, reads bool) bool {
 	case s == nil:
 		return false
 	case s.dialled:
-		return !reads && appliesAgain(r) && takesKey(r)
+		return !reads && appliesAgain(r)
 	}
 	return r.IdempotencyKey == "" && r.Operation.Changes()
 }
