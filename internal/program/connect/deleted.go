@@ -27,7 +27,8 @@ func (t *turn) keepProgress() {
 }
 
 // revive prepares a deleted source for a new rule. It drops the progress unless that rule continues the last one.
-func (t *turn) revive(r *request) {
+// After an error, nothing has changed.
+func (t *turn) revive(r *request) *msg.Error {
 	var last SourceRule
 	text, _ := t.fields.Entry(fieldOwn, keyDeleted)
 	if err := json.Unmarshal(text, &last); err != nil {
@@ -43,12 +44,19 @@ func (t *turn) revive(r *request) {
 		t.root = root{Serial: t.Serial}
 		t.stored = new(stored)
 		t.clear(fieldOwn, fieldIDs, fieldExpiry)
-		return
+		return nil
+	}
+
+	// The operator may want the old records under the new rule, or may not, and either guess would do harm.
+	if isCommand && t.own().position.ID != "" && (r.Rule.Key != last.Key || r.Rule.Type != last.Type) {
+		return msg.Errorf(msg.CodeConflict, "source %s was deleted with the key %.100q and the type %.100q, and has kept its position: "+
+			"pass --start oldest to read all records again, or set it with those first to continue there", t.name(), last.Key, last.Type)
 	}
 
 	t.Deleted, t.Revived = false, r.Rule.IsOfBroker()
 	t.remove(fieldOwn, keyDeleted)
 	t.report("the source was deleted, and continues where it had stopped")
+	return nil
 }
 
 // isUnderOtherBroker reports whether a request names the topic of a position through another name of its broker. The id

@@ -148,3 +148,30 @@ func TestDeletionKeepsNothingInTheFormatOfTheLastRelease(t *testing.T) {
 		t.Fatal(r.Violation)
 	}
 }
+
+func TestCommandWithAnotherKeyDoesNotContinueADeletedSource(t *testing.T) {
+	other := rule{From: "main/in", To: "entity/ledger/book", Key: "hex"}
+	for name, c := range map[string]struct {
+		again func(*mill)
+		a, b  []int // the sales of the record's key, and of that key in hex
+	}{
+		"a start":          {func(m *mill) { m.set(rule{Key: other.Key, Start: connect.Oldest}) }, []int{0}, []int{0, 1}},
+		"the earlier rule": {func(m *mill) { m.set(rule{}) }, []int{0, 1}, nil},
+		"a declaration":    {func(m *mill) { m.declare(other) }, []int{0}, []int{1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, connect.Limits{}, func(m *mill, ctx context.Context) {
+				m.takeOneAndDelete(false)
+
+				err := m.operator.SetSource(ctx, "s", other)
+				m.check(err != nil && err.Code == msg.CodeConflict, "the command with another key has got no conflict")
+
+				c.again(m)
+				m.client.Sleep(time.Minute)
+				m.caughtUp()
+				m.wantSales("a", c.a...)
+				m.wantSales("61", c.b...)
+			})
+		})
+	}
+}

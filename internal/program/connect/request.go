@@ -16,7 +16,9 @@ import (
 func (t *turn) handleSet(r *request) (any, *msg.Error) {
 	exists := t.exists()
 	if t.Deleted {
-		t.revive(r)
+		if err := t.revive(r); err != nil {
+			return nil, err
+		}
 	}
 	own := t.own()
 	if exists && r.Rule.From != own.rule.From && (r.Rule.IsLog() || own.rule.IsLog()) {
