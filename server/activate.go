@@ -124,6 +124,9 @@ func (h *restoreHold) Activate(ctx context.Context) (done answer.Activation, _ *
 			return done, reply.Err
 		}
 		done.Activated = done.Activated || reply.Found
+		if at := reply.RestoredAt(); at != 0 && at.Std().After(done.RestoredAt) {
+			done.RestoredAt = at.Std().UTC()
+		}
 	}
 	return done, nil
 }

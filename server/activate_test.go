@@ -218,17 +218,26 @@ func (r *billingRig) wantActive(servers ...*runningServer) {
 		s.awaitAnswer("/readyz", `"ready"`)
 		s.awaitAnswer("/metrics", "\nholdfast_held 0\n")
 		s.expect("POST", "/v1/entities/tally/b/add", "1", http.StatusOK, "")
-		s.expect("POST", "/v1/activate", "", http.StatusOK, `{"activated":false}`)
+		r.wantActivation(s, false)
 		if o := r.overview(s); o.Held != nil {
 			r.Errorf("got the hold %+v, want none", o.Held)
 		}
 	}
 }
 
+// wantActivation checks the answer to an activation of restored data.
+func (r *billingRig) wantActivation(s *runningServer, activated bool) {
+	r.Helper()
+	want := fmt.Sprintf(`{"activated":%t,"restored_at":"2`, activated)
+	if status, got := s.ask("POST", "/v1/activate", ""); status != http.StatusOK || !strings.HasPrefix(got, want) {
+		r.Errorf("got %d %s, want 200 %s", status, got, want)
+	}
+}
+
 // activate ends a hold, after which a change must succeed at once.
 func (r *billingRig) activate(s *runningServer) {
 	r.Helper()
-	s.expect("POST", "/v1/activate", "", http.StatusOK, `{"activated":true}`)
+	r.wantActivation(s, true)
 	s.expect("POST", "/v1/entities/tally/a/add", "0", http.StatusOK, "7")
 }
 

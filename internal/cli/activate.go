@@ -15,7 +15,7 @@ import (
 const activateHelp = "do not hold the data: its timers, runs and activities go on at the first start"
 
 // unheldByOlder ends the promise of a hold. The command is upgraded before the programs, and the last release ignores the mark.
-const unheldByOlder = "; a program with Holdfast 0.9.0 or earlier runs it at once"
+const unheldByOlder = "; a program with the previous release of Holdfast runs it at once"
 
 func (c *commands) activate() *cobra.Command {
 	return &cobra.Command{
@@ -41,7 +41,7 @@ func (c *commands) activate() *cobra.Command {
 			case done.Activated:
 				return c.print([]byte("activated: sinks and the endpoints of feeds stay halted, and holdfast overview lists them"))
 			}
-			return c.print([]byte("nothing was held: the data is active already, or this server does not run on the restored directory"))
+			return c.print(fmt.Appendf(nil, "the data is active already: it has recorded its last restore at %s", clock(done.RestoredAt)))
 		},
 	}
 }

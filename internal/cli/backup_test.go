@@ -66,6 +66,7 @@ func TestBackupCommandsRestoreAMomentOfAServer(t *testing.T) {
 	if text, _ := io.ReadAll(response.Body); !strings.Contains(string(text), `holdfast_backup_behind_seconds{target="`+p.Target) {
 		t.Error("the metric of the target is missing")
 	}
+	run(1, "has never been restored", "activate")
 	run(0, p.Target, "backup", "status")
 	run(0, "forgotten", "backup", "forget", p.Target)
 	run(1, "no target", "backup", "forget", p.Target)
@@ -84,7 +85,8 @@ func TestBackupCommandsRestoreAMomentOfAServer(t *testing.T) {
 	run(1, "the held server has changed nothing", "call", "tally", "a", "add", "1")
 	run(1, "the held server has changed nothing", "compact")
 	run(0, "activated", "activate")
-	run(0, `{"activated":false}`, "activate", "--json")
+	run(0, `{"activated":false,"restored_at":"2`, "activate", "--json")
+	run(0, "active already", "activate")
 	run(0, "103", "call", "tally", "a", "add", "3")
 	run(1, "another history", "backup", "--to", to)
 }

@@ -28,3 +28,9 @@ func (l *FieldLog) latestTimeIn(s Slot) (latest Time) {
 	}
 	return latest
 }
+
+// RestoredAt returns FieldLog.RestoredAt of the log group that has replied to OperationActivate.
+func (r *Reply) RestoredAt() Time { return Time(r.Version) }
+
+// SetRestoredAt sets the result of RestoredAt.
+func (r *Reply) SetRestoredAt(at Time) { r.Version = Index(at) }

@@ -99,6 +99,7 @@ func (a *activation) activate() error {
 	if err := a.command(msg.CommandRecordRestore, kinds.First); err != nil {
 		return err
 	}
+	g.restoredAt.Store(int64(kinds.RestoredAt))
 	return a.command(msg.CommandActivate, g.config.Host.Identity().Owned()...)
 }
 
@@ -156,24 +157,31 @@ func (a *activation) await(ctx context.Context) bool {
 	}
 }
 
-// serve answers the requests that concern the hold, and reports whether r is one. It may be called on nil. After the
+// serveHold answers the requests that concern the hold, and reports whether r is one. After the
 // group has stopped, the relay repeats an activation, or the ingress fails it.
-func (a *activation) serve(r *msg.Request, w msg.Waiter) bool {
+func (g *group) serveHold(r *msg.Request, w msg.Waiter) bool {
 	if r.Operation != msg.OperationActivate && r.Operation != msg.OperationHeld {
 		return false
 	}
 
+	a := g.activation
 	if held := a.isHeld(); held && r.Operation == msg.OperationActivate {
 		a.request()
 		go func() {
 			if a.await(a.running) {
-				w.Answer(msg.Reply{Found: true})
+				w.Answer(g.holdReply(true))
 			}
 		}()
 	} else {
-		w.Answer(msg.Reply{Found: held})
+		w.Answer(g.holdReply(held))
 	}
 	return true
+}
+
+func (g *group) holdReply(held bool) msg.Reply {
+	reply := msg.Reply{Found: held}
+	reply.SetRestoredAt(msg.Time(g.restoredAt.Load()))
+	return reply
 }
 
 // close may be called on nil, and twice.

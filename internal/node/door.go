@@ -68,6 +68,7 @@ func (g *group) checkProgram(e *entry) (err error) {
 	e.kinds, err = recovery.CheckProgram(e.partitions, g.config.Program.Describe(), g.now())
 	if err == nil {
 		e.kinds.AddLosses(e.partitions, host.LossesOf(g.config.Host.Log()), g.now())
+		g.restoredAt.Store(int64(e.kinds.RestoredAt))
 	}
 	return err
 }

@@ -121,8 +121,9 @@ type group struct {
 	account     *account   // nil without a budget
 	loads       *loads
 	partitions  []partition.Recovered
-	stopping    atomic.Bool // the store is closed, so its errors are no failures
-	announcing  sync.Mutex  // keeps announcements of shortages in order
+	restoredAt  atomic.Int64 // see recovery.NewKinds; an activation replaces it
+	stopping    atomic.Bool  // the store is closed, so its errors are no failures
+	announcing  sync.Mutex   // keeps announcements of shortages in order
 	raiser      raiser
 	activation  *activation // nil unless the group has opened with held data
 	revisions   *revisions
@@ -322,7 +323,7 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 		g.driver.Read(p, &c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
 		return
 	}
-	if c.Kind == msg.CommandRequest && g.activation.serve(c.Request, c.Waiter) {
+	if c.Kind == msg.CommandRequest && g.serveHold(c.Request, c.Waiter) {
 		return
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationDetails && !c.Request.Bare {

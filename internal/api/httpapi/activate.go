@@ -18,8 +18,8 @@ type Restore interface {
 func activateRoutes() []route {
 	return labelled(RouteOperator, []route{
 		{pattern: "POST activate", id: "activate", summary: "End the hold of restored data, so that its work goes on",
-			doc:   "Stop the original server first. A repeat changes nothing.",
-			gives: returns("Whether the data was held", "Activation"), serve: activate},
+			doc:   "Stop the original server first. A repeat changes nothing. Data that has never been restored gives a conflict.",
+			gives: returns("Whether the data was held, and the time of its last restore", "Activation"), serve: activate},
 	})
 }
 
@@ -27,7 +27,13 @@ func activate(c call) (any, *msg.Error) {
 	if c.restore == nil {
 		return answer.Activation{}, nil
 	}
-	return c.restore.Activate(c.r.Context())
+
+	// Success would let a script move its traffic to a server on the wrong directory.
+	done, err := c.restore.Activate(c.r.Context())
+	if err == nil && done.RestoredAt.IsZero() {
+		return nil, msg.Errorf(msg.CodeConflict, "the data of this server has never been restored: start the server on the restored directory or database")
+	}
+	return done, err
 }
 
 // addHeld adds the hold of restored data to an overview.

@@ -13,4 +13,7 @@ type Held struct {
 // Activation is the result of an activation.
 type Activation struct {
 	Activated bool `json:"activated"` // false: the data was not held
+
+	// RestoredAt is the time that the data has recorded for its last restore, usually that of the activation. It is zero without one.
+	RestoredAt time.Time `json:"restored_at,omitzero"`
 }

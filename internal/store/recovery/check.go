@@ -46,6 +46,7 @@ func CheckProgram(group []partition.Recovered, d program.Description, now msg.Ti
 
 	log = msg.NewFieldLog(slices.Concat(log.Rules(), kinds.Rules))
 	kinds.FieldLogFull = log.IsFull()
+	kinds.RestoredAt = log.RestoredAt()
 	for _, p := range group {
 		p.Engine.SetFieldLog(log)
 	}

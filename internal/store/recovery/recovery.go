@@ -290,6 +290,8 @@ type NewKinds struct {
 	First msg.Partition
 	Rules []msg.KindRule
 
+	RestoredAt msg.Time // the last restore in the field log, once that has Rules
+
 	// The gaps in the field log; see msg.FieldLog.Deploy.
 	LeftOut      []msg.Slot
 	FieldLogFull bool
