@@ -17,8 +17,8 @@ const marksBytes = 64 << 10
 
 // Config describes a store. The zero value works.
 type Config struct {
-	Identity      host.Identity
-	FrameBytesMax int // largest payload of a frame; default 16 MiB
+	Identity      host.Identity // default 1 partition
+	FrameBytesMax int           // largest payload of a frame; default 16 MiB
 }
 
 // Store keeps the data of a host that is closed or has crashed. It is safe for
@@ -58,6 +58,9 @@ type stored struct {
 
 // New returns an empty store.
 func New(c Config) *Store {
+	if c.Identity.Partitions == 0 {
+		c.Identity.Partitions = 1
+	}
 	if c.FrameBytesMax == 0 {
 		c.FrameBytesMax = frameBytesMaxDefault
 	}
