@@ -221,7 +221,7 @@ func TestEachNodeOfAClusterHasTheAgeOfTheOldestRequest(t *testing.T) {
 // Remote is cut off from an application that it calls.
 func (scenes) Remote(t *testing.T) scene {
 	p := servePartner(t)
-	s := serve(t, p.caller, trustsProxy)
+	s := serve(t, p.caller, trustsProxy, func(c *server.Config) { c.VerboseErrors = new(true) }) // or only the log has the proxy's text
 	s.cutOffFrom(p)
 	return scene{"server": s.behindProxy(), "partner": p.url}
 }
