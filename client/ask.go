@@ -1,11 +1,9 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
@@ -39,21 +37,16 @@ func (c *httpConn) ask(ctx context.Context, r Request) (Reply, error) {
 func isSegment(key string) bool { return checkSegment("key", key) == nil }
 
 func (to *call) ask(r Request) error {
-	if err := cmp.Or(to.workflow(r), checkSegment("request", r.Handler)); err != nil {
-		return err
-	}
-	to.path += "/requests/" + url.PathEscape(r.Handler)
-	wait := waitParameters(Request{Wait: true})
-	if r.Operation == Ask {
-		to.setQuery(wait)
-		to.changes = true
-		return to.setBody(r)
-	}
+	to.target.Query = waitParameters(Request{Wait: true})
+	return to.setBody(r)
+}
+
+func (to *call) askAgain(r Request) error {
 	if !isSegment(r.IdempotencyKey) {
 		return errors.New("the idempotency key of the request is empty, . or ..: send the request again instead")
 	}
-	to.method, to.path = http.MethodGet, to.path+"/"+url.PathEscape(r.IdempotencyKey)
-	to.setQuery(wait)
+	to.target.Segments = append(to.target.Segments, r.IdempotencyKey)
+	to.target.Query = waitParameters(Request{Wait: true})
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -26,97 +27,44 @@ type call struct {
 	path      string // escaped, with its query
 	body      []byte
 	header    http.Header
-	changes   bool      // needs a session or an idempotency key
+	effect    operations.Effect
 	deadline  time.Time // of the request; zero means none
+	closes    bool      // its connection is not used again
+
+	target operations.Request // from which translate makes the method and the path
 }
 
 // translate returns the HTTP form of a request. It contains the deadline of the request,
 // but not that of the context, which ends only the waiting.
 func translate(r Request) (*call, error) {
-	operation := r.Operation
-	if r.OneWay && operation == Call {
-		operation = Submit
+	if r.OneWay && r.Operation == Call {
+		r.Operation = Submit
 	}
-	to := &call{operation: operation, header: http.Header{}, deadline: r.Deadline}
-	if operation == Result {
-		return to, to.result(r)
-	}
-	if r.Namespace != "" {
+	if r.Namespace != "" && r.Operation != Result {
 		return nil, errors.New("namespaces are reserved: leave Request.Namespace empty")
 	}
-	if translate := workflowCalls[operation]; translate != nil {
-		return to, translate(to, r)
+	f, ok := forms[r.Operation]
+	if !ok {
+		return nil, fmt.Errorf("unknown operation %q", r.Operation)
 	}
-	if scheduleActions[operation] != "" {
-		return to, to.schedule(r)
-	}
-	if method := queueMethods[operation]; method != "" {
-		return to, to.queue(r, method)
-	}
-	if route, ok := feedRoutes[operation]; ok {
-		return to, to.feed(r, route[0], route[1])
-	}
-	if operation == Find || operation == Count {
-		return to, to.search(r)
-	}
-	if operation == FindRuns {
-		return to, to.findRuns(r)
-	}
-	if operation == SQL {
-		to.method, to.path, to.body = http.MethodPost, "/v1/query", r.Body
-		return to, nil
-	}
-	if operation == EraseEvents || operation == SetTopic {
-		return to, to.changeTopic(r)
-	}
-	if operation == Publish {
-		return to, to.publish(r)
-	}
-	if err := checkSegment("kind", r.Kind); err != nil {
-		return nil, err
-	}
-	to.path = "/v1/entities/" + url.PathEscape(r.Kind)
-	if operation == List {
-		to.list(r)
-		return to, nil
-	}
-	if err := CheckKey(r.Key); err != nil {
-		return nil, err
-	}
-	to.path += "/" + url.PathEscape(r.Key)
-	switch operation {
-	case Call, Submit, Peek:
-		return to, to.run(r)
-	case Inspect:
-		to.method = http.MethodGet
-	case Next:
-		return to, to.next(r)
-	case Exists:
-		to.method = http.MethodHead
-	case Delete:
-		to.method, to.changes = http.MethodDelete, true
-	case Reminders:
-		to.method, to.path = http.MethodGet, to.path+"/reminders"
-	default:
-		return nil, fmt.Errorf("unknown operation %q", operation)
-	}
-	return to, to.setHeaders(r)
+	return f.translate(r)
 }
 
-// checkSegment returns an error for a name that cannot be a segment of a URL.
-func checkSegment(what, name string) error {
-	if name == "" || name == "." || name == ".." {
-		return fmt.Errorf("invalid name of a %s: %q", what, name)
+func (f form) translate(r Request) (*call, error) {
+	segments, err := f.segments(r)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	to := &call{operation: r.Operation, header: http.Header{}, effect: f.row.Effect, deadline: r.Deadline, target: f.row.At(segments...)}
+	if err := f.complete(to, r); err != nil {
+		return nil, err
+	}
+	to.method, to.path = to.target.Row.Method, to.target.Target()
+	return to, nil
 }
 
 func (to *call) result(r Request) error {
-	if r.InvocationID == "" {
-		return errors.New("the invocation id is empty")
-	}
-	to.method, to.path = http.MethodGet, "/v1/invocations/"+url.PathEscape(r.InvocationID)
-	to.setQuery(waitParameters(r))
+	to.target.Query = waitParameters(r)
 	return nil
 }
 
@@ -139,39 +87,23 @@ func setPageParameters(r Request, query url.Values) {
 	}
 }
 
-func (to *call) list(r Request) {
-	query := url.Values{}
-	setPageParameters(r, query)
-	if r.Status != "" && to.operation == ListRuns {
-		query.Set("status", r.Status)
-	}
-	to.method = http.MethodGet
-	to.setQuery(query)
+func (to *call) list(r Request) error {
+	to.target.Query = url.Values{}
+	setPageParameters(r, to.target.Query)
+	return nil
 }
 
-func (to *call) setQuery(query url.Values) {
-	if len(query) > 0 {
-		to.path += "?" + query.Encode()
-	}
-}
-
-// run sets the path of a handler.
+// run completes a request for a handler.
 func (to *call) run(r Request) error {
-	if err := checkSegment("handler", r.Handler); err != nil {
-		return err
-	}
-	to.path += "/" + url.PathEscape(r.Handler)
-	to.changes = to.operation != Peek
 	query := delayParameters(r)
 	switch {
-	case to.operation == Submit:
-		to.path += "/send"
+	case r.Operation == Submit:
+		to.target.Query = query
 	case len(query) > 0:
 		return errors.New("a call cannot be delayed: use Submit")
-	case to.operation == Peek:
-		query.Set("peek", "true")
+	case r.Operation == Peek:
+		to.target.Query, to.effect = url.Values{"peek": {"true"}}, operations.Reads
 	}
-	to.setQuery(query)
 	return to.setBody(r)
 }
 
@@ -186,9 +118,9 @@ func delayParameters(r Request) url.Values {
 	return query
 }
 
-// setBody makes the call a POST with a body.
+// setBody sets the body and the headers.
 func (to *call) setBody(r Request) error {
-	to.method, to.body = http.MethodPost, r.Body
+	to.body = r.Body
 	if len(r.Body) > 0 {
 		contentType := r.ContentType
 		if contentType == "" {
@@ -254,6 +186,7 @@ func (to *call) request(ctx context.Context, base string) (*http.Request, error)
 	if len(to.body) == 0 {
 		request.Body = http.NoBody
 	}
+	request.Close = to.closes
 	request.Header = web.CloneValues(to.headerNow())
 	proxied.AskPlain(request.Header)
 	return request, nil

@@ -15,6 +15,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
@@ -76,15 +77,11 @@ const (
 // Changes reports whether the operation may change something. A repeat of such a request
 // needs the same idempotency key. [WriteStream] does not count, because it has numbers of its own.
 func (o Operation) Changes() bool {
-	switch o {
-	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject,
-		PutSchedule, DeleteSchedule, Backfill, DropTimes, PauseSchedule, ResumeSchedule, RunSchedule, RunScheduleIfIdle:
-		return true
-	case SetQueueLimits, ResetQueueLimits, Publish, Ask, Erase, EraseRuns, EraseEvents, SetTopic,
-		AppendFeed, DeleteFeed, SetEndpoint, ReplayEndpoint, RemoveEndpoint:
-		return true
+	if o == Call || o == Submit || o == Peek { // most requests are these, and need no lookup
+		return o != Peek
 	}
-	return false
+	f, ok := forms[o]
+	return ok && f.row.Effect == operations.Identified
 }
 
 // Request is a request to a server. Fields that an operation does not use are ignored.

@@ -10,7 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
@@ -157,8 +159,8 @@ func translateCrossing(r Request) (to *call, err error) {
 	}
 
 	if r.Operation == crossing.Await {
-		to = &call{operation: r.Operation, header: http.Header{}}
-		err = to.await(r)
+		r.Deadline = time.Time{}
+		to, err = form{operations.Await, ofKind("workflow"), (*call).await}.translate(r)
 	} else {
 		to, err = translate(r)
 	}
@@ -183,12 +185,8 @@ func translateCrossing(r Request) (to *call, err error) {
 }
 
 func (to *call) await(r Request) error {
-	if err := checkSegment("workflow", r.Kind); err != nil {
-		return err
-	}
-	to.path = "/v1/await/" + url.PathEscape(r.Kind)
 	if r.Wait {
-		to.setQuery(url.Values{"wait": {crossing.WaitMax.String()}})
+		to.target.Query = url.Values{"wait": {crossing.WaitMax.String()}}
 	}
 	return to.setBody(r)
 }

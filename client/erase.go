@@ -1,7 +1,6 @@
 package client
 
 import (
-	"net/http"
 	"net/url"
 	"strconv"
 )
@@ -19,25 +18,13 @@ func (to *call) eraseRuns(r Request) error {
 	if err := checkSegment("workflow", r.Kind); err != nil {
 		return err
 	}
-	query := url.Values{"name": {r.Kind}, "attribute": {r.Handler + "=" + string(r.Body)}, "until": {"0s"}, "children": {strconv.FormatBool(r.Children)}}
-	to.method = http.MethodPost
-	to.path = "/v1/bulk/workflows/erase?" + query.Encode()
-	to.changes = true
+	to.target.Query = url.Values{"name": {r.Kind}, "attribute": {r.Handler + "=" + string(r.Body)}, "until": {"0s"}, "children": {strconv.FormatBool(r.Children)}}
 	return to.setHeaders(r)
 }
 
 func (to *call) erase(r Request) error {
-	if err := checkSegment("kind", r.Kind); err != nil {
-		return err
-	}
-	if err := CheckKey(r.Key); err != nil {
-		return err
-	}
-	to.method = http.MethodPost
-	to.path = "/v1/erase/" + url.PathEscape(r.Kind) + "/" + url.PathEscape(r.Key)
-	to.changes = true
 	if r.Children {
-		to.path += "?children=true"
+		to.target.Query = url.Values{"children": {"true"}}
 	}
 	return to.setHeaders(r)
 }

@@ -1,12 +1,5 @@
 package client
 
-import (
-	"cmp"
-	"net/http"
-	"net/url"
-	"strings"
-)
-
 // Operations on the key Key of the feed Kind. Those on one endpoint have its name in Handler. Changes are durable
 // when Invoke returns.
 const (
@@ -20,27 +13,8 @@ const (
 	RemoveEndpoint Operation = "remove_endpoint" // no body
 )
 
-// feedRoutes has the method of each operation, and its path below the key.
-var feedRoutes = map[Operation][2]string{
-	AppendFeed:     {http.MethodPost},
-	WriteStream:    {http.MethodPost, "/parts"},
-	ReadFeed:       {http.MethodGet},
-	DeleteFeed:     {http.MethodDelete},
-	ListEndpoints:  {http.MethodGet, "/endpoints"},
-	SetEndpoint:    {http.MethodPut, "/endpoints/*"},
-	ReplayEndpoint: {http.MethodPost, "/endpoints/*/replay"},
-	RemoveEndpoint: {http.MethodDelete, "/endpoints/*"},
-}
-
-func (to *call) feed(r Request, method, below string) error {
-	name := cmp.Or(r.Handler, "default")
-	err := cmp.Or(checkSegment("feed", r.Kind), CheckKey(r.Key), checkSegment("feed's endpoint", name), to.setBody(r))
-	to.method, to.changes = method, r.Operation.Changes()
-	to.path = "/v1/feeds/" + url.PathEscape(r.Kind) + "/" + url.PathEscape(r.Key) + strings.Replace(below, "*", url.PathEscape(name), 1)
-	if r.Operation == ReadFeed {
-		query := waitParameters(r)
-		setPageParameters(r, query)
-		to.setQuery(query)
-	}
-	return err
+func (to *call) readFeed(r Request) error {
+	to.target.Query = waitParameters(r)
+	setPageParameters(r, to.target.Query)
+	return to.setBody(r)
 }

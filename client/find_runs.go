@@ -1,7 +1,6 @@
 package client
 
 import (
-	"net/http"
 	"net/url"
 	"time"
 
@@ -43,7 +42,6 @@ func (to *call) findRuns(r Request) error {
 		query.Set("until", filter.Until.UTC().Format(time.RFC3339Nano))
 	}
 
-	to.method, to.path = http.MethodGet, "/v1/workflows"
-	to.setQuery(query)
+	to.target.Query = query
 	return nil
 }

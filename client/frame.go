@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
@@ -40,6 +41,9 @@ func plainCall(r *Request) (does msg.Operation, ok bool) {
 	return does, r.Namespace == "" && r.Delay == 0 && r.NotBefore.IsZero() && r.Deadline.IsZero() && len(r.Header) == 0 && r.Reason == "" && !r.Exact &&
 		checkSegment("kind", r.Kind) == nil && checkSegment("handler", r.Handler) == nil && CheckKey(r.Key) == nil && plainText(r.IdempotencyKey)
 }
+
+// mayRepeat reports whether the request may be sent again although it may have had its effect.
+func (o *outgoing) mayRepeat() bool { return o.call == nil || o.call.effect != operations.Unidentified }
 
 // overHTTP returns the request in the form of HTTP.
 func (o *outgoing) overHTTP() *call {

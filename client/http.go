@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/readerr"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
@@ -162,19 +163,24 @@ func (c *httpConn) invokeOnce(ctx context.Context, r *Request) (reply Reply, err
 		o.lasting = true
 		o.plain = false // the frame of a call cannot say so
 	}
-	changes := o.does != msg.OperationPeek
+	takesIdentity := o.does != msg.OperationPeek
 	if !o.plain {
 		if o.call, err = translate(*r); err != nil {
 			return Reply{}, invalid(err)
 		}
-		changes = o.call.changes
+		takesIdentity = o.call.effect == operations.Identified
 	}
-	if !changes || r.IdempotencyKey != "" {
-		reply, _, err := c.send(ctx, &o)
+	return c.sendInSession(ctx, &o, takesIdentity && r.IdempotencyKey == "")
+}
+
+// sendInSession is send with a session, if the request needs one.
+func (c *httpConn) sendInSession(ctx context.Context, o *outgoing, needsSession bool) (Reply, error) {
+	if !needsSession {
+		reply, _, err := c.send(ctx, o)
 		return reply, err
 	}
-	o.session = c.sessionsOf(r).Take()
-	reply, known, err := c.send(ctx, &o)
+	o.session = c.sessionsOf(o.request).Take()
+	reply, known, err := c.send(ctx, o)
 	if known {
 		o.session.Done()
 	} else {
@@ -199,6 +205,7 @@ func (c *httpConn) send(ctx context.Context, o *outgoing) (reply Reply, known bo
 				failure.becomeOutage()
 			}
 			result = o.last.result(failure)
+			result.Retryable = result.Retryable && (!result.Unknown || o.mayRepeat())
 			o.forgetVersion(failure)
 		}
 		return result
@@ -211,7 +218,7 @@ func (c *httpConn) send(ctx context.Context, o *outgoing) (reply Reply, known bo
 	}
 	temporary := failure.Retryable || failure.Unknown
 	failure.Unknown = !known
-	if temporary && ctx.Err() != nil {
+	if temporary && ctx.Err() != nil && (known || o.mayRepeat()) {
 		call := o.overHTTP()
 		return reply, known, fmt.Errorf("wait for the answer to %s %s: %w; last attempt: %w", call.method, call.path, ctx.Err(), failure)
 	}
@@ -239,8 +246,11 @@ func (c *httpConn) attempt(ctx context.Context, o *outgoing) (Reply, *Error) {
 // attemptHTTP makes one attempt over HTTP.
 func (c *httpConn) attemptHTTP(ctx context.Context, o *outgoing, base string, used uint32) (Reply, *Error) {
 	o.last.unsent = o.crosses && ctx.Err() != nil
-	ctx, end := c.watch(ctx, base)
-	defer end()
+	if o.mayRepeat() { // otherwise no other server can take the request over
+		var end func()
+		ctx, end = c.watch(ctx, base)
+		defer end()
+	}
 	response, body, err := c.fetch(ctx, o, o.overHTTP(), base)
 	if err == nil && o.call.method == http.MethodHead && hidesError(response) {
 		get := *o.call

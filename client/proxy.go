@@ -52,6 +52,7 @@ func (o *outgoing) decodeHTTP(r *http.Response, body []byte) (Reply, *Error) {
 	if o.crosses {
 		return o.decodeCrossing(r, body, crossing.OutcomeIn(r.Header))
 	}
+	body = o.call.withEnvelope(r, body)
 	if !proxied.IsSuccess(r) && !isAbsent(r) && serverError(r.StatusCode, body) == nil {
 		o.last.byProxy, o.last.pause = true, proxied.RetryAfter(r.Header)
 		return Reply{}, proxyError(r, body)

@@ -1,8 +1,7 @@
 package client
 
 import (
-	"net/http"
-	"net/url"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 )
 
 // Operations on queues: Kind is the name of the queue, and Key one of its keys, or empty for the whole
@@ -22,20 +21,15 @@ type Queued struct {
 	Why      string `json:"why,omitempty"`      // concurrency, key_concurrency, rate, key_rate, debounce, paused or undeclared
 }
 
-var queueMethods = map[Operation]string{QueueStatus: http.MethodGet, SetQueueLimits: http.MethodPatch, ResetQueueLimits: http.MethodDelete}
-
-func (to *call) queue(r Request, method string) error {
-	if err := checkSegment("queue", r.Kind); err != nil {
-		return err
-	}
-	to.path = "/v1/queues/" + url.PathEscape(r.Kind)
-	if r.Key != "" {
-		if err := CheckKey(r.Key); err != nil {
-			return err
+// orOfKey completes a request about a queue. If that names a key, it gets another row.
+func orOfKey(row *operations.Row) func(*call, Request) error {
+	return func(to *call, r Request) error {
+		if r.Key != "" {
+			if err := CheckKey(r.Key); err != nil {
+				return err
+			}
+			to.target = row.At(r.Kind, r.Key)
 		}
-		to.path += "/keys/" + url.PathEscape(r.Key)
+		return to.setBody(r)
 	}
-	err := to.setBody(r)
-	to.method, to.changes = method, r.Operation.Changes()
-	return err
 }

@@ -23,7 +23,7 @@ var errDoubt = errors.New("the connection is silent")
 // fetch returns the answer to a call, with its body. HTTP/1.1 has no pings, so a dead connection looks like a
 // slow handler. After a silence, fetch sends the call once more, on a new connection, and waits there.
 func (c *httpConn) fetch(ctx context.Context, o *outgoing, to *call, base string) (*http.Response, []byte, error) {
-	if c.fresh == nil {
+	if c.fresh == nil || !o.mayRepeat() {
 		return to.fetch(ctx, c.http, base, func() {})
 	}
 

@@ -2,7 +2,6 @@ package client
 
 import (
 	"encoding/hex"
-	"net/http"
 	"net/url"
 	"time"
 
@@ -20,10 +19,6 @@ const Publish Operation = "publish"
 const PublishSource = "/client"
 
 func (to *call) publish(r Request) error {
-	if err := checkSegment("topic", r.Kind); err != nil {
-		return err
-	}
-	to.path, to.changes = "/v1/topics/"+url.PathEscape(r.Kind), true
 	id := RunID("", "")
 	if r.IdempotencyKey != "" {
 		sum := msg.FingerprintOf(r.Kind, r.Handler, r.Key, r.IdempotencyKey, string(r.Body))
@@ -47,18 +42,7 @@ const (
 	SetTopic    Operation = "set_topic"    // stores Body, {"max_age":"30d"}; no body
 )
 
-func (to *call) changeTopic(r Request) error {
-	if err := checkSegment("topic", r.Kind); err != nil {
-		return err
-	}
-	path := "/v1/topics/" + url.PathEscape(r.Kind)
-	to.changes = true
-	err := to.setBody(r)
-	if r.Operation == SetTopic {
-		to.method, to.path = http.MethodPut, path+"/settings"
-	} else {
-		to.method, to.path = http.MethodDelete, path+"/events"
-		to.setQuery(url.Values{"subject": {r.Key}})
-	}
-	return err
+func (to *call) eraseEvents(r Request) error {
+	to.target.Query = url.Values{"subject": {r.Key}}
+	return to.setBody(r)
 }

@@ -4,12 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
-
-	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
 // Operations on views: Kind is the name of the view, Key the group, and Body a [Search] as JSON, or empty.
@@ -48,12 +44,6 @@ func (to *call) search(r Request) error {
 	if err != nil {
 		return err
 	}
-	if err := checkSegment("view", r.Kind); err != nil {
-		return err
-	}
-	if err := view.CheckGroup(r.Key); err != nil {
-		return err
-	}
 
 	query := url.Values{}
 	for name, bound := range map[string]*string{"from": s.From, "before": s.Before} {
@@ -71,11 +61,6 @@ func (to *call) search(r Request) error {
 		query.Set("limit", strconv.Itoa(s.Limit))
 	}
 
-	group := url.PathEscape(r.Key)
-	if strings.Trim(group, ".") == "" { // otherwise a proxy takes it for a directory
-		group = strings.ReplaceAll(group, ".", "%2E")
-	}
-	to.method, to.path = http.MethodGet, "/v1/views/"+url.PathEscape(r.Kind)+"/"+group
-	to.setQuery(query)
+	to.target.Query = query
 	return nil
 }

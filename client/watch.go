@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"iter"
 	"math"
-	"net/http"
 	"net/url"
 	"time"
 
@@ -114,21 +113,6 @@ func (o *outgoing) forgetVersion(failure *Error) {
 }
 
 func (to *call) next(r Request) error {
-	to.method = http.MethodGet
-	to.setQuery(url.Values{"watch": {"true"}, "version": {fmt.Sprint(r.Version)}, "wait": {waitMax.String()}})
+	to.target.Query = url.Values{"watch": {"true"}, "version": {fmt.Sprint(r.Version)}, "wait": {waitMax.String()}}
 	return to.setHeaders(r)
-}
-
-func (to *call) nextOfRun(r Request) error {
-	if err := to.workflow(r); err != nil {
-		return err
-	}
-	return to.next(r)
-}
-
-func (to *call) nextProgress(r Request) error {
-	if err := to.progress(r); err != nil {
-		return err
-	}
-	return to.next(r)
 }

@@ -6,84 +6,27 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// workflowCalls maps the operations on workflows and events to their translations.
-var workflowCalls = map[Operation]func(to *call, r Request) error{
-	Start:     (*call).start,
-	Signal:    (*call).signal,
-	Query:     (*call).query,
-	Ask:       (*call).ask,
-	AskAgain:  (*call).ask,
-	Describe:  (*call).describe,
-	NextOfRun: (*call).nextOfRun,
-	History:   (*call).history,
-	KeptRuns:  (*call).keptRuns,
-	ListRuns:  (*call).runs,
-	Cancel:    (*call).control,
-	Terminate: (*call).control,
-	Pause:     (*call).control,
-	Resume:    (*call).control,
-	Accept:    (*call).control,
-	Restart:   (*call).restart,
-	Resolve:   (*call).promise,
-	Reject:    (*call).promise,
-	Raise:     (*call).raise,
-	Erase:     (*call).erase,
-	EraseRuns: (*call).eraseRuns,
-
-	Progress:         (*call).progress,
-	NextProgress:     (*call).nextProgress,
-	PutSchedule:      (*call).schedule,
-	DescribeSchedule: (*call).schedule,
-	DeleteSchedule:   (*call).schedule,
-	DropTimes:        (*call).schedule,
-	Backfill:         (*call).schedule,
-}
-
 func (to *call) raise(r Request) error {
-	if err := checkSegment("event", r.Handler); err != nil {
-		return err
-	}
 	if r.Delay != 0 || !r.NotBefore.IsZero() {
 		return errors.New("only workflows can delay an event")
 	}
-	to.path, to.changes = "/v1/events/"+url.PathEscape(r.Handler), true
 	if r.OneWay {
-		to.operation, to.path = Submit, to.path+"/send"
+		to.operation, to.target.Row = Submit, operations.SubmitEvent
 	}
 	return to.setBody(r)
 }
 
-// workflow sets the path of a run.
-func (to *call) workflow(r Request) error {
-	if err := checkSegment("workflow", r.Kind); err != nil {
-		return err
-	}
-	if err := CheckKey(r.Key); err != nil {
-		return fmt.Errorf("invalid id of a workflow: %w", err)
-	}
-	to.path = "/v1/workflows/" + url.PathEscape(r.Kind) + "/" + url.PathEscape(r.Key)
-	return nil
-}
-
-// start sets the id of the run, so that a repeat finds the same run. A start that may
-// refuse or replace another run needs a session, too.
 func (to *call) start(r Request) error {
-	if r.Key == "" {
-		r.Key = RunID(r.Kind, r.IdempotencyKey)
-	}
-	if err := to.workflow(r); err != nil {
-		return err
-	}
 	query := delayParameters(r)
 	for name, values := range waitParameters(r) {
 		query[name] = values
@@ -91,72 +34,33 @@ func (to *call) start(r Request) error {
 	if r.OnConflict != "" {
 		query.Set("on_conflict", r.OnConflict)
 	}
-	to.setQuery(query)
-	to.changes = r.OnConflict != "" && r.OnConflict != "attach"
+	to.target.Query = query
+
+	// The id shows a repeat. Only a start that may refuse or replace another run needs a session, too.
+	if r.OnConflict == "" || r.OnConflict == "attach" {
+		to.effect = operations.SelfIdentified
+	}
 	return to.setBody(r)
 }
 
 func (to *call) signal(r Request) error {
-	if err := to.workflow(r); err != nil {
-		return err
-	}
-	if err := checkSegment("signal", r.Handler); err != nil {
-		return err
-	}
-	to.path += "/signals/" + url.PathEscape(r.Handler)
 	query := delayParameters(r)
 	if r.IfStarted {
 		query.Set("if_started", "true")
 	}
-	to.setQuery(query)
-	to.changes = true
-	return to.setBody(r)
-}
-
-func (to *call) query(r Request) error {
-	if err := to.workflow(r); err != nil {
-		return err
-	}
-	if err := checkSegment("query", r.Handler); err != nil {
-		return err
-	}
-	to.path += "/queries/" + url.PathEscape(r.Handler)
+	to.target.Query = query
 	return to.setBody(r)
 }
 
 func (to *call) describe(r Request) error {
-	if err := to.workflow(r); err != nil {
-		return err
-	}
 	query := waitParameters(r)
 	setPageParameters(r, query)
-	to.setQuery(query)
-	to.method = http.MethodGet
+	to.target.Query = query
 	return to.setHeaders(r)
 }
 
 func (to *call) history(r Request) error {
-	if err := to.workflow(r); err != nil {
-		return err
-	}
-	to.method, to.path = http.MethodGet, to.path+"/history"
-	to.setQuery(runParameters(r))
-	return to.setHeaders(r)
-}
-
-func (to *call) progress(r Request) error {
-	if err := to.workflow(r); err != nil {
-		return err
-	}
-	to.method, to.path = http.MethodGet, to.path+"/progress"
-	return to.setHeaders(r)
-}
-
-func (to *call) keptRuns(r Request) error {
-	if err := to.workflow(r); err != nil {
-		return err
-	}
-	to.method, to.path = http.MethodGet, to.path+"/runs"
+	to.target.Query = runParameters(r)
 	return to.setHeaders(r)
 }
 
@@ -170,27 +74,15 @@ func runParameters(r Request) url.Values {
 }
 
 func (to *call) runs(r Request) error {
-	if err := checkSegment("workflow", r.Kind); err != nil {
-		return err
+	to.target.Query = url.Values{}
+	setPageParameters(r, to.target.Query)
+	if r.Status != "" {
+		to.target.Query.Set("status", r.Status)
 	}
-	to.path = "/v1/workflows/" + url.PathEscape(r.Kind)
-	to.list(r)
-	return to.setHeaders(r)
-}
-
-func (to *call) control(r Request) error {
-	if err := to.workflow(r); err != nil {
-		return err
-	}
-	to.method, to.path, to.changes = http.MethodPost, to.path+"/"+string(to.operation), true
 	return to.setHeaders(r)
 }
 
 func (to *call) restart(r Request) error {
-	if err := to.workflow(r); err != nil {
-		return err
-	}
-	to.path, to.changes = to.path+"/restart", true
 	query := runParameters(r)
 	if r.Step > 0 {
 		query.Set("from", stepParameter(r.Step))
@@ -206,16 +98,7 @@ func (to *call) restart(r Request) error {
 	if len(r.Body) > 0 {
 		query.Set("dry_run", "false") // so the server takes no member of the input for an option
 	}
-	to.setQuery(query)
-	return to.setBody(r)
-}
-
-func (to *call) promise(r Request) error {
-	if err := checkSegment("promise", r.Promise); err != nil {
-		return err
-	}
-	to.path = "/v1/promises/" + url.PathEscape(r.Promise) + "/" + string(to.operation)
-	to.changes = true
+	to.target.Query = query
 	return to.setBody(r)
 }
 

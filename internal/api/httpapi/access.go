@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
@@ -26,10 +27,10 @@ var (
 func sessionRoutes() []route {
 	need := access.Need{Role: access.Worker}
 	return []route{
-		{pattern: "GET session", need: need},
-		{pattern: "GET session/{part}", need: need},
-		{pattern: "POST session", need: need},
-		{pattern: "POST session/{part}", need: need},
+		{row: operations.GetSession, need: need},
+		{row: operations.GetSessionPart, need: need},
+		{row: operations.PostSession, need: need},
+		{row: operations.PostSessionPart, need: need},
 	}
 }
 

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -17,7 +18,7 @@ type Restore interface {
 
 func activateRoutes() []route {
 	return labelled(RouteOperator, []route{
-		{pattern: "POST activate", id: "activate", summary: "End the hold of restored data, so that its work goes on",
+		{row: operations.Activate, summary: "End the hold of restored data, so that its work goes on",
 			doc:   "Stop the original server first. A repeat changes nothing. Data that has never been restored gives a conflict.",
 			gives: returns("Whether the data was held, and the time of its last restore", "Activation"), serve: activate},
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/prelude"
@@ -23,7 +24,6 @@ const askWaitDefault = 30 * time.Second
 
 // askRoutes returns the routes of a workflow's requests.
 func askRoutes() []route {
-	const path = "workflows/{kind}/{id:key}/requests/{handler}"
 	pending := result{http.StatusAccepted, jsonResponse("The request is durable, and the run has not replied yet: ask again with the key",
 		schemaOf(reflect.TypeFor[answer.PendingRequest]()))}
 	start := flagParameter("start", `Start the run first, unless it exists. The body is then {"start":…,"input":…}`)
@@ -31,9 +31,9 @@ func askRoutes() []route {
 		"The policy of the start. With renew, it joins an open run with any input, or follows an ended one")
 	key := described(pathParameter("idempotency_key", stringSchema), "The Idempotency-Key of the request, or the key of its answer 202")
 	return labelled(RouteRequest, []route{
-		{pattern: "POST " + path, id: "{handler}", need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, start, onConflict, presentRunParameter},
+		{row: operations.Ask, need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, waitParameter, start, onConflict, presentRunParameter},
 			body: optionalBody("The request's input"), gives: handlerOutput, or: pending, forHandler: describeAsk, serve: askRun},
-		{pattern: "GET " + path + "/{idempotency_key}", id: "{handler}._reply", need: needCall, takes: []object{key, timeoutHeader, waitParameter},
+		{row: operations.AskAgain, need: needCall, takes: []object{key, timeoutHeader, waitParameter},
 			gives: handlerOutput, or: pending, forHandler: describeAskAgain, serve: askAgain},
 	})
 }

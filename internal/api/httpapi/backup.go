@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
@@ -31,7 +32,6 @@ func (b Backups) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 var targetPattern = regexp.MustCompile("^[0-9a-f]{16}$")
 
 func backupRoutes() []route {
-	const path = feed.Path + "/{target}"
 	number := func(name, text string) object {
 		return described(queryParameter(name, integerSchema(0, math.MaxInt64)), text)
 	}
@@ -44,28 +44,28 @@ func backupRoutes() []route {
 	items := result{http.StatusOK, object{"description": "Items, for holdfast backup", "content": object{"application/octet-stream": object{}}}}
 
 	return labelled(RouteOperator, []route{
-		{pattern: "GET " + feed.Path, id: "backups", summary: "List the targets of backups", anyQuery: true, gives: returns("The targets", "Backups"),
+		{row: operations.ListBackups, summary: "List the targets of backups", anyQuery: true, gives: returns("The targets", "Backups"),
 			serve: onBackups(func(b *backupRequest) (any, *msg.Error) { return answer.Backups{Targets: b.feed.Targets()}, nil })},
-		{pattern: "PUT " + path, id: "registerBackup", summary: "Keep the log for a target", need: needAllData, takes: report, gives: status,
+		{row: operations.RegisterBackup, summary: "Keep the log for a target", need: needAllData, takes: report, gives: status,
 			serve: onBackups(func(b *backupRequest) (any, *msg.Error) { return b.feed.Register(b.report()) })},
-		{pattern: "DELETE " + path, id: "forgetBackup", summary: "Stop keeping the log for a target", need: needAllData, takes: []object{target}, gives: done,
+		{row: operations.ForgetBackup, summary: "Stop keeping the log for a target", need: needAllData, takes: []object{target}, gives: done,
 			serve: onBackups(func(b *backupRequest) (any, *msg.Error) { return nil, b.feed.Forget(b.target) })},
-		{pattern: "GET " + path + "/status", id: "backupStatus", summary: "Compare a target with the server", need: needAllData, takes: report, gives: status,
+		{row: operations.BackupStatus, summary: "Compare a target with the server", need: needAllData, takes: report, gives: status,
 			serve: onBackups(func(b *backupRequest) (any, *msg.Error) { return b.feed.Poll(b.report()) })},
-		{pattern: "GET " + path + "/log", id: "backupLog", summary: "Read the log",
+		{row: operations.BackupLog, summary: "Read the log",
 			need: needAllData, takes: []object{target, number("from", "The first frame"), reader, timeline}, gives: items,
 			serve: sendItems(func(b *backupRequest, w io.Writer) { b.feed.SendFrames(w, b.numbers["from"], b.numbers["reader"]) })},
-		{pattern: "GET " + path + "/checkpoint", id: "backupCheckpoint", summary: "Read a current checkpoint",
+		{row: operations.BackupCheckpoint, summary: "Read a current checkpoint",
 			need: needAllData, takes: []object{target, number("partition", ""), reader, timeline}, gives: items,
 			serve: sendItems(func(b *backupRequest, w io.Writer) {
 				b.feed.SendCheckpoint(w, b.numbers["partition"], b.numbers["reader"])
 			})},
-		{pattern: "PUT " + path + "/hold", id: "backupHold", summary: "Read the manifest, and keep its files for a target",
+		{row: operations.BackupHold, summary: "Read the manifest, and keep its files for a target",
 			need: needAllData, takes: []object{target, reader, timeline}, gives: items,
 			serve: sendItems(func(b *backupRequest, w io.Writer) { b.feed.SendManifest(w, b.target, b.numbers["reader"]) })},
-		{pattern: "DELETE " + path + "/hold", id: "backupRelease", summary: "Stop keeping files for a target",
+		{row: operations.BackupRelease, summary: "Stop keeping files for a target",
 			need: needAllData, takes: []object{target, reader, timeline}, gives: done, serve: onBackups((*backupRequest).release)},
-		{pattern: "GET " + path + "/file", id: "backupFile", summary: "Read a file that is kept for a target",
+		{row: operations.BackupFile, summary: "Read a file that is kept for a target",
 			need: needAllData, takes: []object{target, number("number", "Its place in the manifest, from 0 on"), reader, timeline}, gives: items,
 			serve: sendItems(func(b *backupRequest, w io.Writer) {
 				b.feed.SendFile(w, b.target, b.numbers["number"], b.numbers["reader"])

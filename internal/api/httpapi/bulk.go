@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -42,7 +43,7 @@ func (l bulkList) route(action string, operation msg.Operation, options ...objec
 	if n := slices.Index(l.filters, "attribute"); n >= 0 {
 		filters[n]["schema"].(object)["not"] = object{"type": "string", "pattern": emptyAttributePattern(operation)}
 	}
-	return route{pattern: "POST bulk/" + l.name + "/" + action + "?" + l.limit, id: "bulk." + l.name + "." + action,
+	return route{row: operations.Bulk(l.name, action), filter: l.limit,
 		summary: "Apply " + action + " to all rows of /v1/" + l.name + " that match", label: RouteOperator,
 		need: needOperate, takes: slices.Concat([]object{dryRunParameter, selectParameter}, filters, options), body: selectionBody,
 		gives: returns("The counts and failures", "Bulk"),

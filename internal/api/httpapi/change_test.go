@@ -22,7 +22,7 @@ func changingRoutes(t *testing.T, visit func(e *endpoint, path string)) {
 	for _, paths := range routes() {
 		for _, m := range paths {
 			for _, e := range m.endpoints {
-				if e.method == http.MethodGet || e.method == http.MethodHead || e.serve == nil || e.label == RouteHook { // the query of a webhook is its sender's
+				if e.row.Method == http.MethodGet || e.row.Method == http.MethodHead || e.serve == nil || e.label == RouteHook { // the query of a webhook is its sender's
 					continue
 				}
 				path, _ := e.documentedPath()
@@ -39,8 +39,8 @@ func changingRoutes(t *testing.T, visit func(e *endpoint, path string)) {
 func TestChangeWithAPartThatItDoesNotTakeIsRefusedBeforeAnythingChanges(t *testing.T) {
 	changingRoutes(t, func(e *endpoint, path string) {
 		refused := func(query, body string) {
-			if p := probeSample(e.method, path, query, body); p.Code != http.StatusBadRequest || len(p.parts.calls()) > 0 {
-				t.Errorf("%s with ?%s and the body %q: got %v, want 400 and no request", e.pattern, query, body, p)
+			if p := probeSample(e.row.Method, path, query, body); p.Code != http.StatusBadRequest || len(p.parts.calls()) > 0 {
+				t.Errorf("%s with ?%s and the body %q: got %v, want 400 and no request", e.row, query, body, p)
 			}
 		}
 		refused("tenant=a", "")
@@ -68,10 +68,10 @@ func TestChangeAcceptsAnEmptyBody(t *testing.T) {
 		if !takesNoInput(e) {
 			return
 		}
-		want := probeSample(e.method, path, "", "").String()
+		want := probeSample(e.row.Method, path, "", "").String()
 		for _, body := range []string{"{}", " { }\n", "null", "\n"} {
-			if got := probeSample(e.method, path, "", body).String(); got != want {
-				t.Errorf("%s with the body %q: got %s, want %s", e.pattern, body, got, want)
+			if got := probeSample(e.row.Method, path, "", body).String(); got != want {
+				t.Errorf("%s with the body %q: got %s, want %s", e.row, body, got, want)
 			}
 		}
 	})
@@ -96,14 +96,14 @@ func TestEachParameterOfAChangeHasAnEffect(t *testing.T) {
 		return strings.Join(texts, "")
 	}
 	changingRoutes(t, func(e *endpoint, path string) {
-		plain := probeSample(e.method, path, "", "", row)
+		plain := probeSample(e.row.Method, path, "", "", row)
 		if strings.HasPrefix(path, "/v1/backups/") || plain.Code == http.StatusNotFound { // the fakes lack the object
 			return
 		}
 		for _, name := range e.known {
-			p := probeSample(e.method, path, name+"="+cmp.Or(parameterSamples[name], "true"), "", row)
+			p := probeSample(e.row.Method, path, name+"="+cmp.Or(parameterSamples[name], "true"), "", row)
 			if effect(p) == effect(plain) {
-				t.Errorf("%s: ?%s has no effect: %v", e.pattern, name, p)
+				t.Errorf("%s: ?%s has no effect: %v", e.row, name, p)
 			}
 		}
 	})

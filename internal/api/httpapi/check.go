@@ -6,13 +6,14 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 func inventoryRoutes() []route {
 	page := object{"type": "object", "properties": object{"page": object{"type": "string", "contentEncoding": "base64"}}}
 	return []route{
-		{pattern: "GET inventory", id: "inventory", summary: "Return stored values for the command workflow check", label: RouteSurvey,
+		{row: operations.Inventory, summary: "Return stored values for the command workflow check", label: RouteSurvey,
 			need: needAllData, takes: []object{queryParameter("partition", integerSchema(0, math.MaxUint16)), afterParameter},
 			gives: returnsSchema("A page in a binary form", page), serve: readInventory},
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -27,22 +28,22 @@ func clusterRoutes() []route {
 	planned := empty(http.StatusAccepted, "The nodes follow the change")
 	full := []object{flagParameter("full", "Read each object whole, and not only its end")}
 	return labelled(RouteOperator, []route{
-		{pattern: "GET cluster", id: "cluster", summary: "Return the nodes, log groups and moves of the cluster",
+		{row: operations.DescribeCluster, summary: "Return the nodes, log groups and moves of the cluster",
 			anyQuery: true, gives: returns("The cluster as this node sees it", "Cluster"),
 			serve: onCluster(func(_ call, node Cluster) (any, *msg.Error) { return node.Status(), nil })},
-		{pattern: "POST cluster/files/claim", id: "claimFiles", summary: "Let this database, and no other, write and delete the objects in the bucket",
+		{row: operations.ClaimFiles, summary: "Let this database, and no other, write and delete the objects in the bucket",
 			gives: done, serve: onCluster(func(c call, node Cluster) (any, *msg.Error) { return nil, node.ClaimFiles(c.r.Context()) })},
-		{pattern: "GET cluster/files/check", id: "checkFiles", summary: "Check that the bucket has every object that the cluster needs",
+		{row: operations.CheckFiles, summary: "Check that the bucket has every object that the cluster needs",
 			takes: full, gives: returns("The lost objects", "FilesCheck"), serve: checkingFiles(false)},
-		{pattern: "POST cluster/files/repair", id: "repairFiles", summary: "Check the bucket, and upload lost objects from the caches of the nodes",
+		{row: operations.RepairFiles, summary: "Check the bucket, and upload lost objects from the caches of the nodes",
 			takes: full, gives: returns("The lost and the repaired objects", "FilesCheck"), serve: checkingFiles(true)},
-		{pattern: "POST cluster/groups/{group}/move", id: "move", summary: "Move a log group to a node, and pin it there",
+		{row: operations.MoveGroup, summary: "Move a log group to a node, and pin it there",
 			takes: []object{required(queryParameter("node", nameSchema))}, gives: planned, serve: onCluster(moveGroup)},
-		{pattern: "POST cluster/groups/{group}/unpin", id: "unpin", summary: "Let the cluster choose the owner of a log group",
+		{row: operations.UnpinGroup, summary: "Let the cluster choose the owner of a log group",
 			gives: planned, serve: onCluster(pinGroup)},
-		{pattern: "POST cluster/nodes/{node}/drain", id: "drain", summary: "Move all log groups away from a node",
+		{row: operations.DrainNode, summary: "Move all log groups away from a node",
 			gives: planned, serve: draining(true)},
-		{pattern: "POST cluster/nodes/{node}/undrain", id: "undrain", summary: "Let a drained node own log groups again",
+		{row: operations.UndrainNode, summary: "Let a drained node own log groups again",
 			gives: planned, serve: draining(false)},
 	})
 }

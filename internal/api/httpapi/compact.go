@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -20,10 +21,10 @@ const (
 
 func compactRoutes() []route {
 	return labelled(RouteOperator, []route{
-		{pattern: "POST compact", id: "compact", summary: "Remove erased and deleted data from all files, and wait for that",
+		{row: operations.Compact, summary: "Remove erased and deleted data from all files, and wait for that",
 			takes: []object{flagParameter("resume", "Finish the last compaction, and begin no other")},
 			gives: returns("The size of the state on disk, before and after", "Compaction"), serve: compact},
-		{pattern: "GET compact", id: "compactionStatus", summary: "Return the progress of compactions",
+		{row: operations.CompactionStatus, summary: "Return the progress of compactions",
 			gives: returns("The oldest pending erasure, and the present steps", "CompactionStatus"), serve: compactionStatus},
 	})
 }

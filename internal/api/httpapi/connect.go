@@ -7,6 +7,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -23,6 +24,7 @@ type connectFunc func(context.Context, *connectRequest) (any, *msg.Error)
 
 // steering has the methods that sources and sinks both have.
 type steering[Rule, Shown any] struct {
+	rows          operations.Steering
 	word, schema  string
 	rule, seekTo  object // the members of the bodies
 	example       string // of a Rule
@@ -44,7 +46,7 @@ func startSchema() object {
 
 func sourceRoutes() []route {
 	s := steering[connect.SourceRule, connect.Source]{
-		word: "source", schema: "Source", example: `{"from":"main/sales","to":"topic/sales"}`,
+		rows: operations.Sources, word: "source", schema: "Source", example: `{"from":"main/sales","to":"topic/sales"}`,
 		rule: object{
 			"from":        textSchema("BROKER/TOPIC, hook/NAME or events/APP/PERSISTENCE-ID"),
 			"to":          textSchema("topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME or signal/WORKFLOW/SIGNAL"),
@@ -68,23 +70,23 @@ func sourceRoutes() []route {
 	redeliver := s.on(removeLetters(connect.Operator.Redeliver, connect.Operator.RedeliverUpTo))
 
 	return s.routes([]route{
-		{pattern: "GET sources/{name}/letters", id: "sourceLetters", summary: "List the dead letters of a source with their records",
+		{row: operations.ListSourceLetters, summary: "List the dead letters of a source with their records",
 			takes: []object{queryParameter("after", integerSchema(0, math.MaxUint64))},
 			gives: returns("A page; with more, its last id is the after of the next", "Letters"), serve: s.on(listLetters)},
-		{pattern: "DELETE sources/{name}/letters/{id}", id: "discardLetter", summary: "Delete a dead letter of a source",
+		{row: operations.DiscardLetter, summary: "Delete a dead letter of a source",
 			takes: id, gives: count, serve: discard},
-		{pattern: "POST sources/{name}/letters/{id}/redeliver", id: "redeliverLetter", summary: "Send a dead letter again, by the present rule",
+		{row: operations.RedeliverLetter, summary: "Send a dead letter again, by the present rule",
 			takes: id, gives: count, serve: redeliver},
-		{pattern: "POST sources/{name}/discard", id: "discardLetters", summary: "Delete all dead letters of a source",
+		{row: operations.DiscardLetters, summary: "Delete all dead letters of a source",
 			takes: last, gives: count, serve: discard},
-		{pattern: "POST sources/{name}/redeliver", id: "redeliverLetters", summary: "Send all dead letters of a source again, by the present rule",
+		{row: operations.RedeliverLetters, summary: "Send all dead letters of a source again, by the present rule",
 			takes: last, gives: count, serve: redeliver},
 	})
 }
 
 func sinkRoutes() []route {
 	s := steering[connect.SinkRule, connect.Sink]{
-		word: "sink", schema: "Sink", example: `{"from":"topic/paid","to":"main/paid"}`,
+		rows: operations.Sinks, word: "sink", schema: "Sink", example: `{"from":"topic/paid","to":"main/paid"}`,
 		rule: object{
 			"from":         textSchema("topic/NAME, events/APP/PERSISTENCE-ID or view/NAME"),
 			"to":           textSchema("BROKER/TOPIC; for a view also DATABASE/TABLE or topic/NAME"),
@@ -97,7 +99,7 @@ func sinkRoutes() []route {
 		pause: connect.Operator.PauseSink, resume: connect.Operator.ResumeSink, seek: connect.Operator.SeekSink,
 	}
 	return s.routes([]route{
-		{pattern: "POST sinks/{name}/skip", id: "skipInSink", summary: "Make a dead letter of the event or row that the target refuses",
+		{row: operations.SkipInSink, summary: "Make a dead letter of the event or row that the target refuses",
 			takes: []object{eventParameter, described(queryParameter("problem", nameSchema), "Refuse the request unless the sink has this problem, which names the row of a view")},
 			gives: returns("The sink", "Sink"), serve: s.showing(skipInSink)},
 	})
@@ -117,23 +119,22 @@ func skipInSink(ctx context.Context, c *connectRequest) *msg.Error {
 // routes returns the routes that sources and sinks both have, and the given ones.
 func (s steering[Rule, Shown]) routes(own []route) []route {
 	all := s.word + "s"
-	one := s.word + "s/{name}"
 	shown := returns("The "+s.word, s.schema)
 	list := object{"type": "object", "required": []string{all}, "properties": object{all: object{"type": "array", "items": reference(s.schema)}}}
 	return labelled(RouteOperator, append(own, []route{
-		{pattern: "GET " + all, id: all, summary: "List the " + all,
+		{row: s.rows.List, summary: "List the " + all,
 			takes: []object{partialHeader}, gives: returnsSchema("All, by name", list), serve: timed(s.listAll)},
-		{pattern: "GET " + one, id: s.word, summary: "Describe a " + s.word,
+		{row: s.rows.Describe, summary: "Describe a " + s.word,
 			gives: shown, serve: s.showing(func(context.Context, *connectRequest) *msg.Error { return nil })},
-		{pattern: "PUT " + one, id: "set" + s.schema, summary: "Make a " + s.word + ", or replace its rule and keep its position",
+		{row: s.rows.Set, summary: "Make a " + s.word + ", or replace its rule and keep its position",
 			body: requiredBody("", closedSchema(s.rule, "from", "to")), gives: shown, serve: s.showing(withObject(s.set, s.example))},
-		{pattern: "DELETE " + one, id: "delete" + s.schema, summary: "Delete a " + s.word,
+		{row: s.rows.Delete, summary: "Delete a " + s.word,
 			takes: []object{flagParameter("force", "Also if it has work left")}, gives: deleted, serve: s.on(s.deleteOne)},
-		{pattern: "POST " + one + "/pause", id: "pause" + s.schema, summary: "Stop a " + s.word + " at its position",
+		{row: s.rows.Pause, summary: "Stop a " + s.word + " at its position",
 			gives: shown, serve: s.showing(byName(s.pause))},
-		{pattern: "POST " + one + "/resume", id: "resume" + s.schema, summary: "End the pause of a " + s.word,
+		{row: s.rows.Resume, summary: "End the pause of a " + s.word,
 			gives: shown, serve: s.showing(byName(s.resume))},
-		{pattern: "POST " + one + "/seek", id: "seek" + s.schema, summary: "Move the position of a " + s.word,
+		{row: s.rows.Seek, summary: "Move the position of a " + s.word,
 			body: requiredBody("", closedSchema(s.seekTo, "to")), gives: shown, serve: s.showing(withObject(s.seek, `{"to":"oldest"}`))},
 	}...))
 }

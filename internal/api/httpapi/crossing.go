@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
@@ -66,7 +67,7 @@ func serveRemote(c call) int {
 }
 
 func cancelRoute() route {
-	x := control(client.Cancel, "Ask a run to stop")
+	x := control(operations.Cancel, client.Cancel, "Ask a run to stop")
 	start := described(queryParameter("start", idempotencyKeySchema("")),
 		"The idempotency key of a start with ?remote=true. Nothing happens unless that start is pending, and has begun the run. "+
 			`If it has only joined the run, the answer has the body {"joined":true}`)
@@ -87,7 +88,7 @@ func awaitRoute() route {
 	start := closedSchema(object{"id": keySchema, "key": idempotencyKeySchema("The idempotency key of the start")}, "id", "key")
 	starts := object{"type": "array", "items": start, "minItems": 1, "maxItems": crossing.StartsMax}
 	return route{
-		pattern: "POST await/{kind}", id: "_await", summary: "Wait until one of several starts has ended", label: RouteAwait,
+		row: operations.Await, summary: "Wait until one of several starts has ended", label: RouteAwait,
 		need:  access.Need{Role: access.Call, Handler: msg.HandlerRun, KeysInBody: true},
 		takes: []object{timeoutHeader, waitParameter, remoteParameter}, body: requiredBody("", closedSchema(object{"starts": starts}, "starts")),
 		gives: returns("The starts that are not pending; none if the wait is over", "Awaited"), serve: awaitStarts,

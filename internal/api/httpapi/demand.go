@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/demand"
@@ -27,7 +28,7 @@ func (d Demand) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func demandRoutes() []route {
 	after := described(queryParameter("after", stringSchema), "The member state of an earlier answer: wait while it is the same")
 	return []route{
-		{pattern: "GET " + DemandPath, id: "demand", summary: "Return the work for pools, KAR and Cloudstate, or wait for a change", label: RouteWatch,
+		{row: operations.Demand, summary: "Return the work for pools, KAR and Cloudstate, or wait for a change", label: RouteWatch,
 			need: needMetrics, shared: true, takes: []object{after, waitParameter}, gives: returns("The demand, over all nodes", "Demand"), serve: showDemand},
 	}
 }

@@ -1,8 +1,8 @@
 // Package httpapi is the HTTP interface of Holdfast: JSON over HTTP/1.1 and h2c.
 //
 // A Handler parses an HTTP request, passes it to package translate, which asks the Door and
-// renders its reply, and writes the answer. Each request is declared once, as a route beside its
-// handler; see route.go. The guide (docs/guide/reference/http.md) lists the routes.
+// renders its reply, and writes the answer. Each request is a row of package operations, to which a route
+// beside its handler adds the rest; see route.go. The guide (docs/guide/reference/http.md) lists the routes.
 //
 // Invariants:
 //

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -31,7 +32,7 @@ func parseEdition(values url.Values, request *msg.Request) *msg.Error {
 }
 
 func setEditionRoute() route {
-	return route{pattern: "POST workflows/{kind}/{id:key}/set-edition", id: "_set_edition", summary: "Continue an open run in another edition",
+	return route{row: operations.SetEdition, summary: "Continue an open run in another edition",
 		label: RouteControl, need: needOperate, takes: []object{editionParameter(), dryRunParameter, reasonHeader},
 		gives: runAccepted, or: returns("The result of a dry run", "Bulk"), serve: timed(setEdition)}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -19,7 +20,7 @@ func entityRoutes() []route {
 	peek := flagParameter("peek", "")
 
 	return []route{
-		{pattern: "POST entities/{kind}/{key}/{handler}", id: "{handler}", label: RouteCall, labelOf: callLabel,
+		{row: operations.Call, label: RouteCall, labelOf: callLabel,
 			need: needCall, takes: []object{timeoutHeader, exactHeader, peek, remoteParameter}, body: input, gives: handlerOutput, serve: callHandler,
 			forHandler: func(x *route, kind *msg.Kind, handler *msg.Handler) bool {
 				if handler.Mode != msg.ModeRead {
@@ -27,24 +28,24 @@ func entityRoutes() []route {
 				}
 				return handler.Mode == msg.ModeRead || kind.Form != msg.FormMachine // a message to a machine has no reply
 			}},
-		{pattern: "POST entities/{kind}/{key}/{handler}/send", id: "{handler}.send", label: RouteSubmit,
+		{row: operations.Submit, label: RouteSubmit,
 			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, remoteParameter}, body: input,
 			gives: accepted, serve: submitMessage,
 			forHandler: func(_ *route, _ *msg.Kind, handler *msg.Handler) bool { return handler.Mode != msg.ModeRead }},
-		{pattern: "GET entities/{kind}?prefix", id: "_list", summary: "List keys in order", label: RouteList,
+		{row: operations.ListEntities, filter: "prefix", summary: "List keys in order", label: RouteList,
 			need: needCall, takes: []object{limitParameter, afterParameter, queryParameter("prefix", nameSchema), flagParameter("details", ""), partialHeader},
 			gives: returns("A page of keys; next is empty after the last", "Page"), serve: listEntities},
-		{pattern: "GET entities/{kind}/{key}", id: "_inspect", summary: "Return the committed state", label: RouteInspect,
+		{row: operations.Inspect, summary: "Return the committed state", label: RouteInspect,
 			need: needCall, gives: returns("The state. "+watchDoc, "Entity"), serve: onKey(client.Inspect), watch: watching(client.Next)},
-		{pattern: "HEAD entities/{kind}/{key}", id: "_exists", summary: "Report whether an entity exists", label: RouteExists,
+		{row: operations.Exists, summary: "Report whether an entity exists", label: RouteExists,
 			need: needCall, gives: empty(http.StatusOK, "It exists"), serve: exists},
-		{pattern: "DELETE entities/{kind}/{key}", id: "_delete", summary: "Delete an entity", label: RouteDelete,
+		{row: operations.Delete, summary: "Delete an entity", label: RouteDelete,
 			need: needOperate, takes: []object{onceHeader, versionParameter}, gives: empty(http.StatusNoContent, "The entity is deleted"), serve: deleteEntity},
-		{pattern: "GET entities/{kind}/{key}/reminders", id: "_reminders", summary: "List the reminders of an entity", label: RouteReminders,
+		{row: operations.Reminders, summary: "List the reminders of an entity", label: RouteReminders,
 			need: needCall, gives: returns("The reminders", "Reminders"), serve: onKey(client.Reminders)},
-		{pattern: "GET entities/{kind}/{key:any}/_details", id: "_details", summary: "Return the queue, lock and last changes", label: RouteOperator,
+		{row: operations.EntityDetails, summary: "Return the queue, lock and last changes", label: RouteOperator,
 			need: needOperate, gives: returns("The details", "EntityDetails"), serve: onKey(translate.EntityDetails)},
-		{pattern: "POST entities/{kind}/{key}/_details", label: RouteCall, labelOf: callLabel, // a handler may have this name
+		{row: operations.CallDetails, label: RouteCall, labelOf: callLabel, // a handler may have this name
 			need: access.Need{Role: access.Call, Handler: "_details"}, takes: []object{peek, remoteParameter}, body: input,
 			gives: handlerOutput, serve: callHandler},
 	}

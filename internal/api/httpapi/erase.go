@@ -6,13 +6,14 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 func eraseRoutes() []route {
 	kind := described(pathParameter("kind", nameSchema), "A kind or a workflow")
 	return []route{
-		{pattern: "POST erase/{kind}/{key}", id: "erase", summary: "Erase an entity, or all runs of an id", label: RouteOperator,
+		{row: operations.Erase, summary: "Erase an entity, or all runs of an id", label: RouteOperator,
 			need: needOperate, takes: []object{kind, childrenParameter, onceHeader, reasonHeader, presentRunParameter},
 			gives: returns("The erasure is durable", "Erasure"), serve: erase},
 	}

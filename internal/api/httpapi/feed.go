@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -19,43 +20,42 @@ import (
 )
 
 func feedRoutes() []route {
-	const key, endpoint = "feeds/{feed}/{key}", "feeds/{feed}/{key}/endpoints/{name}"
 	once := []object{onceHeader}
-	steering := func(pattern, handler, id, summary string, gives result) route {
-		return route{pattern: pattern, id: id, summary: summary, need: needEndpoints, takes: once, body: endpointBody(handler),
+	steering := func(row *operations.Row, handler, summary string, gives result) route {
+		return route{row: row, summary: summary, need: needEndpoints, takes: once, body: endpointBody(handler),
 			gives: gives, serve: onFeed(handler, (*feedRequest).steer)}
 	}
 	shown := feedResult[answer.Endpoint]()
-	skip := steering("POST "+endpoint+"/skip", feed.HandlerEndpointSkip, "skipInEndpoint", "Skip the entry that fails", shown)
+	skip := steering(operations.SkipInEndpoint, feed.HandlerEndpointSkip, "Skip the entry that fails", shown)
 	skip.takes = []object{onceHeader, described(queryParameter("after", nameSchema), "Refuse the request unless this is the position of the endpoint")}
 	skip.mayBeEmpty = []string{} // an empty position must not pass for no precondition
 	before := described(queryParameter("before", nameSchema), "Instead of after and wait: the entries before this id, or all for now, the newest first")
 
 	return labelled(RouteFeed, []route{
-		{pattern: "GET feeds", id: "feeds", summary: "List the feeds", gives: feedResult[feedList](),
+		{row: operations.ListFeeds, summary: "List the feeds", gives: feedResult[feedList](),
 			serve: func(c call) (any, *msg.Error) { return feedList{c.feeds()}, nil }},
-		{pattern: "GET feeds/{feed}", id: "feedKeys", summary: "List keys with their endpoints",
+		{row: operations.ListFeedKeys, summary: "List keys with their endpoints",
 			need: needOperate, takes: []object{afterParameter, limitParameter, queryParameter("state", object{"enum": endpointStates})},
 			gives: feedResult[feedKeyPage](), serve: onFeed(feed.HandlerShow, (*feedRequest).listKeys)},
-		{pattern: "POST " + key, id: "appendFeed", summary: "Append a value",
+		{row: operations.AppendFeed, summary: "Append a value",
 			need: access.Need{Role: access.Call, Handler: "append"}, takes: once, body: requiredBody("", object{}),
 			gives: feedResult[appended](), serve: onFeed(feed.HandlerAppend, (*feedRequest).append)},
-		{pattern: "POST " + key + "/parts", id: "writeStream", summary: "Begin, continue or end a part of a stream",
+		{row: operations.WriteStream, summary: "Begin, continue or end a part of a stream",
 			need: access.Need{Role: access.Call, Handler: "append"}, body: requiredBody("", schemaOf(reflect.TypeFor[feed.Write]())),
 			gives: changed, serve: onFeed(feed.HandlerWrite, (*feedRequest).append)},
-		{pattern: "GET " + key, id: "readFeed", summary: "Read the entries after an id; with ?watch as server-sent events, which Last-Event-ID resumes",
+		{row: operations.ReadFeed, summary: "Read the entries after an id; with ?watch as server-sent events, which Last-Event-ID resumes",
 			need: access.Need{Role: access.Call, Handler: "read"}, takes: []object{afterParameter, before, limitParameter, waitParameter},
 			gives: feedResult[entryPage](), serve: onFeed(feed.HandlerRead, (*feedRequest).read), watch: streamFeed},
-		{pattern: "DELETE " + key, id: "deleteFeed", summary: "Delete the entries and endpoints of a key",
+		{row: operations.DeleteFeed, summary: "Delete the entries and endpoints of a key",
 			need: needOperate, takes: once, gives: changed, serve: onFeed(feed.HandlerDelete, (*feedRequest).plain)},
-		{pattern: "GET " + key + "/endpoints", id: "endpoints", summary: "List the endpoints of a key",
+		{row: operations.ListEndpoints, summary: "List the endpoints of a key",
 			need: needEndpoints, gives: feedResult[answer.FeedKey](), serve: onFeed(feed.HandlerShow, (*feedRequest).plain)},
-		steering("PUT "+endpoint, feed.HandlerEndpointSet, "setEndpoint", "Post the entries of a key to a URL", shown),
-		steering("DELETE "+endpoint, feed.HandlerEndpointRemove, "removeEndpoint", "Remove an endpoint", changed),
-		steering("POST "+endpoint+"/replay", feed.HandlerEndpointReplay, "replayEndpoint", "Deliver entries again", shown),
+		steering(operations.SetEndpoint, feed.HandlerEndpointSet, "Post the entries of a key to a URL", shown),
+		steering(operations.RemoveEndpoint, feed.HandlerEndpointRemove, "Remove an endpoint", changed),
+		steering(operations.ReplayEndpoint, feed.HandlerEndpointReplay, "Deliver entries again", shown),
 		skip,
-		steering("POST "+endpoint+"/pause", feed.HandlerEndpointPause, "pauseEndpoint", "Pause the deliveries", shown),
-		steering("POST "+endpoint+"/resume", feed.HandlerEndpointResume, "resumeEndpoint", "Resume the deliveries", shown),
+		steering(operations.PauseEndpoint, feed.HandlerEndpointPause, "Pause the deliveries", shown),
+		steering(operations.ResumeEndpoint, feed.HandlerEndpointResume, "Resume the deliveries", shown),
 	})
 }
 

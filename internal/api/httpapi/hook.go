@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -15,7 +16,7 @@ type Hooks func(w http.ResponseWriter, r *http.Request, name string) *msg.Error
 
 func hookRoutes() []route {
 	return []route{
-		{pattern: "POST " + HooksPath + "{name}", id: "deliverWebhook", summary: "Give a signed delivery to the sources of a webhook", label: RouteHook,
+		{row: operations.DeliverWebhook, summary: "Give a signed delivery to the sources of a webhook", label: RouteHook,
 			doc:  "It needs no login, but the signature of the webhook's scheme: webhook-signature, X-Hub-Signature-256 or Stripe-Signature",
 			need: access.Need{Public: true}, anyQuery: true, body: described(object{"content": object{"*/*": object{}}}, "The signed bytes"),
 			gives: empty(http.StatusNoContent, "The delivery is durable, or its id is known"), serve: receiveHook},

@@ -6,12 +6,13 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 func invocationRoutes() []route {
 	return []route{
-		{pattern: "GET invocations/{id:invocation}", id: "invocation", summary: "Return the status and result of a sent request", label: RouteInvocation,
+		{row: operations.Result, summary: "Return the status and result of a sent request", label: RouteInvocation,
 			need: needCall, takes: []object{invocationParameter, waitParameter},
 			gives: returns("The status, and the result or error", "Invocation"), serve: showInvocation},
 	}

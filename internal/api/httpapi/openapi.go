@@ -72,15 +72,16 @@ func described(o object, doc string) object {
 func addKind(paths map[string]object, kind *msg.Kind, routes []route) {
 	add := func(x route, handler string) {
 		names := strings.NewReplacer("{kind}", kind.Name, "{handler}", handler)
-		x.pattern = names.Replace(x.pattern)
-		x.id = kind.Name + "." + names.Replace(x.id)
+		x.row = new(*x.row)
+		x.row.Path = names.Replace(x.row.Path)
+		x.row.Name = kind.Name + "." + names.Replace(x.row.Name)
 		addRoute(paths, x, kind.Name)
 	}
 	for _, x := range routes {
 		if x.forKind != nil {
 			x.forKind(&x, kind)
 		}
-		if x.forHandler == nil && x.id != "" {
+		if x.forHandler == nil && x.row.Name != "" {
 			add(x, "")
 		}
 		for i := range kind.Handlers {
@@ -116,14 +117,14 @@ func (x route) withHandler(handler *msg.Handler) route {
 
 // addRoute adds the operation of a route.
 func addRoute(paths map[string]object, x route, tag string) {
-	e := parsePattern(x)
+	e := endpointOf(x)
 	responses := object{"default": object{"$ref": "#/components/responses/Error"}}
 	for _, r := range []result{x.gives, x.or} {
 		if r.response != nil {
 			responses[strconv.Itoa(r.status)] = r.response
 		}
 	}
-	operation := described(object{"operationId": x.id, "tags": []string{tag}, "responses": responses}, x.doc)
+	operation := described(object{"operationId": x.row.Name, "tags": []string{tag}, "responses": responses}, x.doc)
 	if x.summary != "" {
 		operation["summary"] = x.summary
 	}
@@ -137,12 +138,12 @@ func addRoute(paths map[string]object, x route, tag string) {
 	if paths[path] == nil {
 		paths[path] = object{}
 	}
-	paths[path][strings.ToLower(e.method)] = operation
+	paths[path][strings.ToLower(e.row.Method)] = operation
 }
 
 // documentedPath returns the path without its meanings, and all parameters.
 func (e *endpoint) documentedPath() (path string, parameters []object) {
-	segments := strings.Split(e.path, "/")
+	segments := strings.Split(e.row.Path, "/")
 	for i, segment := range segments {
 		name, meaning := placeholder(segment)
 		if name == "" {

@@ -7,28 +7,29 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 func operatorRoutes() []route {
 	holder := []object{queryParameter("workflow", nameSchema), queryParameter("id", nameSchema), queryParameter("run", numberSchema)}
 	return labelled(RouteOperator, []route{
-		stuckList(surveyList("parked?kind", "parked", "List parked entities, which process no inputs", "ParkedPage",
+		stuckList(surveyList(operations.ListParked, "kind", "List parked entities, which process no inputs", "ParkedPage",
 			(*survey.Reader).Parked, stuckFilters, pageFilters), translate.ListParked),
-		{pattern: "POST parked/{kind}/{key}/resume", id: "resume", summary: "Retry the input at which an entity is parked",
+		{row: operations.ResumeParked, summary: "Retry the input at which an entity is parked",
 			need: needOperate, gives: done, serve: onParked(translate.ResumeParked)},
-		{pattern: "POST parked/{kind}/{key}/skip", id: "skip", summary: "Move the input at which an entity is parked to the dead letters",
+		{row: operations.SkipInput, summary: "Move the input at which an entity is parked to the dead letters",
 			need: needOperate, takes: []object{onceHeader, parkedParameter}, gives: done, serve: onParked(translate.SkipInput)},
-		stuckList(surveyList("dead-letters?kind", "deadLetters", "List dead letters: messages that are not retried", "DeadLetterPage",
+		stuckList(surveyList(operations.ListDeadLetters, "kind", "List dead letters: messages that are not retried", "DeadLetterPage",
 			(*survey.Reader).DeadLetters, stuckFilters, pageFilters), translate.ListDeadLetters),
-		{pattern: "DELETE dead-letters/{id}", id: "discard", summary: "Delete a dead letter",
+		{row: operations.Discard, summary: "Delete a dead letter",
 			takes: []object{invocationParameter}, gives: done, serve: onDeadLetter(translate.Discard)},
-		{pattern: "POST dead-letters/{id}/redeliver", id: "redeliver", summary: "Send a dead letter to its entity again",
+		{row: operations.Redeliver, summary: "Send a dead letter to its entity again",
 			takes: []object{invocationParameter}, gives: done, serve: onDeadLetter(translate.Redeliver)},
-		{pattern: "GET locks", id: "locks", summary: "List the keys that workflows hold",
+		{row: operations.ListLocks, summary: "List the keys that workflows hold",
 			takes: []object{limitParameter, cursorParameter},
 			gives: returns("A page of keys; next is empty after the last", "LockPage"), serve: listing(translate.ListLocks)},
-		{pattern: "POST locks/{kind}/{key}/release", id: "release", summary: "Release a lock; later requests of its holders to the key are refused",
+		{row: operations.ReleaseLock, summary: "Release a lock; later requests of its holders to the key are refused",
 			need: needOperate, takes: holder, gives: done, serve: releaseLock},
 	})
 }

@@ -89,7 +89,7 @@ func (h *Handler) plainURL(u url.URL, p Parsed) *url.URL {
 	}
 	if i := slices.Index(p.route.meanings, "handler"); i >= 0 {
 		p.path.escaped[i] = url.PathEscape(h.presentName(p.path.text(0), p.path.text(i)))
-		resource, _ := cutResource(p.route.path)
+		resource, _ := cutResource(p.route.row.Path)
 		u.RawPath = "/v1/" + resource + "/" + strings.Join(p.path.escaped[:p.path.count], "/")
 		u.Path, _ = url.PathUnescape(u.RawPath) // each segment is escaped
 	}

@@ -135,7 +135,7 @@ var meaningSuffix = regexp.MustCompile(`:\w+}`)
 
 func sampleOf(e *endpoint) sampleRequest {
 	handlers := strings.NewReplacer("{key}/{handler}", "{key}/add", "queries/{handler}", "queries/progress", "{handler}", "approve")
-	s := sampleRequest{method: e.method, path: samplePath(handlers.Replace(meaningSuffix.ReplaceAllString(e.path, "}")))}
+	s := sampleRequest{method: e.row.Method, path: samplePath(handlers.Replace(meaningSuffix.ReplaceAllString(e.row.Path, "}")))}
 	var pairs []string
 	for _, sample := range samples {
 		if regexp.MustCompile(sample.pattern).MatchString(s.method + " " + s.path) {
@@ -181,7 +181,7 @@ func pathSpellings(e *endpoint, plain sampleRequest) (all []sampleRequest) {
 	for i := 1; i < len(segments); i++ {
 		add(i, escapeAll(segments[i]))
 	}
-	if i := slices.Index(strings.Split(e.path, "/"), "{handler}"); i >= 0 {
+	if i := slices.Index(strings.Split(e.row.Path, "/"), "{handler}"); i >= 0 {
 		add(i, former+segments[i])
 	}
 	return all

@@ -17,7 +17,7 @@ func mayBePartial(r *http.Request, p *Parsed) bool {
 	if p.route == nil || !isGet(r) || isWatch(r, p.values) {
 		return false
 	}
-	return !strings.HasPrefix(p.route.path, "/v1/workflows/") || strings.HasSuffix(p.route.path, "/steps")
+	return !strings.HasPrefix(p.route.row.Path, "/v1/workflows/") || strings.HasSuffix(p.route.row.Path, "/steps")
 }
 
 // servePartial serves a request that has headerPartial. If that is true, it does not wait for the log

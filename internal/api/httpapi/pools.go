@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -21,7 +22,7 @@ func (p Pools) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func poolRoutes() []route {
 	return []route{
-		{pattern: "GET " + PoolsPath, id: "pools", summary: "Return the pools with their workers and attempts", label: RouteOperator,
+		{row: operations.ListPools, summary: "Return the pools with their workers and attempts", label: RouteOperator,
 			gives: returns("The pools, over all nodes", "Pools"), serve: listPools},
 	}
 }

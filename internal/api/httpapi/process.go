@@ -4,23 +4,24 @@ import (
 	"net/http"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 func processRoutes() []route {
 	return []route{
-		{pattern: "GET /healthz", id: "health", summary: "Report whether the process answers", label: RouteHealth,
+		{row: operations.Health, summary: "Report whether the process answers", label: RouteHealth,
 			need: access.Need{Public: true}, anyQuery: true, gives: empty(http.StatusOK, "The process answers"),
 			serve: func(call) (any, *msg.Error) { return answer.Health{Status: "ok"}, nil }},
-		{pattern: "GET /readyz", id: "ready", summary: "Report whether the server admits requests", label: RouteHealth,
+		{row: operations.Ready, summary: "Report whether the server admits requests", label: RouteHealth,
 			need: access.Need{Public: true}, anyQuery: true, gives: empty(http.StatusOK, "The server admits requests"), serve: serveReady},
-		{pattern: "GET /metrics", id: "metrics", summary: "Return metrics in the Prometheus text format", label: RouteMetrics,
+		{row: operations.Metrics, summary: "Return metrics in the Prometheus text format", label: RouteMetrics,
 			need: needMetrics, anyQuery: true, gives: empty(http.StatusOK, "The metrics"), serve: serveMetrics},
-		{pattern: "GET /openapi.json", id: "openapi", summary: "Return this document", label: RouteOpenAPI,
+		{row: operations.OpenAPI, summary: "Return this document", label: RouteOpenAPI,
 			need: needCall, anyQuery: true, gives: empty(http.StatusOK, "The document"),
 			serve: func(c call) (any, *msg.Error) { return OpenAPI(c.door.Describe(), c.version), nil }},
-		{pattern: "GET whoami", id: "whoami", summary: "Return the name and role of the caller",
+		{row: operations.WhoAmI, summary: "Return the name and role of the caller",
 			need: access.Need{Anyone: true}, shared: true, anyQuery: true, gives: returns("The caller", "Caller"), serve: serveCaller},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/sorting"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -32,37 +33,37 @@ func queueRoutes() []route {
 	once := []object{onceHeader}
 	permit := required(described(queryParameter("permit", nameSchema), "The id in the list of permits"))
 	limit := described(pathParameter("name", object{"type": "string", "pattern": "^service:"}), "service:NAME or service:NAME:HANDLER")
-	limits := func(path, id, of string, set func(*queueRequest) (any, *msg.Error)) []route {
+	limits := func(override, reset *operations.Row, of string, set func(*queueRequest) (any, *msg.Error)) []route {
 		return []route{
-			{pattern: "PATCH " + path, id: "set" + id, summary: "Override limits of " + of,
+			{row: override, summary: "Override limits of " + of,
 				takes: once, body: requiredBody("Absent limits stay as they are; 0 is no limit", limitsSchema()), gives: status, serve: onQueue(set)},
-			{pattern: "DELETE " + path, id: "reset" + id, summary: "Remove the overrides of " + of, takes: once, gives: status, serve: onQueue(set)},
+			{row: reset, summary: "Remove the overrides of " + of, takes: once, gives: status, serve: onQueue(set)},
 		}
 	}
 
 	return labelled(RouteOperator, slices.Concat(
-		limits("queues/{name}", "Queue", "a queue in total", (*queueRequest).set),
-		limits("queues/{name}/keys", "QueueKeys", "all keys of a queue", (*queueRequest).setDefault),
-		limits("queues/{name}/keys/{key}", "QueueKey", "one key of a queue", (*queueRequest).set),
+		limits(operations.SetQueue, operations.ResetQueue, "a queue in total", (*queueRequest).set),
+		limits(operations.SetQueueKeys, operations.ResetQueueKeys, "all keys of a queue", (*queueRequest).setDefault),
+		limits(operations.SetQueueKey, operations.ResetQueueKey, "one key of a queue", (*queueRequest).set),
 		[]route{
-			{pattern: "GET queues", id: "queues", summary: "List the queues", label: RouteSurvey,
+			{row: operations.ListQueues, summary: "List the queues", label: RouteSurvey,
 				takes: []object{partialHeader}, gives: returns("All queues", "Queues"),
 				serve: func(c call) (any, *msg.Error) { return c.queues(c.r.Context(), msg.Survey{}) }},
-			{pattern: "GET queues/{name}", id: "queue", summary: "Describe a queue", gives: status, serve: onQueue((*queueRequest).status)},
-			{pattern: "GET queues/{name}/keys", id: "queueKeys", summary: "List the busiest keys of a queue", takes: []object{limitParameter},
+			{row: operations.DescribeQueue, summary: "Describe a queue", gives: status, serve: onQueue((*queueRequest).status)},
+			{row: operations.ListQueueKeys, summary: "List the busiest keys of a queue", takes: []object{limitParameter},
 				gives: returns("The default limits of keys, and the busiest keys", "QueueKeys"), serve: onQueue((*queueRequest).keys)},
-			{pattern: "GET queues/{name}/keys/{key}", id: "queueKey", summary: "Describe a key of a queue",
+			{row: operations.DescribeQueueKey, summary: "Describe a key of a queue",
 				gives: status, serve: onQueue((*queueRequest).status)},
-			{pattern: "GET queues/{name}/permits", id: "permits", summary: "List the permits of a queue",
+			{row: operations.ListPermits, summary: "List the permits of a queue",
 				takes: []object{queryParameter("key", keySchema), limitParameter, afterParameter},
 				gives: returns("A page of permits; next is empty after the last", "PermitPage"), serve: onQueue((*queueRequest).permits)},
-			{pattern: "POST queues/{name}/pause", id: "pauseQueue", summary: "Let a queue grant no permits", takes: once, gives: status,
+			{row: operations.PauseQueue, summary: "Let a queue grant no permits", takes: once, gives: status,
 				serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.change(queue.HandlerPause) })},
-			{pattern: "POST queues/{name}/resume", id: "resumeQueue", summary: "End the pause of a queue", takes: once, gives: status,
+			{row: operations.ResumeQueue, summary: "End the pause of a queue", takes: once, gives: status,
 				serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.change(queue.HandlerResume) })},
-			{pattern: "POST queues/{name}/remove", id: "removeQueue", summary: "Remove the limit of a service or handler",
+			{row: operations.RemoveQueue, summary: "Remove the limit of a service or handler",
 				takes: []object{limit, onceHeader}, gives: status, serve: onQueue(func(q *queueRequest) (any, *msg.Error) { return q.changeLimit(nil) })},
-			{pattern: "POST queues/{name}/revoke", id: "revokePermit", summary: "Free a permit without stopping its holder",
+			{row: operations.RevokePermit, summary: "Free a permit without stopping its holder",
 				takes: []object{permit, onceHeader}, gives: status, serve: onQueue((*queueRequest).revoke)},
 		}))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -22,14 +23,14 @@ func noReplicas() (Replicas, *msg.Error) {
 
 func replicaRoutes() []route {
 	return labelled(RouteOperator, []route{
-		{pattern: "GET replicas", id: "replicas", summary: "Return the replicas and their leader",
+		{row: operations.ListReplicas, summary: "Return the replicas and their leader",
 			anyQuery: true, gives: returns("The replicas as this one sees them", "Replicas"), serve: listReplicas},
-		{pattern: "POST replicas/{replica}/add", id: "addReplica", summary: "Add a replica under a new ID",
+		{row: operations.AddReplica, summary: "Add a replica under a new ID",
 			takes: []object{required(queryParameter("address", nameSchema))}, gives: done,
 			serve: onReplica(func(c call, r Replicas, id uint32) *msg.Error {
 				return r.Add(c.r.Context(), id, c.values.Get("address"))
 			})},
-		{pattern: "POST replicas/{replica}/remove", id: "removeReplica", summary: "Remove a replica for good",
+		{row: operations.RemoveReplica, summary: "Remove a replica for good",
 			gives: done, serve: onReplica(func(c call, r Replicas, id uint32) *msg.Error { return r.Remove(c.r.Context(), id) })},
 	})
 }

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -17,7 +18,7 @@ var deploymentParameter = described(queryParameter("deployment", deploymentSchem
 var errNoDeployments = msg.NotFound("this server has no deployments: start it with --services, or resume without one")
 
 func resumeRoute() route {
-	x := control(client.Resume, "Resume a paused or parked run")
+	x := control(operations.Resume, client.Resume, "Resume a paused or parked run")
 	x.takes, x.serve = append(x.takes, deploymentParameter), resumeRun
 	return x
 }

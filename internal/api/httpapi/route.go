@@ -7,23 +7,23 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// route is one method of one path. It is the only declaration of that request: the router, the rights,
-// the metrics and the OpenAPI document read it.
+// route adds the rights, the handler and the documentation to an operation of the table. The router, the rights,
+// the metrics and the OpenAPI document all read it.
 type route struct {
-	// pattern is "METHOD path[?filter]". A path without a leading slash is below /v1/. A placeholder is {name} or
-	// {name:meaning}; needOf explains meanings and the filter.
-	pattern string
+	row    *operations.Row
+	filter string // the parameter that limits a caller; needOf explains it, and the meanings in the row's path
 
-	id, summary string      // in the OpenAPI document, which leaves out a route without an id
-	doc         string      // may be empty
-	label       Route       // in metrics
-	need        access.Need // without a Role: operate without limits
-	takes       []object    // the parameters, except for plain ones of the path; the router refuses others
-	body        object      // nil: the router refuses a body, unless the request only reads
-	gives, or   result      // or is a second result, which serve writes itself
+	summary   string      // in the OpenAPI document, which leaves out a row without a name
+	doc       string      // may be empty
+	label     Route       // in metrics
+	need      access.Need // without a Role: operate without limits
+	takes     []object    // describes the parameters and headers, except for plain parameters of the path
+	body      object      // nil: the router refuses a body, unless the request only reads
+	gives, or result      // or is a second result, which serve writes itself
 
 	serve serveFunc // nil: package server answers before the Handler
 	watch serveFunc // serves GET with ?watch, and checks its own parameters

@@ -13,12 +13,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// endpoint is a route with its parsed pattern.
+// endpoint is a route with the parsed parts of its row.
 type endpoint struct {
 	route
-	method, path, filter string
-	meanings             []string // of the segments after the resource; empty for a literal one
-	known                []string // the names of the query's parameters
+	meanings []string // of the segments after the resource; empty for a literal one
+	known    []string // the names of the query's parameters
 
 	schemas map[string]object // of those parameters
 }
@@ -43,24 +42,18 @@ var routes = sync.OnceValue(func() router {
 	return paths
 })
 
-// parsePattern returns the endpoint of a route, without its meanings.
-func parsePattern(x route) *endpoint {
-	e := &endpoint{route: x, schemas: map[string]object{}}
-	e.method, e.path, _ = strings.Cut(x.pattern, " ")
-	e.path, e.filter, _ = strings.Cut(e.path, "?")
-	if e.path[0] != '/' {
-		e.path = "/v1/" + e.path
-	}
+// endpointOf returns the endpoint of a route, without its meanings.
+func endpointOf(x route) *endpoint {
+	e := &endpoint{route: x, known: strings.Fields(x.row.Parameters), schemas: map[string]object{}}
 	for _, p := range x.takes {
 		if name, _ := p["name"].(string); p["in"] == "query" {
-			e.known = append(e.known, name)
 			e.schemas[name], _ = p["schema"].(object)
 		}
 	}
 	return e
 }
 
-// placeholder returns the name and the meaning of a segment of a pattern, which are empty for a literal.
+// placeholder returns the name and the meaning of a segment of a path, which are empty for a literal.
 func placeholder(segment string) (name, meaning string) {
 	if !strings.HasPrefix(segment, "{") {
 		return "", ""
@@ -70,8 +63,8 @@ func placeholder(segment string) (name, meaning string) {
 }
 
 func (paths router) add(x route) {
-	e := parsePattern(x)
-	resource, below := cutResource(e.path)
+	e := endpointOf(x)
+	resource, below := cutResource(e.row.Path)
 	literals := below.escaped[:below.count]
 	for i, segment := range literals {
 		_, meaning := placeholder(segment)
@@ -117,7 +110,7 @@ func (paths router) find(r *http.Request) ([]*endpoint, segments) {
 // withMethod returns the endpoint of a method, or nil. GET also serves HEAD.
 func withMethod(endpoints []*endpoint, method string) *endpoint {
 	for _, e := range endpoints {
-		if e.method == method {
+		if e.row.Method == method {
 			return e
 		}
 	}
@@ -153,7 +146,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request, p *Parsed) (Rout
 func refuseRoute(w http.ResponseWriter, r *http.Request, endpoints []*endpoint) (Route, int) {
 	var allowed []string
 	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
-		if e := withMethod(endpoints, method); e != nil && e.id != "" {
+		if e := withMethod(endpoints, method); e != nil && e.row.Name != "" {
 			allowed = append(allowed, method)
 		}
 	}

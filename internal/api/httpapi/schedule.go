@@ -9,39 +9,37 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 )
 
 func scheduleRoutes() []route {
-	const path = "schedules/{workflow:kind}/{id}"
 	shown, once := returns("The schedule", "Schedule"), []object{onceHeader}
-	action := func(operation client.Operation, handler, summary string) route {
-		return route{pattern: "POST " + path + "/" + handler, id: "schedule." + handler, summary: summary,
-			need: needOperate, takes: once, gives: shown, serve: onSchedule(operation)}
+	action := func(row *operations.Row, operation client.Operation, summary string) route {
+		return route{row: row, summary: summary, need: needOperate, takes: once, gives: shown, serve: onSchedule(operation)}
 	}
-	all := list("schedules?name", "schedules", "List the schedules by workflow and id; the default limit is the largest", "Schedules",
+	all := list(operations.ListSchedules, "name", "List the schedules by workflow and id; the default limit is the largest", "Schedules",
 		listSchedules, []string{"name", "limit", "after"})
 	from := required(filterParameter("since"))
 	from["name"] = "from"
 
 	return labelled(RouteOperator, []route{
 		all,
-		{pattern: "GET " + path, id: "schedule", summary: "Return a schedule with its next times",
+		{row: operations.DescribeSchedule, summary: "Return a schedule with its next times",
 			need: needOperate, gives: shown, serve: onSchedule(client.DescribeSchedule)},
-		{pattern: "PUT " + path, id: "schedule.put", summary: "Store a schedule, or replace the stored one",
+		{row: operations.PutSchedule, summary: "Store a schedule, or replace the stored one",
 			need: needOperate, takes: once, body: requiredBody("One of cron, monthly, every, at and after, with the input of the workflow", planSchema()),
 			gives: shown, serve: onSchedule(client.PutSchedule)},
-		{pattern: "DELETE " + path, id: "schedule.delete", summary: "Delete a stored schedule",
+		{row: operations.DeleteSchedule, summary: "Delete a stored schedule",
 			need: needOperate, takes: once, gives: changed, serve: onSchedule(client.DeleteSchedule)},
-		action(client.RunSchedule, program.ScheduleRun, "Start a run of a schedule now"),
-		action(client.RunScheduleIfIdle, program.ScheduleRunIfIdle, "Start a run of a schedule now, unless one is open or waits to start"),
-		action(client.PauseSchedule, program.SchedulePause, "Let a schedule start no runs"),
-		action(client.ResumeSchedule, program.ScheduleResume, "End the pause of a schedule"),
-		action(client.DropTimes, program.ScheduleDrop, "Drop the times of a schedule that wait, such as those of a backfill"),
-		{pattern: "POST " + path + "/backfill", id: "schedule.backfill", summary: "Start the past times of a schedule, both ends included",
+		action(operations.RunSchedule, client.RunSchedule, "Start a run of a schedule now"),
+		action(operations.RunScheduleIfIdle, client.RunScheduleIfIdle, "Start a run of a schedule now, unless one is open or waits to start"),
+		action(operations.PauseSchedule, client.PauseSchedule, "Let a schedule start no runs"),
+		action(operations.ResumeSchedule, client.ResumeSchedule, "End the pause of a schedule"),
+		action(operations.DropTimes, client.DropTimes, "Drop the times of a schedule that wait, such as those of a backfill"),
+		{row: operations.Backfill, summary: "Start the past times of a schedule, both ends included",
 			need: needOperate, takes: []object{onceHeader, from, filterParameter("until"), flagParameter("dry_run", "Only count the times")},
 			gives: returns("The times wait or have started", "Backfilled"), serve: backfill},
 	})
@@ -63,10 +61,7 @@ func onSchedule(operation client.Operation) serveFunc {
 }
 
 func (c *call) askSchedule(p *translate.Parsed) (any, *msg.Error) {
-	if err := c.complete(p); err != nil {
-		return nil, err
-	}
-	reply, err := translate.ExchangeSchedule(c.r.Context(), c.door, p, c.now)
+	reply, err := c.ask(p)
 	if err != nil {
 		return nil, c.withNearestSchedule(c.r.Context(), err, p.Kind, p.Key)
 	}

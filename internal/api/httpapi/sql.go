@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/views"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -21,9 +22,9 @@ func sqlRoutes() []route {
 			"An array with the value of each ?, or an object with that of each :NAME"),
 	}}
 	return labelled(RouteSurvey, []route{
-		{pattern: "GET query", id: "tables", summary: "List the tables of SQL queries",
+		{row: operations.SQLTables, summary: "List the tables of SQL queries",
 			gives: returns("The tables", "Tables"), serve: withSQL(listTables)},
-		{pattern: "POST query", id: "sql", summary: "Run a read-only SQL query",
+		{row: operations.SQL, summary: "Run a read-only SQL query",
 			body: requiredBody("", query), gives: returns("The rows", "Rows"), serve: withSQL(runSQL)},
 	})
 }

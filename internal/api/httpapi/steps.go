@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -22,14 +23,14 @@ func stepRoutes() []route {
 	ofRestart := []object{onceHeader, reasonHeader, run, dryRunParameter}
 	stepAccepted := empty(http.StatusAccepted, "The request is accepted")
 	return labelled(RouteControl, []route{
-		{pattern: "GET workflows/{kind}/{id:key}/steps", id: "_steps", summary: "Return the last steps of a run, with their times and attempts",
+		{row: operations.Steps, summary: "Return the last steps of a run, with their times and attempts",
 			label: RouteHistory, need: needCall, takes: []object{queryParameter("before", numberSchema), limitParameter, earlierRunParameter, partialHeader},
 			gives: returns("A page of steps", "StepPage"), serve: listSteps},
-		{pattern: "POST workflows/{kind}/{id:key}/steps/{step}/retry", id: "_retry", summary: "Begin the next attempt of an activity now",
+		{row: operations.RetryStep, summary: "Begin the next attempt of an activity now",
 			need: needOperate, takes: ofStep, gives: stepAccepted, serve: changeStep(translate.RetryStep)},
-		{pattern: "POST workflows/{kind}/{id:key}/steps/{step}/fail", id: "_fail", summary: "End an activity with its last error",
+		{row: operations.FailStep, summary: "End an activity with its last error",
 			need: needOperate, takes: ofStep, gives: stepAccepted, serve: changeStep(translate.FailStep)},
-		{pattern: "POST workflows/{kind}/{id:key}/restart", id: "_restart", summary: "End a run and start another",
+		{row: operations.Restart, summary: "End a run and start another",
 			need: access.Need{Role: access.Operate, Handler: string(client.Restart)}, takes: slices.Concat(ofRestart, restartParameters()),
 			body: optionalBody("Another input; by default the same"), gives: runAccepted, or: returns("The result of a dry run", "Bulk"), serve: restart,
 			forKind: func(x *route, kind *msg.Kind) {

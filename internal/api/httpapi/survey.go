@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -32,21 +33,21 @@ var (
 
 func surveyRoutes() []route {
 	return []route{
-		list("overview", "overview", "Return the counts of runs, and the failures by cause", "Overview",
+		list(operations.Overview, "", "Return the counts of runs, and the failures by cause", "Overview",
 			func(c call, _ msg.Survey) (any, *msg.Error) { return c.overview(c.r.Context()) }),
-		list("kinds", "kinds", "List the kinds and workflows with their handlers and sizes", "Kinds",
+		list(operations.Kinds, "", "List the kinds and workflows with their handlers and sizes", "Kinds",
 			func(c call, _ msg.Survey) (any, *msg.Error) { return c.survey.Kinds(c.r.Context()) }),
-		list("workflows?name", "runs", "List the runs of all workflows by their start", "RunPage", listRuns, runFilters, []string{"prefix"}, pageFilters),
-		surveyList("timers?kind", "timers", "List reminders, timers and delayed messages, the earliest first", "TimerPage",
+		list(operations.FindRuns, "name", "List the runs of all workflows by their start", "RunPage", listRuns, runFilters, []string{"prefix"}, pageFilters),
+		surveyList(operations.ListTimers, "kind", "List reminders, timers and delayed messages, the earliest first", "TimerPage",
 			(*survey.Reader).Timers, timerFilters),
 	}
 }
 
 // list returns the route of a GET that reads across partitions. A caller with limits may use it if the path has a filter.
-func list(path, id, summary, schema string, read func(call, msg.Survey) (any, *msg.Error), filters ...[]string) route {
-	x := route{pattern: "GET " + path, id: id, summary: summary, label: RouteSurvey,
+func list(row *operations.Row, filter, summary, schema string, read func(call, msg.Survey) (any, *msg.Error), filters ...[]string) route {
+	x := route{row: row, filter: filter, summary: summary, label: RouteSurvey,
 		takes: append(filterParameters(slices.Concat(filters...)), partialHeader), gives: returns(summary, schema)}
-	if strings.Contains(path, "?") {
+	if filter != "" {
 		x.need = needOperate
 	}
 	x.serve = func(c call) (any, *msg.Error) {
@@ -63,8 +64,8 @@ func list(path, id, summary, schema string, read func(call, msg.Survey) (any, *m
 }
 
 // surveyList is list for a method of survey.Reader.
-func surveyList[A any](path, id, summary, schema string, read func(*survey.Reader, context.Context, msg.Survey) (A, *msg.Error), filters ...[]string) route {
-	return list(path, id, summary, schema, func(c call, q msg.Survey) (any, *msg.Error) { return read(c.survey, c.r.Context(), q) }, filters...)
+func surveyList[A any](row *operations.Row, filter, summary, schema string, read func(*survey.Reader, context.Context, msg.Survey) (A, *msg.Error), filters ...[]string) route {
+	return list(row, filter, summary, schema, func(c call, q msg.Survey) (any, *msg.Error) { return read(c.survey, c.r.Context(), q) }, filters...)
 }
 
 // isFiltered reports whether a request has other parameters than limit and after. A list without

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program/post"
@@ -26,38 +27,38 @@ type topicRequest struct {
 }
 
 func topicRoutes() []route {
-	const subscription = "topics/{topic}/subscriptions/{name}"
+	once := []object{onceHeader}
 	from := described(queryParameter("from", integerSchema(0, math.MaxUint64)), "The number of the first event; 0 means the oldest that the topic keeps")
 	before := described(queryParameter("before", integerSchema(0, math.MaxUint64)), "Instead of from: the events below this number, the newest first")
 	limit := queryParameter("limit", integerSchema(1, topic.BatchEventsMax))
 
 	return labelled(RouteTopic, []route{
-		{pattern: "GET topics", id: "topics", summary: "List the topics", takes: []object{afterParameter, limit},
+		{row: operations.ListTopics, summary: "List the topics", takes: []object{afterParameter, limit},
 			gives: returns("A page of topics; next is the parameter after of the next page", "TopicPage"), serve: listTopics},
-		{pattern: "GET topics/{topic}", id: "topic", summary: "Describe a topic",
+		{row: operations.DescribeTopic, summary: "Describe a topic",
 			gives: returns("The topic and its subscriptions", "Topic"), serve: onTopic((*topicRequest).describe)},
-		{pattern: "POST topics/{topic}", id: "publish", summary: "Add CloudEvents to a topic",
-			need: access.Need{Role: access.Call, Handler: "publish"}, takes: []object{onceHeader}, body: eventsBody(),
+		{row: operations.Publish, summary: "Add CloudEvents to a topic",
+			need: access.Need{Role: access.Call, Handler: "publish"}, takes: once, body: eventsBody(),
 			gives: changed, serve: onTopic((*topicRequest).publish)},
-		{pattern: "DELETE topics/{topic}", id: "deleteTopic", summary: "Delete the events of a topic; its subscriptions stay",
-			gives: changed, serve: onTopic((*topicRequest).delete)},
-		{pattern: "GET topics/{topic}/events", id: "topicEvents", summary: "Read the events that a topic keeps",
+		{row: operations.DeleteTopic, summary: "Delete the events of a topic; its subscriptions stay",
+			takes: once, gives: changed, serve: onTopic((*topicRequest).delete)},
+		{row: operations.ReadEvents, summary: "Read the events that a topic keeps",
 			need: access.Need{Role: access.Call, Handler: "read"}, takes: []object{from, before, queryParameter("subject", nameSchema), limit},
 			gives: returns("A page of CloudEvents; next is the parameter from, or before, of the next page", "EventPage"), serve: onTopic((*topicRequest).read)},
-		{pattern: "DELETE topics/{topic}/events", id: "eraseEvents", summary: "Erase the events of a subject, with their dead letters",
+		{row: operations.EraseEvents, summary: "Erase the events of a subject, with their dead letters",
 			takes: []object{required(queryParameter("subject", nameSchema)), onceHeader},
 			gives: returns("The erasure is durable", "ErasedEvents"), serve: onTopic((*topicRequest).erase)},
-		{pattern: "PUT topics/{topic}/settings", id: "setTopic", summary: "Set the largest age of the events of a topic",
+		{row: operations.SetTopic, summary: "Set the largest age of the events of a topic",
 			body:  requiredBody("max_age is a duration such as 30d, or 0 for no limit", closedSchema(object{"max_age": nameSchema}, "max_age")),
-			gives: changed, serve: onTopic((*topicRequest).set)},
-		{pattern: "PUT " + subscription, id: "subscribe", summary: "Deliver the events of a topic to a handler or a URL", takes: []object{from},
+			takes: once, gives: changed, serve: onTopic((*topicRequest).set)},
+		{row: operations.Subscribe, summary: "Deliver the events of a topic to a handler or a URL", takes: []object{from, onceHeader},
 			body: requiredBody("Either url, maybe with secret and old_secret to sign by Standard Webhooks (without a secret or with keep, the subscription retains both; the secret none ends the signing) and with receipt (required or none), or kind and handler, "+
 				"or to for the handler of a service; the key defaults to the subject of each event", reference("Receiver")),
 			gives: changed, serve: onTopic((*topicRequest).subscribe)},
-		{pattern: "DELETE " + subscription, id: "unsubscribe", summary: "Delete a subscription",
-			gives: changed, serve: onTopic((*topicRequest).unsubscribe)},
-		{pattern: "POST " + subscription + "/skip", id: "skipInSubscription", summary: "Make a dead letter of the event that a URL does not take",
-			takes: []object{eventParameter}, gives: changed, serve: onTopic((*topicRequest).skip)},
+		{row: operations.Unsubscribe, summary: "Delete a subscription",
+			takes: once, gives: changed, serve: onTopic((*topicRequest).unsubscribe)},
+		{row: operations.SkipInSubscription, summary: "Make a dead letter of the event that a URL does not take",
+			takes: []object{eventParameter, onceHeader}, gives: changed, serve: onTopic((*topicRequest).skip)},
 	})
 }
 
@@ -148,7 +149,7 @@ func (t *topicRequest) change(r client.Request) ([]byte, *msg.Error) {
 	if err := t.parse(&p); err != nil {
 		return nil, err
 	}
-	reply, err := translate.ExchangeTopic(t.r.Context(), t.door, &p, t.now)
+	reply, err := translate.Exchange(t.r.Context(), t.door, &p, t.now)
 	return reply.Body, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/views"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
@@ -21,30 +22,30 @@ func viewRoutes() []route {
 	ofRebuild := named
 	ofRebuild.Key = "rebuild"
 	return labelled(RouteView, []route{
-		{pattern: "GET views", id: "views", summary: "List the views", label: RouteSurvey, gives: returns("All views", "Views"), serve: listViews},
-		{pattern: "GET views/{view}", id: "view", summary: "Describe a view with its rebuild and its failures, or list its groups", need: needOperate,
+		{row: operations.ListViews, summary: "List the views", label: RouteSurvey, gives: returns("All views", "Views"), serve: listViews},
+		{row: operations.DescribeView, summary: "Describe a view with its rebuild and its failures, or list its groups", need: needOperate,
 			takes: []object{flagParameter("groups", "Return a page of the groups, which after and limit select"), afterParameter, limitParameter},
 			gives: returnsSchema("The view, or its groups", object{"anyOf": []object{reference("View"), reference("ViewGroups")}}), serve: showView},
 		// A caller with limits may not declare a view, since a rule may show any entity.
-		{pattern: "PUT views/{view}", id: "setView", summary: "Declare a view over JSON fields, or replace its rule",
+		{row: operations.SetView, summary: "Declare a view over JSON fields, or replace its rule",
 			body: requiredBody("", ruleSchema()), gives: shown, serve: timed(setView)},
-		{pattern: "DELETE views/{view}", id: "deleteView", summary: "Delete a declared view with its rows", gives: deleted,
+		{row: operations.DeleteView, summary: "Delete a declared view with its rows", gives: deleted,
 			serve: timed(func(ctx context.Context, c call) (any, *msg.Error) { return nil, c.views.Delete(ctx, c.path.text(0)) })},
-		{pattern: "POST views/{view}/rebuild", id: "rebuildView", summary: "Begin to compute the rows of a view again", need: needOperate, gives: shown,
+		{row: operations.RebuildView, summary: "Begin to compute the rows of a view again", need: needOperate, gives: shown,
 			serve: func(c call) (any, *msg.Error) { return c.views.Rebuild(c.r.Context(), c.path.text(0)) }},
-		searchRoute("GET views/{view}/{group:key}", "findInView", "Return or count the rows of a group", named, group),
-		searchRoute("GET views/{view}/rebuild", "findInGroupRebuild", "Return or count the rows of the group with the name rebuild", ofRebuild),
+		searchRoute(operations.Find, "Return or count the rows of a group", named, group),
+		searchRoute(operations.FindInGroupRebuild, "Return or count the rows of the group with the name rebuild", ofRebuild),
 	})
 }
 
-func searchRoute(pattern, id, summary string, need access.Need, path ...object) route {
+func searchRoute(row *operations.Row, summary string, need access.Need, path ...object) route {
 	bound := func(name, doc string) object {
 		return described(queryParameter(name, object{"type": "string", "format": "order"}), doc+": a number, a string, or an RFC 3339 time, as the view is ordered")
 	}
 	limit := queryParameter("limit", object{"type": "integer", "minimum": 1, "maximum": math.MaxInt32, "default": views.LimitDefault})
 	after := queryParameter("after", object{"type": "string", "format": "row-cursor"})
 	rows := object{"anyOf": []object{reference("ViewRows"), reference("ViewCount")}}
-	return route{pattern: pattern, id: id, summary: summary, need: need,
+	return route{row: row, summary: summary, need: need,
 		takes: append(path, bound("from", "The lowest order"), bound("before", "All orders are below it"),
 			flagParameter("reverse", "The highest order comes first"),
 			described(limit, "A page has at most 1,000 rows; a count has no limit by default"),

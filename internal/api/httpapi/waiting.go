@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -9,9 +10,9 @@ var waitingFilters = []string{"kind", "key", "for", "find", "since", "until"}
 func waitingRoutes() []route {
 	item := pathParameter("item", object{"type": "string", "pattern": `^[1-9][0-9]{0,17}(\.[1-9][0-9]{0,8})?$`})
 	return []route{
-		list("waiting?kind", "waiting", "List accepted messages and activities that have not taken effect, the oldest first", "WaitingPage",
+		list(operations.ListWaiting, "kind", "List accepted messages and activities that have not taken effect, the oldest first", "WaitingPage",
 			listWaiting, waitingFilters, pageFilters),
-		{pattern: "POST waiting/{kind}/{key}/{item}/end", id: "endItem", label: RouteOperator,
+		{row: operations.EndItem, label: RouteOperator,
 			summary: "End a waiting message or an activity; it becomes a dead letter, or its caller gets an error",
 			need:    needOperate, takes: []object{item}, gives: done, serve: endItem},
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -19,36 +20,35 @@ var runAccepted = empty(http.StatusAccepted, "The request is durable")
 func workflowRoutes() []route {
 	status := queryParameter("status", object{"enum": []string{"scheduled", "running", "parked", "completed", "failed", "cancelled", "terminated"}})
 	return slices.Concat(workflowHandlerRoutes(), askRoutes(), stepRoutes(), []route{
-		{pattern: "GET workflows/{kind}", id: "_runs", summary: "List runs, in an unspecified order", label: RouteRuns,
+		{row: operations.ListRuns, summary: "List runs, in an unspecified order", label: RouteRuns,
 			need: needCall, takes: []object{limitParameter, cursorParameter, status},
 			gives: returns("A page of runs; next is empty after the last", "Workflows"), serve: listing(client.ListRuns)},
-		{pattern: "GET workflows/{kind}/{id:key}", id: "_describe", summary: "Describe a run", label: RouteDescribe,
+		{row: operations.Describe, summary: "Describe a run", label: RouteDescribe,
 			need: needRun, takes: []object{waitParameter, limitParameter, cursorParameter},
 			gives: returns("The status, and the result or error of a run that has ended. "+watchDoc, "Workflow"),
 			serve: describeRun, watch: watching(client.NextOfRun)},
-		{pattern: "GET workflows/{kind}/{id:key}/progress", id: "_progress", summary: "Return the status of a run, and the last value that it has published",
+		{row: operations.Progress, summary: "Return the status of a run, and the last value that it has published",
 			label: RouteDescribe, need: access.Need{Role: access.Call, Handler: msg.HandlerRun, Part: string(client.Progress)},
 			gives: handlerOutput, forKind: describeProgress, serve: onKey(client.Progress), watch: watching(client.NextProgress)},
-		{pattern: "GET workflows/{kind}/{id:key}/runs", id: "_kept_runs", summary: "List the runs of an id, with who has restarted or stopped them",
+		{row: operations.KeptRuns, summary: "List the runs of an id, with who has restarted or stopped them",
 			label: RouteHistory, need: needCall,
 			gives: returns("The earlier runs that are kept, and the present one", "KeptRuns"), serve: onKey(client.KeptRuns)},
-		{pattern: "GET workflows/{kind}/{id:key}/history", id: "_history", summary: "Return the deliveries and steps of a run", label: RouteHistory,
+		{row: operations.History, summary: "Return the deliveries and steps of a run", label: RouteHistory,
 			need: needCall, takes: []object{flagParameter("journal", ""), earlierRunParameter}, gives: returns("The journal", "History"), serve: history},
 		cancelRoute(),
 		awaitRoute(),
-		control(client.Terminate, "End a run at once"),
-		control(client.Pause, "Pause a run until it is resumed"),
+		control(operations.Terminate, client.Terminate, "End a run at once"),
+		control(operations.Pause, client.Pause, "Pause a run until it is resumed"),
 		resumeRoute(),
 		setEditionRoute(),
-		control(client.Accept, "Let a run continue whose recorded steps differ from the code in their values"),
+		control(operations.Accept, client.Accept, "Let a run continue whose recorded steps differ from the code in their values"),
 	})
 }
 
 // control returns the route of an operation that is the last segment of its path.
-func control(operation client.Operation, summary string) route {
-	name := string(operation)
-	return route{pattern: "POST workflows/{kind}/{id:key}/" + name, id: "_" + name, summary: summary, label: RouteControl,
-		need:  access.Need{Role: access.Operate, Handler: name, Grantable: operation == client.Cancel},
+func control(row *operations.Row, operation client.Operation, summary string) route {
+	return route{row: row, summary: summary, label: RouteControl,
+		need:  access.Need{Role: access.Operate, Handler: string(operation), Grantable: operation == client.Cancel},
 		takes: []object{onceHeader, reasonHeader, presentRunParameter}, gives: runAccepted, serve: onRun(operation)}
 }
 
@@ -68,19 +68,19 @@ func workflowHandlerRoutes() []route {
 	input := optionalBody("The handler's input")
 	onConflict := queryParameter("on_conflict", object{"enum": msg.ConflictPolicyNames(), "default": "attach"})
 	ifStarted := flagParameter("if_started", "Return 404, and store nothing, if the id has no run")
-	start := func(pattern, id string, more ...object) route {
-		return route{pattern: pattern, id: id, label: RouteStart, need: needRun, refine: needOfStart, body: input,
+	start := func(row *operations.Row, more ...object) route {
+		return route{row: row, label: RouteStart, need: needRun, refine: needOfStart, body: input,
 			takes: append([]object{onceHeader, timeoutHeader, exactHeader, waitParameter, onConflict, delayParameter, atParameter}, more...),
 			gives: result{http.StatusAccepted, jsonResponse("The run has started", reference("Workflow"))},
 			or:    returns("The run has ended, with a result or an error", "Workflow"), serve: startRun, forHandler: inMode(msg.ModeWorkflow)}
 	}
 	return []route{
-		start("POST workflows/{kind}/{id:key}", "run", remoteParameter, placeParameter, restartedParameter),
-		start("POST workflows/{kind}", "run_new"),
-		{pattern: "POST workflows/{kind}/{id:key}/signals/{handler}", id: "{handler}", label: RouteSignal,
+		start(operations.Start, remoteParameter, placeParameter, restartedParameter),
+		start(operations.StartNew),
+		{row: operations.Signal, label: RouteSignal,
 			need: needCall, takes: []object{onceHeader, timeoutHeader, exactHeader, delayParameter, atParameter, ifStarted, remoteParameter, presentRunParameter}, body: input,
 			gives: empty(http.StatusAccepted, "The signal is durable"), forHandler: inMode(msg.ModeSignal), serve: signalRun},
-		{pattern: "POST workflows/{kind}/{id:key}/queries/{handler}", id: "{handler}", label: RouteQuery,
+		{row: operations.Query, label: RouteQuery,
 			need: needCall, takes: []object{timeoutHeader, exactHeader}, body: input,
 			gives: handlerOutput, forHandler: inMode(msg.ModeQuery), serve: queryRun},
 	}
@@ -180,8 +180,8 @@ func history(c call) (_ any, err *msg.Error) {
 
 func promiseRoutes() []route {
 	id := described(pathParameter("id", object{"type": "string", "format": "promise-id", "minLength": 1}), "The id that the workflow has published")
-	completion := func(operation client.Operation, summary, body string) route {
-		return route{pattern: "POST promises/{id:promise}/" + string(operation), id: string(operation), summary: summary, label: RoutePromise,
+	completion := func(row *operations.Row, operation client.Operation, summary, body string) route {
+		return route{row: row, summary: summary, label: RoutePromise,
 			need: access.Need{Role: access.Call, Handler: string(operation)}, takes: []object{id, onceHeader}, body: optionalBody(body),
 			gives: empty(http.StatusAccepted, "The promise is completed"),
 			serve: func(c call) (any, *msg.Error) {
@@ -189,8 +189,8 @@ func promiseRoutes() []route {
 			}}
 	}
 	return []route{
-		completion(client.Resolve, "Resolve a promise of a workflow with the body", "The result"),
-		completion(client.Reject, "Reject a promise of a workflow with the error in the body", "The error: code, class, message, detail"),
+		completion(operations.Resolve, client.Resolve, "Resolve a promise of a workflow with the body", "The result"),
+		completion(operations.Reject, client.Reject, "Reject a promise of a workflow with the error in the body", "The error: code, class, message, detail"),
 	}
 }
 
@@ -199,10 +199,10 @@ func eventRoutes() []route {
 		return c.exchange(&translate.Parsed{Request: client.Request{Operation: client.Raise, Handler: c.path.text(0), OneWay: c.path.count == 2}})
 	}
 	return labelled(RouteEvent, []route{
-		{pattern: "POST events/{name:event}", id: "raise", summary: "Apply an event to every entity that it names, or to none",
+		{row: operations.Raise, summary: "Apply an event to every entity that it names, or to none",
 			need: needEvent, takes: []object{onceHeader, timeoutHeader, exactHeader}, body: optionalBody("The event"),
 			gives: empty(http.StatusOK, "The event is applied to every entity"), serve: raise},
-		{pattern: "POST events/{name:event}/send", id: "sendEvent", summary: "Raise an event without waiting",
+		{row: operations.SubmitEvent, summary: "Raise an event without waiting",
 			need: needEvent, takes: []object{onceHeader}, body: optionalBody("The event"), gives: accepted, serve: raise},
 	})
 }

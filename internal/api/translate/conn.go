@@ -98,39 +98,30 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	if !r.Deadline.IsZero() { // the caller has it from the machine's clock, and the rest keeps its length, as over HTTP
 		r.Deadline = r.Deadline.Add(ClockOffset(c.door)).Round(0)
 	}
-	if isAboutSchedule(r.Operation) {
-		return c.invokeSchedule(ctx, &Parsed{Request: r, Traceparent: traceOf(ctx)})
+	if carryOut := procedureOf(r.Operation); carryOut != nil {
+		return c.invokeProcedure(ctx, carryOut, r)
 	}
-	if r.Operation == client.Find || r.Operation == client.Count {
+	switch o := r.Operation; {
+	case o == client.Find, o == client.Count:
 		return c.invokeSearch(ctx, r)
-	}
-	if r.Operation == client.EraseEvents || r.Operation == client.SetTopic {
-		return c.invokeTopic(ctx, r)
-	}
-	if r.Operation != client.Call && feedHandlers[r.Operation] != "" {
+	case o != client.Call && feedHandlers[o] != "":
 		return c.invokeFeed(ctx, r)
-	}
-	if r.Operation == client.Ask || r.Operation == client.AskAgain {
+	case o == client.Ask, o == client.AskAgain:
 		return c.invokeAsk(ctx, r)
-	}
-	if r.Operation == client.Erase {
+	case o == client.Erase:
 		return c.invokeErase(ctx, &Parsed{Request: r})
-	}
-	if r.Operation == client.EraseRuns {
+	case o == client.EraseRuns:
 		return c.invokeEraseRuns(ctx, r)
-	}
-	if r.Operation == client.FindRuns {
+	case o == client.FindRuns:
 		return c.invokeFindRuns(ctx, r)
-	}
-	if ListsByStatus(&r) {
+	case ListsByStatus(&r):
 		return c.invokeListByStatus(ctx, r)
-	}
-	if r.Operation == client.SQL {
+	case o == client.SQL:
 		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)
-	}
-	if r.Crossing != nil {
+	case r.Crossing != nil:
 		return c.invokeCrossing(ctx, &r)
 	}
+
 	t := newTrip()
 	defer t.free()
 	if err := Translate(&t.request, &r, c.retry.Now); err != nil {

@@ -54,6 +54,12 @@ type Result struct {
 // Exchange translates a request, sends it to the Door, and renders the reply. It does not
 // repeat a request that has failed.
 func Exchange(ctx context.Context, d Door, p *Parsed, now func() time.Time) (Result, *msg.Error) {
+	if carryOut := procedureOf(p.Operation); carryOut != nil {
+		own := *p // otherwise the request of every caller would move to the heap
+		answered, err := carryOut(ctx, d, sendingTo(d), &own, now)
+		return Result{Body: answered.Body, ContentType: answered.ContentType}, err
+	}
+
 	request, err := p.translate(now)
 	if err != nil {
 		return Result{}, err

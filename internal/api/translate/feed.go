@@ -93,7 +93,7 @@ func (c *conn) invokeFeed(ctx context.Context, r client.Request) (client.Reply, 
 // OpenStream completes a write to a key of a stream. If the key's answer names an activity, it waits until that has
 // stored the key, so that no crash leaves the values of a lost execution. See docs/adr/0193.
 func OpenStream(ctx context.Context, d Door, key msg.Ref, answered []byte) *msg.Error {
-	return openStream(ctx, d, func(ctx context.Context, r *msg.Request) msg.Reply { return do(ctx, d, r) }, key, answered)
+	return openStream(ctx, d, sendingTo(d), key, answered)
 }
 
 func openStream(ctx context.Context, d Door, send sender, key msg.Ref, answered []byte) *msg.Error {

@@ -14,16 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
-func isAboutSchedule(o client.Operation) bool {
-	switch o {
-	case client.PutSchedule, client.DescribeSchedule, client.DeleteSchedule, client.Backfill:
-		return true
-	case client.Call: // most requests are calls, and need no lookup
-		return false
-	}
-	return scheduleActions[o] != ""
-}
-
 // scheduleActions has the handler of each operation that changes a schedule without an input.
 var scheduleActions = map[client.Operation]string{
 	client.DropTimes:         program.ScheduleDrop,
@@ -39,14 +29,7 @@ type schedules struct {
 	send sender
 }
 
-func schedulesAt(d Door) *schedules {
-	return &schedules{d.Describe(), func(ctx context.Context, r *msg.Request) msg.Reply { return do(ctx, d, r) }}
-}
-
-// ExchangeSchedule is Exchange for the operations on schedules.
-func ExchangeSchedule(ctx context.Context, d Door, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
-	return schedulesAt(d).exchange(ctx, p, now)
-}
+func schedulesAt(d Door) *schedules { return &schedules{d.Describe(), sendingTo(d)} }
 
 // ListedSchedule returns the schedule with a key, without its input.
 func ListedSchedule(ctx context.Context, d Door, key string) (*answer.Schedule, *msg.Error) {
@@ -72,21 +55,8 @@ func ScheduleHalts(d Door) func(key string, root []byte) (problem string, paused
 	}
 }
 
-// invokeSchedule is Invoke for the operations on schedules.
-func (c *conn) invokeSchedule(ctx context.Context, p *Parsed) (client.Reply, error) {
-	var unknown bool
-	s := schedules{c.door.Describe(), func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
-		reply, unknown = c.send(ctx, r)
-		return reply
-	}}
-	answered, err := s.exchange(ctx, p, c.retry.Now)
-	if err != nil {
-		return c.convertReply(ctx, &p.Request, &msg.Request{Target: msg.Ref{Kind: p.Kind, Key: p.Key}}, &msg.Reply{Err: err}, unknown)
-	}
-	return answered, nil
-}
-
-func (s *schedules) exchange(ctx context.Context, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
+// exchangeSchedule is the procedure of the operations on schedules.
+func exchangeSchedule(ctx context.Context, d Door, send sender, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
 	if err := schedule.CheckID(p.Kind, p.Key); err != nil {
 		return client.Reply{}, msg.Invalid("invalid id of a schedule: %s", schedule.Reason(err))
 	}
@@ -109,6 +79,7 @@ func (s *schedules) exchange(ctx context.Context, p *Parsed, now func() time.Tim
 	}
 	r.Hidden = true
 
+	s := &schedules{d.Describe(), send}
 	switch p.Operation {
 	case client.PutSchedule:
 		return s.put(ctx, r, p, msg.TimeOf(now()))

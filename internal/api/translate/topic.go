@@ -18,25 +18,8 @@ import (
 // lettersAtOnce is the number of dead letters that an erasure requests at once. Each may have megabytes.
 const lettersAtOnce = 32
 
-// ExchangeTopic is Exchange for client.EraseEvents and client.SetTopic.
-func ExchangeTopic(ctx context.Context, d Door, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
-	return changeTopic(ctx, func(ctx context.Context, r *msg.Request) msg.Reply { return do(ctx, d, r) }, p, now)
-}
-
-// invokeTopic is Invoke for those operations.
-func (c *conn) invokeTopic(ctx context.Context, r client.Request) (client.Reply, error) {
-	var unknown bool
-	answered, err := changeTopic(ctx, func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
-		reply, unknown = c.send(ctx, r)
-		return reply
-	}, &Parsed{Request: r, Traceparent: traceOf(ctx)}, c.retry.Now)
-	if err != nil {
-		return c.convertReply(ctx, &r, &msg.Request{Target: msg.Ref{Kind: r.Kind, Key: r.Key}}, &msg.Reply{Err: err}, unknown)
-	}
-	return answered, nil
-}
-
-func changeTopic(ctx context.Context, send sender, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
+// changeTopic is the procedure of client.EraseEvents and client.SetTopic.
+func changeTopic(ctx context.Context, _ Door, send sender, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
 	if err := msg.ValidKey(p.Kind); err != nil {
 		return client.Reply{}, msg.Invalid("invalid name of a topic: %v", err)
 	}
