@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/server"
@@ -30,7 +31,7 @@ var connectionFlags = []string{"server", "timeout", "token", "token-file", "tls-
 
 type commandsKey struct{}
 
-// addLogin adds the flags for credentials, and sets c.login and c.http before each command.
+// addLogin adds the flags for credentials, and sets c.login, c.http and c.conn before each command.
 func (c *commands) addLogin(root *cobra.Command) {
 	var flags login.Flags
 	root.PersistentFlags().AddGoFlagSet(flagSet(flags.Register))
@@ -44,6 +45,7 @@ func (c *commands) addLogin(root *cobra.Command) {
 		}
 		c.login.Reason = *reason
 		c.parsed, c.server, c.http = true, c.login.Addresses(c.server), c.login.Client()
+		c.connect()
 		cmd.SetContext(context.WithValue(cmd.Context(), commandsKey{}, c))
 		return c.startTimeout(cmd)
 	}
@@ -66,7 +68,7 @@ func (c *commands) whoami() *cobra.Command {
 	return &cobra.Command{
 		Use: "whoami", Short: "Print the name and the role that the server gives to these credentials", Args: positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			body, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodGet, path: "/v1/whoami", repeatable: true})
+			body, err := c.exchange(cmd.Context(), operations.WhoAmI.At())
 			var caller answer.Caller
 			switch {
 			case err != nil:

@@ -4,10 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -26,7 +26,7 @@ func (c *commands) activate() *cobra.Command {
 			"One command activates all replicas, or all nodes of a cluster. If it fails, run it again.",
 		Args: positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			body, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: "/v1/activate", repeatable: true})
+			body, err := c.exchange(cmd.Context(), operations.Activate.At())
 			if err != nil {
 				return err
 			}

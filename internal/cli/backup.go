@@ -5,22 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"os/signal"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
-	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 )
 
 // backups has the commands "backup" and "restore".
@@ -32,17 +28,6 @@ import (
 //  2. With --json, each line on standard output is one JSON object.
 type backups struct {
 	*commands
-	failures atomic.Uint64 // selects one of several servers
-}
-
-// open implements backup.Server. After a failure, it asks the next server.
-func (c *backups) open(ctx context.Context, method, path string) (io.ReadCloser, error) {
-	r, servers, n := httpRequest{method: method, path: path}, strings.Split(c.server, ","), c.failures.Load()
-	body, err := r.open(ctx, c.http, strings.TrimSpace(servers[n%uint64(len(servers))]))
-	if err != nil {
-		c.failures.CompareAndSwap(n, n+1)
-	}
-	return body, err
 }
 
 const backupLocations = "a directory or s3://BUCKET/PREFIX"
@@ -160,7 +145,7 @@ func describeProgress(p backup.Progress) string {
 }
 
 func (c *backups) backUp(cmd *cobra.Command, config backup.Config) error {
-	config.Server = c.open
+	config.Server = c.conn.Open
 	b := backup.New(config)
 	err := c.run(cmd, b.Run, func() {
 		if p := b.Progress(); config.Follow {
@@ -243,7 +228,7 @@ func (c *backups) status() *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show the targets of a server, and how far they are behind", Args: positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			body, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodGet, path: feed.Path, repeatable: true})
+			body, err := c.exchange(cmd.Context(), operations.ListBackups.At())
 			if err != nil {
 				return err
 			}
@@ -272,7 +257,7 @@ func (c *backups) forget() *cobra.Command {
 	return &cobra.Command{
 		Use: "forget TARGET", Short: "Stop keeping the log and the metric for a target that is no longer used", Args: positional(1, "TARGET"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			if _, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: feed.Path + "/" + url.PathEscape(arguments[0]), repeatable: true}); err != nil {
+			if _, err := c.exchange(cmd.Context(), operations.ForgetBackup.At(arguments[0])); err != nil {
 				return err
 			}
 			return c.print(cmd, map[string]string{"target": arguments[0]}, "target %s was forgotten", arguments[0])

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
@@ -31,7 +32,7 @@ import (
 // aDayLater returns a server whose status is that of the next day, on which an archive takes a base.
 func aDayLater(address string) backup.Server {
 	return func(ctx context.Context, method, path string) (io.ReadCloser, error) {
-		body, err := (&httpRequest{method: method, path: path}).open(ctx, http.DefaultClient, address)
+		body, err := client.HTTP(address).(connection).Open(ctx, method, path)
 		if err != nil || !strings.Contains(path, "/status") {
 			return body, err
 		}

@@ -106,9 +106,9 @@ type commands struct {
 
 	login    login.Login
 	http     *http.Client // with the login
-	conn     client.Conn  // nil before the first request
-	deadline time.Time    // end of the timeout; zero without one
-	answered atomic.Bool  // a request has got an answer
+	conn     connection
+	deadline time.Time   // end of the timeout; zero without one
+	answered atomic.Bool // a request has got an answer
 
 	stopTimeout context.CancelFunc // may be nil
 }
@@ -209,21 +209,6 @@ func local(cmd *cobra.Command) *cobra.Command {
 		cmd.Root().HelpFunc()(cmd, arguments)
 	})
 	return cmd
-}
-
-// invoke sends a request to the server and returns the reply.
-func (c *commands) invoke(ctx context.Context, r client.Request) (client.Reply, error) {
-	ctx, cancel := c.bounded(ctx)
-	defer cancel()
-	r.Exact = true // otherwise the server would ignore a misspelt field
-	return c.connection().Invoke(ctx, r)
-}
-
-func (c *commands) connection() client.Conn {
-	if c.conn == nil {
-		c.conn = client.HTTP(c.server, client.RetryFor(retryFor), client.WithHTTPClient(c.http))
-	}
-	return c.conn
 }
 
 // bounded returns a context that ends with the timeout of the command. The timeout

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -34,10 +34,10 @@ func (c *commands) cluster() *cobra.Command {
 	}
 	cmd.AddCommand(
 		&cobra.Command{Use: "status", Short: "Show nodes, log groups, owners, load, lag and moves", Args: positional(0), RunE: status},
-		c.clusterChange("move", "Move a log group to a node, and pin it there while that node lives", "GROUP", "NODE"),
-		c.clusterChange("unpin", "Let the cluster choose the owner of a log group again", "GROUP"),
-		c.clusterChange("drain", "Move all log groups away from a node, which still forwards requests", "NODE"),
-		c.clusterChange("undrain", "Let a drained node own log groups again", "NODE"),
+		c.clusterChange(operations.MoveGroup, "move", "Move a log group to a node, and pin it there while that node lives", "GROUP", "NODE"),
+		c.clusterChange(operations.UnpinGroup, "unpin", "Let the cluster choose the owner of a log group again", "GROUP"),
+		c.clusterChange(operations.DrainNode, "drain", "Move all log groups away from a node, which still forwards requests", "NODE"),
+		c.clusterChange(operations.UndrainNode, "undrain", "Let a drained node own log groups again", "NODE"),
 		c.clusterFiles(),
 		c.clusterMarkMoved(),
 		c.clusterMarkRestored(),
@@ -48,7 +48,7 @@ func (c *commands) cluster() *cobra.Command {
 }
 
 // clusterChange returns a command whose arguments are a log group, a node, or both.
-func (c *commands) clusterChange(verb, short string, names ...string) *cobra.Command {
+func (c *commands) clusterChange(row *operations.Row, verb, short string, names ...string) *cobra.Command {
 	cmd := &cobra.Command{Use: verb, Short: short, Args: positional(len(names), names...)}
 	for _, name := range names {
 		cmd.Use += " " + name
@@ -63,16 +63,15 @@ func (c *commands) clusterChange(verb, short string, names ...string) *cobra.Com
 			return err
 		}
 		node := nodeID(status, arguments[len(arguments)-1])
-		path := "groups/" + arguments[0] + "/" + verb
+		r := row.At(arguments[0])
 		switch slices.Index(names, "NODE") {
 		case 0:
-			path = "nodes/" + url.PathEscape(node) + "/" + verb
+			r = row.At(node)
 		case 1:
-			path += "?node=" + url.QueryEscape(node)
+			r.Query = url.Values{"node": {node}}
 		}
-		r := httpRequest{method: http.MethodPost, path: "/v1/cluster/" + path, repeatable: true, advice: "holdfast cluster status lists nodes and log groups"}
-		if _, err := c.sendHTTP(cmd.Context(), r); err != nil {
-			return err
+		if _, err := c.exchange(cmd.Context(), r); err != nil {
+			return adviseOnTarget(err, "holdfast cluster status lists nodes and log groups")
 		}
 		if verb != "move" {
 			node = ""
@@ -96,7 +95,7 @@ func nodeID(status *answer.Cluster, name string) string {
 }
 
 func (c *commands) clusterStatus(ctx context.Context) (*answer.Cluster, error) {
-	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/cluster", repeatable: true})
+	body, err := c.exchange(ctx, operations.DescribeCluster.At())
 	if err != nil {
 		return nil, err
 	}

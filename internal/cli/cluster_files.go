@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -27,7 +27,7 @@ func (c *commands) clusterFiles() *cobra.Command {
 			"runs beside it. The other database becomes foreign, and begins to lose files after --files-keep.",
 		Args: positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if _, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: "/v1/cluster/files/claim", repeatable: true}); err != nil {
+			if _, err := c.exchange(cmd.Context(), operations.ClaimFiles.At()); err != nil {
 				return err
 			}
 			return c.printFiles(cmd.Context())

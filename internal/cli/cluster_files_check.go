@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
+	"net/url"
+	"strconv"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -29,15 +31,14 @@ func (c *commands) clusterFilesCheck() *cobra.Command {
 	repair := cmd.Flags().Bool("repair", false, "upload lost objects from the caches of the nodes")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		request := httpRequest{method: http.MethodGet, path: fmt.Sprint("/v1/cluster/files/check?full=", *full), repeatable: true}
+		row := operations.CheckFiles
 		advice := "add --repair to upload the copies in the caches of the nodes"
 		if *repair {
-			request.method = http.MethodPost
-			request.path = fmt.Sprint("/v1/cluster/files/repair?full=", *full)
+			row = operations.RepairFiles
 			advice = "other nodes upload their copies within seconds, so check again; put the rest back from a version or a replica of the bucket"
 		}
 
-		body, err := c.sendHTTP(cmd.Context(), request)
+		body, err := c.exchange(cmd.Context(), row.At().WithQuery(url.Values{"full": {strconv.FormatBool(*full)}}))
 		if err != nil {
 			return err
 		}

@@ -4,13 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
+	"net/url"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -38,7 +39,7 @@ func (c *commands) showCompactionSteps(ctx context.Context) {
 	var shown []string
 	for !c.json && retry.Sleep(ctx, compactionStepsEvery) {
 		var status answer.CompactionStatus
-		body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/compact", repeatable: true})
+		body, err := c.exchange(ctx, operations.CompactionStatus.At())
 		if err != nil || json.Unmarshal(body, &status) != nil {
 			continue // the compaction reports its own errors
 		}
@@ -52,9 +53,9 @@ func (c *commands) showCompactionSteps(ctx context.Context) {
 }
 
 func (c *commands) runCompaction(ctx context.Context, resume bool) error {
-	request := httpRequest{method: http.MethodPost, path: "/v1/compact", repeatable: true}
+	request := operations.Compact.At()
 	if resume {
-		request.path += "?resume=true"
+		request.Query = url.Values{"resume": {"true"}}
 	}
 
 	ctx, cancel := c.bounded(ctx) // sets the deadline before two goroutines read it
@@ -63,7 +64,7 @@ func (c *commands) runCompaction(ctx context.Context, resume bool) error {
 	ctx, stop := context.WithCancel(ctx)
 	var showing sync.WaitGroup
 	showing.Go(func() { c.showCompactionSteps(ctx) })
-	body, err := c.sendHTTP(ctx, request)
+	body, err := c.exchange(ctx, request)
 	stop()
 	showing.Wait()
 	if err != nil {

@@ -5,12 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/node/demand"
 )
 
@@ -28,7 +28,7 @@ func (c *commands) demand() *cobra.Command {
 }
 
 func (c *commands) printDemand(ctx context.Context) error {
-	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/demand", repeatable: true})
+	body, err := c.exchange(ctx, operations.Demand.At())
 	if err != nil {
 		return err
 	}

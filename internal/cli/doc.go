@@ -8,7 +8,7 @@
 //  2. Standard output has only results. With --json they are JSON, one object on each
 //     line.
 //  3. A command changes something once, even if it repeats its request. Package client
-//     ensures that.
+//     ensures that, by the table of package operations: it repeats no change that lacks an identity.
 //  4. An argument that is valid JSON is never taken for a flag.
 //  5. A command ends after --timeout, or refuses the flag.
 //  6. Each flag for a duration accepts days.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -26,24 +26,17 @@ func isDryRun(cmd *cobra.Command) bool {
 }
 
 // dryRunOf returns the dry run of an action.
-func dryRunOf(path string, parameters url.Values) httpRequest {
+func dryRunOf(action operations.Request) operations.Request {
 	values := url.Values{"dry_run": {"true"}}
-	maps.Copy(values, parameters)
-	return httpRequest{method: http.MethodPost, path: path + "?" + values.Encode(), repeatable: true}
+	maps.Copy(values, action.Query)
+	return action.WithQuery(values)
 }
 
 // printDryRun prints the dry run of an action. Like the action, it fails if one row would.
-func (c *commands) printDryRun(cmd *cobra.Command, path string, parameters url.Values) error {
-	return c.printDryRunWith(cmd, path, parameters, nil)
-}
-
-// printDryRunWith is printDryRun for a restart with a new input.
-func (c *commands) printDryRunWith(cmd *cobra.Command, path string, parameters url.Values, input []byte) error {
-	request := dryRunOf(path, parameters)
-	request.body = input
-	result, err := printTable(c, cmd, request, func(w io.Writer, b *answer.Bulk) {
+func (c *commands) printDryRun(cmd *cobra.Command, action operations.Request) error {
+	result, err := printTable(c, cmd, dryRunOf(action), func(w io.Writer, b *answer.Bulk) {
 		printBulk(w, b)
-		if strings.HasSuffix(path, "/restart") {
+		if strings.HasSuffix(action.Row.Path, "/restart") {
 			fmt.Fprintln(w, b.Repeats)
 			printCompletedChildren(w, b)
 		}
@@ -55,10 +48,8 @@ func (c *commands) printDryRunWith(cmd *cobra.Command, path string, parameters u
 }
 
 // dryRun returns the counts of an action.
-func (c *commands) dryRun(cmd *cobra.Command, path string, parameters url.Values, selection []byte) (counted answer.Bulk, err error) {
-	request := dryRunOf(path, parameters)
-	request.body = selection
-	body, err := c.sendHTTP(cmd.Context(), request)
+func (c *commands) dryRun(cmd *cobra.Command, action operations.Request) (counted answer.Bulk, err error) {
+	body, err := c.exchange(cmd.Context(), dryRunOf(action))
 	if err == nil {
 		err = json.Unmarshal(body, &counted)
 	}

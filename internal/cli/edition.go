@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"net/http"
 	"net/url"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -29,12 +29,11 @@ func (c *commands) workflowSetEdition() *cobra.Command {
 			return err
 		}
 
-		path := pathOf("workflows", arguments[0], arguments[1], setEditionAction)
-		values := url.Values{"to": arguments[2:]}
+		r := operations.SetEdition.At(arguments[:2]...).WithQuery(url.Values{"to": arguments[2:]})
 		if isDryRun(cmd) {
-			return c.printDryRun(cmd, path, values)
+			return c.printDryRun(cmd, r)
 		}
-		_, err = c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: path + "?" + values.Encode(), repeatable: true})
+		_, err = c.exchange(cmd.Context(), r)
 		return c.printDone(err, map[string]any{"name": arguments[0], "id": arguments[1], "edition": edition})
 	}
 	return cmd

@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -60,13 +60,13 @@ func withFlags(cmd *cobra.Command, message string) string {
 // knownNames returns the names on the first page of the list for a noun. It asks with the caller's
 // login, so it reveals nothing. After a failure it returns none.
 func (c *commands) knownNames(ctx context.Context, noun string) (names []string) {
-	list := noun + "s"
-	if noun == "" || noun == "workflow" {
-		list = "kinds"
+	row, list := operations.Kinds, "kinds"
+	if noun == "view" {
+		row, list = operations.ListViews, "views"
 	}
 	ctx, cancel := context.WithTimeout(ctx, retryFor)
 	defer cancel()
-	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/" + list, repeatable: true})
+	body, err := c.exchange(ctx, row.At())
 	var members map[string]json.RawMessage
 	var entries []struct{ Name string }
 	if err != nil || json.Unmarshal(body, &members) != nil || json.Unmarshal(members[list], &entries) != nil {

@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -30,7 +30,7 @@ func (c *commands) listFeeds(cmd *cobra.Command, arguments []string) error {
 	if len(arguments) > 0 {
 		return needsCommand("list, append, follow, delete or endpoint")(cmd, arguments)
 	}
-	_, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: pathOf("feeds"), repeatable: true}, func(to io.Writer, list *struct{ Feeds []string }) {
+	_, err := printTable(c, cmd, operations.ListFeeds.At(), func(to io.Writer, list *struct{ Feeds []string }) {
 		if len(list.Feeds) == 0 {
 			fmt.Fprintln(c.process.Stderr, "the program has no feeds")
 		}
@@ -53,7 +53,7 @@ func (c *commands) listFeedKeys() *cobra.Command {
 		case len(arguments) == 0:
 			return c.listFeeds(cmd, nil)
 		}
-		return c.printPages(cmd, operatorList{path: pathOf("feeds", arguments[0]), query: changedFlags(cmd, "state"),
+		return c.printPages(cmd, operatorList{request: operations.ListFeedKeys.At(arguments[0]).WithQuery(changedFlags(cmd, "state")),
 			header: "KEY\tENTRIES\tBYTES\tLAST\tENDPOINTS", empty: "there are no such keys", rows: feedKeyRows}, p)
 	}
 	return cmd
@@ -118,7 +118,7 @@ func (c *commands) followFeed() *cobra.Command {
 			return err
 		}
 
-		for entry, err := range holdfast.NewFeed[json.RawMessage](name).Follow(holdfast.NewClient(c.connection()).With(ctx), key, *after) {
+		for entry, err := range holdfast.NewFeed[json.RawMessage](name).Follow(holdfast.NewClient(c.conn).With(ctx), key, *after) {
 			switch {
 			case entry.Reset:
 				err = c.printValue(map[string]any{"id": entry.ID, "reset": true})

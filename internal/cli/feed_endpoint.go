@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/post"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -27,32 +27,33 @@ func (c *commands) endpoint() *cobra.Command {
 		Long: "An endpoint is a URL to which the server posts the entries of a key. Without ENDPOINT, its name is default.",
 		RunE: needsCommand("set, list, replay, skip, pause, resume or remove"),
 	}
-	replay := c.steerEndpoint("replay", "Deliver entries again")
+	replay := c.steerEndpoint(operations.ReplayEndpoint, "replay", "Deliver entries again")
 	replay.Flags().String("after", "", "continue after this `id`, or at the end for now (default: at the oldest entry)")
-	remove := endpointCommand("remove", "Remove an endpoint with its secrets", func(cmd *cobra.Command, path string) error {
-		_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: path})
+	remove := endpointCommand(operations.RemoveEndpoint, "remove", "Remove an endpoint with its secrets", func(cmd *cobra.Command, r operations.Request) error {
+		_, err := c.exchange(cmd.Context(), r)
 		return c.printDone(err, map[string]any{"removed": true})
 	})
-	cmd.AddCommand(c.setEndpoint(), replay, remove, c.steerEndpoint("skip", "Make a dead letter of the entry at which an endpoint fails"),
-		c.steerEndpoints("pause", "Pause the deliveries"), c.steerEndpoints("resume", "Switch an endpoint on, and try it at once"),
+	cmd.AddCommand(c.setEndpoint(), replay, remove,
+		c.steerEndpoint(operations.SkipInEndpoint, "skip", "Make a dead letter of the entry at which an endpoint fails"),
+		c.steerEndpoints(operations.PauseEndpoint, "pause", "Pause the deliveries"),
+		c.steerEndpoints(operations.ResumeEndpoint, "resume", "Switch an endpoint on, and try it at once"),
 		&cobra.Command{Use: "list NAME KEY", Short: "List the endpoints of a key", Args: positional(2, "NAME", "KEY"), RunE: c.listEndpoints})
 	return cmd
 }
 
-func endpointCommand(verb, short string, run func(cmd *cobra.Command, path string) error) *cobra.Command {
+func endpointCommand(row *operations.Row, verb, short string, run func(cmd *cobra.Command, r operations.Request) error) *cobra.Command {
 	return &cobra.Command{
 		Use: verb + " NAME KEY [ENDPOINT]", Short: short, Args: positional(2, "NAME", "KEY", "ENDPOINT"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			return run(cmd, pathOf("feeds", arguments[0], arguments[1], "endpoints", append(arguments, "default")[2]))
+			return run(cmd, row.At(append(arguments, "default")[:3]...))
 		},
 	}
 }
 
-func (c *commands) steerEndpoint(verb, short string) *cobra.Command {
-	return endpointCommand(verb, short, func(cmd *cobra.Command, path string) error {
-		r := httpRequest{method: http.MethodPost, path: path + "/" + verb}
+func (c *commands) steerEndpoint(row *operations.Row, verb, short string) *cobra.Command {
+	return endpointCommand(row, verb, short, func(cmd *cobra.Command, r operations.Request) error {
 		if after, _ := cmd.Flags().GetString("after"); after != "" { // empty without the flag
-			r.body, _ = json.Marshal(map[string]string{"after": after}) // texts have a JSON form
+			r.Body, _ = json.Marshal(map[string]string{"after": after}) // texts have a JSON form
 		} else if cmd.Flags().Changed("after") {
 			return usagef("--after is empty: give an id, or 0 for all kept entries")
 		}
@@ -65,8 +66,8 @@ func (c *commands) steerEndpoint(verb, short string) *cobra.Command {
 }
 
 // steerEndpoints is steerEndpoint with --state.
-func (c *commands) steerEndpoints(verb, short string) *cobra.Command {
-	cmd := c.steerEndpoint(verb, short)
+func (c *commands) steerEndpoints(row *operations.Row, verb, short string) *cobra.Command {
+	cmd := c.steerEndpoint(row, verb, short)
 	one := cmd.RunE
 	state := cmd.Flags().String("state", "", "all endpoints of the feed in this `state`: active, failing, paused, off, restored or missed")
 	cmd.Use = verb + " NAME [KEY [ENDPOINT]]"
@@ -78,23 +79,22 @@ func (c *commands) steerEndpoints(verb, short string) *cobra.Command {
 		case *state == "":
 			return one(cmd, arguments)
 		}
-		return c.steerByState(cmd.Context(), verb, arguments[0], *state)
+		return c.steerByState(cmd.Context(), row, verb, arguments[0], *state)
 	}
 	return cmd
 }
 
-func (c *commands) steerByState(ctx context.Context, verb, feed, state string) error {
+func (c *commands) steerByState(ctx context.Context, row *operations.Row, verb, feed, state string) error {
 	query, done := url.Values{"state": {state}}, 0
 	for {
 		var page feedPage
-		if err := c.getJSON(ctx, pathOf("feeds", feed)+"?"+query.Encode(), &page); err != nil {
+		if err := c.getJSON(ctx, operations.ListFeedKeys.At(feed).WithQuery(query), &page); err != nil {
 			return err
 		}
 
 		for _, k := range page.Keys {
 			for _, e := range slices.DeleteFunc(k.Endpoints, func(e answer.Endpoint) bool { return !isSteered(e, state) }) {
-				r := httpRequest{method: http.MethodPost, path: pathOf("feeds", feed, k.Key, "endpoints", e.Name, verb), repeatable: true}
-				if _, err := c.sendHTTP(ctx, r); err != nil {
+				if _, err := c.exchange(ctx, row.At(feed, k.Key, e.Name)); err != nil {
 					return &advisedError{err, fmt.Sprintf("stopped at key %q after %d endpoints: repeat the command for the rest", k.Key, done)}
 				}
 				done++
@@ -119,8 +119,8 @@ func isSteered(e answer.Endpoint, state string) bool {
 	return e.Matches(state)
 }
 
-func (c *commands) getJSON(ctx context.Context, path string, into any) error {
-	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: path, repeatable: true})
+func (c *commands) getJSON(ctx context.Context, r operations.Request, into any) error {
+	body, err := c.exchange(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (c *commands) getJSON(ctx context.Context, path string, into any) error {
 }
 
 func (c *commands) listEndpoints(cmd *cobra.Command, arguments []string) error {
-	r := httpRequest{method: http.MethodGet, path: pathOf("feeds", arguments[0], arguments[1], "endpoints"), repeatable: true}
+	r := operations.ListEndpoints.At(arguments[0], arguments[1])
 	_, err := printTable(c, cmd, r, func(to io.Writer, k *answer.FeedKey) { printEndpoints(to, k.Endpoints...) })
 	return err
 }
@@ -169,7 +169,7 @@ func printEntriesMissed(to io.Writer, entries map[string]int) {
 func (c *commands) setEndpoint() *cobra.Command {
 	var address, after, receipt string
 	var generate bool
-	cmd := endpointCommand("set", "Add an endpoint, or replace its URL or secrets and switch it on", func(cmd *cobra.Command, path string) error {
+	cmd := endpointCommand(operations.SetEndpoint, "set", "Add an endpoint, or replace its URL or secrets and switch it on", func(cmd *cobra.Command, r operations.Request) error {
 		if address == "" {
 			return usagef("--url is missing: give the URL that gets the entries")
 		}
@@ -181,12 +181,11 @@ func (c *commands) setEndpoint() *cobra.Command {
 			return err
 		}
 
-		r := httpRequest{method: http.MethodPut, path: path, repeatable: after == ""}
 		members := map[string]string{"url": address, "after": after, "secret": s.Secret, "old_secret": s.OldSecret}
 		if receipt != "" {
 			members["receipt"] = receipt
 		}
-		r.body, _ = json.Marshal(members) // texts have a JSON form
+		r.Body, _ = json.Marshal(members) // texts have a JSON form
 		if !generate {
 			_, err = printTable(c, cmd, r, printEndpoint)
 			return err
@@ -201,7 +200,7 @@ func (c *commands) setEndpoint() *cobra.Command {
 		if err := c.print(line); err != nil {
 			return fmt.Errorf("print the secret: %w; the endpoint is unchanged", err)
 		}
-		_, err = c.sendHTTP(cmd.Context(), r)
+		_, err = c.exchange(cmd.Context(), r)
 		return err
 	})
 
@@ -242,7 +241,7 @@ func (c *commands) endpointSecrets(cmd *cobra.Command, generate bool) (s topic.S
 	case !unsigned && !generate && len(given) == 0:
 		var k answer.FeedKey
 		argument := cmd.Flags().Arg
-		err = c.getJSON(cmd.Context(), pathOf("feeds", argument(0), argument(1), "endpoints"), &k)
+		err = c.getJSON(cmd.Context(), operations.ListEndpoints.At(argument(0), argument(1)), &k)
 		if err != nil || slices.ContainsFunc(k.Endpoints, func(e answer.Endpoint) bool { return e.Name == cmp.Or(argument(2), "default") }) {
 			return s, err
 		}

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -44,7 +46,7 @@ func serveFeed(t *testing.T, allowed ...string) (c *connected, restart func(...h
 func (c *connected) awaitMetrics(want string) {
 	c.Helper()
 	livetest.Eventually(c.T, "the metrics match "+want, func() bool {
-		text, _ := (&httpRequest{method: http.MethodGet, path: "/metrics"}).attempt(c.Context(), http.DefaultClient, c.address)
+		text, _ := client.HTTP(c.address).(connection).Send(c.Context(), operations.Metrics.At())
 		return regexp.MustCompile("(?s)" + want).Match(text)
 	})
 }

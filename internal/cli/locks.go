@@ -2,17 +2,16 @@ package cli
 
 import (
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 var lockList = operatorList{
-	path: "/v1/locks", header: "KIND\tKEY\tMODE\tWAITING\tSINCE\tHOLDERS", empty: "no key is locked",
+	request: operations.ListLocks.At(), header: "KIND\tKEY\tMODE\tWAITING\tSINCE\tHOLDERS", empty: "no key is locked",
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.LockPage) ([]answer.Lock, string) { return p.Locks, p.Next }, lockRow)
 	},
@@ -47,10 +46,4 @@ func (c *commands) locks() *cobra.Command {
 	return cmd
 }
 
-func releaseLock(arguments []string) (httpRequest, map[string]any) {
-	return httpRequest{
-		method: http.MethodPost,
-		path:   "/v1/locks/" + url.PathEscape(arguments[0]) + "/" + url.PathEscape(arguments[1]) + "/release",
-		advice: "holdfast locks lists the locked keys",
-	}, map[string]any{"kind": arguments[0], "key": arguments[1], "released": true}
-}
+var releaseLock = action{operations.ReleaseLock, "released", "holdfast locks lists the locked keys"}

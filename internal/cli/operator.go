@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -17,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -30,17 +29,16 @@ const (
 
 // operatorList is a list of the HTTP interface for operators.
 type operatorList struct {
-	path    string
-	query   url.Values // further parameters; may be nil
-	header  string     // of the table
-	empty   string     // message for an empty list
-	filters []string   // flags that become parameters
+	request operations.Request // without the filters and the page
+	header  string             // of the table
+	empty   string             // message for an empty list
+	filters []string           // flags that become parameters
 	rows    func(page []byte) (rows []string, next string, err error)
 	footer  func(*commands, *cobra.Command) // follows a table without filters; may be nil
 }
 
 var parkedList = operatorList{
-	path: "/v1/parked", header: "KIND\tKEY\tWAITING\tSINCE\tREASON", empty: "no entity is parked",
+	request: operations.ListParked.At(), header: "KIND\tKEY\tWAITING\tSINCE\tREASON", empty: "no entity is parked",
 	filters: append([]string{"order"}, stuckFilters...),
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.ParkedPage) ([]answer.ParkedEntity, string) { return p.Parked, p.Next }, parkedRow)
@@ -48,7 +46,7 @@ var parkedList = operatorList{
 }
 
 var deadLetterList = operatorList{
-	path: "/v1/dead-letters", header: "ID\tKIND\tKEY\tHANDLER\tINPUT\tTIME\tREASON", empty: "there are no dead letters",
+	request: operations.ListDeadLetters.At(), header: "ID\tKIND\tKEY\tHANDLER\tINPUT\tTIME\tREASON", empty: "there are no dead letters",
 	footer:  (*commands).pointToSources,
 	filters: append([]string{"order"}, stuckFilters...),
 	rows: func(page []byte) ([]string, string, error) {
@@ -155,8 +153,8 @@ func (c *commands) parked() *cobra.Command {
 		Example: "  holdfast parked\n  holdfast parked resume account alice\n  holdfast parked skip account alice",
 	}, "list, resume or skip")
 	cmd.AddCommand(
-		c.operatorAction("resume KIND KEY", "Retry the input at which an entity is parked", parkedAction("resume", "resumed")),
-		c.operatorAction("skip KIND KEY", "Move the input at which an entity is parked to the dead letters, and continue with the next", parkedAction("skip", "skipped")))
+		c.operatorAction("resume KIND KEY", "Retry the input at which an entity is parked", parkedAction(operations.ResumeParked, "resumed")),
+		c.operatorAction("skip KIND KEY", "Move the input at which an entity is parked to the dead letters, and continue with the next", parkedAction(operations.SkipInput, "skipped")))
 	return cmd
 }
 
@@ -172,8 +170,8 @@ func (c *commands) deadLetters() *cobra.Command {
 		Example: "  holdfast dead-letters\n  holdfast dead-letters redeliver 0019002a681a75680000000000000002",
 	}, "list, redeliver or discard")
 	cmd.AddCommand(
-		c.operatorAction("redeliver ID", "Send a dead letter to its entity again", deadLetterAction(http.MethodPost, "/redeliver", "redelivered")),
-		c.operatorAction("discard ID", "Delete a dead letter", deadLetterAction(http.MethodDelete, "", "discarded")))
+		c.operatorAction("redeliver ID", "Send a dead letter to its entity again", deadLetterAction(operations.Redeliver, "redelivered")),
+		c.operatorAction("discard ID", "Delete a dead letter", deadLetterAction(operations.Discard, "discarded")))
 	return cmd
 }
 
@@ -241,12 +239,12 @@ func (c *commands) printPages(cmd *cobra.Command, l operatorList, p *pages) erro
 // printPage prints one page and returns the cursor of the next page, if there is one.
 func (c *commands) printPage(cmd *cobra.Command, l operatorList, p *pages, first bool) (next string, err error) {
 	query := filtersOf(cmd, l.filters)
-	maps.Copy(query, l.query)
+	maps.Copy(query, l.request.Query)
 	query.Set("limit", strconv.Itoa(p.limit))
 	if p.after != "" {
 		query.Set("after", p.after)
 	}
-	page, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodGet, path: l.path + "?" + query.Encode(), repeatable: true})
+	page, err := c.exchange(cmd.Context(), l.request.WithQuery(query))
 	if err != nil {
 		return "", err
 	}
@@ -271,31 +269,22 @@ func (c *commands) printPage(cmd *cobra.Command, l operatorList, p *pages, first
 	return next, table.Flush()
 }
 
-// action returns the request of a command for its arguments, and the object that the
-// command prints with --json after success.
-type action func(arguments []string) (r httpRequest, done map[string]any)
-
-func parkedAction(verb, done string) action {
-	return func(arguments []string) (httpRequest, map[string]any) {
-		return httpRequest{
-			method: http.MethodPost,
-			path:   "/v1/parked/" + url.PathEscape(arguments[0]) + "/" + url.PathEscape(arguments[1]) + "/" + verb,
-			advice: "holdfast parked lists the parked entities",
-		}, map[string]any{"kind": arguments[0], "key": arguments[1], done: true}
-	}
+// action is an operation on one entry of a list.
+type action struct {
+	row    *operations.Row
+	done   string // the member that is true in the JSON of a success
+	advice string // for an entry that does not exist
 }
 
-func deadLetterAction(method, suffix, done string) action {
-	return func(arguments []string) (httpRequest, map[string]any) {
-		return httpRequest{
-			method: method,
-			path:   "/v1/dead-letters/" + url.PathEscape(arguments[0]) + suffix,
-			advice: "holdfast dead-letters lists the dead letters with their IDs",
-		}, map[string]any{"id": arguments[0], done: true}
-	}
+func parkedAction(row *operations.Row, done string) action {
+	return action{row, done, "holdfast parked lists the parked entities"}
 }
 
-// operatorAction returns a command that performs an action.
+func deadLetterAction(row *operations.Row, done string) action {
+	return action{row, done, "holdfast dead-letters lists the dead letters with their IDs"}
+}
+
+// operatorAction returns a command that performs an action. Its arguments are the segments of the path.
 func (c *commands) operatorAction(use, short string, do action) *cobra.Command {
 	names := strings.Fields(use)[1:]
 	return &cobra.Command{
@@ -303,9 +292,12 @@ func (c *commands) operatorAction(use, short string, do action) *cobra.Command {
 		Short: short,
 		Args:  positional(len(names), names...),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			r, done := do(arguments)
-			_, err := c.sendHTTP(cmd.Context(), r)
-			return c.printDone(err, done)
+			done := map[string]any{do.done: true}
+			for n, name := range names {
+				done[strings.ToLower(name)] = arguments[n]
+			}
+			_, err := c.exchange(cmd.Context(), do.row.At(arguments...))
+			return c.printDone(adviseOnTarget(err, do.advice), done)
 		},
 	}
 }

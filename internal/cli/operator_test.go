@@ -155,7 +155,7 @@ func TestMissingTargetsAreErrorsWithAHint(t *testing.T) {
 		{"parked skip account alice --json", missing, outcome{1, "", `{"error":{"code":"not_found","message":"account/alice is not parked"}}` + "\n"}},
 		{"dead-letters discard 7", msg.Reply{}, outcome{1, "", "holdfast: invalid_argument: the invocation id has 1 characters, want 32 hexadecimal digits\n" +
 			"hint: holdfast dead-letters lists the dead letters with their IDs\n"}},
-		{"parked skip account alice", refused, outcome{1, "", "holdfast: unavailable: the server is recovering\n" +
+		{"parked resume account alice", refused, outcome{1, "", "holdfast: unavailable: the server is recovering\n" +
 			"hint: the result of the request is unknown; holdfast overview shows the state of the server\n"}},
 	} {
 		door := always(c.reply)
@@ -165,7 +165,7 @@ func TestMissingTargetsAreErrorsWithAHint(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", c.command, got, c.want)
 		}
 		if len(door.asked) > 1 {
-			t.Errorf("%s: the server was asked %d times: skipping twice would skip two inputs", c.command, len(door.asked))
+			t.Errorf("%s: the server was asked %d times, want one request", c.command, len(door.asked))
 		}
 	}
 	for _, command := range []string{"parked dance", "parked resume account", "parked skip a b c", "parked list x", "parked --limit 0",

@@ -7,12 +7,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -31,7 +31,7 @@ func (c *commands) pools() *cobra.Command {
 }
 
 func (c *commands) printPools(ctx context.Context) error {
-	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/pools", repeatable: true})
+	body, err := c.exchange(ctx, operations.ListPools.At())
 	if err != nil {
 		return err
 	}

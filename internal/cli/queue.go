@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -22,11 +22,12 @@ import (
 
 func (c *commands) queues() *cobra.Command {
 	list := func(to io.Writer, all *answer.Queues) { printQueues(to, all.Queues...) }
-	cmd := summaryCommand(c, "queues", "List the queues; show, limit or pause one", list)
-	listing := summaryCommand(c, "queues", "List the queues", list)
+	cmd := summaryCommand(c, operations.ListQueues, "queues", "List the queues; show, limit or pause one", list)
+	listing := summaryCommand(c, operations.ListQueues, "queues", "List the queues", list)
 	listing.Use = "list"
 	cmd.AddCommand(listing, c.showQueue(), c.setQueue(), c.resetQueue(), c.revokePermit(),
-		c.queueAction("pause", "Let a queue grant no permits; work that has one still begins"), c.queueAction("resume", "End the pause of a queue"))
+		c.queueAction(operations.PauseQueue, "pause", "Let a queue grant no permits; work that has one still begins"),
+		c.queueAction(operations.ResumeQueue, "resume", "End the pause of a queue"))
 	return cmd
 }
 
@@ -41,28 +42,37 @@ func (p *queuePart) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&p.eachKey, "each-key", false, "the default limits of all keys")
 }
 
-func (p *queuePart) path(cmd *cobra.Command, name string) (string, error) {
+// queueRows has the rows of an operation on a queue in total, on the defaults of its keys, and on one key.
+type queueRows struct{ total, eachKey, key *operations.Row }
+
+var (
+	overrideLimits = queueRows{operations.SetQueue, operations.SetQueueKeys, operations.SetQueueKey}
+	resetLimits    = queueRows{operations.ResetQueue, operations.ResetQueueKeys, operations.ResetQueueKey}
+	showLimits     = queueRows{operations.DescribeQueue, operations.ListQueueKeys, operations.DescribeQueueKey}
+)
+
+func (p *queuePart) request(cmd *cobra.Command, name string, rows queueRows) (r operations.Request, _ error) {
 	switch keyed := cmd.Flags().Changed("key"); {
 	case keyed && p.eachKey:
-		return "", usagef("--key and --each-key exclude each other")
+		return r, usagef("--key and --each-key exclude each other")
 	case keyed:
 		if err := client.CheckKey(p.key); err != nil {
-			return "", usagef("invalid --key: %v", err)
+			return r, usagef("invalid --key: %v", err)
 		}
-		return pathOf("queues", name, "keys", p.key), nil
+		return rows.key.At(name, p.key), nil
 	case p.eachKey:
-		return pathOf("queues", name, "keys"), nil
+		return rows.eachKey.At(name), nil
 	}
-	return pathOf("queues", name), nil
+	return rows.total.At(name), nil
 }
 
 // changeQueue sends a request whose answer describes a queue or a key.
-func (c *commands) changeQueue(cmd *cobra.Command, p *queuePart, name, method string, body []byte) error {
-	path, err := p.path(cmd, name)
+func (c *commands) changeQueue(cmd *cobra.Command, p *queuePart, name string, rows queueRows, body []byte) error {
+	r, err := p.request(cmd, name, rows)
 	if err != nil {
 		return err
 	}
-	_, err = printTable(c, cmd, httpRequest{method: method, path: path, body: body, repeatable: true}, func(to io.Writer, a *answer.Queue) {
+	_, err = printTable(c, cmd, r.WithBody(body), func(to io.Writer, a *answer.Queue) {
 		if p.eachKey {
 			fmt.Fprintf(to, "each key: %s\n", queueLimitsText(&a.QueueLimits, a.Overridden))
 		} else {
@@ -94,7 +104,7 @@ func (c *commands) setQueue() *cobra.Command {
 		if body == nil {
 			return errNoLimit()
 		}
-		return c.changeQueue(cmd, &p, arguments[0], http.MethodPatch, body)
+		return c.changeQueue(cmd, &p, arguments[0], overrideLimits, body)
 	}
 	return cmd
 }
@@ -162,23 +172,22 @@ func (c *commands) resetQueue() *cobra.Command {
 		Use: "reset NAME", Short: "Remove the overrides of a queue in total, of all keys, or of one key", Args: positional(1, "NAME"),
 		Example: "  holdfast queues reset mail --key acme",
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			return c.changeQueue(cmd, &p, arguments[0], http.MethodDelete, nil)
+			return c.changeQueue(cmd, &p, arguments[0], resetLimits, nil)
 		},
 	}
 	p.register(cmd)
 	return cmd
 }
 
-func (c *commands) postToQueue(cmd *cobra.Command, path string, repeatable bool) error {
-	_, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path, repeatable: repeatable},
-		func(to io.Writer, a *answer.Queue) { printQueues(to, *a) })
+func (c *commands) postToQueue(cmd *cobra.Command, r operations.Request) error {
+	_, err := printTable(c, cmd, r, func(to io.Writer, a *answer.Queue) { printQueues(to, *a) })
 	return err
 }
 
-func (c *commands) queueAction(action, short string) *cobra.Command {
+func (c *commands) queueAction(row *operations.Row, action, short string) *cobra.Command {
 	return &cobra.Command{Use: action + " NAME", Short: short, Args: positional(1, "NAME"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			return c.postToQueue(cmd, pathOf("queues", arguments[0], action), true)
+			return c.postToQueue(cmd, row.At(arguments[0]))
 		}}
 }
 
@@ -189,7 +198,7 @@ func (c *commands) revokePermit() *cobra.Command {
 			"the limit allows. holdfast queues show lists the permits.",
 		Example: "  holdfast queues revoke mail order/17@803.2",
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			return c.postToQueue(cmd, pathOf("queues", arguments[0], "revoke")+"?permit="+url.QueryEscape(arguments[1]), false)
+			return c.postToQueue(cmd, operations.RevokePermit.At(arguments[0]).WithQuery(url.Values{"permit": arguments[1:]}))
 		},
 	}
 }
@@ -210,19 +219,16 @@ func (c *commands) showQueue() *cobra.Command {
 			return usagef("--limit is %d: want 1 to %d", *limit, translate.ListLimitMax)
 		}
 
-		get := func(below string, query url.Values) httpRequest {
-			return httpRequest{method: http.MethodGet, path: pathOf("queues", arguments[0], below) + "?" + query.Encode(), repeatable: true}
-		}
 		query := url.Values{"limit": {strconv.Itoa(*limit)}}
-		err := c.changeQueue(cmd, &p, arguments[0], http.MethodGet, nil)
+		err := c.changeQueue(cmd, &p, arguments[0], showLimits, nil)
 		if p.key != "" {
 			query.Set("key", p.key)
 		} else if err == nil {
-			_, err = printTable(c, cmd, get("keys", query), printQueueKeys)
+			_, err = printTable(c, cmd, operations.ListQueueKeys.At(arguments[0]).WithQuery(query), printQueueKeys)
 		}
 		query.Set("after", *after)
 		if err == nil {
-			_, err = printTable(c, cmd, get("permits", query), printPermits)
+			_, err = printTable(c, cmd, operations.ListPermits.At(arguments[0]).WithQuery(query), printPermits)
 		}
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -34,23 +34,25 @@ func (c *commands) replicas() *cobra.Command {
 			if !ok {
 				return usagef("the replica is %q, want a new ID and an address, as in 4=d:7071", arguments[0])
 			}
-			return c.changeReplica(cmd.Context(), id, "add?address="+url.QueryEscape(address), "was added: it votes when it runs and has all data")
+			add := operations.AddReplica.At(id).WithQuery(url.Values{"address": {address}})
+			return c.changeReplica(cmd.Context(), add, "was added: it votes when it runs and has all data")
 		},
 	}, &cobra.Command{
 		Use: "remove ID", Short: "Remove a replica for good", Args: positional(1, "ID"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			return c.changeReplica(cmd.Context(), arguments[0], "remove", "was removed")
+			return c.changeReplica(cmd.Context(), operations.RemoveReplica.At(arguments[0]), "was removed")
 		},
 	})
 	return cmd
 }
 
-func (c *commands) changeReplica(ctx context.Context, id, action, done string) error {
+func (c *commands) changeReplica(ctx context.Context, r operations.Request, done string) error {
+	id := r.Segments[0]
 	number, err := strconv.ParseUint(id, 10, 32)
 	if err != nil {
 		return usagef("ID is %q, want the number of a replica", id)
 	}
-	if _, err := c.sendHTTP(ctx, httpRequest{method: http.MethodPost, path: "/v1/replicas/" + id + "/" + action, repeatable: true}); err != nil {
+	if _, err := c.exchange(ctx, r); err != nil {
 		return err
 	}
 	if c.json {
@@ -60,7 +62,7 @@ func (c *commands) changeReplica(ctx context.Context, id, action, done string) e
 }
 
 func (c *commands) printReplicas(ctx context.Context) error {
-	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/replicas", repeatable: true})
+	body, err := c.exchange(ctx, operations.ListReplicas.At())
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -110,7 +110,6 @@ func (c *commands) workflowRestart() *cobra.Command {
 			}
 
 			request.Kind, request.Key = arguments[0], arguments[1]
-			path := pathOf("workflows", request.Kind, request.Key, "restart")
 			options := url.Values{}
 			_ = addRestartParameters(cmd, "restart", options) // it refuses only other actions
 			if request.Body, err = c.input(arguments[2:]); err != nil {
@@ -118,7 +117,7 @@ func (c *commands) workflowRestart() *cobra.Command {
 			}
 
 			if isDryRun(cmd) {
-				return c.printDryRunWith(cmd, path, options, request.Body)
+				return c.printDryRun(cmd, operations.Restart.At(request.Kind, request.Key).WithQuery(options).WithBody(request.Body))
 			}
 			if err = c.confirmRestart(cmd, request.Kind, request.Key, options); err == nil {
 				request.Run, _ = strconv.ParseUint(options.Get("run"), 10, 64) // 0 without a question
@@ -157,7 +156,7 @@ func (c *commands) workflowRuns() *cobra.Command {
 			"The commands steps and history print one with --run.",
 		Args: positional(2, "NAME", "ID"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			request := httpRequest{method: http.MethodGet, path: pathOf("workflows", arguments[0], arguments[1], "runs"), repeatable: true}
+			request := operations.KeptRuns.At(arguments[0], arguments[1])
 			_, err := printTable(c, cmd, request, printKeptRuns)
 			return err
 		},

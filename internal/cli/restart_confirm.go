@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -34,7 +34,7 @@ func (c *commands) confirmRestart(cmd *cobra.Command, name, id string, parameter
 	}
 
 	var present answer.Workflow
-	body, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodGet, path: pathOf("workflows", name, id, "steps") + "?limit=1", repeatable: true})
+	body, err := c.exchange(cmd.Context(), operations.Steps.At(name, id).WithQuery(url.Values{"limit": {"1"}}))
 	if err == nil {
 		err = json.Unmarshal(body, &present)
 	}
@@ -43,42 +43,43 @@ func (c *commands) confirmRestart(cmd *cobra.Command, name, id string, parameter
 	}
 	parameters.Set("run", fmt.Sprint(present.Run))
 
-	path := pathOf("workflows", name, id, "restart")
-	asked, err := c.dryRestart(cmd, path, parameters, nil)
+	restart := operations.Restart.At(name, id).WithQuery(parameters)
+	asked, err := c.dryRestart(cmd, restart)
 	if err != nil {
 		return err
 	}
-	return c.confirmRepeats(cmd, path, parameters, nil, &asked)
+	return c.confirmRepeats(cmd, restart, &asked)
 }
 
 // confirmRestarts is confirmRepeats for a bulk action. It returns the body that limits the action to the runs that
 // the question has counted.
-func (c *commands) confirmRestarts(cmd *cobra.Command, path string, parameters url.Values) ([]byte, error) {
+func (c *commands) confirmRestarts(cmd *cobra.Command, restart operations.Request) ([]byte, error) {
 	if !c.mayAsk(cmd) {
 		return nil, nil
 	}
 
-	selecting := maps.Clone(parameters)
+	selecting := maps.Clone(restart.Query)
 	selecting.Set("select", "true")
-	asked, err := c.dryRestart(cmd, path, selecting, nil)
+	asked, err := c.dryRestart(cmd, restart.WithQuery(selecting))
 	if err != nil {
 		return nil, err
 	}
 	if asked.Selection == nil {
 		return nil, errors.New("nothing was restarted: the server has not named the runs that match")
 	}
-	parameters.Set("until", asked.AsOf.Format(time.RFC3339Nano))
+	restart.Query.Set("until", asked.AsOf.Format(time.RFC3339Nano))
 
 	body, _ := json.Marshal(map[string]string{"selection": asked.Selection.Token}) // texts have a JSON form
-	return body, c.confirmRepeats(cmd, path, parameters, body, &asked)
+	return body, c.confirmRepeats(cmd, restart.WithBody(body), &asked)
 }
 
 // confirmRepeats asks whether to force a restart whose dry run needs it, and then sets the parameter "force".
-func (c *commands) confirmRepeats(cmd *cobra.Command, path string, parameters url.Values, body []byte, asked *answer.Bulk) error {
+func (c *commands) confirmRepeats(cmd *cobra.Command, restart operations.Request, asked *answer.Bulk) error {
+	parameters := restart.Query
 	if asked.Failed > 0 && parameters.Get("force") != "true" {
 		forcing := maps.Clone(parameters)
 		forcing.Set("force", "true")
-		forced, err := c.dryRestart(cmd, path, forcing, body)
+		forced, err := c.dryRestart(cmd, restart.WithQuery(forcing))
 		if err != nil {
 			return err
 		}
@@ -94,8 +95,8 @@ func (c *commands) confirmRepeats(cmd *cobra.Command, path string, parameters ur
 }
 
 // dryRestart returns the dry run of a restart. It counts the refusal of a single run like one in a bulk action.
-func (c *commands) dryRestart(cmd *cobra.Command, path string, parameters url.Values, body []byte) (answer.Bulk, error) {
-	counted, err := c.dryRun(cmd, path, parameters, body)
+func (c *commands) dryRestart(cmd *cobra.Command, restart operations.Request) (answer.Bulk, error) {
+	counted, err := c.dryRun(cmd, restart)
 	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == msg.CodeConflict {
 		failure := answer.BulkFailure{Error: answer.Error{Message: refusal.Message}}
 		return answer.Bulk{Matched: 1, Failed: 1, Failures: []answer.BulkFailure{failure}}, nil

@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"net/http"
 	"net/url"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 )
 
 func addDeploymentFlag(cmd *cobra.Command) {
@@ -41,8 +41,7 @@ func (c *commands) workflowResume() *cobra.Command {
 		if len(values) == 0 {
 			return inPlace(cmd, arguments)
 		}
-		path := pathOf("workflows", arguments[0], arguments[1], "resume") + "?" + values.Encode()
-		_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: path})
+		_, err := c.exchange(cmd.Context(), operations.Resume.At(arguments...).WithQuery(values))
 		return c.printDone(err, map[string]any{"name": arguments[0], "id": arguments[1], "resumed": true})
 	}
 	return cmd

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -17,13 +15,13 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 )
 
 var scheduleList = operatorList{
-	path: "/v1/schedules", header: "WORKFLOW\tID\tRULE\tNEXT\tLAST RUN\tZONE\tFROM\tNOTES", empty: "there are no schedules", filters: []string{"name"},
+	request: operations.ListSchedules.At(), header: "WORKFLOW\tID\tRULE\tNEXT\tLAST RUN\tZONE\tFROM\tNOTES", empty: "there are no schedules", filters: []string{"name"},
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.Schedules) ([]answer.Schedule, string) { return p.Schedules, p.Next }, scheduleRow)
 	},
@@ -46,19 +44,19 @@ func (c *commands) schedules() *cobra.Command {
 
 	cmd.AddCommand(c.showSchedule(), c.putSchedule(), c.deleteSchedule(), c.backfill())
 	cmd.AddCommand(c.runSchedule(),
-		c.scheduleAction("pause", "Let a schedule start no runs"),
-		c.scheduleAction("resume", "End the pause of a schedule"),
-		c.scheduleAction("drop", "Drop the times of a schedule that wait, such as those of a backfill"))
+		c.scheduleAction(operations.PauseSchedule, "pause", "Let a schedule start no runs"),
+		c.scheduleAction(operations.ResumeSchedule, "resume", "End the pause of a schedule"),
+		c.scheduleAction(operations.DropTimes, "drop", "Drop the times of a schedule that wait, such as those of a backfill"))
 	return cmd
 }
 
-// scheduleAction returns the command of a route that has no input, and is safe to repeat.
-func (c *commands) scheduleAction(action, short string) *cobra.Command {
+// scheduleAction returns the command of an operation that has no input.
+func (c *commands) scheduleAction(row *operations.Row, action, short string) *cobra.Command {
 	return &cobra.Command{
 		Use: action + " NAME ID", Short: short, Example: "  holdfast schedules " + action + " report nightly",
 		Args: positional(2, "NAME", "ID"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			return c.changeSchedule(cmd, httpRequest{method: http.MethodPost, path: pathOf("schedules", arguments[0], arguments[1], action), repeatable: true})
+			return c.changeSchedule(cmd, row.At(arguments...))
 		},
 	}
 }
@@ -72,17 +70,17 @@ func (c *commands) runSchedule() *cobra.Command {
 	ifIdle := cmd.Flags().Bool("if-idle", false, "fail if a run of the schedule is open or waits to start; needs an overlap policy other than allow")
 
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
-		action := program.ScheduleRun
+		row := operations.RunSchedule
 		if *ifIdle {
-			action = program.ScheduleRunIfIdle
+			row = operations.RunScheduleIfIdle
 		}
-		return c.changeSchedule(cmd, httpRequest{method: http.MethodPost, path: pathOf("schedules", arguments[0], arguments[1], action)})
+		return c.changeSchedule(cmd, row.At(arguments...))
 	}
 	return cmd
 }
 
 // changeSchedule sends a request whose answer is a schedule, and prints that as a row of the list.
-func (c *commands) changeSchedule(cmd *cobra.Command, request httpRequest) error {
+func (c *commands) changeSchedule(cmd *cobra.Command, request operations.Request) error {
 	_, err := printTable(c, cmd, request, func(to io.Writer, s *answer.Schedule) {
 		fmt.Fprintf(to, "%s\n%s\n", scheduleList.header, scheduleRow(s))
 	})
@@ -264,12 +262,11 @@ func (c *commands) backfill() *cobra.Command {
 			if !cmd.Flags().Changed("from") {
 				return usagef("--from is missing: want a date or time, or a duration before now such as 7d")
 			}
-			path, period := pathOf("schedules", arguments[0], arguments[1], "backfill"), filtersOf(cmd, []string{"from", "until"})
-			if err := c.confirmBackfill(cmd, path, period); err != nil {
+			backfill := operations.Backfill.At(arguments...).WithQuery(filtersOf(cmd, []string{"from", "until"}))
+			if err := c.confirmBackfill(cmd, backfill); err != nil {
 				return err
 			}
-			path += "?" + period.Encode()
-			_, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path}, func(to io.Writer, done *answer.Backfilled) {
+			_, err := printTable(c, cmd, backfill, func(to io.Writer, done *answer.Backfilled) {
 				fmt.Fprintf(to, "times in the period: %d\n", done.Times)
 			})
 			return err
@@ -287,12 +284,12 @@ const unaskedTimesMax = 100
 
 // confirmBackfill asks a person at a terminal before a large backfill. It then fixes the end of the period, which would
 // otherwise move on while the question is open.
-func (c *commands) confirmBackfill(cmd *cobra.Command, path string, period url.Values) error {
+func (c *commands) confirmBackfill(cmd *cobra.Command, backfill operations.Request) error {
 	if !c.mayAsk(cmd) {
 		return nil
 	}
 
-	body, err := c.sendHTTP(cmd.Context(), dryRunOf(path, period))
+	body, err := c.exchange(cmd.Context(), dryRunOf(backfill))
 	var counted answer.Backfilled
 	if err == nil {
 		err = json.Unmarshal(body, &counted)
@@ -302,7 +299,7 @@ func (c *commands) confirmBackfill(cmd *cobra.Command, path string, period url.V
 	}
 
 	if !counted.Until.IsZero() { // a server of release 0.9.0 does not name it
-		period.Set("until", counted.Until.Format(time.RFC3339Nano))
+		backfill.Query.Set("until", counted.Until.Format(time.RFC3339Nano))
 	}
 	if !c.agrees("The backfill starts %d runs. Continue?", counted.Times) {
 		return errors.New("the backfill has not started: answer y, or pass --yes")

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
@@ -57,7 +57,7 @@ func (c *commands) registerService() *cobra.Command {
 			}
 
 			body, _ := json.Marshal(map[string]any{"uri": arguments[0], "force": force, "use_http_11": http1, "additional_headers": headers}) // texts always encode
-			r := httpRequest{method: http.MethodPost, path: "/deployments", body: body, repeatable: true}
+			r := operations.RegisterDeployment.At().WithBody(body)
 			_, err := printTable(c, cmd, r, func(to io.Writer, d *deployment) {
 				printDeployments(to, *d)
 				if len(d.Superseded) > 0 {
@@ -78,7 +78,7 @@ func (c *commands) listServices() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the deployments with their services, the oldest first", Example: "  holdfast service list", Args: positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r := httpRequest{method: http.MethodGet, path: "/deployments", repeatable: true}
+			r := operations.ListDeployments.At()
 			_, err := printTable(c, cmd, r, func(to io.Writer, all *struct{ Deployments []deployment }) { printDeployments(to, all.Deployments...) })
 			return adviseOnServices(err)
 		},
@@ -99,7 +99,7 @@ func (c *commands) removeService() *cobra.Command {
 				return err
 			}
 		}
-		_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: "/deployments/" + url.PathEscape(id) + "?force=true"})
+		_, err := c.exchange(cmd.Context(), operations.RemoveDeployment.At(id).WithQuery(url.Values{"force": {"true"}}))
 		return c.printDone(adviseOnServices(err), map[string]any{"id": id, "removed": true})
 	}
 	return cmd
@@ -109,7 +109,7 @@ func (c *commands) removeService() *cobra.Command {
 func (c *commands) checkUnused(cmd *cobra.Command, id string) error {
 	// Unlike a list, a dry run fails while a log group is unavailable.
 	filters := url.Values{"is": {"active"}, "attribute": {"deployment=" + id}, "until": {"0s"}}
-	open, err := c.dryRun(cmd, pathOf("bulk", "workflows", "cancel"), filters, nil)
+	open, err := c.dryRun(cmd, operations.Bulk("workflows", "cancel").At().WithQuery(filters))
 	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Code == msg.CodeNotFound {
 		return nil // the server has no run with that attribute
 	}

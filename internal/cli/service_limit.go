@@ -1,11 +1,11 @@
 package cli
 
 import (
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -39,11 +39,11 @@ func (c *commands) limitService() *cobra.Command {
 		case *remove && (body != nil || p.eachKey || cmd.Flags().Changed("key")):
 			return usagef("--remove takes no limits and no key: holdfast queues reset %s removes those of keys", name)
 		case *remove:
-			return c.postToQueue(cmd, pathOf("queues", name, "remove"), false)
+			return c.postToQueue(cmd, operations.RemoveQueue.At(name))
 		case body == nil:
 			return errNoLimit()
 		}
-		return c.changeQueue(cmd, &p, name, http.MethodPatch, body)
+		return c.changeQueue(cmd, &p, name, overrideLimits, body)
 	}
 	return cmd
 }

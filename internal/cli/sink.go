@@ -3,15 +3,15 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
 
 func (c *commands) sink() *cobra.Command {
-	s := steering[connect.Sink]{commands: c, word: "sink", details: printSink,
+	s := steering[connect.Sink]{commands: c, rows: operations.Sinks, word: "sink", details: printSink,
 		header: "SINK\tFROM\tTO\tLAG\tSTATE", row: func(s *connect.Sink) string {
 			return fmt.Sprintf("%s\t%s\t%s\t%d\t%s", s.Name, printable(s.From), printable(s.To), s.Lag, stateText(s.Paused, s.Problem))
 		},
@@ -64,7 +64,7 @@ func (c *commands) sinkSkip() *cobra.Command {
 		if *of != "" {
 			return c.skipInTopic(cmd, []string{*of, arguments[0]})
 		}
-		_, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: pathOf("sinks", arguments[0], "skip")}, printSink)
+		_, err := printTable(c, cmd, operations.SkipInSink.At(arguments[0]), printSink)
 		return err
 	}
 	return cmd

@@ -4,20 +4,21 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"net/http"
+	"net/url"
 	"strconv"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
 
 func (c *commands) source() *cobra.Command {
-	s := steering[connect.Source]{commands: c, word: "source", details: printSource, positions: printMoves,
+	s := steering[connect.Source]{commands: c, rows: operations.Sources, word: "source", details: printSource, positions: printMoves,
 		header: "SOURCE\tFROM\tTO\tLAG\tTAKEN\tDEAD LETTERS\tSTATE", row: func(s *connect.Source) string {
 			return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%d\t%s", s.Name, printable(s.From), printable(s.To), known(s.Lag), s.Taken, s.DeadLetters, stateText(s.Paused, s.Problem))
 		}}
@@ -54,8 +55,8 @@ func (c *commands) source() *cobra.Command {
 		"A source brings the records of a broker's topic, a webhook or an event log to a topic, entities, workflows or a service.\n"+
 			"Without a command, list the sources. LAG counts the records that have not taken effect.",
 		"also drop its position, which a later source of that name would get, and its open records and dead letters", s.setting(set, rule), s.seeking(seek), c.sourceLetters(),
-		c.removeLetters("redeliver", "redelivered", "Send dead letters again, by the current rule; one that fails again gets a new id"),
-		c.removeLetters("discard", "discarded", "Delete dead letters of a source"))
+		c.removeLetters(operations.RedeliverLetter, operations.RedeliverLetters, "redeliver", "redelivered", "Send dead letters again, by the current rule; one that fails again gets a new id"),
+		c.removeLetters(operations.DiscardLetter, operations.DiscardLetters, "discard", "discarded", "Delete dead letters of a source"))
 }
 
 // known returns a number that only a broker knows.
@@ -104,8 +105,8 @@ func printMoves(to io.Writer, before, after *connect.Source) {
 	}
 }
 
-func lettersAfter(source string, id uint64) httpRequest {
-	return httpRequest{method: http.MethodGet, path: fmt.Sprint(pathOf("sources", source, "letters"), "?after=", id), repeatable: true}
+func lettersAfter(source string, id uint64) operations.Request {
+	return operations.ListSourceLetters.At(source).WithQuery(url.Values{"after": {strconv.FormatUint(id, 10)}})
 }
 
 func letterID(text string) (uint64, error) {
@@ -191,7 +192,7 @@ func (c *commands) printLetter(cmd *cobra.Command, source, idText string, onlyVa
 	return table.Flush()
 }
 
-func (c *commands) removeLetters(verb, done, short string) *cobra.Command {
+func (c *commands) removeLetters(ofOne, ofAll *operations.Row, verb, done, short string) *cobra.Command {
 	cmd := &cobra.Command{Use: verb + " NAME [ID]", Short: short, Args: positional(1, "NAME", "ID"),
 		Example: fmt.Sprintf("  holdfast source %s sales 7\n  holdfast source %[1]s sales --all", verb)}
 	all := cmd.Flags().Bool("all", false, "all dead letters of the source, in place of an ID")
@@ -199,17 +200,12 @@ func (c *commands) removeLetters(verb, done, short string) *cobra.Command {
 		if *all == (len(arguments) == 2) {
 			return usagef("want either an ID or --all")
 		}
-		r := httpRequest{method: http.MethodPost, path: pathOf("sources", arguments[0], verb)}
+		r := ofAll.At(arguments[0])
 		if !*all {
 			if _, err := letterID(arguments[1]); err != nil {
 				return err
 			}
-			r.path = pathOf("sources", arguments[0], "letters", arguments[1])
-			if verb == "discard" {
-				r.method = http.MethodDelete
-			} else {
-				r.path += "/" + verb
-			}
+			r = ofOne.At(arguments...)
 		}
 		_, err := printTable(c, cmd, r, func(to io.Writer, n *connect.Count) { fmt.Fprintln(to, n.Count, done) })
 		return err
@@ -219,7 +215,7 @@ func (c *commands) removeLetters(verb, done, short string) *cobra.Command {
 
 // pointToSources names the sources with dead letters, which the list of dead letters does not have.
 func (c *commands) pointToSources(cmd *cobra.Command) {
-	list, err := fetch[connect.List](c, cmd, httpRequest{method: http.MethodGet, path: "/v1/sources", repeatable: true})
+	list, err := fetch[connect.List](c, cmd, operations.Sources.List.At())
 	if err != nil {
 		return // the hint is optional
 	}

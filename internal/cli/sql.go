@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -36,7 +36,7 @@ func (c *commands) sql() *cobra.Command {
 		if !*tables {
 			return c.runSQL(cmd, arguments[0], *texts, *numbers)
 		}
-		_, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: "/v1/query", repeatable: true}, printSQLTables)
+		_, err := printTable(c, cmd, operations.SQLTables.At(), printSQLTables)
 		return err
 	}
 	return cmd
@@ -74,7 +74,7 @@ func (c *commands) runSQL(cmd *cobra.Command, argument string, texts, numbers []
 		return err
 	}
 	body, _ := json.Marshal(map[string]any{"sql": string(text), "parameters": values}) // sqlParameters has checked them
-	rows, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: "/v1/query", body: body, repeatable: true}, printSQLRows)
+	rows, err := printTable(c, cmd, operations.SQL.At().WithBody(body), printSQLRows)
 	if err == nil && rows.Truncated {
 		fmt.Fprintf(c.process.Stderr, "only the first %d rows are shown: select fewer, or use LIMIT and OFFSET\n", len(rows.Rows))
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -14,19 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// pathOf returns a path of the HTTP interface.
-func pathOf(segments ...string) string {
-	path := "/v1"
-	for _, segment := range segments {
-		path += "/" + url.PathEscape(segment)
-	}
-	return path
-}
-
-func (c *commands) changeStep(action, short string) *cobra.Command {
+func (c *commands) changeStep(row *operations.Row, action, short string) *cobra.Command {
 	return &cobra.Command{
 		Use: action + " NAME ID [STEP]", Short: short, Example: "  holdfast workflow " + action + " order 7\n  holdfast workflow " + action + " order 7 3",
 		Long: short + ".\nWithout STEP, retry takes all activities that wait for their next attempt, and fail takes the only\n" +
@@ -34,14 +25,14 @@ func (c *commands) changeStep(action, short string) *cobra.Command {
 		Args: positional(2, "NAME", "ID", "STEP"),
 		RunE: func(cmd *cobra.Command, arguments []string) (err error) {
 			name, id, steps := arguments[0], arguments[1], arguments[2:]
-			query := ""
+			var query url.Values
 			if len(steps) == 0 {
 				if steps, query, err = c.chooseSteps(cmd, action, name, id); err != nil {
 					return err
 				}
 			}
 			for _, step := range steps {
-				_, refused := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: pathOf("workflows", name, id, "steps", step, action) + query})
+				_, refused := c.exchange(cmd.Context(), row.At(name, id, step).WithQuery(query))
 				err = cmp.Or(err, c.printDone(refused, map[string]any{"name": name, "id": id, "step": json.Number(step), action: true}))
 			}
 			return err
@@ -50,12 +41,12 @@ func (c *commands) changeStep(action, short string) *cobra.Command {
 }
 
 // chooseSteps returns the steps for retry or fail without STEP, and the query that names their run.
-func (c *commands) chooseSteps(cmd *cobra.Command, action, name, id string) (steps []string, query string, _ error) {
+func (c *commands) chooseSteps(cmd *cobra.Command, action, name, id string) (steps []string, query url.Values, _ error) {
 	var unserved *client.PendingStep // the first one that waits for a worker
-	for r := (client.Request{Operation: client.Describe, Kind: name, Key: id}); query == "" || r.After != ""; {
+	for r := (client.Request{Operation: client.Describe, Kind: name, Key: id}); query == nil || r.After != ""; {
 		_, run, err := c.invokeRun(cmd, r)
 		if err != nil {
-			return nil, "", err
+			return nil, nil, err
 		}
 		for n := range run.PendingSteps {
 			s := &run.PendingSteps[n]
@@ -66,15 +57,18 @@ func (c *commands) chooseSteps(cmd *cobra.Command, action, name, id string) (ste
 				unserved = cmp.Or(unserved, s)
 			}
 		}
-		query, r.After = cmp.Or(query, fmt.Sprint("?run=", run.Run)), run.PendingNext
+		if query == nil {
+			query = url.Values{"run": {fmt.Sprint(run.Run)}}
+		}
+		r.After = run.PendingNext
 	}
 	switch {
 	case len(steps) == 0 && action == "retry" && unserved != nil:
-		return nil, "", fmt.Errorf("step %d of %s/%s waits for a worker: look at pool %s", unserved.Step, name, printable(id), printable(unserved.Reason))
+		return nil, nil, fmt.Errorf("step %d of %s/%s waits for a worker: look at pool %s", unserved.Step, name, printable(id), printable(unserved.Reason))
 	case len(steps) == 0:
-		return nil, "", fmt.Errorf("no activity of %s/%s waits for its next attempt: name a STEP, or restart a failed run with --from failed", name, printable(id))
+		return nil, nil, fmt.Errorf("no activity of %s/%s waits for its next attempt: name a STEP, or restart a failed run with --from failed", name, printable(id))
 	case len(steps) > 1 && action == "fail":
-		return nil, "", usagef("%d activities are failing: name one STEP of %s", len(steps), reason(strings.Join(steps, ", ")))
+		return nil, nil, usagef("%d activities are failing: name one STEP of %s", len(steps), reason(strings.Join(steps, ", ")))
 	}
 	return steps, query, nil
 }
@@ -84,8 +78,8 @@ func (c *commands) workflowSteps() *cobra.Command {
 		Use: "steps NAME ID", Short: "Print the last steps of a run, with their times and attempts, and its signals", Example: "  holdfast workflow steps order 7",
 		Args: positional(2, "NAME", "ID"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			path := pathOf("workflows", arguments[0], arguments[1], "steps") + "?" + filtersOf(cmd, []string{"before", "limit", "run"}).Encode()
-			_, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: path, repeatable: true}, printSteps)
+			r := operations.Steps.At(arguments...).WithQuery(filtersOf(cmd, []string{"before", "limit", "run"}))
+			_, err := printTable(c, cmd, r, printSteps)
 			return err
 		},
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -73,7 +73,7 @@ func filtersOf(cmd *cobra.Command, names []string) url.Values {
 // surveyCommands returns the commands that read across partitions.
 func (c *commands) surveyCommands() []*cobra.Command {
 	return []*cobra.Command{
-		summaryCommand(c, "kinds", "List the kinds and workflows with their sizes and handlers", printKinds),
+		summaryCommand(c, operations.Kinds, "kinds", "List the kinds and workflows with their sizes and handlers", printKinds),
 		c.listCommand(timerList, &cobra.Command{Use: "timers", Short: "List reminders, timers and delayed messages, the earliest first"}),
 		c.schedules(),
 		c.bulk(),
@@ -98,7 +98,7 @@ func (c *commands) listCommand(l operatorList, cmd *cobra.Command) *cobra.Comman
 }
 
 var runList = operatorList{
-	path: "/v1/workflows", header: "WORKFLOW\tID\tCONDITION\tSTARTED\tWAITS FOR\tERROR", empty: "no run matches",
+	request: operations.FindRuns.At(), header: "WORKFLOW\tID\tCONDITION\tSTARTED\tWAITS FOR\tERROR", empty: "no run matches",
 	filters: append([]string{"order"}, runFilters...),
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.RunPage) ([]answer.Run, string) { return p.Workflows, p.Next }, summaryRow)
@@ -139,7 +139,7 @@ func waitText(w *answer.Wait) string {
 }
 
 var timerList = operatorList{
-	path: "/v1/timers", header: "DUE\tTYPE\tKIND\tKEY\tNAME\tHANDLER\tREPEATS", empty: "there are no timers", filters: []string{"type", "kind", "key"},
+	request: operations.ListTimers.At(), header: "DUE\tTYPE\tKIND\tKEY\tNAME\tHANDLER\tREPEATS", empty: "there are no timers", filters: []string{"type", "kind", "key"},
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.TimerPage) ([]answer.Timer, string) { return p.Timers, p.Next }, func(t *answer.Timer) string {
 			return strings.Join([]string{clock(t.Due), t.Type, t.Kind, printable(t.Key), printable(t.Name), t.Handler, t.Every + t.Cron}, "\t")
@@ -149,7 +149,7 @@ var timerList = operatorList{
 
 // entityList returns the list of the keys of a kind, with a prefix or with details.
 func entityList(kind string, details bool) operatorList {
-	l := operatorList{path: "/v1/entities/" + url.PathEscape(kind), empty: "no key matches", filters: []string{"prefix", "details"}}
+	l := operatorList{request: operations.ListEntities.At(kind), empty: "no key matches", filters: []string{"prefix", "details"}}
 	if details {
 		l.header = "KEY\tVERSION\tBYTES\tWAITING\tSTATE"
 	}
@@ -171,8 +171,8 @@ func entityRow(e *answer.EntitySummary) string {
 }
 
 // printTable sends a request, and prints its answer as JSON or as a table.
-func printTable[A any](c *commands, cmd *cobra.Command, r httpRequest, print func(io.Writer, *A)) (*A, error) {
-	body, err := c.sendHTTP(cmd.Context(), r)
+func printTable[A any](c *commands, cmd *cobra.Command, r operations.Request, print func(io.Writer, *A)) (*A, error) {
+	body, err := c.exchange(cmd.Context(), r)
 	if err != nil {
 		return nil, err
 	}
@@ -188,10 +188,10 @@ func printTable[A any](c *commands, cmd *cobra.Command, r httpRequest, print fun
 	return a, table.Flush()
 }
 
-// summaryCommand returns a command that prints the answer to GET /v1/{name}.
-func summaryCommand[A any](c *commands, name, short string, print func(io.Writer, *A)) *cobra.Command {
+// summaryCommand returns a command that prints the answer of an operation without arguments.
+func summaryCommand[A any](c *commands, row *operations.Row, name, short string, print func(io.Writer, *A)) *cobra.Command {
 	return &cobra.Command{Use: name, Short: short, Args: positional(0), RunE: func(cmd *cobra.Command, _ []string) error {
-		_, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: "/v1/" + name, repeatable: true}, print)
+		_, err := printTable(c, cmd, row.At(), print)
 		return err
 	}}
 }
@@ -203,7 +203,7 @@ func (c *commands) overview() *cobra.Command {
 			"it names them first and counts only the others, and the exit code is 1.",
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		o, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: "/v1/overview", repeatable: true, partial: true}, printOverview)
+		o, err := printTable(c, cmd, operations.Request{Row: operations.Overview, Partial: true}, printOverview)
 		if err == nil && !c.json && o.Files.HasTrouble() {
 			err = c.print([]byte(filesNote(o.Files)))
 		}
@@ -534,21 +534,20 @@ func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url
 		return err
 	}
 
-	path := pathOf("bulk", list, action)
+	r := operations.Bulk(list, action).At().WithQuery(filters)
 	if action == "terminate" {
 		c.warnOfTerminatedCopy(cmd, filters.Get("name"))
 	}
 	if isDryRun(cmd) {
-		return c.printDryRun(cmd, path, filters)
+		return c.printDryRun(cmd, r)
 	}
-	var selection []byte
 	if action == "restart" {
 		var err error
-		if selection, err = c.confirmRestarts(cmd, path, filters); err != nil {
+		if r.Body, err = c.confirmRestarts(cmd, r); err != nil {
 			return err
 		}
 	}
-	result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path + "?" + filters.Encode(), body: selection}, printBulk)
+	result, err := printTable(c, cmd, r, printBulk)
 	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Unknown && !isRefusedByHold(failed) {
 		fmt.Fprintln(c.process.Stderr, "the action may be done in part: --dry-run counts the rows that still match")
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strconv"
 	"strings"
 
@@ -13,12 +12,13 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 var topicList = operatorList{
-	path: "/v1/topics", header: "TOPIC\tEVENTS\tSUBSCRIPTIONS\tLAG\tMAX AGE\tPROBLEM", empty: "there are no topics",
+	request: operations.ListTopics.At(), header: "TOPIC\tEVENTS\tSUBSCRIPTIONS\tLAG\tMAX AGE\tPROBLEM", empty: "there are no topics",
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.TopicPage) ([]answer.ListedTopic, string) { return p.Topics, p.Next }, func(t *answer.ListedTopic) string {
 			return fmt.Sprintf("%s\t%d\t%d\t%d\t%s\t%s", printable(t.Name), t.Events, t.Subscriptions, t.Lag, cmp.Or(t.MaxAge, "-"), cmp.Or(reason(t.Problem), "-"))
@@ -38,21 +38,19 @@ func (c *commands) topic() *cobra.Command {
 	return cmd
 }
 
-func topicRequest(name string) httpRequest {
-	return httpRequest{method: http.MethodGet, path: pathOf("topics", name), repeatable: true, advice: "holdfast topic list shows all topics"}
-}
+const topicAdvice = "holdfast topic list shows all topics"
 
 // checkTopic returns an error for a topic that does not exist, whose name may be misspelt.
 func (c *commands) checkTopic(cmd *cobra.Command, name string) error {
-	_, err := c.sendHTTP(cmd.Context(), topicRequest(name))
+	_, err := c.exchange(cmd.Context(), operations.DescribeTopic.At(name))
 	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Code == msg.CodeNotFound {
-		return err
+		return &advisedError{err, topicAdvice}
 	}
 	return nil // a token for its events may not describe the topic
 }
 
 func (c *commands) showTopic(cmd *cobra.Command, arguments []string) error {
-	_, err := printTable(c, cmd, topicRequest(arguments[0]), func(to io.Writer, t *answer.Topic) {
+	_, err := printTable(c, cmd, operations.DescribeTopic.At(arguments[0]), func(to io.Writer, t *answer.Topic) {
 		printPairs(to, "topic", printable(arguments[0]), "events", t.Events(), "bytes", t.Bytes, "first", t.First, "next", t.Next, "max age", t.MaxAge, "problem", t.Overdue)
 		if len(t.Subscriptions) > 0 {
 			fmt.Fprintln(to, "\nSUBSCRIPTION\tRECEIVER\tNEXT\tLAG\tPROBLEM")
@@ -65,7 +63,7 @@ func (c *commands) showTopic(cmd *cobra.Command, arguments []string) error {
 			fmt.Fprintf(to, "%s\t%s\t%d\t%d\t%s\n", printable(s.Name), printable(receiver), s.Next, t.Lag(s), cmp.Or(reason(s.Problem), "-"))
 		}
 	})
-	return err
+	return adviseOnTarget(err, topicAdvice)
 }
 
 func (c *commands) topicEvents() *cobra.Command {
@@ -90,7 +88,7 @@ func (c *commands) topicEvents() *cobra.Command {
 		query := changedFlags(cmd, "subject", "from")
 		query.Set("limit", strconv.Itoa(*limit))
 		for first := true; ; first = false { // until the last page
-			page, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: pathOf("topics", arguments[0], "events") + "?" + query.Encode(), repeatable: true},
+			page, err := printTable(c, cmd, operations.ReadEvents.At(arguments[0]).WithQuery(query),
 				func(to io.Writer, page *answer.EventPage) { c.printEvents(to, page, first) })
 			if err != nil || !page.More || (c.json && !*all) {
 				return err

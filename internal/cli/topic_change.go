@@ -6,12 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -107,7 +107,7 @@ func (c *commands) deleteTopic() *cobra.Command {
 		if err := c.confirmLoss(cmd, fmt.Sprintf("all events of topic %q", arguments[0])); err != nil {
 			return err
 		}
-		_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: pathOf("topics", arguments[0])})
+		_, err := c.exchange(cmd.Context(), operations.DeleteTopic.At(arguments[0]))
 		return c.printDone(err, map[string]any{"name": arguments[0], "deleted": true})
 	}
 	return cmd
@@ -178,8 +178,8 @@ func (c *commands) subscribe() *cobra.Command {
 		}
 
 		body, _ := json.Marshal(to) // texts have a JSON form
-		path := pathOf("topics", arguments[0], "subscriptions", arguments[1]) + "?" + changedFlags(cmd, "from").Encode()
-		if _, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPut, path: path, body: body, repeatable: !flags.Changed("from")}); err != nil {
+		r := operations.Subscribe.At(arguments...).WithQuery(changedFlags(cmd, "from")).WithBody(body)
+		if _, err := c.exchange(cmd.Context(), r); err != nil {
 			return err
 		}
 		return c.showTopic(cmd, arguments)
@@ -188,12 +188,12 @@ func (c *commands) subscribe() *cobra.Command {
 }
 
 func (c *commands) unsubscribe(cmd *cobra.Command, arguments []string) error {
-	_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: pathOf("topics", arguments[0], "subscriptions", arguments[1])})
+	_, err := c.exchange(cmd.Context(), operations.Unsubscribe.At(arguments[0], arguments[1]))
 	return c.printDone(err, map[string]any{"name": arguments[1], "deleted": true})
 }
 
 func (c *commands) skipInTopic(cmd *cobra.Command, arguments []string) error {
-	_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: pathOf("topics", arguments[0], "subscriptions", arguments[1], "skip")})
+	_, err := c.exchange(cmd.Context(), operations.SkipInSubscription.At(arguments[0], arguments[1]))
 	return c.printDone(err, map[string]any{"name": arguments[1], "skipped": true})
 }
 

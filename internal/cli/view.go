@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/views"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
@@ -28,20 +28,16 @@ func (c *commands) view() *cobra.Command {
 		Use: "view", Short: "Find entities and runs by what they contain; list, show, declare or rebuild views", Args: positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	list := summaryCommand(c, "views", "List the views", printViews)
+	list := summaryCommand(c, operations.ListViews, "views", "List the views", printViews)
 	list.Use = "list"
 	cmd.AddCommand(list, c.findInView(), c.countInView(), c.rebuildView(), c.setView(), c.deleteView(), &cobra.Command{
 		Use: "show NAME", Short: "Print a view with the progress of its rebuild, and its failures", Args: positional(1, "NAME"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			_, err := printTable(c, cmd, viewRequest(arguments[0]), printView)
+			_, err := printTable(c, cmd, operations.DescribeView.At(arguments[0]), printView)
 			return err
 		},
 	})
 	return cmd
-}
-
-func viewRequest(name string) httpRequest {
-	return httpRequest{method: http.MethodGet, path: pathOf("views", name), repeatable: true}
 }
 
 func printViews(to io.Writer, all *views.List) {
@@ -112,18 +108,18 @@ func (c *commands) rebuildView() *cobra.Command {
 	}
 	wait := cmd.Flags().Bool("wait", false, "return when the rebuild has ended, and report its progress")
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
-		return c.beginBuild(cmd, arguments[0], httpRequest{method: http.MethodPost, path: pathOf("views", arguments[0], "rebuild"), repeatable: true}, *wait)
+		return c.beginBuild(cmd, arguments[0], operations.RebuildView.At(arguments[0]), *wait)
 	}
 	return cmd
 }
 
 // beginBuild makes a request that may begin the builds of a view, and prints the view.
-func (c *commands) beginBuild(cmd *cobra.Command, name string, begin httpRequest, wait bool) error {
+func (c *commands) beginBuild(cmd *cobra.Command, name string, begin operations.Request, wait bool) error {
 	if !wait {
 		_, err := printTable(c, cmd, begin, printView)
 		return err
 	}
-	if _, err := c.sendHTTP(cmd.Context(), begin); err != nil {
+	if _, err := c.exchange(cmd.Context(), begin); err != nil {
 		return err
 	}
 	return c.awaitView(cmd, name)
@@ -135,12 +131,12 @@ func (c *commands) awaitView(cmd *cobra.Command, name string) error {
 	defer cancel()
 	for pause := rebuildPoll / 16; ; pause = min(2*pause, rebuildPoll) { // until the end of the builds, or of ctx
 		var v views.View
-		body, err := c.sendHTTP(ctx, viewRequest(name))
+		body, err := c.exchange(ctx, operations.DescribeView.At(name))
 		if err != nil {
 			return err
 		}
 		if err := json.Unmarshal(body, &v); err != nil || len(v.Builds) == 0 {
-			_, err = printTable(c, cmd, viewRequest(name), printView)
+			_, err = printTable(c, cmd, operations.DescribeView.At(name), printView)
 			return err
 		}
 		if pause == rebuildPoll && !c.json {
@@ -168,11 +164,11 @@ func (c *commands) findInView() *cobra.Command {
 		if *count {
 			return c.printTotal(cmd, arguments)
 		}
-		path, query, err := searchOf(cmd, arguments)
+		search, err := searchOf(cmd, arguments)
 		if err != nil {
 			return err
 		}
-		return withViewAdvice(c.printPages(cmd, rowList(path, query), p))
+		return withViewAdvice(c.printPages(cmd, rowList(search), p))
 	}
 	return cmd
 }
@@ -198,11 +194,11 @@ func addSpanFlags(cmd *cobra.Command) {
 }
 
 // searchOf returns the request for the group and the flags of a command.
-func searchOf(cmd *cobra.Command, arguments []string) (path string, query url.Values, err error) {
+func searchOf(cmd *cobra.Command, arguments []string) (operations.Request, error) {
 	if err := view.CheckGroup(arguments[1]); err != nil {
-		return "", nil, usagef("%v", err)
+		return operations.Request{}, usagef("%v", err)
 	}
-	return pathOf("views", arguments[0], arguments[1]), changedFlags(cmd, "from", "before", "reverse", "stale", "sum", "limit", "after"), nil
+	return operations.Find.At(arguments...).WithQuery(changedFlags(cmd, "from", "before", "reverse", "stale", "sum", "limit", "after")), nil
 }
 
 // changedFlags returns those of some flags that the user has set, as parameters.
@@ -217,12 +213,12 @@ func changedFlags(cmd *cobra.Command, names ...string) url.Values {
 }
 
 func (c *commands) printTotal(cmd *cobra.Command, arguments []string) error {
-	path, query, err := searchOf(cmd, arguments)
+	search, err := searchOf(cmd, arguments)
 	if err != nil {
 		return err
 	}
-	query.Set("count", "true")
-	_, err = printTable(c, cmd, httpRequest{method: http.MethodGet, path: path + "?" + query.Encode(), repeatable: true}, func(to io.Writer, total *views.Total) {
+	search.Query.Set("count", "true")
+	_, err = printTable(c, cmd, search, func(to io.Writer, total *views.Total) {
 		if total.Sum == nil {
 			fmt.Fprintln(to, total.Count)
 			return
@@ -240,12 +236,12 @@ func withViewAdvice(err error) error {
 	return err
 }
 
-func rowList(path string, query url.Values) operatorList {
+func rowList(search operations.Request) operatorList {
 	row := func(r *views.Row) string {
 		return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", cell(string(r.Order)), r.Kind, printable(r.Key), cmp.Or(printable(r.Entry), "-"), cut(compact(r.Value), reasonMax, false))
 	}
 	return operatorList{
-		path: path, query: query, header: "ORDER\tKIND\tKEY\tENTRY\tVALUE", empty: "there are no such rows",
+		request: search, header: "ORDER\tKIND\tKEY\tENTRY\tVALUE", empty: "there are no such rows",
 		rows: func(page []byte) ([]string, string, error) {
 			return decodeRows(page, func(p *views.Rows) ([]views.Row, string) { return p.Rows, p.Next }, row)
 		},

@@ -2,10 +2,10 @@ package cli
 
 import (
 	"encoding/json"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/program/declared"
 )
@@ -36,7 +36,7 @@ func (c *commands) setView() *cobra.Command {
 			return err
 		}
 		body, _ := json.Marshal(rule) // texts and truth values have a JSON form
-		return c.beginBuild(cmd, arguments[0], httpRequest{method: http.MethodPut, path: pathOf("views", arguments[0]), body: body, repeatable: true}, *wait)
+		return c.beginBuild(cmd, arguments[0], operations.SetView.At(arguments[0]).WithBody(body), *wait)
 	}
 	return cmd
 }
@@ -45,7 +45,7 @@ func (c *commands) deleteView() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete NAME", Short: "Delete a declared view; its rows go in the background", Args: positional(1, "NAME"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: pathOf("views", arguments[0])})
+			_, err := c.exchange(cmd.Context(), operations.DeleteView.At(arguments[0]))
 			return c.printDone(err, map[string]any{"name": arguments[0], "deleted": true})
 		},
 	}

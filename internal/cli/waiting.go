@@ -3,20 +3,19 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 var waitingFilters = []string{"kind", "key", "for", "find", "since", "until"}
 
 var waitingList = operatorList{
-	path: "/v1/waiting", header: "KIND\tKEY\tID\tWORK\tINPUT\tSINCE\tSTATE", empty: "no message, start or activity waits",
+	request: operations.ListWaiting.At(), header: "KIND\tKEY\tID\tWORK\tINPUT\tSINCE\tSTATE", empty: "no message, start or activity waits",
 	filters: append([]string{"order"}, waitingFilters...),
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.WaitingPage) ([]answer.Item, string) { return p.Waiting, p.Next }, itemRow)
@@ -37,11 +36,7 @@ func (c *commands) waiting() *cobra.Command {
 	return cmd
 }
 
-func endItem(arguments []string) (httpRequest, map[string]any) {
-	path := fmt.Sprintf("/v1/waiting/%s/%s/%s", url.PathEscape(arguments[0]), url.PathEscape(arguments[1]), url.PathEscape(arguments[2]))
-	return httpRequest{method: http.MethodPost, path: path + "/end", advice: "holdfast waiting lists the work with its IDs"},
-		map[string]any{"kind": arguments[0], "key": arguments[1], "id": arguments[2], "ended": true}
-}
+var endItem = action{operations.EndItem, "ended", "holdfast waiting lists the work with its IDs"}
 
 func itemRow(i *answer.Item) string {
 	since := "unknown"

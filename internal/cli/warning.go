@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -39,7 +40,7 @@ func (c *commands) warnOfTerminatedCopy(cmd *cobra.Command, workflow string) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), kindsWaitMax)
 	defer cancel()
 	var all answer.Kinds
-	_ = c.getJSON(ctx, pathOf("kinds"), &all) // Without the list, the name decides.
+	_ = c.getJSON(ctx, operations.Kinds.At(), &all) // Without the list, the name decides.
 
 	application := "another application"
 	if n := slices.IndexFunc(all.Kinds, func(k answer.Kind) bool { return k.Name == workflow && k.Form != "unknown" }); n >= 0 {

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -22,7 +22,7 @@ func (c *commands) watch(operation client.Operation, subject, kind, key string) 
 			if _, err := c.invoke(cmd.Context(), r); err != nil { // Watch would wait for a server at a wrong address
 				return err
 			}
-			for reply, err := range client.Watch(cmd.Context(), c.connection(), r) {
+			for reply, err := range client.Watch(cmd.Context(), c.conn, r) {
 				if err == nil {
 					err = c.printValue(json.RawMessage(reply.Body))
 				}
@@ -43,8 +43,7 @@ func (c *commands) details() *cobra.Command {
 		Use: "details KIND KEY", Short: "Print the queue, the lock and the last changes of an entity",
 		Args: positional(2, "KIND", "KEY"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			path := pathOf("entities", arguments[0], arguments[1], "_details")
-			_, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: path, repeatable: true}, printEntityDetails)
+			_, err := printTable(c, cmd, operations.EntityDetails.At(arguments...), printEntityDetails)
 			return err
 		},
 	}

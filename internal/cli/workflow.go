@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -40,8 +41,8 @@ func (c *commands) workflow() *cobra.Command {
 		c.control(client.Pause, "paused", "Pause a run until it is resumed", "Messages to the run wait. Activities that it has started continue, with their retries."),
 		c.workflowResume(), c.workflowSetEdition(),
 		c.workflowRestart(), c.workflowRuns(), c.workflowSteps(), c.watch(client.NextOfRun, "a run with its last steps", "NAME", "ID"),
-		c.changeStep("retry", "Begin the next attempt of a pending activity now"),
-		c.changeStep("fail", "End a pending activity with its last error; a sent one becomes a dead letter"))
+		c.changeStep(operations.RetryStep, "retry", "Begin the next attempt of a pending activity now"),
+		c.changeStep(operations.FailStep, "fail", "End a pending activity with its last error; a sent one becomes a dead letter"))
 	cmd.RunE = needsCommand("start, list, describe, history, signal, request, query, cancel, terminate, pause, resume, restart, runs, steps, watch, retry, fail, set-edition, check or accept")
 	return cmd
 }

@@ -148,8 +148,8 @@ func (c Config) send(ctx context.Context, t tool, given arguments) (string, erro
 		if server = strings.Trim(server, " /"); !strings.Contains(server, "://") {
 			server = "http://" + server
 		}
-		method, path := t.fill(given, max(time.Until(deadline)-answerTime, 0).Round(time.Second))
-		r, err := http.NewRequestWithContext(ctx, method, server+"/v1/"+path, bytes.NewReader(given["input"]))
+		filled := t.fill(given, max(time.Until(deadline)-answerTime, 0).Round(time.Second))
+		r, err := http.NewRequestWithContext(ctx, filled.Row.Method, server+filled.Target(), bytes.NewReader(filled.Body))
 		if err != nil {
 			return "", err
 		}

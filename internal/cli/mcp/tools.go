@@ -4,46 +4,47 @@ import (
 	"encoding/json"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 )
 
 // tool is one request of the HTTP interface.
 type tool struct {
 	name, doc string
-	request   string // the method, and the path below /v1/ with required arguments in braces
+	row       *operations.Row
+	required  string // the arguments for the placeholders of the row, and then any that choose another row
 	more      string // the other arguments
 }
 
 const keyArgument = "idempotency_key"
 
 var tools = []tool{
-	{"overview", "Return the counts of workflows, and all failures grouped by cause.", "GET overview", ""},
-	{"kinds", "List the kinds of entities and the workflows, with their handlers and the schemas of their inputs.", "GET kinds", ""},
-	{"list_workflows", "List runs of workflows, the newest first.", "GET workflows", "name is find schedule since cause limit after"},
-	{"list_entities", "List the keys of a kind of entities.", "GET entities/{kind}", "prefix limit after"},
-	{"describe_workflow", "Return the status, result or error of a run, its open promises and its pending steps.", "GET workflows/{name}/{id}", "wait"},
-	{"describe_entity", "Return the state of an entity.", "GET entities/{kind}/{key}", ""},
-	{"history", "Return the last steps of a run, with their results and attempts.", "GET workflows/{name}/{id}/steps", "before limit run"},
-	{"runs", "List the runs of an id, with who has restarted or stopped them.", "GET workflows/{name}/{id}/runs", ""},
-	{"list_schedules", "List the schedules of workflows, with their next times and problems.", "GET schedules", "name limit after"},
-	{"list_queues", "List the queues, with their limits, their running and waiting work, and why it waits.", "GET queues", ""},
-	{"queue_keys", "List the busiest keys of a queue, with their limits and why their work waits.", "GET queues/{queue}/keys", "limit"},
-	{"list_pools", "List the pools, with their workers and their running and waiting attempts.", "GET pools", ""},
-	{"list_sources", "List the sources, with their lag, their number of dead letters and their problems.", "GET sources", ""},
-	{"list_sinks", "List the sinks, with their lag and their problems.", "GET sinks", ""},
-	{"read", "Run a read-only handler of an entity.", "POST entities/{kind}/{key}/{handler}?peek=true", "input"},
-	{"call", "Run a handler of an entity, which may change it.", "POST entities/{kind}/{key}/{handler}", "input " + keyArgument},
-	{"start", "Start a workflow.", "POST workflows/{name}/{id}", "input wait " + keyArgument},
-	{"signal", "Send a signal to a run.", "POST workflows/{name}/{id}/signals/{signal}", "input run " + keyArgument},
+	{"overview", "Return the counts of workflows, and all failures grouped by cause.", operations.Overview, "", ""},
+	{"kinds", "List the kinds of entities and the workflows, with their handlers and the schemas of their inputs.", operations.Kinds, "", ""},
+	{"list_workflows", "List runs of workflows, the newest first.", operations.FindRuns, "", "name is find schedule since cause limit after"},
+	{"list_entities", "List the keys of a kind of entities.", operations.ListEntities, "kind", "prefix limit after"},
+	{"describe_workflow", "Return the status, result or error of a run, its open promises and its pending steps.", operations.Describe, "name id", "wait"},
+	{"describe_entity", "Return the state of an entity.", operations.Inspect, "kind key", ""},
+	{"history", "Return the last steps of a run, with their results and attempts.", operations.Steps, "name id", "before limit run"},
+	{"runs", "List the runs of an id, with who has restarted or stopped them.", operations.KeptRuns, "name id", ""},
+	{"list_schedules", "List the schedules of workflows, with their next times and problems.", operations.ListSchedules, "", "name limit after"},
+	{"list_queues", "List the queues, with their limits, their running and waiting work, and why it waits.", operations.ListQueues, "", ""},
+	{"queue_keys", "List the busiest keys of a queue, with their limits and why their work waits.", operations.ListQueueKeys, "queue", "limit"},
+	{"list_pools", "List the pools, with their workers and their running and waiting attempts.", operations.ListPools, "", ""},
+	{"list_sources", "List the sources, with their lag, their number of dead letters and their problems.", operations.Sources.List, "", ""},
+	{"list_sinks", "List the sinks, with their lag and their problems.", operations.Sinks.List, "", ""},
+	{"read", "Run a read-only handler of an entity.", operations.Call, "kind key handler", "input"},
+	{"call", "Run a handler of an entity, which may change it.", operations.Call, "kind key handler", "input"},
+	{"start", "Start a workflow.", operations.Start, "name id", "input wait"},
+	{"signal", "Send a signal to a run.", operations.Signal, "name id signal", "input run"},
 	{"request", "Send a request to a run, and return its reply. A pending signal with request:true takes one. If the status is pending, repeat the call with the same arguments.",
-		"POST workflows/{name}/{id}/requests/{request}", "input wait run " + keyArgument},
-	{"complete_promise", `Resolve a promise with the input, or reject it with {"code","message"}.`, "POST promises/{promise}/{outcome}", "input " + keyArgument},
+		operations.Ask, "name id request", "input wait run"},
+	{"complete_promise", `Resolve a promise with the input, or reject it with {"code","message"}.`, operations.Resolve, "promise outcome", "input"},
 }
 
 type object = map[string]any
@@ -71,15 +72,10 @@ var schemas = map[string]object{
 	"input":     {"description": "a JSON value, with the schema that the tool kinds shows"},
 }
 
-var placeholder = regexp.MustCompile(`\{(\w+)\}`)
-
-func (t tool) changes() bool { return strings.Contains(t.more, keyArgument) }
+func (t tool) changes() bool { return t.fill(nil, 0).Effect() != operations.Reads }
 
 func (t tool) schema() object {
-	required, properties := []string{}, object{}
-	for _, match := range placeholder.FindAllStringSubmatch(t.request, -1) {
-		required = append(required, match[1])
-	}
+	required, properties := strings.Fields(t.required), object{}
 	if t.changes() {
 		required = append(required, keyArgument)
 	}
@@ -132,14 +128,22 @@ func (a arguments) parameter(name string, waitMax time.Duration) string {
 }
 
 // fill returns the request for some arguments.
-func (t tool) fill(given arguments, waitMax time.Duration) (method, path string) {
-	method, path, _ = strings.Cut(t.request, " ")
-	path = placeholder.ReplaceAllStringFunc(path, func(name string) string { return url.PathEscape(given.text(strings.Trim(name, "{}"))) })
-	query := url.Values{}
+func (t tool) fill(given arguments, waitMax time.Duration) operations.Request {
+	r := operations.Request{Row: t.row, Query: url.Values{}, Body: given["input"]}
+	for _, name := range strings.Fields(t.required)[:strings.Count(t.row.Path, "{")] {
+		r.Segments = append(r.Segments, given.text(name))
+	}
 	for name := range strings.FieldsSeq(t.more) {
-		if given[name] != nil && name != "input" && name != keyArgument {
-			query.Set(name, given.parameter(name, waitMax))
+		if given[name] != nil && name != "input" {
+			r.Query.Set(name, given.parameter(name, waitMax))
 		}
 	}
-	return method, strings.TrimSuffix(path+"?"+query.Encode(), "?")
+
+	switch {
+	case t.name == "read":
+		r.Query.Set("peek", "true")
+	case t.row == operations.Resolve && given.text("outcome") == "reject":
+		r.Row = operations.Reject
+	}
+	return r
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/operations"
 )
 
 // The flag --allow judges a tool by its name, so no argument may turn its request into another one.
@@ -17,8 +19,8 @@ func TestArgumentsAddNeitherSegmentsNorParameters(t *testing.T) {
 		given[name] = []byte(`"a/terminate?on_conflict=Replace&peek=false#"`)
 	}
 	for _, tool := range tools {
-		_, target := tool.fill(given, time.Second)
-		got, err := url.Parse("/" + target)
+		target := tool.fill(given, time.Second).Target()
+		got, err := url.Parse(target)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -28,9 +30,22 @@ func TestArgumentsAddNeitherSegmentsNorParameters(t *testing.T) {
 				fixed.Del(name)
 			}
 		}
-		path, query, _ := strings.Cut(tool.request, "?")
-		if strings.Count(got.EscapedPath()[1:], "/") != strings.Count(path, "/") || fixed.Encode() != query {
-			t.Errorf("%s: got %s, want the form %s", tool.name, target, tool.request)
+		query := map[string]string{"read": "peek=true"}[tool.name]
+		if strings.Count(got.EscapedPath(), "/") != strings.Count(tool.row.Path, "/") || fixed.Encode() != query {
+			t.Errorf("%s: got %s, want the form %s", tool.name, target, tool.row)
+		}
+	}
+}
+
+func TestToolsFitTheirRows(t *testing.T) {
+	for _, tool := range tools {
+		for name := range strings.FieldsSeq(tool.more) {
+			if name != "input" && !slices.Contains(strings.Fields(tool.row.Parameters), name) {
+				t.Errorf("%s: %s has no parameter %s", tool.name, tool.row, name)
+			}
+		}
+		if tool.changes() && tool.row.Effect != operations.Identified {
+			t.Errorf("%s: %s takes no idempotency key, so an agent cannot repeat it", tool.name, tool.row)
 		}
 	}
 }
