@@ -5,7 +5,7 @@
 //
 // Invariants:
 //
-//  1. Endpoint, region and keys come from the environment variables of AWS, never from the address.
+//  1. Endpoint, region and keys come from the environment, or keys from where the SDK of AWS finds them. None comes from the address.
 //  2. Only objects directly below the prefix of the address are read, written or deleted.
 //
 // The package creates no bucket. The guide is docs/guide/how-to/bucket.md.

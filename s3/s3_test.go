@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +20,10 @@ func TestWrongFilesAreRefusedAtTheStart(t *testing.T) {
 	nowhere := livetest.FreeAddress(t)
 	t.Setenv("AWS_ENDPOINT_URL_S3", "http://"+nowhere)
 	t.Setenv("AWS_ACCESS_KEY_ID", "unused")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "unused")
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 	for _, c := range []struct {
 		change func(*server.Config)
 		want   string

@@ -44,7 +44,8 @@ func (c *backups) backupCommand() *cobra.Command {
 			"Only new data is copied, and it is verified by reading it back. If the command is interrupted, run it again.\n\n" +
 			"With --follow, the command continues, and prints each second how far it is behind. An empty\n" +
 			"directory then becomes a follower: a data directory on which a server can start.\n\n" +
-			"S3 uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.",
+			"S3 uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.\n" +
+			"For a server that needs no keys, set HOLDFAST_S3_ANONYMOUS=true.",
 		Example: "  holdfast backup --to /mnt/backup --keep 7d\n  holdfast backup --to s3://backups/shop\n  holdfast backup --to /mnt/second --follow",
 		Args:    positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {

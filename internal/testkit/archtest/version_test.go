@@ -35,6 +35,20 @@ var floors = []floor{
 	{"github.com/twmb/franz-go/pkg/kmsg", "v1.15.3", untriedBelow},
 	{"github.com/twmb/franz-go/pkg/kfake", "v0.0.0-20260918054303-01f206a7e32c", untriedBelow},
 	{"github.com/minio/minio-go/v7", "v7.4.1", untriedBelow},
+	{"github.com/aws/aws-sdk-go-v2/config", "v1.33.26", "a lone quote in a file no longer panics, nor does an answer of STS without keys"},
+	{"github.com/aws/aws-sdk-go-v2", "v1.49.0", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/credentials", "v1.21.7", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/feature/ec2/imds", "v1.20.12", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/internal/configsources", "v1.5.15", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/internal/endpoints/v2", "v2.8.15", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/internal/v4a", "v1.5.15", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/service/internal/accept-encoding", "v1.13.27", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/service/internal/presigned-url", "v1.14.15", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/service/signin", "v1.14.3", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/service/sso", "v1.39.8", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/service/ssooidc", "v1.44.8", underConfig},
+	{"github.com/aws/aws-sdk-go-v2/service/sts", "v1.54.0", underConfig},
+	{"github.com/aws/smithy-go", "v1.28.11", underConfig},
 	{"golang.org/x/crypto", "v0.62.0", unlistedFixes},
 	{"golang.org/x/net", "v0.65.0", unlistedFixes},
 	{"golang.org/x/oauth2", "v0.38.0", unlistedFixes},
@@ -45,6 +59,7 @@ var floors = []floor{
 
 const (
 	untriedBelow  = "release 0.9.0 has it, and no older version was tried with today's code"
+	underConfig   = "the module config of AWS needs it"
 	unlistedFixes = "its releases often fix vulnerabilities, and it has no changelog that would clear an older one"
 )
 

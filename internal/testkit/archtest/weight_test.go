@@ -57,6 +57,20 @@ func TestNewProjectStaysSmall(t *testing.T) {
 	})
 }
 
+func TestOnlyProgramsWithS3LinkTheSDKOfAWS(t *testing.T) {
+	// The benchmarks and the test kit are no part of a user's program.
+	const format = `{{range .Deps}}{{if eq (printf "%.15s" .) "github.com/aws/"}}{{$.ImportPath}} {{break}}{{end}}{{end}}`
+	var linking []string
+	for name := range strings.FieldsSeq(goForImage(t, "list", "-f", format, "./...")) {
+		if dir, _ := ours(name); !within(dir, "bench") && !within(dir, "internal/testkit") {
+			linking = append(linking, dir)
+		}
+	}
+	if want := []string{"cmd/holdfast", "internal/store/backup/s3", "s3"}; !slices.Equal(linking, want) {
+		t.Errorf("got the SDK of AWS in %v, want it in %v\n%s", linking, want, weightReason)
+	}
+}
+
 // goForImage runs the go command for one platform without cgo. It runs in this module, so it fetches nothing.
 func goForImage(t *testing.T, arguments ...string) string {
 	t.Helper()

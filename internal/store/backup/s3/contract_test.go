@@ -2,17 +2,13 @@ package s3
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/signer"
 )
 
@@ -60,64 +56,6 @@ func TestOnlyABackupWritesWithoutARefusedCondition(t *testing.T) {
 	}
 }
 
-func TestValidKeysAreUsedWhileTheirRenewalFails(t *testing.T) {
-	captureLog(t)
-	chain := openWithoutKeys(t, new(metadata), map[string]string{"AWS_CONTAINER_CREDENTIALS_FULL_URI": "MOCK/keys"}).keys
-	synctest.Test(t, func(t *testing.T) {
-		var away atomic.Bool
-		var issued, refused atomic.Int32
-		chain.role.Client.Transport = inMemory(func(w http.ResponseWriter, _ *http.Request) {
-			if away.Load() {
-				refused.Add(1)
-				time.Sleep(5 * time.Second)
-				w.WriteHeader(http.StatusServiceUnavailable)
-				return
-			}
-			fmt.Fprintf(w, `{"AccessKeyId":"%d","SecretAccessKey":"key","Expiration":%q}`, issued.Add(1), time.Now().Add(time.Hour).Format(time.RFC3339))
-		})
-		keys := credentials.New(chain)
-		useFor := func(d time.Duration, want string) {
-			t.Helper()
-			var got credentials.Value
-			var err error
-			for range d / time.Second {
-				began := time.Now()
-				if got, err = keys.GetWithContext(nil); err != nil || time.Since(began) > 0 {
-					t.Fatalf("got %v after %v, want keys at once", err, time.Since(began))
-				}
-				time.Sleep(time.Second)
-			}
-			if got.AccessKeyID != want {
-				t.Fatalf("got the key %s, want %s", got.AccessKeyID, want)
-			}
-		}
-		useFor(time.Minute, "1")
-		away.Store(true)
-		useFor(57*time.Minute, "1")
-		if got := refused.Load(); got < 2 || got > 60 {
-			t.Errorf("got %d renewals in ten minutes, want 2 to 60", got)
-		}
-		away.Store(false)
-		useFor(time.Minute, "2")
-		away.Store(true)
-		time.Sleep(time.Hour)
-		if _, err := keys.GetWithContext(nil); err == nil {
-			t.Error("got keys that have expired")
-		}
-	})
-}
-
-func TestNamedProfileWithoutKeysGivesOneWarning(t *testing.T) {
-	for profile, want := range map[string]int{"": 0, "misspelt": 1} {
-		log := captureLog(t)
-		s := openWithoutKeys(t, new(metadata), map[string]string{"AWS_PROFILE": profile})
-		err := errors.Join(s.Put(t.Context(), "a", nil), s.Put(t.Context(), "b", nil))
-		if err != nil || strings.Count(log.String(), "profile="+profile) != want {
-			t.Errorf("profile %q: got %v and the log %q, want %d warnings", profile, err, log, want)
-		}
-	}
-}
-
 func TestRequestGoesToTheNamedEndpointOrItsRegion(t *testing.T) {
 	for _, c := range []struct{ endpoint, region, want string }{
 		{"s3.eu-central-1", "", "s3.eu-central-1"},
@@ -131,7 +69,7 @@ func TestRequestGoesToTheNamedEndpointOrItsRegion(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) { // the time of a signature stands still
 			variables := map[string]string{"AWS_ENDPOINT_URL": "https://" + c.endpoint + ".amazonaws.com", "AWS_REGION": c.region,
-				"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "key", "AWS_EC2_METADATA_DISABLED": "true"}
+				"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "key"}
 			s, err := open("s3://bucket", func(name string) string { return variables[name] })
 			if err != nil {
 				t.Fatal(err)

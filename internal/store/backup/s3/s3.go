@@ -7,6 +7,7 @@
 //  3. Each operation is repeated after a fault that may pass. A conditional write is repeated with its
 //     condition, and only the server's answer that the condition is false is host.ErrInUse.
 //  4. Only an archive writes without a condition that the server refuses to implement. A cluster gets the error.
+//  5. A request is unsigned only if the user has asked for that. The source of the keys stays that of the first ones.
 //
 // The package does not create buckets. Only cmd/holdfast and the public package s3 import it.
 package s3
@@ -23,7 +24,6 @@ import (
 	"strings"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
@@ -33,13 +33,12 @@ type store struct {
 	client         minio.Core
 	bucket, prefix string
 	retries        retries
-	keys           *keyChain
 }
 
 var _ backup.Store = (*store)(nil)
 
 // Open returns the store at s3://BUCKET/PREFIX. It takes endpoint, region and keys from the
-// environment variables of AWS; without keys, from ~/.aws/credentials or the machine's role.
+// environment variables of AWS; without keys there, the SDK of AWS looks for some.
 func Open(location string, getenv func(string) string) (backup.Store, error) {
 	s, err := open(location, getenv)
 	if err != nil {
@@ -72,10 +71,9 @@ func open(location string, getenv func(string) string) (*store, error) {
 		return nil, fmt.Errorf("open %s: %w", location, err)
 	}
 	transport.MaxIdleConnsPerHost, s.retries.transport = idleMax, transport
-	s.keys = newKeyChain(getenv, transport)
-	keys := credentials.New(s.keys)
-	if id := getenv("AWS_ACCESS_KEY_ID"); id != "" {
-		keys = credentials.NewStaticV4(id, getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SESSION_TOKEN"))
+	keys, err := keysOf(getenv)
+	if err != nil {
+		return nil, err
 	}
 	s.client.Client, err = minio.New(endpoint.Host, &minio.Options{
 		Transport:  &addresser{next: &s.retries, endpoint: endpoint, keys: keys},
@@ -103,8 +101,6 @@ func (s *store) do(ctx context.Context, verb, name string, attempt func(context.
 		err = fs.ErrNotExist
 	case "PreconditionFailed":
 		err = host.ErrInUse
-	case "AccessDenied":
-		err = s.keys.explain(err)
 	}
 	return fmt.Errorf("%s: %w", operation, err)
 }

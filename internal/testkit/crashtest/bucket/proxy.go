@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -39,6 +40,7 @@ func (e Endpoint) Env() []string {
 	return []string{
 		"AWS_ENDPOINT_URL=http://" + e.address, "AWS_ENDPOINT_URL_S3=http://" + e.address, "AWS_REGION=" + region,
 		"AWS_ACCESS_KEY_ID=" + e.server.keys.id, "AWS_SECRET_ACCESS_KEY=" + e.server.keys.secret, "AWS_SESSION_TOKEN=",
+		"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "HOLDFAST_S3_ANONYMOUS=",
 	}
 }
 
