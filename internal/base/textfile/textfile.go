@@ -29,7 +29,7 @@ import (
 const mark = "\ufeff"
 
 var (
-	errNUL = errors.New("the text has a NUL, as UTF-32 and UTF-16 without a byte order mark have: save it as UTF-8")
+	errNUL = errors.New("the text has a NUL: save it as UTF-8, and not as UTF-32 or as UTF-16 without a mark")
 
 	// lineEnds also drops the marks of joined files, behind which package pem would skip a certificate.
 	lineEnds = strings.NewReplacer("\r\n"+mark, "\n", "\r"+mark, "\n", "\n"+mark, "\n", "\r\n", "\n", "\r", "\n")
