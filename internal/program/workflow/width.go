@@ -197,10 +197,8 @@ func (r *run) lacksMemory(memory program.Memory) bool {
 		return memory.IsExhausted()
 	}
 
-	// Parking frees the futures of steps, but neither their inputs nor their attempts. Without a margin, those would
-	// keep a later shortage from ending.
-	staying := r.work.inputBytes + attemptBytes*(w.openTasks+len(r.writer.Outcome().Tasks))
-	margin := min(staying, marginPortions*w.portion)
+	// Parking frees the futures of steps, but not their inputs. Without a margin, those would keep a later shortage from ending.
+	margin := min(r.work.inputBytes, marginPortions*w.portion)
 	return memory.IsShortWith(int64(w.added + w.recovering + w.portion + margin))
 }
 

@@ -23,13 +23,11 @@ import (
 type fakeMemory struct {
 	short, exhausted bool
 	measurements     int
-	comingBytes      int64 // of the last measurement
 }
 
 func (*fakeMemory) LimitBytes() int64 { return 16 << 20 }
 
-func (m *fakeMemory) IsShortWith(comingBytes int64) bool {
-	m.comingBytes = comingBytes
+func (m *fakeMemory) IsShortWith(int64) bool {
 	m.measurements++
 	return m.short
 }
@@ -436,29 +434,4 @@ func TestCheckOfARunThatExceedsTheCacheMakesNoSecondCopy(t *testing.T) {
 			t.Errorf("got the fault %q after %v, with %d runs in memory; want none at once", o.Fault, time.Since(began), s.runtime.Stats().Hot)
 		}
 	})
-}
-
-// A shortage ends 5 % of the limit below its beginning. Attempts that filled this gap would keep it for as long as they run.
-func TestWideRunOfActivitiesLeavesRoomForTheEndOfAShortage(t *testing.T) {
-	roomWith := func(openTasks uint32) int64 {
-		m := new(fakeMemory)
-		s, e, i := startWide(t, m, func(x *workflow.Context, _ string) (string, *msg.Error) {
-			for range 2500 {
-				startActivity(x)
-			}
-			get(x, x.Receive("go"))
-			return fanOut(1500, startStrand)(x, "")
-		})
-		e.Signal(i, "go", "")
-		turn := e.Next(i)
-		turn.OpenTasks = openTasks
-		m.comingBytes = 0
-		s.Turn(t.Context(), turn)
-		return m.comingBytes
-	}
-
-	gap := new(fakeMemory).LimitBytes() / 20
-	if with, without := roomWith(2500), roomWith(0); without == 0 || with-without < gap {
-		t.Errorf("the run asks for %d bytes with open activities and %d without, want %d more with them", with, without, gap)
-	}
 }
