@@ -5,7 +5,7 @@
 //
 //  1. The limit is the configured one, or else the lowest of the control groups, the resource
 //     limits, GOMEMLIMIT and the memory of the machine. A change counts within 10 seconds.
-//  2. A shortage begins when 60% of the limit is in use, and ends below 55%. Garbage is not in use.
+//  2. A shortage begins when 60% of the limit is in use, and ends below 55%, or after 15 seconds below 60%. Garbage is not in use.
 //  3. While a Watch runs, the garbage collector keeps the process within 80% of the limit, as
 //     far as the memory in use allows.
 //  4. A shortage ends without any request, because the Watch collects garbage during it.

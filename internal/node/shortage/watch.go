@@ -37,6 +37,9 @@ const (
 	// repeatPerSecond bounds the bytes of the checkpoints that follow the repeats of an announcement.
 	repeatPerSecond = 20 << 20
 	repeatPauseMin  = 2 * time.Second
+	// lingerTime bounds a shortage below beginPercent. Accepted work may hold that much for days, and the server would
+	// take new work beside it if no peak had come first. Clients repeat a refused request for longer than this.
+	lingerTime = 15 * time.Second
 )
 
 // Status is the result of the last look at the memory.
@@ -64,6 +67,7 @@ type Watch struct {
 	read      time.Time // of the limit
 	collect   time.Time // of the next collection during a shortage
 	repeat    time.Time // of the next announcement during a shortage
+	reached   time.Time // of the last look that would have begun a shortage
 }
 
 // process is the runtime and the system, or a fake in tests.
@@ -264,8 +268,13 @@ func (w *Watch) collectGarbage() usage {
 
 // publish announces and stores the status that follows from a usage. The caller has the lock.
 func (w *Watch) publish(limit Limit, u usage) Status {
+	if limit.isShort(u, false) {
+		w.reached = time.Now()
+	}
 	was := w.Status().Short
-	s := Status{Limit: limit, Used: u.used, Short: limit.isShort(u, was)}
+	lingers := was && time.Since(w.reached) < lingerTime
+
+	s := Status{Limit: limit, Used: u.used, Short: limit.isShort(u, lingers)}
 	w.announce(s, was)
 	w.status.Store(&s)
 	return s

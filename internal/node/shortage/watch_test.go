@@ -86,6 +86,33 @@ func TestWatchAnnouncesShortagesAndTheirEnds(t *testing.T) {
 	})
 }
 
+func TestShortageLastsOnlyWhileItsCauseDoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &fakeProcess{bytesMax: 100 * mebibyte}
+		w := start(p, func() {}, slog.New(slog.DiscardHandler))
+		defer w.Close()
+		for _, step := range []struct {
+			name  string
+			live  int64
+			wait  time.Duration
+			short bool
+		}{
+			{"a lasting cause", 61, time.Hour, true},
+			{"just below the level", 59, lingerTime - time.Second, true},
+			{"another peak", 61, time.Second, true},
+			{"just below the level again", 59, lingerTime - time.Second, true},
+			{"no further peak", 59, 2 * time.Second, false},
+		} {
+			p.with(func() { p.live, p.seen = step.live*mebibyte, step.live*mebibyte })
+			<-time.After(step.wait)
+			synctest.Wait()
+			if got := w.Status().Short; got != step.short {
+				t.Errorf("%s: got short %v, want %v", step.name, got, step.short)
+			}
+		}
+	})
+}
+
 func TestListenerKnowsAtOnceThatRecoveryHasFilledTheMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &fakeProcess{bytesMax: 100 * mebibyte}
