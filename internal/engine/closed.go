@@ -153,6 +153,9 @@ func (a activity) endClosed() {
 	}
 
 	err := msg.Errorf(msg.CodeCancelled, "activity %s was stopped with its run, before attempt %d", a.Activity, a.Attempt)
+	if a.lost || a.mayRunElsewhere() {
+		err = msg.Errorf(msg.CodeCancelled, "activity %s was stopped with its run, and an interrupted attempt may have run", a.Activity)
+	}
 	a.endTask(msg.Payload{}, err.Wrapping(a.Err).WithImpact(msg.ImpactNone))
 }
 
