@@ -78,6 +78,36 @@ func TestCancelledOrderKeepsNeitherTeaNorMoney(t *testing.T) {
 	})
 }
 
+func TestOrderThatIsCancelledDuringItsChargeIsNotShipped(t *testing.T) {
+	shipped := map[string]bool{}
+	app := holdfast.NewApp("shop",
+		Orders.Handle(func(ctx *holdfast.WorkflowContext, o Order) (string, error) {
+			if _, err := Charge.Call(ctx, Payment{Token: ctx.ID()}); err != nil {
+				return "", err
+			}
+			return shipUnlessCancelled(ctx, o)
+		}),
+		Charge.Handle(func(ctx context.Context, p Payment) (holdfast.Void, error) {
+			if p.Token == "kept" {
+				return holdfast.None, nil
+			}
+			return holdfast.None, Orders.Cancel(holdfast.ClientFrom(ctx), p.Token)
+		}),
+		Ship.Handle(func(_ context.Context, o Order) (string, error) {
+			shipped[o.Article] = true
+			return "parcel", nil
+		}))
+
+	holdfasttest.Once(t, app, func(_ *holdfasttest.World, c *holdfast.ClientContext) {
+		if _, err := Orders.Call(c, "cancelled", Order{Article: "tea"}); !errors.Is(err, holdfast.ErrCancelled) || shipped["tea"] {
+			t.Errorf("got %v, and shipped is %v; want a cancelled order without a parcel", err, shipped["tea"])
+		}
+		if parcel, err := Orders.Call(c, "kept", Order{Article: "coffee"}); parcel != "parcel" || err != nil {
+			t.Errorf("got %q and %v, want a parcel", parcel, err)
+		}
+	})
+}
+
 func TestRefusalMakesNoTea(t *testing.T) {
 	inShop(t, 0, func(_ *holdfasttest.World, c *holdfast.ClientContext, b *bank) {
 		if _, err := Orders.Call(c, "7", Order{"tea", 450}); !errors.Is(err, errSoldOut) {
