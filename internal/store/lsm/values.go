@@ -32,11 +32,11 @@ const (
 
 func isValueFile(name string) bool { return strings.HasSuffix(name, ".blob") }
 
-// separation decides whether flushes and compactions keep large values apart. While they do not, they move the values
-// that they meet back into the tables.
+// separation decides which values flushes and compactions keep apart: all large ones, or only the huge ones. During a
+// pause, they move the values that they meet back into the tables.
 type separation struct {
 	allowed bool // a scan needs no request to another machine for each value
-	// lead is the size of the large values of history and of the huge values that were written lately, less that of other large values.
+	// lead is the size of the large values of history that were written lately, less that of other large values.
 	// Pebble goes by size alone, and values that are soon replaced would fill the files with garbage.
 	lead     atomic.Int64
 	wasteful atomic.Bool // the files have so many dead values that compactions copy the live ones sooner
@@ -57,8 +57,6 @@ func (s *separation) note(changes []rows.Change) {
 	for _, c := range changes {
 		switch {
 		case len(c.Value) < apartBytesMin:
-		case len(c.Value) >= hugeBytesMin:
-			lead = max(lead, 0) + len(c.Value)
 		case c.History:
 			lead += len(c.Value)
 		default:
@@ -80,11 +78,14 @@ func (s *separation) pause() (resume func()) {
 
 func (s *separation) policy() pebble.ValueSeparationPolicy {
 	policy := pebble.ValueSeparationPolicy{
-		Enabled:               s.allowed && s.lead.Load() > 0 && s.paused.Load() == 0,
+		Enabled:               s.allowed && s.paused.Load() == 0,
 		MinimumSize:           apartBytesMin,
 		MaxBlobReferenceDepth: apartDepthMax,
 		// Pebble must not rewrite a file of values without a table: a failed read there leaks open files.
 		TargetGarbageRatio: 1,
+	}
+	if s.lead.Load() <= 0 {
+		policy.MinimumSize = hugeBytesMin
 	}
 	if s.wasteful.Load() {
 		policy.MaxBlobReferenceDepth = wastefulDepthMax

@@ -202,13 +202,16 @@ func TestCopyOfValuesThatFailsAtAnyStepLosesNoRowAndLeavesNoFile(t *testing.T) {
 	}
 }
 
-func TestHugeValuesStayOutOfTablesAndTheirReplacementsFreeRoom(t *testing.T) {
-	const count, rounds = 16, 10
+// Small values in the files of the huge ones would keep those files for good.
+func TestHugeValuesAloneStayOutOfTablesAndTheirReplacementsFreeRoom(t *testing.T) {
+	const count, rounds, lasting = 8, 20, 4
 	inBubble(t, nil, func(r *rig) {
-		r.ageInFlushes(300, false, 300) // these alone would stay in the tables
 		for round := range rounds {
 			for n := range count {
 				r.write(rows.Change{Key: key(n), Value: r.noise(hugeBytesMin)})
+			}
+			for n := range lasting {
+				r.write(rows.Change{Key: key(count + round*lasting + n), Value: r.noise(runBytes)})
 			}
 			r.must(r.publish())
 			synctest.Wait()
