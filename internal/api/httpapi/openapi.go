@@ -208,6 +208,7 @@ func idempotencyKeySchema(doc string) object {
 
 func flagSchema(doc string) object { return described(object{"type": "boolean"}, doc) }
 
+//go:noinline
 func integerSchema(least int, most uint64) object {
 	return object{"type": "integer", "minimum": least, "maximum": most}
 }
@@ -243,6 +244,9 @@ var (
 		"description": "Why the request is sent, percent-encoded; the history keeps 1 KiB"}
 )
 
+// The routes call these helpers hundreds of times, and a copy for each call would enlarge every user's program.
+
+//go:noinline
 func pathParameter(name string, schema object) object {
 	return object{"name": name, "in": "path", "required": true, "schema": schema}
 }
@@ -256,6 +260,7 @@ func required(parameter object) object {
 	return parameter
 }
 
+//go:noinline
 func queryParameter(name string, schema object) object {
 	return object{"name": name, "in": "query", "schema": schema}
 }
@@ -264,12 +269,15 @@ func parameterRef(name string) object {
 	return object{"$ref": "#/components/parameters/" + name}
 }
 
+//go:noinline
 func reference(name string) object { return object{"$ref": "#/components/schemas/" + name} }
 
+//go:noinline
 func jsonContent(schema any) object {
 	return object{"application/json": object{"schema": schema}}
 }
 
+//go:noinline
 func jsonResponse(text string, schema any) object {
 	return object{"description": text, "content": jsonContent(schema)}
 }
