@@ -220,10 +220,11 @@ func (c *cache) wantedLifetimes() (list []lifetime) {
 		}
 	}
 
-	// An assumed retention delays due rows beyond its length. It gets no lifetime, so the return of the code begins a review.
+	// Before format 8, only this list has such a retention. An assumed one delays due rows beyond its length, so it
+	// stays stale until the code returns.
 	for _, r := range c.expiry.Retentions {
-		if c.bound.kinds[r.Kind] == nil && r.AssumedAt == 0 {
-			list = append(list, lifetime{kind: r.Kind, after: r.Retention})
+		if c.bound.kinds[r.Kind] == nil {
+			list = append(list, lifetime{kind: r.Kind, after: r.Retention, stale: r.AssumedAt != 0})
 		}
 	}
 	return list
@@ -232,11 +233,13 @@ func (c *cache) wantedLifetimes() (list []lifetime) {
 // beginReview begins a review if a lifetime is new or shorter, or continues that of the last process.
 func (c *cache) beginReview() {
 	next := c.wantedLifetimes()
+	wasReviewing := c.reviewFrom != ""
 	for n := range next {
 		old := slices.IndexFunc(c.lifetimes, func(l lifetime) bool { return l.kind == next[n].kind })
 		switch {
 		case c.whole || invariant.Mutated(invariant.KeepLifetimes):
-		case old < 0 || next[n].after < c.lifetimes[old].after:
+		case next[n].stale: // it is assumed, and a review would change nothing
+		case old < 0 || next[n].after < c.lifetimes[old].after || (c.lifetimes[old].stale && !wasReviewing):
 			next[n].stale = true
 			c.reviewFrom = c.keys.Table(rows.TableInstance)
 		default:

@@ -199,6 +199,23 @@ func TestWorkflowWithoutCodeKeepsItsRetentionAndTombstones(t *testing.T) {
 	}
 }
 
+func TestStartInAnOlderFormatKeepsTheRetentionOfAWorkflowWithoutCode(t *testing.T) {
+	rules := msg.RulesUnified
+	r, _ := newRowsRig(t, Limits{})
+	r.config.Facts.Rules = func() msg.Rules { return rules }
+	r.deployFlow(aMonth)
+	r.startFlow("ended")
+	r.saveAll()
+
+	r.deployFlow(0)
+	r.advance(time.Hour)
+	r.saveAll()
+	rules = msg.RulesDefaults
+	r.deployFlow(0)
+
+	r.wantEndAfter(aMonth-time.Hour, "nothing")
+}
+
 func TestRunsOfAnOlderFormatWaitForTheirCode(t *testing.T) {
 	const week = 7 * 24 * time.Hour
 	for _, c := range []struct {
