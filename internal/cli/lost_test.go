@@ -224,6 +224,26 @@ func (s *lossyShop) await(line, want string) string {
 	return found[len(found)-1]
 }
 
+func TestRepeatOfABulkErasureSparesRunsThatHaveStartedSince(t *testing.T) {
+	s, err := server.New(server.Config{App: shopApp(), DataDir: t.TempDir(), Partitions: 2, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	livetest.Serve(t, s)
+	behind := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(&url.URL{Scheme: "http", Host: s.Addr()}) }}
+	shop := &lossyShop{direct: s.Addr(), lossyProxy: newLossyProxy(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		behind.ServeHTTP(w, r)
+		if rowOf(r) == operations.EraseRuns {
+			runAt(t, s.Addr(), "", "workflow", "start", "wait", "later", "0")
+		}
+	}))}
+	shop.lose("workflow start wait first 0", "")
+
+	shop.lose("bulk workflows erase --name wait --yes", "0 failed")
+
+	shop.await("workflows --name wait --is erased --json", `"total":1\b`)
+}
+
 // shopApp has a part for each family of commands.
 func shopApp() *holdfast.App {
 	add := holdfast.NewUpdate[int, int](holdfast.NewEntity[int]("counter"), "add")

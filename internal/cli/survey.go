@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -547,6 +548,12 @@ func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url
 			return err
 		}
 	}
+	if r.Effect() == operations.Identified {
+		if err := c.pinUntil(cmd, r.Query); err != nil {
+			return err
+		}
+	}
+
 	result, err := printTable(c, cmd, r, printBulk)
 	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Unknown && !isRefusedByHold(failed) {
 		fmt.Fprintln(c.process.Stderr, "the action may be done in part: --dry-run counts the rows that still match")
@@ -555,6 +562,17 @@ func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url
 		return fmt.Errorf("%s has failed for %d of %d", action, result.Failed, result.Matched)
 	}
 	return err
+}
+
+// pinUntil replaces the filter "until" by its time on the server's clock. A relative one would let the repeat of an
+// action take the runs that have started since its first attempt.
+func (c *commands) pinUntil(cmd *cobra.Command, filters url.Values) error {
+	page, err := fetch[answer.RunPage](c, cmd, operations.FindRuns.At().WithQuery(url.Values{"until": filters["until"], "limit": {"1"}}))
+	if err != nil {
+		return err
+	}
+	filters.Set("until", page.AsOf.Format(time.RFC3339Nano))
+	return nil
 }
 
 func printBulk(w io.Writer, b *answer.Bulk) {
