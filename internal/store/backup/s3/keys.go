@@ -122,8 +122,9 @@ func fetchKeys(client aws.HTTPClient, source string) (aws.Credentials, error) {
 	ctx := context.Background() // the client limits each request, and the SDK a process
 	loaded, err := config.LoadDefaultConfig(ctx,
 		config.WithHTTPClient(client),
-		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client }), // a container's role has its own
-		config.WithDefaultRegion("aws-global"),                                                         // for STS
+		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client }),  // a container's role has its own
+		config.WithDefaultRegion("aws-global"),                                                          // for STS
+		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = 0 }), // the renewer needs the true end
 	)
 	if err != nil {
 		return aws.Credentials{}, fmt.Errorf("read the configuration of AWS: %w", err)

@@ -133,10 +133,9 @@ func TestValidKeysAreUsedWhileTheirRenewalFails(t *testing.T) {
 			}
 		}
 
-		// The SDK ends the keys of a container five minutes early.
 		useFor(time.Minute, "1")
 		away.Store(true)
-		useFor(52*time.Minute, "1")
+		useFor(57*time.Minute, "1")
 		if got := refused.Load(); got < 2 || got > 60 {
 			t.Errorf("got %d renewals in ten minutes, want 2 to 60", got)
 		}
