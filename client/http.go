@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -203,6 +204,9 @@ func (c *httpConn) send(ctx context.Context, o *outgoing) (reply Reply, known bo
 		if reply, failure = c.attempt(ctx, o); failure != nil {
 			if failure.InTransit && c.retriesInTransit {
 				failure.becomeOutage()
+			}
+			if !o.mayRepeat() && slices.Contains(failure.Also, msg.CodeRecovering) {
+				failure.Unknown = false
 			}
 			result = o.last.result(failure)
 			result.Retryable = result.Retryable && (!result.Unknown || o.mayRepeat())

@@ -27,7 +27,7 @@ const (
 
 // refusals are the errors of requests in the phases without admission.
 var refusals = [...]*msg.Error{
-	phaseStarting: msg.Errorf(msg.CodeUnavailable, "the server is recovering"),
+	phaseStarting: msg.Errorf(msg.CodeUnavailable, "the server is recovering").With(msg.CodeRecovering),
 	phaseClosing:  msg.Errorf(msg.CodeUnavailable, "the server is shutting down"),
 	phaseStopped:  ingress.ErrStopped,
 }

@@ -244,6 +244,29 @@ func TestRepeatOfABulkErasureSparesRunsThatHaveStartedSince(t *testing.T) {
 	shop.await("workflows --name wait --is erased --json", `"total":1\b`)
 }
 
+func TestChangeWithoutAnIdentityWaitsForAServerThatIsStarting(t *testing.T) {
+	s, err := server.New(server.Config{App: shopApp(), DataDir: t.TempDir(), Partitions: 2, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	refused := make(chan struct{})
+	noteAnswer := sync.OnceFunc(func() { close(refused) })
+	early := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer noteAnswer()
+		s.Handler().ServeHTTP(w, r)
+	}))
+	defer early.Close()
+
+	done := make(chan outcome, 1)
+	go func() { done <- runAt(t, early.URL, "", "compact") }()
+	<-refused
+	livetest.Serve(t, s)
+
+	if got := <-done; got.code != 0 {
+		t.Errorf("got %+v, want success once the server has started", got)
+	}
+}
+
 // shopApp has a part for each family of commands.
 func shopApp() *holdfast.App {
 	add := holdfast.NewUpdate[int, int](holdfast.NewEntity[int]("counter"), "add")

@@ -3,6 +3,9 @@ package msg
 // CodeServerLeft is a further code of CodeUnavailable: the server that had the request is stopping, or is gone.
 const CodeServerLeft = "server_left"
 
+// CodeRecovering is a further code of CodeUnavailable: the server has not finished its start, so it has done nothing.
+const CodeRecovering = "recovering"
+
 // ErrHeld ends a request that needs a run, at a server that holds its runs until it stops. The callers in that
 // process compare it by identity and do not retry. All others get a copy, and retry.
 var ErrHeld = Errorf(CodeUnavailable, "the server is draining: its runs continue after its next start, or on another node").With(CodeServerLeft)
