@@ -7,7 +7,8 @@
 //  2. CRLF and CR become LF.
 //  3. A byte order mark at the start of a line is dropped. Concatenated files have several.
 //  4. A NUL is an error. UTF-16 without a mark, UTF-32 and binary files have one.
-//  5. Once three bytes have arrived, each line is available as soon as its LF has.
+//  5. U+FFFD in UTF-16 is an error, because the decoder puts it in the place of damage.
+//  6. Once three bytes have arrived, each line is available as soon as its LF has.
 //
 // Bytes that are not UTF-8 pass unchanged, because a comment may have them. The parser of a
 // format refuses them where they would change a value.
@@ -29,7 +30,8 @@ import (
 const mark = "\ufeff"
 
 var (
-	errNUL = errors.New("the text has a NUL: save it as UTF-8, and not as UTF-32 or as UTF-16 without a mark")
+	errNUL     = errors.New("the text has a NUL: save it as UTF-8, and not as UTF-32 or as UTF-16 without a mark")
+	errDamaged = errors.New("the text is damaged UTF-16, or has U+FFFD: save it as UTF-8")
 
 	// lineEnds also drops the marks of joined files, behind which package pem would skip a certificate.
 	lineEnds = strings.NewReplacer("\r\n"+mark, "\n", "\r"+mark, "\n", "\n"+mark, "\n", "\r\n", "\n", "\r", "\n")
@@ -53,7 +55,7 @@ func ReadAtMost(name string, limit int64) ([]byte, error) {
 		from = io.LimitReader(from, limit)
 	}
 	text, err := io.ReadAll(from)
-	if errors.Is(err, errNUL) {
+	if errors.Is(err, errNUL) || errors.Is(err, errDamaged) {
 		err = fmt.Errorf("%s: %w", name, err)
 	}
 	return text, err
@@ -89,11 +91,15 @@ func Body(body []byte) ([]byte, error) {
 // NewReader returns a reader of the text in a stream. It reads nothing before its first Read.
 // Do not use it for a terminal: it waits for three bytes, and the answer "y" has two.
 func NewReader(from io.Reader) io.Reader {
-	return &reader{from: bufio.NewReader(transform.NewReader(from, unicode.BOMOverride(transform.Nop))), last: "\n"}
+	raw := bufio.NewReader(from)
+	return &reader{raw: raw, from: bufio.NewReader(transform.NewReader(raw, unicode.BOMOverride(transform.Nop))), last: "\n"}
 }
 
 // reader applies lineEnds to one line at a time, or to a piece of a long one.
 type reader struct {
+	raw    *bufio.Reader // nil once isWide is known
+	isWide bool
+
 	from  *bufio.Reader
 	last  string // the byte before the next piece, with which a match may begin
 	ready string
@@ -114,9 +120,21 @@ func (r *reader) Read(to []byte) (int, error) {
 }
 
 func (r *reader) fill() error {
+	if r.raw != nil {
+		head, err := r.raw.Peek(2)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		_, r.isWide = orders[string(head)]
+		r.raw = nil
+	}
+
 	piece, err := r.from.ReadSlice('\n')
 	if bytes.IndexByte(piece, 0) >= 0 {
 		return errNUL
+	}
+	if r.isWide && bytes.Contains(piece, []byte("\ufffd")) {
+		return errDamaged
 	}
 
 	text := r.last + string(piece)

@@ -27,7 +27,7 @@ func encodings(text string) map[string]string {
 }
 
 func TestEveryEncodingAndLineEndGivesTheSameText(t *testing.T) {
-	for _, want := range []string{"", "1", "a\n\nGrüße 😀\ufffd\n", "x" + mark + "y", strings.Repeat("aä😀\n", 1000)} {
+	for _, want := range []string{"", "1", "a\n\nGrüße 😀\n", "x" + mark + "y", strings.Repeat("aä😀\n", 1000)} {
 		for _, end := range []string{"\n", "\r\n", "\r", "\r\n" + mark} {
 			for name, saved := range encodings(strings.ReplaceAll(want, "\n", end)) {
 				for _, from := range []io.Reader{strings.NewReader(saved), iotest.OneByteReader(strings.NewReader(saved))} {
@@ -58,10 +58,18 @@ func TestBytesThatAreNotUTF8PassUnchanged(t *testing.T) {
 	}
 }
 
+func TestUTF8KeepsItsReplacementCharacters(t *testing.T) {
+	const text = "a\ufffd\n"
+	if err := iotest.TestReader(NewReader(strings.NewReader(mark+text)), []byte(text)); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestOtherEncodingsAreRefusedByName(t *testing.T) {
 	for saved, want := range map[string]string{
 		wide(binary.LittleEndian, "ab"): "UTF-16", wide(binary.BigEndian, "ab"): "UTF-16", "a\n" + wide(binary.LittleEndian, mark+"b"): "NUL",
 		"\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32", "\x00\x00\xfe\xff\x00\x00\x00a": "UTF-32",
+		"\xff\xfea\x00\x00\xd8b\x00": "damaged", "\xff\xfea\x00b": "damaged",
 	} {
 		name := filepath.Join(t.TempDir(), "saved")
 		if err := os.WriteFile(name, []byte(saved), 0o600); err != nil {
