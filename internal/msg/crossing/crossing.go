@@ -93,7 +93,7 @@ type End struct {
 	Error  *answer.Error   `json:"error,omitempty"` // with its class
 	Old    *OldRun         `json:"old,omitempty"`
 
-	// CompensationFailed says whether one has failed in a failed run, or in a descendant. Release 0.9.0 leaves it nil.
+	// CompensationFailed reports whether a compensation of a failed run or of a descendant has failed. Release 0.9.0 leaves it nil.
 	CompensationFailed *bool `json:"compensation_failed,omitempty"`
 }
 
