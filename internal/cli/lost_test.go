@@ -366,7 +366,7 @@ func (s *lossyShop) changeRuns() {
 func (s *lossyShop) changeSteps() {
 	s.lose("workflow start bill a 0", "")
 	s.await("workflow describe bill a --json", `"state":"retrying","attempt":2`)
-	s.run("workflow retry bill a") // it has no identity, so a repeat would begin a further attempt
+	s.lose("workflow retry bill a", "")
 	s.await("workflow describe bill a --json", `"state":"retrying","attempt":3`)
 	s.lose("workflow fail bill a", "")
 	s.await("workflow describe bill a --json", `"status":"failed"`)

@@ -71,3 +71,41 @@ func TestRetryOfARunningAttemptIsRefused(t *testing.T) {
 	r.onePending(flowRef("w"), flowRef("w"), 1, msg.ObstacleRuns)
 	want(t, r.call(retry), msg.CodeConflict)
 }
+
+// Goal: a retry with an identity begins exactly one attempt. A crash loses neither that attempt nor the answer.
+func TestRepeatOfARetryBeginsNoFurtherAttemptInEveryCrash(t *testing.T) {
+	for name, identity := range map[string]msg.Identity{
+		"key":     {IdempotencyKey: "k"},
+		"session": {Session: msg.SessionID{1}, SessionNumber: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			crashAfterEachRecord(t, flowRig, func(t *testing.T, r *rig) {
+				crashAfter := r.crashAfter
+				r.crashAfter = 0
+				w := flowRef("w")
+				r.startFlow("w", action{Do: "activity", Name: "pay", Task: msg.Task{Retry: msg.Retry{First: time.Hour, Max: time.Hour}}})
+				r.performed("pay", busyWith(errBusy))
+				retry := msg.Request{Operation: msg.OperationRetryStep, Target: w, Steps: []msg.StepNumber{1}, Identity: identity}
+
+				r.crashAfter = crashAfter
+				want(t, r.call(retry), "")
+				r.restart(nil)
+				r.advance(time.Second)
+				r.onePending(w, w, 1, msg.ObstacleRuns)
+				want(t, r.call(retry), "")
+
+				r.performed("pay", busyWith(errBusy))
+				want(t, r.call(retry), "")
+				r.advance(time.Second)
+				if x := r.onePending(w, w, 1, msg.ObstacleRetry); x.Attempt != 3 {
+					t.Errorf("got %+v, want the wait for attempt 3", x)
+				}
+
+				retry.Identity = msg.Identity{IdempotencyKey: "another"}
+				want(t, r.call(retry), "")
+				r.advance(time.Second)
+				r.onePending(w, w, 1, msg.ObstacleRuns)
+			})
+		})
+	}
+}

@@ -273,9 +273,14 @@ func (i *instance) stepNumbered(number msg.StepNumber) *msg.Step {
 	return nil
 }
 
-// retryStep ends the pause before the next attempt of an activity. It records nothing: after a crash,
-// the attempt begins at its time.
+// retryStep ends the pause before the next attempt of an activity. One record has the answer and the new time of the
+// attempt, because a repeat after a crash would otherwise succeed while the pause goes on.
 func (q request) retryStep() {
+	id := q.identityOf(fmt.Sprint(" retry ", q.Steps))
+	if q.isRepeat(id, msg.Fingerprint{}) {
+		return
+	}
+
 	switch a, ok := q.pendingActivity(); {
 	case !ok:
 	case a.running:
@@ -288,9 +293,15 @@ func (q request) retryStep() {
 		q.reply(a.i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict,
 			"attempt %d of step %d of %s waits for a permit: look at queue %s", a.Attempt, a.Step, q.Target, a.wanted().Queue)})
 	default:
+		record := q.p.recordOf(a.i)
+		record.Tasks = []msg.Task{a.Task}
+		record.Tasks[0].Due = min(a.Due, q.p.now)
+		q.rememberReply(record, id, msg.Fingerprint{})
+		q.p.commit(record)
+
 		q.p.timers.Disarm(a.timer)
 		a.scheduleAt(atOnce)
-		q.reply(a.i.index, msg.Reply{Found: true})
+		q.reply(record.Index, msg.Reply{Found: true})
 	}
 }
 

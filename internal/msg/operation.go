@@ -64,8 +64,8 @@ var operations = [OperationCount]struct {
 	OperationRelease:     {"release", ScopeLock, 0},
 	OperationPending:     {"pending", ScopeSteps, onlyReads},
 	OperationSurvey:      {"survey", ScopeSurvey, onlyReads},
-	OperationRetryStep:   {"retry_step", ScopeEntity, 0},            // always has a Mode
-	OperationFailStep:    {"fail_step", ScopeEntity, needsIdentity}, // always has a Mode
+	OperationRetryStep:   {"retry_step", ScopeEntity, needsIdentity}, // always has a Mode
+	OperationFailStep:    {"fail_step", ScopeEntity, needsIdentity},  // always has a Mode
 	OperationWatch:       {"watch", ScopeEntity, worksOnViews | onlyReads},
 	OperationDetails:     {"details", ScopeEntity, worksOnViews | onlyReads},
 	OperationCheck:       {"check", ScopeNone, 0},

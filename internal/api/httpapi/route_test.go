@@ -38,8 +38,7 @@ func TestEachOperationHasOneRouteThatDescribesItsParameters(t *testing.T) {
 			x.forHandler(&x, &msg.Kind{}, &msg.Handler{Mode: msg.ModeUpdate})
 		}
 		takesKey := slices.ContainsFunc(x.takes, func(p object) bool { return p["$ref"] == onceHeader["$ref"] })
-		ignoresKey := row == operations.RetryStep // generated clients pass the key, so the document keeps it
-		if row.Name != "" && !ignoresKey && takesKey != (row.Effect == operations.Identified) {
+		if row.Name != "" && takesKey != (row.Effect == operations.Identified) {
 			t.Errorf("%s: the route documents an idempotency key: %t, but the row has the effect %d", row, takesKey, row.Effect)
 		}
 	}

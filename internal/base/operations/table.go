@@ -42,7 +42,7 @@ var (
 	KeptRuns   = declare("_kept_runs", "GET", "workflows/{kind}/{id:key}/runs", Reads, "")
 	History    = declare("_history", "GET", "workflows/{kind}/{id:key}/history", Reads, "journal run")
 	Steps      = declare("_steps", "GET", "workflows/{kind}/{id:key}/steps", Reads, "before limit run")
-	RetryStep  = declare("_retry", "POST", "workflows/{kind}/{id:key}/steps/{step}/retry", Unidentified, "run") // the engine ignores its identity
+	RetryStep  = declare("_retry", "POST", "workflows/{kind}/{id:key}/steps/{step}/retry", Identified, "run")
 	FailStep   = declare("_fail", "POST", "workflows/{kind}/{id:key}/steps/{step}/fail", Identified, "run")
 	Restart    = declare("_restart", "POST", "workflows/{kind}/{id:key}/restart", Identified, "run dry_run "+restartOptions)
 	Cancel     = declare("_cancel", "POST", "workflows/{kind}/{id:key}/cancel", Identified, "run start remote")
