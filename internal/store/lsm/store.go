@@ -79,7 +79,7 @@ func openStore(p *pool, files host.Files, m host.Manifest, epoch msg.Epoch) (*st
 	}
 	s.closing, s.cancel = context.WithCancel(context.Background())
 	s.closeOnce = sync.OnceValue(s.close)
-	s.separation.open(image, p.local || p.sizes.valueReaders >= valueReadersMin)
+	s.separation.allowed = p.local || p.sizes.valueReaders >= valueReadersMin
 
 	options := s.options()
 	if !m.IsZero() {

@@ -1,7 +1,6 @@
 package lsm
 
 import (
-	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -41,14 +40,6 @@ type separation struct {
 	lead     atomic.Int64
 	wasteful atomic.Bool // the files have so many dead values that compactions copy the live ones sooner
 	paused   atomic.Int32
-}
-
-// open continues the separation of an image.
-func (s *separation) open(im image, allowed bool) {
-	s.allowed = allowed
-	if slices.ContainsFunc(im.tables, func(e entry) bool { return isValueFile(e.name) }) {
-		s.lead.Store(leadBytesMax)
-	}
 }
 
 // note counts the changes of a write.

@@ -224,6 +224,9 @@ func TestHugeValuesAloneStayOutOfTablesAndTheirReplacementsFreeRoom(t *testing.T
 			if copies := level0DepthCompact/2 + 1; int(stats.FileBytes) > copies*live {
 				r.Fatalf("round %d: got %d bytes of files, want at most %d copies of %d", round, stats.FileBytes, copies, live)
 			}
+			if round == 0 { // a start must not take these files for history
+				r.must(r.open())
+			}
 		}
 		r.must(r.open())
 		r.check()
