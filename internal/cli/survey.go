@@ -567,7 +567,12 @@ func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url
 // pinUntil replaces the filter "until" by its time on the server's clock. A relative one would let the repeat of an
 // action take the runs that have started since its first attempt.
 func (c *commands) pinUntil(cmd *cobra.Command, filters url.Values) error {
-	page, err := fetch[answer.RunPage](c, cmd, operations.FindRuns.At().WithQuery(url.Values{"until": filters["until"], "limit": {"1"}}))
+	// The other filters would cost a scan. A limited token may only list by name.
+	cheap := url.Values{"until": filters["until"], "limit": {"1"}}
+	if filters.Has("name") {
+		cheap["name"] = filters["name"]
+	}
+	page, err := fetch[answer.RunPage](c, cmd, operations.FindRuns.At().WithQuery(cheap))
 	if err != nil {
 		return err
 	}
