@@ -66,11 +66,13 @@ func (s *site) holdNaps() {
 // invoke starts an invocation by a schedule, lets two seconds pass, and returns its id.
 func (s *site) invoke(handler, input string) string {
 	s.t.Helper()
-	earlier := s.send("GET /v1/workflows?name=invocation")
+	name := handler[strings.LastIndex(handler, "/")+1:]
+	list := "GET /v1/workflows?name=invocation&attribute=handler=" + name // a callee starts at the same moment
+	earlier := s.send(list)
 	at := time.Now().Add(time.Second).UTC().Format(time.RFC3339)
 	s.want("PUT "+schedulePath("service/"+handler)+` {"at":"`+at+`","overlap":"allow","input":`+input+`}`, `^200 `)
 	time.Sleep(2 * time.Second)
-	for _, id := range regexp.MustCompile(`inv_\w+`).FindAllString(s.send("GET /v1/workflows?name=invocation"), -1) {
+	for _, id := range regexp.MustCompile(`inv_\w+`).FindAllString(s.send(list), -1) {
 		if !strings.Contains(earlier, id) {
 			return id
 		}
