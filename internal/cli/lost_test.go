@@ -449,7 +449,7 @@ func changeServices(t *testing.T) *lossyShop {
 	r.run("Box", "service", "register", fixed, "--http1")
 
 	s := lossyProxyTo(t, r.Addr())
-	s.run("workflow resume invocation " + id + " --deployment latest") // the move has no identity
+	s.lose("workflow resume invocation "+id+" --deployment latest", "")
 	s.await("workflow describe invocation "+id+" --json", `"status":"completed"`)
 	s.lose("service limit Box --concurrency 3", "concurrency 3")
 	s.lose("service limit Box --remove", "removed")

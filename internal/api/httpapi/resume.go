@@ -13,7 +13,7 @@ import (
 var deploymentSchema = object{"type": "string", "minLength": 1, "anyOf": []object{{"enum": []string{"latest", "keep"}}, {"type": "string"}}}
 
 var deploymentParameter = described(queryParameter("deployment", deploymentSchema),
-	"Move a paused invocation of a service to the deployment with this id, or to latest. An idempotency key does not cover the move")
+	"Move a paused invocation of a service to the deployment with this id, or to latest")
 
 var errNoDeployments = msg.NotFound("this server has no deployments: start it with --services, or resume without one")
 

@@ -92,11 +92,8 @@ func (r Request) WithBody(body []byte) Request {
 
 // Effect returns the effect of the row, unless a parameter changes it.
 func (r Request) Effect() Effect {
-	switch {
-	case r.Query.Get("dry_run") == "true", r.Query.Get("peek") == "true":
+	if r.Query.Get("dry_run") == "true" || r.Query.Get("peek") == "true" {
 		return Reads
-	case r.Row == Resume && r.Query.Has("deployment"): // the identity covers neither the move nor the attempt that follows
-		return Unidentified
 	}
 	return r.Row.Effect
 }

@@ -3,6 +3,7 @@ package port
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/services/fold"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
@@ -20,6 +21,9 @@ const (
 
 // Resume sends a request that resumes an invocation, and ends its wait for the next attempt. Before that it moves the
 // invocation to a deployment: an id, "latest", or "keep". With dry it changes nothing, and only returns a refusal.
+//
+// A repeat with the same identity finishes what the first request has left. A move only sets a value, and the
+// partition recognises the resume and the retry.
 func (c Config) Resume(ctx context.Context, resume msg.Request, deployment string, dry bool) *msg.Error {
 	id, ok := invoke.ParseID(resume.Target.Key)
 	if !ok || resume.Target.Kind != invoke.Kind {
@@ -34,9 +38,14 @@ func (c Config) Resume(ctx context.Context, resume msg.Request, deployment strin
 	}
 
 	var move *msg.Request
+	var hasEnded bool
 	var err *msg.Error
 	if deployment != "" && deployment != deploymentKeep {
-		move, err = c.planMove(ctx, id, deployment, resume.Holder.Run)
+		move, hasEnded, err = c.planMove(ctx, id, deployment, resume.Holder.Run)
+	}
+	// The first request may have let the invocation end. A resume changes no ended run, so it only finds that answer.
+	if hasEnded && !dry && send(&resume).Err == nil {
+		return nil
 	}
 	if err != nil || dry {
 		return err
@@ -50,23 +59,29 @@ func (c Config) Resume(ctx context.Context, resume msg.Request, deployment strin
 	if err := send(&resume).Err; err != nil {
 		return err
 	}
-	return retryNow(send, id)
+	return retryNow(send, id, keyOf(resume.Identity))
 }
 
 // planMove returns the request that moves an invocation, or nil if it goes to the deployment anyway. Named is the run
 // that the invocation must have, or 0.
-func (c Config) planMove(ctx context.Context, id invoke.ID, deployment string, named msg.Index) (*msg.Request, *msg.Error) {
+func (c Config) planMove(ctx context.Context, id invoke.ID, deployment string, named msg.Index) (_ *msg.Request, hasEnded bool, _ *msg.Error) {
 	reply := c.Door.Do(ctx, &msg.Request{Operation: msg.OperationHistory, Mode: msg.ModeWorkflow, Hidden: true, Target: id.Ref()})
 	run := reply.Workflow
 	switch {
 	case reply.Err != nil || run == nil:
-		return nil, cmp.Or(reply.Err, errNoInvocation)
+		return nil, false, cmp.Or(reply.Err, errNoInvocation)
 	case named != 0 && named != run.Run:
-		return nil, msg.RunReplaced(id.Ref(), named, run.Run)
+		return nil, false, msg.RunReplaced(id.Ref(), named, run.Run)
 	case run.Status.Ended():
-		return nil, msg.Errorf(msg.CodeConflict, "%s has ended; it is %s", id, run.Status)
+		return nil, true, msg.Errorf(msg.CodeConflict, "%s has ended; it is %s", id, run.Status)
 	}
-	from, unreadable := fold.PlacementOf(run, reply.State.Fields)
+	move, err := c.moveOf(ctx, id, deployment, run, reply.State.Fields)
+	return move, false, err
+}
+
+// moveOf is planMove for an open invocation with its journal.
+func (c Config) moveOf(ctx context.Context, id invoke.ID, deployment string, run *msg.Workflow, fields msg.Fields) (*msg.Request, *msg.Error) {
+	from, unreadable := fold.PlacementOf(run, fields)
 	if unreadable != nil {
 		return nil, msg.Errorf(msg.CodeConflict, "read the journal of %s: %v", id, unreadable)
 	}
@@ -123,8 +138,17 @@ func destination(t *registry.Table, from fold.Placement, name string) (*registry
 	return d, nil
 }
 
+// keyOf returns an idempotency key for a further request that belongs to an identity, or "". A number of a session
+// serves only one request.
+func keyOf(identity msg.Identity) string {
+	if identity.IdempotencyKey != "" || identity.Session.IsZero() {
+		return identity.IdempotencyKey
+	}
+	return fmt.Sprint("session ", identity.Session, " ", identity.SessionNumber)
+}
+
 // retryNow ends the wait of an invocation for its next attempt, if there is one.
-func retryNow(send func(*msg.Request) msg.Reply, id invoke.ID) *msg.Error {
+func retryNow(send func(*msg.Request) msg.Reply, id invoke.ID, key string) *msg.Error {
 	reply := send(&msg.Request{Operation: msg.OperationDescribe, Mode: msg.ModeWorkflow, Target: id.Ref()})
 	if reply.Err != nil || reply.State == nil || reply.State.Fields == nil {
 		return reply.Err
@@ -133,7 +157,9 @@ func retryNow(send func(*msg.Request) msg.Reply, id invoke.ID) *msg.Error {
 	if step == 0 {
 		return nil
 	}
-	err := send(&msg.Request{Operation: msg.OperationRetryStep, Mode: msg.ModeWorkflow, Target: id.Ref(), Steps: []msg.StepNumber{step}}).Err
+	retry := &msg.Request{Operation: msg.OperationRetryStep, Mode: msg.ModeWorkflow, Target: id.Ref(), Steps: []msg.StepNumber{step}}
+	retry.Identity.IdempotencyKey = key
+	err := send(retry).Err
 	if err != nil && err.Code == msg.CodeConflict { // the attempt runs, or has ended
 		return nil
 	}

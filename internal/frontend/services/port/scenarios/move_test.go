@@ -47,6 +47,17 @@ func TestPausedInvocationResumesOnADeploymentThatCanServeIt(t *testing.T) {
 	)
 }
 
+func TestRepeatOfAMoveSucceedsAfterTheInvocationHasEnded(t *testing.T) {
+	r := newRig(t)
+	id := r.paused("k")
+	resume := "POST main/v1/workflows/invocation/" + id + "/resume?deployment=" + r.register("/fixed")
+	r.want(resume, `^202`, "Idempotency-Key: first")
+	r.want("GET /restate/attach/"+id, `^200 /fixed/`)
+
+	r.want(resume, `^202`, "Idempotency-Key: first")
+	r.want(resume, `^409 .*has ended`, "Idempotency-Key: second")
+}
+
 func TestMovedInvocationKeepsItsProtocol(t *testing.T) {
 	r := newRig(t)
 	r.register("/old")
