@@ -207,6 +207,14 @@ func decodeLifetime(outer *msg.Decoder) (l lifetime) {
 	return l
 }
 
+// lifetimeOf returns the lifetime of a kind in the head, or 0.
+func (c *cache) lifetimeOf(kind string) time.Duration {
+	if n := slices.IndexFunc(c.lifetimes, func(l lifetime) bool { return l.kind == kind }); n >= 0 {
+		return c.lifetimes[n].after
+	}
+	return 0
+}
+
 // wantedLifetimes returns the lifetimes that the program gives its kinds, and those that workflows without code have kept.
 func (c *cache) wantedLifetimes() (list []lifetime) {
 	for n := range c.config.Kinds {

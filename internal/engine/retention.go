@@ -78,11 +78,8 @@ func (p *Partition) deployRetentions() (isUrgent bool) {
 // assumeRetention returns the retention of a workflow without code that no program has recorded. The head of the rows may have its length.
 func (p *Partition) assumeRetention(kind string) msg.KindRetention {
 	r := msg.KindRetention{Kind: kind, Retention: p.config.Limits.WorkflowRetention, AssumedAt: p.now}
-	if p.cache == nil {
-		return r
-	}
-	if n := slices.IndexFunc(p.cache.lifetimes, func(l lifetime) bool { return l.kind == kind }); n >= 0 {
-		r.Retention = p.cache.lifetimes[n].after
+	if p.cache != nil {
+		r.Retention = cmp.Or(p.cache.lifetimeOf(kind), r.Retention)
 	}
 	return r
 }
