@@ -161,6 +161,7 @@ func TestJudgesImportNothingOfHoldfast(t *testing.T) {
 		"runs/wire_test.go", "runs/pass_test.go", "runs/repair_test.go", "runs/mailbox_test.go", "runs/reuse_test.go",
 		"runs/cancellation_test.go", "runs/contract_test.go", "runs/doubt_test.go", "runs/mistake_test.go", "runs/status_test.go",
 		"runs/creation_test.go", "runs/crowd_test.go", "runs/overlap_test.go", "runs/rename_test.go", "runs/revival_test.go",
+		"runs/question_test.go", "runs/removal_test.go",
 	}
 	for _, path := range paths {
 		if slices.Contains(drivers, filepath.ToSlash(path)) { // they run the cases, and judge nothing

@@ -3,7 +3,6 @@
 package runs
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -32,32 +31,6 @@ func invoicesApp(n *script.Node) func(context.Context) *holdfast.App {
 		parts = append(parts, part)
 	}
 	return func(context.Context) *holdfast.App { return holdfast.NewApp("invoices", parts) }
-}
-
-// The states of the ID of an invoice.
-const (
-	invoiceKept = "kept"
-	invoiceUsed = "a tombstone"
-	invoiceFree = "free"
-)
-
-// invoice is a run with its predicted state.
-type invoice struct {
-	node  *script.Node
-	ended time.Time
-	state string
-}
-
-// expire applies the options of the last program that had the workflow.
-func (i *invoice) expire(last *script.Node) {
-	retention := cmp.Or(time.Duration(last.Int("hours"))*time.Hour, retentionDefault)
-	switch {
-	case i.state != invoiceKept || time.Since(i.ended) < retention:
-	case last.Has("tombstones"):
-		i.state = invoiceUsed
-	default:
-		i.state = invoiceFree
-	}
 }
 
 // removeWorkflow executes a case. Each action takes a minute, so no retention of whole hours ends near a deployment.
