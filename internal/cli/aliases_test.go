@@ -21,7 +21,7 @@ func TestNounsHaveBothNumbersAndArgumentsStay(t *testing.T) {
 		"workflow --name list": "workflows --name list", "bulk workflow cancel": "bulk workflows cancel", "replica add a": "replicas add a",
 		"Backups --to x": "backup list --to x", "--reason backups backups": "backup list --reason backups", "tokens add a": "token add a",
 		"--json WORKFLOWS step a b": "workflow steps --json a b", "feeds endpoints list": "feed endpoint list",
-		"backup --to backups": "", "workflow --help": "", "workflow strat": "", "workflows bill": "", "schedules runs a b": "",
+		"backup --to backups": "", "workflow --help": "", "workflow starr": "", "workflows bill": "", "schedules runs a b": "",
 		"deletes a b": "", "call Queue List": "", "replica": "", "replicas": "",
 	} {
 		cmd, rest, _ := root.Find(redirect(root, strings.Fields(typed)))
