@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
 	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
@@ -265,6 +266,22 @@ func TestChangeWithoutAnIdentityWaitsForAServerThatIsStarting(t *testing.T) {
 	if got := <-done; got.code != 0 {
 		t.Errorf("got %+v, want success once the server has started", got)
 	}
+}
+
+func TestLimitedTokenErasesTheRunsOfItsWorkflowInBulk(t *testing.T) {
+	site := accesstest.NewSite(t)
+	token := runAt(t, "", "", "token", "add", "ann", "--role", "operate", "--kind", "wait", "--tokens", site.Tokens)
+	s, err := server.New(server.Config{App: shopApp(), DataDir: t.TempDir(), Partitions: 2, Listen: "127.0.0.1:0",
+		Logger: slog.New(slog.DiscardHandler), Access: server.Access(site.Config)})
+	if err != nil || token.code != 0 {
+		t.Fatal(err, token.stderr)
+	}
+	livetest.Serve(t, s)
+	r := &repairRig{T: t, address: s.Addr()}
+	login := "--tls-ca " + site.TLSClientCA + " --token " + token.stdout
+
+	r.want(login+" workflow start wait first 0", "", 0)
+	r.want(login+" bulk workflows erase --name wait --yes", "", 0, "1 matched, 1 done")
 }
 
 // shopApp has a part for each family of commands.
