@@ -30,6 +30,7 @@ type call struct {
 	effect    operations.Effect
 	deadline  time.Time // of the request; zero means none
 	closes    bool      // its connection is not used again
+	isCommand bool      // it comes from the command line
 
 	target operations.Request // from which translate makes the method and the path
 }

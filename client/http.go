@@ -273,8 +273,12 @@ func (c *httpConn) attemptHTTP(ctx context.Context, o *outgoing, base string, us
 	if o.last.byProxy && response.StatusCode == http.StatusGatewayTimeout {
 		o.call.shortenWait()
 	}
-	if response.StatusCode == http.StatusServiceUnavailable || o.last.byProxy && proxied.IsAway(response.StatusCode) {
-		c.servers.useNext(used) // it is starting, stopping or gone
+
+	// An operator's command must not wait minutes for one proxy's limit while another address would serve it.
+	isAway := response.StatusCode == http.StatusServiceUnavailable || o.last.byProxy && proxied.IsAway(response.StatusCode)
+	avoidsLimit := o.call.isCommand && o.last.byProxy && response.StatusCode == http.StatusTooManyRequests
+	if isAway || avoidsLimit {
+		c.servers.useNext(used)
 		if o.away++; o.away%len(c.servers.urls) != 0 {
 			o.last.pause = 0 // the next address has not asked for it
 		}

@@ -26,7 +26,7 @@ func (c *httpConn) Send(ctx context.Context, r operations.Request) ([]byte, erro
 	}
 
 	// Each request gets a new connection, on which a failure to dial proves that nothing was sent.
-	to := &call{method: r.Row.Method, path: r.Target(), body: r.Body, header: http.Header{}, effect: r.Effect(), closes: true}
+	to := &call{method: r.Row.Method, path: r.Target(), body: r.Body, header: http.Header{}, effect: r.Effect(), closes: true, isCommand: true}
 	if r.Partial {
 		to.header.Set("Holdfast-Partial", "true")
 	}
