@@ -204,15 +204,17 @@ func TestCopyOfValuesThatFailsAtAnyStepLosesNoRowAndLeavesNoFile(t *testing.T) {
 
 // Small values in the files of the huge ones would keep those files for good.
 func TestHugeValuesAloneStayOutOfTablesAndTheirReplacementsFreeRoom(t *testing.T) {
-	const count, rounds, lasting = 8, 20, 4
+	const count, rounds, lasting = 8, 30, 4
 	inBubble(t, nil, func(r *rig) {
 		for round := range rounds {
+			var changes []rows.Change // one write with mixed keys, so that both sorts share a table
 			for n := range count {
-				r.write(rows.Change{Key: key(n), Value: r.noise(hugeBytesMin)})
+				changes = append(changes, rows.Change{Key: key(n * 1000), Value: r.noise(hugeBytesMin)})
 			}
 			for n := range lasting {
-				r.write(rows.Change{Key: key(count + round*lasting + n), Value: r.noise(runBytes)})
+				changes = append(changes, rows.Change{Key: key(n*2000 + round + 1), Value: r.noise(runBytes)})
 			}
+			r.write(changes...)
 			r.must(r.publish())
 			synctest.Wait()
 
@@ -220,8 +222,8 @@ func TestHugeValuesAloneStayOutOfTablesAndTheirReplacementsFreeRoom(t *testing.T
 			if int(stats.ValueBytes) < live {
 				r.Fatalf("round %d: got %d bytes apart, want all %d", round, stats.ValueBytes, live)
 			}
-			// Each layer of level 0 may have a copy, as it would in tables.
-			if copies := level0DepthCompact/2 + 1; int(stats.FileBytes) > copies*live {
+			// Each layer of level 0 may have a copy, as it would in tables. A compaction has ended before that depth.
+			if copies := level0DepthCompact; int(stats.FileBytes) > copies*live {
 				r.Fatalf("round %d: got %d bytes of files, want at most %d copies of %d", round, stats.FileBytes, copies, live)
 			}
 			if round == 0 { // a start must not take these files for history
