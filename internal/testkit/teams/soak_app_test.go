@@ -45,6 +45,11 @@ const collectorIDs = 3
 var (
 	offices  = map[team]office{orders: newOffice(orders), shipping: newOffice(shipping)}
 	purchase = holdfast.NewWorkflow[int, string]("purchase")
+
+	// These are the slow steps: an activity of orders, and an update of shipping.
+	creditCheck = holdfast.NewActivity[holdfast.Void, holdfast.Void]("credit-check")
+	docks       = newBooks("dock")
+	loadCargo   = holdfast.NewUpdate[holdfast.Void, int](docks.Entity, "load")
 )
 
 // parts binds a collector that passes its signals on to the totals of the other office.
@@ -76,11 +81,13 @@ func (r role) soakApp() *holdfast.App {
 	front, back := offices[orders], offices[shipping]
 	if r.App == orders {
 		return holdfast.NewApp(string(orders), front.parts(back, r.Retention), purchase.Handle(buy).Retain(r.Retention),
-			holdfast.Remote(string(shipping), r.dial(shipping), back.totals, back.collector, depots.Entity, shipment.Workflow, tracker))
+			creditCheck.Handle(checkCredit, holdfast.Retry{Max: slowTime}),
+			holdfast.Remote(string(shipping), r.dial(shipping), back.totals, back.collector, depots.Entity, docks.Entity, shipment.Workflow, tracker))
 	}
 
 	return holdfast.NewApp(string(shipping), back.parts(front, r.Retention),
 		depots.parts(), depots.Options(holdfast.EntityOptions[book]{IdleTTL: r.Retention}),
+		docks.parts(), docks.Options(holdfast.EntityOptions[book]{IdleTTL: r.Retention}), loadCargo.Handle(holdfast.NoInput(loadWhenCleared)),
 		shipment.Handle(shipment.ship).Retain(r.Retention),
 		tracker.Handle(holdfast.Plain(track)).Retain(r.Retention),
 		holdfast.Remote(string(orders), r.dial(orders), front.totals))
@@ -102,51 +109,24 @@ func buy(ctx flow, number int) (string, error) {
 	if _, err := back.add.Call(ctx, "called", number); err != nil {
 		return "", err
 	}
-	return fates[number%len(fates)].ship(ctx)
+	return fateOf(number).ship(ctx, number)
 }
 
-// fates has the ways in which the shipment of a purchase ends, with the outcome of the purchase and the book of the depot.
-var fates = []struct {
-	ship           func(flow) (string, error)
-	outcome, depot string
-}{
-	{func(ctx flow) (string, error) { return shipment.Call(ctx, ctx.ID(), parcel{Item: "book"}) }, "completed: book", "packed book"},
-	{scanLater("delivered"), "completed: book delivered", "packed book, delivered"},
-	{scanLater("lost"), "failed: lost", "packed book, lost, recalled"},
-	{cancelWhenPacked, "completed: cancelled", "packed book, recalled"},
+// slowTime is the time for which a slow step keeps its caller waiting between two attempts, or in one.
+const slowTime = time.Second
+
+// checkCredit is slow and never succeeds, so a cancellation finds its step open however late it comes.
+func checkCredit(context.Context, holdfast.Void) (holdfast.Void, error) {
+	time.Sleep(slowTime)
+	return holdfast.None, holdfast.ErrUnavailable
 }
 
-// transitTime lets each kill find lookouts that wait.
-const transitTime = 2 * time.Second
-
-func scanLater(scan string) func(flow) (string, error) {
-	return func(ctx flow) (string, error) {
-		shipped := shipment.Start(ctx, ctx.ID(), oneScan)
-		if err := ctx.Sleep(transitTime); err != nil {
-			return "", err
-		}
-		shipment.scan.Send(ctx, ctx.ID(), scan)
-		return shipped.Await(ctx)
+// loadWhenCleared says "later" until the dock has an entry. Its caller's request goes through the queue of repeats meanwhile.
+func loadWhenCleared(ctx bookContext) (int, error) {
+	if len(ctx.State.Entries) == 0 {
+		return 0, holdfast.RetryAfter(errSoldOut, slowTime)
 	}
-}
-
-func cancelWhenPacked(ctx flow) (string, error) {
-	scope, stop := ctx.WithCancel()
-	shipped := shipment.Start(scope, ctx.ID(), oneScan)
-
-	// An earlier cancellation could leave the book empty.
-	for entries := ""; entries == ""; {
-		err := ctx.Sleep(transitTime)
-		if err == nil {
-			entries, err = depots.list.Call(ctx, ctx.ID(), holdfast.None)
-		}
-		if err != nil {
-			return "", err
-		}
-	}
-
-	stop()
-	return codeOf(errorOf(shipped.Await(ctx))), nil
+	return enter(ctx, "loaded")
 }
 
 // retainDeputies shortens the seven days for which a caller keeps its copies of remote children. No setting does that,

@@ -60,10 +60,12 @@ const (
 
 // A leak of one entry for each purchase adds 2,000 in a third of the shortest soak.
 var gauges = []gauge{
-	{"heap-MiB", 2, ofProcess}, {"resident-MiB", 16, ofProcess}, {"goroutines", 50, ofProcess},
+	{"heap-MiB", 2, ofProcess}, {"resident-MiB", 16, ofProcess}, {"goroutines", 50, ofProcess}, {"in-memory", 100, ofProcess},
 	{"state-MiB", 1, ofStore}, {"log-MiB", 0, ofLog},
 	{"keys", 100, ofEntries}, {"keys-KiB", 100, ofEntries}, {"deputies", 100, ofEntries}, {"answers", 100, ofEntries},
+	{"entities", 100, ofEntries}, {"runs", 100, ofEntries},
 	{"ferries", 20, ofWork}, {"lookouts", 20, ofWork}, {"timers", 20, ofWork}, {"activities", 20, ofWork}, {"messages", 20, ofWork},
+	{"waiting", 20, ofWork}, {"repeats", 20, ofWork},
 }
 
 // sample has the values of one application, by the names of the gauges.
@@ -78,21 +80,30 @@ type soak struct {
 	pause  time.Duration // between two samples
 	reread time.Duration // between the two checks of a purchase
 
-	purchases int
-	blows     int
-	samples   map[team][]sample
-	calm      map[team][]sample // those of the middle, in which no process ends
+	purchases    int
+	kills, stops int
+	peakMiB      map[team]float64 // of the resident size, over all processes of an application
+	foundMiB     map[team]float64 // the limit that an application has last reported
+	samples      map[team][]sample
+	calm         map[team][]sample // those of the middle, in which no process ends
+
+	mu      sync.Mutex
+	checked map[string]int // the purchases that have had the right values, by the names of their fates
 }
 
-// Goal: calls between applications stay exact and leak nothing, however long they go on. Method: with a short retention,
-// a steady load has a constant state. So each gauge must level off, and the stores must be empty after the load.
+func (s *soak) blows() int { return s.kills + s.stops }
+
+// Goal: calls between applications stay exact and leak nothing, however long they go on, through kills and an operator's
+// cancellations and restarts. Method: with a short retention, a steady load has a constant state. So each gauge must level
+// off, each process must stay within its limit of memory, and the stores must be empty after the load.
 // Without -soak, the test is too short for trends.
 func TestSoakLeavesNothingBehind(t *testing.T) {
 	isLong := *soakTime != 0
 	if isLong && *soakTime < soakTimeMin {
 		t.Fatalf("-soak is %v: it must be at least %v", *soakTime, soakTimeMin)
 	}
-	s := &soak{length: *soakTime, pause: 5 * time.Second, reread: soakRetention / 3, samples: map[team][]sample{}, calm: map[team][]sample{}}
+	s := &soak{length: *soakTime, pause: 5 * time.Second, reread: soakRetention / 3,
+		peakMiB: map[team]float64{}, foundMiB: map[team]float64{}, samples: map[team][]sample{}, calm: map[team][]sample{}, checked: map[string]int{}}
 	if !isLong {
 		fulltest.Slow(t, "kills processes")
 		s.length = 18 * time.Second
@@ -100,6 +111,7 @@ func TestSoakLeavesNothingBehind(t *testing.T) {
 		s.reread = time.Second
 	}
 	s.launchOffices(t)
+	defer s.checkMemory()
 
 	s.run()
 	s.checkTotals()
@@ -113,7 +125,10 @@ func TestSoakLeavesNothingBehind(t *testing.T) {
 	} else {
 		// So short a retention would not outlast an outage, and requests could then take effect twice.
 		s.retain(time.Second)
-		s.restartAll()
+		for _, app := range s.apps() {
+			s.stopWatched(app)
+			s.start(app)
+		}
 	}
 	s.awaitEmptiness()
 }
@@ -122,10 +137,11 @@ func (s *soak) launchOffices(t *testing.T) {
 	s.fleet = newProcessFleet(t, backOffice(), 1)
 	s.pauseMax = 500 * time.Millisecond
 	for app := range offices {
-		only := slices.Concat(limits[app], []string{string(app) + "-total", string(app) + "-collector"})
+		only := slices.Concat(limits[app], []string{"dock", string(app) + "-total", string(app) + "-collector"})
 		s.callerTokens[app] = s.addToken(app, "soak", access.Grant{Role: access.Call, Only: only})
 	}
 	s.retain(soakRetention)
+	s.limitMemory()
 	s.launch()
 }
 
@@ -134,9 +150,7 @@ func (s *soak) retain(retention time.Duration) {
 	for app := range offices {
 		p := s.processes(app)
 		p.role.Retention = retention
-
-		// A process grows until its caches are full, which would take hours with the default memory.
-		p.nodes[0].flags = []string{"--partitions=4", "--memory=32MiB", "--retention=" + retention.String()}
+		p.nodes[0].flags = []string{"--partitions=4", fmt.Sprintf("--memory=%dMiB", soakCacheMiB), "--retention=" + retention.String()}
 	}
 }
 
@@ -157,7 +171,7 @@ func (s *soak) run() {
 
 	s.printRow("time", "app", func(g gauge) string { return g.name })
 	began := time.Now()
-	for round := 0; !s.t.Failed() && (time.Since(began) < s.length || s.blows < blowsMin); round++ {
+	for round := 0; !s.t.Failed() && (time.Since(began) < s.length || s.blows() < blowsMin); round++ {
 		time.Sleep(s.pause)
 		elapsed := time.Since(began)
 		isCalm := elapsed > s.length/6 && elapsed < s.length*5/6
@@ -170,7 +184,7 @@ func (s *soak) run() {
 			}
 		}
 
-		if (!isCalm || s.blows < blowsMin) && round%2 == 1 {
+		if (!isCalm || s.blows() < blowsMin) && round%2 == 1 {
 			s.strike()
 		}
 	}
@@ -178,12 +192,14 @@ func (s *soak) run() {
 
 // strike ends the applications in turn: each with SIGKILL, and then each with SIGTERM.
 func (s *soak) strike() {
-	app := s.apps()[s.blows%2]
-	p := s.processes(app)
-	if s.blows%4 < 2 {
-		p.kill()
+	app := s.apps()[s.blows()%2]
+	if s.blows()%4 < 2 {
+		s.notePeak(app)
+		s.processes(app).kill()
+		s.kills++
 	} else {
-		p.stop()
+		s.stopWatched(app)
+		s.stops++
 	}
 
 	// A sample may miss the short life of a ferry. An outage shows that the count can see one.
@@ -194,17 +210,20 @@ func (s *soak) strike() {
 		})
 	}
 	s.start(app)
-	s.blows++
 }
 
 // buyAndCheck reads the books twice, so that a late repeat shows. They expire before the end of the soak.
 func (s *soak) buyAndCheck(number int) {
-	fate := fates[number%len(fates)]
-	on := &stage{venue: s.venue, scenario: "purchase", id: idOf(number), fatalf: func(format string, args ...any) {
+	fate := fateOf(number)
+	on := &stage{venue: s.venue, scenario: fate.name, id: idOf(number), fatalf: func(format string, args ...any) {
 		s.t.Errorf(format, args...)
 		runtime.Goexit()
 	}}
 
+	if fate.operate != nil {
+		on.must(errorOf(purchase.Submit(on.orders(), on.id, number)))
+		fate.operate(on)
+	}
 	result, err := purchase.Call(on.orders(), on.id, number)
 	outcome := "completed: " + result
 	if err != nil {
@@ -213,6 +232,9 @@ func (s *soak) buyAndCheck(number int) {
 	if outcome != fate.outcome {
 		on.fatalf("purchase %s: got %q and the error %v, want %s", on.id, result, err, fate.outcome)
 	}
+	if run := on.lastRun(); run != fate.run {
+		on.fatalf("purchase %s: got %q, want %q", on.id, run, fate.run)
+	}
 
 	on.wantDepot(fate.depot)
 	on.wantPage(page{shipping, depots, on.id + "/stock", "reserved, taken"})
@@ -220,32 +242,55 @@ func (s *soak) buyAndCheck(number int) {
 	time.Sleep(s.reread)
 	for _, p := range on.pages {
 		if got := p.read(on.shipping()); got != p.want {
-			s.t.Errorf("%v at the second check: got %q, want %q", p, got, p.want)
+			on.fatalf("%v at the second check: got %q, want %q", p, got, p.want)
 		}
 	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.checked[fate.name]++
 }
 
-// takeSample counts the entries by scans of the store, so it also finds those that have left memory.
+// takeSample reads the store's counters and indexes, so it also finds the entries that have left memory.
 func (s *soak) takeSample(app team) sample {
+	if process := s.processes(app).nodes[0].process; !process.Running() {
+		s.t.Fatalf("%s has ended by itself: %v", app, process.Err())
+	}
+	s.notePeak(app)
+
 	heap, err := offices[app].heap.Call(s.client(app), "any", holdfast.None)
 	s.must(err)
 	metrics, err := s.request(app, "GET /metrics")
 	s.must(err)
 	metric := func(name string) float64 { return s.numberAfter(name+" ", metrics) }
+	s.foundMiB[app] = metric("holdfast_memory_limit_bytes") / mebibyte
 
 	var overview answers.Overview
 	var kinds answers.Kinds
 	var timers answers.TimerPage
+	var waiting answers.WaitingPage
 	s.get(app, "/v1/overview", &overview)
 	s.get(app, "/v1/kinds", &kinds)
 	s.get(app, "/v1/timers?limit=1", &timers)
+	s.get(app, "/v1/waiting?limit=1", &waiting)
 
 	state := metric("holdfast_store_disk_bytes")
 	use := sample{
 		"heap-MiB": float64(heap) / mebibyte, "resident-MiB": metric("process_resident_memory_bytes") / mebibyte, "goroutines": metric("go_goroutines"),
 		"state-MiB": state / mebibyte, "log-MiB": (float64(overview.DiskBytes) - state) / mebibyte,
 		"answers": metric("holdfast_remembered_answers"), "timers": float64(timers.Total), "activities": metric("holdfast_activities"),
-		"messages": float64(overview.Waiting) + metric("holdfast_outbox_messages"),
+		"messages":  float64(overview.Waiting) + metric("holdfast_outbox_messages"),
+		"in-memory": metric("holdfast_store_instances_in_memory"), "entities": float64(overview.Entities), "waiting": float64(waiting.Total),
+	}
+	for _, runs := range overview.Workflows {
+		use["runs"] += float64(runs.Count)
+	}
+
+	// No list has the queue of repeats itself. A ticket that outlives its request shows in the size of the empty store.
+	for _, trouble := range overview.Troubles {
+		if trouble.Type == answers.TroubleRemote {
+			use["repeats"] += float64(trouble.Count)
+		}
 	}
 	for _, k := range kinds.Kinds {
 		use["keys"] += float64(k.Keys)
@@ -288,7 +333,7 @@ func (s *soak) printRow(clock string, app team, cell func(gauge) string) {
 
 // checkTotals compares the effects on the shared keys with the purchases, when nothing more can arrive.
 func (s *soak) checkTotals() {
-	s.t.Logf("%d purchases under %d blows", s.purchases, s.blows)
+	s.t.Logf("%d purchases under %d SIGKILLs and %d SIGTERMs", s.purchases, s.kills, s.stops)
 	if s.t.Failed() {
 		return
 	}
@@ -298,9 +343,18 @@ func (s *soak) checkTotals() {
 	on := s.afterLoad()
 	on.patience = soakRetention / 3
 
-	want := total{Count: s.purchases, Sum: s.purchases * (s.purchases + 1) / 2}
-	for app, keys := range map[team][]string{orders: {"collected"}, shipping: {"collected", "sent", "called"}} {
-		for _, key := range keys {
+	all := total{Count: s.purchases, Sum: s.purchases * (s.purchases + 1) / 2}
+	var refunded total
+	for number := 1; number <= s.purchases; number++ {
+		if fateOf(number).refunds {
+			refunded.Count++
+			refunded.Sum += number
+		}
+	}
+
+	wanted := map[team]map[string]total{orders: {"collected": all}, shipping: {"collected": all, "sent": all, "called": all, "refunded": refunded}}
+	for app, totals := range wanted {
+		for key, want := range totals {
 			on.await(fmt.Sprintf("the total %q of %s", key, app), fmt.Sprint(want, nil), func() string {
 				got, _, err := offices[app].totals.Inspect(s.client(app), key)
 				return fmt.Sprint(got, err)
@@ -309,9 +363,16 @@ func (s *soak) checkTotals() {
 	}
 }
 
-// checkCoverage shows that the samples can see what must be gone at the end, and that the collectors have begun again.
+// checkCoverage shows that each fate has happened, that the samples can see what must be gone at the end, and that the
+// collectors have begun again.
 func (s *soak) checkCoverage() {
-	for _, name := range []string{"keys", "deputies", "answers", "lookouts", "timers", "activities"} {
+	for _, f := range fates {
+		s.t.Logf("purchases with the fate %q: %d", f.name, s.checked[f.name])
+		if s.checked[f.name] == 0 {
+			s.t.Errorf("no purchase has had the fate %q", f.name)
+		}
+	}
+	for _, name := range []string{"keys", "deputies", "answers", "entities", "runs", "lookouts", "timers", "activities", "waiting", "repeats"} {
 		if slices.Max(seriesOf(s.samples[orders], name)) == 0 {
 			s.t.Errorf("no sample of orders has any %s", name)
 		}
