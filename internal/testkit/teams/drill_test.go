@@ -35,7 +35,6 @@ func (f *fleet) performUnder(t *testing.T, blows ...func()) {
 		offered |= severalApps
 	}
 	scenarios := fitting(allScenarios(), offered)
-	f.underBlows = true
 
 	var begun, ended atomic.Int64
 	var calm atomic.Bool

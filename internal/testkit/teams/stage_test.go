@@ -78,9 +78,8 @@ type venue struct {
 	pauseMax time.Duration // between two looks at a value
 	patience time.Duration // for a value that must come
 
-	isSplit    bool
-	underBlows bool   // an answer may be lost at any time, and the client then repeats its request
-	fleet      *fleet // nil in a simulated world
+	isSplit bool
+	fleet   *fleet // nil in a simulated world
 }
 
 // stage is one performance of a scenario.
