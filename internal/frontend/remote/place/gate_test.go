@@ -3,7 +3,6 @@ package place_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/place"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -35,39 +34,6 @@ func waitAfterTwoDeaths() place.Wait {
 func TestSuspectOfAnEarlierDeathStaysOne(t *testing.T) {
 	if got := waitAfterTwoDeaths(); got != place.WaitSuspects {
 		t.Errorf("got %q, want that the gate waits for the first suspect", got)
-	}
-}
-
-// waitBeforeRetry ends a process with one attempt, and returns why other work waits at the next process while
-// the retry of that attempt is on its way.
-func waitBeforeRetry() place.Wait {
-	t := place.New(1, place.Config{Lease: lease, AttemptsMax: attemptsMax})
-	connect := func(session string) *place.Process {
-		p := t.Connect(&remote.Hello{Session: session, App: "a", Services: []string{"s"}})
-		t.Report(p, &remote.Report{})
-		return p
-	}
-	submit := func(token uint64) *place.Attempt {
-		a := &place.Attempt{Fingerprint: msg.Fingerprint{byte(token)}, Assignment: remote.Assignment{Token: token, Attempt: 1,
-			Invocation: remote.Invocation{Target: remote.Target{App: "a", Type: "s"}}}}
-		t.Submit(a)
-		t.Effects()
-		return a
-	}
-
-	first := connect("first")
-	submit(1)
-	t.Goodbye(first)
-	connect("next")
-
-	// This is later than a new gate waits by itself, and within the time that the records of a retry may take.
-	t.Tick(msg.Time(100 * time.Millisecond))
-	return submit(2).Wait
-}
-
-func TestOtherWorkWaitsForTheRetryOfASuspect(t *testing.T) {
-	if got := waitBeforeRetry(); got != place.WaitSuspects {
-		t.Errorf("got %q, want that the gate waits for the suspect", got)
 	}
 }
 

@@ -15,13 +15,9 @@ func TestPlantedBugsAreFound(t *testing.T) {
 		t.Errorf("%v: the gate still waits for the first suspect", invariant.ReplaceSuspects)
 	}
 
-	// The gate itself waits a second for a suspect of several deaths, which hides this bug from nearly all worlds.
-	if invariant.Plant(invariant.SkipSuspects); waitBeforeRetry() != "" {
-		t.Errorf("%v: the gate still waits for the suspect", invariant.SkipSuspects)
-	}
-
 	for mutant, want := range map[invariant.Mutant]string{
 		invariant.PauseWithoutTrial: "beside idle processes: a process has ended",
+		invariant.SkipSuspects:      "innocent",
 		invariant.KeepMoves:         "beside idle processes: its actor moves",
 		invariant.BlameAll:          "innocent",
 		invariant.AssignUnsent:      "without a connection",

@@ -23,6 +23,7 @@ import (
 // Method: one goroutine runs the tables of a server or a cluster, and simulated processes, in virtual
 // time; a seed decides everything. Processes exit, are killed, hang and return, lose connections, and are
 // ended by inputs. The server restarts, or log groups move. A second wave of work follows an idle hour.
+// At the end, a culprit meets a job whose retries come late.
 
 var (
 	seeds = flag.Int("seeds", 0, "number of simulated worlds; 0: the default")
@@ -263,10 +264,17 @@ func (w *world) addJobs(target remote.Target, group, count int, takes time.Durat
 	if count == 0 {
 		return
 	}
-	j := &job{name: fmt.Sprint(target, "#", len(w.jobs)), token: uint64((len(w.jobs)+1)*w.groups + group%w.groups), target: target, takes: takes, kills: kills, number: 1,
-		then: func() { w.addJobs(target, group, count-1, takes, kills) }}
-	w.jobs[j.token] = j
+	j := w.newJob(target, group, takes, kills)
+	j.then = func() { w.addJobs(target, group, count-1, takes, kills) }
 	w.submit(j, false)
+}
+
+// newJob returns a job before its first attempt.
+func (w *world) newJob(target remote.Target, group int, takes time.Duration, kills bool) *job {
+	j := &job{name: fmt.Sprint(target, "#", len(w.jobs)), token: uint64((len(w.jobs)+1)*w.groups + group%w.groups), target: target, takes: takes, kills: kills, number: 1,
+		then: func() {}}
+	w.jobs[j.token] = j
+	return j
 }
 
 // addWave plans work and faults. Each fault from outside may count against an innocent job, so there are few.
@@ -296,6 +304,20 @@ func (w *world) addWave(wave int) {
 			}
 		})
 	}
+}
+
+// addLateRetries plans an innocent job that has lost many attempts without blame, as to deployments, and a new culprit.
+// The job's retries then pause for up to 5 s, which is longer than a gate waits by itself. If the next process did not
+// wait for them, the job would start after the culprit each time, and be blamed for it.
+func (w *world) addLateRetries() {
+	old := w.newJob(remote.Target{App: "a", Type: "T", ID: "old"}, w.random.IntN(w.groups), 20*time.Second, false)
+	old.number = 8 + w.random.Uint32N(8)
+	w.submit(old, false)
+
+	// The culprit may outlast the pause, but not the 10 s for which a gate lets it run alone.
+	w.after(w.upTo(8*time.Second), func() {
+		w.addJobs(remote.Target{App: "a", Type: "T", ID: "culprit"}, w.random.IntN(w.groups), 1, w.upTo(8*time.Second), true)
+	})
 }
 
 func (w *world) startProcess() {
@@ -411,6 +433,7 @@ func (w *world) run() (wrong string) {
 	}()
 	w.addWave(0)
 	w.after(time.Hour, func() { w.addWave(1) })
+	w.after(4*time.Hour, w.addLateRetries)
 	for next := w.events.Next(); next > 0; next = w.events.Next() {
 		w.checkWaits(time.Duration(next - 1))
 		w.clock = time.Duration(next - 1)
