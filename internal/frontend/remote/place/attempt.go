@@ -138,6 +138,10 @@ func (t *Table) try(a *Attempt) Wait {
 		t.drop(a)
 	case i.CancelWith != "" && a.Attempt == 1 && t.isKnown() && t.Find(i.CancelWith) == nil:
 		t.answer(a, remote.Failed(500, "%s was cancelled: the process that called is gone", i.Request))
+	case !t.knowsActor(a):
+		// The process that reported the actor has ended or deactivated it. Its instance may have been
+		// stale, and the current one be in a process that has not reported yet.
+		return WaitReports
 	case i.Kind == remote.InvocationDelete && a.group.placed[i.Target] == nil:
 		t.answer(a, remote.Result{Status: 200}) // the actor is active in no process
 	default:

@@ -484,6 +484,14 @@ func TestWorlds(t *testing.T) {
 	}
 }
 
+// In this cluster, a process returns after its lease, is the first to report an actor to a new owner, and ends. The
+// process that runs the actor by then has not reported yet.
+func TestAttemptWaitsForReportsAgainWhenItsActorsProcessEnds(t *testing.T) {
+	if wrong := newWorld(14884).run(); wrong != "" {
+		t.Error(wrong)
+	}
+}
+
 func TestWorldIsDeterministic(t *testing.T) {
 	for seed := range uint64(10) {
 		first, _ := tracedWorld(seed)
