@@ -289,10 +289,18 @@ func (r *Rows) prunable(now msg.Time, retention time.Duration, gaps msg.Gaps) (u
 	return upTo
 }
 
-// prune returns the time of the newest entry in the periods that it removes, or 0.
+// prune returns the time of the newest entry that it removes or a later one, or 0.
 func (r *Rows) prune(upTo msg.Index) (newest msg.Time) {
+	reached := r.pruned
 	for r.pruned = max(r.pruned, upTo); len(r.periods) > 0 && r.periods[0].index <= upTo; r.periods = r.periods[1:] {
 		r.expired += r.periods[0].count
+		newest = max(newest, r.periods[0].last)
+		reached = max(reached, r.periods[0].index)
+	}
+
+	// A replay under a longer retention has longer periods than the writer of the record, so upTo may lie within one.
+	// A time that is too late only puts a repeat in doubt, whereas an early one would let it take effect again.
+	if reached < upTo && len(r.periods) > 0 {
 		newest = max(newest, r.periods[0].last)
 	}
 	return newest

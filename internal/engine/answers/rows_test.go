@@ -98,3 +98,24 @@ func TestTableWithRowsFindsTheSameEntries(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a repeat is never taken for new because a server has restarted with another retention. Method: replay the records
+// of a retention of one second, whose last one prunes the first answer, under several retentions.
+func TestReplayUnderAnyRetentionNotesTheDroppedAnswer(t *testing.T) {
+	first, second := msg.Time(time.Hour), msg.Time(time.Hour+2*time.Second)
+	answerOf := func(key string) []msg.Answer {
+		return []msg.Answer{{Idempotency: msg.FingerprintOf(key), Status: msg.StatusCompleted}}
+	}
+
+	for retention, want := range map[time.Duration]msg.Time{time.Millisecond: first, time.Second: first, time.Hour: second} {
+		table := New(&limits.Limits{Retention: retention})
+		table.UseRows(true, func(Key) ([]byte, bool) { return nil, false }, func(err error) { t.Fatal(err) })
+
+		table.Fold(&msg.Record{Index: 1, Time: first, Answers: answerOf("dropped")})
+		table.Fold(&msg.Record{Index: 2, Time: second, Answers: answerOf("kept"), Pruned: 1})
+
+		if table.Dropped != want {
+			t.Errorf("retention %v: got the time %d of the newest dropped answer, want %d", retention, table.Dropped, want)
+		}
+	}
+}
