@@ -30,4 +30,6 @@
 //
 // The package does not bound the time for which an attempt runs, or an actor is deactivated. A node
 // of a cluster sees only its own attempts, and may blame one for the culprit of another node.
+// Any table may blame an attempt that it has sent to a process whose death it had not noticed yet. Beside
+// two culprits that die silently, that can bring an innocent invocation into quarantine (world 19127).
 package place
