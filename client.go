@@ -82,7 +82,7 @@ func (c *ClientContext) invokeAs(r *client.Request, reads bool) (client.Reply, e
 	reply, err := c.invokeWithKey(r, reads)
 	if err != nil {
 		err = c.markIfRead(err, reads || !r.Operation.Changes() && r.Operation != client.WriteStream)
-		return reply, arrived(c.noteFinal(err, r), c.Err())
+		return reply, arrived(c.noteFinal(err, r, reads), c.Err())
 	}
 	return reply, nil
 }
@@ -108,9 +108,17 @@ func (c *ClientContext) invokeConn(r *client.Request, reads bool) (client.Reply,
 }
 
 // noteFinal adds a cause to the stored error of an activity's request. The server warns if two attempts fail with the same one.
-func (c *ClientContext) noteFinal(err error, r *client.Request) error {
+func (c *ClientContext) noteFinal(err error, r *client.Request, reads bool) error {
 	failure, ok := errors.AsType[*client.Error](err)
-	if !ok || !failure.Final || r.IdempotencyKey == "" || workflow.AttemptOf(c.Context) == nil {
+	if !ok || r.IdempotencyKey == "" || workflow.AttemptOf(c.Context) == nil {
+		return err
+	}
+
+	// Servers mark only the errors that invite a retry. An update's plain error or panic is stored too. Without the
+	// cause, a restart would keep the attempt's id and so its keys, and get that error again from the corrected code.
+	isPlain := failure.Code == msg.CodeFailed || failure.Code == msg.CodePanic
+	isOfUpdate := !reads && !failure.InTransit && !failure.Unknown
+	if isStored := failure.Final || (isPlain && isOfUpdate); !isStored {
 		return err
 	}
 	return errors.Join(err, service.StoredAnswerTo(r.Kind, r.Key, r.Handler, r.IdempotencyKey))

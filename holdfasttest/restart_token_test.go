@@ -34,3 +34,39 @@ func TestRepairKeepsTheIDOfAStepWithAPlainError(t *testing.T) {
 		}
 	})
 }
+
+func TestRepairGetsPastThePlainErrorThatAnUpdateHasStored(t *testing.T) {
+	faults := map[string]func() error{
+		"error": func() error { return errors.New("the book is torn") },
+		"panic": func() error { panic("the book is torn") },
+	}
+	for name, fault := range faults {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var isMended bool
+			app := holdfast.NewApp("notes",
+				noteDown.Handle(func(*holdfast.UpdateContext[[]string], string) (int, error) {
+					if isMended {
+						return 1, nil
+					}
+					return 0, fault()
+				}),
+				readNotes.Handle(func(ctx *holdfast.ReadContext[[]string], _ holdfast.Void) ([]string, error) { return ctx.State, nil }),
+				restarted.Handle(func(ctx *holdfast.WorkflowContext, _ int) (string, error) { return echoed.Call(ctx, "") }),
+				echoed.Handle(func(ctx context.Context, _ string) (string, error) { return "noted", noteInBook(ctx, "a") }))
+
+			holdfasttest.Once(t, app, func(w *holdfasttest.World, c *holdfast.ClientContext) {
+				if _, err := restarted.Call(c, "r", 0); err == nil {
+					w.Fatalf("got no error before the update is mended")
+				}
+
+				isMended = true
+				err := restarted.RestartFrom(c, "r", holdfast.FailedStep)
+
+				if got, ran := restarted.Result(c, "r"); err != nil || got != "noted" {
+					w.Fatalf("got %q and %v after a restart with %v, want the result of the mended update", got, ran, err)
+				}
+			})
+		})
+	}
+}
