@@ -196,6 +196,9 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration)
 	if !isInRows(release, name) && configs[0].Cluster == "" {
 		compareConverted(t, configs[0])
 	}
+	if format >= msg.ReaderDefaults && strings.HasPrefix(name, "directory") {
+		wantStoredOpenIndex(t, stored.open(t, c, readGolden(t, file))[0])
+	}
 
 	servers := startAll(t, configs)
 	if p != nil {
@@ -510,23 +513,26 @@ func writeExport(t *testing.T, c Config, w writing) []byte {
 // writeBackup returns an archive or a follower.
 func writeBackup(t *testing.T, c Config, w writing, follow bool) []byte {
 	c.DataDir = t.TempDir()
-	return fillDepot(t, []Config{c}, w, func(s *runningServer) []byte {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // a follower has no end
-		defer cancel()
-		began, to := time.Now(), t.TempDir()
-		b := backup.New(backup.Config{To: backup.Location{Name: to}, Follow: follow, Server: func(ctx context.Context, method, path string) (io.ReadCloser, error) {
-			request, _ := http.NewRequestWithContext(ctx, method, "http://"+s.Addr()+path, nil)
-			response, err := http.DefaultClient.Do(request)
-			if err != nil {
-				return nil, err
-			}
-			return response.Body, nil
-		}})
-		if err := b.Run(ctx); b.Progress().Until.Before(began) {
-			t.Fatalf("got %+v and %v, want a complete backup", b.Progress(), err)
+	return fillDepot(t, []Config{c}, w, func(s *runningServer) []byte { return pack(t, takeBackup(t, s, follow)) })
+}
+
+// takeBackup returns the directory of a new archive or follower.
+func takeBackup(t *testing.T, s *runningServer, follow bool) string {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // a follower has no end
+	defer cancel()
+	began, to := time.Now(), t.TempDir()
+	b := backup.New(backup.Config{To: backup.Location{Name: to}, Follow: follow, Server: func(ctx context.Context, method, path string) (io.ReadCloser, error) {
+		request, _ := http.NewRequestWithContext(ctx, method, "http://"+s.Addr()+path, nil)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return nil, err
 		}
-		return pack(t, to)
-	})
+		return response.Body, nil
+	}})
+	if err := b.Run(ctx); b.Progress().Until.Before(began) {
+		t.Fatalf("got %+v and %v, want a complete backup", b.Progress(), err)
+	}
+	return to
 }
 
 func openArchive(t *testing.T, c Config, data []byte) []Config {

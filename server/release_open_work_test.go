@@ -52,22 +52,41 @@ func wantWholeOpenIndex(t *testing.T, c Config) {
 		time.Sleep(serve)
 		endAll(t, s)
 
-		identity, _, err := embedded.IdentityOf(c.logDirectory())
-		if err != nil {
-			t.Fatal(err)
-		}
-		complete := 0
-		visitPartitions(t, embedded.Config{Dir: c.logDirectory(), Identity: identity}, c, func(p *engine.Partition) {
-			compared, err := engine.CheckOpenIndex(p)
-			if err != nil {
-				t.Error(err)
-			}
-			t.Logf("compared %d timers and items", compared)
-			complete += min(compared, 1)
-		})
-		if complete == c.Partitions || t.Failed() {
+		if completeOpenIndexes(t, c) == c.Partitions || t.Failed() {
 			return
 		}
 	}
 	t.Fatal("got a partition without a complete index, or without timers and items")
+}
+
+// wantStoredOpenIndex checks the index that a directory has before a server could build one.
+func wantStoredOpenIndex(t *testing.T, c Config) {
+	t.Helper()
+	if got := completeOpenIndexes(t, c); got != c.Partitions {
+		t.Errorf("got %d partitions with a complete index of open work, want %d", got, c.Partitions)
+	}
+}
+
+// completeOpenIndexes counts the partitions whose index is complete and not empty, and compares those with their instances.
+func completeOpenIndexes(t *testing.T, c Config) (complete int) {
+	t.Helper()
+	visitDirectory(t, c, func(p *engine.Partition) {
+		compared, err := engine.CheckOpenIndex(p)
+		if err != nil {
+			t.Error(err)
+		}
+		t.Logf("compared %d timers and items", compared)
+		complete += min(compared, 1)
+	})
+	return complete
+}
+
+// visitDirectory recovers the partitions of a server that does not run.
+func visitDirectory(t *testing.T, c Config, visit func(*engine.Partition)) {
+	t.Helper()
+	identity, _, err := embedded.IdentityOf(c.logDirectory())
+	if err != nil {
+		t.Fatal(err)
+	}
+	visitPartitions(t, embedded.Config{Dir: c.logDirectory(), Identity: identity}, c, visit)
 }
