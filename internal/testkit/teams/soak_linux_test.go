@@ -55,6 +55,7 @@ const (
 	ofStore                // it must level off during the whole soak
 	ofEntries              // the same, and it must be 0 after the retention
 	ofWork                 // the same, but its peaks follow the outages
+	ofIdle                 // a restart extends their TTL by an eighth, so they must level off during the calm, and be 0 after the retention
 	ofLog                  // it must stay within logMiBMax
 )
 
@@ -63,7 +64,7 @@ var gauges = []gauge{
 	{"heap-MiB", 2, ofProcess}, {"resident-MiB", 16, ofProcess}, {"goroutines", 50, ofProcess}, {"in-memory", 100, ofProcess},
 	{"state-MiB", 1, ofStore}, {"log-MiB", 0, ofLog},
 	{"keys", 100, ofEntries}, {"keys-KiB", 100, ofEntries}, {"deputies", 100, ofEntries}, {"answers", 100, ofEntries},
-	{"entities", 100, ofEntries}, {"runs", 100, ofEntries},
+	{"entities", 100, ofIdle}, {"runs", 100, ofEntries},
 	{"ferries", 20, ofWork}, {"lookouts", 20, ofWork}, {"timers", 20, ofWork}, {"activities", 20, ofWork}, {"messages", 20, ofWork},
 	{"waiting", 20, ofWork}, {"repeats", 20, ofWork},
 }
@@ -395,7 +396,7 @@ func (s *soak) judgeTrends() {
 	for _, app := range s.apps() {
 		for _, g := range gauges {
 			series := seriesOf(s.samples[app], g.name)
-			if g.scope == ofProcess {
+			if g.scope == ofProcess || g.scope == ofIdle {
 				series = seriesOf(s.calm[app], g.name)
 			}
 			course, err := trend.Of(series)
@@ -437,7 +438,7 @@ func (s *soak) awaitZero(what string, scopes ...scope) {
 
 // awaitEmptiness waits for the end of the retention. A compaction then shows even the rows that no list has.
 func (s *soak) awaitEmptiness() {
-	s.awaitZero("the stored entries", ofEntries, ofWork)
+	s.awaitZero("the stored entries", ofEntries, ofIdle, ofWork)
 	for _, app := range s.apps() {
 		s.command(app, "compact", "--server", s.processes(app).nodes[0].address)
 		use := s.takeSample(app)
