@@ -187,11 +187,11 @@ func (s *stage) openSteps() string {
 	status, err := purchase.Status(s.orders(), s.id)
 	s.must(err)
 
-	text := s.id + ":"
+	var steps []string
 	for _, step := range status.Pending {
-		text += fmt.Sprintf(" %s %s;", step.Name, step.State)
+		steps = append(steps, step.Name+" "+step.State)
 	}
-	return text
+	return fmt.Sprintf("%s: %q", s.id, steps)
 }
 
 // lastRun returns the server's account of the purchase. It shows that the operator's request has had its effect, and only once.
