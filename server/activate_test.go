@@ -190,6 +190,8 @@ func (r *billingRig) wantHeld(servers ...*runningServer) {
 		for _, change := range []string{
 			"POST entities/tally/a/add 1", "POST entities/tally/a/add/send 1", "DELETE entities/tally/a ", `POST workflows/bill/bob "bob"`,
 			"POST workflows/bill/ada/terminate ", "DELETE topics/billed/subscriptions/crm ", "POST compact ",
+			// Another application would act on the answers of a copy.
+			"POST entities/tally/a/get?remote=true ", `POST await/bill {"starts":[{"id":"later","key":"1"}]}`,
 		} {
 			words := strings.Split(change, " ")
 			s.says(words[0], "/v1/"+words[1], words[2], http.StatusServiceUnavailable, "holdfast activate")

@@ -14,6 +14,7 @@ import (
 //  1. An inactive partition commits no record but that of its activation. So its time stays that of the backup.
 //  2. It fires no timer, delivers no message, and runs only reads and queries. Its state is that of any start before the first tick.
 //  3. It loses no command of another log group, which may be active a moment earlier.
+//  4. It answers no other application, which would store the answer for good, although the copy may never be activated.
 type activation struct {
 	rules []msg.KindRule // for msg.CommandRecordRestore
 
@@ -64,6 +65,8 @@ func stepActivate(p *Partition, c *msg.Command) {
 // answerInactive serves the requests that an inactive partition treats in its own way, and reports whether it has.
 func (q request) answerInactive() bool {
 	switch h := q.handler(); {
+	case q.Remote, q.Operation == msg.OperationAwait:
+		q.refuse(msg.ErrNotActivated)
 	case q.Operation == msg.OperationCall && h != nil && h.Mode == msg.ModeQuery:
 		q.queryInactive(h)
 	case q.onlyReads(h):
