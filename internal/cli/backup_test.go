@@ -89,6 +89,7 @@ func TestBackupCommandsRestoreAMomentOfAServer(t *testing.T) {
 	run(0, "active already", "activate")
 	run(0, "103", "call", "tally", "a", "add", "3")
 	run(1, "another history", "backup", "--to", to)
+	run(1, "no target", "backup", "forget", p.Target) // A refused target would keep erased data in the log.
 }
 
 func TestEncryptedServerIsBackedUpAndRestoredWithoutKeys(t *testing.T) {

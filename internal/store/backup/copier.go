@@ -167,7 +167,7 @@ func (c *copier) checkHistory(ctx context.Context, p position, s *feed.Status) e
 		if c.config.SameHistory {
 			return nil
 		}
-		return otherHistory("the server has neither seen it nor frame %d (after a change of the leader, add --same-history)", p.last)
+		return otherHistory("the server has neither seen it nor frame %d (after a change of the leader, or a restore of its latest state, add --same-history)", p.last)
 	}
 	err := c.source.frames(ctx, min(p.last+1, s.Last), func(f *host.Frame) error {
 		if f.Previous != p.hash && f.Hash() != p.hash {
