@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/operations"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -63,6 +64,8 @@ func itemState(i *answer.Item) string {
 		text = "waits for a worker of pool " + i.Pool
 	case !i.Expires.IsZero():
 		text = "its run has not started; a dead letter at " + clock(i.Expires)
+	case i.Remote != nil && i.Error != nil && i.Error.Code == msg.CodeOutcomeUnknown:
+		return i.Error.Message // The request is in doubt, so no attempt follows.
 	case i.Reason != "":
 		text += ": " + i.Reason
 	case !i.Due.IsZero():

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -135,5 +136,13 @@ func TestBulkEndKeepsTheOrderOfTheSignalsOfARun(t *testing.T) {
 	letters := strings.Join(strings.Fields(mustRun(t, s, "dead-letters")), " ")
 	if got := regexp.MustCompile(`paid 1\d\d`).FindAllString(letters, -1); !slices.Equal(got, want) {
 		t.Errorf("got the letters %v, want %v", got, want)
+	}
+}
+
+func TestRequestInDoubtShowsNoNextAttempt(t *testing.T) {
+	cause := &answer.Error{Code: holdfast.ErrOutcomeUnknown.Code, Message: "charge of account/a is in doubt"}
+	item := answer.Item{For: "retrying", Due: time.Now().Add(24 * time.Hour), Attempt: 2, Error: cause, Remote: new(answer.RemoteTarget)}
+	if got := itemState(&item); got != cause.Message {
+		t.Errorf("got %q, want %q", got, cause.Message)
 	}
 }

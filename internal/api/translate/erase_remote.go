@@ -122,7 +122,7 @@ func (s *remoteSearch) leave(l answer.Left) {
 
 // leaveRequests names the ferries that have requests of some senders.
 func (s *remoteSearch) leaveRequests(ctx context.Context, to *msg.Remote, senders map[msg.Ref]bool) *msg.Error {
-	const remedy = "a request from the erased %s to %s waits for application %s, and will be delivered: erase it there afterwards, " +
+	const remedy = "a request from the erased %s to %s waits for application %s, and may still be delivered: erase it there afterwards, " +
 		"or end it with holdfast waiting end, which reaches the requests of this key one by one, and discard its dead letter if it gets one"
 
 	note := func(f *msg.Findings) *msg.Error {

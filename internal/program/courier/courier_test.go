@@ -278,8 +278,9 @@ func TestOnlyAMessageWithoutAnEffectGetsANewKey(t *testing.T) {
 	ferry := newEntity(t, nil)
 	ferry.charge(msg.MessageSend, 3, text(1))
 	ferry.task = nil
-	ended := ferry.step(msg.Message{Handler: handlerAnswered, Err: msg.Errorf(msg.CodeFailed, "on request")})
+	ended := ferry.step(msg.Message{Handler: handlerAnswered, Err: msg.Errorf(msg.CodeFailed, "on request").WithImpact(msg.ImpactPossible)})
 	want(t, "a message that an operator has ended", letterKey(ended), oldKey)
+	want(t, "its reason", ended.Sends[0].Marks.Letter().Failure, "charge of account/a has no answer from application other: failed: on request")
 }
 
 func TestDeputyStartsOverOnlyARunThatItHasOwned(t *testing.T) {

@@ -14,7 +14,8 @@
 //
 //  1. A request has its bytes and its idempotency key when it enters its ferry. Each attempt sends the same.
 //  2. A request leaves its ferry only with an answer of the other application, or by an operator's command. The answer
-//     goes to the step that waits, and an error without such a step becomes a dead letter.
+//     goes to the step that waits, and an error without such a step becomes a dead letter. Without an answer, the
+//     outcome of a change is unknown.
 //  3. The requests of one sender to one key share a ferry. Those for a workflow also share the inbox of its deputy.
 //  4. A deputy gets the outcome of its own start, which is named by its key, and can cancel only a run that this start owns.
 //  5. A ferry or lookout exists only while it has entries, and then has exactly one activity.

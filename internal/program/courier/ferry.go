@@ -164,6 +164,9 @@ func (l ferry) passOn(e *ferryEntry) {
 	}
 
 	failure, isUnapplied := withoutMark(answer.Err)
+	if isUnanswered(failure) && !e.Reads {
+		failure = failure.With(msg.CodeOutcomeUnknown)
+	}
 	o.Replies = []msg.LateReply{{To: e.ReplyTo.replyTo(), Payload: answer.Payload, Err: failure}}
 	if failure == nil || !e.Sent {
 		return
@@ -177,6 +180,10 @@ func (l ferry) passOn(e *ferryEntry) {
 		l.bury(e, failure, isUnapplied)
 	}
 }
+
+// isUnanswered reports whether an error, which may be nil, is that of an operator. Even if no recorded attempt has
+// arrived, the request may have taken effect: a restore can lose the record of an attempt.
+func isUnanswered(e *msg.Error) bool { return e != nil && e.Impact == msg.ImpactPossible }
 
 // withoutMark returns an error, which may be nil, without Unapplied. It reports whether the error has had it.
 func withoutMark(e *msg.Error) (*msg.Error, bool) {
@@ -201,7 +208,11 @@ func (l ferry) bury(e *ferryEntry, failure *msg.Error, isKeySpent bool) {
 		letter.IdempotencyKey = fmt.Sprintf("%x", msg.FingerprintOf("redelivery", e.IdempotencyKey))
 	}
 
-	reason := fmt.Sprintf("%s of %s/%s has failed in application %s: %v", e.subject(), e.Kind, e.Key, l.to.Name, failure)
+	fate := "has failed in"
+	if isUnanswered(failure) {
+		fate = "has no answer from"
+	}
+	reason := fmt.Sprintf("%s of %s/%s %s application %s: %v", e.subject(), e.Kind, e.Key, fate, l.to.Name, failure)
 	marks := msg.MarksOf(msg.RareMarks{Letter: msg.LetterMarks{Failure: msg.Shortened(reason, msg.ReasonBytesMax)}})
 	var headers []msg.Header
 	for name, value := range e.Headers {

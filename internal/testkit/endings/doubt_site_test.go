@@ -214,6 +214,9 @@ func (x *trade) endDoubt(cause string) {
 	if shown := x.get("/ui/workflows/order/1"); strings.Contains(shown, "is asked again") {
 		x.Errorf("the page of the order promises another attempt:\n%s", shown)
 	}
+	if shown := x.get("/ui/waiting?kind=remote.payments"); !strings.Contains(shown, "until you end it") {
+		x.Errorf("the list of waiting work promises another attempt:\n%s", shown)
+	}
 
 	var page answer.WaitingPage
 	x.getInto("/v1/waiting?kind=remote.payments", &page)

@@ -45,7 +45,7 @@ func judgeEvidence(t *trial) error {
 	by := t.root.Word("by")
 	isRestored := t.root.Contains("restore")
 	isLong := slices.ContainsFunc(t.root.Body, func(n *script.Node) bool { return n.Time("for") > keyLife })
-	mayDoubt := (isRestored && (by == "" || by == "send")) || (isLong && t.root.Contains("cut", "down", "sever"))
+	mayDoubt := (isRestored && (by == "" || by == "send")) || (isLong && t.root.Contains("cut", "down", "sever", "abandon"))
 
 	isDoubted, isParked := len(t.all(doubted)) > 0, len(t.all(heldBack)) > 0
 	switch {
@@ -55,7 +55,7 @@ func judgeEvidence(t *trial) error {
 		return errors.New("the order is parked")
 	case !isParked && t.status != "completed":
 		return fmt.Errorf("the order is %s", t.status)
-	case isDoubted || isParked || t.root.Contains("retype"):
+	case isDoubted || isParked || len(t.all(givenUp)) > 0 || t.root.Contains("retype"):
 		return nil
 	}
 

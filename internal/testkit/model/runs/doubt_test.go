@@ -31,12 +31,14 @@ import (
 //	Lines    line (key: its debtor; for: the time of its price; again: that after a restore)
 //	Actions  each lasts for its time: cut (all answers are lost), deny (the token is refused), down (the shop), outage (payments),
 //	         retype (an outage, after which the inputs are texts), restore (the shop is lost that long after its backup), wait,
-//	         sever (the shop is down, after it has ended with its answers under way)
+//	         sever (the shop is down, after it has ended with its answers under way),
+//	         abandon (a cut, at whose end the operator ends the requests that wait)
 
 const (
 	debited  event = "debited"  // the called application has done the work of a line
 	answered event = "answered" // a line has got its outcome, which is the record's id
 	doubted  event = "doubted"  // the operator has ended a request in doubt
+	givenUp  event = "given up" // the operator has ended a request that was still retried
 	heldBack event = "parked"   // the order is parked in the end
 	priced   event = "priced"   // an attempt at the price of a line has begun
 
@@ -45,6 +47,8 @@ const (
 	activated event = "activated" // the operator is about to end its hold
 
 	succeeds, fails, isUnknown = "success", "failure", "unknown"
+
+	outcomeUnknown = "outcome_unknown"
 
 	keyLife = script.DoubtRetention * time.Millisecond
 
@@ -236,7 +240,7 @@ func trade(s *site) history {
 
 	// The operator waits until each line has made its request.
 	pass(time.Minute)
-	for x.endDoubts() {
+	for x.endRequests(doubted, func(code string) bool { return code == outcomeUnknown }) {
 		pass(time.Minute)
 	}
 	status, err := purchase.Status(x.client, "1")
@@ -258,6 +262,11 @@ func (x *trader) act(n *script.Node) {
 	case "cut", "deny":
 		x.link.Store(n.Op)
 		x.serveOthers(lasts)
+		x.link.Store("")
+	case "abandon":
+		x.link.Store("cut")
+		x.serveOthers(lasts)
+		x.endRequests(givenUp, func(code string) bool { return code != outcomeUnknown })
 		x.link.Store("")
 	case "sever":
 		x.link.Store(n.Op)
@@ -327,8 +336,8 @@ func (x *trader) restore(after time.Duration) {
 	x.operate(http.MethodPost, "/v1/activate")
 }
 
-// endDoubts ends the requests in doubt, and reports whether there were any.
-func (x *trader) endDoubts() (found bool) {
+// endRequests ends the waiting requests that the code of their last error selects, and reports whether there were any.
+func (x *trader) endRequests(as event, selects func(code string) bool) (found bool) {
 	var page struct {
 		Waiting []struct {
 			Kind, Key, ID string
@@ -337,9 +346,9 @@ func (x *trader) endDoubts() (found bool) {
 	}
 	x.must(json.Unmarshal(x.operate(http.MethodGet, "/v1/waiting?kind=remote.payments"), &page))
 	for _, item := range page.Waiting {
-		if item.Error.Code == "outcome_unknown" {
+		if selects(item.Error.Code) {
 			x.operate(http.MethodPost, fmt.Sprintf("/v1/waiting/%s/%s/%s/end", item.Kind, item.Key, item.ID))
-			x.partner.note(record{event: doubted})
+			x.partner.note(record{event: as})
 			found = true
 		}
 	}

@@ -4,7 +4,7 @@ import "slices"
 
 // This file generates orders whose requests to another application may be repeats.
 
-var doubtActions = []choice{{"cut", 6}, {"down", 4}, {"sever", 4}, {"deny", 3}, {"outage", 3}, {"retype", 3}, {"wait", 2}}
+var doubtActions = []choice{{"cut", 6}, {"down", 4}, {"sever", 4}, {"deny", 3}, {"outage", 3}, {"retype", 3}, {"abandon", 3}, {"wait", 2}}
 
 // DoubtRetention is the retention of the called application, in milliseconds.
 const DoubtRetention = 300_000
