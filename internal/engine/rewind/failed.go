@@ -103,7 +103,14 @@ func (l *Ledger) resolve(w *msg.Workflow, options msg.RestartOptions) (msg.StepN
 }
 
 // adviseStep names the step at which a run was stopped, unless a restart from there repeats a successful one.
+// A failed compensation comes first. Before format 8, a cancelled run with one did not count as failed.
 func (l *Ledger) adviseStep(w *msg.Workflow) string {
+	for n := range l.steps {
+		if s := &l.steps[n]; s.undo.From > 0 && s.kind.HasEffect() && s.err.SeemsPartOf(l.ending) {
+			return fmt.Sprintf("step %d, at which a compensation has failed", n+1)
+		}
+	}
+
 	step := min(l.Safe(), msg.StepNumber(len(l.steps)))
 	if l.stopping {
 		step = min(step, l.cancelAt)

@@ -1,6 +1,7 @@
 package rewind
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -21,6 +22,17 @@ func TestFailedStepIsNeitherAHandledErrorNorACompensation(t *testing.T) {
 		if got := l.Failed(); got != want {
 			t.Errorf("%s: got step %d, want %d", text, got, want)
 		}
+	}
+}
+
+func TestCancelledRunIsAdvisedToRepeatItsFailedCompensation(t *testing.T) {
+	w := &msg.Workflow{Status: msg.WorkflowCancelled, Err: msg.Errorf(msg.CodeCancelled, "cancelled; compensation: no refund"), Marked: true}
+	charge := msg.Step{Kind: msg.StepLocal, Err: msg.Errorf(msg.CodeCancelled, "stopped")}
+	refund := msg.Step{Kind: msg.StepLocal, Undo: msg.Undo{From: 1}, Err: &msg.Error{Message: "no refund"}}
+
+	_, err := Read(w, []msg.Entry{{Steps: []msg.Step{charge, refund}}}, nil).resolve(w, 0)
+	if want := "restart from step 2, at which a compensation has failed"; err == nil || !strings.HasSuffix(err.Message, want) {
+		t.Errorf("got %v, want the advice %q", err, want)
 	}
 }
 
