@@ -45,7 +45,9 @@ func (s *served) forget(c workflow.Config) {
 	if s.runtime != nil {
 		s.runtime.Evict()
 	}
-	c.Logger = func(context.Context) *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
+	if c.Logger == nil {
+		c.Logger = func(context.Context) *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
+	}
 	c.Unwind = s.unwinding.Go
 	s.runtime = workflow.New(c)
 }

@@ -66,6 +66,13 @@ func judgeHandover(t *trial) error {
 	return nil
 }
 
+func judgeQuote(t *trial) error {
+	if t.timesOf(quoteMisread, t.root) > 0 {
+		return errors.New("the order has taken its cancellation for a missing quote")
+	}
+	return nil
+}
+
 func judgeLibraryContext(t *trial) error {
 	want := 0
 	if t.status == "cancelled" {

@@ -21,6 +21,7 @@ const (
 
 	hintOverlooked event = "overlooked" // Ready has denied a signal that waits
 	handedOverLate event = "late"       // the order has asked for its tail call after its cancellation
+	quoteMisread   event = "misread"    // the cancellation of the quote has matched the error of its attempts
 )
 
 var (
@@ -28,6 +29,9 @@ var (
 	orderHint  = holdfast.NewSignal[task](plainOrder, "hint")
 	orderGo    = holdfast.NewSignal[task](plainOrder, "go") // follows the hint
 	forwarder  = holdfast.NewWorkflow[task, task]("forwarder")
+
+	askForQuote = holdfast.NewActivity[task, task]("quote")
+	errNoQuote  = holdfast.NewError("no_quote", holdfast.Unavailable)
 
 	purses        = holdfast.NewEntity[[]event]("purse")
 	enterInPurse  = holdfast.NewUpdate[event, task](purses, "enter")
@@ -52,7 +56,9 @@ func (c *canceller) shopApp(process context.Context) *holdfast.App {
 	attempt := func(ctx context.Context, r request) (task, error) { return task{}, c.partner.serve(ctx, process, r) }
 	order := func(ctx flow, in task) (task, error) { return in, c.order(ctx, attempt) }
 	forward := func(_ flow, in task) (task, error) { return in, nil }
-	return holdfast.NewApp("shop", bank, work.Handle(attempt), plainOrder.Handle(order), forwarder.Handle(forward))
+	refuse := func(_ context.Context, in task) (task, error) { return in, errNoQuote }
+	return holdfast.NewApp("shop", bank, work.Handle(attempt), plainOrder.Handle(order), forwarder.Handle(forward),
+		askForQuote.Handle(refuse, holdfast.Retry{First: time.Second, Attempts: 3}))
 }
 
 func (c *canceller) purseOf(in task) []holdfast.Ref {
@@ -102,6 +108,12 @@ func (c *canceller) order(ctx flow, attempt attempter) error {
 		}
 	}
 
+	if c.root.Has("quotes") {
+		if err := c.tryQuote(ctx); err != nil {
+			return err
+		}
+	}
+
 	var beside []future
 	for _, n := range c.root.Body {
 		var err error
@@ -124,6 +136,18 @@ func (c *canceller) order(ctx flow, attempt attempter) error {
 		return err
 	}
 	return c.finishOrder(ctx)
+}
+
+// tryQuote asks for a quote that never comes, and goes on without one.
+func (c *canceller) tryQuote(ctx flow) error {
+	_, err := askForQuote.Call(ctx, task{})
+	if !errors.Is(err, errNoQuote) {
+		return err
+	}
+	if errors.Is(err, holdfast.ErrCancelled) {
+		enterInPurse.Send(ctx, itemOf(c.root), quoteMisread)
+	}
+	return nil
 }
 
 // finishOrder does the last part of a paid order, which has no wait.

@@ -45,6 +45,7 @@ const (
 	lawContext    = "16: the context for libraries has ended exactly if the order is cancelled"
 	lawReady      = "16: Ready sees a waiting signal, also after a cancellation"
 	lawHandover   = "16: a cancelled order does not leave its refunds behind in a tail call"
+	lawQuote      = "16: a cancellation does not match the error of an attempt"
 	lawMistakes   = "15: a run is parked exactly at its mistakes, and corrected code gives it the right effects"
 )
 
@@ -92,6 +93,7 @@ var laws = []law{
 	{lawContext, script.Cancellations, judgeLibraryContext},
 	{lawReady, script.Cancellations, judgeReady},
 	{lawHandover, script.Cancellations, judgeHandover},
+	{lawQuote, script.Cancellations, judgeQuote},
 	{lawMistakes, script.Mistakes, judgeValues},
 	{lawTransfer, script.Statuses, judgeTransfers},
 	{lawRename, script.Renames, judgeValues},

@@ -57,6 +57,7 @@ func (g *runGenerator) cancellation(root *Node) {
 	}
 	g.maybe(root, 40, "looks")
 	g.maybe(root, 40, "hands_over")
+	g.maybe(root, 25, "quotes")
 }
 
 // payment returns one of some ways to pay, or nil. An attempt ends within its grace, and the others often take longer
