@@ -1,5 +1,5 @@
 # The image of your program, or the command holdfast for KAR and Cloudstate.
-image: ghcr.io/holdfast-io/holdfast:0.9.0
+image: ghcr.io/holdfast-io/holdfast:0.10.0
 imagePullSecrets: []  # such as [{name: registry}]
 
 # Names of Secrets.
