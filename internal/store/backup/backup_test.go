@@ -152,6 +152,11 @@ func TestOtherHistoriesAreRefused(t *testing.T) {
 			_, err := other.backUp(Config{To: to})
 			wantError(t, err, ErrHistory)
 		}
+
+		// The snapshot has had backups to this target, so their failure must go on raising its alert.
+		if kept := len(other.feed.Load().Targets()) > 0; kept != (dir == copied) {
+			t.Errorf("the server keeps the refused target: got %v, want %v", kept, !kept)
+		}
 	}
 	if !maps.EqualFunc(objects, store.objects, bytes.Equal) {
 		t.Fatal("a refused backup has changed the archive")

@@ -139,7 +139,9 @@ func (c *copier) connect(ctx context.Context) error {
 		err = c.target.claim(ctx, &s)
 	}
 	c.source.reader = 0
-	if errors.Is(err, ErrHistory) || err != nil && p.Timeline == "" {
+
+	// A target that has had backups of this server stays, so that its alert fires and its log is kept.
+	if s.Unproven && (errors.Is(err, ErrHistory) || err != nil && p.Timeline == "") {
 		_ = c.source.forget(ctx) // without it, the server only keeps more log
 	}
 	return err

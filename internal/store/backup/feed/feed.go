@@ -90,6 +90,7 @@ type Report struct {
 type Status struct {
 	Timeline   string // random name of this run of the node
 	Known      bool   // the timeline and frame of the report are part of this history
+	Unproven   bool   `json:",omitempty"` // the target has never been complete in this history
 	Partitions int
 	Reader     int `json:",omitempty"` // of the data, see host.Format; 0 means 1
 	Time       msg.Time
