@@ -140,8 +140,8 @@ func (a activity) scheduleAt(due msg.Time) {
 			a.endTask(msg.Payload{}, msg.Errorf(msg.CodeDeadlineExceeded,
 				"activity %s had no time left for attempt %d", a.Activity, a.Attempt).Wrapping(a.Err).WithImpact(msg.ImpactNone))
 		case a.isDeadly():
-			a.endTask(msg.Payload{}, msg.Errorf(msg.CodeQuarantined,
-				"activity %s was given up: the process ended in each of %d attempts", a.Activity, p.config.Limits.AttemptsMax))
+			a.endTask(msg.Payload{}, a.withoutAnswer(msg.Errorf(msg.CodeQuarantined,
+				"activity %s was given up: the process ended in each of %d attempts", a.Activity, p.config.Limits.AttemptsMax)))
 		case a.Claim != nil:
 			a.awaitPermit()
 		default:

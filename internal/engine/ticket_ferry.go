@@ -31,6 +31,15 @@ func (a activity) queuesRepeats() bool {
 	return verb == "."+msg.VerbDeliver && a.p.config.Facts.rules().Defaults()
 }
 
+// withoutAnswer returns an error with which the engine gives the activity up. Its impact tells a ferry that it is
+// no answer of the other application.
+func (a activity) withoutAnswer(err *msg.Error) *msg.Error {
+	if a.queuesRepeats() {
+		return err.WithImpact(msg.ImpactPossible)
+	}
+	return err
+}
+
 // queueRepeat gives the next attempt of a request its claim.
 func (a activity) queueRepeat(next *msg.Task, o *msg.TaskOutcome) {
 	a.keepPermitThroughPause(next, o)

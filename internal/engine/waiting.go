@@ -223,10 +223,7 @@ func (a activity) fail(r *msg.Record, by *msg.Request) {
 		if a.Err != nil {
 			err = msg.Errorf(msg.CodeFailed, "%s after the error %s", err.Message, a.Err)
 		}
-		if a.queuesRepeats() { // The impact tells the ferry that this error is no answer of the other application.
-			err = err.WithImpact(msg.ImpactPossible)
-		}
-		a.endIn(r, err)
+		a.endIn(r, a.withoutAnswer(err))
 		return
 	}
 

@@ -26,6 +26,9 @@ func (d deputy) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.E
 	if err == nil && end.Status == crossing.Unknown {
 		question := round{Workflow: d.kind.Name, Question: crossing.Question{Starts: []crossing.Start{end.Start}}}
 		end, err = endOf(x, x.Activity(d.to.activity(verbFind), encode(&question), new(workflow.Options)))
+		if err != nil && err.Code != msg.CodeCancelled { // An operator has given the run up, and it may have completed.
+			err = err.With(msg.CodeOutcomeUnknown)
+		}
 	}
 	if err = cmp.Or(err, failureOf(&end)); err != nil {
 		if rules, _ := x.Entry(); rules.Defaults() && end.CompensationFailed != nil {

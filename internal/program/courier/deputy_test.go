@@ -147,6 +147,24 @@ func TestDeputiesOfTheFirstReleaseGoOnAfterEachTurn(t *testing.T) {
 	}
 }
 
+func TestLostRunThatIsGivenUpHasAnUnknownOutcome(t *testing.T) {
+	journal := storedJournal(t, "lost")
+	last, err := msg.DecodeEntry(journal[len(journal)-1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	last.Deliveries[0].Payload, last.Deliveries[0].Err = msg.Payload{}, msg.Errorf(msg.CodeUnavailable, "the run is lost")
+
+	o := newShippingCourier(t).Turn(t.Context(), &msg.Turn{
+		Run: 1, Attempt: 1, Mode: msg.ModeWorkflow, Message: &msg.Message{Target: storedDeputy, Handler: msg.HandlerRun},
+		State: msg.Snapshot{Exists: true, Fields: lists{Journal: journal[:len(journal)-1]}}, Workflow: &msg.Workflow{Run: 7, Status: msg.WorkflowRunning, Seed: msg.Fingerprint{1}},
+		Now: last.Time, Deliveries: last.Deliveries, Facts: true, Rules: msg.RulesUnified,
+	})
+	if !o.Ended || o.Err == nil || !o.Err.Has(msg.CodeOutcomeUnknown) {
+		t.Errorf("got %+v, want an end with an unknown outcome", o)
+	}
+}
+
 // A restore repeats the parent's step, perhaps under a later release, and the other application must get the same key.
 func TestStartOfADeputyHasTheHeadersOfTheFirstRelease(t *testing.T) {
 	c := newShippingCourier(t)

@@ -181,7 +181,7 @@ func (l ferry) passOn(e *ferryEntry) {
 	}
 }
 
-// isUnanswered reports whether an error, which may be nil, is that of an operator. Even if no recorded attempt has
+// isUnanswered reports whether an error, which may be nil, has given a request up. Even if no recorded attempt has
 // arrived, the request may have taken effect: a restore can lose the record of an attempt.
 func isUnanswered(e *msg.Error) bool { return e != nil && e.Impact == msg.ImpactPossible }
 
