@@ -107,7 +107,7 @@ func (l *Ledger) resolve(w *msg.Workflow, options msg.RestartOptions) (msg.StepN
 func (l *Ledger) adviseStep(w *msg.Workflow) string {
 	for n := range l.steps {
 		if s := &l.steps[n]; s.undo.From > 0 && s.kind.HasEffect() && s.err.SeemsPartOf(l.ending) {
-			return fmt.Sprintf("step %d, at which a compensation has failed", n+1)
+			return fmt.Sprintf("step %d, at which a compensation or cleanup has failed", n+1)
 		}
 	}
 

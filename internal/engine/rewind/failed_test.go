@@ -31,7 +31,7 @@ func TestCancelledRunIsAdvisedToRepeatItsFailedCompensation(t *testing.T) {
 	refund := msg.Step{Kind: msg.StepLocal, Undo: msg.Undo{From: 1}, Err: &msg.Error{Message: "no refund"}}
 
 	_, err := Read(w, []msg.Entry{{Steps: []msg.Step{charge, refund}}}, nil).resolve(w, 0)
-	if want := "restart from step 2, at which a compensation has failed"; err == nil || !strings.HasSuffix(err.Message, want) {
+	if want := "restart from step 2, at which a compensation or cleanup has failed"; err == nil || !strings.HasSuffix(err.Message, want) {
 		t.Errorf("got %v, want the advice %q", err, want)
 	}
 }

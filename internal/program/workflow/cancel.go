@@ -13,7 +13,7 @@ import (
 //
 // Invariants, for a patient run:
 //
-//  1. An activity that was under way gets its outcome. If that is the cancellation, it matches no error of an attempt.
+//  1. An activity that was under way gets its outcome. If that is the cancellation, it matches no other error.
 //  2. A strand that has gone on with a result, and has not got the cancellation yet, takes no signal. Its next
 //     step would be refused, and the signal would be lost. A future whose signal waits is ready with the cancellation.
 //  3. The context for libraries ends only when its strand has got the cancellation, because the run may still complete.
@@ -119,8 +119,8 @@ func errCancelled() *msg.Error {
 	return msg.Errorf(msg.CodeCancelled, "the workflow was cancelled")
 }
 
-// withoutCause returns the error, or nil, of an activity whose retries the cancellation has ended. The cancellation
-// must not match the error of the last attempt, or the code would take its fallback for that error, and complete.
+// withoutCause returns the error, or nil, of an activity or a child that the cancellation has stopped. The cancellation must
+// not match the error of an attempt or of the child's cleanup, or the code would take its fallback for that, and complete.
 func withoutCause(err *msg.Error) *msg.Error {
 	if err == nil || err.Code != msg.CodeCancelled {
 		return err

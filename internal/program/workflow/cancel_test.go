@@ -2,6 +2,7 @@ package workflow_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -117,6 +118,32 @@ func TestShieldedStepAfterAnUnseenCancellationIsLogged(t *testing.T) {
 			if got := strings.Count(log.String(), "under WithoutCancel"); got != c.wantLines {
 				t.Errorf("got %d warnings, want %d:\n%s", got, c.wantLines, &log)
 			}
+		})
+	}
+}
+
+func TestCancellationMatchesNoErrorOfTheWorkThatItHasStopped(t *testing.T) {
+	child := func(x *workflow.Context, _ string) *workflow.Future {
+		return x.Child(msg.Outgoing{Target: msg.Ref{Kind: "w", Key: "c"}, Handler: msg.HandlerRun, Payload: text("child")}, workflow.CloseCancel)
+	}
+	for name, start := range map[string]func(*workflow.Context, string) *workflow.Future{"activity": activity, "child": child} {
+		t.Run(name, func(t *testing.T) {
+			s := serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+				stopped := start(x, "a")
+				_, raced := x.Any([]*workflow.Future{stopped, workflow.Failed(msg.Errorf("no_quote", "for good"))})
+				_, own := stopped.Outcome()
+				return fmt.Sprint(raced != nil && raced.Code == msg.CodeCancelled, own.Also), nil
+			})
+			e := s.engine()
+			i := e.Start("w", "1", "")
+
+			e.Deliver(i, 1)
+			e.Cancel(i)
+			e.CompleteStep(i, 1, "", msg.Errorf(msg.CodeCancelled, "stopped").With("no_quote", msg.CodeOutcomeUnknown))
+			e.Deliver(i, 1)
+			e.Deliver(i, 1)
+
+			ended(t, i, "true [outcome_unknown]")
 		})
 	}
 }

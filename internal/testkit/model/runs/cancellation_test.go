@@ -21,7 +21,7 @@ const (
 
 	hintOverlooked event = "overlooked" // Ready has denied a signal that waits
 	handedOverLate event = "late"       // the order has asked for its tail call after its cancellation
-	quoteMisread   event = "misread"    // the cancellation of the quote has matched the error of its attempts
+	quoteMisread   event = "misread"    // the cancellation of the quote has passed for a partner's refusal
 )
 
 var (
@@ -138,13 +138,14 @@ func (c *canceller) order(ctx flow, attempt attempter) error {
 	return c.finishOrder(ctx)
 }
 
-// tryQuote asks for a quote that never comes, and goes on without one.
+// tryQuote asks two partners for a quote that never comes, and goes on without one. The second refuses at once.
 func (c *canceller) tryQuote(ctx flow) error {
-	_, err := askForQuote.Call(ctx, task{})
+	quote := askForQuote.Start(ctx, task{})
+	_, err := holdfast.Any(ctx, quote, holdfast.Go(ctx, func(flow) (task, error) { return task{}, errNoQuote }))
 	if !errors.Is(err, errNoQuote) {
 		return err
 	}
-	if errors.Is(err, holdfast.ErrCancelled) {
+	if _, own := quote.Await(ctx); errors.Is(own, holdfast.ErrCancelled) {
 		enterInPurse.Send(ctx, itemOf(c.root), quoteMisread)
 	}
 	return nil

@@ -45,7 +45,7 @@ const (
 	lawContext    = "16: the context for libraries has ended exactly if the order is cancelled"
 	lawReady      = "16: Ready sees a waiting signal, also after a cancellation"
 	lawHandover   = "16: a cancelled order does not leave its refunds behind in a tail call"
-	lawQuote      = "16: a cancellation does not match the error of an attempt"
+	lawQuote      = "16: a cancellation does not pass for the error of an attempt"
 	lawMistakes   = "15: a run is parked exactly at its mistakes, and corrected code gives it the right effects"
 )
 
