@@ -61,7 +61,10 @@ func TestRepairGetsPastThePlainErrorThatAnUpdateHasStored(t *testing.T) {
 				}
 
 				isMended = true
-				err := restarted.RestartFrom(c, "r", holdfast.FailedStep)
+				if err := restarted.RestartFrom(c, "r", holdfast.FailedStep); !errors.Is(err, holdfast.ErrConflict) {
+					w.Fatalf("got %v without force, want a conflict: the new ID repeats the activity's earlier work", err)
+				}
+				err := restarted.RestartWith(c, "r", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true})
 
 				if got, ran := restarted.Result(c, "r"); err != nil || got != "noted" {
 					w.Fatalf("got %q and %v after a restart with %v, want the result of the mended update", got, ran, err)

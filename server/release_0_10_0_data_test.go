@@ -156,8 +156,8 @@ func (v stevedore) finishKeptIDs() {
 		v.wantCruised(leg, v.seen(leg + " attempt")["id"])
 	}
 
-	// A plain error needs force, unless its step keeps its id or it was a stored answer. That answer needs a new id.
-	v.repair("appealed")
+	// The repeat of a stored error needs a new id, and so force.
+	v.do("POST workflows/cruise/KEY-appealed/restart?from=failed&force=true", "", "KEY-repair-appealed")
 	v.awaitCruise("appealed", `"status":"completed"`)
 	v.await("entities/toll/KEY-appealed", `["forged"]`)
 }

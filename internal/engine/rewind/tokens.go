@@ -51,8 +51,11 @@ func (t *tokenRule) effectOf(n msg.StepNumber) Effect {
 // hasPlainError reports whether an activity has ended without an answer that rules out its effect.
 func (s *ledgerStep) hasPlainError() bool {
 	isPlain := func(e *msg.Error) bool { return e != nil && (e.Code == msg.CodeFailed || e.Code == msg.CodePanic) }
-	if !s.isActivity() || s.err == nil || s.err.Stored {
+	if !s.isActivity() || s.err == nil {
 		return false
+	}
+	if s.err.Stored { // A declared refusal is an answer. The plain error of an update says nothing about the activity's earlier work.
+		return isPlain(s.err)
 	}
 	return isPlain(s.err) || s.err.OnlySeemsAnswer() || (s.err.Class.InvitesRetry() && s.retries != nil && isPlain(s.retries.Err))
 }
