@@ -156,7 +156,7 @@ func (r *run) hasCancellation(f *Future) bool {
 	if !r.patient || f.err == nil || f.err.Code != msg.CodeCancelled {
 		return false
 	}
-	return f.state == stepFinishing || (!f.shielded && f.state != stepStopped)
+	return f.state == stepFinishing || f.cutShort || (!f.shielded && f.state != stepStopped)
 }
 
 // noteOutcome notes that the current strand gets the outcome of a future.

@@ -140,7 +140,7 @@ func (c *copier) connect(ctx context.Context) error {
 	}
 	c.source.reader = 0
 
-	// A target that has had backups of this server stays, so that its alert fires and its log is kept.
+	// A target that has had backups of this server stays, so that its alert fires.
 	if s.Unproven && (errors.Is(err, ErrHistory) || err != nil && p.Timeline == "") {
 		_ = c.source.forget(ctx) // without it, the server only keeps more log
 	}

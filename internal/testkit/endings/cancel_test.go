@@ -129,6 +129,32 @@ func TestCancelledRunCompletesAfterItsLastStep(t *testing.T) {
 	})
 }
 
+func TestTimeoutOfAScopeDoesNotReplaceAnEarlierCancellation(t *testing.T) {
+	waits := map[string]func(flow, *holdfast.Future[string]) error{
+		"Await": func(ctx flow, f *holdfast.Future[string]) error { return errorOf(f.Await(ctx)) },
+		"Any": func(ctx flow, f *holdfast.Future[string]) error {
+			late := holdfast.Go(ctx, func(flow) (string, error) { return "", holdfast.ErrDeadline })
+			return errorOf(holdfast.Any(ctx, f, late))
+		},
+	}
+	for name, wait := range waits {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.serve(book.Handle(s.transfer(time.Hour)), order.Handle(func(ctx flow, _ void) (void, error) {
+					scope, stop := ctx.WithTimeout(3 * time.Second)
+					defer stop()
+					if err := wait(ctx, book.Start(scope, void{})); !errors.Is(err, holdfast.ErrDeadline) {
+						return void{}, err
+					}
+					return void{}, nil // the order can do without the booking
+				}))
+				s.cancelSoon()
+				s.wantCancelledAfter(2 * time.Second)
+			})
+		})
+	}
+}
+
 func TestOutcomeInTheTurnOfTheCancellationIsTheOnlyOne(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.serve(book.Handle(s.transfer(3*time.Second)), order.Handle(paysAndWaits(payByBooking, noting("refund", 0))))
