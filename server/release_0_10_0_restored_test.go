@@ -96,6 +96,10 @@ func TestRestoredDataOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 	t.Run("this version", func(t *testing.T) { continueSalvage(t, held, activated) })
 
 	files, _ := filepath.Glob("testdata/releases/*/" + heldFile)
+	goldentest.Releases(t) // skips the test in the module's zip
+	if len(files) == 0 {
+		t.Errorf("no release has the file %s", heldFile)
+	}
 	for _, file := range files {
 		dir := strings.TrimSuffix(filepath.ToSlash(file), heldFile)
 		t.Run(filepath.Base(dir), func(t *testing.T) { continueSalvage(t, readGolden(t, file), readGolden(t, dir+activatedFile)) })

@@ -75,6 +75,8 @@ var releaseFiles = []string{
 	"directory-format2", "replicas-format2", "postgres-format2", "archive-format2", "export-format2",
 	"directory-format7", "replicas-format7", "postgres-format7", "archive-format7", "export-format7", "follower-format7",
 	"bucket-format7", "directory-format7" + encryptedSuffix, "postgres" + encryptedSuffix,
+	"directory-format8", "replicas-format8", "postgres-format8", "archive-format8", "export-format8", "follower-format8",
+	"bucket-format8", "directory-format8" + encryptedSuffix,
 }
 
 // nextReleaseFiles are the files that the next release writes. Every clone carries them for good, so they are usually only
