@@ -45,6 +45,10 @@ RULES = [
     "want the pending_next of the previous page",
     "is no cursor of this list",  # one with a status has its own
     "want the name of its workflow, too",  # of a schedule
+    "want the token from a dry run|is an option of a dry run",  # the selection of a bulk action
+    "want the time from the list of parked entities",
+    "and no parameter from|want neither after nor wait with it",  # the newest events and entries
+    "want service/SERVICE/HANDLER",  # the target of a subscription
     "have a meaning of their own in URLs",
     "set the header ce-",  # the binary mode of CloudEvents
     "invalid (attribute|data_base64|content type)",
@@ -91,9 +95,16 @@ TOLERATED = {
     "on_conflict": "",
 }
 
+# Bodies that count as none, as on a route without a body.
+EMPTY_BODIES = [b"", b"[]", b"null", b"false", b'""']
+
 
 @schemathesis.check
 def other_requests_are_refused(ctx, response, case):
+    body = response.request.body or b""
+    body = body.encode() if isinstance(body, str) else body
+    if case.path.startswith("/v1/bulk/") and body and b"".join(body.split()) in EMPTY_BODIES:
+        return None
     for name, value in parse_qsl(urlsplit(response.request.url).query, keep_blank_values=True):
         if name in TOLERATED and re.fullmatch(TOLERATED[name], value):
             return None

@@ -41,7 +41,7 @@ func (l bulkList) route(action string, operation msg.Operation, options ...objec
 	filters := filterParameters(l.filters)
 	required(filters[slices.Index(l.filters, "until")])
 	if n := slices.Index(l.filters, "attribute"); n >= 0 {
-		filters[n]["schema"].(object)["not"] = object{"type": "string", "pattern": emptyAttributePattern(operation)}
+		filters[n]["schema"] = attributeSchemaOf(operation)
 	}
 	return route{row: operations.Bulk(l.name, action), filter: l.limit,
 		summary: "Apply " + action + " to all rows of /v1/" + l.name + " that match", label: RouteOperator,
@@ -50,15 +50,16 @@ func (l bulkList) route(action string, operation msg.Operation, options ...objec
 		serve: func(c call) (any, *msg.Error) { return c.actOnAll(l.subject, operation) }}
 }
 
-// emptyAttributePattern matches the filters that translate.CheckSelection and translate.CheckAnyValue refuse.
-func emptyAttributePattern(operation msg.Operation) string {
-	if operation == msg.OperationErase {
-		return `^[^=]*(=(""|null)?)?$`
-	}
+// attributeSchemaOf leaves out the filters that translate.CheckSelection and translate.CheckAnyValue refuse.
+func attributeSchemaOf(operation msg.Operation) object {
+	schema := object{"type": "string", "pattern": attributeNamePattern + `(=[\s\S]|$)`}
 	if translate.IsDestructive(operation.Name()) {
-		return `^[^=]*=?$`
+		schema["pattern"] = attributeNamePattern + `=[\s\S]`
 	}
-	return `^[^=]*=$`
+	if operation == msg.OperationErase {
+		schema["not"] = object{"type": "string", "pattern": `^[^=]*=(""|null)$`}
+	}
+	return schema
 }
 
 func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg.Error) {

@@ -26,8 +26,8 @@ var (
 	selectParameter = flagParameter("select", "With dry_run: also return the selection, whose token limits the action to these rows")
 
 	selectionBody = object{"required": false, "content": jsonContent(closedSchema(object{
-		"selection": textSchema("The token from a dry run with select. The action leaves out all rows that this has not counted"),
-	}, "selection"))}
+		"selection": described(object{"type": "string", "minLength": 1}, "The token from a dry run with select. The action leaves out all rows that this has not counted"),
+	}))}
 )
 
 // setPresentRun parses presentRunParameter.

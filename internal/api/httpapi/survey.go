@@ -31,6 +31,8 @@ var (
 	pageFilters  = []string{"order", "limit", "after"}
 )
 
+var attributeNamePattern = fmt.Sprintf("^[A-Za-z0-9_.-]{1,%d}", msg.NameBytesMax)
+
 func surveyRoutes() []route {
 	return []route{
 		list(operations.Overview, "", "Return the counts of runs, and the failures by cause", "Overview",
@@ -261,7 +263,7 @@ func filterParameter(name string) object {
 	case "find":
 		return described(queryParameter(name, nameSchema), "A text in the key, the input or the error, in any case")
 	case "attribute":
-		return described(queryParameter(name, object{"type": "string", "pattern": fmt.Sprintf("^[A-Za-z0-9_.-]{1,%d}(=|$)", msg.NameBytesMax)}),
+		return described(queryParameter(name, object{"type": "string", "pattern": attributeNamePattern + "(=|$)"}),
 			"NAME for the runs that have set an attribute, or NAME=VALUE with its JSON or its text")
 	case "edition":
 		return described(queryParameter(name, object{"type": "integer", "minimum": 1, "maximum": int(msg.LastEdition)}), "The edition of the run")

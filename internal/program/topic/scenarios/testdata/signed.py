@@ -44,7 +44,7 @@ receiver = HTTPServer(("127.0.0.1", 0), Receiver)
 threading.Thread(target=receiver.serve_forever, daemon=True).start()
 url = f"http://127.0.0.1:{receiver.server_port}"
 event = {"specversion": "1.0", "id": "1", "source": "s", "type": "t", "data": {"city": "Zürich"}}
-for secrets in {"secret": OLD}, {"secret": NEW, "old_secret": OLD}, {"secret": NEW}, {}:
+for secrets in {"secret": OLD}, {"secret": NEW, "old_secret": OLD}, {"secret": NEW}, {"secret": "none"}:
     request("PUT", "topics/signed/subscriptions/a", {"url": url, **secrets})
     request("POST", "topics/signed", event, "application/cloudevents+json")
     body, headers = posts.get(timeout=60)
