@@ -144,7 +144,7 @@ func TestOperationsTakeFewRoundTripsBehindPgBouncer(t *testing.T) {
 }
 
 func checkTrips(t *testing.T, address string) {
-	const count, stateBytes, changes = 8000, 8000 * textBytes, 1000
+	const count, changes = 8000, 1000
 	const blockBytes = 17 << 10 // a block lies in one or two slices
 	c := newColdCluster(t, server.Config{Cluster: address, Groups: 2, Partitions: 8, Memory: 512 << 20}, count)
 
@@ -161,7 +161,9 @@ func checkTrips(t *testing.T, address string) {
 
 	// Each prefix has 111 documents. Whole pages of all partitions would have 816.
 	within(t, "a list", c.cheapest(func(n int) { c.list(keyOf(33 + 11*n)) }).reads, 100, 600*textBytes)
-	within(t, "an overview", c.measure(c.overview).reads, stateBytes/(20<<10), stateBytes*13/10)
+	if reads := c.measure(c.overview).reads; reads.trips > 0 {
+		t.Errorf("an overview: got %+v, want no read, because the partitions count their entities", reads)
+	}
 
 	check := c.changeAndKill(changes)
 	c.far.Store(true)
