@@ -25,6 +25,7 @@ type office struct {
 	totals holdfast.Entity[string, total]
 	add    holdfast.Update[string, total, int, holdfast.Void]
 	heap   holdfast.Read[string, total, holdfast.Void, uint64] // the bytes that a garbage collection leaves
+	touch  holdfast.Update[string, total, holdfast.Void, holdfast.Void]
 
 	collector holdfast.Workflow[holdfast.Void, holdfast.Void]
 	collect   holdfast.Signal[int]
@@ -35,6 +36,7 @@ func newOffice(of team) office {
 	collector := holdfast.NewWorkflow[holdfast.Void, holdfast.Void](string(of) + "-collector")
 	return office{
 		totals: totals, add: holdfast.NewUpdate[int, holdfast.Void](totals, "add"), heap: holdfast.NewRead[holdfast.Void, uint64](totals, "heap"),
+		touch:     holdfast.NewUpdate[holdfast.Void, holdfast.Void](totals, "touch"),
 		collector: collector, collect: holdfast.NewSignal[int](collector, "collect", holdfast.StartsRun()),
 	}
 }
@@ -59,6 +61,10 @@ func (o office) parts(other office, retention time.Duration) holdfast.Parts {
 		o.add.Handle(holdfast.NoResult(func(ctx *holdfast.UpdateContext[total], number int) error {
 			ctx.State.Count++
 			ctx.State.Sum += number
+			return nil
+		})),
+		o.touch.Handle(holdfast.Plain(func(ctx *holdfast.UpdateContext[total]) error {
+			ctx.State.Count++
 			return nil
 		})),
 		o.heap.Handle(holdfast.NoInput(func(*holdfast.ReadContext[total]) (uint64, error) {

@@ -438,6 +438,14 @@ func (s *soak) awaitZero(what string, scopes ...scope) {
 
 // awaitEmptiness waits for the end of the retention. A compaction then shows even the rows that no list has.
 func (s *soak) awaitEmptiness() {
+	// A partition drops its expired answers with its next record. These entities give each a record after the retention.
+	for _, app := range s.apps() {
+		for n := range 32 {
+			_, err := s.request(app, fmt.Sprintf("POST /v1/entities/%s-total/last-%d/touch", app, n))
+			s.must(err)
+		}
+	}
+
 	s.awaitZero("the stored entries", ofEntries, ofIdle, ofWork)
 	for _, app := range s.apps() {
 		s.command(app, "compact", "--server", s.processes(app).nodes[0].address)
