@@ -47,7 +47,7 @@ RULES = [
     "want the name of its workflow, too",  # of a schedule
     "want the token from a dry run|is an option of a dry run",  # the selection of a bulk action
     "want the time from the list of parked entities",
-    "and no parameter from|want neither after nor wait with it",  # the newest events and entries
+    "want neither after nor wait with it",  # the newest entries of a feed
     "want service/SERVICE/HANDLER",  # the target of a subscription
     "have a meaning of their own in URLs",
     "set the header ce-",  # the binary mode of CloudEvents

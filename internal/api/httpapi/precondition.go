@@ -26,7 +26,7 @@ var (
 	selectParameter = flagParameter("select", "With dry_run: also return the selection, whose token limits the action to these rows")
 
 	selectionBody = object{"required": false, "content": jsonContent(closedSchema(object{
-		"selection": described(object{"type": "string", "minLength": 1}, "The token from a dry run with select. The action leaves out all rows that this has not counted"),
+		"selection": described(object{"type": "string", "minLength": 1}, "The token from a dry run with select. The action leaves out all rows that this has not counted. Without it, the action takes all rows that match"),
 	}))}
 )
 

@@ -31,8 +31,11 @@ type backwardSearch struct {
 // searchBackwards fills a page for the parameter "before".
 func (t *topicRequest) searchBackwards(page *answer.EventPage) *msg.Error {
 	before, malformed := strconv.ParseUint(t.values.Get("before"), 10, 64)
-	if malformed != nil || t.from != nil {
-		return queryError("before", t.values.Get("before"), "want the number of an event, and no parameter from")
+	if malformed != nil {
+		return queryError("before", t.values.Get("before"), "want the number of an event")
+	}
+	if t.from != nil {
+		return msg.Invalid("?before= and ?from= exclude each other")
 	}
 	asked := client.Request{Limit: topic.BatchEventsMax}
 	if err := setPage(&asked, t.values); err != nil {
