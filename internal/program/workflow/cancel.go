@@ -17,6 +17,7 @@ import (
 //  2. A strand that has gone on with a result, and has not got the cancellation yet, takes no signal. Its next
 //     step would be refused, and the signal would be lost. A future whose signal waits is ready with the cancellation.
 //  3. The context for libraries ends only when its strand has got the cancellation, because the run may still complete.
+//  4. Until then, the strand takes the cancellation neither for a timeout nor for a timer that has fired.
 
 // notice is what a strand knows of the cancellation of a patient run.
 type notice struct {
@@ -157,6 +158,21 @@ func (r *run) hasCancellation(f *Future) bool {
 		return false
 	}
 	return f.state == stepFinishing || f.cutShort || (!f.shielded && f.state != stepStopped)
+}
+
+// cancellationIn returns the error of a wait that a future has decided, if the cancellation replaces its outcome, or nil.
+// A scope may time out while a strand outlasts the cancellation, and the code's fallback for that would complete the run.
+func (x *Context) cancellationIn(f *Future) *msg.Error {
+	if f.state == stepStopped && x.isDeaf() {
+		return x.noteError(errCancelled())
+	}
+	return nil
+}
+
+// isEarlyTimer reports whether a future is a timer that only the cancellation has ended, of which the strand knows nothing yet.
+func (x *Context) isEarlyTimer(f *Future) bool {
+	isEnded := f.state == stepCancelled || f.state == stepRefused
+	return isEnded && f.due > x.run.now && x.isPatient() && !x.run.strands.current.notice.told
 }
 
 // noteOutcome notes that the current strand gets the outcome of a future.

@@ -40,6 +40,9 @@ func (x *Context) When(holds func() bool) *Future {
 func (x *Context) Ready(f *Future) bool {
 	r := x.live()
 	f.awaited, f.early = true, false
+	if x.isEarlyTimer(f) {
+		return false
+	}
 	if f.signal != nil && x.isDeaf() {
 		f.withhold()
 	} else if !f.poll() && f.condition != nil {

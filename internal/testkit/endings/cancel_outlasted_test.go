@@ -22,6 +22,57 @@ var (
 	objected = holdfast.NewRequest[string, void](dispute, "objected")
 )
 
+func TestOutlastedCancellationPassesForNoTimeoutAndNoTimer(t *testing.T) {
+	unlessLate := func(err error) error {
+		if errors.Is(err, holdfast.ErrDeadline) {
+			return nil
+		}
+		return err
+	}
+	sleepUnlessReady := func(ctx flow, timer *holdfast.Future[void]) error {
+		if timer.Ready(ctx) {
+			return nil
+		}
+		return ctx.Sleep(time.Hour)
+	}
+
+	// Each of these completes the order if it takes the cancellation for the end of its time.
+	for name, goOn := range map[string]func(ctx, scope flow, never, hour *holdfast.Future[void]) error{
+		"Await": func(_, scope flow, never, _ *holdfast.Future[void]) error {
+			return unlessLate(errorOf(never.Await(scope)))
+		},
+		"All": func(ctx, _ flow, never, _ *holdfast.Future[void]) error {
+			return unlessLate(errorOf(holdfast.All(ctx, never)))
+		},
+		"Any": func(ctx, _ flow, never, _ *holdfast.Future[void]) error {
+			return unlessLate(errorOf(holdfast.Any(ctx, never)))
+		},
+		"Select":  func(ctx, _ flow, never, _ *holdfast.Future[void]) error { return errorOf(holdfast.Select(ctx, never)) },
+		"a timer": func(ctx, _ flow, _, hour *holdfast.Future[void]) error { return sleepUnlessReady(ctx, hour) },
+		"a new timer": func(ctx, _ flow, _, _ *holdfast.Future[void]) error {
+			return sleepUnlessReady(ctx, ctx.Timer(time.Hour))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				s.serve(book.Handle(s.transfer(5*time.Second)), order.Handle(func(ctx flow, _ void) (void, error) {
+					scope, stop := ctx.WithTimeout(3 * time.Second)
+					defer stop()
+					never, hour := holdfast.When(scope, func() bool { return false }), ctx.Timer(time.Hour)
+					if err := payByBooking(ctx); err != nil {
+						return void{}, err
+					}
+					ctx.OnFailure(noting("refund", 0))
+					return void{}, goOn(ctx, scope, never, hour)
+				}))
+				s.cancelSoon()
+				s.wantCancelledAfter(4 * time.Second)
+				s.wantEffects("debit, credit, refund")
+			})
+		})
+	}
+}
+
 // cancelWithChanges cancels the order while its update waits for the wallet, and crashes before the answer.
 func (s *site) cancelWithChanges(f function, changes int, parts ...holdfast.Part) {
 	s.Helper()

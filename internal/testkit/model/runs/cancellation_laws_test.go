@@ -56,6 +56,9 @@ func judgeReady(t *trial) error {
 	if t.timesOf(hintOverlooked, t.root) > 0 {
 		return errors.New("the order has not seen the signal that was waiting")
 	}
+	if t.timesOf(timerMisread, t.root) > 0 {
+		return errors.New("the order has seen a timer fire an hour early")
+	}
 	return nil
 }
 

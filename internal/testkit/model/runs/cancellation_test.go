@@ -21,6 +21,7 @@ const (
 
 	hintOverlooked event = "overlooked" // Ready has denied a signal that waits
 	handedOverLate event = "late"       // the order has asked for its tail call after its cancellation
+	timerMisread   event = "early"      // Ready has taken the cancellation for the end of an hour
 	quoteMisread   event = "misread"    // the cancellation of the quote has passed for a partner's refusal
 )
 
@@ -160,7 +161,10 @@ func (c *canceller) finishOrder(ctx flow) error {
 		return nil
 	}
 
-	if isRefused := ctx.Timer(time.Hour).Ready(ctx); isRefused {
+	if ctx.Timer(time.Hour).Ready(ctx) {
+		enterInPurse.Send(ctx, itemOf(c.root), timerMisread)
+	}
+	if isRefused := holdfast.NewPromise[task](ctx).Ready(ctx); isRefused {
 		enterInPurse.Send(ctx, itemOf(c.root), handedOverLate)
 	}
 	return errorOf(forwarder.Tail(ctx, firstID, task{}))
