@@ -182,7 +182,9 @@ func TestRestartRenewsATokenIfALocalStepHadNothingElseToUndo(t *testing.T) {
 			// After a crash in the step, the restart needs force, and keeps the token so that the partner recognises the repeat.
 			interrupted := restarted.RestartWith(s.c, "r", fromFailed) != nil
 			if interrupted {
-				s.restart(fromFailed)
+				// A refusal is not stored, so a late copy of that request would restart the run once more after a forced restart.
+				s.w.Sleep(s.c, time.Hour)
+				s.must(restarted.RestartWith(s.c, "r", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}))
 			}
 			if _, after := restarted.Result(s.c, "r"); !errors.Is(after, errFirst) || (before.Error() == after.Error()) != interrupted {
 				s.w.Fatalf("got %v, and after the restart %v; want equal tokens: %t", before, after, interrupted)
