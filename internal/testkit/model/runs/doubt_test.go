@@ -266,7 +266,9 @@ func (x *trader) act(n *script.Node) {
 	case "abandon":
 		x.link.Store("cut")
 		x.serveOthers(lasts)
-		x.endRequests(givenUp, func(code string) bool { return code != outcomeUnknown })
+		if !x.isRestored.Load() { // The guide rules this out after a restore: only an answer shows a swapped key.
+			x.endRequests(givenUp, func(code string) bool { return code != outcomeUnknown })
+		}
 		x.link.Store("")
 	case "sever":
 		x.link.Store(n.Op)
