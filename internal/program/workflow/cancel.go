@@ -3,6 +3,7 @@ package workflow
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -268,6 +269,15 @@ func (x *Context) RefuseTail(o *msg.Outgoing) *msg.Error {
 		return nil
 	}
 	return x.noteError(x.stopError())
+}
+
+// RefusedPromiseID returns the id of a promise that was not made. Code that has not seen the cancellation may send it on.
+// It then names no run, so its receiver gets the same conflict as for any other promise of a cancelled run.
+func (x *Context) RefusedPromiseID() string {
+	if !x.isPatient() {
+		return ""
+	}
+	return msg.PromiseID{Target: x.run.target, Run: math.MaxInt64, Step: 1}.String()
 }
 
 // HasEndedContexts reports whether a context of ForLibraries may have ended.

@@ -73,6 +73,30 @@ func TestOutlastedCancellationPassesForNoTimeoutAndNoTimer(t *testing.T) {
 	}
 }
 
+func TestPromiseAfterAnOutlastedCancellationIsAConflictForItsReceiver(t *testing.T) {
+	inSite(t, func(s *site) {
+		sent := make(chan holdfast.PromiseRef[bool], 1)
+		s.serve(book.Handle(s.transfer(3*time.Second)), order.Handle(func(ctx flow, _ void) (void, error) {
+			if err := payByBooking(ctx); err != nil {
+				return void{}, err
+			}
+			approval := holdfast.NewPromise[bool](ctx)
+			ctx.UnlessReplaying(func() { sent <- approval.Ref() })
+			_, err := approval.Await(ctx)
+			return void{}, errors.Join(err, ctx.WithoutCancel().Sleep(time.Minute))
+		}))
+		s.cancelSoon()
+
+		ref := <-sent
+		for _, status := range []string{"running", "cancelled"} {
+			if err := ref.Resolve(s.c, true); !errors.Is(err, holdfast.ErrConflict) {
+				s.Errorf("while the run is %s: got %v, want a conflict", status, err)
+			}
+			time.Sleep(time.Hour)
+		}
+	})
+}
+
 // cancelWithChanges cancels the order while its update waits for the wallet, and crashes before the answer.
 func (s *site) cancelWithChanges(f function, changes int, parts ...holdfast.Part) {
 	s.Helper()
