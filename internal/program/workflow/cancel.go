@@ -164,7 +164,7 @@ func (r *run) hasCancellation(f *Future) bool {
 // cancellationIn returns the error of a wait that a future has decided, if the cancellation replaces its outcome, or nil.
 // A scope may time out while a strand outlasts the cancellation, and the code's fallback for that would complete the run.
 func (x *Context) cancellationIn(f *Future) *msg.Error {
-	if f.state == stepStopped && x.isDeaf() {
+	if f.state == stepStopped && f.err.Code == msg.CodeDeadlineExceeded && x.isDeaf() {
 		return x.noteError(errCancelled())
 	}
 	return nil

@@ -73,6 +73,22 @@ func TestOutlastedCancellationPassesForNoTimeoutAndNoTimer(t *testing.T) {
 	}
 }
 
+func TestOwnStopOfALoserIsNoNewsOfTheCancellation(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(book.Handle(s.transfer(3*time.Second)), order.Handle(func(ctx flow, _ void) (void, error) {
+			scope, stop := ctx.WithCancel()
+			loser := holdfast.NewPromise[void](scope)
+			err := payByBooking(ctx)
+			stop()
+			_, _ = loser.Await(ctx)
+			return void{}, errors.Join(err, ctx.Context().Err())
+		}))
+		s.cancelSoon()
+		s.wantEffects("debit, credit")
+		s.wantStatus(order, "1", "completed")
+	})
+}
+
 func TestPromiseAfterAnOutlastedCancellationIsAConflictForItsReceiver(t *testing.T) {
 	inSite(t, func(s *site) {
 		sent := make(chan holdfast.PromiseRef[bool], 1)
