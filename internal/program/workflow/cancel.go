@@ -170,10 +170,10 @@ func (x *Context) cancellationIn(f *Future) *msg.Error {
 	return nil
 }
 
-// isEarlyTimer reports whether a future is a timer that only the cancellation has ended, of which the strand knows nothing yet.
+// isEarlyTimer reports whether a future is a timer that only the cancellation has ended, which the strand has outlasted unaware.
 func (x *Context) isEarlyTimer(f *Future) bool {
 	isEnded := f.state == stepCancelled || f.state == stepRefused
-	return isEnded && f.due > x.run.now && x.isPatient() && !x.run.strands.current.notice.told
+	return isEnded && f.due > x.run.now && x.isDeaf()
 }
 
 // noteOutcome notes that the current strand gets the outcome of a future.
@@ -272,12 +272,12 @@ func (x *Context) RefuseTail(o *msg.Outgoing) *msg.Error {
 }
 
 // RefusedPromiseID returns the id of a promise that was not made. Code that has not seen the cancellation may send it on.
-// It then names no run, so its receiver gets the same conflict as for any other promise of a cancelled run.
+// It then names no run and no step, so its receiver gets the same conflict as for any other promise of a cancelled run.
 func (x *Context) RefusedPromiseID() string {
 	if !x.isPatient() {
 		return ""
 	}
-	return msg.PromiseID{Target: x.run.target, Run: math.MaxInt64, Step: 1}.String()
+	return msg.PromiseID{Target: x.run.target, Run: math.MaxInt64, Step: math.MaxInt32}.String()
 }
 
 // HasEndedContexts reports whether a context of ForLibraries may have ended.

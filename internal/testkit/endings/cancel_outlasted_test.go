@@ -75,16 +75,17 @@ func TestOutlastedCancellationPassesForNoTimeoutAndNoTimer(t *testing.T) {
 
 func TestOwnStopOfALoserIsNoNewsOfTheCancellation(t *testing.T) {
 	inSite(t, func(s *site) {
-		s.serve(book.Handle(s.transfer(3*time.Second)), order.Handle(func(ctx flow, _ void) (void, error) {
+		s.serveWallet(5*time.Second, book.Handle(s.transfer(time.Hour)), order.Handle(func(ctx flow, _ void) (void, error) {
 			scope, stop := ctx.WithCancel()
-			loser := holdfast.NewPromise[void](scope)
-			err := payByBooking(ctx)
+			promise, activity := holdfast.NewPromise[void](scope), book.Start(scope, void{})
+			err := payByUpdate(ctx)
 			stop()
-			_, _ = loser.Await(ctx)
+			_, _ = promise.Await(ctx)
+			_, _ = activity.Await(ctx)
 			return void{}, errors.Join(err, ctx.Context().Err())
 		}))
 		s.cancelSoon()
-		s.wantEffects("debit, credit")
+		s.wantEffects("debit, told true")
 		s.wantStatus(order, "1", "completed")
 	})
 }
@@ -93,6 +94,7 @@ func TestPromiseAfterAnOutlastedCancellationIsAConflictForItsReceiver(t *testing
 	inSite(t, func(s *site) {
 		sent := make(chan holdfast.PromiseRef[bool], 1)
 		s.serve(book.Handle(s.transfer(3*time.Second)), order.Handle(func(ctx flow, _ void) (void, error) {
+			holdfast.NewPromise[string](ctx) // Its type must not judge the answer to the refused one.
 			if err := payByBooking(ctx); err != nil {
 				return void{}, err
 			}

@@ -161,9 +161,6 @@ func (c *canceller) finishOrder(ctx flow) error {
 		return nil
 	}
 
-	if ctx.Timer(time.Hour).Ready(ctx) {
-		enterInPurse.Send(ctx, itemOf(c.root), timerMisread)
-	}
 	if isRefused := holdfast.NewPromise[task](ctx).Ready(ctx); isRefused {
 		enterInPurse.Send(ctx, itemOf(c.root), handedOverLate)
 	}
@@ -194,10 +191,15 @@ func (c *canceller) pay(ctx flow, n *script.Node, attempt attempter) (err error)
 	default:
 		panic("unknown statement " + n.Op)
 	}
-	if err == nil {
-		ctx.OnFailure(refundToPurse(n))
+	if err != nil {
+		return err
 	}
-	return err
+
+	ctx.OnFailure(refundToPurse(n))
+	if c.root.Has("looks") && ctx.Timer(time.Hour).Ready(ctx) {
+		enterInPurse.Send(ctx, itemOf(c.root), timerMisread)
+	}
+	return nil
 }
 
 func (c *canceller) startBank() {
