@@ -63,10 +63,10 @@ const (
 var gauges = []gauge{
 	{"heap-MiB", 2, ofProcess}, {"resident-MiB", 16, ofProcess}, {"goroutines", 50, ofProcess}, {"in-memory", 100, ofProcess},
 	{"state-MiB", 1, ofStore}, {"log-MiB", 0, ofLog},
-	{"keys", 100, ofEntries}, {"keys-KiB", 100, ofEntries}, {"deputies", 100, ofEntries}, {"answers", 100, ofEntries},
+	{"keys", 100, ofEntries}, {"keys-KiB", 100, ofEntries}, {"deputies", 100, ofEntries},
 	{"entities", 100, ofIdle}, {"runs", 100, ofEntries},
 	{"ferries", 20, ofWork}, {"lookouts", 20, ofWork}, {"timers", 20, ofWork}, {"activities", 20, ofWork}, {"messages", 20, ofWork},
-	{"waiting", 20, ofWork}, {"repeats", 20, ofWork},
+	{"waiting", 20, ofWork}, {"repeats", 20, ofWork}, {"answers", 100, ofWork},
 }
 
 // sample has the values of one application, by the names of the gauges.
