@@ -232,20 +232,27 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration)
 		if p != nil && slices.Contains(wharfKeys, key) {
 			stevedore{d, p}.finishPier()
 		}
-		if p != nil && p.hasSlipway {
-			stevedore{d, p}.finishSlipway()
-		}
-		if p != nil && p.hasJetty {
-			stevedore{d, p}.finishJetty()
-			for _, a := range p.additions {
-				a.finish(stevedore{d, p})
-			}
+		if p != nil {
+			stevedore{d, p}.finishExtensions()
 		}
 	}
 
 	wantFormat(t, servers, msg.ReaderNewest)
 	endAll(t, servers...)
 	wantRows(t, configs)
+}
+
+// finishExtensions finishes the parts that later releases have added to the pier.
+func (v stevedore) finishExtensions() {
+	if v.pier.hasSlipway {
+		v.finishSlipway()
+	}
+	if v.pier.hasJetty {
+		v.finishJetty()
+		for _, a := range v.pier.additions {
+			a.finish(v)
+		}
+	}
 }
 
 // wantFormat checks the format of the data. Of replicas, only the leader reports it.

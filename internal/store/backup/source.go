@@ -98,7 +98,7 @@ func (s source) report(ctx context.Context, register bool, last msg.FrameNumber,
 	return status, err
 }
 
-// forget removes the target from the server, in whatever timeline.
+// forget removes the target from the server. Its route takes no timeline.
 func (s source) forget(ctx context.Context) error {
 	s.timeline = ""
 	return s.request(ctx, http.MethodDelete, "", "", func(io.Reader) error { return nil })
