@@ -78,7 +78,7 @@ func (p *Partition) Read(c *msg.Command) *msg.Turn {
 	r := c.Request
 	p.beginStep(c.Now, nil)
 	target := p.instances.get(r.Target)
-	if target == nil || !target.exists || target.kind == nil || p.attempts.Len() > 0 || p.locks.IsClosed(r.Target) || p.holding.Len() > 0 {
+	if p.inactive || target == nil || !target.exists || target.kind == nil || p.attempts.Len() > 0 || p.locks.IsClosed(r.Target) || p.holding.Len() > 0 {
 		return nil
 	}
 	h := p.called.find(p.kinds, r.Target.Kind, r.Handler)
