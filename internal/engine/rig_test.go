@@ -25,6 +25,7 @@ type rig struct {
 	holding     map[string]bool                         // handlers and keys whose runs do not end
 	runs        []running                               // of held handlers and keys
 	turns       []*msg.Turn                             // all that have run
+	awaited     []msg.Index                             // for each of those turns, the record that must be durable before it
 	tasks       []taskAttempt                           // attempts of activities that go on
 	interrupted []*msg.TaskRun                          // attempts that were interrupted
 	failing     []msg.Failing                           // reports to operators
@@ -159,7 +160,7 @@ func (r *rig) dispatch(p *Partition) {
 			e.Waiter.(*caller).record(e)
 		case msg.EffectRun:
 			r.runs = append(r.runs, running{partition: p.config.Partition, turn: e.Turn})
-			r.turns = append(r.turns, e.Turn)
+			r.turns, r.awaited = append(r.turns, e.Turn), append(r.awaited, e.Index)
 		case msg.EffectPerform:
 			r.tasks = append(r.tasks, taskAttempt{p.config.Partition, e.Index, e.Task})
 		case msg.EffectReport:

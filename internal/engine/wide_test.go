@@ -118,6 +118,29 @@ func TestPartsOfACancellationGetOnlyTheRepliesThatWait(t *testing.T) {
 	r.sameAfterReplay()
 }
 
+func TestTurnAfterOneThatWidensItsRunBeginsWithTheAttemptsOfThatOne(t *testing.T) {
+	for _, widens := range []bool{false, true} {
+		r := newFlowRig(t, Limits{})
+		r.program[msg.HandlerRun] = func(turn *msg.Turn) *msg.Outcome {
+			if turn.Entries > 0 {
+				return &msg.Outcome{}
+			}
+			o := interpret(turn)
+			o.Unfinished, o.Widens = true, widens
+			return o
+		}
+		r.submitFlow("w", action{Do: "activity", Name: "pay"})
+
+		wanted := []msg.Index{0, 0}
+		if widens {
+			wanted[1] = r.tasks[0].index
+		}
+		if !slices.Equal(r.awaited, wanted) {
+			t.Errorf("with Widens %v: the turns await the records %v, want %v", widens, r.awaited, wanted)
+		}
+	}
+}
+
 // newAwaitingRig has the run "w", which stops the activity "pay" and awaits its outcome. It notes the inputs of the further turns.
 func newAwaitingRig(t *testing.T) (*rig, *[]string) {
 	r, turns, ended := newFlowRig(t, Limits{}), new([]string), false

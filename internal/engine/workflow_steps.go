@@ -24,8 +24,8 @@ func (g *group) chooseNext(o *msg.Outcome) {
 func (g *group) prepareNext(o *msg.Outcome, record msg.Index) {
 	i := g.i
 	i.owned.previous = g.run.id
-	i.owned.awaitsLog, i.owned.replies, i.owned.awaitsReply = o.AwaitsLog, o.TakesReplies, o.AwaitsReply
-	if o.HasResults {
+	i.owned.awaitsLog, i.owned.replies, i.owned.awaitsReply = o.AwaitsLog || o.Widens, o.TakesReplies, o.AwaitsReply
+	if o.HasResults || o.Widens {
 		i.owned.results = record
 	}
 	if g.turn.Queries != nil {

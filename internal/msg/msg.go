@@ -887,6 +887,7 @@ type Outcome struct {
 	Undoing      Undo       // see Entry
 	HasResults   bool       // local code of later turns must wait until this one is durable
 	AwaitsLog    bool       // the next turn begins only when such results are durable
+	Widens       bool       // the next turn begins only when this one is durable, because its attempts take no memory before
 	TakesReplies bool       // with Unfinished: the next turn gets the replies that wait, and no other inputs; see WideCancellation
 	AwaitsReply  bool       // with TakesReplies: there is no next turn until a reply waits
 	Rules        Rules      // see Entry

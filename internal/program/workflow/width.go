@@ -15,6 +15,7 @@ import (
 //  2. A run is measured at most once for each portion by which it grows, and only if it takes over half of the limit.
 //  3. The places of the checks follow from the journal, so the repeat of a turn meets the same ones.
 //  4. After a cancellation, a run may keep its width and finish its loops, unless those would end the process.
+//  5. A large run grows by less than a portion ahead of its log. A measurement misses the attempts that wait for the log.
 
 // The estimated memory of the parts of a run, in the runtime, the partition and the activity pool together.
 const (
@@ -42,6 +43,8 @@ const (
 	cleanupPortions = 4
 	// marginPortions is the distance between the beginning and the end of a shortage.
 	marginPortions = 4
+	// aheadPortions is the width up to which a run does not wait for its log.
+	aheadPortions = 4
 	// recoveryAttempts of a turn take seven seconds, in which the activities of a recovered run begin.
 	recoveryAttempts = 4
 	// largeInputBytes is the size from which an input counts beside stepBytes.
@@ -174,6 +177,9 @@ func (r *run) checkMemory() {
 	bytes, sent := r.openBytes(), min(w.sent, w.openTasks+len(r.writer.Outcome().Tasks))
 	if sent > 0 {
 		bytes += w.sentBytes / w.sent * sent
+	}
+	if bytes > aheadPortions*w.portion {
+		r.writer.Outcome().Widens = true
 	}
 	if int64(bytes+w.refusedBytes) <= limit/2 || !r.lacksMemory(memory) {
 		return

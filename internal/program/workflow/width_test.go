@@ -115,6 +115,17 @@ func TestRunIsParkedOnlyIfItIsWideAndMemoryIsShort(t *testing.T) {
 	}
 }
 
+func TestOnlyALargeRunWaitsForItsLogBeforeItGrowsFurther(t *testing.T) {
+	for count, want := range map[int]bool{200: false, 600: true} {
+		s := serve(t, fanOut(count, startActivity))
+		s.runtime.WatchMemory(&fakeMemory{})
+		e := s.engine()
+		if o := s.Turn(t.Context(), e.Next(e.Start("w", "1", ""))); o.Widens != want || len(o.Tasks) != count {
+			t.Errorf("got %d activities and a wait for the log: %v, want %d and %v", len(o.Tasks), o.Widens, count, want)
+		}
+	}
+}
+
 // A run keeps its updates, but not its reads, for their dead letters. One list of whole messages took 1,500 bytes for each, in
 // blocks for which a process near its limit had no room.
 func TestWideRunKeepsLittleOfEachUpdate(t *testing.T) {
