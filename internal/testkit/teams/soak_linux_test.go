@@ -55,6 +55,7 @@ const (
 	ofStore                // it must level off during the whole soak
 	ofEntries              // the same, and it must be 0 after the retention
 	ofWork                 // the same, but its peaks follow the outages
+	ofAnswers              // their peaks do so too, but they outlast the work by the retention
 	ofIdle                 // a restart extends their TTL by an eighth, so they must level off during the calm, and be 0 after the retention
 	ofLog                  // it must stay within logMiBMax
 )
@@ -66,7 +67,7 @@ var gauges = []gauge{
 	{"keys", 100, ofEntries}, {"keys-KiB", 100, ofEntries}, {"deputies", 100, ofEntries},
 	{"entities", 100, ofIdle}, {"runs", 100, ofEntries},
 	{"ferries", 20, ofWork}, {"lookouts", 20, ofWork}, {"timers", 20, ofWork}, {"activities", 20, ofWork}, {"messages", 20, ofWork},
-	{"waiting", 20, ofWork}, {"repeats", 20, ofWork}, {"answers", 100, ofWork},
+	{"waiting", 20, ofWork}, {"repeats", 20, ofWork}, {"answers", 100, ofAnswers},
 }
 
 // sample has the values of one application, by the names of the gauges.
@@ -403,7 +404,7 @@ func (s *soak) judgeTrends() {
 			s.must(err)
 			s.t.Logf("%s of %s: %.5g in the middle third, %.5g in the last", g.name, app, course.Middle, course.Last)
 
-			if g.scope == ofWork {
+			if g.scope == ofWork || g.scope == ofAnswers {
 				course = course.Floors()
 			}
 			switch {
@@ -446,7 +447,7 @@ func (s *soak) awaitEmptiness() {
 		}
 	}
 
-	s.awaitZero("the stored entries", ofEntries, ofIdle, ofWork)
+	s.awaitZero("the stored entries", ofEntries, ofAnswers, ofIdle, ofWork)
 	for _, app := range s.apps() {
 		s.command(app, "compact", "--server", s.processes(app).nodes[0].address)
 		use := s.takeSample(app)
