@@ -79,7 +79,7 @@ func TestEachKindOfInputPutsItsJobBack(t *testing.T) {
 		{"imports, without their tests", "", "b/b.go c/c.go c/c.s", "b/b_test.go b/testdata/golden d/d.go"},
 		{"an import of the test", `import ("small"; "small/d")`, "root.go d/d.go", "root_test.go"},
 		{"embedded files", "", "c/help.md c/testdata/disk.c c/sub/page.html", "c/README.md c/testdata/golden"},
-		{"files outside of packages", "", "go.mod go.sum .ci/steps .ci/report/main.go deploy/x.yaml", "docs/x.md .ci/costs .ci/plan/x_test.go"},
+		{"files outside of packages", "", "go.mod go.sum .ci/steps .ci/report/main.go deploy/x.yaml", "docs/x.md .ci/costs bench/results/x.txt .ci/plan/x_test.go"},
 		{"a replaced module", "", "d/z/z.go", "e/go.mod e/f/f.go"},
 		{"a named path", `const p = "../d/testdata/golden"`, "d/testdata/golden", "e/f/f.go"},
 		{"a file beside a named one", `const p = "../d/README.md"`, "d/README.md d/bank.js", "docs/x.md e/f/f.go"},

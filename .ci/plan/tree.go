@@ -83,7 +83,8 @@ func newFile(line string) *file {
 	_, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
 	isData := hasDirectory(name, "testdata")
 	isPage := path.Ext(name) == ".md" && !isData && !hasDirectory(name, "templates")
-	return &file{line: line, name: name, document: isPage || name == ".ci/costs", test: isData || strings.HasSuffix(name, "_test.go")}
+	isMeasurement := name == ".ci/costs" || isWithin(name, "bench/results")
+	return &file{line: line, name: name, document: isPage || isMeasurement, test: isData || strings.HasSuffix(name, "_test.go")}
 }
 
 // text returns the content of a file that can refer to others, and "" for data and for links.
