@@ -15,7 +15,7 @@ import (
 //  2. A run is measured at most once for each portion by which it grows, and only if it takes over half of the limit.
 //  3. The places of the checks follow from the journal, so the repeat of a turn meets the same ones.
 //  4. After a cancellation, a run may keep its width and finish its loops, unless those would end the process.
-//  5. A large run grows by less than a portion ahead of its log. A measurement misses the attempts that wait for the log.
+//  5. A large run is at most a turn and a portion ahead of its log, because a measurement misses the attempts that wait for that.
 
 // The estimated memory of the parts of a run, in the runtime, the partition and the activity pool together.
 const (
