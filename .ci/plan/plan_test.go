@@ -63,11 +63,12 @@ func TestEachStepHasOneRowAndOneFunction(t *testing.T) {
 	for _, row := range table {
 		rows = append(rows, row[0])
 	}
-	var readers [][]string
-	check(t, read(".ci/readers", 2, &readers))
-	for _, row := range readers {
-		if !slices.Contains(rows, row[0]) || !strings.Contains(files, row[1]+"\n") {
-			t.Errorf(".ci/readers has %v, want a step and the end of a path", row)
+	readers, err := readLists(".ci/readers")
+	check(t, err)
+	endsNoPath := func(end string) bool { return !strings.Contains(files, end+"\n") }
+	for step, ends := range readers {
+		if !slices.Contains(rows, step) || len(ends) == 0 || slices.ContainsFunc(ends, endsNoPath) {
+			t.Errorf(".ci/readers has %s %v, want a step and the ends of paths", step, ends)
 		}
 	}
 	slices.Sort(rows)
