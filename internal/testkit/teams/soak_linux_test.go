@@ -24,7 +24,8 @@ import (
 var soakTime = flag.Duration("soak", 0, "run the soak for this `time`, and judge its use of memory and disk")
 
 const (
-	soakRetention = time.Minute
+	// soakRetention outlasts the checks of the slowest purchase. After a kill, its cancellation awaits the lost attempt for 40 seconds.
+	soakRetention = 90 * time.Second
 	// soakTimeMin lets the retention fill within the first third of the calm, which a trend leaves out.
 	soakTimeMin = 10 * soakRetention
 
@@ -60,7 +61,7 @@ const (
 	ofLog                  // it must stay within logMiBMax
 )
 
-// A leak of one entry for each purchase adds 2,000 in a third of the shortest soak.
+// A leak of one entry for each purchase adds 3,000 in a third of the shortest soak.
 var gauges = []gauge{
 	{"heap-MiB", 2, ofProcess}, {"resident-MiB", 16, ofProcess}, {"goroutines", 50, ofProcess}, {"in-memory", 100, ofProcess},
 	{"state-MiB", 1, ofStore}, {"log-MiB", 0, ofLog},
@@ -104,7 +105,7 @@ func TestSoakLeavesNothingBehind(t *testing.T) {
 	if isLong && *soakTime < soakTimeMin {
 		t.Fatalf("-soak is %v: it must be at least %v", *soakTime, soakTimeMin)
 	}
-	s := &soak{length: *soakTime, pause: 5 * time.Second, reread: soakRetention / 3,
+	s := &soak{length: *soakTime, pause: 5 * time.Second, reread: 20 * time.Second,
 		peakMiB: map[team]float64{}, foundMiB: map[team]float64{}, samples: map[team][]sample{}, calm: map[team][]sample{}, checked: map[string]int{}}
 	if !isLong {
 		fulltest.Slow(t, "kills processes")
@@ -343,7 +344,7 @@ func (s *soak) checkTotals() {
 
 	// A sample is no snapshot, so a last effect may be under way. A longer wait would report that a wrong total has expired.
 	on := s.afterLoad()
-	on.patience = soakRetention / 3
+	on.patience = 20 * time.Second
 
 	all := total{Count: s.purchases, Sum: s.purchases * (s.purchases + 1) / 2}
 	var refunded total
