@@ -183,7 +183,13 @@ func TestRunsReturnToTheirPlacesOnReplicas(t *testing.T) {
 	t.Parallel()
 	replicas := startReplicas(t, func(*rig) *holdfast.App { return placesApp() }, onLoopback, withShortLease)
 	checkRollouts(t, replicas, func() []*rig {
-		leader := slices.IndexFunc(replicas, func(r *rig) bool { return strings.Contains(r.send("GET /metrics", ""), "\nholdfast_replica_leader 1") })
+		leader := slices.IndexFunc(replicas, func(r *rig) bool {
+			ownID := slices.Index(replicas, r) + 1
+			return strings.Contains(r.send("GET /metrics", ""), fmt.Sprintf("\nholdfast_replica_leader %d\n", ownID))
+		})
+		if leader < 0 {
+			t.Fatal("no replica leads")
+		}
 		replicas[leader].stop()
 		return slices.Delete(slices.Clone(replicas), leader, leader+1)
 	})
