@@ -104,7 +104,7 @@ func (f *flipped) checkStart(last host.Frame) {
 		w.fail(ByStart, "%v, but the start fails with another error: %v", f, err)
 	case found.last.Number == last.Number:
 		outcome = "is harmless"
-		w.compareTwins(fmt.Sprintf("was rebuilt although %v", f), found.engines)
+		w.compareTwins(w.program, fmt.Sprintf("was rebuilt although %v", f), found.engines)
 	default:
 		cut, end := found.host.(*embedded.Host).Recovered(), endOf(&found.last)+1
 		if end > f.durable {

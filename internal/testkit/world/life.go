@@ -263,7 +263,7 @@ func (w *World) restartInOrder() {
 // close closes an idle log group after its last publication.
 func (g *group) close() {
 	w := g.world
-	w.compareTwins("lives", g.engines)
+	w.compareTwins(g.process.program, "lives", g.engines)
 	if g.process.node != nil {
 		g.checkTrimmed()
 	}

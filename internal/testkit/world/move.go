@@ -144,7 +144,7 @@ func (o *opening) acquire() (err error) {
 		w.fail(ByStart, "log group %d cannot be loaded: %v", o.Group, err)
 	}
 	o.engines, err = f.DoneAt(&o.last)
-	w.compareTwins("was rebuilt", o.engines)
+	w.compareTwins(o.node.process.program, "was rebuilt", o.engines)
 	return err
 }
 

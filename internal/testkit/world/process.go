@@ -134,7 +134,7 @@ func (p *process) boot() error {
 		return err
 	}
 	w.watch.recovered(0, found.epoch, endOf(&found.last))
-	w.compareTwins("was rebuilt", found.engines)
+	w.compareTwins(w.program, "was rebuilt", found.engines)
 	if flipped != nil {
 		flipped.checkStart(found.last)
 	}

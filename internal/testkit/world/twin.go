@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // twin is a partition that only folds the durable records. Every recovery must come
@@ -31,13 +32,14 @@ func (t *twin) fold(r *msg.Record) {
 }
 
 // compareTwins checks that each partition is the fold of its durable records.
-func (w *World) compareTwins(how string, list []partition.Recovered) {
+// Code is the program that has loaded them. In a cluster, the world may have been upgraded since.
+func (w *World) compareTwins(code program.Program, how string, list []partition.Recovered) {
 	for _, one := range list {
 		w.result.Rebuilt++
 		if text := difference(one.Engine.Dump(), w.twins[one.ID].engine.Dump()); text != "" {
 			w.fail(ByRebuild, "partition %d %s, with its last checkpoint at record %d, and %s", one.ID, how, one.Checkpoint.Start, text)
 		}
-		w.compareViews(how, one)
+		w.compareViews(code, how, one)
 		w.compareRunIndex(how, one)
 	}
 }

@@ -42,14 +42,14 @@ func (w *World) building() bool {
 func (w *World) compareLiveViews() {
 	for g := range w.groups {
 		for _, one := range g.engines {
-			w.compareViews("has rebuilt its views", one)
+			w.compareViews(g.process.program, "has rebuilt its views", one)
 		}
 	}
 }
 
 // compareViews checks that each view of a partition has the rows of its states, unless it waits for a build.
 // A view that the program has no more must be empty.
-func (w *World) compareViews(how string, one partition.Recovered) {
+func (w *World) compareViews(code program.Program, how string, one partition.Recovered) {
 	status, names := one.Engine.ViewStatus(), w.config.viewNames()
 	for _, x := range status.Indexes {
 		names = append(names, x.View)
@@ -60,7 +60,7 @@ func (w *World) compareViews(how string, one partition.Recovered) {
 			continue
 		}
 		got := w.storedRows(one.Engine, name)
-		want := w.computedRows(one.Engine, status.Indexes, name)
+		want := computedRows(code.Describe(), one.Engine, status.Indexes, name)
 		w.result.ViewRows += len(want)
 		if !slices.EqualFunc(got, want, func(a, b view.Found) bool { return a.Place == b.Place && bytes.Equal(a.Value, b.Value) }) {
 			w.fail(ByViews, "view %s differs from the states: does its index depend on more than its arguments, or has it changed without a new version?\npartition %d %s, and %s",
@@ -114,10 +114,9 @@ func (w *World) storedRows(of *engine.Partition, name string) (list []view.Found
 }
 
 // computedRows returns the sorted rows that the indexes of a view make of all instances of a partition, without failures.
-func (w *World) computedRows(of *engine.Partition, indexes []view.Index, name string) (list []view.Found) {
+func computedRows(code program.Description, of *engine.Partition, indexes []view.Index, name string) (list []view.Found) {
 	var refs []msg.Ref
 	of.Survey(func(h *engine.Held) { refs = append(refs, h.Ref) })
-	code := w.program.Describe()
 	for _, x := range indexes {
 		isRun := slices.ContainsFunc(code.Kinds, func(k msg.Kind) bool { return k.Name == x.Kind && k.Form == msg.FormWorkflow })
 		for _, ref := range refs {
@@ -181,7 +180,7 @@ func (v window) find(r *msg.Request) msg.Reply {
 
 	var page view.Page
 	for p := range v.world.twins {
-		page.Rows = append(page.Rows, v.world.computedRows(v.engine(msg.Partition(p)), indexes, q.View)...)
+		page.Rows = append(page.Rows, computedRows(v.Describe(), v.engine(msg.Partition(p)), indexes, q.View)...)
 	}
 	page.Rows = slices.DeleteFunc(page.Rows, func(r view.Found) bool { return r.Place < q.From || r.Place >= q.Before })
 	if q.Count {

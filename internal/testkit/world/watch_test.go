@@ -168,7 +168,7 @@ func TestTwinsFindWrongRecovery(t *testing.T) {
 		l.watch.durable(0, 1)
 	})
 	other := newTwin(l.World, 0)
-	l.catch(func() { l.compareTwins("lives", []partition.Recovered{{Engine: other.engine}}) })
+	l.catch(func() { l.compareTwins(l.program, "lives", []partition.Recovered{{Engine: other.engine}}) })
 	if l.result.Checker != ByRebuild || !strings.Contains(l.result.Violation, "line 1 is") {
 		t.Errorf("got %v, %q", l.result.Checker, l.result.Violation)
 	}

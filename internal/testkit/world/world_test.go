@@ -171,6 +171,9 @@ func TestSeeds(t *testing.T) {
 	t.Logf("%v: %.0f events/s, %.0f times real time; %s", took.Round(time.Millisecond), float64(sum.Events)/took.Seconds(), sum.Virtual.Seconds()/took.Seconds(), &sum)
 }
 
+// In this world, a node acquires a log group just after an upgrade to a program without views has ended it.
+func TestViewsAreJudgedByTheProgramThatHasLoadedThem(t *testing.T) { testSeed(t, 84355997) }
+
 // testSeed runs the world of a seed, with the schedule of the flags.
 func testSeed(t *testing.T, seed uint64) {
 	c, clients, operations := mixed(seed)
