@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -196,7 +197,7 @@ func (r *rig) transfers() {
 	}
 }
 
-// withoutBucket checks that a server has the notes in format 3, and writes them, without a request to the bucket.
+// withoutBucket checks that a server has the notes in the newest format, and writes them, without a request to the bucket.
 func (r *rig) withoutBucket(write int, flags ...string) {
 	r.Helper()
 	before := r.proxy.Requests(http.MethodGet) + r.proxy.Requests(http.MethodPut)
@@ -206,7 +207,7 @@ func (r *rig) withoutBucket(write int, flags ...string) {
 	n.write(write, "in files")
 	format := get[answer.Overview](n, "/v1/overview").Format
 	n.stop()
-	if requests := r.proxy.Requests(http.MethodGet) + r.proxy.Requests(http.MethodPut) - before; format != 3 || requests > 0 {
-		r.Errorf("%q: got format %d and %d requests to the bucket, want 3 and none", flags, format, requests)
+	if requests := r.proxy.Requests(http.MethodGet) + r.proxy.Requests(http.MethodPut) - before; format != msg.ReaderNewest || requests > 0 {
+		r.Errorf("%q: got format %d and %d requests to the bucket, want %d and none", flags, format, requests, msg.ReaderNewest)
 	}
 }
