@@ -351,7 +351,7 @@ func (l *log) writeSeal(epoch msg.Epoch) error {
 func (l *log) poisoned(cause error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	err := fmt.Errorf("%w: %w: restart the process, which then reads the log again", host.ErrPoisoned, cause)
+	err := fmt.Errorf("%w: %w: restart the process, which then reads the log again", host.ErrPoisoned, withRemedy(cause))
 	if !invariant.Mutated(invariant.WriteAfterFailure) {
 		l.poison = err
 	}

@@ -6,6 +6,7 @@ package embedded
 import (
 	"errors"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -196,6 +197,26 @@ func TestRoomRetriesOnceASecondOnAFullDisk(t *testing.T) {
 		t.Errorf("with room: %v", err)
 	}
 	mustClose(t, h)
+}
+
+func TestAppendThatFindsTheDiskFullSaysSo(t *testing.T) {
+	for _, kind := range []simdisk.OpKind{simdisk.OpWrite, simdisk.OpSync} {
+		disk := simdisk.NewDisk(1)
+		h := mustOpenHost(t, simulatedConfig(disk))
+		appendOne(t, h, 10)
+		disk.Intercept(func(op simdisk.Op) (fault simdisk.Fault) {
+			if op.Kind == kind {
+				fault.Err = syscall.ENOSPC
+			}
+			return fault
+		})
+
+		err := h.log.Append(&host.Frame{Epoch: h.log.newestEpoch(), Number: 2, Count: 1, Previous: h.log.hash.wait()})
+		wantError(t, err, host.ErrFull, "make room on the disk")
+		wantError(t, err, host.ErrPoisoned, "restart the process")
+		disk.Intercept(nil)
+		mustClose(t, h)
+	}
 }
 
 // TestLargeFrameIsStoredWholeOrNotAtAll checks frames over bufferBytes, which need two

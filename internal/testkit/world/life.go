@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -112,7 +111,7 @@ func (w *World) excused(err error, before int) bool {
 	switch {
 	case errors.Is(err, host.ErrCorrupt), errors.Is(err, host.ErrIncompatible):
 		return false
-	case errors.Is(err, host.ErrFull), errors.Is(err, syscall.ENOSPC): // a failed append has only the error of the system
+	case errors.Is(err, host.ErrFull):
 		return !w.calm
 	}
 	return len(w.faults.Done()) > before || errors.Is(err, simdisk.ErrStopped)
