@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -78,6 +79,7 @@ type drill struct {
 	replicas []*replica
 	kills    map[string]int
 	tiny     bool   // the servers have the least memory
+	crowded  bool   // the state in use can exceed that memory
 	locks    string // directory for the locks of active actors; empty: none
 
 	invocations atomic.Int64
@@ -220,12 +222,25 @@ func (d *drill) caller() *sidecar.Caller {
 	return c
 }
 
+// deliver makes an invocation. Crowded servers refuse new work if their state stays in use for a second,
+// as it does on a slow machine. A refused invocation has no effect, so it is made again.
+func (d *drill) deliver(ctx context.Context, c *sidecar.Caller, i *remote.Invocation) (*remote.Result, error) {
+	for {
+		r, err := c.Invoke(ctx, i)
+		if err != nil || !d.crowded || r.Status != http.StatusServiceUnavailable || !strings.Contains(r.Failure, "short of memory") {
+			return r, err
+		}
+		d.t.Logf("%s is refused: %s", i.Path, r.Failure)
+		time.Sleep(200 * time.Millisecond)
+	}
+}
+
 // invoke calls a method and returns its value.
 func (d *drill) invoke(c *sidecar.Caller, id, method string, arguments ...any) string {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	body, _ := json.Marshal(append([]any{}, arguments...))
-	r, err := c.Invoke(ctx, &remote.Invocation{Kind: remote.InvocationCall, Target: remote.Target{App: "drill", Type: "Counter", ID: id}, Path: "/" + method,
+	r, err := d.deliver(ctx, c, &remote.Invocation{Kind: remote.InvocationCall, Target: remote.Target{App: "drill", Type: "Counter", ID: id}, Path: "/" + method,
 		ContentType: "application/kar+json", Body: body})
 	var v struct {
 		Value json.RawMessage

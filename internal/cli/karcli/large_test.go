@@ -74,6 +74,7 @@ type fleet struct {
 
 func (s *storage) start(t *testing.T) *fleet {
 	f := &fleet{drill: newDrill(t)}
+	f.crowded = slices.Contains(s.flags, ballasttest.Flag)
 	var addresses, peers []string
 	for range map[string]int{"single": 1, "replicas": 3, "cluster": 2}[s.kind] {
 		addresses = append(addresses, livetest.FreeAddress(t))
@@ -136,7 +137,7 @@ func (f *fleet) send(kind remote.InvocationKind, method string, body []byte, sta
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(f.t.Context(), patience)
 	defer cancel()
-	r, err := f.client.Invoke(ctx, &remote.Invocation{Kind: kind, Target: remote.Target{App: "drill", Type: "Counter", ID: "map"},
+	r, err := f.deliver(ctx, f.client, &remote.Invocation{Kind: kind, Target: remote.Target{App: "drill", Type: "Counter", ID: "map"},
 		Path: "/" + method, ContentType: "application/kar+json", Body: body})
 	if err != nil || int(r.Status) != status {
 		f.t.Fatalf("%s: got %+v and the error %v, want status %d", method, r, err, status)
