@@ -154,7 +154,7 @@ type Log interface {
 	//
 	// Errors: ErrConflict if f.Number is not the next number or f.Previous is not the
 	// hash of the last frame; ErrFenced if the epoch is not the newest; ErrPoisoned if
-	// a write or sync fails, and for every Append after that. It may wrap ErrFull, so test for it first.
+	// a write or sync fails, and for every Append after that. ErrPoisoned counts even if ErrFull matches too.
 	Append(f *Frame) error
 
 	// Seal marks the last frame as complete, so that recovery need not write it
