@@ -224,15 +224,13 @@ func (d *drill) caller() *sidecar.Caller {
 
 // deliver makes an invocation. Crowded servers refuse new work if their state stays in use for a second,
 // as it does on a slow machine. A refused invocation has no effect, so it is made again.
-func (d *drill) deliver(ctx context.Context, c *sidecar.Caller, i *remote.Invocation) (*remote.Result, error) {
-	for {
-		r, err := c.Invoke(ctx, i)
-		if err != nil || !d.crowded || r.Status != http.StatusServiceUnavailable || !strings.Contains(r.Failure, "short of memory") {
-			return r, err
-		}
-		d.t.Logf("%s is refused: %s", i.Path, r.Failure)
-		time.Sleep(200 * time.Millisecond)
-	}
+func (d *drill) deliver(ctx context.Context, c *sidecar.Caller, i *remote.Invocation) (r *remote.Result, err error) {
+	livetest.Wait(func() bool {
+		r, err = c.Invoke(ctx, i)
+		isRefused := err == nil && r.Status == http.StatusServiceUnavailable && strings.Contains(r.Failure, "short of memory")
+		return !d.crowded || !isRefused
+	})
+	return r, err
 }
 
 // invoke calls a method and returns its value.
