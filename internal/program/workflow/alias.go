@@ -55,6 +55,11 @@ func (r *Runtime) withoutOverlooked(ctx context.Context, d *Definition, t *msg.T
 	if len(names) == 0 {
 		return unfit
 	}
+
+	// The second replay would wait for the first one, which this turn still needs.
+	r.copies.remove(unfit.target, unfit.asCopy)
+	unfit.asCopy = nil
+
 	second := r.freshRun(ctx, d, t)
 	second.inbox.overlooked = names
 	second.context = unfit.context

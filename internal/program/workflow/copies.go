@@ -14,19 +14,47 @@ import (
 const (
 	// copyPortions is the width from which a second copy of a run waits: a sixteenth of the limit.
 	copyPortions = 4
-	// copyWaitMax ends that wait, because deferred user code may never return.
-	copyWaitMax = 10 * time.Second
+	// unwindWaitMax ends the wait for a discarded copy, because deferred user code may never return.
+	unwindWaitMax = 10 * time.Second
 )
 
 // copies has the wide runs that are outside of the cache, or oversized. It is safe for concurrent use.
 type copies struct {
-	mu   sync.Mutex
-	gone map[msg.Ref]chan struct{} // closed by remove
+	mu sync.Mutex
+	of map[msg.Ref]*wideCopy
+}
+
+// wideCopy is what a replay knows of another copy of its run.
+type wideCopy struct {
+	discarded chan struct{} // closed when its strands begin to unwind
+	gone      chan struct{} // closed by copies.remove
+}
+
+// noteDiscarded notes that the strands of the copy, which may be nil, begin to unwind.
+func (w *wideCopy) noteDiscarded() {
+	if w != nil {
+		close(w.discarded)
+	}
+}
+
+// await waits until the copy has gone, or has been unwinding for too long. Only ctx bounds the wait for one that is
+// still in use: its replay is slowest when memory is short, and a second copy would then end the process.
+func (w *wideCopy) await(ctx context.Context) {
+	select {
+	case <-w.discarded:
+	case <-w.gone:
+	case <-ctx.Done():
+	}
+	select {
+	case <-time.After(unwindWaitMax):
+	case <-w.gone:
+	case <-ctx.Done():
+	}
 }
 
 // noteCopy notes a wide run. A replay first frees the memory of the cache's oversized run, which may be its other copy.
 func (r *Runtime) noteCopy(wide *run) {
-	if wide.gone != nil {
+	if wide.asCopy != nil {
 		return
 	}
 	if wide.cursor.Replaying() {
@@ -42,36 +70,33 @@ func (r *Runtime) noteCopy(wide *run) {
 
 // add notes a wide run. A replay first waits until no other copy of its run is noted.
 func (c *copies) add(r *run) {
-	ctx, cancel := context.WithTimeout(r.context, copyWaitMax)
-	defer cancel()
-
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for other := c.gone[r.target]; other != nil && r.cursor.Replaying() && ctx.Err() == nil; other = c.gone[r.target] {
+	for other := c.of[r.target]; other != nil && r.cursor.Replaying(); other = c.of[r.target] {
 		c.mu.Unlock()
-		select {
-		case <-other:
-		case <-ctx.Done():
-		}
+		other.await(r.context)
 		c.mu.Lock()
+		if c.of[r.target] == other || r.context.Err() != nil { // otherwise another replay may have taken its place
+			break
+		}
 	}
 
-	if c.gone == nil {
-		c.gone = map[msg.Ref]chan struct{}{}
+	if c.of == nil {
+		c.of = map[msg.Ref]*wideCopy{}
 	}
-	r.gone = make(chan struct{})
-	c.gone[r.target] = r.gone
+	r.asCopy = &wideCopy{discarded: make(chan struct{}), gone: make(chan struct{})}
+	c.of[r.target] = r.asCopy
 }
 
-// remove forgets a run whose strands have ended, or for which the cache has room.
-func (c *copies) remove(target msg.Ref, gone chan struct{}) {
-	if gone == nil {
+// remove forgets a copy, which may be nil: its strands have ended, or the cache has room for it.
+func (c *copies) remove(target msg.Ref, w *wideCopy) {
+	if w == nil {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.gone[target] == gone {
-		delete(c.gone, target)
+	if c.of[target] == w {
+		delete(c.of, target)
 	}
-	close(gone)
+	close(w.gone)
 }

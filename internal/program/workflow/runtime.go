@@ -314,18 +314,18 @@ func (r *Runtime) freshRun(ctx context.Context, d *Definition, t *msg.Turn) *run
 
 // keepRun adds a run to the cache and unwinds the evicted runs.
 func (r *Runtime) keepRun(ctx context.Context, run *run) bool {
-	now, target, gone := run.now, run.target, run.gone // the cache owns a run that it keeps
+	now, target, asCopy := run.now, run.target, run.asCopy // the cache owns a run that it keeps
 	oversized := run.hurries && r.hot.exceedsRoom(run)
 	if run.oversized = oversized; !oversized { // an oversized run stays among the copies, so that no check doubles it
-		run.gone = nil
+		run.asCopy = nil
 	}
 	kept, evicted := r.hot.put(run)
 	switch {
 	case !kept:
-		run.gone = gone
+		run.asCopy = asCopy
 		r.warnOfReplays(ctx, run, now)
 	case !oversized:
-		r.copies.remove(target, gone)
+		r.copies.remove(target, asCopy)
 	}
 	for _, old := range evicted {
 		if old != run {
@@ -382,14 +382,15 @@ func (r *Runtime) unwind(run *run) {
 		return
 	}
 	r.hot.forget(run)
+	run.asCopy.noteDiscarded()
 	if !run.strands.started() {
-		r.copies.remove(run.target, run.gone)
+		r.copies.remove(run.target, run.asCopy)
 		return
 	}
 	r.counts.unwinding.Add(1)
 	unwind := func() {
 		defer r.counts.unwinding.Add(-1)
-		defer r.copies.remove(run.target, run.gone)
+		defer r.copies.remove(run.target, run.asCopy)
 		run.strands.unwind()
 	}
 	if run.unwindsPromptly {

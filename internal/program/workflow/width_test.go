@@ -393,6 +393,54 @@ func TestReplaysOfAWideRunFollowEachOther(t *testing.T) {
 	})
 }
 
+// replayHeld has a wide run whose next replay stops in its function, or in its deferred call, until release is closed.
+// It returns once a second replay has begun beside that one, with the number of replays that have started all steps.
+func replayHeld(t *testing.T, inDeferred bool, release chan struct{}) (complete *atomic.Int64) {
+	var holds atomic.Bool
+	complete = new(atomic.Int64)
+	s, e, i := startWide(t, &fakeMemory{}, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		isHeld := holds.Swap(false)
+		if isHeld {
+			defer func() { <-release }()
+		}
+		for range 1000 {
+			startActivity(x)
+		}
+		if complete.Add(1); isHeld && !inDeferred {
+			<-release
+		}
+		return "", x.Await(x.Receive("go"))
+	})
+
+	holds.Store(true)
+	complete.Store(0)
+	for range 2 {
+		turn := e.Next(i)
+		turn.Mode, turn.Message.Handler = msg.ModeQuery, msg.HandlerCheck
+		go s.Turn(t.Context(), turn)
+		synctest.Wait()
+	}
+	return complete
+}
+
+func TestSecondReplayOfAWideRunWaitsForASlowOneButNotForItsDeferredCalls(t *testing.T) {
+	for inDeferred, want := range map[bool]int64{false: 1, true: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			release := make(chan struct{})
+			complete := replayHeld(t, inDeferred, release)
+			time.Sleep(50 * time.Second)
+			if got := complete.Load(); got != want {
+				t.Errorf("held in a deferred call: %v: got %d copies, want %d", inDeferred, got, want)
+			}
+
+			close(release)
+			if synctest.Wait(); complete.Load() != 2 {
+				t.Errorf("held in a deferred call: %v: got %d replays in the end, want 2", inDeferred, complete.Load())
+			}
+		})
+	}
+}
+
 // startOversized starts a run whose strands exceed the room of the cache, and makes the results of their activities arrive.
 func startOversized(t *testing.T, strands *atomic.Int64) (*served, *workflowtest.Engine, *workflowtest.Instance) {
 	s := serve(t, fanOut(oversizedStrands, func(x *workflow.Context) *workflow.Future {
