@@ -56,18 +56,23 @@ func (r *Runtime) withoutOverlooked(ctx context.Context, d *Definition, t *msg.T
 		return unfit
 	}
 
-	// The second replay would wait for the first one, which this turn still needs.
-	r.copies.remove(unfit.target, unfit.asCopy)
-	unfit.asCopy = nil
-
+	// The second replay takes the place of the first among the copies, or it would wait for a run that this turn still needs.
 	second := r.freshRun(ctx, d, t)
+	second.asCopy, unfit.asCopy = unfit.asCopy, nil
+	fits := false
+	defer func() { // also if user code has ended this goroutine
+		if !fits {
+			unfit.asCopy, second.asCopy = second.asCopy, nil
+			r.unwind(second)
+		}
+	}()
+
 	second.inbox.overlooked = names
 	second.context = unfit.context
 	second.writer.SetLimits(t)
 	second.showRequests(t.State.Fields)
 	second.executeFor(t)
-	if second.unfit {
-		r.unwind(second)
+	if fits = !second.unfit; !fits {
 		return unfit
 	}
 	r.unwind(unfit)

@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -14,9 +15,12 @@ import (
 const (
 	// copyPortions is the width from which a second copy of a run waits: a sixteenth of the limit.
 	copyPortions = 4
-	// unwindWaitMax ends the wait for a discarded copy, because deferred user code may never return.
-	unwindWaitMax = 10 * time.Second
+	// leaveWaitMax ends the wait for a copy that is discarded or abandoned, because its user code may never return.
+	leaveWaitMax = 10 * time.Second
 )
+
+// errInterrupted ends the replay of a wide run whose turn was abandoned. The repeat of that turn needs its memory.
+var errInterrupted = errors.New("the replay was interrupted")
 
 // copies has the wide runs that are outside of the cache, or oversized. It is safe for concurrent use.
 type copies struct {
@@ -26,8 +30,9 @@ type copies struct {
 
 // wideCopy is what a replay knows of another copy of its run.
 type wideCopy struct {
-	discarded chan struct{} // closed when its strands begin to unwind
-	gone      chan struct{} // closed by copies.remove
+	discarded chan struct{}   // closed when its strands begin to unwind
+	gone      chan struct{}   // closed by copies.remove
+	abandoned <-chan struct{} // of the context of its latest turn; under the lock of copies
 }
 
 // noteDiscarded notes that the strands of the copy, which may be nil, begin to unwind.
@@ -37,16 +42,17 @@ func (w *wideCopy) noteDiscarded() {
 	}
 }
 
-// await waits until the copy has gone, or has been unwinding for too long. Only ctx bounds the wait for one that is
-// still in use: its replay is slowest when memory is short, and a second copy would then end the process.
-func (w *wideCopy) await(ctx context.Context) {
+// await waits until the copy has gone, or has been leaving for too long. One that is still in use gets no such limit:
+// its replay is slowest when memory is short, and a second copy would then end the process.
+func (w wideCopy) await(ctx context.Context) {
 	select {
 	case <-w.discarded:
+	case <-w.abandoned:
 	case <-w.gone:
 	case <-ctx.Done():
 	}
 	select {
-	case <-time.After(unwindWaitMax):
+	case <-time.After(leaveWaitMax):
 	case <-w.gone:
 	case <-ctx.Done():
 	}
@@ -68,15 +74,20 @@ func (r *Runtime) noteCopy(wide *run) {
 	r.copies.add(wide)
 }
 
-// add notes a wide run. A replay first waits until no other copy of its run is noted.
+// add notes a wide run. A replay first waits until no other copy of its run is noted. It is left out if its turn is abandoned.
 func (c *copies) add(r *run) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for other := c.of[r.target]; other != nil && r.cursor.Replaying(); other = c.of[r.target] {
+		known := *other
 		c.mu.Unlock()
-		other.await(r.context)
+		known.await(r.context)
 		c.mu.Lock()
-		if c.of[r.target] == other || r.context.Err() != nil { // otherwise another replay may have taken its place
+
+		if r.context.Err() != nil {
+			return
+		}
+		if c.of[r.target] == other { // otherwise another replay may have taken its place
 			break
 		}
 	}
@@ -84,8 +95,18 @@ func (c *copies) add(r *run) {
 	if c.of == nil {
 		c.of = map[msg.Ref]*wideCopy{}
 	}
-	r.asCopy = &wideCopy{discarded: make(chan struct{}), gone: make(chan struct{})}
+	r.asCopy = &wideCopy{discarded: make(chan struct{}), gone: make(chan struct{}), abandoned: r.context.Done()}
 	c.of[r.target] = r.asCopy
+}
+
+// noteTurn notes the context of a run that begins a turn. An oversized run stays among the copies for several.
+func (c *copies) noteTurn(r *run) {
+	if r.asCopy == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r.asCopy.abandoned = r.context.Done()
 }
 
 // remove forgets a copy, which may be nil: its strands have ended, or the cache has room for it.

@@ -199,6 +199,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 		}
 	}()
 	run.context = ctx
+	r.copies.noteTurn(run)
 	run.writer.SetLimits(t)
 	run.showRequests(t.State.Fields)
 	if !resumed {
@@ -256,7 +257,7 @@ func (r *run) executeFor(t *msg.Turn) {
 	ended := isPast(t.Workflow)
 	r.fieldLog = t.FieldLog
 	r.execute(t.State.Fields, ended)
-	if r.failure != nil && program.IsOutage(r.failure) { // the replay is incomplete, and shows nothing about the code
+	if r.failure != nil && (program.IsOutage(r.failure) || errors.Is(r.failure, errInterrupted)) { // an incomplete replay shows nothing about the code
 		return
 	}
 	if r.failure != nil || !ended || t.Checks() {
@@ -345,9 +346,9 @@ func (r *Runtime) warnOfReplays(ctx context.Context, run *run, now msg.Time) {
 	}
 }
 
-// parkRun returns the outcome that parks a run, unless the log or a codec is at fault.
+// parkRun returns the outcome that parks a run, unless the log or a codec is at fault, or the turn was abandoned.
 func (r *Runtime) parkRun(ctx context.Context, run *run, t *msg.Turn) *msg.Outcome {
-	if errors.Is(run.failure, errNotDurable) {
+	if errors.Is(run.failure, errNotDurable) || errors.Is(run.failure, errInterrupted) {
 		return &msg.Outcome{Run: t.Run, Fault: run.failure.Error(), Passing: true}
 	}
 	if program.IsOutage(run.failure) {

@@ -11,7 +11,7 @@ import (
 //
 // Invariants:
 //
-//  1. Only a turn that makes its run wider is given up, and only after a measurement of the memory. A replay never is.
+//  1. Only a turn that makes its run wider is given up, and only after a measurement. A replay ends only if its turn is abandoned.
 //  2. A run is measured at most once for each portion by which it grows, and only if it takes over half of the limit.
 //  3. The places of the checks follow from the journal, so the repeat of a turn meets the same ones.
 //  4. After a cancellation, a run may keep its width and finish its loops, unless those would end the process.
@@ -169,6 +169,9 @@ func (r *run) checkMemory() {
 	w.portion = int(min(limit/portions, 1<<30)) // an int may have 32 bits
 	if r.openBytes() > copyPortions*w.portion {
 		r.runtime.noteCopy(r)
+		if r.cursor.Replaying() && r.context.Err() != nil {
+			r.fail(errInterrupted)
+		}
 	}
 	if r.cursor.Replaying() {
 		return

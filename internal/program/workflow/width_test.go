@@ -393,52 +393,80 @@ func TestReplaysOfAWideRunFollowEachOther(t *testing.T) {
 	})
 }
 
-// replayHeld has a wide run whose next replay stops in its function, or in its deferred call, until release is closed.
-// It returns once a second replay has begun beside that one, with the number of replays that have started all steps.
-func replayHeld(t *testing.T, inDeferred bool, release chan struct{}) (complete *atomic.Int64) {
+// heldReplays checks a wide run several times at once. The first replay hangs until release is closed.
+type heldReplays struct {
+	*served
+	next     func() *msg.Turn
+	release  chan struct{}
+	complete atomic.Int64 // replays that have started all steps
+}
+
+// holdReplay lets the first replay hang in the function, or in its deferred call. Its turn is abandoned after a minute.
+func holdReplay(t *testing.T, inDeferred bool) *heldReplays {
+	h := &heldReplays{release: make(chan struct{})}
 	var holds atomic.Bool
-	complete = new(atomic.Int64)
 	s, e, i := startWide(t, &fakeMemory{}, func(x *workflow.Context, _ string) (string, *msg.Error) {
 		isHeld := holds.Swap(false)
 		if isHeld {
-			defer func() { <-release }()
+			defer func() { <-h.release }()
 		}
 		for range 1000 {
 			startActivity(x)
 		}
-		if complete.Add(1); isHeld && !inDeferred {
-			<-release
+		if h.complete.Add(1); isHeld && !inDeferred {
+			<-h.release
 		}
 		return "", x.Await(x.Receive("go"))
 	})
+	h.served, h.next = s, func() *msg.Turn { return e.Next(i) }
 
 	holds.Store(true)
-	complete.Store(0)
-	for range 2 {
-		turn := e.Next(i)
-		turn.Mode, turn.Message.Handler = msg.ModeQuery, msg.HandlerCheck
-		go s.Turn(t.Context(), turn)
-		synctest.Wait()
-	}
-	return complete
+	h.complete.Store(0)
+	h.check(t, time.Minute)
+	return h
 }
 
-func TestSecondReplayOfAWideRunWaitsForASlowOneButNotForItsDeferredCalls(t *testing.T) {
-	for inDeferred, want := range map[bool]int64{false: 1, true: 2} {
-		synctest.Test(t, func(t *testing.T) {
-			release := make(chan struct{})
-			complete := replayHeld(t, inDeferred, release)
-			time.Sleep(50 * time.Second)
-			if got := complete.Load(); got != want {
-				t.Errorf("held in a deferred call: %v: got %d copies, want %d", inDeferred, got, want)
-			}
+// check begins a replay whose turn is abandoned after a time.
+func (h *heldReplays) check(t *testing.T, limit time.Duration) <-chan *msg.Outcome {
+	turn, outcome := h.next(), make(chan *msg.Outcome, 1)
+	turn.Mode, turn.Message.Handler = msg.ModeQuery, msg.HandlerCheck
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	t.Cleanup(cancel)
+	go func() { outcome <- h.Turn(ctx, turn) }()
+	synctest.Wait()
+	return outcome
+}
 
-			close(release)
-			if synctest.Wait(); complete.Load() != 2 {
-				t.Errorf("held in a deferred call: %v: got %d replays in the end, want 2", inDeferred, complete.Load())
+func TestSecondReplayOfAWideRunWaitsUntilTheFirstIsDiscardedOrAbandoned(t *testing.T) {
+	for inDeferred, want := range map[bool]time.Duration{true: 10 * time.Second, false: 70 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			h, began := holdReplay(t, inDeferred), time.Now()
+			defer close(h.release)
+			if o := <-h.check(t, time.Hour); o.Fault != "" || time.Since(began) != want {
+				t.Errorf("held in a deferred call: %v: got the fault %q after %v, want none after %v", inDeferred, o.Fault, time.Since(began), want)
 			}
 		})
 	}
+}
+
+func TestAbandonedReplayOfAWideRunMakesNoSecondCopyAndParksNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := holdReplay(t, false)
+		if o := <-h.check(t, 20*time.Second); !o.Passing || o.Park || o.Unfit {
+			t.Errorf("got %+v, want a passing fault", o)
+		}
+
+		repeat := h.check(t, time.Minute)
+		time.Sleep(20 * time.Second)
+		if got := h.complete.Load(); got != 1 {
+			t.Errorf("got %d copies, want 1", got)
+		}
+
+		close(h.release)
+		if o := <-repeat; o.Fault != "" || h.complete.Load() != 2 {
+			t.Errorf("repeat: got the fault %q after %d whole replays, want none after 2", o.Fault, h.complete.Load())
+		}
+	})
 }
 
 // startOversized starts a run whose strands exceed the room of the cache, and makes the results of their activities arrive.
