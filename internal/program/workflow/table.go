@@ -20,6 +20,7 @@ const (
 	stepFinishing           // the run's cancellation has ended its retries, and the code will get its outcome
 	stepStopped             // its scope has ended or refused it
 	stepDraining            // its scope has ended it, but an attempt may still run; user code never has such a future
+	stepSharing             // it is a child that has failed after msg.WideCancellation, and others may have the same Future.err
 )
 
 // isStopped reports whether a scope has stopped the step.

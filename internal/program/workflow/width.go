@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"fmt"
+	"reflect"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -12,7 +13,8 @@ import (
 // Invariants:
 //
 //  1. Only a turn that makes its run wider is given up, and only after a measurement. A replay ends only if its turn is abandoned.
-//  2. A run is measured at most once for each portion by which it grows, and only if it takes over half of the limit.
+//  2. A run is measured at most once for each portion by which it grows, and only if it takes over half of the limit,
+//     or was cancelled while it did.
 //  3. The places of the checks follow from the journal, so the repeat of a turn meets the same ones.
 //  4. After a cancellation, a run may keep its width and finish its loops, unless those would end the process.
 //  5. A large run is at most a turn and a portion ahead of its log, because a measurement misses the attempts that wait for that.
@@ -71,6 +73,7 @@ type width struct {
 	atCancellation int
 	refusedBytes   int
 	shared         map[bool]*Future // by the argument lasting of refuse; nil unless the cancellation is msg.WideCancellation
+	childError     *msg.Error       // the latest one that children share
 }
 
 // beginTurn notes the beginning of a turn.
@@ -143,6 +146,21 @@ func (r *run) noteRefusedStep() {
 	r.checkWidth()
 }
 
+// errorToKeep returns the error, or nil, for the future of a step that has ended. The children of a cancelled wide run
+// mostly end alike, and an error for each would nearly double what the run keeps of them.
+func (r *run) errorToKeep(f *Future, err *msg.Error) *msg.Error {
+	own, w := r.end.stepError(f.step, err), &r.width
+	if own == nil || w.shared == nil || f.kind != msg.StepChild || f.state != stepNormal {
+		return own
+	}
+
+	if own.Steps = nil; !reflect.DeepEqual(own, w.childError) {
+		w.childError = own
+	}
+	f.state = stepSharing
+	return w.childError
+}
+
 // checkWidth follows each growth of the run. It does not return if the turn has to be given up.
 func (r *run) checkWidth() {
 	w := &r.width
@@ -184,7 +202,10 @@ func (r *run) checkMemory() {
 	if bytes > aheadPortions*w.portion {
 		r.writer.Outcome().Widens = true
 	}
-	if int64(bytes+w.refusedBytes) <= limit/2 || !r.lacksMemory(memory) {
+
+	// The estimate drops the steps that a cancellation has stopped, although the code keeps their futures.
+	isWide := w.shared != nil || int64(bytes+w.refusedBytes) > limit/2
+	if !isWide || !r.lacksMemory(memory) {
 		return
 	}
 

@@ -2,6 +2,7 @@ package workflow_test
 
 import (
 	"context"
+	"fmt"
 	"runtime"
 	"slices"
 	"strings"
@@ -321,6 +322,45 @@ func TestCancelledRunIsParkedBeforeItEndsTheProcess(t *testing.T) {
 	cancelWide(e, i)
 	finishTurns(e, i)
 	parked(t, i, "terminate the run")
+}
+
+// The code keeps the futures of the stopped steps, so a short rest of its loop may be too much.
+func TestCancelledWideRunIsMeasuredAlthoughItsStepsHaveEnded(t *testing.T) {
+	_, e, i := startWide(t, &fakeMemory{short: true, exhausted: true}, fanOut(30_000, func(x *workflow.Context) *workflow.Future {
+		return x.Timer(x.Now().Add(time.Hour))
+	}))
+	cancelWide(e, i)
+	finishTurns(e, i)
+	parked(t, i, "terminate the run")
+}
+
+func TestChildrenOfACancelledWideRunShareEqualErrorsUntilTheCodeReadsThem(t *testing.T) {
+	const count, other = 2000, 700
+	var children []*workflow.Future
+	_, e, i := startWide(t, &fakeMemory{short: true}, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		children = nil
+		for n := range 10_000 {
+			children = append(children, x.Child(childStart(fmt.Sprint(n)), workflow.CloseCancel))
+		}
+		return "", x.WithoutCancel().Await(x.WithoutCancel().Receive("go"))
+	})
+	cancelWide(e, i)
+
+	text := func(step msg.StepNumber) string { return fmt.Sprint("is the other: ", step == other) }
+	for step := msg.StepNumber(1); step <= count; step++ {
+		e.CompleteStep(i, step, "", msg.Errorf(msg.CodeCancelled, "%s", text(step)))
+	}
+	e.Deliver(i, count)
+	if got := workflow.CountErrors(children[:count]); got != 3 {
+		t.Errorf("got %d errors in memory, want 3: before the other child, its own, and after it", got)
+	}
+
+	for n, f := range children[:count] {
+		step := msg.StepNumber(n + 1)
+		if _, err := f.Outcome(); err == nil || err.Message != text(step) || !slices.Equal(err.Steps, []msg.StepNumber{step}) {
+			t.Fatalf("child %d: got %+v, want %q of that step", step, err, text(step))
+		}
+	}
 }
 
 // Law: a journal replays although a cancellation has divided a turn. Method: random programs with small turns.
