@@ -185,7 +185,7 @@ func (r *run) checkMemory() {
 	}
 
 	w.portion = int(min(limit/portions, 1<<30)) // an int may have 32 bits
-	if r.openBytes() > copyPortions*w.portion {
+	if r.asCopy != nil || r.openBytes() > copyPortions*w.portion {
 		r.runtime.noteCopy(r)
 		if r.cursor.Replaying() && r.context.Err() != nil {
 			r.fail(errInterrupted)

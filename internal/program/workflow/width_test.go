@@ -509,6 +509,29 @@ func TestAbandonedReplayOfAWideRunMakesNoSecondCopyAndParksNothing(t *testing.T)
 	})
 }
 
+func TestAbandonedReplayOfAWideRunStopsAlsoAfterItsCancellation(t *testing.T) {
+	const count = 100_000
+	reached, abandon := 0, func() {}
+	s, e, i := startWide(t, &fakeMemory{short: true}, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		for reached = 0; reached < count; reached++ {
+			if x.Timer(x.Now().Add(time.Hour)); reached == count/2 {
+				abandon()
+			}
+		}
+		return "", x.WithoutCancel().Await(x.WithoutCancel().Receive("go"))
+	})
+	cancelWide(e, i)
+	finishTurns(e, i)
+
+	ctx, cancel := context.WithCancel(t.Context())
+	abandon = cancel
+	turn := e.Next(i)
+	turn.Mode, turn.Message.Handler = msg.ModeQuery, msg.HandlerCheck
+	if o := s.Turn(ctx, turn); !o.Passing || reached == count {
+		t.Errorf("got the fault %q at item %d, want a passing one before the end of the loop", o.Fault, reached)
+	}
+}
+
 // startOversized starts a run whose strands exceed the room of the cache, and makes the results of their activities arrive.
 func startOversized(t *testing.T, strands *atomic.Int64) (*served, *workflowtest.Engine, *workflowtest.Instance) {
 	s := serve(t, fanOut(oversizedStrands, func(x *workflow.Context) *workflow.Future {
