@@ -181,17 +181,21 @@ func (s *fanServer) restartWith(mebibytes int, environment ...string) {
 	}
 }
 
-// until repeats a request until its answer is accepted. The process has to live meanwhile.
+// until repeats a request until its answer is accepted. The process has to live meanwhile, and to make progress:
+// on a busy machine, the children of a wide run take many minutes to end.
 func (s *fanServer) until(want, method, path, body string, accept func(status int, text string) bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(time.Second) {
+	for changed, last := time.Now(), ""; ; time.Sleep(time.Second) {
 		status, text := s.ask(method, path, body)
+		if status == http.StatusOK && text != last {
+			changed, last = time.Now(), text
+		}
 		switch {
 		case accept(status, text):
 			return
 		case !s.Running():
 			s.t.Fatalf("want %s, but the process has ended: %v", want, s.Err())
-		case time.Now().After(deadline):
+		case time.Since(changed) > 5*time.Minute:
 			s.t.Fatalf("%s %s: got %d %.500s, want %s", method, path, status, text, want)
 		}
 	}
