@@ -513,7 +513,7 @@ func TestAbandonedReplayOfAWideRunStopsAlsoAfterItsCancellation(t *testing.T) {
 	const count = 100_000
 	reached, abandon := 0, func() {}
 	s, e, i := startWide(t, &fakeMemory{short: true}, func(x *workflow.Context, _ string) (string, *msg.Error) {
-		for reached = 0; reached < count; reached++ {
+		for reached = range count {
 			if x.Timer(x.Now().Add(time.Hour)); reached == count/2 {
 				abandon()
 			}
@@ -527,7 +527,7 @@ func TestAbandonedReplayOfAWideRunStopsAlsoAfterItsCancellation(t *testing.T) {
 	abandon = cancel
 	turn := e.Next(i)
 	turn.Mode, turn.Message.Handler = msg.ModeQuery, msg.HandlerCheck
-	if o := s.Turn(ctx, turn); !o.Passing || reached == count {
+	if o := s.Turn(ctx, turn); !o.Passing || reached == count-1 {
 		t.Errorf("got the fault %q at item %d, want a passing one before the end of the loop", o.Fault, reached)
 	}
 }
