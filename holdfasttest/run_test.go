@@ -21,7 +21,7 @@ var _ = fulltest.Spacious()
 
 // thoroughly is CrashEverywhere in the full run, and five seeds without it in the default run.
 func thoroughly() holdfasttest.Option {
-	if fulltest.On() {
+	if fulltest.Long() {
 		return holdfasttest.CrashEverywhere()
 	}
 	return holdfasttest.Seeds(5)

@@ -69,7 +69,7 @@ func TestCopySurvivesACutOrACrashAtEachStep(t *testing.T) {
 			t.Run(fmt.Sprintf("behind=%t,crash=%t", behind, crash), func(t *testing.T) {
 				for step, reached := fulltest.Count(4, 1), true; reached; step++ {
 					simulate(t, func(r *rig) { reached = r.disturbCopy(step, behind, crash) })
-					if !fulltest.On() {
+					if !fulltest.Long() {
 						break
 					}
 				}

@@ -23,9 +23,7 @@ import (
 const workGrowthMax = 16
 
 func TestWorkGrowsWithTheNumberOfThings(t *testing.T) {
-	if !fulltest.On() {
-		t.Skip("it compiles the engine once more to count statements; HOLDFAST_FULL_TEST=1 runs it, as .ci/run does")
-	}
+	fulltest.Slow(t, "compiles the engine once more to count statements")
 	const n = 60
 	directory := t.TempDir()
 	program := filepath.Join(directory, "engine.test")

@@ -77,7 +77,7 @@ func TestViewThatCannotContinueFails(t *testing.T) {
 
 func TestSurveyFindsEachRunOnceAndLeavesItInTheStore(t *testing.T) {
 	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
-	r.unverified = !fulltest.On()
+	r.unverified = !fulltest.Long()
 	const runs = 1200
 	for n := range runs {
 		r.startFlow(fmt.Sprint("w", n), action{Do: []string{"call", "fail", "await"}[n%3], Name: "x"})

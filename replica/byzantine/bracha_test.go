@@ -53,7 +53,7 @@ func brachaModel(sender replica.ID, liars ...replica.ID) *explore.Model[string, 
 		m.Replace(id, liar(func(_ *replica.Context, link *replica.Link[Message[string]]) {
 			for _, phase := range phases {
 				link.Broadcast(Message[string]{phase, "heads"})
-				if phase == Ready || fulltest.On() || fulltest.Named("Liar") {
+				if phase == Ready || fulltest.Long() || fulltest.Named("Liar") {
 					link.Broadcast(Message[string]{phase, "tails"})
 				}
 			}

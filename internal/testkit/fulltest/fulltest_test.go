@@ -1,22 +1,49 @@
 package fulltest
 
 import (
-	"flag"
+	"slices"
+	"strconv"
 	"testing"
 )
 
-func TestCountIsLargeOnlyWithTheVariableAndWithoutShort(t *testing.T) {
-	short := flag.Lookup("test.short").Value
-	before := short.String()
-	defer func() { _ = short.Set(before) }()
+func TestCountIsLargeOnlyInTheLongForm(t *testing.T) {
 	for _, c := range []struct {
-		environment, short string
-		want               int
-	}{{"", "false", 3}, {"1", "false", 100}, {"1", "true", 3}, {"0", "false", 3}} {
-		t.Setenv(variable, c.environment)
-		_ = short.Set(c.short)
-		if got := Count(3, 100); got != c.want {
-			t.Errorf("with %s=%q and -short=%s: got %d, want %d", variable, c.environment, c.short, got, c.want)
+		full, long string
+		count      int
+		slow       bool
+	}{{"", "", 3, false}, {"0", "0", 3, false}, {"1", "", 3, true}, {"", "1", 100, true}, {"1", "1", 100, true}} {
+		t.Setenv(fullVariable, c.full)
+		t.Setenv(longVariable, c.long)
+		if count, slow := Count(3, 100), runsSlowTests(); count != c.count || slow != c.slow {
+			t.Errorf("%+v: got the count %d, and slow tests %t", c, count, slow)
 		}
+	}
+}
+
+func TestSeedRepeatsASampleAndOtherSeedsReachEveryCase(t *testing.T) {
+	cases := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
+	t.Setenv(longVariable, "")
+
+	tried := map[int]bool{}
+	for seed := range 30 {
+		t.Setenv(seedVariable, strconv.Itoa(seed))
+		sample := Sample(t, 3, cases)
+		if len(sample) != 3 || sample[0] >= sample[1] || sample[1] >= sample[2] {
+			t.Fatalf("seed %d: got %v, want three different cases in their order", seed, sample)
+		}
+		if again := Sample(t, 3, cases); !slices.Equal(again, sample) {
+			t.Fatalf("seed %d: got %v, and then %v", seed, sample, again)
+		}
+		for _, c := range sample {
+			tried[c] = true
+		}
+	}
+	if len(tried) != len(cases) {
+		t.Errorf("30 seeds have tried only %v", tried)
+	}
+
+	t.Setenv(longVariable, "1")
+	if sample := Sample(t, 3, cases); !slices.Equal(sample, cases) {
+		t.Errorf("the long form has only %v", sample)
 	}
 }

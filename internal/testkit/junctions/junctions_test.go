@@ -26,7 +26,7 @@ func TestEachJunctionHasItsFate(t *testing.T) {
 			t.Run(r.work.name+"/"+cells.Type().Field(n).Name, func(t *testing.T) {
 				t.Parallel()
 				inBubble(t, "mended", c.checkFate)
-				if fulltest.On() {
+				if fulltest.Long() {
 					inBubble(t, "mended after kills", c.checkFateAfterKills)
 				}
 				if strings.Contains(string(c.want), " waits: ") {

@@ -42,7 +42,7 @@ func TestEachJunctionOfASubscriptionHasItsFate(t *testing.T) {
 		t.Run(cells.Type().Field(n).Name, func(t *testing.T) {
 			t.Parallel()
 			inBubble(t, "mended", c.checkFate)
-			if fulltest.On() {
+			if fulltest.Long() {
 				inBubble(t, "mended after kills", c.checkFateAfterKills)
 			}
 			if strings.Contains(string(c.want), " waits: ") {

@@ -113,7 +113,7 @@ func failInParts(t *testing.T, parts uint32, run func(trial)) {
 	}
 }
 
-func failsAll() bool { return fulltest.On() && !testing.Short() }
+func failsAll() bool { return fulltest.Long() }
 
 func failSome(t *testing.T, run func(trial), always []string, omits func(call string) bool) {
 	if errIntercept != nil {

@@ -64,7 +64,7 @@ func TestNodesOutliveAnOutageOfTheDatabase(t *testing.T) {
 		n.await("GET", "/readyz", "", `status 503 {"error":{"code":"unavailable","message":"the database has not answered for`)
 		n.expect("GET", "/healthz", "", "status 200")
 		n.expect("GET", "cluster", "", "status 200")
-		if fulltest.On() {
+		if fulltest.Long() {
 			n.expect("POST", "entities/tally/waits/add", "1", `status 503 {"error":{"code":"unavailable"`)
 			n.await("GET", "entities/tally/k0", "", "has had no database for 30 s: the request was not sent")
 			n.expect("POST", "entities/tally/k0/add", "1", "status 503")
