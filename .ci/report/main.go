@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// longTest is the time from which a test is worth a job of its own, which links its package once more.
-const longTest = 30 * time.Second
+// longTest is the time from which a test gets a line, so that a reader sees which one needs a shorter form.
+const longTest = 15 * time.Second
 
 // event is a line of go test -json; see go doc test2json.
 type event struct {
@@ -143,7 +143,7 @@ func (r *report) endTest(n name, action string) {
 	r.ended[n] = action
 	r.order = append(r.order, n)
 	if action == "skip" && skipReason(r.text(n)) == "" {
-		r.failures[n.pkg] = true // the ledger takes the result of a package from its line
+		r.failures[n.pkg] = true // the advice to repeat a failure takes the package from its line
 	}
 	if action == "fail" {
 		r.failures[n.pkg] = true

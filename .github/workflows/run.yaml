@@ -2,8 +2,8 @@ name: run
 on:
   workflow_call:
     inputs:
-      shard:
-        description: A shard of all jobs, such as 3/8. Without one, this is a plain run.
+      run:
+        description: The arguments of .ci/run, such as "all" or "long 3/8". Without any, this is a plain run.
         type: string
         default: ""
 permissions:
@@ -11,17 +11,15 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.shard && 240 || 120 }}
+    timeout-minutes: ${{ inputs.run && 360 || 120 }}
     # As root on Debian 12, .ci/run installs the servers that it needs. The image has Node, Git and a C compiler.
     container:
       image: node:20-bookworm
       # Drills leave orphans to be reaped, Chromium needs shared memory, and the step hosts creates namespaces.
-      options: --init --shm-size 1g ${{ inputs.shard && '--privileged' || '' }}
+      options: --init --shm-size 1g ${{ inputs.run && '--privileged' || '' }}
     env:
       XDG_CACHE_HOME: /var/cache/gate
       GOMODCACHE: /var/cache/gate/modules
-      # A shard resumes only its own earlier attempts, so each night and each release runs every job.
-      LEDGER: ledger-${{ github.run_id }}-${{ inputs.shard }}
     steps:
       - name: Prepare the container
         run: |
@@ -48,22 +46,10 @@ jobs:
             /var/cache/gate/holdfast/conda
             /var/cache/gate/holdfast/kafka-*
             /var/cache/gate/holdfast/python-*
-          key: builds-${{ inputs.shard && 'all' || 'gate' }}-${{ steps.week.outputs.number }}-${{ hashFiles('go.sum', '.ci/tools') }}
+          key: builds-${{ inputs.run && 'all' || 'gate' }}-${{ steps.week.outputs.number }}-${{ hashFiles('go.sum', '.ci/tools') }}
           restore-keys: builds-gate-
-      # The ledger changes with each run, also with a failed one, so it has a small cache of its own.
-      - uses: actions/cache/restore@v5
-        if: ${{ inputs.shard }}
-        with:
-          path: /var/cache/gate/holdfast/ledger
-          key: ${{ env.LEDGER }}-${{ github.run_attempt }}
-          restore-keys: ${{ env.LEDGER }}-
-      - run: .ci/run ${SHARD:+all "$SHARD"}
+      - run: .ci/run $RUN
         env:
-          SHARD: ${{ inputs.shard }}
+          RUN: ${{ inputs.run }}
           # An unchanged tree would otherwise try the same seeds every night. A run takes consecutive ones, hence the zeros.
           CI_SEED: ${{ github.event_name == 'schedule' && format('{0}000000', github.run_number) || '' }}
-      - uses: actions/cache/save@v5
-        if: ${{ always() && inputs.shard }}
-        with:
-          path: /var/cache/gate/holdfast/ledger
-          key: ${{ env.LEDGER }}-${{ github.run_attempt }}

@@ -24,7 +24,7 @@ var (
 
 // inventedRepositories matches the tests whose paths belong to repositories that they make up.
 var inventedRepositories = regexp.MustCompile(
-	`^(?:\.ci/plan/\w+_test\.go|docs/site/test_build\.py|internal/testkit/archtest/planted_test\.go|internal/testkit/doctest/path_test\.go)$`)
+	`^(?:\.ci/runtest/\w+_test\.go|docs/site/test_build\.py|internal/testkit/archtest/planted_test\.go|internal/testkit/doctest/path_test\.go)$`)
 
 // sourceTexts reads the module's code, templates, scripts, units and chart, by their paths from the root.
 func sourceTexts(t *testing.T) map[string]string {

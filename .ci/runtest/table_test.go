@@ -1,6 +1,6 @@
-package main
+package runtest
 
-// Goal: the plan leaves nothing out. Method: the tests read the real
+// Goal: the runs leave nothing out. Method: the tests read the real
 // table, with the packages that the real script lists.
 
 import (
@@ -49,62 +49,70 @@ func printed(plan, word string) (rows [][]string) {
 	return rows
 }
 
-func TestEachStepHasOneRowAndOneFunction(t *testing.T) {
+// planned returns the steps and packages of a run, sorted.
+func planned(t *testing.T, words ...string) (jobs []string) {
+	for _, row := range printed(output(t, append([]string{".ci/run", "plan"}, words...)...), "run") {
+		jobs = append(jobs, strings.TrimSpace(strings.Join(row, " ")))
+	}
+	slices.Sort(jobs)
+	return jobs
+}
+
+func TestEachStepHasOneValidRowAndOneFunction(t *testing.T) {
 	t.Chdir("../..")
-	var table [][]string
-	check(t, read(".ci/table", 4, &table))
-	steps, err := os.ReadFile(".ci/steps")
-	check(t, err)
+	// Only the step integration is in a plain run alone, because full has its tests.
+	const lane = ` +(first|tests|node|drills|back|alone) +`
+	valid := regexp.MustCompile(`^(integration +plain +tests +-|\S+ +(plain,)?all` + lane + `-|\S+ +(all,)?long` + lane + `([1-8]|each)) +\S+$`)
+	usesNode := regexp.MustCompile(` (tests|drills) .*[ ,]node\b`)
+
 	var rows, functions []string
-	for _, match := range regexp.MustCompile(`(?m)^step_(\S+)\(\)`).FindAllStringSubmatch(string(steps), -1) {
-		functions = append(functions, match[1])
-	}
-	files := "\n" + output(t, "git", "ls-files", "--cached", "--others", "--exclude-standard")
-	for _, row := range table {
-		rows = append(rows, row[0])
-	}
-	readers, err := readLists(".ci/readers")
-	check(t, err)
-	endsNoPath := func(end string) bool { return !strings.Contains(files, end+"\n") }
-	for step, ends := range readers {
-		if !slices.Contains(rows, step) || len(ends) == 0 || slices.ContainsFunc(ends, endsNoPath) {
-			t.Errorf(".ci/readers has %s %v, want a step and the ends of paths", step, ends)
+	for _, row := range regexp.MustCompile(`(?m)^[^#\n].*`).FindAllString(output(t, "cat", ".ci/table"), -1) {
+		rows = append(rows, strings.Fields(row)[0])
+		if !valid.MatchString(row) || usesNode.MatchString(row) {
+			t.Errorf("this row breaks a rule at the top of .ci/table: %s", row)
 		}
 	}
+	for _, match := range regexp.MustCompile(`(?m)^step_(\S+)\(\)`).FindAllStringSubmatch(output(t, "cat", ".ci/steps", ".ci/drills"), -1) {
+		functions = append(functions, match[1])
+	}
+
 	slices.Sort(rows)
 	slices.Sort(functions)
-	if !slices.Equal(rows, slices.Compact(functions)) {
+	if !slices.Equal(rows, functions) {
 		t.Errorf("got the rows\n%v\nwant one for each function:\n%v", rows, functions)
 	}
 }
 
-func TestPlanHasEachStepAndEachPackageOnce(t *testing.T) {
+func TestAllAndLongHaveEachPackageOnce(t *testing.T) {
 	t.Chdir("../..")
-	withEmptyLedger(t)
-	var table [][]string
-	check(t, read(".ci/table", 4, &table))
-	plan := output(t, ".ci/run", "plan", "all")
-	got := map[[2]string]int{}
-	steps := map[string]bool{}
-	for _, row := range printed(plan, "run") {
-		got[[2]string(row)]++
-		steps[row[0]] = true
-	}
-	for _, row := range table {
-		standsInFull := row[0] == "integration" || row[0] == "model"
-		if steps[row[0]] == standsInFull {
-			t.Errorf("the whole run has the step %s: got %v", row[0], steps[row[0]])
-		}
-	}
 	root, err := os.Getwd()
 	check(t, err)
+	var want []string
 	for dir := range strings.FieldsSeq(output(t, "go", "list", "-tags", "integration,invariants", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}", "./...")) {
 		if !regexp.MustCompile(`/testkit/(arch|compile|doc)test$`).MatchString(dir) { // the step repository has these
-			name := "." + strings.TrimPrefix(dir, root)
-			if count := got[[2]string{"full", name}] + got[[2]string{"full", name + ":rest"}]; count != 1 {
-				t.Errorf("got %s %d times, want it once: whole, or in parts", name, count)
-			}
+			want = append(want, "full ."+strings.TrimPrefix(dir, root))
 		}
+	}
+	slices.Sort(want)
+
+	for _, run := range []string{"all", "long"} {
+		got := slices.DeleteFunc(planned(t, run), func(job string) bool { return !strings.HasPrefix(job, "full ") })
+		if !slices.Equal(got, want) {
+			t.Errorf("%s has\n%v\nwant\n%v", run, got, want)
+		}
+	}
+}
+
+func TestShardsOfGitHubHaveEachJobOfLongOnce(t *testing.T) {
+	t.Chdir("../..")
+	var got []string
+	for _, shard := range regexp.MustCompile(`\b\d+/\d+\b`).FindAllString(output(t, "grep", "shard: \\[", ".github/workflows/long.yaml"), -1) {
+		got = append(got, planned(t, "long", shard)...)
+	}
+
+	slices.Sort(got)
+	if want := planned(t, "long"); !slices.Equal(got, want) {
+		t.Errorf("the shards have\n%v\nwant\n%v", got, want)
 	}
 }
 
@@ -128,18 +136,12 @@ func TestEachTestFileIsInSomeJobOfAll(t *testing.T) {
 	}
 }
 
-func TestRaceHasTheSimulator(t *testing.T) {
+func TestRaceHasTheServerAndAUserOfTheSimulator(t *testing.T) {
 	t.Chdir("../..")
-	if got := strings.Fields(output(t, ".ci/run", "plan", "race")); !slices.Contains(got, "./holdfasttest") {
-		t.Errorf("got %v, want also ./holdfasttest", got)
-	}
-}
-
-func TestStepWithoutAPartOrACostIsRefused(t *testing.T) {
-	for part, want := range map[string]string{"-": "want core, plain", "all": "has no cost"} {
-		_, err := input{table: [][]string{{"drill", part, "front", "-"}}, jobs: [][]string{{"drill", "-", ""}}}.allJobs()
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("part %s: got %v, want %q", part, err, want)
+	got := planned(t, "race")
+	for _, want := range []string{"race ./server", "race ./internal/node", "race ./examples/saga/shop"} {
+		if !slices.Contains(got, want) {
+			t.Errorf("got %v, want also %s", got, want)
 		}
 	}
 }
