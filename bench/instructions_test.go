@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: an operation costs no more instructions than instructionsFile allows, and counts are read
@@ -37,10 +39,18 @@ func TestInstructionsStayBelowTheirCeilings(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := slices.Collect(strings.Lines(string(text)))
+	var workloads []int // indexes of lines
 	for i, line := range lines {
 		if !strings.HasPrefix(line, "#") {
-			lines[i] = holdInstructions(t, line)
+			workloads = append(workloads, i)
 		}
+	}
+	if !*rewriteCosts {
+		workloads = fulltest.Sample(t, 2, workloads)
+	}
+
+	for _, i := range workloads {
+		lines[i] = holdInstructions(t, lines[i])
 	}
 	if *rewriteCosts {
 		if err := os.WriteFile(instructionsFile, []byte(strings.Join(lines, "")), 0o644); err != nil {
