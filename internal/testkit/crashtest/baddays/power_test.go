@@ -32,8 +32,7 @@ import (
 
 const (
 	powerVariable = "HOLDFAST_TEST_POWER" // makes the process serve powerApp
-	powerRounds   = 3
-	ticksOfRound  = 300 // at least, before and after the middle of a round
+	ticksOfRound  = 300                   // at least, before and after the middle of a round
 )
 
 func TestPowerCutsLoseAndRepeatNothing(t *testing.T) {
@@ -134,8 +133,11 @@ func newPowerDrill(t *testing.T, m machines) *powerDrill {
 
 // run cuts the power once in each round. Every second round has a checkpoint of the database, so that recovery
 // depends on the files of its tables. The others cut the power again while the nodes take over the log groups.
+// The short form has one round, of either kind.
 func (d *powerDrill) run() {
-	for round, end := 0, time.Now().Add(*killFor); round < powerRounds || time.Now().Before(end); round++ {
+	first := fulltest.Sample(d.t, 1, []int{0, 1})[0]
+	rounds := fulltest.Count(1, 3)
+	for round, end := first, time.Now().Add(*killFor); round < first+rounds || time.Now().Before(end); round++ {
 		if round%2 == 0 {
 			d.cutUnderLoad(`CHECKPOINT`)
 		} else {
