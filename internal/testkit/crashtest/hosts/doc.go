@@ -2,7 +2,9 @@
 // host at a time, and prints for how long clients were without service. It needs Linux, root, PostgreSQL, ip, nft and unshare:
 //
 //	go test -tags integration ./internal/testkit/crashtest/hosts -hosts -v
-//	go test -tags integration ./internal/testkit/crashtest/hosts -hosts -v -run /cluster/one-way -logs
+//	HOLDFAST_LONG_TEST=1 go test -tags integration ./internal/testkit/crashtest/hosts -hosts -v -run /cluster/one-way -logs
+//
+// The short form has one fault of the cluster and one of the replicas. The long form has all.
 //
 // Invariants:
 //

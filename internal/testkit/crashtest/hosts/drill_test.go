@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // row is a fault, which lasts until the drill repairs it.
@@ -21,7 +22,7 @@ type row struct {
 	fault  func(*site)
 }
 
-var rows = []row{
+var clusterRows = []row{
 	{"cluster/killed", 0, startCluster, func(s *site) { s.a.kill() }},
 	{"cluster/switched-off", 0, startCluster, (*site).switchOff},
 	{"cluster/full-partition", 15 * time.Second, startCluster, func(s *site) { s.cutFromPeers(s.a) }},
@@ -36,6 +37,9 @@ var rows = []row{
 		s.a.cutFromHub(standbyIP)
 	}},
 	{"cluster/silent-primary", promoteAfter + 5*time.Second, startCluster, (*site).failOver},
+}
+
+var replicaRows = []row{
 	{"replicas/killed", 0, startReplicas, func(s *site) { s.a.kill() }},
 	{"replicas/switched-off", 0, startReplicas, (*site).switchOff},
 	{"replicas/full-disk", 5 * time.Second, startReplicas, func(s *site) { s.a.fillDisk() }},
@@ -57,7 +61,7 @@ func TestServiceResumesDuringEachFault(t *testing.T) {
 	prepareNamespaces(t)
 	var table strings.Builder
 	fmt.Fprintf(&table, lineFormat, "Seconds without service", "fault", "target", "repair", "calls", "")
-	for _, r := range rows {
+	for _, r := range slices.Concat(fulltest.Sample(t, 1, clusterRows), fulltest.Sample(t, 1, replicaRows)) {
 		t.Run(r.name, func(t *testing.T) {
 			var m measurement
 			t.Cleanup(func() { table.WriteString(r.line(m, t.Failed())) })
