@@ -4,6 +4,9 @@
 //	.ci/run guest
 //	go test -tags integration ./internal/testkit/guest -guest -v -timeout 1h -run /systemd
 //
+// The short form has all parts under systemd, and one of the three under the kubelet. With HOLDFAST_LONG_TEST=1, the
+// drill has all of them, and waits for the end of a crash pause.
+//
 // The drill needs root on Linux with an amd64 processor, 8 GiB of memory, and the tools that .ci/table names for its step.
 // It needs no KVM, Docker or registry. The script disk makes the machine once. For each run, build compiles the
 // checkout, unpack imports the images, and node starts the kubelet.

@@ -51,6 +51,9 @@ func buildAndIsolate() error {
 
 	drill := exec.Command("unshare", append([]string{"--net", "--ipc", "--pid", "--mount-proc", "--kill-child"}, launcher.Self(os.Args[1:]...)...)...)
 	drill.Env = []string{"PATH=" + os.Getenv("PATH"), builtVariable + "=" + directory, "HOLDFAST_KUBERNETES=1"}
+	for _, name := range []string{"HOLDFAST_LONG_TEST", "CI_SEED"} { // they choose the form
+		drill.Env = append(drill.Env, name+"="+os.Getenv(name))
+	}
 	drill.Stdout = os.Stdout
 	drill.Stderr = os.Stderr
 	running, _, err := livetest.Spawn(drill)

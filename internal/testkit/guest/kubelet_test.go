@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/kubetest"
 )
 
@@ -23,6 +24,12 @@ type cluster struct {
 	witness *witness
 }
 
+// part is a subtest that needs no other.
+type part struct {
+	name string
+	run  func(*testing.T)
+}
+
 func testKubelet(t *testing.T, m *machine, w *witness) {
 	c := cluster{kubetest.StartForKubelet(t, hostIP), m, w}
 	defer m.explain(t, "journalctl --lines=60 --no-hostname | cut -c -400")
@@ -30,10 +37,16 @@ func testKubelet(t *testing.T, m *machine, w *witness) {
 
 	// The crash pause takes eleven minutes, so the other parts run meanwhile.
 	paused := &crashes{cluster: c}
-	t.Run("crashes bring a pause", paused.testPause)
-	t.Run("a rollout of replicas loses nothing", c.testRollout)
-	t.Run("the operator", c.testOperator)
-	if paused.pause != nil {
+	for _, p := range fulltest.Sample(t, 1, []part{
+		{"crashes bring a pause", paused.testPause},
+		{"a rollout of replicas loses nothing", c.testRollout},
+		{"the operator", c.testOperator},
+	}) {
+		t.Run(p.name, p.run)
+	}
+
+	// A shorter pause would show nothing: a kubelet forgets crashes after ten minutes, and has no setting for that.
+	if paused.pause != nil && fulltest.Long() {
 		t.Run("crashes are forgotten after the pause", paused.testAfterPause)
 	}
 }
