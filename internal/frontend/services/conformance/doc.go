@@ -3,7 +3,8 @@
 //	go test -tags integration ./internal/frontend/services/conformance -sdks
 //
 // With -sdks, the tests download the SDKs. They need Node 20, Python 3.11, and Java 17 with Maven. The services
-// in Go are a module of their own, so that ours does not require the SDK.
+// in Go are a module of their own, so that ours does not require the SDK. Each language runs in a
+// sample of its modes, and with HOLDFAST_LONG_TEST=1 in all.
 //
 // Each language has the same services in testdata: Plain, Object and Flow. The input of each handler is a
 // script, a list of operations such as [["set","a",1],["get","a"]]. Its output lists the results of the

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -41,7 +42,7 @@ func TestPythonWorkflowKilledHalfwayCountsEachCallOnce(t *testing.T) {
 }
 
 func TestDrillOfOneServerCountsEachCallOnce(t *testing.T) {
-	for _, m := range modes[:2] {
+	for _, m := range fulltest.Sample(t, 1, modes[:2]) {
 		t.Run(m.name, func(t *testing.T) {
 			s := newStage(t, typeScript, python)
 			s.single(t, m.serve...)

@@ -13,8 +13,11 @@ import (
 	"net/url"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // mode is a way to run services.
@@ -35,10 +38,14 @@ var modes = []mode{
 	{name: "request and response", environment: []string{"HTTP1=1"}, register: []string{"--http1"}},
 }
 
-func TestTypeScriptPassesEachCase(t *testing.T) { runModes(t, typeScript, modes, 10) }
-func TestPythonPassesEachCase(t *testing.T)     { runModes(t, python, modes, 10) }
-func TestJavaPassesFourGroups(t *testing.T)     { runModes(t, java, modes[:4], 4) }
-func TestGoPassesEachCase(t *testing.T)         { runModes(t, golang, modes[:2], 10) }
+// TestTypeScriptPassesEachCase always has the normal mode, which most users run.
+func TestTypeScriptPassesEachCase(t *testing.T) {
+	runModes(t, typeScript, slices.Concat(modes[:1], fulltest.Sample(t, 1, modes[1:])), 10)
+}
+
+func TestPythonPassesEachCase(t *testing.T) { runModes(t, python, fulltest.Sample(t, 1, modes), 10) }
+func TestJavaPassesFourGroups(t *testing.T) { runModes(t, java, fulltest.Sample(t, 1, modes[:4]), 4) }
+func TestGoPassesEachCase(t *testing.T)     { runModes(t, golang, fulltest.Sample(t, 1, modes[:2]), 10) }
 
 func runModes(t *testing.T, language string, modes []mode, groups int) {
 	install(t, language)
