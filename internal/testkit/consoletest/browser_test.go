@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/query"
 )
 
@@ -30,17 +31,27 @@ func TestInABrowser(t *testing.T) {
 	if !*browser {
 		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
 	}
+	chromium := findChromium()
 	for _, file := range must(filepath.Glob("testdata/browser/*.test.js")) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".test.js"), func(t *testing.T) {
 			var tests []struct{ Scene, Name string }
 			must(0, json.Unmarshal(runScript(t, file), &tests))
 			for _, test := range tests {
 				t.Run(test.Name, func(t *testing.T) {
-					runScript(t, file, test.Name, must(exec.LookPath("chromium")), setScene(t, test.Scene))
+					runScript(t, file, test.Name, chromium, setScene(t, test.Scene))
 				})
 			}
 		})
 	}
+}
+
+// findChromium returns the path of the browser. The short form prefers the headless shell, which has the same engine.
+// The whole browser also draws its own controls in each window, which takes longer than most tests.
+func findChromium() string {
+	if shell, err := exec.LookPath("chromium-headless-shell"); err == nil && !fulltest.Long() {
+		return shell
+	}
+	return must(exec.LookPath("chromium"))
 }
 
 func runScript(t *testing.T, arguments ...string) []byte {
@@ -69,7 +80,7 @@ func setScene(t *testing.T, name string) string {
 	}))
 	t.Cleanup(cues.Close)
 
-	values := scene{"cues": cues.URL}
+	values := scene{"cues": cues.URL, "phoneSchemes": fulltest.Sample(t, 1, []string{"light", "dark"})}
 	for key, value := range set {
 		if _, isCue := value.(func()); !isCue {
 			values[key] = value

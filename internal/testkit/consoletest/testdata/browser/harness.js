@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 
 const [chosen, executablePath, setting] = process.argv.slice(2);
 const tests = [], problems = [];
-let browser;
+let launched; // the promise of Chromium
 
 // scene has what the test's scene in Go has returned.
 export const scene = JSON.parse(setting ?? '{}');
@@ -15,26 +15,31 @@ export function test(sceneName, name, run) {
   if (tests.push({ scene: sceneName, name, run }) === 1) setImmediate(main);
 }
 
+// launch starts Chromium. That waits for the first page, because some tests use Firefox, or no browser.
+async function launch() {
+  const { chromium } = await import('playwright-core');
+  return chromium.launch({ executablePath, chromiumSandbox: process.getuid() !== 0, args: ['--disable-gpu'] });
+}
+
 async function main() {
   if (!chosen) return console.log(JSON.stringify(tests));
-  const { chromium } = await import('playwright-core');
-  browser = await chromium.launch({ executablePath, chromiumSandbox: process.getuid() !== 0, args: ['--disable-gpu'] });
   try {
     await tests.find(({ name }) => name === chosen).run();
   } catch (error) {
     problems.push(error.stack);
-    for (const page of browser.contexts().flatMap((context) => context.pages())) {
+    for (const page of (await launched)?.contexts().flatMap((context) => context.pages()) ?? []) {
       problems.push(`${page.url()} shows: ${(await page.locator('body').innerText({ timeout: 2000 }).catch(String)).slice(0, 2000)}`);
     }
   }
-  await browser.close();
+  await (await launched)?.close();
   console.log(problems.join('\n'));
   process.exit(problems.length > 0 ? 1 : 0);
 }
 
 // newPage opens the window of a new person. Errors in it fail the test. With refusals, those of requests do not.
 export async function newPage({ refusals, ...options } = {}) {
-  const context = await browser.newContext({ baseURL: `${server}/ui/`, ...options });
+  launched ??= launch();
+  const context = await (await launched).newContext({ baseURL: `${server}/ui/`, ...options });
   context.setDefaultTimeout(Number(process.env.PATIENCE_SECONDS ?? 60) * 1000);
   context.on('console', (message) => {
     const expected = refusals && message.text().startsWith('Failed to load resource');
@@ -94,10 +99,12 @@ export async function shoot(page, name) {
   }
 }
 
-// inspect checks the width, the contrast and the other rules of accessibility.
+// inspect checks the width, the contrast and the other rules of accessibility. A wide window gets the other colour
+// scheme than the phone, so even the short form, with one scheme for the phone, sees both widths and both schemes.
 export async function inspect(page, name) {
   await page.evaluate((await import('axe-core')).default.source);
-  for (const [width, colorScheme] of [[390, 'light'], [390, 'dark'], [1440, 'dark'], [1440, 'light']]) {
+  const looks = scene.phoneSchemes.flatMap((scheme) => [[390, scheme], [1440, scheme === 'dark' ? 'light' : 'dark']]);
+  for (const [width, colorScheme] of looks) {
     await page.setViewportSize({ width, height: 900 });
     await page.emulateMedia({ colorScheme });
     const found = await page.evaluate(async () => {
