@@ -37,6 +37,42 @@ func TestSuspectOfAnEarlierDeathStaysOne(t *testing.T) {
 	}
 }
 
+func TestSuspectIsTriedAloneAfterTheEndOfAProcessAtWhichItHasOnlyWaited(t *testing.T) {
+	table := place.New(1, place.Config{Lease: lease, AttemptsMax: attemptsMax})
+	connect := func(session string) *place.Process {
+		p := table.Connect(&remote.Hello{Session: session, App: "a", Services: []string{"s"}})
+		table.Report(p, &remote.Report{})
+		table.Effects()
+		return p
+	}
+	submit := func(token uint64) *place.Attempt {
+		a := &place.Attempt{Fingerprint: msg.Fingerprint{byte(token)}, Assignment: remote.Assignment{Token: token, Attempt: 1,
+			Invocation: remote.Invocation{Target: remote.Target{App: "a", Type: "s"}, Flow: fmt.Sprint(token)}}}
+		table.Submit(a)
+		table.Effects()
+		return a
+	}
+
+	// A process ends with two attempts, whose retries take turns at the next one.
+	first := connect("first")
+	submit(1)
+	submit(2)
+	table.Goodbye(first)
+	second := connect("second")
+	tried, suspect := submit(1), submit(2)
+	if tried.Wait != "" || suspect.Wait != place.WaitSuspects {
+		t.Fatalf("got %q and %q, want that the second retry waits for the first", tried.Wait, suspect.Wait)
+	}
+
+	// That process ends without a new suspect.
+	table.Dismiss(second)
+	table.Goodbye(second)
+	connect("third")
+	if other := submit(3); suspect.Wait != "" || other.Wait != place.WaitSuspects {
+		t.Errorf("got %q for the suspect and %q for other work, want that only the suspect runs", suspect.Wait, other.Wait)
+	}
+}
+
 // In these clusters, two culprits end their processes without a Goodbye while the suspects of the other
 // node wait for their turns.
 func TestSuspectsThatWaitAtADeadProcessStaySuspects(t *testing.T) {
