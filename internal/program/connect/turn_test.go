@@ -82,6 +82,22 @@ func TestPositionKeepsItsStampsUnlessASeekMovesIt(t *testing.T) {
 	}
 }
 
+// The source may have read beyond the bounds since they were made. A seek back to them would repeat those records.
+func TestSeekToTheNearestOffsetDoesNotMoveBackToOldBounds(t *testing.T) {
+	own := field.Map(fieldOwn)
+	own.Put(keyRule, []byte(`{"from":"main/in","to":"topic/out"}`))
+	own.Put(keyPosition, codec.Append(nil, &broker.Position{ID: "t", Next: []uint64{12, 3}}))
+	state := msg.Snapshot{Exists: true, Root: payload(&root{Serial: 7}), Fields: field.ViewOf([]*field.Field{own})}
+	bounds := &broker.Bounds{ID: "t", First: []uint64{0}, End: []uint64{9}}
+	seek := &msg.Message{Target: sourceRef("s"), Handler: handlerSeek, Payload: jsonPayload(request{Bounds: bounds, To: Nearest})}
+
+	var next read
+	mustDecode(New(Config{}).Turn(t.Context(), &msg.Turn{State: state, Message: seek}).Tasks[0].Input.Body, &next)
+	if got, want := fmt.Sprint(next.At.Next), "[12 3]"; got != want {
+		t.Errorf("got the offsets %s, want %s", got, want)
+	}
+}
+
 func TestSeekBeforeTheFirstReadKeepsThePastOfTheTopic(t *testing.T) {
 	own := field.Map(fieldOwn)
 	own.Put(keyRule, []byte(`{"from":"main/in","to":"topic/out"}`))
