@@ -18,6 +18,7 @@ func TestGrowingRunCountsItsComingBytesButNoGarbage(t *testing.T) {
 			{live: 50, garbage: 45, coming: 5},
 			{live: 50, coming: 15, short: true},
 			{live: 70, garbage: 25, short: true, announced: true},
+			{live: 73, short: true, announced: true, exhausted: true}, // the heap needs room for gaps and garbage
 			{live: 86, short: true, announced: true, exhausted: true},
 		} {
 			p.with(func() { p.live, p.garbage = c.live*mebibyte, c.garbage*mebibyte })
