@@ -61,7 +61,7 @@ func TestNextBackup(t *testing.T) {
 
 func TestBackupToAFollower(t *testing.T) {
 	data := served(t)
-	failInParts(t, 3, func(t trial) { backUp(t, data, followTo(t.path("target"))) })
+	failEach(t, func(t trial) { backUp(t, data, followTo(t.path("target"))) })
 }
 
 func restoreFrom(t trial, source image) {

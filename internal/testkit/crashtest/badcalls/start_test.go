@@ -132,7 +132,7 @@ func replicated(t *testing.T) (r replicas, first, third image) {
 func TestStartOfAReplica(t *testing.T) {
 	fulltest.Slow(t, "waits for elections in real time")
 	r, first, third := replicated(t)
-	failInParts(t, 5, func(t trial) {
+	failEach(t, func(t trial) {
 		r.start(t, 2, third.writeTo(t, t.TempDir()))
 		startTwice(t, r.config(0, first.writeTo(t, t.path("data"))), 3)
 	})

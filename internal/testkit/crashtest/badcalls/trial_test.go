@@ -5,7 +5,6 @@ package badcalls
 import (
 	"flag"
 	"fmt"
-	"hash/crc32"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,8 +23,8 @@ var selected = flag.String("calls", "", "fail all calls that match this `pattern
 
 var _ = fulltest.Spacious()
 
-// sampleSize is the number of calls that a quick run fails in each operation, beside the named ones.
-const sampleSize = 3
+// sampleSize is the number of calls that the short form fails in each operation, beside the named ones.
+const sampleSize = 6
 
 // varying matches the parts of names that differ between runs.
 var varying = regexp.MustCompile(`[0-9a-f]{8,}|[0-9]+`)
@@ -94,28 +93,8 @@ func (t trial) complete(operation func() error) {
 	}
 }
 
-// failEach runs a trial for each call. A quick run takes a sample, and the calls that match one of the patterns.
+// failEach runs a trial for each call. The short form takes a sample, and the calls that match one of the patterns.
 func failEach(t *testing.T, run func(trial), always ...string) {
-	failSome(t, run, always, func(string) bool { return false })
-}
-
-// failInParts divides the calls of a full run among subtests, so that each fits into one turn of the gate. The name of
-// a call selects its part, because their order varies.
-func failInParts(t *testing.T, parts uint32, run func(trial)) {
-	if !failsAll() {
-		failEach(t, run)
-		return
-	}
-	for part := range parts {
-		t.Run(fmt.Sprint("part", part+1), func(t *testing.T) {
-			failSome(t, run, nil, func(call string) bool { return crc32.ChecksumIEEE([]byte(call))%parts != part })
-		})
-	}
-}
-
-func failsAll() bool { return fulltest.Long() }
-
-func failSome(t *testing.T, run func(trial), always []string, omits func(call string) bool) {
 	if errIntercept != nil {
 		t.Skipf("it needs the seccomp notifications of Linux 5.19: %v", errIntercept)
 	}
@@ -133,7 +112,7 @@ func failSome(t *testing.T, run func(trial), always []string, omits func(call st
 	if t.Failed() || len(calls) == 0 {
 		t.Fatalf("the healthy run has failed, or has not run: it has made %d calls", len(calls))
 	}
-	chosen := slices.DeleteFunc(choose(t, calls, always), omits)
+	chosen := choose(t, calls, always)
 	reached := 0
 	for _, call := range chosen {
 		if slices.Contains(try(call), call) { // work in the background differs a little
@@ -156,7 +135,7 @@ func choose(t *testing.T, calls, always []string) (chosen []string) {
 	if *selected != "" {
 		return matching(*selected)
 	}
-	if failsAll() {
+	if fulltest.Long() {
 		return calls
 	}
 	for _, pattern := range always {
@@ -166,9 +145,10 @@ func choose(t *testing.T, calls, always []string) (chosen []string) {
 		}
 		chosen = append(chosen, found...)
 	}
-	for i := range sampleSize {
-		chosen = append(chosen, calls[(i+1)*len(calls)/(sampleSize+1)])
-	}
+
+	// A sample may have only calls of the background, which a trial can miss. Each trial reaches the first call.
+	chosen = append(chosen, calls[0])
+	chosen = append(chosen, fulltest.Sample(t, sampleSize, slices.Sorted(slices.Values(calls)))...)
 	slices.Sort(chosen)
 	return slices.Compact(chosen)
 }
