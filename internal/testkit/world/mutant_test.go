@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
@@ -127,7 +128,7 @@ func TestEveryMutantOfAClusterIsKilled(t *testing.T) {
 // TestWorldsWithoutAMutantPass shows that the violations come from the mutants.
 func TestWorldsWithoutAMutantPass(t *testing.T) {
 	for _, blind := range []bool{false, true} {
-		if by, seeds := kill(nil, blind, 40, nil); seeds > 0 {
+		if by, seeds := kill(nil, blind, fulltest.Count[uint64](3, 40), nil); seeds > 0 {
 			t.Errorf("blind %v: %v finds a violation in seed %d", blind, by, seeds)
 		}
 	}
