@@ -16,24 +16,39 @@ import (
 var _ = fulltest.SpaciousWithStores()
 
 // Goal: no junction of features loses work, or makes it wait for ever. Method: each cell of the table begins
-// its work, inflicts its event, and compares all that an operator then sees with the cell. The full run repeats
-// each cell with kills of the server.
+// its work, inflicts its event, and compares all that an operator then sees with the cell. It then repeats
+// the cell with kills of the server; the short form does so for one cell of each row.
 func TestEachJunctionHasItsFate(t *testing.T) {
 	for _, r := range slices.Concat(table, streamRows, outboxRows, editionRows) {
-		cells := reflect.ValueOf(r)
-		for n := 1; n < cells.NumField(); n++ {
-			c := cell{&r.work, cells.Field(n).Interface().(column), fate(cells.Field(n).String())}
-			t.Run(r.work.name+"/"+cells.Type().Field(n).Name, func(t *testing.T) {
-				t.Parallel()
-				inBubble(t, "mended", c.checkFate)
-				if fulltest.Long() {
-					inBubble(t, "mended after kills", c.checkFateAfterKills)
-				}
-				if strings.Contains(string(c.want), " waits: ") {
-					inBubble(t, "ended by an operator", c.checkEnd)
-				}
-			})
-		}
+		t.Run(r.work.name, func(t *testing.T) {
+			t.Parallel()
+			checkRow(t, r, func(c column) column { return c })
+		})
+	}
+}
+
+// checkRow checks each cell of a row, with the event that adapt makes of its column.
+func checkRow(t *testing.T, r row, adapt func(column) column) {
+	cells := reflect.ValueOf(r)
+	var names []string
+	for n := 1; n < cells.NumField(); n++ {
+		names = append(names, cells.Type().Field(n).Name)
+	}
+	withKills := fulltest.Sample(t, 1, names)
+
+	for _, name := range names {
+		field := cells.FieldByName(name)
+		c := cell{&r.work, adapt(field.Interface().(column)), fate(field.String())}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inBubble(t, "mended", c.checkFate)
+			if slices.Contains(withKills, name) {
+				inBubble(t, "mended after kills", c.checkFateAfterKills)
+			}
+			if strings.Contains(string(c.want), " waits: ") {
+				inBubble(t, "ended by an operator", c.checkEnd)
+			}
+		})
 	}
 }
 

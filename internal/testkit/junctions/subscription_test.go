@@ -6,13 +6,11 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // This file has the row of an invocation that a subscription starts. Only its topic knows the id, so each cell
@@ -36,20 +34,7 @@ var subscribedInvocation = row{
 }
 
 func TestEachJunctionOfASubscriptionHasItsFate(t *testing.T) {
-	cells := reflect.ValueOf(subscribedInvocation)
-	for n := 1; n < cells.NumField(); n++ {
-		c := cell{&subscribedInvocation.work, afterEvent{cells.Field(n).Interface().(column)}, fate(cells.Field(n).String())}
-		t.Run(cells.Type().Field(n).Name, func(t *testing.T) {
-			t.Parallel()
-			inBubble(t, "mended", c.checkFate)
-			if fulltest.Long() {
-				inBubble(t, "mended after kills", c.checkFateAfterKills)
-			}
-			if strings.Contains(string(c.want), " waits: ") {
-				inBubble(t, "ended by an operator", c.checkEnd)
-			}
-		})
-	}
+	checkRow(t, subscribedInvocation, func(c column) column { return afterEvent{c} })
 }
 
 // afterEvent is a column that first publishes the work.
