@@ -49,8 +49,7 @@ func (n *node) addToAll(want int) {
 	}
 }
 
-// TestNodesOutliveAnOutageOfTheDatabase waits for refusals only in the full test: they begin
-// after 30 s.
+// TestNodesOutliveAnOutageOfTheDatabase waits for refusals, which begin after 30 s.
 func TestNodesOutliveAnOutageOfTheDatabase(t *testing.T) {
 	fulltest.Drill(t)
 	t.Parallel()
@@ -64,11 +63,9 @@ func TestNodesOutliveAnOutageOfTheDatabase(t *testing.T) {
 		n.await("GET", "/readyz", "", `status 503 {"error":{"code":"unavailable","message":"the database has not answered for`)
 		n.expect("GET", "/healthz", "", "status 200")
 		n.expect("GET", "cluster", "", "status 200")
-		if fulltest.Long() {
-			n.expect("POST", "entities/tally/waits/add", "1", `status 503 {"error":{"code":"unavailable"`)
-			n.await("GET", "entities/tally/k0", "", "has had no database for 30 s: the request was not sent")
-			n.expect("POST", "entities/tally/k0/add", "1", "status 503")
-		}
+		n.expect("POST", "entities/tally/waits/add", "1", `status 503 {"error":{"code":"unavailable"`)
+		n.await("GET", "entities/tally/k0", "", "has had no database for 30 s: the request was not sent")
+		n.expect("POST", "entities/tally/k0/add", "1", "status 503")
 	}
 	must(t, server.Start(t.Context()))
 	for i, n := range nodes {

@@ -22,7 +22,7 @@ func TestInputThatKillsNodeAfterNodeIsGivenUp(t *testing.T) {
 	for _, c := range []struct{ name, handler, body, want string }{
 		{"activity", "start", "true", "activity work was given up"},
 		{"handler", "add", "-1", "add of tally/culprit was given up after 5 attempts"},
-	}[:fulltest.Count(1, 2)] {
+	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			url := server.URL() + "?schema=" + c.name
