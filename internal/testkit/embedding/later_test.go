@@ -192,6 +192,7 @@ func TestAnswerInvitesARetryOnlyIfItCanHelp(t *testing.T) {
 
 func TestAnswerInAClusterInvitesARetryOnlyIfItCanHelp(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	var q quota
 	inCluster := inNewCluster(t)
 	nodes := []*rig{newRig(t).start(q.app(), inCluster, onLoopback), newRig(t).start(q.app(), inCluster, onLoopback)}

@@ -71,6 +71,7 @@ func TestStopOfAWorkerRepeatsNoActivityWithOneAttempt(t *testing.T) {
 
 func TestNextNodeRepeatsNoActivityWithOneAttempt(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	s := stalling{stalls: 1}
 	app := func() *holdfast.App { return appOf(callsWork, work.Handle(s.run, oneAttempt)) }
 	inCluster := inNewCluster(t)
@@ -147,6 +148,7 @@ func (m *mortal) await(t *testing.T, text string) {
 
 func TestKillRepeatsOnlyLocalWorkWithOneAttempt(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	for way, warnings := range map[string]int{"activity": 0, "local": 1, "step": 1, "plain step": 0} {
 		t.Run(way, func(t *testing.T) {
 			address := livetest.FreeAddress(t)

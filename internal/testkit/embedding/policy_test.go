@@ -141,6 +141,7 @@ func TestRacingStartsGiveAnIDOneNewRunInACluster(t *testing.T) {
 
 func TestRacingStartsGiveAnIDOneNewRunOnReplicas(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	var y tally
 	y.checkPolicies(t, startReplicas(t, func(*rig) *holdfast.App { return y.app() })...)
 }

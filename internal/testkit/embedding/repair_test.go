@@ -70,6 +70,7 @@ func TestRepairRepeatsOnlyUndoneWires(t *testing.T) {
 // twoNodes starts a cluster in which each node has log groups.
 func twoNodes(t *testing.T, app func() *holdfast.App) []*rig {
 	fulltest.Drill(t)
+	t.Parallel()
 	inCluster := inNewCluster(t)
 	nodes := []*rig{newRig(t).start(app(), inCluster), newRig(t).start(app(), inCluster)}
 	livetest.Eventually(t, "the balance", func() bool { return strings.Count(nodes[1].log.String(), "log group opened") >= 2 })

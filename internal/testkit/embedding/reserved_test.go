@@ -136,6 +136,7 @@ func wholeBuilds(t *testing.T, worker *mortal) (list []string) {
 
 func TestReservedWorkerServesOneRunAtATimeThroughKills(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	address := livetest.FreeAddress(t)
 	serve := []string{"serve", "--listen", address, "--data", t.TempDir()}
 	node := startMortal(t, "return", serve...)

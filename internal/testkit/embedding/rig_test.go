@@ -19,9 +19,12 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
+
+var _ = fulltest.Waiting()
 
 type flow = *holdfast.WorkflowContext
 

@@ -148,6 +148,7 @@ func TestEachStartingSignalIsHandledInOrderInACluster(t *testing.T) {
 
 func TestEachStartingSignalIsHandledInOrderOnReplicas(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	checkBusyMailboxes(t, startReplicas(t, func(*rig) *holdfast.App { return worksOff() })...)
 }
 

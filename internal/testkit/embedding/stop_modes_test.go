@@ -49,6 +49,7 @@ func startReplicas(t *testing.T, appFor func(*rig) *holdfast.App, options ...ser
 
 func TestStoppingLeaderServesABegunPayment(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	wiring := make(chan *rig, 3)
 	wired := make(chan struct{})
 	replicas := startReplicas(t, func(r *rig) *holdfast.App {

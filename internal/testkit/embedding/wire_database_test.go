@@ -47,6 +47,7 @@ func (r *rig) startAtCopy(b *bank, url string) (awaitReady func()) {
 
 func TestUnmarkedDumpOfAClusterRepeatsNoPayment(t *testing.T) {
 	fulltest.Slow(t, "starts two real databases")
+	t.Parallel()
 	var b bank
 	db, copied := database.ForTest(t), database.ForTest(t)
 	original := newRig(t).start(b.app(wiresOnSignal), inCluster(db.URL(), 1), onLoopback)
@@ -67,6 +68,7 @@ func TestUnmarkedDumpOfAClusterRepeatsNoPayment(t *testing.T) {
 
 func TestClusterThatIsMarkedAsMovedParksNoRun(t *testing.T) {
 	fulltest.Slow(t, "starts two real databases")
+	t.Parallel()
 	var b bank
 	db, moved := database.ForTest(t), database.ForTest(t)
 	original := newRig(t).start(b.app(wiresOnSignal), inCluster(db.URL(), 1), onLoopback)
@@ -95,6 +97,7 @@ type failover struct {
 // newFailover starts runs that wait, and stops the standby when it has them.
 func newFailover(t *testing.T, groups int, ids ...string) *failover {
 	fulltest.Slow(t, "starts a real database with a standby")
+	t.Parallel()
 	f := &failover{rig: newRig(t), primary: database.ForTest(t)}
 	f.standby = must(f.primary.NewStandby(t.Context()))
 	t.Cleanup(func() { f.standby.Remove() })

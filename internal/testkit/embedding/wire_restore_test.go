@@ -88,6 +88,7 @@ func TestRestoreOutlastsItsFileAndARepartition(t *testing.T) {
 
 func TestRestoreOutlastsAnImport(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
+	t.Parallel()
 	url := database.ForTest(t).URL()
 	checkRestore(t, func(dir string) server.Option {
 		markRestored(t, dir)
@@ -98,6 +99,7 @@ func TestRestoreOutlastsAnImport(t *testing.T) {
 
 func TestRestoreOutlastsAnExport(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
+	t.Parallel()
 	url := database.ForTest(t).URL()
 	checkRestore(t, func(dir string) server.Option {
 		is(t, (&server.Transfer{Cluster: url, DataDir: dir}).Run(t.Context(), nil, io.Discard, io.Discard), nil)

@@ -8,7 +8,10 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
+
+var _ = fulltest.Waiting()
 
 var theirMarks = []string{"zqkey", theirValue, theirError}
 

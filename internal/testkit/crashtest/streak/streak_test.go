@@ -22,6 +22,8 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
+var _ = fulltest.Waiting()
+
 // childVariable makes the test binary a server.
 const childVariable = "HOLDFAST_STREAK_SERVER"
 
