@@ -69,10 +69,12 @@ func encryption(tb testing.TB) string {
 
 func TestRestartKeepsALongJournalThroughAKill(t *testing.T) {
 	fulltest.Drill(t)
-	for _, c := range []struct {
+	type journal struct {
 		mode  mode
 		batch batch
-	}{{single, manySteps}, {single, largeResults}, {replicas, largeResults}, {cluster, largeResults}} {
+	}
+	large := []journal{{single, largeResults}, {replicas, largeResults}, {cluster, largeResults}}
+	for _, c := range append([]journal{{single, manySteps}}, fulltest.Sample(t, 1, large)...) {
 		t.Run(fmt.Sprint(c.mode, "/", c.batch.Count), func(t *testing.T) {
 			flags := []string{encryption(t)}
 			if c.mode == replicas { // A busy machine needs seconds for the one large record.

@@ -4,6 +4,7 @@ package wide
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,12 +48,17 @@ func stopsMidway(t *testing.T, how binding) *holdfast.App {
 
 func TestNoFaultGivesAStoppedActivityAnEmptyInput(t *testing.T) {
 	seeds := holdfasttest.Seeds(fulltest.Count(2, 20))
+	crashing := fulltest.Sample(t, 1, bindings)
 	for _, how := range bindings {
-		for name, options := range map[string][]holdfasttest.Option{
-			"crashes": {holdfasttest.CrashEverywhere(), holdfasttest.Seeds(1)},
+		worlds := map[string][]holdfasttest.Option{
 			"faults":  {holdfasttest.AllFaults(), seeds},
 			"cluster": {holdfasttest.AllFaults(), seeds, holdfasttest.Nodes(3)},
-		} {
+		}
+		if slices.Contains(crashing, how) {
+			worlds["crashes"] = []holdfasttest.Option{holdfasttest.CrashEverywhere(), holdfasttest.Seeds(1)}
+		}
+
+		for name, options := range worlds {
 			t.Run(how.name+"/"+name, func(t *testing.T) {
 				if name == "crashes" {
 					fulltest.Slow(t, "simulates hundreds of crashes")

@@ -57,16 +57,20 @@ func TestStopWritesNoLargeInput(t *testing.T) {
 
 func TestStoppedActivitiesEndAfterAKillWithoutTheirInputs(t *testing.T) {
 	fulltest.Drill(t)
-	for _, m := range []mode{single, replicas, cluster} {
-		for _, how := range bindings {
-			if m != single && how.name != "plain" && how.name != "all" {
-				continue
-			}
-			t.Run(fmt.Sprint(m, "/", how.name), func(t *testing.T) {
-				t.Parallel()
-				testKillAfterStop(t, m, how)
-			})
+	for _, how := range bindings {
+		modes := []mode{single}
+		if how.name == "plain" || how.name == "all" {
+			modes = append(modes, replicas, cluster)
 		}
+		t.Run(how.name, func(t *testing.T) {
+			t.Parallel()
+			for _, m := range fulltest.Sample(t, 1, modes) {
+				t.Run(fmt.Sprint(m), func(t *testing.T) {
+					t.Parallel()
+					testKillAfterStop(t, m, how)
+				})
+			}
+		})
 	}
 }
 

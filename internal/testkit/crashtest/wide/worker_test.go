@@ -22,7 +22,7 @@ type growth struct {
 
 func TestNameKeepsARunOnItsWorkerWhileThePoolGrows(t *testing.T) {
 	fulltest.Drill(t)
-	for _, m := range []mode{single, replicas, cluster} {
+	for _, m := range fulltest.Sample(t, 1, []mode{single, replicas, cluster}) {
 		for _, g := range []growth{
 			{name: "grows", runs: 40},
 			{name: "killed", runs: 20, killsServer: true},
