@@ -40,7 +40,7 @@ func TestClusterDrill(t *testing.T) {
 	d.address, d.locks = strings.Join(addresses[:2], ","), t.TempDir() // processes learn the third
 	d.startReplicas(3, "Counter", os.Args[0])
 	d.runWith(4, func() {
-		victims := []string{"node", "application", "leaving node", "sidecar", "paused node", "both", "database"}[:fulltest.Count(2, 7)]
+		victims := []string{"node", "application", "leaving node", "sidecar", "paused node", "both", "database"}
 		for n, end := 0, time.Now().Add(*killFor); n < len(victims) || time.Now().Before(end); n++ {
 			d.waitProgress()
 			d.disturb(victims[n%len(victims)], nodes[rand.IntN(len(nodes))], db)

@@ -163,13 +163,13 @@ func TestApplicationThatHalfFails(t *testing.T) {
 			withEachSDK(t, endsAfter(faulttest.CutAfter, true))
 		},
 		faulttest.WhenSilent: func(t *testing.T) {
-			whenSilent(newSite(t, "node"), false)
-			whenSilent(newSite(t, "node"), true)
+			t.Run("http1", node(func(s *site) { whenSilent(s, false) }))
+			t.Run("h2c", node(func(s *site) { whenSilent(s, true) }))
 		},
 		faulttest.WhenTrickling: node(whenTrickling),
 		faulttest.WhenGoingAway: func(t *testing.T) {
-			whenGoingAway(newSite(t, "python"))
-			endsAfter(faulttest.GoAwayCut, true)(newSite(t, "python"))
+			t.Run("answered", func(t *testing.T) { whenGoingAway(newSite(t, "python")) })
+			t.Run("cut", func(t *testing.T) { endsAfter(faulttest.GoAwayCut, true)(newSite(t, "python")) })
 		},
 		faulttest.WhenForeignPage: func(t *testing.T) { withEachSDK(t, whenForeignPage) },
 		faulttest.WhenOneClient:   node(whenOneSidecarIsCutOff),

@@ -379,7 +379,7 @@ func (d *drill) runWith(clients int, kill func()) {
 
 func TestInvocationsTakeEffectOnce(t *testing.T) {
 	fulltest.Slow(t, "kills processes")
-	for _, replicas := range []int{3, 2}[:fulltest.Count(1, 2)] {
+	for _, replicas := range []int{3, 2} {
 		t.Run(fmt.Sprint(replicas, " replicas"), func(t *testing.T) {
 			startDrill(t, replicas == 2, replicas, "Counter", os.Args[0]).run(4)
 		})

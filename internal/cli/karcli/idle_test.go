@@ -214,7 +214,7 @@ func TestWorkThatRacesAnIdleStopRunsOnce(t *testing.T) {
 	var causing sync.WaitGroup
 	defer causing.Wait()
 	runs, ofActor := 0, 0
-	for round := range fulltest.Count(sources, 4*sources) { // each source meets each phase in the full run
+	for round := range fulltest.Count(sources, 4*sources) { // each source meets each phase in the long form
 		source, phase, pause := round%sources, []string{"deactivate", "terminate", "asleep", "any"}[round%4], time.Duration(random.Int64N(int64(2*idle)))
 		goal := runs + 2
 		race := func() {

@@ -171,7 +171,7 @@ func (f *fleet) storeThroughKills() (count int) {
 	began := time.Now()
 	store()
 	took := time.Since(began)
-	for _, victim := range append([]*supervised{f.replicas[0].sidecar}, f.servers...) {
+	for _, victim := range append([]*supervised{f.replicas[0].sidecar}, fulltest.Sample(f.t, 1, f.servers)...) {
 		count++
 		killed := make(chan struct{})
 		time.AfterFunc(rand.N(took*3/2), func() {
@@ -209,10 +209,16 @@ func TestLargeValueIsExactThroughKillsAndARestore(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for _, kind := range []string{"single", "replicas", "cluster"} {
-		for name, flags := range map[string][]string{"default": nil, "encrypted with little memory": {ballasttest.Flag, "--encryption-keys", keys}} {
-			t.Run(kind+"/"+name, func(t *testing.T) {
-				original, restored := newStorage(t, kind, flags), newStorage(t, kind, flags)
+	type setting struct {
+		name  string
+		flags []string
+	}
+	settings := []setting{{"default", nil}, {"encrypted with little memory", []string{ballasttest.Flag, "--encryption-keys", keys}}}
+
+	for _, kind := range fulltest.Sample(t, 1, []string{"single", "replicas", "cluster"}) {
+		for _, s := range fulltest.Sample(t, 1, settings) {
+			t.Run(kind+"/"+s.name, func(t *testing.T) {
+				original, restored := newStorage(t, kind, s.flags), newStorage(t, kind, s.flags)
 				var count int
 				stored := t.Run("original", func(t *testing.T) {
 					f := original.start(t)

@@ -91,6 +91,7 @@ func newSite(t *testing.T, sdk string) *site {
 	if _, err := os.Stat(sdks[sdk].file); err != nil {
 		t.Skipf("the SDK for %s is not installed: run %s in internal/cli/karcli", sdk, sdks[sdk].install)
 	}
+	t.Parallel()
 	s := &site{t: t, application: strings.Fields(sdks[sdk].command), address: livetest.FreeAddress(t)}
 	s.server = newContainer(t, "http://"+s.address+"/readyz", launcher.Self("serve", "--data", t.TempDir(), "--listen", s.address, "--partitions", "1",
 		"--kar-lease", "1s", "--kar-attempts", "1000"))
@@ -193,7 +194,7 @@ func TestContainersEndAndReturnInEveryOrder(t *testing.T) {
 			}
 		}
 		p.probe()
-		for _, o := range livetest.Outages(fulltest.Named("EveryOrder"), "server", "sidecar", "application") {
+		for _, o := range livetest.SampleOutages(s.t, "server", "sidecar", "application") {
 			s.t.Log(o)
 			for _, name := range o.Ends {
 				all[name].kill()

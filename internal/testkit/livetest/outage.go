@@ -1,6 +1,11 @@
 package livetest
 
-import "slices"
+import (
+	"slices"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+)
 
 // Outage names processes in the order of their ends, and in that of their returns.
 type Outage struct{ Ends, Returns []string }
@@ -16,6 +21,24 @@ func Outages(all bool, processes ...string) (table []Outage) {
 		}
 	}
 	return table
+}
+
+// SampleOutages returns all outages in the long form. The short form has that of each process alone, one in which
+// all of them end, and one of the others.
+func SampleOutages(t testing.TB, processes ...string) []Outage {
+	t.Helper()
+	var alone, partial, total []Outage
+	for _, o := range Outages(true, processes...) {
+		switch len(o.Ends) {
+		case 1:
+			alone = append(alone, o)
+		case len(processes):
+			total = append(total, o)
+		default:
+			partial = append(partial, o)
+		}
+	}
+	return slices.Concat(alone, fulltest.Sample(t, 1, partial), fulltest.Sample(t, 1, total))
 }
 
 // orders returns each order of one or more of the names.

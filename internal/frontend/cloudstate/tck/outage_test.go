@@ -48,8 +48,7 @@ func runOutages(t *testing.T, command ...string) {
 	proxy := startProxy(t, function.address, "--server", server.address)
 	all, add := map[string]*process{"server": server, "proxy": proxy, "function": function}, appender(t)
 	add(proxy)
-	outages := livetest.Outages(fulltest.Named("EveryOrder"), "server", "proxy", "function")
-	for _, o := range fulltest.Sample(t, 4, outages) {
+	for _, o := range livetest.SampleOutages(t, "server", "proxy", "function") {
 		t.Log(o)
 		for _, name := range o.Ends {
 			if all[name].Kill(); accepts(server.address) {
