@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -180,14 +181,16 @@ func TestRepeatOfAnAttemptKeepsItsIDAndHasAnotherExecution(t *testing.T) {
 		first := holdfast.Attempt{ID: "a1fc6e73fbe4b51a4015f8f5d2f07284", Execution: "22b7ba2c655e880095489435d9ed73a5"}
 		wantRepeat(t, storedData(t, "kiosk-format3-interrupted"), first)
 	})
-	for name, keep := range map[string]bool{"from before the raise": true, "from after the raise": false} {
-		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
-			s := openKiosk(t, Config{DataDir: dir, Partitions: 1, KeepFormat: keep, ShutdownTimeout: time.Second})
-			first := s.pay("slow")
-			t.Log("the stop of the first server:", s.end())
+	t.Run("from format 7", func(t *testing.T) {
+		first := holdfast.Attempt{ID: "16d963eb56065523828188de9dceb349", Execution: "3fedf0735ac6fc76df74f6e5b349ae28"}
+		wantRepeat(t, goldentest.Format7(t, "kiosk-interrupted"), first)
+	})
+	t.Run("from this version", func(t *testing.T) {
+		dir := t.TempDir()
+		s := openKiosk(t, Config{DataDir: dir, Partitions: 1, ShutdownTimeout: time.Second})
+		first := s.pay("slow")
+		t.Log("the stop of the first server:", s.end())
 
-			wantRepeat(t, dir, first)
-		})
-	}
+		wantRepeat(t, dir, first)
+	})
 }

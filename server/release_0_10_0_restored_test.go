@@ -38,7 +38,6 @@ const (
 var (
 	salvage  = holdfast.NewWorkflow[holdfast.Void, string]("salvage")
 	salvaged = holdfast.NewSignal[string](salvage, "refloat")
-	scuttle  = holdfast.NewWorkflow[holdfast.Void, holdfast.Void]("scuttle")
 )
 
 // runSalvage lets a strand call a remote child with a generated id, after each of two signals.
@@ -60,14 +59,11 @@ func runSalvage(ctx *holdfast.WorkflowContext, _ holdfast.Void) (string, error) 
 	return strings.Join(results, " "), nil
 }
 
-// salvageConfig returns the first deployment if c keeps its format, and otherwise the second one.
+// salvageConfig returns the second deployment. The first had no IdleTTL, and had the workflow scuttle with Retain(ages).
 func salvageConfig(p *pier, c Config) Config {
-	differs := tolls.Options(holdfast.EntityOptions[[]string]{IdleTTL: ages})
-	if c.KeepFormat {
-		differs = scuttle.Handle(holdfast.Plain(func(*holdfast.WorkflowContext) error { return nil })).Retain(ages)
-	}
 	c.Partitions = 1
-	c.App = holdfast.NewApp("salvage", differs, p.overseas(),
+	c.App = holdfast.NewApp("salvage", p.overseas(),
+		tolls.Options(holdfast.EntityOptions[[]string]{IdleTTL: ages}),
 		salvage.Handle(runSalvage).Retain(ages).Tombstones(),
 		convoy.Handle(runConvoy),
 		payToll.Handle(holdfast.NoResult(func(ctx *holdfast.UpdateContext[[]string], c crate) error {
@@ -108,13 +104,8 @@ func TestRestoredDataOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 
 // writeSalvage returns the two files. The second begins with the result of describeExpiry.
 func writeSalvage(t *testing.T) (held, activated []byte) {
-	dir := t.TempDir()
-	v := serveSalvage(t, Config{DataDir: dir, KeepFormat: true})
-	v.do("POST workflows/scuttle/KEY?wait=30s", "", "")
-	v.do("POST entities/toll/KEY/pay", crateText("old"), "")
-	endAll(t, v.runningServer)
-
-	v = serveSalvage(t, Config{DataDir: dir, Retention: time.Second})
+	dir := goldentest.Format7(t, "salvage") // The first deployment has ended a run of scuttle, and paid the toll "old".
+	v := serveSalvage(t, Config{DataDir: dir, Retention: time.Second})
 	v.do("POST workflows/salvage/KEY", "", "")
 	v.await("workflows/salvage/KEY", `"refloat"`)
 	livetest.Eventually(t, "a key has expired", v.doubtsOldRepeat)

@@ -112,19 +112,13 @@ func TestOnlyANewOrShorterTTLCountsFromItsDeployment(t *testing.T) {
 	}
 }
 
-func TestOlderFormatRecordsNoExpiryAndItsRaiseRenewsNoTTL(t *testing.T) {
-	rules := msg.RulesUnified
+func TestRaiseOfAnOlderFormatRenewsNoTTL(t *testing.T) {
 	r, _ := newRowsRig(t, Limits{})
-	r.config.Facts.Rules = func() msg.Rules { return rules }
 	r.setTTL(8 * time.Hour)
-	r.mustCall("a", "add")
-	r.skip(2 * time.Hour)
-	r.mustCall("b", "add")
-	r.saveAll()
+	r.useFormat7("ttl") // Two entities with that TTL were changed two hours apart.
 	hasRecorded := func() bool { return r.replayed(r.config).recorded.last != nil }
 	wantText(t, "the log has an expiry", "false", hasRecorded())
 
-	rules = msg.RulesDefaults
 	r.restart(nil)
 
 	want := []msg.KindTTL{{Kind: "thing", TTL: 8 * time.Hour}}
@@ -200,17 +194,8 @@ func TestWorkflowWithoutCodeKeepsItsRetentionAndTombstones(t *testing.T) {
 }
 
 func TestStartInAnOlderFormatKeepsTheRetentionOfAWorkflowWithoutCode(t *testing.T) {
-	rules := msg.RulesUnified
 	r, _ := newRowsRig(t, Limits{})
-	r.config.Facts.Rules = func() msg.Rules { return rules }
-	r.deployFlow(aMonth)
-	r.startFlow("ended")
-	r.saveAll()
-
-	r.deployFlow(0)
-	r.advance(time.Hour)
-	r.saveAll()
-	rules = msg.RulesDefaults
+	r.useFormat7("no-code") // The run has ended with a retention of a month. Its workflow then had no code for an hour.
 	r.deployFlow(0)
 
 	r.wantEndAfter(aMonth-time.Hour, "nothing")
@@ -219,27 +204,21 @@ func TestStartInAnOlderFormatKeepsTheRetentionOfAWorkflowWithoutCode(t *testing.
 func TestRunsOfAnOlderFormatWaitForTheirCode(t *testing.T) {
 	const week = 7 * 24 * time.Hour
 	for _, c := range []struct {
-		name      string
-		retention time.Duration
-		returns   bool
-		left      time.Duration // two hours after the end of the run
-		want      string
+		name, data string // The run has ended an hour ago.
+		retention  time.Duration
+		returns    bool
+		left       time.Duration // two hours after the end of the run
+		want       string
 	}{
-		{"the head has a long retention", aMonth, false, aMonth - 2*time.Hour, "nothing"},
-		{"the code stays away", 3 * time.Hour, false, week - time.Hour, "nothing"},
-		{"the code returns", 3 * time.Hour, true, time.Hour, "a tombstone"},
+		{"the head has a long retention", "month", aMonth, false, aMonth - 2*time.Hour, "nothing"},
+		{"the code stays away", "hours", 3 * time.Hour, false, week - time.Hour, "nothing"},
+		{"the code returns", "hours", 3 * time.Hour, true, time.Hour, "a tombstone"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			rules := msg.RulesUnified
 			r, _ := newRowsRig(t, Limits{})
-			r.config.Facts.Rules = func() msg.Rules { return rules }
-			r.deployFlow(c.retention)
-			r.startFlow("ended")
-			r.saveAll()
-			r.advance(time.Hour)
+			r.useFormat7(c.data)
 			wantText(t, "the log has an expiry", "false", r.replayed(r.config).recorded.last != nil)
 
-			rules = msg.RulesDefaults
 			r.deployFlow(0)
 			r.advance(time.Hour)
 			r.saveAll()

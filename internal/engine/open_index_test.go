@@ -19,16 +19,6 @@ import (
 // Goal: the timers, the waiting work and the overview are the same with the index of open work as without it, and read
 // no idle instance. Method: one partition with random changes, held batches and crashes, and counts of the rows read.
 
-// newOpenRig returns one partition whose data has the rules that the test sets.
-func newOpenRig(t *testing.T, rules *msg.Rules) (*rig, *disk) {
-	r, d := newRowsRig(t, Limits{WorkflowRetention: time.Hour})
-	r.config.Facts.Rules = func() msg.Rules { return *rules }
-	d.Memory = rows.Memory{}
-	r.log = nil
-	r.restart(nil)
-	return r, d
-}
-
 // listOpen returns the sum of all slices of a survey of timers or items.
 func (r *rig) listOpen(q msg.Survey) *scan.Sum {
 	sum := &scan.Sum{Survey: q}
@@ -90,21 +80,21 @@ func (r *rig) wantRightOpenIndex(when string) (compared int) {
 	return compared
 }
 
-// TestIndexOfOpenWorkAgreesWithTheInstances begins with the rules of release 0.9.0 in odd seeds. The index is then built
+// TestIndexOfOpenWorkAgreesWithTheInstances begins with data of format 7 in odd seeds. The index is then built
 // beside the changes and the crashes.
 func TestIndexOfOpenWorkAgreesWithTheInstances(t *testing.T) {
 	for seed := range uint64(6) {
 		random := rand.New(rand.NewPCG(seed, 2))
-		rules := []msg.Rules{msg.RulesDefaults, msg.RulesUnified}[seed%2]
-		r, d := newOpenRig(t, &rules)
+		r, d := newRowsRig(t, Limits{WorkflowRetention: time.Hour})
+		if seed%2 == 1 {
+			r.useFormat7("mixed") // It has forty changes of changeSomeOpenWork.
+			r.restart(nil)
+		}
 		r.unverified = true
 		d.keep = []int{0, 8 << 10, math.MaxInt}[seed%3]
 		compared := 0
 		for step := range 100 {
 			when := fmt.Sprintf("seed %d, step %d", seed, step)
-			if step == 40 {
-				rules = msg.RulesDefaults
-			}
 			r.changeSomeOpenWork(random)
 			switch random.IntN(12) {
 			case 0:
@@ -126,26 +116,17 @@ func TestIndexOfOpenWorkAgreesWithTheInstances(t *testing.T) {
 }
 
 func TestOlderDataListsAllOpenWorkBeforeDuringAndAfterTheBuildOfItsIndex(t *testing.T) {
-	rules := msg.RulesUnified
-	r, d := newOpenRig(t, &rules)
-	for n := range 30 {
-		r.mustCall(fmt.Sprint(n), "add")
-		if n%3 == 0 {
-			r.remind(fmt.Sprint(n), time.Hour)
-			r.sendLater(fmt.Sprint(n+1), time.Hour)
-		}
-	}
+	r, d := newRowsRig(t, Limits{WorkflowRetention: time.Hour})
+	r.useFormat7("timers") // It has 30 entities, ten reminders and ten delayed messages.
+	wantText(t, "rows of the index", "0", d.count(rows.TableOpen))
+	r.restart(nil)
 	wantWhole := func(when string) {
 		t.Helper()
 		timers, items := r.listOpen(msg.Survey{Subject: msg.SubjectTimers, Limit: 50}), r.listOpen(msg.Survey{Subject: msg.SubjectWaiting, Limit: 50})
 		overview, _ := r.gather(msg.Survey{Subject: msg.SubjectOverview, FromIndex: true})
 		wantText(t, "timers, items and entities "+when, "20 20 10 10 30", timers.Total, len(timers.Rows), items.Total, len(items.Rows), overview.Tallies[0].Count)
 	}
-	wantWhole("with the old rules")
-	r.saveAll()
-	wantText(t, "rows that release 0.9.0 would leave behind", "0", d.count(rows.TableOpen))
 
-	rules = msg.RulesDefaults
 	crashes := 0
 	for ; r.partitions[0].cache.openIndex.State != runrows.Complete && crashes < 30; crashes++ {
 		wantWhole("during the build")

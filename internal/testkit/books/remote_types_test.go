@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -212,12 +213,10 @@ func TestAddedFieldParksNoRunThatHasReadAPartOfAResult(t *testing.T) {
 func TestRunReplaysTheErrorThatItHasGotUnderEarlierRules(t *testing.T) {
 	withTeams(t, func(shop, vendor *team) {
 		vendor.release(quoting(inText{"500"}))
-		shop.config.KeepFormat = true
-		shop.release(reading[inCents](vendor, reader{}))
-		shop.order("slow")
+		shop.config.DataDir = goldentest.Format7(shop.T, "unreadable-result") // The order "slow" has got that quote.
+		time.Sleep(2 * time.Minute)
 
-		shop.config.KeepFormat = false
-		shop.release(shop.config.App)
+		shop.release(reading[inCents](vendor, reader{}))
 		shop.order("child")
 		time.Sleep(time.Hour)
 		shop.want("GET /v1/workflows/order/slow", `"result":"refunded: decode the reply of shipment`)

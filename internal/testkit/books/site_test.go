@@ -79,10 +79,12 @@ func (s *site) must(err error) {
 }
 
 func (s *site) start(app *holdfast.App) {
-	var err error
 	s.config.App = app
-	s.config.Host, err = s.store.Open()
-	s.must(err)
+	if s.config.DataDir == "" {
+		opened, err := s.store.Open()
+		s.must(err)
+		s.config.Host = opened
+	}
 	made, err := server.New(s.config)
 	s.must(err)
 	s.server = made

@@ -483,7 +483,7 @@ func TestActivityThatLeavesThePoolOfItsPlaceParksTheRun(t *testing.T) {
 func TestPlaceParksItsRunUntilTheFormatIsRaised(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) {
 		dir := inDirectory(t.TempDir())
-		r.start(placesApp(), dir, inLastFormat, servingPools("builders"))
+		r.start(placesApp(), dir, func(c *server.Config) { c.KeepFormat = true }, servingPools("builders"))
 		equal(t, codeOf(visit.Call(r.c, "anywhere", "builders")), "builders")
 		must(visit.Submit(r.c, "a", "builders/a"))
 		time.Sleep(time.Second)

@@ -10,15 +10,13 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
-	"github.com/holdfast-io/holdfast/server"
 )
 
 // Goal: however a run ends, each signal that it has not received is a dead letter, or is counted in its status.
 
 const terminateMailbox = "POST /v1/workflows/mailbox/1/terminate"
-
-func inLastFormat(c *server.Config) { c.KeepFormat = true }
 
 // slowMailbox takes an hour for "slow", fails after ten seconds for "bad", and passes on its signals after a second for "gather".
 func slowMailbox() *holdfast.App {
@@ -98,7 +96,7 @@ func TestRunThatIsTerminatedBeforeItsFirstTurnAfterARestartKeepsItsBacklog(t *te
 	})
 }
 
-func TestTerminatedRunOfTheLastFormatLeavesTheSignalsThatItCannotHaveReceived(t *testing.T) {
+func TestTerminatedRunOfFormat7LeavesTheSignalsThatItCannotHaveReceived(t *testing.T) {
 	for name, c := range map[string]struct {
 		later   []string // in the newest format
 		letters int
@@ -108,14 +106,8 @@ func TestTerminatedRunOfTheLastFormatLeavesTheSignalsThatItCannotHaveReceived(t 
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, r *rig) {
-				app, dir := slowMailbox(), t.TempDir()
-				r.start(app, inDirectory(dir), inLastFormat).mailAll("slow")
-				time.Sleep(time.Second)
-				r.mailAll("b", "c")
-				time.Sleep(time.Second)
-				r.stop()
-
-				r.start(app, inDirectory(dir))
+				time.Sleep(2 * time.Second) // as long as the run took to get "slow", and then "b" and "c"
+				r.start(slowMailbox(), inDirectory(goldentest.Format7(t, "mailbox-slow")))
 				time.Sleep(time.Minute)
 				r.mailAll(c.later...)
 				time.Sleep(time.Second)
@@ -129,13 +121,11 @@ func TestTerminatedRunOfTheLastFormatLeavesTheSignalsThatItCannotHaveReceived(t 
 	}
 }
 
-func TestRestartFindsTheDeadLettersThatARunHasLeftInTheLastFormat(t *testing.T) {
+func TestRestartFindsTheDeadLettersThatARunHasLeftInFormat7(t *testing.T) {
 	inBubble(t, func(t *testing.T, r *rig) {
-		dir, numbers := t.TempDir(), numbersBelow(120)
-		r.start(slowMailbox(), inDirectory(dir), inLastFormat).mailAll(slices.Concat([]string{"bad"}, numbers)...)
+		// The run of slowMailbox has failed at "bad". The first hundred of the numbers behind that are dead letters.
+		dir, numbers := goldentest.Format7(t, "mailbox-failed"), numbersBelow(120)
 		time.Sleep(time.Minute)
-		equal(t, r.deadLetters(), 100)
-		r.stop()
 
 		r.start(mailApp(func(ctx flow) error {
 			return takeReady(ctx, func(text string) error {
@@ -145,6 +135,7 @@ func TestRestartFindsTheDeadLettersThatARunHasLeftInTheLastFormat(t *testing.T) 
 				return nil
 			})
 		}), inDirectory(dir))
+		equal(t, r.deadLetters(), 100)
 		matches(t, r.send("DELETE /v1/dead-letters/"+r.letterIDs()[0], ""), "^20")
 		matches(t, r.send(restartMailbox+"?from=2&force=true", ""), "^202")
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -297,8 +298,8 @@ func TestRestartFromTheBeginningWarnsOfStartingSignalsOnlyIfItMayDropThem(t *tes
 		lacks(t, r.send(restartMailbox+"?dry_run=true", ""), "dropped_signals")
 	})
 
-	r := newRig(t).start(mailApp(func(ctx flow) error { return errorOf(approve.Receive(ctx).Await(ctx)) }), onLoopback, inLastFormat)
-	r.mailAll("a", "b")
+	waiting := inDirectory(goldentest.Format7(t, "mailbox-waiting")) // Its run has got two starting signals.
+	r := newRig(t).start(mailApp(func(ctx flow) error { return errorOf(approve.Receive(ctx).Await(ctx)) }), onLoopback, waiting)
 	livetest.Eventually(t, "the warning", func() bool {
 		return strings.Contains(r.command("workflow restart mailbox 1 --dry-run"), "2 starting signals would be dropped")
 	})

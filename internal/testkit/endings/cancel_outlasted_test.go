@@ -291,7 +291,7 @@ func TestCancellationRefusesOnlyATailCallThatWouldDropARefund(t *testing.T) {
 
 func TestTailCallBeforeTheUpgradeStandsInAReplay(t *testing.T) {
 	inSite(t, func(s *site) {
-		s.keepFormat = true
+		s.useFormat7("cancelled-tail", 3*time.Second) // The order was cancelled in its sleep, and its cleanup is open.
 		s.serve(child.Handle(func(ctx flow, _ void) (void, error) { return note.Call(ctx.WithoutCancel(), "target") }),
 			order.Handle(func(ctx flow, _ void) (void, error) {
 				ctx.OnFailure(noting("refund", 0))
@@ -299,11 +299,6 @@ func TestTailCallBeforeTheUpgradeStandsInAReplay(t *testing.T) {
 				_ = ctx.Sleep(time.Hour)
 				return child.Tail(ctx, "", void{})
 			}))
-		s.cancelSoon()
-		time.Sleep(time.Second)
-
-		s.keepFormat = false
-		s.crash()
 
 		s.wantEffects("cleanup, target")
 	})

@@ -126,15 +126,11 @@ func TestFailedCleanupIsALetterUnlessItsRunHasFailed(t *testing.T) {
 
 func TestEndingFromAnOlderFormatStillFailsWithItsCleanup(t *testing.T) {
 	inSite(t, func(s *site) {
-		s.keepFormat = true
+		s.useFormat7("open-cleanup", 2*time.Second)
 		s.serve(order.Handle(func(ctx flow, _ void) (void, error) {
 			ctx.Cleanup(refusedCleanup)
 			return void{}, nil
 		}))
-		s.submit(order, "1", time.Second)
-
-		s.keepFormat = false
-		s.crash()
 
 		time.Sleep(2 * time.Minute)
 		s.wantStatus(order, "1", "failed")

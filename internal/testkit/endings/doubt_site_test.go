@@ -46,10 +46,8 @@ type trade struct {
 	port     livetest.Port
 	fault    atomic.Pointer[http.HandlerFunc] // takes the place of payments; may be nil
 
-	dir         string       // of the shop; empty means its store
-	keepsFormat bool         // until the restore
-	slowLine    atomic.Int64 // its appraisal takes three minutes, and that of any other line one
-	function    function
+	slowLine atomic.Int64 // its appraisal takes three minutes, and that of any other line one
+	function function
 }
 
 func inTrade(t *testing.T, function function, test func(x *trade)) {
@@ -138,7 +136,7 @@ func (x *trade) openShop() {
 			return void{}, ctx.Err()
 		}))
 
-	config := server.Config{DataDir: x.dir, KeepFormat: x.keepsFormat}
+	config := server.Config{DataDir: x.dir}
 	if x.dir != "" {
 		config.Partitions = 1
 	}
@@ -170,14 +168,16 @@ func (x *trade) outlastKeys() {
 }
 
 // loseAndRestore backs the shop up while both lines of an order are appraised, loses it once line 0 has gone on, and
-// restores it. Then a given line is the slower one.
+// restores it. Then a given line is the slower one. If the shop has a directory, that has the order already.
 func (x *trade) loseAndRestore(slowLine int64) {
-	backup := x.TempDir()
-	x.dir = x.TempDir()
 	x.slowLine.Store(1)
-	x.openShop()
-	x.submit(order, "1", time.Second)
-	x.must(x.stop())
+	if x.dir == "" {
+		x.dir = x.TempDir()
+		x.openShop()
+		x.submit(order, "1", time.Second)
+		x.must(x.stop())
+	}
+	backup := x.TempDir()
 	x.must(os.CopyFS(backup, os.DirFS(x.dir)))
 
 	x.openShop()
@@ -185,7 +185,6 @@ func (x *trade) loseAndRestore(slowLine int64) {
 	x.must(x.stop())
 
 	x.dir = backup
-	x.keepsFormat = false
 	x.must(os.WriteFile(filepath.Join(backup, "RESTORED"), []byte(time.Now().UTC().Format(time.RFC3339Nano)), 0o600))
 	x.slowLine.Store(slowLine)
 	x.openShop()

@@ -64,7 +64,7 @@ func TestLinesThatARestoreHasSwappedAreInDoubt(t *testing.T) {
 
 func TestRunBegunUnderOlderRulesHasItsSwappedLinesInDoubt(t *testing.T) {
 	inTrade(t, inTwoStrands(debitLine), func(x *trade) {
-		x.keepsFormat = true
+		x.useFormat7("two-lines", 4*time.Second)
 		x.loseAndRestore(0)
 		x.endDoubt("its generated key")
 		x.endDoubt("an earlier key")

@@ -153,15 +153,11 @@ func TestActivityThatOnlyFailsFastRunsAgainAfterACrash(t *testing.T) {
 
 func TestSingleAttemptFromAnOlderFormatKeepsItsRule(t *testing.T) {
 	inSite(t, func(s *site) {
-		s.keepFormat = true
+		s.useFormat7("single-attempt", 2*time.Second) // The server has crashed during the first attempt.
 		s.serve(payingOut(s.slowWire, singleAttempt))
-		s.beginPayout()
-
-		s.keepFormat = false
-		s.crash()
 
 		s.wantPayout("sent")
-		s.wantEffects("wire, wire")
+		s.wantEffects("wire")
 	})
 }
 

@@ -134,12 +134,8 @@ func TestParentGetsTheFailedRefundOfACancelledChild(t *testing.T) {
 
 func TestRunThatHasEndedInAnOlderFormatStaysCancelled(t *testing.T) {
 	inSite(t, func(s *site) {
-		s.keepFormat = true
+		s.useFormat7("cancelled-refund", 3*time.Minute) // The order was paid and cancelled, and its refund has failed.
 		s.serve(order.Handle(paidOrder(callGiveBack)), refundingOnceMended(new(atomic.Bool), s.effect))
-		s.cancelPaid(order)
-
-		s.keepFormat = false
-		s.crash()
 
 		s.wantStatus(order, "1", "cancelled")
 	})

@@ -244,21 +244,11 @@ func TestRepeatThatACrashHasCutOffKeepsItsAgeThroughTheNextCrash(t *testing.T) {
 	})
 }
 
-func TestRequestsOfTheOldFormatKeepTheirSlotsUntilItIsRaised(t *testing.T) {
+func TestRequestsFromAnOlderFormatGiveUpTheirSlots(t *testing.T) {
 	inTrade(t, debitOwnPayer, func(x *trade) {
 		const count = msg.RemoteSlots + 10
-		x.keepsFormat = true
-		x.openShop()
-		held := x.intercept("", neverAnswer)
-		x.submitCrowd("", count)
-		time.Sleep(20 * time.Second)
-		if got := held.total.Load(); got != msg.RemoteSlots {
-			x.Errorf("got %d requests, want one for each slot", got)
-		}
-
-		time.Sleep(15 * time.Second)
-		x.must(x.stop())
-		x.keepsFormat = false
+		x.useFormat7("full-slots", 37*time.Second) // That many orders have had no answer for 35 seconds.
+		x.intercept("", neverAnswer)
 		x.openShop()
 		x.submit(order, "1000", 0)
 		x.intercept("none", neverAnswer)

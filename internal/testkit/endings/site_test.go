@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -49,14 +50,14 @@ type site struct {
 	*testing.T
 	c *holdfast.ClientContext
 
-	app        *holdfast.App
-	store      *memory.Store
-	wrap       func(host.Host) host.Host // may be nil
-	patience   time.Duration             // of a stop; default one second
-	keepFormat bool                      // the next server follows the rules of the last release
-	server     *server.Server
-	stop       func() error
-	log        livetest.Buffer
+	app      *holdfast.App
+	store    *memory.Store
+	dir      string                    // takes the place of store, unless it is empty
+	wrap     func(host.Host) host.Host // may be nil
+	patience time.Duration             // of a stop; default one second
+	server   *server.Server
+	stop     func() error
+	log      livetest.Buffer
 
 	mutex   sync.Mutex
 	effects []string
@@ -92,18 +93,29 @@ func (s *site) serve(parts ...holdfast.Part) {
 func (s *site) logger() *slog.Logger { return slog.New(slog.NewTextHandler(&s.log, nil)) }
 
 func (s *site) start() {
-	opened, err := s.store.Open()
-	s.must(err)
-	var data host.Host = opened
-	if s.wrap != nil {
-		data = s.wrap(data)
+	config := server.Config{App: s.app, DataDir: s.dir, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
+		ShutdownTimeout: cmp.Or(s.patience, time.Second), Logger: s.logger()}
+	if s.dir == "" {
+		opened, err := s.store.Open()
+		s.must(err)
+		config.Host = opened
+		if s.wrap != nil {
+			config.Host = s.wrap(opened)
+		}
 	}
-	s.server, err = server.New(server.Config{App: s.app, Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
-		ShutdownTimeout: cmp.Or(s.patience, time.Second), KeepFormat: s.keepFormat, Logger: s.logger()})
+
+	var err error
+	s.server, err = server.New(config)
 	s.must(err)
 	s.stop = livetest.Serve(s.T, s.server)
 	s.c = s.server.Client().With(context.Background())
 	time.Sleep(time.Second)
+}
+
+// useFormat7 gives the next server stored data, and advances the clock to the time of its last record.
+func (s *site) useFormat7(name string, age time.Duration) {
+	s.dir = goldentest.Format7(s.T, name)
+	time.Sleep(age)
 }
 
 // inBackground runs a process, and returns the function that stops it.

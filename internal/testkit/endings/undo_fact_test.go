@@ -59,17 +59,15 @@ func TestWordsOfAnErrorDoNotDecideWhetherARunIsRenewed(t *testing.T) {
 
 func TestRefundThatHasFailedInAnOlderFormatIsNotRenewed(t *testing.T) {
 	inSite(t, func(s *site) {
-		s.keepFormat = true
+		s.useFormat7("failed-refund", 2*time.Minute)
 		s.serve(order.Handle(func(ctx flow, _ void) (void, error) {
 			ctx.OnFailure(func(flow) error { return errRefused })
 			return chargeAndFail(ctx, void{})
 		}))
-		s.submit(order, "1", time.Minute)
+		s.wantStatus(order, "1", "failed")
 
-		s.keepFormat = false
-		s.crash()
 		_, _ = order.Call(s.c, "1", void{}, renewIfFailed)
 
-		s.wantEffects("charge")
+		s.wantEffects("")
 	})
 }

@@ -51,6 +51,13 @@ func Read(t testing.TB, name string) []byte {
 	return text
 }
 
+// Format7 returns a new directory with data that release 0.10.0 has written with --keep-format. No later release can
+// write such data. The tests that open it say what it has.
+func Format7(t testing.TB, name string) string {
+	t.Helper()
+	return Unpack(t, Read(t, "0.10.0/small/"+name+"-format7.txt"))
+}
+
 // Write adds a file below Releases. It never replaces one.
 func Write(t testing.TB, name string, text []byte) {
 	t.Helper()

@@ -2,9 +2,9 @@
 
 package world
 
-// Goal: in format 7, a program without Remote stores the same bytes as under release 0.9.0. Method: one world without faults runs
+// Goal: in format 8, a program without Remote stores the same bytes as under release 0.10.0. Method: one world without faults runs
 // a program that uses the API of that release. Each record of its log and each row of its state must equal a line of
-// testdata/stored-0.9.0.txt. This file has written those lines in a checkout of 0.9.0, with
+// testdata/stored-0.10.0.txt. This file has written those lines in a checkout of 0.10.0, with
 //
 //	go test -tags integration ./internal/testkit/world -run StoresTheBytes -write-stored FILE
 //
@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/compressed"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -117,7 +118,7 @@ func (steady) Uint64() uint64 { return 0x9e3779b97f4a7c15 }
 
 // storedBySmallShop returns a line for each record, and for each row in the middle and at the end.
 func storedBySmallShop(t *testing.T) (lines []string) {
-	w := New(Config{Seed: 1, Program: smallShop(), Partitions: 2, Memory: true, CacheBytes: 1, KeepFormat: true})
+	w := New(Config{Seed: 1, Program: smallShop(), Partitions: 2, Memory: true, CacheBytes: 1})
 	w.random = rand.New(steady{})
 	opened := func() *group { return w.machines[0].process.groups[0] }
 
@@ -154,7 +155,7 @@ func storedBySmallShop(t *testing.T) (lines []string) {
 	return lines
 }
 
-func TestProgramWithoutRemoteStoresTheBytesOfRelease090(t *testing.T) {
+func TestProgramWithoutRemoteStoresTheBytesOfRelease0100(t *testing.T) {
 	got := strings.Join(storedBySmallShop(t), "\n") + "\n"
 	if *writeStored != "" {
 		if err := os.WriteFile(*writeStored, []byte(got), 0o644); err != nil {
@@ -163,11 +164,35 @@ func TestProgramWithoutRemoteStoresTheBytesOfRelease090(t *testing.T) {
 		return
 	}
 
-	want, err := os.ReadFile("testdata/stored-0.9.0.txt")
+	want, err := os.ReadFile("testdata/stored-0.10.0.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if text := difference(got, string(want)); text != "" {
 		t.Errorf("%s\n-write-stored FILE writes all lines for a comparison", text)
+	}
+}
+
+// Release 0.9.0 has written the lines of the same world in format 7.
+func TestRecordsOfRelease090AreDecoded(t *testing.T) {
+	text, err := os.ReadFile("testdata/stored-0.9.0.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	count := 0
+	for line := range strings.Lines(string(text)) {
+		var position uint64
+		var record []byte
+		if _, err := fmt.Sscanf(line, "record %d %x", &position, &record); err != nil { // a row
+			continue
+		}
+		count++
+		if _, err := compressed.Decode(record); err != nil {
+			t.Errorf("record %d: %v", position, err)
+		}
+	}
+	if count == 0 {
+		t.Error("the file has no records")
 	}
 }
