@@ -25,8 +25,7 @@ type Format interface {
 	// new one.
 	//
 	// The error is ErrOlderNode while a member of the cluster may know only smaller formats.
-	// After a raise, such a node cannot join. A cluster refuses formats above 7 with the same error
-	// while one of its log groups has data, but no manifest.
+	// After a raise, such a node cannot join.
 	Raise(ctx context.Context, reader int) error
 }
 

@@ -192,7 +192,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.DurationVar(&c.CompactAfter, "compact-after", 0, "longest `time` before a compaction starts to remove erased data from all files (default 1h)")
 	set.DurationVar(&c.SignalRetention, "signal-retention", 0, fmt.Sprintf("`time` that a signal waits for its run to start before it becomes a dead letter (default %v)", engine.Limits{}.WithDefaults().SignalRetention))
 	set.Func("memory", "`size` of the state to keep in memory, such as 256MiB; the rest is on disk (default half of --memory-bytes)", spelling.SetSize(&c.Memory))
-	set.BoolVar(&c.KeepFormat, "keep-format", false, "do not raise the data beyond format 7, so that the previous release can still open it")
+	set.BoolVar(&c.KeepFormat, "keep-format", false, "do not raise the data beyond format 8, so that the previous release can still open it")
 	set.Func("memory-bytes", "`limit` for the memory of the process, such as 4GiB, or off; new work is refused at 60% of it (default the lowest of cgroup, rlimit, GOMEMLIMIT and machine)", c.setMemoryBytes)
 	set.Var(spelling.NewBytes(&c.BackupLogBytesMax, BackupLogBytesMaxDefault), "backup-log-bytes", "maximum `bytes` of the log that are kept for the next backup")
 	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` that a shutdown waits for requests and handlers")

@@ -20,9 +20,8 @@ func TestLargeRecordsAreCompressedOnlyInPlainData(t *testing.T) {
 		config     Config
 		compressed bool
 	}{
-		"new data":      {Config{}, true},
-		"a kept format": {Config{KeepFormat: true}, true},
-		"encrypted":     {Config{EncryptionKeys: keyFile(t, "one")}, false},
+		"new data":  {Config{}, true},
+		"encrypted": {Config{EncryptionKeys: keyFile(t, "one")}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.config.DataDir, c.config.Partitions = t.TempDir(), 1

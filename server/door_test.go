@@ -120,7 +120,7 @@ func TestIncompleteWrapperOfAHostIsRefusedUntilItIsCompleted(t *testing.T) {
 
 func TestDataOfFormat1IsConvertedWithoutAFlag(t *testing.T) {
 	t.Parallel()
-	for keep, want := range map[bool]int{false: msg.ReaderNewest, true: msg.ReaderRules} {
+	for keep, want := range map[bool]int{false: msg.ReaderNewest, true: msg.ReaderDoor} {
 		c := Config{DataDir: oldTallies(t), KeepFormat: keep}
 		for range 2 { // the second start finds rows
 			s := startServer(t, c).waitReady()

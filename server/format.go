@@ -49,7 +49,7 @@ func (n *replicaNode) awaitFormat(ctx context.Context, h *raft.Host) error {
 	defer n.door.Explain(nil)
 	waits := olderWait(n.server.config.Logger, n.door.Explain)
 	for {
-		err := h.CheckRaise(ctx, msg.ReaderRules)
+		err := h.CheckRaise(ctx, msg.ReaderDoor)
 		if !errors.Is(err, host.ErrOlderNode) {
 			return err
 		}

@@ -32,7 +32,7 @@ func TestNodeWaitsVisiblyForOneThatLacksTheFormatOfTheDoor(t *testing.T) {
 	}
 	defer conn.Close(t.Context())
 	_, beatErr := old.Beat(t.Context()) // without a session, it would count as killed
-	_, err = conn.Exec(t.Context(), "UPDATE node SET format = $1", msg.ReaderRules-1)
+	_, err = conn.Exec(t.Context(), "UPDATE node SET format = $1", msg.ReaderDoor-1)
 	if err := errors.Join(beatErr, err); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestNodeWaitsVisiblyForOneThatLacksTheFormatOfTheDoor(t *testing.T) {
 		t.Fatal(err)
 	}
 	newer.waitReady().count("a", 1)
-	wantFormat(t, []*runningServer{newer}, msg.ReaderRules)
+	wantFormat(t, []*runningServer{newer}, msg.ReaderDoor)
 	endAll(t, newer)
 }
 
@@ -54,7 +54,7 @@ func TestLeaderOfOldDataWaitsVisiblyForEachReplica(t *testing.T) {
 	c := openReplicas(t, depotConfig(t, "replicas-format1"), readGolden(t, "testdata/releases/0.3.0/replicas-format1.txt"))
 	servers := []*runningServer{startServer(t, c[0]), startServer(t, c[1])}
 
-	awaitListening(servers[0]).awaitAnswer("/v1/replicas", "may not know format 7")
+	awaitListening(servers[0]).awaitAnswer("/v1/replicas", "may not know format 8")
 
 	servers = append(servers, startServer(t, c[2]).waitReady())
 	servers[0].awaitAnswer("/readyz", `"ready"`)

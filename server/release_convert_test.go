@@ -246,8 +246,8 @@ func wantWhole(t *testing.T, disk *simdisk.Disk, want string, isConverted bool) 
 	}
 
 	h := openHost(t, onSimulated(disk))
-	if err := convertHost(t, h, c); err != nil || host.ReaderOf(h) != msg.ReaderRules {
-		t.Fatalf("the next attempt: got format %d and %v, want %d", host.ReaderOf(h), err, msg.ReaderRules)
+	if err := convertHost(t, h, c); err != nil || host.ReaderOf(h) != msg.ReaderDoor {
+		t.Fatalf("the next attempt: got format %d and %v, want %d", host.ReaderOf(h), err, msg.ReaderDoor)
 	}
 	if got, hasRows := dumpHost(t, onSimulated(disk), c); got != want || !hasRows {
 		t.Fatalf("after the next attempt: got rows %v and\n%s\nwant\n%s", hasRows, got, want)

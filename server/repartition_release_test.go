@@ -74,7 +74,7 @@ func wantRowsAtTheDoor(t *testing.T, dir string) {
 	defer h.Close()
 
 	hasRows, err := recovery.HasRows(h)
-	if format := host.ReaderOf(h); !hasRows || format != msg.ReaderRules {
-		t.Fatalf("got rows %v, format %d and the error %v, want rows in format %d", hasRows, format, err, msg.ReaderRules)
+	if format := host.ReaderOf(h); !hasRows || format != msg.ReaderDoor {
+		t.Fatalf("got rows %v, format %d and the error %v, want rows in format %d", hasRows, format, err, msg.ReaderDoor)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -51,11 +50,6 @@ func (f *format) Raise(_ context.Context, reader int) error {
 	defer f.store.mu.Unlock()
 	if err := (*Host)(f).checkOpen(); err != nil || reader <= f.store.reader {
 		return err
-	}
-	if f.member != nil && reader > msg.ReaderRules {
-		if group := slices.IndexFunc(f.member.cluster.groups, (*Store).isUnconverted); group >= 0 {
-			return fmt.Errorf("%w: format %d waits for the conversion of log group %d", host.ErrOlderNode, reader, group)
-		}
 	}
 	f.store.reader = reader
 	return nil

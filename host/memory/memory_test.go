@@ -94,29 +94,3 @@ func TestClusterConformance(t *testing.T) {
 		}
 	}})
 }
-
-func TestClusterRisesAboveRulesOnlyWhenEachGroupWithDataHasAManifest(t *testing.T) {
-	const next = msg.ReaderRules + 1
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	member := NewCluster(ClusterConfig{Config: Config{Identity: host.Identity{Partitions: 2, Groups: 2}}}).Join(host.NodeID{1}, "a")
-	old, err := member.Host(t.Context(), 0, 0)
-	must(err)
-	empty, err := member.Host(t.Context(), 1, 0)
-	must(err)
-	epoch, _, err := old.Log().Acquire(t.Context())
-	must(err)
-	must(old.Log().Append(&host.Frame{Epoch: epoch, Number: 1, First: 1, Count: 1}))
-	must(host.Raise(t.Context(), old, msg.ReaderRules))
-
-	if err := host.Raise(t.Context(), empty, next); !errors.Is(err, host.ErrOlderNode) {
-		t.Errorf("got %v beside an unconverted log group, want ErrOlderNode", err)
-	}
-
-	must(host.FilesOf(old).Publish(host.Manifest{Bytes: []byte("manifest")}))
-	must(host.Raise(t.Context(), old, next))
-}

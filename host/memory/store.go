@@ -111,8 +111,3 @@ func (s *Store) FailAppend(cause error, stored bool) {
 	defer s.mu.Unlock()
 	s.fail = &failure{cause: cause, stored: stored}
 }
-
-// isUnconverted reports whether the store has data, but no manifest. The lock is held.
-func (s *Store) isUnconverted() bool {
-	return s.manifest.IsZero() && (s.last.Number > 0 || len(s.current) > 0)
-}

@@ -239,7 +239,7 @@ func (r bucketRig) refusals() {
 	older := newURL(r)
 	own(r.T, older)
 	refused(older, "start once without --files", func(*Config) {})
-	join(r, older, withRules) // the format alone converts nothing
+	join(r, older, func(c *Config) { c.Reader = msg.ReaderDoor }) // the format alone converts nothing
 	refused(older, "start once without --files", func(*Config) {})
 	r.wantObjects(0)
 

@@ -41,7 +41,7 @@
 //  20. A process follows a lower timeline only to another database system that is shown to have its last commits. It never
 //     returns to a system that it has left (docs/adr/0224).
 //  21. When the beat gets a session with another user or server, each other session ends after its present statement.
-//  22. The format rises above msg.ReaderRules only when each log group with data has a manifest.
+//  22. The format may rise while a log group has no manifest. Its next owner converts it.
 //  23. A new process stores nothing in a database that has left its home with nodes, until one of them or an operator has
 //     stored the new home. No node sets the mark of a restore (docs/adr/0247).
 //  24. A process uses no other database system that lacks a commit which its last node has seen.

@@ -304,7 +304,7 @@ func TestRoleWithoutTheTablesOfFilesIsRefusedUntilItGetsThem(t *testing.T) {
 	schema := admin.cluster.target.schema
 	grant := fmt.Sprintf(`GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA %s TO %s`, schema, role)
 	admin.run(t, fmt.Sprintf(`DROP TABLE %s; CREATE ROLE %s LOGIN; GRANT USAGE ON SCHEMA %s TO %[2]s; %[4]s`, fileTables, role, schema, grant))
-	plain := Config{URL: address + "&user=" + role, Reader: msg.ReaderRules}
+	plain := Config{URL: address + "&user=" + role, Reader: msg.ReaderDoor}
 
 	wantRefusal(t, plain, "run host/postgres/files.sql in schema "+schema)
 	admin.run(t, filesSQL)

@@ -81,35 +81,11 @@ func (c *Cluster) raise(ctx context.Context, tx pgx.Tx, reader int) error {
 		return olderError(older, reader)
 	}
 
-	// If the conversion of a log group fails, only release 0.9.0 can serve it. So that one must stay able to join.
-	if reader > msg.ReaderRules {
-		groups, err := unconvertedGroups(ctx, tx)
-		if err != nil {
-			return err
-		}
-		if len(groups) > 0 {
-			return unconvertedError{reader, groups}
-		}
-	}
-
 	if _, err := tx.Exec(ctx, `UPDATE cluster SET format = $1 WHERE format < $1`, reader); err != nil {
 		return fmt.Errorf("raise the format of the tables: %w", err)
 	}
 	return nil
 }
-
-// unconvertedError refuses a raise until some log groups have manifests.
-type unconvertedError struct {
-	reader int
-	groups []int
-}
-
-func (e unconvertedError) Error() string {
-	return fmt.Sprintf("format %d waits for the conversion of log groups %v", e.reader, e.groups)
-}
-
-// Is matches host.ErrOlderNode, after which callers try again.
-func (unconvertedError) Is(target error) bool { return target == host.ErrOlderNode }
 
 // querier is a pool or a transaction.
 type querier interface {
@@ -142,8 +118,7 @@ const olderPause = 500 * time.Millisecond
 func (c *Cluster) join(ctx context.Context) error {
 	for {
 		err := c.prepare(ctx)
-		_, needsOwner := errors.AsType[unconvertedError](err) // only a member converts, so no wait would help
-		if needsOwner || !errors.Is(err, host.ErrOlderNode) {
+		if !errors.Is(err, host.ErrOlderNode) {
 			return err
 		}
 		if err := c.awaitOlder(ctx); err != nil {

@@ -54,37 +54,6 @@ func TestStartRemovesAnOlderNodeThatWasKilled(t *testing.T) {
 	}
 }
 
-func withRules(c *Config) { c.Reader = msg.ReaderRules }
-
-func TestFormatRisesAboveRulesOnlyWhenEachGroupWithDataHasAManifest(t *testing.T) {
-	const next = msg.ReaderRules + 1
-	for name, leave := range map[string]string{"frames": `DELETE FROM checkpoint`, "a checkpoint": `DELETE FROM frame`} {
-		t.Run(name, func(t *testing.T) {
-			address := newURL(t)
-			w := own(t, address, withRules, func(c *Config) { c.Partitions, c.Groups = 2, 2 })
-			must(t, w.group().Publish(w.checkpoint(t)))
-			w.run(t, fmt.Sprintf(`%s; UPDATE node SET format = %d`, leave, next))
-			empty, err := w.cluster.Host(t.Context(), 1, 0)
-			must(t, err)
-			defer empty.Close()
-
-			err = host.Raise(t.Context(), empty, next)
-			if !errors.Is(err, host.ErrOlderNode) || !strings.Contains(err.Error(), "the conversion of log groups [0]") {
-				t.Errorf("got %v, want ErrOlderNode that names only log group 0", err)
-			}
-			if format := w.number(t, `SELECT format FROM cluster`); format != msg.ReaderRules {
-				t.Errorf("got format %d after the refusal, want %d", format, msg.ReaderRules)
-			}
-
-			must(t, w.publish(w.file(t, 1, 1)))
-			must(t, host.Raise(t.Context(), empty, next))
-			if format := w.number(t, `SELECT format FROM cluster`); format != next {
-				t.Errorf("got format %d after the conversion, want %d", format, next)
-			}
-		})
-	}
-}
-
 func TestNodeOfTheLastReleaseDelaysTheNewestFormat(t *testing.T) {
 	address := newURL(t)
 	old := join(t, address, func(c *Config) { c.Reader = msg.ReaderNewest - 1 })

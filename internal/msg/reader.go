@@ -26,6 +26,9 @@ const ReaderRules = 7
 // ReaderDefaults is the format whose journals may have RulesDefaults. It includes ReaderRules.
 const ReaderDefaults = 8
 
+// ReaderDoor is the oldest format in which this version serves. It is the newest one of the last release.
+const ReaderDoor = ReaderDefaults
+
 // ReaderNewest is the newest format that this version reads. Its nodes announce it.
 const ReaderNewest = ReaderDefaults
 

@@ -11,10 +11,12 @@ const (
 	// RulesUnified have one way to stop work, and durable local steps. They need ReaderRules.
 	RulesUnified
 
-	// RulesDefaults are those of release 0.10.0. Only a turn with them may store what release 0.9.0 would misread.
-	// They need ReaderDefaults.
+	// RulesDefaults are those of release 0.10.0. They need ReaderDefaults.
 	RulesDefaults
 )
+
+// RulesDoor are the rules of data that has ReaderDoor. No new turn follows older ones.
+const RulesDoor = RulesDefaults
 
 // RulesNewest are the rules of data that has ReaderNewest.
 const RulesNewest = RulesDefaults

@@ -20,7 +20,7 @@ const (
 )
 
 // raiser raises the data of a log group from the format of the door to msg.ReaderNewest. No turn waits for it: until
-// then, the partitions write what the last release reads.
+// then, the partitions write what the last release reads. It has nothing to do while these two formats are the same.
 type raiser struct {
 	config *Config
 	isNew  bool        // the data had no records, so a raise is no news
@@ -35,7 +35,7 @@ func (r *raiser) rules() msg.Rules {
 	if r.raised.Load() {
 		return msg.RulesNewest
 	}
-	return msg.RulesUnified
+	return msg.RulesDoor
 }
 
 // open raises the format before the first turn, unless asking other members could delay a takeover.
@@ -46,7 +46,8 @@ func (r *raiser) open(ctx context.Context, isNew bool) {
 	// The last owner may have raised the format, and a run must not return to older rules.
 	r.raised.Store(host.ReaderOf(c.Host) >= msg.ReaderNewest)
 	if c.KeepFormat && r.raised.Load() {
-		c.Logger.Warn("--keep-format has no effect: the data was raised before, and the last release refuses it", "format", msg.ReaderNewest)
+		c.Logger.Warn("--keep-format has no effect: the data has the newest format",
+			"format", msg.ReaderNewest, "opens_from", firstReleases[msg.ReaderNewest])
 	}
 
 	if r.wantsRaise() && (isNew || !c.Shared) {
@@ -114,7 +115,7 @@ func (r *raiser) stop() {
 }
 
 // firstReleases has the oldest release that opens each format to which a node raises data.
-var firstReleases = map[int]string{msg.ReaderRules: "0.6.0", msg.ReaderDefaults: "0.10.0"}
+var firstReleases = map[int]string{msg.ReaderDefaults: "0.10.0"}
 
 // logRaise reports that the data has left an earlier format, if it has.
 func (c *Config) logRaise(before int) {

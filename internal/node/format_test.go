@@ -61,36 +61,15 @@ func (r *rig) wantRules(format int, rules msg.Rules) {
 	}
 }
 
-func TestNewestRulesWaitForTheLastMemberButNoTurnDoes(t *testing.T) {
+func TestGapSurvivesACrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, knows := newMixedRig(t, msg.ReaderRules)
-		r.start()
-		defer r.stop()
-
-		time.Sleep(time.Minute)
-		r.wantRules(msg.ReaderRules, msg.RulesUnified)
-		if got := strings.Count(r.log.String(), "upgrade node 7"); got != 1 {
-			t.Errorf("the log names the member %d times, want once: %s", got, r.log)
-		}
-
-		knows.Store(msg.ReaderNewest)
-		time.Sleep(5 * time.Second)
-		r.wantRules(msg.ReaderNewest, msg.RulesDefaults)
-	})
-}
-
-func TestIdleGroupRecordsItsGapsAtTheRaise(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r, knows := newMixedRig(t, msg.ReaderRules)
+		r := newRig(t)
 		clock := share.NewClock(nil)
 		r.config.Clock = clock
 		r.start()
 		r.must(r.do("a", order{Write: "before"}))
 		clock.Raise(clock.Time().Add(30 * 24 * time.Hour))
 		r.must(r.do("a", order{Write: "after"}))
-
-		knows.Store(msg.ReaderNewest)
-		time.Sleep(time.Minute)
 		r.crash()
 
 		r.config.Clock = nil
@@ -106,29 +85,20 @@ func TestIdleGroupRecordsItsGapsAtTheRaise(t *testing.T) {
 	})
 }
 
-func TestKeepFormatOnlyPreventsTheLastRaise(t *testing.T) {
+func TestKeepFormatDoesNotKeepDataFromTheDoor(t *testing.T) {
 	r := newRig(t)
-	for _, start := range []struct {
-		keep   bool
-		format int
-		rules  msg.Rules
-	}{
-		{true, msg.ReaderRules, msg.RulesUnified},
-		{false, msg.ReaderNewest, msg.RulesDefaults},
-		{true, msg.ReaderNewest, msg.RulesDefaults},
-	} {
-		r.config.KeepFormat = start.keep
-		r.start()
-		r.wantRules(start.format, start.rules)
-		r.stop()
-	}
+	r.config.KeepFormat = true
+	r.start()
+	r.wantRules(msg.ReaderDoor, msg.RulesDoor)
+	r.stop()
+
 	if got := strings.Count(r.log.String(), "--keep-format has no effect"); got != 1 {
-		t.Errorf("got %d warnings, want one at the last start: %s", got, r.log)
+		t.Errorf("got %d warnings, want one: %s", got, r.log)
 	}
 }
 
 func TestGroupThatCannotPassTheDoorIsNotServed(t *testing.T) {
-	r, knows := newMixedRig(t, msg.ReaderFacts)
+	r, knows := newMixedRig(t, msg.ReaderDoor-1)
 	if err := r.tryStart(); !errors.Is(err, host.ErrOlderNode) {
 		t.Fatalf("beside an older member: got %v, want %v", err, host.ErrOlderNode)
 	}

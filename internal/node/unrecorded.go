@@ -5,15 +5,6 @@ import "github.com/holdfast-io/holdfast/internal/store/recovery"
 // unrecorded is the key of a warning of warnOfUnrecorded.
 type unrecorded string
 
-// addOutlines checks the program again if types were left out. Their outlines need a format that is only known, or
-// raised, once the data has passed the door.
-func (g *group) addOutlines(e *entry) error {
-	if len(e.kinds.LeftOut) == 0 {
-		return nil
-	}
-	return g.checkProgram(e)
-}
-
 // warnOfUnrecorded logs the gaps in the record of fields, once for all log groups of the node.
 func (g *group) warnOfUnrecorded(kinds recovery.NewKinds) {
 	isNew := func(key unrecorded) bool {

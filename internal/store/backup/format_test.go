@@ -15,8 +15,25 @@ import (
 
 func (m *machine) raise() { check(host.Raise(context.Background(), m.feed.Load().Host(), 8)) }
 
+// format7 is a host that ignores a raise beyond that format, so that the test can make it later.
+type format7 struct{ host.Host }
+
+func (f format7) Files() host.Files { return host.FilesOf(f.Host) }
+
+func (f format7) Capabilities() host.Capabilities {
+	c := f.Host.Capabilities()
+	c.Format = f
+	return c
+}
+
+func (f format7) Reader() int { return host.ReaderOf(f.Host) }
+
+func (f format7) Raise(ctx context.Context, reader int) error {
+	return host.Raise(ctx, f.Host, min(reader, 7))
+}
+
 func startInFormat7(t *testing.T) *machine {
-	return (&machine{dir: t.TempDir(), keepFormat: true}).startFor(t)
+	return (&machine{dir: t.TempDir(), isFormat7: true}).startFor(t)
 }
 
 func wantReader(t *testing.T, dir, want string) {

@@ -87,15 +87,15 @@ func openData(dir string) (*embedded.Host, error) {
 
 // machine is a node with small files. Each stop publishes its rows and trims the log.
 type machine struct {
-	dir        string
-	logBytes   int64 // default no limit
-	padding    int
-	keepFormat bool
-	number     int // last one that was acknowledged
-	feed       atomic.Pointer[feed.Feed]
-	client     *holdfast.ClientContext
-	door       *ingress.Ingress
-	stop       func()
+	dir       string
+	logBytes  int64 // default no limit
+	padding   int
+	isFormat7 bool // the node cannot raise its data any further
+	number    int  // last one that was acknowledged
+	feed      atomic.Pointer[feed.Feed]
+	client    *holdfast.ClientContext
+	door      *ingress.Ingress
+	stop      func()
 }
 
 func startMachine(t *testing.T, dir string, logBytes int64) *machine {
@@ -113,7 +113,10 @@ func (m *machine) start() {
 	ctx, logger, data := context.Background(), slog.New(slog.DiscardHandler), must(openData(m.dir))
 	f := feed.New(feed.Config{Host: data, Dir: m.dir, LogBytesMax: cmp.Or(m.logBytes, math.MaxInt64), Logger: logger})
 	stores := lsm.New(lsm.Config{Stores: 1})
-	c := node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, Loops: 1, KeepFormat: m.keepFormat}
+	c := node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, Loops: 1}
+	if m.isFormat7 {
+		c.Host = format7{c.Host}
+	}
 	c.Rows = node.Rows{Open: stores.Open, Budget: node.NewBudget(1<<20, false), PublishBytes: 256 << 10}
 	n := must(node.Start(ctx, c))
 	m.feed.Store(f)

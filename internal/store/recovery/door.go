@@ -11,7 +11,7 @@ import (
 )
 
 // Enter is the door that each log group passes between acquiring its log and its first record. Behind it, the group has
-// rows and at least msg.ReaderRules. After an error, the group must not be served.
+// rows and at least msg.ReaderDoor. After an error, the group must not be served.
 //
 // Enter calls load between the conversion and the raise. Load recovers the partitions and checks the program, so that
 // a program which does not fit the data leaves its format alone.
@@ -43,8 +43,8 @@ func Enter(ctx context.Context, c Conversion, load func() error) error {
 
 // raiseToDoor gives the data the oldest format that this release writes.
 func raiseToDoor(ctx context.Context, h host.Host) error {
-	if err := host.Raise(ctx, h, msg.ReaderRules); err != nil {
-		return fmt.Errorf("raise the data to format %d: %w", msg.ReaderRules, err)
+	if err := host.Raise(ctx, h, msg.ReaderDoor); err != nil {
+		return fmt.Errorf("raise the data to format %d: %w", msg.ReaderDoor, err)
 	}
 	return nil
 }

@@ -59,12 +59,12 @@ func wantData(t *testing.T, h host.Host, rows bool, format int) {
 func loadNothing() error { return nil }
 
 func TestDoorJudgesByTheManifestAndNotByTheFormat(t *testing.T) {
-	for _, format := range []int{1, msg.ReaderRows, msg.ReaderRules} {
+	for _, format := range []int{1, msg.ReaderRows, msg.ReaderRules, msg.ReaderDoor} {
 		c := atDoor(t, newDoorStore())
 		if err := errors.Join(host.Raise(t.Context(), c.Host, format), Enter(t.Context(), c, loadNothing)); err != nil {
 			t.Fatal(err)
 		}
-		wantData(t, c.Host, true, msg.ReaderRules)
+		wantData(t, c.Host, true, msg.ReaderDoor)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestDoorRaisesRowsOnlyAfterTheyWereLoaded(t *testing.T) {
 	if err := Enter(t.Context(), c, loadNothing); err != nil {
 		t.Fatal(err)
 	}
-	wantData(t, c.Host, true, msg.ReaderRules)
+	wantData(t, c.Host, true, msg.ReaderDoor)
 }
 
 func TestDoorRefusesACheckpointThatCannotFitBeforeItReadsIt(t *testing.T) {

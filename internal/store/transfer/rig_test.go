@@ -161,7 +161,7 @@ func wantFilled(t *testing.T, s host.Site, entities int) {
 	must(t, err)
 	want := msg.ReaderNewest
 	if entities == oldEntities {
-		want = msg.ReaderRules
+		want = msg.ReaderDoor
 	}
 	if reader != want || len(opened.stores) != len(opened.hosts) {
 		t.Fatalf("%s has format %d and rows in %d of %d log groups, want %d and rows in all", s.Name(), reader, len(opened.stores), len(opened.hosts), want)
