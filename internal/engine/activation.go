@@ -111,7 +111,7 @@ func (q request) queryInactive(h *handler) {
 	default:
 		p.out.run(&msg.Turn{
 			Mode: msg.ModeQuery, Message: new(messageOf(q.Request, h, msg.MessageCall)), State: i.snapshot(), Now: p.now, Attempt: 1,
-			Rules: p.Rules(), Facts: true, Workflow: w, FieldLog: p.checks.fields, Waiter: q.waiter, Seen: i.index,
+			Rules: p.config.Facts.rules(), Facts: true, Workflow: w, FieldLog: p.checks.fields, Waiter: q.waiter, Seen: i.index,
 		})
 	}
 }

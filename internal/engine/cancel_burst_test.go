@@ -106,17 +106,12 @@ func (r *burstRig) keepInTurns() {
 	}
 }
 
-// A node of an earlier release would keep the cancellation of a paused run waiting, and so the whole channel.
-func TestCancellationsThatBeginTurnsArePacedOnceAllNodesAcceptTheOthers(t *testing.T) {
-	for rules, paced := range map[msg.Rules]bool{msg.RulesUnified: false, msg.RulesNewest: true} {
-		r := newBurstRig(t)
-		r.config.Facts.Rules = func() msg.Rules { return rules }
-		r.restart(nil)
-		r.holdChildren()
-		r.cancelAll()
-		if got := len(r.runs); paced != (got < len(r.children)) {
-			t.Errorf("rules %v: got %d turns for %d children, want pacing: %v", rules, got, len(r.children), paced)
-		}
+func TestCancellationsThatBeginTurnsArePaced(t *testing.T) {
+	r := newBurstRig(t)
+	r.holdChildren()
+	r.cancelAll()
+	if got := len(r.runs); got >= len(r.children) {
+		t.Errorf("got %d turns for %d children, want fewer", got, len(r.children))
 	}
 }
 

@@ -47,16 +47,13 @@ type Facts struct {
 	Rules func() msg.Rules
 }
 
-// rules returns the rules for new turns. The fold must not ask.
+// rules returns the rules for new turns, which are at least msg.RulesDoor. The fold must not ask.
 func (f *Facts) rules() msg.Rules {
 	if f.Rules == nil {
 		return msg.RulesNewest
 	}
 	return f.Rules()
 }
-
-// Rules returns the newest rules that the format of the data allows.
-func (p *Partition) Rules() msg.Rules { return p.config.Facts.rules() }
 
 // seed returns the seed of a new run. A restart of an invocation keeps the seed, and thus the ids of its awakeables.
 func (f *Facts) seed(i *instance, run msg.Index) msg.Fingerprint {

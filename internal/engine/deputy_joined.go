@@ -12,7 +12,7 @@ import (
 
 // noteStillWaits marks the last delivery of a deputy's group if its input is the stop of a scope.
 func (g *group) noteStillWaits(in *input) {
-	if in.message.Kind == msg.MessageCancel && g.i.kind.isDeputy() && stillWaits(in.message) && g.p.config.Facts.rules().Defaults() {
+	if in.message.Kind == msg.MessageCancel && g.i.kind.isDeputy() && stillWaits(in.message) {
 		g.deliveries[len(g.deliveries)-1].Marks = msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{StillWaits: true}})
 	}
 }
@@ -21,7 +21,7 @@ func (g *group) noteStillWaits(in *input) {
 // for it. After the stop of a scope the parent still wants the result.
 func (s starters) isSparedWait(in *input, to msg.ReplyTo) bool {
 	i := in.target
-	if !i.kind.isDeputy() || in.message.Sender.Kind != i.kind.Remote.FerryKind() || !s.p.config.Facts.rules().Defaults() {
+	if !i.kind.isDeputy() || in.message.Sender.Kind != i.kind.Remote.FerryKind() {
 		return false
 	}
 

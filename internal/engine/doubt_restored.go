@@ -13,7 +13,7 @@ import (
 // doubtfulStart returns the first such start in the outcome of the turn, or nil.
 func (g *group) doubtfulStart(o *msg.Outcome) *msg.Outgoing {
 	n := slices.IndexFunc(o.Sends, func(out msg.Outgoing) bool { return out.Drawn && out.Crosses })
-	if n < 0 || !g.turn.Rules.Defaults() {
+	if n < 0 {
 		return nil
 	}
 

@@ -40,9 +40,7 @@ func (p *Partition) saveHead(b []byte, start msg.Index) []byte {
 	b = msg.AppendTimeField(b, 3, p.time)
 	b = msg.AppendUvarintField(b, 4, uint64(p.epoch))
 	b = msg.AppendUvarintField(b, 5, uint64(p.config.Partitions))
-	if p.config.Facts.rules().Defaults() {
-		b = msg.AppendTimeField(b, 2440, p.answers.Dropped)
-	}
+	b = msg.AppendTimeField(b, 2440, p.answers.Dropped)
 	b = msg.AppendExpiryField(b, 2480, p.recorded.last)
 	b = msg.CloseMessage(b, mark)
 	b = p.channels.Save(b, sliceConsumed, sliceOutbox)

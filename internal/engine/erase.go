@@ -353,12 +353,7 @@ func (e erasure) deletion(i *instance) *msg.Record {
 // tombstone returns the header that refuses the starts of an erased id until its retention is over.
 func (e erasure) tombstone(w *msg.Workflow) *msg.Workflow {
 	left := &msg.Workflow{Run: w.Run, Status: msg.WorkflowTerminated, StartedAt: w.StartedAt, EndedAt: e.p.now, Err: msg.ErasedError(e.Target), Tombstone: true}
-	lineage := msg.Lineage{Earlier: w.LineageOrZero().Earlier, TerminatedBy: e.origin()}
-	if e.p.Rules().Defaults() {
-		lineage.Family = e.step.Family
-		lineage.Erased = true
-	}
-	left.SetLineage(lineage)
+	left.SetLineage(msg.Lineage{Earlier: w.LineageOrZero().Earlier, TerminatedBy: e.origin(), Family: e.step.Family, Erased: true})
 	return left
 }
 

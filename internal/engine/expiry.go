@@ -46,12 +46,10 @@ func (p *Partition) RecordExpiry(now msg.Time, out *Output) {
 }
 
 func (p *Partition) recordExpiry() {
-	if p.mustRecordExpiry() && !p.inactive {
+	if p.recorded.isStale && !p.inactive {
 		p.commit(p.record(msg.RecordStep))
 	}
 }
-
-func (p *Partition) mustRecordExpiry() bool { return p.recorded.isStale && p.Rules().Defaults() }
 
 // assumeTTLs takes the TTLs of data that has recorded none from its due rows, so that an upgrade renews none.
 func (p *Partition) assumeTTLs(lifetimes []lifetime) {
@@ -84,7 +82,7 @@ func (p *Partition) deployTTLs() {
 		t := msg.KindTTL{Kind: k.Name, TTL: k.IdleTTL}
 		if old, known := slices.BinarySearchFunc(before, t, byKind); known && before[old].TTL <= t.TTL {
 			t.Since = before[old].Since
-		} else if hasEntities && p.Rules().Defaults() {
+		} else if hasEntities {
 			t.Since = p.now
 		}
 		ttls = append(ttls, t)

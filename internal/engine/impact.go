@@ -27,7 +27,7 @@ func (a activity) withImpact(err *msg.Error) *msg.Error {
 
 // withToken returns the error, or nil, with which a task ends. For a step, it tells a restart which token the repeat needs.
 func (a activity) withToken(err *msg.Error) *msg.Error {
-	if err == nil || !endsWithRun(&a.Task) || !a.p.config.Facts.rules().Defaults() {
+	if err == nil || !endsWithRun(&a.Task) {
 		return err
 	}
 

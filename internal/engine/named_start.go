@@ -156,7 +156,6 @@ func (q request) markRemoteSubmission(m *msg.Message, h *handler, id answers.Ide
 	switch {
 	case h.Mode == msg.ModeWorkflow:
 		m.Invocation = q.p.invocationOfStart(id)
-		q.p.dropUselessPlace(m)
 	case q.p.kinds[q.Target.Kind].Form == msg.FormEntity && q.Identity.IdempotencyKey != "":
 		m.Marks.Update(func(marks *msg.RareMarks) { marks.Remote.Submitted = true })
 	}

@@ -39,7 +39,7 @@ func (c *checks) rewindReason() string {
 
 // guardOneAttempt keeps a new task whose policy has one attempt from beginning again after an interruption.
 func (p *Partition) guardOneAttempt(t *msg.Task) {
-	if t.Retry.Attempts == 1 && t.Once == 0 && p.config.Facts.rules().Defaults() {
+	if t.Retry.Attempts == 1 && t.Once == 0 {
 		t.Once, t.OneAttempt = msg.OnceReady, true
 	}
 }

@@ -14,8 +14,7 @@ import (
 //
 // Invariants:
 //
-//  1. Release 0.9.0 would leave the index behind, so it needs msg.RulesDefaults. Like the index of runs, it follows a
-//     record in the present format.
+//  1. Like the index of runs, it follows a record in the present format, because release 0.9.0 would leave it behind.
 //  2. While it is being built, a review passes all instances. It counts each entity once, and only the instances
 //     with open work come into memory and join the next batch.
 //  3. The index may be wrong about an instance only while that is in a batch that is not written, or waits for one.
@@ -47,7 +46,7 @@ func (i *instance) entitySize() openrows.Size {
 }
 
 func (c *cache) mayBeginOpenIndex() bool {
-	return c.openIndex.State == runrows.Absent && !c.inactive && (c.wakeUp == nil || c.reviewFrom == "") && c.config.Facts.rules().Defaults()
+	return c.openIndex.State == runrows.Absent && !c.inactive && (c.wakeUp == nil || c.reviewFrom == "")
 }
 
 // beginIndexes begins the indexes that the data lacks. It runs in a step, when all batches are written.

@@ -279,7 +279,7 @@ func (p *Partition) commit(r *msg.Record) {
 	if p.hasStreams {
 		p.settleStreams(r)
 	}
-	if p.mustRecordExpiry() {
+	if p.recorded.isStale {
 		r.Expiry = new(p.expiry)
 	}
 	r.Pruned = max(r.Pruned, p.prunable())
@@ -327,8 +327,7 @@ func (p *Partition) deliverOutbox(destination msg.Partition) {
 	if p.inactive {
 		return
 	}
-	paced := p.config.Facts.rules().Defaults() // all receivers then call acceptWaitingCancellation
-	for m := p.channels.Deliverable(destination, paced); m != nil; m = p.channels.Deliverable(destination, paced) {
+	for m := p.channels.Deliverable(destination); m != nil; m = p.channels.Deliverable(destination) {
 		p.out.deliver(m)
 	}
 }

@@ -48,7 +48,7 @@ func (i *instance) isAtOrAfterPass(named msg.Index) bool {
 // numberNextPass makes the header that of the loop's next pass.
 func (f runRecord) numberNextPass() {
 	w := f.w
-	if w.FirstPass == 0 && f.p.config.Facts.rules().Defaults() {
+	if w.FirstPass == 0 {
 		w.FirstPass = w.Run
 	}
 	w.Run, w.Follows = f.p.index+1, true

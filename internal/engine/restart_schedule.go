@@ -10,7 +10,7 @@ import (
 // overlap policy sees that run. An open run still has its callers. Only the id tells the schedule, which may not exist.
 func (p *Partition) recallSchedule(r *msg.Record, i *instance) {
 	schedule, ok := msg.ScheduleOf(i.ref)
-	if !ok || !i.workflow().Status.Ended() || p.kinds[schedule.Kind] == nil || !p.config.Facts.rules().Defaults() {
+	if !ok || !i.workflow().Status.Ended() || p.kinds[schedule.Kind] == nil {
 		return
 	}
 

@@ -28,13 +28,6 @@ func (p *Partition) addBurstPlace(r *msg.Record, m *msg.Message) {
 	}
 }
 
-// dropUselessPlace removes the place from the start of another application, unless a debounce or farStartOf could read it.
-func (p *Partition) dropUselessPlace(m *msg.Message) {
-	if !p.kinds[m.Target.Kind].mayDebounce() && !p.config.Facts.rules().Defaults() {
-		m.Marks.Update(func(marks *msg.RareMarks) { marks.Queue.Place = "" })
-	}
-}
-
 // keptMarks returns the marks of a start that its run stores.
 func (k *kind) keptMarks(start *msg.Message) msg.Marks {
 	switch {

@@ -28,7 +28,7 @@ func (a activity) queuesRepeats() bool {
 		return false
 	}
 	verb := strings.TrimPrefix(a.Activity, a.i.ref.Kind)
-	return verb == "."+msg.VerbDeliver && a.p.config.Facts.rules().Defaults()
+	return verb == "."+msg.VerbDeliver
 }
 
 // withoutAnswer returns an error with which the engine gives the activity up. Its impact tells a ferry that it is

@@ -64,14 +64,10 @@ func (u *unreadSignals) noteCarried(_ string, signal *msg.Delivery) bool {
 func (u *unreadSignals) end() (notes msg.RunSignals) {
 	f := u.f
 	u.letters.First = f.firstLetterID()
-	if f.p.config.Facts.rules().Defaults() {
-		f.buryAll(u.held, &u.letters)
-		notes.Unreceived = u.others
-		if slices.ContainsFunc(u.letters.Delivered.Plus(u.letters.Carried), func(c msg.SignalCount) bool { return f.i.kind.startsRun(c.Name) }) {
-			notes.Letters = new(u.letters)
-		}
-	} else {
-		u.others = u.others.Plus(f.burySome(u.held, &u.letters))
+	f.buryAll(u.held, &u.letters)
+	notes.Unreceived = u.others
+	if slices.ContainsFunc(u.letters.Delivered.Plus(u.letters.Carried), func(c msg.SignalCount) bool { return f.i.kind.startsRun(c.Name) }) {
+		notes.Letters = new(u.letters)
 	}
 
 	for _, c := range u.others {
@@ -114,7 +110,7 @@ func (g *group) dropUnread(f runRecord, o *msg.Outcome) {
 func (p *Partition) dropLateFailure(in *input) {
 	m := in.message
 	reason := msg.UnreadFailure(m.ReplyTo.Step, m.Err)
-	if m.Err.Impact != msg.ImpactPossible || !m.Err.LacksLetter() || in.target.kind.isForeign() || !p.config.Facts.rules().Defaults() {
+	if m.Err.Impact != msg.ImpactPossible || !m.Err.LacksLetter() || in.target.kind.isForeign() {
 		p.reportUnheard(&msg.Message{Target: m.Target, Handler: msg.HandlerRun}, reason)
 		p.dropInput(in)
 		return
@@ -135,7 +131,7 @@ func (p *Partition) buryUnread(r *msg.Record, run msg.Ref, name, reason string) 
 
 // endSignals ends the signals of a run that is stopped from outside. A restart leaves the carried ones to the next run.
 func (f runRecord) endSignals(withCarried bool) {
-	if !f.i.runsFunction() || f.i.kind.isForeign() || !f.p.config.Facts.rules().Defaults() {
+	if !f.i.runsFunction() || f.i.kind.isForeign() {
 		return
 	}
 
@@ -190,7 +186,7 @@ func (g *group) notesAfter(w *msg.Workflow, o *msg.Outcome) (notes msg.RunSignal
 // signalsAfterRestart ends the signals that the next run does not get, and returns the notes of that run. It precedes
 // the retirement of the present run.
 func (f runRecord) signalsAfterRestart(cut *rewind.Cut, options msg.RestartOptions, buried reclaim) (next msg.RunSignals) {
-	if !f.p.config.Facts.rules().Defaults() || options.Has(msg.RestartDropSignals) {
+	if options.Has(msg.RestartDropSignals) {
 		return next
 	}
 

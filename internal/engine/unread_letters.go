@@ -113,28 +113,6 @@ func (f runRecord) buryAll(held heldSignals, letters *msg.SignalLetters) {
 	}
 }
 
-// burySome is buryAll before msg.RulesDefaults, when no node can owe letters. It writes one part, and counts the rest.
-func (f runRecord) burySome(held heldSignals, letters *msg.SignalLetters) (lost msg.SignalCounts) {
-	var part letterPart
-	var places []msg.SignalPlace
-	for _, signal := range held.selectedBy(letters) {
-		if !part.take(signal.Delivery) {
-			lost.Add(signal.Name, 1)
-			continue
-		}
-		f.burySignal(signal.Delivery, letterID(letters.First, len(places)))
-		if !f.i.kind.startsRun(signal.Name) {
-			signal.place = msg.SignalPlace{}
-		}
-		places = append(places, signal.place)
-	}
-
-	if slices.ContainsFunc(places, func(place msg.SignalPlace) bool { return place != msg.SignalPlace{} }) {
-		f.w.Buried = &msg.BuriedSignals{First: letters.First, Places: places}
-	}
-	return lost
-}
-
 // oweLetters applies a msg.ChangeBury.
 func (f folding) oweLetters(c *msg.Change) {
 	letters, err := msg.DecodeSignalLetters(c.Value)

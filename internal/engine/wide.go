@@ -80,9 +80,6 @@ func (p *Partition) resumeIfCancelled(i *instance) {
 
 // placeOfWideCancellation returns the place in the queue of a cancellation that passes the other inputs, or -1.
 func (p *Partition) placeOfWideCancellation(i *instance) int {
-	if !p.config.Facts.rules().Defaults() {
-		return -1
-	}
 	for n := range i.live.queue.Len() {
 		switch in := *i.live.queue.At(n); {
 		case in.mode() == msg.ModeWorkflow && in.message.OnConflict == msg.ConflictReplace: // a later one is for the next run

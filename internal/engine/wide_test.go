@@ -191,18 +191,3 @@ func TestRunThatAwaitsAReplyGetsNoOtherTurns(t *testing.T) {
 		})
 	}
 }
-
-func TestCancellationDividesNoTurnThatAnOlderNodeMayReplay(t *testing.T) {
-	r := newWideRig(t)
-	r.config.Facts.Rules = func() msg.Rules { return msg.RulesUnified }
-	r.restart(nil)
-	r.advance(time.Millisecond)
-	want(t, r.operate(msg.OperationCancel, "w"), "")
-	r.wantParkedAfter(0, 0)
-
-	want(t, r.operate(msg.OperationTerminate, "w"), "")
-	r.advance(time.Hour)
-	if w := r.describe("w"); w.Status != msg.WorkflowTerminated || len(r.tries) != 2 {
-		t.Errorf("got %s after %d turns, want terminated after 2", w.Status, len(r.tries))
-	}
-}

@@ -14,7 +14,7 @@ import (
 // markLaterStart adds msg.StartMarks.OldAfter to a start without a policy, if the run is meant to do new work.
 func (f runRecord) markLaterStart(m *msg.Message) {
 	k := f.p.kinds[m.Target.Kind]
-	if m.Handler != msg.HandlerRun || m.OnConflict != msg.ConflictAttach || !k.isWorkflow() || k.isForeign() || !f.p.config.Facts.rules().Defaults() {
+	if m.Handler != msg.HandlerRun || m.OnConflict != msg.ConflictAttach || !k.isWorkflow() || k.isForeign() {
 		return
 	}
 
@@ -90,7 +90,7 @@ func (f runRecord) spareOwnChild(tail *msg.Message, last []msg.Step) {
 // meetsOldChild reports whether an input is a marked start, and its target an ended run that the sender's id has begun.
 func (in *input) meetsOldChild(p *Partition) bool {
 	after := in.message.Marks.Start().OldAfter
-	if after == 0 || !p.config.Facts.rules().Defaults() {
+	if after == 0 {
 		return false
 	}
 	w := in.target.workflow()
@@ -99,7 +99,7 @@ func (in *input) meetsOldChild(p *Partition) bool {
 
 // farStartOf returns msg.Workflow.FarStarter and FarSentAt for the run that a start begins.
 func (p *Partition) farStartOf(start *msg.Message) (msg.Starter, msg.Time) {
-	if !start.Invocation.IsRemoteStart() || !p.config.Facts.rules().Defaults() {
+	if !start.Invocation.IsRemoteStart() {
 		return 0, 0
 	}
 	return burst.FarStart(start.Marks.Queue().Place)
@@ -117,7 +117,7 @@ func (in *input) meetsOldChildOfFarSender(p *Partition) bool {
 
 // isOldRemoteChildOf reports whether an ending run is the deputy of a marked start of a caller, and has met such a run.
 func (f runRecord) isOldRemoteChildOf(caller msg.Ref) bool {
-	if !f.i.kind.isDeputy() || f.w.Starter != msg.StarterOf(caller) || !f.p.config.Facts.rules().Defaults() {
+	if !f.i.kind.isDeputy() || f.w.Starter != msg.StarterOf(caller) {
 		return false
 	}
 	start, _ := f.i.firstDelivery()

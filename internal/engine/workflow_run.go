@@ -163,7 +163,7 @@ func (p *Partition) beginRun(in *input) {
 	p.noteStart(r.Workflow, in)
 	p.setDue(r.Workflow, m)
 	r.Workflow.SetLineage(lineage)
-	r.Workflow.Anew = p.config.Facts.rules().Defaults() && i.beginsAnew(r.Workflow, m)
+	r.Workflow.Anew = i.beginsAnew(r.Workflow, m)
 	if to := p.postponeReply(r, in); !to.IsZero() {
 		r.Workflow.Callers = append(r.Workflow.Callers, to)
 	}

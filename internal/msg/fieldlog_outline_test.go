@@ -38,7 +38,7 @@ func TestRenameBesideALargeTypeIsSeen(t *testing.T) {
 			t.Errorf("got the renames %s, want %s", got, c.want)
 		}
 
-		rules, leftOut := l.Deploy([]SlotFields{program}, 30, RulesNewest)
+		rules, leftOut := l.Deploy([]SlotFields{program}, 30)
 		if len(rules) > 0 || !slices.Contains(leftOut, s) || l.bytes > fieldLogBytesMax/2+smallEntryBytesMax {
 			t.Errorf("a restart: got %d rules in a log of %d bytes, and %q left out; want only an outline, and its warning", len(rules), l.bytes, leftOut)
 		}
@@ -50,13 +50,5 @@ func TestTypeThatShrinksIsRecordedWholeAgain(t *testing.T) {
 	l := crowdedLog().with(s, 10, besidePod("Pod", "Cents")...).with(s, 20, small...)
 	if got := l.At(s, LatestTime); !slices.Equal(got, small) {
 		t.Errorf("got %q, want %q", got, small)
-	}
-}
-
-func TestDataOfTheLastReleaseGetsNoOutline(t *testing.T) {
-	s := InputSlot("order", HandlerRun)
-	rules, leftOut := crowdedLog().Deploy([]SlotFields{{s, besidePod("Pod", "Cents")}}, 10, RulesUnified)
-	if len(rules) > 0 || !slices.Contains(leftOut, s) {
-		t.Errorf("got the rules %v, and %q left out; want the type left out as a whole", rules, leftOut)
 	}
 }

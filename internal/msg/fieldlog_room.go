@@ -60,13 +60,13 @@ func (l *FieldLog) limitOf(s Slot, bytes int) int {
 // Changes returns the rules that record the fields of a program from a time on. Other slots stay as they are, and so do
 // those without room.
 func (l *FieldLog) Changes(program []SlotFields, now Time) []KindRule {
-	rules, _ := l.Deploy(program, now, RulesNewest)
+	rules, _ := l.Deploy(program, now)
 	return rules
 }
 
 // Deploy is Changes, and also returns the slots that are left out for their size, as a whole or but for their outlines.
-// A full log has none of those. The format of the data must allow outlines.
-func (l *FieldLog) Deploy(program []SlotFields, now Time, format Rules) (rules []KindRule, leftOut []Slot) {
+// A full log has none of those.
+func (l *FieldLog) Deploy(program []SlotFields, now Time) (rules []KindRule, leftOut []Slot) {
 	var entries []*fieldEntry
 	for _, f := range program {
 		if c := l.changeTo(f); len(c.Added)+len(c.Removed) > 0 {
@@ -95,7 +95,7 @@ func (l *FieldLog) Deploy(program []SlotFields, now Time, format Rules) (rules [
 		if isOutline || !e.admitted {
 			leftOut = append(leftOut, e.Slot)
 		}
-		if isOutline || e.admitted || !format.Defaults() || !e.hasLargePart() {
+		if isOutline || e.admitted || !e.hasLargePart() {
 			continue
 		}
 		if rule := l.ruleAt(l.changeToOutline(e.SlotFields), now); used+len(rule.Kind) <= outlineLimit {

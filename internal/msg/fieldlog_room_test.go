@@ -30,7 +30,7 @@ func TestLargeTypesLeaveRoomForTheOthers(t *testing.T) {
 				account := SlotFields{StateSlot("zebra"), []string{fmt.Sprint("Cents", n)}}
 				program = append(program, account)
 
-				rules, leftOut := l.Deploy(program, Time(10+n), RulesNewest)
+				rules, leftOut := l.Deploy(program, Time(10+n))
 				l = NewFieldLog(slices.Concat(l.Rules(), rules))
 
 				if l.IsFull() || slices.Contains(leftOut, account.Slot) || !l.Has(c.slot("0")) {

@@ -107,7 +107,7 @@ type Lineage struct {
 	Replaced     bool    // a start began it, not a restart; release 0.4.0 has not recorded this
 	Superseded   bool    // it was cancelled because another run replaces its parent
 	Family       *Family // of an erased id; may be nil
-	Erased       bool    // the id has ConditionErased; not before RulesDefaults, because older nodes lack that condition
+	Erased       bool    // the id has ConditionErased; not before RulesDefaults
 
 	// Restarts before ReaderRules have no verdicts. They note here which completed children start anew.
 	Undone   string // a hash of each such child of earlier runs

@@ -115,11 +115,11 @@ func (t *Table) EndReplay() {
 }
 
 // Deliverable returns the next message that the window of a channel lets through, or
-// nil. If paced is true, a cancellation also waits while too many others are in flight.
-func (t *Table) Deliverable(destination msg.Partition, paced bool) *msg.Message {
+// nil. A cancellation also waits while too many others are in flight.
+func (t *Table) Deliverable(destination msg.Partition) *msg.Message {
 	box := &t.Outboxes[destination]
 	box.AdvanceBase()
-	return box.deliverable(func() bool { return !paced || box.cancels < cancelsMin || t.cancelsInFlight() < cancelsMax })
+	return box.deliverable(func() bool { return box.cancels < cancelsMin || t.cancelsInFlight() < cancelsMax })
 }
 
 func (t *Table) cancelsInFlight() (count int) {

@@ -78,7 +78,7 @@ func TestEachMessageIsReceivedOnceInOrder(t *testing.T) {
 				p.commit(0, &r)
 				sent++
 			}
-			for m := p.tables[0].Deliverable(1, true); m != nil; m = p.tables[0].Deliverable(1, true) {
+			for m := p.tables[0].Deliverable(1); m != nil; m = p.tables[0].Deliverable(1) {
 				transit = append(transit, m, m)
 			}
 			if len(transit) > 0 {
@@ -145,7 +145,7 @@ func TestSavedChannelsLoadEqual(t *testing.T) {
 		}
 	}
 	send(20)
-	for m := p.tables[0].Deliverable(1, true); m != nil; m = p.tables[0].Deliverable(1, true) {
+	for m := p.tables[0].Deliverable(1); m != nil; m = p.tables[0].Deliverable(1) {
 		p.receive(m)
 	}
 	for _, place := range []int{3, 7, 0} {
@@ -210,18 +210,18 @@ func TestResendDeliversWhatTheReceiverLost(t *testing.T) {
 		var r msg.Record
 		p.tables[0].Send(&r, &msg.Message{}, 1)
 		p.commit(0, &r)
-		p.receive(p.tables[0].Deliverable(1, true))
+		p.receive(p.tables[0].Deliverable(1))
 	}
 	p.consume(1) // not acknowledged yet
 	restarted := New(1, 2, p.tables[1].limits)
 	restarted.Consumed = p.tables[1].Consumed
 	restarted.EndReplay()
 	p.tables[1], p.waiting[1], p.seen = restarted, nil, nil
-	if m := p.tables[0].Deliverable(1, true); m != nil {
+	if m := p.tables[0].Deliverable(1); m != nil {
 		t.Fatalf("message %d is delivered again without Resend", m.ID.Number)
 	}
 	p.tables[0].Outboxes[1].Resend()
-	for m := p.tables[0].Deliverable(1, true); m != nil; m = p.tables[0].Deliverable(1, true) {
+	for m := p.tables[0].Deliverable(1); m != nil; m = p.tables[0].Deliverable(1) {
 		if p.receive(m) != (m.ID.Number == 2) {
 			t.Errorf("message %d: only the second one is consumed", m.ID.Number)
 		}
@@ -233,9 +233,9 @@ func TestResendDeliversWhatTheReceiverLost(t *testing.T) {
 }
 
 // inFlight returns a record that acknowledges all that a table delivers now.
-func inFlight(table *Table, paced bool) (acks msg.Record) {
+func inFlight(table *Table) (acks msg.Record) {
 	for to := range msg.Partition(len(table.Outboxes)) {
-		for m := table.Deliverable(to, paced); m != nil; m = table.Deliverable(to, paced) {
+		for m := table.Deliverable(to); m != nil; m = table.Deliverable(to) {
 			acks.Acked = append(acks.Acked, m.ID)
 		}
 	}
@@ -245,13 +245,11 @@ func inFlight(table *Table, paced bool) (acks msg.Record) {
 func TestBurstOfCancellationsLeavesInPartsButOtherMessagesFillTheWindows(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind           msg.MessageKind
-		paced          bool
 		channels, want int
 	}{
-		"cancellations":  {msg.MessageCancel, true, 8, cancelsMax + (8-cancelsMax/Window)*cancelsMin},
-		"on one channel": {msg.MessageCancel, true, 1, Window},
-		"not paced":      {msg.MessageCancel, false, 8, 8 * Window},
-		"sends":          {msg.MessageSend, true, 8, 8 * Window},
+		"cancellations":  {msg.MessageCancel, 8, cancelsMax + (8-cancelsMax/Window)*cancelsMin},
+		"on one channel": {msg.MessageCancel, 1, Window},
+		"sends":          {msg.MessageSend, 8, 8 * Window},
 	} {
 		t.Run(name, func(t *testing.T) {
 			table := New(0, 64, new(limits.Limits{}.WithDefaults()))
@@ -260,7 +258,7 @@ func TestBurstOfCancellationsLeavesInPartsButOtherMessagesFillTheWindows(t *test
 				table.Send(&sent, &msg.Message{Kind: c.kind}, msg.Partition(n%c.channels))
 			}
 			table.Fold(&sent)
-			if got := len(inFlight(table, c.paced).Acked); got != c.want {
+			if got := len(inFlight(table).Acked); got != c.want {
 				t.Fatalf("got %d in flight, want %d", got, c.want)
 			}
 
@@ -268,7 +266,7 @@ func TestBurstOfCancellationsLeavesInPartsButOtherMessagesFillTheWindows(t *test
 				table.Outboxes[n].Resend()
 			}
 			for left := len(sent.Outbox); left > 0; {
-				acks := inFlight(table, c.paced)
+				acks := inFlight(table)
 				if got := len(acks.Acked); got == 0 || got > c.want+c.channels*cancelsMin {
 					t.Fatalf("with %d left: got %d in flight, want at most about %d", left, got, c.want)
 				}

@@ -198,7 +198,7 @@ func (c *Check) warnOfLeftOut(d program.Description) {
 	if d.Fields == nil {
 		return
 	}
-	_, slots := c.values.Log.Deploy(d.Fields(), 0, msg.RulesNewest)
+	_, slots := c.values.Log.Deploy(d.Fields(), 0)
 	for _, slot := range slots {
 		c.add(msg.Ref{}, Finding{Warning: true, Problem: "the record of earlier fields has no room for " + slot.Label() +
 			", so a renamed field of it may be read as zero; copy what you need into a type of your own"})

@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
-	"github.com/holdfast-io/holdfast/internal/testkit/world"
 )
 
 // takeOneAndDelete leaves a deleted source that has taken the sale 0, and a sale 1 behind it.
@@ -134,19 +133,6 @@ func TestDeletedSourceOfAWebhookKeepsItsIDsUntilTheyExpire(t *testing.T) {
 		m.client.Sleep(7*24*time.Hour + time.Hour)
 		m.refused(m.operator.DeleteSource(ctx, "s", true), "there is no source") // nothing is left
 	})
-}
-
-func TestDeletionKeepsNothingInTheFormatOfTheLastRelease(t *testing.T) {
-	m := &mill{config: world.Config{KeepFormat: true}}
-	r := m.run(func() {
-		m.takeOneAndDelete(false)
-		m.set(rule{})
-		m.caughtUp()
-		m.wantSales("a", 0, 0, 1)
-	})
-	if r.Violation != "" {
-		t.Fatal(r.Violation)
-	}
 }
 
 func TestCommandWithAnotherKeyDoesNotContinueADeletedSource(t *testing.T) {

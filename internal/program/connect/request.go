@@ -89,7 +89,7 @@ func (t *turn) handleDelete(r *request) (any, *msg.Error) {
 	}
 	t.stopRead()
 	t.bequeath()
-	if !r.Force && t.Rules.Defaults() && t.hasProgress() {
+	if !r.Force && t.hasProgress() {
 		t.keepProgress()
 	} else {
 		t.outcome.Delete = true

@@ -59,11 +59,7 @@ func (e *ferryEntry) doubtAfter(answer *client.Error) doubt {
 }
 
 // noteStepKey notes that the idempotency key follows from a step of a turn's run.
-func (r *request) noteStepKey(t *msg.Turn) {
-	if t.Rules.Defaults() {
-		r.Run = t.Workflow.Run
-	}
-}
+func (r *request) noteStepKey(t *msg.Turn) { r.Run = t.Workflow.Run }
 
 // origin names the run that has generated the key. A restart is another one, so it gets past the requests in doubt.
 func (r *request) origin() string { return fmt.Sprint(r.Sender, " ", r.Run) }

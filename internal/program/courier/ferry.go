@@ -86,7 +86,7 @@ func (l ferry) newEntry() (ferryEntry, error) {
 	m := l.turn.Message
 	r, err := decode[request](m.Payload.Body)
 	entry := ferryEntry{request: r, Since: l.turn.Now, Traceparent: m.Traceparent, ReplyTo: addressOf(m.ReplyTo), Headers: map[string]string{}}
-	entry.Aged = l.turn.Rules.Defaults() && !r.Reads && r.Operation != client.Cancel // Those two may be repeated.
+	entry.Aged = !r.Reads && r.Operation != client.Cancel // Those two may be repeated.
 	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited)
 	if r.Operation == client.Start && r.NotBefore <= l.turn.Now { // A delayed start counts from its time.
 		entry.Place = m.Marks.Queue().Place

@@ -37,11 +37,8 @@ func (x *Context) FailOrReport(err error) { x.live().failOrReport(err) }
 
 // checkPlace parks the run if its last step is new, and would not run where its call says (docs/adr/0262).
 func (r *run) checkPlace(name string, o *Options) {
-	switch {
-	case o.Misplaced != nil:
+	if o.Misplaced != nil {
 		r.failOrReport(fmt.Errorf("%s: %w", name, o.Misplaced))
-	case o.Place != "" && !r.cursor.Replaying() && !r.rules.Defaults():
-		r.fail(fmt.Errorf("%s: the place %s needs format %d: finish the upgrade of all servers, and then resume the run", name, o.Place, msg.ReaderDefaults))
 	}
 }
 

@@ -225,9 +225,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 		outcome = run.writer.Begin(t, run.last != 0 && run.last == t.Previous)
 		run.turn(t, outcome)
 		outcome.Received = run.ids.TakeReceipts()
-		if t.Rules.Defaults() {
-			outcome.Waiting = run.inbox.waiting()
-		}
+		outcome.Waiting = run.inbox.waiting()
 	}
 	if outcome != nil && outcome.Tail != nil {
 		outcome.Tail.Hold = outcome.Tail.Hold && t.Facts // an earlier release could not continue a tail call under locks

@@ -36,7 +36,7 @@ func CheckProgram(group []partition.Recovered, d program.Description, now msg.Ti
 			now = max(now, p.Engine.Tables().Time+1) // the clock may have gone back
 		}
 		name := msg.SlotFields{Slot: msg.OwnerSlot, Paths: ownersWith(log, d)}
-		rules, leftOut := log.Deploy(append([]msg.SlotFields{name, log.RenamesMark()}, d.Fields()...), now, group[0].Engine.Rules())
+		rules, leftOut := log.Deploy(append([]msg.SlotFields{name, log.RenamesMark()}, d.Fields()...), now)
 		kinds.Rules = append(kinds.Rules, rules...)
 		kinds.LeftOut = leftOut
 	}

@@ -479,20 +479,3 @@ func TestActivityThatLeavesThePoolOfItsPlaceParksTheRun(t *testing.T) {
 		})
 	}
 }
-
-func TestPlaceParksItsRunUntilTheFormatIsRaised(t *testing.T) {
-	inBubble(t, func(t *testing.T, r *rig) {
-		dir := inDirectory(t.TempDir())
-		r.start(placesApp(), dir, func(c *server.Config) { c.KeepFormat = true }, servingPools("builders"))
-		equal(t, codeOf(visit.Call(r.c, "anywhere", "builders")), "builders")
-		must(visit.Submit(r.c, "a", "builders/a"))
-		time.Sleep(time.Second)
-		matches(t, must(visit.Status(r.c, "a")).Parked, "the place builders/a needs format 8")
-		r.stop()
-
-		r.start(placesApp(), dir)
-		is(t, visit.Resume(r.c, "a"), nil)
-		time.Sleep(time.Minute)
-		equal(t, must(visit.Status(r.c, "a")).Pending[0].Reason, "builders/a")
-	})
-}

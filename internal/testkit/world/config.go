@@ -24,10 +24,6 @@ type Config struct {
 	Start      msg.Time // of virtual time; default the beginning of 2026 in UTC
 	Memory     bool     // use the host in memory, not a simulated disk: faster, without most faults of disks
 
-	// KeepFormat lets turns follow the rules of the last release, like the server's option.
-	KeepFormat bool
-	// RaisesRules lets them do so until a moment that the seed picks, as around an upgrade. A short world may end before it.
-	RaisesRules bool
 	// CacheBytes is the memory for the rows of a partition; 0: the seed decides.
 	CacheBytes int
 

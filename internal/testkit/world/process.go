@@ -184,7 +184,6 @@ func (w *World) recover(s storage, p *process) (_ *recovered, err error) {
 
 func (w *World) recoveryOf(code program.Program, h host.Host, epoch msg.Epoch) recovery.Config {
 	facts := engine.Facts{Secret: msg.FingerprintOf(fmt.Sprint(w.config.Seed, w.clock, epoch))}
-	facts.Rules = w.rulesOf(h.Identity().Group)
 	return recovery.Config{Facts: facts, Host: h, Description: underOneName(code), Limits: w.config.Limits, Rows: w.rowsOf(epoch)}
 }
 

@@ -40,7 +40,6 @@ func sorts(seed uint64) (c world.Config, clients, operations int) {
 	c.Rates[fault.Vanish], c.Rates[fault.CallPanic], c.Rates[fault.Hang] = 0.02, 0.01, 0.002
 	c.Rates[fault.Flip] = 0.2
 	c.Limits.AcceptAfter = time.Duration(50+seed%3*400) * time.Millisecond
-	c.RaisesRules = (seed+seed/9)%3 == 1
 	return c, 3 + int(seed%4), 25
 }
 

@@ -211,7 +211,7 @@ func (o *opening) acknowledge(id msg.MessageID) {
 }
 
 func (o *opening) deliver(p, to msg.Partition) {
-	for m := o.channels[p].Deliverable(to, true); m != nil; m = o.channels[p].Deliverable(to, true) {
+	for m := o.channels[p].Deliverable(to); m != nil; m = o.channels[p].Deliverable(to) {
 		o.node.relay.Command(to, msg.Command{Kind: msg.CommandDeliver, Message: m})
 	}
 }
