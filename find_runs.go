@@ -2,7 +2,6 @@ package holdfast
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"iter"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -76,19 +74,13 @@ func findRuns(c *ClientContext, workflow string, f RunFilter) iter.Seq2[FoundRun
 
 		for { // each page begins at an earlier run
 			page, err := readRunPage(c, r)
-			if errors.Is(err, ErrInvalidArgument) && sent.Prefix+sent.Schedule != "" {
-				// A server of release 0.9.0 lacks these two filters. Any other mistake is refused again.
-				sent.Prefix, sent.Schedule = "", ""
-				r.Body, _ = json.Marshal(sent) // it has had a JSON form with them
-				continue
-			}
 			if err != nil {
 				yield(FoundRun{}, err)
 				return
 			}
 
 			for _, run := range page.Workflows {
-				if f.selectsID(run.ID) && !yield(FoundRun(run), nil) {
+				if strings.HasPrefix(run.ID, f.Prefix) && !yield(FoundRun(run), nil) {
 					return
 				}
 			}
@@ -99,10 +91,6 @@ func findRuns(c *ClientContext, workflow string, f RunFilter) iter.Seq2[FoundRun
 			r.After, r.Limit = page.Next, runPageMax
 		}
 	}
-}
-
-func (f RunFilter) selectsID(id string) bool {
-	return strings.HasPrefix(id, f.Prefix) && (f.Schedule == "" || msg.ScheduleOfRun(id) == f.Schedule)
 }
 
 // firstRunPage returns the request for the first page.

@@ -14,9 +14,6 @@ import (
 // activateHelp is the help of the flag --activate.
 const activateHelp = "do not hold the data: its timers, runs and activities go on at the first start"
 
-// unheldByOlder ends the promise of a hold. The command is upgraded before the programs, and the last release ignores the mark.
-const unheldByOlder = "; a program with the previous release of Holdfast runs it at once"
-
 func (c *commands) activate() *cobra.Command {
 	return &cobra.Command{
 		Use:   "activate",

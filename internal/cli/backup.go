@@ -332,7 +332,7 @@ func (c *backups) restore(cmd *cobra.Command, r *backup.Restore) error {
 			"--at uses the times of the records, so it may restore less than you expect", ahead.Round(time.Second))
 	}
 	if !r.Activate {
-		c.note(cmd, "a server on this data serves only reads: to take over, stop the original and run holdfast activate"+unheldByOlder)
+		c.note(cmd, "a server on this data serves only reads: to take over, stop the original and run holdfast activate")
 	}
 	c.note(cmd, "sinks and the endpoints of feeds start halted: holdfast overview lists them")
 	return c.print(cmd, done, "%s has everything until %s: frame %d, %s restored", r.Dir, stamp(done.Until), done.Frame, size(done.Bytes))

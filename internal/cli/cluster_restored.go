@@ -36,7 +36,7 @@ func (c *commands) clusterMarkRestored() *cobra.Command {
 		if mark.Activate {
 			return c.print([]byte("the database is marked as restored: its sinks and endpoints wait until you resume them"))
 		}
-		return c.print([]byte("the database is marked as restored: its nodes serve only reads until you run holdfast activate" + unheldByOlder))
+		return c.print([]byte("the database is marked as restored: its nodes serve only reads until you run holdfast activate"))
 	}
 	return local(cmd)
 }

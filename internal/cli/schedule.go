@@ -298,9 +298,7 @@ func (c *commands) confirmBackfill(cmd *cobra.Command, backfill operations.Reque
 		return err
 	}
 
-	if !counted.Until.IsZero() { // a server of release 0.9.0 does not name it
-		backfill.Query.Set("until", counted.Until.Format(time.RFC3339Nano))
-	}
+	backfill.Query.Set("until", counted.Until.Format(time.RFC3339Nano))
 	if !c.agrees("The backfill starts %d runs. Continue?", counted.Times) {
 		return errors.New("the backfill has not started: answer y, or pass --yes")
 	}

@@ -28,9 +28,6 @@ func printCensus(w io.Writer, o *answer.Overview) {
 func printStore(w io.Writer, o *answer.Overview) {
 	s := o.Store
 	if s == nil {
-		if o.Format > 0 { // a server of release 0.9.0 whose data has checkpoints
-			fmt.Fprintf(w, "format\t%d\n", o.Format)
-		}
 		return
 	}
 	fmt.Fprintf(w, "format\t%d\nstate in memory\t%d entities and runs, %d bytes of %d\n", o.Format, s.InMemory, s.MemoryBytes, s.MemoryLimitBytes)

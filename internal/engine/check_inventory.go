@@ -70,7 +70,7 @@ func (q request) listInventory() {
 // Inventory returns a function that returns the page at a cursor. For a field or the recent runs it may wait for
 // storage, on any goroutine. Other pages are valid until the next step.
 func (p *Partition) Inventory(from inventory.Cursor) func() (*inventory.Page, error) {
-	l := &lister{Page: inventory.Page{Partitions: p.config.Partitions, HasFeeds: true}, room: inventory.PageBytes}
+	l := &lister{Page: inventory.Page{Partitions: p.config.Partitions}, room: inventory.PageBytes}
 	l.HasEnded = true
 	l.Retention = p.config.Limits.WorkflowRetention
 	l.HasRecent = true

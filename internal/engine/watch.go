@@ -26,15 +26,13 @@ func (i *instance) watchedVersion() msg.Index {
 }
 
 // watchedState returns the reply to a watcher that has seen another version.
-func (i *instance) watchedState(bare bool, rules msg.Rules) msg.Reply {
+func (i *instance) watchedState(bare bool) msg.Reply {
 	if version := i.watchedVersion(); version == 0 || bare {
 		return msg.Reply{Version: version}
 	}
 	reply := descriptionOf(i)
 	reply.Version, reply.State = i.watchedVersion(), new(i.snapshot())
-	if reply.Permits = i.heldPermits(); reply.Permits != nil {
-		reply.Rules = rules
-	}
+	reply.Permits = i.heldPermits()
 	return reply
 }
 
@@ -42,7 +40,7 @@ func (i *instance) watchedState(bare bool, rules msg.Rules) msg.Reply {
 func (q request) watch() {
 	switch i := q.p.findInstance(q.Target); {
 	case i.watchedVersion() != q.Version:
-		q.reply(q.p.replyIndex(i), i.watchedState(q.Bare, q.p.config.Facts.rules()))
+		q.reply(q.p.replyIndex(i), i.watchedState(q.Bare))
 	case !q.Wait:
 		q.reply(q.p.replyIndex(i), msg.Reply{Version: q.Version})
 	default:
@@ -56,7 +54,7 @@ func (q request) watch() {
 func (p *Partition) replyWatchers(r *msg.Record) {
 	i := p.findInstance(r.Instance)
 	for _, w := range p.watchers.Take(r.Instance, i.watchedVersion()) {
-		p.out.reply(w.Waiter, r.Index, i.watchedState(w.Bare, p.config.Facts.rules()))
+		p.out.reply(w.Waiter, r.Index, i.watchedState(w.Bare))
 	}
 }
 

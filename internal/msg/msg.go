@@ -250,7 +250,7 @@ type Reply struct {
 	Payload     Payload
 	Err         *Error
 	Found       bool
-	Rules       Rules // OperationHistory: those that a restart would follow; with Permits: the present ones, for release 0.9.0
+	Rules       Rules // OperationHistory: those that a restart would follow; only release 0.10.0 reads them
 	Version     Index // OperationInspect: index of the last change
 	State       *Snapshot
 	Status      Status

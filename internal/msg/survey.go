@@ -87,9 +87,8 @@ type Survey struct {
 	Counted      bool   // tally the runs that match all filters but Conditions
 	FromIndex    bool   // read the index of runs if it can answer; later slices repeat Findings.FromIndex
 
-	KeyMin, KeyMax string // both included; a node of release 0.9.0 ignores them
+	KeyMin, KeyMax string // both included
 
-	// A node of release 0.9.0 ignores these three.
 	Schedule  string // only the ids that this schedule gives its runs; see SetSchedule
 	Parents   string // only the runs with these hashes; see SetParents
 	Uncounted bool   // the index of runs may leave out Total and Tallies
@@ -124,18 +123,17 @@ func (p *Place) Compare(o *Place) int {
 
 // Findings is the reply to a Survey.
 type Findings struct {
-	Partitions  int // of the deployment
-	Next        Ref // zero after the last slice
-	Examined    int
-	Total       int // rows that match, before Limit and After
-	Rows        []Row
-	Tallies     []Tally
-	Rules       []KindRule // of Survey.Kind and of retired kinds; only the first partition of a log group has them
-	Doubts      []Doubt    // at most DoubtsMax
-	ListsDoubts bool       // the node has followed Survey.WithDoubts; only release 0.9.0 reads it
-	FromIndex   bool       // the first slice has all runs, from their index
-	FromCounts  bool       // the first slice of an overview has the numbers and sizes of all entities
-	Untallied   int        // failures that are in no tally, because there are too many causes
+	Partitions int // of the deployment
+	Next       Ref // zero after the last slice
+	Examined   int
+	Total      int // rows that match, before Limit and After
+	Rows       []Row
+	Tallies    []Tally
+	Rules      []KindRule // of Survey.Kind and of retired kinds; only the first partition of a log group has them
+	Doubts     []Doubt    // at most DoubtsMax
+	FromIndex  bool       // the first slice has all runs, from their index
+	FromCounts bool       // the first slice of an overview has the numbers and sizes of all entities
+	Untallied  int        // failures that are in no tally, because there are too many causes
 
 	// SubjectOverview.
 	Oldest                            Place  // of the inputs that wait; Name is the handler

@@ -12,8 +12,7 @@ import (
 // This file keeps an action to the targets that its question has shown (docs/adr/0263). The question reads their
 // identities, its form carries them, and the confirmation passes them to the server, which refuses any other target.
 
-// confirmedSuffix follows the name of an action in the form of its question. A node of release 0.9.0 would ignore the
-// identities in the form, but it refuses a name that it does not know.
+// confirmedSuffix follows the name of an action in the form of its question. A node of release 0.10.0 expects it.
 const confirmedSuffix = ".shown"
 
 // action is a row of the table of actions. It has either a look or a reason.

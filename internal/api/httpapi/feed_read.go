@@ -104,9 +104,6 @@ func (f *feedRequest) readBackwards() (any, *msg.Error) {
 	if err := f.callInto(&page, query); err != nil {
 		return nil, err
 	}
-	if !page.Backward { // a node of 0.9.0 ignores Before
-		return nil, msg.Errorf(msg.CodeUnavailable, "the node of this key cannot read the newest entries first: deploy one version to all nodes")
-	}
 	return entryPage{Entries: page.Entries, After: page.After, Next: page.Next, More: page.More}, nil
 }
 

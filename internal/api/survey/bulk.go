@@ -51,7 +51,6 @@ func (r *Reader) selectRows(ctx context.Context, q Targets) ([]msg.Row, *answer.
 	if sum.Total > targetsMax {
 		return nil, nil, msg.Errorf(msg.CodeUnprocessable, "%d match, the limit is %d: divide them by since and until", sum.Total, targetsMax)
 	}
-	sum.Total -= translate.DropOtherSchedules(&q.Survey, &sum.Rows)
 	result := &answer.Bulk{Matched: sum.Total, NotBegun: sum.Waiting, Left: translate.LeftInDoubt(sum), Failures: []answer.BulkFailure{}}
 	if q.Only != nil {
 		sum.Rows = q.Only.keep(sum.Rows, result)

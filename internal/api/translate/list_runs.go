@@ -135,7 +135,7 @@ func checkWorkflow(ctx context.Context, d Door, r *client.Request, now func() ti
 	return d.Do(ctx, &all).Err // the data may have a workflow that the code lacks
 }
 
-// summariseRows describes the runs with a status. A node of release 0.9.0 also finds scheduled runs for those that run.
+// summariseRows describes the runs with a status.
 func summariseRows(rows []msg.Row, status msg.WorkflowStatus) []answer.Workflow {
 	runs := []answer.Workflow{}
 	for n := range rows {

@@ -52,7 +52,7 @@ func completedChildren(options msg.RestartOptions) string {
 // DryRestart returns the steps that a restart of a run would repeat, or its refusal. It only reads journals.
 // A refusal because of undecided children comes with their list. Repaired has the children that would be restarted before.
 func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request, repaired []msg.Ref) (answer.Bulk, *msg.Error) {
-	reply, err := readForRestart(ctx, d, target, restart.Restart)
+	reply, err := readForRestart(ctx, d, target)
 	w := reply.Workflow
 	switch {
 	case isDeputy(d, target.Kind):
@@ -79,10 +79,10 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 	}
 	counted := answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: cut.Repeats.Activities, Others: cut.Repeats.Others}}
 	counted.AddSteps(repeatedSteps(cut.Repeats.Steps))
-	if len(restart.Steps) == 0 && (len(stored) > 0 || !reply.Rules.Defaults()) {
+	if len(restart.Steps) == 0 && len(stored) > 0 {
 		counted.Repeats.DroppedSignals = countStartingSignals(description.Kinds, target.Kind, w, stored)
 	}
-	if err != nil || !reply.Rules.Unified() || isForeign(d, target.Kind) {
+	if err != nil || isForeign(d, target.Kind) {
 		counted.Repeats.Others += len(cut.Repeats.Calls)
 		return counted, cmp.Or(err, cut.Refusal(restart.Restart, cut.Repeats.CallReasons()))
 	}

@@ -30,14 +30,6 @@ func Restart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
 // SendRestart is Restart for a caller that has asked Parents. The run's partition asks for a plan if it needs one, after
 // it has recognised a repeated request and made its own checks.
 func SendRestart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
-	// A node of release 0.9.0 keeps the rules with which it has opened a log group, although the data has been raised since.
-	// Under the old ones it would ignore the operator's choice about completed children, so a read checks them first.
-	if restart.Restart.HasAnswer() {
-		if _, err := readForRestart(ctx, d, restart.Target, restart.Restart); err != nil {
-			return msg.Reply{Err: err}
-		}
-	}
-
 	reply := do(ctx, d, new(*restart))
 	for n := range plansMax {
 		// An error that comes with the run is the partition's request for a plan.
@@ -68,16 +60,14 @@ func SendRestart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
 	return reply
 }
 
-// readForRestart returns the history of a run. It refuses options that the owner of the run would not honour.
-func readForRestart(ctx context.Context, d Door, target msg.Ref, options msg.RestartOptions) (msg.Reply, *msg.Error) {
+// readForRestart returns the history of a run.
+func readForRestart(ctx context.Context, d Door, target msg.Ref) (msg.Reply, *msg.Error) {
 	reply := d.Do(ctx, historyRequest(msg.Holder{Workflow: target}))
 	switch {
 	case reply.Err != nil:
 		return reply, reply.Err
 	case reply.Workflow == nil:
 		return reply, NeverBegun(target)
-	case options.HasAnswer() && !reply.Rules.Unified():
-		return reply, msg.Errorf(msg.CodeConflict, "the node of %s cannot follow a choice about completed children: upgrade all nodes", target)
 	}
 	return reply, nil
 }

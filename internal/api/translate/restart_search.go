@@ -78,9 +78,7 @@ func (s *parentSearch) survey(ctx context.Context, d Door, q msg.Survey) (hasVis
 		err := SlicesOfPartition(ctx, d.Do, new(at), func(f *msg.Findings) bool {
 			partitions = f.Partitions
 			for n := range f.Rows {
-				if ref := f.Rows[n].Ref; q.SelectsParent(ref) { // a node of release 0.9.0 returns any runs
-					s.found[msg.StarterOf(ref)] = ref
-				}
+				s.found[msg.StarterOf(f.Rows[n].Ref)] = f.Rows[n].Ref
 			}
 			isScan = q.Until != 0 && f.Next.Kind != ""
 			return !isScan

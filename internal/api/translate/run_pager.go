@@ -294,7 +294,7 @@ func (p *RunPager) keep(loop *runLoop) {
 	}
 }
 
-// loopOf returns the number that follows the place in a cursor, or 0. ParsePlace ignores it, also in release 0.9.0.
+// loopOf returns the number that follows the place in a cursor, or 0. ParsePlace ignores it.
 func loopOf(cursor string) uint64 {
 	raw, _ := base64.RawURLEncoding.DecodeString(cursor) // ParsePlace has accepted it
 	text := string(raw)

@@ -25,8 +25,6 @@ import (
 
 // runStore is a Door with the runs of the workflow "bill" in two partitions. It has no index.
 type runStore struct {
-	isOld bool // it knows only the filters of release 0.9.0
-
 	mutex    sync.Mutex
 	runs     map[string]*msg.Workflow
 	parked   *msg.Parked // of each run
@@ -78,9 +76,6 @@ func (d *runStore) Do(_ context.Context, r *msg.Request) msg.Reply {
 
 	var views scan.Views
 	s, _ := views.Begin(r.Survey, 0, d.clock)
-	if d.isOld {
-		s.Schedule, s.Conditions = "", s.Conditions&^scan.Unscheduled
-	}
 	if s.Key == "" && s.Partition == 0 {
 		d.searches = append(d.searches, s.Survey)
 	}
@@ -260,9 +255,9 @@ func TestListOfRunningRunsRepeatsNoPageOfAnotherNode(t *testing.T) {
 	})
 }
 
-func TestEachStatusAsksTheIndexAndIsRightOnAnOlderNode(t *testing.T) {
+func TestEachStatusAsksTheIndex(t *testing.T) {
 	eachConnection(t, func(t *testing.T, open func(*runStore) client.Conn) {
-		d := &runStore{isOld: true}
+		d := &runStore{}
 		want := map[string][]string{}
 		for status := msg.WorkflowRunning; status <= msg.WorkflowScheduled; status++ {
 			for n := range 3 {
@@ -307,33 +302,31 @@ func TestCursorsOfListsByIDAndByStatusAreNotMixedUp(t *testing.T) {
 
 func TestOnlyTheRunsOfOneScheduleAreListedAndCancelled(t *testing.T) {
 	const first, second = "acme@2026-01-01T00:00:00Z", "acme@2026-01-02T00:00:00.5Z"
-	for _, isOld := range []bool{false, true} {
-		d := &runStore{isOld: isOld}
-		for _, id := range []string{
-			first, "big-" + first, "acme@eu@2026-01-01T00:00:00Z", "acme@1", "acme@", first + "/child", first + "@2026-01-01T00:00:00Z",
-			"Acme@2026-01-01T00:00:00Z", "acme@2026-01-01T00:00:00+01:00", second, "acme@example.com", "acme@example.org",
-		} {
-			d.put(id, "ann")
-		}
-		for _, open := range connections {
-			findLoop(`{"schedule":"acme"}`, 1).finish(t, []string{second, first}, open(t, d))
-			findLoop(`{"schedule":"acme@eu","prefix":"a"}`, 100).finish(t, []string{"acme@eu@2026-01-01T00:00:00Z"}, open(t, d))
-		}
+	d := &runStore{}
+	for _, id := range []string{
+		first, "big-" + first, "acme@eu@2026-01-01T00:00:00Z", "acme@1", "acme@", first + "/child", first + "@2026-01-01T00:00:00Z",
+		"Acme@2026-01-01T00:00:00Z", "acme@2026-01-01T00:00:00+01:00", second, "acme@example.com", "acme@example.org",
+	} {
+		d.put(id, "ann")
+	}
+	for _, open := range connections {
+		findLoop(`{"schedule":"acme"}`, 1).finish(t, []string{second, first}, open(t, d))
+		findLoop(`{"schedule":"acme@eu","prefix":"a"}`, 100).finish(t, []string{"acme@eu@2026-01-01T00:00:00Z"}, open(t, d))
+	}
 
-		cancel := func(filter string) string {
-			w := httptest.NewRecorder()
-			httpapi.New(httpapi.Config{Door: d}).ServeHTTP(w, httptest.NewRequest("POST", "/v1/bulk/workflows/cancel?until=0s&"+filter, http.NoBody))
-			return w.Body.String()
+	cancel := func(filter string) string {
+		w := httptest.NewRecorder()
+		httpapi.New(httpapi.Config{Door: d}).ServeHTTP(w, httptest.NewRequest("POST", "/v1/bulk/workflows/cancel?until=0s&"+filter, http.NoBody))
+		return w.Body.String()
+	}
+	for filter, want := range map[string]string{
+		"schedule=acme": "the name of its workflow", "name=bill&schedule=": "has no value", "name=bill&schedule=acme": `"matched":2,"done":2`,
+	} {
+		if got := cancel(filter); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", filter, got, want)
 		}
-		for filter, want := range map[string]string{
-			"schedule=acme": "the name of its workflow", "name=bill&schedule=": "has no value", "name=bill&schedule=acme": `"matched":2,"done":2`,
-		} {
-			if got := cancel(filter); !strings.Contains(got, want) {
-				t.Errorf("old=%v, %s: got %s, want %s", isOld, filter, got, want)
-			}
-		}
-		if slices.Sort(d.changed); !slices.Equal(d.changed, []string{first, second}) {
-			t.Errorf("old=%v: cancelled %v", isOld, d.changed)
-		}
+	}
+	if slices.Sort(d.changed); !slices.Equal(d.changed, []string{first, second}) {
+		t.Errorf("cancelled %v", d.changed)
 	}
 }

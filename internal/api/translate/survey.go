@@ -70,18 +70,7 @@ func GatherPage(ctx context.Context, q msg.Survey, gather func(context.Context, 
 			p.Rows, p.Last = p.Rows[:n], p.Rows[n-1].Place
 		}
 	}
-
-	// This follows the cut, because the runs that a node has selected wrongly take up a part of its limit.
-	p.Total -= DropOtherSchedules(&q, &p.Rows)
 	return p, nil
-}
-
-// DropOtherSchedules removes the rows that Survey.Schedule does not select, and returns their number. A node of release
-// 0.9.0 selects only by the prefix.
-func DropOtherSchedules(q *msg.Survey, rows *[]msg.Row) (dropped int) {
-	all := len(*rows)
-	*rows = slices.DeleteFunc(*rows, func(r msg.Row) bool { return !q.SelectsID(r.Ref.Key) })
-	return all - len(*rows)
 }
 
 // DescribeRow adds the details to a row of a survey. A row that no longer matches stays without them.

@@ -4,7 +4,7 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 
 // The index does not have the size of a run, so a list learns it by asking. A survey for the details of one run that has
 // FromIndex set gets them only if the run is small. Otherwise its row has no Detail, and the list asks again without
-// FromIndex when it has room. A node of release 0.9.0 sends the details at once.
+// FromIndex when it has room.
 
 // smallRunBytes is the size of the largest small run. Those of 64 requests take 16 MiB.
 const smallRunBytes = 256 << 10

@@ -45,7 +45,6 @@ func (v *Views) End(s *Scan) *msg.Findings {
 		next.From = s.Next
 		*v = append(slices.Delete(*v, 0, max(0, len(*v)+1-viewsMax)), next)
 	}
-	s.ListsDoubts = s.WithDoubts
 	return &s.Findings
 }
 

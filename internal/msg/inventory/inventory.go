@@ -74,7 +74,6 @@ type Page struct {
 	Inputs     []Input
 	Field      Field   // PartField
 	Next       *Cursor // nil in the last page
-	HasFeeds   bool    // always set: without it, a check of release 0.9.0 warns that the entries of feeds are missing
 
 	Ended     []Instance    // the runs whose functions have returned, if their workflows have queries, or if the cursor names them
 	HasEnded  bool          // the pages have all of those or a sample, unlike those of release 0.9.0 with checkpoints
@@ -95,7 +94,7 @@ func (p *Page) Fields(v *codec.Visitor) {
 	codec.Repeated(v, 4, &p.Inputs)
 	v.Sub(5, &p.Field)
 	codec.Optional(v, 6, &p.Next)
-	v.Bool(1090, &p.HasFeeds)
+	// Field 1090 is reserved: release 0.10.0 sends it.
 	codec.Repeated(v, 1100, &p.Ended)
 	v.Bool(1101, &p.HasEnded)
 	codec.Number(v, 1102, 63, &p.Retention)

@@ -207,7 +207,7 @@ func (w *Welcome) Fields(v *codec.Visitor) {
 	v.Text(6, &w.Refused)
 	v.Text(7, &w.Run)
 	v.Bool(8, &w.Stale)
-	v.Bool(1000, &w.Takes)
+	// Field 1000 is reserved: release 0.10.0 sends it.
 	codec.Optional(v, 1001, &w.View)
 	v.Bool(1002, &w.Balances)
 	v.Duration(1003, &w.WorkerLease)

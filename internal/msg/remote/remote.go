@@ -315,7 +315,6 @@ type Welcome struct {
 	Refused     string        // not empty: why the server refuses the session for good
 	Run         string        // name of this run of the server
 	Stale       bool          // the session ended before it was resumed, and its attempts are superseded
-	Takes       bool          // always set: the server sends Taken; without it, a process of release 0.9.0 keeps completions for only a minute
 	View        *View         // of a node of a cluster; if its Self is not Hello.Address, only Relays begins a session
 	Balances    bool          // the server moves actors between processes that ask for it
 	WorkerLease time.Duration // for a worker: time without the owner of an attempt after which it ends the attempt

@@ -147,6 +147,9 @@ func constant(enum, name string) string {
 	return strings.ToUpper(snake(enum)) + "_" + strings.ToUpper(snake(strings.TrimPrefix(name, strings.TrimSuffix(enum, "Kind"))))
 }
 
+// reservedFields has the numbers of deleted fields, which earlier releases send.
+var reservedFields = map[string][]int32{"Welcome": {1000}}
+
 // schema returns the schema as text and as a descriptor.
 func schema(s *source) (string, *descriptorpb.FileDescriptorProto) {
 	var out bytes.Buffer
@@ -195,6 +198,10 @@ func schema(s *source) (string, *descriptorpb.FileDescriptorProto) {
 			writeComment(&out, "  ", sentence(s.comments[name][goName]))
 			fmt.Fprintf(&out, "  %s%s %s = %d%s;\n", repeated, kind, snake(goName), int(f.Number), packed)
 			m.Field = append(m.Field, describe(f, goName, kind, s))
+		}
+		for _, number := range reservedFields[name] {
+			fmt.Fprintf(&out, "  reserved %d;\n", number)
+			m.ReservedRange = append(m.ReservedRange, &descriptorpb.DescriptorProto_ReservedRange{Start: new(number), End: new(number + 1)})
 		}
 		out.WriteString("}\n\n")
 		file.MessageType = append(file.MessageType, m)

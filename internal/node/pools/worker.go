@@ -365,8 +365,7 @@ func (w *Worker) Abort() {
 	}
 }
 
-// Hello returns the Hello of a worker that runs a pool of a program. Pool may name a place, which a server of
-// release 0.9.0 takes for an invalid name.
+// Hello returns the Hello of a worker that runs a pool of a program. Pool may name a place.
 func Hello(d *program.Description, name, pool string, slots int) *remote.Hello {
 	h := &remote.Hello{App: d.App, Code: d.CodeVersion, Session: name, Pool: pool, Slots: uint32(slots), Keeps: true, Nonces: true}
 	for _, a := range d.Activities {

@@ -100,7 +100,7 @@ type Page struct {
 	More    bool      `json:"more"`    // entries follow Next
 	Version msg.Index `json:"version"` // of the entity, to wait for another
 
-	Backward bool `json:"backward,omitempty"` // the newest entry is the first, and Next is for Query.Before
+	Backward bool `json:"backward,omitempty"` // the newest entry is the first, and Next is for Query.Before; release 0.10.0 expects it
 }
 
 // Entry is an entry of a Page.

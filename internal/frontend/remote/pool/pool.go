@@ -198,7 +198,7 @@ func (p *Pool) welcome(conn *session.Conn, h *remote.Hello) *Session {
 	}
 	w := &remote.Welcome{
 		Version: session.Version, Server: p.config.Version, Run: p.name, Lease: p.config.Lease, BytesMax: session.BytesMax, Window: session.Window,
-		Refused: p.refusal(h), Takes: true, View: p.view, Balances: true, CompletionBytesMax: p.config.CompletionBytesMax,
+		Refused: p.refusal(h), View: p.view, Balances: true, CompletionBytesMax: p.config.CompletionBytesMax,
 		Stale: !p.inCluster() && p.table.Find(h.Session) == nil && h.Run == p.name, // a node judges each report instead
 	}
 	w.Relays = p.relaysFor(h)

@@ -35,23 +35,16 @@ type Changed struct {
 	Existed bool   `json:"existed"`
 }
 
-// handlerScopes succeeds, and changes nothing. A node of release 0.9.0 calls it before its first invocation with a scope.
-const handlerScopes = "scopes"
-
 // Kind describes the registry.
 func Kind() msg.Kind {
 	return msg.Kind{Name: invoke.RegistryKind, Form: msg.FormEntity, Prompt: true, StateBytesMax: TableBytesMax,
 		Handlers: []msg.Handler{{Name: invoke.RegistryLimit, Mode: msg.ModeUpdate}, {Name: invoke.RegistryLimits, Mode: msg.ModeRead},
-			{Name: HandlerRegister, Mode: msg.ModeUpdate}, {Name: HandlerRemove, Mode: msg.ModeUpdate}, {Name: handlerScopes, Mode: msg.ModeUpdate}}}
+			{Name: HandlerRegister, Mode: msg.ModeUpdate}, {Name: HandlerRemove, Mode: msg.ModeUpdate}}}
 }
 
 // Turn runs a handler of the registry. It never deletes the root, because followers need growing versions.
 func Turn(t *msg.Turn) *msg.Outcome {
 	return program.RunOwn(t, func(o *msg.Outcome) error {
-		if t.Message.Handler == handlerScopes {
-			return nil
-		}
-
 		old, err := tableOf(&t.State)
 		if err != nil {
 			return err

@@ -3,7 +3,6 @@ package registry
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -164,14 +163,5 @@ func TestPermitOfAHandlerCountsOnlyWhileItsLimitExists(t *testing.T) {
 	version, limits = 2, []string{whole}
 	if claim, err := f.MissingClaim(t.Context(), in, Held{Queues: []string{handler}}); err != nil || claim == nil || claim.Queue != whole || claim.Order != msg.ClaimOnly {
 		t.Errorf("after the removal: got %+v, %v, want the claim of new work in %s", claim, err, whole)
-	}
-}
-
-// A node of release 0.9.0 refuses each invocation with a scope until this call has succeeded.
-func TestRegistryAnswersTheQuestionAboutScopes(t *testing.T) {
-	isServed := slices.ContainsFunc(Kind().Handlers, func(h msg.Handler) bool { return h.Name == "scopes" })
-	o := Turn(&msg.Turn{Message: &msg.Message{Handler: "scopes"}})
-	if !isServed || o.Err != nil || o.Fault != "" || o.Root != nil {
-		t.Errorf("served %t: got %+v, want a success that stores nothing", isServed, o)
 	}
 }

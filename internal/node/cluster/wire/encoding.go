@@ -40,18 +40,17 @@ func Append(b []byte, f *Frame) []byte {
 	return codec.Append(b[:begin], (*frame)(&refused))
 }
 
-// remoteBit in the operation of a request stands for Request.Remote. Release 0.9.0 sends and expects it there.
+// remoteBit in the operation of a request stands for Request.Remote. Release 0.10.0 sends and expects it there.
 const remoteBit msg.Operation = 0x80
 
-// newerBit marks a request that release 0.9.0 would carry out without its condition: it would store the invalid input of
-// Request.OnlyRepeat, or change a target that has changed. Its nodes refuse an operation that they do not know.
+// newerBit has no meaning. Release 0.10.0 sets it in the operation of some requests, so that release 0.9.0 refuses them.
 const newerBit msg.Operation = 0x40
 
 var _ [newerBit - msg.OperationCount]struct{} // No operation may reach that bit.
 
 // hasFactsWithoutField reports whether encodeRequest would change a request.
 func hasFactsWithoutField(r *msg.Request) bool {
-	return r.Remote || r.OnlyRepeat || r.HasNewPrecondition() || !r.Marks.IsZero() || r.OnConflict.IsConditional() || len(r.Starts) > 0
+	return r.Remote || !r.Marks.IsZero() || r.OnConflict.IsConditional() || len(r.Starts) > 0
 }
 
 // encodeRequest returns a request whose operation and headers have the facts that the wire has no field for.
@@ -65,9 +64,6 @@ func encodeRequest(r msg.Request) *msg.Request {
 		r.Headers, r.OnConflict = msg.EncodeHeaders(r.Headers, r.Marks, r.OnConflict)
 	}
 
-	if r.OnlyRepeat || r.HasNewPrecondition() {
-		r.Operation |= newerBit
-	}
 	if r.Remote {
 		r.Operation |= remoteBit
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-func TestPreconditionTravelsWithAnOperationThatOlderNodesRefuse(t *testing.T) {
+func TestPreconditionArrivesWithOrWithoutTheBitOfTheLastRelease(t *testing.T) {
 	guarded := []msg.Request{{Operation: msg.OperationDelete, Version: 7}, {Operation: msg.OperationSkip, Version: 7},
 		{Operation: msg.OperationSurvey, Survey: &msg.Survey{Schedule: "tick", Invoked: msg.Invoked{Service: "Cart", Scope: "acme", Handler: "add", Key: "a"}}}}
 	for _, operation := range []msg.Operation{msg.OperationCancel, msg.OperationTerminate, msg.OperationPause, msg.OperationResume,
@@ -16,17 +16,13 @@ func TestPreconditionTravelsWithAnOperationThatOlderNodesRefuse(t *testing.T) {
 	}
 
 	for _, sent := range guarded {
-		name := sent.Operation.Name()
-		if !hasFactsWithoutField(&sent) || encodeRequest(sent).Operation < msg.OperationCount {
-			t.Errorf("a node of release 0.9.0 would %s without the precondition", name)
-		}
-		if plain := encodeRequest(msg.Request{Operation: sent.Operation}); plain.Operation != sent.Operation {
-			t.Errorf("a node of release 0.9.0 would refuse to %s without a precondition", name)
-		}
-
-		got, err := Decode(Append(nil, &Frame{Kind: KindRequest, Request: &sent}))
-		if err != nil || !reflect.DeepEqual(*got.Request, sent) {
-			t.Errorf("%s: got %+v and %v, want %+v", name, got, err, sent)
+		marked := sent
+		marked.Operation |= newerBit
+		for _, request := range []*msg.Request{&sent, &marked} {
+			got, err := Decode(Append(nil, &Frame{Kind: KindRequest, Request: request}))
+			if err != nil || !reflect.DeepEqual(*got.Request, sent) {
+				t.Errorf("operation %d: got %+v and %v, want %+v", request.Operation, got, err, sent)
+			}
 		}
 	}
 }

@@ -72,7 +72,7 @@ func (f *findings) Fields(v *codec.Visitor) {
 	v.Bool(1002, &f.Short)
 	codec.StoredList(v, 1010, &f.Rules, msg.AppendKindRuleField, (*msg.Decoder).KindRule)
 	codec.RepeatedAs(v, 1090, &f.Doubts, func(d *msg.Doubt) codec.Noun { return (*doubt)(d) })
-	v.Bool(1091, &f.ListsDoubts)
+	// Field 1091 is reserved: release 0.10.0 sends it.
 	v.Bool(1200, &f.FromIndex)
 	codec.Number(v, 1201, 64, &f.Untallied)
 	codec.Number(v, 1300, 64, &f.WaitingHidden)

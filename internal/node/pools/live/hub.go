@@ -248,7 +248,7 @@ func (h *Hub) welcome(conn *session.Conn, hello *remote.Hello) *pools.Peer {
 
 	w := &remote.Welcome{
 		Version: session.Version, Server: h.config.Version, Lease: pools.SilenceMax(h.config.Lease), WorkerLease: h.config.Lease,
-		BytesMax: session.BytesMax, Window: session.Window, Refused: h.refusal(hello), Takes: true, View: h.view,
+		BytesMax: session.BytesMax, Window: session.Window, Refused: h.refusal(hello), View: h.view,
 	}
 	conn.WriteOnlyWhile(h.hasLease)
 	conn.Post(session.FrameWelcome, w)
