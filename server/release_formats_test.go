@@ -79,12 +79,9 @@ var releaseFiles = []string{
 	"bucket-format8", "directory-format8" + encryptedSuffix,
 }
 
-// nextReleaseFiles are the files that the next release writes. Every clone carries them for good, so they are usually only
-// the four promised storages: the first four. The others are for a release whose format is new, or whose writer has changed.
-var nextReleaseFiles = []string{
-	"directory-format8", "replicas-format8", "postgres-format8", "archive-format8",
-	"export-format8", "follower-format8", "bucket-format8", "directory-format8" + encryptedSuffix,
-}
+// nextReleaseFiles are the files that the next release writes with -add-release. Every clone carries them for good, so
+// they are the four promised storages. Another is only for a release whose format is new, or whose writer has changed.
+var nextReleaseFiles = []string{"directory-format8", "replicas-format8", "postgres-format8", "archive-format8"}
 
 // depotKeys name the two parts of the data. A restart lies between them. The files of the formats 1 and 2 continue the
 // data of release 0.2.0, and so also have the parts laterKeys.

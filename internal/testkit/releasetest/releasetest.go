@@ -18,9 +18,9 @@ import (
 
 const (
 	// Version is the number of the last release.
-	Version = "0.9.0"
+	Version = "0.10.0"
 
-	commit = "e61cc19e"
+	commit = "1eb5b079"
 )
 
 // CheckOut returns a temporary directory with the files of the last release, without its large golden data.

@@ -137,7 +137,7 @@ func openRunsOf(t *testing.T, c *holdfast.ClientContext, schedule string) []hold
 }
 
 // wantCancelOfAcme cancels the runs of one schedule. It checks a part of the answer, and the open runs of that schedule.
-func wantCancelOfAcme(t *testing.T, address, answer string, open int) {
+func wantCancelOfAcme(t *testing.T, address, answer string) {
 	t.Helper()
 	response, err := http.Post("http://"+address+"/v1/bulk/workflows/cancel?name=sync&schedule=acme&is=active&until=0s", "", http.NoBody)
 	must(t, err)
@@ -147,7 +147,7 @@ func wantCancelOfAcme(t *testing.T, address, answer string, open int) {
 	}
 
 	c := holdfast.Dial(address).With(bounded(t))
-	livetest.Eventually(t, "the action has taken effect", func() bool { return len(openRunsOf(t, c, "acme")) == open })
+	livetest.Eventually(t, "the action has taken effect", func() bool { return len(openRunsOf(t, c, "acme")) == 0 })
 	for _, id := range []string{"big-acme", "globex", "acme@eu"} {
 		if runs := openRunsOf(t, c, id); len(runs) != 1 {
 			t.Errorf("%s has the open runs %v, want one", id, runs)
@@ -159,5 +159,5 @@ func TestCancellingTheRunsOfAScheduleSparesThoseOfOthers(t *testing.T) {
 	t.Parallel()
 	n := serve(t, newWitness().app(), server.Config{})
 	startSchedules(t, n.Client().With(bounded(t)))
-	wantCancelOfAcme(t, n.Addr(), `"matched":1,"done":1`, 0)
+	wantCancelOfAcme(t, n.Addr(), `"matched":1,"done":1`)
 }

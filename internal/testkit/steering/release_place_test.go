@@ -4,8 +4,6 @@ package steering
 
 import (
 	"fmt"
-	"log/slog"
-	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
@@ -14,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
-// Goal: no process of the last release, which knows no places, runs an attempt that names one. Method: as in release_test.go.
+// Goal: an attempt that names a place runs only there, beside each process of the last release. Method: as in release_test.go.
 
 const place = pool + "/a"
 
@@ -41,12 +39,12 @@ func submitVisit(t *testing.T, c *holdfast.ClientContext, id, name string) {
 
 func (r release) testPlaceAtServer(t *testing.T) {
 	address := r.serve(t, "--data", t.TempDir())
+	c := holdfast.Dial(address).With(bounded(t))
+	submitVisit(t, c, "placed", place)
+	awaitWaitForPlace(t, c, "placed")
 
-	err := server.Work(bounded(t), server.WorkConfig{App: newWitness().app(), Pool: place, Server: address, Logger: slog.New(slog.DiscardHandler)})
-
-	if err == nil || !strings.Contains(err.Error(), "a worker must have a name, a pool") {
-		t.Errorf("got %v, want a refusal", err)
-	}
+	workIn(t, newWitness().app(), place, address)
+	wantVisit(t, c, "placed", place)
 }
 
 func (r release) testPlaceBesideWorker(t *testing.T) {
@@ -55,46 +53,31 @@ func (r release) testPlaceBesideWorker(t *testing.T) {
 	submitVisit(t, c, "placed", place)
 	awaitWaitForPlace(t, c, "placed")
 
-	// The worker of the release passes the older attempt by, and cannot claim its place.
+	// A worker without the place passes the older attempt by.
 	r.start(t, "work", "--pool", pool, "--server", n.Addr())
 	submitVisit(t, c, "anywhere", pool)
 	wantVisit(t, c, "anywhere", "the release")
-	claimant, _ := r.start(t, "work", "--pool", place, "--server", n.Addr())
-	livetest.Eventually(t, "the release refuses the place", func() bool { return !claimant.Running() })
+	awaitWaitForPlace(t, c, "placed")
 
-	workIn(t, newWitness().app(), place, n.Addr())
-	wantVisit(t, c, "placed", place)
+	r.start(t, "work", "--pool", place, "--server", n.Addr())
+	wantVisit(t, c, "placed", "the release")
 }
 
 func (r release) testPlaceInCluster(t *testing.T) {
 	const runs = 8
 	db := database.ForTest(t)
-	old, _ := r.start(t, "serve", "--listen", livetest.FreeAddress(t), "--partitions", "4",
-		"--cluster", db.URL(), "--groups", "2", "--advertise", livetest.FreeAddress(t))
-	must(t, old.Wait(bounded(t)))
+	r.serve(t, "--cluster", db.URL(), "--groups", "2", "--advertise", livetest.FreeAddress(t))
 	ours := serve(t, newWitness().app(), server.Config{Cluster: db.URL()})
 	awaitBothOwners(t, db)
 	c := ours.Client().With(bounded(t))
 	work(t, newWitness().app(), ours.Addr())
 
-	// Each release parks the runs of its log group before their step, although the pool has a worker.
+	// The runs of each release wait for their place, although the pool has a worker.
 	for n := range runs {
 		submitVisit(t, c, fmt.Sprint(n), place)
-		livetest.Eventually(t, "the run is parked", func() bool {
-			s, err := visit.Status(c, fmt.Sprint(n))
-			return err == nil && s.Parked != "" && len(s.Pending) == 0
-		})
-	}
-
-	old.Kill()
-	for n := range runs {
-		livetest.Eventually(t, "the format is raised, and the run goes on", func() bool {
-			_ = visit.Resume(c, fmt.Sprint(n)) // it fails while the log group has no owner, or if the run is not parked
-			s, err := visit.Status(c, fmt.Sprint(n))
-			return err == nil && len(s.Pending) == 1
-		})
 		awaitWaitForPlace(t, c, fmt.Sprint(n))
 	}
+
 	workIn(t, newWitness().app(), place, ours.Addr())
 	for n := range runs {
 		wantVisit(t, c, fmt.Sprint(n), place)

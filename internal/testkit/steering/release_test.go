@@ -69,7 +69,7 @@ func (r release) testServer(t *testing.T) {
 	c := holdfast.Dial(address).With(bounded(t))
 	wantUsualTranscript(t, c, "old")
 	startSchedules(t, c)
-	wantCancelOfAcme(t, address, "unknown parameter", 1)
+	wantCancelOfAcme(t, address, `"matched":1,"done":1`)
 
 	// The server tells a worker of this tree why it cancels an attempt.
 	w := newWitness()
@@ -103,8 +103,8 @@ func (r release) testCluster(t *testing.T) {
 	wantUsualTranscript(t, holdfast.Dial(old).With(bounded(t)), "old")
 
 	startSchedules(t, ours.Client().With(bounded(t)))
-	wantCancelOfAcme(t, old, "unknown parameter", 1)
-	wantCancelOfAcme(t, ours.Addr(), `"matched":1,"done":1`, 0)
+	wantCancelOfAcme(t, ours.Addr(), `"matched":1,"done":1`)
+	wantCancelOfAcme(t, old, `"matched":0`)
 	for _, address := range []string{old, ours.Addr()} {
 		wantListsByStatus(t, holdfast.Dial(address), "sync", "")
 	}

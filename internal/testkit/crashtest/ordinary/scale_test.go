@@ -45,7 +45,6 @@ func TestGrowingAndShrinkingCostNothing(t *testing.T) {
 	})
 
 	// First the older nodes receive all log groups. Then both releases leave and receive.
-	// An older node always stays, or the others would raise the format.
 	t.Run("mixed", func(t *testing.T) {
 		old := buildOldShop(t)
 		both := []build{old, old, tree, tree, tree, tree}

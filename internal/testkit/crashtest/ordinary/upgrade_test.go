@@ -16,8 +16,8 @@ import (
 
 var upgrade = flag.Bool("upgrade", false, "run the drill of an upgrade from release "+releasetest.Version+" in each mode")
 
-// Goal: an upgrade does no harm. Method: the day begins with the last release, upgrades, and deploys once more, by then in
-// the newest format. With -last-release, a second day stays with that release, for comparison.
+// Goal: an upgrade does no harm. Method: the day begins with the last release, upgrades, and deploys once more.
+// With -last-release, a second day stays with that release, for comparison.
 func TestUpgradeAddsNoHarm(t *testing.T) {
 	if !*upgrade {
 		t.Skip("a drill of several minutes: -upgrade runs it")

@@ -4,16 +4,11 @@ package rolling
 
 import (
 	"context"
-	"errors"
-	"log"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -23,10 +18,9 @@ import (
 const roleVariable = "HOLDFAST_TEST_ROLE"
 
 const (
-	rolePlain   = "plain"   // the parts that run in every format
+	rolePlain   = "plain"   // the parts that need no other application
 	roleFull    = "full"    // all parts; it takes the addresses of the partners
 	rolePartner = "partner" // another application; it takes its name, and the address of a server with roleFull
-	roleSeed    = "seed"    // writes a directory of format 1; it takes the path
 )
 
 const (
@@ -46,10 +40,6 @@ func TestMain(m *testing.M) {
 		server.Main(holdfast.NewApp("office", plainParts(), laterParts(arguments)))
 	case rolePartner:
 		server.Main(partnerApp(arguments[0], arguments[1]))
-	case roleSeed:
-		if err := seed(arguments[0]); err != nil {
-			log.Fatal(err)
-		}
 	default:
 		m.Run()
 	}
@@ -174,7 +164,7 @@ func answerOnce(ctx flow, _ void) (int, error) {
 	return count, nil
 }
 
-// These need format 2 or 7 from the start.
+// These belong to roleFull.
 var (
 	counter = holdfast.NewQueue("counter")
 	outer   = holdfast.NewWorkflow[void, int]("outer")  // holds the only permit of the queue while it calls inner
@@ -231,43 +221,4 @@ func partnerApp(name, office string) *holdfast.App {
 	return holdfast.NewApp(name,
 		holdfast.Remote("office", holdfast.Dial("http://"+office), books),
 		shipmentOf(name).Handle(func(ctx flow, book string) (int, error) { return add.Call(ctx, book, name) }))
-}
-
-// seed writes a directory of format 1, which the last release does for a host without files.
-func seed(dir string) (err error) {
-	data, err := embedded.Open(embedded.Config{Dir: dir, Identity: host.Identity{Partitions: partitions}})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, data.Close()) }()
-
-	s, err := server.New(server.Config{App: holdfast.NewApp("office", plainParts()), Host: struct{ host.Host }{data}, Listen: server.ListenOff})
-	if err != nil {
-		return err
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	select {
-	case <-s.Ready():
-	case err := <-ended:
-		return err
-	}
-
-	// Each partition gets records, because a log group without any would begin with rows.
-	for _, book := range seededBooks() {
-		if _, err := add.Call(s.Client().With(ctx), book, "seed"); err != nil {
-			return err
-		}
-	}
-	stop()
-	return <-ended
-}
-
-func seededBooks() (names []string) {
-	for n := range 8 * partitions {
-		names = append(names, "seed-"+strconv.Itoa(n))
-	}
-	return names
 }

@@ -3,15 +3,17 @@
 package rolling
 
 import (
-	"fmt"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: replicas of both releases begin a log together, and each of them can be spared afterwards.
 func TestReplicasBeginBesideTheLastRelease(t *testing.T) {
 	old, ours := buildReleases(t)
-	for i, releases := range [][]release{{old, ours, ours}, {ours, old, old}, {ours, ours, old}} {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
+	t.Parallel()
+	for _, releases := range fulltest.Sample(t, 1, [][]release{{old, ours, ours}, {ours, old, old}, {ours, ours, old}}) {
+		t.Run(releases[0].name+"-"+releases[1].name+"-"+releases[2].name, func(t *testing.T) {
 			s := &site{t: t, mode: replicas}
 			s.addServers()
 			for n, p := range s.servers {

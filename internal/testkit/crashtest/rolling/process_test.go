@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -50,16 +49,6 @@ func buildReleases(t *testing.T) (old, ours release) {
 type role []string
 
 func (r role) environment() string { return roleVariable + "=" + strings.Join(r, "\n") }
-
-// command runs a program to its end, which has to be a success.
-func (r release) command(t *testing.T, as role, arguments ...string) {
-	t.Helper()
-	command := exec.CommandContext(t.Context(), r.program, arguments...)
-	command.Env = append(os.Environ(), as.environment())
-	if output, err := command.CombinedOutput(); err != nil {
-		t.Fatalf("%s %v %v: %v\n%s", r.name, as, arguments, err, output)
-	}
-}
 
 // process is a server or a worker, through all its lives. It keeps its address.
 type process struct {

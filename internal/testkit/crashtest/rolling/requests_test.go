@@ -107,7 +107,7 @@ func (v visit) restartErrand(id string) {
 	v.awaitBook(id, "after")
 }
 
-// sendRequests sends the requests whose facts one release must pass to the other. The data must have format 7.
+// sendRequests sends the requests whose facts one release must pass to the other.
 func (s *site) sendRequests(p *process) {
 	s.t.Logf("%s gets the requests", p)
 	s.register(p)
@@ -118,11 +118,9 @@ func (s *site) sendRequests(p *process) {
 		v.tryPolicies()
 		v.tryCancellation()
 		v.tryRequest()
-		if s.isFull {
-			v.tryQueues()
-			v.tryStartingSignal()
-			v.tryPartners()
-		}
+		v.tryQueues()
+		v.tryStartingSignal()
+		v.tryPartners()
 	})
 }
 

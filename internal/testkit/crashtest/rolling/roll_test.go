@@ -8,50 +8,52 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
-// inEachMode runs a drill in each mode, on data of each format.
-func inEachMode(t *testing.T, formats []int, drill func(s *site, old, ours release)) {
+var modes = []mode{single, replicas, cluster}
+
+// inModes runs a drill in some modes, on data of each format. The short form takes one format for each mode.
+func inModes(t *testing.T, modes []mode, formats []int, drill func(s *site, old, ours release)) {
 	old, ours := buildReleases(t)
-	for _, m := range []mode{single, replicas, cluster} {
-		for _, format := range formats {
-			t.Run(fmt.Sprintf("%s/format-%d", m, format), func(t *testing.T) {
-				t.Parallel()
-				s := newSite(t, m, format, old, ours)
-				s.startLoad()
-				s.openRuns(s.servers[0])
-				drill(s, old, ours)
-			})
-		}
+	t.Parallel()
+	for _, m := range modes {
+		t.Run(string(m), func(t *testing.T) {
+			t.Parallel()
+			for _, format := range fulltest.Sample(t, 1, formats) {
+				t.Run(fmt.Sprint("format-", format), func(t *testing.T) {
+					t.Parallel()
+					s := newSite(t, m, format, old, ours)
+					s.startLoad()
+					s.openRuns(s.servers[0])
+					drill(s, old, ours)
+				})
+			}
+		})
 	}
 }
 
-// Goal: a rolling upgrade changes no value, and raises the format only when no server of the last release is left.
+// Goal: a rolling upgrade changes no value, also if the last release has kept an older format.
 // Method: each process is killed and replaced under the load. The workers go last.
 func TestRollFromTheLastRelease(t *testing.T) {
-	inEachMode(t, []int{formatCheckpoints, formatRows, formatOld}, func(s *site, old, ours release) {
+	inModes(t, modes, []int{formatKept, formatOld}, func(s *site, old, ours release) {
 		first, last := s.servers[0], s.servers[len(s.servers)-1]
 		if s.mode != single {
 			s.mix(ours)
 			s.leaveOneOldServer(ours)
 		}
 
-		// Only the old worker is connected, and the load shows that it works before and after the raise.
+		// Only the old worker is connected, and the load shows that it works with servers of this tree.
 		s.workers[1].kill()
 		s.replace(last, ours)
-		s.awaitFormat(formatNew)
-		s.load.awaitProgress()
+		s.awaitFormat(formatOld)
 		s.replace(s.workers[0], old)
 		s.sendRequests(last)
 
-		s.wantRefusal(first, old)
-		s.replace(first, ours)
 		s.replace(s.workers[0], ours)
 		s.stopLoad()
 		s.audit(first)
 
-		// A cluster of the last release has no home.
 		for _, p := range s.servers {
 			if strings.Contains(p.log.String(), "waits outside the cluster") {
 				s.t.Errorf("%s has taken its database for a copy", p)
@@ -63,16 +65,14 @@ func TestRollFromTheLastRelease(t *testing.T) {
 // Goal: with --keep-format, the last release continues all that this tree has written. Method: all processes are
 // upgraded under the load, get each request, and return to that release, which finishes the runs.
 func TestKeepFormatKeepsTheWayBackToTheLastRelease(t *testing.T) {
-	inEachMode(t, []int{formatCheckpoints, formatOld}, func(s *site, old, ours release) {
+	inModes(t, fulltest.Sample(t, 1, modes), []int{formatOld}, func(s *site, old, ours release) {
 		first := s.servers[0]
 		for _, p := range slices.Concat(s.workers[:1], s.servers) {
 			s.replace(p, ours.with("--keep-format"))
 		}
 		s.giveWork(first)
-		s.awaitFormat(formatOld)
 		s.sendRequests(first)
 		s.openRuns(first)
-		s.wantOldFormatKept()
 
 		// The last release then reads both rows and records of this tree.
 		must(s.t, errorOf(first.ask("POST", "/v1/compact", "")))
@@ -88,7 +88,7 @@ func TestKeepFormatKeepsTheWayBackToTheLastRelease(t *testing.T) {
 	})
 }
 
-// mix upgrades the first server and adds a new worker. It then kills each side, and sends the requests to each.
+// mix upgrades the first server and adds a new worker. It then sends the requests to each side, and kills each.
 func (s *site) mix(ours release) {
 	upgraded, older := s.servers[0], s.servers[2]
 	s.replace(upgraded, ours)
@@ -96,12 +96,7 @@ func (s *site) mix(ours release) {
 	s.awaitFormat(formatOld)
 	s.replace(s.workers[1], ours)
 
-	// After this, the old servers too have opened their data in format 7, which the requests need.
-	for _, p := range slices.Concat(s.servers, s.workers[:]) {
-		s.replace(p, p.release)
-	}
-
-	// In a cluster, both releases own data at once.
+	// In a cluster, both releases own data at once. An old node keeps its rules until it is killed.
 	owners := []*process{upgraded}
 	if s.mode == replicas {
 		owners = append(owners, older)
@@ -113,37 +108,16 @@ func (s *site) mix(ours release) {
 			s.openRuns(p)
 		}
 	}
+
+	for _, p := range slices.Concat(s.servers, s.workers[:]) {
+		s.replace(p, p.release)
+	}
 }
 
-// leaveOneOldServer upgrades the second server after a graceful stop. The third must keep the format from being raised.
+// leaveOneOldServer upgrades the second server after a graceful stop.
 func (s *site) leaveOneOldServer(ours release) {
-	upgraded, older := s.servers[1], s.servers[2]
+	upgraded := s.servers[1]
 	upgraded.stop()
 	s.replace(upgraded, ours)
 	s.giveWork(upgraded)
-	s.wantOldFormatKept()
-
-	// A replica remains a member while it is down, and may return with its release.
-	if s.mode == replicas {
-		older.kill()
-		s.load.awaitProgress()
-		s.wantOldFormatKept()
-		s.replace(older, older.release)
-	}
-}
-
-// wantRefusal kills a server, and requires that the last release refuses to take its place.
-func (s *site) wantRefusal(p *process, old release) {
-	s.t.Helper()
-	// A follower may not have stored the raise yet.
-	if s.mode == replicas {
-		s.elect(p)
-		s.awaitFormat(formatNew)
-	}
-
-	p.launch(old)
-	livetest.Eventually(s.t, "the last release has ended", func() bool { return !p.Running() })
-	if got := strings.Join(p.log.Last(3), "\n"); p.Code() != 1 || !strings.Contains(got, fmt.Sprint("format ", formatNew)) {
-		s.t.Fatalf("%s has ended with the code %d and %s, want that it refuses the format", p, p.Code(), got)
-	}
 }

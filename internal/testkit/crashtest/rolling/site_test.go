@@ -5,29 +5,21 @@ package rolling
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-// The formats of the drill.
+// The formats in which the last release serves.
 const (
-	formatCheckpoints = 1 // all state is in memory
-	formatRows        = 3 // runs follow the rules of 0.4.0
-	formatOld         = 7 // the newest of the last release
-	formatNew         = 8
+	formatKept = 7 // with --keep-format; the first node of this tree raises it
+	formatOld  = 8
 )
-
-// raiseTime is more than two of the longest pauses between a server's attempts to raise the format.
-const raiseTime = 7 * time.Second
 
 const groups = 4
 
@@ -43,7 +35,6 @@ const (
 type site struct {
 	t        *testing.T
 	mode     mode
-	isFull   bool // the program has the parts that need format 7
 	servers  []*process
 	workers  [2]*process
 	database *database.Server // nil unless it is a cluster
@@ -59,12 +50,9 @@ type site struct {
 
 // newSite starts the servers and the first worker with the last release, on data of a format.
 func newSite(t *testing.T, m mode, format int, old, ours release) *site {
-	s := &site{t: t, mode: m, isFull: format == formatOld, expected: map[string][]string{}, vigils: map[string]string{}}
-	dirs := s.addServers()
-	as := role{rolePlain}
-	if s.isFull {
-		as = append(role{roleFull}, s.startPartners(old, ours)...)
-	}
+	s := &site{t: t, mode: m, expected: map[string][]string{}, vigils: map[string]string{}}
+	s.addServers()
+	as := append(role{roleFull}, s.startPartners(old, ours)...)
 
 	var addresses []string
 	for _, p := range s.servers {
@@ -76,10 +64,7 @@ func newSite(t *testing.T, m mode, format int, old, ours release) *site {
 		s.workers[i].role = as
 	}
 
-	switch format {
-	case formatCheckpoints:
-		s.seed(old, dirs)
-	case formatRows:
+	if format == formatKept {
 		old = old.with("--keep-format")
 	}
 	s.startAll(old)
@@ -88,8 +73,7 @@ func newSite(t *testing.T, m mode, format int, old, ours release) *site {
 	return s
 }
 
-// addServers creates the servers, and returns the directories for their data.
-func (s *site) addServers() (dirs []string) {
+func (s *site) addServers() {
 	t := s.t
 	addServer := func(flags ...string) {
 		services := livetest.FreeAddress(t)
@@ -101,16 +85,12 @@ func (s *site) addServers() (dirs []string) {
 
 	switch s.mode {
 	case single:
-		dirs = []string{t.TempDir()}
-		addServer("--data", dirs[0])
+		addServer("--data", t.TempDir())
 	case replicas:
 		peers := []string{livetest.FreeAddress(t), livetest.FreeAddress(t), livetest.FreeAddress(t)}
 		for _, peer := range peers {
-			dir := t.TempDir()
-			dirs = append(dirs, filepath.Join(dir, "copy"))
-
 			// With the default heartbeat, a busy machine holds one election after another.
-			addServer("--data", dir, "--replicas", strings.Join(peers, ","), "--advertise", peer, "--heartbeat", "200ms")
+			addServer("--data", t.TempDir(), "--replicas", strings.Join(peers, ","), "--advertise", peer, "--heartbeat", "200ms")
 		}
 	case cluster:
 		s.database = database.ForTest(t)
@@ -118,7 +98,6 @@ func (s *site) addServers() (dirs []string) {
 			addServer("--cluster", s.database.URL(), "--groups", strconv.Itoa(groups), "--advertise", livetest.FreeAddress(t))
 		}
 	}
-	return dirs
 }
 
 // startPartners returns the addresses of the other applications. While the releases are mixed, each calls back a server
@@ -134,27 +113,7 @@ func (s *site) startPartners(old, ours release) (addresses []string) {
 	return addresses
 }
 
-// seed gives the servers data of format 1. The last release keeps that format in a copy and in an import.
-func (s *site) seed(old release, dirs []string) {
-	source := s.t.TempDir()
-	old.command(s.t, role{roleSeed, source})
-	for _, book := range seededBooks() {
-		s.expected[book] = []string{"seed"}
-	}
-
-	for _, dir := range dirs {
-		must(s.t, os.CopyFS(dir, os.DirFS(source)))
-	}
-	if s.mode == cluster {
-		old.command(s.t, role{rolePlain}, "cluster", "import", "--cluster", s.database.URL(), "--data", source, "--groups", strconv.Itoa(groups))
-	}
-}
-
-// startAll kills all servers before it starts any, so that no two releases meet.
 func (s *site) startAll(r release) {
-	for _, p := range s.servers {
-		p.kill()
-	}
 	for _, p := range s.servers {
 		p.launch(r)
 	}
@@ -206,13 +165,6 @@ func (s *site) awaitFormat(want int) {
 		}
 		return err
 	})
-}
-
-// wantOldFormatKept gives the servers time for a raise, which they must not make.
-func (s *site) wantOldFormatKept() {
-	s.t.Helper()
-	time.Sleep(raiseTime)
-	s.awaitFormat(formatOld)
 }
 
 // leader returns the replica that leads, once all that run name it.
