@@ -23,8 +23,11 @@ var (
 	dataStorages = flag.String("storages", "directory", "a `list` of the storages of that data: directory,replicas,postgres")
 )
 
+// anotherBuild takes the place of a release's number.
+const anotherBuild = "another build"
+
 func TestDataOfAnotherBuildIsOpenedAndContinued(t *testing.T) {
-	fulltest.Slow(t, "waits for the timers in new data")
+	fulltest.Slow(t, "writes the whole depot")
 	t.Parallel()
 	for storage := range strings.SplitSeq(*dataStorages, ",") {
 		t.Run(storage, func(t *testing.T) { handOverData(t, storage) })
@@ -49,6 +52,6 @@ func handOverData(t *testing.T, storage string) {
 		})
 	}
 	if from != "" && !t.Failed() {
-		t.Run("read", func(t *testing.T) { continueRelease(t, "another build", filepath.Join(from, file), 2*soon) })
+		t.Run("read", func(t *testing.T) { continueRelease(t, anotherBuild, filepath.Join(from, file), 2*soon) })
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 // Goal: the first program with Carry may meet any data, in any mode, and each mode can renew and drain.
 func TestProgramWithCarryRaisesTheOldestData(t *testing.T) {
+	t.Parallel()
 	greet := holdfast.NewWorkflow[int, string]("greet-tenant")
 	for _, name := range []string{"directory", "replicas", "postgres"} {
 		t.Run(name, func(t *testing.T) {

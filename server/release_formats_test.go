@@ -13,6 +13,7 @@ import (
 	"go/version"
 	"io"
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -125,7 +126,7 @@ func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 			t.Errorf("no release has the file %s", name)
 		}
 	}
-	for _, file := range files {
+	for _, file := range chooseFiles(t, files) {
 		dir, name := filepath.Base(filepath.Dir(file)), strings.TrimSuffix(filepath.Base(file), ".txt")
 		release := cmp.Or(releaseNumbers[dir], dir)
 		t.Run(release+"/"+name, func(t *testing.T) {
@@ -135,6 +136,46 @@ func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 			continueRelease(t, release, file, patience)
 		})
 	}
+}
+
+// chooseFiles returns all files in the long form. The short form has those of the last release that has any, one file
+// for each other format on each storage, and two of the oldest files, whose names have no format.
+func chooseFiles(t *testing.T, files []string) (chosen []string) {
+	if fulltest.Long() {
+		return files
+	}
+
+	var last string
+	for _, name := range releaseFiles {
+		if release := latestRelease(files, name); isLaterRelease(release, last) {
+			last = release
+		}
+	}
+
+	var oldest []string
+	groups := map[string][]string{}
+	for _, file := range files {
+		storage, _, _ := strings.Cut(filepath.Base(file), "-")
+		if storage == "export" || storage == "follower" {
+			storage = "directory"
+		}
+		if _, format := parseName(filepath.Base(file)); format == 0 {
+			oldest = append(oldest, file)
+		} else {
+			key := fmt.Sprint(storage, format)
+			groups[key] = append(groups[key], file)
+		}
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(groups)) {
+		ofLast := slices.DeleteFunc(slices.Clone(groups[key]), func(file string) bool { return filepath.Base(filepath.Dir(file)) != last })
+		if len(ofLast) > 0 {
+			chosen = append(chosen, ofLast...)
+		} else {
+			chosen = append(chosen, fulltest.Sample(t, 1, groups[key])...)
+		}
+	}
+	return append(chosen, fulltest.Sample(t, 2, oldest)...)
 }
 
 // latestRelease returns the highest version that has one of the releaseFiles, and "" for any other name.
@@ -173,8 +214,7 @@ func isInRows(release, name string) bool {
 // continueRelease opens golden data, checks it and finishes its runs. Data of each format ends with the newest.
 func continueRelease(t *testing.T, release, file string, patience time.Duration) {
 	name := strings.TrimSuffix(filepath.Base(file), ".txt")
-	quick := name == "directory"+yardSuffix || name == "directory-format3"
-	if !quick && !slices.Contains([]string{"0.1.0", "0.2.0", "format-2"}, release) {
+	if strings.HasPrefix(name, "replicas") || strings.HasPrefix(name, "archive") {
 		fulltest.Slow(t, "opens one of many copies of the depot")
 	}
 	t.Parallel()
@@ -202,6 +242,11 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration)
 	servers := startAll(t, configs)
 	if p != nil {
 		p.server.Store(servers[0])
+	}
+	if release == anotherBuild && !fulltest.Long() { // Its timers are not due yet.
+		for _, s := range servers {
+			s.clock.Raise(s.clock.Time().Add(soon))
+		}
 	}
 	if activated, err := servers[0].Activate(t.Context()); err != nil || activated != isBackup(name) {
 		t.Fatalf("got %v and %v, want a hold only of a backup", activated, err)

@@ -19,7 +19,8 @@ import (
 func TestOpenWorkOfAReleaseIsListedWholeFromItsIndex(t *testing.T) {
 	fulltest.Slow(t, "starts the depot several times")
 	skipUnderRace(t, "opens the data of an older release")
-	for _, name := range []string{"directory-format3", "directory-format7"} {
+	t.Parallel()
+	for _, name := range fulltest.Sample(t, 1, []string{"directory-format3", "directory-format7"}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := "testdata/releases/0.9.0/" + name + ".txt"
