@@ -90,9 +90,17 @@ func TestScenariosSurviveKills(t *testing.T) {
 // gets processes of its own.
 func TestOutagesOfProcesses(t *testing.T) {
 	fulltest.Slow(t, "kills processes")
-	for _, s := range fitting(allScenarios(), realServers|outages|directories|severalApps) {
+	scenarios := fitting(allScenarios(), realServers|outages|directories|severalApps)
+	scenarios = slices.DeleteFunc(scenarios, func(s scenario) bool { return s.needs&outages == 0 })
+
+	// The tests in virtual time play the other scenarios too, but not those that need directories.
+	sampled := fulltest.Sample(t, 3, scenarios)
+	for _, s := range scenarios {
+		if s.needs&directories == 0 && !slices.ContainsFunc(sampled, func(other scenario) bool { return other.name == s.name }) {
+			continue
+		}
 		for name, l := range map[string]layout{"monolith": monolith(), "split": split()} {
-			if s.needs&outages == 0 || name == "monolith" && s.needs&severalApps != 0 {
+			if name == "monolith" && s.needs&severalApps != 0 {
 				continue
 			}
 			t.Run(name+"/"+s.name, func(t *testing.T) {

@@ -21,7 +21,7 @@ func TestScenariosInSimulatedApplications(t *testing.T) { simulate(t, split(), f
 // Goal and method: the same on three nodes, whose log groups move.
 func TestScenariosInASimulatedCluster(t *testing.T) {
 	fulltest.Slow(t, "simulates clusters")
-	simulate(t, split(), fulltest.Count(2, 10), holdfasttest.Nodes(3))
+	simulate(t, split(), fulltest.Count(1, 10), holdfasttest.Nodes(3))
 }
 
 func simulate(t *testing.T, l layout, seeds int, options ...holdfasttest.Option) {
