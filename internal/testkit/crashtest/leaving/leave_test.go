@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
-var manyOrders = flag.Int("orders", 30_000, "the `number` of orders of 2 KB in the cluster with much state, a multiple of 100")
+var manyOrders = flag.Int("orders", fulltest.Count(5000, 30_000), "the `number` of orders of 2 KB in the cluster with much state, a multiple of 100")
 
 var littleState = setting{orders: batchSize, connections: 15}
 
