@@ -299,7 +299,8 @@ func TestSleepingWorkflowsWriteNothing(t *testing.T) {
 }
 
 func TestInterruptedRunLeavesNoFiles(t *testing.T) {
-	for _, workload := range []string{"entities", "sleep", "http", "workflow5", "update", "send", "pingpong"}[:fulltest.Count(2, 7)] {
+	timed := fulltest.Sample(t, 1, []string{"http", "workflow5", "update", "send", "pingpong"})
+	for _, workload := range append([]string{"entities", "sleep"}, timed...) {
 		why := errors.New("interrupted")
 		ctx, cancel := context.WithCancelCause(t.Context())
 		timer := time.AfterFunc(400*time.Millisecond, func() { cancel(why) })

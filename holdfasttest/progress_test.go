@@ -55,7 +55,7 @@ func TestProgressIsDurableInOrderAndEndsWithTheRun(t *testing.T) {
 	}
 	holdfasttest.Run(t, app, world, holdfasttest.AllFaults(), holdfasttest.Seeds(fulltest.Count(10, 100)))
 	holdfasttest.Run(t, app, world, holdfasttest.AllFaults(), holdfasttest.Nodes(3), holdfasttest.Seeds(fulltest.Count(2, 20)))
-	if fulltest.Count(0, 1) == 1 {
+	if fulltest.Long() {
 		holdfasttest.Run(t, app, world, holdfasttest.CrashEverywhere(), holdfasttest.Seeds(1))
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 var _ = fulltest.Spacious()
 
-// thoroughly is CrashEverywhere in the full run, and five seeds without it in the default run.
+// thoroughly is CrashEverywhere in the long form, and five seeds without it in the short one.
 func thoroughly() holdfasttest.Option {
 	if fulltest.Long() {
 		return holdfasttest.CrashEverywhere()

@@ -23,12 +23,12 @@ func TestThreeApplicationsSurviveAllFaults(t *testing.T) {
 	fulltest.Slow(t, "runs many worlds")
 	unused := holdfast.Dial("http://127.0.0.1:1") // a simulation never dials
 	holdfasttest.Run(t, orders.App(unused, unused), placeOrders,
-		holdfasttest.Remotes(payments.App(), shipping.App()), holdfasttest.AllFaults(), holdfasttest.Seeds(30))
+		holdfasttest.Remotes(payments.App(), shipping.App()), holdfasttest.AllFaults(), holdfasttest.Seeds(fulltest.Count(8, 30)))
 }
 
 func TestMonolithSurvivesAllFaults(t *testing.T) {
 	fulltest.Slow(t, "runs many worlds")
-	holdfasttest.Run(t, orders.Monolith(), placeOrders, holdfasttest.AllFaults(), holdfasttest.Seeds(30))
+	holdfasttest.Run(t, orders.Monolith(), placeOrders, holdfasttest.AllFaults(), holdfasttest.Seeds(fulltest.Count(8, 30)))
 }
 
 func placeOrders(w *holdfasttest.World) {
