@@ -17,6 +17,7 @@ import (
 
 func TestReplicasWithKeysKeepCallersAndEndRevokedSessions(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	site := accesstest.NewSite(t)
 	var configs []Config
 	var addresses []string
@@ -44,6 +45,7 @@ func TestReplicasWithKeysKeepCallersAndEndRevokedSessions(t *testing.T) {
 
 func TestClusterKeepsCallersAndEndsRevokedSessions(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	site, c := accesstest.NewSite(t), Config{Cluster: database.ForTest(t).URL(), Groups: 2}
 	checkNodes(t, site, serveGuests(t, site, c), serveGuests(t, site, c))
 }

@@ -20,6 +20,7 @@ import (
 
 func TestNextLeaderKeepsTheLogForABackup(t *testing.T) {
 	fulltest.Slow(t, "waits for elections and a backup in real time")
+	t.Parallel()
 	configs, to := replicaConfigs(t), backup.Location{Name: t.TempDir()}
 	servers := startSecrets(t, configs[:]...)
 	backUp := func() backup.Progress {

@@ -17,6 +17,7 @@ import (
 
 func TestErasureWaitsEightDaysForABackupThatHasStopped(t *testing.T) {
 	fulltest.Slow(t, "waits for backups in real time")
+	t.Parallel()
 	const day = 24 * time.Hour
 	c := Config{DataDir: t.TempDir(), Partitions: 2, CompactAfter: 200 * time.Millisecond}
 	s := startSecrets(t, c)[0]
@@ -68,6 +69,7 @@ func TestErasureWaitsEightDaysForABackupThatHasStopped(t *testing.T) {
 }
 
 func TestNewKeyLetsPlainTextAndTheOldKeyLeaveTheFiles(t *testing.T) {
+	t.Parallel()
 	onEachStorage(t, func(t *testing.T, schema *database.Schema, configs []Config) {
 		start := func(compactAfter time.Duration, keys ...string) []*runningServer {
 			for i := range configs {

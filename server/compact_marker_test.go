@@ -143,6 +143,7 @@ func onEachStorage(t *testing.T, test func(*testing.T, *database.Schema, []Confi
 }
 
 func TestCompactionRemovesDeletedDataFromEveryFile(t *testing.T) {
+	t.Parallel()
 	onEachStorage(t, func(t *testing.T, schema *database.Schema, configs []Config) {
 		servers := startSecrets(t, configs...)
 		s := servers[0]
@@ -190,6 +191,7 @@ func TestCompactionRemovesDeletedDataFromEveryFile(t *testing.T) {
 }
 
 func TestNextOwnerCompactsAnErasureByItself(t *testing.T) {
+	t.Parallel()
 	onEachStorage(t, func(t *testing.T, schema *database.Schema, configs []Config) {
 		servers := startSecrets(t, configs...)
 		marker := servers[0].plantMarker()
@@ -211,6 +213,7 @@ func TestNextOwnerCompactsAnErasureByItself(t *testing.T) {
 
 func TestResumedCompactionReachesAllLogGroupsJustAfterAnErasure(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
+	t.Parallel()
 	schema, c := newSchema(t, database.ForTest(t))
 	s := startSecrets(t, c)[0]
 	for _, key := range []string{"a", "b", "c", "d"} { // of several log groups
@@ -226,6 +229,7 @@ func TestResumedCompactionReachesAllLogGroupsJustAfterAnErasure(t *testing.T) {
 
 func TestCompactionNamesAReplicaThatIsDownAndEndsWhenItReturns(t *testing.T) {
 	fulltest.Slow(t, "waits for a replica in real time")
+	t.Parallel()
 	configs := replicaConfigs(t)
 	for i := range configs {
 		configs[i].CompactAfter = time.Second
@@ -263,6 +267,7 @@ func (r *runningServer) newTarget() backup.Config {
 
 func TestCompactionKeepsTheLogForABackupAndSaysSo(t *testing.T) {
 	fulltest.Slow(t, "waits for a backup in real time")
+	t.Parallel()
 	c := Config{DataDir: t.TempDir(), Partitions: 2}
 	s := startSecrets(t, c)[0]
 	to := s.newTarget()

@@ -159,6 +159,7 @@ func checkErasureOfCopies(t *testing.T, schema *database.Schema, configs []Confi
 }
 
 func TestErasedMarkerIsInNoErrorScheduleOrSource(t *testing.T) {
+	t.Parallel()
 	onEachStorage(t, checkErasureOfCopies)
 }
 

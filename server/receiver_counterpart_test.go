@@ -217,6 +217,7 @@ func replayAfterForeignPage(t *testing.T) {
 
 func TestReceiverThatHalfFails(t *testing.T) {
 	fulltest.Slow(t, "waits for retries and time limits")
+	t.Parallel()
 	faulttest.RunRow(t, "receivers", faulttest.Scenarios{
 		faulttest.WhenClosed: func(t *testing.T) {
 			survivePost(t, faulttest.CutBefore, faulttest.CutAfter, faulttest.CutAnswer)

@@ -28,6 +28,7 @@ func checkHooksOfNodes(nodes ...*runningServer) {
 
 func TestEachReplicaTakesWebhooks(t *testing.T) {
 	fulltest.Slow(t, "elects a leader")
+	t.Parallel()
 	var configs []Config
 	var addresses []string
 	for range 3 {
@@ -49,6 +50,7 @@ func TestEachReplicaTakesWebhooks(t *testing.T) {
 
 func TestEachNodeTakesWebhooks(t *testing.T) {
 	fulltest.Slow(t, "starts a cluster")
+	t.Parallel()
 	c := Config{Cluster: database.ForTest(t).URL(), Groups: 2}
 	checkHooksOfNodes(serveHooks(t, c), serveHooks(t, c))
 }

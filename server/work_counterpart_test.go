@@ -69,6 +69,7 @@ func loseWorker(rule faulttest.Rule) func(*testing.T) {
 }
 
 func TestWorkerThatHalfFails(t *testing.T) {
+	t.Parallel()
 	faulttest.RunRow(t, "workers", faulttest.Scenarios{
 		faulttest.WhenClosed: func(t *testing.T) {
 			p := newFaultedPress(t, time.Minute)

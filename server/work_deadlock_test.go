@@ -29,6 +29,7 @@ func nested(p *press, options ...holdfast.ActivityOption) *holdfast.App {
 }
 
 func TestAttemptThatWaitsForItsOwnRoomIsRetried(t *testing.T) {
+	t.Parallel()
 	for name, option := range map[string]holdfast.ActivityOption{"concurrency": holdfast.Concurrency(1), "slot": holdfast.Pool("printers")} {
 		t.Run(name, func(t *testing.T) {
 			if name == "slot" {

@@ -55,6 +55,7 @@ func (p *press) checkTakeover(nodes []*runningServer, ending func() int) {
 
 func TestNextLeaderAdoptsTheAttemptsOfWorkers(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	var listeners []net.Listener
 	var addresses []string
 	for range 3 {
@@ -74,6 +75,7 @@ func TestNextLeaderAdoptsTheAttemptsOfWorkers(t *testing.T) {
 
 func TestNodesOfAClusterShareAWorkerAndAdoptItsAttempts(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	p, c := newPress(t), Config{Cluster: database.ForTest(t).URL(), Groups: 4, Partitions: 8, WorkerLease: time.Minute, Site: pressSite, SiteListen: "127.0.0.1:0"}
 	p.checkTakeover([]*runningServer{p.serve(c), p.serve(c)}, func() int { return 0 })
 }

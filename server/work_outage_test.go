@@ -13,6 +13,7 @@ import (
 // An attempt runs at the first end, and its call of an entity must count once.
 func TestWorkerAndServerEndAndReturnInEveryOrder(t *testing.T) {
 	fulltest.Slow(t, "waits for leases")
+	t.Parallel()
 	for _, o := range livetest.Outages(true, "server", "worker") {
 		t.Log(o)
 		p, config := newPress(t), Config{DataDir: t.TempDir(), Partitions: 2, WorkerLease: 3 * time.Second}

@@ -111,6 +111,7 @@ func TestPollingWorkerHasTheLoginOfAnUpgrade(t *testing.T) {
 
 func TestWorkerPollsThroughNginxAndItsRestart(t *testing.T) {
 	fulltest.Slow(t, "starts nginx")
+	t.Parallel()
 	p, site, config, listener := newPress(t), accesstest.NewSite(t), memoryConfig(t), livetest.Listen(t)
 	config.Access, config.WorkerLease = Access{Tokens: site.Tokens}, time.Hour
 	token, operator := site.Token("w1", access.Worker), site.Token("o", access.Operate)
@@ -168,6 +169,7 @@ func TestPayloadsAboveTheLimitOfNginxReachAPollingWorker(t *testing.T) {
 
 func TestWorkerPollsAFollowerOfReplicas(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	listeners, addresses := []net.Listener{livetest.Listen(t), livetest.Listen(t), livetest.Listen(t)}, []string{}
 	for _, l := range listeners {
 		addresses = append(addresses, l.Addr().String())
@@ -195,6 +197,7 @@ func TestWorkerPollsAFollowerOfReplicas(t *testing.T) {
 
 func TestWorkerFindsTheNodesOfAClusterThroughAProxy(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	p := newPress(t)
 	s := p.serve(Config{Cluster: database.ForTest(t).URL(), Groups: 2, Partitions: 2, WorkerLease: time.Minute})
 	proxy := dropUpgrades(t, nil, s)
