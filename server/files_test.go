@@ -39,10 +39,10 @@ func TestFilesInABucket(t *testing.T) {
 			test(t, Files{Address: store.Address(name), Keep: time.Hour, Cache: t.TempDir(), Open: func(string) (host.Bucket, error) { return client, nil }})
 		})
 	}
-	for _, name := range []string{"postgres-format3", "postgres-encrypted"} {
+	for _, name := range fulltest.Sample(t, 1, []string{"postgres-format3", "postgres-encrypted"}) {
 		run(name+"-moves", func(t *testing.T, f Files) { moveRelease(t, name, f) })
 	}
-	for _, name := range []string{"postgres-format1", "postgres-format2"} {
+	for _, name := range fulltest.Sample(t, 1, []string{"postgres-format1", "postgres-format2"}) {
 		run(name+"-is-refused", func(t *testing.T, f Files) { refuseRelease(t, name, f) })
 	}
 	run("erased-data-is-only-in-dropped-objects", func(t *testing.T, f Files) { eraseInBucket(t, db, f) })
