@@ -22,10 +22,20 @@ import (
 )
 
 // Goal: large requests are served or refused with 429, the process lives, and a restart has all that it has
-// acknowledged. Method: a child process under the limit of `ulimit -d 524288`. With cgo, the memory of the store is
+// acknowledged. Method: a child process under the limit of `ulimit -d`. With cgo, the memory of the store is
 // outside Go's heap, so run these tests with CGO_ENABLED=1 too. With -v they print the peaks.
 
-const hardLimitBytes = 512 << 20
+// hardLimit returns the bytes of `ulimit -d 524288`, which leave a server 430 MiB. The short form leaves it half as much,
+// however much the program and its threads take.
+func hardLimit() uint64 {
+	if fulltest.Long() {
+		return 512 << 20
+	}
+	return limitAboveStart(224)
+}
+
+// scaled returns a size or a number of requests in proportion to the hard limit.
+func scaled(long int) int { return fulltest.Count(long/2, long) }
 
 var (
 	collecting   = holdfast.NewWorkflow[int, int]("collecting")
@@ -68,7 +78,8 @@ func collectTexts(ctx *holdfast.WorkflowContext, _ int) (total int, err error) {
 }
 
 func serveUnderHardLimit(dir string) error {
-	if err := syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: hardLimitBytes, Max: hardLimitBytes}); err != nil {
+	bytes := hardLimit()
+	if err := syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: bytes, Max: bytes}); err != nil {
 		return err
 	}
 	app := holdfast.NewApp("texts",
@@ -152,8 +163,10 @@ func (s *limitedServer) restartAndServe(check func(c *holdfast.ClientContext)) {
 func quotedText(bytes int) string { return `"` + strings.Repeat("x", bytes) + `"` }
 
 func TestWaitingRunTakesLargeInputsOnlyWhileItFitsIntoAHardLimit(t *testing.T) {
-	const textBytes, refusalsMax = 2 << 20, 6
-	for name, path := range map[string]string{"signals": "signals/text", "requests": "requests/asked"} {
+	const refusalsMax = 6
+	textBytes := scaled(2 << 20)
+	for _, path := range fulltest.Sample(t, 1, []string{"signals/text", "requests/asked"}) {
+		name, _, _ := strings.Cut(path, "/")
 		t.Run(name, func(t *testing.T) {
 			s := startUnderHardLimit(t)
 			s.accepts("/v1/workflows/collecting/a", "0")
@@ -188,7 +201,7 @@ func TestWaitingRunTakesLargeInputsOnlyWhileItFitsIntoAHardLimit(t *testing.T) {
 }
 
 func TestLargeCallsThatArriveTogetherAreServedOrRefusedUnderAHardLimit(t *testing.T) {
-	const textBytes = 8_000_000
+	textBytes := scaled(8_000_000)
 	s := startUnderHardLimit(t)
 	accepted := s.acceptsTogether(100, 100, "/v1/entities/scale/%d/weigh", quotedText(textBytes))
 	s.restartAndServe(func(c *holdfast.ClientContext) {
@@ -206,9 +219,9 @@ func TestLargeCallsThatArriveTogetherAreServedOrRefusedUnderAHardLimit(t *testin
 
 func TestLargeStartsAreServedOrRefusedUnderAHardLimit(t *testing.T) {
 	for name, c := range map[string]struct{ clients, count, textBytes int }{
-		"few_clients":  {4, 400, 1_000_000},
-		"many_clients": {100, 100, 8_000_000},
-		"small_bodies": {64, 5000, 60_000},
+		"few_clients":  {4, scaled(400), 1_000_000},
+		"many_clients": {100, 100, scaled(8_000_000)},
+		"small_bodies": {64, scaled(5000), 60_000},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := startUnderHardLimit(t)
@@ -228,7 +241,7 @@ func TestLargeStartsAreServedOrRefusedUnderAHardLimit(t *testing.T) {
 func TestEndedLargeRunsLeaveRoomAndAreListedUnderAHardLimit(t *testing.T) {
 	const count = 70
 	s := startUnderHardLimit(t)
-	text := quotedText(8_000_000)
+	text := quotedText(scaled(8_000_000))
 	for n := range count {
 		s.postWhenThereIsRoom(fmt.Sprintf("/v1/workflows/measuring/%d?wait=20s", n), text)
 	}
@@ -244,7 +257,8 @@ func TestEndedLargeRunsLeaveRoomAndAreListedUnderAHardLimit(t *testing.T) {
 
 // The texts fit into frames of the binary connection. The client repeats what is refused, until enough have succeeded.
 func TestLargeRequestsOfOneConnectionProceedUnderAHardLimit(t *testing.T) {
-	const count, enough, textBytes = 1500, 50, 250_000
+	const enough, textBytes = 50, 250_000
+	count := scaled(1500)
 	text := strings.Repeat("x", textBytes)
 	for name, c := range map[string]struct {
 		send, find func(*holdfast.ClientContext, string) (int, error)
@@ -299,10 +313,10 @@ func TestLargeRequestsOfOneConnectionProceedUnderAHardLimit(t *testing.T) {
 
 func TestLargeOpenRunsAreEndedTogetherUnderAHardLimit(t *testing.T) {
 	const count = 70
-	for _, action := range []string{"cancel", "terminate"} {
+	for _, action := range fulltest.Sample(t, 1, []string{"cancel", "terminate"}) {
 		t.Run(action, func(t *testing.T) {
 			s := startUnderHardLimit(t)
-			text := quotedText(8_000_000)
+			text := quotedText(scaled(8_000_000))
 			for n := range count {
 				s.postWhenThereIsRoom(fmt.Sprint("/v1/workflows/collecting/", n), "0")
 				s.postWhenThereIsRoom(fmt.Sprintf("/v1/workflows/collecting/%d/requests/asked", n), text)
@@ -333,7 +347,7 @@ func (s *limitedServer) postWhenThereIsRoom(path, body string) {
 }
 
 func TestLargeEntitiesAreListedWithTheirDetailsUnderAHardLimit(t *testing.T) {
-	const count = 600
+	count := scaled(600)
 	s := startUnderHardLimit(t)
 	text := quotedText(1_000_000)
 	for n := range count {

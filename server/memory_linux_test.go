@@ -46,8 +46,8 @@ var (
 	readSheet  = holdfast.NewRead[holdfast.Void, string](sheets, "read")
 )
 
-// serveLimited serves sheets with fillLimit more memory than the process has at its start.
-func serveLimited(dir string) error {
+// limitAboveStart returns a limit with some MiB more than the process has at its start.
+func limitAboveStart(mebibytes int) (bytes uint64) {
 	var started, threads sync.WaitGroup
 	started.Add(16)
 	for range 16 { // with cgo, a later thread would take 8 MiB of the small limit
@@ -59,7 +59,12 @@ func serveLimited(dir string) error {
 		})
 	}
 	threads.Wait()
-	bytes := uint64(statusKiB("self", "VmData")<<10 + *fillLimit<<20)
+	return uint64(statusKiB("self", "VmData")<<10 + mebibytes<<20)
+}
+
+// serveLimited serves sheets with fillLimit more memory than the process has at its start.
+func serveLimited(dir string) error {
+	bytes := limitAboveStart(*fillLimit)
 	if err := syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: bytes, Max: bytes}); err != nil {
 		return err
 	}
