@@ -23,6 +23,9 @@ import (
 
 // Goal: no run is so wide that it ends the process. Method: child processes under `ulimit -d`, at which the kernel
 // denies them memory. With -v the tests print the memory in use.
+//
+// The short form has fewer cases, but the same limits. Under a limit of 300 MiB, the attempts of a parked run can keep a
+// shortage from ending.
 
 const (
 	fanDirVariable  = "HOLDFAST_TEST_FAN"      // data directory of the child
@@ -259,14 +262,14 @@ func (s *fanServer) awaitNoChildren() {
 
 func TestWideRunIsParkedSurvivesAKillAndCanBeCancelled(t *testing.T) {
 	beginFanTest(t)
-	for _, c := range []struct {
+	for _, c := range fulltest.Sample(t, 1, []struct {
 		part      string
 		mebibytes int
 	}{
 		{"activities", 512}, {"activities", 1024}, {"quick activities", 512}, {"large activities", 512}, {"activities of workers", 512},
 		{"activities in many turns", 512}, {"strands", 512}, {"strands in many turns", 512}, {"strands in many turns", 1024},
 		{"timers", 512}, {"calls", 512}, {"children", 512},
-	} {
+	}) {
 		t.Run(fmt.Sprint(c.part, " in ", c.mebibytes), func(t *testing.T) {
 			s := newFanServer(t)
 			s.restartWith(c.mebibytes)
@@ -296,7 +299,7 @@ func TestWideRunIsParkedSurvivesAKillAndCanBeCancelled(t *testing.T) {
 // No cancellation refuses Send, so only a termination ends that loop.
 func TestWideRunCanBeTerminated(t *testing.T) {
 	beginFanTest(t)
-	for _, part := range []string{"sent activities", "children"} {
+	for _, part := range fulltest.Sample(t, 1, []string{"sent activities", "children"}) {
 		t.Run(part, func(t *testing.T) {
 			s := newFanServer(t)
 			s.restartWith(512)
