@@ -2,7 +2,7 @@
 
 package object
 
-// Three live nodes keep a table of 100 MB, which callers overwrite all the time. A fourth one joins.
+// Three live nodes keep a table of 40 or 100 MB, which callers overwrite all the time. A fourth one joins.
 
 import (
 	"context"
@@ -26,6 +26,9 @@ const (
 	largeRowBytes = 1000
 	largeCallers  = 256
 )
+
+// loadedRows fills at least two intervals of snapshots. The log has then lost its first entries, so a new member needs the table.
+var loadedRows = fulltest.Count[uint64](40_000, largeRows)
 
 type (
 	largeTable  map[uint64][]byte
@@ -63,7 +66,7 @@ func startLargeNode(t *testing.T, config live.Config) *largeNode {
 			for _, r := range answered {
 				serial++
 				value := binary.BigEndian.AppendUint64(make([]byte, largeRowBytes-8), serial)
-				o.Ask(Request[largePut]{Client: r.Client, Number: r.Number + 1, Command: largePut{serial % largeRows, value}})
+				o.Ask(Request[largePut]{Client: r.Client, Number: r.Number + 1, Command: largePut{serial % loadedRows, value}})
 			}
 			answered = nil
 		})
@@ -116,7 +119,7 @@ func (n *largeNode) status() (s raft.Status) {
 func (n *largeNode) digest() (text string) {
 	n.do(func(o *largeObject) {
 		table, hash, size := *o.Value(), sha256.New(), 0
-		for key := range uint64(largeRows) {
+		for key := range loadedRows {
 			hash.Write(table[key])
 			size += len(table[key])
 		}
@@ -125,7 +128,7 @@ func (n *largeNode) digest() (text string) {
 	return text
 }
 
-func TestMemberJoinsATableOf100MBUnderLoad(t *testing.T) {
+func TestMemberJoinsALargeTableUnderLoad(t *testing.T) {
 	fulltest.Drill(t)
 	configs, peers := make([]live.Config, 3), map[replica.ID]string{}
 	for i := range configs {
@@ -142,7 +145,7 @@ func TestMemberJoinsATableOf100MBUnderLoad(t *testing.T) {
 			o.Ask(Request[largePut]{Client: fmt.Sprint("caller", i), Number: 1})
 		}
 	})
-	for _, goal := range []uint64{largeRows / 2, largeRows + largeCallers} {
+	for _, goal := range []uint64{loadedRows / 2, loadedRows + largeCallers} {
 		livetest.Eventually(t, fmt.Sprint(goal, " puts"), func() bool { return loaded.puts.Load() > goal })
 	}
 
@@ -166,7 +169,7 @@ func TestMemberJoinsATableOf100MBUnderLoad(t *testing.T) {
 	loaded.stop.Store(true)
 	livetest.Eventually(t, "the last replies", func() bool { return loaded.idle.Load() == largeCallers })
 	applied, want := loaded.status().Applied, loaded.digest()
-	if size := fmt.Sprint(largeRows*largeRowBytes, " bytes"); want[:len(size)] != size {
+	if size := fmt.Sprint(loadedRows*largeRowBytes, " bytes"); want[:len(size)] != size {
 		t.Errorf("n1 has %s, want %s", want, size)
 	}
 	for i, n := range append(nodes, joiner) {

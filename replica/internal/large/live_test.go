@@ -5,6 +5,7 @@ package large
 import (
 	"bytes"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -97,7 +98,8 @@ func byzantineConfig(c *replica.Context, m *machine) byzantine.Config {
 func TestNodeThatIsBehindGetsAStateAboveAMessage(t *testing.T) {
 	fulltest.Drill(t)
 	state := bytes.Repeat([]byte("7 bytes"), 10_000_000)
-	for name, open := range components {
+	for _, name := range fulltest.Sample(t, 2, slices.Sorted(maps.Keys(components))) {
+		open := components[name]
 		t.Run(name, func(t *testing.T) {
 			count := replica.ID(3)
 			if name == "byzantine" {
