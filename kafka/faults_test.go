@@ -16,6 +16,7 @@ import (
 )
 
 func TestKafkaThatHalfFails(t *testing.T) {
+	t.Parallel()
 	k := kafkatest.Start(t)
 	var c server.Config
 	kafka.Brokers()(&c)

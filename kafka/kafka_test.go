@@ -152,6 +152,7 @@ func start(t *testing.T, settings ...string) rig {
 }
 
 func TestViewSinkWritesToABrokerWithoutATransactionLog(t *testing.T) {
+	t.Parallel()
 	r := start(t, "transaction.state.log.replication.factor=3")
 	r.wait = 3 * time.Minute
 	r.create("rows")
@@ -169,6 +170,7 @@ func (r rig) awaitWarning(sink string) {
 }
 
 func TestServerWithKafka(t *testing.T) {
+	t.Parallel()
 	r := start(t)
 	for name, run := range map[string]func(rig){
 		"HandlerGetsTheData": rig.formats, "SinkKeepsRecordsWholeAndSkipsOne": rig.relay, "ViewSinkIsFenced": rig.views,

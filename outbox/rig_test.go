@@ -24,6 +24,8 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
+var _ = fulltest.Waiting()
+
 type user struct{ Name string }
 
 var (

@@ -28,6 +28,7 @@ import (
 
 func TestBucketThatHalfFails(t *testing.T) {
 	fulltest.Slow(t, "starts SeaweedFS")
+	t.Parallel()
 	db, store := database.ForTest(t), bucket.ForTest(t)
 	with := func(test func(*rig)) func(*testing.T) {
 		return func(t *testing.T) {

@@ -31,8 +31,11 @@ import (
 // Goal: whole servers work with their files in a bucket. Method: processes of a program with s3.Files, a real
 // database, and SeaweedFS behind a proxy.
 
+var _ = fulltest.Waiting()
+
 func TestServersWithABucket(t *testing.T) {
 	fulltest.Slow(t, "starts SeaweedFS")
+	t.Parallel()
 	db, store := database.ForTest(t), bucket.ForTest(t)
 	for name, test := range map[string]func(*rig){
 		"KeepEachUpdateThroughMoveOutageAndKills": (*rig).drill,

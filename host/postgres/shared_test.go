@@ -24,6 +24,8 @@ import (
 
 // This file has the fixtures that the plain tests share with those behind the tag integration.
 
+var _ = fulltest.Waiting()
+
 const keep = time.Hour
 
 // bucketRig is a cluster with a prefix of its own.

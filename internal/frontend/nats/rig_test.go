@@ -20,6 +20,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
+var _ = fulltest.Waiting()
+
 // process is a real nats-server on loopback.
 type process struct {
 	t                     testing.TB

@@ -17,6 +17,7 @@ import (
 // process.
 func TestWritesOfADeactivationSurviveTheProcess(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	for _, protocol := range []string{"http1", "h2c"} {
 		t.Run(protocol, func(t *testing.T) {
 			r := newRig(t, server.KARConfig{})

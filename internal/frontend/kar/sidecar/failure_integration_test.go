@@ -15,6 +15,7 @@ import (
 // The server may not have adopted the attempt yet that calls.
 func TestCallsSurviveRestartsOfTheServer(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	var asked, ran atomic.Int64
 	stop := make(chan struct{})

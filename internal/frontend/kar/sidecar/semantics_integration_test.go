@@ -16,6 +16,7 @@ import (
 
 func TestIdleActorsAreDeactivated(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	p := r.join(&app{methods: map[string]method{"a": func(*call) any { return nil }}}, func(c *sidecar.Config) { c.CollectInterval = time.Second })
 	p.invoke("x", "a", "[]")

@@ -15,6 +15,7 @@ import (
 
 func TestTellsWaitUntilThereIsAnApplication(t *testing.T) {
 	fulltest.Drill(t)
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	front := r.join(&app{}, func(c *sidecar.Config) { c.Types = nil }, impatient)
 	for range 5 {
