@@ -3,13 +3,11 @@
 package cli
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
@@ -183,26 +181,4 @@ func TestDestructiveActionNeedsTheValueOfItsAttribute(t *testing.T) {
 	r.run("2 matched", "bulk", "workflows", "retry", "--attribute", "key")
 	r.run("0 failed", "bulk", "workflows", "erase", "--name", "invocation", "--yes")
 	r.run("0 matched", "bulk", "workflows", "retry", "--attribute", "key")
-}
-
-func TestCommandDoesNotLeaveAnAttributeWithoutAValueToAnOlderServer(t *testing.T) {
-	t.Parallel()
-	var actions atomic.Int32
-	older := livetest.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost {
-			actions.Add(1)
-		}
-		fmt.Fprint(w, `{"matched":3,"done":3}`)
-	}))
-	older.Start()
-	defer older.Close()
-
-	for _, action := range []string{"erase", "terminate", "cancel", "restart"} {
-		wantBackupOutput(t, older.URL, 1, "select by --name", "bulk", "workflows", action, "--attribute", "customer", "--yes")
-	}
-	if got := actions.Load(); got != 0 {
-		t.Errorf("the server got %d actions, want none", got)
-	}
-
-	wantBackupOutput(t, older.URL, 0, "3 done", "bulk", "workflows", "erase", "--attribute", "customer=ann", "--yes")
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/operations"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -530,11 +529,6 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 
 // actOnAll applies an action to the rows of a list that match filters.
 func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url.Values) error {
-	// A server of 0.9.0 would act on the runs of all customers.
-	if err := translate.CheckAnyValue(filters.Get("attribute"), action); err != nil {
-		return err
-	}
-
 	r := operations.Bulk(list, action).At().WithQuery(filters)
 	if action == "terminate" {
 		c.warnOfTerminatedCopy(cmd, filters.Get("name"))

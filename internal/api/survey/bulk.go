@@ -146,10 +146,7 @@ func (r *Reader) actOn(ctx context.Context, row *msg.Row, q Targets, shared msg.
 		if err != nil {
 			return err
 		}
-		// A node of release 0.9.0 takes this precondition only from a restart, and an action without a selection must reach it.
-		if shared.Operation == msg.OperationRestart || q.Only != nil {
-			request.Holder.Run = now.Workflow.Run
-		}
+		request.Holder.Run = now.Workflow.Run
 		if shared.Operation == msg.OperationRestart {
 			return translate.SendRestart(ctx, r.config.Door, request).Err
 		}
