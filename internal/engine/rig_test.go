@@ -293,7 +293,7 @@ func (a *caller) reply(t *testing.T) msg.Reply {
 func (a *caller) isWaiting() bool { return len(a.replies) == 0 }
 
 // crashAfterEachRecord runs a test once for each record that it writes, and crashes after that
-// record. The test must give the same result each time. Only the full run tries all records: the
+// record. The test must give the same result each time. Only the long form tries all records: the
 // default run takes 1, 2, 4, 7, 11, 17 and so on.
 func crashAfterEachRecord(t *testing.T, newRig func(*testing.T) *rig, test func(t *testing.T, r *rig)) {
 	t.Helper()

@@ -105,7 +105,7 @@ func (s *worldStats) add(o *worldStats) {
 // TestSameSeedGivesTheSameHistory runs worlds twice and compares every record and the order of
 // all steps.
 func TestSameSeedGivesTheSameHistory(t *testing.T) {
-	first, count := uint64(1001), uint64(fulltest.Count(1, 10)) // in the full run, two of each sort
+	first, count := uint64(1001), uint64(fulltest.Count(1, 10)) // in the long form, two of each sort
 	for seed := first; seed < first+count; seed++ {
 		first, second := newWorld(worldOf(seed)), newWorld(worldOf(seed))
 		if a, b := first.run(), second.run(); a != b {
