@@ -35,13 +35,19 @@ func (r release) with(flags ...string) release {
 	return r
 }
 
-// buildReleases returns the last release and this tree.
+// lastBuilt is the program of an earlier test. It exists while that test waits in Parallel.
+var lastBuilt string
+
+// buildReleases returns the last release and this tree. A test calls it before Parallel.
 func buildReleases(t *testing.T) (old, ours release) {
 	if !fulltest.Named("LastRelease") {
 		t.Skip("it compiles the last release: -run LastRelease runs it")
 	}
 	old = release{name: releasetest.Version, program: filepath.Join(t.TempDir(), "office")}
-	releasetest.Go(t, "test", "-c", "-tags=integration", "-vet=off", "-trimpath", "-buildvcs=false", "-o", old.program, "app_test.go")
+	if os.Link(lastBuilt, old.program) != nil {
+		releasetest.Go(t, "test", "-c", "-tags=integration", "-vet=off", "-trimpath", "-buildvcs=false", "-o", old.program, "app_test.go")
+		lastBuilt = old.program
+	}
 	return old, release{name: "tree", program: os.Args[0]}
 }
 
