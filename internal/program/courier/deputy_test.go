@@ -98,7 +98,7 @@ func resume(t *testing.T, journal msg.Journal, earlier map[string]msg.Journal) s
 
 func effectsOf(o *msg.Outcome) (lines []string) {
 	for _, out := range o.Sends {
-		line := string(out.Payload.Body)
+		line := strings.Replace(string(out.Payload.Body), `,"run":7`, "", 1) // Format 8 has added this member.
 		if out.Kept {
 			line += " is kept"
 		}

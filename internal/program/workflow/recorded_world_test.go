@@ -146,6 +146,9 @@ func (w *recording) ask(mode msg.Mode, handler string, deliveries []msg.Delivery
 		State:    msg.Snapshot{Exists: true, Fields: withRequests{w.journal, w.requests}},
 		BytesMax: w.bytesMax, ResultBytesMax: w.bytesMax, Facts: w.facts, Rules: rules,
 	})
+	if o != nil && !rules.Defaults() {
+		o.Waiting = nil // No journal has this count, and the releases with those rules made none.
+	}
 	fmt.Fprintf(&w.trace, "%q %s\n\t%s\n", handler, describe(deliveries), describe(o))
 	return o
 }

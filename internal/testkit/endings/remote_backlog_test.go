@@ -247,7 +247,7 @@ func TestRepeatThatACrashHasCutOffKeepsItsAgeThroughTheNextCrash(t *testing.T) {
 func TestRequestsFromAnOlderFormatGiveUpTheirSlots(t *testing.T) {
 	inTrade(t, debitOwnPayer, func(x *trade) {
 		const count = msg.RemoteSlots + 10
-		x.useFormat7("full-slots", 37*time.Second) // That many orders have had no answer for 35 seconds.
+		x.useFormat7("full-slots", 37*time.Second) // All orders have had no answer for 35 seconds.
 		x.intercept("", neverAnswer)
 		x.openShop()
 		x.submit(order, "1000", 0)
