@@ -58,15 +58,14 @@ func TestEveryMutantIsKilled(t *testing.T) {
 	var table strings.Builder
 	fmt.Fprintf(&table, "%-45s %-24s %s\n", "mutant", "all checkers", "clients alone")
 	for _, m := range mutants {
-		invariant.Plant(m.mutant)
-		by, seeds := kill(m.deed, false, seedsMax, m.luck)
+		by, seeds := kill(m.mutant, m.deed, false, seedsMax, m.luck)
 		all := fmt.Sprintf("%v, %d seeds", by, seeds)
 		alone := "not seen: " + m.unseen
 		if seeds == 0 {
 			t.Errorf("%v: not found in %d worlds", m.mutant, seedsMax)
 		}
 		if m.unseen == "" {
-			by, seeds = kill(m.deed, true, seedsMax, m.luck)
+			by, seeds = kill(m.mutant, m.deed, true, seedsMax, m.luck)
 			alone = fmt.Sprintf("%v, %d seeds", by, seeds)
 			if seeds == 0 {
 				t.Errorf("%v: clients alone did not find it in %d worlds", m.mutant, seedsMax)
@@ -128,27 +127,34 @@ func TestEveryMutantOfAClusterIsKilled(t *testing.T) {
 // TestWorldsWithoutAMutantPass shows that the violations come from the mutants.
 func TestWorldsWithoutAMutantPass(t *testing.T) {
 	for _, blind := range []bool{false, true} {
-		if by, seeds := kill(nil, blind, fulltest.Count[uint64](3, 40), nil); seeds > 0 {
+		if by, seeds := kill(invariant.None, nil, blind, fulltest.Count[uint64](3, 40), nil); seeds > 0 {
 			t.Errorf("blind %v: %v finds a violation in seed %d", blind, by, seeds)
 		}
 	}
 }
 
-// kill runs worlds until one fails.
-func kill(do deed, blind bool, most uint64, luck []fault.Kind) (by world.Checker, seeds int) {
+// kill plants a bug, and runs worlds until one fails.
+func kill(mutant invariant.Mutant, do deed, blind bool, most uint64, luck []fault.Kind) (by world.Checker, seeds int) {
 	if do == nil {
 		do = (*ledger).act
 	}
 	for seed := uint64(1); seed <= most; seed++ {
-		c, clients, operations := sorts(seed)
-		c.Blind = blind
-		for _, kind := range luck {
-			c.Rates[kind] *= 10
+		try := func(m invariant.Mutant) world.Result {
+			invariant.Plant(m)
+			c, clients, operations := sorts(seed)
+			c.Blind = blind
+			if mutant != invariant.None {
+				c.Bound = 3 * time.Minute // work that waits for ever takes steps until the world ends
+			}
+			for _, kind := range luck {
+				c.Rates[kind] *= 10
+			}
+			return runOf(do, c, clients, operations)
 		}
-		if invariant.Mutated(invariant.UnsortedLocks) || invariant.Mutated(invariant.IgnoreDeadlocks) {
-			c.Bound = 3 * time.Minute // a workflow that waits for ever takes steps until the world ends
-		}
-		if r := runOf(do, c, clients, operations); r.Violation != "" {
+
+		// So short a bound could also end a healthy world, which would be no finding.
+		r := try(mutant)
+		if r.Violation != "" && (r.Checker != world.ByLiveness || mutant == invariant.None || try(invariant.None).Violation == "") {
 			return r.Checker, int(seed)
 		}
 	}
