@@ -1,4 +1,3 @@
-// Package runtest tests the script .ci/run and its table.
 package runtest
 
 // Goal: .ci/run loses no failure and no skip. Method: a copy of it runs a table of small steps.

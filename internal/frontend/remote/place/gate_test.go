@@ -64,7 +64,7 @@ func TestSuspectIsTriedAloneAfterTheEndOfAProcessAtWhichItHasOnlyWaited(t *testi
 		t.Fatalf("got %q and %q, want that the second retry waits for the first", tried.Wait, suspect.Wait)
 	}
 
-	// That process ends without a new suspect.
+	// The second process ends without a new suspect.
 	table.Dismiss(second)
 	table.Goodbye(second)
 	connect("third")

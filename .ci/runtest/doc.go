@@ -1,0 +1,2 @@
+// Package runtest tests the script .ci/run and its table.
+package runtest
