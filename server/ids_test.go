@@ -4,18 +4,15 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/goldentest"
-	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: ids for the outside world belong to one piece of work, also if the log goes back. Method: servers continue from
@@ -101,14 +98,6 @@ func (s *kiosk) finish(id, payer string) []string {
 	}
 	<-s.attempts
 	return ids
-}
-
-func (s *kiosk) awaitFormat(format int) {
-	s.t.Helper()
-	livetest.Eventually(s.t, fmt.Sprint("the data has format ", format), func() bool {
-		_, overview := s.ask("GET", "/v1/overview", "")
-		return strings.Contains(overview, fmt.Sprint(`"format":`, format))
-	})
 }
 
 func copyOfDirectory(t *testing.T, dir string) Config {

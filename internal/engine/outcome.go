@@ -248,7 +248,7 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	case wantsReply(in.message):
 		m := replyMessage(in.target.ref, &in.message.ReplyTo, &answer, in.message.Traceparent, in.impactOf(o))
 		m.Unawaited = o.Err != nil && in.failsOnlyToItsRun()
-		m.OldChild = in.meetsOldChild(p)
+		m.OldChild = in.meetsOldChild()
 		if in.repeats {
 			verdicts{p}.nameRun(m, in.target.workflow())
 		}

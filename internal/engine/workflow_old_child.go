@@ -88,7 +88,7 @@ func (f runRecord) spareOwnChild(tail *msg.Message, last []msg.Step) {
 }
 
 // meetsOldChild reports whether an input is a marked start, and its target an ended run that the sender's id has begun.
-func (in *input) meetsOldChild(p *Partition) bool {
+func (in *input) meetsOldChild() bool {
 	after := in.message.Marks.Start().OldAfter
 	if after == 0 {
 		return false

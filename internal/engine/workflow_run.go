@@ -59,7 +59,7 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.completeInput(in, &msg.Outcome{Err: msg.StartConflict(m.Target, "and is "+w.ShownStatus())})
 	case policy == msg.ConflictReject || !same || w.Tombstone:
 		p.completeInput(in, &msg.Outcome{Err: conflictErrorFor(m, in.target)})
-	case isTailOfRun(m) && in.meetsOldChild(p):
+	case isTailOfRun(m) && in.meetsOldChild():
 		in.repeats = false
 		p.completeInput(in, &msg.Outcome{Err: oldChildError(m.Target)})
 	case in.lacksResult(w):
