@@ -204,13 +204,13 @@ func TestAMistakeInACommandIsFound(t *testing.T) {
 	}
 }
 
-// checkVariable returns an error unless net/http or package holdfasttest reads an environment variable.
+// checkVariable returns an error unless net/http, holdfasttest or fulltest reads an environment variable.
 func (s *shell) checkVariable(name string) error {
 	if slices.Contains([]string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"}, name) {
 		return nil
 	}
 	files, err := filepath.Glob(filepath.Join(s.root, "holdfasttest", "*.go"))
-	for _, file := range files {
+	for _, file := range append(files, filepath.Join(s.root, "internal", "testkit", "fulltest", "fulltest.go")) {
 		text, err := os.ReadFile(file)
 		if err == nil && strings.Contains(string(text), strconv.Quote(name)) {
 			return nil
