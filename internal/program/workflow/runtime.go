@@ -93,12 +93,13 @@ type Definition struct {
 
 // Runtime runs workflows. It is safe for concurrent use.
 type Runtime struct {
-	config Config
-	hot    cache
-	stacks stacks
-	counts counts
-	copies copies
-	memory atomic.Pointer[program.Memory] // nil: no turn is given up for its width
+	config   Config
+	hot      cache
+	stacks   stacks
+	counts   counts
+	copies   copies
+	memory   atomic.Pointer[program.Memory] // nil: no turn is given up for its width
+	recovery recovery
 
 	serving  atomic.Bool // between Bound and Evict
 	restored msg.Time    // see NoteRestore

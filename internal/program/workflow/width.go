@@ -3,6 +3,8 @@ package workflow
 import (
 	"fmt"
 	"reflect"
+	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -18,6 +20,7 @@ import (
 //  3. The places of the checks follow from the journal, so the repeat of a turn meets the same ones.
 //  4. After a cancellation, a run may keep its width and finish its loops, unless those would end the process.
 //  5. A large run is at most a turn and a portion ahead of its log, because a measurement misses the attempts that wait for that.
+//  6. For recoveryTime after a large run is loaded, each measurement counts the attempts that have yet to begin again.
 
 // The estimated memory of the parts of a run, in the runtime, the partition and the activity pool together.
 const (
@@ -49,6 +52,7 @@ const (
 	aheadPortions = 4
 	// recoveryAttempts of a turn take seven seconds, in which the activities of a recovered run begin.
 	recoveryAttempts = 4
+	recoveryTime     = 7 * time.Second
 	// largeInputBytes is the size from which an input counts beside stepBytes.
 	largeInputBytes = 256
 	// inputCopies are those in the task, in the store's batch, and in the running function.
@@ -76,14 +80,41 @@ type width struct {
 	childError     *msg.Error       // the latest one that children share
 }
 
+// recovery has the memory that the activities of the largest run that was loaded lately may still take. It belongs to
+// the runtime: the first turn after a load may be too short to be measured, and parking discards the run.
+type recovery struct{ largest atomic.Pointer[recoveringRun] }
+
+type recoveringRun struct {
+	bytes int
+	until msg.Time
+}
+
+// note counts a run that was just loaded, unless a larger one still counts.
+func (r *recovery) note(bytes int, now msg.Time) {
+	for bytes >= portionBytesMin {
+		last := r.largest.Load()
+		if last.bytesAt(now) >= bytes || r.largest.CompareAndSwap(last, &recoveringRun{bytes, now.Add(recoveryTime)}) {
+			return
+		}
+	}
+}
+
+func (r *recoveringRun) bytesAt(now msg.Time) int {
+	if r == nil || now >= r.until {
+		return 0
+	}
+	return r.bytes
+}
+
 // beginTurn notes the beginning of a turn.
-func (w *width) beginTurn(t *msg.Turn, inputBytes int) {
-	w.added, w.openTasks, w.recovering = 0, int(t.OpenTasks), 0
+func (w *width) beginTurn(t *msg.Turn, inputBytes int, recent *recovery) {
+	w.added, w.openTasks = 0, int(t.OpenTasks)
 
 	// Just after a start, a measurement misses the attempts that the node has yet to queue. Each start would add steps.
 	if t.Previous == 0 && t.Attempt <= recoveryAttempts {
-		w.recovering = attemptBytes*w.openTasks + inputBytes/inputCopies
+		recent.note(attemptBytes*w.openTasks+inputBytes/inputCopies, t.Now)
 	}
+	w.recovering = recent.largest.Load().bytesAt(t.Now)
 }
 
 // tooWide is the failure of a turn that this file has given up.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
@@ -584,4 +585,57 @@ func TestCheckOfARunThatExceedsTheCacheMakesNoSecondCopy(t *testing.T) {
 			t.Errorf("got the fault %q after %v, with %d runs in memory; want none at once", o.Fault, time.Since(began), s.runtime.Stats().Hot)
 		}
 	})
+}
+
+// roomyMemory is short once more than some bytes are to come.
+type roomyMemory struct {
+	fakeMemory
+	roomBytes int64
+}
+
+func (m *roomyMemory) IsShortWith(comingBytes int64) bool { return comingBytes > m.roomBytes }
+
+// restarted gives a program its next turn as a new process would.
+type restarted struct {
+	program.Program
+	hasTurned bool
+}
+
+func (p *restarted) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	if !p.hasTurned {
+		p.hasTurned, t.Previous = true, 0
+	}
+	return p.Program.Turn(ctx, t)
+}
+
+func TestRecoveredRunGrowsOnlyWhenItsAttemptsHaveHadTimeToBegin(t *testing.T) {
+	// The run is wide from 131 activities on. The room is enough for the steps of a turn, but not for a copy of 110 inputs too.
+	s := serve(t, fanOut(200, func(x *workflow.Context) *workflow.Future { return activity(x, strings.Repeat("a", 20_000)) }))
+	s.runtime.WatchMemory(&roomyMemory{roomBytes: 3 << 20})
+	e := s.engine()
+	e.BytesMax = 256 << 10
+	i := e.Start("w", "1", "")
+	e.Deliver(i, 1)
+	for len(i.Tasks) < 110 {
+		e.Deliver(i, 0)
+	}
+
+	e.Program = &restarted{Program: e.Program}
+	e.Deliver(i, 0)
+	if i.Parked != "" {
+		t.Fatalf("got %q, want a first turn that is too short to be measured", i.Parked)
+	}
+	finishTurns(e, i)
+	parked(t, i, " open steps and ")
+
+	recorded := len(i.Tasks)
+	i.Parked, e.Now = "", e.Now.Add(time.Second)
+	if finishTurns(e, i); i.Parked == "" || len(i.Tasks) != recorded {
+		t.Errorf("a second later: got %d activities and %q, want it parked again with %d", len(i.Tasks), i.Parked, recorded)
+	}
+
+	i.Parked, e.Now = "", e.Now.Add(10*time.Second)
+	if finishTurns(e, i); i.Parked != "" || len(i.Tasks) != 200 {
+		t.Errorf("ten seconds later: got %d activities and %q, want all 200", len(i.Tasks), i.Parked)
+	}
 }
