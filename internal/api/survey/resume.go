@@ -23,9 +23,7 @@ func (r *Reader) ResumeOn(ctx context.Context, q Targets, shared msg.Request, re
 		}
 		request := shared
 		request.Target = row.Ref
-		if q.Only != nil {
-			request.Holder.Run = now.Workflow.Run
-		}
+		request.Holder.Run = now.Workflow.Run
 		return done, resume(ctx, request, deployment, dry)
 	})
 	if err == nil && dry {
