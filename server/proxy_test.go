@@ -347,7 +347,7 @@ func TestProxyOfTheEnvironmentCarriesAWorker(t *testing.T) {
 			}
 			worker, output := exec.Command(os.Args[0]), new(livetest.Buffer)
 			worker.Stdout, worker.Stderr = output, output
-			worker.Env = []string{"HTTP_PROXY=" + proxy, workerVariable + "=" + strings.Replace(server, "127.0.0.1", "0.0.0.0", 1)}
+			worker.Env = []string{"GORACE=" + os.Getenv("GORACE"), "HTTP_PROXY=" + proxy, workerVariable + "=" + strings.Replace(server, "127.0.0.1", "0.0.0.0", 1)}
 			_, kill, err := livetest.Spawn(worker)
 			if err != nil {
 				t.Fatal(err)

@@ -58,7 +58,7 @@ func TestActorsBehindAForwardProxyStayExactThroughACrash(t *testing.T) {
 			device.Stdout, device.Stderr = output, output
 			device.Dir = serveGateway(t, handshake)
 			device.Env = []string{
-				"PATH=" + os.Getenv("PATH"), "HTTP_PROXY=" + scheme + "://" + edgeProxy,
+				"PATH=" + os.Getenv("PATH"), "GORACE=" + os.Getenv("GORACE"), "HTTP_PROXY=" + scheme + "://" + edgeProxy,
 				edgeServerVariable + "=" + c.announced(first),
 			}
 			input, err := device.StdinPipe()
