@@ -52,21 +52,31 @@ var mutants = []struct {
 	{invariant.SkipChecksum, "the bit flips in a copy of the disk, which no client uses", nil, nil},
 }
 
-// TestEveryMutantIsKilled prints which checker finds which bug, and after how many seeds.
+// hunt is a search for a planted bug, by all checkers or by the clients alone.
+type hunt struct {
+	mutant invariant.Mutant
+	blind  bool
+}
+
+// knownSeeds has the seeds that find a bug whose worlds take seconds each. The short form begins there and goes
+// on, so a change of the worlds only makes it slower. The long form begins at 1, and prints the new seeds.
+var knownSeeds = map[hunt]uint64{{invariant.TrustCache, false}: 18, {invariant.TrustCache, true}: 14}
+
+// TestEveryMutantIsKilled prints which checker finds which bug, and with which seed.
 func TestEveryMutantIsKilled(t *testing.T) {
 	defer invariant.Plant(invariant.None)
 	var table strings.Builder
 	fmt.Fprintf(&table, "%-45s %-24s %s\n", "mutant", "all checkers", "clients alone")
 	for _, m := range mutants {
 		by, seeds := kill(m.mutant, m.deed, false, seedsMax, m.luck)
-		all := fmt.Sprintf("%v, %d seeds", by, seeds)
+		all := fmt.Sprintf("%v, seed %d", by, seeds)
 		alone := "not seen: " + m.unseen
 		if seeds == 0 {
 			t.Errorf("%v: not found in %d worlds", m.mutant, seedsMax)
 		}
 		if m.unseen == "" {
 			by, seeds = kill(m.mutant, m.deed, true, seedsMax, m.luck)
-			alone = fmt.Sprintf("%v, %d seeds", by, seeds)
+			alone = fmt.Sprintf("%v, seed %d", by, seeds)
 			if seeds == 0 {
 				t.Errorf("%v: clients alone did not find it in %d worlds", m.mutant, seedsMax)
 			}
@@ -138,7 +148,8 @@ func kill(mutant invariant.Mutant, do deed, blind bool, most uint64, luck []faul
 	if do == nil {
 		do = (*ledger).act
 	}
-	for seed := uint64(1); seed <= most; seed++ {
+	first := fulltest.Count(max(knownSeeds[hunt{mutant, blind}], 1), 1)
+	for seed := first; seed < first+most; seed++ {
 		try := func(m invariant.Mutant) world.Result {
 			invariant.Plant(m)
 			c, clients, operations := sorts(seed)
