@@ -24,8 +24,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// cache makes the memory of a partition a cache of rows (docs/adr/0071). Batches write the rows (batch.go),
-// commands wait for them (held.go), and due rows wake instances (due.go).
+// cache makes the memory of a partition a cache of rows (docs/adr/0071). Batches write the rows (cache_batch.go),
+// commands wait for them (cache_commands.go), and due rows wake instances (cache_wakeup.go).
 //
 // Invariants:
 //

@@ -112,9 +112,9 @@ type live struct {
 	link     chain.Link[*instance] // in instances.liveRuns or liveEntities
 	missing  *task                 // the unbound or held activity that parked the instance; nil: another reason
 	awaited  bool                  // msg.Turn.Awaited of a workflow's next turn
-	doubted  bool                  // the start of remote work has parked it after a restore; see doubt_restored.go
+	doubted  bool                  // the start of remote work has parked it after a restore; see remote_doubt.go
 
-	// See overload.go.
+	// See limit_overload.go.
 	shedUntil, turnAt msg.Time
 	turnTime          time.Duration
 }

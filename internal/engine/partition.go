@@ -64,7 +64,7 @@ type Partition struct {
 	sifted                     *siftedPasses // may be nil
 	externals                  externals
 	stats                      stats.Partition
-	short                      bool      // of memory; see shortage.go
+	short                      bool      // of memory; see limit_memory.go
 	verified                   msg.Index // see verifySome
 
 	// Of the step in progress.
@@ -85,7 +85,7 @@ type present struct {
 	out     *Output   // nil between steps, and while records are replayed
 
 	inactive bool       // see activation
-	expiry   msg.Expiry // see expiry.go
+	expiry   msg.Expiry // see timers_retention.go
 }
 
 // kind is a kind that the application serves.

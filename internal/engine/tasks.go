@@ -26,9 +26,9 @@ type task struct {
 	running   bool       // an attempt was requested and has no outcome
 	inherited bool       // see msg.TaskRun; until an attempt is requested
 	hastened  bool       // a cancellation has come during the attempt, which may miss it; no pause follows
-	recalled  bool       // the context of the running attempt has ended; see closed.go
+	recalled  bool       // the context of the running attempt has ended; see tasks_stop.go
 	lost      bool       // the attempt may have run before, without an outcome
-	consented bool       // the runner that has asked last may begin; see once.go
+	consented bool       // the runner that has asked last may begin; see tasks_at_most_once.go
 	retryable bool       // the error with which the task ends is that of an attempt, and has invited another one
 	faults    uint32     // number of attempts in a row that found no bound activity
 	stored    uint32     // msg.TaskOutcome.Stored of the previous attempt

@@ -147,3 +147,121 @@ func (i *instance) runsAttempt() bool {
 	}
 	return false
 }
+
+// This file tells the queue of a service about the invocations that the limit of their handler has accepted. Its debounce
+// and its backlog would otherwise see them only one at a time. See docs/adr/0184.
+
+// atService returns the ticket of a handler's limit, addressed to the queue of the service.
+func (t *ticket) atService() *msg.Ticket {
+	service, _, _ := msg.ParseServiceQueue(t.Queue)
+	return &msg.Ticket{Name: t.Name, Claim: msg.Claim{Queue: msg.ServiceQueue(service, "")}}
+}
+
+// announce adds the announcement to the record that confirms the first of two tickets. Any earlier, an invocation
+// could supersede another one and then be refused itself.
+func (k *ticketBook) announce(r *msg.Record, i *instance, t *ticket, answer *msg.Note) {
+	if !t.First || !t.Unconfirmed {
+		return
+	}
+	note := msg.Note{Key: t.Key, Affinity: k.affinityOf(i), Since: i.workflow().StartedAt,
+		Bounded: answer.Bounded, Work: answer.Work, Unique: answer.Unique || answer.Work == ""}
+	k.tellQueue(r, t.atService(), msg.QueueAnnounce, note, i.askMarks(&note))
+}
+
+// retract ends the announcement of a ticket that a record deletes, if it has one.
+func (k *ticketBook) retract(r *msg.Record, t *ticket) {
+	if t.First && !t.Again && !t.Unconfirmed {
+		k.tellQueue(r, t.atService(), msg.QueueRetract, msg.Note{}, msg.Marks{})
+	}
+}
+
+// writeRefused writes the end of a refused ticket. Its own queue still has it if the refusal is of its announcement.
+func (k *ticketBook) writeRefused(r *msg.Record, t *ticket, by msg.Ref) {
+	if t.First && by.Key != t.Queue {
+		k.writeRelease(r, t)
+	} else {
+		k.writeEnd(r, t)
+	}
+}
+
+// This file lets an invocation that waits for its service give the permit of its handler to a callee, whose caller
+// may hold the service's permit. The invocation keeps its place in both queues. See docs/adr/0191.
+
+// canSpare reports whether an invocation has done no work under a permit of its handler, which may be nil.
+// It has if the service got its limit later.
+func (i *instance) canSpare(t *ticket) bool {
+	return t != nil && (!hasCommands(i.workflow()) || t.Again || t.TellAfter > 0)
+}
+
+// offers reports whether an invocation would give a permit back now.
+func (i *instance) offers(t *ticket) bool {
+	return t == i.keptTicket() && t.Granted && i.workflow().Queued && i.canSpare(t)
+}
+
+// recalledTicket returns the ticket whose permit an invocation has given back while it waits for its service, or nil.
+func (i *instance) recalledTicket() *ticket {
+	if t := i.keptTicket(); t != nil && !t.Granted {
+		return t
+	}
+	return nil
+}
+
+// recalls reports whether the queue of a run recalls permits for it.
+func (i *instance) recalls() bool {
+	t := i.runTicket()
+	return t != nil && t.isOfCallee()
+}
+
+func (t *ticket) isOfCallee() bool {
+	return t.Priority == msg.PriorityCallee && msg.IsServiceQueue(t.Queue)
+}
+
+// offer writes into a record that the holder of a permit waits for its service. The ticket may be nil.
+func (k *ticketBook) offer(r *msg.Record, i *instance, t *ticket) {
+	if i.canSpare(t) {
+		k.tellQueue(r, &t.Ticket, msg.QueueOffer, msg.Note{Key: t.Key, Affinity: k.affinityOf(i)}, msg.Marks{})
+	}
+}
+
+// consuming returns a record that consumes the message of a queue.
+func (q permits) consuming(m *msg.Message) *msg.Record {
+	r := q.p.tickets.ticketRecord(m.Target)
+	r.Consumed = append(r.Consumed, m.ID)
+	return r
+}
+
+// answerRecall gives a permit back and asks for it again, unless the invocation has got that of its service meanwhile.
+func (q permits) answerRecall(t *ticket, recall *msg.Message) {
+	k, r := &q.p.tickets, q.consuming(recall)
+	if !q.i.offers(t) {
+		k.tellQueue(r, &t.Ticket, msg.QueueInUse, msg.Note{Key: t.Key}, msg.Marks{})
+		q.p.commit(r)
+		return
+	}
+	r.Tickets = append(r.Tickets, msg.Ticket{Name: t.Name, Claim: t.Claim, First: true, Again: true})
+	k.tellQueue(r, &t.Ticket, msg.QueueRelease, msg.Note{}, msg.Marks{})
+	k.tellQueue(r, &t.Ticket, msg.QueueAsk, msg.Note{Key: t.Key, Affinity: k.affinityOf(q.i), Since: q.i.workflow().StartedAt, Again: true}, msg.Marks{})
+	q.p.commit(r)
+}
+
+// regain takes the grant of a recalled ticket, whose invocation still waits for its service.
+func (q permits) regain(t *ticket, grant *msg.Message, note *msg.Note) {
+	if q.i.workflow().Paused {
+		q.decline(t, grant)
+		return
+	}
+	next := t.Ticket
+	next.Granted, next.TellAfter = true, note.TellAfter
+	r := q.consuming(grant)
+	r.Tickets = append(r.Tickets, next)
+	q.p.tickets.offer(r, q.i, t)
+	q.p.commit(r)
+}
+
+// decline releases one of two tickets as soon as it is granted. The invocation goes on waiting for the other one.
+func (q permits) decline(t *ticket, grant *msg.Message) {
+	r := q.consuming(grant)
+	t.began = 0
+	q.p.tickets.writeRelease(r, t)
+	q.p.commit(r)
+}

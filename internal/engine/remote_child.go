@@ -1,0 +1,159 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/crossing"
+)
+
+// This file has the engine's part in the calls to other applications (docs/adr/0230). Package courier has the rest.
+//
+// Invariant: the signals of a deputy reach no journal. Each goes on to the ferry when a turn would get it, or at once
+// if no run is open. So it follows the start and the cancellation that came before it, which the deputy's turns send.
+
+// isDeputy reports whether a kind, which may be nil, is that of deputies.
+func (k *kind) isDeputy() bool { return k != nil && k.IsDeputy() }
+
+// isForFerry reports whether an input is a signal of a deputy.
+func (in *input) isForFerry() bool { return in.mode() == msg.ModeSignal && in.target.kind.isDeputy() }
+
+// passToFerry consumes a signal of a deputy, and sends it to the ferry of the deputy's id. The ferry replies to its sender.
+func (in *input) passToFerry(p *Partition) {
+	i, m := in.target, in.message
+	r := p.recordOf(i)
+	p.consumeInput(r, in, &msg.Outcome{})
+
+	ferry := i.kind.Remote.FerryOfRun(msg.Ref{Kind: msg.WorkflowOfDeputy(i.ref.Kind), Key: i.ref.Key})
+	out := &msg.Outgoing{Target: ferry, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers, Marks: m.Marks}
+	p.channels.Send(r, messageTo(m.Sender, out, m.Kind, m.ReplyTo, m.Traceparent), p.partitionOf(ferry, ""))
+	p.commit(r)
+}
+
+// reportLateSuccess reports the reply to a run that no longer waits, if an update or an awaited child has succeeded in
+// another application although that run has not. No compensation has followed it, because the run has ended before.
+func (in *input) reportLateSuccess(p *Partition) {
+	i, m := in.target, in.message
+	if k := p.kinds[m.Sender.Kind]; m.Err != nil || k == nil || k.Remote == nil || i.kind.isDeputy() {
+		return
+	}
+
+	w, journal := i.keptRun(m.ReplyTo.Run)
+	if w == nil || w.Status == msg.WorkflowCompleted || !w.Status.Ended() {
+		return
+	}
+	step := stepIn(journal, m.ReplyTo.Step)
+	if (step.Kind == msg.StepCall && !step.IsRead()) || (step.Kind == msg.StepChild && !step.IsAbandoned()) {
+		p.out.report(msg.Reply{Unheard: &msg.Unheard{Kind: msg.UnheardLateSuccess, Target: i.ref, Handler: msg.HandlerRun, Step: step.Name}})
+	}
+}
+
+// keptRun returns the header and the journal of the present or an earlier run. The header is nil if the run is not kept.
+func (i *instance) keptRun(run msg.Index) (*msg.Workflow, [][]byte) {
+	if w := i.workflow(); w != nil && w.Run == run {
+		return w, i.journal()
+	}
+	if f := i.fieldNamed(msg.EarlierField(run)); f != nil {
+		return earlierHeader(f), slices.Clip(f.Items[1:])
+	}
+	return nil, nil
+}
+
+// stepIn returns a step of a journal, or the zero value.
+func stepIn(journal [][]byte, number msg.StepNumber) msg.Step {
+	for _, item := range journal {
+		entry, _ := msg.DecodeEntry(item) // The steps of a newer version are unknown.
+		if number > 0 && int(number) <= len(entry.Steps) {
+			return entry.Steps[number-1]
+		}
+		number -= msg.StepNumber(len(entry.Steps))
+	}
+	return msg.Step{}
+}
+
+// wasRefused reports whether the run of an instance is that of a deputy whose start the other application has refused.
+// Such a start has begun nothing there, so it must leave the id free.
+func (i *instance) wasRefused() bool {
+	w := i.workflow()
+	if w.Status != msg.WorkflowFailed || !i.kind.isDeputy() {
+		return false
+	}
+
+	run := msg.Ref{Kind: msg.WorkflowOfDeputy(i.ref.Kind), Key: i.ref.Key}
+	return msg.IsStartConflict(w.Err, run) || !crossing.FateOf(i.journal()).IsAccepted
+}
+
+// This file ends the wait of a cancelled parent whose start has only joined a run of another application
+// (docs/adr/0238). The other application spares the run, and says so. The ferry then sends a cancellation of its own to the
+// deputy, which releases the parent as it does a joiner. The deputy stays open, because other parents may want the result.
+
+// noteStillWaits marks the last delivery of a deputy's group if its input is the stop of a scope.
+func (g *group) noteStillWaits(in *input) {
+	if in.message.Kind == msg.MessageCancel && g.i.kind.isDeputy() && stillWaits(in.message) {
+		g.deliveries[len(g.deliveries)-1].Marks = msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{StillWaits: true}})
+	}
+}
+
+// isSparedWait reports whether an input is such a cancellation from a ferry, and a caller is the parent that has asked
+// for it. After the stop of a scope the parent still wants the result.
+func (s starters) isSparedWait(in *input, to msg.ReplyTo) bool {
+	i := in.target
+	if !i.kind.isDeputy() || in.message.Sender.Kind != i.kind.Remote.FerryKind() {
+		return false
+	}
+
+	isFinal := func(d msg.Delivery) bool {
+		return d.Kind == msg.DeliveryCancel && d.By != nil && d.By.Sender == to.Target && !d.Marks.Call().StillWaits
+	}
+	return slices.ContainsFunc(i.journal(), func(item []byte) bool {
+		entry, _ := msg.DecodeEntry(item) // An unreadable entry has no deliveries.
+		return slices.ContainsFunc(entry.Deliveries, isFinal)
+	})
+}
+
+// This file shows operators why a step waits for another application (docs/adr/0230). It changes nothing.
+
+// isFerry reports whether a kind, which may be nil, is that of ferries and lookouts.
+func (k *kind) isFerry() bool { return k != nil && k.Remote != nil && !k.IsDeputy() }
+
+// isFerryWithoutCode reports whether an instance has the name of a ferry of a Remote that the program lacks.
+func (i *instance) isFerryWithoutCode() bool {
+	name, isRemote := strings.CutPrefix(i.ref.Kind, msg.RemotePrefix)
+	return i.kind == nil && isRemote && !strings.Contains(name, ".") && i.workflow() == nil
+}
+
+// showAttempt describes the only activity of a ferry, lookout or deputy, and reports whether there is one. All steps
+// that wait there depend on it. Its input stays out, because that may belong to another run.
+func (i *instance) showAttempt(x *msg.Pending) bool {
+	if i.live != nil && i.live.parked != nil {
+		x.Obstacle, x.Reason = msg.ObstacleParked, i.live.parked.Reason
+		return true
+	}
+	if i.owned == nil {
+		return false
+	}
+
+	for t := range i.owned.tasks.All() {
+		x.Obstacle = msg.ObstacleRuns
+		x.Attempt, x.Err = t.Attempt, t.Err
+		switch {
+		case t.Err == nil || t.running:
+		case t.wanted() != nil: // It also has a timer if it has just come from the store.
+			x.Obstacle = msg.ObstacleRetry
+		case t.timer != nil:
+			x.Obstacle, x.Due = msg.ObstacleRetry, t.Due
+		}
+		return true
+	}
+	return false
+}
+
+// showDeputy adds the reason why a deputy that is not halted does not wait for its lookout.
+func (i *instance) showDeputy(x *msg.Pending, w *msg.Workflow) {
+	if w.Scheduled() {
+		x.Obstacle, x.Due = msg.ObstacleTime, w.Due
+		return
+	}
+	i.showAttempt(x)
+}
