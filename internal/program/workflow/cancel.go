@@ -10,7 +10,7 @@ import (
 )
 
 // This file delivers the cancellation of a run, and keeps track of the strands that have learnt of it. The waits that
-// outlast it are in patience.go. See docs/adr/0238.
+// outlast it are in cancel_wait.go. See docs/adr/0238.
 //
 // Invariants, for a patient run:
 //

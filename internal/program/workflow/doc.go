@@ -4,7 +4,7 @@
 // A workflow is a function that waits. Each of its strands is a coroutine. A turn
 // delivers events to the run, runs its coroutines until all of them wait, and returns
 // their requests as an outcome. A run that waits stays in memory while there is room,
-// unless it waits only for a distant time (see keep.go). A run that is not in memory is executed again
+// unless it waits only for a distant time (see cache_keep.go). A run that is not in memory is executed again
 // from its journal, entry by entry: deliver the events of the entry, run until all
 // coroutines wait, and compare their requests with those of the entry.
 //
@@ -38,8 +38,8 @@
 //  12. After its function has failed or was cancelled, a run begins no attempt for it. Compensations and cleanups
 //     wait for the steps that are under way, within a bound.
 //  13. The stop of a scope ends only the steps and waits within it: see scope.go.
-//  14. Local code acts only on durable results, and its time counts: see local.go.
-//  15. A cancellation hides no result of work that is under way: see cancel.go and patience.go.
+//  14. Local code acts only on durable results, and its time counts: see step_local.go.
+//  15. A cancellation hides no result of work that is under way: see cancel.go and cancel_wait.go.
 //
 // The package stores and sends nothing: an outcome is data. docs/design/workflow-runtime.md describes
 // the parts of a run, the states of a step, the end of a run, and the stored format.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
 // inbox has the signals that have arrived, and that the code has not received. The zero value is empty.
@@ -146,4 +147,34 @@ func (in *inbox) unreceived() (list []msg.Delivery) {
 		list = append(list, msg.Delivery{Kind: msg.DeliverySignal, Name: a.name, Payload: a.payload, By: a.by, Headers: a.headers})
 	}
 	return list
+}
+
+// sought returns the starting signals, out of some present names, for which the code has looked in this pass. The engine
+// decides whether the run continues for them, because only it knows the signals that no turn has got yet.
+func (in *inbox) sought(starting []string) *msg.Sought {
+	s := &msg.Sought{HasReceived: !in.hasReceivedNone()}
+	for _, name := range starting {
+		if signal := in.signals[name]; signal != nil && signal.sought {
+			s.Names = append(s.Names, name)
+		}
+	}
+	return s
+}
+
+// Reply answers the request that a future has taken. It is a local step, whose recorded result is the reply, so
+// the answer is stored with the turn. A replay does not compare the value. A cancellation does not prevent it.
+//
+// A signal that was sent under the same name has no caller, and only leaves the step.
+func (x *Context) Reply(name string, to *Future, output msg.Payload, err *msg.Error) {
+	r := x.live()
+	_, step := r.addStep(journal.Request{Kind: msg.StepLocal, Name: [3]string{"reply to " + name}, Hash: msg.ReplyHash})
+	if r.cursor.Replaying() {
+		return
+	}
+	output, err = r.writer.Limited("request", name, output, err, nil)
+	step.Output, step.Err = output, err
+	if id := to.Origin().RequestID(); !id.IsZero() {
+		o := r.writer.Outcome()
+		o.Replies = append(o.Replies, msg.LateReply{To: msg.ReplyTo{Origin: id.Partition(), Invocation: id}, Payload: output, Err: err})
+	}
 }

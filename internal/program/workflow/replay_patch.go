@@ -1,6 +1,9 @@
 package workflow
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
@@ -29,4 +32,17 @@ func (r *run) takesMark(mark *msg.JournalMark, wanted bool) bool {
 		r.addStep(journal.Request{Kind: msg.StepPatch, Name: [3]string{mark.Name}, Hash: mark.Hash})
 	}
 	return wanted
+}
+
+// Entry returns the rules of the current entry, and reports whether that is a stored one. It is no use of the context
+// that a journal could show: it never ends the turn.
+func (x *Context) Entry() (rules msg.Rules, isReplayed bool) {
+	return x.run.rules, x.run.cursor.Replaying()
+}
+
+// Recorded reports whether the journal is being executed, and a remaining step of the present
+// turn has sent a message to a target.
+func (x *Context) Recorded(target msg.Ref) bool {
+	r := x.live()
+	return r.cursor.Replaying() && slices.ContainsFunc(r.cursor.Recorded(), func(s msg.Step) bool { return strings.HasPrefix(s.Name, target.String()) })
 }
