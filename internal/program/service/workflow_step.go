@@ -2,15 +2,70 @@ package service
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+	"github.com/holdfast-io/holdfast/internal/program/service/loss"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
+
+// Step runs code within the turn, whose result has a shape; see workflow.Context.Local.
+func (r *Run) Step(name string, output *shape.Shape, o *workflow.Options, code workflow.Code) (msg.Payload, *msg.Error) {
+	if o.Pool != "" {
+		o.Mistake("a Step runs in the turn, not in pool %s; use an activity", o.Pool)
+	}
+	r.program.completeCall(o, nil)
+	return r.LocalThen(name, msg.Payload{}, o, code, func(result msg.Payload) {
+		if earlier := r.EarlierFields(output); earlier != "" {
+			r.ParkIfRenamed("the result of step "+name, output, result, earlier)
+		}
+		r.NoteResult(nil, output, result)
+	})
+}
+
+// localCode returns the code of a Local activity, with the interceptors and the bound on its
+// concurrency that the activity has when it is not local.
+func (p *Program) localCode(b *ActivityBinding) workflow.Code {
+	if len(p.interceptors) == 0 && b.Options.Concurrency == 0 {
+		return b.Code
+	}
+	return func(ctx context.Context, input msg.Payload) workflow.Verdict {
+		if room := b.localRoom(); room != nil {
+			select {
+			case room <- struct{}{}:
+				defer func() { <-room }()
+			case <-ctx.Done():
+				return workflow.Verdict{Retryable: true,
+					Err: msg.Errorf(msg.CodeResourceExhausted, "%d attempts are running, as many as Concurrency allows", cap(room))}
+			}
+		}
+		code, task := b.Code, workflow.AttemptOf(ctx).TaskRun(b.Activity.Name)
+		task.Task.Headers = program.Headers(ctx)
+		for _, i := range slices.Backward(p.interceptors) {
+			code = i.surroundAttempt(task, p.errors, code)
+		}
+		return code(ctx, input)
+	}
+}
+
+// localRoom returns a channel with an element for each running local attempt, or nil if they have
+// no bound.
+func (b *ActivityBinding) localRoom() chan struct{} {
+	b.roomMade.Do(func() {
+		if b.Options.Concurrency > 0 {
+			b.room = make(chan struct{}, b.Options.Concurrency)
+		}
+	})
+	return b.room
+}
 
 // Invocation is a request to a service that is written with a Restate SDK. Its Kind names the service.
 type Invocation struct {
@@ -92,4 +147,41 @@ func invocationOf(start *msg.Outgoing) (r client.Request) {
 		r.Header = headerMap(in.Headers)
 	}
 	return r
+}
+
+// This file lets a replay refuse exactly the values that its journal has refused, with the same errors (docs/adr/0213).
+
+// Judged returns the argument with which the run encodes or decodes the value at pointer. Pass the error to Refusal.
+func (r *Run) Judged(pointer any) any {
+	if r.MayBeAtRefusal() {
+		return shape.MaybeRefused{Pointer: pointer}
+	}
+	return pointer
+}
+
+// Refusal returns the error that the run's code gets for one of encoding or decoding, or nil if the run goes on with the value. The future is
+// that of an outcome, whose error does not name its declaration; otherwise it is nil.
+func (r *Run) Refusal(err error, of *workflow.Future) error {
+	recorded := loss.Recorded(err)
+	text := ErrorText(recorded)
+	refusal := workflow.Refusal{Hash: msg.FingerprintOf(text), Waived: loss.IsWaived(err)}
+	if of != nil {
+		refusal.Hash = msg.FingerprintOf(text, fmt.Sprint(of.Step()))
+	}
+	if loss.Is(err) && !r.RefuseValue(refusal) {
+		return nil
+	}
+
+	if loss.Advice(err) != "" {
+		r.WarnOnce("a workflow has refused a value", "error", err.Error())
+	}
+	return recorded
+}
+
+// Park is Fail for an error that may be from Refusal. No code sees the reason of a parked run, so it has the advice.
+func (r *Run) Park(err error) {
+	if advice := loss.Advice(err); advice != "" {
+		err = fmt.Errorf("%w%s", loss.Recorded(err), advice)
+	}
+	r.Fail(err)
 }
