@@ -367,8 +367,8 @@ func TestSchemaNamesEveryNumber(t *testing.T) {
 	constants := constantsOf(t, "msg.go")
 	maps.Copy(constants, constantsOf(t, "error.go"))
 	maps.Copy(constants, constantsOf(t, "workflow.go"))
-	maps.Copy(constants, constantsOf(t, "draw.go"))
-	maps.Copy(constants, constantsOf(t, "once.go"))
+	maps.Copy(constants, constantsOf(t, "workflow_journal.go"))
+	maps.Copy(constants, constantsOf(t, "activity.go"))
 	enums := readSchema(t).Enums()
 	for i := range enums.Len() {
 		enum := enums.Get(i)

@@ -1,5 +1,7 @@
 package msg
 
+import "time"
+
 // Scope is the sort of target that an operation has. It decides how a node checks a request, and
 // which partitions get it.
 type Scope uint8
@@ -117,3 +119,28 @@ func (o Operation) WorksOnViews() bool { return operations[o].properties&worksOn
 
 // OnlyReads reports whether no request with the operation changes anything.
 func (o Operation) OnlyReads() bool { return operations[o].properties&onlyReads != 0 }
+
+// This file has the preconditions with which a request names the target that its caller has seen (docs/adr/0263).
+
+// RunReplaced returns the refusal of a request that names another run than the present one.
+func RunReplaced(target Ref, named, present Index) *Error {
+	return Errorf(CodeConflict, "run %d of %s was replaced: look at run %d first", named, target, present)
+}
+
+// HasTimes reports whether the request depends on the clock of the node that has it.
+func (r *Request) HasTimes() bool { return r.Deadline|r.NotBefore|r.At != 0 }
+
+// ChangeClock converts the times of a request from one clock to another, given their readings at one moment. The
+// rest of a timeout or of a delay keeps its length, and At stays the date that it names.
+func (r *Request) ChangeClock(from, to Time) {
+	difference := time.Duration(to - from)
+	if r.Deadline != 0 {
+		r.Deadline = max(1, r.Deadline.Add(difference)) // 0 would mean no deadline
+	}
+	if r.NotBefore > r.At {
+		r.NotBefore = max(1, r.NotBefore.Add(difference))
+	}
+	if r.At > to { // it may have passed by the first clock
+		r.NotBefore = max(r.NotBefore, r.At)
+	}
+}

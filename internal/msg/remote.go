@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // This file has the stored names of the kinds through which an application calls another one (docs/adr/0230).
@@ -90,3 +91,105 @@ type Serial struct {
 	Undo  uint32 // 0 outside of compensations and cleanups; else 1 plus the messages to the target before the steps that it undoes
 	Heard uint32 // the checksum of the signals and promises that have led to it
 }
+
+// This file has the nouns with which a request that waits for another application makes room for others (docs/adr/0253).
+//
+//	first attempt, in a slot of its node ──no answer──▶ hidden queue ──permit──▶ attempt ──no answer──▶ pause
+//	                                                         ▲──────────────────────────────────────────┘
+
+const (
+	// RemoteSlots bounds the first attempts that a node has open at one application. Without it, a burst would let all
+	// ferries send at once.
+	RemoteSlots = 512
+	// RemoteSlotTime is the time for which a first attempt keeps a slot that others want, and for which it waits for one.
+	// It is far above a usual answer, and is the longest delay that waiting requests cause a new one.
+	RemoteSlotTime = 2 * time.Second
+	// RemotePermits is the concurrency of the queue of an application, and so bounds the further attempts of all nodes.
+	RemotePermits = 512
+)
+
+// CodeUnsent is the code of the error of a ferry's first attempt that has got no slot. No other failed attempt has it.
+const CodeUnsent = CodeResourceExhausted
+
+// remoteQueuePrefix begins the name of the hidden queue of an application. No queue of the code has a colon in its name.
+const remoteQueuePrefix = "remote:"
+
+// Queue returns the name of the hidden queue for the repeats of requests to the application.
+func (r *Remote) Queue() string { return remoteQueuePrefix + r.Name }
+
+// IsRemoteQueue reports whether a name is that of such a queue.
+func IsRemoteQueue(name string) bool { return strings.HasPrefix(name, remoteQueuePrefix) }
+
+// VerbDeliver follows the kind of the ferries and a dot, in the stored name of the activity that sends a request.
+const VerbDeliver = "deliver"
+
+// IsRemoteRepeat reports whether the attempts of a task take the permits of such a queue.
+func (t *Task) IsRemoteRepeat() bool { return t.Claim != nil && IsRemoteQueue(t.Claim.Queue) }
+
+// This file defines the nouns of starts that other applications name by their idempotency keys (docs/adr/0231).
+//
+// The reply to OperationAwait has the ends in Keys and Workflows. They have no fields of their own, because each call
+// copies a Reply.
+
+// NamedStart names a start by the id of its run and its idempotency key.
+type NamedStart struct{ ID, Key string }
+
+// EndsBytesMax is the size after which a reply to OperationAwait gets no further end. The caller asks again for the others.
+const EndsBytesMax = 1 << 20
+
+// StartEnd is the outcome of a start that is not pending.
+type StartEnd struct {
+	ID, Key string
+	Known   bool // false: neither its answer nor a run that it owns is kept
+	Own     bool // it has begun the present run of its id
+	Output  Payload
+	Err     *Error
+
+	// The run's Workflow.FarSentAt, if the start has met it ended, and its sender's id had begun it. Otherwise it is 0.
+	OldSentAt Time
+}
+
+// Size returns the bytes of the values in an end.
+func (e *StartEnd) Size() int { return len(e.ID) + len(e.Key) + len(e.Output.Body) + e.Err.Size() }
+
+// AddEnd adds an end to the reply to OperationAwait.
+func (r *Reply) AddEnd(e StartEnd) {
+	run := new(Workflow)
+	if e.Known {
+		run = EndedWith(e.Output, e.Err)
+	}
+	run.Joined = !e.Own
+	run.FarSentAt = e.OldSentAt
+
+	r.Keys = append(r.Keys, e.Key+"\n"+e.ID) // An idempotency key is one line.
+	r.Workflows = append(r.Workflows, run)
+}
+
+// HasEnds reports whether the reply to OperationAwait has an end.
+func (r *Reply) HasEnds() bool { return len(r.Keys) > 0 }
+
+// TakeEnds removes and returns the ends of the reply to OperationAwait.
+func (r *Reply) TakeEnds() []StartEnd {
+	ends := make([]StartEnd, len(r.Workflows))
+	for n, run := range r.Workflows {
+		key, id, _ := strings.Cut(r.Keys[n], "\n")
+		ends[n] = StartEnd{ID: id, Key: key, Known: run.Status.Ended(), Own: !run.Joined, Output: run.Output, Err: run.Err}
+		ends[n].OldSentAt = run.FarSentAt
+	}
+	r.Keys, r.Workflows = nil, nil
+	return ends
+}
+
+// Unavailable returns the number of starts in a request with OperationAwait whose partitions have not answered.
+func (r *Reply) Unavailable() int { return int(r.Version) }
+
+// SetUnavailable sets the result of Unavailable.
+func (r *Reply) SetUnavailable(starts int) { r.Version = Index(starts) }
+
+// SparedReply returns the reply to the cancellation of a pending start that has only joined its run.
+func SparedReply() Reply {
+	return Reply{Found: true, Workflow: &Workflow{Status: WorkflowRunning, Joined: true}}
+}
+
+// IsSpared reports whether the reply to OperationCancel is SparedReply.
+func (r *Reply) IsSpared() bool { return r.Workflow != nil && r.Workflow.Joined }

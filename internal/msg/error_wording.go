@@ -8,7 +8,7 @@ import (
 
 // This file has the errors whose words decide something, each constructor beside its predicate (docs/adr/0127).
 // The words are in journals, or reach clients and nodes of other releases, so they are a format: the golden texts in
-// wording_test.go must match for ever. A new decision gets a code in Error.Also, and no words.
+// error_wording_test.go must match for ever. A new decision gets a code in Error.Also, and no words.
 
 // Special cases of other codes, which the system adds to Error.Also. Release 0.4.0 has only their words.
 const (

@@ -37,3 +37,9 @@ func (e *Error) AsRefusal() *Error {
 
 // InvitesRetry reports whether the class says that a request may succeed later.
 func (c Class) InvitesRetry() bool { return c == ClassExhausted || c == ClassUnavailable }
+
+// TooManyKeys returns the error for a request beyond KeysMax. It is final, because no retry can succeed. It also
+// has CodeResourceExhausted, which was its code up to release 0.4.0.
+func TooManyKeys(format string, args ...any) *Error {
+	return Invalid(format, args...).With(CodeResourceExhausted)
+}

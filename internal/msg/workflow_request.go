@@ -41,3 +41,33 @@ func UnhandledError(run Ref) *Error {
 func UnansweredError(run Ref, why string) *Error {
 	return Errorf(CodeUnanswered, "%s %s without a reply: the request may have had its effect", run, why)
 }
+
+// WaitingQueries are the queries that local steps have put off. A loop of such steps never waits, so the turn that
+// ends a pass answers them. They are never stored.
+type WaitingQueries []WaitingQuery
+
+// WaitingQuery is one of those queries.
+type WaitingQuery struct {
+	Message  Message
+	Order    uint64   // identifies it in its queue
+	PassedBy int      // at least so many of the run's signals have come after it
+	Answer   *Outcome // the program sets it; nil if the query has to wait on
+}
+
+// These queries only execute the journal of a run, for the operations with the same names.
+const (
+	HandlerCheck      = ""
+	HandlerAccept     = `\accept`
+	HandlerSetEdition = `\set edition`
+	HandlerTryEdition = `\try edition`
+)
+
+// Checks reports whether the turn only finds out if a journal fits the code.
+func (t *Turn) Checks() bool {
+	return t.Mode == ModeQuery && (t.Message.Handler == HandlerCheck || t.Message.Handler == HandlerAccept || t.ChecksEdition())
+}
+
+// ChecksEdition reports whether a check is for an edition that the run does not have yet.
+func (t *Turn) ChecksEdition() bool {
+	return t.Message.Handler == HandlerSetEdition || t.Message.Handler == HandlerTryEdition
+}
