@@ -3,8 +3,10 @@ package server
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
@@ -137,4 +139,75 @@ func (s *Server) finishInitialisers(ctx context.Context, n running) {
 	hold := s.gate.hold
 	hold.HoldInitialisers()
 	node.AwaitNone(ctx, n.Failed(), func() int { return len(n.Work().Attempts(hold.IsUnrepeatable)) })
+}
+
+// This file tells the forwarded calls that will be answered from those that may wait for hours. It asks their owners
+// for the details of the entities.
+
+// isAnsweredElsewhere reports whether another server works on a call that this one has forwarded. A wait for a run
+// does not count, because a run has no details, and neither does an owner that is silent for quietMax.
+func isAnsweredElsewhere(ctx context.Context, n running) bool {
+	ctx, cancel := context.WithTimeout(ctx, quietMax)
+	defer cancel()
+	for target := range n.Forwarded() {
+		reply := n.Door().Do(ctx, &msg.Request{Operation: msg.OperationDetails, Target: target, Bare: true})
+		if reply.Details != nil && advancesCalls(reply.Details.Queue) {
+			return true
+		}
+	}
+	return false
+}
+
+// advancesCalls reports whether an entity with these inputs works on a request from outside, or will get to all of
+// them. The calls of a lock's holder have a sender, and do not help the callers behind the lock.
+func advancesCalls(inputs []msg.Queued) bool {
+	if len(inputs) > 0 && inputs[0].Obstacle == msg.ObstacleRuns && inputs[0].Sender.Kind == "" {
+		return true
+	}
+	return !slices.ContainsFunc(inputs, func(in msg.Queued) bool {
+		return in.Obstacle == msg.ObstacleLock || in.Obstacle == msg.ObstacleEvent || in.Obstacle == msg.ObstacleDeferred || in.Obstacle == msg.ObstacleParked
+	})
+}
+
+// noticeAfter is the time after which a shutdown says why it takes longer. Most have ended by then, and a person who
+// has pressed Ctrl-C begins to wonder.
+const noticeAfter = 1500 * time.Millisecond
+
+// announceWait logs one line after noticeAfter, unless end is called before. The context has the deadline of the work.
+func (s *Server) announceWait(work context.Context, n running) (end func()) {
+	ctx, cancel := context.WithCancel(work)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		if retry.Sleep(ctx, noticeAfter) {
+			deadline, _ := work.Deadline()
+			s.logWait(n, time.Until(deadline))
+		}
+	}()
+
+	return func() {
+		cancel()
+		<-ended
+	}
+}
+
+// logWait says what a shutdown waits for, and for how long.
+func (s *Server) logWait(n running, left time.Duration) {
+	hold := s.gate.hold
+	attempts := len(n.Work().Attempts(hold.IsOfApplication))
+	if !s.hasSuccessor() {
+		attempts += s.hub.Load().Unrepeatable()
+	} else if attempts > 0 && len(n.Work().Attempts(hold.IsUnrepeatable)) == 0 {
+		// A leader soon leaves repeatable attempts to its successor.
+		left = min(left, node.Patience)
+	}
+
+	text := "the shutdown waits for activities"
+	if attempts == 0 {
+		text = "the shutdown waits for handlers, local activities or other servers"
+	}
+	if s.config.signals {
+		text += "; a second signal ends the process at once"
+	}
+	s.config.Logger.Info(text, "attempts", attempts, "timeout_ms", left.Milliseconds())
 }

@@ -25,7 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 )
 
-// This file is the server's side of workers. The workers' side is in work.go.
+// This file is the server's side of workers. The workers' side is in worker.go.
 
 // WorkerLeaseDefault is the default of Config.WorkerLease.
 const WorkerLeaseDefault = pools.LeaseDefault

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-// Goal: held data leaves the brokers and the backups of its original alone. Method: as in activate_test.go.
+// Goal: held data leaves the brokers and the backups of its original alone. Method: as in restored_activate_test.go.
 
 func TestSourceOfHeldDataReadsNothing(t *testing.T) {
 	r := newBillingRig(t)

@@ -7,11 +7,13 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/api/webhook"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 )
@@ -63,4 +65,20 @@ func (s *Server) auditHook(r *http.Request, hook, reason string) {
 		shown.URL = &url.URL{Path: httpapi.HooksPath + hook}
 		s.guard.Refused(&shown, http.StatusUnauthorized, errors.New(reason))
 	}
+}
+
+// privateEndpoints remembers that this process has refused to post to an endpoint at a private address.
+// The cure is a flag, and so a new process. The terms of a replica share it.
+type privateEndpoints struct{ refused atomic.Bool }
+
+func (p *privateEndpoints) noteRefusal() { p.refused.Store(true) }
+
+// warnings names the flag for as long as an overview has endpoints that may need it.
+func (p *privateEndpoints) warnings(o *answer.Overview) []string {
+	hasTrouble := len(o.EndpointsFailing) > 0 || len(o.EndpointsOff) > 0
+	if !hasTrouble || !p.refused.Load() {
+		return nil
+	}
+	return []string{"an endpoint of a feed has failed because its address is private: " +
+		"if customers may use that address, start the server with a prefix of the URL in --allow-endpoint"}
 }

@@ -30,7 +30,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-// Goal: workers work behind proxies that drop upgrades. Method: that of work_test.go, with leases that
+// Goal: workers work behind proxies that drop upgrades. Method: that of worker_test.go, with leases that
 // outlast each test.
 
 // dropUpgrades returns a proxy below the path /below that has not started. It gives requests to the
