@@ -8,18 +8,121 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file refuses requests that need memory while the process is short of it (docs/adr/0059).
+// This file refuses requests that need memory while the process is short of it (docs/adr/0059), and names the runs that fill it.
 // A refusal comes after the search for an earlier request, and leaves no record.
+
+// memoryPressure is what a partition knows of the memory of its process. It is not stored: the node repeats a
+// shortage, and loading their tasks finds the heavy runs again.
+//
+// A run is heavy if the inputs of its open activities have passed Limits.HeavyRunBytes. Such a run is only named, and
+// nothing is refused for it. A sum for each run would cost every activity time and memory. Instead, the partition counts
+// the bytes of all new tasks, and measures the run whose task completes a portion. A heavy run completes many.
+type memoryPressure struct {
+	*present
+	limits    *Limits
+	instances *instances
+
+	short       bool // the process is short of memory
+	untilSample int  // bytes of inputs that complete the present portion
+	heavy       []msg.Holder
+}
+
+const (
+	// heavySamples is the number of portions in Limits.HeavyRunBytes. A run that is alone is found at most one portion late.
+	heavySamples = 128
+	// heavyRunsMax bounds the remembered runs. Four of them fill the memory.
+	heavyRunsMax = 16
+)
+
+func (m *memoryPressure) isShort() bool { return m.short }
+
+// setShort notes whether the process is short of memory. The beginning of a shortage names the heavy runs again.
+func (m *memoryPressure) setShort(short bool) {
+	begins := short && !m.short
+	m.short = short
+	if begins {
+		m.reportHeavy(m.listHeavy())
+	}
+}
+
+// countInput counts the input of a task that an instance has just got.
+func (m *memoryPressure) countInput(i *instance, bytes int) {
+	m.untilSample -= bytes
+	if m.untilSample < 0 {
+		m.sampleInputs(i)
+	}
+}
+
+// sampleInputs measures an instance that has just got a task, and reports each heavy run once.
+func (m *memoryPressure) sampleInputs(i *instance) {
+	if m.limits.HeavyRunBytes == 0 {
+		m.untilSample = math.MaxInt
+		return
+	}
+	m.untilSample = m.limits.HeavyRunBytes / heavySamples
+
+	if i.workflow() == nil {
+		return
+	}
+	run := msg.Holder{Workflow: i.ref, Run: i.workflow().Run}
+	if slices.Contains(m.heavy, run) {
+		return
+	}
+
+	weight, isHeavy := m.weigh(i, run.Run)
+	if !isHeavy {
+		return
+	}
+
+	// Make room in a full list by forgetting the runs that are no longer heavy.
+	if len(m.heavy) == heavyRunsMax {
+		m.heavy = slices.DeleteFunc(m.heavy, func(old msg.Holder) bool {
+			_, still := m.weigh(m.instances.byRef[old.Workflow], old.Run)
+			return !still
+		})
+	}
+	if len(m.heavy) < heavyRunsMax {
+		m.heavy = append(m.heavy, run)
+		m.reportHeavy([]msg.HeavyRun{weight})
+	}
+}
+
+// weigh sums the open inputs of an instance, which may be nil. It reports whether they are too many, and the
+// instance still has the run.
+func (m *memoryPressure) weigh(i *instance, run msg.Index) (weight msg.HeavyRun, isHeavy bool) {
+	if i == nil || i.workflow() == nil || i.workflow().Run != run {
+		return weight, false
+	}
+	weight = msg.HeavyRun{Ref: i.ref, Activities: i.owned.tasks.Len()}
+	for t := range i.owned.tasks.All() {
+		weight.Bytes += len(t.Input.Body)
+	}
+	return weight, weight.Bytes > m.limits.HeavyRunBytes
+}
+
+// listHeavy returns the runs that are heavy now. It loads none, because a run on disk takes no memory.
+func (m *memoryPressure) listHeavy() (list []msg.HeavyRun) {
+	for _, run := range m.heavy {
+		if weight, isHeavy := m.weigh(m.instances.byRef[run.Workflow], run.Run); isHeavy {
+			list = append(list, weight)
+		}
+	}
+	return list
+}
+
+// reportHeavy passes runs to the log of the node. A recovery has no output.
+func (m *memoryPressure) reportHeavy(list []msg.HeavyRun) {
+	if len(list) > 0 && m.out != nil {
+		m.out.report(msg.Reply{Findings: &msg.Findings{Heavy: list, Short: m.short}})
+	}
+}
 
 var errShort = msg.MemoryShort()
 
 // stepShortage begins, continues or ends a shortage of memory.
 func (p *Partition) stepShortage(c *msg.Command) {
-	if c.Short && !p.short {
-		p.reportHeavy(p.listHeavy(), true)
-	}
-	p.short = c.Short
-	if p.short {
+	p.memory.setShort(c.Short)
+	if c.Short {
 		p.pruneAnswers()
 	}
 }
@@ -38,16 +141,16 @@ func (p *Partition) pruneAnswers() {
 
 // refuseIfShort refuses the request during a shortage, and reports whether it has.
 func (q request) refuseIfShort() bool {
-	if q.p.short {
+	if q.p.memory.isShort() {
 		q.refuse(errShort)
 	}
-	return q.p.short
+	return q.p.memory.isShort()
 }
 
 // refuseNewRun is refuseIfShort for the start of a workflow. A start that the present run
 // answers needs no memory.
 func (q request) refuseNewRun() bool {
-	if !q.p.short {
+	if !q.p.memory.isShort() {
 		return false
 	}
 	i := q.p.findInstance(q.Target)
@@ -127,88 +230,4 @@ func (p *Partition) pruneCrowded() {
 // refuseCompaction answers a request that has bypassed the node, which alone has files to compact.
 func (q request) refuseCompaction() {
 	q.refuse(msg.Errorf(msg.CodeConflict, "partition %d has no files to compact: send the request to a server", q.p.config.Partition))
-}
-
-// This file names the runs whose open activities fill the memory with their inputs. It refuses nothing.
-//
-// A sum for each run would cost every activity time and memory. Instead, the partition counts the bytes of all new
-// tasks, and measures the run whose task completes a portion. A heavy run completes many.
-
-const (
-	// heavySamples is the number of portions in Limits.HeavyRunBytes. A run that is alone is found at most one portion late.
-	heavySamples = 128
-	// heavyRunsMax bounds the remembered runs. Four of them fill the memory.
-	heavyRunsMax = 16
-)
-
-// heavyRuns has the runs of a partition that have passed Limits.HeavyRunBytes. It is not stored, because loading
-// their tasks finds them again.
-type heavyRuns struct {
-	untilSample int // bytes
-	found       []msg.Holder
-}
-
-// sampleInputs measures an instance that has just got a task, and reports each heavy run once.
-func (p *Partition) sampleInputs(i *instance) {
-	h := &p.heavy
-	if p.config.Limits.HeavyRunBytes == 0 {
-		h.untilSample = math.MaxInt
-		return
-	}
-	h.untilSample = p.config.Limits.HeavyRunBytes / heavySamples
-
-	if i.workflow() == nil {
-		return
-	}
-	run := msg.Holder{Workflow: i.ref, Run: i.workflow().Run}
-	if slices.Contains(h.found, run) {
-		return
-	}
-
-	weight, isHeavy := p.weigh(i, run.Run)
-	if !isHeavy {
-		return
-	}
-
-	// Make room in a full list by forgetting the runs that are no longer heavy.
-	if len(h.found) == heavyRunsMax {
-		h.found = slices.DeleteFunc(h.found, func(old msg.Holder) bool {
-			_, still := p.weigh(p.instances.byRef[old.Workflow], old.Run)
-			return !still
-		})
-	}
-	if len(h.found) < heavyRunsMax {
-		h.found = append(h.found, run)
-		p.reportHeavy([]msg.HeavyRun{weight}, p.short)
-	}
-}
-
-// weigh sums the open inputs of an instance, which may be nil. It reports whether they are too many, and the
-// instance still has the run.
-func (p *Partition) weigh(i *instance, run msg.Index) (weight msg.HeavyRun, isHeavy bool) {
-	if i == nil || i.workflow() == nil || i.workflow().Run != run {
-		return weight, false
-	}
-	weight = msg.HeavyRun{Ref: i.ref, Activities: i.owned.tasks.Len()}
-	for t := range i.owned.tasks.All() {
-		weight.Bytes += len(t.Input.Body)
-	}
-	return weight, weight.Bytes > p.config.Limits.HeavyRunBytes
-}
-
-// listHeavy returns the runs that are heavy now. It loads none, because a run on disk takes no memory.
-func (p *Partition) listHeavy() (list []msg.HeavyRun) {
-	for _, run := range p.heavy.found {
-		if weight, isHeavy := p.weigh(p.instances.byRef[run.Workflow], run.Run); isHeavy {
-			list = append(list, weight)
-		}
-	}
-	return list
-}
-
-// reportHeavy passes runs to the log of the node. A recovery has no output.
-func (p *Partition) reportHeavy(list []msg.HeavyRun, short bool) {
-	if len(list) > 0 && p.out != nil {
-		p.out.report(msg.Reply{Findings: &msg.Findings{Heavy: list, Short: short}})
-	}
 }

@@ -60,7 +60,7 @@ func (p *Partition) retryWideAt(i *instance, why *msg.Parked, at msg.Time) {
 	p.timers.Arm(at, func(p *Partition) {
 		switch {
 		case i.live == nil || i.live.parked != why:
-		case p.short:
+		case p.memory.isShort():
 			p.retryWideAt(i, why, p.now.Add(widePauseMin))
 		default:
 			faults := i.live.faults

@@ -64,7 +64,7 @@ type Partition struct {
 	sifted                     *siftedPasses // may be nil
 	externals                  externals
 	stats                      stats.Partition
-	short                      bool      // of memory; see limit_memory.go
+	memory                     memoryPressure
 	verified                   msg.Index // see verifySome
 
 	// Of the step in progress.
@@ -73,7 +73,6 @@ type Partition struct {
 
 	hasStreams bool // a task has opened a stream; until then no record needs settleStreams
 
-	heavy   heavyRuns
 	awaited watch.Starts // volatile
 }
 
@@ -172,6 +171,7 @@ func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	p.queues.locks, p.deadlocks.p, p.holding.p = p.locks, p, p
 	p.standstill.p = p
 	p.tickets = ticketBook{present: &p.present, count: &p.stats.Tickets, channels: p.channels, locks: locks, timers: &p.timers, log: p}
+	p.memory = memoryPressure{present: &p.present, limits: limits, instances: &p.instances}
 	indexed := views.Config{Partition: c.Partition, Partitions: c.Partitions, Indexes: c.Indexes, Code: c.CodeVersion}
 	if c.Index != nil {
 		indexed.Kinds = c.Kinds

@@ -194,7 +194,7 @@ func (p *Partition) processInput(in *input) (givenUp bool) {
 		p.handleFault(in, p.bound.refuseInput(m), true)
 	case i.kind.Strict && !i.exists && !in.handler.Creates, i.kind.Initialised && !i.exists && in.handler.Mode == msg.ModeRead:
 		p.completeInput(in, &msg.Outcome{Err: notCreatedError(i.ref)})
-	case i.kind.Initialised && !i.exists && p.short && in.external:
+	case i.kind.Initialised && !i.exists && p.memory.isShort() && in.external:
 		p.refuseFlight(in, errShort)
 	case i.kind.Initialised && !i.exists:
 		p.startInitialiser(in)
@@ -321,7 +321,7 @@ func (p *Partition) endRun(in *input, o *msg.Outcome) {
 		p.deferInput(in, o)
 	case !in.hasCaller() && (o.Err == nil || o.Keep) && p.bound.refuse(o) != nil:
 		p.handleFault(in, p.bound.refuse(o).Message, true)
-	case p.short && in.external && in.needsMemory(o):
+	case p.memory.isShort() && in.external && in.needsMemory(o):
 		l.faults = 0
 		p.refuseFlight(in, errShort)
 	default:

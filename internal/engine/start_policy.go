@@ -120,38 +120,6 @@ func (q request) conflictWithNextRun(i *instance) *msg.Error {
 	return nil
 }
 
-// nextStart returns the first waiting message that will begin a run of an id without an open one, or nil. Such a message
-// waits behind a query, for example, or until the partition has queued its inboxes after a restart.
-func (i *instance) nextStart(now msg.Time) *msg.Message {
-	w := i.workflow()
-	if w != nil && !w.Status.Ended() {
-		return nil
-	}
-	begins := func(m *msg.Message) bool {
-		if i.kind.startsRun(m.Handler) {
-			return isFree(w) && m.NotBefore <= now
-		}
-		if !i.isStart(m) || (m.Deadline > 0 && now > m.Deadline) {
-			return false
-		}
-		return w == nil || (m.NotBefore <= now && (renews(m, w) || (i.isReplacedBy(m.OnConflict, m.Marks, m.Payload) && i.standingOutcome(m) == nil)))
-	}
-
-	for n := 0; i.live != nil && n < i.live.queue.Len(); n++ {
-		if m := (*i.live.queue.At(n)).message; begins(m) {
-			return m
-		}
-	}
-	if i.owned != nil && i.owned.asleep {
-		for a := range i.owned.inbox.All() {
-			if begins(a.message) {
-				return a.message
-			}
-		}
-	}
-	return nil
-}
-
 // hasRoomToJoin reports whether a run has room for a renewing start, and for the starts in its inbox. No limit refuses
 // an accepted start whose sender waits. Others can do without a place. The instance may be nil.
 func (q request) hasRoomToJoin(i *instance) bool {

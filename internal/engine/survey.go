@@ -39,9 +39,9 @@ func (q request) survey() {
 	f.FromCounts = s.Survey.FromCounts
 	if f.Partitions = p.config.Partitions; f.Next.Kind == "" {
 		f.Turns, f.Reads, f.Activities, f.Records = p.stats.Turns, p.stats.Reads, p.stats.TasksAsked, uint64(p.index)
-		f.Unfit, f.Checking, f.Short = p.checks.unfit, !p.checks.done && !p.inactive, p.short
+		f.Unfit, f.Checking, f.Short = p.checks.unfit, !p.checks.done && !p.inactive, p.memory.isShort()
 		if s.Subject == msg.SubjectOverview {
-			f.Heavy = p.listHeavy()
+			f.Heavy = p.memory.listHeavy()
 		}
 	}
 	if f.FromIndex = s.Survey.FromIndex; f.FromIndex && s.From.Kind == "" {

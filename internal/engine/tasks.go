@@ -74,10 +74,7 @@ func (p *Partition) setTask(i *instance, t *msg.Task) (entry *task, isNew bool) 
 	entry = new(task)
 	entry.Task = *t // a literal would copy the task twice
 	i.ensureOwned().tasks.Put(t.Name(), entry)
-	p.heavy.untilSample -= len(t.Input.Body)
-	if p.heavy.untilSample < 0 {
-		p.sampleInputs(i)
-	}
+	p.memory.countInput(i, len(t.Input.Body))
 	return entry, true
 }
 

@@ -38,58 +38,6 @@ func (q request) runningWorkflow(wanted msg.WorkflowStatus) *instance {
 	return i
 }
 
-// refuseForWorkflow refuses a submission that the workflow would give up, and reports
-// whether it has refused it: a signal to an ended workflow, or a start that conflicts with
-// the present run.
-func (q request) refuseForWorkflow(h *handler) bool {
-	if h.Mode == msg.ModeSignal {
-		q.p.takeDelayedStart(q.p.findInstance(q.Target))
-	}
-	i := q.p.findInstance(q.Target)
-	if err := q.refusalOfCondition(i); err != nil {
-		q.rejectSubmission(q.p.index, err)
-		return true
-	}
-	if i == nil || i.workflow() == nil {
-		return false
-	}
-	switch known := i.workflow(); {
-	case known.IsErased():
-		q.reply(i.index, msg.Reply{Err: known.Err})
-	case h.StartsRun && isFree(known) && !q.IfStarted:
-		return false
-	case h.Mode == msg.ModeSignal && known.HandedOver() && (known.Status.Ended() || !i.passesSignals()):
-		q.rejectSubmission(i.index, handedOverError(i))
-	case h.Mode == msg.ModeSignal && known.Status.Ended():
-		q.rejectSubmission(i.index, msg.Errorf(msg.CodeConflict, "%s has ended; it is %s and takes no signals", q.Target, known.Status))
-	case h.Mode == msg.ModeWorkflow && q.OnConflict == msg.ConflictRenewIfFailed && hasNoResult(known, h): // its answer could not name the target
-		q.rejectSubmission(i.index, handedOverError(i))
-	case h.Mode == msg.ModeWorkflow:
-		same := i.wasStartedWith(q.Payload)
-		policy := i.policyFor(q.OnConflict, q.Marks)
-		if succeeds(policy, known) || policy == msg.ConflictAttach && same && !known.Tombstone {
-			return false
-		}
-		q.rejectSubmission(i.index, q.conflictWith(i))
-	default:
-		return false
-	}
-	return true
-}
-
-// replaceRun terminates the run that a start replaces. It does not wait for the run, which
-// may be parked or in the middle of a turn. A scheduled run is neither, and leaves its signals to
-// the next one.
-func (q request) replaceRun(h *handler) {
-	i := q.p.findInstance(q.Target)
-	if h.Mode != msg.ModeWorkflow || q.OnConflict != msg.ConflictReplace || q.NotBefore > q.p.now || i == nil || i.workflow() == nil {
-		return
-	}
-	if known := i.workflow(); !known.Status.Ended() && known.Due == 0 && !i.wasStartedWith(q.Payload) {
-		q.p.terminateRun(i, q.origin(), replaced, nil)
-	}
-}
-
 // startReply returns the reply to a submitted start. It contains the header of the
 // workflow, unless the start replaces the present run later.
 func (q request) startReply(id msg.InvocationID) msg.Reply {
