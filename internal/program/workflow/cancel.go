@@ -20,6 +20,17 @@ import (
 //  3. The context for libraries ends only when its strand has got the cancellation, because the run may still complete.
 //  4. Until then, the strand takes the cancellation neither for a timeout nor for a timer that has fired.
 
+// cancellation says whether a run was cancelled, and what that does to its waits.
+type cancellation uint8
+
+const (
+	notCancelled    cancellation = iota
+	cancelAtOnce                 // before format 8: each wait ends at once
+	cancelAfterWork              // a wait for running work gets its result first
+)
+
+func (r *run) isCancelled() bool { return r.cancellation != notCancelled }
+
 // notice is what a strand knows of the cancellation of a patient run.
 type notice struct {
 	outlasted bool // one of its waits has returned a result in place of the cancellation
@@ -34,11 +45,14 @@ type notice struct {
 // and abandoned children. Calls and events continue. A run or pass that has inherited the cancellation may follow
 // a wait that has outlasted it.
 func (r *run) cancel(inherited bool) {
-	if r.cancelled {
+	if r.isCancelled() {
 		return
 	}
-	r.cancelled = true
-	r.patient = r.rules.Defaults() && (r.end.phase == phaseRunning || r.end.rules.Defaults())
+	// An ending keeps the rules under which it began.
+	r.cancellation = cancelAtOnce
+	if r.rules.Defaults() && (r.end.phase == phaseRunning || r.end.rules.Defaults()) {
+		r.cancellation = cancelAfterWork
+	}
 
 	if steps := sorted(r.work.open); r.width.shared != nil {
 		r.strands.spawnFirst(func() { r.cancelInParts(steps) })
@@ -48,7 +62,7 @@ func (r *run) cancel(inherited bool) {
 	r.cancelUnawaited(CloseWait)
 
 	for _, c := range r.strands.coroutines {
-		c.notice.outlasted = inherited && r.patient
+		c.notice.outlasted = inherited && r.cancellation == cancelAfterWork
 	}
 	r.strands.wakeAll()
 }
@@ -105,7 +119,7 @@ func (r *run) takeReplies(isLast bool) {
 
 func (r *run) cancelActivity(f *Future) {
 	switch {
-	case r.patient:
+	case r.cancellation == cancelAfterWork:
 		r.work.letFinish(f)
 		r.writer.FinishActivity(f.step)
 	case r.rules.Unified():
@@ -136,7 +150,7 @@ func withoutCause(err *msg.Error) *msg.Error {
 }
 
 // isPatient reports whether the cancellation of a patient run has reached the context.
-func (x *Context) isPatient() bool { return x.run.patient && !x.shielded }
+func (x *Context) isPatient() bool { return x.run.cancellation == cancelAfterWork && !x.shielded }
 
 // noteOutlasted notes that the current strand goes on with the result of some work.
 func (x *Context) noteOutlasted() {
@@ -155,7 +169,7 @@ func (x *Context) noteError(err *msg.Error) *msg.Error {
 
 // hasCancellation reports whether the outcome of a future is the cancellation of a patient run.
 func (r *run) hasCancellation(f *Future) bool {
-	if !r.patient || f.err == nil || f.err.Code != msg.CodeCancelled {
+	if r.cancellation != cancelAfterWork || f.err == nil || f.err.Code != msg.CodeCancelled {
 		return false
 	}
 	return f.state == stepFinishing || f.cutShort || (!f.shielded && f.state != stepStopped)
@@ -281,7 +295,7 @@ func (x *Context) RefusedPromiseID() string {
 }
 
 // HasEndedContexts reports whether a context of ForLibraries may have ended.
-func (x *Context) HasEndedContexts() bool { return x.run.patient }
+func (x *Context) HasEndedContexts() bool { return x.run.cancellation == cancelAfterWork }
 
 // isAwaitedDespiteCancellation reports whether the strand keeps a cancelled wait of another one from ending.
 func (c *coroutine) isAwaitedDespiteCancellation() bool {

@@ -16,7 +16,7 @@ func (x *Context) refuse(kind msg.StepKind, name string, lasting bool) *Future {
 		return &Future{done: true, err: err, state: stepStopped}
 	}
 
-	if r.patient && kind.HasEffect() {
+	if r.cancellation == cancelAfterWork && kind.HasEffect() {
 		r.strands.current.notice.noteRefused()
 	}
 	r.noteRefusedStep()

@@ -150,13 +150,13 @@ func (x *Context) AwaitUntilCancelled(f *Future) *msg.Error {
 // awaitedRequests returns the updates, events and stopped children for which the other strands wait. The end of the run
 // waits for those without a bound, because a strand may register their compensation when it gets the result.
 func (r *run) awaitedRequests() (steps []msg.StepNumber) {
-	if !r.end.rules.Defaults() || (r.cancelled && !r.patient) {
+	if !r.end.rules.Defaults() || r.cancellation == cancelAtOnce {
 		return nil
 	}
 
 	// Code that has raced a strand against a timer has chosen its own bound. After a cancellation all waits look lost.
 	note := func(f *Future) {
-		if !f.done && r.work.endsByItself(f) && (r.cancelled || !f.hasLost()) {
+		if !f.done && r.work.endsByItself(f) && (r.isCancelled() || !f.hasLost()) {
 			steps = append(steps, f.step)
 		}
 	}

@@ -51,8 +51,8 @@ func (r *run) concludeUnified(output msg.Payload, err *msg.Error) *msg.Error {
 	e.failed = err != nil
 	for due := true; due; due = e.hasDueFunction() {
 		// 1. After an error or a cancellation, stop the work.
-		e.phase, e.wasCancelled = phaseUndoing, r.cancelled
-		if e.failed || r.cancelled {
+		e.phase, e.wasCancelled = phaseUndoing, r.isCancelled()
+		if e.failed || r.isCancelled() {
 			r.warnOfKeptChildren(err)
 			r.stopBeforeFunctions()
 		}
@@ -125,7 +125,7 @@ func (r *run) stopBeforeFunctions() {
 	}
 
 	if r.takesStop(!r.leavesReads() && (goesOn || r.isFollowed())) {
-		r.stop(!r.cancelled || r.patient)
+		r.stop(r.cancellation != cancelAtOnce)
 	}
 }
 
@@ -155,7 +155,7 @@ func (r *run) afterCleanup(err, failure *msg.Error) *msg.Error {
 	e := &r.end
 
 	// Operators do not look at completed or cancelled runs, and the next pass of a loop drops the history.
-	isUnseen := err == nil || (err.Code == msg.CodeCancelled && r.cancelled && !e.undoFailed)
+	isUnseen := err == nil || (err.Code == msg.CodeCancelled && r.isCancelled() && !e.undoFailed)
 	if !isUnseen || !e.rules.Defaults() {
 		return joined(err, msg.LaterCleanup, failure)
 	}
@@ -226,7 +226,7 @@ func (r *run) awaitWanted() {
 	}
 	for _, f := range r.openWork() {
 		isRequest := f.kind == msg.StepCall || f.kind == msg.StepEvent // no stop would end it
-		r.awaitUntil(func() bool { return f.done || r.cancelled || (!isRequest && f.hasLost()) }, f)
+		r.awaitUntil(func() bool { return f.done || r.isCancelled() || (!isRequest && f.hasLost()) }, f)
 	}
 	for _, f := range slices.Clone(r.held.brief) { // sent messages are among them
 		r.awaitUntil(func() bool { return f.done || r.isNewlyCancelled() }, f)
@@ -234,7 +234,7 @@ func (r *run) awaitWanted() {
 }
 
 // isNewlyCancelled reports whether a cancellation has come too late for stopBeforeFunctions. It then leads to stopRest.
-func (r *run) isNewlyCancelled() bool { return r.cancelled && !r.end.wasCancelled }
+func (r *run) isNewlyCancelled() bool { return r.isCancelled() && !r.end.wasCancelled }
 
 // leaveStoppedChildren ends the waits for the runs that stopped scopes have only joined, so that these do not delay
 // the end of the run. The run cannot tell them from its own children, which ignore the second request.
@@ -268,12 +268,22 @@ func (r *run) stopRest(tails bool) {
 		r.strands.freezeStrands()
 		r.markUnawaited(false)
 	}
-	grace := r.patient && r.work.hasFinishing() // the end of the run would end those attempts' contexts
-	if r.hasStoppable() && r.takesStop(!r.leavesReads() && (grace || tails || r.held != nil || r.isFollowed() || r.strands.others() > 0)) {
+	grace := r.cancellation == cancelAfterWork && r.work.hasFinishing() // the end of the run would end those attempts' contexts
+	if r.hasStoppable() && r.takesStop(r.mustAwaitStoppedWork(grace, tails)) {
 		r.stop(grace)
 	} else if r.end.failed {
 		r.letStrandsRun()
 	}
+}
+
+// mustAwaitStoppedWork reports whether the run has to stay open until the work that stopRest stops has ended. It is
+// not pure: leavesReads notes its answer in the run, and so has to come first.
+func (r *run) mustAwaitStoppedWork(grace, tails bool) bool {
+	if r.leavesReads() {
+		return false
+	}
+	couldBeOvertaken := tails || r.held != nil || r.isFollowed()
+	return grace || couldBeOvertaken || r.strands.others() > 0
 }
 
 // 5. Wait until nothing uses the locks.

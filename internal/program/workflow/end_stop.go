@@ -129,7 +129,7 @@ func (r *run) halt() {
 	if c.result != nil {
 		c.result.complete(msg.Payload{}, msg.Errorf(msg.CodeCancelled, "the strand was stopped: the function of the workflow has failed or was cancelled"))
 	}
-	if r.end.rules.Unified() || r.patient {
+	if r.end.rules.Unified() || r.cancellation == cancelAfterWork {
 		c.exits = true
 		runtime.Goexit() // runs the deferred functions, which cannot stop it as they could stop a panic
 	}

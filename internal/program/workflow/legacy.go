@@ -13,7 +13,7 @@ import (
 
 // concludeMarked is concludeUnified for msg.RulesMarked.
 func (r *run) concludeMarked(output msg.Payload, err *msg.Error) *msg.Error {
-	wasCancelled := r.cancelled
+	wasCancelled := r.isCancelled()
 	if err != nil || wasCancelled {
 		r.cancelUnawaited(CloseCancel)
 		r.stopWork(err != nil)
@@ -76,7 +76,7 @@ func (r *run) endWork() {
 		r.held.lastStop = r.cursor.Steps()
 	}
 	steps := r.closeSteps()
-	if !r.cancelled {
+	if !r.isCancelled() {
 		r.awaitFutures(r.work.futuresOf(r.work.openActivities(steps)), msg.StopFinishTime)
 	}
 	if len(r.work.openActivities(steps)) > 0 {
@@ -112,7 +112,7 @@ func (r *run) awaitLateChildren() {
 }
 
 // awaitHeld waits for all steps that were requested under locks, so that they end before
-// this run or its parent releases the locks. WasCancelled is r.cancelled at the return of the function.
+// this run or its parent releases the locks. WasCancelled is r.isCancelled() at the return of the function.
 func (r *run) awaitHeld(wasCancelled bool) {
 	if r.held == nil {
 		return
@@ -127,7 +127,7 @@ func (r *run) awaitHeld(wasCancelled bool) {
 
 	r.held.closed = true
 	r.stopLeftovers() // a strand may have started a child during the wait
-	wasCancelled = r.cancelled
+	wasCancelled = r.isCancelled()
 	for _, f := range slices.Concat(r.held.brief, r.held.calls, r.held.long) {
 		r.outlast(f)
 	}
@@ -174,8 +174,8 @@ func (r *run) awaitUnfinished() {
 func (r *run) awaitOrStop(f *Future) {
 	x := &Context{run: r, shielded: true}
 	f.shielded = true
-	wasCancelled := r.cancelled
-	_ = x.wait([]*Future{f}, func() bool { return f.done || r.cancelled != wasCancelled }) // shielded, so it has no error
+	wasCancelled := r.isCancelled()
+	_ = x.wait([]*Future{f}, func() bool { return f.done || r.isCancelled() != wasCancelled }) // shielded, so it has no error
 	r.stopIfCancelledSince(wasCancelled, f.step)
 	r.outlast(f)
 }
@@ -183,7 +183,7 @@ func (r *run) awaitOrStop(f *Future) {
 // stopIfCancelledSince stops all unfinished work if the run is cancelled, and was not earlier. Awaited is the step for
 // which the run waits, or 0.
 func (r *run) stopIfCancelledSince(wasCancelled bool, awaited msg.StepNumber) {
-	if r.cancelled == wasCancelled {
+	if r.isCancelled() == wasCancelled {
 		return
 	}
 	r.stopAtCut()
@@ -196,7 +196,7 @@ func (r *run) stopIfCancelledSince(wasCancelled bool, awaited msg.StepNumber) {
 // stopLeftovers stops the work that a cancelled run has started since its last stop, unless that ends in time.
 // No further cancellation would stop it.
 func (r *run) stopLeftovers() {
-	if !r.cancelled {
+	if !r.isCancelled() {
 		return
 	}
 	steps := slices.DeleteFunc(r.work.unfinishedSteps(), func(step msg.StepNumber) bool {

@@ -245,7 +245,7 @@ func (r *run) checkMemory() {
 
 	steps, strands := len(r.work.open), len(r.strands.coroutines)
 	needed := replayedBytesMin*(steps+strands) + stackBytesMin*r.strands.begun + w.added + w.portion
-	r.fail(&tooWide{steps: steps + sent, strands: strands, cancelled: r.cancelled, neededKiB: uint32(needed >> 10)})
+	r.fail(&tooWide{steps: steps + sent, strands: strands, cancelled: r.isCancelled(), neededKiB: uint32(needed >> 10)})
 }
 
 // stillLacksMemory reports whether the repeat of a turn would be given up again. Its replay could begin a shortage for nothing.
@@ -257,7 +257,7 @@ func (r *Runtime) stillLacksMemory(t *msg.Turn) bool {
 // lacksMemory measures the memory, and reports whether the run cannot grow until its next check.
 func (r *run) lacksMemory(memory program.Memory) bool {
 	w := &r.width
-	if r.cancelled && r.openBytes()+w.sentBytes <= w.atCancellation+cleanupPortions*w.portion {
+	if r.isCancelled() && r.openBytes()+w.sentBytes <= w.atCancellation+cleanupPortions*w.portion {
 		return memory.IsExhausted()
 	}
 
@@ -268,7 +268,7 @@ func (r *run) lacksMemory(memory program.Memory) bool {
 
 // noteCancellation notes the width of a run whose cancellation is about to end its steps.
 func (r *run) noteCancellation(name string) {
-	if r.cancelled {
+	if r.isCancelled() {
 		return
 	}
 	r.width.atCancellation = r.openBytes() + r.width.sentBytes

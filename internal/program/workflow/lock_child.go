@@ -191,7 +191,7 @@ func (x *Context) startLate(q *request) *Future {
 	f := (&Context{run: r, shielded: true, values: x.values}).Child(q.start, q.policy)
 	f.shielded = x.shielded
 	switch {
-	case r.cancelled && !x.shielded:
+	case r.isCancelled() && !x.shielded:
 		r.cancelChild(f.step)
 	case cancelled:
 		r.stopChild(f.step)
