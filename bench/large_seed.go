@@ -118,7 +118,7 @@ func (g seeding) write(ctx context.Context, directory string) (bytes int64, err 
 	}
 
 	checkpoints, err := g.writePartitions(ctx, store)
-	if err := errors.Join(err, host.Raise(ctx, data, msg.ReaderRows)); err != nil {
+	if err := errors.Join(err, host.Raise(ctx, data, msg.FormatRows)); err != nil {
 		return 0, err
 	}
 	if err := store.Publish(checkpoints); err != nil {

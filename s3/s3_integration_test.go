@@ -207,7 +207,7 @@ func (r *rig) withoutBucket(write int, flags ...string) {
 	n.write(write, "in files")
 	format := get[answer.Overview](n, "/v1/overview").Format
 	n.stop()
-	if requests := r.proxy.Requests(http.MethodGet) + r.proxy.Requests(http.MethodPut) - before; format != msg.ReaderNewest || requests > 0 {
-		r.Errorf("%q: got format %d and %d requests to the bucket, want %d and none", flags, format, requests, msg.ReaderNewest)
+	if requests := r.proxy.Requests(http.MethodGet) + r.proxy.Requests(http.MethodPut) - before; format != msg.FormatNewest || requests > 0 {
+		r.Errorf("%q: got format %d and %d requests to the bucket, want %d and none", flags, format, requests, msg.FormatNewest)
 	}
 }

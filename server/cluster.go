@@ -162,7 +162,7 @@ func (b *clusterBackend) join(ctx context.Context) (host.Cluster, net.Listener, 
 		URL: s.config.Cluster, Partitions: b.partitions, Groups: b.groups,
 		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
 		App: s.program.Describe().App, RenamedFrom: s.config.RenamedFrom, Kinds: s.program.Describe().Kinds, Lineage: lineage, KeyCheck: s.keyCheck(),
-		Reader: msg.ReaderDoor, Waits: b.waits, Files: b.files, Release: Version(),
+		Reader: msg.FormatServedMin, Waits: b.waits, Files: b.files, Release: Version(),
 	})
 	if err != nil {
 		return nil, nil, errors.Join(err, listener.Close())

@@ -101,7 +101,7 @@ func refuseRelease(t *testing.T, name string, f Files) {
 	}
 	c.Files = Files{}
 	s := startServer(t, c).waitReady()
-	wantFormat(t, []*runningServer{s}, msg.ReaderNewest)
+	wantFormat(t, []*runningServer{s}, msg.FormatNewest)
 	endAll(t, s)
 
 	c.Files = f

@@ -24,9 +24,9 @@ const (
 
 // keepAskingFormats lets a replica know the release of each member before that one is lost.
 func keepAskingFormats(ctx context.Context, r *raft.Replica) {
-	r.AskFormats(ctx, msg.ReaderNewest)
+	r.AskFormats(ctx, msg.FormatNewest)
 	for retry.Sleep(ctx, formatsAskEvery) {
-		r.AskFormats(ctx, msg.ReaderNewest)
+		r.AskFormats(ctx, msg.FormatNewest)
 	}
 }
 
@@ -49,7 +49,7 @@ func (n *replicaNode) awaitFormat(ctx context.Context, h *raft.Host) error {
 	defer n.door.Explain(nil)
 	waits := olderWait(n.server.config.Logger, n.door.Explain)
 	for {
-		err := h.CheckRaise(ctx, msg.ReaderDoor)
+		err := h.CheckRaise(ctx, msg.FormatServedMin)
 		if !errors.Is(err, host.ErrOlderNode) {
 			return err
 		}

@@ -111,7 +111,7 @@ func TestIncompleteWrapperOfAHostIsRefusedUntilItIsCompleted(t *testing.T) {
 			wantUnchanged(t, dir, before)
 
 			s := startServer(t, Config{Host: withFiles{h}}).waitReady()
-			s.wantFormatNow(msg.ReaderNewest)
+			s.wantFormatNow(msg.FormatNewest)
 			s.wantTallies()
 			s.mustEnd()
 		})
@@ -120,7 +120,7 @@ func TestIncompleteWrapperOfAHostIsRefusedUntilItIsCompleted(t *testing.T) {
 
 func TestDataOfFormat1IsConvertedWithoutAFlag(t *testing.T) {
 	t.Parallel()
-	for keep, want := range map[bool]int{false: msg.ReaderNewest, true: msg.ReaderDoor} {
+	for keep, want := range map[bool]int{false: msg.FormatNewest, true: msg.FormatServedMin} {
 		c := Config{DataDir: oldTallies(t), KeepFormat: keep}
 		for range 2 { // the second start finds rows
 			s := startServer(t, c).waitReady()
@@ -150,7 +150,7 @@ func TestNewDataOfEveryProgramGetsTheSameFormat(t *testing.T) {
 			c.DataDir = t.TempDir()
 			c.Partitions = 1
 			s := startServer(t, c).waitReady()
-			s.wantFormatNow(msg.ReaderNewest)
+			s.wantFormatNow(msg.FormatNewest)
 			s.mustEnd()
 		})
 	}

@@ -16,13 +16,13 @@ func TestSingleServerHasItsFormatWhenItIsReady(t *testing.T) {
 		config Config
 		want   int
 	}{
-		"from format 3":            {"kiosk-format3", Config{}, msg.ReaderNewest},
-		"from format 6":            {"kiosk-format6", Config{}, msg.ReaderNewest},
-		"from format 6 with pools": {"kiosk-format6", Config{Pools: pools}, msg.ReaderNewest},
-		"from format 7":            {"kiosk-format7", Config{}, msg.ReaderNewest},
-		"format 3 is not kept":     {"kiosk-format3", Config{KeepFormat: true}, msg.ReaderDoor},
-		"format 6 is not kept":     {"kiosk-format6", Config{KeepFormat: true}, msg.ReaderDoor},
-		"format 7 is not kept":     {"kiosk-format7", Config{KeepFormat: true}, msg.ReaderDoor},
+		"from format 3":            {"kiosk-format3", Config{}, msg.FormatNewest},
+		"from format 6":            {"kiosk-format6", Config{}, msg.FormatNewest},
+		"from format 6 with pools": {"kiosk-format6", Config{Pools: pools}, msg.FormatNewest},
+		"from format 7":            {"kiosk-format7", Config{}, msg.FormatNewest},
+		"format 3 is not kept":     {"kiosk-format3", Config{KeepFormat: true}, msg.FormatServedMin},
+		"format 6 is not kept":     {"kiosk-format6", Config{KeepFormat: true}, msg.FormatServedMin},
+		"format 7 is not kept":     {"kiosk-format7", Config{KeepFormat: true}, msg.FormatServedMin},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.config.DataDir = storedData(t, test.data)
@@ -44,7 +44,7 @@ func TestKeepFormatDoesNotLowerTheFormat(t *testing.T) {
 
 	c.KeepFormat = true
 	s = openKiosk(t, c)
-	s.wantFormatNow(msg.ReaderNewest)
+	s.wantFormatNow(msg.FormatNewest)
 	wantDistinct(t, s.finish("open", "ann"))
 	s.mustEnd()
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-func TestNodeWaitsVisiblyForOneThatLacksTheFormatOfTheDoor(t *testing.T) {
+func TestNodeWaitsVisiblyForOneThatLacksTheConvertedFormat(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
 	t.Parallel()
 	schema, err := database.NewSchema(t.Context(), database.ForTest(t).URL(), "mixed")
@@ -32,7 +32,7 @@ func TestNodeWaitsVisiblyForOneThatLacksTheFormatOfTheDoor(t *testing.T) {
 	}
 	defer conn.Close(t.Context())
 	_, beatErr := old.Beat(t.Context()) // without a session, it would count as killed
-	_, err = conn.Exec(t.Context(), "UPDATE node SET format = $1", msg.ReaderDoor-1)
+	_, err = conn.Exec(t.Context(), "UPDATE node SET format = $1", msg.FormatServedMin-1)
 	if err := errors.Join(beatErr, err); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestNodeWaitsVisiblyForOneThatLacksTheFormatOfTheDoor(t *testing.T) {
 		t.Fatal(err)
 	}
 	newer.waitReady().count("a", 1)
-	wantFormat(t, []*runningServer{newer}, msg.ReaderDoor)
+	wantFormat(t, []*runningServer{newer}, msg.FormatServedMin)
 	endAll(t, newer)
 }
 
@@ -58,7 +58,7 @@ func TestLeaderOfOldDataWaitsVisiblyForEachReplica(t *testing.T) {
 
 	servers = append(servers, startServer(t, c[2]).waitReady())
 	servers[0].awaitAnswer("/readyz", `"ready"`)
-	wantFormat(t, servers, msg.ReaderNewest)
+	wantFormat(t, servers, msg.FormatNewest)
 	endAll(t, servers...)
 }
 

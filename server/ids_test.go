@@ -158,7 +158,7 @@ func TestRepeatOfAnAttemptKeepsItsIDAndHasAnotherExecution(t *testing.T) {
 	t.Parallel()
 	wantRepeat := func(t *testing.T, dir string, first holdfast.Attempt) {
 		s := openKiosk(t, Config{DataDir: dir, ShutdownTimeout: time.Second})
-		s.wantFormatNow(msg.ReaderNewest)
+		s.wantFormatNow(msg.FormatNewest)
 		if repeat := <-s.attempts; repeat.ID != first.ID || repeat.Execution == first.Execution || repeat.Execution == "" {
 			t.Errorf("got %+v and then %+v, want one ID and two executions", first, repeat)
 		}

@@ -33,7 +33,7 @@ func TestOverviewHasTheWritesAndTheLastCheckpoint(t *testing.T) {
 }
 
 func TestOverviewHasAStoreOnlyWhileALogGroupIsOpen(t *testing.T) {
-	for _, format := range []int{0, msg.ReaderNewest} {
+	for _, format := range []int{0, msg.FormatNewest} {
 		c, o := newNodeCollector(), new(answer.Overview)
 		c.stores = new(stores)
 		c.watch(counted{stats: node.Stats{Format: format}}, nil)

@@ -36,7 +36,7 @@ func TestDataOfAnotherBuildIsOpenedAndContinued(t *testing.T) {
 
 func handOverData(t *testing.T, storage string) {
 	t.Parallel()
-	file := fmt.Sprint(storage, formatSuffix, msg.ReaderNewest, ".txt")
+	file := fmt.Sprint(storage, formatSuffix, msg.FormatNewest, ".txt")
 	to, from := *writeDataTo, *readDataFrom
 	if to == "" && from == "" {
 		to = t.TempDir()

@@ -22,7 +22,7 @@ func TestProgramWithCarryRaisesTheOldestData(t *testing.T) {
 				return holdfast.HeaderFrom(ctx.Context(), "tenant"), nil
 			}))
 			servers := startAll(t, storedFormats[name].open(t, c, readGolden(t, "testdata/releases/2a95a3a/"+name+".txt")))
-			wantFormat(t, servers, msg.ReaderNewest)
+			wantFormat(t, servers, msg.FormatNewest)
 			renew := holdfast.OnConflict(holdfast.Renew)
 			for n, s := range servers {
 				want := fmt.Sprint("tenant-", n)

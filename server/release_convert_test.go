@@ -233,7 +233,7 @@ func (h storedHeaps) wantServed(t *testing.T, disk *simdisk.Disk) {
 	for n := range h.count + 1 {
 		s.expect("POST", fmt.Sprintf("/v1/entities/heap/%d/weigh", n), "", 200, fmt.Sprint(h.bytes+n))
 	}
-	wantFormat(t, []*runningServer{s}, msg.ReaderNewest)
+	wantFormat(t, []*runningServer{s}, msg.FormatNewest)
 	endAll(t, s)
 }
 
@@ -246,8 +246,8 @@ func wantWhole(t *testing.T, disk *simdisk.Disk, want string, isConverted bool) 
 	}
 
 	h := openHost(t, onSimulated(disk))
-	if err := convertHost(t, h, c); err != nil || host.ReaderOf(h) != msg.ReaderDoor {
-		t.Fatalf("the next attempt: got format %d and %v, want %d", host.ReaderOf(h), err, msg.ReaderDoor)
+	if err := convertHost(t, h, c); err != nil || host.ReaderOf(h) != msg.FormatServedMin {
+		t.Fatalf("the next attempt: got format %d and %v, want %d", host.ReaderOf(h), err, msg.FormatServedMin)
 	}
 	if got, hasRows := dumpHost(t, onSimulated(disk), c); got != want || !hasRows {
 		t.Fatalf("after the next attempt: got rows %v and\n%s\nwant\n%s", hasRows, got, want)

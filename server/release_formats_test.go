@@ -235,7 +235,7 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration)
 	if !isInRows(release, name) && configs[0].Cluster == "" {
 		compareConverted(t, configs[0])
 	}
-	if format >= msg.ReaderDefaults && strings.HasPrefix(name, "directory") {
+	if format >= msg.FormatDefaults && strings.HasPrefix(name, "directory") {
 		wantStoredOpenIndex(t, stored.open(t, c, readGolden(t, file))[0])
 	}
 
@@ -279,7 +279,7 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration)
 		}
 	}
 
-	wantFormat(t, servers, msg.ReaderNewest)
+	wantFormat(t, servers, msg.FormatNewest)
 	endAll(t, servers...)
 	wantRows(t, configs)
 }
@@ -339,8 +339,8 @@ func writeFormats(t *testing.T) {
 // writeData writes a file with the data that its name asks for, and the file with the values that its runs have seen.
 func writeData(t *testing.T, file string, write func(*testing.T, Config, writing) []byte) {
 	name := strings.TrimSuffix(filepath.Base(file), ".txt")
-	if _, format := parseName(name); format != msg.ReaderNewest {
-		t.Fatalf("%s: this version writes only format %d", name, msg.ReaderNewest)
+	if _, format := parseName(name); format != msg.FormatNewest {
+		t.Fatalf("%s: this version writes only format %d", name, msg.FormatNewest)
 	}
 	c := depotConfig(t, name)
 	w := writing{pier: newPier(c.App, file)}

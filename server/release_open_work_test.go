@@ -49,7 +49,7 @@ func wantWholeOpenIndex(t *testing.T, c Config) {
 	t.Helper()
 	for serve := 250 * time.Millisecond; serve < soon; serve *= 2 {
 		s := startServer(t, c).waitReady()
-		wantFormat(t, []*runningServer{s}, msg.ReaderNewest) // its overview begins the build
+		wantFormat(t, []*runningServer{s}, msg.FormatNewest) // its overview begins the build
 		time.Sleep(serve)
 		endAll(t, s)
 

@@ -36,8 +36,8 @@ func pierOf(depot *holdfast.App, file string) *pier {
 	_, format := parseName(name)
 	return &pier{
 		depot:      depot,
-		hasSlipway: format >= msg.ReaderFacts,
-		hasJetty:   format >= msg.ReaderRules,
+		hasSlipway: format >= msg.FormatFacts,
+		hasJetty:   format >= msg.FormatRules,
 		isRestored: isBackup(name),
 		seen:       map[string]logbook{},
 	}
@@ -97,7 +97,7 @@ func (p *pier) fillOlder(t *testing.T, configs []Config) {
 		v.await("workflows/voyage/KEY-old-way/history", `"kind":"signal"`)
 		v.startRepaint("1")
 	}
-	wantFormat(t, servers, msg.ReaderNewest) // otherwise the first part would have only runs from before the raise
+	wantFormat(t, servers, msg.FormatNewest) // otherwise the first part would have only runs from before the raise
 	endAll(t, servers...)
 }
 

@@ -50,7 +50,7 @@ func moveGolden(t *testing.T, file string, moves []int) string {
 		}
 		data = move.To
 	}
-	wantRowsAtTheDoor(t, data)
+	wantRowsAfterConversion(t, data)
 
 	// The checks read the name of the release from the path, and some need the other files of the release.
 	release := filepath.Join(t.TempDir(), filepath.Base(filepath.Dir(file)))
@@ -64,8 +64,8 @@ func moveGolden(t *testing.T, file string, moves []int) string {
 	return moved
 }
 
-// wantRowsAtTheDoor fails unless a directory has rows, and the oldest format that this release writes.
-func wantRowsAtTheDoor(t *testing.T, dir string) {
+// wantRowsAfterConversion fails unless a directory has rows, and the oldest format that this release writes.
+func wantRowsAfterConversion(t *testing.T, dir string) {
 	t.Helper()
 	h, err := embedded.Open(embedded.Config{Dir: dir, Identity: host.Identity{Partitions: 2}})
 	if err != nil {
@@ -74,7 +74,7 @@ func wantRowsAtTheDoor(t *testing.T, dir string) {
 	defer h.Close()
 
 	hasRows, err := recovery.HasRows(h)
-	if format := host.ReaderOf(h); !hasRows || format != msg.ReaderDoor {
-		t.Fatalf("got rows %v, format %d and the error %v, want rows in format %d", hasRows, format, err, msg.ReaderDoor)
+	if format := host.ReaderOf(h); !hasRows || format != msg.FormatServedMin {
+		t.Fatalf("got rows %v, format %d and the error %v, want rows in format %d", hasRows, format, err, msg.FormatServedMin)
 	}
 }

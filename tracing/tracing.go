@@ -84,7 +84,7 @@ func newTraced(p program.Program, tracer trace.Tracer) *traced {
 	queued, ferries := map[string]bool{}, map[string]bool{}
 	for _, k := range p.Describe().Kinds {
 		queued[k.Name] = k.Queue != ""
-		ferries[k.Name] = k.Remote != nil && !k.IsDeputy()
+		ferries[k.Name] = k.Remote != nil && !k.IsRemoteChild()
 	}
 	return &traced{Program: p, tracer: tracer, queued: queued, ferries: ferries}
 }

@@ -61,7 +61,7 @@ func TestOpenErrorNamesProblemAndRemedy(t *testing.T) {
 		}, host.ErrIncompatible, []string{`host "raft"`, `this is host "embedded"`}},
 		{"a newer format", func(t *testing.T, d *simdisk.Disk, _ *Config) {
 			writeFile(t, d, "/data/FORMAT", string(sumLine([]byte("holdfast data directory\nformat 99\nreader 98\nsomething new\n"))))
-		}, host.ErrIncompatible, []string{"format 99", "reads format 98", fmt.Sprint("reads up to ", msg.ReaderNewest), "use the version of holdfast"}},
+		}, host.ErrIncompatible, []string{"format 99", "reads format 98", fmt.Sprint("reads up to ", msg.FormatNewest), "use the version of holdfast"}},
 		{"a damaged FORMAT", func(t *testing.T, d *simdisk.Disk, _ *Config) { writeFile(t, d, "/data/FORMAT", "holdfast") },
 			host.ErrCorrupt, []string{"/data/FORMAT", "checksum"}},
 		{"a missing FORMAT", func(t *testing.T, d *simdisk.Disk, _ *Config) { removeAll(t, d, "/data/FORMAT") },

@@ -51,8 +51,8 @@ func fileSliceSum(id host.FileID, number int, slice []byte) uint32 {
 // appendFooter appends the footer of a file to its index.
 func appendFooter(index []byte, id host.FileID) []byte {
 	b := append(index, footerMagic...)
-	b = binary.BigEndian.AppendUint16(b, msg.ReaderRows)
-	b = binary.BigEndian.AppendUint16(b, msg.ReaderRows)
+	b = binary.BigEndian.AppendUint16(b, msg.FormatRows)
+	b = binary.BigEndian.AppendUint16(b, msg.FormatRows)
 	b = binary.BigEndian.AppendUint16(b, logGroup)
 	b = binary.BigEndian.AppendUint16(b, 0)
 	b = appendFileID(b, id)

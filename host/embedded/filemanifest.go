@@ -58,7 +58,7 @@ func (m *fileManifest) newestFrame() (number msg.FrameNumber) {
 
 // fileManifestHead returns the first lines of a manifest of files.
 func fileManifestHead() []byte {
-	return fmt.Appendf(nil, manifestHead+manifestVerb, msg.ReaderRows, msg.ReaderRows)
+	return fmt.Appendf(nil, manifestHead+manifestVerb, msg.FormatRows, msg.FormatRows)
 }
 
 // encode returns the content of the manifest file.

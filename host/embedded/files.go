@@ -249,7 +249,7 @@ func (f *files) Manifest() (host.Manifest, error) {
 
 // Publish implements host.Files.
 func (f *files) Publish(m host.Manifest) error {
-	if reader := f.format.Reader(); m.IsZero() || reader < msg.ReaderRows {
+	if reader := f.format.Reader(); m.IsZero() || reader < msg.FormatRows {
 		return fmt.Errorf("publish a manifest of %d bytes for reader %d: %w", len(m.Bytes), reader, host.ErrIncompatible)
 	}
 	checkpoints, err := f.publish(m)

@@ -39,7 +39,7 @@ func storeFile(t testing.TB, h *Host, number, count, size int) host.File {
 func publishFiles(t testing.TB, h *Host, frame msg.FrameNumber, list ...host.File) {
 	t.Helper()
 	m := host.Manifest{Bytes: []byte("state"), Files: list, Checkpoints: []host.Checkpoint{{Start: 7, End: 7, Frame: frame}}}
-	if err := errors.Join(host.Raise(t.Context(), h, msg.ReaderRows), h.Files().Publish(m)); err != nil {
+	if err := errors.Join(host.Raise(t.Context(), h, msg.FormatRows), h.Files().Publish(m)); err != nil {
 		t.Fatal(err)
 	}
 }

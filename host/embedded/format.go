@@ -73,11 +73,11 @@ func readFormatFile(files FS, name string) (_ host.Identity, reader int, _ error
 	var found string
 	var identity host.Identity
 	if _, err := fmt.Sscanf(string(lines), "holdfast data directory\nformat %d\nreader %d\nhost %s\npartitions %d\n",
-		&format, &reader, &found, &identity.Partitions); err != nil && reader <= msg.ReaderNewest {
+		&format, &reader, &found, &identity.Partitions); err != nil && reader <= msg.FormatNewest {
 		return host.Identity{}, 0, corrupt(name, 0, "the text is not that of a FORMAT file: %w", err)
 	}
-	if reader > msg.ReaderNewest {
-		return host.Identity{}, 0, newerFormat(name, format, reader, msg.ReaderNewest)
+	if reader > msg.FormatNewest {
+		return host.Identity{}, 0, newerFormat(name, format, reader, msg.FormatNewest)
 	}
 	if found != hostName {
 		return host.Identity{}, 0, fmt.Errorf("%s: %w: the data is of host %q, this is host %q: choose another directory or that host",

@@ -96,7 +96,7 @@ func decodeManifest(name string, text []byte) (manifest, error) {
 		return nil, corrupt(name, 0, "the text is not that of a manifest")
 	}
 	if reader > formatVersion {
-		return nil, newerFormat(name, format, reader, msg.ReaderNewest)
+		return nil, newerFormat(name, format, reader, msg.FormatNewest)
 	}
 	m := make(manifest)
 	entries := strings.Split(strings.TrimSuffix(string(body), "\n"), "\n")[2:]

@@ -135,7 +135,7 @@ func (m *machine) publishFiles(manifest host.Manifest, fresh ...host.File) error
 	if err := writeFiles(m.files(), fresh...); err != nil {
 		return err
 	}
-	if err := m.raise(msg.ReaderRows); err != nil {
+	if err := m.raise(msg.FormatRows); err != nil {
 		return err
 	}
 	return m.files().Publish(manifest)
@@ -306,7 +306,7 @@ func deposedFiles(c *cluster) {
 	old.append("1")
 	named, late := testFile(old.epoch, 1, 2), testFile(old.epoch, 2, 2)
 	want := testManifest(old.host, 1, named)
-	must(c, errors.Join(writeFiles(stale, named, late), host.Raise(c.Context(), old.host, msg.ReaderRows)), "write")
+	must(c, errors.Join(writeFiles(stale, named, late), host.Raise(c.Context(), old.host, msg.FormatRows)), "write")
 	must(c, stale.Publish(want), "publish")
 
 	next := c.node("b").own(0)

@@ -138,7 +138,7 @@ func (f *files) Publish(m host.Manifest) error {
 	if err := (*Host)(f).checkOwner(); err != nil && !invariant.Mutated(invariant.PublishDeposed) {
 		return fmt.Errorf("publish a manifest: %w", err)
 	}
-	if m.IsZero() || s.reader < msg.ReaderRows {
+	if m.IsZero() || s.reader < msg.FormatRows {
 		return fmt.Errorf("publish a manifest of %d bytes for reader %d: %w", len(m.Bytes), s.reader, host.ErrIncompatible)
 	}
 	for _, named := range m.Files {

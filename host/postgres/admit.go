@@ -215,7 +215,7 @@ func (c *Cluster) addNode(ctx context.Context, tx pgx.Tx) error {
 	}
 	batch.Queue(addProgram, c.config.Version, c.config.App)
 	batch.Queue(`INSERT INTO node (id, lock, address, url, format, version, rank) SELECT $1, $2, $3, $4, $5, version, rank FROM program WHERE version = $6`,
-		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, msg.ReaderNewest, c.config.Version)
+		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, msg.FormatNewest, c.config.Version)
 	if err := tx.SendBatch(ctx, batch).Close(); err != nil {
 		return fmt.Errorf("add this node: %w", err)
 	}

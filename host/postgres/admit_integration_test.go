@@ -45,8 +45,8 @@ func TestNodeThatDoesNotFitIsRefused(t *testing.T) {
 		t.Errorf("got %d nodes and %d kinds after the refusals, want 2 and 2", nodes, kinds)
 	}
 	wantRefusal(t, Config{URL: newURL(t), Lineage: w.cluster.Lineage()}, "another cluster than before, or none")
-	w.run(t, fmt.Sprint(`UPDATE cluster SET format = `, msg.ReaderNewest+1))
-	wantRefusal(t, Config{URL: address}, fmt.Sprintf("the tables have format %d, this version reads format %d: use a newer", msg.ReaderNewest+1, msg.ReaderNewest))
+	w.run(t, fmt.Sprint(`UPDATE cluster SET format = `, msg.FormatNewest+1))
+	wantRefusal(t, Config{URL: address}, fmt.Sprintf("the tables have format %d, this version reads format %d: use a newer", msg.FormatNewest+1, msg.FormatNewest))
 }
 
 func TestRenamedAppKeepsItsFirstName(t *testing.T) {

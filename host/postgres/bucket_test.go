@@ -103,7 +103,7 @@ func (r bucketRig) conformance() {
 				k.cluster.Close()
 			}
 			config := Config{URL: k.url, Partitions: d.Identity.Partitions, Groups: 1, FrameBytesMax: d.FrameBytesMax, Logger: quiet}
-			if !ok || k.cluster.format.Reader() >= msg.ReaderRows { // older data is refused
+			if !ok || k.cluster.format.Reader() >= msg.FormatRows { // older data is refused
 				r.config(&config)
 			}
 			if k.cluster, err = Open(r.Context(), config); err != nil {
@@ -126,7 +126,7 @@ func (r bucketRig) conformance() {
 type switching struct{ *group }
 
 func (s switching) Files() host.Files {
-	if s.cluster.bucket != nil && s.cluster.format.Reader() >= msg.ReaderRows {
+	if s.cluster.bucket != nil && s.cluster.format.Reader() >= msg.FormatRows {
 		_ = s.cluster.bucket.look(s.ctx) // the count of objects shows a failure
 	}
 	return s.group.Files()
@@ -161,7 +161,7 @@ func (r bucketRig) switching() {
 	}
 	must(r, <-moved)
 	r.want(w, answer.FilesActive, 0, 4)
-	if rows, format := w.number(r, `SELECT count(*) FROM store_slice`), w.number(r, `SELECT format FROM cluster`); rows != 0 || format != msg.ReaderBucket || host.ReaderOf(w.group()) != msg.ReaderRows {
+	if rows, format := w.number(r, `SELECT count(*) FROM store_slice`), w.number(r, `SELECT format FROM cluster`); rows != 0 || format != msg.FormatBucket || host.ReaderOf(w.group()) != msg.FormatRows {
 		r.Errorf("got %d slices, format %d and reader %d; want 0, 5 and 3", rows, format, host.ReaderOf(w.group()))
 	}
 	next := r.node(r.url)
@@ -170,7 +170,7 @@ func (r bucketRig) switching() {
 
 func (r bucketRig) switchAfterRaise() {
 	plain := join(r.T, r.url)
-	must(r, plain.cluster.format.Raise(r.Context(), msg.ReaderFacts))
+	must(r, plain.cluster.format.Raise(r.Context(), msg.FormatFacts))
 	must(r, join(r.T, r.url).cluster.Close()) // the format alone asks for no bucket
 	must(r, plain.cluster.Close())
 	w := r.node(r.url)
@@ -181,12 +181,12 @@ func (r bucketRig) switchAfterRaise() {
 func (r bucketRig) raiseAfterSwitch() {
 	w := r.node(r.url)
 	r.want(w, answer.FilesActive, 0, 0)
-	must(r, w.cluster.format.Raise(r.Context(), msg.ReaderFacts))
+	must(r, w.cluster.format.Raise(r.Context(), msg.FormatFacts))
 	r.wantBucketWithFacts(w)
 }
 
 func (r bucketRig) wantBucketWithFacts(w *writer) {
-	if format, reader := w.number(r, `SELECT format FROM cluster`), r.node(r.url).cluster.format.Reader(); format != msg.ReaderFacts || reader != msg.ReaderFacts {
+	if format, reader := w.number(r, `SELECT format FROM cluster`), r.node(r.url).cluster.format.Reader(); format != msg.FormatFacts || reader != msg.FormatFacts {
 		r.Errorf("got format %d and reader %d, want 6", format, reader)
 	}
 	wantRefusal(r.T, Config{URL: r.url}, "the files of the cluster are in a bucket")
@@ -239,7 +239,7 @@ func (r bucketRig) refusals() {
 	older := newURL(r)
 	own(r.T, older)
 	refused(older, "start once without --files", func(*Config) {})
-	join(r, older, func(c *Config) { c.Reader = msg.ReaderDoor }) // the format alone converts nothing
+	join(r, older, func(c *Config) { c.Reader = msg.FormatServedMin }) // the format alone converts nothing
 	refused(older, "start once without --files", func(*Config) {})
 	r.wantObjects(0)
 
@@ -621,7 +621,7 @@ func (r bucketRig) site() {
 	must(r, err)
 	must(r, errors.Join((&writer{cluster: s.cluster, log: hosts[0].Log()}).read(file), hosts[0].Close()))
 	s.Close()
-	if left, _ := filepath.Glob(filepath.Join(os.TempDir(), "*", "*", "*")); len(left) != 1 || host.ReaderOf(hosts[0]) != msg.ReaderRows {
+	if left, _ := filepath.Glob(filepath.Join(os.TempDir(), "*", "*", "*")); len(left) != 1 || host.ReaderOf(hosts[0]) != msg.FormatRows {
 		r.Errorf("got %v in the cache and reader %d, want only the lock, and 3", left, host.ReaderOf(hosts[0]))
 	}
 }

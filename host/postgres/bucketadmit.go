@@ -163,7 +163,7 @@ func (b *bucket) storeAddress(ctx context.Context, tx pgx.Tx) error {
 	_, err := tx.Exec(ctx, `WITH raised AS (UPDATE cluster SET format = greatest(format, $1)
 			WHERE NOT EXISTS (SELECT FROM bucket) AND EXISTS (SELECT FROM node WHERE id = $2) RETURNING id)
 		INSERT INTO bucket SELECT $3, `+longestKeepSQL+`, now(), `+homeSQL+`, '', $4, now(), 'epoch', 0 FROM raised`,
-		msg.ReaderBucket, b.cluster.self[:], b.Address, newToken())
+		msg.FormatBucket, b.cluster.self[:], b.Address, newToken())
 	return err
 }
 

@@ -137,7 +137,7 @@ func (b *bucket) look(ctx context.Context) error {
 	}
 
 	if err == nil {
-		b.cluster.format.note(msg.ReaderRows)
+		b.cluster.format.note(msg.FormatRows)
 		b.setState(answer.FilesActive, nil)
 	}
 	return err

@@ -218,8 +218,8 @@ func (c *Cluster) identify(ctx context.Context, tx pgx.Tx) error {
 		return c.schemaInUse(fmt.Errorf("table cluster: %w", err))
 	case err != nil:
 		return fmt.Errorf("read the cluster: %w", err)
-	case found > msg.ReaderNewest:
-		return fmt.Errorf("%w: the tables have format %d, this version reads format %d: use a newer Holdfast", host.ErrIncompatible, found, msg.ReaderNewest)
+	case found > msg.FormatNewest:
+		return fmt.Errorf("%w: the tables have format %d, this version reads format %d: use a newer Holdfast", host.ErrIncompatible, found, msg.FormatNewest)
 	case c.config.Partitions != 0 && c.config.Partitions != c.identity.Partitions:
 		return fmt.Errorf("%w: the cluster has %d partitions, not %d: "+otherNumbers, host.ErrIncompatible, c.identity.Partitions, c.config.Partitions)
 	case c.config.Groups != 0 && c.config.Groups != c.identity.Groups:
@@ -230,13 +230,13 @@ func (c *Cluster) identify(ctx context.Context, tx pgx.Tx) error {
 
 // noteFormat notes the format of the data, and whether its files are in a bucket, for a format of the tables.
 func (c *Cluster) noteFormat(ctx context.Context, tx pgx.Tx, found int) error {
-	if found == msg.ReaderBucket {
+	if found == msg.FormatBucket {
 		c.inBucket = true
-		c.format.note(msg.ReaderRows) // a copy of the data needs no bucket
+		c.format.note(msg.FormatRows) // a copy of the data needs no bucket
 		return nil
 	}
 	c.format.note(found)
-	if found < msg.ReaderBucket {
+	if found < msg.FormatBucket {
 		return nil
 	}
 	address, _, err := readBucket(ctx, tx)

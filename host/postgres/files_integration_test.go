@@ -262,7 +262,7 @@ func TestFirstManifestEndsTheCheckpoints(t *testing.T) {
 	listed, err := follower.group().Current()
 	must(t, err)
 	wantError(t, "publish before the raise", w.publish(), host.ErrIncompatible)
-	must(t, errors.Join(host.Raise(t.Context(), follower.group(), msg.ReaderRows), w.publish(), follower.load(listed[0])))
+	must(t, errors.Join(host.Raise(t.Context(), follower.group(), msg.FormatRows), w.publish(), follower.load(listed[0])))
 	clock.pass()
 	must(t, w.group().sweep())
 	if rows := w.number(t, `SELECT (SELECT count(*) FROM checkpoint) + (SELECT count(*) FROM slice)`); rows != 0 {
@@ -278,23 +278,23 @@ func TestFirstManifestEndsTheCheckpoints(t *testing.T) {
 // Such a release refuses a cluster whose format is above its own, as this one does.
 func TestClusterOfFormat2GetsTheTablesButNoManifestWhileItsNodeRuns(t *testing.T) {
 	address := newURL(t)
-	old := own(t, address, func(c *Config) { c.Reader = msg.ReaderQueues })
+	old := own(t, address, func(c *Config) { c.Reader = msg.FormatQueues })
 	beat(t, old.cluster)
 	old.run(t, `UPDATE node SET format = 2; DROP TABLE `+fileTables)
 	w := join(t, address)
 	w.file(t, 1, 1)
-	wantError(t, "raise", host.Raise(t.Context(), w.group(), msg.ReaderRows), host.ErrOlderNode)
+	wantError(t, "raise", host.Raise(t.Context(), w.group(), msg.FormatRows), host.ErrOlderNode)
 	must(t, old.append(1))
 	if format := w.number(t, `SELECT format FROM cluster`); format != 2 {
 		t.Errorf("got format %d, want 2", format)
 	}
-	must(t, errors.Join(old.cluster.Close(), host.Raise(t.Context(), w.group(), msg.ReaderRows)))
+	must(t, errors.Join(old.cluster.Close(), host.Raise(t.Context(), w.group(), msg.FormatRows)))
 	if format := w.number(t, `SELECT format FROM cluster`); format != 3 {
 		t.Errorf("got format %d after the raise, want 3", format)
 	}
 	w.run(t, `DROP TABLE `+fileTables)
 	wantRefusal(t, Config{URL: address}, "format 3 needs files: the tables "+fileTables+" do not exist")
-	w.run(t, fmt.Sprint(`UPDATE cluster SET format = `, msg.ReaderNewest+1))
+	w.run(t, fmt.Sprint(`UPDATE cluster SET format = `, msg.FormatNewest+1))
 	wantRefusal(t, Config{URL: address}, "use a newer Holdfast")
 }
 
@@ -304,7 +304,7 @@ func TestRoleWithoutTheTablesOfFilesIsRefusedUntilItGetsThem(t *testing.T) {
 	schema := admin.cluster.target.schema
 	grant := fmt.Sprintf(`GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA %s TO %s`, schema, role)
 	admin.run(t, fmt.Sprintf(`DROP TABLE %s; CREATE ROLE %s LOGIN; GRANT USAGE ON SCHEMA %s TO %[2]s; %[4]s`, fileTables, role, schema, grant))
-	plain := Config{URL: address + "&user=" + role, Reader: msg.ReaderDoor}
+	plain := Config{URL: address + "&user=" + role, Reader: msg.FormatServedMin}
 
 	wantRefusal(t, plain, "run host/postgres/files.sql in schema "+schema)
 	admin.run(t, filesSQL)
@@ -360,7 +360,7 @@ func TestImportPublishesFilesAndBeginsAgainWithoutThem(t *testing.T) {
 			t.Fatalf("got %+v and %v, or slices, want an empty site", m, err)
 		}
 		file = w.file(t, name, 2)
-		must(t, errors.Join(host.Raise(t.Context(), hosts[0], msg.ReaderRows), w.publish(file), hosts[0].Close()))
+		must(t, errors.Join(host.Raise(t.Context(), hosts[0], msg.FormatRows), w.publish(file), hosts[0].Close()))
 	}
 	must(t, s.Finish(t.Context(), entry))
 	var clock clock

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-func withRows(c *Config) { c.Reader = msg.ReaderRows }
+func withRows(c *Config) { c.Reader = msg.FormatRows }
 
 func (w *writer) files() *files { return w.group().files }
 

@@ -32,7 +32,7 @@ func (c *Cluster) addFileTables(ctx context.Context, tx pgx.Tx) error {
 		return nil
 	case usable != nil:
 		return fmt.Errorf("%w for tables %s", errDenied, fileTables)
-	case c.format.Reader() >= msg.ReaderRows:
+	case c.format.Reader() >= msg.FormatRows:
 		// Empty tables in place of lost ones would look like empty state.
 		return fmt.Errorf("format %d needs files: the tables %s do not exist", c.format.Reader(), fileTables)
 	}

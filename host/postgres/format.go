@@ -58,14 +58,14 @@ func (f *format) note(reader int) {
 // refresh learns of a raise that another node has made in the background. The new owner of a log group needs that, or it
 // would continue the runs of the last owner by older rules.
 func (f *format) refresh(ctx context.Context, s *session) error {
-	if f.Reader() == msg.ReaderNewest {
+	if f.Reader() == msg.FormatNewest {
 		return nil
 	}
 	var found int
 	if err := s.query(ctx, func(row pgx.Row) error { return row.Scan(&found) }, `SELECT format FROM cluster`); err != nil {
 		return fmt.Errorf("read the format of the tables: %w", err)
 	}
-	if found >= msg.ReaderFacts {
+	if found >= msg.FormatFacts {
 		f.note(found)
 	}
 	return nil

@@ -56,16 +56,16 @@ func TestStartRemovesAnOlderNodeThatWasKilled(t *testing.T) {
 
 func TestNodeOfTheLastReleaseDelaysTheNewestFormat(t *testing.T) {
 	address := newURL(t)
-	old := join(t, address, func(c *Config) { c.Reader = msg.ReaderNewest - 1 })
-	old.run(t, fmt.Sprint(`UPDATE node SET format = `, msg.ReaderNewest-1))
+	old := join(t, address, func(c *Config) { c.Reader = msg.FormatNewest - 1 })
+	old.run(t, fmt.Sprint(`UPDATE node SET format = `, msg.FormatNewest-1))
 	w, other := join(t, address), join(t, address)
 
-	wantError(t, "raise", host.Raise(t.Context(), w.group(), msg.ReaderNewest), host.ErrOlderNode)
+	wantError(t, "raise", host.Raise(t.Context(), w.group(), msg.FormatNewest), host.ErrOlderNode)
 	must(t, old.cluster.Close())
-	must(t, host.Raise(t.Context(), w.group(), msg.ReaderNewest))
+	must(t, host.Raise(t.Context(), w.group(), msg.FormatNewest))
 
 	must(t, other.acquire())
-	if known := host.ReaderOf(other.group()); known != msg.ReaderNewest {
-		t.Errorf("the next owner knows of format %d, want %d", known, msg.ReaderNewest)
+	if known := host.ReaderOf(other.group()); known != msg.FormatNewest {
+		t.Errorf("the next owner knows of format %d, want %d", known, msg.FormatNewest)
 	}
 }

@@ -131,7 +131,7 @@ func (f *files) publish(m host.Manifest) error {
 		return err
 	case s.follows:
 		return fmt.Errorf("%w: this host is not the owner", host.ErrFenced)
-	case m.IsZero() || s.reader < msg.ReaderRows:
+	case m.IsZero() || s.reader < msg.FormatRows:
 		return fmt.Errorf("%w: it has %d bytes, and the cluster has format %d", host.ErrIncompatible, len(m.Bytes), s.reader)
 	}
 

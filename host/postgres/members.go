@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/base/strain"
+	"github.com/holdfast-io/holdfast/internal/base/schedulerlag"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -42,7 +42,7 @@ func (c *Cluster) Beat(ctx context.Context) (host.Directory, error) {
 }
 
 func (c *Cluster) beat(ctx context.Context) (d host.Directory, err error) {
-	patient, cancel := strain.WithTimeout(ctx, c.config.answerTimeout) // a node that hangs up is soon declared dead
+	patient, cancel := schedulerlag.WithTimeout(ctx, c.config.answerTimeout) // a node that hangs up is soon declared dead
 	defer cancel()
 	if err := c.endNotices(patient); err != nil {
 		return d, c.failBeat(err)
@@ -128,7 +128,7 @@ func (c *Cluster) attend(ctx context.Context) (err error) {
 	if err := c.history.err(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout+strain.Predicted())
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout+schedulerlag.Predicted())
 	defer cancel()
 	if c.session == nil {
 		if c.session, err = c.connect(ctx); err != nil {

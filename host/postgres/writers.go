@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/base/strain"
+	"github.com/holdfast-io/holdfast/internal/base/schedulerlag"
 )
 
 // writers are the sessions for Acquire and Append, at most one for each open log group. The last
@@ -153,7 +153,7 @@ type starvation struct {
 // lasts takes the error of each attempt, and reports whether the log group should stop.
 func (s *starvation) lasts(c *Cluster, err error) bool {
 	beat := c.history.beat.Load()
-	isBusy := strain.Predicted() > c.config.writerWait // the login may have timed out in this process
+	isBusy := schedulerlag.Predicted() > c.config.writerWait // the login may have timed out in this process
 	if s.since.IsZero() || isBusy || beat == s.beat || !errors.Is(err, errNoWriter) {
 		s.since = time.Now()
 	}
@@ -168,7 +168,7 @@ func (c *Cluster) write(ctx context.Context, run func(context.Context, *session)
 		return err
 	}
 	defer c.writers.put(s)
-	ctx, cancel := strain.WithTimeout(ctx, c.config.answerTimeout)
+	ctx, cancel := schedulerlag.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
 	if err = errors.Join(run(ctx, s), s.confirmed()); err != nil && isTransient(err) {
 		s.hangUp()

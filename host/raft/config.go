@@ -73,7 +73,7 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	c.Heartbeat = cmp.Or(c.Heartbeat, HeartbeatDefault)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
-	c.knows = cmp.Or(c.knows, msg.ReaderNewest)
+	c.knows = cmp.Or(c.knows, msg.FormatNewest)
 	c.copy.LockWait = c.LockWait
 	c.copy.Logger = c.Logger
 	if c.room == nil {

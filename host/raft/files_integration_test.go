@@ -21,7 +21,7 @@ import (
 
 // leaveBehind stops replica 3, and continues until the others have trimmed its next frame.
 func (r *rig) leaveBehind(files ...byte) {
-	r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, msg.ReaderRows) == nil })
+	r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, msg.FormatRows) == nil })
 	r.kill(1, 2, 3) // a leader that lives would keep messages for it
 	r.start(1, 2)
 	r.lead()

@@ -56,7 +56,7 @@ func (r *rig) publish(numbers ...byte) {
 		r.must(w.Sync())
 		m.Files = append(m.Files, file)
 	}
-	r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, msg.ReaderRows) == nil })
+	r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, msg.FormatRows) == nil })
 	r.must(files.Publish(m))
 	for _, file := range old.Files {
 		files.Remove(file.ID)
@@ -267,20 +267,20 @@ func TestDeposedLeaderChangesNoFile(t *testing.T) {
 
 func TestOlderReplicaKeepsFilesOutAndIsKeptOutByThem(t *testing.T) {
 	simulate(t, func(r *rig) {
-		older := func(c *Config) { c.knows = msg.ReaderRows - 1 }
+		older := func(c *Config) { c.knows = msg.FormatRows - 1 }
 		r.beginWithoutThird()
 		r.lead()
 		r.append(3)
-		r.wantError(host.Raise(r.Context(), r.host, msg.ReaderRows), host.ErrOlderNode, "replica 3 at 127.0.0.1:3 may not know format 3")
+		r.wantError(host.Raise(r.Context(), r.host, msg.FormatRows), host.ErrOlderNode, "replica 3 at 127.0.0.1:3 may not know format 3")
 		r.startWith(3, older)
 		r.checkpoint()
 		r.settle()
-		r.wantError(host.Raise(r.Context(), r.host, msg.ReaderRows), host.ErrOlderNode, "format 3 is unknown to replica 3")
+		r.wantError(host.Raise(r.Context(), r.host, msg.FormatRows), host.ErrOlderNode, "format 3 is unknown to replica 3")
 		r.wantStoredReader(1, 1, 2, 3)
 
 		r.kill(3)
 		r.start(3)
-		r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, msg.ReaderRows) == nil })
+		r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, msg.FormatRows) == nil })
 		time.Sleep(time.Second)
 		r.wantStoredReader(3, 1, 2, 3) // before a manifest or a frame: an older program stops at the entry
 		r.append(40)
@@ -292,7 +292,7 @@ func TestOlderReplicaKeepsFilesOutAndIsKeptOutByThem(t *testing.T) {
 			return strings.Contains(r.replicas[3].ask(r.Context(), 3, question{}).Problem, "upgrade its Holdfast")
 		})
 		r.wantUsable(3)
-		if found, err := (&sender{copy: r.host.replica.copy, knows: msg.ReaderRows - 1}).contents(false); err == nil {
+		if found, err := (&sender{copy: r.host.replica.copy, knows: msg.FormatRows - 1}).contents(false); err == nil {
 			r.Errorf("an older follower gets %+v, and would trim its log", found)
 		}
 	})
@@ -302,7 +302,7 @@ func TestNewDataGetsFilesWhileAReplicaIsDown(t *testing.T) {
 	simulate(t, func(r *rig) {
 		r.beginWithoutThird()
 		r.lead()
-		r.must(host.Raise(r.Context(), r.host, msg.ReaderRows))
+		r.must(host.Raise(r.Context(), r.host, msg.FormatRows))
 		r.publish()
 		r.start(3)
 		r.wantSettled()

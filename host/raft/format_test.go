@@ -18,7 +18,7 @@ import (
 func (r *rig) startOlder(id replica.ID) {
 	r.Helper()
 	c := r.config(id)
-	c.knows = msg.ReaderNewest - 1
+	c.knows = msg.FormatNewest - 1
 	started, err := Open(r.Context(), c)
 	r.must(err)
 	r.replicas[id] = started
@@ -38,27 +38,27 @@ func (r *rig) wantStoredReader(want int, ids ...replica.ID) {
 func TestRaiseWaitsForEachMember(t *testing.T) {
 	simulate(t, func(r *rig) {
 		raise := func(reader int) error { return host.Raise(r.Context(), r.host, reader) }
-		newest := msg.ReaderName(msg.ReaderNewest)
+		newest := msg.FormatName(msg.FormatNewest)
 		r.beginWithoutThird()
 		r.lead()
 		r.append(1)
-		r.wantError(raise(msg.ReaderNewest), host.ErrOlderNode, "replica 3 at 127.0.0.1:3 may not know "+newest)
+		r.wantError(raise(msg.FormatNewest), host.ErrOlderNode, "replica 3 at 127.0.0.1:3 may not know "+newest)
 
 		r.startOlder(3)
 		r.append(1)
 		r.settle()
-		r.must(raise(msg.ReaderNewest - 1))
-		r.wantError(raise(msg.ReaderNewest), host.ErrOlderNode, newest+" is unknown to replica 3 at 127.0.0.1:3: upgrade")
+		r.must(raise(msg.FormatNewest - 1))
+		r.wantError(raise(msg.FormatNewest), host.ErrOlderNode, newest+" is unknown to replica 3 at 127.0.0.1:3: upgrade")
 		r.append(1)
 		r.settle()
-		r.wantStoredReader(msg.ReaderNewest-1, 1, 2, 3)
+		r.wantStoredReader(msg.FormatNewest-1, 1, 2, 3)
 
 		r.kill(3)
 		r.start(3)
-		r.await("the raise", func() bool { return raise(msg.ReaderNewest) == nil })
+		r.await("the raise", func() bool { return raise(msg.FormatNewest) == nil })
 		r.append(1)
 		r.settle()
-		r.wantStoredReader(msg.ReaderNewest, 1, 2, 3)
+		r.wantStoredReader(msg.FormatNewest, 1, 2, 3)
 	})
 }
 
@@ -71,12 +71,12 @@ func TestNextLeaderRaisesWithoutAMemberThatHasAnsweredBefore(t *testing.T) {
 		r.settle()
 		for id, follower := range r.replicas {
 			if id != leader {
-				follower.AskFormats(r.Context(), msg.ReaderNewest)
+				follower.AskFormats(r.Context(), msg.FormatNewest)
 			}
 		}
 		r.kill(leader)
 		r.lead()
-		r.must(host.Raise(r.Context(), r.host, msg.ReaderNewest))
+		r.must(host.Raise(r.Context(), r.host, msg.FormatNewest))
 	})
 }
 
@@ -89,10 +89,10 @@ func TestReplicaThatMissedARaiseGetsItWithTheFramesUnlessItIsOlder(t *testing.T)
 				r.start(3)
 				r.append(3)
 				r.settle()
-				r.host.replica.AskFormats(r.Context(), msg.ReaderNewest)
+				r.host.replica.AskFormats(r.Context(), msg.FormatNewest)
 				r.must(r.replicas[3].copy.flush())
 				r.kill(3)
-				r.must(host.Raise(r.Context(), r.host, msg.ReaderNewest))
+				r.must(host.Raise(r.Context(), r.host, msg.FormatNewest))
 				r.append(1)
 				r.kill(1, 2) // a leader that lives would keep messages for it
 				r.start(1, 2)
@@ -111,14 +111,14 @@ func TestReplicaThatMissedARaiseGetsItWithTheFramesUnlessItIsOlder(t *testing.T)
 				r.kill(3)
 				r.start(3)
 				r.settle()
-				r.wantStoredReader(msg.ReaderNewest, 3)
+				r.wantStoredReader(msg.FormatNewest, 3)
 			})
 		})
 	}
 }
 
 func TestKindOfAnEntryNamesTheReaderOfItsFrame(t *testing.T) {
-	for reader, want := range map[int]int{1: 1, 2: 2, msg.ReaderNewest: msg.ReaderNewest, msg.ReaderNewest + 1: 0} {
+	for reader, want := range map[int]int{1: 1, 2: 2, msg.FormatNewest: msg.FormatNewest, msg.FormatNewest + 1: 0} {
 		if entry := encodeAppend(&host.Frame{}, reader); int(entry[0]) != reader+1 || readerOf(entry) != want {
 			t.Errorf("reader %d: got kind %d, read as %d; want %d and %d", reader, entry[0], readerOf(entry), reader+1, want)
 		}
@@ -141,10 +141,10 @@ func TestLastAnswerOfALostMemberSurvivesRestarts(t *testing.T) {
 	simulate(t, func(r *rig) {
 		r.beginWithoutThird()
 		r.lead()
-		r.loseThird(msg.ReaderNewest)
-		r.must(r.host.CheckRaise(r.Context(), msg.ReaderNewest))
-		r.loseThird(msg.ReaderNewest - 1) // a rollback
-		r.wantError(r.host.CheckRaise(r.Context(), msg.ReaderNewest), host.ErrOlderNode, "replica 3")
+		r.loseThird(msg.FormatNewest)
+		r.must(r.host.CheckRaise(r.Context(), msg.FormatNewest))
+		r.loseThird(msg.FormatNewest - 1) // a rollback
+		r.wantError(r.host.CheckRaise(r.Context(), msg.FormatNewest), host.ErrOlderNode, "replica 3")
 	})
 }
 
@@ -155,10 +155,10 @@ func TestSnapshotCarriesTheRaiseThatItReplaces(t *testing.T) {
 		r.start(3)
 		r.append(3)
 		r.settle()
-		r.host.replica.AskFormats(r.Context(), msg.ReaderRows)
+		r.host.replica.AskFormats(r.Context(), msg.FormatRows)
 		r.must(r.replicas[3].copy.flush())
 		r.kill(3)
-		r.must(host.Raise(r.Context(), r.host, msg.ReaderRows))
+		r.must(host.Raise(r.Context(), r.host, msg.FormatRows))
 		for range 1500 { // entries without a frame, which would carry the format
 			r.must(r.host.acquire(r.Context()))
 		}

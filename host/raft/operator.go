@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/base/strain"
+	"github.com/holdfast-io/holdfast/internal/base/schedulerlag"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/live"
@@ -187,7 +187,7 @@ func (r *Replica) keepWatching() {
 			} else if checks == stallChecks {
 				r.end(err)
 			}
-			r.stalled.Store(time.Duration(checks)*answerWaitMax >= replacedBeats*r.config.Heartbeat+strain.Predicted())
+			r.stalled.Store(time.Duration(checks)*answerWaitMax >= replacedBeats*r.config.Heartbeat+schedulerlag.Predicted())
 		}
 		r.stalled.Store(false)
 	}

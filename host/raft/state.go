@@ -21,7 +21,7 @@ func encodeRaise(reader int) []byte { return []byte{byte(entryAppend + reader - 
 // readerOf returns the reader of the frame in an entry; 0 if this version knows no such entry. So
 // each version stops at the first frame that it would misread.
 func readerOf(entry []byte) int {
-	if reader := int(entry[0]) - entryAppend + 1; reader >= 1 && reader <= msg.ReaderNewest {
+	if reader := int(entry[0]) - entryAppend + 1; reader >= 1 && reader <= msg.FormatNewest {
 		return reader
 	}
 	return 0

@@ -20,7 +20,7 @@ func (r *rig) leadWithoutCommits() (resume func()) {
 	late := r.lead()%3 + 1
 	r.append(1)
 	r.settle()
-	r.must(r.host.CheckRaise(r.Context(), msg.ReaderRows)) // The leader remembers the answers.
+	r.must(r.host.CheckRaise(r.Context(), msg.FormatRows)) // The leader remembers the answers.
 	r.kill(late)
 	r.append(40)
 	time.Sleep(10 * time.Second) // The messages that wait for the follower expire.
@@ -35,7 +35,7 @@ func (r *rig) leadWithoutCommits() (resume func()) {
 func TestWaitsForACommitEndWithTheirContext(t *testing.T) {
 	for name, wait := range map[string]func(context.Context, *Host) error{
 		"acquire": func(ctx context.Context, h *Host) error { _, _, err := h.Log().Acquire(ctx); return err },
-		"raise":   func(ctx context.Context, h *Host) error { return host.Raise(ctx, h, msg.ReaderRows) },
+		"raise":   func(ctx context.Context, h *Host) error { return host.Raise(ctx, h, msg.FormatRows) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(r *rig) {

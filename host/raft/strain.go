@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/base/strain"
+	"github.com/holdfast-io/holdfast/internal/base/schedulerlag"
 	"github.com/holdfast-io/holdfast/replica"
 )
 
@@ -81,7 +81,7 @@ func (r *Replica) keepAnnouncing() {
 		}
 		var connecting sync.WaitGroup
 		connecting.Go(func() { r.connectFollowers(v.context) })
-		strain.Watch(v.context, r.announce)
+		schedulerlag.Watch(v.context, r.announce)
 		connecting.Wait()
 		r.announce(0)
 	}
@@ -125,7 +125,7 @@ func (r *Replica) connectFollower(ctx context.Context, id replica.ID) {
 func (r *Replica) readNotices(from replica.ID, conn net.Conn) {
 	var milliseconds uint32
 	for binary.Read(conn, binary.BigEndian, &milliseconds) == nil {
-		r.noteSlow(from, min(time.Duration(milliseconds)*time.Millisecond, strain.Max))
+		r.noteSlow(from, min(time.Duration(milliseconds)*time.Millisecond, schedulerlag.Max))
 	}
 	r.noteSlow(from, 0)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/strain"
+	"github.com/holdfast-io/holdfast/internal/base/schedulerlag"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/replica"
 )
@@ -50,9 +50,9 @@ func TestNoticeIsBoundedAndLastsAsLongAsItsConnection(t *testing.T) {
 	simulateNotices(t, func(r *rig, leader, follower *Replica) {
 		conn := leader.notices.connOf(follower.label.id)
 		leader.announce(time.Hour)
-		r.wantDelay("announced", follower, strain.Max)
+		r.wantDelay("announced", follower, schedulerlag.Max)
 		follower.noteSlow(follower.label.id%3+1, 0)
-		r.wantDelay("withdrawn by another follower", follower, strain.Max)
+		r.wantDelay("withdrawn by another follower", follower, schedulerlag.Max)
 		time.Sleep(5 * noticePause / 2)
 		if leader.notices.connOf(follower.label.id) != conn {
 			r.Error("the follower has got a second connection")
@@ -60,7 +60,7 @@ func TestNoticeIsBoundedAndLastsAsLongAsItsConnection(t *testing.T) {
 		r.must(conn.Close())
 		r.wantDelay("disconnected", follower, 0)
 		time.Sleep(noticePause)
-		r.wantDelay("connected again", follower, strain.Max)
+		r.wantDelay("connected again", follower, schedulerlag.Max)
 	})
 }
 
@@ -78,7 +78,7 @@ func TestFollowerThatReadsNoNoticeLosesItsConnection(t *testing.T) {
 
 func TestStrainedLeaderOutlastsSilenceAndForgetsItsDelayWithItsTerm(t *testing.T) {
 	simulateNotices(t, func(r *rig, leader, follower *Replica) {
-		leader.announce(strain.Max)
+		leader.announce(schedulerlag.Max)
 		time.Sleep(time.Second)
 		r.isolate(leader.label.id)
 		time.Sleep(5 * time.Second)
@@ -88,7 +88,7 @@ func TestStrainedLeaderOutlastsSilenceAndForgetsItsDelayWithItsTerm(t *testing.T
 		if got := follower.view.Load().leader; got == leader.label.id {
 			r.Error("the follower waits for a leader that refuses connections")
 		}
-		time.Sleep(strain.Max)
+		time.Sleep(schedulerlag.Max)
 		if got := leader.notices.delay.Load(); got != 0 {
 			r.Errorf("the next term would begin with a delay of %v", time.Duration(got))
 		}
@@ -97,13 +97,13 @@ func TestStrainedLeaderOutlastsSilenceAndForgetsItsDelayWithItsTerm(t *testing.T
 
 func TestEndOfADelayReachesANodeWithAFullMailbox(t *testing.T) {
 	simulateNotices(t, func(r *rig, leader, _ *Replica) {
-		leader.announce(strain.Max)
+		leader.announce(schedulerlag.Max)
 		time.AfterFunc(100*time.Millisecond, r.block(leader))
 		for room := true; room; {
 			room = leader.node.TryAsk(func(*machine) {})
 		}
 		began := time.Now()
-		leader.announce(strain.Max)
+		leader.announce(schedulerlag.Max)
 		if took := time.Since(began); took > 0 {
 			r.Errorf("a prediction has waited for the node for %v", took)
 		}

@@ -142,8 +142,8 @@ func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
 		reader, files, sum int
 	}{
 		{before, 1, 0, 200},
-		{after, msg.ReaderNewest, first.Files, 300},
-		{time.Now().Format(time.RFC3339Nano), msg.ReaderNewest, files, 400},
+		{after, msg.FormatNewest, first.Files, 300},
+		{time.Now().Format(time.RFC3339Nano), msg.FormatNewest, files, 400},
 	} {
 		dir := t.TempDir()
 		wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", dir, "--at", want.at, "--activate")

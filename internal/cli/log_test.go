@@ -25,7 +25,7 @@ func TestVerifyShowsStateFilesAndNamesAMissingOne(t *testing.T) {
 	}
 	w, err := h.Files().Create(file.ID)
 	if err == nil {
-		err = errors.Join(w.Write([]byte("rows")), w.Sync(), host.Raise(t.Context(), h, msg.ReaderRows),
+		err = errors.Join(w.Write([]byte("rows")), w.Sync(), host.Raise(t.Context(), h, msg.FormatRows),
 			h.Files().Publish(host.Manifest{Bytes: []byte{1}, Files: []host.File{file}}))
 	}
 	if err := errors.Join(err, h.Close()); err != nil {

@@ -32,7 +32,7 @@ const kindsWaitMax = 5 * time.Second
 // warnOfTerminatedCopy warns that a termination does not reach another application, if a workflow has the name of a
 // copy. A program without Remote may use such a name, so a server that runs the workflow itself gets no warning.
 func (c *commands) warnOfTerminatedCopy(cmd *cobra.Command, workflow string) {
-	there := msg.WorkflowOfDeputy(workflow)
+	there := msg.WorkflowOfRemoteChild(workflow)
 	if there == workflow {
 		return
 	}

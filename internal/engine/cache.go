@@ -42,14 +42,14 @@ type cache struct {
 	whole   bool // memory has all instances
 	tending bool // tend has work, although no command may come
 
-	clock           chain.List[*instance] // those with a row; the first is the next to leave
-	bytes, reported int                   // of those instances; of all, as the budget knows them
-	large           []msg.Ref             // the large ones among those instances, in order
-	snapshot        rows.Reader           // nil: none was needed since the last batch was written
-	sample          int                   // see Partition.Sample
-	crowded         bool                  // the disk is full
-	pressedUntil    msg.Time              // see pressedFor
-	shelves         map[shelfName]*shelf  // nil: nothing leaves memory
+	clock           chain.List[*instance]         // those with a row; the first is the next to leave
+	bytes, reported int                           // of those instances; of all, as the budget knows them
+	large           []msg.Ref                     // the large ones among those instances, in order
+	snapshot        rows.Reader                   // nil: none was needed since the last batch was written
+	sample          int                           // see Partition.Sample
+	crowded         bool                          // the disk is full
+	pressedUntil    msg.Time                      // see pressedFor
+	evictionLists   map[evictionKey]*evictionList // nil: nothing leaves memory
 
 	saving
 	paging
@@ -161,7 +161,7 @@ func newCache(p *Partition) *cache {
 	if c.Budget == nil {
 		c.Budget = rows.Keep(math.MaxInt)
 	} else {
-		c.shelves = map[shelfName]*shelf{}
+		c.evictionLists = map[evictionKey]*evictionList{}
 	}
 	c.next = 1
 	c.sent = make([]msg.Number, p.config.Partitions)
@@ -440,7 +440,7 @@ func (c *cache) drop(i *instance) {
 		c.timers.Disarm(o.ttl)
 		c.timers.Disarm(o.expiry)
 		c.timers.Disarm(o.postponed)
-		o.unshelve()
+		o.leaveEvictionList()
 		for r := range o.reminders.All() {
 			c.timers.Disarm(r.timer)
 		}

@@ -114,7 +114,7 @@ func (c *cache) postpone(i *instance) bool {
 		return false
 	case i.entries() > 0 || !i.kind.isWorkflow() || i.kind.isForeign() || i.kind.isQueued() || o.workflow.Due > 0:
 		return false
-	case c.runs.opening[i.ref.Kind] < c.backlogShare() || c.shelves == nil:
+	case c.runs.opening[i.ref.Kind] < c.backlogShare() || c.evictionLists == nil:
 		return false
 	}
 	c.wantBatch()

@@ -116,7 +116,7 @@ func TestOnlyAPlainFirstTurnBehindItsOwnKindIsPostponed(t *testing.T) {
 		"in a queue":            func(_ *cache, i *instance) { i.kind.Queue = "q" },
 		"delayed":               func(c *cache, i *instance) { i.owned.workflow.Due = c.now },
 		"of another kind":       func(_ *cache, i *instance) { i.ref.Kind = "other" },
-		"nothing leaves memory": func(c *cache, _ *instance) { c.shelves = nil },
+		"nothing leaves memory": func(c *cache, _ *instance) { c.evictionLists = nil },
 	} {
 		_, c, i := newBacklog(t)
 		c.instances.ensureLive(i)

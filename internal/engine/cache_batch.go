@@ -498,9 +498,9 @@ func (c *cache) noteWritten() {
 		case !i.row.link.Listed():
 		case !i.row.stored:
 			c.deleted = append(c.deleted, i)
-		case c.shelves != nil && i.owned != nil && i.kind.isWorkflow():
-			c.shelve(i)
-		case c.shelves != nil && c.page == nil && i.onlyAwaitsRemotePermit():
+		case c.evictionLists != nil && i.owned != nil && i.kind.isWorkflow():
+			c.listForEviction(i)
+		case c.evictionLists != nil && c.page == nil && i.onlyAwaitsRemotePermit():
 			c.dropIfIdle(i)
 		case len(i.fields) > 0 && c.usedBytes() > keep:
 			c.shed(i, keep)

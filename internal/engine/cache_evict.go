@@ -19,56 +19,56 @@ const (
 )
 
 // shelf has the ended or the sleeping runs of a workflow, in the order in which they were last written.
-type shelf struct{ chain.List[*instance] }
+type evictionList struct{ chain.List[*instance] }
 
-type shelfName struct {
+type evictionKey struct {
 	kind  string
 	ended bool
 }
 
 // shelved is the place of a run on a shelf.
-type shelved struct {
-	on   *shelf
+type evictionEntry struct {
+	on   *evictionList
 	link chain.Link[*instance]
 }
 
 // shelve notes that a run has been written, and takes the oldest ones of a full shelf out of memory.
-func (c *cache) shelve(i *instance) {
-	i.owned.unshelve()
+func (c *cache) listForEviction(i *instance) {
+	i.owned.leaveEvictionList()
 	switch {
 	case i.workflow() != nil && i.workflow().Status.Ended():
 		room := endedMax
 		if c.whole {
 			room = max(room, endedBytesMax/i.row.bytes)
 		}
-		c.putOnShelf(i, shelfName{i.ref.Kind, true}, c.shareOf(room))
+		c.joinEvictionList(i, evictionKey{i.ref.Kind, true}, c.shareOf(room))
 	case i.postponedUntil() > 0 && c.page == nil:
 		c.dropIfIdle(i)
 	case i.row.due > c.now && i.row.due != msg.Never && i.row.bytes <= sleeperBytesMax:
-		c.putOnShelf(i, shelfName{i.ref.Kind, false}, c.shareOf(waitingMax))
+		c.joinEvictionList(i, evictionKey{i.ref.Kind, false}, c.shareOf(waitingMax))
 	}
 }
 
-func (c *cache) putOnShelf(i *instance, name shelfName, room int) {
-	s := c.shelves[name]
+func (c *cache) joinEvictionList(i *instance, name evictionKey, room int) {
+	s := c.evictionLists[name]
 	if s == nil {
-		s = new(shelf)
-		c.shelves[name] = s
+		s = new(evictionList)
+		c.evictionLists[name] = s
 	}
-	i.owned.shelved = &shelved{on: s}
-	s.Push(&i.owned.shelved.link, i)
+	i.owned.evictionEntry = &evictionEntry{on: s}
+	s.Push(&i.owned.evictionEntry.link, i)
 	for s.Len() > room && c.page == nil { // a page that is being loaded may have older rows
 		oldest := s.First()
-		oldest.owned.unshelve()
+		oldest.owned.leaveEvictionList()
 		if !oldest.unsaved {
 			c.dropIfIdle(oldest) // a busy one returns with its next batch
 		}
 	}
 }
 
-func (o *owned) unshelve() {
-	if s := o.shelved; s != nil {
+func (o *owned) leaveEvictionList() {
+	if s := o.evictionEntry; s != nil {
 		s.on.Remove(&s.link)
-		o.shelved = nil
+		o.evictionEntry = nil
 	}
 }

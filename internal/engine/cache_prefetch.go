@@ -37,7 +37,7 @@ func (n *needs) of(c *msg.Command) {
 			n.outcome(entry, c.Outcome)
 		}
 	case msg.CommandHeartbeat:
-		if isAboutStray(c.Task) {
+		if isAboutKeptAttempt(c.Task) {
 			n.instance(c.Task.Target)
 		}
 	case msg.CommandProbe:

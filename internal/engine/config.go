@@ -47,7 +47,7 @@ type Facts struct {
 	Rules func() msg.Rules
 }
 
-// rules returns the rules for new turns, which are at least msg.RulesDoor. The fold must not ask.
+// rules returns the rules for new turns, which are at least msg.RulesServedMin. The fold must not ask.
 func (f *Facts) rules() msg.Rules {
 	if f.Rules == nil {
 		return msg.RulesNewest

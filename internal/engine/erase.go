@@ -326,7 +326,7 @@ func (e erasure) checkRemoval() *msg.Error {
 	i := e.p.findInstance(e.Target)
 	h := cmp.Or(msg.HiddenKindOf(kind.Name), new(msg.HiddenKind))
 	switch served := e.p.kinds[kind.Name]; {
-	case served.isFerry():
+	case served.isRemoteOutbox():
 		return msg.Errorf(msg.CodeConflict, "%s has requests for application %s: it deletes itself when those are answered", e.Target, served.Remote.Name)
 	case !kind.Hidden() || h.Erasable == msg.ErasableAlways || i == nil:
 	case h.Erasable != msg.ErasableIdle && i.hasData():

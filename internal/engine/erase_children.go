@@ -47,7 +47,7 @@ func (e erasure) startsOf(w *msg.Workflow, journal [][]byte) []msg.ErasureChild 
 		switch {
 		case msg.IsStartConflict(err, to):
 			starts[step] = msg.ErasureChild{}
-		case msg.IsStartConflict(err, msg.Ref{Kind: msg.WorkflowOfDeputy(to.Kind), Key: to.Key}):
+		case msg.IsStartConflict(err, msg.Ref{Kind: msg.WorkflowOfRemoteChild(to.Kind), Key: to.Key}):
 			starts[step].Refused = true // It stays a child, because the deputy has the input.
 		}
 	}
@@ -65,31 +65,31 @@ func (e erasure) startsOf(w *msg.Workflow, journal [][]byte) []msg.ErasureChild 
 		}
 	}
 
-	starts = append(starts, e.deputiesOf(starts)...)
+	starts = append(starts, e.remoteChildrenOf(starts)...)
 	return slices.DeleteFunc(starts, func(child msg.ErasureChild) bool { return !e.namesWorkflow(child.Ref.Kind) })
 }
 
-// deputiesOf returns the deputies through which starts have gone to other applications. The step of a sent start
+// remoteChildrenOf returns the deputies through which starts have gone to other applications. The step of a sent start
 // names the workflow itself.
-func (e erasure) deputiesOf(starts []msg.ErasureChild) (deputies []msg.ErasureChild) {
+func (e erasure) remoteChildrenOf(starts []msg.ErasureChild) (remoteChildren []msg.ErasureChild) {
 	for n := range e.p.config.Kinds {
 		k := &e.p.config.Kinds[n]
-		if !k.IsDeputy() {
+		if !k.IsRemoteChild() {
 			continue
 		}
 		for _, start := range starts {
-			if start.Ref.Kind == msg.WorkflowOfDeputy(k.Name) {
+			if start.Ref.Kind == msg.WorkflowOfRemoteChild(k.Name) {
 				start.Ref.Kind = k.Name
-				deputies = append(deputies, start)
+				remoteChildren = append(remoteChildren, start)
 			}
 		}
 	}
-	return deputies
+	return remoteChildren
 }
 
 // relation returns what the last end in the journal of a deputy says about its run.
 func (i *instance) relation() (r msg.Relation) {
-	if i.kind == nil || !i.kind.IsDeputy() {
+	if i.kind == nil || !i.kind.IsRemoteChild() {
 		return ""
 	}
 	r = crossing.FateOf(i.journal()).Relation

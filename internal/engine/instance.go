@@ -52,21 +52,21 @@ type owned struct {
 	listing runrows.Listing // in the rows, not in the log
 
 	// Volatile.
-	ttl         *timer    // nil: not armed
-	expiry      *timer    // see earlySignals; nil: not armed
-	postponed   *timer    // see cache.postpone; nil: not armed
-	shelved     *shelved  // nil: the instance is on no shelf
-	used        msg.Time  // of the last turn that wrote nothing, for the TTL
-	touchedBy   msg.Index // the record that has set touched, of an entity with a TTL; 0: none since the instance was loaded
-	asleep      bool      // the inbox is not queued yet after a start
-	unasked     bool      // no request has waited for endOf since the run began; false: unknown
-	awaitsLog   bool      // see msg.Outcome
-	replies     bool      // msg.Outcome.TakesReplies of the last turn
-	awaitsReply bool      // see msg.Outcome
-	repeats     bool      // the next local code of the workflow may have run before; see markRepeatedSteps
-	starts      int32     // delayed starts in the inbox
-	previous    uint64    // the run that made the last entry of the journal; 0: none in this process
-	results     msg.Index // the last record that must be durable before local code of the workflow runs
+	ttl           *timer         // nil: not armed
+	expiry        *timer         // see earlySignals; nil: not armed
+	postponed     *timer         // see cache.postpone; nil: not armed
+	evictionEntry *evictionEntry // nil: the instance is on no shelf
+	used          msg.Time       // of the last turn that wrote nothing, for the TTL
+	touchedBy     msg.Index      // the record that has set touched, of an entity with a TTL; 0: none since the instance was loaded
+	asleep        bool           // the inbox is not queued yet after a start
+	unasked       bool           // no request has waited for endOf since the run began; false: unknown
+	awaitsLog     bool           // see msg.Outcome
+	replies       bool           // msg.Outcome.TakesReplies of the last turn
+	awaitsReply   bool           // see msg.Outcome
+	repeats       bool           // the next local code of the workflow may have run before; see markRepeatedSteps
+	starts        int32          // delayed starts in the inbox
+	previous      uint64         // the run that made the last entry of the journal; 0: none in this process
+	results       msg.Index      // the last record that must be durable before local code of the workflow runs
 }
 
 // reminderName orders reminders.

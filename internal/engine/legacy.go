@@ -25,7 +25,7 @@ func (i *instance) seemsStartedBy(child *msg.ErasureChild) bool {
 	return !another && i.compareInput(child) == inputSame
 }
 
-// This file is frozen. It repeats the completed children that a restart before msg.ReaderRules has noted in a lineage.
+// This file is frozen. It repeats the completed children that a restart before msg.FormatRules has noted in a lineage.
 
 // addUndone passes the undone work of a lineage on to the start of a child.
 func addUndone(m *msg.Message, l *msg.Lineage) {

@@ -44,7 +44,7 @@ type Partition struct {
 	timers                     timers.Set[*Partition]
 	runs                       runTable
 	queues                     queues
-	standstill                 standstill
+	quiescence                 quiescence
 	activation                 activation
 	aging                      chain.List[*input] // inputs whose messages are only in the outboxes of their senders, oldest first
 	parked                     sorted.Map[*instance]
@@ -169,7 +169,7 @@ func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	p.channels, p.answers = channel.New(c.Partition, c.Partitions, limits), answers.New(limits)
 	p.attempts, p.deadLetters = attempts.New(limits), deadletter.New(limits)
 	p.queues.locks, p.deadlocks.p, p.holding.p = p.locks, p, p
-	p.standstill.p = p
+	p.quiescence.p = p
 	p.tickets = ticketBook{present: &p.present, count: &p.stats.Tickets, channels: p.channels, locks: locks, timers: &p.timers, log: p}
 	p.memory = memoryPressure{present: &p.present, limits: limits, instances: &p.instances}
 	indexed := views.Config{Partition: c.Partition, Partitions: c.Partitions, Indexes: c.Indexes, Code: c.CodeVersion}

@@ -13,7 +13,7 @@ import (
 //  1. It never ends, and records nothing but the outcomes of activities. The next owner continues as after a crash.
 //  2. It refuses only requests from outside that have had no effect, and that cannot be answered by this owner.
 //  3. A move refuses nothing: its requests go to the next owner.
-type standstill struct {
+type quiescence struct {
 	p         *Partition
 	announced bool // by msg.CommandHold
 	draining  bool // msg.Command.Drain of the last such command
@@ -21,18 +21,18 @@ type standstill struct {
 }
 
 // holds reports whether a run gets no turn.
-func (s *standstill) holds(i *instance) bool {
+func (s *quiescence) holds(i *instance) bool {
 	return s.isStopping(i.ref.Kind) || (s.moving && i.kind != nil && i.kind.IsHoldable())
 }
 
 // isStopping reports whether the whole process holds the runs of a kind.
-func (s *standstill) isStopping(kind string) bool {
+func (s *quiescence) isStopping(kind string) bool {
 	return s.p.config.Holds != nil && s.p.config.Holds(kind)
 }
 
 // stepHold refuses the calls that wait for the locks of held runs, now and later.
 func stepHold(p *Partition, c *msg.Command) {
-	s := &p.standstill
+	s := &p.quiescence
 	s.announced = true
 	s.draining = c.Drain
 	for _, key := range p.locks.Locks("", 0) {
@@ -43,11 +43,11 @@ func stepHold(p *Partition, c *msg.Command) {
 // stepSettle holds all runs, and tells the waiter whether one still has a turn, and whether a handler works towards the
 // answer to a call.
 func stepSettle(p *Partition, c *msg.Command) {
-	p.standstill.moving = true
+	p.quiescence.moving = true
 	var reply msg.Reply
 	for _, r := range p.runs.all() {
 		// The turn of a queued run only makes its claim, and new starts would never let those end.
-		if w := r.target.workflow(); r.group != nil && p.standstill.holds(r.target) && w != nil && !w.Queued {
+		if w := r.target.workflow(); r.group != nil && p.quiescence.holds(r.target) && w != nil && !w.Queued {
 			reply.Found = true
 		}
 		if r.input != nil && (r.input.external || r.target.live.hasQueuedCall()) {
@@ -68,7 +68,7 @@ func (l *live) hasQueuedCall() bool {
 }
 
 // refuseLockedOut refuses the calls at an entity whose inputs all wait, if a held run has its lock.
-func (s *standstill) refuseLockedOut(i *instance) {
+func (s *quiescence) refuseLockedOut(i *instance) {
 	p := s.p
 	if !s.announced {
 		return
@@ -84,7 +84,7 @@ func (s *standstill) refuseLockedOut(i *instance) {
 }
 
 // isHeld reports whether this process holds the holder of a lock. One on another node still releases it.
-func (s *standstill) isHeld(h msg.LockHolder) bool {
+func (s *quiescence) isHeld(h msg.LockHolder) bool {
 	run := h.Holder.Workflow
 	isElsewhere := s.p.config.IsElsewhere
 	return s.isStopping(run.Kind) && (isElsewhere == nil || !isElsewhere(s.p.partitionOf(run, "")))
@@ -92,7 +92,7 @@ func (s *standstill) isHeld(h msg.LockHolder) bool {
 
 // cannotAnswer reports whether an input is a query that needs a turn of its held run. Waiting is the number of
 // inputs before it. An answer without them would miss a signal that was confirmed, which only a drain allows.
-func (s *standstill) cannotAnswer(in *input, waiting int) bool {
+func (s *quiescence) cannotAnswer(in *input, waiting int) bool {
 	i := in.target
 	if in.mode() != msg.ModeQuery || in.message.Handler == msg.HandlerPromise || !s.holds(i) {
 		return false
@@ -108,4 +108,4 @@ func (s *standstill) cannotAnswer(in *input, waiting int) bool {
 }
 
 // refuses reports whether such a query gets an error. Otherwise it waits for the next owner.
-func (s *standstill) refuses(in *input) bool { return in.external && s.isStopping(in.target.ref.Kind) }
+func (s *quiescence) refuses(in *input) bool { return in.external && s.isStopping(in.target.ref.Kind) }

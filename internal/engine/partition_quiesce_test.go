@@ -7,7 +7,7 @@ import (
 )
 
 // Goal: a hold refuses a call only if this process holds the run for which it waits, and the call has no effect then.
-func TestStandstillRefusesOnlyCallsBehindARunThatItHolds(t *testing.T) {
+func TestQuiescenceRefusesOnlyCallsBehindARunThatItHolds(t *testing.T) {
 	for name, c := range map[string]struct {
 		command            msg.CommandKind
 		elsewhere, refused bool

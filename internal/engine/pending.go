@@ -150,7 +150,7 @@ func repliesTo(to *msg.ReplyTo, run msg.Holder, step msg.StepNumber) bool {
 // showSent describes the message that a step has sent to an instance, and reports whether
 // the message is there. Otherwise the message or its reply is still on its way.
 func (p *Partition) showSent(i *instance, x *msg.Pending, run msg.Holder) bool {
-	if i.kind.isFerry() || i.isFerryWithoutCode() {
+	if i.kind.isRemoteOutbox() || i.isRemoteOutboxWithoutCode() {
 		return i.showAttempt(x)
 	}
 	if w := i.workflow(); w != nil && slices.ContainsFunc(w.Callers, func(to msg.ReplyTo) bool { return repliesTo(&to, run, x.Step) }) {
@@ -186,8 +186,8 @@ func (i *instance) showRun(x *msg.Pending, w *msg.Workflow) {
 		x.Obstacle = msg.ObstaclePaused
 	case w.AwaitsPermit() && w.Due == 0:
 		x.Obstacle, x.Ticket = msg.ObstaclePermit, i.runTicket().shown()
-	case i.kind.isDeputy():
-		i.showDeputy(x, w)
+	case i.kind.isRemoteChild():
+		i.showRemoteChild(x, w)
 	}
 }
 

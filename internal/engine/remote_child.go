@@ -13,21 +13,23 @@ import (
 // Invariant: the signals of a deputy reach no journal. Each goes on to the ferry when a turn would get it, or at once
 // if no run is open. So it follows the start and the cancellation that came before it, which the deputy's turns send.
 
-// isDeputy reports whether a kind, which may be nil, is that of deputies.
-func (k *kind) isDeputy() bool { return k != nil && k.IsDeputy() }
+// isRemoteChild reports whether a kind, which may be nil, is that of deputies.
+func (k *kind) isRemoteChild() bool { return k != nil && k.IsRemoteChild() }
 
-// isForFerry reports whether an input is a signal of a deputy.
-func (in *input) isForFerry() bool { return in.mode() == msg.ModeSignal && in.target.kind.isDeputy() }
+// isForRemoteOutbox reports whether an input is a signal of a deputy.
+func (in *input) isForRemoteOutbox() bool {
+	return in.mode() == msg.ModeSignal && in.target.kind.isRemoteChild()
+}
 
-// passToFerry consumes a signal of a deputy, and sends it to the ferry of the deputy's id. The ferry replies to its sender.
-func (in *input) passToFerry(p *Partition) {
+// passToRemoteOutbox consumes a signal of a deputy, and sends it to the ferry of the deputy's id. The ferry replies to its sender.
+func (in *input) passToRemoteOutbox(p *Partition) {
 	i, m := in.target, in.message
 	r := p.recordOf(i)
 	p.consumeInput(r, in, &msg.Outcome{})
 
-	ferry := i.kind.Remote.FerryOfRun(msg.Ref{Kind: msg.WorkflowOfDeputy(i.ref.Kind), Key: i.ref.Key})
-	out := &msg.Outgoing{Target: ferry, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers, Marks: m.Marks}
-	p.channels.Send(r, messageTo(m.Sender, out, m.Kind, m.ReplyTo, m.Traceparent), p.partitionOf(ferry, ""))
+	remoteOutbox := i.kind.Remote.RemoteOutboxOfRun(msg.Ref{Kind: msg.WorkflowOfRemoteChild(i.ref.Kind), Key: i.ref.Key})
+	out := &msg.Outgoing{Target: remoteOutbox, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers, Marks: m.Marks}
+	p.channels.Send(r, messageTo(m.Sender, out, m.Kind, m.ReplyTo, m.Traceparent), p.partitionOf(remoteOutbox, ""))
 	p.commit(r)
 }
 
@@ -35,7 +37,7 @@ func (in *input) passToFerry(p *Partition) {
 // another application although that run has not. No compensation has followed it, because the run has ended before.
 func (in *input) reportLateSuccess(p *Partition) {
 	i, m := in.target, in.message
-	if k := p.kinds[m.Sender.Kind]; m.Err != nil || k == nil || k.Remote == nil || i.kind.isDeputy() {
+	if k := p.kinds[m.Sender.Kind]; m.Err != nil || k == nil || k.Remote == nil || i.kind.isRemoteChild() {
 		return
 	}
 
@@ -76,11 +78,11 @@ func stepIn(journal [][]byte, number msg.StepNumber) msg.Step {
 // Such a start has begun nothing there, so it must leave the id free.
 func (i *instance) wasRefused() bool {
 	w := i.workflow()
-	if w.Status != msg.WorkflowFailed || !i.kind.isDeputy() {
+	if w.Status != msg.WorkflowFailed || !i.kind.isRemoteChild() {
 		return false
 	}
 
-	run := msg.Ref{Kind: msg.WorkflowOfDeputy(i.ref.Kind), Key: i.ref.Key}
+	run := msg.Ref{Kind: msg.WorkflowOfRemoteChild(i.ref.Kind), Key: i.ref.Key}
 	return msg.IsStartConflict(w.Err, run) || !crossing.FateOf(i.journal()).IsAccepted
 }
 
@@ -90,7 +92,7 @@ func (i *instance) wasRefused() bool {
 
 // noteStillWaits marks the last delivery of a deputy's group if its input is the stop of a scope.
 func (g *group) noteStillWaits(in *input) {
-	if in.message.Kind == msg.MessageCancel && g.i.kind.isDeputy() && stillWaits(in.message) {
+	if in.message.Kind == msg.MessageCancel && g.i.kind.isRemoteChild() && stillWaits(in.message) {
 		g.deliveries[len(g.deliveries)-1].Marks = msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{StillWaits: true}})
 	}
 }
@@ -99,7 +101,7 @@ func (g *group) noteStillWaits(in *input) {
 // for it. After the stop of a scope the parent still wants the result.
 func (s starters) isSparedWait(in *input, to msg.ReplyTo) bool {
 	i := in.target
-	if !i.kind.isDeputy() || in.message.Sender.Kind != i.kind.Remote.FerryKind() {
+	if !i.kind.isRemoteChild() || in.message.Sender.Kind != i.kind.Remote.RemoteOutboxKind() {
 		return false
 	}
 
@@ -114,11 +116,11 @@ func (s starters) isSparedWait(in *input, to msg.ReplyTo) bool {
 
 // This file shows operators why a step waits for another application (docs/adr/0230). It changes nothing.
 
-// isFerry reports whether a kind, which may be nil, is that of ferries and lookouts.
-func (k *kind) isFerry() bool { return k != nil && k.Remote != nil && !k.IsDeputy() }
+// isRemoteOutbox reports whether a kind, which may be nil, is that of ferries and lookouts.
+func (k *kind) isRemoteOutbox() bool { return k != nil && k.Remote != nil && !k.IsRemoteChild() }
 
-// isFerryWithoutCode reports whether an instance has the name of a ferry of a Remote that the program lacks.
-func (i *instance) isFerryWithoutCode() bool {
+// isRemoteOutboxWithoutCode reports whether an instance has the name of a ferry of a Remote that the program lacks.
+func (i *instance) isRemoteOutboxWithoutCode() bool {
 	name, isRemote := strings.CutPrefix(i.ref.Kind, msg.RemotePrefix)
 	return i.kind == nil && isRemote && !strings.Contains(name, ".") && i.workflow() == nil
 }
@@ -149,8 +151,8 @@ func (i *instance) showAttempt(x *msg.Pending) bool {
 	return false
 }
 
-// showDeputy adds the reason why a deputy that is not halted does not wait for its lookout.
-func (i *instance) showDeputy(x *msg.Pending, w *msg.Workflow) {
+// showRemoteChild adds the reason why a deputy that is not halted does not wait for its lookout.
+func (i *instance) showRemoteChild(x *msg.Pending, w *msg.Workflow) {
 	if w.Scheduled() {
 		x.Obstacle, x.Due = msg.ObstacleTime, w.Due
 		return

@@ -101,7 +101,7 @@ func (i *instance) journalBeginsAt(otherwise msg.Time) msg.Time {
 // parkBefore discards the turn with a doubtful start, and parks its run.
 func (g *group) parkBefore(start *msg.Outgoing) {
 	g.handleFault(fmt.Sprintf("a strand starts work in %s under a generated id, and may have done so under another one before the restore: "+
-		"look for that work in the other application; workflow resume lets all strands start theirs", msg.WorkflowOfDeputy(start.Target.Kind)), true)
+		"look for that work in the other application; workflow resume lets all strands start theirs", msg.WorkflowOfRemoteChild(start.Target.Kind)), true)
 	g.i.live.doubted = true
 }
 

@@ -108,7 +108,7 @@ func (p *Partition) startNext(i *instance) {
 		}
 		in := p.nextInput(i)
 		if in == nil {
-			p.standstill.refuseLockedOut(i)
+			p.quiescence.refuseLockedOut(i)
 			break
 		}
 		if givenUp := p.processInput(in); givenUp {

@@ -29,7 +29,7 @@ func (f runRecord) markLaterStart(m *msg.Message) {
 	}
 
 	var before msg.Time
-	if k.isDeputy() {
+	if k.isRemoteChild() {
 		before = f.i.journalBeginsAt(f.p.now)
 	}
 	m.Marks.Update(func(marks *msg.RareMarks) { marks.Start.OldAfter, marks.Start.OldBefore = after, before })
@@ -117,7 +117,7 @@ func (in *input) meetsOldChildOfFarSender(p *Partition) bool {
 
 // isOldRemoteChildOf reports whether an ending run is the deputy of a marked start of a caller, and has met such a run.
 func (f runRecord) isOldRemoteChildOf(caller msg.Ref) bool {
-	if !f.i.kind.isDeputy() || f.w.Starter != msg.StarterOf(caller) {
+	if !f.i.kind.isRemoteChild() || f.w.Starter != msg.StarterOf(caller) {
 		return false
 	}
 	start, _ := f.i.firstDelivery()

@@ -276,8 +276,8 @@ func (p *Partition) stepHeartbeat(c *msg.Command) {
 		p.stepConsent(c.Task)
 		return
 	}
-	if isAboutStray(c.Task) {
-		answerStray(p, c.Task)
+	if isAboutKeptAttempt(c.Task) {
+		answerKeptAttempt(p, c.Task)
 		return
 	}
 	switch a, ok := p.runningTask(c.Task); {

@@ -8,12 +8,12 @@ import (
 
 // This file tells a runner whether the log still needs an attempt that a worker has kept from an earlier owner.
 
-// isAboutStray reports whether a heartbeat is that question. The only other one with a waiter asks for a consent.
-func isAboutStray(o *msg.TaskOutcome) bool { return o.Waiter != nil && o.Once == 0 }
+// isAboutKeptAttempt reports whether a heartbeat is that question. The only other one with a waiter asks for a consent.
+func isAboutKeptAttempt(o *msg.TaskOutcome) bool { return o.Waiter != nil && o.Once == 0 }
 
-// answerStray replies with Found if the attempt is the present one of its task, or still has a permit. Otherwise no
+// answerKeptAttempt replies with Found if the attempt is the present one of its task, or still has a permit. Otherwise no
 // owner will ask for it, because the reply waits until the present state is durable.
-func answerStray(p *Partition, o *msg.TaskOutcome) {
+func answerKeptAttempt(p *Partition, o *msg.TaskOutcome) {
 	var reply msg.Reply
 	if i := p.findInstance(o.Target); i != nil {
 		x := i.task(o.Name)

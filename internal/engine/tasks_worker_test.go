@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-func TestStrayIsNeededUntilItsOutcomeIsStored(t *testing.T) {
+func TestKeptAttemptIsNeededUntilItsOutcomeIsStored(t *testing.T) {
 	for _, mail := range []action{{Do: "activity", Name: "mail"}, queuedMail(msg.Task{})} {
 		r := newQueueRig(t, false)
 		r.submitFlow("w", mail)

@@ -22,7 +22,7 @@ func (p *Partition) addBurstPlace(r *msg.Record, m *msg.Message) {
 
 	// Only the other application knows whether its workflow has a queue, and only the ferry whether a request is a start.
 	k := p.kinds[m.Target.Kind]
-	if k.isDeputy() || (m.Handler == msg.HandlerRun && k.mayDebounce()) {
+	if k.isRemoteChild() || (m.Handler == msg.HandlerRun && k.mayDebounce()) {
 		place := burst.Place(m.Sender, p.now, p.index+1, len(r.Outbox))
 		m.Marks.Update(func(marks *msg.RareMarks) { marks.Queue.Place = place })
 	}
@@ -32,7 +32,7 @@ func (p *Partition) addBurstPlace(r *msg.Record, m *msg.Message) {
 func (k *kind) keptMarks(start *msg.Message) msg.Marks {
 	switch {
 	case start.Marks.IsZero():
-	case k.isDeputy():
+	case k.isRemoteChild():
 		return msg.MarksOf(msg.RareMarks{
 			Start: msg.StartMarks{OldAfter: start.Marks.Start().OldAfter, OldBefore: start.Marks.Start().OldBefore},
 			Queue: msg.QueueMarks{Place: start.Marks.Queue().Place}, Remote: start.Marks.Remote(),

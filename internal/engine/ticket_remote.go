@@ -24,7 +24,7 @@ const (
 
 // queuesRepeats reports whether the activity sends a request to another application, and further attempts need permits.
 func (a activity) queuesRepeats() bool {
-	if !a.i.kind.isFerry() {
+	if !a.i.kind.isRemoteOutbox() {
 		return false
 	}
 	verb := strings.TrimPrefix(a.Activity, a.i.ref.Kind)
@@ -104,5 +104,5 @@ func (a activity) isRepeatFromBackup() bool {
 // onlyAwaitsRemotePermit reports whether the store has all of a ferry whose repeat waits in the queue. Such a ferry
 // leaves memory although there is room, because nothing reads it before its grant.
 func (i *instance) onlyAwaitsRemotePermit() bool {
-	return i.kind.isFerry() && i.hasTickets() && !i.hasDueRow() && !i.unsaved
+	return i.kind.isRemoteOutbox() && i.hasTickets() && !i.hasDueRow() && !i.unsaved
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // An outage of another application leaves a ferry for each request, and those would fill the cache.
-func TestOnlyAFerryLeavesMemoryAtOnceWhileItWaitsForAPermit(t *testing.T) {
+func TestOnlyARemoteOutboxLeavesMemoryAtOnceWhileItWaitsForAPermit(t *testing.T) {
 	for name, remote := range map[string]*msg.Remote{"ferry": {Name: "bank"}, "entity": nil} {
 		t.Run(name, func(t *testing.T) {
 			r := newQueueRig(t, false).withRoom()
@@ -21,8 +21,8 @@ func TestOnlyAFerryLeavesMemoryAtOnceWhileItWaitsForAPermit(t *testing.T) {
 
 			r.saveAll()
 			hasLeft := r.partitions[r.place(ref("waiter"))].instances.byRef[ref("waiter")] == nil
-			if isFerry := remote != nil; hasLeft != isFerry {
-				t.Errorf("has left memory: got %v, want %v", hasLeft, isFerry)
+			if isRemoteOutbox := remote != nil; hasLeft != isRemoteOutbox {
+				t.Errorf("has left memory: got %v, want %v", hasLeft, isRemoteOutbox)
 			}
 		})
 	}

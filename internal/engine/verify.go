@@ -146,7 +146,7 @@ func (v *verifier) verifyLive(i *instance) {
 // handler of another instance; or for a workflow that has not begun, is paused, stops, or creates
 // an entity.
 func (v *verifier) waitsForOthers(i *instance) bool {
-	if w := i.workflow(); i.isWorkflow() && (w == nil || w.Paused || v.p.standstill.holds(i) || w.Queued || w.Cancelling || i.initialising()) {
+	if w := i.workflow(); i.isWorkflow() && (w == nil || w.Paused || v.p.quiescence.holds(i) || w.Queued || w.Cancelling || i.initialising()) {
 		return true
 	}
 	p, f, first := v.p, v.p.fenceOf(i), *i.live.queue.At(0)

@@ -81,7 +81,7 @@ func (p *Partition) startNextTurn(i *instance) {
 			break
 		}
 	}
-	if l.running == nil && p.standstill.holds(i) { // no turn will make them durable
+	if l.running == nil && p.quiescence.holds(i) { // no turn will make them durable
 		p.acceptOutcomes(i)
 	}
 	permits{p, i}.confirmStarts()
@@ -148,7 +148,7 @@ func (p *Partition) processWithoutRun(i *instance, w *msg.Workflow) bool {
 			p.startForSignal(i, l.passed)
 			return true
 		}
-		if w == nil && (in.mode() != msg.ModeSignal || in.message.IsRequest() || in.isForFerry()) || w != nil && (w.Status.Ended() || !i.awaitsEnd(l.passed, w)) {
+		if w == nil && (in.mode() != msg.ModeSignal || in.message.IsRequest() || in.isForRemoteOutbox()) || w != nil && (w.Status.Ended() || !i.awaitsEnd(l.passed, w)) {
 			p.processWithoutTurn(p.queues.removeBehind(i, l.passed))
 			return true
 		}
@@ -161,8 +161,8 @@ func (p *Partition) processWithoutRun(i *instance, w *msg.Workflow) bool {
 func (p *Partition) processWithoutTurn(in *input) {
 	m, w := in.message, in.target.workflow()
 	switch mode := in.mode(); {
-	case in.isForFerry():
-		in.passToFerry(p)
+	case in.isForRemoteOutbox():
+		in.passToRemoteOutbox(p)
 	case w.IsErased():
 		p.eraseInput(in)
 	case m.IsRequest() && !in.target.runsFunction():
@@ -297,7 +297,7 @@ func (g *group) requestRun() {
 	turn.HasPermit, turn.Seen = i.runTicket() != nil, i.owned.results
 	turn.OpenTasks, turn.NeededKiB = uint32(i.owned.tasks.Len()), i.live.neededKiB()
 	i.setSnapshot(&turn.State)
-	if w.Lineage != nil && i.kind.isDeputy() { // the start of a deputy depends on its earlier runs
+	if w.Lineage != nil && i.kind.isRemoteChild() { // the start of a deputy depends on its earlier runs
 		turn.State.Fields = field.ViewOf(i.fields)
 	}
 	if w.Unfinished {
@@ -376,7 +376,7 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		p.stats.Faults++
 		g.putBackInputs()
 		p.parkRun(g.i, o.Fault, true)
-	case o.Passing && (g.i.workflow().Paused || p.standstill.holds(g.i) && !g.i.workflow().Queued): // the turn was withdrawn, or is needed only after the pause
+	case o.Passing && (g.i.workflow().Paused || p.quiescence.holds(g.i) && !g.i.workflow().Queued): // the turn was withdrawn, or is needed only after the pause
 		g.putBackInputs()
 		g.i.live.passed = 0 // a query may have waited for this turn
 		p.acceptOutcomes(g.i)

@@ -21,7 +21,7 @@ const (
 // gather is startTurn for an open run that may have work. It fills the group, and requests its turn or frees it.
 func (g *group) gather(w *msg.Workflow) bool {
 	p, i := g.p, g.i
-	held := w.Paused || w.Due > 0 || w.Queued || p.standstill.holds(i)
+	held := w.Paused || w.Due > 0 || w.Queued || p.quiescence.holds(i)
 	if i.needsClaim() {
 		g.requestClaim()
 		return true
@@ -99,8 +99,8 @@ func (g *group) decide(in *input, place int, w *msg.Workflow, held bool) gatheri
 		return gatherWait
 	}
 
-	if held && p.standstill.cannotAnswer(in, place) {
-		if p.standstill.refuses(in) {
+	if held && p.quiescence.cannotAnswer(in, place) {
+		if p.quiescence.refuses(in) {
 			return gatherRefuseHeld
 		}
 		return gatherWait
@@ -129,13 +129,13 @@ func (g *group) decideDelivery(in *input, w *msg.Workflow) gathering {
 		return gatherEndGroup
 	case in.mode() == msg.ModeSignal && g.cancels(): // The signal would complete the wait that the cancellation ends.
 		return gatherEndGroup
-	case len(g.deliveries) > 0 && in.isForFerry(): // It keeps its order with the deputy's start and cancellation.
+	case len(g.deliveries) > 0 && in.isForRemoteOutbox(): // It keeps its order with the deputy's start and cancellation.
 		return gatherEndGroup
 	}
 
 	isRepeat := g.p.earlierAnswer(in) != nil
 	switch {
-	case !isRepeat && !in.isForFerry():
+	case !isRepeat && !in.isForRemoteOutbox():
 		return gatherTake
 	case len(g.inputs) > 0: // They have left the queue, so their turn comes first.
 		return gatherEndGroup

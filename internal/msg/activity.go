@@ -10,7 +10,7 @@ import (
 )
 
 // This file has the nouns of activities that run at most once (docs/adr/0196), or on the worker of a key (docs/adr/0197).
-// Both need ReaderRules.
+// Both need FormatRules.
 
 // Once is the state of a task whose function begins at most once. It is 0 for other tasks. The numbers are stored.
 type Once uint8

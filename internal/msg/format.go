@@ -2,38 +2,38 @@ package msg
 
 import "strconv"
 
-// ReaderQueues is the format that has tickets, time zones, plans, stored schedules, sources and sinks.
-const ReaderQueues = 2
+// FormatQueues is the format that has tickets, time zones, plans, stored schedules, sources and sinks.
+const FormatQueues = 2
 
-// ReaderRows is the format that keeps state as rows in files, in place of checkpoints.
-const ReaderRows = 3
+// FormatRows is the format that keeps state as rows in files, in place of checkpoints.
+const FormatRows = 3
 
-// ReaderAnnounced is the number that release 0.4.0 announces in place of its newest format, so that others can tell it from
+// FormatAnnounced is the number that release 0.4.0 announces in place of its newest format, so that others can tell it from
 // release 0.3.0. No data has this number (docs/adr/0096).
-const ReaderAnnounced = 4
+const FormatAnnounced = 4
 
-// ReaderBucket is the format of a cluster's tables when its files are in a bucket, and its data has ReaderRows. The
+// FormatBucket is the format of a cluster's tables when its files are in a bucket, and its data has FormatRows. The
 // tables of later formats have the number of their data, with or without a bucket.
-const ReaderBucket = 5
+const FormatBucket = 5
 
-// ReaderFacts is the format that has the seeds of runs, the nonces of tasks, and other facts that older releases would
-// guess. It includes ReaderRows (docs/adr/0117).
-const ReaderFacts = 6
+// FormatFacts is the format that has the seeds of runs, the nonces of tasks, and other facts that older releases would
+// guess. It includes FormatRows (docs/adr/0117).
+const FormatFacts = 6
 
-// ReaderRules is the format whose journals name the rules that they follow. It includes ReaderFacts (docs/adr/0164).
-const ReaderRules = 7
+// FormatRules is the format whose journals name the rules that they follow. It includes FormatFacts (docs/adr/0164).
+const FormatRules = 7
 
-// ReaderDefaults is the format whose journals may have RulesDefaults. It includes ReaderRules.
-const ReaderDefaults = 8
+// FormatDefaults is the format whose journals may have RulesDefaults. It includes FormatRules.
+const FormatDefaults = 8
 
-// ReaderDoor is the oldest format in which this version serves. It is the newest one of the last release.
-const ReaderDoor = ReaderDefaults
+// FormatServedMin is the oldest format in which this version serves. It is the newest one of the last release.
+const FormatServedMin = FormatDefaults
 
-// ReaderNewest is the newest format that this version reads. Its nodes announce it.
-const ReaderNewest = ReaderDefaults
+// FormatNewest is the newest format that this version reads. Its nodes announce it.
+const FormatNewest = FormatDefaults
 
-// ReaderName returns the words for a format in an error.
-func ReaderName(reader int) string { return "format " + strconv.Itoa(reader) }
+// FormatName returns the words for a format in an error.
+func FormatName(reader int) string { return "format " + strconv.Itoa(reader) }
 
 // Rules is the number of the rules for runs that a turn follows. Each entry of a journal records it, so a replay takes
 // the same way, and an open run gets newer rules with its next turn. The numbers are stored.
@@ -43,17 +43,17 @@ const (
 	// RulesMarked are the rules up to release 0.5.0, which record each difference from earlier ones with a JournalMark.
 	RulesMarked Rules = iota
 
-	// RulesUnified have one way to stop work, and durable local steps. They need ReaderRules.
+	// RulesUnified have one way to stop work, and durable local steps. They need FormatRules.
 	RulesUnified
 
-	// RulesDefaults are those of release 0.10.0. They need ReaderDefaults.
+	// RulesDefaults are those of release 0.10.0. They need FormatDefaults.
 	RulesDefaults
 )
 
-// RulesDoor are the rules of data that has ReaderDoor. No new turn follows older ones.
-const RulesDoor = RulesDefaults
+// RulesServedMin are the rules of data that has FormatServedMin. No new turn follows older ones.
+const RulesServedMin = RulesDefaults
 
-// RulesNewest are the rules of data that has ReaderNewest.
+// RulesNewest are the rules of data that has FormatNewest.
 const RulesNewest = RulesDefaults
 
 // Unified reports whether the rules include RulesUnified.

@@ -3,10 +3,10 @@ package msg
 import "testing"
 
 func TestNoFormatHasTheNumberThatNodesOfFormat3Announce(t *testing.T) {
-	if ReaderNewest == ReaderRows+1 {
-		t.Errorf("released nodes announce %d and cannot read this format: take the next number", ReaderNewest)
+	if FormatNewest == FormatRows+1 {
+		t.Errorf("released nodes announce %d and cannot read this format: take the next number", FormatNewest)
 	}
-	if ReaderNewest == ReaderBucket {
-		t.Errorf("format %d means that a cluster has a bucket: take the next number", ReaderNewest)
+	if FormatNewest == FormatBucket {
+		t.Errorf("format %d means that a cluster has a bucket: take the next number", FormatNewest)
 	}
 }

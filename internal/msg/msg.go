@@ -682,7 +682,7 @@ type Turn struct {
 	Attempt   uint32      // from 1
 	Trial     Trial       // set before the handler runs
 	Input     Fingerprint // identifies the input if it ends the process; see Fingerprint
-	Facts     bool        // set in each turn that can store something; without it, a run writes as before ReaderFacts
+	Facts     bool        // set in each turn that can store something; without it, a run writes as before FormatFacts
 	Rules     Rules       // the newest that the format of the data allows; set where Facts is
 
 	// Cause is the trace that the events or entries of the turn keep. Package tracing sets it in a copy of the turn, so

@@ -26,49 +26,51 @@ type Remote struct {
 	Kinds []string // that it serves
 }
 
-// FerryKind returns the kind of the ferries and lookouts.
-func (r *Remote) FerryKind() string { return RemotePrefix + r.Name }
+// RemoteOutboxKind returns the kind of the ferries and lookouts.
+func (r *Remote) RemoteOutboxKind() string { return RemotePrefix + r.Name }
 
-// DeputyKind returns the kind of the children that stand for the runs of a workflow.
-func (r *Remote) DeputyKind(workflow string) string { return r.FerryKind() + "." + workflow }
-
-// FerryOf returns the ferry for the requests of a sender to an entity or machine.
-func (r *Remote) FerryOf(sender, target Ref) Ref {
-	sum := FingerprintOf("ferry", sender.Kind, sender.Key, target.Kind, target.Key)
-	return Ref{Kind: r.FerryKind(), Key: target.Kind + "-" + hex.EncodeToString(sum[:])}
+// RemoteChildKind returns the kind of the children that stand for the runs of a workflow.
+func (r *Remote) RemoteChildKind(workflow string) string {
+	return r.RemoteOutboxKind() + "." + workflow
 }
 
-// FerryOfRun returns the ferry for the id of a workflow. All senders share it, so that no signal passes a start.
-func (r *Remote) FerryOfRun(run Ref) Ref { return r.FerryOf(Ref{}, run) }
+// RemoteOutboxOf returns the ferry for the requests of a sender to an entity or machine.
+func (r *Remote) RemoteOutboxOf(sender, target Ref) Ref {
+	sum := FingerprintOf("ferry", sender.Kind, sender.Key, target.Kind, target.Key)
+	return Ref{Kind: r.RemoteOutboxKind(), Key: target.Kind + "-" + hex.EncodeToString(sum[:])}
+}
 
-// lookoutsPerLevel is the number of first lookouts of a workflow, and of those to which a full one passes waits on.
-const lookoutsPerLevel = 32
+// RemoteOutboxOfRun returns the ferry for the id of a workflow. All senders share it, so that no signal passes a start.
+func (r *Remote) RemoteOutboxOfRun(run Ref) Ref { return r.RemoteOutboxOf(Ref{}, run) }
 
-// LookoutDepthMax is the last depth of LookoutOf. Each takes a byte of the hash.
-const LookoutDepthMax = len(Fingerprint{}) - 1
+// pollersPerLevel is the number of first lookouts of a workflow, and of those to which a full one passes waits on.
+const pollersPerLevel = 32
 
-// LookoutOf returns a lookout that may wait for a run. The one of depth 0 does, unless it is full.
-func (r *Remote) LookoutOf(run Ref, depth int) Ref {
+// RemotePollerDepthMax is the last depth of RemotePollerOf. Each takes a byte of the hash.
+const RemotePollerDepthMax = len(Fingerprint{}) - 1
+
+// RemotePollerOf returns a lookout that may wait for a run. The one of depth 0 does, unless it is full.
+func (r *Remote) RemotePollerOf(run Ref, depth int) Ref {
 	sum := FingerprintOf("lookout", run.Key)
 	key := []string{run.Kind, "waits"}
 	for _, b := range sum[:depth+1] {
-		key = append(key, strconv.Itoa(int(b%lookoutsPerLevel)))
+		key = append(key, strconv.Itoa(int(b%pollersPerLevel)))
 	}
-	return Ref{Kind: r.FerryKind(), Key: strings.Join(key, "-")}
+	return Ref{Kind: r.RemoteOutboxKind(), Key: strings.Join(key, "-")}
 }
 
-// WorkflowOfDeputy returns the workflow for which a kind with the name of a deputy stands. It returns any other kind as it is.
-func WorkflowOfDeputy(kind string) string {
+// WorkflowOfRemoteChild returns the workflow for which a kind with the name of a deputy stands. It returns any other kind as it is.
+func WorkflowOfRemoteChild(kind string) string {
 	if rest, isRemote := strings.CutPrefix(kind, RemotePrefix); isRemote {
-		if _, workflow, isDeputy := strings.Cut(rest, "."); isDeputy {
+		if _, workflow, isRemoteChild := strings.Cut(rest, "."); isRemoteChild {
 			return workflow
 		}
 	}
 	return kind
 }
 
-// IsDeputy reports whether the runs of a kind stand for those of another application.
-func (k *Kind) IsDeputy() bool { return k.Remote != nil && k.Form == FormWorkflow }
+// IsRemoteChild reports whether the runs of a kind stand for those of another application.
+func (k *Kind) IsRemoteChild() bool { return k.Remote != nil && k.Form == FormWorkflow }
 
 // IsClosed reports whether only the program's own code may send messages to a kind. A message to a kind with
 // Remote would use the program's login at the other application.
@@ -79,8 +81,8 @@ func ClosedKind(kind string) *Error {
 	return Errorf(CodeDenied, "%s takes requests only from the code of this application: call the other application itself", kind)
 }
 
-// RestartOfDeputy returns the error of a restart of a deputy.
-func RestartOfDeputy(run Ref) *Error {
+// RestartOfRemoteChild returns the error of a restart of a deputy.
+func RestartOfRemoteChild(run Ref) *Error {
 	return Errorf(CodeDenied, "%s is only the copy of a child in another application: restart its parent with --restart-children", run)
 }
 

@@ -109,7 +109,7 @@ type Lineage struct {
 	Family       *Family // of an erased id; may be nil
 	Erased       bool    // the id has ConditionErased; not before RulesDefaults
 
-	// Restarts before ReaderRules have no verdicts. They note here which completed children start anew.
+	// Restarts before FormatRules have no verdicts. They note here which completed children start anew.
 	Undone   string // a hash of each such child of earlier runs
 	UndoneAt Time   // of the last turn of the latest of those runs
 	Redoes   Time   // RestartMarks.Undone of the start that began this run; it applies to all its children

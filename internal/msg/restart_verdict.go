@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// This file defines and encodes the decisions of a restart about the descendants of its run. They need ReaderRules.
+// This file defines and encodes the decisions of a restart about the descendants of its run. They need FormatRules.
 // See docs/adr/0165.
 
 // ChildRun returns the number of the run that has produced an outcome, or 0 if that was not recorded.

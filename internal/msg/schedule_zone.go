@@ -11,7 +11,7 @@ import (
 // that has the date and the time of day of the zone's clocks.
 
 // zonePrefix begins a cron expression that has a zone. Other implementations of cron write the
-// same. Before ReaderQueues such an expression was invalid.
+// same. Before FormatQueues such an expression was invalid.
 const zonePrefix = "CRON_TZ="
 
 // CronIn returns the schedule of a cron expression in a time zone. It returns an *Error with

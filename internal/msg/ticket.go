@@ -25,13 +25,13 @@ const (
 )
 
 // The handlers of a service's queue for an invocation that takes the permit of its handler first. The Note names that
-// first ticket, which the queue may then refuse. They need ReaderRules.
+// first ticket, which the queue may then refuse. They need FormatRules.
 const (
 	QueueAnnounce = "announce" // the Note is as for the QueueAsk that will follow
 	QueueRetract  = "retract"  // the first ticket has ended
 )
 
-// The handlers of a handler's queue for an invocation that has its permit. They need ReaderRules.
+// The handlers of a handler's queue for an invocation that has its permit. They need FormatRules.
 const (
 	QueueOffer = "offer"  // it waits for its service, so the queue may send one PermitRecall
 	QueueInUse = "in-use" // it waits no longer, and keeps the recalled permit

@@ -80,7 +80,7 @@ const (
 	ConflictAttach  ConflictPolicy = iota // attach to the run if it has the same input, otherwise refuse
 	ConflictReject                        // refuse
 	ConflictReplace                       // terminate the run and start a new one
-	ConflictRenew                         // attach to an open run with any input, and start a new one after an ended run; needs ReaderRules
+	ConflictRenew                         // attach to an open run with any input, and start a new one after an ended run; needs FormatRules
 )
 
 // Workflow is the state of a workflow without its journal, tasks and timers.
@@ -125,7 +125,7 @@ type Workflow struct {
 	Attributes  []Header       // that the run has set, as JSON, sorted; replaced and never changed
 	Buried      *BuriedSignals // nil unless it has left starting signals as dead letters before RulesDefaults
 	Signals     *RunSignals    // may be nil
-	Seed        Fingerprint    // secret from which its ids follow. It is zero if the run began before ReaderFacts; its journal then has no draws
+	Seed        Fingerprint    // secret from which its ids follow. It is zero if the run began before FormatFacts; its journal then has no draws
 	Starter     Starter        // of the id's run; Tail to itself and a restart keep it
 	FarStarter  Starter        // like Starter, for the sender in another application whose start owns the run; may be 0
 	FarSentAt   Time           // with FarStarter: the time of that start, by its sender's clock
@@ -238,7 +238,7 @@ type Delivery struct {
 	Retries    *Retries // of an activity whose first attempt has failed; only shown
 	By         *Origin  // of a signal, a request to stop, a restart, or an outcome from outside; may be nil
 	Restart    *Restart // DeliveryRestart; nil in journals of earlier versions
-	Headers    []Header // of a start or a starting signal: the carried ones; they need ReaderRules
+	Headers    []Header // of a start or a starting signal: the carried ones; they need FormatRules
 	Marks      Marks    // of a start: its place while the run is in a queue. Of a start or a cancellation: those that a deputy needs
 }
 
@@ -470,7 +470,7 @@ type Task struct {
 	Retry       Retry
 	Attempt     uint32 // the current or next one, from 1
 	WorkerKey   uint32 // see WorkerKeyOf; 0 means that any worker will do
-	Place       string // "pool/place": only the workers of that place run it; empty means any of its pool; it needs ReaderDefaults
+	Place       string // "pool/place": only the workers of that place run it; empty means any of its pool; it needs FormatDefaults
 	Due         Time   // earliest start of the attempt
 	Asked       Time   // time of the task's creation
 	Detail      Payload
@@ -478,10 +478,10 @@ type Task struct {
 	FailedAt    []Time     // of the last attempts; only shown
 	Silent      bool       // the outcome has no receiver
 	Once        Once       // not 0: the function begins at most once
-	OneAttempt  bool       // only its Retry has given it Once, so it is not IsAtMostOnce; it needs ReaderDefaults
+	OneAttempt  bool       // only its Retry has given it Once, so it is not IsAtMostOnce; it needs FormatDefaults
 	Handler     string     // of the entity that receives the outcome; empty if a workflow does, or none
 	Claim       *Claim     // each attempt needs a permit; nil means none does
-	Nonce       uint64     // takes the place of Run in the token; 0 in tasks from before ReaderFacts
+	Nonce       uint64     // takes the place of Run in the token; 0 in tasks from before FormatFacts
 	TokenStep   StepNumber // takes the place of Step in the token, after a restart; 0 means that Step does
 	StoppedAt   Time       // not 0: a scope or a cancellation has stopped it, and no attempt begins. The context of a running one ends at this time
 	ScopeTimer  StepNumber // the timer that stops its scope; no attempt begins while that is overdue; 0 means none

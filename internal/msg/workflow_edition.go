@@ -75,7 +75,7 @@ func parseEdition(text string) Edition {
 }
 
 // Assignment returns the delivery with which an operator gives a run the edition. It is no step, because the steps of
-// the run must keep their numbers. It needs ReaderRules.
+// the run must keep their numbers. It needs FormatRules.
 func (e Edition) Assignment(by *Origin) Delivery {
 	return Delivery{Kind: DeliveryAccept, Name: e.String(), Payload: Payload{Body: []byte(`["` + e.String() + `"]`)}, By: by}
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/base/strain"
+	"github.com/holdfast-io/holdfast/internal/base/schedulerlag"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/fitness"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
@@ -42,7 +42,7 @@ func (n *ClusterNode) setReport(cluster host.Cluster) {
 
 // announceStrain tells the others when the work of this process may delay its beats, until the membership ends.
 func (n *ClusterNode) announceStrain() {
-	strain.Watch(n.running, func(silence time.Duration) {
+	schedulerlag.Watch(n.running, func(silence time.Duration) {
 		n.mu.Lock()
 		n.judge.SetBusy(silence > watch.Silent)
 		n.mu.Unlock()

@@ -19,12 +19,12 @@ const (
 	raisePauseMax   = 3 * time.Second
 )
 
-// raiser raises the data of a log group from the format of the door to msg.ReaderNewest. No turn waits for it: until
+// raiser raises the data of a log group from the format of the door to msg.FormatNewest. No turn waits for it: until
 // then, the partitions write what the last release reads. It has nothing to do while these two formats are the same.
 type raiser struct {
 	config *Config
 	isNew  bool        // the data had no records, so a raise is no news
-	raised atomic.Bool // the host has msg.ReaderNewest durably
+	raised atomic.Bool // the host has msg.FormatNewest durably
 
 	cancel  context.CancelFunc // nil unless awaitFormat was started
 	waiting sync.WaitGroup
@@ -35,7 +35,7 @@ func (r *raiser) rules() msg.Rules {
 	if r.raised.Load() {
 		return msg.RulesNewest
 	}
-	return msg.RulesDoor
+	return msg.RulesServedMin
 }
 
 // open raises the format before the first turn, unless asking other members could delay a takeover.
@@ -44,10 +44,10 @@ func (r *raiser) open(ctx context.Context, isNew bool) {
 	r.isNew = isNew
 
 	// The last owner may have raised the format, and a run must not return to older rules.
-	r.raised.Store(host.ReaderOf(c.Host) >= msg.ReaderNewest)
+	r.raised.Store(host.ReaderOf(c.Host) >= msg.FormatNewest)
 	if c.KeepFormat && r.raised.Load() {
 		c.Logger.Warn("--keep-format has no effect: the data has the newest format",
-			"format", msg.ReaderNewest, "opens_from", firstReleases[msg.ReaderNewest])
+			"format", msg.FormatNewest, "opens_from", firstReleases[msg.FormatNewest])
 	}
 
 	if r.wantsRaise() && (isNew || !c.Shared) {
@@ -96,7 +96,7 @@ func (r *raiser) awaitFormat(ctx context.Context) {
 func (r *raiser) raise(ctx context.Context) error {
 	c := r.config
 	before := host.ReaderOf(c.Host)
-	if err := host.Raise(ctx, c.Host, msg.ReaderNewest); err != nil {
+	if err := host.Raise(ctx, c.Host, msg.FormatNewest); err != nil {
 		return err
 	}
 	r.raised.Store(true)
@@ -115,7 +115,7 @@ func (r *raiser) stop() {
 }
 
 // firstReleases has the oldest release that opens each format to which a node raises data.
-var firstReleases = map[int]string{msg.ReaderDefaults: "0.10.0"}
+var firstReleases = map[int]string{msg.FormatDefaults: "0.10.0"}
 
 // logRaise reports that the data has left an earlier format, if it has.
 func (c *Config) logRaise(before int) {

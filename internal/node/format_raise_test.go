@@ -85,11 +85,11 @@ func TestGapSurvivesACrash(t *testing.T) {
 	})
 }
 
-func TestKeepFormatDoesNotKeepDataFromTheDoor(t *testing.T) {
+func TestKeepFormatDoesNotPreventAConversion(t *testing.T) {
 	r := newRig(t)
 	r.config.KeepFormat = true
 	r.start()
-	r.wantRules(msg.ReaderDoor, msg.RulesDoor)
+	r.wantRules(msg.FormatServedMin, msg.RulesServedMin)
 	r.stop()
 
 	if got := strings.Count(r.log.String(), "--keep-format has no effect"); got != 1 {
@@ -97,15 +97,15 @@ func TestKeepFormatDoesNotKeepDataFromTheDoor(t *testing.T) {
 	}
 }
 
-func TestGroupThatCannotPassTheDoorIsNotServed(t *testing.T) {
-	r, knows := newMixedRig(t, msg.ReaderDoor-1)
+func TestGroupThatCannotBeConvertedIsNotServed(t *testing.T) {
+	r, knows := newMixedRig(t, msg.FormatServedMin-1)
 	if err := r.tryStart(); !errors.Is(err, host.ErrOlderNode) {
 		t.Fatalf("beside an older member: got %v, want %v", err, host.ErrOlderNode)
 	}
 
-	knows.Store(msg.ReaderNewest)
+	knows.Store(msg.FormatNewest)
 	r.start()
-	r.wantRules(msg.ReaderNewest, msg.RulesDefaults)
+	r.wantRules(msg.FormatNewest, msg.RulesDefaults)
 	r.stop()
 
 	r.wrap = func(h host.Host) host.Host { return struct{ host.Host }{h} }

@@ -51,7 +51,7 @@ type Config struct {
 	KeepsOldFiles bool            // a bucket keeps the files that a purge has replaced
 	BodyBytesMax  int             // default 8 MiB
 	Shared        bool            // other nodes may have owned the log before, and their marks may be missing
-	KeepFormat    bool            // the data is not raised beyond msg.ReaderDoor, which the last release reads
+	KeepFormat    bool            // the data is not raised beyond msg.FormatServedMin, which the last release reads
 	Memory        *shortage.Watch // announces shortages of memory; may be nil
 	Workers       *live.Hub       // runs the activities of pools; nil: the node runs all
 	Scheduler     pace.Scheduler  // nil: no work is held back for the processors

@@ -17,16 +17,16 @@ const confirmedSuffix = ".shown"
 
 // action is a row of the table of actions. It has either a look or a reason.
 type action struct {
-	plan   planner
-	look   look
-	reason string // why a question needs no look
+	plan    planner
+	preview preview
+	reason  string // why a question needs no look
 }
 
 // look reads the targets of a plan for its question. It may drop targets from the form, and reorder them.
-type look func(v *visit, form url.Values, p *plan) (*shown, error)
+type preview func(v *visit, form url.Values, p *plan) (*shown, error)
 
 // guarded returns an action whose targets may change while its question is open.
-func guarded(l look, p planner) action { return action{plan: p, look: l} }
+func guarded(l preview, p planner) action { return action{plan: p, preview: l} }
 
 // unguarded returns an action that needs no look, for a reason.
 func unguarded(reason string, p planner) action { return action{plan: p, reason: reason} }
@@ -89,7 +89,7 @@ func plannersOf(table map[string]action) map[string]planner {
 // addShown looks at the targets, and adds the result to the form.
 func (a action) addShown(v *visit, form url.Values) error {
 	form.Del("shown")
-	if a.look == nil {
+	if a.preview == nil {
 		return nil
 	}
 	p, err := a.plan(v, form)
@@ -100,7 +100,7 @@ func (a action) addShown(v *visit, form url.Values) error {
 		return err
 	}
 
-	s, err := a.look(v, form, p)
+	s, err := a.preview(v, form, p)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (a action) planShown(v *visit, form url.Values, name string) (*plan, error)
 	if err != nil {
 		return nil, err
 	}
-	if (a.look != nil && !form.Has("shown")) || (s.Preconditions != nil && len(s.Preconditions) != len(p.calls)) {
+	if (a.preview != nil && !form.Has("shown")) || (s.Preconditions != nil && len(s.Preconditions) != len(p.calls)) {
 		return nil, errDamagedForm
 	}
 

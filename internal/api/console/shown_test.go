@@ -2,9 +2,9 @@ package console
 
 import "testing"
 
-func TestEachActionHasALookOrAReason(t *testing.T) {
+func TestEachActionHasAPreviewOrAReason(t *testing.T) {
 	for name, a := range actionTable {
-		if (a.look == nil) == (a.reason == "") {
+		if (a.preview == nil) == (a.reason == "") {
 			t.Errorf("action %s: want guarded with a look at its targets, or unguarded with a reason", name)
 		}
 	}

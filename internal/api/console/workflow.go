@@ -232,7 +232,7 @@ func (r *row) Copy() *answer.Target {
 	if r.Application == "" || r.Kind != "child" {
 		return nil
 	}
-	return &answer.Target{Kind: (&msg.Remote{Name: r.Application}).DeputyKind(r.Target.Kind), Key: r.Target.Key}
+	return &answer.Target{Kind: (&msg.Remote{Name: r.Application}).RemoteChildKind(r.Target.Kind), Key: r.Target.Key}
 }
 
 // Colour returns the class of the row's condition.

@@ -64,7 +64,7 @@ func (r *Reader) eachRow(ctx context.Context, q Targets, do func(*msg.Row) (answ
 	if err != nil {
 		return nil, err
 	}
-	own := r.withoutDeputies(q.Survey, rows)
+	own := r.withoutRemoteChildren(q.Survey, rows)
 	result.Matched -= len(rows) - len(own)
 
 	var mutex sync.Mutex

@@ -40,9 +40,9 @@ type lastCensus struct {
 	stale   atomic.Bool  // an action has ended since the last census began
 	interim atomic.Pointer[interim]
 
-	schedules search[haltedSchedules]
-	requests  search[answer.UnreceivedRequests]
-	ferries   search[OldestRequest]
+	schedules      search[haltedSchedules]
+	requests       search[answer.UnreceivedRequests]
+	remoteOutboxes search[OldestRequest]
 }
 
 // interim is the answer to prompt Readers while a long census is taken.

@@ -64,7 +64,7 @@ func (r *Reader) checkKind(ctx context.Context, name string, onlyWorkflows bool)
 	serving := slices.IndexFunc(remotes, func(to *msg.Remote) bool { return slices.Contains(to.Kinds, name) })
 	switch _, known := r.formOf(r.storedKind(name)); { // hasData has noted the retired kinds
 	case !known && serving >= 0:
-		return msg.NotFound("application %s serves %s: look there, or at the requests to it under the kind %s", remotes[serving].Name, name, remotes[serving].FerryKind())
+		return msg.NotFound("application %s serves %s: look there, or at the requests to it under the kind %s", remotes[serving].Name, name, remotes[serving].RemoteOutboxKind())
 	case onlyWorkflows && !known:
 		return msg.NotFound("unknown workflow %.100q: %sholdfast kinds lists the workflows", name, r.suggestion(ctx, name, true))
 	case !known:

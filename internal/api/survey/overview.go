@@ -127,7 +127,7 @@ func (r *Reader) Kinds(ctx context.Context) (*answer.Kinds, *msg.Error) {
 	}
 	delete(kinds, "")
 	for _, to := range r.remotes() {
-		delete(kinds, to.FerryKind())
+		delete(kinds, to.RemoteOutboxKind())
 	}
 	for name, k := range kinds {
 		if form, known := r.formOf(name); known && k.Form == "unknown" {

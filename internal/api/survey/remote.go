@@ -32,14 +32,16 @@ func (r *Reader) applicationOf(kind string) string {
 	return ""
 }
 
-// isFerry reports whether a kind is that of ferries and lookouts.
-func (r *Reader) isFerry(kind string) bool { return r.remoteOf(kind) != nil && !r.isWorkflow(kind) }
+// isRemoteOutbox reports whether a kind is that of ferries and lookouts.
+func (r *Reader) isRemoteOutbox(kind string) bool {
+	return r.remoteOf(kind) != nil && !r.isWorkflow(kind)
+}
 
 // remotes returns the other applications.
 func (r *Reader) remotes() (all []*msg.Remote) {
 	kinds := r.config.Door.Describe().Kinds
 	for n := range kinds {
-		if kinds[n].Remote != nil && !kinds[n].IsDeputy() {
+		if kinds[n].Remote != nil && !kinds[n].IsRemoteChild() {
 			all = append(all, kinds[n].Remote)
 		}
 	}
@@ -53,26 +55,26 @@ func (r *Reader) ownTallies(all []msg.Tally) []msg.Tally {
 		return all
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(t msg.Tally) bool {
-		if r.isFerry(t.Kind) {
+		if r.isRemoteOutbox(t.Kind) {
 			return t.Condition == msg.ConditionNone || t.Condition == msg.ConditionRetrying
 		}
 		return r.remoteOf(t.Kind) != nil && scan.Ended&(1<<t.Condition) != 0
 	})
 }
 
-// withoutDeputies returns the rows of an action without the deputies, unless it names their kind or a cause, which
+// withoutRemoteChildren returns the rows of an action without the deputies, unless it names their kind or a cause, which
 // belongs to one kind. Their parents pass the action on. A terminated deputy could no longer cancel its run, and none
 // can be restarted. An erasure does not come here, because it must find each copy of a value.
-func (r *Reader) withoutDeputies(q msg.Survey, rows []msg.Row) []msg.Row {
+func (r *Reader) withoutRemoteChildren(q msg.Survey, rows []msg.Row) []msg.Row {
 	if q.Subject != msg.SubjectRuns || q.Kind != "" || q.Cause != 0 {
 		return rows
 	}
-	deputies := map[string]bool{}
+	remoteChildren := map[string]bool{}
 	kinds := r.config.Door.Describe().Kinds
 	for n := range kinds {
-		deputies[kinds[n].Name] = kinds[n].IsDeputy()
+		remoteChildren[kinds[n].Name] = kinds[n].IsRemoteChild()
 	}
-	return slices.DeleteFunc(rows, func(row msg.Row) bool { return deputies[row.Ref.Kind] })
+	return slices.DeleteFunc(rows, func(row msg.Row) bool { return remoteChildren[row.Ref.Kind] })
 }
 
 // remoteTroubles returns one trouble for each application to which requests are in doubt, and then one for each to which
@@ -90,13 +92,13 @@ func (r *Reader) remoteTroubles(c *census) (troubles []answer.Trouble) {
 
 // remoteTrouble returns the trouble of a type with an application. Its count may be 0.
 func (r *Reader) remoteTrouble(c *census, to *msg.Remote, troubleType string) answer.Trouble {
-	trouble := answer.Trouble{Type: troubleType, Kind: to.FerryKind(), Application: to.Name, First: c.asOf.UTC(), Last: c.asOf.UTC()}
+	trouble := answer.Trouble{Type: troubleType, Kind: to.RemoteOutboxKind(), Application: to.Name, First: c.asOf.UTC(), Last: c.asOf.UTC()}
 	wantsDoubts := troubleType == answer.TroubleInDoubt
 	var texts scan.Sum
 	for _, t := range c.Tallies {
 		switch {
 		case courier.IsDoubt(to, t.Handler) != wantsDoubts:
-		case t.Kind == to.FerryKind() && t.Condition == msg.ConditionRetrying:
+		case t.Kind == to.RemoteOutboxKind() && t.Condition == msg.ConditionRetrying:
 			addRetries(&trouble, to, &t)
 
 			// Deliveries and waits fail with the same texts.
@@ -154,7 +156,7 @@ func (r *Reader) unwrapItem(item *answer.Item, from *msg.Item) {
 		item.Name = request.Subject
 		item.Input = r.short(request.Input)
 		item.Sender = refText(request.Sender)
-	} else if r.isFerry(item.Kind) { // The question of a lookout has only the keys of starts.
+	} else if r.isRemoteOutbox(item.Kind) { // The question of a lookout has only the keys of starts.
 		item.Input = ""
 	}
 }
@@ -171,7 +173,7 @@ func (r *Reader) OldestRequests(ctx context.Context) ([]OldestRequest, *msg.Erro
 	if len(r.remotes()) == 0 {
 		return nil, nil
 	}
-	return r.census.ferries.result(ctx, r, (*Reader).findOldestRequests)
+	return r.census.remoteOutboxes.result(ctx, r, (*Reader).findOldestRequests)
 }
 
 // findOldestRequests examines all ferries. An outage may have left millions, so it keeps only one slice at a time.
@@ -187,7 +189,7 @@ func (r *Reader) findOldestRequests(ctx context.Context) (all []OldestRequest, e
 			sum.Rows = nil
 		}
 
-		for _, q := range courier.SurveysOfFerries(to, msg.DepthSummary) {
+		for _, q := range courier.SurveysOfRemoteOutboxes(to, msg.DepthSummary) {
 			sum, err := r.gatherWith(ctx, q, note)
 			if err != nil {
 				return nil, examined, err

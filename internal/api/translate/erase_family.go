@@ -101,7 +101,7 @@ func (e *Eraser) collectFamilies(named, stopped []*erased) {
 	// Deputies come first, so that no local child displaces the name of a remote run.
 	kinds := e.Door.Describe().Kinds
 	rank := func(x *erased) int {
-		if k := kindNamed(kinds, x.Ref.Kind); k != nil && k.IsDeputy() {
+		if k := kindNamed(kinds, x.Ref.Kind); k != nil && k.IsRemoteChild() {
 			return 0
 		}
 		return 1

@@ -24,7 +24,7 @@ type remoteSearch struct {
 func (e *Eraser) applications() (list []*msg.Remote) {
 	kinds := e.Door.Describe().Kinds
 	for n := range kinds {
-		if k := &kinds[n]; k.Remote != nil && !k.IsDeputy() {
+		if k := &kinds[n]; k.Remote != nil && !k.IsRemoteChild() {
 			list = append(list, k.Remote)
 		}
 	}
@@ -47,7 +47,7 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 	var forgetful []msg.Ref
 	for _, x := range list {
 		senders[x.Ref] = true
-		if k := kindNamed(kinds, x.Ref.Kind); k != nil && k.IsDeputy() {
+		if k := kindNamed(kinds, x.Ref.Kind); k != nil && k.IsRemoteChild() {
 			s.leaveRun(x, k.Remote)
 		} else if mayBeWorkflow(kinds, x.Ref.Kind) && e.missesChildren(x) {
 			forgetful = append(forgetful, x.Ref)
@@ -58,8 +58,8 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 	for _, to := range e.callees {
 		names = append(names, to.Name)
 		if s.leaveRequests(ctx, to, senders) != nil || s.leaveFailedRequests(ctx, to, senders) != nil {
-			s.leave(answer.Left{Type: answer.LeftWaiting, Kind: to.FerryKind(), Key: "*", Remedy: fmt.Sprintf("the search for requests "+
-				"to application %s has not ended: erase the ids again, or look with holdfast waiting --kind %s", to.Name, to.FerryKind())})
+			s.leave(answer.Left{Type: answer.LeftWaiting, Kind: to.RemoteOutboxKind(), Key: "*", Remedy: fmt.Sprintf("the search for requests "+
+				"to application %s has not ended: erase the ids again, or look with holdfast waiting --kind %s", to.Name, to.RemoteOutboxKind())})
 		}
 	}
 
@@ -77,13 +77,13 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 
 // leaveRun names the run for which a deputy has stood. The id may be another customer's, and an erasure cannot be
 // undone, so the remedy claims no more than is known.
-func (s *remoteSearch) leaveRun(deputy *erased, in *msg.Remote) {
-	if s.e.wasRefused(deputy) && deputy.relation != msg.RelationStarted { // An earlier round of Tail may have started it.
+func (s *remoteSearch) leaveRun(remoteChild *erased, in *msg.Remote) {
+	if s.e.wasRefused(remoteChild) && remoteChild.relation != msg.RelationStarted { // An earlier round of Tail may have started it.
 		return
 	}
 
-	left := answer.Left{Type: answer.LeftRemote, Kind: msg.WorkflowOfDeputy(deputy.Ref.Kind), Key: deputy.Ref.Key}
-	switch deputy.relation {
+	left := answer.Left{Type: answer.LeftRemote, Kind: msg.WorkflowOfRemoteChild(remoteChild.Ref.Kind), Key: remoteChild.Ref.Key}
+	switch remoteChild.relation {
 	case msg.RelationStarted:
 		left.Remedy = fmt.Sprintf("application %s has this run: erase it there", in.Name)
 	case msg.RelationJoined:
@@ -143,7 +143,7 @@ func (s *remoteSearch) leaveRequests(ctx context.Context, to *msg.Remote, sender
 		return nil
 	}
 
-	for _, q := range courier.SurveysOfFerries(to, msg.DepthAll) {
+	for _, q := range courier.SurveysOfRemoteOutboxes(to, msg.DepthAll) {
 		if err := eachSlice(ctx, s.e.Door, q, note); err != nil {
 			return err
 		}
@@ -153,7 +153,7 @@ func (s *remoteSearch) leaveRequests(ctx context.Context, to *msg.Remote, sender
 
 // leaveFailedRequests names the dead letters of some senders' requests. A ferry has made them, so leaveSent misses them.
 func (s *remoteSearch) leaveFailedRequests(ctx context.Context, to *msg.Remote, senders map[msg.Ref]bool) *msg.Error {
-	q := msg.Survey{Subject: msg.SubjectDeadLetters, Depth: msg.DepthAll, Kind: to.FerryKind()}
+	q := msg.Survey{Subject: msg.SubjectDeadLetters, Depth: msg.DepthAll, Kind: to.RemoteOutboxKind()}
 	return eachSlice(ctx, s.e.Door, q, func(f *msg.Findings) *msg.Error {
 		for _, row := range f.Rows {
 			letter := row.DeadLetter

@@ -28,8 +28,8 @@ func (failingShop) Describe() program.Description {
 	return program.Description{
 		Kinds: []msg.Kind{
 			{Name: "order", Form: msg.FormWorkflow, Attributes: []string{"customer"}},
-			{Name: far.FerryKind(), Remote: far},
-			{Name: far.DeputyKind("shipment"), Form: msg.FormWorkflow, Remote: far},
+			{Name: far.RemoteOutboxKind(), Remote: far},
+			{Name: far.RemoteChildKind("shipment"), Form: msg.FormWorkflow, Remote: far},
 		},
 		Index: func(*view.Call) view.Result { return view.Result{Derived: true} },
 	}

@@ -33,10 +33,10 @@ func UnwrapLetter(served []msg.Kind, letter *answer.DeadLetter, m *msg.Message) 
 	}
 }
 
-// isDeputy reports whether the runs of a kind stand for those of another application.
-func isDeputy(d Door, kind string) bool {
+// isRemoteChild reports whether the runs of a kind stand for those of another application.
+func isRemoteChild(d Door, kind string) bool {
 	k := kindNamed(d.Describe().Kinds, kind)
-	return k != nil && k.IsDeputy()
+	return k != nil && k.IsRemoteChild()
 }
 
 // kindNamed returns the kind with a name, or nil.

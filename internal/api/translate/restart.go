@@ -55,8 +55,8 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 	reply, err := readForRestart(ctx, d, target)
 	w := reply.Workflow
 	switch {
-	case isDeputy(d, target.Kind):
-		return answer.Bulk{}, msg.RestartOfDeputy(target)
+	case isRemoteChild(d, target.Kind):
+		return answer.Bulk{}, msg.RestartOfRemoteChild(target)
 	case err != nil:
 		return answer.Bulk{}, err
 	case len(restart.Steps)+len(restart.Payload.Body) > 0 && isForeign(d, target.Kind):

@@ -43,7 +43,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 		return nil, err
 	}
 	from := to - len(page.Steps)
-	if !page.Earlier && !isForeign(d, target.Kind) && !isDeputy(d, target.Kind) {
+	if !page.Earlier && !isForeign(d, target.Kind) && !isRemoteChild(d, target.Kind) {
 		addRestarts(page, ledger)
 	}
 	page.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(d.Describe().Expected, w.Err)

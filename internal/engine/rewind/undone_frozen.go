@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file is frozen. It honours the lineages in which restarts before msg.ReaderRules have stored their guess of the
+// This file is frozen. It honours the lineages in which restarts before msg.FormatRules have stored their guess of the
 // undone children. Package family decides for all others, and comes back to those lineages only in hidden.go.
 
 // childBytes is the size of a child in msg.Lineage.Undone. It is the msg.Starter that its own children have.

@@ -8,7 +8,7 @@ import (
 
 func TestTargetOfARequestDependsOnlyOnItsEnvelope(t *testing.T) {
 	const head = `{"sender":"order/1","kind":"purse","key":"a,\"input,","handler":"debit"`
-	ferry := msg.Ref{Kind: "remote.partner", Key: "hash"}
+	remoteOutbox := msg.Ref{Kind: "remote.partner", Key: "hash"}
 
 	for _, rest := range []string{
 		`}`,
@@ -20,7 +20,7 @@ func TestTargetOfARequestDependsOnlyOnItsEnvelope(t *testing.T) {
 		if got := string(envelopeOf(input).Body); got != head+"}" {
 			t.Errorf("%s: got the envelope %s, want %s}", rest, got, head)
 		}
-		if got := new(Scan).remoteTarget(ferry, msg.HandlerRequest, input); got != `purse/a,"input,` {
+		if got := new(Scan).remoteTarget(remoteOutbox, msg.HandlerRequest, input); got != `purse/a,"input,` {
 			t.Errorf("%s: got the target %q, want that of %s", rest, got, head)
 		}
 	}

@@ -12,7 +12,7 @@
 //  2. Compress returns only results that are shorter than their record.
 //  3. Expand needs memory in proportion to its input, even if that names a larger size.
 //
-// The caller knows whether the data has msg.ReaderFacts, which a compressed record needs.
+// The caller knows whether the data has msg.FormatFacts, which a compressed record needs.
 package compressed
 
 import (

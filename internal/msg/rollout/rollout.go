@@ -28,9 +28,9 @@ func Check(members []Member, reader int) error {
 		switch {
 		case m.Knows >= reader:
 		case m.Silence != "":
-			problems = append(problems, fmt.Sprintf("%s may not know %s (%s): start or remove it", m.Name, msg.ReaderName(reader), m.Silence))
+			problems = append(problems, fmt.Sprintf("%s may not know %s (%s): start or remove it", m.Name, msg.FormatName(reader), m.Silence))
 		default:
-			problems = append(problems, fmt.Sprintf("%s is unknown to %s: upgrade its Holdfast", msg.ReaderName(reader), m.Name))
+			problems = append(problems, fmt.Sprintf("%s is unknown to %s: upgrade its Holdfast", msg.FormatName(reader), m.Name))
 		}
 	}
 	if len(problems) == 0 {
@@ -45,13 +45,13 @@ func Release(named string, knows int) string {
 	switch {
 	case named != "":
 		return named
-	case knows >= msg.ReaderRules:
+	case knows >= msg.FormatRules:
 		return ">=0.6.0"
-	case knows == msg.ReaderFacts:
+	case knows == msg.FormatFacts:
 		return "0.5.0"
-	case knows >= msg.ReaderAnnounced:
+	case knows >= msg.FormatAnnounced:
 		return "0.4.0"
-	case knows == msg.ReaderRows:
+	case knows == msg.FormatRows:
 		return "0.3.0"
 	case knows == 1:
 		return "<=0.2.0"

@@ -9,10 +9,10 @@ import (
 func TestCheckNamesEachMemberInTheWay(t *testing.T) {
 	members := []Member{{Name: "a", Knows: 6}, {Name: "b", Knows: 3}, {Name: "c", Silence: "down"}, {Name: "d", Knows: 4, Silence: "down"}}
 	const want = "format 4 is unknown to b: upgrade its Holdfast; c may not know format 4 (down): start or remove it"
-	if err := Check(members, msg.ReaderAnnounced); err == nil || err.Error() != want {
+	if err := Check(members, msg.FormatAnnounced); err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	if err := Check(members[:2], msg.ReaderRows); err != nil {
+	if err := Check(members[:2], msg.FormatRows); err != nil {
 		t.Errorf("got %v for members that know the format", err)
 	}
 }
@@ -23,7 +23,7 @@ func TestReleaseFollowsFromTheAnnouncedNumber(t *testing.T) {
 			t.Errorf("%d: got %q, want %q", knows, got, want)
 		}
 	}
-	if got := Release("v0.5.1", msg.ReaderFacts); got != "v0.5.1" {
+	if got := Release("v0.5.1", msg.FormatFacts); got != "v0.5.1" {
 		t.Errorf("got %q, want the named release", got)
 	}
 }

@@ -233,7 +233,7 @@ func (c *Check) checkInstance(ctx context.Context, i *inventory.Instance, fields
 		c.checkMovedInstance(i)
 	case i.Workflow != nil:
 		c.checkRun(ctx, i.Ref, i.Workflow, fields)
-	case c.checkFerry(i.Ref, fields):
+	case c.checkRemoteOutbox(i.Ref, fields):
 	case c.kinds[i.Ref.Kind] == nil:
 		c.states++
 		c.addUnknownKind(i.Ref, i.Ref.Kind)

@@ -21,8 +21,8 @@ func (c *Check) mayBeOfRemote(kind string) bool {
 	return c.isOwnRemote(kind) || (c.kinds[kind] == nil && courier.ApplicationOf(kind) != "")
 }
 
-// checkFerry checks the requests in an entity, and reports whether it has any.
-func (c *Check) checkFerry(of msg.Ref, fields msg.Fields) (hasRequests bool) {
+// checkRemoteOutbox checks the requests in an entity, and reports whether it has any.
+func (c *Check) checkRemoteOutbox(of msg.Ref, fields msg.Fields) (hasRequests bool) {
 	if !c.mayBeOfRemote(of.Kind) {
 		return false
 	}

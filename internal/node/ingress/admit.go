@@ -69,8 +69,8 @@ func (i *Ingress) admitTo(to receiver, r *msg.Request) *msg.Error {
 	if err := CheckKey(r); err != nil {
 		return err
 	}
-	if kind.kind.IsDeputy() && r.Operation == msg.OperationRestart {
-		return msg.RestartOfDeputy(r.Target)
+	if kind.kind.IsRemoteChild() && r.Operation == msg.OperationRestart {
+		return msg.RestartOfRemoteChild(r.Target)
 	}
 	if kind.kind.Remote != nil && (r.Operation == msg.OperationDelete || r.Operation.RunsHandler()) {
 		return msg.ClosedKind(r.Target.Kind)

@@ -9,7 +9,7 @@ import (
 
 func TestRushOfReadsIsShedAndEnds(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
-		n.inlet = n.inlet.Of(&msg.Turn{Mode: msg.ModeRead, Waiter: make(caller)})
+		n.queue = n.queue.Of(&msg.Turn{Mode: msg.ModeRead, Waiter: make(caller)})
 		n.handler = "get"
 		n.stream(2*capacity, 5, true)
 		if got := n.stream(2*capacity, 5, true); got["served"] < 5*capacity*9/10 || got["refused"] < 9*got["late"] {

@@ -25,14 +25,14 @@ type Gate struct {
 	scheduler  Scheduler
 	ledger     ledger
 	writes     writes
-	inlets     byname.Table[*Inlet]
-	all        []*Inlet
+	queues     byname.Table[*AdmissionQueue]
+	all        []*AdmissionQueue
 	closed     atomic.Int32 // inlets that hold calls
 	behind     atomic.Int32 // loops
 	releasing  sync.WaitGroup
 
 	mu      sync.Mutex
-	active  []*Inlet // release runs while there are any
+	active  []*AdmissionQueue // release runs while there are any
 	calls   map[msg.Waiter]*call
 	paced   []string // see SetPaced
 	stopped bool
@@ -47,12 +47,12 @@ func NewGate(kinds []msg.Kind, scheduler Scheduler, logger *slog.Logger) *Gate {
 	g := &Gate{processors: scheduler.Processors(), logger: logger, origin: time.Now(), scheduler: scheduler, calls: map[msg.Waiter]*call{}}
 	for _, k := range kinds {
 		if !k.Hidden() && !k.Foreign && !k.Prompt {
-			l := newInlet(g, &k)
+			l := newAdmissionQueue(g, &k)
 			if !l.isWorkflow {
-				l.reads = newInlet(g, &k)
+				l.reads = newAdmissionQueue(g, &k)
 				l.reads.calls.areReads = true
 			}
-			g.inlets.Set(k.Name, l)
+			g.queues.Set(k.Name, l)
 			g.all = append(g.all, l)
 		}
 	}
@@ -73,11 +73,11 @@ func (g *Gate) Processors() int {
 func (g *Gate) Lag(sleep time.Duration) time.Duration { return g.scheduler.Lag(sleep) }
 
 // Inlet returns the inlet of a kind, or nil.
-func (g *Gate) Inlet(kind string) *Inlet {
+func (g *Gate) AdmissionQueue(kind string) *AdmissionQueue {
 	if g == nil {
 		return nil
 	}
-	return g.inlets.Get(kind)
+	return g.queues.Get(kind)
 }
 
 // IsOpen reports whether commands need not be offered to Take.
@@ -99,7 +99,7 @@ func (g *Gate) Take(to Loops, p msg.Partition, c *msg.Command, now msg.Time) boo
 	}
 
 	r := c.Request
-	l := g.inlets.Get(r.Target.Kind)
+	l := g.queues.Get(r.Target.Kind)
 	if l == nil {
 		return false
 	}
@@ -160,14 +160,14 @@ func (g *Gate) SetPaced(kinds []string) {
 	defer g.mu.Unlock()
 	g.paced = kinds
 	for _, kind := range kinds {
-		if l := g.inlets.Get(kind); l != nil {
+		if l := g.queues.Get(kind); l != nil {
 			l.close()
 		}
 	}
 }
 
 // activate lets release look at an inlet. It reports false after Stop. The caller holds the lock.
-func (g *Gate) activate(l *Inlet) bool {
+func (g *Gate) activate(l *AdmissionQueue) bool {
 	if g.stopped {
 		return false
 	}
@@ -222,7 +222,7 @@ func (g *Gate) look(quiet bool, out *released) (more bool) {
 	for _, l := range g.active {
 		l.look(now, quiet, out)
 	}
-	g.active = slices.DeleteFunc(g.active, func(l *Inlet) bool { return !l.active.Load() })
+	g.active = slices.DeleteFunc(g.active, func(l *AdmissionQueue) bool { return !l.active.Load() })
 	return len(g.active) > 0
 }
 

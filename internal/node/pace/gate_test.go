@@ -20,7 +20,7 @@ const capacity = 1000 // turns a second
 
 type node struct {
 	*pace.Gate
-	inlet   *pace.Inlet
+	queue   *pace.AdmissionQueue
 	handler string // that stream calls
 	turns   chan queuedTurn
 	callers sync.WaitGroup
@@ -43,7 +43,7 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 	synctest.Test(t, func(t *testing.T) {
 		kind := msg.Kind{Name: "order", Handlers: []msg.Handler{{Name: "add", Mode: msg.ModeUpdate}, {Name: "get", Mode: msg.ModeRead}}}
 		n := &node{Gate: pace.NewGate([]msg.Kind{kind}, pacetest.New(1), slog.New(slog.DiscardHandler)), turns: make(chan queuedTurn, 1<<16), counts: map[string]int{}}
-		n.inlet, n.handler = n.Inlet(kind.Name), "add"
+		n.queue, n.handler = n.AdmissionQueue(kind.Name), "add"
 		var working sync.WaitGroup
 		working.Go(n.work)
 		test(t, n)
@@ -56,10 +56,10 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 
 func (n *node) work() {
 	for next := range n.turns {
-		n.inlet.Waited(time.Since(next.since))
-		n.inlet.Taken()
+		n.queue.Waited(time.Since(next.since))
+		n.queue.Taken()
 		time.Sleep(time.Second / capacity)
-		n.inlet.Took(time.Second / capacity)
+		n.queue.Took(time.Second / capacity)
 		if next.turn.Awaited {
 			next.turn.Waiter.Answer(msg.Reply{})
 		} else {
@@ -69,7 +69,7 @@ func (n *node) work() {
 }
 
 func (n *node) Release(t *msg.Turn) {
-	n.inlet.Queued(t)
+	n.queue.Queued(t)
 	n.turns <- queuedTurn{t, time.Now()}
 }
 
@@ -223,7 +223,7 @@ func TestCallsStartsAndWakeUpsTakeTurns(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		for entries, name := range []string{"start", "wake"} {
 			for range 5000 {
-				if turn := (&msg.Turn{Entries: uint32(entries), Message: &msg.Message{Handler: name}}); !n.inlet.Hold(n, turn) {
+				if turn := (&msg.Turn{Entries: uint32(entries), Message: &msg.Message{Handler: name}}); !n.queue.Hold(n, turn) {
 					n.Release(turn)
 				}
 			}

@@ -18,7 +18,7 @@ import (
 const milli = time.Millisecond
 
 type stepped struct {
-	*Inlet
+	*AdmissionQueue
 	now      time.Duration
 	arrivals int // of released calls at the loops
 	warnings int
@@ -29,7 +29,7 @@ func (s *stepped) Command(msg.Partition, msg.Command) { s.arrivals++ }
 // newStepped returns a closed inlet with a long line of calls, whose turns take some time.
 func newStepped(form msg.Form, turn time.Duration) *stepped {
 	g := NewGate([]msg.Kind{{Name: "order", Form: form}}, new(script), slog.New(slog.DiscardHandler))
-	s := &stepped{Inlet: g.Inlet("order")}
+	s := &stepped{AdmissionQueue: g.AdmissionQueue("order")}
 	s.active.Store(true)
 	s.closed.Store(true)
 	for key := range 5000 {
@@ -96,7 +96,7 @@ func TestGateAsksWhetherSlowTurnsWait(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			g := NewGate([]msg.Kind{{Name: "order", Form: msg.FormWorkflow}}, &script{lag: 20 * milli, count: count}, slog.New(slog.DiscardHandler))
 			defer g.Stop()
-			l, executors := g.Inlet("order"), new(counter)
+			l, executors := g.AdmissionQueue("order"), new(counter)
 			g.mu.Lock()
 			l.close()
 			g.mu.Unlock()
@@ -207,7 +207,7 @@ func TestOnlyALongLineOrALongWaitHoldsWork(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			g := NewGate([]msg.Kind{{Name: "order", Form: msg.FormWorkflow}}, new(script), slog.New(slog.DiscardHandler))
 			defer g.Stop()
-			l := g.Inlet("order")
+			l := g.AdmissionQueue("order")
 			l.queued.Store(c.queued)
 			l.Waited(c.waited)
 			holds := !g.IsOpen()

@@ -33,7 +33,7 @@ type callee struct {
 	conn client.Conn // see Application
 }
 
-func (c *callee) activity(verb string) string { return c.FerryKind() + "." + verb }
+func (c *callee) activity(verb string) string { return c.RemoteOutboxKind() + "." + verb }
 
 // invoke makes one attempt of a request.
 func (c *callee) invoke(ctx context.Context, r client.Request) (client.Reply, error) {
@@ -118,7 +118,7 @@ func (c *callee) find(ctx context.Context, input msg.Payload) workflow.Verdict {
 	case report.Starts[0].Status == crossing.Unknown:
 		return c.retried(fmt.Errorf("%s is lost, by a restore or at the end of its retention: restore it there, "+
 			"give it up with holdfast workflow fail %s %s, or start it again with holdfast workflow restart PARENT ID --from STEP --force",
-			run, c.DeputyKind(run.Kind), shellWord(run.Key)))
+			run, c.RemoteChildKind(run.Kind), shellWord(run.Key)))
 	}
 	return workflow.Verdict{Output: encode(&report.Starts[0])}
 }

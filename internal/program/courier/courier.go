@@ -70,8 +70,8 @@ type route struct {
 
 // ownKind is the kind of the ferries to an application, or of the deputies of one of its workflows.
 type ownKind struct {
-	to     *callee
-	deputy *workflow.Definition // nil for ferries
+	to    *callee
+	child *workflow.Definition // nil for ferries
 }
 
 // New returns the courier to some applications. Its deputies share the runtime with the workflows of the program.
@@ -88,7 +88,7 @@ func New(applications []Application, runtime *workflow.Runtime) *Courier {
 			}
 			to.Kinds = append(to.Kinds, k.Name)
 			if k.Form == msg.FormWorkflow {
-				c.addDeputy(to, k, a.Carried)
+				c.addChild(to, k, a.Carried)
 			}
 		}
 	}
@@ -98,11 +98,11 @@ func New(applications []Application, runtime *workflow.Runtime) *Courier {
 // calleeOf returns the callee with the name of an application. For a new one it adds the ferries and the activities.
 func (c *Courier) calleeOf(a *Application) *callee {
 	to := &callee{Remote: &msg.Remote{Name: a.Name}, conn: a.Conn}
-	if known := c.own[to.FerryKind()]; known != nil {
+	if known := c.own[to.RemoteOutboxKind()]; known != nil {
 		return known.to
 	}
 
-	kind := msg.Kind{Name: to.FerryKind(), Remote: to.Remote, Doc: "Requests to the application " + a.Name + " that are under way."}
+	kind := msg.Kind{Name: to.RemoteOutboxKind(), Remote: to.Remote, Doc: "Requests to the application " + a.Name + " that are under way."}
 	for _, name := range []string{handlerAnswered, handlerReported, msg.HandlerRequest, handlerWatch} {
 		kind.Handlers = append(kind.Handlers, msg.Handler{Name: name, Mode: msg.ModeUpdate})
 	}
@@ -128,15 +128,15 @@ func (c *Courier) codeOf(run workflow.Code) code {
 	return func(ctx context.Context, t *msg.TaskRun) *msg.TaskOutcome { return c.runtime.Perform(ctx, t, run, nil) }
 }
 
-func (c *Courier) addDeputy(to *callee, k Kind, carried msg.Carried) {
+func (c *Courier) addChild(to *callee, k Kind, carried msg.Carried) {
 	run := k.Handlers[slices.IndexFunc(k.Handlers, func(h msg.Handler) bool { return h.Mode == msg.ModeWorkflow })]
 	kind := msg.Kind{
-		Name: to.DeputyKind(k.Name), Form: msg.FormWorkflow, Remote: to.Remote, Carried: carried,
+		Name: to.RemoteChildKind(k.Name), Form: msg.FormWorkflow, Remote: to.Remote, Carried: carried,
 		Doc:      fmt.Sprintf("Children that run as %s in the application %s.", k.Name, to.Name),
 		Handlers: []msg.Handler{{Name: msg.HandlerRequest, Mode: msg.ModeSignal}, run},
 	}
 	c.kinds = append(c.kinds, kind)
-	c.own[kind.Name] = &ownKind{to: to, deputy: &workflow.Definition{Name: kind.Name, Run: deputy{to: to, kind: k}.run, Relays: true}}
+	c.own[kind.Name] = &ownKind{to: to, child: &workflow.Definition{Name: kind.Name, Run: child{to: to, kind: k}.run, Relays: true}}
 }
 
 // Kinds returns the kinds that the courier serves.
@@ -151,21 +151,21 @@ func (c *Courier) Serves(kind string) bool { return c != nil && c.own[kind] != n
 // Turn runs a turn of a kind that the courier serves. Its outcome needs Route, like any other.
 func (c *Courier) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	k := c.own[t.Message.Target.Kind]
-	if k.deputy != nil {
-		return c.runtime.Turn(ctx, k.deputy, t)
+	if k.child != nil {
+		return c.runtime.Turn(ctx, k.child, t)
 	}
 
 	return program.RunOwn(t, func(o *msg.Outcome) error {
 		o.Exempt = true // Each of these turns continues work that was accepted before.
 		switch t.Message.Handler {
 		case msg.HandlerRequest:
-			return ferry{k.to, t, o}.accept()
+			return outbox{k.to, t, o}.accept()
 		case handlerAnswered:
-			return ferry{k.to, t, o}.settle()
+			return outbox{k.to, t, o}.settle()
 		case handlerWatch:
-			return lookout{k.to, t, o}.watch()
+			return poller{k.to, t, o}.watch()
 		case handlerReported:
-			return lookout{k.to, t, o}.settle()
+			return poller{k.to, t, o}.settle()
 		}
 		return fmt.Errorf("this release has no handler %s", t.Message.Handler)
 	})

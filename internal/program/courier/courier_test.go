@@ -169,36 +169,36 @@ func withoutFormat8(t *testing.T, entry []byte) string {
 // Release 0.9.0 has stored these names and values. Add cases for a new form, and change none.
 func TestStoredFormsAreThoseOfTheFirstRelease(t *testing.T) {
 	other := &msg.Remote{Name: "other"}
-	want(t, "ferry", other.FerryOf(order, account).String(), "remote.other/account-dba8ecc1c4ad516a7b917465b70f5eee")
-	want(t, "ferry of a run", other.FerryOfRun(shipment).String(), "remote.other/shipment-68994fab5e97881c5d8ccca222fe8033")
-	want(t, "lookout", other.LookoutOf(shipment, 1).String(), "remote.other/shipment-waits-3-28")
-	want(t, "deputy", other.DeputyKind(shipment.Kind), "remote.other.shipment")
+	want(t, "ferry", other.RemoteOutboxOf(order, account).String(), "remote.other/account-dba8ecc1c4ad516a7b917465b70f5eee")
+	want(t, "ferry of a run", other.RemoteOutboxOfRun(shipment).String(), "remote.other/shipment-68994fab5e97881c5d8ccca222fe8033")
+	want(t, "lookout", other.RemotePollerOf(shipment, 1).String(), "remote.other/shipment-waits-3-28")
+	want(t, "deputy", other.RemoteChildKind(shipment.Kind), "remote.other.shipment")
 
-	ferry := newEntity(t, nil)
-	ferry.charge(msg.MessageCall, 2, msg.Payload{Body: []byte(`{"cents":5}`)})
-	ferry.charge(msg.MessageSend, 3, msg.Payload{ContentType: "application/x-protobuf", Body: []byte{8, 255}})
-	want(t, "root of a ferry", string(ferry.root), `{"head":0,"tail":2,"since":1000}`)
-	want(t, "activity of a ferry", ferry.task.Activity+" "+ferry.task.Handler, "remote.other.deliver answered")
-	want(t, "call", withoutFormat8(t, ferry.fields.entries["000000000000"]),
+	outbox := newEntity(t, nil)
+	outbox.charge(msg.MessageCall, 2, msg.Payload{Body: []byte(`{"cents":5}`)})
+	outbox.charge(msg.MessageSend, 3, msg.Payload{ContentType: "application/x-protobuf", Body: []byte{8, 255}})
+	want(t, "root of a ferry", string(outbox.root), `{"head":0,"tail":2,"since":1000}`)
+	want(t, "activity of a ferry", outbox.task.Activity+" "+outbox.task.Handler, "remote.other.deliver answered")
+	want(t, "call", withoutFormat8(t, outbox.fields.entries["000000000000"]),
 		`{"sender":"order/1","kind":"account","key":"a","handler":"charge","input":{"cents":5},"idempotency_key":"98cdcc0678c4eb8119f8a46af7f41ac0",`+
 			`"since":1000,"headers":{"tenant":"t"},"reply_to":{"origin":3,"kind":"order","key":"1","run":7,"step":2}}`)
-	want(t, "message", withoutFormat8(t, ferry.fields.entries["000000000001"]),
+	want(t, "message", withoutFormat8(t, outbox.fields.entries["000000000001"]),
 		`{"sender":"order/1","kind":"account","key":"a","handler":"charge","input_base64":"CP8=","content_type":"application/x-protobuf",`+
 			`"idempotency_key":"9f62cac253d436115b9e76a0c35b80da","since":1000,"headers":{"tenant":"t"},`+
 			`"reply_to":{"origin":3,"kind":"order","key":"1","run":7,"step":3},"sent":true}`)
 
-	lookout := newEntity(t, nil)
-	lookout.watch("s")
-	want(t, "root of a lookout", string(lookout.root), `{"workflow":"shipment","due":500000}`)
-	want(t, "activity of a lookout", lookout.task.Activity+" "+lookout.task.Handler, "remote.other.await reported")
-	want(t, "waiter", string(lookout.fields.entries["key-s"]), `{"id":"s","reply_to":{"origin":3,"kind":"remote.other.shipment","key":"s","run":7,"step":1}}`)
-	want(t, "round", string(lookout.task.Input.Body), `{"starts":[{"id":"s","key":"key-s"}],"workflow":"shipment"}`)
+	poller := newEntity(t, nil)
+	poller.watch("s")
+	want(t, "root of a lookout", string(poller.root), `{"workflow":"shipment","due":500000}`)
+	want(t, "activity of a lookout", poller.task.Activity+" "+poller.task.Handler, "remote.other.await reported")
+	want(t, "waiter", string(poller.fields.entries["key-s"]), `{"id":"s","reply_to":{"origin":3,"kind":"remote.other.shipment","key":"s","run":7,"step":1}}`)
+	want(t, "round", string(poller.task.Input.Body), `{"starts":[{"id":"s","key":"key-s"}],"workflow":"shipment"}`)
 }
 
-func TestFerryRepeatsARequestUntilItsAnswerAndKeepsTheOrder(t *testing.T) {
+func TestOutboxRepeatsARequestUntilItsAnswerAndKeepsTheOrder(t *testing.T) {
 	var seen []string
 	keys := map[string]string{}
-	ferry := newEntity(t, func(r client.Request) (client.Reply, error) {
+	outbox := newEntity(t, func(r client.Request) (client.Reply, error) {
 		seen = append(seen, string(r.Body))
 		keys[r.IdempotencyKey] = r.Header["tenant"] + r.Header[":caller"]
 		if len(seen)%2 == 1 {
@@ -207,43 +207,43 @@ func TestFerryRepeatsARequestUntilItsAnswerAndKeepsTheOrder(t *testing.T) {
 		return client.Reply{Body: r.Body, ContentType: "application/json"}, nil
 	})
 	for step := range msg.StepNumber(3) {
-		ferry.charge(msg.MessageCall, step+1, msg.Payload{Body: fmt.Append(nil, step+1)})
+		outbox.charge(msg.MessageCall, step+1, msg.Payload{Body: fmt.Append(nil, step+1)})
 	}
 
 	for step := range msg.StepNumber(3) {
-		_, cause := ferry.perform()
+		_, cause := outbox.perform()
 		want(t, "cause", cause.Message, "application other: unauthenticated")
-		o, _ := ferry.perform()
+		o, _ := outbox.perform()
 		want(t, "receiver", o.Replies[0].To, stepOf(order, step+1))
 		want(t, "result", o.Replies[0].Payload.ContentType+string(o.Replies[0].Payload.Body), fmt.Sprint(step+1))
 	}
 	want(t, "requests", strings.Join(seen, " "), "1 1 2 2 3 3")
 	want(t, "headers of the keys", strings.Join(slices.Collect(maps.Values(keys)), ""), "ttt")
-	want(t, "the ferry exists", ferry.root != nil, false)
+	want(t, "the ferry exists", outbox.root != nil, false)
 }
 
 func TestFailedMessageIsRedeliveredUnderAnotherKey(t *testing.T) {
 	var keys []string
-	ferry := newEntity(t, func(r client.Request) (client.Reply, error) {
+	outbox := newEntity(t, func(r client.Request) (client.Reply, error) {
 		if r.Operation == client.Submit {
 			return client.Reply{}, nil
 		}
 		keys = append(keys, r.IdempotencyKey)
 		return client.Reply{}, &client.Error{Code: "declined", Also: []string{":unapplied"}}
 	})
-	ferry.charge(msg.MessageCall, 1, text(1))
-	o, _ := ferry.perform()
+	outbox.charge(msg.MessageCall, 1, text(1))
+	o, _ := outbox.perform()
 	want(t, "dead letters of a call", len(o.Sends), 0)
 	want(t, "error of a call", o.Replies[0].Err.Code, "declined")
 
-	ferry.charge(msg.MessageSend, 2, text(1))
-	o, _ = ferry.perform()
+	outbox.charge(msg.MessageSend, 2, text(1))
+	o, _ = outbox.perform()
 	letter := o.Sends[0]
 	want(t, "reason", letter.Marks.Letter().Failure, "charge of account/a has failed in application other: declined")
 	want(t, "header", msg.HeaderOf(letter.Headers, "tenant"), "t")
 
-	ferry.step(msg.Message{Kind: msg.MessageSend, Handler: letter.Handler, Payload: letter.Payload})
-	ferry.perform()
+	outbox.step(msg.Message{Kind: msg.MessageSend, Handler: letter.Handler, Payload: letter.Payload})
+	outbox.perform()
 	if len(keys) != 3 || len(keys[2]) != 32 || keys[2] == keys[1] {
 		t.Errorf("got the keys %q, want a new one for the redelivery", keys)
 	}
@@ -273,7 +273,7 @@ func TestOnlyAMessageWithoutAnEffectGetsANewKey(t *testing.T) {
 		"an erasure after an attempt": {submission: &client.Error{Code: msg.CodeErased}, want: "no letter"},
 		"a result beyond the limit":   {result: resultBytesMax + 1, want: "no letter"},
 	} {
-		ferry := newEntity(t, func(r client.Request) (client.Reply, error) {
+		outbox := newEntity(t, func(r client.Request) (client.Reply, error) {
 			if r.Operation == client.Submit && c.submission != nil {
 				return client.Reply{}, c.submission
 			}
@@ -282,20 +282,20 @@ func TestOnlyAMessageWithoutAnEffectGetsANewKey(t *testing.T) {
 			}
 			return client.Reply{Body: make([]byte, c.result)}, nil
 		})
-		ferry.charge(msg.MessageSend, 3, text(1))
-		o, _ := ferry.perform()
+		outbox.charge(msg.MessageSend, 3, text(1))
+		o, _ := outbox.perform()
 		want(t, name, letterKey(o), c.want)
 	}
 
-	ferry := newEntity(t, nil)
-	ferry.charge(msg.MessageSend, 3, text(1))
-	ferry.task = nil
-	ended := ferry.step(msg.Message{Handler: handlerAnswered, Err: msg.Errorf(msg.CodeFailed, "on request").WithImpact(msg.ImpactPossible)})
+	outbox := newEntity(t, nil)
+	outbox.charge(msg.MessageSend, 3, text(1))
+	outbox.task = nil
+	ended := outbox.step(msg.Message{Handler: handlerAnswered, Err: msg.Errorf(msg.CodeFailed, "on request").WithImpact(msg.ImpactPossible)})
 	want(t, "a message that an operator has ended", letterKey(ended), oldKey)
 	want(t, "its reason", ended.Sends[0].Marks.Letter().Failure, "charge of account/a has no answer from application other: failed: on request")
 }
 
-func TestDeputyStartsOverOnlyARunThatItHasOwned(t *testing.T) {
+func TestChildStartsOverOnlyARunThatItHasOwned(t *testing.T) {
 	ended := func(own bool, code string) crossing.End {
 		return crossing.End{Status: crossing.Failed, Own: own, Error: &answer.Error{Code: code}}
 	}
@@ -329,24 +329,24 @@ func TestLargestRequestsAndAnswersFitIntoRecords(t *testing.T) {
 		{},
 	}
 	next := 0
-	ferry := newEntity(t, func(client.Request) (client.Reply, error) {
+	outbox := newEntity(t, func(client.Request) (client.Reply, error) {
 		if size := answers[next].failure; size > 0 {
 			return client.Reply{}, &client.Error{Code: "declined", Detail: make([]byte, size)}
 		}
 		return client.Reply{Body: make([]byte, answers[next].result)}, nil
 	})
-	want(t, "error of a larger request", ferry.charge(msg.MessageSend, 9, text(requestBytesMax)).Err.Code, msg.CodePayloadTooLarge)
+	want(t, "error of a larger request", outbox.charge(msg.MessageSend, 9, text(requestBytesMax)).Err.Code, msg.CodePayloadTooLarge)
 	for n, a := range answers {
 		// Only a call gets its result, and only a message has a dead letter.
 		kind := msg.MessageSend
 		if a.result > 0 {
 			kind = msg.MessageCall
 		}
-		ferry.charge(kind, msg.StepNumber(n+1), text(requestBytesMax-1000))
+		outbox.charge(kind, msg.StepNumber(n+1), text(requestBytesMax-1000))
 	}
 
 	for next = range answers {
-		o, _ := ferry.perform()
+		o, _ := outbox.perform()
 		code := ""
 		if err := o.Replies[0].Err; err != nil {
 			code = err.Code
@@ -373,62 +373,62 @@ func ending(t *testing.T, results map[string]msg.Payload) answering {
 }
 
 func TestStreamOfNewStartsKeepsNoResultAway(t *testing.T) {
-	lookout := newEntity(t, ending(t, map[string]msg.Payload{"0": text(1), "9": text(1)}))
-	lookout.watch("0")
-	lookout.watch("1")
-	look := lookout.task
+	poller := newEntity(t, ending(t, map[string]msg.Payload{"0": text(1), "9": text(1)}))
+	poller.watch("0")
+	poller.watch("1")
+	look := poller.task
 	for n := 2; n < 10; n++ {
-		lookout.watch(strconv.Itoa(n))
+		poller.watch(strconv.Itoa(n))
 	}
-	want(t, "the task after further starts", lookout.task, look)
+	want(t, "the task after further starts", poller.task, look)
 
 	for _, id := range []string{"0", "9"} {
-		o, _ := lookout.perform()
+		o, _ := poller.perform()
 		want(t, "replies", len(o.Replies), 1)
 		want(t, "receiver", o.Replies[0].To.Target.Key, id)
 	}
-	want(t, "the last round only looks", strings.Contains(string(lookout.task.Input.Body), "looks"), false)
+	want(t, "the last round only looks", strings.Contains(string(poller.task.Input.Body), "looks"), false)
 }
 
 func TestSilentPartitionHoldsUpNoLaterStart(t *testing.T) {
-	lookout := newEntity(t, func(client.Request) (client.Reply, error) {
+	poller := newEntity(t, func(client.Request) (client.Reply, error) {
 		return client.Reply{Body: encode(&crossing.Report{Unavailable: 1}).Body}, nil
 	})
-	lookout.watch("silent")
-	lookout.watch("early")
-	_, cause := lookout.perform()
+	poller.watch("silent")
+	poller.watch("early")
+	_, cause := poller.perform()
 	want(t, "error of the look", cause, nil)
-	_, cause = lookout.perform()
+	_, cause = poller.perform()
 	want(t, "error of the wait", cause.Message, "application other: the partitions of 1 runs of shipment do not answer")
 
-	lookout.watch("late")
-	want(t, "the round has the late start", strings.Contains(string(lookout.task.Input.Body), "key-late"), true)
+	poller.watch("late")
+	want(t, "the round has the late start", strings.Contains(string(poller.task.Input.Body), "key-late"), true)
 }
 
-func TestFullLookoutPassesStartsOnAndPausesForAQuarterSecond(t *testing.T) {
-	lookout := newEntity(t, ending(t, nil))
+func TestFullPollerPassesStartsOnAndPausesForAQuarterSecond(t *testing.T) {
+	poller := newEntity(t, ending(t, nil))
 	for n := range waitsMax {
-		want(t, "messages", len(lookout.watch(strconv.Itoa(n)).Sends), 0)
+		want(t, "messages", len(poller.watch(strconv.Itoa(n)).Sends), 0)
 	}
 	other := &msg.Remote{Name: "other"}
-	want(t, "next lookout", lookout.watch(shipment.Key).Sends[0].Target, other.LookoutOf(shipment, 1))
-	want(t, "entries", len(lookout.fields.entries), waitsMax)
+	want(t, "next lookout", poller.watch(shipment.Key).Sends[0].Target, other.RemotePollerOf(shipment, 1))
+	want(t, "entries", len(poller.fields.entries), waitsMax)
 
-	lookout.now = lookout.task.Due
-	lookout.perform()
-	want(t, "pause", time.Duration(lookout.task.Due-lookout.now), 256*time.Millisecond)
+	poller.now = poller.task.Due
+	poller.perform()
+	want(t, "pause", time.Duration(poller.task.Due-poller.now), 256*time.Millisecond)
 }
 
 func TestLargeResultsArriveOneAfterAnother(t *testing.T) {
 	results := map[string]msg.Payload{"a": text(resultBytesMax - 1000), "b": text(resultBytesMax - 1000), "c": text(resultBytesMax)}
-	lookout := newEntity(t, ending(t, results))
+	poller := newEntity(t, ending(t, results))
 	for _, id := range []string{"a", "b", "c"} {
-		lookout.watch(id)
+		poller.watch(id)
 	}
 
 	var statuses []string
-	for lookout.task != nil {
-		o, _ := lookout.perform()
+	for poller.task != nil {
+		o, _ := poller.perform()
 		for _, reply := range o.Replies {
 			end, _ := decode[crossing.End](reply.Payload.Body)
 			statuses = append(statuses, end.ID+" "+end.Status)
@@ -438,10 +438,10 @@ func TestLargeResultsArriveOneAfterAnother(t *testing.T) {
 }
 
 func TestRoundThatAnOperatorHasFailedIsFollowedByAnother(t *testing.T) {
-	lookout := newEntity(t, nil)
-	lookout.watch("a")
-	lookout.task = nil
-	o := lookout.step(msg.Message{Handler: handlerReported, Err: msg.Errorf(msg.CodeFailed, "on request")})
+	poller := newEntity(t, nil)
+	poller.watch("a")
+	poller.task = nil
+	o := poller.step(msg.Message{Handler: handlerReported, Err: msg.Errorf(msg.CodeFailed, "on request")})
 	want(t, "replies", len(o.Replies), 0)
 	want(t, "tasks", len(o.Tasks), 1)
 }

@@ -34,7 +34,7 @@ type delivery struct {
 	task *msg.TaskRun
 	now  msg.Time
 
-	isAged   bool     // see ferryEntry.Aged
+	isAged   bool     // see outboxEntry.Aged
 	recorded msg.Time // arrival.First of the last recorded attempt, or 0
 	first    msg.Time // the same, with the attempts since then
 }
@@ -95,7 +95,7 @@ func (d *delivery) noteRefusal(earlier msg.Time, refusal *client.Error, v *workf
 
 // attempt is the code of the activity.
 func (d *delivery) attempt(ctx context.Context, input msg.Payload) workflow.Verdict {
-	e, err := decode[ferryEntry](input.Body)
+	e, err := decode[outboxEntry](input.Body)
 	if err != nil {
 		return d.to.retried(err)
 	}
@@ -160,7 +160,7 @@ func (d *delivery) unsent() workflow.Verdict {
 }
 
 // failureOf returns the error for the other application's answer.
-func (e *ferryEntry) failureOf(refusal *client.Error) *msg.Error {
+func (e *outboxEntry) failureOf(refusal *client.Error) *msg.Error {
 	failure := &msg.Error{Code: refusal.Code, Class: msg.Class(refusal.Class), Message: refusal.Message, Detail: refusal.Detail}
 	failure.DecodeAlso(refusal.Also...)
 	size := failure.Size()
@@ -178,7 +178,7 @@ func (e *ferryEntry) failureOf(refusal *client.Error) *msg.Error {
 // An update whose error no code reads is submitted, so that the other engine treats it as a message: it repeats a
 // panic, honours Keep, and has the dead letter of a failed tail call. Unless the answer says that the update has ended,
 // a call with the same key waits for that.
-func (c *callee) send(ctx context.Context, e *ferryEntry, ageSeconds uint32) (reply client.Reply, isAccepted bool, err error) {
+func (c *callee) send(ctx context.Context, e *outboxEntry, ageSeconds uint32) (reply client.Reply, isAccepted bool, err error) {
 	if e.Operation != client.Call || !e.Sent {
 		reply, err = c.invoke(ctx, e.forClient(ageSeconds))
 		return reply, false, err
@@ -203,7 +203,7 @@ func (c *callee) send(ctx context.Context, e *ferryEntry, ageSeconds uint32) (re
 }
 
 // forClient returns the request of an entry.
-func (e *ferryEntry) forClient(ageSeconds uint32) client.Request {
+func (e *outboxEntry) forClient(ageSeconds uint32) client.Request {
 	r := client.Request{
 		Operation: e.Operation, Kind: e.Kind, Key: e.Key, Handler: e.Handler, Body: e.body(), ContentType: e.ContentType,
 		IdempotencyKey: e.IdempotencyKey, OnConflict: e.OnConflict, Header: maps.Clone(e.Headers),

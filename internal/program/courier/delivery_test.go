@@ -54,7 +54,7 @@ func TestAgeCountsFromTheFirstAttemptThatMayHaveArrived(t *testing.T) {
 			return client.Reply{}, next
 		})}
 
-		task := msg.Task{Asked: 1000, Due: 1000, Input: encode(&ferryEntry{Sent: c.sent, Aged: !c.before})}
+		task := msg.Task{Asked: 1000, Due: 1000, Input: encode(&outboxEntry{Sent: c.sent, Aged: !c.before})}
 		for _, a := range c.attempts {
 			next = a.err
 			now := task.Due.Add(a.downtime)
@@ -68,7 +68,7 @@ func TestAgeCountsFromTheFirstAttemptThatMayHaveArrived(t *testing.T) {
 }
 
 func TestOnlyTheServersOwnRefusalPutsARequestInDoubt(t *testing.T) {
-	generated, chosen := ferryEntry{request: request{Run: 7}, Aged: true}, ferryEntry{Aged: true}
+	generated, chosen := outboxEntry{request: request{Run: 7}, Aged: true}, outboxEntry{Aged: true}
 	want(t, "another input", generated.doubtAfter(&client.Error{Code: msg.CodeUnprocessable}), doubtInput)
 	want(t, "a key of the program", chosen.doubtAfter(&client.Error{Code: msg.CodeUnprocessable}), "")
 	want(t, "an expired key", chosen.doubtAfter(&client.Error{Code: msg.CodeOutcomeUnknown}), doubtExpired)

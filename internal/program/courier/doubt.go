@@ -46,7 +46,7 @@ func doubtIn(result msg.Payload) doubt {
 }
 
 // doubtAfter returns the doubt that follows from an answer, or "". The error of a handler is final, and is none.
-func (e *ferryEntry) doubtAfter(answer *client.Error) doubt {
+func (e *outboxEntry) doubtAfter(answer *client.Error) doubt {
 	switch {
 	case answer.Final:
 		return ""
@@ -65,13 +65,13 @@ func (r *request) noteStepKey(t *msg.Turn) { r.Run = t.Workflow.Run }
 func (r *request) origin() string { return fmt.Sprint(r.Sender, " ", r.Run) }
 
 // hold keeps the first entry until an operator ends its activity.
-func (l ferry) hold(root *ferryRoot, e *ferryEntry, cause doubt) {
+func (l outbox) hold(root *outboxRoot, e *outboxEntry, cause doubt) {
 	root.Doubt = cause
 	l.start(verbDoubt, e, encode(&doubted{request: e.request, Doubt: cause}))
 }
 
 // giveUp answers the first entry, which is in doubt, with an unknown outcome.
-func (l ferry) giveUp(root *ferryRoot, e *ferryEntry) {
+func (l outbox) giveUp(root *outboxRoot, e *outboxEntry) {
 	// The run has numbered its requests in another order than before, so a later one may have had this key's effect.
 	isMisnumbered := root.Doubt != doubtExpired
 	if isMisnumbered {

@@ -58,10 +58,10 @@ func Refuse(t *msg.Turn, err error) *msg.Outcome {
 // Route returns the outcome of a turn with its messages to other applications on their way. It may change o.
 func (c *Courier) Route(ctx context.Context, t *msg.Turn, o *msg.Outcome) *msg.Outcome {
 	if own := c.own[t.Message.Target.Kind]; own != nil {
-		for n := 0; own.deputy != nil && n < len(o.Sends); n++ {
+		for n := 0; own.child != nil && n < len(o.Sends); n++ {
 			out := &o.Sends[n]
 			out.Kept = out.Marks.Remote().Kept
-			next := deputyRequest(t, out)
+			next := childRequest(t, out)
 			if next.OfChild {
 				next.noteStepKey(t)
 			}
@@ -113,7 +113,7 @@ func (c *Courier) checkOutcome(sender string, o *msg.Outcome) (err error) {
 
 		kind := out.Target.Kind
 		if c.Serves(kind) {
-			kind = msg.WorkflowOfDeputy(kind)
+			kind = msg.WorkflowOfRemoteChild(kind)
 		}
 		refuse(obstacleOf(out), kind)
 	}
@@ -149,7 +149,7 @@ func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 	next := request{Sender: sender.String(), Kind: target.Kind, Key: target.Key, Handler: out.Handler, IdempotencyKey: out.Identity.IdempotencyKey}
 	next.setInput(out.Payload)
 
-	out.Target = r.to.FerryOf(sender, target)
+	out.Target = r.to.RemoteOutboxOf(sender, target)
 	switch mode := r.Handler(out.Handler).Mode; {
 	case mode == msg.ModeRead:
 		next.Reads = true
@@ -166,7 +166,7 @@ func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 		out.NotBefore = 0
 	}
 	if r.Form == msg.FormWorkflow {
-		out.Target = msg.Ref{Kind: r.to.DeputyKind(target.Kind), Key: target.Key}
+		out.Target = msg.Ref{Kind: r.to.RemoteChildKind(target.Kind), Key: target.Key}
 	}
 
 	switch {

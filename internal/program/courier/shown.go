@@ -58,7 +58,7 @@ func EachRequest(fields msg.Fields, yield func(Request)) {
 	if fields == nil {
 		return
 	}
-	fields.Entries(ferryField, func(_ string, body []byte) bool {
+	fields.Entries(outboxField, func(_ string, body []byte) bool {
 		if r, ok := ReadRequest(body); ok {
 			yield(r)
 		}
@@ -68,7 +68,7 @@ func EachRequest(fields msg.Fields, yield func(Request)) {
 
 // OldestRequest returns the time at which the first request of a ferry has entered it. It returns 0 for any other root.
 func OldestRequest(root []byte) msg.Time {
-	r, _ := decode[ferryRoot](root) // The engine parks a ferry that cannot read its root, and that has its own alert.
+	r, _ := decode[outboxRoot](root) // The engine parks a ferry that cannot read its root, and that has its own alert.
 	return r.Since
 }
 
@@ -96,20 +96,22 @@ func ApplicationAmong(served []msg.Kind, kind string) string {
 
 // IsDelivery reports whether an activity is one of the ferries to an application. Its input has a request.
 func IsDelivery(to *msg.Remote, activity string) bool {
-	return activity == to.FerryKind()+"."+verbDeliver || IsDoubt(to, activity)
+	return activity == to.RemoteOutboxKind()+"."+verbDeliver || IsDoubt(to, activity)
 }
 
 // IsDoubt reports whether an activity is that of the requests to an application which are in doubt.
-func IsDoubt(to *msg.Remote, activity string) bool { return activity == to.FerryKind()+"."+verbDoubt }
+func IsDoubt(to *msg.Remote, activity string) bool {
+	return activity == to.RemoteOutboxKind()+"."+verbDoubt
+}
 
-// SurveysOfFerries returns surveys that together list the ferries to an application. They end before the lookouts,
+// SurveysOfRemoteOutboxes returns surveys that together list the ferries to an application. They end before the lookouts,
 // so runs that are only awaited cost nothing. If the name of one kind begins with that of another, rows may repeat.
-func SurveysOfFerries(to *msg.Remote, depth msg.Depth) []msg.Survey {
+func SurveysOfRemoteOutboxes(to *msg.Remote, depth msg.Depth) []msg.Survey {
 	surveys := make([]msg.Survey, len(to.Kinds))
 	for n, kind := range to.Kinds {
 		// The key of a ferry goes on with hexadecimal digits. A survey ends at Before only if it has a limit.
-		last := msg.Place{Ref: msg.Ref{Kind: to.FerryKind(), Key: kind + "-g"}}
-		surveys[n] = msg.Survey{Subject: msg.SubjectEntities, Depth: depth, Kind: to.FerryKind(), Prefix: kind + "-", Before: last, Limit: math.MaxInt32 / 2}
+		last := msg.Place{Ref: msg.Ref{Kind: to.RemoteOutboxKind(), Key: kind + "-g"}}
+		surveys[n] = msg.Survey{Subject: msg.SubjectEntities, Depth: depth, Kind: to.RemoteOutboxKind(), Prefix: kind + "-", Before: last, Limit: math.MaxInt32 / 2}
 	}
 	return surveys
 }

@@ -9,7 +9,7 @@ import (
 
 func TestTargetIsReadWithoutTheInput(t *testing.T) {
 	want := msg.Ref{Kind: "key", Key: `a "kind"`}
-	entry := ferryEntry{request: request{Sender: "kind", Operation: client.Start, Kind: want.Kind, Key: want.Key, Input: []byte(`"a long text"`)}}
+	entry := outboxEntry{request: request{Sender: "kind", Operation: client.Start, Kind: want.Kind, Key: want.Key, Input: []byte(`"a long text"`)}}
 	body := encode(&entry).Body
 
 	if got := TargetOf(body[:len(body)-30]); got != want {

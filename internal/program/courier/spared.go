@@ -22,7 +22,7 @@ func isSpared(body []byte) bool {
 }
 
 // releaseParent sends that message to the deputy of a cancellation.
-func (l ferry) releaseParent(e *ferryEntry) {
-	deputy := msg.Ref{Kind: l.to.DeputyKind(e.Kind), Key: e.Key}
-	l.outcome.Sends = append(l.outcome.Sends, msg.Outgoing{Target: deputy, Kind: msg.MessageCancel})
+func (l outbox) releaseParent(e *outboxEntry) {
+	child := msg.Ref{Kind: l.to.RemoteChildKind(e.Kind), Key: e.Key}
+	l.outcome.Sends = append(l.outcome.Sends, msg.Outgoing{Target: child, Kind: msg.MessageCancel})
 }

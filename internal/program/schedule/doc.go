@@ -17,7 +17,7 @@
 //  5. Waiting times start oldest first, at most startsMax in a turn. A time that was asked for, or
 //     one of several that are caught up, is never skipped or cancelled.
 //  6. A schedule of the code without policies, backfills and newer cron syntax stores what it did
-//     before msg.ReaderQueues.
+//     before msg.FormatQueues.
 //  7. A time whose call a full queue has refused waits again. A run that has begun is never repeated.
 //  8. The work of a turn is bounded, however many times are due. Only their number may be too low.
 //  9. A pause holds all times that wait. Only a time that is asked for later starts before the resume.

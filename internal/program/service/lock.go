@@ -87,7 +87,7 @@ func (r *Run) send(out msg.Outgoing) {
 // otherwise it would wait for the run for ever.
 func (r *Run) child(out msg.Outgoing, policy workflow.ParentClose) *workflow.Future {
 	k := r.program.kinds.Get(out.Target.Kind)
-	if r.deputyFor(&out) || !r.Locked() || k == nil || k.workflow() == nil {
+	if r.remoteChildFor(&out) || !r.Locked() || k == nil || k.workflow() == nil {
 		return r.Child(out, policy)
 	}
 	takes, needs, failure := r.lockKeys(k.workflow(), out.Payload)

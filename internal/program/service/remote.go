@@ -26,8 +26,8 @@ type Remote struct {
 // AddTo implements Part.
 func (r *Remote) AddTo(a *App) { a.remotes = appendNew(a.remotes, r) }
 
-func (r *Remote) deputyKind(workflow string) string {
-	return (&msg.Remote{Name: r.Name}).DeputyKind(workflow)
+func (r *Remote) remoteChildKind(workflow string) string {
+	return (&msg.Remote{Name: r.Name}).RemoteChildKind(workflow)
 }
 
 // addRemotes adds the courier of an app that calls others. It follows addSlots.
@@ -70,7 +70,7 @@ func (p *Program) addRemoteKind(r *Remote, d *Kind) courier.Kind {
 
 		stored := []string{d.Name}
 		if h.Mode == msg.ModeWorkflow {
-			stored = append(stored, r.deputyKind(d.Name))
+			stored = append(stored, r.remoteChildKind(d.Name))
 			k.Output = h.readShownOutput
 		}
 		for _, kind := range stored {
@@ -148,12 +148,12 @@ func (r *Run) noteRemoteSend(out *msg.Outgoing) {
 	}
 }
 
-// deputyFor turns the start of a child to its deputy. It leaves a start with another policy for the courier to refuse.
-func (r *Run) deputyFor(out *msg.Outgoing) (isRemote bool) {
+// remoteChildFor turns the start of a child to its deputy. It leaves a start with another policy for the courier to refuse.
+func (r *Run) remoteChildFor(out *msg.Outgoing) (isRemote bool) {
 	to, _ := r.remoteOf(out.Target.Kind)
 	out.Crosses = to != nil
 	if to != nil && out.OnConflict == msg.ConflictAttach {
-		out.Target.Kind = to.DeputyKind(out.Target.Kind)
+		out.Target.Kind = to.RemoteChildKind(out.Target.Kind)
 		out.Affinity = ""
 	}
 	return to != nil
@@ -235,8 +235,8 @@ func (v *validation) checkRemote(r *Remote, places map[string]string) {
 			v.mistake(r.At, "Remote %q: the kind %s is also %s; remove one of the two", r.Name, k.Name, places[k.Name])
 		case msg.ValidName(k.Name) != nil:
 			v.mistake(k.At, "kind %q: %s", k.Name, messageOf(msg.ValidName(k.Name)))
-		case len(r.deputyKind(k.Name)) > msg.NameBytesMax:
-			v.mistake(r.At, "Remote %q: the stored name %s has more than %d bytes; choose a shorter name", r.Name, r.deputyKind(k.Name), msg.NameBytesMax)
+		case len(r.remoteChildKind(k.Name)) > msg.NameBytesMax:
+			v.mistake(r.At, "Remote %q: the stored name %s has more than %d bytes; choose a shorter name", r.Name, r.remoteChildKind(k.Name), msg.NameBytesMax)
 		default:
 			places[k.Name] = fmt.Sprintf("in Remote %q", r.Name)
 		}

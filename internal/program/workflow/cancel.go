@@ -149,19 +149,21 @@ func withoutCause(err *msg.Error) *msg.Error {
 	return &plain
 }
 
-// isPatient reports whether the cancellation of a patient run has reached the context.
-func (x *Context) isPatient() bool { return x.run.cancellation == cancelAfterWork && !x.shielded }
+// cancelsAfterWork reports whether the cancellation of a patient run has reached the context.
+func (x *Context) cancelsAfterWork() bool {
+	return x.run.cancellation == cancelAfterWork && !x.shielded
+}
 
 // noteOutlasted notes that the current strand goes on with the result of some work.
 func (x *Context) noteOutlasted() {
-	if x.isPatient() {
+	if x.cancelsAfterWork() {
 		x.run.strands.current.notice.outlasted = true
 	}
 }
 
 // noteError notes the error, or nil, with which a wait or a local step of the context has ended.
 func (x *Context) noteError(err *msg.Error) *msg.Error {
-	if x.isPatient() && err != nil && err.Code == msg.CodeCancelled {
+	if x.cancelsAfterWork() && err != nil && err.Code == msg.CodeCancelled {
 		x.run.strands.current.notice.tell()
 	}
 	return err
@@ -178,7 +180,7 @@ func (r *run) hasCancellation(f *Future) bool {
 // cancellationIn returns the error of a wait that a future has decided, if the cancellation replaces its outcome, or nil.
 // A scope may time out while a strand outlasts the cancellation, and the code's fallback for that would complete the run.
 func (x *Context) cancellationIn(f *Future) *msg.Error {
-	if f.state == stepStopped && f.err.Code == msg.CodeDeadlineExceeded && x.isDeaf() {
+	if f.state == stepStopped && f.err.Code == msg.CodeDeadlineExceeded && x.skipsSignals() {
 		return x.noteError(errCancelled())
 	}
 	return nil
@@ -187,7 +189,7 @@ func (x *Context) cancellationIn(f *Future) *msg.Error {
 // isEarlyTimer reports whether a future is a timer that only the cancellation has ended, which the strand has outlasted unaware.
 func (x *Context) isEarlyTimer(f *Future) bool {
 	isEnded := f.state == stepCancelled || f.state == stepRefused
-	return isEnded && f.due > x.run.now && x.isDeaf()
+	return isEnded && f.due > x.run.now && x.skipsSignals()
 }
 
 // noteOutcome notes that the current strand gets the outcome of a future.
@@ -225,10 +227,12 @@ func (n *notice) context() context.Context {
 	return n.lifetime
 }
 
-// isDeaf reports whether the strand takes no signals: see invariant 2.
-func (n *notice) isDeaf() bool { return n.outlasted && !n.told }
+// skipsSignals reports whether the strand takes no signals: see invariant 2.
+func (n *notice) skipsSignals() bool { return n.outlasted && !n.told }
 
-func (x *Context) isDeaf() bool { return x.isPatient() && x.run.strands.current.notice.isDeaf() }
+func (x *Context) skipsSignals() bool {
+	return x.cancelsAfterWork() && x.run.strands.current.notice.skipsSignals()
+}
 
 // waitWithoutSignals is wait for a strand that takes no signals.
 func (x *Context) waitWithoutSignals(on []*Future, ready func() bool) *msg.Error {
@@ -268,7 +272,7 @@ func (f *Future) withhold() bool {
 
 // hasPassedOverSignal reports whether one of some futures would have won a race if the strand took signals.
 func (x *Context) hasPassedOverSignal(before []*Future) bool {
-	if !x.isDeaf() || !slices.ContainsFunc(before, (*Future).withhold) {
+	if !x.skipsSignals() || !slices.ContainsFunc(before, (*Future).withhold) {
 		return false
 	}
 	x.run.hear(before)
@@ -279,7 +283,7 @@ func (x *Context) hasPassedOverSignal(before []*Future) bool {
 // cancellation without the compensations, so nothing would finish or undo the work. The work of a pass is complete.
 func (x *Context) RefuseTail(o *msg.Outgoing) *msg.Error {
 	r := x.live()
-	if !x.isPatient() || len(r.end.compensations) == 0 || o.Handler != msg.HandlerRun || o.Target.Kind == r.target.Kind {
+	if !x.cancelsAfterWork() || len(r.end.compensations) == 0 || o.Handler != msg.HandlerRun || o.Target.Kind == r.target.Kind {
 		return nil
 	}
 	return x.noteError(x.stopError())
@@ -288,7 +292,7 @@ func (x *Context) RefuseTail(o *msg.Outgoing) *msg.Error {
 // RefusedPromiseID returns the id of a promise that was not made. Code that has not seen the cancellation may send it on.
 // It then names no run and no step, so its receiver gets the same conflict as for any other promise of a cancelled run.
 func (x *Context) RefusedPromiseID() string {
-	if !x.isPatient() {
+	if !x.cancelsAfterWork() {
 		return ""
 	}
 	return msg.PromiseID{Target: x.run.target, Run: math.MaxInt64, Step: math.MaxInt32}.String()

@@ -10,22 +10,22 @@ import (
 
 // patience is the time for which a wait goes on in a cancelled run. A wait has the least patience of its futures,
 // which is the greatest number.
-type patience uint8
+type cancelWait uint8
 
 const (
-	patienceFull    patience = iota // until the outcome: the work is stopped, or takes effect in any case
-	patienceBounded                 // msg.StopReturnTime: the work is shielded, so nothing else would end the wait
-	patienceNone
+	cancelWaitFull    cancelWait = iota // until the outcome: the work is stopped, or takes effect in any case
+	cancelWaitBounded                   // msg.StopReturnTime: the work is shielded, so nothing else would end the wait
+	cancelWaitNone
 )
 
 // waitForWork is wait for the user's code. In a patient run, it gives work that is under way the time to end.
 func (x *Context) waitForWork(on []*Future, ready func() bool) (err *msg.Error) {
-	if x.isDeaf() {
+	if x.skipsSignals() {
 		err = x.waitWithoutSignals(on, ready)
 	} else {
 		err = x.wait(on, ready)
 	}
-	if !x.isPatient() {
+	if !x.cancelsAfterWork() {
 		return err
 	}
 
@@ -48,13 +48,13 @@ func (x *Context) outlastCancellation(on []*Future, ready func() bool) bool {
 	var bound *Future
 	over := false
 	for !over && x.scope.err() == nil {
-		level := r.patienceFor(on)
-		if level == patienceNone || (level == patienceBounded && bound != nil && bound.done) {
+		level := r.cancelWaitFor(on)
+		if level == cancelWaitNone || (level == cancelWaitBounded && bound != nil && bound.done) {
 			break
 		}
 
 		// A halted strand can set no timer, and needs none: the end of the run stops the work.
-		if level == patienceBounded && bound == nil && !c.halts {
+		if level == cancelWaitBounded && bound == nil && !c.halts {
 			bound = x.WithoutCancel().Timer(x.Now().Add(msg.StopReturnTime))
 			continue
 		}
@@ -78,24 +78,24 @@ func (x *Context) outlastCancellation(on []*Future, ready func() bool) bool {
 }
 
 // alarmsOf returns the futures that are ready when a wait has to look at its patience again. The bound may be nil.
-func (x *Context) alarmsOf(on []*Future, level patience, bound *Future) (alarms []*Future) {
+func (x *Context) alarmsOf(on []*Future, level cancelWait, bound *Future) (alarms []*Future) {
 	if bound != nil && !bound.done {
 		alarms = append(alarms, bound)
 	}
 	if slices.ContainsFunc(on, func(f *Future) bool { return f.runner != nil }) {
-		alarms = append(alarms, x.When(func() bool { return x.run.patienceFor(on) != level }))
+		alarms = append(alarms, x.When(func() bool { return x.run.cancelWaitFor(on) != level }))
 	}
 	return alarms
 }
 
-// patienceFor returns the patience of a wait.
-func (r *run) patienceFor(on []*Future) (least patience) {
+// cancelWaitFor returns the patience of a wait.
+func (r *run) cancelWaitFor(on []*Future) (least cancelWait) {
 	if len(on) == 0 {
-		return patienceNone
+		return cancelWaitNone
 	}
 	for _, f := range on {
 		if !f.done && !f.isStop() {
-			least = max(least, r.patienceOf(f))
+			least = max(least, r.cancelWaitOf(f))
 		}
 	}
 	return least
@@ -106,29 +106,29 @@ func (f *Future) isStop() bool {
 	return f.isTimeout() || (f.kind == 0 && f.signal == nil && f.condition == nil && f.runner == nil)
 }
 
-// patienceOf returns the patience for a future that is not ready.
-func (r *run) patienceOf(f *Future) patience {
+// cancelWaitOf returns the patience for a future that is not ready.
+func (r *run) cancelWaitOf(f *Future) cancelWait {
 	child := r.work.children[f.step]
 	switch {
 	case f.runner != nil:
-		return r.patienceOfStrand(f.runner)
+		return r.cancelWaitOfStrand(f.runner)
 	case r.work.endsByItself(f), f.state == stepFinishing:
-		return patienceFull
+		return cancelWaitFull
 	case f.kind == msg.StepActivity, child != nil && child.policy != CloseAbandon:
-		return patienceBounded
+		return cancelWaitBounded
 	}
-	return patienceNone
+	return cancelWaitNone
 }
 
-// patienceOfStrand returns the patience for the wait of another strand. It is full while that strand has a result to use.
-func (r *run) patienceOfStrand(c *coroutine) patience {
+// cancelWaitOfStrand returns the patience for the wait of another strand. It is full while that strand has a result to use.
+func (r *run) cancelWaitOfStrand(c *coroutine) cancelWait {
 	switch {
 	case c.visited, c.frozen, c.held: // strands that wait for each other would never end
-		return patienceNone
+		return cancelWaitNone
 	case c.stack == nil: // it has not begun, so none of its work is under way
-		return patienceNone
+		return cancelWaitNone
 	case c != r.strands.current && (c.waits == nil || (c.ready && slices.ContainsFunc(c.waits, isDone))):
-		return patienceFull
+		return cancelWaitFull
 	}
 
 	on := c.outlasts
@@ -136,7 +136,7 @@ func (r *run) patienceOfStrand(c *coroutine) patience {
 		on = c.waits
 	}
 	c.visited = true
-	level := r.patienceFor(on)
+	level := r.cancelWaitFor(on)
 	c.visited = false
 	return level
 }

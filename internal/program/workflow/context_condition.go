@@ -43,7 +43,7 @@ func (x *Context) Ready(f *Future) bool {
 	if x.isEarlyTimer(f) {
 		return false
 	}
-	if f.signal != nil && x.isDeaf() {
+	if f.signal != nil && x.skipsSignals() {
 		f.withhold()
 	} else if !f.poll() && f.condition != nil {
 		r.evaluate(f)

@@ -33,7 +33,7 @@ func (r *run) warnOfOneAttempt(name string, options *Options) {
 // the code that frees a resource, or credits what it has debited, makes the same calls.
 func (x *Context) warnOfUnseenCancellation() {
 	r := x.run
-	if x.shielded && r.strands.current.notice.isDeaf() && r.end.phase == phaseRunning {
+	if x.shielded && r.strands.current.notice.skipsSignals() && r.end.phase == phaseRunning {
 		r.warnOnce("a step under WithoutCancel begins in a run that was cancelled during an earlier step: " +
 			"if the run should stop instead, return the error of ctx.Sleep(0) before that step")
 	}

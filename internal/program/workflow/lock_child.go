@@ -94,7 +94,7 @@ func (r *run) refuseUpdate(key msg.Ref) *msg.Error {
 // The run only lets its earlier requests go first. Its later ones never wait, because a child may need them.
 // See docs/adr/0121.
 //
-// Invariants, for data that has msg.ReaderFacts:
+// Invariants, for data that has msg.FormatFacts:
 //
 //  1. A child with Locks or Shares starts after the end of the run's earlier events and messages.
 //  2. It also waits for earlier calls, within a bound: a call may lead to a workflow that needs the child.

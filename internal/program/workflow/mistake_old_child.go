@@ -31,7 +31,7 @@ func childrenOf(w *msg.Workflow) *laterChildren {
 // to another application has no deputy, and the engine marks no run there that this one has begun.
 func (c *laterChildren) noteMessage(step msg.StepNumber, o *msg.Outgoing) {
 	child := o.Target
-	if c == nil || o.Handler != msg.HandlerRun || (o.Crosses && msg.WorkflowOfDeputy(child.Kind) == child.Kind) {
+	if c == nil || o.Handler != msg.HandlerRun || (o.Crosses && msg.WorkflowOfRemoteChild(child.Kind) == child.Kind) {
 		return
 	}
 	if c.first == nil {
@@ -84,7 +84,7 @@ func (x *Context) parkIfOld(futures ...*Future) {
 		if child, isOld := c.futures[f]; isOld && !f.allowsOld {
 			x.FailOrReport(fmt.Errorf("child %s/%s has ended in an earlier run or pass, and has not run again: "+
 				"add OnConflict(Attach) to take its old outcome, or give it a new id and restart the run from that step",
-				msg.WorkflowOfDeputy(child.Kind), child.Key))
+				msg.WorkflowOfRemoteChild(child.Kind), child.Key))
 		}
 	}
 }

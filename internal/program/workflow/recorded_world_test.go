@@ -36,8 +36,8 @@ type recording struct {
 	bytesMax                  int
 	cancels, deploys, forgets bool
 	restarts                  int    // that are left
-	unifiedFrom               uint64 // the turn from which data with facts has msg.ReaderRules; 0 means never
-	defaultsFrom              uint64 // likewise for msg.ReaderDefaults
+	unifiedFrom               uint64 // the turn from which data with facts has msg.FormatRules; 0 means never
+	defaultsFrom              uint64 // likewise for msg.FormatDefaults
 	afterTurn                 func() // may be nil
 
 	header   msg.Workflow

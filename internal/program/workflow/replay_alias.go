@@ -133,7 +133,7 @@ func takeRecordedKind(step *msg.Step, w *journal.Request) bool {
 		return false
 	}
 	recorded := msg.ParseRef(step.Name).Kind
-	if recorded == w.Name[0] || msg.WorkflowOfDeputy(recorded) != msg.WorkflowOfDeputy(w.Name[0]) {
+	if recorded == w.Name[0] || msg.WorkflowOfRemoteChild(recorded) != msg.WorkflowOfRemoteChild(w.Name[0]) {
 		return false
 	}
 	w.Name[0] = recorded

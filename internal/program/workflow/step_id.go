@@ -11,7 +11,7 @@ import (
 )
 
 // This file makes the ids and random numbers of a run. A run without a seed computes them from a count of calls, as
-// the releases before msg.ReaderFacts do.
+// the releases before msg.FormatFacts do.
 
 // NewID returns a unique id, which is the same in every execution.
 func (x *Context) NewID() string { return x.newID(msg.DrawID, ids.CountIDs) }

@@ -188,7 +188,7 @@ func (t *stepTable) hasFinishing() bool {
 func (t *stepTable) endsByItself(f *Future) bool {
 	if c := t.children[f.step]; c != nil {
 		// Another application spares a joined run, and says so only at the first request, which was that of the scope.
-		mayBeJoined := c.askedToStop && msg.WorkflowOfDeputy(c.target.Kind) != c.target.Kind
+		mayBeJoined := c.askedToStop && msg.WorkflowOfRemoteChild(c.target.Kind) != c.target.Kind
 		return c.cancelSent && !mayBeJoined
 	}
 	return f.kind == msg.StepEvent || (f.kind == msg.StepCall && f.batch > 0)

@@ -112,7 +112,7 @@ func openArchive(ctx context.Context, l Location) (*archive, error) {
 	if string(checksum) != sum(text)+"\n" {
 		return nil, fmt.Errorf("%w: the checksum of %s does not match", host.ErrCorrupt, catalogName)
 	}
-	if err := json.Unmarshal(text, &a.catalog); err != nil || a.Format < catalogFormat || a.Format > msg.ReaderNewest {
+	if err := json.Unmarshal(text, &a.catalog); err != nil || a.Format < catalogFormat || a.Format > msg.FormatNewest {
 		return nil, fmt.Errorf("%w: the archive has format %d: use the version of holdfast that wrote it", host.ErrIncompatible, a.Format)
 	}
 	a.version = version

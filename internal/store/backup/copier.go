@@ -216,8 +216,8 @@ func (c *copier) round(ctx context.Context) error {
 
 // raise gives the target the format of the server, which sends no data before that.
 func (c *copier) raise(ctx context.Context, s *feed.Status) error {
-	if s.Reader > msg.ReaderNewest {
-		return fmt.Errorf("%w: the server has format %d, this program reads up to %d: upgrade it", host.ErrIncompatible, s.Reader, msg.ReaderNewest)
+	if s.Reader > msg.FormatNewest {
+		return fmt.Errorf("%w: the server has format %d, this program reads up to %d: upgrade it", host.ErrIncompatible, s.Reader, msg.FormatNewest)
 	}
 	c.dropFetch() // it reads the source
 	err := c.target.raise(ctx, s)

@@ -90,7 +90,7 @@ func (p *publisher) publish(numbers ...int) {
 		}
 		check(w.Sync())
 	}
-	check(host.Raise(context.Background(), p.host, msg.ReaderRows))
+	check(host.Raise(context.Background(), p.host, msg.FormatRows))
 	check(files.Publish(m))
 	for _, f := range p.manifest.Files {
 		if !slices.Contains(m.Files, f) {

@@ -268,12 +268,12 @@ func cutArchive(ctx context.Context, l Location, at msg.Time) (cut, error) {
 	c.reader = a.readerAt(c.last)
 	for _, b := range slices.Backward(s.Bases) {
 		// A conversion writes no frame, so only the time tells a moment before it from one after it.
-		early := b.Rows && c.reader < msg.ReaderRows && at < b.Ready.Time
+		early := b.Rows && c.reader < msg.FormatRows && at < b.Ready.Time
 		if early || b.Ready.Frame > c.last || b.Needed > c.last+1 {
 			continue
 		}
 		if c.first = b.Needed; b.Rows {
-			c.reader = max(c.reader, msg.ReaderRows)
+			c.reader = max(c.reader, msg.FormatRows)
 			c.manifest, err = a.manifest(ctx, b.object)
 		} else {
 			c.checkpoints, err = a.checkpoints(ctx, b)

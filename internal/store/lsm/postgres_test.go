@@ -59,7 +59,7 @@ func BenchmarkNodeOnPostgreSQL(b *testing.B) {
 	defer db.Remove()
 	n := &node{B: b}
 	n.cluster, err = postgres.Open(b.Context(), postgres.Config{
-		URL: db.URL() + "?connections=15", Partitions: nodePartitions, Groups: nodeStores, Reader: msg.ReaderRows,
+		URL: db.URL() + "?connections=15", Partitions: nodePartitions, Groups: nodeStores, Reader: msg.FormatRows,
 		Logger: slog.New(slog.DiscardHandler), Now: func() time.Time { return time.Now().Add(time.Duration(n.ahead.Load())) },
 	})
 	n.must(err)

@@ -162,7 +162,7 @@ func (r *rig) boot() {
 	r.must(err)
 	r.epoch, _, err = r.host.Log().Acquire(context.Background())
 	r.must(err)
-	r.must(host.Raise(context.Background(), r.host, msg.ReaderRows))
+	r.must(host.Raise(context.Background(), r.host, msg.FormatRows))
 	r.files = &faulty{Files: r.host.Files(), steps: map[string]int{}}
 }
 

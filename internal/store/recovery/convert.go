@@ -82,7 +82,7 @@ func Convert(ctx context.Context, c Conversion) (err error) {
 		defer func() { end(err) }()
 	}
 
-	files := &firstManifest{Files: host.FilesOf(c.Host), raise: func() error { return raiseToDoor(ctx, c.Host) }}
+	files := &firstManifest{Files: host.FilesOf(c.Host), raise: func() error { return raiseToServed(ctx, c.Host) }}
 	err = c.writeRows(ctx, files)
 	if err != nil && !files.begun {
 		return fmt.Errorf("%w: %w", ErrNotConverted, err)

@@ -10,5 +10,5 @@
 //  3. A transfer that ends at any point can be repeated. Before the mark it begins again; after the
 //     mark it only makes the target live.
 //  4. A refused transfer changes the data of neither site, and no transfer deletes that of its source.
-//  5. The target has the format of the source, or msg.ReaderDoor if that is newer. Only a server raises it further.
+//  5. The target has the format of the source, or msg.FormatServedMin if that is newer. Only a server raises it further.
 package transfer

@@ -118,7 +118,7 @@ func fill(t testing.TB, s host.Site, partitions, entities int) {
 		must(t, all[p].Apply(&msg.Record{Partition: p, Index: all[p].Index() + 1, Instance: ref,
 			Changes: []msg.Change{{Kind: msg.ChangeRoot, Value: fmt.Appendf(nil, "%100d", n)}}}))
 	}
-	must(t, writeRows(t.Context(), &Config{Target: s, Progress: quiet}, entry, all, msg.ReaderNewest, recovery.Duty{}, &Report{Entities: entities}))
+	must(t, writeRows(t.Context(), &Config{Target: s, Progress: quiet}, entry, all, msg.FormatNewest, recovery.Duty{}, &Report{Entities: entities}))
 	must(t, s.Finish(t.Context(), entry))
 }
 
@@ -159,9 +159,9 @@ func wantFilled(t *testing.T, s host.Site, entities int) {
 	defer func() { must(t, opened.close(nil)) }()
 	all, reader, err := load(t.Context(), &Config{}, opened, func(int, int) {})
 	must(t, err)
-	want := msg.ReaderNewest
+	want := msg.FormatNewest
 	if entities == oldEntities {
-		want = msg.ReaderDoor
+		want = msg.FormatServedMin
 	}
 	if reader != want || len(opened.stores) != len(opened.hosts) {
 		t.Fatalf("%s has format %d and rows in %d of %d log groups, want %d and rows in all", s.Name(), reader, len(opened.stores), len(opened.hosts), want)

@@ -112,7 +112,7 @@ func (s *site) create(c *Config) (t *repartition.Target, err error) {
 
 // publish publishes the stores of create, whose state precedes the first frame. Each gets the duty, because
 // erased rows may have been copied before their deletions. Reader is the format of the source. An older one than
-// msg.ReaderDoor is raised, because this release writes no rows for the releases before that format.
+// msg.FormatServedMin is raised, because this release writes no rows for the releases before that format.
 func publish(ctx context.Context, s *site, all []*engine.Partition, reader int, duty recovery.Duty) error {
 	if err := s.stores[len(s.hosts)].Close(); err != nil { // the notes
 		return err
@@ -123,7 +123,7 @@ func publish(ctx context.Context, s *site, all []*engine.Partition, reader int, 
 		for _, p := range h.Identity().Owned() {
 			list = append(list, host.Checkpoint{Partition: p, Start: all[p].Index(), End: all[p].Index(), Frame: 1})
 		}
-		if err := host.Raise(ctx, h, max(reader, msg.ReaderDoor)); err != nil {
+		if err := host.Raise(ctx, h, max(reader, msg.FormatServedMin)); err != nil {
 			return err
 		}
 		if err := duty.Write(s.stores[n], list[0].Partition); err != nil {

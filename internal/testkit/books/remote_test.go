@@ -363,8 +363,8 @@ func TestOutageIsOneTroubleAndAFailedChildCountsOnce(t *testing.T) {
 		s.must(arrived.Submit(p.client(s), "child", -1))
 		time.Sleep(time.Minute)
 		o = get[answer.Overview](s, "/v1/overview")
-		isOfDeputy := func(c answer.RunCount) bool { return c.Name != "purchase" }
-		if len(o.Troubles) != 1 || o.Troubles[0].Kind != "purchase" || slices.ContainsFunc(o.Workflows, isOfDeputy) {
+		isOfRemoteChild := func(c answer.RunCount) bool { return c.Name != "purchase" }
+		if len(o.Troubles) != 1 || o.Troubles[0].Kind != "purchase" || slices.ContainsFunc(o.Workflows, isOfRemoteChild) {
 			t.Errorf("got %+v and %+v, want only the runs of purchase", o.Troubles, o.Workflows)
 		}
 	})

@@ -237,7 +237,7 @@ func (lenientCodec) Unmarshal(body []byte, v any) error {
 	return json.Unmarshal(body, v)
 }
 
-func TestDeputyIsParkedAtAResultInAnotherEncoding(t *testing.T) {
+func TestRemoteChildIsParkedAtAResultInAnotherEncoding(t *testing.T) {
 	coded := []holdfast.HandleOption{holdfast.WithCodec(lenientCodec{})}
 	withTeams(t, func(shop, vendor *team) {
 		vendor.release(quoting(inCents{500}))

@@ -79,10 +79,10 @@ func TestOnlyOperatorsSeeTheAddressOfAnotherApplication(t *testing.T) {
 
 	to := msg.Remote{Name: "partner"}
 	refs := []msg.Ref{
-		to.FerryOf(msg.Ref{Kind: "purchase", Key: "call"}, msg.Ref{Kind: "purse", Key: "call"}),
-		to.LookoutOf(msg.Ref{Kind: "crate", Key: "child"}, 0),
-		{Kind: to.DeputyKind("crate"), Key: "child"},
-		{Kind: to.DeputyKind("crate"), Key: "late"},
+		to.RemoteOutboxOf(msg.Ref{Kind: "purchase", Key: "call"}, msg.Ref{Kind: "purse", Key: "call"}),
+		to.RemotePollerOf(msg.Ref{Kind: "crate", Key: "child"}, 0),
+		{Kind: to.RemoteChildKind("crate"), Key: "child"},
+		{Kind: to.RemoteChildKind("crate"), Key: "late"},
 	}
 	for _, id := range []string{"call", "child", "late"} {
 		s.until("/v1/workflows/purchase/"+id, address)

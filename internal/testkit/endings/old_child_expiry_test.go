@@ -18,7 +18,7 @@ import (
 // Goal: an old child parks its parent also if it has outlasted its deputy, or the parent's earlier run.
 
 const (
-	pastDeputy      = 8 * 24 * time.Hour
+	pastRemoteChild = 8 * 24 * time.Hour
 	parentRetention = time.Hour
 )
 
@@ -56,7 +56,7 @@ func hasMetOldChild(status *holdfast.WorkflowStatus, parks bool) bool {
 	return status.Status == "completed"
 }
 
-func TestRemoteChildThatOutlastsItsDeputyParksOnlyALaterPassOfItsParent(t *testing.T) {
+func TestRunThatOutlastsItsRemoteChildParksOnlyALaterPassOfTheParent(t *testing.T) {
 	ship := shipping("book")
 	renew := func(ctx flow) (string, error) {
 		parcel.Send(ctx, "p", "book", holdfast.OnConflict(holdfast.RejectIfOpen))
@@ -72,17 +72,17 @@ func TestRemoteChildThatOutlastsItsDeputyParksOnlyALaterPassOfItsParent(t *testi
 		run   func(flow, int) (string, error)
 		parks bool
 	}{
-		"the child of the last pass":  {inTwoPasses(ship, afterPause(pastDeputy, doNothing, ship)), true},
-		"with Attach":                 {inTwoPasses(ship, afterPause(pastDeputy, doNothing, attach)), false},
-		"its own child, twice":        {inTwoPasses(doNothing, afterPause(pastDeputy, ship, ship)), false},
-		"a child that it has sent":    {inTwoPasses(doNothing, sendAndShip(pastDeputy)), false},
-		"the child of another parent": {inTwoPasses(delegate, afterPause(pastDeputy, doNothing, ship)), false},
+		"the child of the last pass":  {inTwoPasses(ship, afterPause(pastRemoteChild, doNothing, ship)), true},
+		"with Attach":                 {inTwoPasses(ship, afterPause(pastRemoteChild, doNothing, attach)), false},
+		"its own child, twice":        {inTwoPasses(doNothing, afterPause(pastRemoteChild, ship, ship)), false},
+		"a child that it has sent":    {inTwoPasses(doNothing, sendAndShip(pastRemoteChild)), false},
+		"the child of another parent": {inTwoPasses(delegate, afterPause(pastRemoteChild, doNothing, ship)), false},
 
 		"sent hours before the call":   {inTwoPasses(sendAndShip(2*time.Hour), sendAndShip(2*time.Hour)), true},
-		"sent days before the call":    {inTwoPasses(ship, sendAndShip(pastDeputy)), true},
+		"sent days before the call":    {inTwoPasses(ship, sendAndShip(pastRemoteChild)), true},
 		"only sent by the last pass":   {inTwoPasses(afterPause(time.Hour, sendBook, doNothing), ship), true},
 		"renewed behind an old deputy": {inTwoPasses(ship, afterPause(2*time.Hour, renew, ship)), true},
-		"renewed without a deputy":     {inTwoPasses(ship, afterPause(pastDeputy, renew, ship)), false},
+		"renewed without a deputy":     {inTwoPasses(ship, afterPause(pastRemoteChild, renew, ship)), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			app := holdfast.NewApp("shop", careless.Handle(c.run), holdfast.Remote("shipping", holdfast.Dial("localhost"), parcel),
@@ -91,7 +91,7 @@ func TestRemoteChildThatOutlastsItsDeputyParksOnlyALaterPassOfItsParent(t *testi
 				w.Do(func(client *holdfast.ClientContext) {
 					client = w.UntilAnswered(client)
 					_, err := careless.Submit(client, "1", 0)
-					w.Sleep(client, pastDeputy+24*time.Hour)
+					w.Sleep(client, pastRemoteChild+24*time.Hour)
 					status, unread := careless.Status(client, "1")
 					if err = errors.Join(err, unread); err != nil || !hasMetOldChild(&status, c.parks) {
 						w.Fatalf("got %+v and %v, want parked = %v", status, err, c.parks)
@@ -107,17 +107,17 @@ func TestRemoteChildThatOutlastsItsDeputyParksOnlyALaterPassOfItsParent(t *testi
 	}
 }
 
-func TestRemoteChildThatOutlastsItsDeputyParksItsParentOnAServer(t *testing.T) {
+func TestRunThatOutlastsItsRemoteChildParksTheParentOnAServer(t *testing.T) {
 	inSite(t, func(s *site) {
 		other := &site{T: s.T, store: memory.New(memory.Config{Identity: host.Identity{Partitions: 4}})}
 		other.serve(keptParcel())
-		s.serve(careless.Handle(inTwoPasses(shipping("book"), afterPause(pastDeputy, sendBook, shipping("book")))),
+		s.serve(careless.Handle(inTwoPasses(shipping("book"), afterPause(pastRemoteChild, sendBook, shipping("book")))),
 			holdfast.Remote("shipping", other.server.Client(), parcel))
 		s.must(errorOf(careless.Submit(s.c, "1", 0)))
 
 		time.Sleep(time.Hour)
 		s.crash()
-		time.Sleep(pastDeputy)
+		time.Sleep(pastRemoteChild)
 		s.wantCarelessParked(oldChild)
 		s.crash()
 		s.wantCarelessParked(oldChild)
@@ -213,7 +213,7 @@ func TestPassThatARestoreRepeatsCollectsItsSentChildDaysLater(t *testing.T) {
 	inTrade(t, func(ctx flow, _ void) (void, error) {
 		if ctx.Now().After(began.Add(time.Minute)) {
 			dispatch.Send(ctx, "period-2", 2)
-			return void{}, errors.Join(ctx.Sleep(pastDeputy), errorOf(dispatch.Call(ctx, "period-2", 2)))
+			return void{}, errors.Join(ctx.Sleep(pastRemoteChild), errorOf(dispatch.Call(ctx, "period-2", 2)))
 		}
 		if _, err := appraise.Call(ctx, 0); err != nil {
 			return void{}, err
@@ -223,12 +223,12 @@ func TestPassThatARestoreRepeatsCollectsItsSentChildDaysLater(t *testing.T) {
 		x.must(x.payments.stop())
 		x.payments.app = holdfast.NewApp("payments", x.debits(), x.notes(), dispatch.Handle(func(ctx flow, _ int) (void, error) {
 			return note.Call(ctx, "dispatch")
-		}).Retain(2*pastDeputy))
+		}).Retain(2*pastRemoteChild))
 		x.openPayments()
 
 		began = time.Now()
 		x.loseAndRestore(1)
-		time.Sleep(pastDeputy)
+		time.Sleep(pastRemoteChild)
 		x.wantEffects("dispatch")
 		x.wantStatus(order, "1", "completed")
 	})

@@ -3,12 +3,12 @@ package livetest
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/base/strain"
+	"github.com/holdfast-io/holdfast/internal/base/schedulerlag"
 )
 
-// Strain makes the process predict strain.Max until the test ends, without any load. The test must not be parallel.
+// Strain makes the process predict schedulerlag.Max until the test ends, without any load. The test must not be parallel.
 func Strain(tb testing.TB) {
 	tb.Helper()
-	strain.Predict(strain.Max)
-	tb.Cleanup(func() { strain.Predict(0) })
+	schedulerlag.Predict(schedulerlag.Max)
+	tb.Cleanup(func() { schedulerlag.Predict(0) })
 }

@@ -54,7 +54,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	if r.Retention > 0 {
-		server.Main(r.soakApp(), retainDeputies(r.Retention))
+		server.Main(r.soakApp(), retainRemoteChildren(r.Retention))
 	}
 	if r.Backlog {
 		server.Main(r.backlogApp())

@@ -135,14 +135,14 @@ func loadWhenCleared(ctx bookContext) (int, error) {
 	return enter(ctx, "loaded")
 }
 
-// retainDeputies shortens the seven days for which a caller keeps its copies of remote children. No setting does that,
+// retainRemoteChildren shortens the seven days for which a caller keeps its copies of remote children. No setting does that,
 // so it takes the place of the tracer, which may wrap the program. Ferries and lookouts must still go by themselves.
-func retainDeputies(retention time.Duration) server.Option {
+func retainRemoteChildren(retention time.Duration) server.Option {
 	wrap := func(p program.Program) program.Program {
 		d := p.Describe()
 		d.Kinds = slices.Clone(d.Kinds)
 		for i := range d.Kinds {
-			if d.Kinds[i].IsDeputy() {
+			if d.Kinds[i].IsRemoteChild() {
 				d.Kinds[i].Retention = retention
 			}
 		}

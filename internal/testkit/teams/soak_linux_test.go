@@ -208,8 +208,8 @@ func (s *soak) strike() {
 	// A sample may miss the short life of a ferry. An outage shows that the count can see one.
 	if app == shipping {
 		livetest.Eventually(s.t, "orders has a ferry", func() bool {
-			ferries, _ := s.countCouriers(orders)
-			return ferries > 0
+			remoteOutboxes, _ := s.countCouriers(orders)
+			return remoteOutboxes > 0
 		})
 	}
 	s.start(app)
@@ -311,19 +311,19 @@ func (s *soak) takeSample(app team) sample {
 }
 
 // countCouriers sorts the stored entities of an application's Remote, up to a page of them.
-func (s *soak) countCouriers(app team) (ferries, lookouts float64) {
+func (s *soak) countCouriers(app team) (remoteOutboxes, remotePollers float64) {
 	other := map[team]team{orders: shipping, shipping: orders}[app]
 	var stored struct{ Entities []string }
 	s.get(app, "/v1/entities/remote."+string(other)+"?limit=1000", &stored)
 
 	for _, key := range stored.Entities {
 		if strings.Contains(key, "-waits-") {
-			lookouts++
+			remotePollers++
 		} else {
-			ferries++
+			remoteOutboxes++
 		}
 	}
-	return ferries, lookouts
+	return remoteOutboxes, remotePollers
 }
 
 func (s *soak) printRow(clock string, app team, cell func(gauge) string) {

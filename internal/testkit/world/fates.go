@@ -97,14 +97,14 @@ func (v verdict) ofSignal(m *msg.Message) Fate {
 		return TookEffect
 	case m.IsRequest() && v.errorFor(m) != nil:
 		return Reported
-	case slices.ContainsFunc(v.Outbox, func(o *msg.Message) bool { return o.Kind == msg.MessageSignal || isToFerry(o, m) }):
+	case slices.ContainsFunc(v.Outbox, func(o *msg.Message) bool { return o.Kind == msg.MessageSignal || isToRemoteOutbox(o, m) }):
 		return followed
 	}
 	return v.ofHandled(m)
 }
 
-// isToFerry reports whether a message passes a request on from a deputy to its ferry.
-func isToFerry(passed, m *msg.Message) bool {
+// isToRemoteOutbox reports whether a message passes a request on from a deputy to its ferry.
+func isToRemoteOutbox(passed, m *msg.Message) bool {
 	return m.Handler == msg.HandlerRequest && passed.Handler == m.Handler && bytes.Equal(passed.Payload.Body, m.Payload.Body)
 }
 

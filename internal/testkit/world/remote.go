@@ -16,14 +16,14 @@ import (
 // This file lets a world with several applications come to rest when a single application would: the activities that
 // carry requests between them count like messages, and a wait for open runs counts like a parent's wait for its child.
 
-// isLookout reports whether a task awaits runs of another application. Its attempt lasts as long as those do.
-func isLookout(t *msg.Task) bool {
+// isRemotePoller reports whether a task awaits runs of another application. Its attempt lasts as long as those do.
+func isRemotePoller(t *msg.Task) bool {
 	return strings.HasPrefix(t.Activity, msg.RemotePrefix) && strings.HasSuffix(t.Activity, ".await") && t.Handler != ""
 }
 
 // count counts an attempt that is planned (by = 1), or has ended (-1).
 func (a *activities) count(r *msg.TaskRun, by int) {
-	if !isLookout(&r.Task) {
+	if !isRemotePoller(&r.Task) {
 		a.running += by
 	}
 }
@@ -34,7 +34,7 @@ func (w *World) crossing() string {
 	for ref, tasks := range w.watch.account.tasks {
 		for _, t := range tasks {
 			isCarrier := strings.HasPrefix(ref.Kind, msg.RemotePrefix) && strings.HasPrefix(t.Activity, ref.Kind+".") && t.Handler != ""
-			if isCarrier && (!isLookout(t) || !w.onlyWaits(t)) {
+			if isCarrier && (!isRemotePoller(t) || !w.onlyWaits(t)) {
 				found = append(found, fmt.Sprintf("%s has no answer: %s", t.Activity, cmp.Or(t.Err, &msg.Error{Message: "it is under way"}).Message))
 			}
 		}

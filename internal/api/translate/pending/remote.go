@@ -11,8 +11,8 @@ import (
 
 // This file follows the steps that wait for another application (docs/adr/0230).
 
-// lookoutDepthsAsked bounds the search for the lookout of a run. So many levels hold 16 million runs of one workflow.
-const lookoutDepthsAsked = 3
+// pollerDepthsAsked bounds the search for the lookout of a run. So many levels hold 16 million runs of one workflow.
+const pollerDepthsAsked = 3
 
 // Remotes has the other applications of a program. The zero value has none.
 type Remotes struct {
@@ -24,7 +24,7 @@ type Remotes struct {
 func RemotesOf(kinds []msg.Kind) (r Remotes) {
 	for n := range kinds {
 		to := kinds[n].Remote
-		if to == nil || kinds[n].IsDeputy() {
+		if to == nil || kinds[n].IsRemoteChild() {
 			continue
 		}
 		if r.serving == nil {
@@ -58,7 +58,7 @@ func (r Remotes) Crossing(run msg.Ref, s *msg.Step) (Crossing, bool) {
 	}
 
 	// A deputy calls its ferry for the start, and sends it the cancellation.
-	if k := r.own[run.Kind]; k != nil && k.IsDeputy() {
+	if k := r.own[run.Kind]; k != nil && k.IsRemoteChild() {
 		c := crossingOfChild(k, run.Key)
 		if s.Kind == msg.StepSend {
 			c.Handler = string(client.Cancel)
@@ -67,7 +67,7 @@ func (r Remotes) Crossing(run msg.Ref, s *msg.Step) (Crossing, bool) {
 	}
 
 	target, handler := s.Addressee()
-	if k := r.own[target.Kind]; k != nil && k.IsDeputy() {
+	if k := r.own[target.Kind]; k != nil && k.IsRemoteChild() {
 		return crossingOfChild(k, target.Key), true
 	}
 
@@ -76,11 +76,11 @@ func (r Remotes) Crossing(run msg.Ref, s *msg.Step) (Crossing, bool) {
 	if to == nil || s.Kind == msg.StepChild {
 		return Crossing{}, false
 	}
-	return Crossing{To: to, Target: target, Handler: handler, isForRun: r.own[to.DeputyKind(target.Kind)] != nil}, true
+	return Crossing{To: to, Target: target, Handler: handler, isForRun: r.own[to.RemoteChildKind(target.Kind)] != nil}, true
 }
 
-func crossingOfChild(deputy *msg.Kind, id string) Crossing {
-	return Crossing{To: deputy.Remote, Target: msg.Ref{Kind: msg.WorkflowOfDeputy(deputy.Name), Key: id}, isForRun: true, awaitsEnd: true}
+func crossingOfChild(remoteChild *msg.Kind, id string) Crossing {
+	return Crossing{To: remoteChild.Remote, Target: msg.Ref{Kind: msg.WorkflowOfRemoteChild(remoteChild.Name), Key: id}, isForRun: true, awaitsEnd: true}
 }
 
 // isSignal reports whether a step sends a signal or a cancellation to another application. Neither has an outcome.
@@ -135,23 +135,23 @@ func (q *query) obstacleOf(s *step, c *Crossing) (at msg.Ref, state msg.Pending)
 	isHeldUp := func() bool { return state.Err != nil || isHalted(&state) || state.Obstacle == msg.ObstacleTime }
 
 	if !c.isForRun {
-		look(c.To.FerryOf(q.run.Workflow, c.Target))
+		look(c.To.RemoteOutboxOf(q.run.Workflow, c.Target))
 		return at, state
 	}
 
 	if s.Kind == msg.StepChild {
-		at = msg.Ref{Kind: c.To.DeputyKind(c.Target.Kind), Key: c.Target.Key}
+		at = msg.Ref{Kind: c.To.RemoteChildKind(c.Target.Kind), Key: c.Target.Key}
 		for _, x := range q.statesAt(at, s.number) {
 			state = x
 		}
 	}
 	if !isHeldUp() {
-		look(c.To.FerryOfRun(c.Target))
+		look(c.To.RemoteOutboxOfRun(c.Target))
 	}
 
 	// A full lookout has passed the run on, and may have vanished since. All lookouts of a workflow fail alike.
-	for depth := 0; c.awaitsEnd && !isHeldUp() && depth < lookoutDepthsAsked; depth++ {
-		if look(c.To.LookoutOf(c.Target, depth)) {
+	for depth := 0; c.awaitsEnd && !isHeldUp() && depth < pollerDepthsAsked; depth++ {
+		if look(c.To.RemotePollerOf(c.Target, depth)) {
 			break
 		}
 	}

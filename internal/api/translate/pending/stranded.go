@@ -52,11 +52,11 @@ func (q *query) addStranded(shown *client.PendingStep, s *step, c *Crossing) boo
 			continue
 		}
 		old := msg.Remote{Name: name}
-		ferry := old.FerryOf(q.run.Workflow, c.Target)
+		remoteOutbox := old.RemoteOutboxOf(q.run.Workflow, c.Target)
 		if c.isForRun {
-			ferry = old.FerryOfRun(c.Target)
+			remoteOutbox = old.RemoteOutboxOfRun(c.Target)
 		}
-		if len(q.sharedStatesAt(ferry, s.number)) == 0 {
+		if len(q.sharedStatesAt(remoteOutbox, s.number)) == 0 {
 			continue
 		}
 

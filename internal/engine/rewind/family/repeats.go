@@ -66,7 +66,7 @@ func (p *planner) objectionTo(by *run, call rewind.Repeat, target msg.Ref) Objec
 
 	// The parent's repair is of use only after that of the child.
 	switch {
-	case kind.IsDeputy():
+	case kind.IsRemoteChild():
 		return Objection{Run: target, Reason: remoteReason(child), Futile: true}
 	case call.Open: // the restart would cancel it while it runs
 		return Objection{Run: target, Reason: objectionNoResult, Futile: true}
@@ -79,7 +79,7 @@ func (p *planner) objectionTo(by *run, call rewind.Repeat, target msg.Ref) Objec
 // objectionToNewRun returns the objection to a child that starts over, which is empty if it has had no effect.
 func (p *planner) objectionToNewRun(kind *msg.Kind, child *run) Objection {
 	o := Objection{Run: child.id.Workflow}
-	if kind.IsDeputy() { // its own steps only carry the request
+	if kind.IsRemoteChild() { // its own steps only carry the request
 		o.Reason = remoteReason(child)
 		return o
 	}
@@ -102,8 +102,8 @@ func (p *planner) objectionToNewRun(kind *msg.Kind, child *run) Objection {
 	return o
 }
 
-func remoteReason(deputy *run) string {
-	if deputy.cancelled || deputy.cancelling {
+func remoteReason(remoteChild *run) string {
+	if remoteChild.cancelled || remoteChild.cancelling {
 		return objectionRemoteCancelled
 	}
 	return objectionRemote

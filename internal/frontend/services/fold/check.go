@@ -77,13 +77,13 @@ func checkContent(c *frames.Command, sort invoke.Sort) error {
 	return nil
 }
 
-// checkTenant refuses a scope in a run without a seed, which has begun before msg.ReaderFacts.
+// checkTenant refuses a scope in a run without a seed, which has begun before msg.FormatFacts.
 func (c *Cursor) checkTenant(command *frames.Command) error {
 	if err := cmp.Or(invoke.CheckScope(command.Scope), invoke.CheckLimitKey(command.LimitKey)); err != nil {
 		return errors.New(err.Message)
 	}
 	if command.Scope != "" && c.fold.seed.IsZero() {
-		return fmt.Errorf("scopes need an invocation that began under format %d or later: invoke the handler anew", msg.ReaderFacts)
+		return fmt.Errorf("scopes need an invocation that began under format %d or later: invoke the handler anew", msg.FormatFacts)
 	}
 	return nil
 }

@@ -291,7 +291,7 @@ func TestRestartFromTheFailedStepBeginsBeforeADeferredStop(t *testing.T) {
 	})
 }
 
-// Before msg.ReaderFacts no task has carried the stop, and a journal of that time has no outcome of such a task.
+// Before msg.FormatFacts no task has carried the stop, and a journal of that time has no outcome of such a task.
 func TestStopInAnEarlierFormatEndsItsActivitiesAtOnce(t *testing.T) {
 	attempts := 0
 	fail := func(context.Context, toil) (string, error) {

@@ -34,7 +34,7 @@ type plant struct {
 	delays     func(*msg.Message) bool // chooses the messages that wait in held; may be nil
 	crashAt    int                     // the number of records after which the process ends; 0: never
 	crashed    bool
-	marked     bool // runs write their journals as they did before msg.ReaderFacts
+	marked     bool // runs write their journals as they did before msg.FormatFacts
 	lives      int  // the number of processes
 	requests   uint64
 	out        engine.Output

@@ -30,7 +30,7 @@ type Attempt struct {
 // Target returns the run or entity that has started the attempt.
 func (a *Attempt) Target() msg.Ref { return a.target }
 
-// HasNonce reports whether the task began with msg.ReaderFacts, so that no attempt has run in an older release.
+// HasNonce reports whether the task began with msg.FormatFacts, so that no attempt has run in an older release.
 func (a *Attempt) HasNonce() bool { return a.token.Nonce != 0 }
 
 // ID returns an id that is the same for all attempts. It is not a field because most

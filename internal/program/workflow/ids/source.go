@@ -17,7 +17,7 @@ type Source struct {
 	counts   [CountInvocations + 1]uint64
 }
 
-// NewSource returns the source of a run. The seed is zero if the run began before msg.ReaderFacts.
+// NewSource returns the source of a run. The seed is zero if the run began before msg.FormatFacts.
 func NewSource(seed msg.Fingerprint, run msg.Index) Source { return Source{seed: seed, maker: run} }
 
 // Seed returns the seed of the run.

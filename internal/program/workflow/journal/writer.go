@@ -59,7 +59,7 @@ func (w *Writer) End() { w.outcome = nil }
 // Outcome returns the outcome of the turn, or nil outside of one.
 func (w *Writer) Outcome() *msg.Outcome { return w.outcome }
 
-// Facts reports whether the data has msg.ReaderFacts, so that no older release can continue the run. It is false during replay.
+// Facts reports whether the data has msg.FormatFacts, so that no older release can continue the run. It is false during replay.
 func (w *Writer) Facts() bool { return w.facts }
 
 // BytesMax returns the limit of one value, or 0 if there is none.

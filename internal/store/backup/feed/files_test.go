@@ -22,7 +22,7 @@ func (h filesHost) Files() host.Files { return host.FilesOf(h.Host) }
 func TestHoldEndsWhenItsTargetGoesAway(t *testing.T) {
 	for name, end := range map[string]func(*Feed){
 		"released":  func(f *Feed) { f.Release("a") },
-		"replaced":  func(f *Feed) { f.SendManifest(io.Discard, "a", msg.ReaderRows) },
+		"replaced":  func(f *Feed) { f.SendManifest(io.Discard, "a", msg.FormatRows) },
 		"forgotten": func(f *Feed) { _ = f.Forget("a") },
 		"closed":    (*Feed).Close,
 		"silent":    func(*Feed) { time.Sleep(holdIdleMax + time.Second) },
@@ -44,18 +44,18 @@ func TestHoldEndsWhenItsTargetGoesAway(t *testing.T) {
 			files := host.FilesOf(f.Host())
 			_, _, acquired := f.Host().Log().Acquire(t.Context())
 			w, _ := files.Create(id)
-			if err := errors.Join(acquired, w.Write([]byte("rows")), w.Sync(), host.Raise(t.Context(), f.Host(), msg.ReaderRows),
+			if err := errors.Join(acquired, w.Write([]byte("rows")), w.Sync(), host.Raise(t.Context(), f.Host(), msg.FormatRows),
 				files.Publish(host.Manifest{Bytes: []byte("1"), Files: []host.File{{ID: id, Slices: 1}}})); err != nil {
 				t.Fatal(err)
 			}
 			_, _ = f.Register(Report{Target: "a"})
-			f.SendManifest(io.Discard, "a", msg.ReaderRows)
+			f.SendManifest(io.Discard, "a", msg.FormatRows)
 			_ = files.Publish(host.Manifest{Bytes: []byte("2")})
 			files.Remove(id)
 			for range 3 {
 				time.Sleep(holdIdleMax - time.Second)
 				var answer bytes.Buffer
-				if f.SendFile(&answer, "a", 0, msg.ReaderRows); !bytes.Contains(answer.Bytes(), []byte("rows")) {
+				if f.SendFile(&answer, "a", 0, msg.FormatRows); !bytes.Contains(answer.Bytes(), []byte("rows")) {
 					t.Fatalf("%s: got %q, want the file while the target reads", name, &answer)
 				}
 			}

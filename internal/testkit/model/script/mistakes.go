@@ -10,8 +10,8 @@ const RoundRetention = 3_600_000
 
 // Pauses that outlast the memory of a child, in milliseconds.
 const (
-	pastRetention = 2 * RoundRetention
-	pastDeputy    = 8 * 24 * 3_600_000
+	pastRetention   = 2 * RoundRetention
+	pastRemoteChild = 8 * 24 * 3_600_000
 )
 
 var mistakeStatements = []choice{{"order", 6}, {"sum", 2}, {"post", 2}, {"linger", 1}, {"crash", 1}}
@@ -23,7 +23,7 @@ func (g *runGenerator) mistake(root *Node) {
 	g.maybe(root, 40, "retried")
 	apart := pastRetention
 	if g.maybe(root, 40, Far) && g.chance(25) { // Days are slow to pass.
-		apart = pastDeputy
+		apart = pastRemoteChild
 	}
 	g.maybe(root, 60, "apart", apart)
 	root.Body = g.several(2, 5, func() *Node {

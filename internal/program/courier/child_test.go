@@ -17,7 +17,7 @@ import (
 // journals that servers of that release have written, with one entry on each line. Each prefix is replayed, and the next
 // turn must have the steps of the next entry, and the same requests. Add journals for a new form, and change none.
 
-var storedDeputy = msg.Ref{Kind: "remote.shipping.shipment", Key: "id00001"}
+var storedChild = msg.Ref{Kind: "remote.shipping.shipment", Key: "id00001"}
 
 func storedJournal(t *testing.T, name string) (journal msg.Journal) {
 	text, err := os.ReadFile("testdata/deputies/" + name + ".txt")
@@ -81,7 +81,7 @@ func resume(t *testing.T, journal msg.Journal, earlier map[string]msg.Journal) s
 
 		c := newShippingCourier(t)
 		turn := &msg.Turn{
-			Run: 1, Attempt: 1, Mode: msg.ModeWorkflow, Message: &msg.Message{Target: storedDeputy, Handler: msg.HandlerRun},
+			Run: 1, Attempt: 1, Mode: msg.ModeWorkflow, Message: &msg.Message{Target: storedChild, Handler: msg.HandlerRun},
 			State: msg.Snapshot{Exists: true, Fields: lists{journal[:n], earlier}}, Workflow: &header,
 			Now: entry.Time, Deliveries: entry.Deliveries, Facts: true, Rules: msg.RulesUnified,
 		}
@@ -117,7 +117,7 @@ func effectsOf(o *msg.Outcome) (lines []string) {
 	return lines
 }
 
-func TestDeputiesOfTheFirstReleaseGoOnAfterEachTurn(t *testing.T) {
+func TestChildrenOfTheFirstReleaseGoOnAfterEachTurn(t *testing.T) {
 	const (
 		sender    = `{"sender":"remote.shipping.shipment/id00001",`
 		start     = sender + `"operation":"start","kind":"shipment","key":"id00001","input":{"Item":"book","Scans":1},`
@@ -156,7 +156,7 @@ func TestLostRunThatIsGivenUpHasAnUnknownOutcome(t *testing.T) {
 	last.Deliveries[0].Payload, last.Deliveries[0].Err = msg.Payload{}, msg.Errorf(msg.CodeUnavailable, "the run is lost")
 
 	o := newShippingCourier(t).Turn(t.Context(), &msg.Turn{
-		Run: 1, Attempt: 1, Mode: msg.ModeWorkflow, Message: &msg.Message{Target: storedDeputy, Handler: msg.HandlerRun},
+		Run: 1, Attempt: 1, Mode: msg.ModeWorkflow, Message: &msg.Message{Target: storedChild, Handler: msg.HandlerRun},
 		State: msg.Snapshot{Exists: true, Fields: lists{Journal: journal[:len(journal)-1]}}, Workflow: &msg.Workflow{Run: 7, Status: msg.WorkflowRunning, Seed: msg.Fingerprint{1}},
 		Now: last.Time, Deliveries: last.Deliveries, Facts: true, Rules: msg.RulesUnified,
 	})
@@ -166,11 +166,11 @@ func TestLostRunThatIsGivenUpHasAnUnknownOutcome(t *testing.T) {
 }
 
 // A restore repeats the parent's step, perhaps under a later release, and the other application must get the same key.
-func TestStartOfADeputyHasTheHeadersOfTheFirstRelease(t *testing.T) {
+func TestStartOfAChildHasTheHeadersOfTheFirstRelease(t *testing.T) {
 	c := newShippingCourier(t)
 	parent := &msg.Workflow{Run: 7, StartedAt: 5, Seed: msg.Fingerprint{1}, Lineage: &msg.Lineage{Earlier: 1}}
 	turn := &msg.Turn{Mode: msg.ModeWorkflow, Message: &msg.Message{Target: order}, Workflow: parent}
-	child := msg.Outgoing{Step: 2, Serial: msg.Serial{Count: 1}, Target: storedDeputy, Handler: msg.HandlerRun, Kept: true}
+	child := msg.Outgoing{Step: 2, Serial: msg.Serial{Count: 1}, Target: storedChild, Handler: msg.HandlerRun, Kept: true}
 
 	start := c.Route(t.Context(), turn, &msg.Outcome{Sends: []msg.Outgoing{child}}).Sends[0]
 

@@ -11,7 +11,7 @@ import (
 )
 
 // Enter is the door that each log group passes between acquiring its log and its first record. Behind it, the group has
-// rows and at least msg.ReaderDoor. After an error, the group must not be served.
+// rows and at least msg.FormatServedMin. After an error, the group must not be served.
 //
 // Enter calls load between the conversion and the raise. Load recovers the partitions and checks the program, so that
 // a program which does not fit the data leaves its format alone.
@@ -38,13 +38,13 @@ func Enter(ctx context.Context, c Conversion, load func() error) error {
 	if err := load(); err != nil {
 		return err
 	}
-	return raiseToDoor(ctx, c.Host)
+	return raiseToServed(ctx, c.Host)
 }
 
-// raiseToDoor gives the data the oldest format that this release writes.
-func raiseToDoor(ctx context.Context, h host.Host) error {
-	if err := host.Raise(ctx, h, msg.ReaderDoor); err != nil {
-		return fmt.Errorf("raise the data to format %d: %w", msg.ReaderDoor, err)
+// raiseToServed gives the data the oldest format that this release writes.
+func raiseToServed(ctx context.Context, h host.Host) error {
+	if err := host.Raise(ctx, h, msg.FormatServedMin); err != nil {
+		return fmt.Errorf("raise the data to format %d: %w", msg.FormatServedMin, err)
 	}
 	return nil
 }

@@ -47,14 +47,14 @@ const (
 
 // Inlet is the part of a gate for one kind. Executors report to it the turns that its work causes: those of calls
 // at an entity, and all turns of a workflow. The reads of an entity have an inlet of their own, so they pass its updates.
-type Inlet struct {
+type AdmissionQueue struct {
 	gate       *Gate
 	kind       string
 	account    *Account
 	modes      map[string]msg.Mode // by handler
 	isWorkflow bool
-	reads      *Inlet // nil: this is one, or that of a workflow
-	probeEvery uint32 // calls
+	reads      *AdmissionQueue // nil: this is one, or that of a workflow
+	probeEvery uint32          // calls
 
 	queued  atomic.Int32 // turns that wait for an executor
 	taken   atomic.Int32 // since the last look
@@ -92,8 +92,8 @@ type heldTurn struct {
 	turn *msg.Turn
 }
 
-func newInlet(g *Gate, k *msg.Kind) *Inlet {
-	l := &Inlet{gate: g, kind: k.Name, modes: map[string]msg.Mode{}, calls: newCallLine(g.calls), burst: manyTurns}
+func newAdmissionQueue(g *Gate, k *msg.Kind) *AdmissionQueue {
+	l := &AdmissionQueue{gate: g, kind: k.Name, modes: map[string]msg.Mode{}, calls: newCallLine(g.calls), burst: manyTurns}
 	l.account = g.Account(census.OfKind(k.Name))
 	l.isWorkflow = k.Form == msg.FormWorkflow
 	l.probeEvery = burstMax
@@ -112,7 +112,7 @@ func newInlet(g *Gate, k *msg.Kind) *Inlet {
 }
 
 // Of returns the inlet of a kind that hears of a turn, or nil. The inlet may be nil.
-func (l *Inlet) Of(t *msg.Turn) *Inlet {
+func (l *AdmissionQueue) Of(t *msg.Turn) *AdmissionQueue {
 	switch {
 	case l == nil, t.Awaited, t.Mode == msg.ModeWorkflow:
 		return l
@@ -123,7 +123,7 @@ func (l *Inlet) Of(t *msg.Turn) *Inlet {
 }
 
 // Queued counts a turn that waits for an executor, and returns their number.
-func (l *Inlet) Queued(t *msg.Turn) int32 {
+func (l *AdmissionQueue) Queued(t *msg.Turn) int32 {
 	switch {
 	case l.isWorkflow && !t.Awaited:
 	case l.closed.Load():
@@ -136,7 +136,7 @@ func (l *Inlet) Queued(t *msg.Turn) int32 {
 
 // probe closes the inlet if many calls begin during a long lag. With many connections or log groups, work waits in the
 // queues of Go's scheduler and of the loops, and not in those of the executors.
-func (l *Inlet) probe(passed uint32) {
+func (l *AdmissionQueue) probe(passed uint32) {
 	defer l.probing.Store(false)
 	if l.gate.Lag(0) > manyTurnsDelay && l.passed.Load()-passed > manyTurns {
 		l.gate.mu.Lock()
@@ -146,7 +146,7 @@ func (l *Inlet) probe(passed uint32) {
 }
 
 // Taken counts a turn that waits no more. It reports whether the inlet wants its time.
-func (l *Inlet) Taken() (timed bool) {
+func (l *AdmissionQueue) Taken() (timed bool) {
 	l.queued.Add(-1)
 	if !l.active.Load() {
 		return false
@@ -156,14 +156,14 @@ func (l *Inlet) Taken() (timed bool) {
 }
 
 // Took notes the time of a turn. One that was preempted seems far too long, so each counts only up to a bound.
-func (l *Inlet) Took(took time.Duration) {
+func (l *AdmissionQueue) Took(took time.Duration) {
 	cost := l.cost.Load()
 	sample := min(int64(took), 4*cost, int64(pacedTrickleEvery))
 	l.cost.Store(max(cost+(sample-cost)/8, int64(time.Microsecond)))
 }
 
 // Waited notes how long a turn has waited for busy executors.
-func (l *Inlet) Waited(delay time.Duration) {
+func (l *AdmissionQueue) Waited(delay time.Duration) {
 	if delay <= manyTurnsDelay || l.closed.Load() {
 		return
 	}
@@ -178,7 +178,7 @@ func (l *Inlet) Waited(delay time.Duration) {
 }
 
 // close begins to hold calls. The caller holds the lock.
-func (l *Inlet) close() {
+func (l *AdmissionQueue) close() {
 	if l.gate.activate(l) && !l.closed.Swap(true) {
 		l.gate.closed.Add(1)
 		l.callsBusyAt = l.gate.now()
@@ -186,7 +186,7 @@ func (l *Inlet) close() {
 }
 
 // Hold reports whether the inlet keeps a turn that begins or wakes a run for which no caller is known to wait.
-func (l *Inlet) Hold(to Executors, t *msg.Turn) bool {
+func (l *AdmissionQueue) Hold(to Executors, t *msg.Turn) bool {
 	// Timers are held sooner than starts, because no client is waiting to send the next one.
 	passing := int32(manyTurns)
 	if t.Message.Kind == msg.MessageTimer {
@@ -210,12 +210,12 @@ func (l *Inlet) Hold(to Executors, t *msg.Turn) bool {
 	return true
 }
 
-func (l *Inlet) isSlow() bool { return l.cost.Load() > int64(Slice) }
+func (l *AdmissionQueue) isSlow() bool { return l.cost.Load() > int64(Slice) }
 
-func (l *Inlet) held() int { return l.calls.len() + l.starts.Len() + l.wakes.Len() }
+func (l *AdmissionQueue) held() int { return l.calls.len() + l.starts.Len() + l.wakes.Len() }
 
 // look releases the work for which there is room, and opens the inlet when none has had to wait for a while.
-func (l *Inlet) look(now time.Duration, quiet bool, out *released) {
+func (l *AdmissionQueue) look(now time.Duration, quiet bool, out *released) {
 	l.calls.shed(now, out)
 
 	// On a busy node, only a census tells whether slow turns compute or wait. Turns that wait cause no lag,
@@ -250,7 +250,7 @@ func (l *Inlet) look(now time.Duration, quiet bool, out *released) {
 }
 
 // room returns the number of calls and runs that may begin now.
-func (l *Inlet) room(now time.Duration, quiet bool) int {
+func (l *AdmissionQueue) room(now time.Duration, quiet bool) int {
 	g := l.gate
 	queued := int(l.queued.Load())
 	taken := int(l.taken.Swap(0))
@@ -307,12 +307,12 @@ func (l *Inlet) room(now time.Duration, quiet bool) int {
 }
 
 // isBackedUp reports whether work that has begun waits in a loop or for the log, and will need turns afterwards.
-func (l *Inlet) isBackedUp(now time.Duration) bool {
+func (l *AdmissionQueue) isBackedUp(now time.Duration) bool {
 	return l.gate.behind.Load() > 0 || l.isWorkflow && l.gate.writes.areStalled(now)
 }
 
 // budget returns the number of turns that fit between two looks.
-func (l *Inlet) budget(now time.Duration) int {
+func (l *AdmissionQueue) budget(now time.Duration) int {
 	share := updateTime
 	if l.isWorkflow {
 		share = min(max(turnTime, (now-l.lookedAt)/turnParts), turnTimeMax)
@@ -321,7 +321,7 @@ func (l *Inlet) budget(now time.Duration) int {
 }
 
 // countComing updates the number of released calls that have had no turn yet; see comingHalfLife.
-func (l *Inlet) countComing(now time.Duration) {
+func (l *AdmissionQueue) countComing(now time.Duration) {
 	l.coming = max(l.coming-int(l.arrived.Swap(0)), 0)
 	l.looks++
 	if now-l.halvedAt >= comingHalfLife && l.looks >= comingLooks {
@@ -333,7 +333,7 @@ func (l *Inlet) countComing(now time.Duration) {
 
 // releaseNext gives the next line its turn, and returns the number of calls and runs that it has released. Runs that
 // wake have begun already, so they get every second turn.
-func (l *Inlet) releaseNext(now time.Duration, out *released) int {
+func (l *AdmissionQueue) releaseNext(now time.Duration, out *released) int {
 	l.turn++
 	line := &l.wakes
 	switch l.turn % 4 {
@@ -353,7 +353,7 @@ func (l *Inlet) releaseNext(now time.Duration, out *released) int {
 }
 
 // noteWaiting notes that a look has left work waiting, and warns of a long wait or of load shedding.
-func (l *Inlet) noteWaiting(now time.Duration, out *released) {
+func (l *AdmissionQueue) noteWaiting(now time.Duration, out *released) {
 	if l.calls.len() > 0 || l.calls.isShedding(now) {
 		l.callsBusyAt = now
 	}
@@ -373,6 +373,6 @@ func (l *Inlet) noteWaiting(now time.Duration, out *released) {
 	}
 }
 
-func (l *Inlet) stats(now time.Duration) Stats {
+func (l *AdmissionQueue) stats(now time.Duration) Stats {
 	return Stats{Kind: l.kind, Calls: l.calls.len(), Runs: l.starts.Len() + l.wakes.Len(), Shedding: l.calls.isShedding(now), Shed: l.calls.shedCount}
 }

@@ -12,14 +12,14 @@ import (
 )
 
 // deputy is the code of the children that stand for the runs of a workflow in another application.
-type deputy struct {
+type child struct {
 	to   *callee
 	kind Kind
 }
 
 // run is the function of the deputy. Its steps are stored, so another sequence of steps needs an edition.
-// They have no policies, which deputyRequest adds, so that a replay cannot differ.
-func (d deputy) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.Error) {
+// They have no policies, which childRequest adds, so that a replay cannot differ.
+func (d child) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.Error) {
 	end, err := d.startOrJoin(x, input)
 
 	// Only an operator can bring a lost run back, so a cancellation ends this wait.
@@ -52,7 +52,7 @@ func (d deputy) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.E
 
 // startOrJoin returns the end of the deputy's start. The one after a restart is refused if another run with this input
 // is open by now, so a second start joins that run.
-func (d deputy) startOrJoin(x *workflow.Context, input msg.Payload) (crossing.End, *msg.Error) {
+func (d child) startOrJoin(x *workflow.Context, input msg.Payload) (crossing.End, *msg.Error) {
 	run := msg.Ref{Kind: d.kind.Name, Key: x.Target().Key}
 	key := x.StartMarks().Remote().StartKey
 	end, err := d.startAndWait(x, run, key, input)
@@ -65,15 +65,15 @@ func (d deputy) startOrJoin(x *workflow.Context, input msg.Payload) (crossing.En
 }
 
 // startAndWait sends a start with an idempotency key, passes on a cancellation, and returns the end of the start.
-func (d deputy) startAndWait(x *workflow.Context, run msg.Ref, key string, input msg.Payload) (crossing.End, *msg.Error) {
-	ferry := d.to.FerryOfRun(run)
+func (d child) startAndWait(x *workflow.Context, run msg.Ref, key string, input msg.Payload) (crossing.End, *msg.Error) {
+	outbox := d.to.RemoteOutboxOfRun(run)
 	named := msg.MarksOf(msg.RareMarks{Remote: msg.RemoteMarks{StartKey: key}})
 	sure := x.WithoutCancel()
-	start := sure.Call(msg.Outgoing{Target: ferry, Handler: msg.HandlerRequest, Payload: input, Marks: named})
+	start := sure.Call(msg.Outgoing{Target: outbox, Handler: msg.HandlerRequest, Payload: input, Marks: named})
 
 	// The other application decides how a cancelled run ends, so the deputy goes on waiting.
 	if cancelled := x.AwaitUntilCancelled(start); cancelled != nil {
-		sure.Send(msg.Outgoing{Kind: msg.MessageSignal, Target: ferry, Handler: msg.HandlerRequest, Marks: named})
+		sure.Send(msg.Outgoing{Kind: msg.MessageSignal, Target: outbox, Handler: msg.HandlerRequest, Marks: named})
 	}
 	return endOf(sure, start)
 }
@@ -107,11 +107,11 @@ func failureOf(end *crossing.End) *msg.Error {
 	return failure.With(e.Also...)
 }
 
-// deputyRequest returns the request for a message of a deputy: a start, or the cancellation of one.
-func deputyRequest(t *msg.Turn, out *msg.Outgoing) request {
+// childRequest returns the request for a message of a deputy: a start, or the cancellation of one.
+func childRequest(t *msg.Turn, out *msg.Outgoing) request {
 	own := t.Message.Target
 	key := out.Marks.Remote().StartKey
-	r := request{Sender: own.String(), Kind: msg.WorkflowOfDeputy(own.Kind), Key: own.Key}
+	r := request{Sender: own.String(), Kind: msg.WorkflowOfRemoteChild(own.Kind), Key: own.Key}
 	if out.Step == 0 {
 		r.Operation = client.Cancel
 		r.IdempotencyKey = key + "-cancel"

@@ -18,9 +18,9 @@ import (
 // This file has the looks: each reads the targets of an action, in words and as preconditions.
 
 const (
-	// rowsPerLook is the length of a page in which a look searches for its targets, and pagesPerLook bounds those pages.
-	rowsPerLook  = 1000
-	pagesPerLook = 100
+	// rowsPerPreview is the length of a page in which a look searches for its targets, and pagesPerPreview bounds those pages.
+	rowsPerPreview  = 1000
+	pagesPerPreview = 100
 )
 
 // exactly returns a kind and a key that no other pair looks like.
@@ -32,11 +32,11 @@ func nothingToDo(reasons ...string) error {
 }
 
 // orAll returns a look that also serves an action on all that match. With nil, single rows need none.
-func orAll(single look) look {
+func orAll(single preview) preview {
 	return func(v *visit, form url.Values, p *plan) (*shown, error) {
 		switch {
 		case p.bulk != nil:
-			return lookAtMatches(v, form, p)
+			return previewMatches(v, form, p)
 		case single == nil:
 			return new(shown), nil
 		}
@@ -44,8 +44,8 @@ func orAll(single look) look {
 	}
 }
 
-// lookAtMatches takes the selection from a dry run, which leaves out the rows that would refuse the action.
-func lookAtMatches(v *visit, form url.Values, p *plan) (*shown, error) {
+// previewMatches takes the selection from a dry run, which leaves out the rows that would refuse the action.
+func previewMatches(v *visit, form url.Values, p *plan) (*shown, error) {
 	var dry answer.Bulk
 	if err := v.api.read(post(set(p.calls[0].address, "dry_run", true, "select", true), nil), &dry); err != nil {
 		return nil, err
@@ -84,10 +84,10 @@ func filterInWords(form url.Values) string {
 	return "All that match " + strings.Join(parts, ", ") + ", ticked or not:"
 }
 
-// lookAtRuns and lookAtOpenRuns name the present run of each target. The second leaves out those that have ended.
+// previewRuns and previewOpenRuns name the present run of each target. The second leaves out those that have ended.
 var (
-	lookAtRuns     = orAll(func(v *visit, form url.Values, _ *plan) (*shown, error) { return v.presentRuns(form, false) })
-	lookAtOpenRuns = orAll(func(v *visit, form url.Values, _ *plan) (*shown, error) { return v.presentRuns(form, true) })
+	previewRuns     = orAll(func(v *visit, form url.Values, _ *plan) (*shown, error) { return v.presentRuns(form, false) })
+	previewOpenRuns = orAll(func(v *visit, form url.Values, _ *plan) (*shown, error) { return v.presentRuns(form, true) })
 )
 
 func (v *visit) presentRuns(form url.Values, needsOpen bool) (*shown, error) {
@@ -124,8 +124,8 @@ func (v *visit) presentRuns(form url.Values, needsOpen bool) (*shown, error) {
 	return s, nil
 }
 
-// lookAtReceiver names the run of a signal. A starting signal that finds it ended starts another, which the question must have said.
-func lookAtReceiver(v *visit, form url.Values, _ *plan) (*shown, error) {
+// previewReceiver names the run of a signal. A starting signal that finds it ended starts another, which the question must have said.
+func previewReceiver(v *visit, form url.Values, _ *plan) (*shown, error) {
 	s, err := v.presentRuns(form, false)
 	switch {
 	case err != nil:
@@ -146,8 +146,8 @@ func runInWords(w *answer.Workflow) string {
 	return show.Ordinal(max(w.RunCount, 1)) + " run: " + status
 }
 
-// lookAtParked names the message at which an entity is parked.
-func lookAtParked(v *visit, form url.Values, _ *plan) (*shown, error) {
+// previewParked names the message at which an entity is parked.
+func previewParked(v *visit, form url.Values, _ *plan) (*shown, error) {
 	t := targetOf(form)
 	var page answer.ParkedPage
 	if err := v.api.get(set(v1("parked"), "kind", t.kind, "key", t.key), &page); err != nil {
@@ -172,8 +172,8 @@ func messageInWords(kind, key, work, input string) string {
 // evenIfChanged lets a person delete an entity that changes faster than anyone can confirm.
 var evenIfChanged = option{Name: "even_if_changed", Label: "Also if it changes before I confirm", isLocal: true}
 
-// lookAtEntity reads a summary, because the state itself may be too large.
-func lookAtEntity(v *visit, form url.Values, _ *plan) (*shown, error) {
+// previewEntity reads a summary, because the state itself may be too large.
+func previewEntity(v *visit, form url.Values, _ *plan) (*shown, error) {
 	t := targetOf(form)
 	var page answer.KeyPage
 	if err := v.api.get(set(v1("entities", t.kind), "prefix", t.key, "details", true, "limit", 1), &page); err != nil {
@@ -194,7 +194,7 @@ func lookAtEntity(v *visit, form url.Values, _ *plan) (*shown, error) {
 // searchPages reads the pages of a list until found returns true for one. Found also returns the cursor of the next page.
 func searchPages[Page any](v *visit, address string, found func(*Page) (done bool, next string)) error {
 	after := ""
-	for range pagesPerLook {
+	for range pagesPerPreview {
 		page := new(Page)
 		if err := v.api.get(set(address, "after", after), page); err != nil {
 			return err
@@ -204,14 +204,14 @@ func searchPages[Page any](v *visit, address string, found func(*Page) (done boo
 			return nil
 		}
 	}
-	return refuse(http.StatusConflict, "the list has more than %d pages before the chosen rows: use the command line", pagesPerLook)
+	return refuse(http.StatusConflict, "the list has more than %d pages before the chosen rows: use the command line", pagesPerPreview)
 }
 
-// lookAtLetters puts the chosen dead letters in the order in which they were given up. A letter's id is its identity.
-func lookAtLetters(v *visit, form url.Values, _ *plan) (*shown, error) {
+// previewLetters puts the chosen dead letters in the order in which they were given up. A letter's id is its identity.
+func previewLetters(v *visit, form url.Values, _ *plan) (*shown, error) {
 	chosen := distinct(form["target"])
 	var found []answer.DeadLetter
-	address := pass(set(v1("dead-letters"), "order", "newest", "limit", rowsPerLook), form, "cause")
+	address := pass(set(v1("dead-letters"), "order", "newest", "limit", rowsPerPreview), form, "cause")
 	if err := searchPages(v, address, func(page *answer.DeadLetterPage) (bool, string) {
 		found = append(found, slices.DeleteFunc(page.DeadLetters, func(l answer.DeadLetter) bool { return !slices.Contains(chosen, l.ID) })...)
 		return len(found) == len(chosen), page.Next
@@ -241,11 +241,11 @@ var effectsOfEnd = map[string]string{
 	answer.ItemSentActivity: "The activity is not tried again, and is kept as a dead letter. A running attempt is interrupted.",
 }
 
-// lookAtItem describes an item of waiting work. Its id is its identity.
-func lookAtItem(v *visit, form url.Values, _ *plan) (*shown, error) {
+// previewItem describes an item of waiting work. Its id is its identity.
+func previewItem(v *visit, form url.Values, _ *plan) (*shown, error) {
 	t, id := targetOf(form), split(form.Get("target"))[2] // the plan has checked the segments
 	var s *shown
-	err := searchPages(v, set(v1("waiting"), "kind", t.kind, "key", t.key, "limit", rowsPerLook), func(page *answer.WaitingPage) (bool, string) {
+	err := searchPages(v, set(v1("waiting"), "kind", t.kind, "key", t.key, "limit", rowsPerPreview), func(page *answer.WaitingPage) (bool, string) {
 		if at := slices.IndexFunc(page.Waiting, func(i answer.Item) bool { return i.ID == id }); at >= 0 {
 			i := page.Waiting[at]
 			work := strings.TrimSpace(strings.ReplaceAll(i.Type, "_", " ") + " " + i.Name)
@@ -259,15 +259,15 @@ func lookAtItem(v *visit, form url.Values, _ *plan) (*shown, error) {
 	return s, err
 }
 
-// lookAtRecords names the last dead letter of a source, for an action on all. A single letter's id is its identity.
-func lookAtRecords(v *visit, form url.Values, _ *plan) (*shown, error) {
+// previewRecords names the last dead letter of a source, for an action on all. A single letter's id is its identity.
+func previewRecords(v *visit, form url.Values, _ *plan) (*shown, error) {
 	if !form.Has("all") {
 		return new(shown), nil
 	}
 
 	// Beyond the pages that a look reads, the action takes only the letters that it has counted.
 	count, last, more := 0, "", true
-	for n := 0; more && n < pagesPerLook; n++ {
+	for n := 0; more && n < pagesPerPreview; n++ {
 		var page connect.Letters
 		if err := v.api.get(set(v1("sources", form.Get("source"), "letters"), "after", last), &page); err != nil {
 			return nil, err
@@ -286,7 +286,7 @@ func lookAtRecords(v *visit, form url.Values, _ *plan) (*shown, error) {
 	return s, nil
 }
 
-func lookAtSubscription(v *visit, form url.Values, _ *plan) (*shown, error) {
+func previewSubscription(v *visit, form url.Values, _ *plan) (*shown, error) {
 	var topic answer.Topic
 	if err := v.api.get(v1("topics", form.Get("topic")), &topic); err != nil {
 		return nil, err
@@ -299,7 +299,7 @@ func lookAtSubscription(v *visit, form url.Values, _ *plan) (*shown, error) {
 	return nil, nothingToDo("no event fails now")
 }
 
-func lookAtSink(v *visit, form url.Values, _ *plan) (*shown, error) {
+func previewSink(v *visit, form url.Values, _ *plan) (*shown, error) {
 	var sink connect.Sink
 	switch err := v.api.get(v1("sinks", form.Get("sink")), &sink); {
 	case err != nil:
@@ -312,7 +312,7 @@ func lookAtSink(v *visit, form url.Values, _ *plan) (*shown, error) {
 	return oneTarget(fmt.Sprintf("Event %d: %s", sink.Next, sink.Problem), "event", fmt.Sprint(sink.Next)), nil
 }
 
-func lookAtEndpoint(v *visit, form url.Values, _ *plan) (*shown, error) {
+func previewEndpoint(v *visit, form url.Values, _ *plan) (*shown, error) {
 	var key answer.FeedKey
 	if err := v.api.get(v1("feeds", form.Get("feed"), form.Get("key"), "endpoints"), &key); err != nil {
 		return nil, err

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// ferryField is the map with the entries of a ferry, by their numbers.
-const ferryField = "requests"
+// outboxField is the map with the entries of a ferry, by their numbers.
+const outboxField = "requests"
 
 const (
 	// deliveryTime limits one attempt. The next one joins a request that is still in progress.
@@ -21,8 +21,8 @@ const (
 	deliveryPauseMax = 15 * time.Second
 )
 
-// ferryRoot has the numbers of a ferry's first entry, which is being delivered, and of the next one to arrive.
-type ferryRoot struct {
+// outboxRoot has the numbers of a ferry's first entry, which is being delivered, and of the next one to arrive.
+type outboxRoot struct {
 	Head  uint64   `json:"head"`
 	Tail  uint64   `json:"tail"`
 	Since msg.Time `json:"since"` // of the first entry, so that a metric reads no entries
@@ -34,8 +34,8 @@ type ferryRoot struct {
 	Suspects map[string]uint64 `json:"suspects,omitempty"`
 }
 
-// ferryEntry is a request in a ferry, and the input of the activity that delivers it.
-type ferryEntry struct {
+// outboxEntry is a request in a ferry, and the input of the activity that delivers it.
+type outboxEntry struct {
 	request
 	Since       msg.Time          `json:"since"`
 	Headers     map[string]string `json:"headers,omitempty"`
@@ -47,15 +47,15 @@ type ferryEntry struct {
 }
 
 // ferry is a turn of a ferry.
-type ferry struct {
+type outbox struct {
 	to      *callee
 	turn    *msg.Turn
 	outcome *msg.Outcome
 }
 
 // accept adds a request behind the others.
-func (l ferry) accept() error {
-	root, err := rootOf[ferryRoot](l.turn)
+func (l outbox) accept() error {
+	root, err := rootOf[outboxRoot](l.turn)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (l ferry) accept() error {
 	if root.Head == root.Tail {
 		l.begin(&root, &entry, stored)
 	}
-	l.outcome.Changes = []msg.Change{{Kind: msg.ChangePut, Field: ferryField, Key: entryKey(root.Tail), Value: stored.Body}}
+	l.outcome.Changes = []msg.Change{{Kind: msg.ChangePut, Field: outboxField, Key: entryKey(root.Tail), Value: stored.Body}}
 	root.Tail++
 	l.outcome.Root = new(encode(root))
 	l.outcome.Later = true
@@ -82,10 +82,10 @@ func (l ferry) accept() error {
 }
 
 // newEntry returns the entry for the message of the turn.
-func (l ferry) newEntry() (ferryEntry, error) {
+func (l outbox) newEntry() (outboxEntry, error) {
 	m := l.turn.Message
 	r, err := decode[request](m.Payload.Body)
-	entry := ferryEntry{request: r, Since: l.turn.Now, Traceparent: m.Traceparent, ReplyTo: addressOf(m.ReplyTo), Headers: map[string]string{}}
+	entry := outboxEntry{request: r, Since: l.turn.Now, Traceparent: m.Traceparent, ReplyTo: addressOf(m.ReplyTo), Headers: map[string]string{}}
 	entry.Aged = !r.Reads && r.Operation != client.Cancel // Those two may be repeated.
 	entry.Sent = !r.Reads && (m.Kind != msg.MessageCall || m.Sent || m.Unawaited)
 	if r.Operation == client.Start && r.NotBefore <= l.turn.Now { // A delayed start counts from its time.
@@ -100,12 +100,12 @@ func (l ferry) newEntry() (ferryEntry, error) {
 }
 
 // settle passes on the answer to the first request, and delivers the next one.
-func (l ferry) settle() error {
-	root, err := rootOf[ferryRoot](l.turn)
+func (l outbox) settle() error {
+	root, err := rootOf[outboxRoot](l.turn)
 	if err != nil || root.Head == root.Tail {
 		return err
 	}
-	first, err := decode[ferryEntry](l.entry(root.Head).Body)
+	first, err := decode[outboxEntry](l.entry(root.Head).Body)
 	if err != nil {
 		return err
 	}
@@ -128,18 +128,18 @@ func (l ferry) settle() error {
 	}
 
 	stored := l.entry(root.Head)
-	next, err := decode[ferryEntry](stored.Body)
+	next, err := decode[outboxEntry](stored.Body)
 	if err != nil {
 		return err
 	}
 	l.begin(&root, &next, stored)
-	l.outcome.Changes = []msg.Change{{Kind: msg.ChangeRemove, Field: ferryField, Key: entryKey(root.Head - 1)}}
+	l.outcome.Changes = []msg.Change{{Kind: msg.ChangeRemove, Field: outboxField, Key: entryKey(root.Head - 1)}}
 	l.outcome.Root = new(encode(root))
 	return nil
 }
 
 // begin starts the activity for the first entry.
-func (l ferry) begin(root *ferryRoot, e *ferryEntry, stored msg.Payload) {
+func (l outbox) begin(root *outboxRoot, e *outboxEntry, stored msg.Payload) {
 	root.Since = e.Since
 	root.Doubt = ""
 	maps.DeleteFunc(root.Suspects, func(_ string, end uint64) bool { return end <= root.Head })
@@ -152,7 +152,7 @@ func (l ferry) begin(root *ferryRoot, e *ferryEntry, stored msg.Payload) {
 }
 
 // passOn gives the answer to a request to those who need it.
-func (l ferry) passOn(e *ferryEntry) {
+func (l outbox) passOn(e *outboxEntry) {
 	answer, o := l.turn.Message, l.outcome
 	if e.OfChild && answer.Err == nil {
 		o.Sends = []msg.Outgoing{l.to.watchMessage(&watch{Workflow: e.Kind, Key: e.IdempotencyKey, waiter: waiter{ID: e.Key, ReplyTo: e.ReplyTo}})}
@@ -196,7 +196,7 @@ func withoutMark(e *msg.Error) (*msg.Error, bool) {
 }
 
 // bury makes the dead letter of a message.
-func (l ferry) bury(e *ferryEntry, failure *msg.Error, isKeySpent bool) {
+func (l outbox) bury(e *outboxEntry, failure *msg.Error, isKeySpent bool) {
 	letter := e.request
 	letter.OfChild = false
 
@@ -231,7 +231,7 @@ func (r *request) subject() string {
 }
 
 // start begins an activity for an entry. Its trace goes on to the reply or the dead letter.
-func (l ferry) start(verb string, e *ferryEntry, input msg.Payload) {
+func (l outbox) start(verb string, e *outboxEntry, input msg.Payload) {
 	l.outcome.Tasks = []msg.Task{{
 		Activity: l.to.activity(verb), Handler: handlerAnswered, Input: input, Traceparent: e.Traceparent,
 		Timeout: deliveryTime, Retry: msg.Retry{Max: deliveryPauseMax},
@@ -239,8 +239,8 @@ func (l ferry) start(verb string, e *ferryEntry, input msg.Payload) {
 }
 
 // entry returns a stored entry. If the read fails, the engine discards the turn.
-func (l ferry) entry(number uint64) msg.Payload {
-	body, _ := l.turn.State.Fields.Entry(ferryField, entryKey(number))
+func (l outbox) entry(number uint64) msg.Payload {
+	body, _ := l.turn.State.Fields.Entry(outboxField, entryKey(number))
 	return msg.Payload{Body: body}
 }
 

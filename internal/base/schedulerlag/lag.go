@@ -1,4 +1,4 @@
-// Package strain predicts how long a process may be silent because its goroutines wait for the processors. A node
+// Package schedulerlag predicts how long a process may be silent because its goroutines wait for the processors. A node
 // announces that time, so that the others do not take it for dead (docs/adr/0174 and 0195).
 //
 // Invariants:
@@ -7,7 +7,7 @@
 //     A pause of the whole process predicts nothing.
 //  2. It is at most Max, and ends a few seconds after the last long wait.
 //  3. It is announced before a long wait has ended.
-package strain
+package schedulerlag
 
 import (
 	"context"

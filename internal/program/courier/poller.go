@@ -13,8 +13,8 @@ import (
 // ended, or only looks. A new start interrupts a wait, because that does not cover it. A look follows, which nothing
 // interrupts, so that a stream of new starts cannot keep all answers away.
 
-// lookoutField is the map with the waiters of a lookout, by the keys of their starts.
-const lookoutField = "waits"
+// pollerField is the map with the waiters of a lookout, by the keys of their starts.
+const pollerField = "waits"
 
 const (
 	// waitsMax bounds the starts of one lookout, and so its records and its pauses. It passes further ones on.
@@ -37,11 +37,11 @@ type watch struct {
 	waiter
 	Workflow string `json:"workflow"`
 	Key      string `json:"key"`             // of the start
-	Depth    int    `json:"depth,omitempty"` // see msg.Remote.LookoutOf
+	Depth    int    `json:"depth,omitempty"` // see msg.Remote.RemotePollerOf
 }
 
-// lookoutRoot describes the present round of a lookout.
-type lookoutRoot struct {
+// pollerRoot describes the present round of a lookout.
+type pollerRoot struct {
 	Workflow string   `json:"workflow"`
 	Due      msg.Time `json:"due"` // of its beginning
 	Looks    bool     `json:"looks,omitempty"`
@@ -56,34 +56,34 @@ type round struct {
 }
 
 // lookout is a turn of a lookout.
-type lookout struct {
+type poller struct {
 	to      *callee
 	turn    *msg.Turn
 	outcome *msg.Outcome
 }
 
 func (c *callee) watchMessage(w *watch) msg.Outgoing {
-	return msg.Outgoing{Target: c.LookoutOf(msg.Ref{Kind: w.Workflow, Key: w.ID}, w.Depth), Handler: handlerWatch, Payload: encode(w)}
+	return msg.Outgoing{Target: c.RemotePollerOf(msg.Ref{Kind: w.Workflow, Key: w.ID}, w.Depth), Handler: handlerWatch, Payload: encode(w)}
 }
 
 // watch adds a start.
-func (l lookout) watch() error {
+func (l poller) watch() error {
 	w, err := decode[watch](l.turn.Message.Payload.Body)
 	if err != nil {
 		return err
 	}
 	state := &l.turn.State
-	if state.Fields != nil && state.Fields.Len(lookoutField) >= waitsMax && w.Depth < msg.LookoutDepthMax {
+	if state.Fields != nil && state.Fields.Len(pollerField) >= waitsMax && w.Depth < msg.RemotePollerDepthMax {
 		w.Depth++
 		l.outcome.Sends = []msg.Outgoing{l.to.watchMessage(&w)}
 		return nil
 	}
 
-	root, err := rootOf[lookoutRoot](l.turn)
+	root, err := rootOf[pollerRoot](l.turn)
 	if err != nil {
 		return err
 	}
-	l.outcome.Changes = []msg.Change{{Kind: msg.ChangePut, Field: lookoutField, Key: w.Key, Value: encode(&w.waiter).Body}}
+	l.outcome.Changes = []msg.Change{{Kind: msg.ChangePut, Field: pollerField, Key: w.Key, Value: encode(&w.waiter).Body}}
 	if root.Looks {
 		root.Behind = true
 		l.outcome.Root = new(encode(root))
@@ -95,13 +95,13 @@ func (l lookout) watch() error {
 		return err
 	}
 	waiters[w.Key] = w.waiter
-	l.beginRound(lookoutRoot{Workflow: w.Workflow, Due: root.Due, Looks: state.Exists}, waiters)
+	l.beginRound(pollerRoot{Workflow: w.Workflow, Due: root.Due, Looks: state.Exists}, waiters)
 	return nil
 }
 
 // settle replies to the deputies whose starts have ended, and begins the next round.
-func (l lookout) settle() error {
-	root, err := rootOf[lookoutRoot](l.turn)
+func (l poller) settle() error {
+	root, err := rootOf[pollerRoot](l.turn)
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (l lookout) settle() error {
 	for _, end := range report.Starts {
 		if w, waits := waiters[end.Key]; waits {
 			o.Replies = append(o.Replies, msg.LateReply{To: w.ReplyTo.replyTo(), Payload: encode(&end)})
-			o.Changes = append(o.Changes, msg.Change{Kind: msg.ChangeRemove, Field: lookoutField, Key: end.Key})
+			o.Changes = append(o.Changes, msg.Change{Kind: msg.ChangeRemove, Field: pollerField, Key: end.Key})
 			delete(waiters, end.Key)
 		}
 	}
@@ -133,12 +133,12 @@ func (l lookout) settle() error {
 		l.stopRound()
 		return nil
 	}
-	l.beginRound(lookoutRoot{Workflow: root.Workflow, Due: root.Due, Looks: root.Behind}, waiters)
+	l.beginRound(pollerRoot{Workflow: root.Workflow, Due: root.Due, Looks: root.Behind}, waiters)
 	return nil
 }
 
 // beginRound replaces the present round, whose time the root still has.
-func (l lookout) beginRound(root lookoutRoot, waiters map[string]waiter) {
+func (l poller) beginRound(root pollerRoot, waiters map[string]waiter) {
 	if now := l.turn.Now; root.Due <= now {
 		root.Due = max(now, root.Due.Add(time.Duration(len(waiters))*pausePerWait))
 	}
@@ -158,13 +158,13 @@ func (l lookout) beginRound(root lookoutRoot, waiters map[string]waiter) {
 
 // stopRound ends the activity of the lookout. Even a turn with an outcome needs that, because the outcome may be
 // that of a round which was stopped too late.
-func (l lookout) stopRound() { l.outcome.Stop = []msg.StepNumber{1} }
+func (l poller) stopRound() { l.outcome.Stop = []msg.StepNumber{1} }
 
 // waiters returns the stored waiters by the keys of their starts.
-func (l lookout) waiters() (all map[string]waiter, err error) {
+func (l poller) waiters() (all map[string]waiter, err error) {
 	all = map[string]waiter{}
 	if fields := l.turn.State.Fields; fields != nil {
-		fields.Entries(lookoutField, func(key string, body []byte) bool {
+		fields.Entries(pollerField, func(key string, body []byte) bool {
 			all[key], err = decode[waiter](body)
 			return err == nil
 		})

@@ -17,8 +17,8 @@ import (
 // Goal: a log group leaves the door with rows and its format, or with an error and its data unchanged. The tests of
 // package server convert the data of releases.
 
-// atDoor returns the conversion of a new, acquired host.
-func atDoor(t *testing.T, store *memory.Store) Conversion {
+// atConversion returns the conversion of a new, acquired host.
+func atConversion(t *testing.T, store *memory.Store) Conversion {
 	t.Helper()
 	h, err := store.Open()
 	if err != nil {
@@ -31,7 +31,7 @@ func atDoor(t *testing.T, store *memory.Store) Conversion {
 	return Conversion{Config: Config{Host: h, Rows: Rows{Open: flat.Open, Epoch: epoch}}}
 }
 
-func newDoorStore() *memory.Store {
+func newConversionStore() *memory.Store {
 	return memory.New(memory.Config{Identity: host.Identity{Partitions: 2}})
 }
 
@@ -58,40 +58,40 @@ func wantData(t *testing.T, h host.Host, rows bool, format int) {
 
 func loadNothing() error { return nil }
 
-func TestDoorJudgesByTheManifestAndNotByTheFormat(t *testing.T) {
-	for _, format := range []int{1, msg.ReaderRows, msg.ReaderRules, msg.ReaderDoor} {
-		c := atDoor(t, newDoorStore())
+func TestConversionJudgesByTheManifestAndNotByTheFormat(t *testing.T) {
+	for _, format := range []int{1, msg.FormatRows, msg.FormatRules, msg.FormatServedMin} {
+		c := atConversion(t, newConversionStore())
 		if err := errors.Join(host.Raise(t.Context(), c.Host, format), Enter(t.Context(), c, loadNothing)); err != nil {
 			t.Fatal(err)
 		}
-		wantData(t, c.Host, true, msg.ReaderDoor)
+		wantData(t, c.Host, true, msg.FormatServedMin)
 	}
 }
 
-func TestDoorRaisesRowsOnlyAfterTheyWereLoaded(t *testing.T) {
-	c := atDoor(t, newDoorStore())
+func TestConversionRaisesRowsOnlyAfterTheyWereLoaded(t *testing.T) {
+	c := atConversion(t, newConversionStore())
 	store, err := flat.Open(host.FilesOf(c.Host), host.Manifest{}, c.Rows.Epoch)
 	if err != nil {
 		t.Fatal(err)
 	}
 	empty := []host.Checkpoint{{Partition: 0, Frame: 1}, {Partition: 1, Frame: 1}}
-	if err := errors.Join(host.Raise(t.Context(), c.Host, msg.ReaderRows), store.Publish(empty), store.Close()); err != nil {
+	if err := errors.Join(host.Raise(t.Context(), c.Host, msg.FormatRows), store.Publish(empty), store.Close()); err != nil {
 		t.Fatal(err)
 	}
 
 	if err := Enter(t.Context(), c, func() error { return ErrOtherApp }); !errors.Is(err, ErrOtherApp) {
 		t.Errorf("got %v, want %v", err, ErrOtherApp)
 	}
-	wantData(t, c.Host, true, msg.ReaderRows)
+	wantData(t, c.Host, true, msg.FormatRows)
 
 	if err := Enter(t.Context(), c, loadNothing); err != nil {
 		t.Fatal(err)
 	}
-	wantData(t, c.Host, true, msg.ReaderDoor)
+	wantData(t, c.Host, true, msg.FormatServedMin)
 }
 
-func TestDoorRefusesACheckpointThatCannotFitBeforeItReadsIt(t *testing.T) {
-	c := atDoor(t, newDoorStore())
+func TestConversionRefusesACheckpointThatCannotFitBeforeItReadsIt(t *testing.T) {
+	c := atConversion(t, newConversionStore())
 	addGarbage(t, c.Host, 0, 1<<10)
 	addGarbage(t, c.Host, 1, 1<<20)
 
@@ -128,7 +128,7 @@ func (l *shortLog) Shortages() uint64 { return l.shortages }
 
 func TestEachShortageOfRoomAsksEachLoopOnceForAPublication(t *testing.T) {
 	log, asked := new(shortLog), map[int]int{}
-	p := NewPublisher(PublisherConfig{Host: shortHost{atDoor(t, newDoorStore()).Host, log}, Loops: 2, Logger: slog.New(slog.DiscardHandler),
+	p := NewPublisher(PublisherConfig{Host: shortHost{atConversion(t, newConversionStore()).Host, log}, Loops: 2, Logger: slog.New(slog.DiscardHandler),
 		Send: func(loop int, _ partition.Input) { asked[loop]++ }}, make([]partition.Recovered, 2))
 
 	if err := p.Room(); err != nil || len(asked) > 0 {

@@ -14,8 +14,8 @@ func TestManyRunsDuringALongLagCloseTheGate(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			g := NewGate([]msg.Kind{{Name: "order", Form: msg.FormWorkflow}}, &script{lag: lag}, slog.New(slog.DiscardHandler))
 			for range 3000 { // executors take each turn at once
-				g.Inlet("order").Queued(&msg.Turn{Awaited: true})
-				g.Inlet("order").Taken()
+				g.AdmissionQueue("order").Queued(&msg.Turn{Awaited: true})
+				g.AdmissionQueue("order").Taken()
 				time.Sleep(100 * time.Microsecond)
 			}
 			if g.IsOpen() == closes {
